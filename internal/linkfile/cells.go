@@ -129,7 +129,7 @@ func countOf(cell string) (int, error) {
 // The words for yes and no in the languages of spreadsheets.
 var (
 	yesWords = wordSet("yes y on ja oui sí si sim tak wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat да 是 ✓ ✔ ✔️ ✅ ☑")
-	noWords  = wordSet("no n off nein aus non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否")
+	noWords  = wordSet("no n off nein aus non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否 ❌")
 )
 
 func flagOf(cell string) (bool, error) {

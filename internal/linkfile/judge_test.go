@@ -33,6 +33,8 @@ func TestValuesThatStopARow(t *testing.T) {
 		{"usage_limit", "5"}, {"clicks_left", "0"}, {"oneTime", "true"}, {"MAXSCANS", "1"}, {"views_allowed", "3"}, {"Max. number of clicks", "3"},
 		{"passcode", "1234"}, {"PIN", "1234"}, {"protected", "yes"}, {"Zugangscode", "1234"}, {"pin", "0000"},
 		{"End date", "31 January"}, {"Ends", "Jan 31st"}, {"End date", "31/01"}, {"Ende", "31.1."}, {"End date", "49340"}, {"Start date", "20350131"},
+		{"Sale ends", "2035-01-31"}, {"Exp. date", "2035-01-31"}, {"End date (inclusive)", "2035-01-31"}, {"gueltig_bis", "1.2.2035"}, {"Valable à partir du", "2035-01-31"},
+		{"PIN code", "1234"}, {"Max. Besuche", "3"}, {"Usos máximos", "3"}, {"Active?", "❌"},
 		{"iOSLink", "myapp://open"}, {"expiredUrl", "https://c.test/"}, {"lang_targets", `{"de":"https://c.test/"}`}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
 		{"Source (UTM)", "mail"}, {"Campaign Medium", "print"}, {"Tracking URL", "#REF!"}, {"Parameters", "?utm_source=mail"},
 	} {

@@ -20,17 +20,17 @@ var words = regexp.MustCompile
 // only returns a pattern for a name, or a part of a nested one, that has one of the terms and says nothing else.
 // So it tells "Start date" from "Start page".
 func only(terms string) string {
-	const before = `is|has|still|link|url|short|redirect|campaign|offer|promo`
-	const after = `date|time|at|on|after|in|days|hours|minutes|seconds|utc|id|optional|[ymd]+|n`
+	const before = `is|has|still|link|url|short|redirect|campaign|offer|promo(tion)?|sale|deal|discount|coupon|voucher|access`
+	const after = `date|time|at|on|after|in|days|hours|minutes|seconds|utc|id|optional|required|incl(usive)?|gmt|ces?t|[ep][sd]?t|[ymd]+|n`
 	return `(^|\. )((` + before + `) ?)*(` + terms + `)( ?(date|time)| (` + after + `))*($| \.)`
 }
 
-const visitWords = `(click|klick|visit|hit|view|use|usage|scan|download|redemption|aufrufe)s?`
+const visitWords = `(click|klick|visit|hit|view|use|usage|scan|download|redemption|aufrufe|besuche|clic|visit[ae]|uso)s?`
 
 // The risks that code refers to.
 var (
 	riskPassword = &risk{"a password", fieldPassword, words(`passw(or[dt]|d)s?\b|pass ?(code|phrase)|kennwort|contraseña|mot de passe|\bsenha|wachtwoord|hasło|lösenord|пароль|密码|パスワード|` +
-		only(`pwd?|pin|secret( key)?|protected|(access|unlock|zugangs) ?code`)), passesPassword}
+		only(`pwd?|pin( ?code)?|secret( key)?|protected|(access|unlock|zugangs) ?code`)), passesPassword}
 	riskCount = &risk{"the visits that count towards the limit", fieldVisits,
 		words(only(`(total )?` + visitWords + `( count)?|(times )?(used|redeemed)`)), (*draft).passesCount}
 	riskDomain = &risk{"the domain of the link, which needs a name and not an id", fieldDomain,
@@ -48,15 +48,15 @@ var (
 // their rows. The first match decides.
 var risks = []*risk{
 	riskPassword,
-	{"when the link ends", fieldExpires, words(`expir|(valid|active|available|live|good) ?(to|thru|through|until|till|days)\b|gültig bis|ablaufdatum|läuft ab|caduc|vencim|scadenz|` +
-		`(v[aá]lid[oa]|valable) (hasta|até|fino|jusqu)|geldig tot|vervaldatum|ważn\S* do|срок действия|过期|有效期|有効期限|` +
+	{"when the link ends", fieldExpires, words(`expir|(valid|active|available|live|good) ?(to|thru|through|until|till|days)\b|g(ü|ue?)ltig bis|ablaufdatum|läuft ab|caduc|vencim|scadenz|` +
+		`(v[aá]lid[oae]|valable) (hasta|até|fino|jusqu)|geldig tot|vervaldatum|ważn\S* do|срок действия|过期|有效期|有効期限|` +
 		only(`ttl|time to live|(delete|disable|deactivate) (at|on|after)`)), passesUnset},
-	{"when the link ends", fieldExpires, words(only(`ends?|until|stop|validity|validade|ablauf|ende|bis|e(i)?nddatum|(date|fecha|data) (de )?(fin|fim|fine)`)), passesEnd},
-	{"when the link starts", fieldStarts, words(`(valid|active|available|live) ?(from|after)\b|gültig (ab|von)|v[aá]lid[oa] desde|geldig vanaf|` +
+	{"when the link ends", fieldExpires, words(only(`ends?|exp|last day|until|stop|validity|validade|ablauf|ende|bis|e(i)?nddatum|(date|fecha|data) (de )?(fin|fim|fine)`)), passesEnd},
+	{"when the link starts", fieldStarts, words(`(valid|active|available|live) ?(from|after)\b|g(ü|ue?)ltig (ab|von)|(v[aá]lid[oae]|valable) (desde|dal|du|[aà] partir)|geldig vanaf|` +
 		only(`starts?|begins?|not before|embargo|go live|activation|(activate|publish) at|beginn|startdatum|((date|fecha|data) (de )?)?(début|in[ií]cio)`)), (*draft).passesStart},
 	{"the visits that are left", fieldLimit, words(only(`remaining ` + visitWords + `|` + visitWords + ` (left|remaining)`)),
 		func(_ *draft, value string) bool { return isUnset(value) && !isZero(value) }},
-	{"a visit limit", fieldLimit, words(`\b(max(imum|imale)?|allowed|limit)( \.| number| of)* ?` + visitWords + `\b|\b` + visitWords + ` ?(limit|cap|max|allowed)\b|` +
+	{"a visit limit", fieldLimit, words(`\b(max(imum|imale)?|allowed|limit)( \.| number| of)* ?` + visitWords + `\b|\b` + visitWords + ` ?(limit|cap|m[aá]x(im[oa]s?)?|allowed)\b|` +
 		only(`limit|one ?time( use| link)?|single ?use`)), passesUnset},
 	{"whether the link is disabled", fieldDisabled, words(only(`disabled?|deactivated|inactive|deleted|banned|blocked|paused|suspended|revoked|trashed|unsafe|` +
 		`gesperrt|deaktiviert|inaktiv|gelöscht|désactivé|desac?tivado|disattivato|禁用`)), passesUnset},
