@@ -35,6 +35,7 @@ func TestValuesThatStopARow(t *testing.T) {
 		{"End date", "31 January"}, {"Ends", "Jan 31st"}, {"End date", "31/01"}, {"Ende", "31.1."}, {"End date", "49340"}, {"Start date", "20350131"},
 		{"Sale ends", "2035-01-31"}, {"Exp. date", "2035-01-31"}, {"End date (inclusive)", "2035-01-31"}, {"gueltig_bis", "1.2.2035"}, {"Valable à partir du", "2035-01-31"},
 		{"PIN code", "1234"}, {"Max. Besuche", "3"}, {"Usos máximos", "3"}, {"Active?", "❌"},
+		{"UTM Name", "spring"}, {"UTM-Quelle", "mail"}, {"utm_creative_format", "video"},
 		{"iOSLink", "myapp://open"}, {"expiredUrl", "https://c.test/"}, {"lang_targets", `{"de":"https://c.test/"}`}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
 		{"Source (UTM)", "mail"}, {"Campaign Medium", "print"}, {"Tracking URL", "#REF!"}, {"Parameters", "?utm_source=mail"},
 	} {
@@ -138,6 +139,7 @@ func TestOutcomes(t *testing.T) {
 		{"Channel URL,Video URL\nhttps://b.test/,https://a.test/\n", mapping("Video URL", "url"), "2 " + a + "}\nnote: format csv; ignored columns: Channel URL"},
 		{"URL,Tagged\nhttps://a.test/x,https://a.test/x?s=1\n", Options{KeepCodes: true, Map: map[string]string{"Tagged": "url"}}, `x?s=1"}`},
 		{"url,UTM Source,utm_medium,utm_term\nhttps://a.test/?q=%2f#top,A & B,c%20d,n/a\n", Options{}, `"https://a.test/?q=%2f&utm_source=A+%26+B&utm_medium=c+d#top"}`},
+		{"url,Campaign Medium,Campaign Source\nhttps://a.test/?utm_medium=email,E-Mail,mail\n", Options{}, `refused: "Campaign Source" may be`},
 		{"url,Channel\nhttps://a.test/,mail\n", mapping("Channel", "utm_medium"), `/?utm_medium=mail"}`},
 		{"url,utm_campaign\nhttps://a.test/?utm_campaign=big-sale,Big Sale\n", Options{}, `/?utm_campaign=big-sale"}`},
 		{"url,utm_source\nhttps://a.test/?utm_source=mail,poster\n", Options{}, `refused: utm_source "poster": the URL has utm_source=mail`},

@@ -36,7 +36,7 @@ var (
 	riskDomain = &risk{"the domain of the link, which needs a name and not an id", fieldDomain,
 		words(only(`(custom |branded |kurz ?)?(domain|dom[ií]nio|domäne|host)( ?name)?`)), (*draft).passesDomain}
 	riskUTM = &risk{"a UTM parameter that the URL lacks", "",
-		words(`\butm\b.*\b(source|medium|campaign|term|content)\b|\b(source|medium|campaign|term|content) utm\b|\bcampaign (source|medium)$`), (*draft).passesUTM}
+		words(`\butm\b.*\b(source|medium|campaign|term|content|name|creative|marketing|quelle|[ck]ampa\pL+|fuente|medio)\b|\b(source|medium|campaign|term|content) utm\b|\bcampaign (source|medium|term)$`), (*draft).passesUTM}
 
 	riskCode     = &risk{what: "a short code", field: fieldCustom}
 	riskTarget   = &risk{what: "another target"}

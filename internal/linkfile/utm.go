@@ -3,6 +3,7 @@ package linkfile
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -40,10 +41,12 @@ func (d *draft) addUTM() error {
 	return nil
 }
 
-// passesUTM passes a value that the query of the URL has.
+// passesUTM passes a value or parameters that the query of the URL has. A part does not count: mail is not email.
 func (d *draft) passesUTM(value string) bool {
 	_, query, _ := strings.Cut(d.link.URL, "?")
-	return strings.Contains(letters(query), letters(value))
+	parts := strings.FieldsFunc(query, func(r rune) bool { return strings.ContainsRune("&=#", r) })
+	return slices.ContainsFunc(parts, func(part string) bool { return letters(part) == letters(value) }) ||
+		strings.ContainsAny(value, "&=#") && strings.Contains(letters(query), letters(value))
 }
 
 // letters returns the letters and digits of a value in lower case. The formulas that build URLs change the rest.
