@@ -138,7 +138,7 @@ func TestOutcomes(t *testing.T) {
 		{"Keyword,URL,Final\nshoes,https://a.test/,https://a.test/?s=x\n", Options{}, `refused: "Final" may be another target: use --map Final=url`},
 		{"Channel URL,Video URL\nhttps://b.test/,https://a.test/\n", mapping("Video URL", "url"), "2 " + a + "}\nnote: format csv; ignored columns: Channel URL"},
 		{"URL,Tagged\nhttps://a.test/x,https://a.test/x?s=1\n", Options{KeepCodes: true, Map: map[string]string{"Tagged": "url"}}, `x?s=1"}`},
-		{"url,UTM Source,utm_medium,utm_term\nhttps://a.test/?q=%2f#top,A & B,c%20d,n/a\n", Options{}, `"https://a.test/?q=%2f&utm_source=A+%26+B&utm_medium=c+d#top"}`},
+		{"url,UTM Source,utm_medium,utm_term\nhttps://a.test/?q=%2f#top,A & B,&utm_medium=c%20d,n/a\n", Options{}, `"https://a.test/?q=%2f&utm_source=A+%26+B&utm_medium=c+d#top"}`},
 		{"url,Campaign Medium,Campaign Source\nhttps://a.test/?utm_medium=email,E-Mail,mail\n", Options{}, `refused: "Campaign Source" may be`},
 		{"url,Channel\nhttps://a.test/,mail\n", mapping("Channel", "utm_medium"), `/?utm_medium=mail"}`},
 		{"url,utm_campaign\nhttps://a.test/?utm_campaign=big-sale,Big Sale\n", Options{}, `/?utm_campaign=big-sale"}`},

@@ -18,7 +18,7 @@ func (d *draft) addUTM() error {
 		if !strings.HasPrefix(field, utmPrefix) {
 			continue
 		}
-		value := d.c.cell(d.cells, field)
+		value := strings.TrimPrefix(strings.TrimLeft(d.c.cell(d.cells, field), "?&"), field+"=") // some sheets join such cells
 		if isBlank(value) {
 			continue
 		}
