@@ -134,6 +134,8 @@ func TestOutcomes(t *testing.T) {
 		{"Channel URL,Video URL\nhttps://a.test/,https://a.test/v\n", Options{}, "error: line 1: both"},
 		{"Destination,Link\nhttps://a.test/,https://a.test/?s=x\n", Options{}, "error: line 1: both"},
 		{"Destination,Link\nhttps://a.test/,https://b.test/go/x?to=a\n", Options{}, "error: line 1: both"},
+		{"Long URL,Link\nhttps://a.test/,https://b.test/go?to=a\n", Options{}, `refused: "Link" may be another target`},
+		{"Post URL,Comment URL\nhttps://a.test/,https://a.test/c/1\n", Options{}, "error: line 1: both"},
 		{"Target,QR code\nhttps://a.test/,https://a.test/?s=qr\n", Options{Format: "csv"}, "error: line 1: both"},
 		{"Keyword,URL,Final\nshoes,https://a.test/,https://a.test/?s=x\n", Options{}, `refused: "Final" may be another target: use --map Final=url`},
 		{"Channel URL,Video URL\nhttps://b.test/,https://a.test/\n", mapping("Video URL", "url"), "2 " + a + "}\nnote: format csv; ignored columns: Channel URL"},

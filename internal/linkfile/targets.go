@@ -11,8 +11,8 @@ import (
 
 var (
 	// asides matches the names of columns whose URLs are not targets: pictures, notes, and the references of an API.
-	asides = words(`\b(image|img|picture|photo|logo|(fav)?icon|avatar|thumb(nail)?|cover|screenshot|qr( ?code)?|referr?er|visited|webhook|` +
-		`note|comment|description|remark|notiz|bemerkung|kommentar|beschreibung)s?( (url|link|src|\d+))*($| \.)|\b(self|user|author|creator|owner) \.|(^|\. )self$|^links \. (\w+ \. )?href$`)
+	asides = words(`\b(image|img|picture|photo|logo|(fav)?icon|avatar|thumb(nail)?|cover|screenshot|qr( ?code)?|referr?er|visited|webhook)s?( (url|link|src|\d+))*($| \.)|` +
+		`\b(note|comment|description|remark|notiz|bemerkung|kommentar|beschreibung)s?( \d+)?($| \.)|\b(self|user|author|creator|owner) \.|(^|\. )self$|^links \. (\w+ \. )?href$`)
 	linkStart = regexp.MustCompile(`^(www\.|[a-z\d-]+(\.[a-z\d-]+)*\.[a-z]{2,}/)\S+$`)
 	shortURL  = regexp.MustCompile(`^(?:https?://)?([^/]+)/[^/?]+/?$`)
 )
@@ -50,7 +50,8 @@ func (t *layout) checkURLs(rows [][]byte) error {
 		cells, _ := t.split(row)
 		target := t.cell(cells, fieldURL)
 		has = has || hasURL([]byte(target)) || hostName.MatchString(target) && !digits.MatchString(letters(target)) // Long may be a longitude
-		if at := t.column(fieldShort); at >= 0 && isVague(t.label(at)) && !t.about[at].chosen && target != "" && isSamePage(t.cell(cells, fieldShort), target) {
+		at, short := t.column(fieldShort), t.cell(cells, fieldShort)
+		if at >= 0 && isVague(t.label(at)) && !t.about[at].chosen && target != "" && (isSamePage(short, target) || strings.Contains(short, "=")) {
 			t.fields[at], t.used = "", slices.DeleteFunc(t.used, func(i int) bool { return i == at }) // no short URL after all
 		}
 		for i := 0; i < min(len(cells), len(t.names)) && other == ""; i++ {
