@@ -163,7 +163,7 @@ var (
 )
 
 // errorCell matches what spreadsheets show for a formula that has failed, in several languages.
-var errorCell = regexp.MustCompile(`^(#(N/[ABD]|NV|Н/Д|[¡¿]?(DIV/0|REF|VALUE|NAME|NUM|NULL|SPILL|CALC|ERROR|FIELD|BLOCKED|BEZUG|WERT|ZAHL|VALEUR|VALORE?|NOM(E|BRE)?|RIF|WAARDE|VERW|NAAM|ЗНАЧ|ССЫЛКА|ИМЯ)[!?])|(Err|Fehler):\d{3})$`)
+var errorCell = regexp.MustCompile(`^(#(N/[ABD]|NV|I/T|YOK|HIÁNYZIK|NENÍ_K_DISPOZICI|GETTING_DATA|Н/Д|[¡¿]?(DIV/0|REF|VALUE|NAME|NUM|NULL|SPILL|CALC|ERROR|FIELD|BLOCKED|BUSY|CONNECT|UNKNOWN|SAKNAS|PUUTTUU|N/D|ARG|ADR|BEZUG|WERT|ZAHL|VALEUR|VALORE?|NOM(E|BRE)?|RIF|WAARDE|VERW|NAAM|ЗНАЧ|ССЫЛКА|ИМЯ)[!?])|(Err|Fehler):\d{3})$`)
 
 func isErrorCell(cell string) bool {
 	return strings.ContainsAny(cell, "#:") && errorCell.MatchString(cell)

@@ -26,7 +26,7 @@ func withValue(name, value string) []string {
 
 func TestValuesThatStopARow(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"End date", "2027-01-01"}, {"End date", "#N/A"}, {"ttl", "3600"}, {"deleteAfter", "30d"}, {"Gültig bis", "1.1.2027"}, {"expired", "true"}, {"Offer ends", "31-Jan-27"},
+		{"End date", "2027-01-01"}, {"End date", "#N/A"}, {"Ende", "#SAKNAS!"}, {"ttl", "3600"}, {"deleteAfter", "30d"}, {"Gültig bis", "1.1.2027"}, {"expired", "true"}, {"Offer ends", "31-Jan-27"},
 		{"Enddatum", "1.2.2025"}, {"Date de fin", "2025-02-01"}, {"Geldig tot", "2025-02-01"}, {"stop_at", "1700000000"}, {"valid_days", "30"},
 		{"publishAt", "2027-01-01T00:00:00Z"}, {"Start", "6/7/2031"}, {"Start date (DD/MM/YYYY)", "12/5/2026"},
 		{"status", "archived"}, {"Status", "0"}, {"campaign state", "Disabled"}, {"deleted_at", "2026-01-01"}, {"data", `{"disabled":true}`}, {"Still active?", "no"}, {"Активна", "нет"},
