@@ -133,8 +133,9 @@ func (d *draft) passesCount(value string) bool {
 
 // passesDomain passes a domain if the links go to one domain anyway, or if another column tells that of the row.
 func (d *draft) passesDomain(value string) bool {
-	if !isUnset(value) && !d.m.keepsDomains(d.c) {
+	isDomain := !isUnset(value) && strings.ContainsAny(value, ".0123456789") // a name or an id, and not the host of a show
+	if isDomain && !d.m.keepsDomains(d.c) {
 		d.m.note(noteOneDomain)
 	}
-	return isUnset(value) || !d.m.keepsDomains(d.c) || d.link.Domain != ""
+	return !isDomain || !d.m.keepsDomains(d.c) || d.link.Domain != ""
 }

@@ -74,7 +74,7 @@ func TestHarmlessValues(t *testing.T) {
 		{"Promo code", "SAVE"}, {"Keywords", "shoes"}, {"State", "Texas"}, {"Target audience", "students"}, {"Platform", "Facebook"}, {"Date", "2026-11-01"}, {"phone", "4915112345678"},
 		{"status", "Active"}, {"published", "true"}, {"published_at", "2026-01-01"}, {"tracking_enabled", "false"}, {"password_enabled", "false"}, {"is_custom", "1"},
 		{"ttl", "0"}, {"End date", "never"}, {"deleted_at", "0000-00-00 00:00:00"}, {"limit", "-1"}, {"Country", "all"}, {"device", "NULL"}, {"targeting", `[{"ios":null}]`}, {"variants", "[]"},
-		{"Country", "Portugal"}, {"Language", "de"}, {"Mobile", "+15550100"}, {"Date", "2035-02-10"}, {"Variant", "B"}, {"Max CPC", "1.20"}, {"Status", "Done"}, {"Status", "Draft"}, {"Device", "tablet"},
+		{"Country", "Portugal"}, {"Language", "de"}, {"Mobile", "+15550100"}, {"Date", "2035-02-10"}, {"Variant", "B"}, {"Max CPC", "1.20"}, {"Status", "Done"}, {"Status", "Draft"}, {"Status", "Private"}, {"Device", "tablet"},
 		{"Duration", "30"}, {"End time", "10:30"}, {"Start", "Lisbon"}, {"End", "1 Market St"}, {"Start", "20200131"}, {"Deadline", "2035-01-01"}, {"Age limit", "18"}, {"Auth", "OAuth"}, {"Sector", "Private"}, {"UTM zone", "32"}, {"Stack", "ASP.NET/C#"},
 		{"old_slug", "b"}, {"final", "https://b.test/"}, {"domain_id", "2"}, {"redirect_mode", "302"},
 		{"Status", "Posted"}, {"Status", "✅"}, {"status_code", "301"}, {"Marital status", "single"}, {"Start date", "1/5/2026"}, {"Launch date", "5 January 2026"}, {"End date", "No expiry"},
@@ -126,6 +126,7 @@ func TestOutcomes(t *testing.T) {
 		{"alias,slug,url\nnew,old,https://a.test/\n", codes, `"slug" may be a short code`},
 		{"bitlink,custom bitlink,long url\ns.test/a,go.test/b,https://a.test/\n", Options{KeepCodes: true, KeepDomains: true}, `"domain":"s.test","alias":"a"`},
 		{"short_url,long_url\ngo.test/a,https://a.test/\ngo.test,https://a.test/\n", codes, "3 refused: " + errRoot.Error()},
+		{"url,host\nhttps://a.test/,Ann\n", Options{KeepDomains: true}, "2 " + a + "}"},
 		{"url,host\nhttps://a.test/,go.test\n", Options{KeepDomains: true}, "--map host=domain"},
 
 		// Targets

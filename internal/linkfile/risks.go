@@ -103,10 +103,10 @@ func passesEnd(_ *draft, value string) bool {
 	return isUnset(value) || !dateIn.MatchString(value) && !isErrorCell(value)
 }
 
-// passesStatus passes all but the words for off. Others, such as done and draft, describe somebody's work.
+// passesStatus passes all but the words for off. Others, such as done, draft and private, describe somebody's work.
 func passesStatus(_ *draft, value string) bool {
 	word := strings.ToLower(value)
-	return isLive(word) || !isFlag(word) && (!deadWords[word] || word == "draft")
+	return isLive(word) || !isFlag(word) && (!deadWords[word] || word == "draft" || word == "private")
 }
 
 // passesPassword does not take 0000 for an unset PIN.
