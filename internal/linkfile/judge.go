@@ -54,7 +54,7 @@ func (d *draft) stop(column int, r *risk) {
 
 // riskIn returns the risk of a value, or nil. It looks into JSON, whose members continue the name.
 func (d *draft) riskIn(name, value string, depth int) (found *risk) {
-	if isBlank(value) || value[0] != '{' && value[0] != '[' || depth == 0 && !json.Valid([]byte(value)) {
+	if isBlank(value) || value[0] != '{' && value[0] != '[' || !json.Valid([]byte(value)) {
 		return d.riskOfText(name, value)
 	}
 	if depth == maxDepth || len(name) > maxPath {
@@ -66,13 +66,8 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 			inner += "." + member
 			d.m.markFound(inner)
 		}
-		if d.m.isIgnored(inner) {
-			continue
-		}
-		if raw[0] == '"' { // a text, even if it starts like JSON
-			found = cmp.Or(found, d.riskOfText(inner, strings.Trim(cellOf(raw), spaces)))
-		} else {
-			found = cmp.Or(found, d.riskIn(inner, cellOf(raw), depth+1))
+		if !d.m.isIgnored(inner) {
+			found = cmp.Or(found, d.riskIn(inner, strings.Trim(cellOf(raw), spaces), depth+1))
 		}
 	}
 	return found

@@ -58,15 +58,6 @@ func TestValuesThatStopARow(t *testing.T) {
 	}
 }
 
-func TestNamesWithLineBreaks(t *testing.T) {
-	const rows = "https://a.test/,a,2031-01-01\r\nhttps://b.test/,b,\r\n"
-	o := Options{KeepCodes: true, Now: today}
-	_, got, err := readRows(strings.NewReader("\"Long\nURL\",alias,\"Expires\nat\"\r\n"+rows), o)
-	if err != nil || len(got) != 2 || got[0].Fault != nil || got[0].Line != 4 || got[0].Link.ExpiresAt.Year() != 2031 || got[1].Link.Alias != "b" {
-		t.Errorf("%v\n%s", err, showAll(got))
-	}
-}
-
 func TestHarmlessValues(t *testing.T) {
 	for _, pair := range [][2]string{
 		{"meta", `[{"name":"color","value":"red"}]`}, {"avg_visit_duration", "7"}, {"bot_clicks", "7"}, {"id", "7"}, {"lifetime_clicks", "7"}, {"Internal notes", "x"}, {"user_id", "u7"}, {"Notes", "expired, see https://c.test/"}, {"Anmerkung", "the same page as in https://c.test/"}, {"unique_clicks", "7"}, {"mobile_clicks", "7"},
@@ -163,6 +154,7 @@ func TestOutcomes(t *testing.T) {
 		{"url,Valid until\nhttps://a.test/,1814356800.0\n", Options{}, `"2027-06-30T12:00:00Z"`},
 		{"url,Valid from,Valid until\nhttps://a.test/,31.1.2035,31.1.2035\n", Options{}, `"expires_at":"2035-02-01T00:00:00Z","not_before":"2035-01-31T00:00:00Z"`},
 		{"url,Valid until\nhttps://a.test/,2035-01-31 00:00\n", Options{}, `"2035-01-31T00:00:00Z"`},
+		{"\"Long\nURL\",\"Expires\nat\"\r\nhttps://a.test/,2031-01-01\r\n", Options{}, "4 " + a + `,"expires_at":"2031-01-02T`},
 		{"url,Valid until\nhttps://a.test/,9999-12-31\n", Options{}, `"9999-12-31T00:00:00Z"`},
 
 		// Formulas that have failed

@@ -2,6 +2,7 @@ package linkfile
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -73,11 +74,8 @@ func (m *mapping) riskOf(name string) *risk {
 		return found
 	}
 	text := wordsOf(name)
-	for _, r := range risks {
-		if r.words.MatchString(text) {
-			found = r
-			break
-		}
+	if at := slices.IndexFunc(risks, func(r *risk) bool { return r.words.MatchString(text) }); at >= 0 {
+		found = risks[at]
 	}
 	if len(m.risks) < maxTallies && len(name) <= maxPath {
 		m.risks[name] = found
