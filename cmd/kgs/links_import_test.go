@@ -137,7 +137,9 @@ func TestImportTellsRowsApartByAllCells(t *testing.T) {
 	if again[0] != first[1] || again[1] != first[0] {
 		t.Errorf("%v, then %v", first, again)
 	}
-	links("", "export", cli.ExitOK, "exported 4 links")
+	keys("url,Seen\n@,0\n", "")
+	keys("url,Seen\n@,0\n", " --map Seen=visits")
+	links("", "export", cli.ExitOK, "exported 5 links")
 }
 
 func TestImportWithoutCodesCanBeUndone(t *testing.T) {

@@ -151,6 +151,7 @@ func TestOutcomes(t *testing.T) {
 		{"https://a.test/\nLinks\nhttps://b.test/\n", Options{}, "1 " + a + "}"},
 
 		// The last day
+		{a + `,"validUntil":"2035-01-31"}`, Options{}, `"2035-01-31T00:00:00Z"`},
 		{"url,Valid until\nhttps://a.test/,1814356800.0\n", Options{}, `"2027-06-30T12:00:00Z"`},
 		{"url,Valid from,Valid until\nhttps://a.test/,31.1.2035,31.1.2035\n", Options{}, `"expires_at":"2035-02-01T00:00:00Z","not_before":"2035-01-31T00:00:00Z"`},
 		{"url,Valid until\nhttps://a.test/,2035-01-31 00:00\n", Options{}, `"2035-01-31T00:00:00Z"`},

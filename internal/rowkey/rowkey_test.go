@@ -25,3 +25,10 @@ func TestRowKeys(t *testing.T) {
 		t.Errorf("%d rows in memory", len(keys.seen))
 	}
 }
+
+// A row keeps its link if an older command uses its former key afterwards.
+func TestChoosePrefersTheWholeRow(t *testing.T) {
+	if got := Choose("kgs-row:former:whole@abc", func(string) bool { return true }); got != "whole@abc" {
+		t.Error(got)
+	}
+}
