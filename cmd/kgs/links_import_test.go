@@ -139,6 +139,7 @@ func TestImportTellsRowsApartByAllCells(t *testing.T) {
 	}
 	keys("url,Seen\n@,0\n", "")
 	keys("url,Seen\n@,0\n", " --map Seen=visits")
+	links("url,Seen,Clicks\nhttps://a.example/,0,7\n", "import -", cli.ExitServer, "with other values")
 	links("", "export", cli.ExitOK, "exported 5 links")
 }
 
