@@ -72,3 +72,32 @@ func (m *Machine) IsRedeemable(space string) bool {
 	lengths := m.keys.Published().Lengths[space]
 	return lengths != nil && lengths[0].Redeemable
 }
+
+// IsRestricted reports whether a key space is only for admins and for the tokens that are limited to it.
+func (m *Machine) IsRestricted(space string) (bool, error) {
+	lengths, err := m.publishedLengths(space)
+	return err == nil && lengths[len(lengths)-1].Restricted, err
+}
+
+// RespellCode returns a typed text in the spelling of a key space, and whether it then has the form of a code.
+func (m *Machine) RespellCode(space, text string) (string, bool) {
+	return codes.Respell(m.keys.Published().Lengths[space], text)
+}
+
+// HasRedeemed reports whether a reference has redeemed the code that a text means, even if that was undone.
+func (m *Machine) HasRedeemed(space, text, reference string) (bool, error) {
+	lengths, err := m.publishedLengths(space)
+	if err != nil {
+		return false, err
+	}
+	return codes.NewReader(m.db, lengths).HasRedeemed(text, reference)
+}
+
+// ValidShare returns an upper bound of the chance that a guessed code is valid.
+func (m *Machine) ValidShare(space string) (float64, error) {
+	lengths, err := m.publishedLengths(space)
+	if err != nil {
+		return 0, err
+	}
+	return codes.NewReader(m.db, lengths).ValidShare()
+}

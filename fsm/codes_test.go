@@ -276,3 +276,16 @@ func BenchmarkApplyRedemptions(b *testing.B) {
 		})
 	}
 }
+
+func TestRefusalOfACodeOutlastsAnUpgrade(t *testing.T) {
+	d := formed(t, 11, testInit())
+	d.ok(createKeyspace(gifts))
+	code := d.gifts(1)[0]
+	d.ok(redeem(code, "first"))
+	late := redeem(code, "second")
+	late.Idempotency = &pb.IdempotencyKey{Key: "k", Fingerprint: []byte{1}}
+	equal(t, d.do(late).Code, pb.Code_CODE_REDEEMED)
+	d.ok(undo(code, "first"))
+	d.ok(raise(Version))
+	d.refused(pb.Code_CODE_REDEEMED, late)
+}

@@ -59,6 +59,12 @@ func (w *world) codeCommand() *pb.Command {
 		id := pick(w, slices.Sorted(maps.Keys(known.Takes)), "revoked take")
 		return cmd(&pb.RevokeTake{Keyspace: space, Take: id + uint64(w.draw(4, "no such take")/3), As: w.owner()})
 	case 6, 7:
+		if w.model.State.Version >= 12 && w.chance(3, "rights") {
+			return pick(w, []*pb.Command{
+				cmd(&pb.UpdateKeyspace{Keyspace: space, Restricted: new(w.chance(2, "restricted"))}),
+				cmd(&pb.CreateToken{Id: w.tokenID(), Hash: make([]byte, 32), Role: pb.Role(1 + w.draw(2, "role")), Keyspace: space, Checkout: true}),
+			}, "restriction")
+		}
 		return acceptLoss(space)
 	case 8, 9:
 		return pick(w, []*pb.Command{

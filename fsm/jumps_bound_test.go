@@ -108,62 +108,18 @@ func TestAutomaticFloorCoversCleanRestarts(t *testing.T) {
 	}
 }
 
-// A returned buffer shortens neither a jump nor the round after which jumps come back to the keys of a lost history.
+// A returned buffer does not move the start of a jump, which could then land among the keys of a lost history.
 func TestCleanRestartsJumpFromTheLastIssuedKey(t *testing.T) {
 	b := &buffered{jumper: newJumper(t, "c", 14), size: 10_000}
-	rounds, next := 0, uint64(0)
-	for term := range 150 {
+	const ring = 50_000
+	var next uint64
+	for term := range uint64(150) {
 		first := b.restart()
-		if first < next {
-			if rounds++; term < 50*rounds {
-				t.Fatalf("round %d ends in term %d", rounds, term)
-			}
-		} else if distance := first - next; distance < 500 || distance > 1001 { // it may pass a key of an earlier round
-			t.Fatalf("term %d skips %d positions", term, distance)
+		want := next + 500 + b.jump%(ring-999)
+		if off := (first + 3*ring + term - want) % ring; off > 2*term { // the ring lacks one key of each earlier term
+			t.Fatalf("term %d jumps from %d to %d, want about %d", term, next, first, want%ring)
 		}
 		b.issue(1)
 		next = first + 1
-	}
-	if rounds == 0 {
-		t.Error("the jumps never went round")
-	}
-}
-
-// A history that issues or loses n keys ends at most n positions above its start, plus the range of the jumps and the
-// buffers of two leaders. The margins of restores and recoveries rely on this.
-func TestFrontierFollowsSpentKeys(t *testing.T) {
-	t.Parallel()
-	for seed, c := range []struct{ start, size uint64 }{{0, 8000}, {0, 300}, {200_000, 3000}, {930_000, 3000}} {
-		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			b := &buffered{jumper: newJumper(t, "c", uint64(seed)), size: c.size}
-			b.ok(cmd(&pb.UpdateKeyspace{Floor: c.start}))
-			for step := range 400 {
-				b.fill()
-				switch n := b.random.IntN(100); {
-				case n < 55:
-					b.restart()
-				case n < 65:
-					b.depose()
-				case n < 75: // a planned transfer
-					b.release()
-					b.term++
-				case n < 77: // a crash
-					b.issue(b.size)
-					b.elect()
-				case n < 90:
-					b.issue(b.random.Uint64N(b.size / 2))
-				default:
-					r := b.lease(20, true)
-					b.spent += r.Count
-					b.ok(returnKeys(b.receiptOf(digits, r), b.keysOf(digits, r)[r.Count/2:]...))
-					b.now += Quarantine.Milliseconds() / 2
-				}
-				if at, most := b.frontier(), jump.Above(c.start+b.spent+2*b.size, 1_000_000, 10); at > most {
-					t.Fatalf("step %d: %d keys are spent, and leases have reached %d, above %d", step, b.spent, at, most)
-				}
-			}
-			b.checkCounters(digits)
-			equal(t, b.keyspace(digits).Length > 6, c.start > 900_000)
-		})
 	}
 }

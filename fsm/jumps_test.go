@@ -72,17 +72,14 @@ func recoverJumps() *pb.Command {
 func TestOnlyANewNumberJumps(t *testing.T) {
 	j := newJumper(t, "c", 1)
 	j.ok(createKeyspace(vouchers))
+	j.jump = 30_000
 	first := j.take(digits, 10).Grants[0].From
-	if first < 500 || first > 1000 {
-		t.Fatalf("the first jump went to %d", first)
-	}
+	equal(t, first, uint64(30_500))
 	j.term++ // a planned transfer
 	j.reopen()
 	equal(t, j.take(digits, 10).Grants[0].From, first+10)
-	j.elect()
-	if distance := j.take(digits, 10).Grants[0].From - first - 20; distance < 500 || distance > 1000 {
-		t.Errorf("the second jump had %d positions", distance)
-	}
+	j.term, j.jump = j.term+1, 100
+	equal(t, j.take(digits, 10).Grants[0].From, first+20+600)
 	equal(t, j.state(digits, j.key(digits, first+20)), "unused")
 	equal(t, j.keyspace(digits).Used, uint64(30))
 	equal(t, j.keyspace(vouchers.Name).HighWaterMark, uint64(0))

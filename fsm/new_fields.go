@@ -83,3 +83,9 @@ func usesCodes(cmd *pb.Command) bool {
 	}
 	return false
 }
+
+// usesRestrictions is like usesCodes for cmdset.Restrictions.
+func usesRestrictions(cmd *pb.Command) bool {
+	update := cmd.GetUpdateKeyspace()
+	return update != nil && update.Restricted != nil || cmd.GetCreateToken().GetCheckout()
+}

@@ -72,7 +72,7 @@ func TestRestoreGivesEveryTableItsFate(t *testing.T) {
 		before := d.allRows()
 		d.ok(complete)
 		for table, after := range d.allRows() {
-			if maps.Equal(backed[table], before[table]) {
+			if maps.Equal(backed[table], before[table]) && table != store.HeldKeys { // only restores write it
 				t.Fatalf("the test does not change %s", table)
 			}
 			var ok bool

@@ -123,7 +123,6 @@ func TestRestoreBurnsKeys(t *testing.T) {
 		for _, key := range d.keysOf(digits, lease)[:3] {
 			equal(t, d.state(digits, key), "BLOCKED")
 			d.refused(pb.Code_NOT_RETURNABLE, returnKeys(receipt, key))
-			d.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, key))
 			d.refused(pb.Code_ALIAS_TAKEN, alias(key))
 		}
 		d.refused(pb.Code_GENERATED_KEY_BOUND, d.generated(digits, lease.Grants[0].Lease, lease.Grants[0].From))
@@ -131,6 +130,7 @@ func TestRestoreBurnsKeys(t *testing.T) {
 		equal(t, release.Count, uint64(0))
 	}
 	equal(t, d.state(digits, unusedThen), "BLOCKED")
+	d.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, high))
 	equal(t, d.state(digits, high), "BLOCKED")
 	d.refused(pb.Code_ALIAS_TAKEN, alias(high))
 	equal(t, d.state(digits, d.key(digits, 500_000)), "ALIAS") // the backup contains its link

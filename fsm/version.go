@@ -34,6 +34,9 @@ func Needs(cmd *pb.Command) uint32 {
 		}
 		return cmdset.First
 	}
+	if usesRestrictions(cmd) {
+		return cmdset.Restrictions
+	}
 	if usesPause(cmd) {
 		return cmdset.PausedLinks
 	}
@@ -153,6 +156,8 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row.GetRestricted():
+		return cmdset.Restrictions
 	case row.GetRedeemable():
 		return cmdset.RedeemableCodes
 	case row.GetFloorAliases() != 0:

@@ -34,9 +34,10 @@ const (
 	Certificates
 	Codes
 	VisitArchive
+	HeldKeys
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = VisitArchive
+	lastTable       = HeldKeys
 )
 
 var tableNames = [...]string{
@@ -68,6 +69,7 @@ var tableNames = [...]string{
 	Certificates:      "certificates",
 	Codes:             "codes",
 	VisitArchive:      "visit_archive",
+	HeldKeys:          "held_keys",
 }
 
 func (t Table) String() string {

@@ -3395,6 +3395,7 @@ type CreateToken struct {
 	// As in Token.
 	MaxLinks      uint64 `protobuf:"varint,6,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
 	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
+	Checkout      bool   `protobuf:"varint,121,opt,name=checkout,proto3" json:"checkout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3490,6 +3491,13 @@ func (x *CreateToken) GetDomain() string {
 		return x.Domain
 	}
 	return ""
+}
+
+func (x *CreateToken) GetCheckout() bool {
+	if x != nil {
+		return x.Checkout
+	}
+	return false
 }
 
 type RevokeToken struct {
@@ -3911,7 +3919,8 @@ type UpdateKeyspace struct {
 	// No position below this one is issued from now on; 0 if unset.
 	Floor uint64 `protobuf:"varint,4,opt,name=floor,proto3" json:"floor,omitempty"`
 	// Clears CodeSpace.redemptions_lost.
-	AcceptLostRedemptions bool `protobuf:"varint,120,opt,name=accept_lost_redemptions,json=acceptLostRedemptions,proto3" json:"accept_lost_redemptions,omitempty"`
+	AcceptLostRedemptions bool  `protobuf:"varint,120,opt,name=accept_lost_redemptions,json=acceptLostRedemptions,proto3" json:"accept_lost_redemptions,omitempty"`
+	Restricted            *bool `protobuf:"varint,121,opt,name=restricted,proto3,oneof" json:"restricted,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -3977,6 +3986,13 @@ func (x *UpdateKeyspace) GetFloor() uint64 {
 func (x *UpdateKeyspace) GetAcceptLostRedemptions() bool {
 	if x != nil {
 		return x.AcceptLostRedemptions
+	}
+	return false
+}
+
+func (x *UpdateKeyspace) GetRestricted() bool {
+	if x != nil && x.Restricted != nil {
+		return *x.Restricted
 	}
 	return false
 }
@@ -4710,7 +4726,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"?\n" +
 	"\x05Floor\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\x04R\bposition\"\xe7\x01\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\"\x83\x02\n" +
 	"\vCreateToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x12\n" +
@@ -4720,7 +4736,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x06person\x18\x8c\x01 \x01(\tR\x06person\x12\x10\n" +
 	"\x03ttl\x18\x05 \x01(\x03R\x03ttl\x12\x1b\n" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
-	"\x06domain\x18P \x01(\tR\x06domain\"\x1d\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
+	"\bcheckout\x18y \x01(\bR\bcheckout\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\xf9\x01\n" +
 	"\x0eRecoverCluster\x12$\n" +
@@ -4747,15 +4764,19 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGrowKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1f\n" +
 	"\vfrom_length\x18\x02 \x01(\rR\n" +
-	"fromLength\"\xde\x01\n" +
+	"fromLength\"\x92\x02\n" +
 	"\x0eUpdateKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x17\n" +
 	"\x04grow\x18\x02 \x01(\bH\x00R\x04grow\x88\x01\x01\x12,\n" +
 	"\x0frequire_receipt\x18\x03 \x01(\bH\x01R\x0erequireReceipt\x88\x01\x01\x12\x14\n" +
 	"\x05floor\x18\x04 \x01(\x04R\x05floor\x126\n" +
-	"\x17accept_lost_redemptions\x18x \x01(\bR\x15acceptLostRedemptionsB\a\n" +
+	"\x17accept_lost_redemptions\x18x \x01(\bR\x15acceptLostRedemptions\x12#\n" +
+	"\n" +
+	"restricted\x18y \x01(\bH\x02R\n" +
+	"restricted\x88\x01\x01B\a\n" +
 	"\x05_growB\x12\n" +
-	"\x10_require_receipt\"]\n" +
+	"\x10_require_receiptB\r\n" +
+	"\v_restricted\"]\n" +
 	"\x05Grant\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +

@@ -251,7 +251,9 @@ type Keyspace struct {
 	// Number of aliases that floors add: the most that lay above the high-water mark when keys were burned.
 	FloorAliases uint64 `protobuf:"varint,31,opt,name=floor_aliases,json=floorAliases,proto3" json:"floor_aliases,omitempty"`
 	// The keys are codes: only TakeCodes issues them, and they have nothing to do with links and aliases.
-	Redeemable    bool `protobuf:"varint,120,opt,name=redeemable,proto3" json:"redeemable,omitempty"`
+	Redeemable bool `protobuf:"varint,120,opt,name=redeemable,proto3" json:"redeemable,omitempty"`
+	// Front ends admit only admins, and tokens that are limited to the key space. The row of the last length decides.
+	Restricted    bool `protobuf:"varint,121,opt,name=restricted,proto3" json:"restricted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -506,6 +508,13 @@ func (x *Keyspace) GetFloorAliases() uint64 {
 func (x *Keyspace) GetRedeemable() bool {
 	if x != nil {
 		return x.Redeemable
+	}
+	return false
+}
+
+func (x *Keyspace) GetRestricted() bool {
+	if x != nil {
+		return x.Restricted
 	}
 	return false
 }
@@ -1421,7 +1430,9 @@ type Token struct {
 	// The only key space that the token can use; "" means all. A token with one cannot use links.
 	Keyspace string `protobuf:"bytes,120,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	// The only domain whose links the token can read and change; "" means all.
-	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
+	Domain string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
+	// The token can only verify, redeem and undo the codes of its key space.
+	Checkout      bool `protobuf:"varint,121,opt,name=checkout,proto3" json:"checkout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1517,6 +1528,13 @@ func (x *Token) GetDomain() string {
 		return x.Domain
 	}
 	return ""
+}
+
+func (x *Token) GetCheckout() bool {
+	if x != nil {
+		return x.Checkout
+	}
+	return false
 }
 
 // ClusterState is the row with the machine's own state in the table meta.
@@ -2386,7 +2404,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\xdc\a\n" +
+	"kgs.fsm.v1\"\xfc\a\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2426,7 +2444,10 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\rfloor_aliases\x18\x1f \x01(\x04R\ffloorAliases\x12\x1e\n" +
 	"\n" +
 	"redeemable\x18x \x01(\bR\n" +
-	"redeemable\"-\n" +
+	"redeemable\x12\x1e\n" +
+	"\n" +
+	"restricted\x18y \x01(\bR\n" +
+	"restricted\"-\n" +
 	"\x04Seal\x12\v\n" +
 	"\aNO_SEAL\x10\x00\x12\n" +
 	"\n" +
@@ -2533,7 +2554,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x1b\n" +
 	"\tnon_voter\x18\x05 \x01(\bR\bnonVoter\x12\x18\n" +
 	"\aremoved\x18\x06 \x01(\bR\aremoved\x12\x16\n" +
-	"\x06barred\x18\a \x01(\bR\x06barred\"\xfd\x01\n" +
+	"\x06barred\x18\a \x01(\bR\x06barred\"\x99\x02\n" +
 	"\x05Token\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
@@ -2545,7 +2566,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x1b\n" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x1a\n" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
-	"\x06domain\x18P \x01(\tR\x06domain\"\xaf\x05\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\x12\x1a\n" +
+	"\bcheckout\x18y \x01(\bR\bcheckout\"\xaf\x05\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +

@@ -185,6 +185,7 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 		return code(pb.Code_CODE_NOT_ISSUED)
 	}
 	change, r := &pb.CodeChange{Code: key, Take: take.Id, Label: take.Label}, c.Redemptions[key][op.Reference]
+	done := map[pb.ChangeCode_Action]bool{pb.ChangeCode_REDEEM: r != nil, pb.ChangeCode_UNDO: r.GetUndoneAt() != 0, pb.ChangeCode_REVOKE: c.Revoked[key]}
 	switch why := c.Refusal(key, m.State.Clock); {
 	case op.Action == pb.ChangeCode_REVOKE:
 		if take.RevokedAt == 0 {
@@ -207,7 +208,7 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 		change.Time, change.UsesLeft = now, c.usesLeft(key)-1
 		c.put(key, op.Reference, &pb.Redemption{Time: now, UsesLeft: change.UsesLeft})
 	}
-	return &pb.Result{CodeChange: change}
+	return &pb.Result{CodeChange: change, Replayed: m.since(12) && done[op.Action]}
 }
 
 func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {

@@ -84,6 +84,9 @@ func diffSpace(got, want *Space) error {
 	if !slices.Equal(got.returned, want.returned) {
 		return fmt.Errorf("%s: in quarantine %v, want %v", want.Row.Name, got.returned, want.returned)
 	}
+	if !slices.Equal(got.held, want.held) {
+		return fmt.Errorf("%s: held %v, want %v", want.Row.Name, got.held, want.held)
+	}
 	if !slices.Equal(got.skipped, want.skipped) {
 		return fmt.Errorf("%s: other positions are skipped: %d, want %d", want.Row.Name, len(got.skipped), len(want.skipped))
 	}

@@ -35,13 +35,18 @@ func (s *Space) jump(random, term uint64, version uint32) {
 	}
 	row.Jump = random
 	most := min(size/1000, maxJump)
+	least := most / 2
+	if version >= 12 {
+		most = jumpRange(size) - least
+	}
 	if aliases := row.Unused + row.Used - row.HighWaterMark; aliases > maxJumpAliases {
 		most = min(most, (size-row.HighWaterMark)/aliases*maxJumpAliases)
+		least = min(least, most/2)
 	}
 	if ring := s.ring(version); len(ring) > 0 {
 		at, _ := slices.BinarySearch(ring, row.Reached)
 		length := uint64(len(ring))
-		distance := (most/2 + random%(most-most/2+1)) % length
+		distance := (least + random%(most-least+1)) % length
 		start, passed := row.Reached, distance
 		if uint64(at)+distance >= length {
 			start, passed = 0, (uint64(at)+distance)%length

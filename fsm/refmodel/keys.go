@@ -33,6 +33,7 @@ type Space struct {
 	rows     []*pb.Used
 	first    uint64        // no position below this one is unused
 	skipped  []uint64      // positions that jumps have passed and that were never leased, in ascending order
+	held     []heldRun     // in ascending order
 	returned []returnedRun // in the order in which their quarantine ends
 }
 

@@ -47,7 +47,7 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
 	row := &pb.Keyspace{Name: name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-		PermutationKey: given.PermutationKey, Id: m.State.NextKeyspace, CreatedAt: m.State.Clock, Grow: given.Grow, CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable}
+		PermutationKey: given.PermutationKey, Id: m.State.NextKeyspace, CreatedAt: m.State.Clock, Grow: given.Grow, CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable, Restricted: given.Restricted}
 	words, err := keyspace.CleanBlocklist(described(row), given.Blocklist)
 	if described(row).Validate() != nil || err != nil {
 		return code(pb.Code_INVALID_KEYSPACE)
@@ -55,7 +55,7 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	row.Blocklist = words
 	if all := m.Lengths(name); len(all) > 0 {
 		old, last := all[0].Row, m.Space(name).Row
-		if described(old) != described(row) || !slices.Equal(old.Blocklist, words) || row.Grow != nil && row.GetGrow() != mayGrow(last) || row.RequireReceipt && !last.RequireReceipt || row.Redeemable != old.Redeemable {
+		if described(old) != described(row) || !slices.Equal(old.Blocklist, words) || row.Grow != nil && row.GetGrow() != mayGrow(last) || row.RequireReceipt && !last.RequireReceipt || row.Restricted && !last.Restricted || row.Redeemable != old.Redeemable {
 			return code(pb.Code_KEYSPACE_EXISTS)
 		}
 		mark := last.HighWaterMark + last.NextBurned
@@ -144,7 +144,7 @@ func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 	mac := hmac.New(sha256.New, s.Row.PermutationKey)
 	mac.Write([]byte("one character more"))
 	row := &pb.Keyspace{Name: s.Row.Name, Alphabet: s.Row.Alphabet, Length: s.Row.Length + 1, Prefix: s.Row.Prefix, Check: s.Row.Check,
-		Blocklist: s.Row.Blocklist, Grow: s.Row.Grow, CaseInsensitive: s.Row.CaseInsensitive, RequireReceipt: s.Row.RequireReceipt, Redeemable: s.Row.Redeemable, PermutationKey: mac.Sum(nil)}
+		Blocklist: s.Row.Blocklist, Grow: s.Row.Grow, CaseInsensitive: s.Row.CaseInsensitive, RequireReceipt: s.Row.RequireReceipt, Redeemable: s.Row.Redeemable, Restricted: s.Row.Restricted, PermutationKey: mac.Sum(nil)}
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
 	if err != nil {
 		return nil, pb.Code_INVALID_KEYSPACE
@@ -171,6 +171,9 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	}
 	if op.RequireReceipt != nil {
 		s.Row.RequireReceipt = *op.RequireReceipt
+	}
+	if op.Restricted != nil {
+		s.Row.Restricted = *op.Restricted
 	}
 	if op.AcceptLostRedemptions && s.Row.Redeemable {
 		m.codesOf(s.Row.Name).Suspended = false

@@ -247,10 +247,10 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 	switch {
 	case !ok:
 		return pb.Code_NOT_IN_KEYSPACE
-	case s.Used(pos) == nil || s.Used(pos).Purpose != pb.Purpose_LEASE:
+	case s.taken(pos) == nil || s.taken(pos).Purpose != pb.Purpose_LEASE:
 		return pb.Code_KEY_NOT_TAKEN
 	}
-	switch u := s.Used(pos); {
+	switch u := s.taken(pos); {
 	case u.Term == m.term && u.Index > op.BufferedTo && !u.Direct:
 		return pb.Code_KEY_NOT_TAKEN
 	case len(op.Receipt) == 0 && m.Space(s.Row.Name).Row.RequireReceipt:
@@ -269,7 +269,7 @@ func (m *Model) proves(op *pb.CreateLink, s *Space, pos uint64) bool {
 	if !ok {
 		id, grants, ok = m.openReceiptOf(op.Link.Owner, op.Receipt)
 	}
-	return ok && id == uint64(s.Row.Id) && grantedTo(grants, pos, s.Used(pos))
+	return ok && id == uint64(s.Row.Id) && grantedTo(grants, pos, s.taken(pos))
 }
 
 func (m *Model) checkGenerated(space string, g *pb.GeneratedKey) pb.Code {

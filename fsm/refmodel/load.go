@@ -28,7 +28,7 @@ type State interface {
 func Load(rows State) (*Model, error) {
 	l := loader{Model: New(), rows: rows}
 	l.Model.index, l.Model.term = rows.Applied().Index, rows.Applied().Term
-	for _, part := range []func() error{l.state, l.spaces, l.used, l.unused, l.skipped, l.quarantine, l.codes, l.links, l.domains, l.certificates, l.tags, l.urls, l.expiries, l.visits, l.timelines, l.visitJournal, l.lists, l.owners, l.nodes, l.tokens, l.sessions, l.records, l.staged} {
+	for _, part := range []func() error{l.state, l.spaces, l.used, l.unused, l.skipped, l.held, l.quarantine, l.codes, l.links, l.domains, l.certificates, l.tags, l.urls, l.expiries, l.visits, l.timelines, l.visitJournal, l.lists, l.owners, l.nodes, l.tokens, l.sessions, l.records, l.staged} {
 		if err := part(); err != nil {
 			return nil, err
 		}

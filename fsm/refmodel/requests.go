@@ -2,6 +2,7 @@ package refmodel
 
 import (
 	"cmp"
+	"encoding/hex"
 	"maps"
 	"slices"
 
@@ -130,6 +131,9 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 		return m.execute(c)
 	}
 	key, session, seq := c.Idempotency.Key, c.Request.GetSession(), c.Request.GetSeq()
+	if old := m.Records[key]; m.since(12) && c.GetChangeCode() != nil && (old == nil || old.Print != string(c.Idempotency.Fingerprint)) {
+		key += "\x02" + hex.EncodeToString(c.Idempotency.Fingerprint)
+	}
 	if old := m.Records[key]; old != nil && m.since(3) &&
 		(old.Expires <= max(m.now(), m.sweepBy()) || len(old.Result.Grants) > 0 && old.Result.Index <= m.State.ReissuedTo) {
 		delete(m.Records, key)

@@ -199,6 +199,9 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			mark = min(mark, size)
 		}
 		burnt := m.burn(s, theirs, mark)
+		if m.since(12) && !adopts && !ahead {
+			burnt.holdLeases(s)
+		}
 		trusted := !adopts && !ahead && !auto && floorOf(s, op.Floor, op.Floors) == 0 && theirs.Row.LeasedTo <= s.Row.LeasedTo
 		if m.Job() != nil && op.Jumps && trusted && (burnt.Row.ClaimFrom == "" || (&Model{Spaces: spaces}).Space(s.Row.Name) == s) {
 			burnt.spare(s, theirs)

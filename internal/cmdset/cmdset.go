@@ -124,5 +124,13 @@ const (
 	SumBacklogs  = 12 // changes of sums wait in backlogs, and lists are built before sums
 )
 
+// The changes of version 12 to keys and codes.
+const (
+	Restrictions = 12 // restricted key spaces, and tokens for checkouts
+	WideJumps    = 12 // a jump lands anywhere in its ring
+	HeldKeys     = 12 // taken keys can still get links after a restore of the cluster's own backup
+	CodeReplays  = 12 // a retried change of a code is a replay, whatever else has used its idempotency key
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -20,6 +20,7 @@ type keyState struct {
 	phase   phase
 	receipt string // of the lease
 	alias   bool   // bound as an alias, or burned: not a key that was leased
+	blocked bool   // by a restore; only the replay knows whether that has kept its lease
 	url     string
 	free    time.Duration // when a key that was returned may be leased again
 	logged  int           // steps so far whose place in the log is known
@@ -50,7 +51,7 @@ func (s keyState) String() string {
 }
 
 func (s keyState) binds(alias bool, url string) keyState {
-	return keyState{phase: bound, alias: alias, url: url}
+	return keyState{phase: bound, alias: alias, url: url, blocked: s.blocked}
 }
 
 // apply is one step of the model: false if the request cannot have seen in this
@@ -80,18 +81,20 @@ func (s keyState) apply(e step, isKey bool) (ok bool, next keyState) {
 }
 
 // restored is the state after a restore: the backup's link; else, if anything has
-// ever been done with the name, it is burned, as if a link had been deleted. No
-// key can be bound or returned that was taken before.
-func (s keyState) restored(file string) (bool, keyState) {
+// ever been done with the name, it is burned, as if a link had been deleted. A
+// key that was taken before cannot be returned, but may get its first link.
+func (s keyState) restored(e step) (bool, keyState) {
 	for b := s.saved; b != nil; b = b.before {
 		switch {
-		case b.file != file:
+		case b.file != e.File:
 		case b.state.phase == bound:
-			return true, s.binds(true, b.state.url)
+			return true, keyState{phase: bound, alias: b.state.alias, url: b.state.url, blocked: true}
 		case b.state.phase == free && s.phase == free:
 			return true, s
+		case b.state.phase != deleted && (s.phase == leased || s.phase == returned && s.free <= e.Return):
+			return true, keyState{phase: leased, blocked: true}
 		default:
-			return true, keyState{phase: deleted, alias: true}
+			return true, keyState{phase: deleted, alias: s.alias || s.phase == returned, blocked: true}
 		}
 	}
 	return false, s
@@ -124,11 +127,11 @@ func (s keyState) accepts(e step) (bool, keyState) {
 	case Update:
 		return s.phase == bound, s.binds(s.alias, e.URL)
 	case Delete:
-		return s.phase == bound, keyState{phase: deleted, alias: s.alias}
+		return s.phase == bound, keyState{phase: deleted, alias: s.alias, blocked: s.blocked}
 	case Backup:
 		return true, s
 	case Restore:
-		return s.restored(e.File)
+		return s.restored(e)
 	case Recover:
 		return true, s.recovered(len(e.GotKeys) > 0)
 	default: // Return
@@ -143,7 +146,7 @@ func (s keyState) refuses(e *effect, isKey bool) bool {
 	case "alias_taken":
 		return s.phase != free || isKey
 	case "key_not_taken":
-		return !(s.phase == leased || linked && !s.alias)
+		return s.blocked || !(s.phase == leased || linked && !s.alias)
 	case "key_bound":
 		return linked && !s.alias
 	case "not_returnable": // of several keys another one may be the reason

@@ -120,7 +120,7 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 	next := &pb.Keyspace{
 		Name: row.Name, Alphabet: row.Alphabet, Length: row.Length + 1, Prefix: row.Prefix, Check: row.Check,
 		PermutationKey: spacerow.NextPermutationKey(row.PermutationKey), Blocklist: row.Blocklist, Grow: row.Grow,
-		CaseInsensitive: row.CaseInsensitive, RequireReceipt: row.RequireReceipt, Redeemable: row.Redeemable,
+		CaseInsensitive: row.CaseInsensitive, RequireReceipt: row.RequireReceipt, Redeemable: row.Redeemable, Restricted: row.Restricted,
 	}
 	BeginAt(next, row.NextBurned)
 	next.ClaimFrom = spacerow.ClaimStart(next)

@@ -82,6 +82,7 @@ type Redemption struct {
 
 // Verify returns the state of the code that a text means. Expiry is judged by the machine's clock.
 func (r Reader) Verify(text string) (s State, err error) {
+	text, _ = Respell(r.lengths, text)
 	at, code, refused := locate(r.lengths, text)
 	if refused != nil {
 		return State{Code: code, Refusal: refused.Code}, nil
@@ -111,6 +112,27 @@ func (r Reader) Verify(text string) (s State, err error) {
 	})
 	slices.SortStableFunc(s.Redemptions, func(a, b Redemption) int { return cmp.Compare(a.Time, b.Time) })
 	return s, err
+}
+
+// HasRedeemed reports whether a reference has redeemed the code that a text means, even if that was undone.
+func (r Reader) HasRedeemed(text, reference string) (bool, error) {
+	text, _ = Respell(r.lengths, text)
+	at, _, refused := locate(r.lengths, text)
+	if refused != nil {
+		return false, nil
+	}
+	row := &pb.Redemption{}
+	err := schema.GetRow(r.db, store.Codes, at.redemptionKey(reference), row)
+	return row.Time != 0, err
+}
+
+// ValidShare returns an upper bound of the chance that a guessed code is valid. It counts expired codes too, and
+// assumes that all have the shortest length.
+func (r Reader) ValidShare() (float64, error) {
+	row, err := r.Space()
+	n := row.Counts
+	valid := n.GetIssued() - max(n.GetRedeemed(), n.GetRevoked()) // a code can be both
+	return min(1, float64(valid)/float64(r.lengths[0].Perm.Size())), err
 }
 
 // Query selects a page of a list.

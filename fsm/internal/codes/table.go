@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -142,6 +143,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 		return &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
 	change := &pb.CodeChange{Code: code, Take: c.take.Id, Label: c.take.Label}
+	replayed := t.tx.Uses(cmdset.CodeReplays) && t.isDone(op, c)
 	switch op.Action {
 	case pb.ChangeCode_REDEEM:
 		if why := t.redeem(op, c, change); why != pb.Code_OK {
@@ -152,7 +154,16 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	case pb.ChangeCode_REVOKE:
 		t.book.revoke(c)
 	}
-	return &pb.Result{CodeChange: change}
+	return &pb.Result{CodeChange: change, Replayed: replayed}
+}
+
+// isDone reports whether an earlier command has made this change.
+func (t *Table) isDone(op *pb.ChangeCode, c *issuedCode) bool {
+	if op.Action == pb.ChangeCode_REVOKE {
+		return c.use.Revoked
+	}
+	r := t.book.redemption(c, op.Reference)
+	return r != nil && (op.Action == pb.ChangeCode_REDEEM || r.UndoneAt != 0)
 }
 
 // redeem looks for the reference first, so that nothing that has happened since changes the answer to a repeat.

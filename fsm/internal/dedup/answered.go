@@ -37,6 +37,9 @@ func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, er
 	for i, cmd := range commands {
 		cmd = proto.CloneOf(cmd) // the answer to a creation is built in its command
 		if key := cmd.Idempotency; key != nil {
+			if key, err = recordKey(rows, state, cmd); err != nil {
+				return nil, err
+			}
 			record := &pb.IdempotencyRecord{}
 			if err = schema.ReadRow(rows, store.Idempotency, []byte(key.Key), record); err == nil && record.ExpiresAt != 0 && !isExpired(record, state, now) {
 				results[i], err = recordedAnswer(cmd, record)

@@ -34,10 +34,11 @@ const (
 
 // applyIdempotent applies cmd, unless its idempotency key has been used: then it returns the stored result.
 func (f *Filter) applyIdempotent(cmd *pb.Command) *pb.Result {
-	key := cmd.Idempotency
-	if key == nil {
+	if cmd.Idempotency == nil {
 		return f.stamped(f.execute(cmd))
 	}
+	key, err := recordKey(f.tx.Batch, f.tx.State, cmd)
+	f.tx.Fail(err)
 	record := &pb.IdempotencyRecord{}
 	found := f.tx.Get(store.Idempotency, []byte(key.Key), record)
 	if found && isExpired(record, f.tx.State, f.tx.Time) { // but not swept yet
@@ -64,7 +65,6 @@ func (f *Filter) applyIdempotent(cmd *pb.Command) *pb.Result {
 	if isCreation(cmd, result) {
 		stored = &pb.Result{Index: result.Index, Term: result.Term, Key: result.Key, Link: &pb.Link{CreatedAt: result.Link.CreatedAt}}
 	}
-	var err error
 	record.Result, err = schema.Marshal(stored)
 	f.tx.Fail(err)
 	record.Session, record.Seq = cmd.Request.GetSession(), cmd.Request.GetSeq()
@@ -73,6 +73,21 @@ func (f *Filter) applyIdempotent(cmd *pb.Command) *pb.Result {
 	f.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, []byte(key.Key)), nil)
 	f.tx.State.IdempotencyRecords++
 	return result
+}
+
+// recordKey returns the key of a command's record. A successful change of a code leaves none, so another request could
+// take its idempotency key, and its retry would be refused. Such changes therefore add their fingerprint to the key.
+func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb.IdempotencyKey, error) {
+	key := cmd.Idempotency
+	if cmd.GetChangeCode() == nil || cmdset.Of(state) < cmdset.CodeReplays {
+		return key, nil
+	}
+	old := &pb.IdempotencyRecord{} // from before the upgrade
+	err := schema.ReadRow(rows, store.Idempotency, []byte(key.Key), old)
+	if err != nil || old.ExpiresAt != 0 && bytes.Equal(old.Fingerprint, key.Fingerprint) {
+		return key, err
+	}
+	return &pb.IdempotencyKey{Key: fmt.Sprintf("%s\x02%x", key.Key, key.Fingerprint), Fingerprint: key.Fingerprint}, nil
 }
 
 // isExpired reports whether a record no longer answers a request that the leader has received at a time.

@@ -14,35 +14,48 @@ package jump
 import "math"
 
 const (
-	// A jump is at most 1/share of the positions, and at most maxDistance, so that recoveries cost a large key
+	// A step is 1/share of the positions, and at most maxStep, so that recoveries cost a large key
 	// space next to nothing.
-	share       = 1000
-	maxDistance = 1_000_000_000
-	// perRound is the least number of jumps that go once round a full ring.
+	share   = 1000
+	maxStep = 1_000_000_000
+	// perRound is the number of steps in a full ring.
 	perRound = 50
 	// maxAliases limits the expected number of aliases that one jump passes, because each costs a row.
 	maxAliases = 2048
 )
 
 // Range returns the number of positions in a full ring of a key space of this size.
-func Range(size uint64) uint64 { return perRound * longest(size) }
+func Range(size uint64) uint64 { return perRound * step(size) }
 
-func longest(size uint64) uint64 { return min(size/share, maxDistance) }
+func step(size uint64) uint64 { return min(size/share, maxStep) }
 
-// Distance turns a random number into the length of a jump: between a two-thousandth and a thousandth of size.
-// It is less if the ungenerated positions contain many aliases.
+// Distance turns a random number into the length of a jump. It reaches all of a full ring, except for a hundredth on
+// either side of its start: a history without an election has its keys there. It is less if the ungenerated positions
+// contain many aliases.
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
-	most := longest(size)
-	if aliases > maxAliases {
-		most = min(most, min(ungenerated/aliases, maxDistance)*maxAliases)
-	}
+	most := amongAliases(Range(size)-step(size)/2, ungenerated, aliases)
+	least := min(step(size), most) / 2
+	return least + random%(most-least+1)
+}
+
+// ShortDistance is Distance before version 12 of the command set: between half a step and a step.
+func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
+	most := amongAliases(step(size), ungenerated, aliases)
 	return most/2 + random%(most-most/2+1)
+}
+
+// amongAliases shortens a distance that would pass too many aliases.
+func amongAliases(distance, ungenerated, aliases uint64) uint64 {
+	if aliases <= maxAliases {
+		return distance
+	}
+	return min(distance, min(ungenerated/aliases, maxStep)*maxAliases)
 }
 
 // Above returns a floor plus the range of the length in which it lies. The floor counts from the first position
 // of a length with this size, and each further length has radix times as many.
 func Above(floor, size, radix uint64) uint64 {
-	for rest := floor; rest > size && longest(size) < maxDistance; size *= radix {
+	for rest := floor; rest > size && step(size) < maxStep; size *= radix {
 		rest -= size
 	}
 	return floor + min(Range(size), math.MaxUint64-floor)

@@ -13,13 +13,28 @@ const base62x6 = 56_800_235_584
 
 func TestDistance(t *testing.T) {
 	for _, c := range []struct{ size, aliases, least, most uint64 }{
+		{1_000_000, 0, 500, 49_500},
+		{base62x6, 1_000_000, 28_400_117, 116_326_400},
+		{base62x6, 30_000_000, 1_938_432, 3_876_864},
+		{1 << 63, 3000, 500_000_000, 49_500_000_000},
+	} {
+		for random, want := range map[uint64]uint64{0: c.least, c.most - c.least: c.most, c.most - c.least + 1: c.least} {
+			if got := Distance(random, c.size, c.size, c.aliases); got != want {
+				t.Errorf("%+v: %d gives %d, want %d", c, random, got, want)
+			}
+		}
+	}
+}
+
+func TestShortDistance(t *testing.T) {
+	for _, c := range []struct{ size, aliases, least, most uint64 }{
 		{1_000_000, 0, 500, 1000},
 		{base62x6, 1_000_000, 28_400_117, 56_800_235},
 		{base62x6, 30_000_000, 1_938_432, 3_876_864},
 		{1 << 63, 3000, 500_000_000, 1_000_000_000},
 	} {
 		for random, want := range map[uint64]uint64{0: c.least, c.most - c.least: c.most, c.most - c.least + 1: c.least} {
-			if got := Distance(random, c.size, c.size, c.aliases); got != want {
+			if got := ShortDistance(random, c.size, c.size, c.aliases); got != want {
 				t.Errorf("%+v: %d gives %d, want %d", c, random, got, want)
 			}
 		}

@@ -54,7 +54,7 @@ func (r Ring) Land(from, distance uint64) uint64 {
 func (r Ring) anywhere(distance, length uint64) uint64 {
 	if r.Free+distance >= length {
 		for lowest := range r.Runs(0) {
-			return lowest.From + 2*perRound*distance%length // distances differ by up to half the longest
+			return lowest.From + 2*perRound*distance%length // short distances differ by only half a step
 		}
 	}
 	return r.Frontier + distance

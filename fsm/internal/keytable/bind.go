@@ -49,6 +49,10 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	_, row, ok := t.used(s).Find(pos)
 	// The key may have been leased by this leader, but not have been in its buffer yet when it checked.
 	notIssued := ok && !row.Direct && row.Term == t.tx.Term && row.Index > op.BufferedTo
+	if ok && row.Purpose == pb.Purpose_BLOCKED {
+		row, ok = t.heldLease(s, pos)
+		notIssued = false // no buffer outlasts a restore
+	}
 	if !ok || row.Purpose != pb.Purpose_LEASE || notIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
@@ -60,6 +64,12 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	}
 	t.bind(s, pos, key)
 	return nil
+}
+
+// heldLease returns the lease that a position had when a restore blocked it, if the restore has kept it.
+func (t *Tables) heldLease(s *space, pos uint64) (*pb.Used, bool) {
+	run, row, ok := schema.UsedRow(t.tx.Batch.Floor(store.HeldKeys, schema.SpaceKey(s.row.Id), schema.PositionKey(s.row.Id, pos)))
+	return row, ok && run.Contains(pos)
 }
 
 // checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although the key space

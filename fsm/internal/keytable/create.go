@@ -33,7 +33,7 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	if lengths := t.lengths[row.Name]; lengths != nil {
 		old, last := lengths[0].row, lengths[len(lengths)-1].row
 		if !slices.Equal(old.Blocklist, row.Blocklist) || spacerow.Space(old) != spacerow.Space(row) || row.Grow != nil && *row.Grow != spacerow.Grows(last) ||
-			row.RequireReceipt && !last.RequireReceipt || row.Redeemable != old.Redeemable {
+			row.RequireReceipt && !last.RequireReceipt || row.Restricted && !last.Restricted || row.Redeemable != old.Redeemable {
 			return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it is another one", row.Name)
 		}
 		if t.tx.Uses(cmdset.RaisedFloors) && op.Floor > 0 {
@@ -123,7 +123,7 @@ func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	row := &pb.Keyspace{
 		Name: name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
 		PermutationKey: given.PermutationKey, Id: t.tx.State.NextKeyspace, CreatedAt: t.tx.State.Clock, Grow: given.Grow,
-		CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable,
+		CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable, Restricted: given.Restricted,
 	}
 	if err := spacerow.Space(row).Validate(); err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)

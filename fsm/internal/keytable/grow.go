@@ -68,6 +68,10 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 		s.row.Grow = op.Grow
 		s.dirty = true
 	}
+	if op.Restricted != nil {
+		s.row.Restricted, s.dirty = *op.Restricted, true
+		t.readers, t.tx.Unpublished = nil, true
+	}
 	if op.RequireReceipt != nil {
 		s.row.RequireReceipt = *op.RequireReceipt
 		s.dirty = true

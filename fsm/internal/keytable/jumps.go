@@ -36,8 +36,11 @@ func (t *Tables) jump(s *space, random uint64) {
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
-	size := s.perm.Size()
-	to := t.ring(s).Land(row.Reached, jump.Distance(random, size, size-row.HighWaterMark, spacerow.ClaimedAhead(row)))
+	size, distance := s.perm.Size(), jump.Distance
+	if !t.tx.Uses(cmdset.WideJumps) {
+		distance = jump.ShortDistance
+	}
+	to := t.ring(s).Land(row.Reached, distance(random, size, size-row.HighWaterMark, spacerow.ClaimedAhead(row)))
 	if to > row.LeasedTo {
 		t.generateUpTo(s, to)
 		run := keyspace.Run{From: row.LeasedTo, To: to}
@@ -57,8 +60,8 @@ func (t *Tables) ring(s *space) jump.Ring {
 	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: t.unused(s).From, MaxRuns: maxJumpRuns}
 }
 
-// rewind makes the next jump start at a buffer that its leader has returned, and not behind it. Otherwise a few
-// restarts would take the jumps round the ring of a small key space, and back to the keys of a lost history.
+// rewind makes the next jump start at a buffer that its leader has returned, and not behind it. Otherwise the
+// jump could land in that buffer, where a lost history has its keys.
 func (t *Tables) rewind(s *space, returned keyspace.Run) {
 	if t.tx.Uses(cmdset.JumpsAmongUnused) && returned.From >= s.row.Cursor {
 		s.row.Reached = min(s.row.Reached, returned.From)

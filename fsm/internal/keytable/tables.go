@@ -48,7 +48,7 @@ type space struct {
 }
 
 func (s *space) length() spacerow.Length {
-	return spacerow.Length{ID: s.row.Id, Perm: s.perm, Blocklist: s.list, Redeemable: s.row.Redeemable}
+	return spacerow.Length{ID: s.row.Id, Perm: s.perm, Blocklist: s.list, Redeemable: s.row.Redeemable, Restricted: s.row.Restricted}
 }
 
 // leaseRow is a row of used_keys in memory.

@@ -66,6 +66,10 @@ func (e *edit) burn(planned *plannedSpace) {
 func (e *edit) followUsed(t store.Table, key []byte) {
 	value, ok := e.now.rows.Get(t, key)
 	e.mergeUsed(key, value, ok)
+	if e.holds {
+		e.followRow(store.HeldKeys, key) // undoes holdLease
+		e.holdLease(key, value, ok)
+	}
 }
 
 // mergeUsed merges a current row of used_keys. Above the mark, a position that only this cluster uses is blocked.

@@ -23,6 +23,7 @@ type draft struct {
 	rows *store.Draft
 
 	undone  undone
+	holds   bool                    // see plan.keepsLeases
 	burned  map[uint32]*burnedSpace // by id
 	lost    uint64                  // links that exist now, but not after the restore
 	records uint64                  // idempotency records
@@ -40,7 +41,7 @@ type filler struct {
 
 // newDraft reads the rest of the backup, and merges the current state into it.
 func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
-	d := &draft{undone: p.selectUndone(), burned: map[uint32]*burnedSpace{}}
+	d := &draft{undone: p.selectUndone(), holds: p.keepsLeases(), burned: map[uint32]*burnedSpace{}}
 	d.rows, err = db.NewDraft(func(put putFunc) error {
 		f := &filler{d, p, put}
 		for _, t := range schema.Tables() {
@@ -84,6 +85,7 @@ func copyTable(from schema.Reader, t store.Table, put putFunc) (err error) {
 func (e *edit) addCurrent() {
 	e.now.rows.Scan(store.UsedKeys, nil, nil, func(key, value []byte) bool {
 		e.mergeUsed(key, value, true)
+		e.holdLease(key, value, true)
 		return e.ok()
 	})
 	e.now.rows.Scan(store.Links, nil, nil, func(key, value []byte) bool {
@@ -112,7 +114,7 @@ func (d *draft) update(p *plan, before schema.Reader, changes store.Changes) err
 	return errors.Join(err, before.Err())
 }
 
-// fits reports whether the plan undoes the same requests as the draft, and burns at least the same positions.
+// fits reports whether the plan undoes and keeps the same as the draft, and burns at least the same positions.
 func (d *draft) fits(p *plan) bool {
 	for id, has := range d.burned {
 		if !slices.ContainsFunc(p.spaces, func(s *plannedSpace) bool { return s.row.Id == id && s.row.HighWaterMark >= has.mark }) {
@@ -120,7 +122,7 @@ func (d *draft) fits(p *plan) bool {
 		}
 	}
 	u := p.selectUndone()
-	return u.adopted == d.undone.adopted && u.after == d.undone.after
+	return u.adopted == d.undone.adopted && u.after == d.undone.after && p.keepsLeases() == d.holds
 }
 
 // change burns the positions that the plan demands, calls merge, and completes the counts of the plan.

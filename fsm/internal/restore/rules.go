@@ -43,6 +43,7 @@ var ownRules = map[store.Table]rule{
 	store.UsedKeys:          {fill: (*filler).fillUsed, follow: (*edit).followUsed, finish: (*edit).unblockSpared},
 	store.UnusedKeys:        {finish: (*edit).finishSpared},
 	store.SkippedKeys:       {finish: (*edit).finishSpared},
+	store.HeldKeys:          {fill: (*filler).fillHeld}, // followUsed updates it too
 	store.Links:             {fill: (*filler).copyBackup, follow: (*edit).followLink},
 	store.VisitJournal:      {fill: (*filler).copyBackup, finish: (*edit).finishJournal},
 	store.Owners:            {fill: (*filler).fillOwners},

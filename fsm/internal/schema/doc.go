@@ -10,6 +10,7 @@
 //	staging             part (8 bytes)                                   a part of a backup
 //	keyspaces           id (4)                                           pb.Keyspace
 //	unused_keys         id, first position (8)                           end of the run (8)
+//	held_keys           id, first position                               pb.Used: a lease that a restore has blocked
 //	skipped_keys        id, first position                               end of the run
 //	used_keys           id, first position                               pb.Used
 //	quarantine          id, end of the quarantine (8), first position    end of the run

@@ -27,6 +27,7 @@ var fates = map[store.Table]Fate{
 	store.UsedKeys:    Merged,  // all positions below the mark are blocked; aliases stay
 	store.UnusedKeys:  Derived, // only skipped keys that nobody can have had
 	store.SkippedKeys: Derived, // the same
+	store.HeldKeys:    Derived, // the leases of the cluster, unless the backup is from another log
 	store.Quarantine:  Dropped, // returned keys are burned
 
 	store.Links:        Merged, // a link that only the cluster has leaves a tombstone

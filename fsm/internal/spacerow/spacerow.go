@@ -119,6 +119,7 @@ type Length struct {
 	Perm       *keyspace.Permutation
 	Blocklist  *keyspace.Blocklist
 	Redeemable bool
+	Restricted bool // the last length decides
 }
 
 // Redeemable returns the ids of the first lengths of the redeemable key spaces.

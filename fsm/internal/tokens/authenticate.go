@@ -32,6 +32,7 @@ type Bearer struct {
 	MaxLinks uint64  // 0 means no limit
 	Domain   string  // the only domain that the client may use; "" means all
 	Keyspace string  // the same for key spaces
+	Checkout bool    // the client may only verify, redeem and undo
 }
 
 // Authenticate returns the bearer of a token at a time in Unix milliseconds, or the zero Bearer if the
@@ -49,7 +50,7 @@ func (s *Set) Authenticate(text string, now int64) (b Bearer, known bool) {
 	if subtle.ConstantTimeCompare(row.Hash, hash[:]) == 0 || isExpired(row, now) {
 		return Bearer{}, true
 	}
-	return Bearer{row.Role, cmp.Or(row.Name, id), row.Person, row.MaxLinks, row.Domain, row.Keyspace}, true
+	return Bearer{row.Role, cmp.Or(row.Name, id), row.Person, row.MaxLinks, row.Domain, row.Keyspace, row.Checkout}, true
 }
 
 // Has reports whether the token with this id is valid at a time in Unix milliseconds.

@@ -78,6 +78,8 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 		return refusal.New(pb.Code_INVALID, "a session needs a name and a TTL, and its person has at most %d bytes", MaxName)
 	case op.Keyspace != "" && op.Role != pb.Role_READ && op.Role != pb.Role_KEYS:
 		return refusal.New(pb.Code_INVALID, "a token that is limited to a key space needs the role read or keys")
+	case op.Checkout && (op.Keyspace == "" || op.Role != pb.Role_KEYS):
+		return refusal.New(pb.Code_INVALID, "a token for a checkout needs a key space and the role keys")
 	case t.rows[op.Id] != nil:
 		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
 	}
@@ -87,7 +89,7 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 	if refused := t.makeRoom(op); refused != nil {
 		return refused
 	}
-	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: t.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain, Keyspace: op.Keyspace}
+	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: t.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain, Keyspace: op.Keyspace, Checkout: op.Checkout}
 	if row.Person = op.Person; isSession(row) {
 		t.sessions++
 	}

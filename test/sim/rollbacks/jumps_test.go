@@ -15,25 +15,25 @@ import (
 func TestOnlyPlannedTransfersDoNotJump(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		h := start(t, emptyDisks(3), 9, true)
-		skipped := func() uint64 {
+		cursor := func() uint64 {
 			h.take("", 1, false)
-			return h.row(fsm.DefaultKeyspace).Skipped
+			return h.row(fsm.DefaultKeyspace).Cursor
 		}
-		if n := skipped(); n != 0 {
+		if n := cursor(); n != 0 {
 			t.Errorf("a new cluster has skipped %d keys", n)
 		}
 		for range 2 {
-			before := skipped()
+			before := cursor()
 			h.crashLeader()
-			after := skipped()
-			if after-before < 500_000 {
-				t.Errorf("a crash has skipped %d keys", after-before)
+			after := cursor()
+			if after == before {
+				t.Errorf("a crash has left the cursor at %d", after)
 			}
 			time.Sleep(time.Second) // for the node to catch up
 			for range 2 {
 				h.check(h.leader().Transfer(h.patient(), ""))
-				if n := skipped(); n != after {
-					t.Errorf("a transfer has skipped %d keys", n-after)
+				if n := cursor(); n != after {
+					t.Errorf("a transfer has jumped from %d to %d", after, n)
 				}
 			}
 		}

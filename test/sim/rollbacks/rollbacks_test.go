@@ -71,7 +71,7 @@ func TestRateOfRepeatedKeys(t *testing.T) {
 		check.Bubble(t, func(t *testing.T) { issued[i] = start(t, past.snapshot(), digits, true).take("", scaled(1e6), false) })
 	}
 	pairs := float64(forks * (forks - 1) / 2)
-	for perTerm, documented := range map[float64]float64{1e4: 0.0007, 1e5: 0.007, 1e6: 0.07} {
+	for perTerm, documented := range map[float64]float64{1e5: 0.00007, 1e6: 0.0007} {
 		shared := sharingPairs(issued, scaled(perTerm))
 		t.Logf("%.0f keys a term: %d of %.0f pairs share a key, %.3f %%; documented: %.2f %%", perTerm, shared, pairs, 100*float64(shared)/pairs, 100*documented)
 		// Pairs are not independent, so the upper bound is wide.

@@ -28,8 +28,8 @@ func newRestore(f *commandFlags) *cobra.Command {
 standard input. Anything but a file is first copied to TMPDIR.
 
   - The backup replaces all links. Links created since are gone.
-  - Keys are not restored. All keys issued so far are burned and never issued again,
-    including those that were taken but not used yet.
+  - Keys are not restored. All keys issued so far are burned and never issued again.
+    Taken keys can still get their first link, unless the backup is from a lost log.
   - Redeemable codes stay valid, and keep their redemptions.
   - Members, tokens and settings of the cluster do not change.
 
