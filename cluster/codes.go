@@ -50,8 +50,15 @@ func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeStat
 }
 
 // ChangeCode redeems a code, undoes a redemption, or revokes the code. Only a refusal is stored under the idempotency
-// key, because the command may be repeated anyway.
+// key, because the command may be repeated anyway. The code may be spelled as somebody has typed it.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
+	if code, ok := n.machine.RespellCode(op.Keyspace, op.Code); !ok || code != op.Code {
+		if err := n.catchUp(ctx, Linearizable); err != nil { // the key space may be new, or have grown
+			return nil, Outcome{Err: err}
+		}
+		code, _ = n.machine.RespellCode(op.Keyspace, op.Code)
+		op = &pb.ChangeCode{Action: op.Action, Keyspace: op.Keyspace, Code: code, Reference: op.Reference}
+	}
 	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_ChangeCode{ChangeCode: op}}})[0]
 	return a.Result.GetCodeChange(), outcomeOf(a)
 }

@@ -20,7 +20,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idem
 		CreateKeyspace: &pb.CreateKeyspace{Floor: r.Floor, Keyspace: &pb.Keyspace{
 			Name: r.Name, Alphabet: r.Space.Alphabet, Length: uint32(r.Space.Length), Prefix: r.Space.Prefix,
 			Check: r.Space.Check, CaseInsensitive: r.Space.CaseInsensitive, Blocklist: r.Blocklist, Grow: r.Grow, PermutationKey: secret,
-			RequireReceipt: r.RequireReceipt, Redeemable: r.Redeemable,
+			RequireReceipt: r.RequireReceipt, Redeemable: r.Redeemable, Restricted: r.Restricted,
 		}}}})
 }
 
@@ -33,7 +33,7 @@ func (n *Node) UpdateKeyspace(ctx context.Context, name string, grow *bool, idem
 func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idempotency) (CreatedKeyspace, error) {
 	return n.changeKeyspace(ctx, &pb.Command{Idempotency: idem.command(), Op: &pb.Command_UpdateKeyspace{
 		UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: c.Name, Grow: c.Grow, RequireReceipt: c.RequireReceipt, Floor: c.Floor,
-			AcceptLostRedemptions: c.AcceptLostRedemptions}}})
+			AcceptLostRedemptions: c.AcceptLostRedemptions, Restricted: c.Restricted}}})
 }
 
 // changeKeyspace applies cmd and returns the key space. The statistics of its newest length are from the

@@ -97,6 +97,8 @@ type TokenRequest struct {
 	Domain string
 	// Keyspace is the only key space that the token may use; "": all.
 	Keyspace string
+	// Checkout limits the token to verifying, redeeming and undoing. It needs Keyspace and the role KEYS.
+	Checkout bool
 }
 
 // CreatedToken is a token that was made just now.
@@ -121,6 +123,8 @@ type KeyspaceRequest struct {
 	RequireReceipt bool
 	// Redeemable: the keys are codes, see Node.ChangeCode.
 	Redeemable bool
+	// Restricted: the HTTP API admits only admins, and tokens that are limited to the key space.
+	Restricted bool
 }
 
 // KeyspaceChange changes the settings of a key space that are not nil.
@@ -130,6 +134,7 @@ type KeyspaceChange struct {
 	Floor                uint64 // no key below this position is issued from now on; 0 changes nothing
 	// AcceptLostRedemptions lets a redeemable key space redeem again after a recovery or a restore.
 	AcceptLostRedemptions bool
+	Restricted            *bool // as in KeyspaceRequest
 }
 
 // CreatedKeyspace is the result of creating or changing a key space.

@@ -51,7 +51,8 @@ type Config struct {
 	// so it protects keys only if Auth is on. 0: no limit.
 	MissLimit float64
 	// GuessLimit is the number of codes per second that a client may try although they were not issued, with bursts of
-	// ten times that number. A client without budget can neither verify nor redeem. 0: DefaultGuessLimit.
+	// ten times that number. A client without budget can only retry and undo redemptions. 0: DefaultGuessLimit
+	// in each key space, and more where few codes are valid.
 	GuessLimit float64
 	// TrustedProxies are the networks of proxies whose X-Forwarded-For, -Host and -Proto, or Forwarded, are
 	// used. If nil, forwarded addresses are ignored, and any client may state its scheme.
@@ -197,7 +198,7 @@ func checkBaseURL(base string) error {
 	return nil
 }
 
-// DefaultGuessLimit is the default of Config.GuessLimit.
+// DefaultGuessLimit is the lowest limit of guesses if Config.GuessLimit is 0.
 const DefaultGuessLimit = 10
 
 // MinRate and MaxRate bound Config.RateLimit, Config.MissLimit and Config.GuessLimit, unless they are 0.

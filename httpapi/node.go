@@ -59,7 +59,7 @@ type (
 	stateReader interface {
 		Machine() *fsm.Machine
 	}
-	codeStore   interface{ codes.Node }
+	codeStore   interface{ codes.Store }
 	domainStore interface {
 		DomainSet() *fsm.DomainSet
 		Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)

@@ -52,6 +52,9 @@ func (s legacyService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceCha
 	if c.RequireReceipt != nil {
 		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node has no key spaces that require receipts")
 	}
+	if c.Restricted != nil {
+		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node cannot restrict key spaces")
+	}
 	if c.AcceptLostRedemptions {
 		return cluster.CreatedKeyspace{}, errNoCodes
 	}

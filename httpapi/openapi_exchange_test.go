@@ -290,6 +290,11 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 			}
 			x.send(other, node).wantProblem(403, "wrong_keyspace")
 		}
+		if o.codes()["forbidden"] && strings.HasPrefix(o.path, "/v1/keys") {
+			node := stockedNode(noFault)
+			node.Checkout = true
+			x.send(o, node).wantProblem(403, "forbidden")
+		}
 		if o.codes()["too_many_guesses"] {
 			guess, s := o, x.server(o, stockedNode(noFault), 0, MinRate)
 			guess.body = strings.Replace(o.body, "V-7QK2M9XD4TC", fakenode.NotIssued, 1)

@@ -85,7 +85,7 @@ func TestTokenWithALimitOfLinks(t *testing.T) {
 	s := guardedServer(t, node)
 	with := "X-Api-Key: " + admin
 	send(t, s, "POST", "/v1/tokens", `{"role":"write","max_links":5}`, with).wantStatus(201)
-	if asked := fmt.Sprint(node.Asked()); asked != "[{CreateToken [{WRITE  0s  5  }]}]" {
+	if asked := fmt.Sprint(node.Asked()); asked != "[{CreateToken [{WRITE  0s  5   false}]}]" {
 		t.Error(asked)
 	}
 }

@@ -129,8 +129,8 @@ func (s *Server) routes() []router.Route {
 		route("PATCH /v1/keyspaces/:name", admin, neutral, s.keys.UpdateSpace),
 		route("GET /v1/keyspaces/:name/unused", read, closed, s.keys.UnusedRows, "limit", "cursor"),
 		route("GET /v1/keyspaces/:name/used", read, closed, s.keys.UsedRows, "limit", "cursor"),
-		route("GET /v1/keyspaces/:name/takes", read, neutral, s.codes.Takes, "limit", "cursor", "label"),
-		route("GET /v1/keyspaces/:name/labels", read, neutral, s.codes.Labels, "limit", "cursor"),
+		route("GET /v1/keyspaces/:name/takes", read, closed, s.codes.Takes, "limit", "cursor", "label"),
+		route("GET /v1/keyspaces/:name/labels", read, closed, s.codes.Labels, "limit", "cursor"),
 		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, s.codes.Redemptions, "limit", "cursor", "label", "format"), // it shows codes
 
 		route("GET /v1/cluster", read, neutral, s.members.Status),

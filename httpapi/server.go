@@ -130,7 +130,7 @@ func (s *Server) assemble(n node) error {
 
 	s.health = &health.Handler{Node: n, Drain: s.drain}
 	s.keys = &keys.Handler{Node: n, Access: checker, Returns: room.returns}
-	s.codes = codes.New(n, checker, cmp.Or(c.GuessLimit, DefaultGuessLimit), s.metrics.LimitedCodes)
+	s.codes = codes.New(n, checker, codes.NewGuesses(cmp.Or(c.GuessLimit, DefaultGuessLimit), c.GuessLimit == 0, s.metrics.LimitedCodes))
 	s.links = &links.Handler{
 		Node: n, Site: own, Access: checker, Stream: streams, Log: c.Logger,
 		Batches: room.batches, Unread: room.unread, Bulks: room.bulks, Hashing: room.hashing,

@@ -19,7 +19,8 @@ func newCodes() *cobra.Command {
 	group := f.Register(cli.NewGroup("codes", "Verify, redeem and revoke vouchers and invite codes",
 		newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
 	group.Long = `Verify, redeem and revoke the codes of a redeemable key space, such as vouchers.
-'kgs keyspace create --redeemable' creates such a key space, and 'kgs keys take' issues codes.`
+'kgs keyspace create --redeemable --restricted' creates such a key space, and
+'kgs keys take' issues codes.`
 	return group
 }
 

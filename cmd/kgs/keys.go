@@ -53,6 +53,9 @@ an expiry and a number of uses. They cannot be returned, only revoked.`,
 			return once.explain(err)
 		}
 		noteMidnight(s)
+		if keys.Warning != "" {
+			fmt.Fprintf(s.Stderr, "warning: %s\n", keys.Warning)
+		}
 		return printKeys(ctx, s, keys)
 	})
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {

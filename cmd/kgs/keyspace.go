@@ -72,13 +72,14 @@ func keyspaceRows(t *display.Table, k client.Keyspace) {
 		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
+	t.RowIf(k.Restricted, "restricted", "to admins, and tokens that are limited to it")
 	t.RowIf(k.Redeemable && !k.RedemptionsLost, "redeemable", "yes")
 	t.RowIf(k.RedemptionsLost, "redeemable", display.Cell{Text: remote.LostRedemptions(k.Name), Style: display.Bad})
 }
 
 func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--floor POSITION] [--accept-lost-redemptions]",
+		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--restricted=true|false] [--floor POSITION] [--accept-lost-redemptions]",
 		Short: "Change the options of a key space, raise its floor, or let it redeem again",
 		Long: `Change the options of a key space.
 
@@ -100,6 +101,7 @@ redemptions of your latest orders.`,
 	}
 	grow := cmd.Flags().Bool("grow", false, "whether keys get one character longer when all are used")
 	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
+	restricted := cmd.Flags().Bool("restricted", false, "whether only admins, and tokens that are limited to the key space, can use it")
 	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
 	var changes client.KeyspaceChanges
 	cmd.Flags().BoolVar(&changes.AcceptLostRedemptions, "accept-lost-redemptions", false, "redeem codes again, although redemptions may have been lost")
@@ -109,9 +111,10 @@ redemptions of your latest orders.`,
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		changes.Grow = ifGiven(cmd.Flags(), "grow", grow)
 		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
+		changes.Restricted = ifGiven(cmd.Flags(), "restricted", restricted)
 		changes.Floor = *floor
 		if changes == (client.KeyspaceChanges{}) {
-			return cli.UsageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false, --floor POSITION or --accept-lost-redemptions")
+			return cli.UsageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false, --restricted=true, --restricted=false, --floor POSITION or --accept-lost-redemptions")
 		}
 		return nil
 	}
@@ -137,7 +140,7 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
   kgs keys take -n 5 --keyspace vouchers
-  kgs keyspace create gifts --alphabet crockford32 --length 12 --prefix G- --check --redeemable`,
+  kgs keyspace create gifts --alphabet crockford32 --length 12 --prefix G- --check --redeemable --restricted`,
 		Args: cli.Args("NAME"),
 	}
 	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters and ranges")
@@ -149,12 +152,17 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
 	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
+	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
 	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
 		made, err := s.CreateKeyspace(ctx, k)
 		if made.Note != "" {
 			fmt.Fprintf(s.Stderr, "note: %s\n", made.Note)
+		}
+		if made.Redeemable && !made.Restricted {
+			fmt.Fprintf(s.Stderr, "note: every token and person with the role keys, write or editor can issue codes and undo redemptions; "+
+				"to prevent that, run 'kgs keyspace update %s --restricted'\n", made.Name)
 		}
 		return made, err
 	}))

@@ -36,7 +36,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
   admin   everything else, such as members, key spaces, backups and tokens`,
 		Example: `  kgs token create --role write --name shop
   kgs token create --role keys --name worker --ttl 720h --format json
-  kgs token create --role keys --name checkout --keyspace gifts`,
+  kgs token create --role keys --name till --keyspace gifts --checkout`,
 		Args: cli.Args(),
 	}
 	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write, editor or admin")
@@ -45,6 +45,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 12h or 30d (default: no expiry)")
 	addDomainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
 	cmd.Flags().StringVar(&token.Keyspace, "keyspace", "", "`NAME` of the only key space that the token can use, with the role read or keys (default: all)")
+	cmd.Flags().BoolVar(&token.Checkout, "checkout", false, "let the token only verify, redeem and undo; it needs --role keys and --keyspace")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 	cmd.RunE = f.Run(remote.Show(createdTokenRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Token, error) {
 		return s.CreateToken(ctx, token)
@@ -69,6 +70,7 @@ func createdTokenRows(t *display.Table, made client.Token) {
 	t.Row("expires", expiry(made))
 	t.RowIf(made.Domain != "", "domain", made.Domain)
 	t.RowIf(made.Keyspace != "", "keyspace", made.Keyspace)
+	t.RowIf(made.Checkout, "checkout", "can only verify, redeem and undo")
 }
 
 func newTokenList(f *remote.Flags) *cobra.Command {
@@ -96,6 +98,9 @@ func tokenTable(t *display.Table, tokens []client.Token) {
 		cells := []any{token.ID, token.Role, display.Free(holder(token)), display.Time(token.CreatedAt), expiry(token)}
 		if domains {
 			cells = append(cells, token.Domain)
+		}
+		if token.Checkout {
+			token.Keyspace += " (checkout)"
 		}
 		if keyspaces {
 			cells = append(cells, token.Keyspace)

@@ -17,8 +17,9 @@ import (
 type Keys struct {
 	Keyspace string   `json:"keyspace"`
 	Keys     []string `json:"keys"`
-	Receipt  string   `json:"receipt"`        // for Return
-	Take     string   `json:"take,omitempty"` // the id of the take, in a redeemable key space
+	Receipt  string   `json:"receipt"`           // for Return
+	Take     string   `json:"take,omitempty"`    // the id of the take, in a redeemable key space
+	Warning  string   `json:"warning,omitempty"` // set if the codes can be guessed
 	Meta     Meta     `json:"-"`
 }
 

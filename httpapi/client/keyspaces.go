@@ -28,6 +28,7 @@ type Keyspace struct {
 	Grows              bool        `json:"grows,omitempty"`           // continues with longer keys instead of running out
 	GrowthBlocked      string      `json:"growth_blocked,omitempty"`  // why it cannot grow although Grows is set
 	Lengths            []Length    `json:"lengths,omitempty"`         // if it has grown
+	Restricted         bool        `json:"restricted,omitempty"`      // as in NewKeyspace
 	RequireReceipt     bool        `json:"require_receipt,omitempty"` // as in NewKeyspace
 	Redeemable         bool        `json:"redeemable,omitempty"`      // as in NewKeyspace
 	Codes              *CodeCounts `json:"codes,omitempty"`           // if Redeemable
@@ -73,6 +74,8 @@ type NewKeyspace struct {
 	// Floor is for recreating a key space that was lost in a recovery or a restore. It must be a position
 	// above all keys that may have been issued.
 	Floor uint64 `json:"floor,omitempty"`
+	// Restricted admits only admins, and tokens that are limited to the key space.
+	Restricted bool `json:"restricted,omitempty"`
 	// RequireReceipt makes NewLink.Receipt mandatory for links with a taken key.
 	RequireReceipt bool `json:"require_receipt,omitempty"`
 	// Redeemable makes the keys codes for Verify and Redeem. They cannot be returned, and get no links.
@@ -88,6 +91,7 @@ func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Opti
 // KeyspaceChanges are changes to a key space; nil fields remain unchanged.
 type KeyspaceChanges struct {
 	Grow           *bool `json:"grow,omitempty"`            // as in NewKeyspace
+	Restricted     *bool `json:"restricted,omitempty"`      // as in NewKeyspace
 	RequireReceipt *bool `json:"require_receipt,omitempty"` // as in NewKeyspace
 	// Floor is a position below which no key is issued from now on; 0 changes nothing.
 	Floor uint64 `json:"floor,omitempty"`

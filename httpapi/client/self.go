@@ -10,6 +10,7 @@ type Identity struct {
 	Person   string `json:"person,omitempty"`   // set for a session, as in Token
 	Domain   string `json:"domain,omitempty"`   // the only domain that the token can use; "": all
 	Keyspace string `json:"keyspace,omitempty"` // the same for key spaces
+	Checkout bool   `json:"checkout,omitempty"` // as in NewToken
 }
 
 // Self returns what the client's token may do.

@@ -20,6 +20,7 @@ type Token struct {
 	MaxLinks  uint64    `json:"max_links,omitempty"`
 	Domain    string    `json:"domain,omitempty"`
 	Keyspace  string    `json:"keyspace,omitempty"`
+	Checkout  bool      `json:"checkout,omitempty"`
 }
 
 // NewToken describes a token to create.
@@ -30,6 +31,7 @@ type NewToken struct {
 	MaxLinks uint64        // how many links the owner may have when the token creates one; 0: no limit
 	Domain   string        // the only domain that the token can use; "": all
 	Keyspace string        // the only key space that the token can use, with the role read or keys; "": all
+	Checkout bool          // the token can only verify, redeem and undo; it needs Keyspace and the role keys
 }
 
 // CreateToken creates a token. It is not retried once a node may have received the request. A token whose
@@ -43,7 +45,8 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 		MaxLinks uint64       `json:"max_links,omitempty"`
 		Domain   string       `json:"domain,omitempty"`
 		Keyspace string       `json:"keyspace,omitempty"`
-	}{t.Role, t.Name, textDuration(t.TTL), t.MaxLinks, t.Domain, t.Keyspace}, &made)
+		Checkout bool         `json:"checkout,omitempty"`
+	}{t.Role, t.Name, textDuration(t.TTL), t.MaxLinks, t.Domain, t.Keyspace, t.Checkout}, &made)
 	return made, err
 }
 

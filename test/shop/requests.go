@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/sim/wire"
@@ -47,6 +48,9 @@ func (s *Shop) settle(node int, method, path, body string) answer {
 
 // call sends a request about a code. An empty reference is left out.
 func (s *Shop) call(node int, action, code, reference string) answer {
+	if s.restricted && node%3 == 0 {
+		code = strings.NewReplacer("shop", "SHOP", "-", "\u2013").Replace(code[:len(s.space)+1]) + "\u200b" + code[len(s.space)+1:]
+	}
 	fields := []any{"keyspace", s.space, "code", code}
 	if reference != "" {
 		fields = append(fields, "reference", reference)

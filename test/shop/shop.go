@@ -37,6 +37,7 @@ type Shop struct {
 	stop    <-chan struct{}
 
 	space      string // "" until it exists
+	restricted bool   // if so, all nodes also read typed codes and mark retries
 	names      int    // of key spaces and references
 	recoveries int    // those that the books allow for
 	books      []*voucher
@@ -98,7 +99,11 @@ func (s *Shop) name(kind string) string {
 // open creates a key space. Nodes of older builds refuse that, so it expects nothing.
 func (s *Shop) open() {
 	name := s.name("shop")
-	body := wire.Object("name", name, "alphabet", "base62", "length", 7, "prefix", name+"-", "redeemable", true)
+	fields := []any{"name", name, "alphabet", "base62", "length", 7, "prefix", name + "-", "redeemable", true}
+	if s.restricted = s.random.IntN(4) > 0; s.restricted {
+		fields = append(fields, "restricted", true)
+	}
+	body := wire.Object(fields...)
 	if s.settle(s.random.Int(), http.MethodPost, "/v1/keyspaces", body).Status/100 == 2 {
 		s.space, s.recoveries = name, s.cluster.Recoveries()
 	}

@@ -96,6 +96,9 @@ func (s *Shop) race(v *voucher) error {
 func (s *Shop) repeat(v *voucher, want redemption) error {
 	var got redemption
 	a := s.call(s.random.Int(), "redeem", v.code, want.Reference)
+	if s.restricted && a.Status == http.StatusOK && a.Header.Get("Idempotent-Replay") != "true" {
+		return a.wrong("a replay")
+	}
 	if err := s.expect(a, "", &got); err != nil || got == want {
 		return err
 	}

@@ -38,6 +38,7 @@ type KeyspaceStats struct {
 	Exhausted time.Duration // until the current length runs out at that rate; 0: not within 100 years
 	// CaseInsensitive: keys may be written in either case.
 	CaseInsensitive bool
+	Restricted      bool // as in KeyspaceRequest
 	RequireReceipt  bool // as in KeyspaceRequest
 	// Lengths lists the key lengths, shortest first. All but the last are fully generated.
 	Lengths []LengthStats
@@ -73,7 +74,8 @@ func All(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats) [
 func Of(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats {
 	row := lengths[len(lengths)-1]
 	s := KeyspaceStats{
-		Name: row.Name, Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive, RequireReceipt: row.RequireReceipt, Blocked: len(row.Blocklist),
+		Name: row.Name, Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
+		Restricted: row.Restricted, RequireReceipt: row.RequireReceipt, Blocked: len(row.Blocklist),
 		Buffered: uint64(b.Available), Rate: b.Rate,
 	}
 	for _, row := range lengths {

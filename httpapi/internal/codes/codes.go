@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/labstack/echo/v4"
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -22,7 +21,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/keys"
-	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
@@ -31,6 +29,12 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
+	Store
+	Machine() *fsm.Machine // may be nil
+}
+
+// Store reads and changes codes.
+type Store interface {
 	Codes(ctx context.Context, l cluster.Level, space string) (fsm.CodeReader, error)
 	VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error)
 	ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *cluster.Idempotency) (*pb.CodeChange, cluster.Outcome)
@@ -41,36 +45,16 @@ type Node interface {
 type Handler struct {
 	node    Node
 	access  *access.Checker
-	guesses *limits.Rate
-	limited prometheus.Counter
+	guesses *Guesses
 }
 
-// guessBurst is how long a client takes to earn a full budget of guesses.
-const guessBurst = 10 * time.Second
-
-// New returns a Handler. Each client may try guessLimit codes per second that were not issued.
-func New(node Node, checker *access.Checker, guessLimit float64, limited prometheus.Counter) *Handler {
-	return &Handler{node, checker, limits.NewRate(guessLimit, guessBurst), limited}
+// New returns a Handler.
+func New(node Node, checker *access.Checker, guesses *Guesses) *Handler {
+	return &Handler{node, checker, guesses}
 }
 
-// admit refuses a client that has guessed too often, whatever its code: if valid ones passed, it could go on guessing.
-// Concurrent requests can overdraw the budget, and the client then waits that much longer.
-func (h *Handler) admit(who limits.Client) error {
-	ok, wait := h.guesses.Peek(who, time.Now())
-	if ok {
-		return nil
-	}
-	h.limited.Inc()
-	p := problem.TooManyGuesses.Errorf("this client may try %v codes per second that were not issued", h.guesses.PerSecond())
-	p.Wait = wait
-	return p
-}
-
-// charge counts a wrong guess. A mistyped code is none, because anybody can tell that without asking.
-func (h *Handler) charge(who limits.Client) { h.guesses.Charge(who, time.Now()) }
-
-// maxTyped is the length from which a text is no code, even with a hyphen after each character.
-const maxTyped = 256
+// maxTyped is the length from which a text is no code, even with a dash and invisible marks after each character.
+const maxTyped = 1024
 
 // codeRequest is the body of a request about a code.
 type codeRequest struct {
@@ -80,12 +64,12 @@ type codeRequest struct {
 }
 
 // decode reads the key space, the code, and more fields.
-func decode(c echo.Context, more ...strictjson.Field) (r codeRequest, err error) {
+func (h *Handler) decode(ctx context.Context, c echo.Context, more ...strictjson.Field) (r codeRequest, err error) {
 	fields := append(more, strictjson.String("keyspace", &r.keyspace), strictjson.String("code", &r.code))
 	if r.body, err = request.Decode(c, strictjson.NullIsAbsent, fields...); err != nil {
 		return r, err
 	}
-	if r.keyspace, err = access.Keyspace(c, r.keyspace); err != nil {
+	if r.keyspace, err = h.access.Keyspace(ctx, c, r.keyspace); err != nil {
 		return r, err
 	}
 	if r.keyspace == "" {
@@ -101,9 +85,9 @@ func decode(c echo.Context, more ...strictjson.Field) (r codeRequest, err error)
 var errNoCode = problem.Invalidf("code: want the code as it was typed").About("code")
 
 // decodeUse reads a request with a code and a reference.
-func decodeUse(c echo.Context) (codeRequest, error) {
+func (h *Handler) decodeUse(ctx context.Context, c echo.Context) (codeRequest, error) {
 	var reference string
-	r, err := decode(c, strictjson.String("reference", &reference))
+	r, err := h.decode(ctx, c, strictjson.String("reference", &reference))
 	switch r.reference = reference; {
 	case err != nil:
 		return r, err
@@ -145,15 +129,15 @@ func newUseJSON(r fsm.Redemption) useJSON { return useJSON{r.Reference, strictjs
 
 // Verify is POST /v1/codes/verify.
 func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
-	r, err := decode(c)
+	r, err := h.decode(ctx, c)
 	if err != nil {
 		return err
 	}
 	if r.code == nil {
 		return errNoCode
 	}
-	who := h.access.Client(c)
-	if err := h.admit(who); err != nil {
+	who := h.guesses.budget(h.access.Client(c), r.keyspace)
+	if err := h.admit(ctx, who, r); err != nil {
 		return err
 	}
 	s, err := h.node.VerifyCode(ctx, r.keyspace, *r.code)
@@ -161,7 +145,7 @@ func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if s.Refusal == pb.Code_CODE_NOT_ISSUED {
-		h.charge(who)
+		h.charge(who, r.keyspace)
 	}
 	return respond.JSON(c, http.StatusOK, stateJSON{
 		cmp.Or(s.Code, *r.code), states[s.Refusal], s.Take.GetId(), s.Take.GetLabel(), strictjson.OptionalTime(s.Take.GetExpiresAt()),
@@ -175,14 +159,14 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	if err != nil {
 		return nil, err
 	}
-	who := h.access.Client(c)
-	if err := h.admit(who); err != nil {
+	who := h.guesses.budget(h.access.Client(c), r.keyspace)
+	if err := h.admit(ctx, who, r); err != nil {
 		return nil, err
 	}
 	op := &pb.ChangeCode{Action: action, Keyspace: r.keyspace, Code: *r.code, Reference: r.reference}
 	change, outcome := h.node.ChangeCode(ctx, op, idem)
 	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) || errors.Is(outcome.Err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r) {
-		h.charge(who)
+		h.charge(who, r.keyspace)
 	}
 	return change, respond.MarkOutcome(c, outcome)
 }
@@ -212,7 +196,7 @@ type redemptionJSON struct {
 
 // Redeem is POST /v1/codes/redeem.
 func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
-	r, err := decodeUse(c)
+	r, err := h.decodeUse(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -225,7 +209,7 @@ func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
 
 // Undo is POST /v1/codes/undo.
 func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
-	r, err := decodeUse(c)
+	r, err := h.decodeUse(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -239,7 +223,7 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 // Revoke is POST /v1/codes/revoke.
 func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	var take *string
-	r, err := decode(c, strictjson.String("take", &take))
+	r, err := h.decode(ctx, c, strictjson.String("take", &take))
 	switch {
 	case err != nil:
 		return err

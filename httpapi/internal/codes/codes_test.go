@@ -16,7 +16,7 @@ import (
 // serve lets each client guess ten codes at once, and one more per second.
 func serve(t *testing.T, node *fakenode.Node) *apitest.API {
 	api := apitest.New(t, node)
-	h := New(spellingNode{node}, api.Access, 1, api.Metrics.LimitedCodes)
+	h := New(spellingNode{node}, api.Access, NewGuesses(1, false, api.Metrics.LimitedCodes))
 	api.Handle("POST /v1/codes/verify", h.Verify)
 	api.Handle("POST /v1/codes/redeem", h.Redeem)
 	api.Handle("POST /v1/codes/revoke", h.Revoke)
@@ -26,6 +26,8 @@ func serve(t *testing.T, node *fakenode.Node) *apitest.API {
 
 // spellingNode finds the code "typo" mistyped.
 type spellingNode struct{ *fakenode.Node }
+
+func (spellingNode) Machine() *fsm.Machine { return nil }
 
 func (n spellingNode) VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error) {
 	if code == "typo" {

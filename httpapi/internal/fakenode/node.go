@@ -33,6 +33,7 @@ type Node struct {
 	MaxLinks   uint64             // of all tokens
 	Domain     string             // of all tokens
 	TokenSpace string             // the key space of all tokens
+	Checkout   bool               // of all tokens
 	AuthErr    error              // returned by Authenticate
 	FindErr    error              // returned by FindLinks
 	File       []byte             // content of backups; Asked contains restored ones

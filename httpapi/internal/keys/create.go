@@ -37,6 +37,9 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	made, err := h.Node.CreateKeyspace(ctx, meant, idem)
+	if err == nil && meant.Restricted && !made.Stats.Restricted { // another Service has ignored it
+		err = problem.InvalidKeyspace.Errorf("this node cannot restrict key spaces, so %s is open to all tokens", meant.Name)
+	}
 	return respondKeyspace(c, made, note, err)
 }
 
@@ -52,6 +55,7 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 		strictjson.Bool("grow", &r.Grow),
 		strictjson.Bool("require_receipt", &r.RequireReceipt),
 		strictjson.Bool("redeemable", &r.Redeemable),
+		strictjson.Bool("restricted", &r.Restricted),
 		strictjson.Number("floor", &r.Floor))
 	if err == nil && len(r.Name) > fsm.MaxKeyspaceName {
 		err = problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)

@@ -75,7 +75,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
-	if take.Keyspace, err = access.Keyspace(c, take.Keyspace); err != nil {
+	if take.Keyspace, err = h.Access.Keyspace(ctx, c, take.Keyspace); err != nil {
 		return err
 	}
 	if limit := access.Bearer(c).Domain; limit != "" && h.wantsCodes(take) {
@@ -107,7 +107,11 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	buf := respond.GetBuffer()
 	defer respond.PutBuffer(buf)
 	buf.Grow(len(keys.Bytes) + 3*keys.Count() + 2*len(keys.Receipt) + len(keys.Keyspace) + 64)
+	guessable := keys.Take != 0 && Exposure(h.Node.Machine(), keys.Keyspace) > 1
 	if text {
+		if guessable {
+			header["X-Kgs-Warning"] = []string{guessableWarning}
+		}
 		if keys.Take != 0 {
 			header["X-Kgs-Take"] = []string{strconv.FormatUint(keys.Take, 10)}
 		}
@@ -117,7 +121,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		buf.Write(appendEach(buf.AvailableBuffer(), keys, "\n"))
 		return respond.Bytes(c, http.StatusCreated, respond.TypeText, buf.Bytes())
 	}
-	buf.Write(appendKeysJSON(buf.AvailableBuffer(), keys))
+	buf.Write(appendKeysJSON(buf.AvailableBuffer(), keys, guessable))
 	return respond.Bytes(c, http.StatusCreated, respond.TypeJSON, buf.Bytes())
 }
 
@@ -160,7 +164,7 @@ func decodeTake(body []byte, take *cluster.TakeRequest) error {
 
 // appendKeysJSON avoids encoding/json because this is the most performance-critical response. Names of key
 // spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping.
-func appendKeysJSON(dst []byte, keys cluster.Keys) []byte {
+func appendKeysJSON(dst []byte, keys cluster.Keys, guessable bool) []byte {
 	dst = append(dst, `{"keyspace":"`...)
 	dst = append(dst, keys.Keyspace...)
 	dst = append(dst, `","keys":["`...)
@@ -169,6 +173,9 @@ func appendKeysJSON(dst []byte, keys cluster.Keys) []byte {
 	dst = base64.RawURLEncoding.AppendEncode(dst, keys.Receipt)
 	if keys.Take != 0 {
 		dst = strconv.AppendUint(append(dst, `","take":"`...), keys.Take, 10)
+	}
+	if guessable {
+		dst = append(dst, `","warning":"`+guessableWarning...)
 	}
 	return append(dst, "\"}\n"...)
 }
@@ -301,7 +308,7 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 	if !paths.IsKey(key) {
 		return problem.NotInKeyspace.Errorf("%.80q", key)
 	}
-	space, err := access.Keyspace(c, c.QueryParam("keyspace"))
+	space, err := h.Access.Keyspace(ctx, c, c.QueryParam("keyspace"))
 	if err != nil {
 		return err
 	}

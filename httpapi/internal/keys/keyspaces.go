@@ -11,8 +11,10 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
@@ -23,7 +25,7 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 		Name: k.Name, Alphabet: k.Alphabet, Length: k.Length, Prefix: k.Prefix, Check: k.Check, AnyCase: k.CaseInsensitive, Blocked: k.Blocked, Size: k.Size,
 		Generated: k.Generated, Unused: k.Unused, Used: k.Used,
 		Returned: k.Returned, Buffered: k.Buffered, Lost: k.Lost, Rate: k.Rate,
-		Grows: k.Grows, GrowthBlocked: k.GrowthBlocked, RequireReceipt: k.RequireReceipt,
+		Grows: k.Grows, GrowthBlocked: k.GrowthBlocked, RequireReceipt: k.RequireReceipt, Restricted: k.Restricted,
 	}
 	if k.Codes != nil {
 		j.Redeemable, j.Codes, j.RedemptionsLost = true, new(CountsJSON(k.Codes.Counts)), k.Codes.RedemptionsLost
@@ -88,12 +90,15 @@ func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, note string, 
 func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 	change := cluster.KeyspaceChange{Name: request.PathParam(c, "name")}
 	body, err := request.Decode(c, strictjson.NullIsWrong, strictjson.Bool("grow", &change.Grow), strictjson.Bool("require_receipt", &change.RequireReceipt),
-		strictjson.Number("floor", &change.Floor), strictjson.Bool("accept_lost_redemptions", &change.AcceptLostRedemptions))
+		strictjson.Bool("restricted", &change.Restricted), strictjson.Number("floor", &change.Floor), strictjson.Bool("accept_lost_redemptions", &change.AcceptLostRedemptions))
 	if err != nil {
 		return err
 	}
 	if err := CheckSpaceName(change.Name); err != nil {
 		return err
+	}
+	if change.Name == fsm.DefaultKeyspace && strictjson.Value(change.Restricted) {
+		return problem.Invalidf("restricted: links need the key space default; create another one to restrict").About("restricted")
 	}
 	idem, err := access.Idempotency(c, body)
 	if err != nil {

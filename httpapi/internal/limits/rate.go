@@ -17,6 +17,7 @@ import (
 type Client struct {
 	Token   string
 	Address netip.Addr
+	Scope   string // set if the client has several budgets
 }
 
 // ClientAt identifies the client by its address, or by the /64 network for IPv6, because one client may use
@@ -99,9 +100,10 @@ func (l *Rate) Peek(client Client, now time.Time) (ok bool, wait int) {
 }
 
 // Charge spends a token even if there is none.
-func (l *Rate) Charge(client Client, now time.Time) {
-	l.find(client, true).ReserveN(now, 1)
-}
+func (l *Rate) Charge(client Client, now time.Time) { l.ChargeN(client, now, 1) }
+
+// ChargeN is Charge for n tokens, which must fit into a full budget.
+func (l *Rate) ChargeN(client Client, now time.Time, n int) { l.find(client, true).ReserveN(now, n) }
 
 // PerSecond returns the rate at which a budget grows.
 func (l *Rate) PerSecond() float64 { return float64(l.rate) }

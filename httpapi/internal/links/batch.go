@@ -49,7 +49,7 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	defer release()
-	b, err := h.readBatch(c)
+	b, err := h.readBatch(ctx, c)
 	isRepeat := func(r cluster.CreateRequest) bool { return h.Access.IsRepeat(r.Idempotency) }
 	if missing := access.MissingDomain(c); missing != nil && (err != nil || !slices.ContainsFunc(b.requests, isRepeat)) {
 		return missing
@@ -86,7 +86,7 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 }
 
 // readBatch reads the whole body before any link is created.
-func (h *Handler) readBatch(c echo.Context) (*batch, error) {
+func (h *Handler) readBatch(ctx context.Context, c echo.Context) (*batch, error) {
 	r := c.Request()
 	key, err := request.IdempotencyKey(r.Header)
 	if err != nil {
@@ -124,6 +124,9 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 			l.err = receipts.share(len(b.faults)+1, req.Create, receiptLine)
 		} else {
 			receipts.salvage(len(b.faults)+1, l.data)
+		}
+		if l.err == nil {
+			l.err = h.Access.CheckKeyspaceOfNew(ctx, c, req.Create.Keyspace)
 		}
 		if l.err == nil {
 			req.Create.Domain, l.err = h.Access.DomainOfNew(c, req.Create.Domain)

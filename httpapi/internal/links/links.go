@@ -53,6 +53,9 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 	if err := h.hashPassword(ctx, c, body, &create.Link.PasswordHash, idem); err != nil {
 		return cluster.Outcome{}, err
 	}
+	if err := h.Access.CheckKeyspaceOfNew(ctx, c, create.Keyspace); err != nil {
+		return cluster.Outcome{}, err
+	}
 	outcomes := h.createLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
 	if len(outcomes) != 1 {
 		return cluster.Outcome{}, errOutcomes

@@ -171,7 +171,7 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 			codes = append(codes, "disk_full", "wrong_clock", "upgrade_pending", "cross_origin")
 		}
 	}
-	if !pb.Role_READ.Includes(r.Role) {
+	if !pb.Role_READ.Includes(r.Role) || strings.HasPrefix(r.Path, "/v1/keys") { // checkouts and restricted key spaces
 		codes = append(codes, "forbidden")
 	}
 	if r.Reach >= access.OneDomain {

@@ -77,7 +77,7 @@ paths:
       responses:
         '201':
           description: The keys and their receipt.
-          headers: [X-Kgs-Receipt, X-Kgs-Take]
+          headers: [X-Kgs-Receipt, X-Kgs-Take, X-Kgs-Warning]
           content:
             application/json:
               schema: Keys
@@ -155,7 +155,7 @@ paths:
       description: |
         Of any number of concurrent requests, as many succeed as the code has uses. A repeat with the same `reference` gets the same
         success at any later time, unless it was undone. After `outcome_unknown`, repeat the request or undo it. Only refusals are stored
-        under an `Idempotency-Key`: it keeps a delayed copy of a refused request from succeeding.
+        under an `Idempotency-Key`: it keeps a delayed copy of a refused request from succeeding. Other requests may use the same key.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records,
         code_redeemed, code_expired, code_revoked, redemption_undone, redemptions_lost]
@@ -734,7 +734,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Create a key space
       description: |
-        A key space cannot be deleted, and only `grow`, `require_receipt` and `floor` can be changed. A definition that could produce keys of another key space is refused.
+        A key space cannot be deleted, and only `grow`, `require_receipt`, `restricted` and `floor` can be changed. A definition that could produce keys of another key space is refused.
       parameters: [Idempotency-Key]
       x-codes: [invalid_keyspace, keyspace_exists, keyspaces_meet, too_many_keyspaces, idempotency_mismatch, too_many_records]
       requestBody:
@@ -1966,9 +1966,10 @@ components:
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
+    X-Kgs-Warning: {description: The `warning` of a take in a plain text response., schema: {type: string}}
     X-Kgs-Take: {description: The id of a take of codes in a plain text response., schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
-    Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key made the change.', schema: {type: string, const: 'true'}}
+    Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key, or with this code and reference, made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}
     Retry-After: {description: The number of seconds to wait before a retry., schema: {type: integer}, example: 1}
     WWW-Authenticate: {required: true, schema: {type: string, const: Bearer}}
@@ -2035,13 +2036,14 @@ components:
         keys: {type: array, items: Key, minItems: 1, maxItems: 100000}
         receipt: {type: string, description: An opaque text that proves which keys were taken.}
         take: {type: string, description: 'The id of the take, in a redeemable key space.'}
+        warning: {type: string, description: 'Present if the key space has so many valid codes that they can be guessed.'}
     VerifyCode:
       type: object
       additionalProperties: false
       required: [code]
       properties:
         keyspace: &codeSpace {type: string, description: 'Required, unless the token is limited to a key space.'}
-        code: &typedCode {type: string, description: 'As it was typed. Spaces are ignored, and so is whatever else the key space ignores.'}
+        code: &typedCode {type: string, description: 'As it was typed. A text that can mean only one code is that code.'}
     UseCode:
       type: object
       additionalProperties: false
@@ -2751,6 +2753,7 @@ components:
         blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
+        restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals.'}
         redeemable: {type: boolean, description: 'Whether the keys are codes, which are verified and redeemed. They get no links, and cannot be returned.'}
         floor: {type: integer, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
     KeyspaceChanges:
@@ -2759,6 +2762,7 @@ components:
       properties:
         grow: {type: boolean, description: Whether keys get one character longer when all are used.}
         require_receipt: *requireReceipt
+        restricted: *restricted
         accept_lost_redemptions: {type: boolean, description: 'True lets a key space with `redemptions_lost` redeem again. Codes whose redemptions were lost can then be redeemed a second time.'}
         floor: {type: integer, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
     Keyspace:
@@ -2789,6 +2793,7 @@ components:
         grows: {type: boolean, description: Whether the key space continues with longer keys.}
         growth_blocked: {type: string, description: 'Why the key space cannot continue with longer keys, although `grow` is set.'}
         require_receipt: *requireReceipt
+        restricted: *restricted
         lengths: {type: array, items: Length, description: 'The counts per key length, if the key space has grown. The remaining shorter keys are issued first.'}
     Length:
       type: object
@@ -3026,6 +3031,7 @@ components:
         name: {type: string, maxLength: 64}
         ttl: {$ref: '#/components/schemas/Duration', description: 'How long the token is valid, at least one second. By default, it does not expire.'}
         keyspace: &tokenKeyspace {type: string, description: 'The only key space that the token can use. It needs the role `read` or `keys`, and cannot use links.'}
+        checkout: &tokenCheckout {type: boolean, description: 'Whether the token can only verify, redeem and undo. It needs `keyspace` and the role `keys`.'}
         domain: &tokenDomain {type: string, description: 'The only domain that the token can use, possibly `default`. Not with the role `admin`.'}
         max_links: {type: integer, minimum: 0, description: 'The token creates no link if its owner already has this many. 0, the default, means no limit.'}
     Token:
@@ -3042,6 +3048,7 @@ components:
         max_links: {type: integer}
         domain: *tokenDomain
         keyspace: *tokenKeyspace
+        checkout: *tokenCheckout
     OwnToken:
       type: object
       required: [auth, role]
@@ -3052,6 +3059,7 @@ components:
         owner: {type: string, description: 'The name of the token, or its id if it has no name.'}
         domain: *tokenDomain
         keyspace: *tokenKeyspace
+        checkout: *tokenCheckout
     SignInOffer:
       type: object
       required: [enabled]

@@ -120,7 +120,7 @@ func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 	}
 	if !to.IsPublic() { // protected responses must not be cached
 		c.Response().Header()["Cache-Control"] = respond.NoStore
-		if err := access.EnterKeyspace(c); err != nil {
+		if err := rt.Access.EnterKeyspace(ctx, c); err != nil {
 			return err
 		}
 		if err := rt.Access.EnterDomain(ctx, c, to.Reach); err != nil {

@@ -49,11 +49,12 @@ type tokenJSON struct {
 	MaxLinks  uint64 `json:"max_links,omitempty"`  // 0: no limit
 	Domain    string `json:"domain,omitempty"`     // "": all
 	Keyspace  string `json:"keyspace,omitempty"`   // "": all
+	Checkout  bool   `json:"checkout,omitempty"`
 }
 
 func newTokenJSON(id string, row *pb.Token) tokenJSON {
 	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, Person: row.Person, MaxLinks: row.MaxLinks, Domain: row.Domain, Keyspace: row.Keyspace,
-		CreatedAt: strictjson.FormatTime(row.CreatedAt), ExpiresAt: strictjson.OptionalTime(row.ExpiresAt)}
+		Checkout: row.Checkout, CreatedAt: strictjson.FormatTime(row.CreatedAt), ExpiresAt: strictjson.OptionalTime(row.ExpiresAt)}
 }
 
 // Create is POST /v1/tokens. Only its response contains the token's secret.
@@ -74,8 +75,8 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if made.Row.Keyspace != req.Keyspace { // another Service has ignored it; nobody learns the secret
-		return problem.NotSupported.Errorf("this node cannot limit a token to a key space")
+	if made.Row.Keyspace != req.Keyspace || made.Row.Checkout != req.Checkout { // another Service has ignored it; nobody learns the secret
+		return problem.NotSupported.Errorf("this node cannot limit a token to a key space or a checkout")
 	}
 	respond.MarkMutation(c.Response().Header(), made.Index, false)
 	answer := newTokenJSON(made.ID, made.Row)
@@ -91,6 +92,7 @@ func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 		strictjson.String("name", &r.Name),
 		strictjson.String("domain", &domain),
 		strictjson.String("keyspace", &keyspace),
+		strictjson.Bool("checkout", &r.Checkout),
 		strictjson.String("ttl", &ttl),
 		strictjson.Custom("max_links", &r.MaxLinks, "a whole number, or 0 for no limit"))
 	if err != nil {
@@ -110,6 +112,9 @@ func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 	}
 	if keyspace != nil && r.Role != pb.Role_READ && r.Role != pb.Role_KEYS {
 		return r, problem.Invalidf("a token that is limited to a key space cannot use links: use the role read or keys").About("role")
+	}
+	if r.Checkout && (keyspace == nil || r.Role != pb.Role_KEYS) {
+		return r, problem.Invalidf("a token for a checkout needs a key space and the role keys").About("checkout")
 	}
 	if err := access.CheckOwner("name", r.Name); err != nil {
 		return r, err
@@ -148,7 +153,8 @@ func (h *Handler) Self(_ context.Context, c echo.Context) error {
 		Owner    string `json:"owner,omitempty"` // of links and keys created with the token
 		Domain   string `json:"domain,omitempty"`
 		Keyspace string `json:"keyspace,omitempty"`
-	}{access.Guarded(c), access.Bearer(c).Person, access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain, access.Bearer(c).Keyspace}
+		Checkout bool   `json:"checkout,omitempty"`
+	}{access.Guarded(c), access.Bearer(c).Person, access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain, access.Bearer(c).Keyspace, access.Bearer(c).Checkout}
 	if b := access.Bearer(c); access.Guarded(c) {
 		answer.Role, answer.Owner = access.RoleName(b.Role), b.Owner
 	}

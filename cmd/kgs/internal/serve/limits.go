@@ -24,7 +24,7 @@ type limitFlags struct {
 func (f *limitFlags) register(flags *pflag.FlagSet) {
 	flags.Float64Var(&f.rate, "rate-limit", 0, "requests per second under /v1 and /rest/v3 that this node accepts from one client (a token, or an address without one); 0: no limit")
 	flags.Float64Var(&f.misses, "miss-limit", 0, "unknown keys per second that one address may request before this node refuses its redirects; 0: no limit")
-	flags.Float64Var(&f.guesses, "guess-limit", httpapi.DefaultGuessLimit, "codes per second that one client (a token, or an address without one) may try at this node although they were not issued")
+	flags.Float64Var(&f.guesses, "guess-limit", 0, "codes per second that one client (a token, or an address without one) may try at this node although they were not issued; 0: 10 in each key space, and more the smaller its share of valid codes is")
 	flags.IntVar(&f.connections, "max-connections", 16_384, "maximum number of open client connections on each port; further ones displace idle ones, or wait")
 	flags.StringSliceVar(&f.trustedProxies, "trusted-proxies", nil, "`CIDR,...` of proxies whose X-Forwarded-For, X-Forwarded-Host, X-Forwarded-Proto and Forwarded are trusted (default none)")
 	flags.StringSliceVar(&f.webhookAllow, "webhook-allow", nil, "`CIDR,...` of private networks to which webhooks may send; the same on every node (default: only public addresses)")
@@ -34,7 +34,7 @@ func (f *limitFlags) register(flags *pflag.FlagSet) {
 func (f *limitFlags) applyTo(c *httpapi.Config) error {
 	faults := []error{checkRate("--rate-limit", f.rate), checkRate("--miss-limit", f.misses)}
 	c.RateLimit, c.MissLimit, c.MaxConns = f.rate, f.misses, f.connections
-	if c.GuessLimit = f.guesses; !(f.guesses >= httpapi.MinRate && f.guesses <= httpapi.MaxRate) {
+	if c.GuessLimit = f.guesses; f.guesses != 0 && !(f.guesses >= httpapi.MinRate && f.guesses <= httpapi.MaxRate) {
 		faults = append(faults, fmt.Errorf("--guess-limit %v: want %v to %d per second", f.guesses, httpapi.MinRate, httpapi.MaxRate))
 	}
 	if f.connections < 0 {
