@@ -123,3 +123,42 @@ func TestCleanRestartsJumpFromTheLastIssuedKey(t *testing.T) {
 		next = first + 1
 	}
 }
+
+// A history that issues or loses n keys ends at most n positions above its start, plus the range of the jumps and the
+// buffers of two leaders. The margins of restores and recoveries rely on this.
+func TestFrontierFollowsSpentKeys(t *testing.T) {
+	t.Parallel()
+	for seed, c := range []struct{ start, size uint64 }{{0, 8000}, {0, 300}, {200_000, 3000}, {930_000, 3000}} {
+		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
+			b := &buffered{jumper: newJumper(t, "c", uint64(seed)), size: c.size}
+			b.ok(cmd(&pb.UpdateKeyspace{Floor: c.start}))
+			for step := range 400 {
+				b.fill()
+				switch n := b.random.IntN(100); {
+				case n < 55:
+					b.restart()
+				case n < 65:
+					b.depose()
+				case n < 75: // a planned transfer
+					b.release()
+					b.term++
+				case n < 77: // a crash
+					b.issue(b.size)
+					b.elect()
+				case n < 90:
+					b.issue(b.random.Uint64N(b.size / 2))
+				default:
+					r := b.lease(20, true)
+					b.spent += r.Count
+					b.ok(returnKeys(b.receiptOf(digits, r), b.keysOf(digits, r)[r.Count/2:]...))
+					b.now += Quarantine.Milliseconds() / 2
+				}
+				if at, most := b.frontier(), jump.Above(c.start+b.spent+2*b.size, 1_000_000, 10); at > most {
+					t.Fatalf("step %d: %d keys are spent, and leases have reached %d, above %d", step, b.spent, at, most)
+				}
+			}
+			b.checkCounters(digits)
+			equal(t, b.keyspace(digits).Length > 6, c.start > 900_000)
+		})
+	}
+}

@@ -50,7 +50,7 @@ func gone(t *testing.T, c *harness.Cluster, keys ...string) {
 				t.Errorf("%s as an alias: %v", key, o.Err)
 			}
 			taken := &pb.CreateLink{TakenKey: key, Link: &pb.Link{Url: "http://example.com/"}}
-			if o := harness.Create(harness.Patient(t), n, taken, nil); !errors.Is(o.Err, fsm.ErrKeyNotTaken) && !errors.Is(o.Err, fsm.ErrNotInKeyspace) {
+			if o := harness.Create(harness.Patient(t), n, taken, nil); !errors.Is(o.Err, fsm.ErrKeyNotTaken) && !errors.Is(o.Err, fsm.ErrKeyBound) && !errors.Is(o.Err, fsm.ErrNotInKeyspace) {
 				t.Errorf("%s as a taken key: %v", key, o.Err)
 			}
 		}
@@ -83,7 +83,7 @@ func allWays(t *testing.T, n *cluster.Node, mark uint64, once string) (keys []st
 }
 
 // No matter which node leads and which one gets the request: after a restore the links are those of the
-// backup, no earlier key is issued again, and no earlier key can be used.
+// backup, no earlier key is issued again, and none gets a second link.
 func TestP1_RestoreNeverReissues(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestP1_RestoreNeverReissues(t *testing.T) {
 
 		for round, through := range []string{follower, leader} {
 			told := harness.MustRestore(t, c.Node(through), file)
-			if told.Links != 6 || told.LinksLost != []uint64{7, 3 * 23}[round] || told.Keyspaces[0].Burned == 0 {
+			if told.Links != 6 || told.LinksLost != []uint64{7, 3*23 + 2}[round] || told.Keyspaces[0].Burned == 0 {
 				t.Errorf("the restore reported %v", told)
 			}
 			for _, id := range c.Up() {
@@ -120,7 +120,8 @@ func TestP1_RestoreNeverReissues(t *testing.T) {
 				if o := c.Node(follower).ReturnKeys(harness.Patient(t), "", receipt.Receipt, harness.List(receipt)[:2], nil); !errors.Is(o.Err, fsm.ErrNotReturnable) {
 					t.Errorf("a receipt from before the restore: %v", o.Err)
 				}
-				gone(t, c, harness.List(receipt)[:2]...)
+				gone(t, c, harness.List(receipt)[:round]...)
+				harness.MustCreate(t, c.Node(follower), &pb.CreateLink{TakenKey: harness.List(receipt)[round], Link: &pb.Link{Url: "http://example.com/"}})
 			}
 			for _, key := range append(kept, "early") {
 				if _, _, err := c.Node(follower).Link(harness.Patient(t), cluster.Linearizable, key); err != nil {

@@ -16,7 +16,7 @@ import (
 // milliseconds, or nil if there is none. It finds answers by idempotency key, or else by request id.
 func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, error) {
 	// An import asks once per row, nearly always in vain, and one lookup costs much less than a view.
-	if len(commands) == 1 && commands[0].Idempotency != nil {
+	if len(commands) == 1 && commands[0].Idempotency != nil && commands[0].GetChangeCode() == nil {
 		if _, found, err := db.Get(store.Idempotency, []byte(commands[0].Idempotency.Key)); err == nil && !found {
 			return make([]*pb.Result, 1), nil
 		}
