@@ -140,7 +140,7 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
   kgs keys take -n 5 --keyspace vouchers
-  kgs keyspace create gifts --alphabet crockford32 --length 12 --prefix G- --check --redeemable --restricted`,
+  kgs keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable --restricted`,
 		Args: cli.Args("NAME"),
 	}
 	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters and ranges")
