@@ -52,7 +52,7 @@ func newCodesVerify(f *remote.Flags) *cobra.Command {
 		Long: `Show whether a code is valid, redeemed, expired, revoked, not issued or mistyped. The exit
 code is 0 only if it is valid. This reserves nothing: only 'kgs codes redeem' decides who
 gets a valid code.`,
-		Example: `  kgs codes verify G-7QK2M9XW4TBDH --keyspace gifts`,
+		Example: `  kgs codes verify 7QK2M9XW4TBDH --keyspace gifts`,
 		Args:    cli.Args("CODE"),
 	}
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
@@ -112,7 +112,7 @@ func newCodesRedeem(f *remote.Flags) *cobra.Command {
 		Short: "Use a code once",
 		Long: `Use a code once. The reference, such as an order id, names the redemption: a repeat with
 the same one gets the same success at any later time, and takes no further use.`,
-		Example: `  kgs codes redeem G-7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
+		Example: `  kgs codes redeem 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
 	}
 	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
 		r, err := s.Redeem(ctx, keyspace, code, reference)
@@ -135,7 +135,7 @@ func newCodesUndo(f *remote.Flags) *cobra.Command {
 		Short: "Undo a redemption, for example after a refund",
 		Long: `Give a code back the use that a reference has taken. From then on, that reference cannot
 redeem the code, even if it never did. A repeat has no further effect.`,
-		Example: `  kgs codes undo G-7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
+		Example: `  kgs codes undo 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
 	}
 	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
 		u, err := s.Undo(ctx, keyspace, code, reference)
@@ -183,7 +183,7 @@ func newCodesRevoke(f *remote.Flags) *cobra.Command {
 		Short: "Revoke a code, or all codes of a take",
 		Long: `Make a code invalid, or all codes of a take. This cannot be undone. Their redemptions stay.
 Only its owner or an admin can revoke a take.`,
-		Example: `  kgs codes revoke G-7QK2M9XW4TBDH --keyspace gifts
+		Example: `  kgs codes revoke 7QK2M9XW4TBDH --keyspace gifts
   kgs codes takes --keyspace gifts    # shows the ids
   kgs codes revoke --take ID --keyspace gifts`,
 		Args: cli.Args("[CODE]"),
