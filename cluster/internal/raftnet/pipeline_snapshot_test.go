@@ -40,3 +40,13 @@ func TestEntriesThatTheSnapshotContainsAreNotCompared(t *testing.T) {
 		t.Errorf("%+v", within)
 	}
 }
+
+func TestASnapshotThatRaftHasNotInstalledReplacesNoEntries(t *testing.T) {
+	var tr Transport
+	tr.raft.Store(&raft.Raft{})
+	tr.SetSnapshot(raftlog.Position{Index: 7, Term: 3})
+	question := &raft.AppendEntriesRequest{PrevLogEntry: 7, PrevLogTerm: 3}
+	if tr.adjust(question); question.PrevLogEntry != 7 {
+		t.Errorf("raft would accept %+v", question)
+	}
+}

@@ -56,6 +56,16 @@ func (t *Transport) TruncateAfterSnapshot(snaps *snapshots.Store, log raft.LogSt
 // SetSnapshot records the end of the newest snapshot that the machine contains.
 func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
 
+// installed returns the end of the newest snapshot if raft knows of it too, and otherwise nil. An installation can
+// fail after the machine has the snapshot. Raft must then receive it again, or it would look for the entries.
+func (t *Transport) installed() *raftlog.Position {
+	end, r := t.snapshot.Load(), t.raft.Load()
+	if end != nil && r != nil && r.AppliedIndex() < end.Index {
+		return nil
+	}
+	return end
+}
+
 // InSnapshot reports whether the machine contains a snapshot that includes the log index.
 func (t *Transport) InSnapshot(index uint64) bool {
 	end := t.snapshot.Load()
