@@ -34,8 +34,7 @@ func (is *Issuer) Leave() { is.serving.Add(-1) }
 const servedTimeout = 2 * time.Second
 
 // awaitServed waits until no caller holds keys that it has not used yet. Those that wait for more keys fail.
-func (is *Issuer) awaitServed(ctx context.Context) {
-	term, _ := is.cfg.Leader.Leading()
+func (is *Issuer) awaitServed(ctx context.Context, term uint64) {
 	for _, b := range is.buffersOf(term) {
 		b.StopWaits()
 	}
@@ -60,7 +59,7 @@ const leavingTimeout = 2 * time.Second
 // buffer gets its keys back, unless the outcome is unknown. If a lease in progress times out, Release empties no
 // buffer; if the node is leaving, it skips only that one.
 func (is *Issuer) Release(ctx context.Context, term uint64, leaving bool) error {
-	is.awaitServed(ctx)
+	is.awaitServed(ctx, term)
 	buffers := is.buffersOf(term)
 	if buffers == nil {
 		return failure.ErrNotLeader
@@ -77,7 +76,7 @@ func (is *Issuer) Release(ctx context.Context, term uint64, leaving bool) error 
 			defer b.Leasing.Unlock()
 			continue
 		}
-		failed = fmt.Errorf("%w: keys of key space %q are still being leased", failure.ErrBusy, space)
+		failed = stillLeasing(space)
 		if !leaving {
 			return failed
 		}
@@ -106,15 +105,21 @@ func (is *Issuer) Release(ctx context.Context, term uint64, leaving bool) error 
 
 // Settle waits until no key is on its way into or out of a buffer, so that Leftovers will have all that were not issued.
 // The caller has paused the leader.
-func (is *Issuer) Settle(ctx context.Context, term uint64) {
+func (is *Issuer) Settle(ctx context.Context, term uint64) error {
+	is.awaitServed(ctx, term)
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	is.awaitServed(ctx)
-	for _, b := range is.buffersOf(term) {
-		if b.Leasing.Lock(ctx) == nil {
-			b.Leasing.Unlock()
+	for space, b := range is.buffersOf(term) {
+		if b.Leasing.Lock(ctx) != nil {
+			return stillLeasing(space)
 		}
+		b.Leasing.Unlock()
 	}
+	return nil
+}
+
+func stillLeasing(space string) error {
+	return fmt.Errorf("%w: keys of key space %q are still being leased", failure.ErrBusy, space)
 }
 
 // release is what one buffer returns.

@@ -174,7 +174,7 @@ func (r waitingRequest) giveUp() {
 func (t *Transport) adjust(request any) {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
-		if end := t.installed(); end != nil && (r.PrevLogEntry < end.Index || *end == raftlog.Position{Index: r.PrevLogEntry, Term: r.PrevLogTerm}) {
+		if end := t.installed(); end != nil && beginsWithin(r, *end) {
 			if r.Entries = slices.DeleteFunc(r.Entries, func(e *raft.Log) bool { return e.Index <= end.Index }); len(r.Entries) == 0 {
 				r.LeaderCommitIndex = min(r.LeaderCommitIndex, end.Index)
 			}

@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"io"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -55,6 +56,14 @@ func (t *Transport) TruncateAfterSnapshot(snaps *snapshots.Store, log raft.LogSt
 
 // SetSnapshot records the end of the newest snapshot that the machine contains.
 func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
+
+// beginsWithin reports whether an append follows an entry of the snapshot that ends there. The leader has the same
+// entries up to that end, because they are committed, unless their terms prove otherwise.
+func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
+	fits := func(index, term uint64) bool { return term == end.Term || index < end.Index && term < end.Term }
+	return r.PrevLogEntry <= end.Index && fits(r.PrevLogEntry, r.PrevLogTerm) &&
+		!slices.ContainsFunc(r.Entries, func(e *raft.Log) bool { return e.Index <= end.Index && !fits(e.Index, e.Term) })
+}
 
 // installed returns the end of the newest snapshot if raft knows of it too, and otherwise nil. An installation can
 // fail after the machine has the snapshot. Raft must then receive it again, or it would look for the entries.

@@ -146,11 +146,13 @@ func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error
 	defer hurry(nil)
 	m.hurry.Store(&hurry)
 	defer m.hurry.CompareAndSwap(&hurry, nil)
+	err := m.cfg.Keys.Settle(waiting, term) // first, so that the release does not queue behind slow writes
 	if m.othersAreFaster(ctx) {
-		m.cfg.Keys.Settle(waiting, term)
 		return true, nil
 	}
-	err := m.cfg.Keys.Release(waiting, term, false)
+	if err == nil && waiting.Err() == nil {
+		err = m.cfg.Keys.Release(waiting, term, false)
+	}
 	switch {
 	case context.Cause(waiting) == errTooSlow: // if the release is being written, the followers have it already
 		return true, nil
