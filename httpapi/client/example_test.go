@@ -77,3 +77,18 @@ func ExampleClient_WatchLinks() {
 		}
 	}
 }
+
+func ExampleClient_NewPool() {
+	c, err := client.New(client.Config{Addrs: []string{"http://127.0.0.1:8080", "http://127.0.0.1:8081"}})
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	pool, err := c.NewPool(client.PoolConfig{})
+	if err != nil {
+		return
+	}
+	defer pool.Close(context.Background())
+	key, err := pool.Take(context.Background())
+	fmt.Println(key, err)
+}

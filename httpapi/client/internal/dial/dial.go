@@ -14,25 +14,27 @@ const (
 	dialPause   = 250 * time.Millisecond // before the next address of a name is tried, as in RFC 8305
 )
 
-type dialer struct {
-	lookup func(ctx context.Context, host string) (addrs []string, err error)
-	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+// Dialer resolves names with Lookup, and connects to their addresses with Dial.
+type Dialer struct {
+	Lookup func(ctx context.Context, host string) (addrs []string, err error)
+	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // Context is like net.Dialer.DialContext.
 func Context(ctx context.Context, network, addr string) (net.Conn, error) {
 	one := net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}
-	return dialer{net.DefaultResolver.LookupHost, one.DialContext}.connect(ctx, network, addr)
+	return Dialer{net.DefaultResolver.LookupHost, one.DialContext}.Connect(ctx, network, addr)
 }
 
-func (d dialer) connect(ctx context.Context, network, addr string) (net.Conn, error) {
+// Connect returns the first connection to any address of the name.
+func (d Dialer) Connect(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
 	defer cancel()
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
 	}
-	hosts, err := d.lookup(ctx, cmp.Or(host, "localhost")) // like net.Dial
+	hosts, err := d.Lookup(ctx, cmp.Or(host, "localhost")) // like net.Dial
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
@@ -51,7 +53,7 @@ func (d dialer) connect(ctx context.Context, network, addr string) (net.Conn, er
 			}
 			addr := net.JoinHostPort(hosts[tried], port)
 			go func() {
-				conn, err := d.dial(ctx, network, addr)
+				conn, err := d.Dial(ctx, network, addr)
 				select {
 				case results <- result{conn, err}:
 				case <-ctx.Done(): // another address was faster

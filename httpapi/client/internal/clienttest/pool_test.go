@@ -1,4 +1,4 @@
-package client_test
+package clienttest
 
 import (
 	"bytes"
@@ -183,19 +183,4 @@ func BenchmarkPool(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-}
-
-func ExampleClient_NewPool() {
-	c, err := client.New(client.Config{Addrs: []string{"http://127.0.0.1:8080", "http://127.0.0.1:8081"}})
-	if err != nil {
-		return
-	}
-	defer c.Close()
-	pool, err := c.NewPool(client.PoolConfig{})
-	if err != nil {
-		return
-	}
-	defer pool.Close(context.Background())
-	key, err := pool.Take(context.Background())
-	fmt.Println(key, err)
 }

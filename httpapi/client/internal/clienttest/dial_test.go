@@ -1,4 +1,4 @@
-package dial
+package clienttest
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/httpapi/client/internal/dial"
 	"github.com/kgs-cluster/kgs/test/check"
 )
 
@@ -16,14 +17,14 @@ func TestNameWithDeadAddresses(t *testing.T) {
 		refused := errors.New("refused")
 		near, far := net.Pipe()
 		late, _ := net.Pipe()
-		d := dialer{
-			lookup: func(_ context.Context, host string) ([]string, error) {
+		d := dial.Dialer{
+			Lookup: func(_ context.Context, host string) ([]string, error) {
 				return map[string][]string{"some": {"off", "refuses", "well", "late"}, "none": {"refuses", "refuses"}, "localhost": {"well"}}[host], nil
 			},
-			dial: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			Dial: func(ctx context.Context, _, addr string) (net.Conn, error) {
 				switch addr {
 				case "well:80":
-					time.Sleep(dialPause * 3 / 2)
+					time.Sleep(375 * time.Millisecond) // the next address is tried meanwhile
 					return near, nil
 				case "late:80":
 					time.Sleep(time.Minute)
@@ -36,14 +37,14 @@ func TestNameWithDeadAddresses(t *testing.T) {
 			},
 		}
 		began := time.Now()
-		conn, err := d.connect(t.Context(), "tcp", "some:80")
+		conn, err := d.Connect(t.Context(), "tcp", "some:80")
 		if took := time.Since(began); conn != near || err != nil || took > time.Second {
 			t.Errorf("%v, %v after %v", conn, err, took)
 		}
-		if conn, err := d.connect(t.Context(), "tcp", ":80"); conn != near || err != nil {
+		if conn, err := d.Connect(t.Context(), "tcp", ":80"); conn != near || err != nil {
 			t.Error(conn, err)
 		}
-		if _, err := d.connect(t.Context(), "tcp", "none:80"); err != refused {
+		if _, err := d.Connect(t.Context(), "tcp", "none:80"); err != refused {
 			t.Error(err)
 		}
 		time.Sleep(2 * time.Minute)
