@@ -32,7 +32,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 			Keyspace: r.Keyspace, Count: uint64(r.Count), Owner: r.Owner,
 			Label: r.Terms.Label, Uses: r.Terms.Uses, ExpiresAt: r.Terms.ExpiresAt, Ttl: r.Terms.TTL.Milliseconds(),
 		}, r.Idempotency.command())
-	case r.Idempotency != nil:
+	case r.Idempotency != nil && !r.Buffered:
 		grants, logged, err = n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.command())
 	default:
 		grants, err = n.keyRequests.Take(ctx, r.Keyspace, r.Count)

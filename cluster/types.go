@@ -61,6 +61,8 @@ type TakeRequest struct {
 	Owner       string // the only owner that can return them; "": any caller with the receipt
 	Idempotency *Idempotency
 	Terms       CodeTerms
+	// Buffered limits Idempotency to codes. Ordinary keys then come from the leader's buffer, as without it.
+	Buffered bool
 }
 
 // Keys are keys handed out to one caller.

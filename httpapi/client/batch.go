@@ -148,7 +148,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 			return nil, fmt.Errorf("client: %w", err)
 		}
 	}
-	post := &call{method: http.MethodPost, path: "/v1/links/batch", idempotencyKey: idempotencyKey, hold: batchTimeout}
+	post := &call{method: http.MethodPost, path: "/v1/links/batch", idempotencyKey: idempotencyKey, hold: batchTimeout, result: new(BatchResult)}
 	post.setBody(body.Bytes(), "application/x-ndjson")
 	var results batchResults
 	unclear := make([]bool, len(links)) // some response has left the outcome of the line open

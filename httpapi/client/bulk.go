@@ -108,8 +108,9 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	asked := c.ask(ctx, call)
 	var step BulkResult
+	call.result = &step
+	asked := c.ask(ctx, call)
 	got, err := asked.whole()
 	if err == nil {
 		err = got.decode(&step)

@@ -40,21 +40,21 @@ func optionsOf(opts []Option) (o options) {
 
 // read sends a GET request and decodes the JSON response.
 func read[T any](ctx context.Context, c *Client, path string, query url.Values, opts []Option) (result T, err error) {
-	got, err := c.get(ctx, path, query, opts)
+	got, err := c.get(ctx, path, query, opts, &result)
 	if err == nil {
 		err = got.decode(&result)
 	}
 	return result, err
 }
 
-func (c *Client) get(ctx context.Context, path string, query url.Values, opts []Option) (*answer, error) {
+func (c *Client) get(ctx context.Context, path string, query url.Values, opts []Option, result any) (*answer, error) {
 	if optionsOf(opts).local {
 		if query == nil {
 			query = url.Values{}
 		}
 		query.Set("consistency", "local")
 	}
-	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query})
+	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query, result: result})
 }
 
 // setNonEmpty adds a parameter to a query, unless its value is "".
@@ -82,6 +82,7 @@ func (c *Client) exchange(ctx context.Context, call *call, body, into any) (Meta
 			return Meta{}, err
 		}
 	}
+	call.result = into
 	got, err := c.do(ctx, call)
 	if err != nil {
 		return Meta{}, err

@@ -64,7 +64,7 @@ type NewNode struct {
 
 // Join adds a node to the cluster.
 func (c *Client) Join(ctx context.Context, node NewNode) error {
-	_, err := c.exchange(ctx, idempotentCall(http.MethodPost, "/v1/cluster/nodes"), node, nil)
+	_, err := c.exchange(ctx, idempotentCall(http.MethodPost, "/v1/cluster/nodes"), node, new(NewNode))
 	return err
 }
 
@@ -87,6 +87,10 @@ func (c *Client) Readmit(ctx context.Context, id string) error {
 	return err
 }
 
+type transferred struct {
+	Leader string `json:"leader"`
+}
+
 // Transfer makes another node the leader: the node to, or any node if to is "". It returns the new leader if
 // that is known. A transfer to any node is not retried after a node may have received it, because the
 // leadership would then move twice.
@@ -95,9 +99,7 @@ func (c *Client) Transfer(ctx context.Context, to string) (leader string, err er
 	if to != "" {
 		transfer = idempotentCall(transfer.method, transfer.path)
 	}
-	var result struct {
-		Leader string `json:"leader"`
-	}
+	var result transferred
 	_, err = c.exchange(ctx, transfer, struct {
 		To string `json:"to,omitempty"`
 	}{to}, &result)

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unicode"
@@ -81,6 +82,7 @@ type Client struct {
 	current *atomic.Uint32 // index of the node to try first: the last one that responded
 	// failFast is Config.FailFast until a node has responded.
 	failFast *atomic.Bool
+	ordinary *sync.Map // by the name in Take: whether the key space is known not to be redeemable
 }
 
 // New returns a Client. It does not connect to any node yet.
@@ -95,6 +97,9 @@ func New(c Config) (*Client, error) {
 	common.Timeout = 0 // it would interrupt long backups
 	client := &Client{token: c.Token, timeout: cmp.Or(c.Timeout, DefaultTimeout), current: new(atomic.Uint32), failFast: new(atomic.Bool)}
 	client.failFast.Store(c.FailFast)
+	client.ordinary = new(sync.Map)
+	client.ordinary.Store("default", true)
+	client.ordinary.Store("", c.Token == "") // a token may have a key space of its own
 	for _, addr := range c.Addrs {
 		client.nodes = append(client.nodes, newNode(strings.TrimRight(c.withScheme(addr), "/"), common, c.TLS))
 	}

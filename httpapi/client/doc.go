@@ -3,8 +3,9 @@
 // A Client knows the addresses of several nodes. It stays with one node as long as that responds, so that
 // callers see their own changes. It moves to the next address unless a node responds with a success or with a
 // refusal that every node would repeat. So it leaves a node that is unreachable, fails (500, 503, 504) or limits
-// the client (429), and an address at which only a proxy responds. If a node is silent for its share of the
-// timeout, at most three seconds, the Client also sends the request to the next node and uses the first response.
+// the client (429), and an address at which only a proxy or another service responds. If a node is silent for its
+// share of the timeout, at most three seconds, the Client also sends the request to the next node and uses the
+// first response.
 // If an address does not respond, or leads to a node that cannot serve requests, later requests to it use new
 // connections: the old ones may be dead, and there may be other nodes behind the address.
 //
@@ -23,9 +24,9 @@
 //
 // A request is only retried if it cannot take effect twice: it is a read, it has an Idempotency-Key, or it
 // has certainly failed. Link mutations and returns get a random key unless the caller provides one; all retries
-// use the same key. Take only gets a key after a response may have been lost, because an idempotent Take goes
-// through the log instead of the leader's memory. The keys in the lost response are lost. CreateToken never has
-// a key.
+// use the same key. So does a Take of codes. Ordinary keys come from the leader's memory, which is faster than the
+// log but cannot repeat an answer: the keys in a lost response are lost, and only the retries go through the log.
+// CreateToken never has a key.
 //
 // Cluster changes, backups, restores and requests with large bodies are sent to one node at a time, and only
 // after it has responded to GET /livez.

@@ -190,10 +190,10 @@ func neverConnected(err error) bool {
 	return ok && (op.Op == "dial" || op.Op == "proxyconnect") || errors.As(err, new(*net.DNSError)) || leadsNowhere(err)
 }
 
-// refusedByProxy reports whether err is a lasting refusal, or a web page, that does not come from a node.
+// refusedByProxy reports whether err is a lasting refusal, or a success, that does not come from a node.
 func refusedByProxy(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && !e.fromNode() && e.lasting() || errors.Is(err, errProxyPage) || errors.Is(err, errNoBackup)
+	return ok && !e.fromNode() && e.lasting() || errors.Is(err, errProxyPage) || errors.Is(err, errForeign) || errors.Is(err, errNoBackup)
 }
 
 // notSentError means that the node did not receive the call.

@@ -24,10 +24,12 @@ type Keys struct {
 }
 
 // Take takes count keys, from 1 to 100,000, of a key space; "" is the default key space. If a response is
-// lost, so are its keys, except with WithIdempotencyKey. See the package comment.
+// lost, so are its keys, except with WithIdempotencyKey. The codes of a redeemable key space are issued only once.
+// See the package comment.
 func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...Option) (Keys, error) {
 	o := optionsOf(opts)
-	call := &call{method: http.MethodPost, path: "/v1/keys", idempotencyKey: o.idempotencyKey, keyLater: true}
+	call := &call{method: http.MethodPost, path: "/v1/keys", result: (*Keys)(nil)}
+	call.buffered = o.idempotencyKey == "" && o.terms == CodeTerms{}
 	err := call.setJSON(struct {
 		Count    int    `json:"count"`
 		Keyspace string `json:"keyspace,omitempty"`
@@ -36,7 +38,8 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 	if err != nil {
 		return Keys{}, err
 	}
-	if o.terms != (CodeTerms{}) { // a lost take would count as issued
+	ordinary, _ := c.ordinary.Load(keyspace)
+	if !call.buffered || ordinary != true { // lost codes would be valid
 		call.idempotencyKey = keyOrRandom(o.idempotencyKey)
 	}
 	if call.idempotencyKey == "" && count == 1 && keyspace == "" {
@@ -46,11 +49,19 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 	if err != nil {
 		return Keys{}, err
 	}
+	keys, err := decodeKeys(got)
+	if now := keys.Take == ""; err == nil && ordinary != now {
+		c.ordinary.Store(keyspace, now)
+	}
+	return keys, err
+}
+
+func decodeKeys(got *answer) (Keys, error) {
 	if plain, ok := plainkeys.Decode(got.body); ok {
 		return Keys{Meta: got.meta(), Keyspace: plain.Keyspace, Keys: plain.Keys, Receipt: plain.Receipt}, nil
 	}
 	keys := Keys{Meta: got.meta()}
-	err = got.decode(&keys)
+	err := got.decode(&keys)
 	return keys, err
 }
 

@@ -273,7 +273,7 @@ func (p LinkPage) WatchAfter() string { return strconv.FormatUint(p.Index, 10) }
 
 // ListLinks returns a page of links. [Client.Links] iterates over all pages.
 func (c *Client) ListLinks(ctx context.Context, q LinkQuery, opts ...Option) (LinkPage, error) {
-	return decodeLinkPage(c.get(ctx, "/v1/links", q.values(), opts))
+	return decodeLinkPage(c.get(ctx, "/v1/links", q.values(), opts, new(LinkPage)))
 }
 
 func decodeLinkPage(got *answer, err error) (LinkPage, error) {

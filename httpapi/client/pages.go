@@ -89,7 +89,7 @@ func (c *Client) linkPagesAhead(ctx context.Context, q LinkQuery, opts []Option)
 		go func(q LinkQuery) {
 			defer close(queue)
 			for more := true; more; more = q.Cursor != "" {
-				got, err := c.get(ctx, "/v1/links", q.values(), opts)
+				got, err := c.get(ctx, "/v1/links", q.values(), opts, new(LinkPage))
 				decode := sync.OnceValues(func() (LinkPage, error) { return decodeLinkPage(got, err) })
 				go decode()
 				if queue <- decode; err != nil {

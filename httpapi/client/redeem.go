@@ -14,7 +14,7 @@ type CodeTerms struct {
 	TTL       time.Duration // instead of ExpiresAt
 }
 
-// WithTerms sets the terms of the codes that Take returns. Unless t is zero, the call always has an idempotency key.
+// WithTerms sets the terms of the codes that Take returns.
 func WithTerms(t CodeTerms) Option {
 	return func(o *options) { o.terms = t }
 }

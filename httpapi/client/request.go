@@ -5,13 +5,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -38,9 +36,9 @@ type call struct {
 	// idempotencyKey is the same in all attempts. If it is "", a mutation is only retried if it has certainly
 	// not taken effect.
 	idempotencyKey string
-	// keyLater is for calls whose lost responses are harmless but have a cost. Retries then get an
-	// idempotency key, so that the cost arises only once.
-	keyLater bool
+	// buffered marks a take whose keys may come from the leader's memory: its idempotency key, if any, only applies
+	// to codes. Once a response may have been lost, retries go through the log, so that keys are lost only once.
+	buffered bool
 	// dryRun marks a POST that changes nothing.
 	dryRun bool
 	// alone sends the call to one node at a time.
@@ -54,6 +52,8 @@ type call struct {
 	resolveIn string
 	// async accepts a job as the response.
 	async bool
+	// result points to a struct of the type that the response has; nil: it is not JSON.
+	result any
 	// success reports whether a response is a success; nil: status 2xx.
 	success func(*http.Response) bool
 	// accept inspects a complete, successful response. An error fails the attempt.
@@ -72,7 +72,7 @@ func (c *call) reads() bool {
 }
 
 // repeatable reports whether sending the call twice has no second effect.
-func (c *call) repeatable() bool { return c.reads() || c.idempotencyKey != "" || c.keyLater }
+func (c *call) repeatable() bool { return c.reads() || c.idempotencyKey != "" || c.buffered }
 
 // hedged reports whether the call may be sent to the next node while one is silent.
 func (c *call) hedged() bool { return c.repeatable() && !c.alone && c.size <= maxHedged }
@@ -121,6 +121,9 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 	}
 	if c.idempotencyKey != "" {
 		header.Set("Idempotency-Key", c.idempotencyKey)
+		if c.buffered {
+			header.Set("Prefer", "buffered")
+		}
 	}
 	if c.resolveIn != "" {
 		header.Set("X-Kgs-Domain", c.resolveIn)
@@ -142,13 +145,6 @@ type answer struct {
 
 	changed bool   // the request was a mutation
 	key     string // its idempotency key
-}
-
-var errProxyPage = errors.New("the response is a web page: check that the address leads to a kgs node")
-
-// isProxyPage reports whether the response is a web page that no node has sent, such as a proxy's form for signing in.
-func (a *answer) isProxyPage() bool {
-	return a.header.Get("X-Kgs-Node") == "" && strings.HasPrefix(a.header.Get("Content-Type"), "text/html")
 }
 
 // decode decodes a JSON response into v.

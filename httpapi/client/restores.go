@@ -87,7 +87,7 @@ func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64,
 	defer cancel()
 	got, err := c.ask(ctx, &call{
 		method: http.MethodPut, path: snapshotPath, query: url.Values{"floor": o.floors}, body: file, size: size,
-		idempotencyKey: keyOrRandom(o.idempotencyKey), alone: true, hold: batchTimeout, endless: true, async: true,
+		idempotencyKey: keyOrRandom(o.idempotencyKey), alone: true, hold: batchTimeout, endless: true, async: true, result: &job,
 	}).whole()
 	if err != nil {
 		return job, err
@@ -109,7 +109,7 @@ func decodeRestoreJob(got *answer) (job RestoreJob, err error) {
 
 // RestoreJob returns a job. The error has CodeRestoreNotFound if it is not among the latest 16.
 func (c *Client) RestoreJob(ctx context.Context, id string, opts ...Option) (RestoreJob, error) {
-	got, err := c.get(ctx, restoresPath+"/"+url.PathEscape(id), nil, opts)
+	got, err := c.get(ctx, restoresPath+"/"+url.PathEscape(id), nil, opts, new(RestoreJob))
 	if err != nil {
 		return RestoreJob{}, err
 	}

@@ -82,9 +82,10 @@ func (a *asking) whole() (*answer, error) {
 			return nil, err
 		}
 		got := &answer{status: t.response.StatusCode, header: t.response.Header, changed: !t.reads(), key: t.idempotencyKey}
-		if got.body, t.err = readBody(t.response); got.isProxyPage() {
-			t.err = errProxyPage
-		} else if t.err == nil && t.accept != nil {
+		if got.body, t.err = readBody(t.response); t.err == nil {
+			t.err = t.checkOrigin(got)
+		}
+		if t.err == nil && t.accept != nil {
 			t.err = t.accept(got)
 		}
 		if t.err == nil {
@@ -147,9 +148,9 @@ func (a *asking) start() time.Duration {
 		a.current = a.client.current.Load()
 		a.first = int(a.current)
 	}
-	if a.call.keyLater && a.call.idempotencyKey == "" && (a.mayHave || len(a.open) > 0) {
+	if a.call.buffered && (a.mayHave || len(a.open) > 0) {
 		keyed := *a.call
-		keyed.idempotencyKey = keyOrRandom("")
+		keyed.idempotencyKey, keyed.buffered = keyOrRandom(keyed.idempotencyKey), false
 		a.call = &keyed
 	}
 	t := a.client.newTry(a.ctx, a.call, (a.first+i)%len(a.errs))

@@ -54,6 +54,7 @@ func (s *shortener) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		link.URL = s.urls[link.Key]
 	}
+	w.Header().Set("X-Kgs-Node", "n1")
 	json.NewEncoder(w).Encode(answer)
 }
 

@@ -96,9 +96,8 @@ func (s subject) codes(cases *group, front *proxy) {
 		if _, err := s.admin.CreateKeyspace(t.Context(), space); err != nil {
 			t.Fatal(err)
 		}
-		s.want(t, order{Op: "pool", Keyspace: space.Name, Count: 20}, failed, "keyspace_redeemable")
-		// A stalled node may have issued further codes, whose response the client has not waited for.
-		if got, err := s.admin.Keyspace(t.Context(), space.Name); err != nil || got.Codes.Revoked != 8 {
+		s.want(t, order{Op: "pool", Keyspace: space.Name, Count: 20, Addrs: lossy()}, failed, "keyspace_redeemable")
+		if got, err := s.admin.Keyspace(t.Context(), space.Name); err != nil || got.Codes.Issued != 8 || got.Codes.Revoked != 8 {
 			t.Errorf("the pool has left %+v (%v), want one revoked take of 8", got.Codes, err)
 		}
 	})

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -35,12 +36,15 @@ func TestConformance(t *testing.T) {
 					cases.run("readme", func(t *testing.T) { in.runReadme(t, s.cluster) })
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })
+						cases.run("exit", func(t *testing.T) { s.exit(t, in) })
 					} else {
 						cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
 					}
 				}
 				s.calls(&cases, front)
 				s.codes(&cases, front)
+				s.takes(&cases, front)
+				s.origins(&cases, front)
 				s.faults(&cases, front)
 				cases.Wait()
 				t.Run("outage", func(t *testing.T) { s.endure(t, outage, arrive, &ready) })
@@ -89,4 +93,12 @@ func (s subject) fork(t *testing.T, in installation) {
 		t.Fatalf("got %d keys, want 600: %v", len(keys), keys)
 	}
 	s.received(t, keys...)
+}
+
+// exit checks that pools work, and return their keys, while the interpreter exits.
+func (s subject) exit(t *testing.T, in installation) {
+	got := slices.Sorted(strings.FieldsSeq(s.runProgram(t, in, "exiting")))
+	if want := []string{"del:11", "del:7", "generator:7"}; !slices.Equal(got, want) {
+		t.Errorf("the pools have returned %q, want %q", got, want)
+	}
 }

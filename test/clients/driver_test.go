@@ -13,11 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
-// order is one call of a client. Orders with the same addresses and timeout share a client.
+// order is one call of a client. Orders with the same addresses, token and timeout share a client.
 type order struct {
 	ID        int      `json:"id"`
 	Addrs     []string `json:"addrs"`
-	Token     string   `json:"token"`
+	Token     string   `json:"token"`      // default: the admin's
 	TimeoutMS int64    `json:"timeout_ms"` // default: patience
 
 	Op             string           `json:"op"`
@@ -32,12 +32,13 @@ type order struct {
 	Tag            string           `json:"tag"`
 
 	// For codes. Key is the code.
-	Keyspace  string `json:"keyspace,omitempty"` // of a pool
-	Label     string `json:"label"`
-	Uses      int    `json:"uses"`
-	TTL       string `json:"ttl,omitempty"`
-	Reference string `json:"reference"`
-	Take      string `json:"take"`
+	Keyspace  string    `json:"keyspace,omitempty"` // of a take or a pool
+	Label     string    `json:"label"`
+	Uses      int       `json:"uses"`
+	TTL       string    `json:"ttl,omitempty"`
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	Reference string    `json:"reference"`
+	Take      string    `json:"take"`
 }
 
 // The values of result.Outcome.
@@ -60,6 +61,7 @@ type result struct {
 
 	// Of codes.
 	State, Take, Label string
+	Warning            string
 	References         []string
 	UsesLeft           int `json:"uses_left"`
 	Issued, Revoked    int
@@ -139,7 +141,7 @@ func (s subject) do(t *testing.T, o order) result {
 	if o.Addrs == nil {
 		o.Addrs = s.cluster.URLs()
 	}
-	o.Token, o.TimeoutMS = s.cluster.Token, cmp.Or(o.TimeoutMS, patience.Milliseconds())
+	o.Token, o.TimeoutMS = cmp.Or(o.Token, s.cluster.Token), cmp.Or(o.TimeoutMS, patience.Milliseconds())
 	r := s.driver(o)
 	if r.Outcome != ok && r.Outcome != failed && r.Outcome != unknown {
 		t.Errorf("%s: %s: %s", o.Op, r.Outcome, r.Message)
@@ -167,6 +169,16 @@ func (s subject) want(t *testing.T, o order, outcome, code string) result {
 		t.Fatalf("%s: got %s %q, want %s %q: %s", o.Op, r.Outcome, r.Code, outcome, code, r.Message)
 	}
 	return r
+}
+
+// tokenFor returns a token that is limited to a key space.
+func (s subject) tokenFor(t *testing.T, keyspace string) string {
+	t.Helper()
+	made, err := s.admin.CreateToken(t.Context(), client.NewToken{Role: "keys", Keyspace: keyspace})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return made.Text
 }
 
 // stored returns the keys of the links with a tag, by their URLs.

@@ -19,7 +19,7 @@ func goDriver(t *testing.T) driver {
 		if err != nil {
 			return result{Outcome: "crashed", Message: err.Error()}
 		}
-		c, _ := clients.LoadOrStore(fmt.Sprint(o.Addrs, o.TimeoutMS), fresh)
+		c, _ := clients.LoadOrStore(fmt.Sprint(o.Addrs, o.Token, o.TimeoutMS), fresh)
 		r, err := runInGo(t.Context(), c.(*client.Client), o)
 		return judged(r, err)
 	}
@@ -55,7 +55,7 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 	once := client.WithIdempotencyKey(o.IdempotencyKey)
 	switch o.Op {
 	case "take":
-		taken, err := c.Take(ctx, "", o.Count, once)
+		taken, err := c.Take(ctx, o.Keyspace, o.Count, once)
 		return result{Keys: taken.Keys, Receipt: taken.Receipt}, err
 	case "return":
 		r.Returned, err = c.Return(ctx, o.Receipt, o.Keys, once)
@@ -96,7 +96,7 @@ func useCodes(ctx context.Context, c *client.Client, o order) (r result, err err
 	switch o.Op {
 	case "issue":
 		ttl, _ := time.ParseDuration(o.TTL) // 0 without one
-		taken, err := c.Take(ctx, vouchers, o.Count, client.WithTerms(client.CodeTerms{Label: o.Label, Uses: uint64(o.Uses), TTL: ttl}))
+		taken, err := c.Take(ctx, vouchers, o.Count, client.WithTerms(client.CodeTerms{Label: o.Label, Uses: uint64(o.Uses), TTL: ttl, ExpiresAt: o.ExpiresAt}))
 		return result{Keys: taken.Keys, Take: taken.Take}, err
 	case "verify":
 		code, err := c.Verify(ctx, vouchers, o.Key)
@@ -106,7 +106,7 @@ func useCodes(ctx context.Context, c *client.Client, o order) (r result, err err
 		}
 		return r, err
 	case "redeem":
-		redemption, err := c.Redeem(ctx, vouchers, o.Key, o.Reference)
+		redemption, err := c.Redeem(ctx, vouchers, o.Key, o.Reference, client.WithIdempotencyKey(o.IdempotencyKey))
 		return result{UsesLeft: int(redemption.UsesLeft)}, err
 	case "undo":
 		undone, err := c.Undo(ctx, vouchers, o.Key, o.Reference)

@@ -130,7 +130,7 @@ func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
 	answer.Clear()
 	unbounded := access.WithToken(c.Request().Context(), c)
 	var started cluster.StartedRestore
-	if prefersAsync(c.Request().Header) {
+	if request.Prefers(c.Request().Header, "respond-async") {
 		started, err = h.Node.StartRestore(unbounded, body, req)
 	} else {
 		started.Result = new(cluster.RestoreResult)

@@ -15,16 +15,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
-// prefersAsync reports whether the client accepts a job as the response (RFC 7240, section 4.1).
-func prefersAsync(header http.Header) bool {
-	for preference := range strings.SplitSeq(strings.Join(header["Prefer"], ","), ",") {
-		if name, _, _ := strings.Cut(preference, ";"); strings.EqualFold(strings.TrimSpace(name), "respond-async") {
-			return true
-		}
-	}
-	return false
-}
-
 // restoreJobJSON is a restore job.
 type restoreJobJSON struct {
 	ID          string               `json:"id"`

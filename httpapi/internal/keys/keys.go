@@ -84,6 +84,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	if take.Idempotency, err = access.Idempotency(c, body); err != nil {
 		return err
 	}
+	take.Buffered = take.Idempotency != nil && request.Prefers(c.Request().Header, "buffered")
 	text := prefersText(c.Request().Header)
 	if text && take.Count > maxText {
 		if err := h.checkTextReceipt(ctx, take.Keyspace); err != nil {

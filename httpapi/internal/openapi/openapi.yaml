@@ -69,7 +69,7 @@ paths:
         returned. If the key space has blocked words, a text request for more than 10,000 keys is `not_acceptable`. Take many keys as JSON.
 
         The keys of a redeemable key space are codes. Send an `Idempotency-Key` for them: if the response is lost, they are issued anyway.
-      parameters: [Idempotency-Key]
+      parameters: [Idempotency-Key, PreferBuffered]
       x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
       requestBody:
         content:
@@ -1907,6 +1907,7 @@ components:
     Last-Event-ID: {name: Last-Event-ID, in: header, description: Like `after`. Browsers send it automatically., schema: {type: string}}
     Force: {name: force, in: query, description: 'Remove the node even if the remaining nodes have no healthy majority.', schema: {type: string, enum: ['true', 'false'], default: 'false'}}
     Prefer: {name: Prefer, in: header, description: 'With `respond-async`, the response is the job and does not wait for its end.', schema: {type: string}, example: respond-async}
+    PreferBuffered: {name: Prefer, in: header, description: 'With `buffered`, the `Idempotency-Key` only applies to codes. Ordinary keys then come from the memory of the leader, which is faster, and a repeat gets other keys.', schema: {type: string}, example: buffered}
     RestoreID: {name: id, in: path, required: true, description: The id of the restore job., schema: {type: string}, example: 5f0c2a9be1d47308}
     Floor:
       name: floor

@@ -25,6 +25,16 @@ func PrefersPage(header http.Header) bool {
 	return strings.Contains(strings.Join(header["Accept"], ","), "text/html")
 }
 
+// Prefers reports whether the header Prefer names a preference (RFC 7240).
+func Prefers(header http.Header, wanted string) bool {
+	for preference := range strings.SplitSeq(strings.Join(header["Prefer"], ","), ",") {
+		if name, _, _ := strings.Cut(preference, ";"); strings.EqualFold(strings.TrimSpace(name), wanted) {
+			return true
+		}
+	}
+	return false
+}
+
 const maxIdempotencyKey = 128 // characters
 
 // IdempotencyKey returns the checked Idempotency-Key, or "" without one.

@@ -1,7 +1,7 @@
 import { Problem, type ProblemBody } from "./errors.js";
 
-/** The response is a page that no node has sent, such as a proxy's form for signing in. */
-export class WebPage extends Error {}
+/** No node has sent the successful response. It may be a proxy's form for signing in. */
+export class ForeignResponse extends Error {}
 
 /** One attempt to send a request to a node. */
 export class Attempt {
@@ -11,7 +11,7 @@ export class Attempt {
   result?: string | Error;
   readonly #abort = new AbortController();
 
-  constructor(readonly at: number) {}
+  constructor(readonly at: number, readonly fields: readonly string[]) {}
 
   /** Sets `result`. With `pingMs`, it sends the request only if the node first responds within that time. */
   async send(base: string, target: string, request: RequestInit, pingMs?: number): Promise<void> {
@@ -22,7 +22,7 @@ export class Attempt {
         await fetch(`${base}/livez`, common).then((pong) => pong.text()).finally(() => clearTimeout(timer));
       }
       this.sent = true;
-      this.result = await read(await fetch(base + target, { ...request, ...common }));
+      this.result = await read(await fetch(base + target, { ...request, ...common }), this.fields);
     } catch (error) {
       const cause = error instanceof TypeError && error.cause ? error.cause : error; // fetch wraps the reason
       this.sent &&= !neverConnected(cause);
@@ -35,13 +35,15 @@ export class Attempt {
   }
 }
 
-async function read(response: Response): Promise<string | Error> {
+async function read(response: Response, fields: readonly string[]): Promise<string | Error> {
   const { status, headers } = response;
   const text = await response.text();
   const type = headers.get("Content-Type") ?? "";
   if (response.ok) {
-    const page = type.startsWith("text/html") && !headers.has("X-Kgs-Node");
-    return page ? new WebPage("the response is a web page: check that the address leads to a kgs node") : text;
+    // A gateway may drop the header, so a response without it counts if it looks like a node's.
+    if (headers.has("X-Kgs-Node") || (fields.length > 0 ? hasAny(text, fields) : status === 204)) return text;
+    const what = type.startsWith("text/html") ? "a web page" : "from another service";
+    return new ForeignResponse(`the response is ${what}: check that the address leads to a kgs node`);
   }
   let body: Partial<ProblemBody> = { title: response.statusText };
   if (type.startsWith("application/problem+json")) {
@@ -56,6 +58,16 @@ async function read(response: Response): Promise<string | Error> {
     body.detail = "this node serves HTTPS: use https:// in its address";
   }
   return new Problem({ ...body, status }, headers);
+}
+
+/** Reports whether the text, or the first line of a batch, is a JSON object with one of the fields. */
+function hasAny(text: string, fields: readonly string[]): boolean {
+  try {
+    const first = JSON.parse(text.split(/\n(?=\{)/, 1)[0]!);
+    return fields.some((name) => Object.hasOwn(first, name));
+  } catch {
+    return false;
+  }
 }
 
 const handshakeFailed = /^UND_ERR_CONNECT_TIMEOUT$|^CERT_|_CERT(_|$)|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { Attempt, WebPage } from "./attempt.js";
+import { Attempt, ForeignResponse } from "./attempt.js";
 import { FailedError, Problem, UnknownOutcomeError, type KgsError } from "./errors.js";
 
 // All times are in milliseconds.
@@ -21,16 +21,20 @@ export interface Cluster {
   current: number;
 }
 
-/**
- * A request that is safe to repeat. A change without an idempotency key must be one whose lost response is harmless,
- * such as a take. It gets a key once a response may have been lost.
- */
+/** A request that is safe to repeat. */
 export interface Request<T> {
   method: string;
   target: string;
   body?: string;
   contentType?: string;
   idempotencyKey?: string;
+  /**
+   * It is a take whose keys may come from the leader's memory: its idempotency key, if any, only applies to codes.
+   * Once a response may have been lost, retries go through the log.
+   */
+  buffered?: boolean;
+  /** A node's response has one of these fields. If there are none, it has no body. */
+  fields: readonly string[];
   /** It changes nothing, although it is a POST. */
   reads?: boolean;
   signal?: AbortSignal;
@@ -118,7 +122,8 @@ export class Call<T> {
     if (round === maxRounds) return;
     for (const silent of this.#open) this.#leave(silent);
     if (this.#tries % addresses.length === 0) this.#first = this.#seen = this.cluster.current;
-    if (!this.#reads && (this.#mayHave || this.#open.size > 0)) this.#key ??= randomUUID();
+    const mayBeLost = !this.#reads && (this.#mayHave || this.#open.size > 0);
+    if (mayBeLost) this.#key ??= randomUUID();
 
     const hedged = Buffer.byteLength(body ?? "") <= maxHedged;
     const silence = Math.max(minSilence, Math.min(maxSilence, timeout / (addresses.length + 1)));
@@ -126,9 +131,10 @@ export class Call<T> {
     const headers: Record<string, string> = { "X-Kgs-Timeout": `${Math.max(1, Math.floor(held))}ms` };
     if (body !== undefined) headers["Content-Type"] = contentType;
     if (this.#key) headers["Idempotency-Key"] = this.#key;
+    if (this.#key && this.request.buffered && !mayBeLost) headers["Prefer"] = "buffered";
     if (token) headers["Authorization"] = `Bearer ${token}`;
 
-    const attempt = new Attempt((this.#first + this.#tries++) % addresses.length);
+    const attempt = new Attempt((this.#first + this.#tries++) % addresses.length, this.request.fields);
     this.#open.add((this.#latest = attempt));
     if (hedged) this.#next = performance.now() + silence * 2 ** round;
     void attempt.send(addresses[attempt.at]!, target, { method, headers, body }, hedged ? undefined : silence).then(() => this.#wake());
@@ -147,7 +153,7 @@ export class Call<T> {
     }
     const count = this.#errors.length;
     const limited = Math.min(...this.#errors.map((e) => (e instanceof Problem && e.limited ? e.retryAfter * 1000 : 0)));
-    const noNode = this.#errors.every((e) => e instanceof WebPage || (e instanceof Problem && !e.fromNode && e.lasting));
+    const noNode = this.#errors.every((e) => e instanceof ForeignResponse || (e instanceof Problem && !e.fromNode && e.lasting));
     if (this.#open.size === 0 && (noNode || this.#tries === maxRounds * count || limited > this.#left())) {
       throw this.#gaveUp("no node has served the call");
     }

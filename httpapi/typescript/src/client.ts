@@ -4,6 +4,7 @@ import { Call, type Cluster } from "./call.js";
 import type { Code, CodeQuery, CodeTerms, Label, Redemption, Take, Undone } from "./codes.js";
 import { FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
 import { encode, withVersion } from "./json.js";
+import { readOptions } from "./options.js";
 import type { BatchLink, Keys, Link, LinkChanges, LinkQuery, NewLink } from "./types.js";
 
 export interface ClientOptions {
@@ -22,6 +23,8 @@ export interface ReadOptions {
 export interface ChangeOptions extends ReadOptions {
   /** All changes with the same key within a day take effect once. Default: a random key for this call. */
   idempotencyKey?: string;
+  /** The same as `idempotencyKey`. */
+  idempotency_key?: string;
 }
 
 export interface KeyspaceOption {
@@ -29,42 +32,51 @@ export interface KeyspaceOption {
   keyspace?: string;
 }
 
+// The options of every call. Reads need no idempotency key, but may share their options with a change.
+const common = ["signal", "idempotencyKey"] as const;
+
 const maxBatch = 10_000;
 const smallReturn = 1 << 20; // bytes that all versions of kgs accept, and nginx by default
 
-/** A client for a kgs cluster. Its calls reject with a FailedError or an UnknownOutcomeError. */
+/** A client for a kgs cluster. Its calls reject with a FailedError or an UnknownOutcomeError, or with a TypeError for an unknown option. */
 export class Client {
   readonly #cluster: Cluster;
   readonly #domain: string | undefined;
+  readonly #ordinary = new Map([["default", true]]); // by the name in take: the key space is not redeemable
 
   /** Each address is a URL or `host:port`. The client does not connect yet. */
-  constructor(addresses: string | readonly string[], { token, timeout = 15_000, domain }: ClientOptions = {}) {
+  constructor(addresses: string | readonly string[], options: ClientOptions = {}) {
+    const { token, timeout = 15_000, domain } = readOptions(options, "token", "timeout", "domain");
     const list = [addresses].flat().map(baseURL);
     if (list.length === 0) throw new TypeError("no address");
     if (token && !/^[ -~]+$/.test(token)) throw new TypeError("the token contains a line break or another invalid character");
     if (!(timeout > 0 && timeout < 2 ** 31)) throw new RangeError(`timeout ${timeout}: want a positive number of milliseconds`);
     this.#cluster = { addresses: list, token, timeout, current: 0 };
     this.#domain = domain || undefined;
+    this.#ordinary.set("", !token); // a token may have a key space of its own
   }
 
   /**
-   * Takes 1 to 100,000 keys. If a response is lost, so are its keys, unless the call has an idempotency key or terms.
-   * Terms are for the codes of a redeemable key space.
+   * Takes 1 to 100,000 keys. If a response is lost, so are its keys, unless the call has an idempotency key.
+   * The codes of a redeemable key space are issued only once, and can have terms.
    */
   async take(count = 1, options: ChangeOptions & KeyspaceOption & CodeTerms = {}): Promise<Keys> {
-    const { keyspace, label, uses, expires_at, ttl, signal } = options;
-    // With a key, the request goes through the log instead of the leader's memory. Codes do that anyway.
-    const hasTerms = (label ?? uses ?? expires_at ?? ttl) !== undefined;
-    const idempotencyKey = options.idempotencyKey || (hasTerms ? randomUUID() : undefined);
-    const body = encode({ count, keyspace, label, uses, expires_at, ttl });
-    return new Call<Keys>(this.#cluster, { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, decode: JSON.parse }).run();
+    const { keyspace, label, uses, expiresAt, ttl, signal, idempotencyKey: given } = readOptions(options, "keyspace", "label", "uses", "expiresAt", "ttl", ...common);
+    const buffered = !given && (label ?? uses ?? expiresAt ?? ttl) === undefined;
+    const idempotencyKey = buffered && this.#ordinary.get(keyspace ?? "") ? undefined : given || randomUUID(); // lost codes would be valid
+    const body = encode({ count, keyspace, label, uses, expires_at: expiresAt, ttl });
+    const request = { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, buffered, fields: ["receipt"], decode: JSON.parse };
+    const taken = await new Call<Keys>(this.#cluster, request).run();
+    this.#ordinary.set(keyspace ?? "", !taken.take);
+    return taken;
   }
 
   /** Returns unused keys of one receipt, and resolves to their number. If the request is too large, it sends parts. */
-  async returnKeys({ receipt, keys }: Pick<Keys, "receipt" | "keys">, { signal, idempotencyKey }: ChangeOptions = {}): Promise<number> {
+  async returnKeys({ receipt, keys }: Pick<Keys, "receipt" | "keys">, options: ChangeOptions = {}): Promise<number> {
+    const { signal, idempotencyKey } = readOptions(options, ...common);
     const key = idempotencyKey || randomUUID();
     const send = async (part: string[], partKey: string): Promise<number> =>
-      (await this.#change<{ returned: number }>("POST", "/v1/keys/return", { receipt, keys: part }, { signal, idempotencyKey: partKey })).returned;
+      (await this.#change<{ returned: number }>("POST", "/v1/keys/return", { receipt, keys: part }, ["returned"], { signal, idempotencyKey: partKey })).returned;
     try {
       return await send(keys, key);
     } catch (error) {
@@ -87,9 +99,10 @@ export class Client {
   }
 
   /** Resolves to the state of a code. It reserves nothing: only `redeem` decides who gets a valid code. */
-  async verify(code: string, { keyspace, signal }: ReadOptions & KeyspaceOption = {}): Promise<Code> {
+  async verify(code: string, options: ReadOptions & KeyspaceOption = {}): Promise<Code> {
+    const { keyspace, signal } = readOptions(options as ChangeOptions & KeyspaceOption, "keyspace", ...common);
     const body = encode({ keyspace, code });
-    return new Call<Code>(this.#cluster, { method: "POST", target: "/v1/codes/verify", body, reads: true, signal, decode: JSON.parse }).run();
+    return new Call<Code>(this.#cluster, { method: "POST", target: "/v1/codes/verify", body, reads: true, signal, fields: ["uses_left"], decode: JSON.parse }).run();
   }
 
   /**
@@ -97,22 +110,22 @@ export class Client {
    * After an UnknownOutcomeError, repeat the call or call `undo`.
    */
   async redeem(code: string, reference: string, options: ChangeOptions & KeyspaceOption = {}): Promise<Redemption> {
-    return this.#change("POST", "/v1/codes/redeem", { keyspace: options.keyspace, code, reference }, options);
+    return this.#changeCode("redeem", { code, reference }, "uses_left", options);
   }
 
   /** Gives a code back the use that a reference has taken. From then on, that reference cannot redeem the code. */
   async undo(code: string, reference: string, options: ChangeOptions & KeyspaceOption = {}): Promise<Undone> {
-    return this.#change("POST", "/v1/codes/undo", { keyspace: options.keyspace, code, reference }, options);
+    return this.#changeCode("undo", { code, reference }, "uses_left", options);
   }
 
   /** Makes a code invalid permanently. Its redemptions stay. */
   async revokeCode(code: string, options: ChangeOptions & KeyspaceOption = {}): Promise<void> {
-    await this.#change("POST", "/v1/codes/revoke", { keyspace: options.keyspace, code }, options);
+    await this.#changeCode("revoke", { code }, "revoked", options);
   }
 
   /** Revokes all codes of a take, and resolves to their number. */
   async revokeTake(take: string, options: ChangeOptions & KeyspaceOption = {}): Promise<number> {
-    return (await this.#change<{ revoked: number }>("POST", "/v1/codes/revoke", { keyspace: options.keyspace, take }, options)).revoked;
+    return (await this.#changeCode<{ revoked: number }>("revoke", { take }, "revoked", options)).revoked;
   }
 
   /** Yields the takes of a redeemable key space, the oldest first. */
@@ -131,7 +144,7 @@ export class Client {
   }
 
   async createLink(link: NewLink, options: ChangeOptions = {}): Promise<Link> {
-    return withVersion(await this.#change("POST", this.#target("/v1/links"), link, options));
+    return withVersion(await this.#change("POST", this.#target("/v1/links"), link, ["short_url"], options));
   }
 
   /**
@@ -139,9 +152,10 @@ export class Client {
    * it rejects: send the same links again with the error's `idempotencyKey`.
    */
   async createLinks(links: readonly BatchLink[], options: ChangeOptions = {}): Promise<(Link | FailedError)[]> {
+    const { signal, idempotencyKey: given } = readOptions(options, ...common);
     if (links.length === 0) return [];
     if (links.length > maxBatch) throw new RangeError(`${links.length} links: at most ${maxBatch} in a batch`);
-    const idempotencyKey = options.idempotencyKey || randomUUID();
+    const idempotencyKey = given || randomUUID();
     const batch = new Batch(links.length);
     const call = new Call(this.#cluster, {
       method: "POST",
@@ -150,7 +164,8 @@ export class Client {
       contentType: "application/x-ndjson",
       hold: 30_000,
       idempotencyKey,
-      signal: options.signal,
+      signal,
+      fields: ["short_url", "line"],
       decode: (text) => batch.add(text),
     });
     try {
@@ -166,16 +181,17 @@ export class Client {
 
   /** Fails with `link_not_found` if there is no such link. */
   async getLink(key: string, options: ReadOptions = {}): Promise<Link> {
-    return withVersion(await this.#read(this.#target(linkPath(key)), options));
+    return withVersion(await this.#read(this.#target(linkPath(key)), "short_url", options));
   }
 
   async updateLink(key: string, changes: LinkChanges, options: ChangeOptions = {}): Promise<Link> {
-    return withVersion(await this.#change("PATCH", this.#target(linkPath(key)), changes, options));
+    return withVersion(await this.#change("PATCH", this.#target(linkPath(key)), changes, ["short_url"], options));
   }
 
   /** Deletes a link. Its key is never issued again. */
-  async deleteLink(key: string, options: ChangeOptions & { ifVersion?: number } = {}): Promise<void> {
-    await this.#change("DELETE", this.#target(linkPath(key), { if_version: options.ifVersion }), undefined, options);
+  async deleteLink(key: string, options: ChangeOptions & { ifVersion?: number; if_version?: number } = {}): Promise<void> {
+    const { ifVersion, ...rest } = readOptions(options, "ifVersion", ...common);
+    await this.#change("DELETE", this.#target(linkPath(key), { if_version: ifVersion }), undefined, [], rest);
   }
 
   /** Yields all matching links. It reads pages as the loop needs them; the timeout applies to each page. */
@@ -187,19 +203,26 @@ export class Client {
   async *#list<T>(parent: string, name: string, query: object, options: ReadOptions): AsyncGenerator<T, void, undefined> {
     let cursor: unknown;
     do {
-      const page = await this.#read<Record<string, unknown>>(withQuery(`${parent}/${name}`, { ...query, cursor }), options);
+      const page = await this.#read<Record<string, unknown>>(withQuery(`${parent}/${name}`, { ...query, cursor }), "next_cursor", options);
       yield* page[name] as T[];
       cursor = page.next_cursor;
     } while (cursor);
   }
 
-  #read<T>(target: string, { signal }: ReadOptions): Promise<T> {
-    return new Call<T>(this.#cluster, { method: "GET", target, signal, decode: JSON.parse }).run();
+  #read<T>(target: string, field: string, options: ChangeOptions): Promise<T> {
+    const { signal } = readOptions(options, ...common);
+    return new Call<T>(this.#cluster, { method: "GET", target, signal, fields: [field], decode: JSON.parse }).run();
   }
 
-  #change<T>(method: string, target: string, body: object | undefined, { signal, idempotencyKey }: ChangeOptions): Promise<T> {
+  #change<T>(method: string, target: string, body: object | undefined, fields: string[], options: ChangeOptions): Promise<T> {
+    const { signal, idempotencyKey } = readOptions(options, ...common);
     const decode = (text: string): T => JSON.parse(method === "DELETE" ? "null" : text);
-    return new Call(this.#cluster, { method, target, body: body && encode(body), signal, idempotencyKey: idempotencyKey || randomUUID(), decode }).run();
+    return new Call(this.#cluster, { method, target, body: body && encode(body), signal, idempotencyKey: idempotencyKey || randomUUID(), fields, decode }).run();
+  }
+
+  #changeCode<T>(action: string, body: object, field: string, options: ChangeOptions & KeyspaceOption): Promise<T> {
+    const { keyspace, ...rest } = readOptions(options, "keyspace", ...common);
+    return this.#change("POST", `/v1/codes/${action}`, { keyspace, ...body }, [field], rest);
   }
 
   #target(path: string, parameters: object = {}): string {

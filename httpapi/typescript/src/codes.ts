@@ -6,8 +6,10 @@ export interface CodeTerms {
   label?: string;
   /** How often each code can be redeemed. Default: once. */
   uses?: number;
+  expiresAt?: Date | string;
+  /** The same as `expiresAt`. */
   expires_at?: Date | string;
-  /** Instead of `expires_at`: a duration such as `"30d"`. */
+  /** Instead of `expiresAt`: a duration such as `"30d"`. */
   ttl?: string;
 }
 

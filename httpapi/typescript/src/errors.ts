@@ -30,7 +30,7 @@ export class FailedError extends KgsError {}
 
 /** The change may or may not have taken effect. Repeat the call with `idempotencyKey` to find out. */
 export class UnknownOutcomeError extends KgsError {
-  /** Undefined if a take had only one attempt: take other keys. */
+  /** It can be undefined if a take of ordinary keys had only one attempt: take other keys. */
   idempotencyKey: string | undefined;
   /** From `createLinks`, if a node has answered: the result for each link. */
   results?: BatchResult[];

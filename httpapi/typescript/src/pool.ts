@@ -1,5 +1,6 @@
 import type { Client } from "./client.js";
 import { FailedError, KgsError, Problem } from "./errors.js";
+import { readOptions } from "./options.js";
 import type { Keys } from "./types.js";
 
 export interface PoolOptions {
@@ -32,7 +33,8 @@ export class Pool {
   #closed = false;
 
   /** The pool fetches nothing before the first `take`. */
-  constructor(client: Client, { keyspace, min, max }: PoolOptions = {}) {
+  constructor(client: Client, options: PoolOptions = {}) {
+    let { keyspace, min, max } = readOptions(options, "keyspace", "min", "max");
     min ??= Math.min(100, max ?? 100);
     max ??= Math.max(10_000, min);
     if (!(Number.isInteger(min) && Number.isInteger(max) && min >= 1 && min <= max && max <= 100_000)) {

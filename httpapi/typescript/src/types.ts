@@ -8,6 +8,8 @@ export interface Keys {
   receipt: string;
   /** The id of the take, in a redeemable key space. */
   take?: string;
+  /** Set if the key space now has so many codes that they can be guessed. Show it to whoever issues them. */
+  warning?: string;
 }
 
 /** Redirects the visitors who meet all its conditions to `url`. */

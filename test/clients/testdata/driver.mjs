@@ -14,7 +14,7 @@ const line = (result) => (result instanceof Error ? verdict(result) : { outcome:
 const keyspace = "vouchers";
 
 const operations = {
-  take: (kgs, order, options) => kgs.take(order.count, options),
+  take: (kgs, order, options) => kgs.take(order.count, { ...options, keyspace: order.keyspace }),
   return: async (kgs, order, options) => ({ returned: await kgs.returnKeys(order, options) }),
   async pool(kgs, order) {
     const { count } = order;
@@ -35,12 +35,12 @@ const operations = {
     for await (const link of kgs.links({ tag, limit: 2 })) lines.push(line(link));
     return { lines };
   },
-  issue: (kgs, { count, label, uses, ttl }) => kgs.take(count, { keyspace, label, uses, ttl }),
+  issue: (kgs, { count, label, uses, ttl, expires_at }) => kgs.take(count, { keyspace, label, uses, ttl, expiresAt: expires_at }),
   async verify(kgs, { key }) {
     const code = await kgs.verify(key, { keyspace });
     return { ...code, code: "", expires: Date.parse(code.expires_at) > Date.now(), references: code.redemptions.map((r) => r.reference) };
   },
-  redeem: async (kgs, { key, reference }) => ({ uses_left: (await kgs.redeem(key, reference, { keyspace })).uses_left }),
+  redeem: async (kgs, { key, reference }, options) => ({ uses_left: (await kgs.redeem(key, reference, { ...options, keyspace })).uses_left }),
   undo: (kgs, { key, reference }) => kgs.undo(key, reference, { keyspace }).then(({ undone, uses_left }) => ({ undone, uses_left })),
   "revoke code": (kgs, { key }) => kgs.revokeCode(key, { keyspace }),
   "revoke take": (kgs, { take }) => kgs.revokeTake(take, { keyspace }).then((revoked) => ({ revoked })),
@@ -61,7 +61,7 @@ const clients = new Map();
 
 createInterface({ input: process.stdin }).on("line", async (text) => {
   const order = JSON.parse(text);
-  const name = `${order.addrs} ${order.timeout_ms}`;
+  const name = `${order.addrs} ${order.token} ${order.timeout_ms}`;
   if (!clients.has(name)) clients.set(name, new Client(order.addrs, { token: order.token, timeout: order.timeout_ms }));
   const result = await operations[order.op](clients.get(name), order, { idempotencyKey: order.idempotency_key }).catch(verdict);
   console.log(JSON.stringify({ id: order.id, outcome: "ok", ...result }));

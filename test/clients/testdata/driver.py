@@ -44,7 +44,7 @@ def run(kgs, order):
     once = {"idempotency_key": order.get("idempotency_key")}
     match order["op"]:
         case "take":
-            return vars(kgs.take(order["count"], **once))
+            return vars(kgs.take(order["count"], keyspace=order.get("keyspace"), **once))
         case "return":
             return {"returned": kgs.return_keys(order["receipt"], order["keys"], **once)}
         case "pool":
@@ -69,14 +69,15 @@ def use_codes(kgs, order, keyspace):
     code, reference, label = order["key"], order["reference"], order["label"]
     match order["op"]:
         case "issue":
-            return vars(kgs.take(order["count"], keyspace=keyspace, label=label, uses=order["uses"], ttl=order.get("ttl")))
+            terms = {name: order.get(name) for name in ("label", "uses", "ttl", "expires_at")}
+            return vars(kgs.take(order["count"], keyspace=keyspace, **terms))
         case "verify":
             got = kgs.verify(code, keyspace=keyspace)
             expires = bool(got.expires_at) and got.expires_at > datetime.now(timezone.utc)
             known = {name: getattr(got, name) for name in ("state", "take", "label", "uses_left")}
             return {**known, "expires": expires, "references": [r.reference for r in got.redemptions]}
         case "redeem":
-            return {"uses_left": kgs.redeem(code, reference, keyspace=keyspace).uses_left}
+            return {"uses_left": kgs.redeem(code, reference, keyspace=keyspace, idempotency_key=order.get("idempotency_key")).uses_left}
         case "undo":
             got = kgs.undo(code, reference, keyspace=keyspace)
             return {"undone": got.undone, "uses_left": got.uses_left}

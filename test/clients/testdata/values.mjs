@@ -1,6 +1,6 @@
-// Checks the values that JSON.stringify would drop or turn into null, which a node takes for absent.
+// Checks what JavaScript could drop silently: misspelled options, and values that JSON.stringify omits or turns into null.
 import assert from "node:assert/strict";
-import { Client } from "kgs-client";
+import { Client, Pool } from "kgs-client";
 
 const [token, ...addresses] = process.argv.slice(2);
 const kgs = new Client(addresses, { token, timeout: 120_000, domain: "" });
@@ -12,6 +12,7 @@ const copies = [created, await kgs.getLink(key), (await kgs.links({ tag: "values
 await kgs.updateLink(key, { title: "first" });
 for (const { version } of copies) {
   await assert.rejects(kgs.updateLink(key, { title: "second", if_version: version }), { code: "link_changed" });
+  await assert.rejects(kgs.deleteLink(key, { if_version: version }), { code: "link_changed" });
   await assert.rejects(kgs.deleteLink(key, { ifVersion: version }), { code: "link_changed" });
 }
 assert.equal((await kgs.createLinks([{ url }]))[0].version, 0);
@@ -20,3 +21,24 @@ await assert.rejects(kgs.createLink({ url, expires_at: new Date("31.12.2099") })
 await assert.rejects(kgs.createLinks([{ url, max_visits: Number("ten") }]), /max_visits/);
 await assert.rejects(kgs.updateLink(key, { title: "second", if_version: NaN }), /if_version/);
 await assert.rejects(kgs.take(Infinity), /count/);
+
+const keyspace = "vouchers";
+const taken = await kgs.take(1, { keyspace, expires_at: "2099-01-01", idempotency_key: "values" });
+assert.deepEqual((await kgs.take(1, { keyspace, expiresAt: "2099-01-01", idempotencyKey: "values" })).keys, taken.keys);
+const [code] = taken.keys;
+assert.match((await kgs.verify(code, { keyspace })).expires_at, /^2099/);
+await assert.rejects(kgs.take(1, { keyspace, expires_at: "2099-01-01", expiresAt: "2098-01-01" }), /not both/);
+
+const calls = {
+  take: [1], returnKeys: [taken], verify: [code], redeem: [code, "1"], undo: [code, "1"], revokeCode: [code], revokeTake: [taken.take],
+  takes: [{ keyspace }], labels: [{ keyspace }], redemptions: [{ keyspace }],
+  createLink: [{ url }], createLinks: [[{ url }]], getLink: [key], updateLink: [key, {}], deleteLink: [key], links: [{}],
+};
+for (const [options, refusal] of [[{ expires: "2099-01-01" }, /unknown option "expires"/], [keyspace, /want an object/]]) {
+  for (const method of Object.getOwnPropertyNames(Client.prototype).filter((name) => name !== "constructor")) {
+    const result = kgs[method](...calls[method], options);
+    await assert.rejects(result.next?.() ?? result, refusal, method);
+  }
+  assert.throws(() => new Client(addresses, options), refusal);
+  assert.throws(() => new Pool(kgs, options), refusal);
+}

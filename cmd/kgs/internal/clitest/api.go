@@ -14,7 +14,10 @@ func API(t *testing.T, handlers map[string]http.HandlerFunc) string {
 	for pattern, handler := range handlers {
 		mux.HandleFunc(pattern, handler)
 	}
-	server := httptest.NewServer(mux)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("X-Kgs-Node", "n1")
+		mux.ServeHTTP(w, r)
+	}))
 	t.Cleanup(server.Close)
 	return server.URL
 }

@@ -18,6 +18,7 @@ import (
 // this.
 func TestBatchAgain(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Kgs-Node", "n1")
 		io.WriteString(w, `{"key":"a","replay":"deleted"}`+"\n"+`{"key":"b"}`+"\n"+`{"status":409,"code":"alias_taken"}`+"\n"+
 			`{"status":409,"code":"alias_taken","link":{"key":"c"}}`+"\n")
 	}))
@@ -45,6 +46,7 @@ func TestBatchSendsALongReceiptOnce(t *testing.T) {
 		var sent string
 		repeats := map[string]bool{}
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("X-Kgs-Node", "n1")
 			body, _ := io.ReadAll(r.Body)
 			for data := range bytes.Lines(body) {
 				var line struct {

@@ -68,8 +68,8 @@ func TestKeys(t *testing.T) {
 		t.Errorf("%+v", keys)
 	}
 	asked := node.Asked()
-	if idem := asked[0].(fakenode.Call).Args[0].(cluster.TakeRequest).Idempotency; idem != nil {
-		t.Errorf("a plain take has the idempotency key %v", idem)
+	if take := asked[0].(fakenode.Call).Args[0].(cluster.TakeRequest); take.Idempotency != nil && !take.Buffered {
+		t.Errorf("a plain take goes through the log: %+v", take)
 	}
 	if idem := asked[1].(fakenode.Call).Args[0].(cluster.TakeRequest).Idempotency; idem == nil || idem.Key != "K" {
 		t.Errorf("the given key is not sent: %v", idem)

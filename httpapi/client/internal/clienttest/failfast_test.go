@@ -46,7 +46,7 @@ func TestFailFast(t *testing.T) {
 						tries.Add(1)
 						switch {
 						case up:
-							return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+							return &http.Response{StatusCode: 200, Header: http.Header{"X-Kgs-Node": {"n1"}}, Body: io.NopCloser(strings.NewReader("{}"))}, nil
 						case r.URL.Host == "a":
 							return nil, refused
 						}

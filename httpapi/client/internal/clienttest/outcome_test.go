@@ -39,7 +39,7 @@ func TestNodeDiesAfterStoring(t *testing.T) {
 			t.Error(err)
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
-		if io.WriteString(w, `{"key":"x"}`); r.Method == http.MethodPost {
+		if body(200, `{"key":"x"}`)(w, r); r.Method == http.MethodPost {
 			die()
 		}
 	})
@@ -71,6 +71,8 @@ func TestSlowRemoval(t *testing.T) {
 			held, _ := time.ParseDuration(r.Header.Get("X-Kgs-Timeout"))
 			if time.Sleep(min(held, takes)); held < takes {
 				problem(504, "outcome_unknown")(w, r)
+			} else {
+				w.WriteHeader(http.StatusNoContent)
 			}
 		}, hangUp)
 		if err := on.clientWithin(client.DefaultTimeout, leader.URL).Remove(t.Context(), "n1", false); err != nil {
@@ -100,6 +102,7 @@ func TestErrorSaysThatTheContextEnded(t *testing.T) {
 // slowly sends the text in pieces, one per second.
 func slowly(text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Kgs-Node", "n1")
 		for piece := range strings.SplitAfterSeq(text, ",") {
 			io.WriteString(w, piece)
 			w.(http.Flusher).Flush()
@@ -185,7 +188,7 @@ func TestRestoreByTheNextNode(t *testing.T) {
 		if r.Method == http.MethodPut {
 			time.Sleep(10 * time.Minute)
 		}
-		io.WriteString(w, `{"index":3}`)
+		body(200, `{"index":3}`)(w, r)
 	})
 }
 
@@ -207,7 +210,7 @@ func TestTransfersAtAStoppingNode(t *testing.T) {
 			hangUp(w, r)
 		case r.Method == http.MethodPut && !begun.Swap(true):
 			time.Sleep(25 * time.Second)
-			io.WriteString(w, `{"index":3}`)
+			body(200, `{"index":3}`)(w, r)
 		case r.Method == http.MethodGet && r.URL.Path != "/livez" && !begun.Swap(true):
 			slowly(longBackup)(w, r)
 		}

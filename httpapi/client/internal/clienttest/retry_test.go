@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,8 +22,15 @@ func problem(status int, code string) http.HandlerFunc {
 	}
 }
 
+// body answers with a text, and as a node if that is JSON.
 func body(status int, text string) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status); io.WriteString(w, text) }
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if strings.HasPrefix(text, "{") {
+			w.Header().Set("X-Kgs-Node", "n1")
+		}
+		w.WriteHeader(status)
+		io.WriteString(w, text)
+	}
 }
 
 // hangUp closes the connection after reading the request.
@@ -77,15 +85,18 @@ func TestRoundsUntilALeaderIsThere(t *testing.T) {
 	})
 }
 
-// A mutation whose response was lost is retried with its key. A take gets a key from then on. Requests
+// A mutation whose response was lost is retried with its key. A take goes through the log from then on. Requests
 // without a key are not retried.
 func TestLostAnswers(t *testing.T) {
 	onStage(t, func(t *testing.T, on *stage) {
 		for _, lost := range []http.HandlerFunc{hangUp, problem(504, "outcome_unknown"), body(502, "proxy"), body(503, "proxy")} {
 			one, two := on.script(lost), on.script(lost, keyed)
 			err := take(on.client(one.URL, two.URL))
-			if keys := append(one.keys(), two.keys()...); err != nil || len(keys) != 4 || keys[0] != "" || keys[1] == "" || keys[1] != keys[2] || keys[1] != keys[3] {
+			if keys := append(one.keys(), two.keys()...); err != nil || len(keys) != 4 || keys[0] == "" || keys[0] != keys[1] || keys[1] != keys[2] || keys[1] != keys[3] {
 				t.Errorf("take: %v, keys %q", err, keys)
+			}
+			if first, retry := one.header(0).Get("Prefer"), two.header(0).Get("Prefer"); first != "buffered" || retry != "" {
+				t.Errorf("take: prefers %q, then %q", first, retry)
 			}
 			one, two = on.script(lost), on.script(keyed)
 			_, err = on.client(one.URL, two.URL).Transfer(t.Context(), "")

@@ -23,7 +23,7 @@ var longBackup = fakenode.Backup(strings.Repeat(",", 100))
 // A proxy may end a backup that broke off like a complete response. That can happen after any byte, also right
 // after the checksum of the header.
 func TestBackupThatEndsEarly(t *testing.T) {
-	whole := string(must(os.ReadFile("../../fsm/testdata/v1.backup"))(t))
+	whole := string(must(os.ReadFile("../../../../fsm/testdata/v1.backup"))(t))
 	var sent atomic.Pointer[string]
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		backup := func(response string) (string, error) {

@@ -233,7 +233,7 @@ func named(name string, stream http.HandlerFunc) http.HandlerFunc {
 			time.Sleep(time.Second)
 			fallthrough
 		default:
-			fmt.Fprintf(w, `{"key":%q}`, name)
+			body(200, fmt.Sprintf(`{"key":%q}`, name))(w, r)
 		}
 	}
 }

@@ -3,13 +3,15 @@ import queue
 import random
 import re
 import secrets
+import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from time import monotonic
 from typing import Generic, TypeVar
 
-from ._errors import KgsError, Problem, WebPage, verdict
+from ._errors import ForeignResponse, KgsError, Problem, verdict
 from ._node import Attempt, Node
 
 T = TypeVar("T")
@@ -30,10 +32,12 @@ def new_key() -> str:
 
 
 def in_background(work: Callable[[], None]) -> None:
-    try:
-        threading.Thread(target=work, name="kgs", daemon=True).start()
-    except RuntimeError:  # for example in a function of atexit
-        work()
+    """Run work in a new thread, or in this one if the interpreter is exiting."""
+    if not sys.is_finalizing():  # before Python 3.12, start would wait forever
+        with suppress(RuntimeError):  # for example in a function of atexit
+            threading.Thread(target=work, name="kgs", daemon=True).start()
+            return
+    work()
 
 
 @dataclass
@@ -48,20 +52,20 @@ class Cluster:
 
 @dataclass
 class Request(Generic[T]):
-    """A request that is safe to repeat.
-
-    A change without an idempotency key must be one whose lost response is harmless, such as a take. It gets a key
-    once a response may have been lost.
-    """
+    """A request that is safe to repeat."""
 
     method: str
     target: str
+    fields: Sequence[str]  # a node's response has one of them; if there are none, it has no body
     decode: Callable[[bytes], T]  # if it raises, the attempt has failed
     body: bytes | None = None
     idempotency_key: str | None = None
     content_type: str = "application/json"
     hold: float = 5.0  # how long a node may work on it
     reads: bool = False  # it changes nothing, although it is a POST
+    # It is a take whose keys may come from the leader's memory: its idempotency key, if any, only applies to codes.
+    # Once a response may have been lost, retries go through the log.
+    buffered: bool = False
 
 
 class Call(Generic[T]):
@@ -125,7 +129,8 @@ class Call(Generic[T]):
         rounds, turn = divmod(self._tries, count)
         if turn == 0:
             self._first = self._seen = cluster.current
-        if not self._reads and (self._may_have or self._open):
+        may_be_lost = not self._reads and (self._may_have or bool(self._open))
+        if may_be_lost:
             self._key = self._key or new_key()
 
         hedged = len(request.body or b"") <= MAX_HEDGED
@@ -137,11 +142,13 @@ class Call(Generic[T]):
             headers["Content-Type"] = request.content_type
         if self._key:
             headers["Idempotency-Key"] = self._key
+            if request.buffered and not may_be_lost:
+                headers["Prefer"] = "buffered"
         if cluster.token:
             headers["Authorization"] = f"Bearer {cluster.token}"
 
         at = (self._first + turn) % count
-        attempt = self._latest = Attempt(at, cluster.nodes[at])
+        attempt = self._latest = Attempt(at, cluster.nodes[at], request.fields)
         self._tries += 1
         self._open.add(attempt)
         if hedged:
@@ -203,4 +210,4 @@ class Call(Generic[T]):
 
 
 def _refused_by_proxy(error: Exception | None) -> bool:
-    return isinstance(error, WebPage) or (isinstance(error, Problem) and not error.from_node and error.lasting)
+    return isinstance(error, ForeignResponse) or (isinstance(error, Problem) and not error.from_node and error.lasting)

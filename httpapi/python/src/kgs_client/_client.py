@@ -52,6 +52,8 @@ class Client:
             raise ValueError(f"timeout {timeout}: want a positive number of seconds")
         self._cluster = Cluster(nodes, token, timeout)
         self._domain = domain or None
+        # By the name in take: the key space is not redeemable. A token may have a key space of its own.
+        self._ordinary = {"default": True, "": not token}
 
     def __enter__(self) -> Client:
         return self
@@ -77,14 +79,17 @@ class Client:
     ) -> Keys:
         """Take 1 to 100,000 keys.
 
-        If a response is lost, so are its keys, unless the call has an idempotency key or terms. The terms are for the
-        codes of a redeemable key space: a label, the uses of each code, and `expires_at` or a `ttl` such as "30d".
+        If a response is lost, so are its keys, unless the call has an idempotency key. The codes of a redeemable key
+        space are issued only once, and can have terms: a label, their uses, and `expires_at` or a `ttl` such as "30d".
         """
         terms = _given(label=label, uses=uses, expires_at=expires_at, ttl=ttl)
-        # With a key, the request goes through the log instead of the leader's memory. Codes do that anyway.
-        key = idempotency_key or (new_key() if terms else None)
+        buffered, key = not idempotency_key and not terms, None
+        if not (buffered and self._ordinary.get(keyspace or "")):  # lost codes would be valid
+            key = idempotency_key or new_key()
         body = _encode(_given(count=count, keyspace=keyspace or None, **terms))
-        return Call(self._cluster, Request("POST", "/v1/keys", _keys, body, key)).run()
+        taken = Call(self._cluster, Request("POST", "/v1/keys", ["receipt"], _keys, body, key, buffered=buffered)).run()
+        self._ordinary[keyspace or ""] = not taken.take
+        return taken
 
     def return_keys(self, receipt: str, keys: Iterable[str], *, idempotency_key: str | None = None) -> int:
         """Return unused keys of one receipt, and report their number. If the request is too large, send parts."""
@@ -93,7 +98,9 @@ class Client:
 
         def send(part: list[str]) -> int:
             body = {"receipt": receipt, "keys": part}
-            return self._change("POST", "/v1/keys/return", body, part_key, lambda b: int(json.loads(b)["returned"]))
+            return self._change(
+                "POST", "/v1/keys/return", body, part_key, ["returned"], lambda b: int(json.loads(b)["returned"])
+            )
 
         try:
             return send(keys)
@@ -116,7 +123,7 @@ class Client:
     def verify(self, code: str, *, keyspace: str | None = None) -> Code:
         """Return the state of a code. This reserves nothing: only redeem decides who gets a valid code."""
         body = _encode(_given(keyspace=keyspace, code=code))
-        return Call(self._cluster, Request("POST", "/v1/codes/verify", _code, body, reads=True)).run()
+        return Call(self._cluster, Request("POST", "/v1/codes/verify", ["uses_left"], _code, body, reads=True)).run()
 
     def redeem(
         self, code: str, reference: str, *, keyspace: str | None = None, idempotency_key: str | None = None
@@ -158,7 +165,9 @@ class Client:
 
     def create_link(self, url: str, *, idempotency_key: str | None = None, **options: Unpack[LinkOptions]) -> Link:
         """Store a link. Without `alias` or `key`, it gets a generated key."""
-        return self._change("POST", self._target("/v1/links"), {"url": url, **options}, idempotency_key, _link)
+        return self._change(
+            "POST", self._target("/v1/links"), {"url": url, **options}, idempotency_key, ["short_url"], _link
+        )
 
     def create_links(self, links: Iterable[BatchLink], *, idempotency_key: str | None = None) -> list[Link | KgsError]:
         """Store up to 10,000 links, and return a Link or a FailedError for each.
@@ -173,7 +182,8 @@ class Client:
         key = idempotency_key or new_key()
         batch = Batch(len(lines))
         target = self._target("/v1/links/batch")
-        call = Call(self._cluster, Request("POST", target, batch.add, b"".join(lines), key, "application/x-ndjson", 30))
+        body, fields = b"".join(lines), ["short_url", "line"]
+        call = Call(self._cluster, Request("POST", target, fields, batch.add, body, key, "application/x-ndjson", 30))
         try:
             call.run()
         except KgsError:
@@ -189,16 +199,16 @@ class Client:
 
     def get_link(self, key: str) -> Link:
         """Return a link, or fail with the code link_not_found."""
-        return Call(self._cluster, Request("GET", self._target(_link_path(key)), _link)).run()
+        return Call(self._cluster, Request("GET", self._target(_link_path(key)), ["short_url"], _link)).run()
 
     def update_link(self, key: str, *, idempotency_key: str | None = None, **changes: Unpack[LinkChanges]) -> Link:
         """Change the given fields of a link. "", [] and 0 clear a field."""
-        return self._change("PATCH", self._target(_link_path(key)), changes, idempotency_key, _link)
+        return self._change("PATCH", self._target(_link_path(key)), changes, idempotency_key, ["short_url"], _link)
 
     def delete_link(self, key: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> None:
         """Delete a link. Its key is never issued again."""
         target = self._target(_link_path(key), if_version=if_version)
-        self._change("DELETE", target, None, idempotency_key, lambda _: None)
+        self._change("DELETE", target, None, idempotency_key, [], lambda _: None)
 
     def links(self, **query: Unpack[LinkQuery]) -> Iterator[Link]:
         """Yield all matching links. Pages are read as the loop needs them; the timeout applies to each page."""
@@ -216,7 +226,7 @@ class Client:
         cursor = None
         while True:
             target = _with_query(f"{parent}/{name}", {**query, "cursor": cursor})
-            items, cursor = Call(self._cluster, Request("GET", target, page)).run()
+            items, cursor = Call(self._cluster, Request("GET", target, ["next_cursor"], page)).run()
             yield from items
             if not cursor:
                 return
@@ -224,13 +234,20 @@ class Client:
     def _change_code(
         self, action: str, body: Mapping[str, object], key: str | None, decode: Callable[[dict[str, Any]], T]
     ) -> T:
-        return self._change("POST", f"/v1/codes/{action}", body, key, lambda data: decode(json.loads(data)))
+        fields = ["revoked" if action == "revoke" else "uses_left"]
+        return self._change("POST", f"/v1/codes/{action}", body, key, fields, lambda data: decode(json.loads(data)))
 
     def _change(
-        self, method: str, target: str, body: Mapping[str, object] | None, key: str | None, decode: Callable[[bytes], T]
+        self,
+        method: str,
+        target: str,
+        body: Mapping[str, object] | None,
+        key: str | None,
+        fields: list[str],
+        decode: Callable[[bytes], T],
     ) -> T:
         data = None if body is None else _encode(body)
-        return Call(self._cluster, Request(method, target, decode, data, key or new_key())).run()
+        return Call(self._cluster, Request(method, target, fields, decode, data, key or new_key())).run()
 
     def _target(self, path: str, **parameters: object) -> str:
         return _with_query(path, {"domain": self._domain, **parameters})
@@ -273,7 +290,7 @@ def _encode(body: Mapping[str, object]) -> bytes:
 
 def _keys(body: bytes) -> Keys:
     data = json.loads(body)
-    return Keys(data["keyspace"], data["keys"], data["receipt"], data.get("take", ""))
+    return Keys(data["keyspace"], data["keys"], data["receipt"], data.get("take", ""), data.get("warning", ""))
 
 
 def _link(body: bytes) -> Link:

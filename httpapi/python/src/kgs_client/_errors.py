@@ -25,7 +25,7 @@ class UnknownOutcomeError(KgsError):
     """The change may or may not have taken effect. Repeat the call with `idempotency_key` to find out."""
 
     idempotency_key: str | None = None
-    """None if a take had only one attempt: take other keys."""
+    """It can be None if a take of ordinary keys had only one attempt: take other keys."""
     results: list[Link | KgsError] | None = None
     """From create_links, if a node has answered: the result for each link."""
 
@@ -54,8 +54,8 @@ class Problem(Exception):
         super().__init__(": ".join(str(part) for part in parts if part))
 
 
-class WebPage(Exception):
-    """The response is a page that no node has sent, such as a proxy's form for signing in."""
+class ForeignResponse(Exception):
+    """No node has sent the successful response. It may be a proxy's form for signing in."""
 
 
 def verdict(unknown: bool, message: str, cause: BaseException | None, idempotency_key: str | None) -> KgsError:

@@ -1,3 +1,4 @@
+import codecs
 import json
 import re
 import selectors
@@ -5,17 +6,20 @@ import socket
 import ssl
 import threading
 from collections import deque
+from collections.abc import Sequence
 from contextlib import suppress
 from http.client import HTTPConnection, HTTPResponse, HTTPSConnection
 from urllib.parse import urlsplit
 
-from ._errors import Problem, WebPage
+from ._errors import ForeignResponse, Problem
 from ._fork import PerProcess
 
 MAX_IDLE = 64
 CONNECT_TIMEOUT = 2.0  # seconds for each address of a name
 
 _Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)  # select cannot take high descriptors
+
+codecs.lookup("idna")  # sockets import it on first use, which fails while the interpreter exits
 
 
 class Node:
@@ -70,10 +74,11 @@ class Node:
 class Attempt:
     """One attempt to send a request to a node. One thread sends it; another one may cancel it."""
 
-    def __init__(self, at: int, node: Node) -> None:
+    def __init__(self, at: int, node: Node, fields: Sequence[str]) -> None:
         self.at = at
         self.node = node
         self.sent = False  # the node may have received the request; final after cancel
+        self._fields = fields
         self._lock = threading.Lock()
         self._canceled = False
         self._socket: socket.socket | None = None
@@ -88,9 +93,11 @@ class Attempt:
         got = {name.lower(): value for name, value in response.getheaders()}
         kind = got.get("content-type", "")
         if response.status // 100 == 2:
-            if kind.startswith("text/html") and "x-kgs-node" not in got:
-                raise WebPage("the response is a web page: check that the address leads to a kgs node")
-            return data
+            # A gateway may drop the header, so a response without it counts if it looks like a node's.
+            if "x-kgs-node" in got or (_has_any(data, self._fields) if self._fields else response.status == 204):
+                return data
+            what = "a web page" if kind.startswith("text/html") else "from another service"
+            raise ForeignResponse(f"the response is {what}: check that the address leads to a kgs node")
         problem = {"title": response.reason}
         if kind.startswith("application/problem+json"):
             with suppress(ValueError, TypeError):  # without a code, it counts as the response of a proxy
@@ -133,3 +140,12 @@ class Attempt:
                 self.node.release(connection)
             else:
                 connection.close()
+
+
+def _has_any(body: bytes, fields: Sequence[str]) -> bool:
+    """Report whether the body, or the first line of a batch, is a JSON object with one of the fields."""
+    try:
+        first, _ = json.JSONDecoder().raw_decode(body.decode())
+    except ValueError:
+        return False
+    return isinstance(first, dict) and any(name in first for name in fields)

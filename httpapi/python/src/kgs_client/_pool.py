@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import sys
 import threading
 from dataclasses import dataclass, field
 from time import monotonic
@@ -61,7 +62,7 @@ class Pool:
 
     def take_with_receipt(self) -> tuple[str, str]:
         """Like take, with the receipt that some key spaces require for a link."""
-        stock = self._stock.get()
+        stock = self._own_stock()
         with stock.changed:
             waited = False
             while not self._closed:
@@ -83,10 +84,11 @@ class Pool:
 
     def close(self) -> int:
         """Return the remaining keys of this process, and report their number. Others are lost, never issued again."""
-        stock = self._stock.get()
+        stock = self._own_stock()
         with stock.changed:
             self._closed = True
-            stock.changed.wait_for(lambda: not stock.fetching)
+            # The garbage collector can call close in the very thread that fetches, so the wait needs its own limit.
+            stock.changed.wait_for(lambda: not stock.fetching, self._client._cluster.timeout)
             rest = [taken for taken in (stock.current, stock.next) if taken and taken.keys]
             stock.current = stock.next = None
         returned, failure = 0, None
@@ -99,6 +101,12 @@ class Pool:
             failure.returned = returned
             raise failure
         return returned
+
+    def _own_stock(self) -> _Stock:
+        stock = self._stock.get()
+        if sys.is_finalizing():  # all other threads have stopped, perhaps in a fetch or with the lock
+            stock.changed, stock.fetching = threading.Condition(), False
+        return stock
 
     def _use_next(self, stock: _Stock) -> None:
         """Switch to the fetched keys, and adapt the size of the next request to how long the previous ones lasted."""

@@ -15,6 +15,7 @@ class Keys:
     keys: list[str]
     receipt: str
     take: str = ""  # the id of the take, in a redeemable key space
+    warning: str = ""  # if the key space now has so many codes that they can be guessed
 
 
 # A rule redirects the visitors who meet all its conditions. "from" cannot be a field of a class.

@@ -1,0 +1,62 @@
+package clients
+
+import (
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// takes checks that codes are issued once and with their terms, and that ordinary keys do not pay for that.
+func (s subject) takes(cases *group, front *proxy) {
+	create := func(t *testing.T, kind string, redeemable bool) (name string) {
+		name = kind + "-" + s.name
+		space := client.NewKeyspace{Name: name, Prefix: name, Alphabet: "digits", Length: 6, Redeemable: redeemable}
+		if _, err := s.admin.CreateKeyspace(t.Context(), space); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+
+	cases.run("a lost take without terms issues its codes once", func(t *testing.T) {
+		space := create(t, "lost", true)
+		for _, o := range []order{{Keyspace: space, Count: 3}, {Token: s.tokenFor(t, space), Count: 1}} {
+			o.Op, o.Addrs = "take", front.script(after(cut), pass, after(page(502)), pass).addrs
+			s.want(t, o, ok, "")
+			s.want(t, o, ok, "")
+			o.Addrs = front.script(after(cut), unauthorized).addrs
+			s.settle(t, o, s.want(t, o, unknown, "unauthorized"))
+		}
+		if got, err := s.admin.Keyspace(t.Context(), space); err != nil || got.Codes.Issued != 12 {
+			t.Errorf("got %+v (%v), want 12 issued codes", got.Codes, err)
+		}
+	})
+
+	cases.run("ordinary keys do not go through the log", func(t *testing.T) {
+		for _, space := range []string{"", create(t, "fast", false)} {
+			var logged, keyed atomic.Int64
+			script := front.script(func(w http.ResponseWriter, r *http.Request, forward func() response) {
+				got := forward()
+				logged.Add(int64(len(got.header["X-Kgs-Index"])))
+				keyed.Add(int64(len(r.Header["Idempotency-Key"])))
+				got.write(w)
+			})
+			for range 3 {
+				s.want(t, order{Op: "take", Keyspace: space, Count: 2, Addrs: script.addrs}, ok, "")
+			}
+			// Older nodes log every take with a key. A stalled machine causes retries, which have one.
+			if len(script.visits()) == 3 && (logged.Load() > 0 || keyed.Load() > 1) {
+				t.Errorf("%q: %d of 3 takes were logged, and %d had an idempotency key", space, logged.Load(), keyed.Load())
+			}
+		}
+	})
+
+	cases.run("codes expire at a given time", func(t *testing.T) {
+		taken := s.want(t, order{Op: "issue", Count: 1, Uses: 1, ExpiresAt: time.Now().AddDate(1, 0, 0)}, ok, "")
+		if !s.wantState(t, taken.Keys[0], "valid").Expires {
+			t.Error("the code never expires")
+		}
+	})
+}
