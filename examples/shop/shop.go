@@ -1,4 +1,5 @@
 // Shop issues vouchers, and lets workers race to redeem each. It prints each voucher with the order that got it.
+// The key space vouchers is --restricted, so KGS_TOKEN is a token that is limited to it.
 // shop.ts and shop.py do the same.
 package main
 
@@ -57,8 +58,11 @@ func checkout(ctx context.Context, kgs *client.Client, code, order string) (disc
 		if _, err = kgs.Redeem(ctx, "vouchers", code, order); err == nil {
 			return true, nil
 		}
-		if client.HasCode(err, client.CodeCodeRedeemed) && !errors.Is(err, client.ErrOutcomeUnknown) {
-			return false, nil // another order was first
+		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status/100 == 4 && !errors.Is(err, client.ErrOutcomeUnknown) {
+			if strings.HasPrefix(refusal.Code, "code_") {
+				return false, nil // mistyped, not issued, revoked, expired, or another order was first
+			}
+			return false, err
 		}
 		// The order may have the voucher already. A repeat with the same reference is safe.
 	}

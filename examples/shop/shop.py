@@ -1,4 +1,7 @@
-"""Issues vouchers, and lets workers race to redeem each. Usage: shop.py [VOUCHERS [WORKERS]]"""
+"""Issues vouchers, and lets workers race to redeem each. Usage: shop.py [VOUCHERS [WORKERS]]
+
+The key space vouchers is --restricted, so KGS_TOKEN is a token that is limited to it.
+"""
 
 import os
 import secrets
@@ -18,9 +21,10 @@ def checkout(code: str, order: str, retries: int = 10) -> bool:
         kgs.redeem(code, order, keyspace="vouchers")
         return True
     except KgsError as error:
-        if isinstance(error, FailedError) and error.code == "code_redeemed":
-            return False  # another order was first
-        if retries == 0:
+        refused = isinstance(error, FailedError) and 400 <= error.status < 500
+        if refused and error.code.startswith("code_"):
+            return False  # mistyped, not issued, revoked, expired, or another order was first
+        if refused or retries == 0:
             raise
     # The order may have the voucher already. A repeat with the same reference is safe.
     return checkout(code, order, retries - 1)
@@ -34,5 +38,7 @@ def work(codes: list[str]) -> None:
 
 
 vouchers = kgs.take(count, keyspace="vouchers", label="python-shop", ttl="30d")
+if vouchers.warning:
+    print(vouchers.warning, file=sys.stderr)
 with ThreadPoolExecutor(workers) as threads:
     list(threads.map(work, [vouchers.keys] * workers))

@@ -1,4 +1,5 @@
 // Issues vouchers, and lets workers race to redeem each. Usage: node shop.js [VOUCHERS [WORKERS]]
+// The key space vouchers is --restricted, so KGS_TOKEN is a token that is limited to it.
 // Compile it with tsc as an ES module, in a project that has installed kgs-client.
 import { randomUUID } from "node:crypto";
 import { Client, FailedError } from "kgs-client";
@@ -12,7 +13,10 @@ async function checkout(code: string, order: string, retries = 10): Promise<bool
     await kgs.redeem(code, order, { keyspace: "vouchers" });
     return true;
   } catch (error) {
-    if (error instanceof FailedError && error.code === "code_redeemed") return false; // another order was first
+    if (error instanceof FailedError && error.status >= 400 && error.status < 500) {
+      if (error.code.startsWith("code_")) return false; // mistyped, not issued, revoked, expired, or another order was first
+      throw error;
+    }
     if (retries === 0) throw error;
     // The order may have the voucher already. A repeat with the same reference is safe.
     return checkout(code, order, retries - 1);
@@ -27,4 +31,5 @@ async function work(codes: string[]): Promise<void> {
 }
 
 const vouchers = await kgs.take(count, { keyspace: "vouchers", label: "typescript-shop", ttl: "30d" });
+if (vouchers.warning) console.error(vouchers.warning);
 await Promise.all(Array.from({ length: workers }, () => work(vouchers.keys)));

@@ -3,13 +3,18 @@ package clients
 import (
 	"bufio"
 	"cmp"
+	"encoding/json"
+	"io"
 	"maps"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,10 +31,12 @@ func TestShops(t *testing.T) {
 		t.Fatal("KGS_SHOP_VOUCHERS: want a number of at least 2")
 	}
 	s := startCluster(t)
+	token := s.tokenFor(t, "vouchers")
 	for name, build := range map[string]func(*testing.T) (dir string, line []string){"go": goShop, "typescript": typeScriptShop, "python": pythonShop} {
 		t.Run(name, func(t *testing.T) {
 			dir, line := build(t)
-			sold := s.runShop(t, dir, line, vouchers)
+			checkRefusedCodes(t, dir, line)
+			sold := s.runShop(t, dir, line, token, vouchers)
 			if len(sold) != vouchers {
 				t.Errorf("the shop has accepted %d of %d vouchers", len(sold), vouchers)
 			}
@@ -37,6 +44,30 @@ func TestShops(t *testing.T) {
 				t.Errorf("the shop's %d orders are not the cluster's %d redemptions", len(sold), len(stored))
 			}
 		})
+	}
+}
+
+// checkRefusedCodes checks that a shop asks once about a code that is refused, and goes on. Each voucher is named after
+// its refusal.
+func checkRefusedCodes(t *testing.T, dir string, line []string) {
+	var calls sync.Map // by order: the idempotency key, which all attempts of one call share
+	node := func(w http.ResponseWriter, r *http.Request, _ func() response) {
+		var asked struct{ Code, Reference string }
+		if json.NewDecoder(r.Body).Decode(&asked); asked.Code == "" {
+			io.WriteString(w, `{"keyspace":"vouchers","receipt":"AQ","take":"1","warning":"guessable",
+				"keys":["code_mistyped","code_not_issued","code_revoked","code_redeemed","code_expired"]}`)
+			return
+		}
+		key := r.Header.Get("Idempotency-Key")
+		if first, _ := calls.LoadOrStore(asked.Reference, key); first != key {
+			t.Errorf("the shop asks again after %s", asked.Code)
+		}
+		refusal(http.StatusConflict, asked.Code)(w, r, nil)
+	}
+	address := startProxy(t, []string{""}).script(node).addrs[0]
+	out := run(t, dir, slices.Concat([]string{"env", "KGS_ADDR=" + address}, line, []string{"5"})...)
+	if strings.Contains(out, "order-") || !strings.Contains(out, "guessable") {
+		t.Errorf("want the warning of the take and no sale, got:\n%s", out)
 	}
 }
 
@@ -62,12 +93,12 @@ func pythonShop(t *testing.T) (dir string, line []string) {
 
 // runShop returns the order that has got each voucher. It kills the leader at the first sale, halfway, and after
 // every thousand.
-func (s subject) runShop(t *testing.T, dir string, line []string, vouchers int) (sold map[string]string) {
+func (s subject) runShop(t *testing.T, dir string, line []string, token string, vouchers int) (sold map[string]string) {
 	victim := s.cluster.Leader()
 	shop := exec.CommandContext(t.Context(), line[0], append(line[1:], strconv.Itoa(vouchers))...)
 	var faults proc.Output
 	shop.Dir, shop.Stderr = dir, &faults
-	shop.Env = append(os.Environ(), "KGS_ADDR="+strings.Join(s.cluster.URLs(), ","), "KGS_TOKEN="+s.cluster.Token)
+	shop.Env = append(os.Environ(), "KGS_ADDR="+strings.Join(s.cluster.URLs(), ","), "KGS_TOKEN="+token)
 	output, err := shop.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
