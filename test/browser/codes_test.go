@@ -1,34 +1,43 @@
 package browser
 
 import (
+	"context"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	cdppage "github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestCodes(t *testing.T) {
 	t.Parallel()
 	node := single(t)
-	p := open(t, 1280, node.URL+"/ui/#keys")
-	p.until(`$(".space") && !$("#codes") && !$("#take [name=label]")`)
-	p.click("#new-space [name=check]", "#new-space [name=redeemable]")
-	p.enter("#new-space [name=name]", "gifts")
-	p.shows("[data-key=gifts].space", "redeemable")
+	p := open(t, 1280, node.URL+"/ui/#vouchers")
+	p.shows("#code-space-facts", "Create one")
+	p.lists("#vouchers h2", "Key space")
+	p.accessible("no-vouchers")
+	p.enter("#new-codes [name=name]", "gifts")
+	p.shows("#code-space-facts", "with a check character, redeemable, restricted")
+	p.lists("#vouchers h2", "Key space|Issue codes|Check a code|Counts")
+	p.focused("#issue [name=count]")
 
 	const label = "<b>=spring"
-	p.fill("#take [name=label]", label)
-	p.fill("#take [name=uses]", "2")
-	p.fill("#take [name=expires_at]", "2001-01-31T12:00")
-	p.click("#take button")
-	p.shows("#take .fault", "Expires: choose a time in the future")
-	p.fill("#take [name=expires_at]", "2999-01-31T12:00")
-	p.click("#take button")
-	codes := strings.Fields(p.text("#taken pre"))
+	p.fill("#issue [name=label]", label)
+	p.fill("#issue [name=uses]", "2")
+	p.fill("#issue [name=expires_at]", "2001-01-31T12:00")
+	p.click("#issue button")
+	p.shows("#issue .fault", "Expires: choose a time in the future")
+	p.fill("#issue [name=expires_at]", "2999-01-31T12:00")
+	p.click("#issue button")
+	codes := strings.Fields(p.text("#issued pre"))
 	p.shows("[data-key=labels] tbody", label+" 5 0 0 0")
 
 	p.enter("#check-code [name=code]", codes[0][1:])
 	p.shows("#code-state", "Mistyped")
-	p.enter("#check-code [name=code]", " "+codes[0])
+	p.enter("#check-code [name=code]", " "+strings.ToLower(codes[0]))
 	p.shows("#code-state", "31 Jan 2999, 12:00")
 	for _, reference := range []string{"<i>1", "2"} {
 		p.choose("#code-state", "Redeem")
@@ -42,7 +51,7 @@ func TestCodes(t *testing.T) {
 	p.confirm()
 	p.shows("#code-state", "1 of 2")
 	p.shows("[data-key=labels] tbody", "5 0 1 0")
-	p.run(`$("#codes").scrollIntoView()`)
+	p.run(`$("#checking").scrollIntoView()`)
 	p.accessible("codes")
 	p.choose("#code-state", "Revoke")
 	p.confirm()
@@ -64,6 +73,7 @@ func TestCodes(t *testing.T) {
 	p.shows("dialog", "Revoke the 5 codes")
 	p.confirm()
 	p.shows("[data-key=takes] tbody", "1 5 Revoked")
+	p.until(`!$("#issued li")`)
 	p.quiet("status of 400")
 
 	// Another cluster cannot know the redemptions since the backup.
@@ -71,7 +81,7 @@ func TestCodes(t *testing.T) {
 	command(t, node, "", "snapshot", "save", backup)
 	other, admin := guarded(t)
 	command(t, other, admin, "snapshot", "restore", backup, "--floor", "auto")
-	p = open(t, 360, other.URL+"/ui/#keys")
+	p = open(t, 360, other.URL+"/ui/#vouchers")
 	p.signIn(admin, "admin")
 	p.lists("#health-text", "Codes blocked")
 	p.enter("#check-code [name=code]", late)
@@ -88,4 +98,52 @@ func TestCodes(t *testing.T) {
 	p.enter("#new-token [name=name]", "shop")
 	p.shows("#token-list", "only the key space gifts")
 	p.quiet("status of 401")
+}
+
+// refuseReload expects the browser to ask before a reload, and stays on the page.
+func (p *page) refuseReload() {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.ctx, check.Patience)
+	defer cancel()
+	questions := chromedp.Events(ctx, cdppage.JavascriptDialogOpening)
+	p.run(`setTimeout(() => location.reload())`)
+	for _, err := range questions {
+		if err == nil {
+			_, err = chromedp.Call(ctx, cdppage.HandleJavaScriptDialog, cdppage.HandleJavaScriptDialogParams{})
+		}
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		return
+	}
+	p.t.Fatal("the browser has not asked")
+}
+
+func TestUnsavedCodesSurviveAReload(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	command(t, node, "", "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-", "--redeemable")
+	p := open(t, 360, node.URL+"/ui/#vouchers")
+	p.shows("#code-space-facts", "Not restricted")
+	p.enter("#issue [name=count]", "2000")
+	p.shows("#issued .notice", "guess")
+	p.fits()
+
+	p.run(`navigator.clipboard.writeText = () => Promise.reject(); document.execCommand = () => false`)
+	p.choose("#issued", "Copy codes")
+	p.shows("#toast", "Not copied")
+	p.refuseReload()
+
+	p.enter("#issue [name=count]", "3")
+	p.shows("#issued li", "3 codes")
+	p.run(`navigator.clipboard.writeText = async () => {}; $("#issued li").scrollIntoView()`)
+	p.choose("#issued", "Copy codes")
+	p.part("keys")
+	p.refuseReload() // for the first take
+
+	p.part("vouchers")
+	p.download(func() { p.choose("#issued li:last-child", "Download") })
+	p.run(`setTimeout(() => location.reload())`)
+	p.until(`$("#issue") && !$("#issued li")`)
+	p.quiet()
 }

@@ -11,6 +11,7 @@ func TestKeys(t *testing.T) {
 	p.click("#take button")
 	first := p.text("#taken pre")
 	p.until(`$("#taken pre").getBoundingClientRect().bottom < innerHeight`)
+	p.shows(".space .of-used", "buffered")
 
 	p.fill("#new-space [name=length]", "2")
 	p.shows("#space-size.warn", "choose another length")

@@ -67,18 +67,18 @@ func TestScreenshots(t *testing.T) {
 	p.shows("#tops", "Germany")
 	p.picture(filepath.Join(dir, "visits.png"), 620)
 
-	kgs("keyspace create gifts --redeemable --prefix G- --alphabet crockford32 --length 12 --check")
+	kgs("keyspace create gifts --redeemable --restricted --prefix G- --alphabet crockford32 --length 12 --check")
 	kgs("keys take -n 250 --keyspace gifts --label newsletter")
 	codes := strings.Fields(kgs("keys take -n 1000 --keyspace gifts --label spring --ttl 90d"))
 	for i, code := range codes[:3] {
 		kgs(fmt.Sprintf("codes redeem %s --keyspace gifts --reference order-%d", code, 1001+i))
 	}
-	p.run(`location.hash = "#keys"`)
+	p.run(`location.hash = "#vouchers"`)
 	p.shows("[data-key=labels] tbody", "spring")
 	p.enter("#check-code [name=code]", codes[0])
 	p.shows("#code-state", "order-1001")
-	p.run(`$("#codes").scrollIntoView()`)
-	p.picture(filepath.Join(dir, "vouchers.png"), 540)
+	p.run(`$("#checking").scrollIntoView()`)
+	p.picture(filepath.Join(dir, "vouchers.png"), 600)
 
 	p.run(`location.hash = "#cluster"`)
 	p.shows("#cluster", "n3")

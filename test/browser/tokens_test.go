@@ -21,14 +21,17 @@ func TestRoles(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/")
 	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Redirect rules|Pause|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
-		{"admin", "Domains|Keys|Cluster|Webhooks|Tokens|", "create take new-space", change, change},
-		{"write", "Keys|Cluster|", "create take", change, look},
-		{"keys", "Keys|Cluster|", "take", look, look},
-		{"read", "Keys|Cluster|", "", look, look},
+		{"admin", "Domains|Keys|Vouchers|Cluster|Webhooks|Tokens|", "create take new-space new-codes", change, change},
+		{"write", "Keys|Vouchers|Cluster|", "create take", change, look},
+		{"keys", "Keys|Vouchers|Cluster|", "take", look, look},
+		{"read", "Keys|Vouchers|Cluster|", "", look, look},
 	} {
 		p.signIn(tokens[tt.role], tt.role)
 		p.lists(".top nav a", "Links|Visits|Tags|"+tt.nav+"API")
-		if got := evaluate[string](p, `[...document.forms].filter((f) => f.closest("[data-needs]:not([hidden])")).map((f) => f.id).join(" ")`); got != tt.forms {
+		p.part("keys")
+		p.until(`$(".space")`)
+		p.part("links")
+		if got := evaluate[string](p, `[...document.forms].filter((f) => f.closest(":is([data-needs], #taking):not([hidden])")).map((f) => f.id).join(" ")`); got != tt.forms {
 			t.Errorf("%s has the forms %q, want %q", tt.role, got, tt.forms)
 		}
 		for key, items := range map[string]string{"writers": tt.own, "admins": tt.others} {
@@ -49,16 +52,18 @@ func TestRoles(t *testing.T) {
 func TestLimitedTokens(t *testing.T) {
 	t.Parallel()
 	node, admin := guarded(t)
-	command(t, node, admin, "keyspace", "create", "gifts", "--alphabet", "hex", "--length", "12", "--redeemable")
+	command(t, node, admin, "keyspace", "create", "gifts", "--alphabet", "hex", "--length", "12", "--redeemable", "--restricted")
 	limited := func(limit ...string) string {
 		return regexp.MustCompile(`kgs_\S+`).FindString(command(t, node, admin, append([]string{"token", "create", "--role", "keys"}, limit...)...))
 	}
 	p := open(t, 360, node.URL+"/ui/#links/sale")
 	p.signIn(limited("--keyspace", "gifts"), "keys")
-	p.lists(".top nav a", "Keys|Cluster|API")
+	p.lists(".top nav a", "Keys|Vouchers|Cluster|API")
 	p.lists("#health-text, .space h2", "Healthy|gifts")
-	p.enter("#take [name=label]", "spring")
-	p.enter("#check-code [name=code]", strings.Fields(p.text("#taken pre"))[0])
+	p.part("vouchers")
+	p.enter("#issue [name=label]", "spring")
+	code := strings.Fields(p.download(func() { p.choose("#issued", "Download") }))[0]
+	p.enter("#check-code [name=code]", code)
 	p.shows("#code-state .badge", "Valid")
 	p.lists("#code-lists button", "All redemptions as CSV|Takes|CSV|Revoke")
 	p.shoot("keyspace-token")
@@ -68,7 +73,7 @@ func TestLimitedTokens(t *testing.T) {
 
 	p.signIn(limited("--domain", "default"), "keys")
 	p.part("keys")
-	p.lists("#codes button", "Takes")
+	p.lists(".top nav a", "Links|Visits|Tags|Keys|Cluster|API")
 	p.until(`$("#take [name=keyspace]").textContent === "default"`)
 	p.shoot("domain-token")
 	p.quiet("status of 401", "403 (Forbidden) "+node.URL+"/v1/cluster/watch", "status of 503")

@@ -16,13 +16,13 @@ import { watch } from "./stream.js";
 import { showTags } from "./tags.js";
 import { showTokens } from "./tokens.js";
 import { showVisits } from "./visits-overview.js";
+import { showVouchers, updateVouchers } from "./vouchers.js";
 import { showWebhooks } from "./webhooks.js";
-import "./keyspace-create.js";
 import "./link-create.js";
 import "./theme-button.js";
 
 await resumeSignIn();
-start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": showSignIn });
+start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, vouchers: showVouchers, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": showSignIn });
 learnSelf();
 
 watch({
@@ -32,6 +32,7 @@ watch({
       updateHealth({ cluster: data, node });
     } else if (name === "keyspaces") {
       updateKeyspaces(data.keyspaces);
+      updateVouchers(data.keyspaces);
       updateHealth({ keyspaces: data.keyspaces });
     }
   },

@@ -8,7 +8,7 @@ import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
 import { toast } from "./notify.js";
 import { download } from "./save.js";
-import { mayUseCodes } from "./session.js";
+import { may } from "./session.js";
 
 const pageSize = 20;
 const csvFile = { read: (response) => response.blob(), patience: 600_000 };
@@ -18,7 +18,7 @@ let view = {};
 let reading = false;
 let stale = false;
 
-// showCodeLists reads the lists. It calls revoked after the user has revoked a take.
+// showCodeLists reads the lists. It calls revoked(keyspace, take) after the user has revoked a take.
 export function showCodeLists(keyspace, revoked) {
   if (view.keyspace !== keyspace) {
     view = { keyspace, revoked, label: "", cursors: { labels: [], takes: [] } };
@@ -83,8 +83,8 @@ function labelTable(page) {
     h("td", { className: "text" }, label ? h("bdi", {}, label) : h("span", { className: "dim" }, "no label")), counts(codes),
     h("td", { className: "number" }, label && [
       button({ className: "small", ariaLabel: `Takes of ${label}`, onclick: () => narrow(label) }, "Takes"), " ",
-      mayUseCodes() && button({ className: "small", ariaLabel: `CSV of ${label}`, onclick: () => save(label) }, "CSV")])));
-  return table("labels", "Labels", mayUseCodes() && button({ className: "small", onclick: () => save("") }, icon("download"), "All redemptions as CSV"), ["Label"], rows, page);
+      may("keys") && button({ className: "small", ariaLabel: `CSV of ${label}`, onclick: () => save(label) }, "CSV")])));
+  return table("labels", "Labels", may("keys") && button({ className: "small", onclick: () => save("") }, icon("download"), "All redemptions as CSV"), ["Label"], rows, page);
 }
 
 function takeTable(page) {
@@ -92,7 +92,7 @@ function takeTable(page) {
     h("td", {}, take.id), h("td", { className: "text" }, h("bdi", {}, take.label)), h("td", {}, when(take.created_at)),
     h("td", {}, take.expires_at ? when(take.expires_at) : "Never"), h("td", {}, count(take.uses)), counts(take.codes),
     h("td", { className: "number" }, take.revoked_at ? h("span", { className: "badge" }, "Revoked")
-      : mayUseCodes() && button({ className: "small danger", ariaLabel: `Revoke take ${take.id}`, onclick: () => revokeTake(view.keyspace, take.id, take.codes.issued) }, "Revoke"))));
+      : may("keys") && button({ className: "small danger", ariaLabel: `Revoke take ${take.id}`, onclick: () => revokeTake(view.keyspace, take.id, take.codes.issued) }, "Revoke"))));
   const title = view.label ? ["Takes of ", h("bdi", {}, view.label)] : "Takes";
   return table("takes", title, view.label && button({ className: "small", onclick: () => narrow("") }, "Show all takes"), ["Take", "Label", "Created", "Expires", "Uses"], rows, page);
 }
@@ -115,8 +115,8 @@ async function save(label) {
   }
 }
 
-// revokeTake asks first. done may return the element to focus.
-export function revokeTake(keyspace, take, issued, done = () => $("code-space")) {
+// revokeTake asks first. Afterwards, next gets the focus.
+export function revokeTake(keyspace, take, issued, next = $("code-space")) {
   ask({
     title: `Revoke the ${plural(issued, "code")} of take ${take}?`,
     body: h("p", {}, "They can never be redeemed again. Their redemptions stay."),
@@ -125,8 +125,8 @@ export function revokeTake(keyspace, take, issued, done = () => $("code-space"))
     async work() {
       const { revoked } = await call("POST", "v1/codes/revoke", { keyspace, take });
       toast(`Revoked ${plural(revoked, "code")}`);
-      if (view.keyspace === keyspace) await Promise.all([read(), view.revoked()]);
-      return done();
+      await Promise.all([read(), view.revoked(keyspace, take)]);
+      return next;
     },
   });
 }

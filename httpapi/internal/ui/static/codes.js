@@ -1,13 +1,12 @@
-// Checking, redeeming and revoking one code of a redeemable key space, and the warning about lost redemptions.
+// Checking, redeeming and revoking one code of a redeemable key space.
 import { call } from "./api.js";
-import { showCodeLists } from "./code-lists.js";
 import { ask } from "./dialog.js";
 import { $, button, fact, h, render } from "./dom.js";
 import { count, plural, when } from "./format.js";
 import { fault, onSubmit } from "./forms.js";
 import { toast } from "./notify.js";
 import { mistake } from "./problem.js";
-import { may } from "./session.js";
+import { mayTake } from "./session.js";
 
 const states = {
   valid: ["Valid", ""],
@@ -18,48 +17,13 @@ const states = {
   mistyped: ["Mistyped", "A character is wrong or missing."],
 };
 
-const chooser = $("code-space");
 const input = $("check-code").elements.code;
-let spaces = []; // the redeemable ones
-let listed = ""; // the key space and its counts when the lists were read
+let space; // the chosen one
 let checked = null; // {keyspace, code} of the shown state
 
-// offerCodes takes the latest state of all key spaces. Unless it must reread, it reads the lists only if a count has changed.
-export function offerCodes(keyspaces, reread) {
-  spaces = keyspaces.filter((k) => k.redeemable);
-  $("codes").hidden = spaces.length === 0;
-  render(chooser, spaces.map(({ name }) => h("option", { "data-key": name }, name)));
-  render($("lost"), spaces.filter((k) => k.redemptions_lost).map(warning));
-  if (reread) listed = "";
-  update();
-}
-
-chooser.addEventListener("change", update);
-
-function update() {
-  const space = spaces.find((k) => k.name === chooser.value);
+export function checkCodesOf(keyspace) {
+  space = keyspace;
   if (checked?.keyspace !== space?.name) forget();
-  const text = JSON.stringify([space?.name, space?.codes]);
-  if (space && text !== listed) showCodeLists(space.name, recheck);
-  listed = text;
-}
-
-const warning = ({ name }) => h("p", { className: "banner bar-line", "data-key": name },
-  h("span", {}, h("strong", {}, `No code of ${name} can be redeemed.`), " A recovery or a restore may have lost redemptions, and an admin must accept that."),
-  may("admin") && button({ className: "small danger", onclick: () => acceptLoss(name) }, "Accept lost redemptions"));
-
-function acceptLoss(name) {
-  ask({
-    title: `Accept lost redemptions of ${name}?`,
-    body: h("p", {}, "Codes can then be redeemed again, even if their redemption or revocation was lost. First repeat the lost revocations, and stop your shop. Afterwards, repeat the redemptions of your latest orders."),
-    action: "Accept",
-    danger: true,
-    async work() {
-      await call("PATCH", `v1/keyspaces/${name}`, { accept_lost_redemptions: true });
-      toast(`The codes of ${name} can be redeemed again`);
-      return $("keys-title");
-    },
-  });
 }
 
 function forget() {
@@ -69,18 +33,18 @@ function forget() {
 
 onSubmit($("check-code"), () => {
   forget(); // after an error, the state of another code must not stay
-  return check({ keyspace: chooser.value, code: input.value.trim() });
+  return check({ keyspace: space.name, code: input.value.trim() });
 });
 
 async function check(wanted) {
   const answer = await call("POST", "v1/codes/verify", wanted, { harmless: true });
-  if (wanted.keyspace !== chooser.value) return;
+  if (wanted.keyspace !== space?.name) return;
   checked = { keyspace: wanted.keyspace, code: answer.code };
   render($("code-state"), describe(answer, checked));
 }
 
 // recheck follows a change that has succeeded, so its error does not belong into the dialog.
-async function recheck() {
+export async function recheck() {
   if (!checked) return;
   await check(checked).catch((error) => {
     forget();
@@ -96,7 +60,7 @@ function describe({ code, state, take, label, expires_at, uses, uses_left, redem
       h("strong", { className: "mono" }, code), h("span", { className: state === "valid" ? "badge good" : "badge" }, name), h("span", { className: "dim" }, meaning),
       h("span", { className: "acts" },
         state === "valid" && button({ className: "small", "data-key": "redeem", onclick: () => redeem(which) }, "Redeem"),
-        take && state !== "revoked" && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke"))),
+        take && state !== "revoked" && mayTake(space) && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke"))),
     take && h("dl", { className: "link-facts" },
       fact("Take", take, label && [" · ", h("bdi", {}, label)]),
       fact("Expires", expires_at ? when(expires_at) : "Never"),

@@ -128,7 +128,7 @@ function tryIt(path, method, op, params) {
       const text = r.headers.get("Content-Type") === "image/png" ? `an image of ${(await r.blob()).size} bytes` : await r.text();
       const told = [...r.headers].filter(([name]) => /^(x-kgs|retry|location|idempotent|content-type|etag)/.test(name)).map((pair) => pair.join(": "));
       let pretty = text;
-      if (/json$/.test(r.headers.get("Content-Type") ?? "")) pretty = text.replace(/[^\n]+/g, (json) => JSON.stringify(JSON.parse(json), null, 2));
+      if (r.headers.get("Content-Type")?.endsWith("json")) pretty = text.replace(/[^\n]+/g, (json) => JSON.stringify(JSON.parse(json), null, 2));
       out.textContent = r.type === "opaqueredirect" ? "The response is a redirect. The browser hides its target from this page; run the curl command to see it." : [r.status, ...told, "", pretty.slice(0, 20_000)].join("\n");
     } catch (error) {
       out.textContent = String(error);

@@ -79,6 +79,13 @@ export function arrange(parent, wanted) {
   if (focused !== document.activeElement) focused.focus({ preventScroll: true });
 }
 
+// offer gives a select these options, and selects chosen or else the first. It does not disturb an open list.
+export function offer(select, names, chosen) {
+  if (Array.from(select.options, (option) => option.value).join() !== names.join()) render(select, names.map((name) => h("option", { "data-key": name }, name)));
+  const value = names.includes(chosen) ? chosen : names[0];
+  if (select.value !== value) select.value = value;
+}
+
 // neighbor returns the element to focus when the row with this key goes away.
 export function neighbor(list, key) {
   const row = [...list.children].find((el) => el.dataset.key === key);

@@ -45,7 +45,7 @@ function assess({ connection, cluster, keyspaces }) {
   if (noMajority()) return ["bad", "No majority"];
   if (sick.length > 1) return ["bad", `${sick.length} nodes unhealthy`];
   if (sick.length) return ["bad", `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];
-  if (keyspaces.some((k) => k.redemptions_lost)) return ["bad", "Codes blocked", "#keys"];
+  if (keyspaces.some((k) => k.redemptions_lost)) return ["bad", "Codes blocked", "#vouchers"];
   if (scarce.length) return ["bad", "Keys run out", "#keys"];
   if (!cluster.leader) return ["tight", "Election"];
   if (cluster.nodes.some((n) => n.commands > cluster.commands)) return ["tight", "Upgrading"];

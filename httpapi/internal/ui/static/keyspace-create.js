@@ -1,20 +1,14 @@
-// The form for a new key space. The node validates its name and alphabet.
+// The forms for a new key space. The node validates its name and alphabet.
 import { call } from "./api.js";
-import { $, h, put } from "./dom.js";
+import { h, put } from "./dom.js";
 import { about } from "./format.js";
 import { onSubmit } from "./forms.js";
-import { preselect } from "./keys.js";
 import { toast } from "./notify.js";
 
 const alphabets = [
   ["crockford32", 32, "no I L O U"], ["base58", 58, "no 0 O I l"], ["base62", 62, "0-9 A-Z a-z"], ["base36", 36, "0-9 a-z"],
   ["hex", 16, "0-9 a-f"], ["digits", 10, "0-9"], ["lowercase", 26, "a-z"], ["uppercase", 26, "A-Z"],
 ];
-const fresh = Object.fromEntries(Array.from($("new-space").elements, (el) => [el.name, el])); // elements.length is not the field "length"
-fresh.alphabet.append(...alphabets.map(([name, , what]) => h("option", { value: name }, `${name}: ${what}`)), h("option", { value: "own" }, "your own characters"));
-$("new-space").addEventListener("input", drawNew);
-$("new-space").addEventListener("reset", () => setTimeout(drawNew)); // after the fields have been reset
-drawNew();
 
 // countCharacters returns the size of an alphabet that may have ranges such as a-z.
 function countCharacters(text) {
@@ -22,26 +16,41 @@ function countCharacters(text) {
   return text.replace(/\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z]/g, (range) => range[0] < range[2] ? ".".repeat(range.charCodeAt(2) - range.charCodeAt(0) + 1) : range).length;
 }
 
-function drawNew() {
-  const own = fresh.alphabet.value === "own";
-  $("own-alphabet").hidden = !own;
-  fresh.characters.required = own;
-  const radix = own ? countCharacters(fresh.characters.value) : alphabets.find(([name]) => name === fresh.alphabet.value)[1];
-  const size = radix ** fresh.length.valueAsNumber;
+function draw(form) {
+  const fields = Object.fromEntries(Array.from(form.elements, (el) => [el.name, el])); // elements.length is not the field "length"
+  const own = fields.alphabet.value === "own";
+  fields.characters.closest("label").hidden = !own;
+  fields.characters.required = own;
+  const radix = own ? countCharacters(fields.characters.value) : alphabets.find(([name]) => name === fields.alphabet.value)[1];
+  const size = radix ** fields.length.valueAsNumber;
   const fits = size >= 1e6 && size <= 2 ** 63;
-  $("space-size").classList.toggle("warn", !fits);
-  const characters = fresh.prefix.value.length + fresh.length.valueAsNumber + fresh.check.checked;
-  put($("space-size"), fits ? `${about(size)} keys of ${characters} characters. A key space cannot be changed or deleted.`
+  const characters = fields.prefix.value.length + fields.length.valueAsNumber + fields.check.checked;
+  const note = form.querySelector(".size");
+  note.classList.toggle("warn", !fits);
+  put(note, fits ? `${about(size)} keys of ${characters} characters. A key space cannot be changed or deleted.`
     : "A key space must have between a million and 9.2 quintillion keys: choose another length.");
 }
 
-onSubmit($("new-space"), async (form) => {
-  const made = await call("POST", "v1/keyspaces", {
-    name: form.get("name").trim(), alphabet: form.get("alphabet") === "own" ? form.get("characters") : form.get("alphabet"), length: Number(form.get("length")),
-    prefix: form.get("prefix"), check: form.has("check"), case_insensitive: form.has("ignore-case"),
-    ...(form.has("redeemable") && { redeemable: true }), // older nodes refuse the field
+// createsKeyspaces makes a form create key spaces, and pass each to created. It returns a function that adds the newest
+// one to a list of key spaces, until the cluster's events have it.
+export function createsKeyspaces(form, created) {
+  form.elements.alphabet.append(...alphabets.map(([name, , what]) => h("option", { value: name }, `${name}: ${what}`)), h("option", { value: "own" }, "your own characters"));
+  form.addEventListener("input", () => draw(form));
+  draw(form);
+  let awaited = null;
+  onSubmit(form, async (data) => {
+    awaited = await call("POST", "v1/keyspaces", {
+      name: data.get("name").trim(), alphabet: data.get("alphabet") === "own" ? data.get("characters") : data.get("alphabet"), length: Number(data.get("length")),
+      prefix: data.get("prefix"), check: data.has("check"), case_insensitive: data.has("ignore-case"),
+      redeemable: data.has("redeemable") || undefined, restricted: data.has("restricted") || undefined, // older nodes refuse the fields
+    });
+    form.reset();
+    draw(form);
+    toast(`Created ${awaited.name}: ${about(awaited.size)} keys`);
+    created(awaited);
   });
-  $("new-space").reset();
-  preselect(made);
-  toast(`Created ${made.name}: ${about(made.size)} keys`);
-});
+  return (keyspaces) => {
+    if (keyspaces.some((k) => k.name === awaited?.name)) awaited = null;
+    return awaited ? [...keyspaces, awaited] : keyspaces;
+  };
+}

@@ -1,5 +1,4 @@
 // How full the key spaces are.
-import { offerCodes } from "./codes.js";
 import { $, arrange, h, render } from "./dom.js";
 import { about, count, percent, span } from "./format.js";
 import { offerKeyspaces } from "./keys.js";
@@ -8,8 +7,8 @@ const figures = {
   size: "keys in this key space",
   generated: "issued or ready to be issued",
   unused: "ready to be issued",
-  used: "issued, taken by an alias, or burned",
-  buffered: "used keys in the leader's memory",
+  used: "issued, buffered, lost, taken by an alias, or burned",
+  buffered: "used, but still in the leader's memory and not issued",
   lost: "used keys lost when a leader crashed",
   rate: "issued per second",
 };
@@ -47,9 +46,9 @@ export function updateKeyspaces(keyspaces) {
   if (!$("keys").hidden) showKeyspaces();
 }
 
-// showKeyspaces draws the cards that have changed. The router passes a view when other data may be stale too.
-export function showKeyspaces(view) {
-  offerCodes(latest, Boolean(view));
+// showKeyspaces draws the cards that have changed.
+export function showKeyspaces() {
+  offerKeyspaces(latest);
   const names = latest.map((k) => k.name);
   const before = drawn;
   drawn = new Map(latest.map((k) => {
@@ -61,13 +60,12 @@ export function showKeyspaces(view) {
   for (const [name, { el }] of before) if (!drawn.has(name)) el.remove();
   if (names.join() === [...before.keys()].join()) return;
   arrange($("spaces"), names.map((name) => drawn.get(name).el));
-  offerKeyspaces(latest);
 }
 
 function card(k) {
   const share = (name) => k[name] > 0 && h("i", { className: name, style: `width: ${(100 * k[name]) / k.size}%` });
-  const { size, unused, used } = figures;
-  const [shown, values] = k.codes ? [{ ...codeFigures, size, unused, used }, { ...k, ...k.codes }] : [figures, k]; // codes are never buffered
+  const { size, unused } = figures;
+  const [shown, values] = k.codes ? [{ ...codeFigures, size, unused, used: "issued or burned" }, { ...k, ...k.codes }] : [figures, k]; // codes are never buffered
   return h("article", { className: "panel space", "data-key": k.name, ariaLabel: `Key space ${k.name}` },
     h("header", {}, h("h2", {}, k.name), h("p", { className: "dim", title: k.alphabet }, shape(k))),
     h("div", { className: "meter", ariaHidden: "true" }, share("used"), share("unused")),
@@ -77,9 +75,9 @@ function card(k) {
       h("dd", { className: name === "lost" && k.lost > 0 && "warn" }, figure(values[name]))))));
 }
 
-const shape = (k) => [
+export const shape = (k) => [
   `${k.length} characters from an alphabet of ${k.alphabet.length}`,
-  k.prefix && `prefix ${k.prefix}`, k.check && "with a check character", k.case_insensitive && "ignoring case", k.redeemable && "redeemable",
+  k.prefix && `prefix ${k.prefix}`, k.check && "with a check character", k.case_insensitive && "ignoring case", k.redeemable && "redeemable", k.restricted && "restricted",
 ].filter(Boolean).join(", ");
 
 function forecast(k) {

@@ -2,6 +2,8 @@
 import { h } from "./dom.js";
 import { toast } from "./notify.js";
 
+export const notCopied = "Not copied: the browser does not allow it";
+
 // copy writes to the clipboard, and shows and returns the outcome. Browsers allow the clipboard API only for https
 // and localhost; elsewhere execCommand still works.
 export async function copy(text, what) {
@@ -17,7 +19,7 @@ export async function copy(text, what) {
     area.remove();
     focused.focus();
   }
-  const outcome = done ? `Copied ${what}` : "Not copied: the browser does not allow it";
+  const outcome = done ? `Copied ${what}` : notCopied;
   toast(outcome);
   return outcome;
 }

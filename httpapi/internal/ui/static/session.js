@@ -19,7 +19,12 @@ export const may = (role = "") => roles.indexOf(self?.role ?? "") >= roles.index
 // A token that is limited to a key space has no links, and one that is limited to a domain has no codes.
 export const limitedTo = (kind) => Boolean(self?.[kind]);
 
-export const mayUseCodes = () => may("keys") && !limitedTo("domain");
+export const mayUse = (keyspace) => !keyspace.restricted || may("admin") || self?.keyspace === keyspace.name;
+
+// A checkout's token can only verify, redeem and undo.
+export const mayList = (keyspace) => mayUse(keyspace) && !limitedTo("checkout");
+
+export const mayTake = (keyspace) => may("keys") && mayList(keyspace);
 
 export const mayChangeOwners = () => Boolean(self?.auth) && may("editor");
 
@@ -53,7 +58,10 @@ function become(next) {
   if (JSON.stringify(next) === JSON.stringify(self)) return;
   self = next;
   shownTo ??= self.owner;
-  if (self.owner && self.owner !== shownTo) return location.reload();
+  if (self.owner && self.owner !== shownTo) {
+    window.onbeforeunload = null; // another owner must not stay and read the unsaved codes
+    return location.reload();
+  }
   for (const el of document.querySelectorAll("[data-auth], [data-needs], [data-unless]")) {
     el.hidden = ("auth" in el.dataset && !self.auth) || !may(el.dataset.needs) || limitedTo(el.dataset.unless);
   }
