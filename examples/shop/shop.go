@@ -32,6 +32,9 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	if vouchers.Warning != "" {
+		log.Print(vouchers.Warning)
+	}
 	var all sync.WaitGroup
 	for range *workers {
 		all.Go(func() { work(ctx, kgs, vouchers.Keys) })

@@ -95,8 +95,10 @@ func TestCodes(t *testing.T) {
 
 	p.part("tokens")
 	p.fill("#new-token [name=keyspace]", "gifts")
+	p.fill("#new-token [name=role]", "keys")
+	p.click("#new-token [name=checkout]")
 	p.enter("#new-token [name=name]", "shop")
-	p.shows("#token-list", "only the key space gifts")
+	p.shows("#token-list", "only the key space gifts · only verifies")
 	p.quiet("status of 401")
 }
 

@@ -71,12 +71,26 @@ func TestLimitedTokens(t *testing.T) {
 	p.shows("#leads", "n1 leads")
 	p.signOut()
 
+	p.signIn(limited("--keyspace", "gifts", "--checkout"), "keys")
+	p.lists(".top nav a", "Vouchers|Cluster|API")
+	p.part("vouchers")
+	p.lists("#health-text, #vouchers h2", "Healthy|Key space|Check a code")
+	p.enter("#check-code [name=code]", code)
+	p.lists("#code-state button", "Redeem")
+	p.signOut()
+
+	p.signIn(limited(), "keys")
+	p.part("vouchers")
+	p.shows("#code-space-facts", "restricted to admins")
+	p.lists("#vouchers h2", "Key space")
+	p.signOut()
+
 	p.signIn(limited("--domain", "default"), "keys")
 	p.part("keys")
 	p.lists(".top nav a", "Links|Visits|Tags|Keys|Cluster|API")
 	p.until(`$("#take [name=keyspace]").textContent === "default"`)
 	p.shoot("domain-token")
-	p.quiet("status of 401", "403 (Forbidden) "+node.URL+"/v1/cluster/watch", "status of 503")
+	p.quiet("status of 401", "403 (Forbidden) "+node.URL+"/v1/cluster/watch", "403 (Forbidden) "+node.URL+"/v1/keyspaces?", "status of 503")
 }
 
 func TestTokens(t *testing.T) {

@@ -2,7 +2,9 @@ package clients
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -63,6 +65,27 @@ func (s subject) codes(cases *group, front *proxy) {
 		// The lost response has not issued codes of its own.
 		if r := s.want(t, order{Op: "counts", Label: label}, ok, ""); r.Issued != 3 || r.Take != taken.Take {
 			t.Errorf("the label has %+v", r)
+		}
+	})
+
+	cases.run("a repeated redemption is a replay", func(t *testing.T) {
+		key := s.name + "-replay"
+		code := s.issue(t, key, 1, 1).Keys[0]
+		s.want(t, order{Op: "redeem", Key: code, Reference: "1", IdempotencyKey: key}, ok, "")
+		if r := s.do(t, order{Op: "redeem", Key: code[1:], Reference: "1", IdempotencyKey: key}); r.Outcome == ok {
+			t.Error("a mistyped code was redeemed")
+		}
+		for _, o := range []order{{Key: code}, {Key: code, IdempotencyKey: key}, {Key: strings.ToLower(code), IdempotencyKey: key}} {
+			var replayed atomic.Bool
+			o.Op, o.Reference = "redeem", "1"
+			o.Addrs = front.script(func(w http.ResponseWriter, _ *http.Request, forward func() response) {
+				got := forward()
+				replayed.CompareAndSwap(false, got.header.Get("Idempotent-Replay") == "true")
+				got.write(w)
+			}).addrs
+			if s.want(t, o, ok, ""); !replayed.Load() {
+				t.Errorf("%s with the idempotency key %q is not marked as a replay", o.Key, o.IdempotencyKey)
+			}
 		}
 	})
 

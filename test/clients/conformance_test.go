@@ -73,7 +73,7 @@ func startCluster(t *testing.T) subject {
 		t.Fatal(err)
 	}
 	t.Cleanup(admin.Close)
-	space := client.NewKeyspace{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true}
+	space := client.NewKeyspace{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true, Restricted: true}
 	if _, err := admin.CreateKeyspace(t.Context(), space); err != nil {
 		t.Fatal(err)
 	}

@@ -56,7 +56,7 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 	switch o.Op {
 	case "take":
 		taken, err := c.Take(ctx, o.Keyspace, o.Count, once)
-		return result{Keys: taken.Keys, Receipt: taken.Receipt}, err
+		return result{Keys: taken.Keys, Receipt: taken.Receipt, Warning: taken.Warning}, err
 	case "return":
 		r.Returned, err = c.Return(ctx, o.Receipt, o.Keys, once)
 	case "pool":

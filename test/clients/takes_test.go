@@ -53,6 +53,12 @@ func (s subject) takes(cases *group, front *proxy) {
 		}
 	})
 
+	cases.run("a take warns of guessable codes", func(t *testing.T) {
+		if r := s.want(t, order{Op: "take", Keyspace: create(t, "small", true), Count: 2000}, ok, ""); r.Warning == "" {
+			t.Error("no warning")
+		}
+	})
+
 	cases.run("codes expire at a given time", func(t *testing.T) {
 		taken := s.want(t, order{Op: "issue", Count: 1, Uses: 1, ExpiresAt: time.Now().AddDate(1, 0, 0)}, ok, "")
 		if !s.wantState(t, taken.Keys[0], "valid").Expires {

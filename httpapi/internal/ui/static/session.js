@@ -21,10 +21,10 @@ export const limitedTo = (kind) => Boolean(self?.[kind]);
 
 export const mayUse = (keyspace) => !keyspace.restricted || may("admin") || self?.keyspace === keyspace.name;
 
-// A checkout's token can only verify, redeem and undo.
-export const mayList = (keyspace) => mayUse(keyspace) && !limitedTo("checkout");
+// A checkout's token can only verify, redeem and undo. It knows nothing of its key space but the name.
+export const checkoutSpace = () => self?.checkout && { name: self.keyspace };
 
-export const mayTake = (keyspace) => may("keys") && mayList(keyspace);
+export const mayTake = (keyspace) => may("keys") && mayUse(keyspace) && !limitedTo("checkout");
 
 export const mayChangeOwners = () => Boolean(self?.auth) && may("editor");
 

@@ -24,7 +24,7 @@ export function watch(on) {
       const response = await fetch(address("v1/cluster/watch"), { headers: authorization(), cache: "no-store", signal: abort.signal });
       if (!response.ok) {
         const error = await problemOf(response);
-        if (error.code === "wrong_keyspace") return await poll(abort.signal, alive);
+        if (["wrong_keyspace", "forbidden"].includes(error.code)) return await poll(abort.signal, alive);
         throw error;
       }
       const node = response.headers.get("X-Kgs-Node");
@@ -53,6 +53,7 @@ export function watch(on) {
     for (let first = true; ; first = false) {
       for (const [name, path] of [["cluster", "v1/cluster"], ["keyspaces", "v1/keyspaces?consistency=local"]]) {
         const response = await fetch(address(path), { headers: authorization(), cache: "no-store", signal });
+        if (name === "keyspaces" && response.status === 403) continue; // a checkout's token
         if (!response.ok) throw await problemOf(response);
         on.event(name, await response.json(), response.headers.get("X-Kgs-Node"));
       }

@@ -13,6 +13,7 @@ export async function showTokens({ signal }) {
   try {
     const [{ tokens }, { keyspaces }] = await Promise.all([get("v1/tokens", { signal }), get("v1/keyspaces", { signal })]);
     $("token-space").hidden = keyspaces.length < 2;
+    $("token-checkout").hidden = !keyspaces.some((k) => k.redeemable);
     render($("new-token").elements.keyspace, h("option", { value: "" }, "All"), keyspaces.map(({ name }) => h("option", { "data-key": name }, name)));
     fault($("tokens-fault"), null);
     render($("token-list"), tokens.toSorted((a, b) => Boolean(a.person) - Boolean(b.person)).map(item));
@@ -32,6 +33,7 @@ function item(t) {
       h("p", { className: "dim" }, h("code", {}, t.id), t.person && [" · ", h("bdi", {}, t.person)], " · created ", when(t.created_at), " · ", validity,
         t.domain && ` · only ${t.domain === "default" ? "the default domain" : t.domain}`,
         t.keyspace && ` · only the key space ${t.keyspace}`,
+        t.checkout && " · only verifies, redeems and undoes",
         t.max_links > 0 && ` · up to ${plural(t.max_links, "link")}`)),
     button({ className: "small danger", ariaLabel: `Revoke ${name}`, onclick: () => revoke(t.id, name) }, "Revoke"));
 }
@@ -54,6 +56,7 @@ function revoke(id, name) {
 onSubmit($("new-token"), async (form) => {
   const wanted = { role: form.get("role") };
   for (const name of ["name", "domain", "keyspace", "ttl"]) if (form.get(name)?.trim()) wanted[name] = form.get(name).trim();
+  if (form.has("checkout")) wanted.checkout = true;
   const made = await call("POST", "v1/tokens", wanted, { once: false }).finally(refresh); // the token can exist although its response was lost
   $("new-token").reset();
   put($("made-text"), made.token);

@@ -9,7 +9,7 @@ import { disclosure } from "./forms.js";
 import { createsKeyspaces } from "./keyspace-create.js";
 import { shape } from "./keyspaces.js";
 import { toast } from "./notify.js";
-import { may, mayList, mayTake, mayUse } from "./session.js";
+import { checkoutSpace, may, mayTake, mayUse } from "./session.js";
 
 const chooser = $("code-space");
 const revealForm = disclosure($("show-new-codes"));
@@ -30,23 +30,24 @@ export function updateVouchers(keyspaces) {
 
 export function showVouchers() {
   listed = "";
-  if (latest) draw();
+  if (latest || checkoutSpace()) draw();
 }
 
 chooser.addEventListener("change", () => draw());
 
 function draw(chosen = chooser.value) {
-  const all = withNewest(latest).filter((k) => k.redeemable);
+  const checkout = checkoutSpace();
+  const all = checkout ? [checkout] : withNewest(latest ?? []).filter((k) => k.redeemable);
   const usable = all.filter(mayUse);
   render($("lost"), all.filter((k) => k.redemptions_lost).map(warning));
   offer(chooser, usable.map((k) => k.name), chosen);
   const space = usable.find((k) => k.name === chooser.value);
-  put($("code-space-facts"), space ? describe(space) : explainNone(all));
+  put($("code-space-facts"), checkout ? "This token can only verify, redeem and undo." : space ? describe(space) : explainNone(all));
   if (!space) revealForm(may("admin"));
   $("choosing").hidden = !space;
   $("issuing").hidden = !(space && mayTake(space)) && !$("issued").hasChildNodes();
   $("checking").hidden = !(space && may("keys"));
-  $("counting").hidden = !(space && mayList(space));
+  $("counting").hidden = !space || Boolean(checkout);
   checkCodesOf(space);
   const text = JSON.stringify([space?.name, space?.codes]);
   if (!$("counting").hidden && text !== listed) showCodeLists(space.name, revoked);
