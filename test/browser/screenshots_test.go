@@ -78,7 +78,7 @@ func TestScreenshots(t *testing.T) {
 	p.enter("#check-code [name=code]", codes[0])
 	p.shows("#code-state", "order-1001")
 	p.run(`$("#checking").scrollIntoView()`)
-	p.picture(filepath.Join(dir, "vouchers.png"), 600)
+	p.picture(filepath.Join(dir, "vouchers.png"), 615)
 
 	p.run(`location.hash = "#cluster"`)
 	p.shows("#cluster", "n3")

@@ -12,7 +12,7 @@ import (
 func TestRoles(t *testing.T) {
 	t.Parallel()
 	node, admin := guarded(t)
-	command(t, node, admin, "links", "create", "https://go.dev/", "--alias", "admins")
+	command(t, node, admin, "links", "create", "https://go.dev/", "--alias", "by-admin")
 	tokens, ids := map[string]string{"admin": admin}, map[string]string{}
 	for _, role := range []string{"read", "keys", "write"} {
 		tokens[role], ids[role] = tokenOf(t, node, admin, role)
@@ -34,12 +34,12 @@ func TestRoles(t *testing.T) {
 		if got := evaluate[string](p, `[...document.forms].filter((f) => f.closest(":is([data-needs], #taking):not([hidden])")).map((f) => f.id).join(" ")`); got != tt.forms {
 			t.Errorf("%s has the forms %q, want %q", tt.role, got, tt.forms)
 		}
-		for key, items := range map[string]string{"writers": tt.own, "admins": tt.others} {
+		for key, items := range map[string]string{"writers": tt.own, "by-admin": tt.others} {
 			p.click("#links-title", "[data-key="+key+"] .col-menu button")
 			p.lists("#menu button", items)
 		}
 		p.signOut()
-		p.until(`!document.body.textContent.includes("admins")`)
+		p.until(`!document.body.textContent.includes("by-admin")`)
 	}
 	p.signIn(tokens["read"], "read")
 	command(t, node, admin, "token", "revoke", ids["read"])
@@ -80,7 +80,6 @@ func TestLimitedTokens(t *testing.T) {
 	p.signOut()
 
 	p.signIn(limited(), "keys")
-	p.part("vouchers")
 	p.shows("#code-space-facts", "restricted to admins")
 	p.lists("#vouchers h2", "Key space")
 	p.signOut()
