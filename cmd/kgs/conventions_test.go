@@ -35,7 +35,10 @@ func TestEmptyTargetIsRefused(t *testing.T) {
 func TestPasswordInAnAddressIsHidden(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{
 		"GET /readyz": clitest.Answer(200, "ok"), "GET /readyz/redirects": clitest.Answer(503, "no"),
-		"/": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
+		"/": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Del("X-Kgs-Node") // a proxy refuses
+			w.WriteHeader(http.StatusForbidden)
+		},
 	})
 	url = strings.Replace(url, "://", "://u:secret@", 1)
 	for _, line := range []string{"health", "health --json", "health --redirects", "links get a", "status --addr ftp://u:secret@h", `status --addr http://u:secret"@h`} {

@@ -186,6 +186,7 @@ func serveOnce(t *testing.T, route string, status int, answer any) string {
 			t.Errorf("asked for %s %s, not %s", r.Method, r.URL.Path, route)
 		}
 		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Kgs-Node", "n1")
 		w.WriteHeader(status)
 		json.NewEncoder(w).Encode(answer)
 	}))

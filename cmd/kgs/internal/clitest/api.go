@@ -26,6 +26,7 @@ func API(t *testing.T, handlers map[string]http.HandlerFunc) string {
 func Answer(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Kgs-Node", "n1")
 		if status >= 400 {
 			w.Header().Set("Content-Type", "application/problem+json")
 		}

@@ -22,6 +22,7 @@ type inProcess http.HandlerFunc
 
 func (handle inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := httptest.NewRecorder()
+	w.Header().Set("X-Kgs-Node", "n1")
 	if r.Method == http.MethodPost {
 		handle(w, r)
 	} else {
