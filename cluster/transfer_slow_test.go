@@ -36,6 +36,7 @@ func TestATransferDuringALongLease(t *testing.T) {
 			}
 		}
 		createSpace(t, n, "new")
+		c.WaitReady(t)
 		slow.Store(true)
 		first := make(chan error, 1)
 		go func() { first <- linkedIn(t.Context(), through, "new") }()
