@@ -11,22 +11,24 @@ import (
 const (
 	// SlowWrite is far more than a sound disk takes for a write to the log, even a busy one.
 	SlowWrite = 250 * time.Millisecond
-	// hiccup is how much time slow writes may take in a row before they count.
+	// hiccup is how much time the slow ones of the recent writes may take before they count.
 	hiccup = 2 * time.Second
-	// writesCount is for how long the last writes count. A disk may recover while nobody writes.
-	writesCount = 10 * time.Second
+	// recentWrites is how many writes are judged. Even a failing disk is quick now and then.
+	recentWrites = 16
+	// slowCounts is for how long after the last slow write they count. A disk may recover while nobody writes.
+	slowCounts = 10 * time.Second
 )
 
 // TimedLog notices when the disk of raft's log is slow.
 type TimedLog struct {
 	raft.LogStore
 
-	mu           sync.Mutex
-	began, ended time.Time     // began is zero between writes
-	last, before time.Duration // of the last two writes
-	spell        time.Duration // of the last write in a slow spell
-	spellAt      time.Time
-	slow         time.Duration // of all writes since the last one that was not slow
+	mu      sync.Mutex
+	began   time.Time                   // zero between writes
+	took    [recentWrites]time.Duration // newest first
+	slowAt  time.Time                   // when the last slow write ended
+	spell   time.Duration               // how long a write took in the last slow spell
+	spellAt time.Time
 }
 
 // StoreLogs implements raft.LogStore.
@@ -37,36 +39,47 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 	err := l.LogStore.StoreLogs(entries)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.before, l.last = l.last, time.Since(l.began)
-	l.began, l.ended = time.Time{}, time.Now()
-	if l.slow += l.last; l.last < SlowWrite {
-		l.slow = 0
-	} else if l.slow >= hiccup/2 {
-		l.spell, l.spellAt = l.last, l.ended
+	copy(l.took[1:], l.took[:])
+	if l.took[0], l.began = time.Since(l.began), (time.Time{}); l.took[0] >= SlowWrite {
+		l.slowAt = time.Now()
+		if _, sum := l.longerThan(SlowWrite); sum >= hiccup/2 {
+			l.spell, l.spellAt = l.took[0], l.slowAt
+		}
 	}
 	return err
 }
 
-// Speed returns how long a write takes now, and how much time slow writes have taken in a row.
+// longerThan adds up the recent writes that took at least this long. The caller holds mu.
+func (l *TimedLog) longerThan(limit time.Duration) (count int, sum time.Duration) {
+	for _, took := range l.took {
+		if took >= limit && time.Since(l.slowAt) <= slowCounts {
+			count, sum = count+1, sum+took
+		}
+	}
+	return count, sum
+}
+
+// Speed returns how long a write takes now, and how much time the slow ones of the recent writes have taken.
 func (l *TimedLog) Speed() (each, slowFor time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	_, slowFor = l.longerThan(SlowWrite)
+	if l.took[0] < SlowWrite || slowFor > 0 { // otherwise it is too long ago
+		each = l.took[0]
+	}
 	if running := time.Since(l.began); !l.began.IsZero() && running >= SlowWrite {
-		return max(l.last, running), l.slow + running
+		return max(each, running), slowFor + running
 	}
-	if time.Since(l.ended) > writesCount {
-		return 0, 0
-	}
-	return l.last, l.slow
+	return each, slowFor
 }
 
 // recently is Speed for comparisons with a leader. It remembers a slow spell for longer than the leader does, in case
-// that they have shared it.
+// they have shared it.
 func (l *TimedLog) recently() time.Duration {
 	each, _ := l.Speed()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(l.spellAt) < 2*writesCount {
+	if time.Since(l.spellAt) < 2*slowCounts {
 		return max(each, l.spell)
 	}
 	return each
@@ -86,16 +99,16 @@ func (l *TimedLog) stall(limit time.Duration) error {
 func (l *TimedLog) Last() time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.last
+	return l.took[0]
 }
 
-// slowerThan describes the disk if its last two writes both took longer than the limit, and that is no
-// hiccup. Otherwise it returns "".
+// slowerThan describes the disk if several recent writes took longer than the limit, and otherwise returns "".
 func (l *TimedLog) slowerThan(limit time.Duration) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if min(l.last, l.before) <= limit || l.slow < hiccup || time.Since(l.ended) > writesCount {
+	count, sum := l.longerThan(max(limit, SlowWrite))
+	if count < 2 || sum < hiccup {
 		return ""
 	}
-	return fmt.Sprintf("too slow: a write to the log takes %s", l.last.Round(100*time.Millisecond))
+	return fmt.Sprintf("too slow: writes to the log take %s", (sum / time.Duration(count)).Round(100*time.Millisecond))
 }
