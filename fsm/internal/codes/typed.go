@@ -32,11 +32,12 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 		return text, false
 	}
 	body = strings.Map(func(r rune) rune { return inAlphabet(form.Alphabet, r) }, body)
-	// An alphabet can have signs. They only group the characters if the text is no code with them.
-	for _, reading := range []string{body, dropSigns.Replace(body)} {
-		if code, ok := canonical(lengths, form.Prefix+reading); ok {
-			return code, true
-		}
+	if code, ok := canonical(lengths, form.Prefix+body); ok {
+		return code, true
+	}
+	// An alphabet can have signs. They only group the characters if no code has room for any of them.
+	if code, ok := canonical(lengths[len(lengths)-1:], form.Prefix+dropSigns.Replace(body)); ok {
+		return code, true
 	}
 	return form.Prefix + body, false
 }
