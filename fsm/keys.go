@@ -245,6 +245,18 @@ func (m *Machine) OpenProof(owner string, sealed []byte) *Proof {
 	return m.keys.Published().OpenProof(owner, m.ReceiptSecret(), sealed)
 }
 
+// KeyspaceOfReceipt returns the name of the key space of an owner's receipt, or "" if it cannot tell. m may be nil.
+func (m *Machine) KeyspaceOfReceipt(owner string, sealed []byte) string {
+	if m == nil {
+		return ""
+	}
+	receipt, err := receipts.OpenOwn(owner, m.ReceiptSecret(), sealed)
+	if err != nil {
+		return ""
+	}
+	return m.keys.Published().Name(receipt.Space)
+}
+
 // Receipt proves which keys a caller was given, and under which leases: the Grants in one length of a key space,
 // whose id is Space. Seal, SealOwned and SealFor append its sealed form to a slice.
 type Receipt = receipts.Receipt

@@ -45,6 +45,20 @@ func TestRestrictedKeyspace(t *testing.T) {
 	})
 }
 
+// Returned keys are issued again, so an outsider would know somebody's keys.
+func TestRestrictionStopsReturns(t *testing.T) {
+	withShop(t, 1, func(t *testing.T, s *shop) {
+		s.send("POST /v1/keyspaces", `{"name":"ids","alphabet":"digits","length":9}`).wantStatus(201)
+		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE, Name: "app"})
+		own := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_KEYS, Name: "app", Keyspace: "ids"})
+		taken := s.send("POST /v1/keys", `{"keyspace":"ids"}`, writer, "Accept: text/plain").wantStatus(201)
+		body := `{"receipt":"` + taken.Header().Get("X-Kgs-Receipt") + `","keys":["` + strings.TrimSpace(taken.Body.String()) + `"]}`
+		s.send("PATCH /v1/keyspaces/ids", `{"restricted":true}`).wantStatus(200)
+		s.send("POST /v1/keys/return", body, writer).wantProblem(403, "forbidden")
+		s.send("POST /v1/keys/return", body, own).wantStatus(200)
+	})
+}
+
 func TestTokensOfACheckoutAndOfADomain(t *testing.T) {
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		s.send("POST /v1/tokens", `{"role":"keys","checkout":true}`).wantProblem(400, "invalid_request")

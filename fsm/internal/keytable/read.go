@@ -22,7 +22,7 @@ type Spaces struct {
 
 	byID       map[uint32]spacerow.Length
 	blocklists map[*keyspace.Permutation]*keyspace.Blocklist
-	forms      []*pb.Keyspace // the rows, with only their names and the form of their keys
+	forms      []*pb.Keyspace // the rows, with only their ids, names and the form of their keys
 	obstacles  sync.Map       // the results of Obstacles, by keyspace.Space
 }
 
@@ -42,7 +42,7 @@ func (t *Tables) Publish() {
 		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
 		p.byID[row.Id], p.blocklists[s.perm] = length, s.list
 		p.forms = append(p.forms, &pb.Keyspace{
-			Name: row.Name, Alphabet: row.Alphabet, Length: row.Length, Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
+			Id: row.Id, Name: row.Name, Alphabet: row.Alphabet, Length: row.Length, Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
 		})
 	}
 	p.Speller = spacerow.NewSpeller(perms, t.index)
@@ -52,6 +52,16 @@ func (t *Tables) Publish() {
 
 // Published returns the key spaces for readers.
 func (t *Tables) Published() *Spaces { return t.published.Load() }
+
+// Name returns the name of the key space that has a length with this id, or "".
+func (s *Spaces) Name(id uint32) string {
+	for _, row := range s.forms {
+		if row.Id == id {
+			return row.Name
+		}
+	}
+	return ""
+}
 
 // Blocklist returns the blocklist of the key space that has this permutation.
 func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist { return s.blocklists[perm] }

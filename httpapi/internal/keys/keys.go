@@ -261,6 +261,9 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
+	if _, err := h.Access.Keyspace(ctx, c, h.Node.Machine().KeyspaceOfReceipt(access.Bearer(c).Owner, receipt)); err != nil {
+		return err
+	}
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
