@@ -1,8 +1,11 @@
 package httpapi
 
 import (
+	"io"
+	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -56,6 +59,34 @@ func TestRestrictionStopsReturns(t *testing.T) {
 		s.send("PATCH /v1/keyspaces/ids", `{"restricted":true}`).wantStatus(200)
 		s.send("POST /v1/keys/return", body, writer).wantProblem(403, "forbidden")
 		s.send("POST /v1/keys/return", body, own).wantStatus(200)
+	})
+}
+
+func TestRestrictionDuringASlowBatch(t *testing.T) {
+	withShop(t, 3, func(t *testing.T, s *shop) {
+		s.send("POST /v1/keyspaces", `{"name":"ids","alphabet":"digits","length":9}`).wantStatus(201)
+		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE})
+		line := func(space string) string {
+			return `{"url":"https://a.example/` + space + `","keyspace":"` + space + "\"}\n"
+		}
+		if s.Leader() == "n1" {
+			s.TransferTo(t, "n2")
+		}
+		body, upload := io.Pipe()
+		go func() {
+			defer upload.Close()
+			_, _ = io.WriteString(upload, line("ids"))
+			time.Sleep(6 * time.Second) // longer than the timeout
+			s.send("PATCH /v1/keyspaces/ids", `{"restricted":true}`)
+			_, _ = io.WriteString(upload, "{\n"+line("none")+line("ids")+line("default"))
+		}()
+		answer := sendRequest(t, s.servers["n1"], httptest.NewRequest("POST", "/v1/links/batch", body), writer).wantStatus(200)
+		lines := strings.Split(answer.Body.String(), "\n")
+		for i, want := range []string{"forbidden", "invalid_", "keyspace_not_found", "forbidden", "a.example/default"} {
+			if !strings.Contains(lines[i], want) {
+				t.Errorf("line %d: %s, want %s", i+1, lines[i], want)
+			}
+		}
 	})
 }
 

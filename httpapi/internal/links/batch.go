@@ -49,7 +49,7 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	defer release()
-	b, err := h.readBatch(ctx, c)
+	b, err := h.readBatch(c)
 	isRepeat := func(r cluster.CreateRequest) bool { return h.Access.IsRepeat(r.Idempotency) }
 	if missing := access.MissingDomain(c); missing != nil && (err != nil || !slices.ContainsFunc(b.requests, isRepeat)) {
 		return missing
@@ -58,6 +58,9 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if err := h.hashPasswords(ctx, c, b); err != nil {
+		return err
+	}
+	if err := h.refuseRestricted(ctx, c, b); err != nil {
 		return err
 	}
 	var outcomes []cluster.Outcome
@@ -85,8 +88,30 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	return respond.Bytes(c, http.StatusOK, respond.TypeNDJSON, buf.Bytes())
 }
 
+// refuseRestricted turns the requests for key spaces that are closed to the client into faults. It may wait for the
+// leader, so it must follow readBatch, during which the deadline can pass.
+func (h *Handler) refuseRestricted(ctx context.Context, c echo.Context, b *batch) error {
+	rest, kept := b.requests, b.requests[:0]
+	for i, fault := range b.faults {
+		if fault != nil {
+			continue
+		}
+		switch err := h.Access.CheckKeyspaceOfNew(ctx, c, rest[0].Create.Keyspace); {
+		case err == nil:
+			kept = append(kept, rest[0])
+		case problem.From(err).Kind == problem.Forbidden:
+			b.faults[i] = err
+		default:
+			return err
+		}
+		rest = rest[1:]
+	}
+	b.requests = kept
+	return nil
+}
+
 // readBatch reads the whole body before any link is created.
-func (h *Handler) readBatch(ctx context.Context, c echo.Context) (*batch, error) {
+func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	r := c.Request()
 	key, err := request.IdempotencyKey(r.Header)
 	if err != nil {
@@ -124,9 +149,6 @@ func (h *Handler) readBatch(ctx context.Context, c echo.Context) (*batch, error)
 			l.err = receipts.share(len(b.faults)+1, req.Create, receiptLine)
 		} else {
 			receipts.salvage(len(b.faults)+1, l.data)
-		}
-		if l.err == nil {
-			l.err = h.Access.CheckKeyspaceOfNew(ctx, c, req.Create.Keyspace)
 		}
 		if l.err == nil {
 			req.Create.Domain, l.err = h.Access.DomainOfNew(c, req.Create.Domain)
