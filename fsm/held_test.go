@@ -59,7 +59,9 @@ func TestBackupOfALostLogKeepsNoLeases(t *testing.T) {
 	lost, j := newJumper(t, "c", 1), newJumper(t, "c", 1)
 	key := j.terms(digits, 1, 1)[0]
 	equal(t, j.restoreJob(j.backup(), &pb.BeginRestore{}).Code, pb.Code_OK)
+	leased := j.terms(digits, 1, 1)[0]
 	lost.terms(digits, 20, 1)
 	equal(t, j.restoreJob(lost.backup(), &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
 	j.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, key))
+	j.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, leased))
 }
