@@ -16,7 +16,8 @@ const (
 	roundPeriod = time.Minute
 	// calmAfter is the time without new rows after which waiting for more saves nothing.
 	calmAfter = 2 * time.Second
-	// urgentBytes is the size of the journal from which the leader folds without pauses.
+	// From this age or size of the journal on, the leader folds twice as many links at once, and without pauses.
+	urgentLag   = roundPeriod * 3 / 2
 	urgentBytes = fsm.MaxVisitJournal / 2
 )
 
@@ -27,10 +28,18 @@ func (t *Tasks) FoldVisits(ctx context.Context) {
 	for ctx.Err() == nil {
 		start := time.Now()
 		journal, err := t.Machine.VisitJournal()
-		if err != nil || !r.isDue(journal, start) ||
-			t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: &pb.FoldVisits{Links: foldLinks}}}) != nil {
+		if err != nil || !r.isDue(journal, start) {
 			await.Sleep(ctx, foldTick)
-		} else if journal.Bytes < urgentBytes {
+			continue
+		}
+		fold := &pb.FoldVisits{Links: foldLinks}
+		urgent := journal.Bytes >= urgentBytes || fsm.VisitLag(journal, t.Now()) >= urgentLag
+		if urgent {
+			fold.Links *= 2
+		}
+		if t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: fold}}) != nil {
+			await.Sleep(ctx, foldTick)
+		} else if !urgent {
 			await.Sleep(ctx, min(time.Since(start), time.Second)) // leave half of the time to other writes
 		}
 	}
