@@ -311,6 +311,14 @@ func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 		}
 		equal(t, fmt.Sprint(got, top.Unranked), want)
 	}
+	// Once most links lack the tag, its search does not read them. So it misses this damage.
+	for i := range create {
+		create[i] = alias(fmt.Sprint("plain-", i))
+	}
+	d.apply(create...)
+	d.poke(store.LinkVisits, []byte("steady"), []byte{0xff})
+	top := must(d.m.VisitedLinks(VisitedQuery{Range: d.periods(d.now/oneDay*oneDay, oneDay, 1), Top: true, Limit: 9, Tag: "x"}))
+	equal(t, len(top.Links), 2)
 }
 
 // Folds of 512 links, of which each has one of 20 tags. A busy link has had visits in each hour of 400 days.

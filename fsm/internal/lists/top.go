@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -48,7 +49,7 @@ func (l *listing) rank(s source, q VisitsQuery, counter *tally.LinkCounter) (Vis
 	}
 	r.most = ^binary.BigEndian.Uint64([]byte(next)) // the search may have passed links of other domains
 	for _, ids := range idRanges(l.Domain) {
-		if stopped, err := l.scanVisits(r, ids); stopped || err != nil {
+		if stopped, err := l.scanVisits(r, s.name, ids); stopped || err != nil {
 			return VisitsPage{Links: r.top, Unranked: r.most}, err
 		}
 	}
@@ -56,9 +57,9 @@ func (l *listing) rank(s source, q VisitsQuery, counter *tally.LinkCounter) (Vis
 }
 
 // scanVisits offers the links in a range of IDs that the ranking has not seen, as long as one can have a place.
-func (l *listing) scanVisits(r *ranking, ids idRange) (stopped bool, err error) {
+func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool, err error) {
 	var failed error
-	err = l.Scan(store.LinkVisits, []byte(ids.from), []byte(ids.to), func(key, row []byte) bool {
+	err = l.eachVisited(tag, ids, func(key, row []byte) bool {
 		if r.most < r.least {
 			return false
 		}
@@ -68,6 +69,26 @@ func (l *listing) scanVisits(r *ranking, ids idRange) (stopped bool, err error) 
 		return !stopped && failed == nil
 	})
 	return stopped, cmp.Or(err, failed)
+}
+
+// eachVisited visits the rows of visits in a range of IDs. Unless most links have the tag, it looks up only the rows of
+// its links, which may be empty. Otherwise the time would go to busier links that cannot have a place.
+func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byte) bool) error {
+	counts, _ := l.current(tagCounts.in(l.Domain)) // incomplete counts only cost time
+	links, failed := l.tagCount(counts, l.Domain, tag)
+	if failed != nil {
+		return failed
+	}
+	if tag == "" || links > l.state.Links/2 {
+		return l.Scan(store.LinkVisits, []byte(ids.from), []byte(ids.to), visit)
+	}
+	keyAt := len(schema.TagKey(tag, ""))
+	err := l.Scan(store.LinkTags, schema.TagKey(tag, ids.from), schema.TagKey(tag, ids.to), func(tagged, _ []byte) bool {
+		var row []byte
+		row, _, failed = l.Get(store.LinkVisits, tagged[keyAt:])
+		return failed == nil && visit(tagged[keyAt:], row)
+	})
+	return cmp.Or(err, failed)
 }
 
 // offerRow offers the link of a row of visits, if it has one that matches.
