@@ -86,6 +86,25 @@ func TestLeadingReferrersAreExact(t *testing.T) {
 	}
 }
 
+// The leader of all time is one of many names on each later day.
+func TestALeadingReferrerLosesNothingLater(t *testing.T) {
+	d := newDriver(t)
+	d.ok(alias("a"))
+	d.ok(directly(1, referred(d.now, 100, "steady.example", "a")))
+	for day := range uint64(6) {
+		d.now += oneDay
+		groups := []*pb.VisitGroup{referred(d.now, 1, "steady.example", "a")}
+		for i := range 150 {
+			groups = append(groups, referred(d.now, 1, fmt.Sprint(day, "-", i, ".example"), "a"))
+		}
+		d.ok(directly(2+day, groups...))
+		_, got, err := d.m.Visits("a")
+		check(t, err)
+		equal(t, got.Referrers["steady.example"], 101+day)
+		equal(t, got.Referrers[""] > 0 && len(got.Referrers) <= 129, true)
+	}
+}
+
 // Two clusters get the same visits from version 10 on. One stays at version 11.
 func TestReportsAreTheSameAfterTheUpgrade(t *testing.T) {
 	old, d, random := driverOf(t, 10), driverOf(t, 10), rand.New(rand.NewPCG(7, 8))

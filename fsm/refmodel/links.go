@@ -381,7 +381,8 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 		had := m.Visits[key].GetDays()
 		row := m.addToRow(key, add.Visits)
 		late := len(had) > 0 && row.Days[0] < had[0]
-		if m.since(12) && len(row.Days) > 2 && (late || len(row.Days)+len(row.Hours)+len(row.Countries)+len(row.Referrers) > 32) {
+		large := len(row.Days)+len(row.Hours)+len(row.Countries)+len(row.Referrers) > 32
+		if m.since(12) && (len(row.Days) > 2 && (late || large) || max(len(row.Referrers), len(row.Browsers), len(row.Systems)) > 128) {
 			m.addToRow(key+pastMark, splitOffPast(row))
 		}
 	}
@@ -389,8 +390,8 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 }
 
 // addNames returns the trimmed sum of the counts. "" counts the rest. Before version 3, that is all names that came
-// after the first 64.
-func (m *Model) addNames(has, add map[string]uint64) map[string]uint64 {
+// after the first 64. From version 12 on, only the past of a link is trimmed.
+func (m *Model) addNames(key string, has, add map[string]uint64) map[string]uint64 {
 	if len(add) == 0 {
 		return has
 	}
@@ -404,7 +405,7 @@ func (m *Model) addNames(has, add map[string]uint64) map[string]uint64 {
 		}
 	}
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(sum)), func(name string) bool { return name == "" })
-	if m.since(3) {
+	if m.since(3) && (!m.since(12) || strings.HasSuffix(key, pastMark)) {
 		if lost, trimmed := m.trim(sum, names, 64); trimmed {
 			sum[""] += lost
 		}

@@ -59,14 +59,17 @@ func (m *Model) addToRow(key string, add *pb.Visits) *pb.Visits {
 	for _, day := range slices.Sorted(maps.Keys(days)) {
 		row.Days, row.Counts = append(row.Days, day), append(row.Counts, days[day])
 	}
-	row.Referrers, row.Browsers, row.Systems = m.addNames(row.Referrers, add.Referrers), m.addNames(row.Browsers, add.Browsers), m.addNames(row.Systems, add.Systems)
+	row.Referrers = m.addNames(key, row.Referrers, add.Referrers)
+	row.Browsers, row.Systems = m.addNames(key, row.Browsers, add.Browsers), m.addNames(key, row.Systems, add.Systems)
 	return row
 }
 
 // splitOffPast leaves a row with its totals, its timeline, and its last two days with their hours. It returns the rest.
 func splitOffPast(row *pb.Visits) *pb.Visits {
-	day := len(row.Days) - 2
-	hour, _ := slices.BinarySearch(row.Hours, row.Days[day]*24)
+	day, hour := max(0, len(row.Days)-2), 0
+	if day > 0 {
+		hour, _ = slices.BinarySearch(row.Hours, row.Days[day]*24)
+	}
 	past := &pb.Visits{
 		Days: row.Days[:day], Counts: row.Counts[:day], Hours: row.Hours[:hour], HourCounts: row.HourCounts[:hour],
 		Countries: row.Countries, CountryCounts: row.CountryCounts, Referrers: row.Referrers, Browsers: row.Browsers, Systems: row.Systems,

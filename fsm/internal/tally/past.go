@@ -22,8 +22,11 @@ const (
 
 func pastKey(link string) []byte { return append([]byte(link), pastMark) }
 
-// needsClosing reports whether a row has days that belong in the past. first was its first day before the change.
+// needsClosing reports whether a row has days or names that belong in the past. first was its first day before the change.
 func (r *visitRow) needsClosing(first uint32) bool {
+	if max(len(r.names[0]), len(r.names[1]), len(r.names[2])) > roomForNames.Names {
+		return true
+	}
 	v := &r.counts
 	return len(v.Days) > openDays && (v.Days[0] < first || len(v.Days)+len(v.Hours)+len(v.Countries)+len(r.names[0]) > maxOpen)
 }
@@ -32,12 +35,14 @@ func (r *visitRow) needsClosing(first uint32) bool {
 func (l *Ledger) closeDays(link string, row *visitRow) {
 	v, past := &row.counts, l.readPast(link)
 	closed := &pb.Visits{Referrers: row.names[0].counts(), Browsers: row.names[1].counts(), Systems: row.names[2].counts()}
-	open := v.Days[len(v.Days)-openDays]
-	daysOf(v).moveTo(daysOf(closed), open)
-	hoursOf(v).moveTo(hoursOf(closed), open*24)
+	if len(v.Days) > openDays {
+		open := v.Days[len(v.Days)-openDays]
+		daysOf(v).moveTo(daysOf(closed), open)
+		hoursOf(v).moveTo(hoursOf(closed), open*24)
+	}
 	countriesOf(v).moveTo(countriesOf(closed), lastCountry+1)
 	clear(row.names[:])
-	l.merge(past, closed)
+	l.merge(past, closed, roomForNames)
 	l.tx.Batch.Put(store.VisitArchive, pastKey(link), l.encode(past))
 }
 

@@ -3,6 +3,7 @@ package tally
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -44,23 +45,23 @@ func (l *Ledger) addToRow(key string, value []byte, add *pb.Visits) (_ []byte, b
 	if len(row.counts.Days) > 0 {
 		first = row.counts.Days[0]
 	}
-	l.merge(row, add)
+	room, hasPast := olderRoom, l.tx.Uses(cmdset.ClosedDays) && !IsMissKey(key)
+	if hasPast {
+		room.Names = math.MaxInt // only the past knows which names lead
+	}
+	l.merge(row, add, room)
 	row.counts.Timeline, add.Timeline = ofLinks.Add(l.tx, key, row.counts.Timeline, add.Timeline)
-	if l.tx.Uses(cmdset.ClosedDays) && !IsMissKey(key) && row.needsClosing(first) {
+	if hasPast && row.needsClosing(first) {
 		l.closeDays(key, row)
 	}
 	return l.encode(row), before
 }
 
 // merge adds visits to a row, but for their timeline.
-func (l *Ledger) merge(row *visitRow, add *pb.Visits) {
+func (l *Ledger) merge(row *visitRow, add *pb.Visits, room timeline.Room) {
 	mergeCounts(&row.counts, add)
 	addHoursAndCountries(&row.counts, add, plus)
 	l.expireHours(&row.counts)
-	room := roomForNames
-	if !l.tx.Uses(cmdset.LeadingNames) {
-		room = olderRoom
-	}
 	for i, names := range [...]map[string]uint64{add.Referrers, add.Browsers, add.Systems} {
 		row.names[i] = row.names[i].with(names, room)
 	}

@@ -84,7 +84,7 @@ func TestNamesBeyondTheBoundAreTheSameEverywhere(t *testing.T) {
 }
 
 func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
-	l, random := New(&txn.Txn{State: &pb.ClusterState{Version: cmdset.Newest}}), rand.New(rand.NewPCG(3, 4))
+	l, random := New(&txn.Txn{State: &pb.ClusterState{Version: cmdset.VisitDetails}}), rand.New(rand.NewPCG(3, 4))
 	var row []byte
 	want := &pb.Visits{}
 	for step := range 100 {
@@ -100,7 +100,8 @@ func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
 		row, _ = l.addToRow("a", row, add)
 		got := &pb.Visits{}
 		equal(t, proto.Unmarshal(row, got), nil)
-		if Merge(want, add); !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {
+		mergeVisits(want, add, addOlderNames)
+		if addHoursAndCountries(want, add, plus); !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {
 			t.Fatalf("step %d: %v, want %v", step, got, want)
 		}
 	}
