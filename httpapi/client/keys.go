@@ -42,9 +42,7 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 	if !call.buffered || ordinary != true { // lost codes would be valid
 		call.idempotencyKey = keyOrRandom(o.idempotencyKey)
 	}
-	if call.idempotencyKey == "" && count == 1 && keyspace == "" {
-		call.body, call.size, call.contentType = nil, 0, "" // an empty body is the fastest
-	}
+	call.defaults = count == 1 && keyspace == ""
 	got, err := c.do(ctx, call)
 	if err != nil {
 		return Keys{}, err

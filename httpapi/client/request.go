@@ -39,6 +39,9 @@ type call struct {
 	// buffered marks a take whose keys may come from the leader's memory: its idempotency key, if any, only applies
 	// to codes. Once a response may have been lost, retries go through the log, so that keys are lost only once.
 	buffered bool
+	// defaults marks a body that only states the defaults. Leaving it out is faster, but all requests with one
+	// idempotency key must have the same body.
+	defaults bool
 	// dryRun marks a POST that changes nothing.
 	dryRun bool
 	// alone sends the call to one node at a time.
@@ -109,14 +112,15 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 	if err != nil {
 		return nil, err
 	}
-	if c.size > 0 {
+	bare := c.defaults && c.idempotencyKey == ""
+	if c.size > 0 && !bare {
 		request.ContentLength = c.size
 		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(io.NewSectionReader(c.body, 0, c.size)), nil }
 		request.Body, _ = request.GetBody()
 	}
 	header := request.Header
 	header.Set("X-Kgs-Timeout", strconv.FormatInt(held.Milliseconds(), 10)+"ms")
-	if c.contentType != "" {
+	if c.contentType != "" && !bare {
 		header.Set("Content-Type", c.contentType)
 	}
 	if c.idempotencyKey != "" {

@@ -62,6 +62,24 @@ func TestRefusedAfterALostAnswer(t *testing.T) {
 	})
 }
 
+// Nodes refuse an idempotency key that comes again with another body.
+func TestRepeatedTakeHasTheSameBody(t *testing.T) {
+	onStage(t, func(t *testing.T, on *stage) {
+		checked := func(next http.HandlerFunc) http.HandlerFunc {
+			return func(w http.ResponseWriter, r *http.Request) {
+				if r.ContentLength != int64(len(`{"count":1}`)) {
+					t.Errorf("a take with an idempotency key has a body of %d bytes", r.ContentLength)
+				}
+				next(w, r)
+			}
+		}
+		c := on.client(on.script(keyed, hangUp, checked(problem(401, "unauthorized")), checked(keyed)).URL)
+		must(c.Take(t.Context(), "", 1))(t) // shows that the keys are ordinary
+		_, err := c.Take(t.Context(), "", 1)
+		must(c.Take(t.Context(), "", 1, client.WithIdempotencyKey(client.IdempotencyKey(err))))(t)
+	})
+}
+
 // The leader removes itself while another member hangs, which takes six seconds. Its process then ends, so no
 // second attempt could find out what has happened.
 func TestSlowRemoval(t *testing.T) {
