@@ -1,6 +1,7 @@
 """Leaves pools for the exiting interpreter to close, and prints how many keys each returns."""
 
 import os
+import socket
 import sys
 import threading
 from collections.abc import Iterator
@@ -21,8 +22,8 @@ class Stalling(Client):
         return super().take(*args, **options)
 
 
-def new_pool(kind: type[Client]) -> Pool:
-    return Pool(kind(sys.argv[2:], token=sys.argv[1], timeout=120), min_size=8, max_size=8)
+def new_pool(kind: type[Client], *first: str) -> Pool:
+    return Pool(kind([*first, *sys.argv[2:]], token=sys.argv[1], timeout=120), min_size=8, max_size=8)
 
 
 def numbers(pool: Pool) -> Iterator[str]:
@@ -44,9 +45,12 @@ class Owner:
         os.write(1, f"del:{self.pool.close()}\n".encode())
 
 
+silent = socket.create_server(("127.0.0.1", 0))
+unused = Owner(new_pool(Client, f"127.0.0.1:{silent.getsockname()[1]}"), 0)
+silent.detach()  # it stays open until the process exits
 generator = numbers(new_pool(Client))
 next(generator)
 # The stalled thread keeps the globals of this module alive, so another module holds what must be finalized.
 holder = sys.modules["holder"] = type(sys)("holder")
-vars(holder).update(generator=generator, unused=Owner(new_pool(Client), 0), fetching=Owner(new_pool(Stalling), 4))
-del generator, holder
+vars(holder).update(generator=generator, unused=unused, fetching=Owner(new_pool(Stalling), 4))
+del generator, unused, holder

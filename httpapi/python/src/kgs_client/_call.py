@@ -153,12 +153,15 @@ class Call(Generic[T]):
         self._open.add(attempt)
         if hedged:
             self._next = monotonic() + silence * 2**rounds
+        caller = threading.get_ident()
 
         def send() -> None:
+            # Without a thread of its own, the attempt must end before the next node can be tried.
+            wait = min(left, silence * 2**rounds) if hedged and threading.get_ident() == caller else left
             try:
                 if not hedged:
                     attempt.ping(silence)
-                self._done.put((attempt, attempt.send(request.method, request.target, request.body, headers, left)))
+                self._done.put((attempt, attempt.send(request.method, request.target, request.body, headers, wait)))
             except Exception as error:
                 self._done.put((attempt, error))
 
