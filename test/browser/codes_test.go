@@ -149,3 +149,33 @@ func TestUnsavedCodesSurviveAReload(t *testing.T) {
 	p.until(`$("#issue") && !$("#issued li")`)
 	p.quiet()
 }
+
+func TestUnsavedCodesAndSigningOut(t *testing.T) {
+	t.Parallel()
+	node, admin := guarded(t)
+	command(t, node, admin, "keyspace", "create", "gifts", "--alphabet", "hex", "--length", "12", "--redeemable")
+	p := open(t, 1280, node.URL+"/ui/#vouchers")
+	p.click("[name=remember]")
+	p.signIn(admin, "admin")
+	p.enter("#issue [name=count]", "3")
+	p.shows("#issued li", "3 codes")
+	forget := func() {
+		p.click("#account")
+		p.choose("#menu", "Forget the token")
+		p.shows("dialog", "Discard the codes")
+	}
+	forget()
+	p.choose("dialog", "Cancel")
+
+	// Signing out in another tab hides the codes until their owner is back.
+	other := openTab(t, p.ctx, 1280, node.URL+"/ui/")
+	other.shows("#role", "admin")
+	other.signOut()
+	p.until(`$("#sign-in") && !$("#issued li")`)
+	p.signIn(admin, "admin")
+	p.shows("#issued li", "3 codes")
+
+	forget()
+	p.click("dialog .primary")
+	p.until(`$("#sign-in") && !document.querySelector("#issued li")`)
+}

@@ -7,24 +7,23 @@ import { onSubmit } from "./forms.js";
 import { action, batch } from "./key-batch.js";
 import { announce } from "./notify.js";
 import { mistake } from "./problem.js";
-
-let inFlight = false;
+import { hasUnsaved } from "./save.js";
 
 window.onbeforeunload = (event) => {
-  if (inFlight || $("issued").querySelector(".unsaved")) event.preventDefault();
+  if (hasUnsaved()) event.preventDefault();
 };
 
 onSubmit($("issue"), async (form) => {
   const wanted = { count: Number(form.get("count")), keyspace: $("code-space").value, uses: Number(form.get("uses")) };
   if (form.get("label").trim()) wanted.label = form.get("label").trim();
   if (form.get("expires_at")) wanted.expires_at = new Date(form.get("expires_at"));
-  inFlight = true;
+  $("issue").classList.add("unsaved");
   try {
     show(await call("POST", "v1/keys", wanted));
   } catch (error) {
     throw error.code === "invalid_times" ? mistake("expires_at", "choose a time in the future") : error;
   } finally {
-    inFlight = false;
+    $("issue").classList.remove("unsaved");
   }
 });
 

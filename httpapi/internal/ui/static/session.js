@@ -1,10 +1,12 @@
 // Signing in and out, and what the token allows. The page hides the rest; the node enforces it.
 import { call, get } from "./api.js";
-import { $, put } from "./dom.js";
+import { ask } from "./dialog.js";
+import { $, h, put } from "./dom.js";
 import { learnDomains } from "./domain-names.js";
 import { fault, onSubmit } from "./forms.js";
 import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
+import { hasUnsaved } from "./save.js";
 import { offerProvider } from "./sign-in.js";
 import { token } from "./token.js";
 
@@ -58,10 +60,7 @@ function become(next) {
   if (JSON.stringify(next) === JSON.stringify(self)) return;
   self = next;
   shownTo ??= self.owner;
-  if (self.owner && self.owner !== shownTo) {
-    window.onbeforeunload = null; // another owner must not stay and read the unsaved codes
-    return location.reload();
-  }
+  if (self.owner && self.owner !== shownTo) return reload();
   for (const el of document.querySelectorAll("[data-auth], [data-needs], [data-unless]")) {
     el.hidden = ("auth" in el.dataset && !self.auth) || !may(el.dataset.needs) || limitedTo(el.dataset.unless);
   }
@@ -85,10 +84,22 @@ onSubmit(form, async (data) => {
   document.dispatchEvent(new Event("kgs-token"));
 });
 
-// Reloading removes everything that the token gave access to, from the screen and from memory.
+// Reloading removes everything that the token gave access to, from the screen and from memory. The browser must not
+// offer to stay.
+function reload() {
+  window.onbeforeunload = null;
+  location.reload();
+}
+
 function forget() {
   token.forget();
-  location.reload();
+  reload();
+}
+
+// leaving returns an item of the menu. It asks first, because the page hides the codes once the token is gone.
+function leaving(text, work) {
+  const question = { title: "Discard the codes?", body: h("p", {}, "Some codes under Vouchers were not copied or downloaded. They stay valid, but are not shown again."), action: text, danger: true };
+  return { text, symbol: "leave", run: () => (hasUnsaved() ? ask({ ...question, async work() { await work(); } }) : work()) };
 }
 
 async function signOut() {
@@ -101,7 +112,12 @@ async function signOut() {
 }
 
 $("account").addEventListener("click", () => openMenu($("account"), self.person
-  ? [{ text: "My links", symbol: "link", run: () => { location.hash = `#links?${new URLSearchParams({ owner: self.owner })}`; } }, { text: "Sign out", symbol: "leave", run: signOut }]
-  : [{ text: "Forget the token", symbol: "leave", run: forget }]));
-token.onChange(() => location.reload());
+  ? [{ text: "My links", symbol: "link", run: () => { location.hash = `#links?${new URLSearchParams({ owner: self.owner })}`; } }, leaving("Sign out", signOut)]
+  : [leaving("Forget the token", forget)]));
+token.onChange(async () => {
+  if (!hasUnsaved()) return reload();
+  become({ auth: true }); // hides the codes until their owner is back
+  await learnSelf();
+  document.dispatchEvent(new Event("kgs-token"));
+});
 document.addEventListener("kgs-unauthorized", learnSelf);
