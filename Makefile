@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,process install chaos clients shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -135,11 +135,8 @@ bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECO
 bench-growth: ## curves over links, nodes, clients, used keys, aliases; up to LINKS (1000000) links, some curves: ONLY=REGEXP
 	export KGS_BENCH_GROWTH=1; $(BENCH) -run TestGrowth
 
-bench-tasks: ## exports, deletions, restores and the like with LINKS (1000000) links, beside a steady client; some: ONLY=REGEXP
-	export KGS_BENCH_TASKS=1; $(BENCH) -run TestTasks
-
-bench-lists: ## the web page's first lists after an import of LINKS (500000) links and after a restore; batches beside the page
-	export KGS_BENCH_LISTS=1; $(BENCH) -run TestFirstLists
+bench-aged: ## the tables of docs/scale.md: LINKS (1000000) links with DAYS (365) days of visits; some rows: ONLY=REGEXP
+	export KGS_BENCH_AGED=1 KGS_BENCH_DAYS='$(DAYS)'; $(BENCH) -run TestAged
 
 bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop or a crash; fails if visits are lost
 	export KGS_BENCH_MAILING=1; $(BENCH) -run TestMailing

@@ -34,6 +34,8 @@ const (
 
 	failed      metric = "failed"       // operations
 	serverCPU   metric = "server CPU"   // µs per key, link or redirect, of all nodes together
+	drain       metric = "drain"        // s from the last redirect until all visits are stored
+	redirects   metric = "redirects"    // their number
 	followerCPU metric = "follower CPU" // percent of a core
 	restart     metric = "restart"      // s
 )

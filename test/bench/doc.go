@@ -2,8 +2,7 @@
 //
 //	make bench          the table; ROUNDS, SECONDS and LINKS change its duration
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
-//	make bench-tasks    what admins do with a large cluster, and what other clients notice of it
-//	make bench-lists    how long the web page waits for its lists, and what batches cost beside it
+//	make bench-aged     redirects, reports and the tasks of admins on a large cluster with a year of visits
 //	make bench-against  compares this tree with the build of another commit; make bench-check is the same
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
@@ -11,8 +10,8 @@
 // group as further processes of this test binary (child_test.go); PostgreSQL and Redis as installed. The test
 // process generates the load.
 //
-// Every cluster of kgs maintains the lists of the web page, and every measurement of redirects checks that all
-// visits were counted.
+// Every cluster of kgs maintains the lists of the web page. Redirects come from browsers for at least 30 seconds.
+// Their time includes storing the visits, and all of these must be counted.
 //
 // Except in the mixed cell and on trios, clients are closed loops, so a latency is that of a server with this many
 // requests in flight, not that at a given rate. For that, use kgs bench --rate.

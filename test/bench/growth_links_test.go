@@ -48,12 +48,12 @@ func (g *growth) overLinks() {
 		g.must(g.warm(all))
 		var own, bare []float64
 		follow := func() {
-			s, err := g.visit(load.Config{Clients: 64, Connect: g.leader().Connect(load.ReadLinks(all, uniform))})
+			s, err := g.visit(load.Config{Clients: 64, Connect: browse(g.leader().Addrs, all, uniform)})
 			g.must(err)
 			own = append(own, s[rate])
 		}
 		for range 3 {
-			bare = append(bare, g.at(load.Target{Addrs: []string{echo}}, 64, load.ReadLinks(all, uniform))[rate])
+			bare = append(bare, g.at(load.Target{Addrs: []string{echo}, Visitors: audience().headers}, 64, load.ReadLinks(all, uniform))[rate])
 			follow()
 		}
 		if n*10 > g.links && profiling() {

@@ -2,10 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"io"
-	"net/http"
-	"regexp"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -59,11 +55,11 @@ func (m *mailing) measure(what string, mayLose time.Duration, end func() []*proc
 	settle(pidsOf(m.kgs())...)
 	m.serving = m.kgs().Leader()
 	before := m.counted()
-	connect := load.Target{Addrs: []string{m.serving.URL}}.Connect(load.ReadLinks(m.keys, 0))
+	connect := browse([]string{m.serving.URL}, m.keys, uniform)
 	run, err := load.Start(m.ctx, load.Config{Clients: 64, Count: int64(m.links / 4), Connect: connect})
 	m.must(err)
 	sum := run.Wait()
-	waiting, lag := m.gauge("kgs_visit_journal_visits"), m.gauge("kgs_visit_journal_lag_seconds")
+	waiting, lag := m.gauge(m.serving, "kgs_visit_journal_visits"), m.gauge(m.serving, "kgs_visit_journal_lag_seconds")
 
 	start := time.Now()
 	ended := end()
@@ -74,10 +70,10 @@ func (m *mailing) measure(what string, mayLose time.Duration, end func() []*proc
 	for _, n := range ended {
 		n.WaitReady(time.Minute)
 	}
-	start, meter, left := time.Now(), startCPUMeter(pidsOf(m.kgs())...), m.gauge("kgs_visit_journal_visits")
+	start, meter, left := time.Now(), startCPUMeter(pidsOf(m.kgs())...), m.gauge(m.serving, "kgs_visit_journal_visits")
 	check.Until(m.t, 10*time.Minute, func() (bool, string) {
 		time.Sleep(200 * time.Millisecond)
-		return m.gauge("kgs_visit_journal_bytes") == 0, "the journal is not empty"
+		return m.gauge(m.serving, "kgs_visit_journal_bytes") == 0, "the journal is not empty"
 	})
 	folding, cpu := time.Since(start), float64(meter.used().Microseconds())/max(left, 1)/float64(len(m.kgs().Nodes))
 	time.Sleep(2 * time.Second) // for the visits that a node has kept on its disk
@@ -95,20 +91,4 @@ func (m *mailing) counted() int {
 	report, err := m.api.Visits(m.ctx, "", client.VisitQuery{})
 	m.must(err)
 	return report.AllTime.Visits
-}
-
-// gauge returns a metric of the serving node.
-func (m *mailing) gauge(name string) float64 {
-	response, err := http.Get(m.serving.URL + "/metrics")
-	m.must(err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	m.must(err)
-	found := regexp.MustCompile(`(?m)^` + name + ` (.*)$`).FindSubmatch(text)
-	if found == nil {
-		m.t.Fatalf("there is no metric %s", name)
-	}
-	value, err := strconv.ParseFloat(string(found[1]), 64)
-	m.must(err)
-	return value
 }

@@ -37,6 +37,7 @@ type options struct {
 	rounds  int
 	seconds float64
 	links   int
+	days    int // of visits in an aged cluster
 	only    *regexp.Regexp
 }
 
@@ -55,6 +56,7 @@ func (o *options) read(t *testing.T) {
 	number("ROUNDS", 1, func(n float64) { o.rounds = int(n) })
 	number("SECONDS", 0.1, func(n float64) { o.seconds = n })
 	number("LINKS", 100, func(n float64) { o.links = int(n) })
+	number("DAYS", 1, func(n float64) { o.days = int(n) })
 	only, err := regexp.Compile(os.Getenv("KGS_BENCH_ONLY"))
 	if err != nil {
 		t.Fatalf("ONLY: %v", err)

@@ -3,15 +3,28 @@ package bench
 import (
 	"cmp"
 	"context"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
+	"github.com/kgs-cluster/kgs/test/proc"
 )
 
-// visit makes a measurement of kgs whose first kind of operation is a redirect. Then it waits until the visits are
-// stored, and checks their number. The CPU time includes storing them.
+// sustained returns b with measurements that are too long for the journal of visits to hide their cost.
+func (b *bench) sustained() *bench {
+	long := *b
+	long.duration, long.warmup = max(b.duration, 30*time.Second), 0
+	return &long
+}
+
+// visit makes a sustained measurement of kgs whose first kind of operation is a redirect. Then it waits until the
+// visits are stored, and checks their number. The rate and the CPU time include storing them.
 func (b *bench) visit(config load.Config) (sample, error) {
 	api := b.client(b.kgs().URLs())
 	defer api.Close()
@@ -22,12 +35,15 @@ func (b *bench) visit(config load.Config) (sample, error) {
 		w, err := connect(ctx, n)
 		return tallied{w, &served, &all}, err
 	}
-	meter := startCPUMeter(pidsOf(b.kgs())...)
-	s, err := b.run(config)
+	meter, start := startCPUMeter(pidsOf(b.kgs())...), time.Now()
+	s, err := b.sustained().run(config)
 	if err != nil {
 		return nil, err
 	}
-	b.awaitVisits()
+	ended := time.Now()
+	stored := b.awaitVisits()
+	s[rate] = float64(all.Load()) / stored.Sub(start).Seconds()
+	s[items], s[drain], s[redirects] = s[rate], stored.Sub(ended).Seconds(), float64(served.Load())
 	s[serverCPU] = 1e6 * meter.used().Seconds() / float64(all.Load())
 	after, err := api.Visits(b.ctx, "", client.VisitQuery{})
 	if err = cmp.Or(uncountable, err); err != nil {
@@ -39,7 +55,7 @@ func (b *bench) visit(config load.Config) (sample, error) {
 	return s, nil
 }
 
-// tallied counts the successful operations of a worker, including those of the warm-up.
+// tallied counts the successful operations of a worker.
 type tallied struct {
 	load.Worker
 	redirects, all *atomic.Int64
@@ -55,18 +71,40 @@ func (t tallied) Do(ctx context.Context) (load.Done, error) {
 	return done, err
 }
 
-// awaitVisits waits until the log has not grown for a while. kgs stores visits once a second, and folds them two
-// seconds after the last ones, which settle would not notice.
-func (b *bench) awaitVisits() {
-	var index uint64
-	grown := time.Now()
-	for deadline := grown.Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(200 * time.Millisecond) {
-		status, err := b.status()
-		if status.Digest.Index != index {
-			index, grown = status.Digest.Index, time.Now()
+// awaitVisits waits until all nodes have stored all visits, and returns when that was. Nodes write visits once a
+// second, and older builds have no journal, so the log must also have stopped growing.
+func (b *bench) awaitVisits() (stored time.Time) {
+	var index float64
+	leader, stored := b.kgs().Leader(), time.Now()
+	for deadline := stored.Add(10 * time.Minute); time.Now().Before(deadline) && b.ctx.Err() == nil; time.Sleep(250 * time.Millisecond) {
+		if applied := b.gauge(leader, "kgs_applied_index"); applied != index {
+			index, stored = applied, time.Now()
 		}
-		if err != nil || time.Since(grown) > 3*time.Second {
-			return
+		if time.Since(stored) < 3*time.Second {
+			continue
 		}
+		if !slices.ContainsFunc(b.kgs().Nodes, func(n *proc.Node) bool { return b.gauge(n, "kgs_visit_journal_visits") > 0 }) {
+			return stored
+		}
+		stored = time.Now()
 	}
+	b.t.Fatal("the visits are still not stored")
+	return stored
+}
+
+// gauge returns a metric of a node, or 0 if an older build lacks it.
+func (b *bench) gauge(n *proc.Node, name string) float64 {
+	response, err := (&http.Client{Timeout: time.Minute}).Get(n.URL + "/metrics")
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	found := regexp.MustCompile(`\n` + name + ` ([\d.e+-]+)\n`).FindSubmatch(text)
+	if err != nil || found == nil {
+		b.fault("there is no metric %s: %v", name, err)
+		return 0
+	}
+	value, _ := strconv.ParseFloat(string(found[1]), 64) // the pattern only matches numbers
+	return value
 }

@@ -72,6 +72,7 @@ type Request struct {
 	ContentType    string // "": no body
 	Accept         string
 	IdempotencyKey string
+	Header         string // further lines of the header, separated by CRLF
 	Body           []byte
 }
 
@@ -199,7 +200,7 @@ func (c *Conn) write(r Request) {
 	b = append(append(b, " HTTP/1.1\r\nHost: "...), addr.Host...)
 	for _, field := range [...]struct{ name, value string }{
 		{"\r\nContent-Type: ", r.ContentType}, {"\r\nAccept: ", r.Accept},
-		{"\r\nIdempotency-Key: ", r.IdempotencyKey}, {"\r\nAuthorization: Bearer ", c.token},
+		{"\r\nIdempotency-Key: ", r.IdempotencyKey}, {"\r\nAuthorization: Bearer ", c.token}, {"\r\n", r.Header},
 	} {
 		if field.value != "" {
 			b = append(append(b, field.name...), field.value...)

@@ -33,6 +33,9 @@ func (k *Keys) Len() int {
 // Append adds all keys of others. It must not be called after the first read.
 func (k *Keys) Append(others *Keys) { k.keys = append(k.keys, others.keys...) }
 
+// Add adds the key of an existing link. It must not be called after the first read.
+func (k *Keys) Add(key string) error { return k.add([][]byte{[]byte(key)}) }
+
 // add is safe for concurrent use. at and choosers may only be used after the last add.
 func (k *Keys) add(texts [][]byte) error {
 	k.mu.Lock()

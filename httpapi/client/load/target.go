@@ -25,6 +25,8 @@ type Target struct {
 	Idempotency bool
 	// Timeout limits each request; 0: DefaultTimeout.
 	Timeout time.Duration
+	// Visitors are values for Request.Header. Each GET has a random one.
+	Visitors []string
 }
 
 // Operation is a kind of request to a Target.
@@ -56,7 +58,7 @@ func (t Target) ConnectMix(shares []Share) func(context.Context, int) (Worker, e
 		if err != nil {
 			return nil, err
 		}
-		w := &worker{Conn: conn, idempotency: t.Idempotency}
+		w := &worker{Conn: conn, idempotency: t.Idempotency, visitors: t.Visitors}
 		total := 0.0
 		for _, s := range shares {
 			total += s.Weight
@@ -70,6 +72,7 @@ func (t Target) ConnectMix(shares []Share) func(context.Context, int) (Worker, e
 type worker struct {
 	*Conn
 	idempotency bool
+	visitors    []string
 	operations  []Operation
 	upTo        []float64 // cumulative weights
 }
@@ -85,6 +88,9 @@ func (w *worker) Do(ctx context.Context) (Done, error) {
 	w.operations[kind].request(&r)
 	if w.idempotency && r.Method != http.MethodGet {
 		r.IdempotencyKey = crand.Text()
+	}
+	if len(w.visitors) > 0 && r.Method == http.MethodGet {
+		r.Header = w.visitors[rand.IntN(len(w.visitors))]
 	}
 	answer, err := w.Conn.Do(ctx, r)
 	if err != nil {

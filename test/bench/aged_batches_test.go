@@ -3,44 +3,14 @@ package bench
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// TestFirstLists implements make bench-lists. It measures how long the web page waits for its lists after an import
-// and after a restore, and what batches cost while it is open.
-func TestFirstLists(t *testing.T) {
-	setting(t, "KGS_BENCH_LISTS")
-	o := options{seconds: 3, links: 500_000}
-	o.read(t)
-	k := &tasks{growth: &growth{bench: newBench(t, interruptible(t), seconds(o.seconds), o.links)}, backup: filepath.Join(t.TempDir(), "backup")}
-	k.api = k.client(k.kgs().URLs())
-	_, err := k.leader().MakeLinks(k.ctx, k.urls, k.links, func(int) {})
-	k.must(err)
-
-	fmt.Printf("\n| first request after importing %s links | ms |\n|---|---|\n", figure(float64(k.links)))
-	for _, list := range k.pageLists() {
-		start := time.Now()
-		k.must(list.read(k.ctx))
-		fmt.Printf("| %s | %s |\n", list.name, figure(1000*time.Since(start).Seconds()))
-	}
-
-	k.command("snapshot", "save", k.backup)
-	k.command("snapshot", "restore", k.backup, "--yes")
-	start := time.Now()
-	for _, list := range k.pageLists() {
-		err := list.read(k.ctx)
-		for client.HasCode(err, client.CodeIndexBuilding) {
-			err = list.read(k.ctx)
-		}
-		k.must(err)
-	}
-	fmt.Printf("\nAll lists are back %s s after a restore.\n", figure(time.Since(start).Seconds()))
-
+// batchesBesidePage measures what batches cost while the web page is open.
+func (k *tasks) batchesBesidePage() {
 	fmt.Println("\n| batches of 1,000, 8 clients | links/s | CPU of all nodes, µs per link |\n|---|---|---|")
 	k.batches("with the page closed")
 	ctx, closePage := context.WithCancel(k.ctx)
