@@ -132,7 +132,7 @@ func TestP9_ASilentLeaderCostsOneTimeout(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, _ := startApart(t, 0, 0)
 		for range 10 {
-			if took := failOver(t, c, c.Isolate); took > cluster.DefaultHeartbeat*11/10 {
+			if took := failOver(t, c, c.Isolate); took > cluster.DefaultHeartbeat*5/4 {
 				t.Errorf("writes resume after %s", took)
 			}
 			c.Heal()

@@ -46,6 +46,7 @@ func TestARemovalThatIsNotWritten(t *testing.T) {
 			cfg.Disk = changeFails{disks[cfg.NodeID], fails}
 		})
 		c.WaitRegistered(t)
+		c.WaitReady(t)
 		old := c.WaitLeader()
 		others := c.Followers(old)
 		fails.Store(true)

@@ -45,7 +45,7 @@ export async function call(method, path, body, { signal, once = true, harmless =
     unanswered.delete(identity);
     return answer;
   } catch (error) {
-    if (error.status < 500 && !temporary(error)) unanswered.delete(identity);
+    if (error.status < 500 && error.status !== 401 && !temporary(error)) unanswered.delete(identity); // 401 says nothing of earlier attempts
     if (error.status === 401 && secret === undefined) document.dispatchEvent(new Event("kgs-unauthorized"));
     throw error;
   } finally {
