@@ -16,6 +16,7 @@ type options struct {
 	readAhead      bool
 	floors         []string
 	terms          CodeTerms
+	hold           time.Duration // of a read; see call
 
 	restoreProgress func(RestoreJob)
 }
@@ -54,7 +55,7 @@ func (c *Client) get(ctx context.Context, path string, query url.Values, opts []
 		}
 		query.Set("consistency", "local")
 	}
-	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query, result: result})
+	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query, result: result, hold: optionsOf(opts).hold})
 }
 
 // setNonEmpty adds a parameter to a query, unless its value is "".

@@ -42,7 +42,8 @@ func (c *Client) TopLinks(ctx context.Context, tag string, q VisitQuery, limit i
 	if limit != 0 {
 		query.Set("limit", strconv.Itoa(limit))
 	}
-	return read[VisitedLinks](ctx, c, "/v1/visits/top", query, opts)
+	patient := func(o *options) { o.hold = batchTimeout } // the node may have to read the counts of all links
+	return read[VisitedLinks](ctx, c, "/v1/visits/top", query, append([]Option{patient}, opts...))
 }
 
 // VisitedLinkPages returns all links with a tag, or all for "", by key and with their visits in a range. It leaves out

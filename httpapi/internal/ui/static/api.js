@@ -32,11 +32,13 @@ export const jsonLines = {
 //   harmless    true if a POST changes nothing
 //   background  true if the user is not waiting for the answer
 //   format      of both bodies
+//   slow        true if the node may work for longer than usual
 //   secret      a token to try instead of the stored one
-export async function call(method, path, body, { signal, once = true, harmless = false, background = false, format = json, secret } = {}) {
+export async function call(method, path, body, { signal, once = true, harmless = false, background = false, format = json, slow = false, secret } = {}) {
   const request = { method, headers: authorization(secret), cache: "no-store", body: body && format.write(body) };
   const identity = `${method} ${path} ${request.body}`;
   if (body && format.type) request.headers["Content-Type"] = format.type;
+  if (slow) request.headers["X-Kgs-Timeout"] = "20s";
   const changes = method !== "GET" && !harmless;
   if (changes && once) request.headers["Idempotency-Key"] = idempotencyKey(identity);
   if (!background) wait(+1);

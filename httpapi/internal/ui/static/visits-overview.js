@@ -58,7 +58,7 @@ function drawScope(unknown, links) {
 async function topLinks(query, options) {
   const start = performance.now();
   if (options.background && start < ranking.due) return ranking.top;
-  const top = await get(withParams("v1/visits/top", query), options);
+  const top = await get(withParams("v1/visits/top", query), { ...options, slow: true });
   ranking = { top, due: start + 20 * (performance.now() - start) };
   return top;
 }
