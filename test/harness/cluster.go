@@ -69,7 +69,8 @@ func NewOn(t testing.TB, net *memnet.Net, prefix string, n int, tune func(*clust
 	return c
 }
 
-// Start calls New, starts all nodes and waits for a leader.
+// Start calls New, starts all nodes and waits for a leader. It gives the others a moment to catch up, because they
+// are not healthy before.
 func Start(t testing.TB, n int, tune func(*cluster.Config)) *Cluster {
 	t.Helper()
 	c := New(t, n, tune)
@@ -77,6 +78,12 @@ func Start(t testing.TB, n int, tune func(*cluster.Config)) *Cluster {
 		c.Run(id)
 	}
 	c.WaitLeader()
+	starts := func(id string) bool {
+		return slices.ContainsFunc(c.Node(id).Ready(), func(check cluster.Check) bool { return check.Starting })
+	}
+	for end := time.Now().Add(time.Second); slices.ContainsFunc(c.Up(), starts) && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
 	return c
 }
 
