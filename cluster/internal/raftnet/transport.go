@@ -95,6 +95,7 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 			Timeout:         timeout,
 		}),
 	}
+	t.TimeoutScale /= 2 // raft rounds down, so a snapshot of 511 KiB would get the time for 256
 	t.pipelines = newPipelines(t)
 	t.installs.Go(t.receive) // starts the other goroutines of installs
 	return t
