@@ -107,8 +107,11 @@ func (l *Links) call(ctx context.Context, s raft.Server, to *link, leader forwar
 func (l *Links) Broken() map[string]error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	broken := map[string]error{}
+	broken, leader := map[string]error{}, l.Router.Current()
 	for id, to := range l.links {
+		if string(id) == leader.ID && to.term != leader.Term {
+			continue // it has just been elected, and Run is about to reset its count
+		}
 		// On a busy link, these calls time out behind others that succeed.
 		if limit := patience(l.Heartbeat); to.missed >= brokenAfter && time.Since(to.since) >= limit && !l.Client.HeardWithin(peers.Target(to.Server), limit) {
 			broken[string(id)] = to.Err
