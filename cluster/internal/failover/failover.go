@@ -265,5 +265,14 @@ func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneRespons
 // Answer probes the leader for another voter.
 func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.GoneRequest) (*clusterpb.GoneResponse, error) {
 	leader, ok := d.leader()
-	return d.verdict(leader, ok && leader.ID == r.Leader && d.probe(ctx, leader) != ""), nil
+	gone := leader.ID == r.Leader && (ok && d.probe(ctx, leader) != "" || d.isReplacing(leader))
+	return d.verdict(leader, gone), nil
+}
+
+// isReplacing reports whether this node has found the leader gone, and the election has begun. Its verdict must
+// stand, or a voter that asks late would leave it out of the ranking and go first too.
+func (d *Detector) isReplacing(leader forward.Ref) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.term == leader.Term && time.Since(d.at) < evidenceAge && d.cfg.Raft.CurrentTerm() > leader.Term
 }
