@@ -22,7 +22,7 @@ export CGO_ENABLED = 0
 export GOFLAGS    += -trimpath
 
 # What needs more than Go, or real time: processes, a browser, npm, root, an older commit. The longest starts first.
-REAL := $(addprefix github.com/kgs-cluster/kgs/test/,process install chaos clients shlink)
+REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
 .PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
@@ -61,29 +61,29 @@ test soak race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
 test test-real race: export RAPID_SEED ?= 1
 
 test: ## the tests that need nothing but Go
-	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
-	@echo "make test-real runs the others: browser $(notdir $(REAL))"
+	@$(TEST) -timeout 30m $(filter-out $(REAL)%,$(shell go list ./...))
+	@echo "make test-real runs the others, which are in test/real"
 
 # -count=1: these tests run the binary, which the cache of results does not know. -parallel: they mostly wait.
 test-real: export KGS_TEST_BINARY = $(CURDIR)/bin/kgs
 test-real: build ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
-	@$(TEST) -timeout 30m -count=1 -parallel 3 $(REAL)
-	@cd test/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -timeout 30m -count=1 -parallel 3 .
+	@$(TEST) -timeout 30m -count=1 -parallel 3 $(addprefix $(REAL),process install chaos clients shlink)
+	@cd test/real/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -timeout 30m -count=1 -parallel 3 .
 	@cd deploy/release && $(TEST) .
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
 	@! grep -rnF 'synctest.Test(' --include='*_test.go' cluster cmd fsm httpapi internal store test || { echo "use check.Bubble, which ends a stuck test"; exit 1; }
-	go run ./test/layers
+	go run ./test/tools/layers
 	go vet ./...
 	go run $(STATICCHECK) ./...
-	cd test/browser && go vet . && go run $(STATICCHECK) .
+	cd test/real/browser && go vet . && go run $(STATICCHECK) .
 	cd deploy/release && go vet . && go run $(STATICCHECK) .
 	@cd test/bench && if GOPROXY=off go list -deps -test ./... >/dev/null 2>&1; then \
 		go vet ./... && go run $(STATICCHECK) ./...; \
 	else echo "test/bench is skipped: its modules are not downloaded"; fi
 
-lint-clients: SHOP := ../../examples/shop/shop.py
+lint-clients: SHOP := ../../docs/examples/shop/shop.py
 lint-clients: httpapi/typescript/node_modules ## tsc and oxlint, ruff and mypy on the clients, and oxlint on the web page; needs npm, ruff and mypy
 	cd httpapi/typescript && npm run --silent lint
 	httpapi/typescript/node_modules/.bin/oxlint --deny-warnings --import-plugin -D correctness -D import/no-cycle -D import/named httpapi/internal/ui/static
@@ -96,7 +96,7 @@ vulncheck: ## fails if kgs calls code with a known vulnerability; skipped withou
 	@if curl -fsS --max-time 10 -o /dev/null https://vuln.go.dev/index/db.json; then go run $(GOVULNCHECK) ./cmd/kgs; \
 	else echo "SKIPPED govulncheck: its database cannot be reached"; fi
 
-api-check: ## fails if an exported Go name of a release is lost, or a new one is not listed in test/api
+api-check: ## fails if an exported Go name of a release is lost, or a new one is not listed in test/tools/api
 	@.ci/api-check
 
 # The race detector makes tests ten times slower, so it only runs where something can race: in the packages that start
@@ -154,19 +154,19 @@ SUITES     = $(filter-out ./test/sim/,$(sort $(dir $(shell grep -rlF check.Bubbl
 PROPERTIES = $(shell grep -rlF rapid.Check --include='*_test.go' .)
 
 soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failures go to bin/soak; some: ARGS="sim mistakes"
-	@nice go run ./test/soak -duration $(DURATION) -concurrent '$(CONCURRENT) $(SUITES)' -properties '$(PROPERTIES)' $(ARGS)
+	@nice go run ./test/tools/soak -duration $(DURATION) -concurrent '$(CONCURRENT) $(SUITES)' -properties '$(PROPERTIES)' $(ARGS)
 
 mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME..." for some
-	KGS_REPORT_DIR=$(REPORT) go run ./test/mutants $(ARGS)
+	KGS_REPORT_DIR=$(REPORT) go run ./test/tools/mutants $(ARGS)
 
 mutants-sim: ## the same bugs, and former ones, each to be caught by the simulation; takes hours; ARGS="-seeds 40 NAME..."
-	KGS_REPORT_DIR=$(REPORT) go run ./test/mutants -sim $(ARGS)
+	KGS_REPORT_DIR=$(REPORT) go run ./test/tools/mutants -sim $(ARGS)
 
 chaos: ## faults at random on real processes, for DURATION (60s)
-	KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/chaos -run TestChaos -count=1 -v -timeout 0
+	KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/real/chaos -run TestChaos -count=1 -v -timeout 0
 
 shops: ## the example shops of the three clients while leaders are killed, with VOUCHERS (10000) vouchers each
-	KGS_SHOP_VOUCHERS=$(or $(VOUCHERS),10000) go test -vet=off ./test/clients -run TestShops -count=1 -v -timeout 0
+	KGS_SHOP_VOUCHERS=$(or $(VOUCHERS),10000) go test -vet=off ./test/real/clients -run TestShops -count=1 -v -timeout 0
 
 # Minimizing is kept short: with goroutines in the background the same input
 # covers other code each time, and there is no end to it.
@@ -185,14 +185,14 @@ report: ## bin/report/report.html about all parts of the proof; a part without a
 		test -e $(REPORT)/$$part.json || $(MAKE) $$part || echo "$$part has failed"; \
 	done
 	@test -e $(REPORT)/kills.json || KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_KILLS=$(KILLS) \
-		go test ./test/chaos -run LeaderKills -count=1 -v -timeout 0 || echo "kills has failed"
-	go run ./test/report/cmd $(REPORT) > $(REPORT)/report.html
+		go test ./test/real/chaos -run LeaderKills -count=1 -v -timeout 0 || echo "kills has failed"
+	go run ./test/support/report/cmd $(REPORT) > $(REPORT)/report.html
 
 reference: ## generates docs/reference from the program; make test fails if it is out of date
-	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/serve ./httpapi
+	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/node/serve ./httpapi
 
 screenshots: ## the pictures in docs/images, with invented data; needs Chromium
-	cd test/browser && KGS_SCREENSHOTS=$(CURDIR)/docs/images go test -vet=off -count=1 -run '^TestScreenshots$$' .
+	cd test/real/browser && KGS_SCREENSHOTS=$(CURDIR)/docs/images go test -vet=off -count=1 -run '^TestScreenshots$$' .
 
 proto: ## generates the code of the .proto files
 	go run $(BUF) generate --template .buf.gen.yaml

@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/restores"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -41,20 +41,20 @@ func VerifyBackup(r io.Reader) (fsm.Backup, error) { return fsm.VerifyBackup(r) 
 // RestoreRequest says how to restore. Its Floors are positions below which no key is issued afterwards; a backup of
 // another cluster needs one for each key space. An IdempotencyKey makes the restore safe to retry, and belongs to
 // the Owner.
-type RestoreRequest = restores.Request
+type RestoreRequest = restore.Request
 
 // RestoreResult is what a restore did: the header of the Backup, what was Restored, at which log Index, and whether
 // the answer is Replayed.
-type RestoreResult = restores.Result
+type RestoreResult = restore.Result
 
 // RestoreJob is a restore that is running or has ended. While it is preparing, Nodes has the progress of all members.
-type RestoreJob = restores.Job
+type RestoreJob = restore.Job
 
 // RestoreProgress is how far a member has prepared a restore.
-type RestoreProgress = restores.Progress
+type RestoreProgress = restore.Progress
 
 // StartedRestore is the answer of StartRestore: a Job, or the Result if no job was needed.
-type StartedRestore = restores.Started
+type StartedRestore = restore.Started
 
 // RestoreBackup restores a backup into the running cluster, as package fsm describes. It reads and
 // verifies the whole backup first. After an error, the cluster is unchanged, unless the outcome is

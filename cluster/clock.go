@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/await"
-	"github.com/kgs-cluster/kgs/cluster/internal/clocks"
-	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/cluster/internal/pinned"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/pinned"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/harness"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // The other directory has the same folders, like a volume that is mounted late.

@@ -3,8 +3,8 @@ package cluster
 import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
-	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
 // Disk stores the files of a node. The default is the operating system's file system. Tests use

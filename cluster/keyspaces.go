@@ -5,8 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
-	"github.com/kgs-cluster/kgs/cluster/internal/usage"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/usage"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"

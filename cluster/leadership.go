@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/formation"
-	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
-	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
-	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/formation"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 )
 
 // leaderWork returns what this node does as the leader.

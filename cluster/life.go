@@ -7,11 +7,11 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/identity"
-	"github.com/kgs-cluster/kgs/cluster/internal/life"
-	"github.com/kgs-cluster/kgs/cluster/internal/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
-	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/lifecycle"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -21,9 +21,9 @@ import (
 type living struct{ n *Node }
 
 // begin returns the node's life, which does nothing before Run.
-func (l living) begin() *life.Life {
+func (l living) begin() *lifecycle.Life {
 	n := l.n
-	return life.Begin(life.Config{
+	return lifecycle.Begin(lifecycle.Config{
 		File: n.dir.ID, Roster: n.roster, Node: l,
 		Greet:   func(target string) (identity.Meeting, error) { return n.mux.Greet(target, peers.DialTimeout) },
 		Address: n.cfg.ClusterAdvertise, Initial: n.cfg.InitialCluster, InitialList: n.cfg.initialCluster(), Join: n.cfg.Join,
@@ -31,9 +31,9 @@ func (l living) begin() *life.Life {
 	})
 }
 
-func (l living) Facts() life.Facts {
+func (l living) Facts() lifecycle.Facts {
 	n := l.n
-	f := life.Facts{
+	f := lifecycle.Facts{
 		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.Current().ID != "", CaughtUp: n.progress.EverCaughtUp(),
 		Current: n.progress.CaughtUp() && n.reads.InTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cmdset.IdentityCards,
 	}
@@ -68,7 +68,7 @@ func (l living) Join(ctx context.Context, target string, moves bool) (cluster st
 	n.client.ResetBackoff(target)
 	err = peers.Call(ctx, n.client, target, peers.MethodJoin, request, response)
 	if errors.As(err, new(*RemoteError)) && (errors.Is(err, fsm.ErrNodeConflict) || errors.Is(err, ErrUpgrade)) {
-		err = fmt.Errorf("%w: %w", life.ErrUnwelcome, err)
+		err = fmt.Errorf("%w: %w", lifecycle.ErrUnwelcome, err)
 	}
 	return response.ClusterId, err
 }
@@ -101,7 +101,7 @@ func (l living) End(why error) {
 	n.mux.DropRaft()
 	n.dir.Fail(why)
 	if term, err := n.lead.Leading(); err == nil {
-		n.lead.Restart(term) // which life.MayLead now prevents
+		n.lead.Restart(term) // which lifecycle.MayLead now prevents
 	}
 }
 

@@ -3,8 +3,8 @@ package cluster
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/metrics"
-	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/metrics"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftmetrics"
 )
 
 // UnansweredKeys returns how many keys this node has requested from leaders whose answers were lost. It is

@@ -5,10 +5,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/metrics"
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/memnet"
-	"github.com/kgs-cluster/kgs/test/promtest"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/metrics"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
+	"github.com/kgs-cluster/kgs/test/support/promtest"
 )
 
 // TestMetricsOfTwoOpens: a process may open its node again, with one registry.

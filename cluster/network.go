@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 )
 
 // Network makes connections. Tests replace it by an in-memory network that can delay and drop

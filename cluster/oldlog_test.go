@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/memnet"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 // releasedDir returns the settings for a copy of a data directory that a released build has written. Its only node

@@ -5,22 +5,22 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/divergence"
-	"github.com/kgs-cluster/kgs/cluster/internal/failover"
-	"github.com/kgs-cluster/kgs/cluster/internal/formation"
-	"github.com/kgs-cluster/kgs/cluster/internal/fulldisk"
-	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
-	"github.com/kgs-cluster/kgs/cluster/internal/keptvisits"
-	"github.com/kgs-cluster/kgs/cluster/internal/keyrequests"
-	"github.com/kgs-cluster/kgs/cluster/internal/logsize"
-	"github.com/kgs-cluster/kgs/cluster/internal/membership"
-	"github.com/kgs-cluster/kgs/cluster/internal/propose"
-	"github.com/kgs-cluster/kgs/cluster/internal/restores"
-	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
-	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
-	"github.com/kgs-cluster/kgs/cluster/internal/upgrade"
-	"github.com/kgs-cluster/kgs/cluster/internal/upkeep"
-	"github.com/kgs-cluster/kgs/cluster/internal/writes"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/restore"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/divergence"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/failover"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/formation"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/fulldisk"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/keptvisits"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/upgrade"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/upkeep"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keyrequests"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 )
 
 // assemble creates the parts that need raft, each after those that it uses. None of them runs yet.
@@ -74,7 +74,7 @@ func (n *Node) assemble() {
 		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.Apply,
 		Heartbeat: func(ctx context.Context) { _ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) },
 	})
-	n.restores = restores.New(n.ctx, restores.Config{
+	n.restores = restore.New(n.ctx, restore.Config{
 		Self: n.cfg.NodeID, Dir: n.dir, Machine: n.machine, Peers: n.peers, Log: n.log,
 		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Jumps: n.keys.Jumps,
 		Leading: n.lead.Leading, Apply: n.proposer.Apply, DiskRefusal: n.disks.Refusal, Switch: n.leaderWrites.ProposePaused,

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/harness"
-	"github.com/kgs-cluster/kgs/test/memnet"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 // One of three is lost, and its address belongs to another cluster now. The other two

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/harness"
-	"github.com/kgs-cluster/kgs/test/memnet"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 // A host of one cluster, which was never removed there, becomes one of a new cluster with

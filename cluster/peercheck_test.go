@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
-	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/memnet"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 // The process of a removed node goes on, with its connections: the old leader, and

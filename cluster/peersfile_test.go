@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/memnet"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 // Users who know the recovery procedure of other raft programs are told about that of kgs.

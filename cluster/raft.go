@@ -8,13 +8,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/forward"
-	"github.com/kgs-cluster/kgs/cluster/internal/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/logsize"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
-	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
-	"github.com/kgs-cluster/kgs/cluster/internal/reads"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/fsm"
 )
 

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/recovery"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/recovery"
 )
 
 // Rejoin has the cluster replace a member whose data directory is damaged, refused or removed, and moves its data to a

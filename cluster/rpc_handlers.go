@@ -6,10 +6,10 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/forward"
-	"github.com/kgs-cluster/kgs/cluster/internal/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
-	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 

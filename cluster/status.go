@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 

@@ -3,8 +3,8 @@ package cluster
 import (
 	"context"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
-	"github.com/kgs-cluster/kgs/cluster/internal/writes"
+	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )

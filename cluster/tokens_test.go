@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/propose"
-	"github.com/kgs-cluster/kgs/cluster/internal/writes"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 

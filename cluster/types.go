@@ -3,9 +3,9 @@ package cluster
 import (
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/clocks"
-	"github.com/kgs-cluster/kgs/cluster/internal/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/usage"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/usage"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"

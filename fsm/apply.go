@@ -3,10 +3,10 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/members"
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
-	"github.com/kgs-cluster/kgs/fsm/internal/members"
-	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"

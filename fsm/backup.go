@@ -3,9 +3,9 @@ package fsm
 import (
 	"io"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/backup"
-	"github.com/kgs-cluster/kgs/fsm/internal/burn"
-	"github.com/kgs-cluster/kgs/fsm/internal/restore"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/backup"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 

@@ -3,7 +3,7 @@ package fsm
 import (
 	"errors"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/certificates"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/certificates"
 )
 
 // ErrCertificatesLocked refuses a change of certificates whose sender does not hold their lock.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"errors"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/domains"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/domains"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
-	"github.com/kgs-cluster/kgs/fsm/internal/restore"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 

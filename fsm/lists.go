@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"github.com/kgs-cluster/kgs/fsm/internal/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 

@@ -7,24 +7,24 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/certificates"
-	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
-	"github.com/kgs-cluster/kgs/fsm/internal/codes"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/certificates"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/tokens"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
-	"github.com/kgs-cluster/kgs/fsm/internal/domains"
-	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
-	"github.com/kgs-cluster/kgs/fsm/internal/linkcache"
-	"github.com/kgs-cluster/kgs/fsm/internal/linktable"
-	"github.com/kgs-cluster/kgs/fsm/internal/lists"
-	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
-	"github.com/kgs-cluster/kgs/fsm/internal/restore"
-	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
-	"github.com/kgs-cluster/kgs/fsm/internal/tally"
-	"github.com/kgs-cluster/kgs/fsm/internal/tokens"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linkcache"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/urlindex"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/webhooks"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
-	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
-	"github.com/kgs-cluster/kgs/fsm/internal/webhooks"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -48,8 +48,8 @@ type Machine struct {
 	domains  *domains.Table
 	tokens   *tokens.Table
 	webhooks *webhooks.Table
-	visits   *tally.Ledger
-	journal  *tally.Journal
+	visits   *visittable.Ledger
+	journal  *visittable.Journal
 	indexes  *lists.Indexes
 	restorer *restore.Restorer
 	changes  *changelog.Log
@@ -86,8 +86,8 @@ func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 	m.tokens = tokens.New(&m.tx, m.domains.Need)
 	m.webhooks = webhooks.New(&m.tx, m.domains.Need)
 	m.codes = codes.New(&m.tx, m.keys, m.webhooks.QueueCode)
-	m.visits = tally.New(&m.tx)
-	m.journal = tally.NewJournal(&m.tx)
+	m.visits = visittable.New(&m.tx)
+	m.journal = visittable.NewJournal(&m.tx)
 	m.indexes = lists.NewIndexes(&m.tx, m.visits)
 	m.links = linktable.New(&m.tx, linktable.Parts{
 		Keys: m.keys, Domains: m.domains, Webhooks: m.webhooks, Visits: m.visits, Journal: m.journal, Indexes: m.indexes,

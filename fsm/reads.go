@@ -8,7 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
-	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/urlindex"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )

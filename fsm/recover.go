@@ -5,8 +5,8 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
-	"github.com/kgs-cluster/kgs/fsm/internal/members"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/members"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/kgs-cluster/kgs/fsm/internal/retention"
+import "github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
 
 // Retention is how long a link is kept after it has expired, in milliseconds by the machine's clock. Until then its
 // expiry can still be extended. Afterwards a tombstone replaces it; DeletesAt says when.

@@ -3,7 +3,7 @@ package fsm
 import (
 	"crypto/sha256"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/tokens"
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/tokens"
 )
 
 const (

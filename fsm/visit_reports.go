@@ -1,24 +1,24 @@
 package fsm
 
 import (
-	"github.com/kgs-cluster/kgs/fsm/internal/lists"
-	"github.com/kgs-cluster/kgs/fsm/internal/tally"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
 )
 
 // VisitRange is a sequence of periods. Edges has the start of each and the end of the last, in Unix seconds and as
 // multiples of VisitQuarter. Now is the current time, and WithoutBots means that the reader subtracts the bots. Of
 // returns the report of visits that are only known by day and hour.
-type VisitRange = tally.Range
+type VisitRange = visittable.Range
 
 // VisitCount is a number of Visits, and of the Bots among them.
-type VisitCount = tally.Count
+type VisitCount = visittable.Count
 
 // VisitReport has the Periods of a VisitRange, the Details of its days, and the visits of AllTime. Approximate counts
 // the visits from before version 11 that are too coarse for the range.
-type VisitReport = tally.Report
+type VisitReport = visittable.Report
 
 // VisitDetails has the Countries, Referrers, Browsers and Systems of the People who came on some days in UTC.
-type VisitDetails = tally.Details
+type VisitDetails = visittable.Details
 
 // VisitQuery selects the visits of a link, those to keys without a link, or those of many links as in SumVisits.
 type VisitQuery struct {
@@ -36,9 +36,9 @@ func (m *Machine) ReportVisits(q VisitQuery) (VisitReport, error) {
 		if err != nil {
 			return VisitReport{}, err
 		}
-		return tally.ReportLink(m.db, at, q.VisitRange)
+		return visittable.ReportLink(m.db, at, q.VisitRange)
 	case q.Unknown:
-		return tally.ReportMisses(m.db, q.Domain, q.VisitRange)
+		return visittable.ReportMisses(m.db, q.Domain, q.VisitRange)
 	}
 	return lists.ReportSum(m.db, q.Domain, q.Tag, q.VisitRange)
 }
@@ -46,6 +46,9 @@ func (m *Machine) ReportVisits(q VisitQuery) (VisitReport, error) {
 // VisitedQuery selects up to Limit links of a Domain and a Tag, with their visits in a Range of one period: the Top
 // ones, or all by key After the previous page. Closing the channel Stop ends the search for the top ones.
 type VisitedQuery = lists.VisitsQuery
+
+// VisitedLink is a link with its visits.
+type VisitedLink = lists.VisitedLink
 
 // VisitedLinks is a page of Links with their visits InRange and of AllTime. Next is "" on the last page. If the search
 // for top links was stopped, Unranked is the most visits that a link can have which it has not seen.

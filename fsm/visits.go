@@ -3,8 +3,8 @@ package fsm
 import (
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/lists"
-	"github.com/kgs-cluster/kgs/fsm/internal/tally"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
@@ -30,36 +30,36 @@ func (m *Machine) Visits(key string) (at string, row *pb.Visits, err error) {
 	if at, _, err = m.Find(key); err != nil {
 		return at, nil, err
 	}
-	row, err = tally.OfLink(m.db, at)
+	row, err = visittable.OfLink(m.db, at)
 	return at, row, err
 }
 
 // VisitDays and VisitHours are the numbers of periods, up to the current one, whose visits are kept.
 const (
-	VisitDays  = tally.Days
-	VisitHours = tally.Hours
+	VisitDays  = visittable.Days
+	VisitHours = visittable.Hours
 )
 
 // Country is a two-letter code of ISO 3166-1 as a number, which String converts back. 0 is an unknown country.
-type Country = tally.Country
+type Country = visittable.Country
 
 // CountryOf returns the country with a code in upper case, or 0.
-func CountryOf(code string) Country { return tally.CountryOf(code) }
+func CountryOf(code string) Country { return visittable.CountryOf(code) }
 
 // AddCountry adds visits from a country, unless it is unknown.
-func AddCountry(to *pb.Visits, c Country, count uint64) { tally.AddCountry(to, c, count) }
+func AddCountry(to *pb.Visits, c Country, count uint64) { visittable.AddCountry(to, c, count) }
 
 // AddName adds count to a name, within the limits of a row.
-func AddName(to *map[string]uint64, name string, count uint64) { tally.AddName(to, name, count) }
+func AddName(to *map[string]uint64, name string, count uint64) { visittable.AddName(to, name, count) }
 
 // MergeVisits adds the visits in add to those in to, within the limits of a row.
-func MergeVisits(to, add *pb.Visits) { tally.Merge(to, add) }
+func MergeVisits(to, add *pb.Visits) { visittable.Merge(to, add) }
 
 // NamedCount is a Name with its Count.
-type NamedCount = tally.NamedCount
+type NamedCount = visittable.NamedCount
 
 // MostFirst returns the names in order of decreasing count.
-func MostFirst(counts map[string]uint64) []NamedCount { return tally.MostFirst(counts) }
+func MostFirst(counts map[string]uint64) []NamedCount { return visittable.MostFirst(counts) }
 
 // SumVisits returns the visits of the links in a domain that have a tag; "" means all domains, or all links.
 // The result has the totals, the countries, the last VisitDays days and the last VisitHours hours. Earlier periods
@@ -70,4 +70,4 @@ func (m *Machine) SumVisits(domain, tag string) (sum *pb.Visits, err error) {
 }
 
 // Misses is like SumVisits for the visits to keys without a link. It needs version 6, but no index.
-func (m *Machine) Misses(domain string) (*pb.Visits, error) { return tally.Misses(m.db, domain) }
+func (m *Machine) Misses(domain string) (*pb.Visits, error) { return visittable.Misses(m.db, domain) }

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/kgs-cluster/kgs/fsm/internal/changelog"
+import "github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
 
 // ChangeID is the position of a link's change in the log, and the same on every node. IDs of one log can be
 // compared with Compare. String and ParseChangeID convert them to text and back.

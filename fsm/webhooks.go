@@ -3,7 +3,7 @@ package fsm
 import (
 	"errors"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/webhooks"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/webhooks"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 

@@ -3,9 +3,9 @@ package fsm
 import (
 	"cmp"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
-	"github.com/kgs-cluster/kgs/fsm/internal/lists"
-	"github.com/kgs-cluster/kgs/fsm/internal/tally"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/keytable"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -70,7 +70,7 @@ func (m *Machine) timelineWork(cmd *pb.Command) int {
 	if key == "" {
 		return 0
 	}
-	return tally.MoveWork(m.db, key)
+	return visittable.MoveWork(m.db, key)
 }
 
 // SearchWork is the additional work of searching for a link by its URL, if a hundred other links have the URL

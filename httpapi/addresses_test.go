@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 )
 
 // Without a base URL, a visitor's headers can change the short URL. Shared caches must not store such a QR code.

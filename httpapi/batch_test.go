@@ -15,8 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const ndjson = "Content-Type: application/x-ndjson"

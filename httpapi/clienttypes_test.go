@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
 // Types with times or cursors are declared in the server and in package client. Both must have the same members, of the
@@ -138,7 +138,7 @@ var parsedSource = sync.OnceValues(func() (files []*ast.File, err error) {
 })
 
 func TestClientHasEveryCode(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "client/codes.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "client/error_codes.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func TestClientHasEveryCode(t *testing.T) {
 	}
 	for _, k := range problem.Kinds {
 		if !strings.EqualFold(constants[k.Code], "Code"+strings.ReplaceAll(k.Code, "_", "")) {
-			t.Errorf("client/codes.go needs a constant named after %q", k.Code)
+			t.Errorf("client/error_codes.go needs a constant named after %q", k.Code)
 		}
 		delete(constants, k.Code)
 	}

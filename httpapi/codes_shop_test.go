@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/harness"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 const order = `,"reference":"order"`

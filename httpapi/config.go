@@ -16,10 +16,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/domains"
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/signin"
-	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+	"github.com/kgs-cluster/kgs/httpapi/internal/admin/signin"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
 // Config of a Server. Only Service has no usable zero value.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestTimeoutReachesTheNode(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/harness"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // withDomains has a link abc in the default domain and in go.example. All texts of the first contain "first".

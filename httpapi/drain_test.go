@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // rawConn is a client that keeps its connection open, whatever the server says.

@@ -20,12 +20,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
-	"github.com/kgs-cluster/kgs/httpapi/internal/site"
-	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
 // quoted returns text as a JSON string.

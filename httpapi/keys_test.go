@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
 )
 
 const receipt = "AXJlY2VpcHT__g" // base64url of fakenode.Receipt

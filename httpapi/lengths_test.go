@@ -10,7 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // No route passes a long input on to the node, or repeats it in its response. The inputs are the parameters and the

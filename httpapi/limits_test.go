@@ -18,7 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // from sends a request from an address. headers have the form "Name: value".

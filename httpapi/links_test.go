@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
 )
 
 func TestCreateLink(t *testing.T) {

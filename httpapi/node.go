@@ -8,7 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/codes"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/codes"
 )
 
 // node is everything that the handlers ask of a *cluster.Node: Service, and the methods that came after the first

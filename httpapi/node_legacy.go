@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
 // legacyService builds the later methods of a node on those of Service. Where it cannot, it answers like a cluster

@@ -10,8 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/harness"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // wrapper has the methods of Service and no others.

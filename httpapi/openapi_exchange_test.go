@@ -18,8 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // operation is an operation of the document, with the request from its examples.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
 // A proxy that serves https://s.example/go may remove the path or pass it on.

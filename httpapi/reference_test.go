@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/test/reference"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/test/support/reference"
 )
 
 const routesIntro = `# Routes

@@ -10,7 +10,7 @@ import (
 	"weak"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 )
 
 // What a node remembers of a header must not keep the whole header in memory, because clients can send 32 KiB

@@ -4,12 +4,12 @@ import (
 	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/health"
-	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
 	"github.com/kgs-cluster/kgs/httpapi/internal/router"
-	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/shlink"
 	"github.com/kgs-cluster/kgs/httpapi/internal/ui"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
 )
 
 // The roles of the route table. Each role includes the ones above it. An editor has the routes of write, for the
@@ -140,8 +140,8 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/cluster/nodes/:id/readmit", admin, closed, s.members.Readmit),
 		route("POST /v1/cluster/transfer", admin, closed, s.members.Transfer),
 		route("PUT /v1/cluster/clock", admin, closed, s.members.SetClock),
-		route("GET /v1/cluster/retention", read, neutral, s.retention.Get),
-		route("PUT /v1/cluster/retention", admin, closed, s.retention.Set),
+		route("GET /v1/cluster/retention", read, neutral, s.links.Retention),
+		route("PUT /v1/cluster/retention", admin, closed, s.links.SetRetention),
 		route("GET /v1/cluster/snapshot", admin, closed, s.backups.Save),
 		route("PUT /v1/cluster/snapshot", admin, closed, s.backups.Restore, "floor"),
 		route("GET /v1/cluster/restores", admin, closed, s.backups.ListJobs),

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // Connection timeouts. They bound the resources held by slow or silent clients. Work in the node is bounded

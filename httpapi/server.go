@@ -5,30 +5,29 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/backups"
-	"github.com/kgs-cluster/kgs/httpapi/internal/codes"
-	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
-	"github.com/kgs-cluster/kgs/httpapi/internal/domains"
-	"github.com/kgs-cluster/kgs/httpapi/internal/health"
-	"github.com/kgs-cluster/kgs/httpapi/internal/imports"
-	"github.com/kgs-cluster/kgs/httpapi/internal/keys"
-	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
-	"github.com/kgs-cluster/kgs/httpapi/internal/links"
-	"github.com/kgs-cluster/kgs/httpapi/internal/members"
-	"github.com/kgs-cluster/kgs/httpapi/internal/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/admin/backup"
+	"github.com/kgs-cluster/kgs/httpapi/internal/admin/members"
+	"github.com/kgs-cluster/kgs/httpapi/internal/admin/signin"
+	"github.com/kgs-cluster/kgs/httpapi/internal/admin/tokens"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/codes"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/openapi"
-	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
-	"github.com/kgs-cluster/kgs/httpapi/internal/retention"
 	"github.com/kgs-cluster/kgs/httpapi/internal/router"
-	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
-	"github.com/kgs-cluster/kgs/httpapi/internal/signin"
-	"github.com/kgs-cluster/kgs/httpapi/internal/site"
-	"github.com/kgs-cluster/kgs/httpapi/internal/stats"
-	"github.com/kgs-cluster/kgs/httpapi/internal/stream"
-	"github.com/kgs-cluster/kgs/httpapi/internal/tokens"
-	"github.com/kgs-cluster/kgs/httpapi/internal/visits"
-	"github.com/kgs-cluster/kgs/httpapi/internal/webhooks"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/imports"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/links"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/visitreports"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/visits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/webhooks"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/stream"
 )
 
 // Server is the HTTP front end of one node. It is safe for concurrent use.
@@ -44,22 +43,21 @@ type Server struct {
 	router   *router.Router
 
 	// The handlers of the route table.
-	keys      *keys.Handler
-	codes     *codes.Handler
-	links     *links.Handler
-	imports   *imports.Handler
-	redirect  *redirect.Handler
-	stats     *stats.Handler
-	domains   *domains.Handler
-	retention retention.Handler
-	tokens    *tokens.Handler
-	signIn    *signin.Handler
-	members   *members.Handler
-	backups   *backups.Handler
-	webhooks  *webhooks.Handler
-	health    *health.Handler
-	shlink    *shlink.Handler
-	openAPI   router.Handler
+	keys     *keys.Handler
+	codes    *codes.Handler
+	links    *links.Handler
+	imports  *imports.Handler
+	redirect *redirect.Handler
+	stats    *visitreports.Handler
+	domains  *domains.Handler
+	tokens   *tokens.Handler
+	signIn   *signin.Handler
+	members  *members.Handler
+	backups  *backup.Handler
+	webhooks *webhooks.Handler
+	health   *health.Handler
+	shlink   *shlink.Handler
+	openAPI  router.Handler
 }
 
 // How many expensive requests of each kind run at the same time; further ones wait. Config.MaxBatches is another.
@@ -140,13 +138,12 @@ func (s *Server) assemble(n node) error {
 		Site: own, Access: checker, Health: s.health, Visits: s.visits, Hashing: room.hashing,
 		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,
 	})
-	s.stats = &stats.Handler{Node: n, Site: own}
-	s.retention = retention.Handler{Node: n}
+	s.stats = &visitreports.Handler{Node: n, Site: own}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker, Certificates: c.Certificates}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}
 	s.signIn = signin.New(n, own, checker, c.SignIn, c.Logger, c.AuditLogger)
 	s.members = members.New(n, streams, c.Country != nil)
-	s.backups = &backups.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
+	s.backups = &backup.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
 	s.shlink = shlink.New(n, own, checker, s.links, s.domains, s.health, s.drain, room.walks)
 	s.openAPI = openapi.NewHandler(s.routes, c.Version, own.Prefix())
 	s.webhooks, err = webhooks.New(n, own, checker, webhooks.Config{

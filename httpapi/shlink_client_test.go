@@ -15,7 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // ask sends a request as a client of Shlink does. Unlike send, it does not expect the form that openapi.yaml

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A client whose requests of a kind take long gets half of the slots for them. So other clients still find one.

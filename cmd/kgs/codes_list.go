@@ -9,11 +9,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
@@ -129,7 +129,7 @@ func exportRedemptions(s *remote.Session, all iter.Seq2[client.Redemption, error
 	w := csv.NewWriter(s.Out.W)
 	w.Write([]string{"time", "code", "reference", "label", "take", "uses_left", "undone_at"}) // only into the buffer
 	err := printEach(s, all, func(r client.Redemption) error {
-		return w.Write([]string{stamp(r.Time), linkfile.Inert(r.Code), linkfile.Inert(r.Reference), linkfile.Inert(r.Label),
+		return w.Write([]string{stamp(r.Time), textfile.Inert(r.Code), textfile.Inert(r.Reference), textfile.Inert(r.Label),
 			r.Take, strconv.FormatUint(r.UsesLeft, 10), stamp(r.UndoneAt)})
 	})
 	if err != nil {

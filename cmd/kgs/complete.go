@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
 // An unset variable in a script must not select a default.

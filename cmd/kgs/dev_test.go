@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/serve"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/serve"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 )
 
 func TestDevUsesOrNamesTheEnvironment(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
-	"github.com/kgs-cluster/kgs/test/ports"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
 func TestHealth(t *testing.T) {

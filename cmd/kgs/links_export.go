@@ -13,11 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
@@ -124,9 +125,9 @@ func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client
 		if l.TotalVisits != nil {
 			total = strconv.Itoa(*l.TotalVisits)
 		}
-		return row(l.Domain, total, []string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
-			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
-			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash}, linkfile.Inert(l.CreatedBy), linkfile.Inert(l.UpdatedBy), cellFlag(l.Paused))
+		return row(l.Domain, total, []string{l.Key, textfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), textfile.Inert(l.Title), textfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
+			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), textfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
+			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash}, textfile.Inert(l.CreatedBy), textfile.Inert(l.UpdatedBy), cellFlag(l.Paused))
 	}
 	flush = func() error {
 		w.Flush()

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
-	"github.com/kgs-cluster/kgs/internal/rowkey"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // linksAt returns a function that runs a command of 'kgs links', and checks its exit code and a part of its stderr.
@@ -103,7 +103,7 @@ func TestImportByRole(t *testing.T) {
 // The keys of earlier releases cover less of a row. The rows that they have imported get no second link.
 func TestImportAfterAnEarlierRelease(t *testing.T) {
 	addr := oneNode(t)
-	links, keys := linksAt(t, addr), rowkey.New("", cmdset.WholeRows-1)
+	links, keys := linksAt(t, addr), linkfile.NewRowKeys("", cmdset.WholeRows-1)
 	earlier := []client.NewLink{{URL: "https://a.example/"}, {URL: "https://a.example/"}, {URL: "https://b.example/"}}
 	for i := range earlier {
 		earlier[i].IdempotencyKey, _ = keys.Of(earlier[i], nil)

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 

@@ -28,12 +28,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/backup"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/bench"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/dev"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/serve"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/backup"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/bench"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/dev"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/serve"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 )
 
 func main() {

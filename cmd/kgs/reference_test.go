@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/test/reference"
+	"github.com/kgs-cluster/kgs/test/support/reference"
 )
 
 const sampleSettings = `node-id: n1

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
 var colours = regexp.MustCompile("\x1b\\[[0-9;]*m")

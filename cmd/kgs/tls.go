@@ -15,8 +15,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cluster/certs"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 )
 
 // tlsInit contains the flags of 'kgs tls init'.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
 func TestTLSInit(t *testing.T) {

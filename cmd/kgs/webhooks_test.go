@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
 // A test must not fail a receiver that is fast enough for real events.

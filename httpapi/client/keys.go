@@ -9,8 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"time"
-
-	"github.com/kgs-cluster/kgs/httpapi/client/internal/plainkeys"
 )
 
 // Keys are keys that were issued to this caller only.
@@ -55,7 +53,7 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 }
 
 func decodeKeys(got *answer) (Keys, error) {
-	if plain, ok := plainkeys.Decode(got.body); ok {
+	if plain, ok := decodePlainKeys(got.body); ok {
 		return Keys{Meta: got.meta(), Keyspace: plain.Keyspace, Keys: plain.Keys, Receipt: plain.Receipt}, nil
 	}
 	keys := Keys{Meta: got.meta()}

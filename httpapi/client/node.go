@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/kgs-cluster/kgs/httpapi/client/internal/dial"
 )
 
 // node is an address of a Client. It may lead to several nodes.
@@ -93,7 +91,7 @@ func (c *connections) CloseIdleConnections() {
 func newTransport(config *tls.Config) *http.Transport {
 	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         dial.Context,
+		DialContext:         dialContext,
 		MaxIdleConns:        256,
 		MaxIdleConnsPerHost: 64,
 		IdleConnTimeout:     90 * time.Second,

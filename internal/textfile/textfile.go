@@ -1,5 +1,7 @@
 // Package textfile decodes text as editors and shells save it: with a byte-order mark, in UTF-16 or UTF-32, and
 // with the line ends of any system. Every text file that kgs reads passes through it.
+//
+// It also escapes the cells of the CSV files that kgs writes, so that spreadsheets do not evaluate them.
 package textfile
 
 import (

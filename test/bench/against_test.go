@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // tolerance is the largest loss that counts as noise: a fifth.

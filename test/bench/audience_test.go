@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/geotest"
+	"github.com/kgs-cluster/kgs/test/support/geotest"
 )
 
 const (

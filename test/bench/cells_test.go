@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // connect creates the worker of one client, in the form that load.Config needs.
@@ -70,7 +70,7 @@ func urlFile() string {
 	if path := os.Getenv(urlsEnv); path != "" {
 		return path
 	}
-	return "test/process/testdata/homepages-2000.txt"
+	return "test/real/process/testdata/homepages-2000.txt"
 }
 
 func realURLs(t *testing.T) *load.URLs {
@@ -166,7 +166,7 @@ func syncDisk(b *bench) (measure, error) {
 // popBuffer runs the benchmark of the leader's buffer in package cluster.
 func popBuffer(b *bench) (measure, error) {
 	tests := filepath.Join(b.t.TempDir(), "keybuf.test")
-	if out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", tests, "./cluster/internal/keybuf").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", tests, "./cluster/internal/core/keybuf").CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, out)
 	}
 	return func() (sample, error) {
@@ -176,7 +176,7 @@ func popBuffer(b *bench) (measure, error) {
 		}
 		found := regexp.MustCompile(`([\d.]+) ns/op.*\s(\d+) allocs/op`).FindSubmatch(out)
 		if found == nil {
-			return nil, errors.New("no BenchmarkBufferPop in cluster/internal/keybuf")
+			return nil, errors.New("no BenchmarkBufferPop in cluster/internal/core/keybuf")
 		}
 		if allocations := string(found[2]); allocations != "0" {
 			return nil, fmt.Errorf("taking a key makes %s allocations", allocations)

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // A child is another process of this test binary that runs one of the servers.

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/ports"
+	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
 // etcdNode contains the arguments of one of three etcd servers.

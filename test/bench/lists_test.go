@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // openPage requests the lists of the web page, so that a cluster maintains their indexes from now on. An older

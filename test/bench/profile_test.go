@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
 // profiling reports whether the run saves CPU profiles. They come from separate measurements, whose

@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/ports"
+	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
 // raftNode contains the arguments of one of three nodes of a bare raft group.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/ports"
+	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
 // startRedis starts a server that syncs its log before each response. In its favor,

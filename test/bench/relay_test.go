@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/ports"
+	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
 // network puts a distance between nodes on loopback: each is reached through a relay.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // startPostgresTrio starts a primary and two standbys. A commit waits until one standby has synced it, so it

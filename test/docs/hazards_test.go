@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Every test that docs/testing/hazards.md names must exist.

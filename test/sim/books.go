@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // books account for each key of one key space (P7). In the default key space, requests of unknown

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // consumer is a client that uses key spaces up, so that they grow, and has new ones

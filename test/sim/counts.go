@@ -4,8 +4,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
-	"github.com/kgs-cluster/kgs/test/report"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
+	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 // counts is what a run adds to the report.

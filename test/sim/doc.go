@@ -5,7 +5,7 @@
 // raft, its log, its RPC and its HTTP front end, fsm and store with Pebble, all as they
 // are shipped. Only what is below is replaced:
 //
-//	the network   test/memnet: links that are cut, delayed, narrow or lossy, each way
+//	the network   test/support/memnet: links that are cut, delayed, narrow or lossy, each way
 //	the disk      package disk: files in memory whose writes and syncs stall and fail
 //	the clock     synctest's: an hour passes in seconds; nodes' clocks may jump, and
 //	              single goroutines may stand still

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // follower watches the changes of links at one node after the other, and goes on after

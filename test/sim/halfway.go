@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // Real nodes are milliseconds apart, and often fail only halfway. Then an admin decides by the status (P13).

@@ -12,8 +12,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // intruder is given tokens that are revoked soon, and goes on to use them: at once,

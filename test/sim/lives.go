@@ -2,7 +2,7 @@ package sim
 
 import (
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // life is that of a cluster between two recoveries. Its log begins with what the survivor

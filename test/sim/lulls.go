@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // Load hides faults: the next write wakes a reader that would wait forever, and a new leader's log

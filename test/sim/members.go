@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // judgeMembers: once all is well, each node knows the members that were taken in and

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // migration is a user who comes from another shortener. It imports its codes as aliases, and then

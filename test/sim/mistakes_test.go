@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/report"
 	"github.com/kgs-cluster/kgs/test/sim/mistakes"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 // makeMistakes runs a seed of the profile "mistakes".

@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // printer prints vouchers from small key spaces, across restores and recoveries. It uses them up,

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // maxRecoveries of a run: each burns ten million keys, like a restore.

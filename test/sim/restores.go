@@ -9,7 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // maxRestores of a run: each burns the ten million keys that were generated

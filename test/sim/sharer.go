@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/internal/cmdset"
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // sharer makes links that end, by themselves or after some visits, and follows and lists

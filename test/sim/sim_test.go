@@ -15,9 +15,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
-	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/oracle"
-	"github.com/kgs-cluster/kgs/test/report"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
+	"github.com/kgs-cluster/kgs/test/support/report"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // tenant has tokens as users have them: with a role, a quota and an end, and now and then

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/shop"
 	"github.com/kgs-cluster/kgs/test/sim/domains"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/shop"
 )
 
 // invite starts those who do what clients do not. The links of sharers and tenants have

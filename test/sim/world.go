@@ -14,10 +14,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi"
-	"github.com/kgs-cluster/kgs/test/memnet"
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/disk"
 	"github.com/kgs-cluster/kgs/test/sim/domains"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // world is one simulated cluster with all that is around it. It lives in a

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // fake is a worker controlled by the test.

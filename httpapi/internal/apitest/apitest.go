@@ -15,12 +15,12 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/metrics"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
-	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 )
 
 // API is a few routes, and the parts that most handlers need.

@@ -19,13 +19,13 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/router"
-	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/shlink"
 	"github.com/kgs-cluster/kgs/httpapi/internal/ui"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
 // NewHandler returns the handler of GET /openapi.json, for a service below the path prefix. It builds the document

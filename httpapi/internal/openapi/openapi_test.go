@@ -9,8 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/router"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 )
 
 // parse returns a source with its abbreviations expanded.

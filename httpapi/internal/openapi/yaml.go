@@ -9,8 +9,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
-	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
 // expand replaces the abbreviations used in the source.

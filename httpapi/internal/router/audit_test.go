@@ -13,7 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
-	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 )
 
 // The client may have read the first part of a backup that was cut off.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // withoutPrefix removes the path of the base URL from a request, unless the proxy has already done so. It keeps

@@ -10,10 +10,10 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
 // Handler handles the requests of a route. Its waits end with ctx. An error becomes the response.

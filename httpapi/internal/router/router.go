@@ -20,14 +20,14 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
-	"github.com/kgs-cluster/kgs/httpapi/internal/metrics"
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
-	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
-	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
-	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 )
 
 // Node is what this package needs of a *cluster.Node.

@@ -11,15 +11,15 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/metrics"
-	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
-	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
-	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
-	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
 // newEcho builds an echo instance. It wraps each handler once, because echo's middleware builds its chain

@@ -11,8 +11,8 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
-	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
 // files are the files of the page at /ui/: plain HTML, CSS and JavaScript modules without a build step. The

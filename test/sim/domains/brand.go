@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // Brand is a user with domains of its own. It creates, follows and deletes links in them, and takes keys from the

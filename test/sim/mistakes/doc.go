@@ -2,7 +2,7 @@
 // clones, lost files and disks, and repeated recoveries. It is the profile "mistakes" of package sim.
 //
 // Its world is small, so that a seed takes about a second. Nodes run on machines with a disk in memory
-// and a port on test/memnet, through the exported API of package cluster. Each process has one client, and
+// and a port on test/support/memnet, through the exported API of package cluster. Each process has one client, and
 // a supervisor restarts whatever ends. Disks and links have no faults of their own.
 //
 // An admin forms a cluster and makes a few mistakes, one after the other (admin.go). Around each,

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/test/memnet"
+	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 // machine is a computer with the settings of a node. Its fields are guarded by world.mu. The

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{Alphabet: "0123456789", Length: 9, Prefix: "V-"}}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // Encode returns the HTTP request for op.

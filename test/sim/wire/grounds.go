@@ -3,7 +3,7 @@ package wire
 import (
 	"slices"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 // Occasion is how a request was sent.

@@ -3,7 +3,7 @@ package wire
 import (
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
 func TestUnfoundedAnswers(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // roundTripper is a function as the transport of a client.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // gateway drops X-Kgs-Node from responses.

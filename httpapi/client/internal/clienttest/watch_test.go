@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // events sends a stream of events, each given as "id event data", and ends it.

@@ -1,0 +1,129 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Damage describes what Stopped.Recover repairs in a data directory.
+type Damage struct {
+	Problem string
+	// Lossy means that acknowledged writes may be lost. Recover then burns keys, even on the only member.
+	Lossy bool
+	// Nameless means that the directory does not say whose it is. It is taken for that of the only member that it
+	// knows, but could belong to a node that was removed.
+	Nameless bool
+	// Aside is the folder with the replaced files, once Recover has replaced any.
+	Aside string
+}
+
+// damaged is the repair that a Stopped has prepared. It has changed no file yet.
+type damaged struct {
+	Damage
+	plan  *repair.Plan
+	files bool           // the state or raft's files are damaged
+	name  *identity.Name // nil if the identity is sound
+}
+
+// openOrExamine opens the state and the log. If they, the snapshots or the identity are damaged, it prepares
+// their repair. nameErr is why the identity cannot be read, or nil.
+func (s *Stopped) openOrExamine(nameErr error) error {
+	d := s.dir
+	problem := s.openSound(nameErr)
+	switch {
+	case problem == nil && nameErr == nil:
+		if nameErr = s.checkDisk(); nameErr == nil {
+			return nil
+		}
+	case problem == nil:
+	case d.Pinned == nil, !errors.Is(problem, raftlog.ErrCorrupt) && !errors.Is(problem, snapshots.ErrDamaged) && !errors.Is(problem, store.ErrCorrupt):
+		return problem
+	}
+	plan, err := d.PlanRepair()
+	if err != nil {
+		return err
+	}
+	if plan.ReplacesState {
+		problem = fmt.Errorf("%s is damaged; the repair rebuilds it from the log", d.Path("state"))
+	}
+	text := d.Pinned.Explain(errors.Join(nameErr, problem)).Error()
+	s.damage = &damaged{plan: plan, files: problem != nil, Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)}}
+	s.damage.Lossy = problem != nil && plan.Lossy
+	if row := plan.Only(); nameErr != nil && row == nil {
+		return fmt.Errorf("this is one of several members, and nothing says which: %w", nameErr)
+	} else if nameErr != nil {
+		s.node, s.damage.name, s.damage.Nameless = row.Id, &identity.Name{Node: row.Id, Disk: row.DiskId, Cluster: plan.Cluster}, true
+	}
+	if d.ID == nil && plan.Shared { // a removed node knows the same members, but not what they did afterwards
+		s.damage.Lossy = true
+		s.damage.Problem += "; if this is the directory of a former member, it lacks all later changes"
+	}
+	d.Logs, d.Stable, s.last = plan.Log, plan.Log, plan.Base
+	err = s.readEntries()
+	s.members = plan.Members.Clone()
+	if s.damage.Lossy && d.ID != nil {
+		s.addPeers()
+	}
+	return err
+}
+
+// addPeers adds the members that the identity remembers. They may have joined in entries that are lost, and be a
+// majority that still runs.
+func (s *Stopped) addPeers() {
+	peers := s.dir.ID.Addresses()
+	for _, id := range slices.Sorted(maps.Keys(peers)) {
+		if !slices.ContainsFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == id }) && id != s.node {
+			s.members.Servers = append(s.members.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(peers[id])})
+		}
+	}
+}
+
+// openSound opens the directory like a start, but creates no log in one that has lost its identity too.
+func (s *Stopped) openSound(nameErr error) error {
+	d := s.dir
+	if nameErr != nil {
+		if err := d.RequireLog(); err != nil {
+			return err
+		}
+	}
+	if err := d.Open(); err != nil {
+		return err
+	}
+	if err := s.readLog(); err != nil || len(s.members.Servers) > 1 || d.Pinned == nil {
+		return err
+	}
+	return repair.ReadState(d.DB) // Open reads few rows, and the only member has no other repair
+}
+
+// checkDisk returns an error if the only member has another disk than its state says. Earlier versions wrote
+// a new identity when they started without one.
+func (s *Stopped) checkDisk() error {
+	d := s.dir
+	row, err := d.Machine.Node(s.node)
+	alone := len(s.members.Servers) == 1 && s.members.Servers[0].ID == raft.ServerID(s.node)
+	if err != nil || d.Pinned == nil || !alone || d.ID.Followed() || row.GetDiskId() == "" || row.Removed || row.DiskId == d.ID.Name().Disk {
+		return nil
+	}
+	return fmt.Errorf("%s does not belong to the state beside it", d.Path(identity.NameFile))
+}
+
+// finishRepair writes the repaired log to the disk, with what Recover has added to it.
+func (s *Stopped) finishRepair() error {
+	aside, err := s.dir.Repair(s.damage.plan)
+	if err != nil {
+		return err
+	}
+	s.damage.Aside = aside
+	return s.readEntries()
+}

@@ -1,0 +1,134 @@
+package recovery
+
+import (
+	"fmt"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Recover makes this node the only member of the cluster. It leads once it is started.
+//
+// Recover adds two entries to the log. The first is a configuration with only this node, which
+// lets it elect itself and commit all earlier entries. The second is a command that removes the
+// other nodes, and retires the keys that they may have issued in entries that this node does not
+// have. A crash leaves both entries or none.
+//
+// Recover also repairs the Damage that Survivor reports. If the node is the only member and has lost no entry, it
+// does nothing else, unless there is a floor.
+func (s *Stopped) Recover(floors fsm.Floors) error {
+	d := s.dir
+	self := raft.Server{ID: raft.ServerID(s.node)}
+	lost := map[string]string{}
+	for _, server := range s.members.Servers {
+		if server.ID == self.ID {
+			self.Address = server.Address
+		} else {
+			lost[string(server.ID)] = string(server.Address)
+		}
+	}
+	switch {
+	case self.Address == "":
+		return fmt.Errorf("%w: %s is no member of the cluster any more", failure.ErrRefused, self.ID)
+	case s.damage == nil && !s.burns(floors):
+		return fmt.Errorf("%w: %s is the only member already; start it, or add --floor auto if its disk was rolled back", failure.ErrRefused, self.ID)
+	}
+	if err := floors.Fit(s.spaces); err != nil {
+		return fmt.Errorf("%w: %w", failure.ErrRefused, err)
+	}
+	if s.damage != nil && s.damage.name != nil {
+		if err := d.RestoreName(s.damage.name); err != nil {
+			return err
+		}
+	}
+	if !s.burns(floors) {
+		if !s.damage.files {
+			return nil
+		}
+		return s.finishRepair()
+	}
+	row := &pb.Node{Id: s.node, DiskId: d.ID.Name().Disk, Cluster: string(self.Address), Http: s.http[s.node]}
+	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
+		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named,
+		AutoFloor: floors.Auto, Jumps: s.jumps, ClusterId: s.copy}}}
+	if err := d.Replay(); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	committed, chain := d.Machine.Position()
+	command, err := proto.Marshal(&pb.Entry{
+		CheckIndex: committed, CheckChain: chain,
+		Version: max(d.Machine.Version(), fsm.Needs(recovery)), Time: s.now().UnixMilli(), Node: s.node,
+		Commands: []*pb.Command{recovery},
+	})
+	if err != nil {
+		return err
+	}
+	term := s.term + termLeap
+	var entries []*raft.Log
+	for index := s.logEnd + 1; index <= s.last.Index; index++ { // raft allows no gap
+		entries = append(entries, &raft.Log{Index: index, Term: term, Type: raft.LogNoop})
+	}
+	alone := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{self}})
+	if err := d.Stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	entries = append(entries, &raft.Log{Index: s.last.Index + 1, Term: term, Type: raft.LogConfiguration, Data: alone})
+	for round := range uint64(d.ID.RecoveryRounds()) {
+		entries = append(entries, &raft.Log{Index: s.last.Index + 2 + round, Term: term, Type: raft.LogCommand, Data: command})
+	}
+	if err := d.Logs.StoreLogs(entries); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	if err := d.ID.Recover(identity.Recovery{From: s.last, Address: string(self.Address), Lost: lost, Cluster: s.copy}); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	if s.damage != nil {
+		return s.finishRepair()
+	}
+	return s.readLog()
+}
+
+// burns reports whether Recover does more than repair files.
+func (s *Stopped) burns(floors fsm.Floors) bool {
+	id := s.dir.ID
+	switch {
+	case len(s.members.Servers) > 1, id != nil && id.Verdict() != nil, floors.String() != "", s.copy != "", s.wasJoining():
+		return true
+	case s.damage == nil:
+		return false
+	}
+	// A repair that was interrupted may have lifted a verdict, and not installed the recovery.
+	return s.damage.Lossy || id != nil && id.Card().Lineage.Untried
+}
+
+// wasJoining reports whether the only member in the log is an earlier node with this id.
+func (s *Stopped) wasJoining() bool {
+	d := s.dir
+	return d.ID != nil && d.ID.Followed() &&
+		(s.members.Servers[0].Suffrage != raft.Voter || !identity.NewRoster(d.DB, d.Machine, d.Logs).Supports(d.ID, true, s.logEnd))
+}
+
+// DeclareCopy makes Recover give the node a new cluster id, which it returns. The copy and its original then
+// refuse each other like any two clusters.
+func (s *Stopped) DeclareCopy() (cluster string) {
+	s.copy = identity.RandomID()
+	return s.copy
+}
+
+// termLeap takes the survivor to terms that the lost nodes will not reach. Otherwise their logs
+// and its own could contain different entries with the same term and index.
+const termLeap = 1_000_000
+
+// FloorCosts estimates what Recover burns with these floors. It returns nil if Recover burns nothing.
+func (s *Stopped) FloorCosts(floors fsm.Floors) []fsm.FloorCost {
+	if !s.burns(floors) {
+		return nil
+	}
+	return floors.Costs(s.spaces)
+}

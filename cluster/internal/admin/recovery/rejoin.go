@@ -1,0 +1,285 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/control/lifecycle"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// A data directory that is damaged, old or removed has lost votes and entries that its node promised to keep. So
+// the node returns as a new member with the same id: the leader removes the old one, unless that would cost the
+// majority, and adds the new one as a non-voter. Only then is the data set aside (identity.File.Replace).
+
+const (
+	rejoinTimeout  = 30 * time.Second       // for finding a member that takes this node back
+	rejoinRetry    = 200 * time.Millisecond // between two rounds
+	removalSpreads = 2 * time.Second        // until all members know of a removal
+)
+
+// Member holds the settings of the node that rejoins.
+type Member struct {
+	Dir           datadir.Config
+	Initial       map[string]string // addresses by id
+	Join          []string
+	HTTP, Address string // as advertised
+	NonVoter      bool
+	Network       mux.Dialer
+	TLS           mux.Credentials
+	Now           func() time.Time
+}
+
+// Rejoin has the cluster replace the member, and moves its data to a subdirectory. It returns the addresses that
+// the node must then join. After an error, the data is where it was.
+func Rejoin(ctx context.Context, m Member) (join []string, err error) {
+	if _, err := identity.Read(m.Dir.Files, m.Dir.Path); errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("no node has used %s: nothing is damaged; start this node without --wipe-and-rejoin", m.Dir.Path)
+	}
+	id, err := identity.Open(m.Dir.Files, m.Dir.Path, m.Dir.Node)
+	if err != nil {
+		return nil, err
+	}
+	defer id.Close()
+	m.Join = lifecycle.Entrances(id, m.Initial, m.Join)
+	damage, err := examine(ctx, m, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(m.Join) == 0:
+		return nil, fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --yes", failure.ErrRefused, m.Dir.Node)
+	case damage == nil && id.Name().Replaces != "": // an earlier call has done it
+		return m.Join, nil
+	case damage == nil:
+		if damage = findRemoval(m, id.Card()); damage == nil {
+			return nil, fmt.Errorf("%w: %s is not damaged, and no member says that it was removed; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
+		}
+	}
+	next, err := id.Successor()
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
+	floors, err := issuedApart(ctx, m, id, damage)
+	if isObstacle(err) {
+		return nil, err
+	} else if err != nil {
+		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster; raise the floors with kgs keyspace update", "reason", err)
+	}
+	if err := askToReplace(ctx, m, id.Name(), next, floors); err != nil {
+		return nil, err
+	}
+	aside, err := id.Replace(next, m.Now())
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready, unless it has the only copy of changes that the cluster lacks", "kept", aside)
+	return m.Join, nil
+}
+
+// examine returns why the directory cannot be a member, or nil. It reads all of it, and returns err if it cannot
+// do so for a reason other than damage.
+func examine(ctx context.Context, m Member, id *identity.File) (damage, err error) {
+	if verdict := id.Verdict(); verdict != nil && verdict.Reason == identity.Twin {
+		return nil, fmt.Errorf("%w: %w", failure.ErrRefused, verdict) // it would replace its original
+	} else if verdict != nil {
+		return verdict, nil
+	}
+	d, closeDir := m.dir(ctx, id)
+	defer func() {
+		if err := closeDir(); damage == nil {
+			damage = err
+		}
+	}()
+	if err := d.GuardDisk(); err != nil {
+		return nil, err
+	}
+	damage = readAll(d, id.Name().Replaces != "")
+	if isObstacle(damage) || ctx.Err() != nil {
+		return nil, errors.Join(damage, ctx.Err())
+	}
+	return damage, nil
+}
+
+// isObstacle reports whether a directory cannot be read for a reason other than damage.
+func isObstacle(err error) bool {
+	others := []error{fs.ErrPermission, store.ErrVersion, store.ErrLocked, store.ErrUnwritable}
+	return disk.IsFull(err) || slices.ContainsFunc(others, func(other error) bool { return errors.Is(err, other) })
+}
+
+// dir returns the unopened directory of an identity that stays open. Its calls return their errors.
+func (m Member) dir(ctx context.Context, id *identity.File) (_ *datadir.Dir, closeDir func() error) {
+	m.Dir.Fatal = func(error) {}
+	ctx, stop := context.WithCancel(ctx)
+	d := datadir.New(ctx, m.Dir)
+	d.ID = id
+	return d, func() error {
+		stop()
+		d.ID = nil
+		return d.Close()
+	}
+}
+
+// issuedApart returns floors above all keys of a node that may have served on the losing side of a recovery. The cluster
+// would otherwise reach those keys later.
+func issuedApart(ctx context.Context, m Member, id *identity.File, damage error) (floors []*pb.Floor, err error) {
+	verdict, ok := errors.AsType[*identity.Refusal](damage)
+	if !ok || verdict.Reason != identity.OtherLineage || verdict.Winner != nil && !verdict.Changed {
+		return nil, nil
+	}
+	d, closeDir := m.dir(ctx, id)
+	defer closeDir()
+	for _, step := range []func() error{d.GuardDisk, d.Open, d.Replay} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	lengths, err := d.Machine.Keyspaces()
+	generated := map[string]uint64{}
+	for _, row := range lengths {
+		generated[row.Name] += row.HighWaterMark
+	}
+	for name, position := range generated {
+		floors = append(floors, &pb.Floor{Keyspace: name, Position: position})
+	}
+	return floors, err
+}
+
+// readAll opens the state and the log, and reads every row and every entry. Unless the directory is fresh, it is
+// an error if there are none.
+func readAll(d *datadir.Dir, fresh bool) (err error) {
+	defer func() {
+		if fault := recover(); fault != nil { // raft panics at an entry that it cannot read
+			err = fmt.Errorf("%w: %v", raftlog.ErrCorrupt, fault)
+		}
+	}()
+	if err := d.Open(); err != nil {
+		return err
+	}
+	known, err := raft.HasExistingState(d.Logs, d.Stable, d.Snapshots)
+	if err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	if !known {
+		if fresh {
+			return nil
+		}
+		return errors.New("the state is gone")
+	}
+	if err := (&Stopped{dir: d, http: map[string]string{}}).readLog(); err != nil {
+		return err
+	}
+	if err := repair.ReadState(d.DB); err != nil {
+		return fmt.Errorf("state: %w", err)
+	}
+	return d.Fault()
+}
+
+// findRemoval returns a member's word that the directory was removed, or nil. A node that was off has not heard of it.
+func findRemoval(m Member, own identity.Card) error {
+	port := m.port(identity.Card{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
+	defer port.Close()
+	for _, addr := range m.Join {
+		met, _ := port.Greet(addr, peers.DialTimeout)
+		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
+			if !met.Peer.Lineage.Same(own.Lineage) {
+				r.Reason = identity.OtherLineage
+				return r.WithCaution()
+			}
+			return r
+		}
+	}
+	return nil
+}
+
+// askToReplace asks the cluster to replace the member with the old disk by one with the next.
+func askToReplace(ctx context.Context, m Member, old, next identity.Name, floors []*pb.Floor) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
+	defer cancel()
+	request := &clusterpb.JoinRequest{
+		Id: next.Node, Disk: next.Disk, Http: m.HTTP,
+		Cluster: m.Address, NonVoter: m.NonVoter, Replaces: old.Disk, Commands: fsm.Version, Floors: floors,
+	}
+	barred := false
+	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
+		for _, addr := range m.Join {
+			self := identity.Card{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
+			first, answer := askOnce(ctx, m, addr, self, request)
+			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
+				self.DiskID = next.Disk
+				var second identity.Reason
+				second, answer = askOnce(ctx, m, addr, self, request)
+				barred = second == identity.Barred
+				if first == identity.Occupied && second == first && time.Since(began) > removalSpreads {
+					return fmt.Errorf("%w: %w", failure.ErrRefused, identity.Superseded(old.Node, old.Cluster, true))
+				}
+			}
+			if answer == nil {
+				m.Dir.Log.Info("the cluster has replaced this node", "through", addr)
+			}
+			if answer == nil || errors.Is(answer, failure.ErrRefused) {
+				return answer
+			}
+			if err == nil || errors.As(answer, new(*mux.RefusedError)) || errors.As(answer, new(*failure.RemoteError)) { // it says more than silence
+				err = answer
+			}
+		}
+	}
+	if barred {
+		return fmt.Errorf("no member of the cluster takes this node back: %w", identity.Bar(old.Node))
+	}
+	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of sound nodes is left, stop all nodes and run kgs cluster recover on them", cmp.Or(err, ctx.Err()))
+}
+
+// askOnce asks one member, and shows it the card. If the member refuses the card, askOnce says why.
+func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
+	var theirs atomic.Pointer[identity.Refusal]
+	port := m.port(self, func(met identity.Meeting) error { theirs.Store(met.Theirs); return nil })
+	defer port.Close()
+	client := peers.NewClient(port, failure.Decode)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	defer cancel()
+	err = peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
+	if refusal := theirs.Load(); refusal != nil && (refusal.Sure || refusal.Reason == identity.Barred) {
+		why = refusal.Reason
+	}
+	return why, err
+}
+
+// port returns a port that only dials, and shows the card. met may be nil.
+func (m Member) port(self identity.Card, met func(identity.Meeting) error) *mux.Mux {
+	return mux.New(mux.Config{
+		Listener: noListener{}, Network: m.Network, Advertise: m.Address, Self: func() mux.Identity { return self },
+		Check: func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
+		Met:   met, TLS: m.TLS, Logger: m.Dir.Log.Named("wire"),
+	})
+}
+
+// noListener accepts no connections.
+type noListener struct{}
+
+func (noListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+func (noListener) Close() error              { return nil }
+func (noListener) Addr() net.Addr            { return &net.TCPAddr{} }

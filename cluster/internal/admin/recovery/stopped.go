@@ -1,0 +1,209 @@
+// Package recovery holds the tools for a node that is not running. Stopped.Recover continues with one node after a
+// majority was lost for good, and repairs the only member of a cluster. Rejoin has a cluster replace a member whose
+// data directory is damaged.
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Stopped is the data directory of a node that is not running. With it, one node can continue
+// alone after a majority of the nodes was lost for good, or after its own log was. Package cluster has an alias
+// for it, so every exported method is public API.
+type Stopped struct {
+	dir     *datadir.Dir
+	node    string // its id
+	now     func() time.Time
+	jumps   bool
+	copy    string // see DeclareCopy
+	stop    context.CancelFunc
+	closed  sync.Once
+	members raft.Configuration
+	http    map[string]string // HTTP addresses by node
+	spaces  []*pb.Keyspace    // in the state, or created in later log entries
+	term    uint64            // the latest term in which the node has entries or has voted
+	last    raftlog.Position
+	logEnd  uint64 // last index of the snapshot and the log; the state may be ahead of it
+
+	damage *damaged // nil if the directory is sound
+}
+
+// Survivor describes such a directory. Among the survivors of a lost majority, the newest has the
+// highest LastTerm, and among these the highest LastIndex.
+type Survivor struct {
+	Node, Cluster       string
+	LastTerm, LastIndex uint64
+	Members             []SurvivorMember
+	Damage              *Damage // nil if the directory is sound
+}
+
+// SurvivorMember is a member of the cluster according to the directory.
+type SurvivorMember struct {
+	ID, Cluster, HTTP string // addresses; HTTP is "" if unknown
+	Voter             bool
+}
+
+// Open opens and locks a data directory. It changes nothing, except that it completes what a crash has interrupted.
+// jumps says whether the cluster's leases jump.
+func Open(dir datadir.Config, now func() time.Time, jumps bool) (*Stopped, error) {
+	id, nameErr := identity.Read(dir.Files, dir.Path)
+	dir.Node = id.Node
+	dir.Fatal = func(error) {} // the call that fails reports it
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Stopped{dir: datadir.New(ctx, dir), node: id.Node, now: now, jumps: jumps, stop: stop, http: map[string]string{}}
+	if err := s.open(nameErr); err != nil {
+		return nil, s.dir.Pinned.Explain(errors.Join(err, s.Close()))
+	}
+	return s, nil
+}
+
+// open locks and reads the directory. nameErr is the error of identity.Read.
+func (s *Stopped) open(nameErr error) (err error) {
+	d := s.dir
+	switch {
+	case nameErr == nil:
+		err = d.Lock()
+	case errors.Is(nameErr, identity.ErrNameless) && d.CanRepair():
+		err = d.LockNameless()
+	case errors.Is(nameErr, fs.ErrNotExist):
+		err = fmt.Errorf("%s is not the data directory of a node: there is no %s", d.Path(), identity.NameFile)
+	default:
+		err = nameErr
+	}
+	if err != nil {
+		return err
+	}
+	if err := s.openOrExamine(nameErr); err != nil {
+		return err
+	}
+	if len(s.members.Servers) == 0 {
+		return fmt.Errorf("%s has no state: this node never was a member of a cluster", d.Path())
+	}
+	return nil
+}
+
+// readLog finds the members, like raft at its start, and the last entry. After a crash, the state
+// may be far behind the log.
+func (s *Stopped) readLog() error {
+	d := s.dir
+	snapshots, err := d.Snapshots.List()
+	if err != nil {
+		return err
+	}
+	if len(snapshots) > 0 {
+		s.members, s.last = snapshots[0].Configuration, raftlog.Position{Index: snapshots[0].Index, Term: snapshots[0].Term}
+	}
+	return s.readEntries()
+}
+
+// readEntries reads the state, and the log after s.last.
+func (s *Stopped) readEntries() error {
+	d := s.dir
+	rows, err1 := d.Machine.Nodes()
+	spaces, err2 := d.Machine.Keyspaces()
+	end, err3 := d.Logs.LastIndex()
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return err
+	}
+	for _, row := range rows {
+		s.http[row.Id] = row.Http
+	}
+	s.addSpaces(spaces...)
+	for index := s.last.Index + 1; index <= end; index++ {
+		var entry raft.Log
+		if err := d.Logs.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
+			return fmt.Errorf("%w: entry %d is neither in the log nor in a snapshot", raftlog.ErrCorrupt, index)
+		} else if err != nil {
+			return fmt.Errorf("log entry %d: %w", index, err)
+		}
+		switch entry.Type {
+		case raft.LogConfiguration:
+			var err error
+			if s.members, err = raftlog.Configuration(&entry); err != nil {
+				return err
+			}
+		case raft.LogCommand:
+			if err := s.readCommands(entry.Data); err != nil {
+				return fmt.Errorf("%w: entry %d: %w", raftlog.ErrCorrupt, index, err)
+			}
+		}
+		s.last = raftlog.Position{Index: index, Term: entry.Term}
+	}
+	s.logEnd = s.last.Index
+	// A state received from another node may be ahead of the log.
+	if applied := d.DB.Applied(); applied.Index > s.last.Index {
+		s.last = raftlog.Position{Index: applied.Index, Term: max(applied.Term, s.last.Term)}
+	}
+	voted, err := d.Stable.GetUint64(raftlog.CurrentTermKey)
+	s.term = max(voted, s.last.Term)
+	return err
+}
+
+func (s *Stopped) readCommands(data []byte) error {
+	var entry pb.Entry
+	if err := proto.Unmarshal(data, &entry); err != nil {
+		return err
+	}
+	for _, c := range entry.Commands {
+		if node := c.GetPutNode().GetNode(); node != nil {
+			s.http[node.Id] = node.Http
+		}
+		if space := c.GetCreateKeyspace().GetKeyspace(); space != nil { // even if the entry was refused
+			s.addSpaces(space)
+		}
+		s.addSpaces(c.GetInitCluster().GetKeyspaces()...)
+	}
+	return nil
+}
+
+// addSpaces adds the key spaces whose names are new, each with all its lengths.
+func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
+	before := s.spaces
+	for _, space := range spaces {
+		if !slices.ContainsFunc(before, func(known *pb.Keyspace) bool { return known.Name == space.Name }) {
+			s.spaces = append(s.spaces, space)
+		}
+	}
+}
+
+// Survivor describes the directory.
+func (s *Stopped) Survivor() Survivor {
+	found := Survivor{Node: s.node, LastTerm: s.last.Term, LastIndex: s.last.Index}
+	if s.damage != nil {
+		found.Damage = new(s.damage.Damage)
+	}
+	if s.damage != nil && s.damage.name != nil {
+		found.Cluster = s.damage.name.Cluster
+	} else {
+		found.Cluster = s.dir.ID.Name().Cluster
+	}
+	for _, server := range s.members.Servers {
+		found.Members = append(found.Members, SurvivorMember{
+			ID: string(server.ID), Cluster: string(server.Address), HTTP: s.http[string(server.ID)], Voter: server.Suffrage == raft.Voter,
+		})
+	}
+	return found
+}
+
+// Close unlocks the directory. Further calls do nothing.
+func (s *Stopped) Close() (err error) {
+	s.closed.Do(func() {
+		s.stop()
+		err = s.dir.Close()
+	})
+	return err
+}

@@ -1,0 +1,192 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const (
+	// The leader asks the members about a job at intervals that grow from minRestorePoll to maxRestorePoll.
+	minRestorePoll = 2 * time.Millisecond
+	maxRestorePoll = 250 * time.Millisecond
+	// restoreSilence is how long the leader waits for a node that has stopped attending or preparing.
+	restoreSilence = 10 * time.Second
+	// restorePatience is how long the leader waits for a majority that makes no progress, and for a minority
+	// that does.
+	restorePatience = 10 * time.Minute
+)
+
+// restoringMember is what a member says about a restore job.
+type restoringMember struct {
+	Progress
+	voter, away, attending bool
+	steps                  uint64
+}
+
+// askMembers asks all members concurrently. It returns none if the node is stopping.
+func (r *Runner) askMembers(ctx context.Context, id string) []restoringMember {
+	answers, _ := r.cfg.Peers.Poll(ctx, peers.All)
+	members := make([]restoringMember, len(answers))
+	for i, a := range answers {
+		m := &members[i]
+		m.Node, m.voter = string(a.ID), a.Suffrage == raft.Voter
+		switch own := a.Status.GetRestore(); {
+		case a.Err != nil:
+			m.away, m.Problem = true, "it does not answer"
+		case own.GetId() == id:
+			m.Percent, m.Problem, m.attending, m.steps = int(own.Percent), own.Problem, own.Attending, own.Steps
+		default: // it has to catch up first
+			m.steps = a.Status.Applied
+		}
+	}
+	return members
+}
+
+// restoreWatch decides when a leader completes or aborts a job. Safety does not depend on it: a node that is
+// not ready only takes longer to apply the restore.
+type restoreWatch struct {
+	leader   string
+	attended time.Time // when a member last attended the job
+	active   time.Time // when any member last worked on the job
+	majority time.Time // when the leader and a majority were first ready
+	members  map[string]lastStep
+}
+
+type lastStep struct {
+	steps uint64
+	at    time.Time
+}
+
+func newRestoreWatch(leader string, now time.Time) *restoreWatch {
+	return &restoreWatch{leader: leader, attended: now, active: now, members: map[string]lastStep{}}
+}
+
+// prepared reports whether it is time to switch. It returns an error if that time will not come.
+func (w *restoreWatch) prepared(now time.Time, members []restoringMember) (bool, error) {
+	var voters, ready, failed int
+	var leader restoringMember
+	var problems []string
+	working := false
+	for _, m := range members {
+		if last, known := w.members[m.Node]; !m.away && (!known || m.Percent < 100 && m.steps != last.steps) {
+			w.members[m.Node], w.active = lastStep{m.steps, now}, now
+		}
+		if m.Node == w.leader {
+			leader = m
+		}
+		vote := 0
+		if m.voter {
+			vote = 1
+		}
+		switch voters += vote; {
+		case m.Percent == 100:
+			ready += vote
+		case m.Problem != "" && !m.away:
+			failed += vote
+			problems = append(problems, m.Node+": "+m.Problem)
+		case now.Sub(w.members[m.Node].at) < restoreSilence:
+			working = true
+		}
+	}
+	switch {
+	case leader.Problem != "" || failed > 0 && voters-failed <= voters/2:
+		return false, errors.New(strings.Join(problems, "; "))
+	case leader.Percent == 100 && ready > voters/2:
+		if w.majority.IsZero() {
+			w.majority = now
+		}
+		return !working || now.Sub(w.majority) > restorePatience, nil
+	case now.Sub(w.active) > restorePatience:
+		return false, fmt.Errorf("%d of %d voters are ready, and no node has made progress for %s; see `kgs cluster status`", ready, voters, restorePatience)
+	}
+	return false, nil
+}
+
+// Lead completes or aborts each job while this node leads, until ctx ends. It must not run as one of the leader's
+// tasks, because a restore restarts them.
+func (r *Runner) Lead(ctx context.Context) { r.forEachJob(ctx, r.lead) }
+
+// lead returns when the job has ended.
+func (r *Runner) lead(ctx context.Context, id string) {
+	var watch *restoreWatch
+	var watched uint64 // term
+	for wait := minRestorePoll; ctx.Err() == nil; wait = min(wait+wait/2, maxRestorePoll) {
+		job, _ := r.cfg.Machine.RunningRestore()
+		if job.ID() != id {
+			r.logOutcome(id)
+			return
+		}
+		if term, err := r.cfg.Leading(); err == nil {
+			if term != watched {
+				watch, watched = newRestoreWatch(r.cfg.Self, time.Now()), term
+			}
+			if err := r.advance(ctx, job, watch); err != nil {
+				r.cfg.Log.Debug("the restore has to wait", "restore", id, "reason", err)
+				wait = maxRestorePoll
+			}
+		}
+		await.Sleep(ctx, wait)
+	}
+}
+
+// advance completes or aborts the job if it is time.
+func (r *Runner) advance(ctx context.Context, job fsm.RestoreJob, watch *restoreWatch) error {
+	abort := func(failure pb.RestoreJob_Failure, reason error) error {
+		_, err := r.cfg.Apply(ctx, abortRestore(job.ID(), failure, reason.Error()))
+		return err
+	}
+	members := r.askMembers(ctx, job.ID())
+	switch {
+	case job.Preparing() && !job.Request.Attended:
+	case slices.ContainsFunc(members, func(m restoringMember) bool { return m.attending }):
+		watch.attended = time.Now()
+	case time.Since(watch.attended) > restoreSilence:
+		return abort(pb.RestoreJob_INTERRUPTED, fmt.Errorf("%s has failed or lost its client; check its log, and send the backup again", job.Request.Node))
+	default:
+		return nil
+	}
+	if !job.Preparing() {
+		return nil
+	}
+	ready, err := watch.prepared(time.Now(), members)
+	if err != nil {
+		return abort(pb.RestoreJob_NOT_PREPARED, err)
+	}
+	if refusal := r.cfg.DiskRefusal(); !ready || refusal != nil {
+		return refusal
+	}
+	proposing, cancel := context.WithTimeout(ctx, restoreTimeout)
+	defer cancel()
+	a := r.cfg.Switch(proposing, job.Command())
+	switch {
+	case errors.Is(a.Err, failure.ErrRevoked):
+		return abort(pb.RestoreJob_REVOKED, a.Err)
+	case a.Err == nil && (a.Result.Replayed || a.Result.Code == pb.Code_IDEMPOTENCY_MISMATCH):
+		return abort(pb.RestoreJob_REFUSED, errors.New("another request has used its idempotency key in the meantime"))
+	}
+	return a.Err
+}
+
+// logOutcome logs the outcome of a job.
+func (r *Runner) logOutcome(id string) {
+	switch job, _, err := r.findJob(id); {
+	case err != nil:
+	case job.Restored != nil:
+		r.cfg.Log.Info("a backup is restored", "restore", id, "backup", job.Request.Backup.GetIndex(), "index", job.EndIndex,
+			"links", job.Restored.Links, "links_lost", job.Restored.LinksLost, "adopted", job.Restored.Adopted)
+	default:
+		r.cfg.Log.Warn("a restore has failed; nothing was restored", "restore", id, "reason", job.Detail)
+	}
+}

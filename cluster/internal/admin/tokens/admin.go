@@ -1,0 +1,222 @@
+package tokens
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// If tokens are required and there is no valid admin token, at first or because all have
+// expired, the leader creates one. So does any node whose data directory contains a file
+// admin.token.request: an operator who can write there may have an admin token. Only the data directory
+// of that node contains the token's text. The node writes it before it proposes the token,
+// to a file whose name says that the token may not exist yet, and renames the file once
+// the state has the token:
+//
+//	killed                             when the node starts again
+//	before admin.token.new is synced   the file contains no token; the next leader creates one
+//	after that                         the leader proposes this token if there is still none;
+//	                                   otherwise it removes the file
+//	after the command is in the log    the file is renamed, and the token is shown
+//	after the rename                   the token is in the file; it may not have been shown
+//
+// The token in admin.token is never proposed again: it may have been revoked.
+const (
+	adminTokenFile   = "admin.token"
+	pendingTokenFile = adminTokenFile + ".new"
+	tokenRequestFile = adminTokenFile + ".request"
+	adminTokenName   = "first admin"
+	adminTokenTick   = 250 * time.Millisecond
+)
+
+// Admin is the task that creates admin tokens. It runs on every node.
+type Admin struct {
+	Dir        *datadir.Dir
+	Log, Audit hclog.Logger
+	Now        func() time.Time
+	Required   func() bool             // whether this node is known to require tokens
+	Show       func(text, file string) // gets each new token; if nil, the log names the file
+	Leading    func() (term uint64, err error)
+	Apply      propose.ApplyFunc
+	Write      writes.WriteFunc
+}
+
+// Run creates an admin token whenever one is missing or requested.
+func (a Admin) Run(ctx context.Context) {
+	unfinished, logged := true, "" // an earlier process may have left a pending token
+	for range pace.NowAndTicks(ctx, adminTokenTick) {
+		var err error
+		if a.Required() {
+			if requested := a.isRequested(); unfinished || requested || a.lacksAdmin() {
+				err = a.ensure(ctx, requested)
+			}
+		}
+		switch {
+		case err == nil:
+			unfinished, logged = false, ""
+		case failure.Retryable(err) || ctx.Err() != nil:
+			unfinished = true
+		case err.Error() != logged:
+			unfinished, logged = true, err.Error()
+			a.Log.Warn("cannot create an admin token", "reason", a.Dir.Pinned.Explain(err))
+		}
+	}
+}
+
+func (a Admin) lacksAdmin() bool {
+	_, err := a.Leading()
+	return err == nil && !a.Dir.Machine.HasAdmin(a.Now().UnixMilli())
+}
+
+// path returns the path of one of the files above for package os.
+func (a Admin) path(name string) string { return a.Dir.Pinned.Path(a.Dir.Path(name)) }
+
+func (a Admin) isRequested() bool {
+	_, err := os.Stat(a.path(tokenRequestFile))
+	return err == nil
+}
+
+// ensure creates an admin token if this node leads and there is none, or if one was
+// requested, and completes what an earlier attempt has begun.
+func (a Admin) ensure(ctx context.Context, requested bool) error {
+	path := a.path(pendingTokenFile)
+	text, err := readToken(path)
+	if err != nil {
+		return err
+	}
+	// Look for any admin first. If the pending token is still unknown after that, the admin is another one.
+	now := a.Now().UnixMilli()
+	_, err = a.Leading()
+	leads := err == nil
+	hasAdmin := a.Dir.Machine.HasAdmin(now)
+	bearer, _ := a.Dir.Machine.Authenticate(text, now)
+	switch {
+	case bearer.Role == pb.Role_ADMIN:
+		return a.show(path, text)
+	case !requested && !leads && text == "":
+		return nil
+	case !requested && !leads:
+		return err // try again: this node may yet lead, or apply the token
+	case !requested && hasAdmin:
+		return removeToken(path)
+	case text == "":
+		text = fsm.NewToken()
+		if err := writeToken(path, text); err != nil {
+			return err
+		}
+	}
+	if requested {
+		err = a.createRequested(ctx, text)
+	} else {
+		_, err = a.Apply(ctx, createAdminToken(text))
+	}
+	if err != nil {
+		return err
+	}
+	return a.show(path, text)
+}
+
+func createAdminToken(text string) *pb.Command {
+	return Create(text, &pb.CreateToken{Role: pb.Role_ADMIN, Name: adminTokenName})
+}
+
+// createRequested creates an admin token. If the cluster has fsm.MaxTokens, it makes room by revoking the
+// token that the request file names, because the operator has no admin token with which to do that.
+func (a Admin) createRequested(ctx context.Context, text string) error {
+	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
+	defer cancel()
+	_, err := a.Write(ctx, createAdminToken(text))
+	if !errors.Is(err, fsm.ErrTooManyTokens) {
+		return err
+	}
+	path := a.Dir.Path(tokenRequestFile)
+	content, err := textfile.Read(a.path(tokenRequestFile))
+	if err != nil {
+		return err
+	}
+	id := strings.TrimSpace(string(content))
+	if parsed, _, ok := fsm.ParseToken(id); ok {
+		id = parsed
+	}
+	if !a.Dir.Machine.HasToken(id, a.Now().UnixMilli()) { // the error omits the content, which may be a secret
+		return fmt.Errorf("the cluster has %d tokens: write one that may be revoked, or its id, into %s", fsm.MaxTokens, path)
+	}
+	revoked, err := a.Write(ctx, revoke(id))
+	if err != nil {
+		return err
+	}
+	a.Audit.Info("token revoked to make room for an admin token", "id", id, "index", revoked.Index)
+	_, err = a.Write(ctx, createAdminToken(text))
+	return err
+}
+
+func (a Admin) show(pending, text string) error {
+	id, _, _ := fsm.ParseToken(text)
+	// Remove the request first. If it survived a crash, the node would create a second token.
+	if err := removeToken(a.path(tokenRequestFile)); err != nil {
+		return err
+	}
+	path := a.Dir.Path(adminTokenFile)
+	if err := errors.Join(os.Rename(pending, a.path(adminTokenFile)), disk.SyncDir(vfs.Default, filepath.Dir(pending))); err != nil {
+		return err
+	}
+	a.Audit.Info("admin token created", "id", id, "index", a.Dir.Machine.Applied())
+	if a.Show != nil {
+		a.Show(text, path)
+	} else {
+		a.Log.Info("an admin token was created", "file", path)
+	}
+	return nil
+}
+
+// readToken returns "" if the file is missing or incomplete.
+func readToken(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	text := strings.TrimSpace(string(data))
+	if _, _, ok := fsm.ParseToken(text); !ok {
+		return "", nil
+	}
+	return text, nil
+}
+
+// writeToken writes a file that only its owner can read. It bypasses Disk, which has no permissions.
+func writeToken(path, text string) error {
+	if err := removeToken(path); err != nil { // an existing file would keep its permissions
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(f, text)
+	return errors.Join(err, f.Sync(), f.Close(), disk.SyncDir(vfs.Default, filepath.Dir(path)))
+}
+
+func removeToken(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,33 @@
+package tokens
+
+import (
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// Another task has asked n2 just before it lost its setting.
+func TestTheRuleChangesOnlyWhileAllMembersAgree(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c, on := peerstest.Formed(t, fsm.Version, "n1", "n2", "n3"), peerstest.Node{RequiresTokens: true}
+		c.Set("n1", on)
+		c.Set("n2", on)
+		ended := c.Go(Rule{Required: true, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Apply: c.Apply}.Run)
+		time.Sleep(ruleTick * 9 / 10)
+		c.Peers.Ask(t.Context(), c.Servers()[1])
+		c.Set("n2", peerstest.Node{})
+		c.Set("n3", on)
+		for _, n2 := range []peerstest.Node{{}, {Down: true}, on} {
+			c.Set("n2", n2)
+			time.Sleep(2 * ruleTick)
+			if required := c.Machine.TokensRequired(); required != n2.RequiresTokens || ended() != required {
+				t.Fatalf("with %+v, tokens are required: %t; Run has ended: %t", n2, required, ended())
+			}
+		}
+	})
+}

@@ -1,0 +1,36 @@
+package delays
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/promtest"
+)
+
+// Each pause is counted, but only one per minute is logged.
+func TestPauses(t *testing.T) {
+	for _, c := range []struct {
+		late            time.Duration
+		counted, logged int
+	}{{400 * time.Millisecond, 0, 0}, {9500 * time.Millisecond, 9, 2}} {
+		check.Bubble(t, func(t *testing.T) {
+			var log strings.Builder
+			m := New(time.Second, hclog.New(&hclog.LoggerOptions{Output: &log}))
+			registry := prometheus.NewRegistry()
+			registry.MustRegister(m.Counts)
+			ctx, cancel := context.WithTimeout(t.Context(), 95*time.Second)
+			defer cancel()
+			m.run(ctx, func(d time.Duration) <-chan time.Time { return time.After(d + c.late) })
+			counted := int(promtest.Sums(t, registry, "kgs_delays_total")[cpu])
+			if counted != c.counted || strings.Count(log.String(), warnings[cpu]) != c.logged {
+				t.Errorf("timers %s late: counted %d, logged %s", c.late, counted, &log)
+			}
+		})
+	}
+}

@@ -1,0 +1,278 @@
+// Package failover starts one election as soon as the leader is gone. It remembers closed connections and the result
+// of its last probe, and only reads the log.
+//
+// A process that dies closes its connections and its port, so followers replace it immediately. A machine that
+// vanishes closes neither, and looks like one that has stalled. It counts as gone after one heartbeat timeout of
+// silence. Raft alone would take up to three, and wait for the slowest follower.
+//
+// A follower with either kind of evidence asks the other voters. It starts an election only if a majority of all voters
+// finds the leader gone, so a firewall between two nodes cannot depose a healthy leader. The voter with the longest
+// log goes first. The others follow in turn if it does not win.
+package failover
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+)
+
+// The waits grow with the round trip between the voters; see Detector.wait.
+const (
+	probeTimeout  = 200 * time.Millisecond // how long to look for evidence
+	askTimeout    = 2 * probeTimeout       // how long to wait for the other voters' probes
+	stragglerWait = 20 * time.Millisecond  // how long to wait for more answers once a majority agrees
+	turnDelay     = 100 * time.Millisecond // delay between two candidates
+)
+
+const (
+	probeRetry  = 5 * time.Millisecond
+	evidenceAge = 5 * time.Second // how long a closed connection counts as evidence
+	silentTries = 3               // heartbeat timeouts, after which raft's own timers have taken over
+)
+
+// Transport is raft's transport. Package raftnet documents the methods.
+type Transport interface {
+	Silence() time.Duration
+	ElectNow(context.Context) bool
+}
+
+// Config is what a Detector needs of its node.
+type Config struct {
+	Node        string        // its id
+	Heartbeat   time.Duration // raft's heartbeat timeout
+	Disconnects *Disconnects
+	Transport   Transport
+	RoundTrips  *pace.RoundTrips // may be nil
+	Router      *forward.Router
+	Peers       *peers.Poller
+	Client      *rpc.Client
+	Dial        func(addr string, timeout time.Duration) (net.Conn, error)
+	Raft        *raft.Raft
+	Writes      *health.TimedLog
+	Logs        raft.LogStore
+	Log         hclog.Logger
+
+	AppliedTerm      func() uint64 // of the last entry in the state
+	AvoidsLeadership func() bool   // whether another node should be elected if possible
+}
+
+// Detector finds out, together with the other voters, whether the leader is gone.
+type Detector struct {
+	cfg Config
+
+	mu   sync.Mutex
+	dial *portProbe              // in progress, or nil
+	said *clusterpb.GoneResponse // the last verdict that the leader is gone, with its term and time
+	term uint64
+	at   time.Time
+}
+
+// New returns the detector of a node.
+func New(cfg Config) *Detector { return &Detector{cfg: cfg} }
+
+// Run checks whether the leader is gone whenever it closes a connection or falls silent.
+func (d *Detector) Run(ctx context.Context) {
+	stood := uint64(0) // the last term handled: a dying leader closes several connections
+	for {
+		closed := false
+		select {
+		case <-d.cfg.Disconnects.wake:
+			closed = true
+		case <-time.After(d.nextLook()):
+		case <-ctx.Done():
+			return
+		}
+		leader, ok := d.leader()
+		if ok && leader.Term > stood && (closed && d.cfg.Disconnects.recently(leader.ID) || d.isSilent()) && d.campaign(ctx, leader) {
+			stood = leader.Term
+		}
+	}
+}
+
+// nextLook returns how soon the leader may have been silent for too long, or other voters may agree that it has.
+func (d *Detector) nextLook() time.Duration {
+	if left := d.cfg.Heartbeat - d.cfg.Transport.Silence(); left > 0 {
+		return left
+	}
+	if d.isSilent() {
+		return d.cfg.Heartbeat / 10
+	}
+	return d.cfg.Heartbeat
+}
+
+// leader returns the other node that leads the current term. Raft's own timer may already have made it forget that node.
+func (d *Detector) leader() (_ forward.Ref, ok bool) {
+	last := d.cfg.Router.Last()
+	return last, last.ID != "" && last.ID != d.cfg.Node && last.Term == d.cfg.Raft.CurrentTerm()
+}
+
+// wait returns a time limit for something that takes this many round trips between voters.
+func (d *Detector) wait(base time.Duration, roundTrips int) time.Duration {
+	voters, _ := d.cfg.Peers.Servers(peers.IsVoter) // none if the node is stopping
+	var longest time.Duration
+	for _, s := range voters {
+		longest = max(longest, d.cfg.RoundTrips.To(s.ID))
+	}
+	return base + time.Duration(roundTrips)*min(longest, d.cfg.Heartbeat/2)
+}
+
+func (d *Detector) isSilent() bool {
+	silence := d.cfg.Transport.Silence()
+	return d.cfg.Heartbeat <= silence && silence < silentTries*d.cfg.Heartbeat
+}
+
+// survivor is a voter other than the leader, with the result of its probe.
+type survivor struct {
+	id     string
+	answer *clusterpb.GoneResponse
+}
+
+// campaign waits for this node's turn and starts an election, if a majority finds the leader gone. It
+// reports whether it started one.
+func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
+	servers, err := d.cfg.Peers.Servers(peers.IsVoter)
+	if err != nil {
+		return false
+	}
+	if !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == d.cfg.Node }) {
+		return false
+	}
+	answers := make(chan survivor, len(servers))
+	asking, cancel := context.WithTimeout(ctx, d.wait(askTimeout, 6))
+	defer cancel()
+	waiting := 1
+	for _, s := range servers {
+		if id := string(s.ID); id != d.cfg.Node && id != leader.ID {
+			waiting++
+			go func() {
+				answer := &clusterpb.GoneResponse{}
+				if peers.Call(asking, d.cfg.Client, peers.Target(s), peers.MethodGone, &clusterpb.GoneRequest{Leader: leader.ID}, answer) != nil {
+					answer.Gone = false // unreachable, or an older version without this method
+				}
+				answers <- survivor{id, answer}
+			}()
+		}
+	}
+	found := d.probe(ctx, leader) // while the questions travel
+	if found == "" {
+		return false
+	}
+	answers <- survivor{d.cfg.Node, d.verdict(leader, true)}
+	agree := agreeing(answers, waiting, len(servers)/2+1, d.wait(stragglerWait, 1))
+	if len(agree) <= len(servers)/2 {
+		return false
+	}
+	turn, fit := d.turnAmong(agree)
+	if !fit || !d.awaitTurn(ctx, leader, turn) {
+		return false
+	}
+	if found == silent && d.cfg.Raft.CurrentTerm() == leader.Term && d.cfg.Transport.Silence() < d.cfg.Heartbeat {
+		return false // the leader is back
+	}
+	d.cfg.Log.Warn(string(found)+": starting an election", "leader", leader.ID, "term", leader.Term)
+	electing, cancel := context.WithTimeout(d.cfg.Router.Current().Context(), askTimeout) // raft's main loop may have other work
+	defer cancel()
+	return d.cfg.Transport.ElectNow(electing)
+}
+
+// awaitTurn gives the voters before this one time to win, and reports whether there is still no successor.
+func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) bool {
+	// A vote may need a new connection. Each side stores the term and the vote, with two syncs each.
+	delay := d.wait(turnDelay, 4) + min(8*d.cfg.Writes.Last(), 2*d.cfg.Heartbeat)
+	term, end := gone.Term, time.Now().Add(time.Duration(turn)*delay)
+	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
+		if now := d.cfg.Raft.CurrentTerm(); now != term { // another node is a candidate, but may fail
+			term, end = now, time.Now().Add(time.Duration(max(turn, 1))*delay)
+		}
+		if _, id := d.cfg.Raft.LeaderWithID(); id != "" && term != gone.Term {
+			return false
+		}
+		if !time.Now().Before(end) {
+			return true
+		}
+	}
+	return false
+}
+
+// agreeing collects up to waiting answers, and returns the voters that find the leader gone. Once they are
+// a majority, it still waits briefly for the rest: two nodes with different sets of answers might both go
+// first.
+func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Duration) (agree []survivor) {
+	var enough <-chan time.Time
+	for ; waiting > 0; waiting-- {
+		select {
+		case s := <-answers:
+			if s.answer.Gone {
+				agree = append(agree, s)
+			}
+		case <-enough:
+			return agree
+		}
+		if len(agree) == majority && enough == nil {
+			enough = time.After(stragglers)
+		}
+	}
+	return agree
+}
+
+// turnAmong returns how many voters go before this node, and whether this node is fit to lead.
+func (d *Detector) turnAmong(agree []survivor) (turn int, fit bool) {
+	agree = slices.DeleteFunc(agree, func(s survivor) bool { return !s.answer.Fit })
+	slices.SortFunc(agree, func(a, b survivor) int {
+		return cmp.Or(cmp.Compare(b.answer.LastTerm, a.answer.LastTerm), cmp.Compare(b.answer.LastLog, a.answer.LastLog), cmp.Compare(a.id, b.id))
+	})
+	turn = slices.IndexFunc(agree, func(s survivor) bool { return s.id == d.cfg.Node })
+	return turn, turn >= 0
+}
+
+// verdict returns this node's answer to a GoneRequest. Once the leader is gone, every caller gets the
+// same answer, although entries may still arrive in the log. Otherwise two voters could rank the
+// candidates differently and split the vote.
+func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneResponse {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if gone && d.term == leader.Term && time.Since(d.at) < evidenceAge {
+		return d.said
+	}
+	answer := &clusterpb.GoneResponse{Gone: gone, LastLog: d.cfg.Raft.LastIndex(), Fit: !d.cfg.AvoidsLeadership()}
+	var last raft.Log
+	if err := d.cfg.Logs.GetLog(answer.LastLog, &last); err == nil {
+		answer.LastTerm = last.Term
+	} else { // the log is empty after a snapshot
+		answer.LastTerm = d.cfg.AppliedTerm()
+	}
+	if gone {
+		d.said, d.term, d.at = answer, leader.Term, time.Now()
+	}
+	return answer
+}
+
+// Answer probes the leader for another voter.
+func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.GoneRequest) (*clusterpb.GoneResponse, error) {
+	leader, ok := d.leader()
+	gone := leader.ID == r.Leader && (ok && d.probe(ctx, leader) != "" || d.isReplacing(leader))
+	return d.verdict(leader, gone), nil
+}
+
+// isReplacing reports whether this node has found the leader gone, and the election has begun. Its verdict must
+// stand, or a voter that asks late would leave it out of the ranking and go first too.
+func (d *Detector) isReplacing(leader forward.Ref) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.term == leader.Term && time.Since(d.at) < evidenceAge && d.cfg.Raft.CurrentTerm() > leader.Term
+}

@@ -1,0 +1,109 @@
+// Package formation writes the first state of a new cluster, and records each node in the table of nodes.
+// Package life decides before that whether a node founds a cluster or joins one.
+package formation
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Founder is the leader's task that sets up a new cluster.
+type Founder struct {
+	ID        *identity.File
+	Keyspace  keyspace.Space // the first one
+	Machine   *fsm.Machine
+	Peers     *peers.Poller
+	Log       hclog.Logger
+	Apply     propose.ApplyFunc
+	IsElected func(term uint64) bool
+	Transfer  func(ctx context.Context) error // moves leadership to any other voter, before this node serves
+	Formed    func(ctx context.Context)       // called once the first state is applied
+}
+
+// formRetry is the pause after a failed attempt to set up a new cluster.
+const formRetry = 200 * time.Millisecond
+
+// Form sets up the cluster if it is new. It retries while this node leads in the term,
+// and returns false when it no longer does.
+func (f Founder) Form(ctx context.Context, term uint64) bool {
+	for said := ""; ; await.Sleep(ctx, formRetry) {
+		err := f.formOnce(ctx)
+		if err == nil {
+			return true
+		}
+		if ctx.Err() != nil || !f.IsElected(term) {
+			return false
+		}
+		if err.Error() != said {
+			said = err.Error()
+			f.Log.Warn("the new cluster is not set up yet", "reason", err)
+		}
+		// Without disk space on a majority, another leader would fail too. An unknown outcome
+		// becomes known on this node.
+		if errors.Is(err, failure.ErrDiskFull) || errors.Is(err, fsm.ErrOutcomeUnknown) {
+			continue
+		}
+		if f.Transfer(ctx) == nil {
+			return false
+		}
+	}
+}
+
+// formOnce gives a new cluster its id, secrets and first key space. It also lists the members
+// with their data directories. From then on, a member with an emptied data directory is refused.
+func (f Founder) formOnce(ctx context.Context) error {
+	if f.Machine.ClusterID() != "" {
+		return nil
+	}
+	id := f.ID.Name().Cluster
+	if id == "" {
+		id = identity.RandomID()
+	}
+	secrets := make([]byte, 64)
+	rand.Read(secrets)
+	first := &pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
+		ClusterId: id, ReceiptSecret: secrets[:32],
+		Keyspaces: []*pb.Keyspace{{
+			Name: fsm.DefaultKeyspace, PermutationKey: secrets[32:],
+			Alphabet: f.Keyspace.Alphabet, Length: uint32(f.Keyspace.Length),
+		}},
+	}}}
+	members, err := f.firstMembers(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Apply(ctx, first, members...); err != nil {
+		return err
+	}
+	f.Formed(ctx)
+	return nil
+}
+
+// firstMembers returns commands that list the members that answer. Others register themselves.
+func (f Founder) firstMembers(ctx context.Context) ([]*pb.Command, error) {
+	members, err := f.Peers.Poll(ctx, peers.All)
+	if err != nil {
+		return nil, failure.FromRaft(err)
+	}
+	var commands []*pb.Command
+	for _, m := range members {
+		if m.Status.GetDisk() != "" {
+			row := &pb.Node{Id: m.Status.Node, DiskId: m.Status.Disk, Http: m.Status.Http, Cluster: string(m.Address)}
+			commands = append(commands, putNode(row))
+		}
+	}
+	return commands, nil
+}

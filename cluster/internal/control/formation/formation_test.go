@@ -1,0 +1,134 @@
+package formation
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func newIdentity(t *testing.T) *identity.File {
+	t.Helper()
+	id, err := identity.Open(vfs.NewMem(), "data", "n1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+func newFounder(t *testing.T, c *peerstest.Cluster) Founder {
+	return Founder{
+		ID: newIdentity(t), Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 7},
+		Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply,
+		IsElected: func(uint64) bool { return true }, Formed: func(context.Context) {},
+	}
+}
+
+func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := peerstest.New(t, "n1", "n2", "n3")
+		c.Set("n3", peerstest.Node{Hangs: true})
+		f, formed := newFounder(t, c), 0
+		f.Formed = func(context.Context) { formed++ }
+		for term := range uint64(2) {
+			if !f.Form(t.Context(), term) || formed != 1 || c.Machine.Applied() != 1 || c.Machine.ClusterID() == "" {
+				t.Fatalf("cluster %q was formed %d times, in %d entries", c.Machine.ClusterID(), formed, c.Machine.Applied())
+			}
+		}
+		rows, err := c.Machine.Nodes()
+		if want := (&pb.Node{Id: "n2", DiskId: peerstest.Disk("n2"), Http: "http://n2", Cluster: "n2:1"}); err != nil || len(rows) != 2 || !proto.Equal(rows[1], want) {
+			t.Errorf("the nodes are %v, %v", rows, err)
+		}
+		if spaces, err := c.Machine.Keyspaces(); err != nil || len(spaces) != 1 || spaces[0].Length != 7 {
+			t.Errorf("the key spaces are %v, %v", spaces, err)
+		}
+	})
+}
+
+func TestAFounderThatFails(t *testing.T) {
+	for name, test := range map[string]struct {
+		err, transfer error // of the first attempt, and of a transfer
+		deposed       bool
+		formed, asks  bool // whether it forms the cluster, and whether it asks for a transfer
+	}{
+		"waits for disk space":        {err: failure.ErrDiskFull, formed: true},
+		"waits for the outcome":       {err: fsm.ErrOutcomeUnknown, formed: true},
+		"lets another node try":       {err: failure.ErrClock, asks: true},
+		"retries without successor":   {err: failure.ErrClock, transfer: failure.ErrRefused, asks: true, formed: true},
+		"gives up once it is deposed": {err: failure.ErrDiskFull, deposed: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				c := peerstest.New(t, "n1", "n2")
+				f, failed, asked := newFounder(t, c), false, false
+				f.IsElected = func(uint64) bool { return !test.deposed }
+				f.Transfer = func(context.Context) error { asked = true; return test.transfer }
+				f.Apply = func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
+					if !failed {
+						failed = true
+						return nil, test.err
+					}
+					return c.Apply(ctx, cmd, others...)
+				}
+				if formed := f.Form(t.Context(), 1); formed != test.formed || formed != (c.Machine.ClusterID() != "") || asked != test.asks {
+					t.Errorf("formed: %t, with the id %q; asked for a transfer: %t", formed, c.Machine.ClusterID(), asked)
+				}
+			})
+		})
+	}
+}
+
+// newRegistrar returns that of n1. It appends the reasons why the node must end to fatal.
+func newRegistrar(t *testing.T, c *peerstest.Cluster, fatal *[]error) Registrar {
+	done := func(context.Context) error { return nil }
+	return Registrar{
+		ID: newIdentity(t), HTTP: "http://n1", Address: "n1:1", Machine: c.Machine, AwaitFormed: done, CatchUp: done,
+		Write: func(ctx context.Context, cmd *pb.Command) (*pb.Result, error) { return c.Apply(ctx, cmd) },
+		Fail:  func(err error) { *fatal = append(*fatal, err) },
+	}
+}
+
+func TestANodeRegistersOnlyWhatHasChanged(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var fatal []error
+		c := peerstest.Formed(t, fsm.Version)
+		r, before := newRegistrar(t, c, &fatal), c.Machine.Applied()
+		r.NonVoter = true
+		r.Register(t.Context())
+		r.NonVoter = false // a forgotten flag does not make it a voter
+		r.Register(t.Context())
+		r.HTTP = "http://moved"
+		r.Register(t.Context())
+		row, err := c.Machine.Node("n1")
+		if want := (&pb.Node{Id: "n1", DiskId: r.ID.Name().Disk, Http: r.HTTP, Cluster: r.Address, NonVoter: true}); err != nil || !proto.Equal(row, want) {
+			t.Errorf("recorded: %v, %v", row, err)
+		}
+		if written := c.Machine.Applied() - before; written != 2 || r.ID.Name().Cluster != "c" || fatal != nil {
+			t.Errorf("%d entries, want 2; its cluster is %q; fatal: %v", written, r.ID.Name().Cluster, fatal)
+		}
+	})
+}
+
+func TestANodeThatIsRecordedWithAnotherDirectoryEnds(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var fatal []error
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		newRegistrar(t, peerstest.Formed(t, fsm.Version, "n1"), &fatal).Register(ctx)
+		if len(fatal) != 1 || !errors.Is(fatal[0], fsm.ErrNodeConflict) {
+			t.Errorf("fatal: %v", fatal)
+		}
+	})
+}

@@ -1,0 +1,83 @@
+package formation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Registrar is the task that records a node in the table of nodes.
+type Registrar struct {
+	ID            *identity.File
+	HTTP, Address string // as advertised
+	NonVoter      bool
+	Machine       *fsm.Machine
+	AwaitFormed   func(ctx context.Context) error
+	CatchUp       func(ctx context.Context) error // waits until the state has all that was acknowledged
+	Write         writes.WriteFunc
+	Fail          func(error) // ends the node
+}
+
+// registerRetry is the pause after a failed attempt to register.
+const registerRetry = 200 * time.Millisecond
+
+// Register records this node's data directory and addresses in the table of nodes. It first waits until this node
+// has the initial state of the cluster.
+func (r Registrar) Register(ctx context.Context) {
+	for ctx.Err() == nil && r.AwaitFormed(ctx) != nil {
+		await.Sleep(ctx, registerRetry)
+	}
+	for ctx.Err() == nil {
+		if err := r.registerOnce(ctx); err == nil {
+			return
+		} else if errors.Is(err, fsm.ErrNodeConflict) {
+			r.Fail(err)
+			return
+		}
+		await.Sleep(ctx, registerRetry)
+	}
+}
+
+func (r Registrar) registerOnce(ctx context.Context) error {
+	try, done := context.WithTimeout(ctx, peers.AskTimeout)
+	defer done()
+	if err := r.CatchUp(try); err != nil {
+		return err
+	}
+	if err := r.ID.Adopt(r.Machine.ClusterID()); err != nil {
+		if errors.Is(err, identity.ErrOtherCluster) {
+			err = fmt.Errorf("%w; if kgs cluster recover --copy was interrupted, repeat it", err)
+		}
+		r.Fail(err)
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	defer cancel()
+	old, err := r.Machine.Node(r.ID.Name().Node)
+	if err != nil {
+		return err
+	}
+	row := &pb.Node{
+		Id: r.ID.Name().Node, DiskId: r.ID.Name().Disk, Http: r.HTTP,
+		Cluster: r.Address, NonVoter: old.GetNonVoter() || r.NonVoter,
+	}
+	if proto.Equal(old, row) {
+		return nil
+	}
+	_, err = r.Write(ctx, putNode(row))
+	return err
+}
+
+func putNode(row *pb.Node) *pb.Command {
+	return &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}}
+}

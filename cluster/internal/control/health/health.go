@@ -1,0 +1,233 @@
+// Package health defines when a node is healthy (P13). Readiness, the cluster's status, metrics, removals, promotions
+// and transfers all use its checks. Other nodes get the result with this node's status; see peers.Member.
+//
+// A healthy node has no fault of its own, such as a full disk or a wrong clock. And it makes progress: a follower
+// applies what is committed and can call the leader, and a leader commits.
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// readyLag is how many log entries a ready node may be behind.
+const readyLag = 10_000
+
+// Check is one thing a node needs in order to serve.
+type Check struct {
+	Name   string
+	OK     bool
+	Detail string // what is missing
+	Remark string // a warning that does not affect OK, or ""
+
+	Starting   bool // not OK because this node still waits to catch up with its cluster after its start
+	Leaderless bool // not OK for longer than an election takes: it is no use waiting for a leader
+}
+
+// Dir is the data directory. Package datadir documents the methods.
+type Dir interface {
+	Fault() error
+	Stall() error
+}
+
+// Freshness is how current this node is. Package reads documents the methods.
+type Freshness interface {
+	Age() (age time.Duration, leading bool)
+	Silence() time.Duration
+}
+
+// Progress is whether this node has caught up. Package reads documents the methods.
+type Progress interface {
+	CaughtUp() bool
+	EverCaughtUp() bool
+}
+
+// Raft is the position of raft's log.
+type Raft interface {
+	LastIndex() uint64
+	CommitIndex() uint64
+	AppliedIndex() uint64
+}
+
+// Network is what Links finds out.
+type Network interface {
+	Broken() map[string]error
+	Uncallable() bool
+	LeftOut() bool
+}
+
+// Monitor judges one node. It is safe for concurrent use.
+type Monitor struct {
+	Node      string        // its id
+	Heartbeat time.Duration // raft's heartbeat timeout
+
+	Dir      Dir
+	Applies  interface{ Stall() error } // see TimedFSM
+	Writes   *TimedLog
+	Raft     Raft
+	Links    Network
+	Disk     *disk.Guard
+	Machine  *fsm.Machine
+	Clock    *clocks.Clock
+	Reads    Freshness
+	Progress Progress
+
+	Leader   func() string // its id, or ""
+	Outside  func() string // why the node has not joined, or ""
+	Disputed func() string // why its cluster may be a mistake, or ""
+	Stopping func() bool
+
+	waiting  atomic.Pointer[waitingCommit]
+	stranded atomic.Bool // see watchStart
+	leftOut  int         // for how many seconds; only Run uses it
+}
+
+// Ready lists what the node needs in order to serve, and what is missing.
+func (m *Monitor) Ready() []Check {
+	problem, wrongClock, leader := m.Problem(), m.Clock.Fault(), m.Leader()
+	age, leading := m.Reads.Age()
+	checks := []Check{
+		{Name: "node", OK: problem == "", Detail: problem},
+		m.checkDisk(),
+		{Name: "clock", OK: wrongClock == "", Detail: wrongClock, Remark: m.Clock.Remark(m.Machine)},
+		m.checkJoined(),
+		{Name: "leader", OK: leader != "", Detail: "no leader is known", Leaderless: leader == "" && m.Reads.Silence() >= patience(m.Heartbeat)},
+		m.checkCaughtUp(age),
+	}
+	switch {
+	case leader == m.Node:
+		checks = append(checks, Check{Name: "leading", OK: leading, Detail: "elected, but its state is not complete yet"}, m.checkCommits())
+	case leader != "" && !leading:
+		checks = append(checks, m.checkContact(leader))
+	}
+	return checks
+}
+
+// Leaderless reports whether a check says that it is no use waiting for a leader.
+func (m *Monitor) Leaderless() bool {
+	if leader := m.Leader(); leader != "" {
+		return m.Links.Broken()[leader] != nil
+	}
+	return m.Reads.Silence() >= patience(m.Heartbeat)
+}
+
+// Lag returns how many committed entries are not applied.
+func (m *Monitor) Lag() int64 { return int64(m.Raft.CommitIndex()) - int64(m.Raft.AppliedIndex()) }
+
+func (m *Monitor) checkDisk() Check {
+	if full, _ := m.Disk.Fullness(); full != "" {
+		return Check{Name: "disk", Detail: "full on " + full}
+	}
+	slow := m.Writes.slowerThan(m.Heartbeat * 2 / 3) // a vote takes two writes, and must arrive before the election ends
+	return Check{Name: "disk", OK: slow == "", Detail: slow}
+}
+
+func (m *Monitor) checkCommits() Check {
+	stall := m.CommitStall()
+	return Check{
+		Name: "commits", OK: stall < patience(m.Heartbeat),
+		Detail: fmt.Sprintf("it has committed nothing for %s; check the followers' disks, and whether large packets reach them", stall.Round(time.Second)),
+	}
+}
+
+func (m *Monitor) checkContact(leader string) Check {
+	if err := m.Links.Broken()[leader]; err != nil {
+		return Check{Name: "leader-contact", Leaderless: true, Detail: fmt.Sprintf("it cannot call the leader; check the firewall: %v", err)}
+	}
+	silence := m.Reads.Silence()
+	return Check{Name: "leader-contact", OK: silence < patience(m.Heartbeat), Detail: fmt.Sprintf("nothing heard for %s", silence.Round(time.Millisecond))}
+}
+
+func (m *Monitor) checkJoined() Check {
+	c := Check{Name: "cluster", OK: m.Machine.ClusterID() != "", Detail: "not formed, or not joined yet"}
+	if reason := m.Outside(); reason != "" {
+		c.Detail = "not joined yet: " + reason
+	}
+	if reason := m.Disputed(); reason != "" {
+		c.OK, c.Detail, c.Starting = false, reason, true
+	}
+	return c
+}
+
+// checkCaughtUp checks that the node has applied everything acknowledged before its start, and lags little now.
+func (m *Monitor) checkCaughtUp(age time.Duration) Check {
+	lag := m.Lag()
+	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !m.Progress.EverCaughtUp()}
+	if c.Starting && m.stranded.Load() {
+		c.Starting, c.Remark = false, strandedRemark
+	}
+	if err := m.Applies.Stall(); err != nil {
+		c.OK, c.Detail = false, err.Error()
+	}
+	if c.OK && !m.Progress.CaughtUp() {
+		c.OK, c.Detail = false, "still catching up after its start"
+	}
+	if c.OK && age >= patience(m.Heartbeat) {
+		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old, because log entries arrive or are applied late; check its network and disk", age.Round(time.Millisecond))
+	}
+	return c
+}
+
+// Problem says why the node cannot continue, or why its log hangs; "" if neither is so.
+func (m *Monitor) Problem() string {
+	if err := cmp.Or(m.Dir.Fault(), m.Dir.Stall(), m.Writes.stall(m.Heartbeat*5/2)); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+// verdict returns the first fault of the node itself among the checks, and why it makes no progress. An election alone
+// makes no node unhealthy: if it takes too long, the state gets old.
+func verdict(checks []Check) (fault, stall string) {
+	election := ""
+	for _, c := range checks {
+		switch {
+		case c.OK:
+		case c.Name == "node" || c.Name == "clock":
+			fault = cmp.Or(fault, c.Detail)
+		case c.Name == "disk":
+			fault = cmp.Or(fault, "disk "+c.Detail)
+		case c.Name == "leader" || c.Name == "leading":
+			election = c.Detail
+		case c.Leaderless: // this explains the others
+			stall = c.Detail
+		default:
+			stall = cmp.Or(stall, election, c.Detail)
+		}
+	}
+	return fault, stall
+}
+
+// Report adds to the node's status why other nodes should not count on it.
+func (m *Monitor) Report(s *clusterpb.StatusResponse) {
+	s.Fault, s.Stall = verdict(m.Ready())
+	if err := m.Applies.Stall(); err != nil && s.Fault == "" {
+		s.Fault = err.Error()
+	}
+	if s.Stopping = m.Stopping(); s.Stopping && s.Fault == "" {
+		s.Fault = "it is being stopped"
+	}
+	s.DiskFull, _ = m.Disk.Fullness()
+	s.WriteMs, s.CannotCall = new(m.Writes.recently().Milliseconds()), slices.Sorted(maps.Keys(m.Links.Broken()))
+}
+
+// AvoidsLeadership reports whether another node should be elected if possible. A node that is not fit
+// to lead leaves the election to others for a while.
+func (m *Monitor) AvoidsLeadership() bool {
+	if m.checkDisk().OK && !m.Stopping() && m.Dir.Stall() == nil && m.Applies.Stall() == nil && m.Clock.Wrong() == 0 {
+		return false
+	}
+	return m.Reads.Silence() < patience(m.Heartbeat)
+}
+
+// patience is how long a healthy node may go without progress. It outlasts an election.
+func patience(heartbeat time.Duration) time.Duration { return 3*heartbeat + time.Second }

@@ -1,0 +1,99 @@
+package health
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// facts are what a monitor reads. The zero value, with a leader, is a sound follower.
+type facts struct {
+	leader                          string
+	fault, stall, applies           error
+	age, silence                    time.Duration
+	broken                          map[string]error
+	lag                             int64
+	leading, behind, full, stopping bool
+}
+
+func (f facts) Fault() error               { return f.fault }
+func (f facts) Stall() error               { return f.stall }
+func (f facts) Age() (time.Duration, bool) { return f.age, f.leading }
+func (f facts) Silence() time.Duration     { return f.silence }
+func (f facts) CaughtUp() bool             { return !f.behind }
+func (f facts) EverCaughtUp() bool         { return true }
+
+func (f facts) LastIndex() uint64        { return uint64(f.lag) }
+func (f facts) CommitIndex() uint64      { return uint64(f.lag) }
+func (f facts) AppliedIndex() uint64     { return 0 }
+func (f facts) Broken() map[string]error { return f.broken }
+func (f facts) Uncallable() bool         { return false }
+func (f facts) LeftOut() bool            { return false }
+
+func TestVerdicts(t *testing.T) {
+	const long = 4 * time.Second // three heartbeats and a second
+	for name, c := range map[string]struct {
+		facts
+		missing string // the checks that fail
+		avoids  bool
+		report  string
+	}{
+		"a sound follower":      {facts: facts{leader: "n2", age: long - 1, silence: long - 1, lag: readyLag - 1}},
+		"a sound leader":        {facts: facts{leader: "n1", leading: true}},
+		"just elected":          {facts: facts{leader: "n1"}, missing: "leading"},
+		"no leader":             {missing: "leader"},
+		"a silent leader":       {facts: facts{leader: "n2", silence: long}, missing: "leader-contact"},
+		"a closed port":         {facts: facts{leader: "n2", broken: map[string]error{"n2": errors.New("timeout")}}, missing: "leader-contact"},
+		"an old state":          {facts: facts{leader: "n2", age: long}, missing: "caught-up"},
+		"many entries to apply": {facts: facts{leader: "n2", lag: readyLag}, missing: "caught-up"},
+		"fallen behind":         {facts: facts{leader: "n2", behind: true}, missing: "caught-up"},
+		"failed":                {facts{leader: "n2", fault: errors.New("broken")}, "node", false, "broken"},
+		"a log that hangs":      {facts{leader: "n2", stall: errors.New("hangs")}, "node", true, "hangs"},
+		"a state that hangs":    {facts{leader: "n1", leading: true, applies: errors.New("hangs")}, "caught-up", true, "hangs"},
+		"a full disk":           {facts{leader: "n2", full: true}, "disk", true, "disk full on "},
+		"stopping":              {facts{leader: "n2", stopping: true}, "", true, "it is being stopped"},
+		"nobody else can lead":  {facts{silence: long, full: true}, "disk leader", false, "disk full on "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				guard, spend := parttest.NewDisk(t)
+				if c.full {
+					spend()
+				}
+				m := Monitor{
+					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Applies: facts{stall: c.applies}, Reads: c.facts, Progress: c.facts,
+					Disk: guard, Machine: parttest.NewLog(t).Machine, Clock: clocks.New("n1", time.Now),
+					Leader: func() string { return c.leader }, Raft: c.facts, Links: c.facts, Writes: &TimedLog{},
+					Disputed: func() string { return "" }, Outside: func() string { return "" }, Stopping: func() bool { return c.stopping },
+				}
+				var missing []string
+				for _, check := range m.Ready() {
+					if !check.OK {
+						missing = append(missing, check.Name)
+					}
+				}
+				if got := strings.Join(missing, " "); got != c.missing {
+					t.Errorf("missing: %q, want %q", got, c.missing)
+				}
+				if got := m.AvoidsLeadership(); got != c.avoids {
+					t.Errorf("avoids leadership: %v", got)
+				}
+				s := &clusterpb.StatusResponse{}
+				m.Report(s)
+				elects := c.missing == "leader" || c.missing == "leading"
+				if healthy := s.Fault+s.Stall == ""; healthy != (c.missing == "" && !c.stopping || elects) {
+					t.Errorf("it lacks %q, and reports %v", c.missing, s)
+				}
+				if !strings.HasPrefix(s.Fault, c.report) || (s.Fault == "") != (c.report == "") || s.Stopping != c.stopping || (s.DiskFull != "") != c.full {
+					t.Errorf("it reports %v", s)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,146 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+)
+
+const (
+	callOften   = time.Second     // the leader, and voters that have not answered
+	callRarely  = 3 * time.Second // the other voters
+	brokenAfter = 3               // calls in a row without an answer; a pause of this process costs only one
+)
+
+// Links finds out which voters this node can call. Raft only shows that the leader can call the others. But requests
+// need the opposite direction, and the next election needs the links between followers.
+type Links struct {
+	Self      raft.ServerID
+	Heartbeat time.Duration // raft's heartbeat timeout
+	Peers     *peers.Poller
+	Client    *rpc.Client
+	Router    *forward.Router
+	Transport *raftnet.Transport
+
+	mu    sync.Mutex
+	links map[raft.ServerID]*link
+}
+
+// link is the result of the last call to a voter.
+type link struct {
+	peers.Member
+	missed  int       // calls in a row
+	since   time.Time // when the first of those began
+	term    uint64    // the last one in which the voter led
+	calling bool
+}
+
+// Run calls the voters until ctx ends.
+func (l *Links) Run(ctx context.Context) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for ctx.Err() == nil {
+		leader := l.Router.Current()
+		voters, _ := l.Peers.Servers(peers.IsVoter) // none if the node is stopping
+		votes := slices.ContainsFunc(voters, func(s raft.Server) bool { return s.ID == l.Self })
+		l.mu.Lock()
+		known := l.links
+		l.links = map[raft.ServerID]*link{}
+		for _, s := range voters {
+			needed := leader.ID == "" || leader.ID == string(s.ID)
+			if s.ID == l.Self || !votes && !needed {
+				continue
+			}
+			to := known[s.ID]
+			if to == nil || to.Server != s {
+				to = &link{Member: peers.Member{Server: s}}
+			}
+			if leader.ID == string(s.ID) && to.term != leader.Term { // it may have been down until just now
+				to.term, to.missed = leader.Term, 0
+			}
+			l.links[s.ID] = to
+			if !to.calling && (needed || !follows(to.Member, leader) || time.Since(to.Asked) >= callRarely) {
+				to.calling = true
+				calls.Go(func() { l.call(ctx, s, to, leader) })
+			}
+		}
+		l.mu.Unlock()
+		await.Sleep(leader.Context(), callOften)
+	}
+}
+
+// follows reports whether the member was a healthy follower of the leader.
+func follows(m peers.Member, leader forward.Ref) bool {
+	return m.Status != nil && m.Problem() == nil && leader.ID != "" && m.Status.Leader == leader.ID && string(m.ID) != leader.ID
+}
+
+func (l *Links) call(ctx context.Context, s raft.Server, to *link, leader forward.Ref) {
+	m := l.Peers.Ask(ctx, s)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	to.Member, to.calling = m, false
+	if m.Err != nil {
+		if to.missed++; to.missed == 1 {
+			to.since = m.Asked
+		}
+		return
+	}
+	to.missed = 0
+	l.Transport.RoundTrips.Observe(s.ID, m.Answered.Sub(m.Asked))
+	if follows(m, leader) && leader.ID != string(l.Self) {
+		l.Transport.Connect(s)
+	}
+}
+
+// Broken returns why this node cannot call a voter, by id.
+func (l *Links) Broken() map[string]error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	broken, leader := map[string]error{}, l.Router.Current()
+	for id, to := range l.links {
+		if string(id) == leader.ID && to.term != leader.Term {
+			continue // it has just been elected, and Run is about to reset its count
+		}
+		// On a busy link, these calls time out behind others that succeed.
+		if limit := patience(l.Heartbeat); to.missed >= brokenAfter && time.Since(to.since) >= limit && !l.Client.HeardWithin(peers.Target(to.Server), limit) {
+			broken[string(id)] = to.Err
+		}
+	}
+	return broken
+}
+
+// Uncallable reports whether a majority of the voters says that it cannot call this one.
+func (l *Links) Uncallable() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	count := 0
+	for _, to := range l.links {
+		if slices.Contains(to.Status.GetCannotCall(), string(l.Self)) {
+			count++
+		}
+	}
+	return count > (len(l.links)+1)/2
+}
+
+// LeftOut reports whether the cluster may be working without this node: a voter has a leader, or refuses it.
+func (l *Links) LeftOut() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, to := range l.links {
+		if to.Status.GetLeader() != "" || errors.As(to.Err, new(*mux.RefusedError)) || mux.IsTLSMismatch(to.Err) {
+			return true
+		}
+	}
+	return false
+}

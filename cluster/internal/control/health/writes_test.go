@@ -1,0 +1,48 @@
+package health
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+type sleepyLog struct {
+	raft.LogStore
+	took time.Duration
+}
+
+func (l sleepyLog) StoreLogs([]*raft.Log) error {
+	time.Sleep(l.took)
+	return nil
+}
+
+func TestWhichDisksAreTooSlow(t *testing.T) {
+	for name, c := range map[string]struct {
+		ms   []time.Duration
+		slow bool
+	}{
+		"busy":               {slices.Repeat([]time.Duration{400}, 20), false},
+		"one stall":          {[]time.Duration{1, 3000}, false},
+		"slow":               {[]time.Duration{700, 700, 700}, true},
+		"quick now and then": {[]time.Duration{1500, 20, 900, 100}, true},
+		"recovered":          {append([]time.Duration{2000, 2000}, make([]time.Duration, recentWrites)...), false},
+	} {
+		check.Bubble(t, func(t *testing.T) {
+			var l TimedLog
+			for _, ms := range c.ms {
+				l.LogStore = sleepyLog{took: ms * time.Millisecond}
+				l.StoreLogs(nil)
+			}
+			if got := l.slowerThan(600 * time.Millisecond); (got != "") != c.slow {
+				t.Errorf("%s: %q", name, got)
+			}
+			if time.Sleep(slowCounts + 1); l.slowerThan(0) != "" {
+				t.Errorf("%s: still slow, although nobody writes", name)
+			}
+		})
+	}
+}

@@ -1,0 +1,120 @@
+package lifecycle
+
+import (
+	"maps"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// Card returns what this node says about itself.
+func (l *Life) Card() identity.Card { return l.card(l.Node.Facts()) }
+
+func (l *Life) card(f Facts) identity.Card {
+	c, at := l.File.Card(), l.Roster.MemberAt(l.File.Name())
+	if l.File.Verdict() != nil { // nobody may yield to it
+		return identity.Card{ClusterID: c.ClusterID, NodeID: c.NodeID, DiskID: c.DiskID, Process: l.process, Damaged: true}
+	}
+	c.MemberAt, c.MemberTerm, c.Changed = at.Index, at.Term, l.Roster.Changed()
+	c.Process, c.Stored, c.Committed, c.Serves = l.process, f.Stored, f.Committed, f.HasLeader && f.CaughtUp
+	c.Lineage.Untried = c.Lineage.Untried || c.Lineage.Count > 0 && !c.Serves // so that older builds with a leader go on
+	c.Address, c.Moved = l.Address, l.addresses.detoursFor(f.Members)
+	return c
+}
+
+// Judge returns why this node refuses the peer of a meeting, or nil.
+func (l *Life) Judge(m identity.Meeting) *identity.Refusal {
+	row, err := l.Roster.Row(m.Peer.NodeID)
+	if l.File.Verdict() != nil {
+		err = errEnded // what it knows may be of a past that never was
+	}
+	if err != nil {
+		return &identity.Refusal{Reason: identity.Unjudged, Text: err.Error()}
+	}
+	f := l.Node.Facts()
+	return identity.Judge(l.card(f), identity.Knowledge{
+		Row: row, Mark: l.File.Mark(m.Peer), Address: l.knownAddresses(f)[m.Peer.NodeID],
+		Alone: f.Alone, Current: f.Current, Leads: f.Leads, Upgraded: f.Upgraded,
+	}, m)
+}
+
+// knownAddresses returns the addresses of the members, and of the nodes that a recovery has left behind.
+func (l *Life) knownAddresses(f Facts) map[string]string {
+	known := map[string]string{}
+	maps.Copy(known, l.File.Lost())
+	maps.Copy(known, f.Members)
+	return known
+}
+
+// Met draws the conclusions from a handshake, however it has ended. If raft is to use the connection, Met waits
+// until the node is admitted. An error closes the connection.
+func (l *Life) Met(m identity.Meeting) error {
+	f := l.Node.Facts()
+	self := l.card(f)
+	if verdict := identity.Concede(self, f.Members, m); verdict != nil {
+		if verdict.Winner != nil && l.isDrill(f, *verdict.Winner) {
+			return nil
+		}
+		l.File.Condemn(verdict, m.Peer)
+		l.Nudge()
+		return nil // one side has refused already
+	}
+	if self.Damaged || m.Peer.Damaged {
+		return nil
+	}
+	l.noteRival(f, m)
+	if l.isExpected(self, m) {
+		defer l.Nudge()
+		return l.File.Expected(m.Peer)
+	}
+	if self.HasLog() && m.Peer.ClusterID == self.ClusterID && m.Peer.Process != l.process {
+		l.learn(self, f, m)
+	}
+	if !m.Raft || !m.Agreed() {
+		return nil
+	}
+	if !self.HasLog() && m.Peer.ClusterID != "" {
+		defer l.Nudge()
+		if err := l.File.Follow(m.Peer); err != nil {
+			return err
+		}
+	}
+	if m.Found() {
+		l.followers.Store(m.Wanted, func(index uint64) { l.File.Holds(&m.Peer, index) })
+	}
+	return l.awaitAdmission(nil)
+}
+
+// learn notes what a node of this cluster has shown. What a caller says is only a reason to greet it.
+func (l *Life) learn(self identity.Card, f Facts, m identity.Meeting) {
+	peer, known := m.Peer, l.knownAddresses(f)
+	switch {
+	case peer.NodeID == l.id:
+		if m.Found() && peer.DiskID == self.DiskID && l.File.Drill(peer) {
+			l.Log.Warn("the original of this recovered node still runs; the two clusters ignore each other", "address", m.Dialed)
+		}
+	case peer.Process == 0: // an older build shows too little
+	case peer.HasLog() && peer.Lineage.Branch != self.Lineage.Branch:
+	case m.Found() && m.Agreed() && f.Members[peer.NodeID] != "":
+		l.addresses.hear(peer, known)
+		if l.File.Witness(peer, m.Dialed) {
+			_ = l.File.Sync() // the loop repeats it, and reports an error
+		}
+	case known[peer.NodeID] != "":
+		moved, called := l.addresses.hear(peer, known), m.Dialed == ""
+		if called && m.Agreed() && f.Members[peer.NodeID] != "" && !l.File.Knows(peer) {
+			l.greetNow()
+		}
+		if moved || called && peer.HasLog() && !peer.Lineage.Same(self.Lineage) {
+			l.Hurry()
+		}
+	}
+}
+
+// Follower returns the function that records which committed index a member has acknowledged. Get it before the
+// request, because the member may be replaced in the meantime.
+func (l *Life) Follower(id string) (holds func(index uint64)) {
+	if holds, ok := l.followers.Load(id); ok {
+		return holds.(func(uint64))
+	}
+	return func(uint64) {}
+}

@@ -1,0 +1,193 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// A node that has lost its disk looks like a new one, and starts with the settings that it has always had. So the
+// first initial node, by id, forms a cluster only if all others are new and have the same list, and if no
+// existing cluster has called it for one heartbeat timeout. The others wait for the first leader. If the cluster
+// exists, an initial node joins it. All members refuse it until an admin has removed its old disk.
+
+func (l *Life) askAsNew(ctx context.Context, id, addr string) answer {
+	a := l.greet(id, addr)
+	if a.err == nil {
+		a.status, a.failed = l.Node.Status(ctx, mux.At(id, addr))
+	}
+	return a
+}
+
+// stepNew forms the cluster, or finds that it exists. It returns an error if the settings rule out both.
+func (l *Life) stepNew() error {
+	var missing, mistake error
+	for _, id := range slices.Sorted(maps.Keys(l.Initial)) {
+		addr := l.Initial[id]
+		c := l.contacts[mux.At(id, addr)]
+		switch {
+		case id == l.id:
+		case c == nil || !c.answered():
+			missing = errNoAnswer
+		case c.meeting.Ours != nil && c.meeting.Ours.Reason == identity.WrongNode:
+			mistake = fmt.Errorf("%s is the address of node %q, but of %q in the initial cluster: correct one of them", addr, c.meeting.Peer.NodeID, id)
+		case c.err != nil || c.failed != nil:
+			missing = fmt.Errorf("%s at %s: %w", id, addr, errors.Join(c.err, c.failed))
+			l.noteOutside(c)
+		case c.status.Applied > 0 && c.status.ClusterId != "" && c.status.InitialCluster == l.InitialList:
+			l.enter(Joining)
+			return l.File.Adopt(c.status.ClusterId)
+		case c.status.Applied > 0:
+			mistake = fmt.Errorf("%s at %s already belongs to cluster %s, but this data directory is empty: no second cluster is formed; remove this node from that cluster, then start it with --join",
+				id, addr, c.status.ClusterId)
+		case c.status.HasState || c.status.ClusterId != "" && c.status.ClusterId != l.File.Name().Cluster:
+			missing = fmt.Errorf("%s at %s belongs to cluster %s, which has no leader yet", id, addr, c.status.ClusterId)
+		case c.status.InitialCluster != l.InitialList:
+			mistake = fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list", id, c.status.InitialCluster, l.InitialList)
+		}
+	}
+	switch founder := slices.Min(slices.Collect(maps.Keys(l.Initial))); {
+	case mistake != nil && founder == l.id:
+		return mistake
+	case mistake != nil || missing != nil && l.Outside() != "": // an admin may still add this node
+		l.report(hclog.Warn, "waiting to be added to a cluster", errors.Join(mistake, missing))
+	case missing == errNoAnswer:
+	case founder != l.id:
+		l.report(hclog.Info, "waiting for the first node to form the cluster", fmt.Errorf("that is %s", founder))
+	case missing != nil:
+		l.report(hclog.Info, "waiting for all nodes of the initial cluster", missing)
+	case !time.Now().Before(l.listens):
+		return l.formCluster()
+	}
+	return nil
+}
+
+var errNoAnswer = errors.New("no answer yet")
+
+func (l *Life) formCluster() error {
+	defer l.Nudge()
+	err := l.File.Found()
+	if errors.Is(err, identity.ErrExpected) {
+		return nil
+	}
+	if err == nil {
+		err = l.Node.Found()
+	}
+	if err != nil {
+		return fmt.Errorf("bootstrap: %w", err)
+	}
+	return nil
+}
+
+// isExpected reports whether a cluster has called this empty initial node as a member with another disk. A caller
+// that the list has at another address belongs to a cluster that this host has left.
+func (l *Life) isExpected(self identity.Card, m identity.Meeting) bool {
+	listed, known := l.Initial[m.Peer.NodeID]
+	return !self.HasLog() && len(l.Initial) > 0 && m.Dialed == "" && m.Wanted == l.id && m.Peer.Address != "" &&
+		m.Theirs != nil && m.Theirs.Reason == identity.Occupied && (!known || listed == m.Peer.Address)
+}
+
+// entrances returns the addresses of the nodes that can add this one to the cluster.
+func (l *Life) entrances() []string { return Entrances(l.File, l.Initial, l.Join) }
+
+// Entrances returns the addresses of the other nodes that the settings name or the file remembers.
+func Entrances(file *identity.File, initial map[string]string, join []string) []string {
+	addrs := slices.AppendSeq(slices.Clone(join), maps.Values(file.Addresses()))
+	for id, addr := range initial {
+		if id != file.Name().Node {
+			addrs = append(addrs, addr)
+		}
+	}
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
+}
+
+// askToJoin asks one member at a time, because two addresses may lead to different clusters.
+func (l *Life) askToJoin(ctx context.Context, _, addr string) answer {
+	a := l.greet("", addr)
+	if isFailedHandshake(a.err) {
+		a.err = fmt.Errorf("%w; check that this is a member's cluster port (--cluster-addr), not its HTTP port", a.err)
+	}
+	if a.err == nil && !isInCluster(a.meeting.Peer) {
+		a.err = fmt.Errorf("%s at %s is in no cluster either", a.meeting.Peer.NodeID, addr)
+	}
+	if a.err != nil {
+		return a
+	}
+	select {
+	case l.asking <- struct{}{}:
+		defer func() { <-l.asking }()
+	case <-ctx.Done():
+		return a
+	}
+	if l.joined.Load() || l.Node.Facts().Stored > 0 {
+		return a
+	}
+	cluster, err := l.Node.Join(ctx, mux.At(a.meeting.Peer.NodeID, addr), false)
+	if a.failed = err; err == nil {
+		a.failed = l.File.Adopt(cluster)
+	}
+	if a.failed == nil {
+		l.joined.Store(true)
+		l.Log.Info("joined", "cluster", cluster, "through", addr)
+	}
+	return a
+}
+
+// isInCluster reports whether a peer has been part of a cluster. The first release shows only its cluster's id.
+func isInCluster(peer identity.Card) bool {
+	return peer.HasLog() || peer.Process == 0 && peer.ClusterID != ""
+}
+
+// isFailedHandshake reports whether something has accepted a greeting, but has not answered like a node.
+func isFailedHandshake(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return false
+	}
+	return err != nil && !errors.As(err, new(*mux.RefusedError))
+}
+
+// stepJoining returns an error if the cluster will never add this node.
+func (l *Life) stepJoining() error {
+	level, why := hclog.Info, error(nil)
+	for _, addr := range l.entrances() {
+		switch c := l.contacts[mux.At("", addr)]; {
+		case c == nil || !c.answered():
+		case errors.Is(c.failed, ErrUnwelcome):
+			return fmt.Errorf("%s: %w", addr, c.failed)
+		case l.noteOutside(c):
+			level, why = hclog.Warn, c.err
+		case c.failed != nil:
+			level, why = hclog.Warn, c.failed
+			l.outside.Store(new(why.Error()))
+		case why == nil:
+			why = c.err
+		}
+	}
+	if cluster := l.File.Name().Cluster; why != nil && level == hclog.Info && cluster != "" {
+		level, why = hclog.Warn, fmt.Errorf("%w; this node waits for cluster %s; to form a new cluster instead, stop all nodes, and only then empty their data directories", why, cluster)
+	}
+	if why != nil {
+		l.report(level, "not joined yet", why)
+	}
+	return nil
+}
+
+// noteOutside records a contact's refusal for clients, and reports whether there is one.
+func (l *Life) noteOutside(c *contact) bool {
+	refusal := c.meeting.Theirs
+	if refusal == nil || refusal.Reason == identity.Itself {
+		return false
+	}
+	l.outside.Store(&refusal.Text)
+	return true
+}

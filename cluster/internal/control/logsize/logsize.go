@@ -1,0 +1,106 @@
+// Package logsize decides how many entries stay in raft's log after a snapshot.
+//
+// Raft counts its log in entries, but an entry holds one command or a thousand. So the limit follows their size:
+// many small ones, so that a follower that was away for minutes still catches up from the log, or few large ones,
+// so that the log stays small.
+package logsize
+
+import (
+	"context"
+	"sort"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+)
+
+// FirstLimit is the number of entries to retain until their size is known.
+const FirstLimit = 8192
+
+const (
+	minKeptEntries  = 512
+	maxKeptEntries  = 65_536
+	logSizeInterval = 2 * time.Second
+)
+
+// Tune adapts raft's limits to the size of recent entries. applied returns the totals of this process.
+func Tune(ctx context.Context, r *raft.Raft, applied func() (entries, bytes uint64), log hclog.Logger) {
+	growth := logGrowth{{}}
+	for range pace.Ticks(ctx, logSizeInterval) {
+		if !growth.add(applied()) {
+			continue
+		}
+		kept := growth.keptEntries()
+		config := r.ReloadableConfig()
+		if config.TrailingLogs == kept {
+			continue
+		}
+		config.TrailingLogs, config.SnapshotThreshold = kept, kept
+		if err := r.ReloadConfig(config); err != nil {
+			log.Warn("the log's limits stay as they are", "error", err)
+		}
+	}
+}
+
+// SnapshotIfDue takes a snapshot if one is already due at the start. Raft checks only after
+// SnapshotInterval, so the log of a node that restarts more often would grow without bound.
+func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, snapshot func() error) {
+	taken, err := store.Newest()
+	if err != nil {
+		return // raft will say so
+	}
+	last := r.LastIndex()
+	if last < taken.Index+r.ReloadableConfig().SnapshotThreshold {
+		return
+	}
+	for ctx.Err() == nil {
+		if r.AppliedIndex() >= last && snapshot() == nil {
+			return
+		}
+		await.Sleep(ctx, logSizeInterval/10)
+	}
+}
+
+// logGrowth holds samples of how much this process has applied, oldest first. The size of the newest entries
+// alone would not do: a few small ones after an import or a restore would keep gigabytes in the log.
+type logGrowth []logTotal
+
+type logTotal struct{ entries, bytes uint64 }
+
+// add adds a sample, and reports false if it has no new entries.
+func (g *logGrowth) add(entries, bytes uint64) bool {
+	if entries == (*g)[len(*g)-1].entries {
+		return false
+	}
+	*g = append(*g, logTotal{entries, bytes})
+	*g = g.covering(maxKeptEntries)
+	return true
+}
+
+// covering returns the fewest samples that cover the last count entries, or all samples.
+func (g logGrowth) covering(count uint64) logGrowth {
+	last := g[len(g)-1].entries
+	within := sort.Search(len(g), func(i int) bool { return last-g[i].entries < count })
+	return g[max(within-1, 0):]
+}
+
+// size estimates the size of the last count entries.
+func (g logGrowth) size(count uint64) uint64 {
+	first, last := g.covering(count)[0], g[len(g)-1]
+	return count * (last.bytes - first.bytes) / (last.entries - first.entries)
+}
+
+// keptEntries returns how many entries to retain. It returns a power of two, so that the limit rarely
+// changes.
+func (g logGrowth) keptEntries() uint64 {
+	kept := uint64(minKeptEntries)
+	for kept < maxKeptEntries && g.size(2*kept) <= raftnet.MinRetained {
+		kept *= 2
+	}
+	return kept
+}

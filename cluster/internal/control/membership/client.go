@@ -1,0 +1,159 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Client asks the leader for changes on behalf of an admin or of a joining node. It runs on any member.
+type Client struct {
+	Local      *Manager
+	Router     *forward.Router
+	CatchUp    func(ctx context.Context) error
+	Write      writes.WriteFunc
+	CheckToken func(ctx context.Context) error // changes of members carry no token to the leader
+}
+
+// Add adds a node for an admin, and readmits it if it is barred.
+func (c *Client) Add(ctx context.Context, r *clusterpb.JoinRequest) error {
+	if err := validateJoin(r); err != nil {
+		return err
+	}
+	if err := c.CatchUp(ctx); err != nil {
+		return err
+	}
+	barred, err := c.Local.needsReadmission(ctx, r)
+	if barred {
+		err = c.Readmit(ctx, r.Id)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = c.Join(ctx, mux.Identity{}, r)
+	return err
+}
+
+// Readmit lifts the ban on an id.
+func (c *Client) Readmit(ctx context.Context, id string) error {
+	_, err := c.Write(ctx, readmission(id))
+	return err
+}
+
+// Remove removes a node for an admin.
+func (c *Client) Remove(ctx context.Context, id string, force bool) error {
+	return c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, tried bool) error {
+		err := to.Change(ctx, peers.MethodRemove, &clusterpb.RemoveRequest{Id: id, Force: force}, &clusterpb.RemoveResponse{})
+		if tried && errors.Is(err, failure.ErrUnknownNode) {
+			return c.confirmRemoval(ctx, id, err)
+		}
+		return err
+	})
+}
+
+// Transfer has the leader transfer leadership to a node, or to any voter if to is "".
+func (c *Client) Transfer(ctx context.Context, to string) error {
+	asked := "" // the leader that may already have transferred leadership, but whose answer was lost
+	return c.changeAtLeader(ctx, func(ctx context.Context, at forward.Ref, _ bool) error {
+		if to == "" && asked != "" && asked != at.ID {
+			return nil // it has: if asked again, the new leader would transfer it further
+		}
+		err := at.Change(ctx, peers.MethodTransfer, &clusterpb.TransferRequest{To: to}, &clusterpb.TransferResponse{})
+		if asked == at.ID && errors.Is(err, failure.ErrRefused) {
+			return fsm.ErrOutcomeUnknown // the earlier attempt may be the reason for the refusal
+		}
+		if failure.MaybeDone(err) {
+			asked = at.ID
+		}
+		return err
+	})
+}
+
+// confirmRemoval returns nil if an earlier attempt has removed the node, and notFound if it never
+// existed. A node that cannot catch up does not know which.
+func (c *Client) confirmRemoval(ctx context.Context, id string, notFound error) error {
+	if c.CatchUp(ctx) != nil {
+		return fsm.ErrOutcomeUnknown
+	}
+	switch row, err := c.Local.cfg.Machine.Node(id); {
+	case err != nil:
+		return fsm.ErrOutcomeUnknown
+	case row == nil:
+		return notFound
+	}
+	return nil // it may have joined again since
+}
+
+// changeAtLeader attempts a change at the leader, and retries it. tried tells attempt that an
+// earlier attempt may have succeeded.
+func (c *Client) changeAtLeader(ctx context.Context, attempt func(ctx context.Context, to forward.Ref, tried bool) error) error {
+	if err := c.CheckToken(ctx); err != nil {
+		return err
+	}
+	tried := false
+	return c.Router.Retry(ctx, func(ctx context.Context, to forward.Ref) error {
+		err := attempt(ctx, to, tried)
+		if tried && errors.Is(err, failure.ErrBusy) {
+			return fsm.ErrOutcomeUnknown // possibly busy with the earlier attempt
+		}
+		tried = tried || failure.MaybeDone(err)
+		return err
+	})
+}
+
+// Join forwards a join to the leader, because the joining node may ask any member.
+func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequest) (*clusterpb.JoinResponse, error) {
+	if err := validateJoin(r); err != nil {
+		return nil, err
+	}
+	if r.Listens && r.Id == c.Router.Current().ID { // the leader cannot tell whether others reach its new address
+		if err := c.Local.probeJoiner(ctx, r); err != nil {
+			return nil, err
+		}
+	}
+	floors := r.Floors
+	r.Floors = nil // the leader need not raise them too
+	response := &clusterpb.JoinResponse{}
+	err := c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, _ bool) error {
+		return to.Change(ctx, peers.MethodJoin, r, response)
+	})
+	if err != nil {
+		return response, err
+	}
+	return response, c.raiseFloors(ctx, r.Id, floors)
+}
+
+// raiseFloors burns the keys that a joining node has issued apart from this cluster.
+func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor) error {
+	for _, floor := range floors {
+		_, err := c.Write(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}}})
+		switch what := []any{"node", id, "keyspace", floor.Keyspace, "floor", floor.Position}; {
+		case err == nil:
+			c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", what...)
+		case errors.Is(err, fsm.ErrKeyspaceNotFound), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
+			c.Local.cfg.Log.Warn("keys of the other side of a recovery cannot be burned, and may be issued again", append(what, "reason", err)...)
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+func validateJoin(r *clusterpb.JoinRequest) error {
+	if !peers.ValidID(r.Id) {
+		return fmt.Errorf("%w: node id %q: use 1 to 63 letters, digits, dots, dashes or underscores", failure.ErrRefused, r.Id)
+	}
+	if err := peers.CheckAddr(r.Cluster); err != nil {
+		return fmt.Errorf("%w: cluster address %q: %v", failure.ErrRefused, r.Cluster, err)
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package membership
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Join records the node, then adds it as a non-voter. Promote makes it a voter once it
+// has caught up. A new voter that lags or is unreachable could cost the majority.
+func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
+	if _, err := m.cfg.Leading(); err != nil {
+		return err
+	}
+	if r.Listens {
+		if err := m.vacate(ctx, r); err != nil {
+			return err
+		}
+	}
+	at, err := m.checkAddress(r)
+	if err != nil {
+		return err
+	}
+	moves := at != "" && at != r.Cluster && r.Replaces == ""
+	if r.Disk == "" || moves || r.Listens { // the request may be from an admin, but only the node itself knows its disk
+		if row, err := m.cfg.Machine.Node(r.Id); err == nil && at == r.Cluster { // a repeated join
+			r.Http = cmp.Or(r.Http, row.GetHttp())
+		}
+		if err := m.probeJoiner(ctx, r); err != nil {
+			return err
+		}
+	}
+	if err := m.checkVersion(r); err != nil {
+		return err
+	}
+	if r.Replaces != "" {
+		if err := m.checkReplaced(ctx, r, at); err != nil {
+			return err
+		}
+		if err := m.remove(ctx, removal{id: r.Id, disk: r.Replaces}); err != nil {
+			return err
+		}
+	}
+	return m.changeAlone(ctx, func() (func(uint64) error, error) {
+		at, err := m.checkAddress(r)
+		if err != nil {
+			return nil, err
+		}
+		old, err := m.cfg.Machine.Node(r.Id)
+		if err != nil {
+			return nil, err
+		}
+		if old.GetBarred() && m.cfg.Machine.TokensRequired() {
+			return nil, identity.Bar(r.Id)
+		}
+		if r.NonVoter && m.isVoter(r.Id) {
+			return nil, fmt.Errorf("%w: %s is a voter; to make it a non-voter, remove it, then start it with an empty data directory and --non-voter", failure.ErrRefused, r.Id)
+		}
+		row := &pb.Node{Id: r.Id, DiskId: r.Disk, Http: r.Http, Cluster: r.Cluster, NonVoter: r.NonVoter}
+		if at != "" { // keep what the admin did not specify
+			row.Http, row.NonVoter = cmp.Or(row.Http, old.GetHttp()), row.NonVoter || old.GetNonVoter()
+		}
+		return func(term uint64) error {
+			if old.GetBarred() { // when tokens were still required
+				if _, err := m.cfg.Apply(m.ctx, readmission(r.Id)); err != nil {
+					return err
+				}
+			}
+			return m.add(term, row, at == row.Cluster)
+		}, nil
+	})
+}
+
+// add records the node. Unless it already is a member at this address, it also adds it to raft.
+func (m *Manager) add(term uint64, row *pb.Node, known bool) error {
+	result, err := m.cfg.Apply(m.ctx, &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}})
+	if err != nil || known {
+		return err
+	}
+	m.cfg.Audit.Info("node joins", "node", row.Id, "address", row.Cluster, "disk", row.DiskId, "index", result.Index)
+	return m.reconfigure(term, func() raft.IndexFuture {
+		return m.cfg.Raft.AddNonvoter(raft.ServerID(row.Id), raft.ServerAddress(row.Cluster), 0, changeTimeout)
+	})
+}
+
+func (m *Manager) isVoter(id string) bool {
+	servers, _ := m.cfg.Peers.Servers(peers.IsVoter)
+	return slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
+}
+
+// checkVersion refuses a node that does not know the commands in use.
+func (m *Manager) checkVersion(r *clusterpb.JoinRequest) error {
+	if knows, used := peers.Commands(r), m.cfg.Machine.Version(); knows < used {
+		return fmt.Errorf("%w: the cluster uses commands of version %d, %s knows version %d; upgrade %s first", failure.ErrUpgrade, used, r.Id, knows, r.Id)
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+// Package membership decides who is a member of the cluster and who may vote. On the leader, it changes raft's
+// configuration, and the table of nodes through the log.
+//
+// A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed only
+// if a healthy majority remains.
+//
+// The leader checks and makes one change of the members at a time: two removals that each leave a healthy
+// majority may together leave none. It makes the change only in the term in which it was checked, because
+// another leader may have made changes in between. (Raft could compare the index of the last configuration,
+// but GetConfiguration does not return it.)
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/ctxlock"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// Raft is the part of raft that changes the configuration.
+type Raft interface {
+	AddNonvoter(id raft.ServerID, addr raft.ServerAddress, prevIndex uint64, timeout time.Duration) raft.IndexFuture
+	AddVoter(id raft.ServerID, addr raft.ServerAddress, prevIndex uint64, timeout time.Duration) raft.IndexFuture
+	RemoveServer(id raft.ServerID, prevIndex uint64, timeout time.Duration) raft.IndexFuture
+	CommitIndex() uint64
+}
+
+// Config is what a Manager needs of its node.
+type Config struct {
+	Self, Address string // id and advertised cluster address
+	Raft          Raft
+	Futures       *await.Futures
+	Machine       *fsm.Machine
+	Peers         *peers.Poller
+	Client        *rpc.Client
+	Log, Audit    hclog.Logger
+
+	Leading     func() (term uint64, err error)
+	Apply       propose.ApplyFunc
+	Transfer    func(ctx context.Context) error // moves leadership to any other voter
+	CheckDisk   func() error                    // returns an error if raft's log has no space for a change
+	OwnStatus   func() *clusterpb.StatusResponse
+	IsElsewhere func(id, addr string) bool // whether the member is known to have left this address
+	Greet       func(target string, timeout time.Duration) (identity.Meeting, error)
+}
+
+// Manager changes the members.
+type Manager struct {
+	cfg         Config
+	ctx         context.Context // ends when the node closes
+	changing    ctxlock.Mutex
+	deadRemoved atomic.Uint64
+}
+
+// New returns the Manager of a node. ctx ends when the node closes.
+func New(ctx context.Context, cfg Config) *Manager {
+	return &Manager{cfg: cfg, ctx: ctx, changing: ctxlock.New()}
+}
+
+// changeAlone makes the change that check returns; nil means none. Once begun, the change continues even
+// if ctx ends, and no other one begins until raft has answered. Raft would not accept it anyway.
+func (m *Manager) changeAlone(ctx context.Context, check func() (change func(term uint64) error, err error)) error {
+	if m.changing.Lock(ctx) != nil {
+		return fmt.Errorf("%w: another change of the members is under way", failure.ErrBusy)
+	}
+	var change func(uint64) error
+	term, err := m.cfg.Leading()
+	if err == nil { // if the change could not be written, this node would end
+		err = m.cfg.CheckDisk()
+	}
+	if err == nil {
+		change, err = check()
+	}
+	if ctx.Err() != nil { // a member may not have answered because it was asked too late
+		err = fmt.Errorf("%w: the members could not be checked in time", failure.ErrBusy)
+	}
+	if err != nil || change == nil {
+		m.changing.Unlock()
+		return err
+	}
+	done := make(chan error, 1)
+	go func() {
+		err := change(term)
+		m.changing.Unlock()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return fsm.ErrOutcomeUnknown
+	}
+}
+
+// reconfigure changes raft's configuration. It returns once a majority has committed the change, or when this
+// node no longer leads.
+func (m *Manager) reconfigure(term uint64, ask func() raft.IndexFuture) error {
+	if now, err := m.cfg.Leading(); err != nil || now != term {
+		return failure.ErrNotLeader
+	}
+	var change raft.IndexFuture
+	err := m.cfg.Futures.AwaitUntil(m.ctx, func() raft.Future { change = ask(); return change })
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, context.Canceled) || change != nil && change.Index() != 0 {
+		return fsm.ErrOutcomeUnknown // it is in the log, or raft may still append it
+	}
+	refused := failure.FromRaft(err)
+	switch {
+	case errors.Is(err, raft.ErrRaftShutdown):
+		return failure.ErrStopped
+	case errors.Is(refused, fsm.ErrOutcomeUnknown): // raft considers the change invalid
+		return fmt.Errorf("%w: %v", failure.ErrRefused, err)
+	}
+	return refused
+}
+
+// changeTimeout limits the wait for space in raft's queue.
+const changeTimeout = 5 * time.Second

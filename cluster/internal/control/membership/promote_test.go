@@ -1,0 +1,93 @@
+package membership
+
+import (
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+)
+
+func TestOnlyAFitNodeBecomesAVoter(t *testing.T) {
+	for name, test := range map[string]struct {
+		node    peerstest.Node
+		written uint64 // entries after the first check
+	}{
+		"silent":                 {node: peerstest.Node{Down: true}},
+		"faulty":                 {node: peerstest.Node{Fault: "disk full"}},
+		"another directory":      {node: peerstest.Node{Disk: "emptied"}},
+		"lacks its own addition": {node: peerstest.Node{Lag: 1}},
+		"far behind":             {node: peerstest.Node{Lag: promoteLag + 1}, written: 2 * promoteLag},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLeader(t, "n1", func(t *testing.T, l *leader) {
+				l.join(joining("n2"))
+				l.Set("n2", test.node)
+				l.Go(l.m.Promote)
+				time.Sleep(promoteTick * 3 / 2)
+				if test.written > 0 {
+					l.Advance(test.written)
+				}
+				time.Sleep(10 * promoteTick)
+				l.want("n1 (n2)")
+				l.Set("n2", peerstest.Node{})
+				time.Sleep(10 * promoteTick)
+				l.want("n1 n2")
+			})
+		})
+	}
+}
+
+func TestANodeThatAsksNotToVoteIsNotPromoted(t *testing.T) {
+	withLeader(t, "n1", func(t *testing.T, l *leader) {
+		r := joining("n2")
+		r.NonVoter = true
+		l.join(r)
+		l.join(joining("n2")) // an admin repeats the join, and does not mention it
+		l.join(joining("n3"))
+		l.Go(l.m.Promote)
+		time.Sleep(10 * promoteTick)
+		l.want("n1 (n2) n3")
+	})
+}
+
+func TestANodeMustPassItsChecksInARow(t *testing.T) {
+	withLeader(t, "n1", func(t *testing.T, l *leader) {
+		l.join(joining("n2"))
+		l.Go(l.m.Promote)
+		time.Sleep(promoteTick / 2)
+		for check := 1; check <= 4*promoteChecks; check++ {
+			l.Set("n2", peerstest.Node{Down: check%promoteChecks == 0})
+			time.Sleep(promoteTick)
+		}
+		l.want("n1 (n2)")
+	})
+}
+
+// While the leader waits for one node, it applies more entries than the other may lag.
+func TestAHangingNodeDoesNotKeepAnotherFromVoting(t *testing.T) {
+	withLeader(t, "n1", func(t *testing.T, l *leader) {
+		l.join(joining("n2"))
+		l.join(joining("n3"))
+		l.Set("n2", peerstest.Node{Hangs: true})
+		l.Go(l.m.Promote)
+		for range 100 {
+			time.Sleep(peers.DialTimeout / 7)
+			l.Advance(promoteLag / 4)
+		}
+		l.want("n1 (n2) n3")
+	})
+}
+
+func TestANodeThatWasRemovedAfterItsChecksIsNotPromoted(t *testing.T) {
+	withLeader(t, "n1", func(t *testing.T, l *leader) {
+		l.join(joining("n2"))
+		l.Go(l.m.Promote)
+		l.commit = 2 * promoteChecks * promoteTick // the promotion waits for the removal
+		if err := l.m.Remove(t.Context(), "n2", false); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * l.commit)
+		l.want("n1")
+	})
+}

@@ -1,0 +1,174 @@
+package membership
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// removal specifies a node to remove, and the conditions.
+type removal struct {
+	id    string
+	admin bool   // an admin asks for it
+	force bool   // even if no healthy majority is left
+	disk  string // if set, do nothing unless the node has this data directory
+	dead  bool   // only if the node does not answer, and at least deadVoters voters remain
+}
+
+// Remove removes a node for an admin. With force, it does so even if no healthy majority remains.
+func (m *Manager) Remove(ctx context.Context, id string, force bool) error {
+	return m.remove(ctx, removal{id: id, admin: true, force: force})
+}
+
+// remove removes a node if a healthy majority remains, or if forced. To remove the leader, it
+// first transfers leadership and returns ErrNotLeader, so that the caller retries at the new
+// leader.
+func (m *Manager) remove(ctx context.Context, r removal) error {
+	itself := false
+	err := m.changeAlone(ctx, func() (func(uint64) error, error) {
+		row, err := m.cfg.Machine.Node(r.id)
+		if err != nil || r.disk != "" && (row == nil || row.Removed || row.DiskId != r.disk) {
+			return nil, err
+		}
+		member, err := m.checkRemoval(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		if member == nil && (row == nil || row.Removed) && !(r.admin && m.barsRemoved() && row != nil && !row.Barred) {
+			return nil, fmt.Errorf("%w: %s", failure.ErrUnknownNode, r.id)
+		}
+		if itself = r.id == m.cfg.Self; itself {
+			return nil, nil
+		}
+		return func(term uint64) error { return m.removeMember(term, r, member) }, nil
+	})
+	if err != nil || !itself {
+		return err
+	}
+	if err := m.cfg.Transfer(ctx); err != nil {
+		return err
+	}
+	return failure.ErrNotLeader
+}
+
+// checkRemoval returns the member, nil if there is none, and an error if its removal would harm
+// the cluster.
+func (m *Manager) checkRemoval(ctx context.Context, r removal) (member *raft.Server, err error) {
+	servers, err := m.cfg.Peers.Servers(peers.All)
+	if err != nil {
+		return nil, err
+	}
+	var left []raft.Server // voters
+	for _, s := range servers {
+		if s.ID == raft.ServerID(r.id) {
+			member = &s
+		} else if s.Suffrage == raft.Voter {
+			left = append(left, s)
+		}
+	}
+	if member == nil {
+		return nil, nil
+	}
+	if r.dead {
+		if err := m.checkDead(ctx, *member, len(left)); err != nil {
+			return nil, err
+		}
+	}
+	return member, m.checkMajority(ctx, r, left)
+}
+
+// removeMember removes the member, if there is one, and then its row. If it fails in between, the
+// next removal completes it.
+func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) error {
+	if member != nil {
+		m.askToLeave(m.ctx, *member)
+		err := m.reconfigure(term, func() raft.IndexFuture { return m.cfg.Raft.RemoveServer(member.ID, 0, changeTimeout) })
+		if err != nil {
+			return err
+		}
+	}
+	_, err := m.cfg.Apply(m.ctx, &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: r.id, Barred: r.admin && m.barsRemoved()}}})
+	switch {
+	case err == nil, errors.Is(err, fsm.ErrNodeNotFound): // it never registered
+		m.cfg.Log.Info("node removed", "node", r.id, "force", r.force)
+		return nil
+	case member != nil:
+		return fmt.Errorf("%w: %s is no longer a member, but this is not recorded yet: %v", fsm.ErrOutcomeUnknown, r.id, err)
+	}
+	return err
+}
+
+// checkMajority returns an error if no voter, or no majority of healthy voters, would remain
+// after a removal.
+func (m *Manager) checkMajority(ctx context.Context, r removal, left []raft.Server) error {
+	if len(left) == 0 {
+		return fmt.Errorf("%w: %s is the last voter", failure.ErrRefused, r.id)
+	}
+	if r.force {
+		return nil
+	}
+	members := make([]peers.Member, len(left))
+	var asked sync.WaitGroup
+	for i, s := range left {
+		asked.Go(func() { members[i] = m.awaitLevel(ctx, s) })
+	}
+	asked.Wait()
+	var sick []string
+	for i, problem := range peers.Problems(members, m.cfg.Self) {
+		if problem != nil {
+			sick = append(sick, fmt.Sprintf("%s: %v", left[i].ID, problem))
+		}
+	}
+	if len(left)-len(sick) < len(left)/2+1 {
+		return fmt.Errorf("%w: %d voters would remain, %d of them unhealthy (%s): without %s there is no healthy majority, and writes would wait; repair or remove the unhealthy nodes first, or use force",
+			failure.ErrRefused, len(left), len(sick), strings.Join(sick, "; "), r.id)
+	}
+	return nil
+}
+
+// A healthy voter has stored all committed entries within storeWithin. It is asked every storeTick.
+const (
+	storeWithin = time.Second
+	storeTick   = 100 * time.Millisecond
+)
+
+// awaitLevel asks a voter for its status, and gives it a moment to catch up. It does not wait for the voter to notice
+// that it lags: the very next write may need it.
+func (m *Manager) awaitLevel(ctx context.Context, s raft.Server) peers.Member {
+	committed := m.cfg.Raft.CommitIndex()
+	for start := time.Now(); ; await.Sleep(ctx, storeTick) {
+		member := m.cfg.Peers.Ask(ctx, s)
+		if member.Err == nil && member.Unreplicated == nil && member.Status.LastLog < committed {
+			member.Unreplicated = fmt.Errorf("its log is at index %d of %d", member.Status.LastLog, committed)
+		}
+		if member.Problem() == nil || member.Fault() != nil || ctx.Err() != nil || time.Since(start) >= storeWithin {
+			return member
+		}
+	}
+}
+
+// leaveTimeout is how long a member may take to drain its requests.
+const leaveTimeout = 3 * time.Second
+
+// askToLeave asks a member to drain its requests, which could not finish after its removal. The removal
+// proceeds even if the member does not answer.
+func (m *Manager) askToLeave(ctx context.Context, member raft.Server) {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	err := peers.Call(ctx, m.cfg.Client, peers.Target(member), peers.MethodLeave, &clusterpb.RemoveRequest{Id: string(member.ID)}, &clusterpb.RemoveResponse{})
+	if err != nil {
+		m.cfg.Log.Info("a member is removed without having ended its requests", "node", member.ID, "reason", err)
+	}
+}

@@ -1,0 +1,218 @@
+// Package transfer moves leadership to another voter without losing a key.
+//
+// The leader chooses a successor, pauses, returns its buffered keys through the log, and then has raft transfer.
+// If it still leads afterwards, it serves again. A leader that is too sick for that resigns, and returns its keys
+// through its successor. That cannot be the only way: a node that stops may have no successor, or no time to wait for it.
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+var (
+	// ErrOnlyVoter: no other node can lead.
+	ErrOnlyVoter = fmt.Errorf("%w: there is no other voter", failure.ErrRefused)
+	// ErrInProgress: the leader is paused already.
+	ErrInProgress = fmt.Errorf("%w: another transfer, or a restore, is in progress", failure.ErrRefused)
+
+	errTooSlow = errors.New("the disk is too slow")
+	errGivenUp = errors.New("the caller has given up")
+)
+
+// Config is what a Mover needs of its node.
+type Config struct {
+	Node      string // its id
+	Term      *leadership.Leadership
+	Keys      *issuer.Issuer
+	Router    *forward.Router
+	Peers     *peers.Poller
+	Raft      *raft.Raft
+	Futures   *await.Futures
+	Transport *raftnet.Transport
+	Disk      *disk.Guard
+	Health    *health.Monitor
+	Log       hclog.Logger
+	Spawn     func(task func(context.Context)) // runs a task until the node closes
+}
+
+// Mover moves leadership from this node to another one. It is safe for concurrent use.
+type Mover struct {
+	cfg             Config
+	failedTransfers sync.Map                                // by raft.ServerID, the time at which a transfer to it last failed
+	hurry           atomic.Pointer[context.CancelCauseFunc] // ends the wait of a transfer for its keys
+}
+
+// New returns the mover of a node.
+func New(cfg Config) *Mover { return &Mover{cfg: cfg} }
+
+// To transfers leadership to the voter with this id, or to a suitable one if to is "". If
+// this node still leads afterwards, it serves again, even if ctx has ended.
+func (m *Mover) To(ctx context.Context, to string) error {
+	term, err := m.cfg.Term.Leading()
+	if err != nil {
+		return err
+	}
+	if ctx.Err() != nil {
+		return failure.ErrNotLeader // nothing was begun
+	}
+	if to == m.cfg.Node {
+		return nil
+	}
+	successor, err := m.successor(ctx, to, planned)
+	if err != nil {
+		return err
+	}
+	return m.move(ctx, term, successor)
+}
+
+// move pauses the leader of the term, and transfers leadership.
+func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) error {
+	if !m.cfg.Term.Pause() {
+		return ErrInProgress
+	}
+	if !m.cfg.Term.ServesIn(term) { // a later term may have begun, and nobody would end its pause
+		m.cfg.Term.Unpause()
+		return failure.ErrNotLeader
+	}
+	var begun await.Claim // taken when raft's transfer begins, or by a caller who gives up before that
+	done := make(chan error, 1)
+	m.cfg.Spawn(func(ctx context.Context) { done <- m.transfer(ctx, term, successor, &begun) })
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(time.Until(await.Deadline(ctx))): // not ctx itself, which also ends with this leadership
+		if begun.Take() && !m.cfg.Term.HasResigned(term) {
+			return fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned in time", failure.ErrRefused, m.cfg.Node)
+		}
+		return fsm.ErrOutcomeUnknown
+	}
+}
+
+// transfer returns the buffered keys and transfers leadership, unless the caller has given up by then.
+// Even if raft reports a failure, it may have told the other node to start an election. Only an entry
+// that this node commits afterwards in the same term shows that it still leads.
+func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
+	slow, err := m.returnKeys(ctx, term)
+	if !m.cfg.Term.IsElected(term) || m.cfg.Term.HasResigned(term) {
+		return failure.ErrNotLeader
+	}
+	if _, spent := m.cfg.Disk.Fullness(); spent {
+		err = nil // the log of such a leader accepts no keys, and another node must lead
+	}
+	if err == nil && !begun.Take() {
+		err = errGivenUp
+	}
+	if err != nil {
+		m.cfg.Keys.Resume(term)
+		return err
+	}
+	if slow {
+		return m.resignFor(ctx, term, to)
+	}
+	if err = m.transferInRaft(ctx, to); err == nil {
+		m.cfg.Term.AwaitEnd(term)
+		return nil
+	}
+	m.cfg.Keys.Resume(term)
+	if m.cfg.Term.AwaitCommit(ctx) != nil || !m.cfg.Term.IsElected(term) {
+		return fsm.ErrOutcomeUnknown
+	}
+	return fmt.Errorf("%w: leadership stays with %s: %v", failure.ErrRefused, m.cfg.Node, err)
+}
+
+// returnKeys returns the buffered keys of the term, unless the disk is so slow that the node should resign instead. From
+// then on, the node issues no keys until Resume or a new term.
+func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
+	waiting, hurry := context.WithCancelCause(ctx)
+	defer hurry(nil)
+	m.hurry.Store(&hurry)
+	defer m.hurry.CompareAndSwap(&hurry, nil)
+	err := m.cfg.Keys.Settle(waiting, term) // first, so that the release does not queue behind slow writes
+	if m.othersAreFaster(ctx) {
+		return true, nil
+	}
+	if err == nil && waiting.Err() == nil {
+		err = m.cfg.Keys.Release(waiting, term, false)
+	}
+	switch {
+	case context.Cause(waiting) == errTooSlow: // if the release is being written, the followers have it already
+		return true, nil
+	case err != nil:
+		return false, fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned: %v", failure.ErrRefused, m.cfg.Node, err)
+	}
+	return m.othersAreFaster(ctx), nil // an idle leader only finds out now
+}
+
+// transferInRaft returns when raft's transfer has ended, or with ctx.
+func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
+	ctx, cancel := context.WithTimeout(ctx, leadership.StuckAfter)
+	defer cancel()
+	defer m.cfg.Transport.StayAwake()()
+	failed := m.cfg.Term.ExpectTransfer()
+	err := m.cfg.Futures.AwaitUntil(ctx, func() raft.Future { return m.cfg.Raft.LeadershipTransferToServer(to.ID, to.Address) })
+	if err == nil {
+		return nil
+	}
+	failed()
+	m.failedTransfers.Store(to.ID, time.Now())
+	m.cfg.Log.Warn("the leadership transfer failed", "to", to.ID, "reason", err)
+	if ctx.Err() != nil {
+		return errors.New("the transfer did not end")
+	}
+	return err
+}
+
+// OnClose returns the buffered keys and transfers leadership. It does each even if the other
+// fails. Afterwards, the node does not serve.
+func (m *Mover) OnClose(ctx context.Context) error {
+	var term uint64
+	for {
+		var err error
+		if term, err = m.cfg.Term.Leading(); err != nil {
+			return err
+		}
+		if m.cfg.Term.Pause() {
+			break
+		}
+		if ctx.Err() != nil {
+			return ErrInProgress
+		}
+		await.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
+	}
+	to, chosen := m.successor(ctx, "", leaving)
+	if err := m.cfg.Keys.Release(ctx, term, true); err != nil {
+		m.cfg.Log.Warn("buffered keys are lost", "reason", err)
+	}
+	if chosen != nil {
+		return chosen
+	}
+	return m.transferInRaft(ctx, to)
+}
+
+// BeforeServing transfers leadership from a node that was elected but cannot serve, and so has no keys.
+func (m *Mover) BeforeServing(ctx context.Context) error {
+	to, err := m.successor(ctx, "", sick)
+	if err != nil {
+		return err
+	}
+	return m.transferInRaft(ctx, to)
+}

@@ -1,0 +1,78 @@
+package upgrade
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// withUpgrader runs a test in a bubble, on a cluster of three that uses version 2.
+func withUpgrader(t *testing.T, test func(*testing.T, *peerstest.Cluster, *Upgrader)) {
+	check.Bubble(t, func(t *testing.T) {
+		c := peerstest.Formed(t, 2, "n1", "n2", "n3")
+		test(t, c, New(Config{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply}))
+	})
+}
+
+func TestTheVersionFollowsTheOldestMember(t *testing.T) {
+	withUpgrader(t, func(t *testing.T, c *peerstest.Cluster, u *Upgrader) {
+		c.Reconfigure("n3", raft.Server{ID: "n3", Address: "n3:1", Suffrage: raft.Nonvoter}) // it applies commands too
+		c.Set("n3", peerstest.Node{Commands: 2})
+		ended := c.Go(u.Run)
+		for _, step := range []struct {
+			n3   peerstest.Node
+			want uint32
+		}{
+			{peerstest.Node{Commands: 2}, 2},
+			{peerstest.Node{Down: true}, 2}, // it may return with its old version
+			{peerstest.Node{Commands: 4}, 4},
+			{peerstest.Node{Commands: fsm.Version + 1}, fsm.Version},
+		} {
+			c.Set("n3", step.n3)
+			time.Sleep(pollInterval * 5 / 2)
+			if got := c.Machine.Version(); got != step.want || ended() != (got == fsm.Version) {
+				t.Fatalf("with %+v, the version is %d, want %d; Run has ended: %t", step.n3, got, step.want, ended())
+			}
+		}
+	})
+}
+
+// Another task has asked n2 just before its downgrade. At no time did all members know the new version.
+func TestTheVersionIsNotRaisedOnAnOldAnswer(t *testing.T) {
+	withUpgrader(t, func(t *testing.T, c *peerstest.Cluster, u *Upgrader) {
+		c.Set("n3", peerstest.Node{Commands: 2})
+		c.Go(u.Run)
+		time.Sleep(pollInterval * 9 / 10)
+		c.Peers.Ask(t.Context(), c.Servers()[1])
+		c.Set("n2", peerstest.Node{Commands: 2})
+		c.Set("n3", peerstest.Node{})
+		time.Sleep(3 * pollInterval)
+		if got := c.Machine.Version(); got != 2 {
+			t.Errorf("the version is %d, and n2 knows 2", got)
+		}
+	})
+}
+
+func TestExtraHeartbeatsEndWithVersion3(t *testing.T) {
+	withUpgrader(t, func(t *testing.T, c *peerstest.Cluster, u *Upgrader) {
+		beats := 0
+		u.cfg.Heartbeat = func(context.Context) {
+			if beats++; beats == 5 {
+				c.MustApply(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: 3}}})
+			}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if u.HeartbeatOlderNodes(ctx); beats != 5 {
+			t.Errorf("%d heartbeats, want 5", beats)
+		}
+	})
+}

@@ -1,0 +1,155 @@
+// Package upkeep runs the leader's background work that is too large for one log entry. It has no state: the state
+// machine records how far each job has come, so the next leader continues it.
+//
+// Each task proposes one small command at a time, and normally leaves half of the time or more to other writes.
+package upkeep
+
+import (
+	"context"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Leader says whether this node may write. Package leadership documents the methods.
+type Leader interface {
+	Serves() bool
+	Paused() bool
+}
+
+// Tasks are the leader's background tasks. Each runs until its context ends.
+type Tasks struct {
+	Leader  Leader
+	Apply   propose.ApplyFunc
+	Machine *fsm.Machine
+	Now     func() time.Time
+}
+
+// Propose applies a command of the leader itself, except during a transfer or a restore.
+func (t *Tasks) Propose(ctx context.Context, cmd *pb.Command) error {
+	if !t.Leader.Serves() || t.Leader.Paused() {
+		return failure.ErrNotLeader
+	}
+	_, err := t.Apply(ctx, cmd)
+	return err
+}
+
+// afterChanges calls work at each tick, unless it has reported true and the state's revision is still the same.
+func (t *Tasks) afterChanges(ctx context.Context, tick time.Duration, work func(context.Context) (done bool)) {
+	for done := uint64(0); ctx.Err() == nil; await.Sleep(ctx, tick) {
+		if revision := t.Machine.Revision(); revision != done && work(ctx) {
+			done = revision
+		}
+	}
+}
+
+// claimTick is how often the leader checks for new key spaces.
+const claimTick = time.Second
+
+// ClaimAliases marks existing aliases as used in each new key space that contains them. It runs in the
+// background, so that the first request for that key space does not have to wait for it.
+func (t *Tasks) ClaimAliases(ctx context.Context) {
+	t.afterChanges(ctx, claimTick, t.claimAll)
+}
+
+// claimAll reports false if some aliases are left to claim.
+func (t *Tasks) claimAll(ctx context.Context) bool {
+	rows, err := t.Machine.Keyspaces()
+	if err != nil {
+		return false
+	}
+	for _, row := range rows {
+		for {
+			last, err := t.Machine.Keyspace(row.Name)
+			if err != nil || last.ClaimFrom == "" { // a restore has removed the key space, or it is done
+				break
+			}
+			start := time.Now()
+			claim := &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: row.Name}}} // generates no keys, only claims
+			if _, err := t.Apply(ctx, claim); err != nil || t.Leader.Paused() {
+				return false
+			}
+			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
+		}
+	}
+	return true
+}
+
+// indexTick is how often the leader checks for new indexes.
+const indexTick = 100 * time.Millisecond
+
+// IndexCommand returns the command that begins or continues the build of an index.
+func IndexCommand(index uint32) *pb.Command {
+	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
+}
+
+// BuildIndexes builds the indexes that an upgrade or a restore has left missing and those that reads have started,
+// under this leader or an earlier one. Then it drops those that an upgrade has replaced.
+func (t *Tasks) BuildIndexes(ctx context.Context) {
+	t.afterChanges(ctx, indexTick, t.buildAll)
+}
+
+// buildAll reports whether all indexes are complete.
+func (t *Tasks) buildAll(ctx context.Context) bool {
+	for ctx.Err() == nil && !t.Leader.Paused() {
+		indexes, err := t.Machine.IncompleteIndexes()
+		if err != nil || len(indexes) == 0 {
+			return err == nil
+		}
+		start := time.Now()
+		if _, err := t.Apply(ctx, IndexCommand(indexes[0])); err != nil {
+			return false
+		}
+		await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
+	}
+	return false
+}
+
+// sweepRetry is the pause after a SweepWebhook that failed.
+const sweepRetry = time.Second
+
+// SweepWebhooks ends the periods in which webhooks count visits, and deletes discarded events.
+func (t *Tasks) SweepWebhooks(ctx context.Context) {
+	for ctx.Err() == nil {
+		hooks, changed := t.Machine.Webhooks()
+		soonest := fsm.MaxWebhookInterval
+		for _, h := range hooks {
+			op, wait := nextSweep(h, t.Now())
+			if soonest = min(soonest, wait); wait > 0 {
+				continue
+			}
+			start := time.Now()
+			if t.Propose(ctx, &pb.Command{Op: &pb.Command_SweepWebhook{SweepWebhook: op}}) != nil {
+				await.Sleep(ctx, sweepRetry)
+				break
+			}
+			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
+		}
+		select {
+		case <-changed:
+		case <-time.After(soonest):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// nextSweep returns the command that a webhook needs now, or else how long it needs none.
+func nextSweep(h *pb.Webhook, now time.Time) (op *pb.SweepWebhook, wait time.Duration) {
+	wait = fsm.MaxWebhookInterval
+	if len(h.Periods) > 0 {
+		p := h.Periods[0]
+		wait = time.UnixMilli(p.To).Sub(now)
+		early := wait.Milliseconds() > 2*h.Interval // the interval was shortened, or a wrong clock began the period
+		if wait <= 0 || early || h.Deleted || p.Next != "" || len(h.Periods) > 1 {
+			return &pb.SweepWebhook{Id: h.Id, Period: p.Number}, 0
+		}
+	}
+	if h.Deleted || h.Swept < h.Head {
+		return &pb.SweepWebhook{Id: h.Id}, 0
+	}
+	return nil, wait
+}

@@ -1,0 +1,82 @@
+// Package failure defines what a caller hears when a request fails, and whether it may retry. It has no state.
+//
+// Two questions decide what happens to a failed attempt: whether another one can succeed (Retryable), and
+// whether this one may have taken effect (MaybeDone). A write that may have reached the log is never
+// reported as failed. Errors keep their text and both answers when they travel to another node.
+package failure
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Package cluster exports these errors, and documents them.
+var (
+	ErrNoLeader    = errors.New("the cluster has no leader")
+	ErrNotLeader   = keybuf.ErrNotLeader
+	ErrBusy        = keybuf.ErrBusy
+	ErrDiskFull    = disk.ErrFull
+	ErrClock       = errors.New("wrong clock")
+	ErrRefused     = errors.New("refused")
+	ErrUpgrade     = errors.New("all nodes must be upgraded first")
+	ErrRevoked     = errors.New("the token was revoked, or has expired")
+	ErrUnknownNode = errors.New("no such node")
+	ErrStopped     = errors.New("the node is stopping")
+)
+
+var (
+	// ErrLater: the request would have to wait for keys, but must be answered at once. It had no effect.
+	ErrLater = fmt.Errorf("%w: no keys at once", ErrBusy)
+	// ErrNoTurn: the request was still in a queue at its deadline, so it had no effect.
+	ErrNoTurn = fmt.Errorf("%w: no turn came before the deadline", ErrBusy)
+)
+
+// UnknownOutcomeError: the deadline passed while the request may have reached
+// the log. A repeat with the same idempotency key has no second effect.
+type UnknownOutcomeError struct {
+	Request string // id of the request, as in the logs
+}
+
+func (e *UnknownOutcomeError) Error() string {
+	return fmt.Sprintf("request %s: its outcome is unknown", e.Request)
+}
+
+// Unwrap makes the error an fsm.ErrOutcomeUnknown.
+func (e *UnknownOutcomeError) Unwrap() error { return fsm.ErrOutcomeUnknown }
+
+// UnknownOutcome returns the error for a command that may be in the log.
+func UnknownOutcome(cmd *pb.Command) error {
+	return &UnknownOutcomeError{fmt.Sprintf("%016x-%d", cmd.Request.Session, cmd.Request.Seq)}
+}
+
+// Retryable reports whether another attempt, perhaps at another leader, can succeed.
+func Retryable(err error) bool {
+	return errors.Is(err, ErrNotLeader) || errors.Is(err, ErrNoLeader) || errors.Is(err, fsm.ErrOutcomeUnknown) ||
+		errors.Is(err, rpc.ErrNotSent) || errors.Is(err, rpc.ErrNoAnswer) || errors.Is(err, ErrStopped)
+}
+
+// MaybeDone reports whether the attempt may have succeeded although it returned an error.
+func MaybeDone(err error) bool {
+	return errors.Is(err, fsm.ErrOutcomeUnknown) || errors.Is(err, rpc.ErrNoAnswer)
+}
+
+// FromRaft distinguishes between entries that were certainly not proposed and those that may have been.
+// Only the former have failed.
+func FromRaft(err error) error {
+	switch {
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
+		return ErrNotLeader
+	case errors.Is(err, raft.ErrEnqueueTimeout):
+		return ErrBusy
+	default: // leadership lost, shutdown, a failed log write
+		return fsm.ErrOutcomeUnknown
+	}
+}

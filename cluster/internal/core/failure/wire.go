@@ -1,0 +1,88 @@
+package failure
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// wireErrors are the errors that errors.Is still matches after an RPC. The index is the code on the wire.
+var wireErrors = []error{
+	1:  ErrNotLeader,
+	2:  fsm.ErrOutcomeUnknown,
+	3:  ErrBusy,
+	4:  ErrNoLeader,
+	5:  ErrRefused,
+	6:  ErrUnknownNode,
+	7:  ErrStopped,
+	8:  identity.ErrOtherCluster,
+	9:  fsm.ErrKeyspaceNotFound,
+	10: fsm.ErrKeyspaceExhausted,
+	11: fsm.ErrNodeConflict,
+	12: fsm.ErrNodeNotFound,
+	13: fsm.ErrIdempotencyMismatch,
+	14: fsm.ErrTooManyRecords,
+	15: context.DeadlineExceeded,
+	16: fsm.ErrNotEnoughUnused,
+	17: ErrDiskFull,
+	18: ErrUpgrade,
+	19: ErrRevoked,
+	20: ErrClock,
+	21: fsm.ErrNodeBarred,
+}
+
+// Code returns the code of an error, or 0 if it has none.
+func Code(err error) uint16 {
+	for code, sentinel := range wireErrors {
+		if code > 0 && errors.Is(err, sentinel) {
+			return uint16(code)
+		}
+	}
+	return 0
+}
+
+// FromCode reverses Code. detail is the text of the remote error.
+func FromCode(code uint16, detail string) error {
+	if code == 0 || int(code) >= len(wireErrors) {
+		return errors.New(detail)
+	}
+	return &wireError{wireErrors[code], detail}
+}
+
+// wireError is a sentinel with the text it had on the other side.
+type wireError struct {
+	sentinel error
+	detail   string
+}
+
+func (e *wireError) Error() string { return e.detail }
+func (e *wireError) Unwrap() error { return e.sentinel }
+
+// ErrorCode is the code of an error on the wire; 0 if it has none.
+type ErrorCode uint16
+
+// RemoteError is an error that the handler on the other node returned. errors.Is finds its
+// sentinel error.
+type RemoteError struct {
+	Code   ErrorCode
+	Detail string // the error's text
+}
+
+func (e *RemoteError) Error() string { return e.Detail }
+func (e *RemoteError) Unwrap() error { return FromCode(uint16(e.Code), e.Detail) }
+
+// Encode returns the error as the payload of an RPC's answer.
+func Encode(err error) []byte {
+	return append(binary.BigEndian.AppendUint16(nil, Code(err)), err.Error()...)
+}
+
+// Decode reverses Encode. It returns a *RemoteError.
+func Decode(payload []byte) error {
+	if len(payload) < 2 {
+		return &RemoteError{Detail: "malformed error"}
+	}
+	return &RemoteError{Code: ErrorCode(binary.BigEndian.Uint16(payload)), Detail: string(payload[2:])}
+}

@@ -1,0 +1,98 @@
+package forward
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Keys are the leader's key buffers. Package issuer documents the methods.
+type Keys interface {
+	TakeBuffered(space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, ok bool)
+	Take(ctx context.Context, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error)
+}
+
+// Server answers the requests that the routers of other nodes send to this one.
+type Server struct {
+	Leader     Leader // this node as the leader
+	Keys       Keys
+	SendCommit func(to raft.ServerID) // tells a follower the commit index without delay
+	Log        hclog.Logger
+	Tracer     trace.Tracer // may be nil
+}
+
+// Propose answers the commands of one RPC.
+func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
+	ctx, answered := s.arrived(ctx, "propose", from, r.Origins)
+	defer answered()
+	answers := s.Leader.Propose(await.AtOnce(ctx, r.AtOnce), r.Commands)
+	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
+	applied := false
+	for i, a := range answers {
+		if a.Err == failure.ErrLater {
+			response.Answers[i] = &clusterpb.ProposeAnswer{Later: true}
+		} else if a.Err != nil {
+			response.Answers[i] = &clusterpb.ProposeAnswer{Error: uint32(failure.Code(a.Err)), Detail: a.Err.Error()}
+		} else {
+			response.Answers[i], applied = &clusterpb.ProposeAnswer{Result: a.Result}, true
+		}
+	}
+	if applied { // the other node must apply them before it answers its clients
+		s.SendCommit(raft.ServerID(from.NodeID))
+	}
+	return response, nil
+}
+
+// Take answers the requests for keys in one RPC. If some must wait for keys, they do not delay the
+// others from taking theirs.
+func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
+	ctx, answered := s.arrived(await.AtOnce(ctx, r.AtOnce), "take", from, r.Origins)
+	defer answered()
+	if len(r.Takes) > MaxTakes {
+		return nil, fmt.Errorf("%w: %d requests at once", failure.ErrRefused, len(r.Takes))
+	}
+	response := &clusterpb.TakeResponse{Answers: make([]*clusterpb.TakeAnswer, len(r.Takes))}
+	var slow sync.WaitGroup
+	for i, take := range r.Takes {
+		if take.Count < 1 || take.Count > MaxTakenKeys {
+			response.Answers[i] = takeAnswer(nil, fmt.Errorf("%w: %d keys at once", failure.ErrRefused, take.Count))
+			continue
+		}
+		if grants, ok := s.Keys.TakeBuffered(take.Keyspace, int(take.Count), keybuf.ToPeer); ok {
+			response.Answers[i] = takeAnswer(grants, nil)
+			continue
+		}
+		slow.Go(func() {
+			grants, err := s.Keys.Take(ctx, take.Keyspace, int(take.Count), keybuf.ToPeer)
+			response.Answers[i] = takeAnswer(grants, err)
+		})
+	}
+	slow.Wait()
+	return response, nil
+}
+
+func takeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {
+	if err == failure.ErrLater {
+		return &clusterpb.TakeAnswer{Later: true}
+	}
+	if err != nil {
+		return &clusterpb.TakeAnswer{Error: uint32(failure.Code(err)), Detail: err.Error()}
+	}
+	a := &clusterpb.TakeAnswer{}
+	for _, g := range grants {
+		a.Keys = append(a.Keys, g.Keys...)
+		a.Grants = append(a.Grants, &pb.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count})
+	}
+	return a
+}

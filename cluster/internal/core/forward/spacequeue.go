@@ -1,0 +1,132 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+)
+
+const (
+	maxSpaceRPCs  = 64 // in flight; together with the shared ones less than rpc's maxHandlers
+	minSpaceCalls = 64 // how many calls may always wait for one key space
+)
+
+// spaceQueue groups calls by key space. Those that arrive while an RPC for their key space is in flight
+// share the next one. It holds the calls that got failure.ErrLater, so its RPCs may take as long as they need.
+type spaceQueue[T any] struct {
+	maxCount int
+	maxBytes int
+	size     func(T) (count, bytes int)
+	send     func([]T)     // returns once all are answered
+	slots    chan struct{} // one for each RPC in flight
+
+	mu      sync.Mutex
+	count   int                         // of all waiting calls
+	waiting map[string][]waitingCall[T] // each key space in it has a goroutine
+}
+
+type waitingCall[T any] struct {
+	ctx  context.Context // of the caller
+	call T
+}
+
+func newSpaceQueue[T any](maxCount, maxBytes int, size func(T) (int, int), send func([]T)) *spaceQueue[T] {
+	return &spaceQueue[T]{
+		maxCount: maxCount, maxBytes: maxBytes, size: size, send: send,
+		slots: make(chan struct{}, maxSpaceRPCs), waiting: map[string][]waitingCall[T]{},
+	}
+}
+
+// add queues the call. After an error, the call has had no effect.
+func (q *spaceQueue[T]) add(ctx context.Context, space string, call T) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	calls, running := q.waiting[space]
+	if q.count >= propose.MaxQueuedCalls && len(calls) >= minSpaceCalls {
+		return failure.ErrBusy
+	}
+	q.count++
+	q.waiting[space] = append(calls, waitingCall[T]{ctx, call})
+	if !running {
+		go q.run(space)
+	}
+	return nil
+}
+
+// run sends the calls of a key space until none is waiting.
+func (q *spaceQueue[T]) run(space string) {
+	for group := q.next(space); group != nil; group = q.next(space) {
+		q.slots <- struct{}{}
+		q.send(group)
+		<-q.slots
+	}
+}
+
+// next returns the calls for the next RPC. It drops those whose callers have given up, because their keys
+// would be lost.
+func (q *spaceQueue[T]) next(space string) (group []T) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	calls, count, bytes := q.waiting[space], 0, 0
+	for len(calls) > 0 {
+		first := calls[0]
+		if first.ctx.Err() == nil {
+			c, b := q.size(first.call)
+			if count, bytes = count+c, bytes+b; len(group) > 0 && (count > q.maxCount || bytes > q.maxBytes) {
+				break
+			}
+			group = append(group, first.call)
+		}
+		calls = calls[1:]
+		q.count--
+	}
+	if q.waiting[space] = calls; group == nil {
+		delete(q.waiting, space)
+	}
+	return group
+}
+
+// answerRoom is the most time that the leader reserves for its answer to travel. If the answer "no keys"
+// arrived after the caller's deadline, the outcome would be unknown.
+const answerRoom = 200 * time.Millisecond
+
+// deadlines are the first and last deadline of the calls in one RPC.
+type deadlines struct{ first, last time.Time }
+
+func (d *deadlines) add(t time.Time) {
+	if d.first.IsZero() || t.Before(d.first) {
+		d.first = t
+	}
+	if t.After(d.last) {
+		d.last = t
+	}
+}
+
+// told returns the deadline for the leader. In an RPC that waits for keys, it is early enough for the
+// answer to reach the caller with the first deadline.
+func (d *deadlines) told(atOnce bool) time.Time {
+	if atOnce {
+		return d.last
+	}
+	return d.first.Add(-min(answerRoom, time.Until(d.first)/10))
+}
+
+// refusal returns ErrLater for a caller who still has time when another one's deadline ended the RPC.
+func (d *deadlines) refusal(err error, deadline time.Time) error {
+	if errors.Is(err, failure.ErrBusy) && deadline.Sub(d.first) > answerRoom {
+		return failure.ErrLater
+	}
+	return err
+}
+
+// toldContext has a different deadline for the peer than for the caller.
+type toldContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (t toldContext) Deadline() (time.Time, bool) { return t.deadline, true }

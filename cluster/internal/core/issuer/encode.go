@@ -1,0 +1,64 @@
+package issuer
+
+import (
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// encoder returns the encoder for a key space's keys of one length, given by its permutation. It keeps the last
+// one, because each request with an idempotency key needs it, and a new one decrypts all reserved words.
+func (is *Issuer) encoder(name string, space uint32, perm *keyspace.Permutation) keybuf.Encoder {
+	e := is.recent.Load()
+	if e == nil || e.Perm != perm || e.Space != space {
+		reserved := is.cfg.Reserved
+		if is.cfg.Machine.IsRedeemable(name) { // codes get no links, and the log has counted them all as issued
+			reserved = nil
+		}
+		e = new(keybuf.NewEncoder(space, perm, reserved, is.cfg.Machine.Blocklist(perm)))
+		is.recent.Store(e)
+	}
+	return *e
+}
+
+// lastEncoder returns the encoder for a key space's newest length.
+func (is *Issuer) lastEncoder(space string) (keybuf.Encoder, error) {
+	perm, id, err := is.cfg.Machine.Space(space)
+	if err != nil {
+		return keybuf.Encoder{}, err
+	}
+	if !is.hasGrown(space) {
+		id = 0 // as in pb.Grant
+	}
+	return is.encoder(space, id, perm), nil
+}
+
+// grantEncoder returns the encoder for the grants of one lease, which this node has applied. Call
+// it only then: before, the key space may grow, or a restore may replace its permutation.
+func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
+	var of uint32
+	if len(grants) > 0 {
+		of = grants[0].Space
+	}
+	perm, _, err := is.cfg.Machine.GrantSpace(space, of)
+	if err != nil {
+		return keybuf.Encoder{}, err
+	}
+	return is.encoder(space, of, perm), nil
+}
+
+// Encode returns the keys of a lease, without those that must not be issued.
+func (is *Issuer) Encode(space string, grants []*pb.Grant) ([]keybuf.Grant, error) {
+	e, err := is.grantEncoder(space, grants)
+	if err != nil {
+		return nil, err
+	}
+	return e.Encode(grants), nil
+}
+
+// hasGrown reports whether the key space has keys of several lengths.
+func (is *Issuer) hasGrown(space string) bool {
+	_, first, _ := is.cfg.Machine.GrantSpace(space, 0)
+	_, last, err := is.cfg.Machine.Space(space)
+	return err == nil && first != last
+}

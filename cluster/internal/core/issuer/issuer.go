@@ -1,0 +1,193 @@
+package issuer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Leader says whether the node may issue keys. Package leadership documents the methods.
+type Leader interface {
+	Leading() (term uint64, err error)
+	IsElected(term uint64) bool
+	Paused() bool
+	Unpause()
+}
+
+// Proposer writes to the log. Package propose documents the methods.
+type Proposer interface {
+	Submit(ctx context.Context, commands []*pb.Command, bytes int) []propose.Answer
+	Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
+}
+
+// Config is what an Issuer needs of its node.
+type Config struct {
+	Leader   Leader
+	Proposer Proposer
+	Machine  *fsm.Machine
+	Disk     *disk.Guard
+	Log      hclog.Logger
+	Spawn    func(task func(context.Context)) // runs a task until the node closes
+	Stopping func() bool                      // whether the node is about to close
+	Commands uint32                           // the newest version of the command set that the node knows
+
+	// As in cluster.Config.
+	BufferMin, BufferMax int
+	Reserved             []string
+	NoJumps              bool
+	Issued               func(space string, g *pb.Grant)
+}
+
+// Issuer issues keys while its node leads. It is safe for concurrent use.
+type Issuer struct {
+	cfg Config
+
+	jump    atomic.Uint64                  // see DrawJump
+	seal    atomic.Uint32                  // see breakSeal
+	serving atomic.Int64                   // see Enter
+	recent  atomic.Pointer[keybuf.Encoder] // see encoder
+
+	mu      sync.Mutex
+	buffers map[string]*keybuf.Buffer // by key space; kept for later terms, but closed
+	open    *termBuffers              // nil if no buffer may be open
+}
+
+// termBuffers are the buffers that are open in a term. Each has a goroutine that fills it.
+type termBuffers struct {
+	ctx     context.Context // ends with the term
+	term    uint64
+	fillers *sync.WaitGroup
+	buffers map[string]*keybuf.Buffer
+}
+
+// New returns an issuer that is closed.
+func New(cfg Config) *Issuer { return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}} }
+
+// Open begins a term, after its barrier. It opens the buffer of the default key space. Those of others, of which
+// there may be a thousand, are opened when somebody first requests a key. Their fillers end with ctx.
+func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
+	is.startSeal()
+	is.mu.Lock()
+	maps.DeleteFunc(is.buffers, func(space string, _ *keybuf.Buffer) bool { // a restore may have removed key spaces
+		_, _, err := is.cfg.Machine.Space(space)
+		return err != nil
+	})
+	is.open = &termBuffers{ctx, term, fillers, map[string]*keybuf.Buffer{}}
+	is.mu.Unlock()
+	is.Prefill()
+}
+
+// Prefill opens the default buffer before anybody asks for a key, unless a new cluster cannot seal leases yet.
+// Call it again once the cluster has raised its version.
+func (is *Issuer) Prefill() {
+	if is.cfg.Stopping() { // the others may be stopping too, and then nobody takes the keys back
+		return
+	}
+	is.mu.Lock()
+	defer is.mu.Unlock()
+	waits := is.isSealed("") && is.cfg.Machine.Version() < min(cmdset.SealedLeases, is.cfg.Commands)
+	if open := is.open; !waits && open != nil && open.buffers[fsm.DefaultKeyspace] == nil {
+		is.openBuffer(fsm.DefaultKeyspace) // if this fails, the first request tries again
+	}
+}
+
+// Close ends the term: it empties all buffers, and wakes the callers that wait for keys. See Leftovers.
+func (is *Issuer) Close() {
+	is.mu.Lock()
+	defer is.mu.Unlock()
+	for _, b := range is.buffers {
+		b.Close()
+	}
+	is.open = nil
+}
+
+// Buffers returns the buffers by key space, for their statistics. Those of earlier terms are empty.
+func (is *Issuer) Buffers() map[string]*keybuf.Buffer {
+	is.mu.Lock()
+	defer is.mu.Unlock()
+	return maps.Clone(is.buffers)
+}
+
+// SpaceName returns the name of a key space that a command refers to: "" is the default one.
+func SpaceName(space string) string { return cmp.Or(space, fsm.DefaultKeyspace) }
+
+// openBuffer opens the buffer of a key space. The caller holds the lock.
+func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
+	open := is.open
+	if open == nil || open.ctx.Err() != nil || is.cfg.Leader.Paused() {
+		return nil, failure.ErrNotLeader
+	}
+	if is.cfg.Machine.IsRedeemable(space) { // the log would refuse its leases
+		return nil, fmt.Errorf("%w: %q is redeemable, so it has no buffer", failure.ErrRefused, space)
+	}
+	keys, err := is.lastEncoder(space)
+	if err != nil {
+		return nil, err
+	}
+	b := is.buffers[space]
+	if b == nil || b.Encoder.Perm != keys.Perm { // the key space has grown, or a restore has replaced it
+		b = is.bufferFor(space, keys).Continue(b)
+		is.buffers[space] = b
+	}
+	b.Open(open.term, time.Now())
+	open.buffers[space] = b
+	open.fillers.Go(func() { is.fill(open.ctx, open.term, space, b) })
+	return b, nil
+}
+
+func (is *Issuer) bufferFor(space string, keys keybuf.Encoder) *keybuf.Buffer {
+	if space == fsm.DefaultKeyspace {
+		return keybuf.New(keys, 0, is.cfg.BufferMin, is.cfg.BufferMax)
+	}
+	share := max(is.cfg.BufferMax/is.cfg.Machine.CountKeyspaces(), spaceBufferLeast)
+	return keybuf.New(keys, spaceBufferFirst, 0, min(share, spaceBufferMax, is.cfg.BufferMax))
+}
+
+// bufferOf returns the leader's buffer of a key space, and opens it if necessary. "" is the
+// default key space.
+func (is *Issuer) bufferOf(space string) (*keybuf.Buffer, error) {
+	if _, err := is.cfg.Leader.Leading(); err != nil {
+		return nil, err
+	}
+	space = SpaceName(space)
+	is.mu.Lock()
+	defer is.mu.Unlock()
+	if is.open != nil {
+		if b := is.open.buffers[space]; b != nil {
+			return b, nil
+		}
+	}
+	return is.openBuffer(space)
+}
+
+// Sizes of the buffers of key spaces other than the default one: after the first request, and at
+// most. The maximum is lower if there are many key spaces, but at least spaceBufferLeast.
+const (
+	spaceBufferFirst = 100
+	spaceBufferMax   = 10_000
+	spaceBufferLeast = 1000
+)
+
+// buffersOf returns the buffers of the term by key space, or nil if the term is over.
+func (is *Issuer) buffersOf(term uint64) map[string]*keybuf.Buffer {
+	is.mu.Lock()
+	defer is.mu.Unlock()
+	if is.open == nil || is.open.term != term {
+		return nil
+	}
+	return maps.Clone(is.open.buffers) // callers wait for the log without holding the lock
+}

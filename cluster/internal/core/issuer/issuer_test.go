@@ -1,0 +1,319 @@
+package issuer
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Reason 1.
+func TestAKeyIsUsedBeforeItIsIssued(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		proceed := c.hold(isLease)
+		a := c.leader(1)
+		a.wantNoKeys(1, failure.ErrBusy)
+		proceed()
+		b := c.leader(1) // both believe that they lead
+		for _, count := range []int{1, bufferKeys / 2, directKeys, 3, bufferKeys / 2, 7} {
+			a.take(count)
+			b.take(count)
+		}
+	})
+}
+
+// Reason 2.
+func TestABufferOnlyGetsLeasesOfItsTerm(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		proceed := c.hold(isLease)
+		n := c.leader(1)
+		c.SetTerm(3) // it has lost leadership and won again, and has not noticed yet
+		proceed()
+		n.wantNoKeys(1, failure.ErrBusy)
+		n.wantNoKeys(directKeys, failure.ErrNotLeader)
+		if c.row().Used == 0 {
+			t.Error("this test has shown nothing: no lease was applied")
+		}
+	})
+}
+
+// Reason 2.
+func TestABufferIsEmptyWhenATermBegins(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		n.take(1)
+		n.end()
+		if left := n.stats().Available; left != 0 {
+			t.Errorf("%d keys are left after the term", left)
+		}
+		n.wantNoKeys(1, failure.ErrNotLeader)
+		proceed := c.hold(isLease)
+		n.lead(2)
+		n.wantNoKeys(1, failure.ErrBusy)
+		if commands := n.Leftovers(); len(commands) > 0 {
+			t.Errorf("leftovers of an earlier term: %v", commands)
+		}
+		proceed()
+		n.takeMany()
+	})
+}
+
+// Reason 2: leadership may end at any moment of its beginning.
+func TestNoBufferOpensInATermThatHasEnded(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		n.end()
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		n.Open(ended, 2, &sync.WaitGroup{})
+		n.term.Store(2)
+		n.wantNoKeys(1, failure.ErrNotLeader)
+	})
+}
+
+// Reason 3.
+func TestKeysLeaveTheBufferBeforeTheyAreReleased(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		n.take(3)
+		proceed := c.hold(returnsKeys)
+		released := make(chan error, 1)
+		go func() { released <- n.release() }()
+		synctest.Wait()
+		n.wantNoKeys(1, failure.ErrNotLeader)
+		proceed()
+		if err := <-released; err != nil {
+			t.Fatal(err)
+		}
+		n.end()
+		next := c.leader(2)
+		if row := c.row(); row.Used != 3+bufferKeys || row.Lost != 0 {
+			t.Errorf("%d keys are used and %d lost, want those issued and one buffer", row.Used, row.Lost)
+		}
+		next.takeMany()
+	})
+}
+
+// Reason 3.
+func TestLeftoversAreKeysThatNobodyHas(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		n.take(3)
+		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
+		lent, err := n.Lend(t.Context(), loan, 2)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.end()
+		loan.Repay(lent) // too late
+		for _, key := range split(lent) {
+			c.issued[key] = true
+		}
+		commands := n.Leftovers()
+		if again := n.Leftovers(); len(commands) != 1 || len(again) != 0 {
+			t.Fatalf("leftovers: %v, and then %v", commands, again)
+		}
+		c.SetTerm(2)
+		if returned := c.Must(commands...).Count; returned != bufferKeys-5 {
+			t.Errorf("%d keys are returned", returned)
+		}
+		c.leader(2).takeMany()
+	})
+}
+
+// Reason 3.
+func TestALentKeyIsHeldUntilItIsIssued(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
+		lent, err := n.Lend(t.Context(), loan, 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		key := split(lent)[0]
+		if other := n.take(1)[0]; other == key || !n.holds(key) {
+			t.Errorf("while %s is lent: %s is issued, held: %t", key, other, n.holds(key))
+		}
+		loan.Repay(lent)
+		if !n.holds(key) {
+			t.Error("it is not held after its return")
+		}
+		if next := n.take(1)[0]; next != key || n.holds(key) {
+			t.Errorf("after the return of %s: %s is issued, held: %t", key, next, n.holds(key))
+		}
+	})
+}
+
+// Reason 4.
+func TestKeysOfALeaseInDoubtAreLost(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		doubted := make(chan []*pb.Grant, 1)
+		doubtOnce := func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
+			answers := apply()
+			if !isLease(cmd) || answers[0].Result.Code != pb.Code_OK {
+				return answers
+			}
+			c.Intercept(nil)
+			doubted <- answers[0].Result.Grants
+			return propose.FailAll(1, fsm.ErrOutcomeUnknown)
+		}
+		c.Intercept(doubtOnce)
+		n := c.leader(1)
+		lost := n.keysOf(<-doubted)
+		n.take(1)
+		c.Intercept(doubtOnce)
+		n.wantNoKeys(directKeys, failure.ErrNotLeader) // the caller may retry
+		lost = append(lost, n.keysOf(<-doubted)...)
+		if err := n.release(); err != nil {
+			t.Fatal(err)
+		}
+		n.end()
+		c.leader(2).takeMany()
+		for _, key := range lost {
+			if state, _ := c.Machine.Key("", key); c.issued[key] || state.Row == nil {
+				t.Errorf("%s: issued %t, %+v", key, c.issued[key], state)
+			}
+		}
+	})
+}
+
+// Reason 4.
+func TestAFailedReleaseKeepsItsKeysOnlyIfThereIsNoDoubt(t *testing.T) {
+	for cause, kept := range map[error]int{failure.ErrBusy: bufferKeys - 1, fsm.ErrOutcomeUnknown: 0} {
+		withCluster(t, func(t *testing.T, c *cluster) {
+			n := c.leader(1)
+			n.take(1)
+			c.Intercept(func(_ *pb.Command, apply func() []propose.Answer) []propose.Answer {
+				if failure.MaybeDone(cause) {
+					apply()
+				}
+				return propose.FailAll(1, cause)
+			})
+			if err := n.release(); !errors.Is(err, cause) {
+				t.Errorf("%v, want %v", err, cause)
+			}
+			if s := n.stats(); s.Available != kept {
+				t.Errorf("%v: %+v", cause, s)
+			}
+			c.Intercept(nil)
+			n.Resume(1)
+			n.takeMany()
+		})
+	}
+}
+
+// Reason 5. Package writes tests the order of the steps of a restore.
+func TestNothingIsLeasedBetweenReleaseAndTheNextTerm(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(2)
+		n.take(1)
+		proceed := c.hold(isLease)
+		n.take(bufferKeys / 2) // starts a lease, whose keys Release must return too
+		released := make(chan error, 1)
+		go func() { released <- n.release() }()
+		time.Sleep(time.Second)
+		proceed()
+		if err := <-released; err != nil {
+			t.Fatal(err)
+		}
+		n.Resume(1) // late, from an earlier term
+		n.wantNoKeys(1, failure.ErrNotLeader)
+		n.wantNoKeys(directKeys, failure.ErrNotLeader)
+		time.Sleep(3 * time.Second)
+		if used, entered := c.row().Used, n.Enter(); used != 1+bufferKeys/2 || entered {
+			t.Errorf("in the pause: %d keys are used, a caller may enter: %t", used, entered)
+		}
+		n.end()
+		n.lead(2)
+		n.takeMany()
+	})
+}
+
+func TestReleaseWaitsForLoans(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
+		entered := n.Enter()
+		lent, err := n.Lend(t.Context(), loan, 2)
+		if !entered || err != nil {
+			t.Fatal(entered, err)
+		}
+		time.AfterFunc(servedTimeout/2, func() {
+			loan.Repay(lent)
+			n.Leave()
+		})
+		if err := n.release(); err != nil || c.row().Used != 0 {
+			t.Errorf("%d keys are still used: %v", c.row().Used, err)
+		}
+	})
+}
+
+func TestTheLeaseOfACallerWhoGaveUpIsReleased(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		proceed := c.hold(isLease)
+		n.wantNoKeys(directKeys, failure.ErrBusy)
+		before := c.Machine.Applied()
+		proceed()
+		if used := c.row().Used; used != bufferKeys || c.Machine.Applied() < before+2 {
+			t.Errorf("%d keys are used after %d entries", used, c.Machine.Applied()-before)
+		}
+	})
+}
+
+// The leader retries a refused release, but not on a spent disk, where others would wait for hours.
+func TestAnUnissuedLeaseIsGivenUpOnASpentDisk(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		proceed := c.hold(isLease)
+		n.wantNoKeys(directKeys, failure.ErrBusy)
+		c.Intercept(func(*pb.Command, func() []propose.Answer) []propose.Answer {
+			return propose.FailAll(1, failure.ErrDiskFull)
+		})
+		proceed()
+		n.wantNoKeys(directKeys, failure.ErrBusy)
+		n.spend()
+		n.wantNoKeys(directKeys, failure.ErrDiskFull)
+	})
+}
+
+func TestTheSealIsBrokenBeforeTheFirstKey(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		if _, ok := n.TakeBuffered("", 1, nil); ok || c.row().Seal != pb.Keyspace_SEALED {
+			t.Errorf("with a full buffer: %v, a key at once: %t", c.row().Seal, ok)
+		}
+		n.take(1)
+		if _, ok := n.TakeBuffered("", 1, nil); !ok || fsm.MaySeal(c.row()) {
+			t.Errorf("after the first key: %v, a key at once: %t", c.row().Seal, ok)
+		}
+	})
+}
+
+func TestOnlyAPlannedSuccessorKeepsTheJump(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.leader(1)
+		n.take(1)
+		n.end()
+		n.DrawJump(2, false)
+		n.lead(2)
+		first := c.row().Jump
+		n.end()
+		for _, next := range []struct {
+			term             uint64
+			handedOver, same bool
+		}{{3, true, true}, {3, false, false}, {4, true, false}} {
+			if n.DrawJump(next.term, next.handedOver); n.Jump() == 0 || (n.Jump() == first) != next.same {
+				t.Errorf("%+v: %x after %x", next, n.Jump(), first)
+			}
+		}
+	})
+}

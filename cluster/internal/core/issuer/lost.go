@@ -1,0 +1,49 @@
+package issuer
+
+import (
+	"context"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// lostDelay is the pause before each attempt of CountLost. It keeps the entry out of the way of the first requests
+// after an election.
+const lostDelay = time.Second
+
+// CountLost makes the log count the keys that earlier leaders have left in their buffers. The state machine does so at
+// a key space's first lease or release in a term, and an idle key space has neither. CountLost returns when all are
+// counted, or when ctx ends.
+func (is *Issuer) CountLost(ctx context.Context) {
+	for done := false; !done && ctx.Err() == nil; {
+		if await.Sleep(ctx, lostDelay); ctx.Err() == nil && is.Enter() {
+			done = is.releaseNothing(ctx)
+			is.Leave()
+		}
+	}
+}
+
+// releaseNothing proposes an empty release for each key space with keys in a buffer of an earlier term. It reports
+// whether there was none.
+func (is *Issuer) releaseNothing(ctx context.Context) (none bool) {
+	term, err := is.cfg.Leader.Leading()
+	if err != nil {
+		return false
+	}
+	rows, err := is.cfg.Machine.Keyspaces()
+	var commands []*pb.Command
+	for _, row := range rows {
+		if row.Buffered > 0 && row.BufferTerm != term && len(commands) < propose.MaxEntryCommands {
+			commands = append(commands, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: row.Name}}})
+		}
+	}
+	if len(commands) == 0 {
+		return err == nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands)) // the next attempt sees in the rows what has failed
+	return false
+}

@@ -1,0 +1,170 @@
+package issuer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Enter reports whether the caller may borrow keys and propose commands, which it may not during a pause. If so,
+// it must call Leave when it has repaid its loans. Release waits for that.
+func (is *Issuer) Enter() bool {
+	is.serving.Add(1) // before looking at the pause: either Release waits for this caller, or the caller sees it
+	if is.cfg.Leader.Paused() {
+		is.Leave()
+		return false
+	}
+	return true
+}
+
+// Leave undoes Enter.
+func (is *Issuer) Leave() { is.serving.Add(-1) }
+
+// servedTimeout limits how long Release waits for callers to leave.
+const servedTimeout = 2 * time.Second
+
+// awaitServed waits until no caller holds keys that it has not used yet. Those that wait for more keys fail.
+func (is *Issuer) awaitServed(ctx context.Context, term uint64) {
+	for _, b := range is.buffersOf(term) {
+		b.StopWaits()
+	}
+	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
+	defer cancel()
+	for is.serving.Load() > 0 && ctx.Err() == nil {
+		await.Sleep(ctx, time.Millisecond)
+	}
+}
+
+// releaseTimeout limits the wait for leases in progress, and then the wait for the log.
+const releaseTimeout = 5 * time.Second
+
+// leavingTimeout is the shorter wait for leases when the leader stops. It leaves some of the node's time for
+// closing to the log.
+const leavingTimeout = 2 * time.Second
+
+// Release empties the buffers of the term and returns their keys through the log. The caller has paused the
+// leader. From then on, the node issues no keys until Resume or a new term.
+//
+// Release uses as few entries as possible, because the leader serves no requests meanwhile. After an error, a
+// buffer gets its keys back, unless the outcome is unknown. If a lease in progress times out, Release empties no
+// buffer; if the node is leaving, it skips only that one.
+func (is *Issuer) Release(ctx context.Context, term uint64, leaving bool) error {
+	is.awaitServed(ctx, term)
+	buffers := is.buffersOf(term)
+	if buffers == nil {
+		return failure.ErrNotLeader
+	}
+	patience := releaseTimeout
+	if leaving {
+		patience = leavingTimeout
+	}
+	filled, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var failed error
+	for space, b := range buffers {
+		if b.Leasing.Lock(filled) == nil {
+			defer b.Leasing.Unlock()
+			continue
+		}
+		failed = stillLeasing(space)
+		if !leaving {
+			return failed
+		}
+		delete(buffers, space)
+	}
+	var releases []release
+	for space, b := range buffers {
+		left, handedOut := b.Drain()
+		if len(left) == 0 && handedOut == 0 {
+			continue
+		}
+		releases = append(releases, release{b, &pb.Command{Op: &pb.Command_Release{
+			Release: &pb.Release{Keyspace: space, Grants: left, HandedOut: handedOut}}}})
+	}
+	for len(releases) > 0 {
+		count, bytes := 0, 0
+		for count < min(len(releases), propose.MaxEntryCommands) && (count == 0 || bytes < propose.MaxEntryBytes) {
+			bytes += proto.Size(releases[count].command)
+			count++
+		}
+		failed = errors.Join(failed, is.release(ctx, releases[:count], bytes))
+		releases = releases[count:]
+	}
+	return failed
+}
+
+// Settle waits until no key is on its way into or out of a buffer, so that Leftovers will have all that were not issued.
+// The caller has paused the leader.
+func (is *Issuer) Settle(ctx context.Context, term uint64) error {
+	is.awaitServed(ctx, term)
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	for space, b := range is.buffersOf(term) {
+		if b.Leasing.Lock(ctx) != nil {
+			return stillLeasing(space)
+		}
+		b.Leasing.Unlock()
+	}
+	return nil
+}
+
+func stillLeasing(space string) error {
+	return fmt.Errorf("%w: keys of key space %q are still being leased", failure.ErrBusy, space)
+}
+
+// release is what one buffer returns.
+type release struct {
+	buffer  *keybuf.Buffer
+	command *pb.Command
+}
+
+// release proposes the releases in one log entry.
+func (is *Issuer) release(ctx context.Context, releases []release, bytes int) error {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	commands := make([]*pb.Command, len(releases))
+	for i, r := range releases {
+		commands[i] = r.command
+	}
+	var returned uint64
+	var failed error
+	for i, a := range is.cfg.Proposer.Submit(ctx, commands, bytes) {
+		if a.Err == nil {
+			returned += a.Result.Count
+			a.Err = fsm.ResultError(a.Result)
+		}
+		if a.Err == nil {
+			continue
+		}
+		if a.Result == nil && !errors.Is(a.Err, fsm.ErrOutcomeUnknown) { // it was certainly not proposed
+			releases[i].buffer.Undrain()
+		}
+		failed = a.Err // mostly the same for all
+	}
+	is.cfg.Log.Info("buffered keys returned", "keyspaces", len(releases), "count", returned)
+	return failed
+}
+
+// Resume reopens the buffers after Release and ends the pause, if the node still leads in the term. It holds the
+// lock, so that it cannot end a pause of the next term.
+func (is *Issuer) Resume(term uint64) {
+	is.mu.Lock()
+	defer is.mu.Unlock()
+	if open := is.open; open == nil || open.term != term || !is.cfg.Leader.IsElected(term) {
+		return // the term is ending; a new one begins by itself
+	}
+	for _, b := range is.open.buffers {
+		b.Reopen(term, time.Now())
+	}
+	is.cfg.Leader.Unpause()
+}

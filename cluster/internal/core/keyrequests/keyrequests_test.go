@@ -1,0 +1,87 @@
+package keyrequests
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+func newHandler(t *testing.T) (*Handler, *parttest.Log) {
+	log := parttest.NewLog(t)
+	log.Must(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: fsm.DefaultKeyspace, Count: 10 * fsm.MaxReturn}}})
+	return &Handler{
+		Machine: log.Machine, Issuer: issuer.New(issuer.Config{Machine: log.Machine, Log: hclog.NewNullLogger()}),
+		Write: func(ctx context.Context, commands []*pb.Command) []propose.Answer {
+			return log.Submit(ctx, commands, 0)
+		},
+		CatchUp: func(context.Context) error { return nil },
+		Spawn:   func(task func(context.Context)) { parttest.Go(t, task) },
+	}, log
+}
+
+// take takes keys under an idempotency key, and returns the command that returns them.
+func take(t *testing.T, h *Handler, count uint64, once string) *pb.ReturnKeys {
+	t.Helper()
+	grants, _, err := h.TakeOnce(t.Context(), "", count, "ann", &pb.IdempotencyKey{Key: once, Fingerprint: []byte("f")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, err := h.SpaceID(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	op := &pb.ReturnKeys{As: "ann", Receipt: h.Receipt(id, grants, "ann")}
+	for _, g := range grants {
+		for key := range slices.Chunk(g.Keys, 6) {
+			op.Keys = append(op.Keys, string(key))
+		}
+	}
+	return op
+}
+
+func TestARepeatedTakeGetsTheSameKeys(t *testing.T) {
+	h, _ := newHandler(t)
+	first, again, other := take(t, h, 3, "a").Keys, take(t, h, 3, "a").Keys, take(t, h, 3, "b").Keys
+	if len(first) != 3 || !slices.Equal(first, again) || slices.Contains(first, other[0]) {
+		t.Errorf("%v, then %v, and %v for another request", first, again, other)
+	}
+}
+
+func TestOnlyTheOwnerReturnsKeys(t *testing.T) {
+	h, _ := newHandler(t)
+	op := take(t, h, 3, "a")
+	if r := h.Return(t.Context(), &pb.ReturnKeys{As: "bob", Receipt: op.Receipt, Keys: op.Keys}, nil); !errors.Is(r.Err, fsm.ErrInvalidReceipt) {
+		t.Errorf("another owner: %+v", r)
+	}
+	if r := h.Return(t.Context(), op, nil); r.Err != nil || r.Count != 3 {
+		t.Errorf("the owner: %+v", r)
+	}
+}
+
+func TestAnInterruptedReturnSaysHowFarItGotAndCanBeRepeated(t *testing.T) {
+	h, log := newHandler(t)
+	op, idem := take(t, h, 2*fsm.MaxReturn+1, "a"), &pb.IdempotencyKey{Key: "r", Fingerprint: []byte("f")}
+	parts := 0
+	log.Intercept(func(_ *pb.Command, apply func() []propose.Answer) []propose.Answer {
+		if parts++; parts == 3 {
+			return propose.FailAll(1, failure.ErrNoLeader)
+		}
+		return apply()
+	})
+	if r := h.Return(t.Context(), op, idem); !errors.Is(r.Err, fsm.ErrOutcomeUnknown) || r.Count != 2*fsm.MaxReturn {
+		t.Errorf("%d keys, %v", r.Count, r.Err)
+	}
+	if r := h.Return(t.Context(), op, idem); r.Err != nil || r.Count != len(op.Keys) {
+		t.Errorf("the repeat: %d keys, %v", r.Count, r.Err)
+	}
+}

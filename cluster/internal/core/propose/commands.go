@@ -1,0 +1,41 @@
+package propose
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// CheckSupported refuses a command that a member may not know yet.
+func CheckSupported(m *fsm.Machine, cmd *pb.Command) error {
+	if need := fsm.Needs(cmd); need > m.Version() {
+		return fmt.Errorf("%w: it needs commands of version %d, and the cluster uses version %d until every node is upgraded and reachable; see `kgs cluster status`",
+			failure.ErrUpgrade, need, m.Version())
+	}
+	return nil
+}
+
+// needsOwnEntry reports whether the command must not share a call or a log entry with others.
+func needsOwnEntry(cmd *pb.Command) bool {
+	return IsRestore(cmd) || HasFloor(cmd) || cmd.GetRaiseVersion() != nil || cmd.GetSetClock() != nil
+}
+
+// Size returns the encoded size of the commands.
+func Size(commands []*pb.Command) (bytes int) {
+	for _, cmd := range commands {
+		bytes += proto.Size(cmd)
+	}
+	return bytes
+}
+
+// IsRestore reports whether cmd is a restore.
+func IsRestore(cmd *pb.Command) bool { return cmd.GetRestoreBackup() != nil }
+
+// HasFloor reports whether cmd sets the floor of a key space.
+func HasFloor(cmd *pb.Command) bool {
+	return cmd.GetUpdateKeyspace().GetFloor() != 0 || cmd.GetCreateKeyspace().GetFloor() != 0
+}

@@ -1,0 +1,238 @@
+// Package propose puts commands into raft's log and returns their results. It owns the queue in front of
+// the log, and only reads the state machine.
+//
+// A log entry costs two syncs, however many commands it has. So the leader's Proposer combines all calls that
+// wait into one entry (group commit). A caller learns one of three things about each command: its result, that
+// it certainly was not proposed, or that its outcome is unknown. In the last case the caller may repeat it:
+// RequestIDs gives each command an id, by which the state machine executes it only once.
+package propose
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
+	"go.opentelemetry.io/otel/trace"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftmetrics"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Limits of group commit.
+const (
+	MaxEntryCommands = 1024    // commands in one log entry
+	MaxEntryBytes    = 1 << 20 // bytes of one log entry, unless one command is larger
+	maxEntriesAhead  = 4       // full entries that are not committed yet
+	MaxQueuedCalls   = 16_384  // calls that wait for the next entry
+	enqueueTimeout   = time.Second
+)
+
+// ownTimeout limits the wait for a command of the leader itself.
+const ownTimeout = 5 * time.Second
+
+// ApplyFunc is Proposer.Apply, for the tasks of a leader.
+type ApplyFunc func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
+
+// Network knows how far away the other members are. Package raftnet documents the method.
+type Network interface {
+	Distances() (majority, farthest time.Duration)
+}
+
+// Config is what a Proposer needs of its node.
+type Config struct {
+	Node    string // its id
+	Raft    *raft.Raft
+	Futures *await.Futures
+	Machine *fsm.Machine
+	Time    func() (ms int64, refusal error) // the time of an entry, or why it may only return keys
+	Admit   func(*Call) error                // why a call must not go into the log now
+	Network Network                          // may be nil
+	Tracer  trace.Tracer                     // may be nil
+}
+
+// Proposer combines waiting commands into log entries.
+type Proposer struct {
+	cfg   Config
+	group *await.Batcher[*Call]
+	pulse await.Pulse
+	work  atomic.Int64 // of an entry; see pace.Work
+
+	commands, took prometheus.Histogram // of each entry
+}
+
+// New starts a proposer that ends with ctx.
+func New(ctx context.Context, cfg Config) *Proposer {
+	p := &Proposer{cfg: cfg}
+	p.commands = prometheus.NewHistogram(prometheus.HistogramOpts{
+		Namespace: "kgs", Name: "entry_commands", Buckets: raftmetrics.CountBuckets,
+		Help: "Commands in each log entry that this node proposed.",
+	})
+	p.took = prometheus.NewHistogram(prometheus.HistogramOpts{
+		Namespace: "kgs", Name: "entry_duration_seconds", Buckets: raftmetrics.SecondsBuckets,
+		Help: "From the proposal of a log entry by this node to its application.",
+	})
+	// Raft's main loop does nothing else while it writes an entry. If the next one were waiting, the loop would write it
+	// too before it noticed that the first is committed, and that one's callers would wait for another sync.
+	limits := await.Limits{Queued: MaxQueuedCalls, InFlight: maxEntriesAhead, OnlyFull: true, Count: MaxEntryCommands, Bytes: MaxEntryBytes}
+	if cfg.Network != nil {
+		limits.Gap = p.gap
+	}
+	p.group = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) { p.appendEntry(InTime(calls), done) })
+	return p
+}
+
+// gap returns how soon an entry may follow one that is not committed yet. A member that lags gets 64 entries per
+// round trip, so even the farthest one must see fewer new ones in that time.
+func (p *Proposer) gap() time.Duration {
+	majority, farthest := p.cfg.Network.Distances()
+	return pace.Gap(majority, max(time.Duration(p.work.Load()), farthest/pace.MaxOverlap))
+}
+
+// observe records how long an entry took until it was applied.
+func (p *Proposer) observe(took time.Duration) {
+	p.took.Observe(took.Seconds())
+	if p.cfg.Network != nil {
+		majority, _ := p.cfg.Network.Distances()
+		p.work.Store(int64(pace.Work(time.Duration(p.work.Load()), took, majority)))
+	}
+}
+
+// Collectors returns the metrics of the entries that this node proposes.
+func (p *Proposer) Collectors() []prometheus.Collector {
+	return []prometheus.Collector{p.commands, p.took}
+}
+
+// Queued returns how many calls wait for the next log entry.
+func (p *Proposer) Queued() int { return p.group.Queued() }
+
+// Apply proposes a command of the leader itself, together with others in one log entry, and returns its
+// result. The commands need no request ids, because they are never retried.
+func (p *Proposer) Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, ownTimeout)
+	defer cancel()
+	commands := append([]*pb.Command{cmd}, others...)
+	return p.Submit(ctx, commands, Size(commands))[0].Get()
+}
+
+// Submit queues the commands for the next log entry, and returns an answer for each. If they do not
+// fit into one entry, it uses several, in order.
+func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int) []Answer {
+	if len(commands) == 0 {
+		return nil
+	}
+	entries := min(1+(bytes-1)/MaxEntryBytes, len(commands))
+	if entries == 1 {
+		return p.enqueue(ctx, commands, bytes).Wait(ctx, &p.pulse)
+	}
+	answers := make([]Answer, len(commands))
+	each := len(commands) / entries
+	var calls sync.WaitGroup
+	for from := 0; from < len(commands); from += each {
+		to := min(from+each, len(commands))
+		c := p.enqueue(ctx, commands[from:to], bytes/entries)
+		calls.Go(func() { copy(answers[from:to], c.Wait(ctx, &p.pulse)) })
+	}
+	calls.Wait()
+	return answers
+}
+
+// enqueue returns a call that is queued or has failed.
+func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes int) *Call {
+	c := NewCall(ctx, commands, bytes)
+	if p.cfg.Tracer != nil {
+		c.spans = newSpans(ctx)
+	}
+	if err := p.group.Add(ctx, c); err != nil {
+		c.Fail(err)
+	}
+	return c
+}
+
+// appendEntry has raft append the commands of the calls as one log entry, in their order.
+func (p *Proposer) appendEntry(calls []*Call, done func()) {
+	now, refusal := p.cfg.Time()
+	calls = slices.DeleteFunc(calls, func(c *Call) bool {
+		err := p.cfg.Admit(c)
+		if err == nil && !c.ReturnsKeys() {
+			err = refusal
+		}
+		if err != nil {
+			c.Fail(err)
+		}
+		return err != nil
+	})
+	if len(calls) == 0 {
+		done()
+		return
+	}
+	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
+	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
+	for _, c := range calls {
+		entry.Commands = append(entry.Commands, c.Commands...)
+	}
+	if len(entry.Commands) == 1 {
+		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0])) // it may be the command that raises the version
+	}
+	data, err := proto.Marshal(entry)
+	if err != nil {
+		p.appendEntry(DropUnencodable(calls), done)
+		return
+	}
+	if !p.cfg.Futures.Begin() {
+		for _, c := range calls {
+			c.Fail(failure.ErrStopped)
+		}
+		done()
+		return
+	}
+	p.commands.Observe(float64(len(entry.Commands)))
+	start := time.Now()
+	future := p.cfg.Raft.Apply(data, enqueueTimeout)
+	go func() {
+		defer done()
+		defer p.cfg.Futures.End()
+		p.answer(calls, future, start, len(entry.Commands))
+	}()
+}
+
+// answer answers the calls once their entry is applied, or certainly or possibly lost.
+func (p *Proposer) answer(calls []*Call, entry raft.ApplyFuture, start time.Time, commands int) {
+	results, err := entryResults(entry)
+	if err == nil {
+		p.observe(time.Since(start))
+	}
+	for _, c := range calls {
+		c.spans.end(p.cfg.Tracer, start, commands, err)
+		if err != nil {
+			c.Fail(err)
+			continue
+		}
+		answers := make([]Answer, len(c.Commands))
+		for i := range answers {
+			answers[i].Result = results[i]
+		}
+		results = results[len(c.Commands):]
+		c.Finish(answers)
+	}
+}
+
+// entryResults waits for an entry until it is applied or leadership is lost.
+func entryResults(future raft.ApplyFuture) ([]*pb.Result, error) {
+	if err := future.Error(); err != nil {
+		return nil, failure.FromRaft(err)
+	}
+	reply, ok := future.Response().(fsm.Reply)
+	if !ok || reply.Err != nil {
+		return nil, fsm.ErrOutcomeUnknown
+	}
+	return reply.Results, nil
+}

@@ -1,0 +1,73 @@
+package reads
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+)
+
+// ReadIndex returns, as the leader, the log index that a linearizable read must see.
+func (r *Reader) ReadIndex(ctx context.Context) (uint64, error) {
+	return r.rounds.Do(ctx, r.confirmedIndex)
+}
+
+// confirmedIndex returns the read index as the leader. The order of its steps makes it safe: First it reads
+// the commit index. What this node has applied is not enough, because a follower may have applied more and
+// answered from it. Then a majority confirms that this node still leads, in the same term.
+//
+// VerifyLeader does not prove this. It also counts answers to heartbeats that were sent before the call, so
+// a process that was paused, or whose answers took long, would confirm itself. confirmedIndex calls it only
+// because it sends a heartbeat to every peer. The transport decides which answers count.
+func (r *Reader) confirmedIndex() (uint64, error) {
+	term, err := r.cfg.Leader.Leading()
+	if err != nil {
+		return 0, err
+	}
+	round := r.cfg.Transport.BeginRound()
+	index, err := r.lastCommand(r.cfg.Raft.CommitIndex())
+	if err != nil {
+		return 0, err
+	}
+	if err := r.cfg.Futures.Await(r.cfg.Raft.VerifyLeader); err != nil {
+		return 0, failure.ErrNotLeader
+	}
+	if !r.confirmed(term, round) {
+		return 0, failure.ErrNotLeader
+	}
+	// ServesIn is not enough: it may take a while to notice that leadership was lost and won again, and
+	// another leader may have written in between.
+	if !r.cfg.Leader.ServesIn(term) || !r.cfg.Leader.IsElected(term) {
+		return 0, failure.ErrNotLeader
+	}
+	return index, nil
+}
+
+// lastCommand returns the newest entry up to index that the state machine applies. A reader would wait
+// in vain for one of raft's own entries.
+func (r *Reader) lastCommand(index uint64) (uint64, error) {
+	for ; index > r.cfg.Machine.Applied() && !r.cfg.Transport.InSnapshot(index); index-- { // the log may lack what is in a snapshot
+		var entry raft.Log
+		if err := r.cfg.Logs.GetLog(index, &entry); err != nil {
+			return 0, fmt.Errorf("%w: log entry %d: %w", failure.ErrNotLeader, index, err)
+		}
+		if entry.Type == raft.LogCommand {
+			return index, nil
+		}
+	}
+	return r.cfg.Machine.Applied(), nil
+}
+
+// confirmed reports whether a majority confirms the round in the term within a heartbeat timeout. After
+// that, the leader has lost its lease.
+func (r *Reader) confirmed(term, round uint64) bool {
+	servers, err := r.cfg.Servers()
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Heartbeat)
+	defer cancel()
+	return r.cfg.Transport.AwaitRound(ctx, raft.ServerID(r.cfg.Node), servers, term, round)
+}

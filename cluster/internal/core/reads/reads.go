@@ -1,0 +1,104 @@
+// Package reads knows how fresh this node's state is, and makes it fresh enough for a read. It only reads the log
+// and the state machine. Every node answers reads from its own state.
+//
+// A linearizable read first gets a read index from the leader, and waits until this node has applied it (CatchUp).
+// All waiting reads share one round, in which a majority confirms the leader (ReadIndex). No clock is involved.
+//
+// A local read does not wait for the leader. Age bounds how old its answer may be. Progress tracks whether a
+// node has caught up since its start.
+package reads
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// Leader says whether this node leads. Package leadership documents the methods.
+type Leader interface {
+	Leading() (term uint64, err error)
+	Serves() bool
+	ServesIn(term uint64) bool
+	IsElected(term uint64) bool
+}
+
+// Config is what a Reader needs of its node.
+type Config struct {
+	Node      string        // its id
+	Started   time.Time     // when it started
+	Heartbeat time.Duration // raft's heartbeat timeout, which is also the leader's lease
+
+	Machine   *fsm.Machine
+	Raft      *raft.Raft
+	Futures   *await.Futures
+	Logs      raft.LogStore
+	Transport *raftnet.Transport
+	Servers   func() ([]raft.Server, error)
+
+	Leader   Leader
+	Router   *forward.Router
+	Progress *Progress
+}
+
+// Reader makes the state of this node fresh enough to read. It is safe for concurrent use.
+type Reader struct {
+	ctx    context.Context // ends when the node closes
+	cfg    Config
+	rounds await.Rounds // of ReadIndex
+	fresh  freshness
+}
+
+// New returns the reader of a node that closes with ctx. age is that of its state at its start.
+func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
+	r := &Reader{ctx: ctx, cfg: cfg}
+	r.rounds.Gap = func() time.Duration {
+		majority, _ := cfg.Transport.Distances()
+		return pace.Gap(majority, 0)
+	}
+	r.fresh.start = cfg.Started
+	r.fresh.currentAt.Store(-int64(age))
+	return r
+}
+
+// CatchUp waits until this node has applied everything that was acknowledged before the call.
+func (r *Reader) CatchUp(ctx context.Context) error {
+	var index uint64
+	err := r.cfg.Router.Retry(ctx, func(ctx context.Context, to forward.Ref) (err error) {
+		index, err = to.ReadIndex(ctx)
+		return err
+	})
+	if errors.Is(err, fsm.ErrOutcomeUnknown) {
+		return failure.ErrNoLeader // a read has no outcome
+	}
+	if err != nil {
+		return err
+	}
+	return r.awaitApplied(ctx, index)
+}
+
+func (r *Reader) awaitApplied(ctx context.Context, index uint64) error {
+	if r.cfg.Machine.WaitApplied(ctx, index) != nil {
+		return fmt.Errorf("%w: this node is at log index %d, the read needs %d", failure.ErrBusy, r.cfg.Machine.Applied(), index)
+	}
+	return nil
+}
+
+// AwaitFormed waits until this node has applied the initial state of the cluster.
+func (r *Reader) AwaitFormed(ctx context.Context) error {
+	for r.cfg.Machine.ClusterID() == "" {
+		if r.cfg.Machine.WaitApplied(ctx, r.cfg.Machine.Applied()+1) != nil {
+			return failure.ErrNoLeader
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+// Package usage computes how much of a key space is used, and when it runs out. It only reads.
+package usage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// KeyspaceStats describes a key space and its usage. Counts are in keys.
+type KeyspaceStats struct {
+	Name      string
+	Alphabet  string
+	Length    int // of the keys that are generated now, without prefix and check character
+	Prefix    string
+	Check     bool
+	Blocked   int // words
+	Size      uint64
+	Generated uint64 // Unused + Used
+	Unused    uint64
+	Used      uint64
+	Returned  uint64        // of Used, those in quarantine
+	Buffered  uint64        // of Used, those in the leader's memory
+	Lost      uint64        // of Used, an upper bound of those lost with a leader's buffer
+	Regained  uint64        // no longer counted in Lost: their leader was still running and returned them
+	Rate      float64       // handed out per second, recently
+	Exhausted time.Duration // until the current length runs out at that rate; 0: not within 100 years
+	// CaseInsensitive: keys may be written in either case.
+	CaseInsensitive bool
+	Restricted      bool // as in KeyspaceRequest
+	RequireReceipt  bool // as in KeyspaceRequest
+	// Lengths lists the key lengths, shortest first. All but the last are fully generated.
+	Lengths []LengthStats
+	Grows   bool // it will go on with longer keys
+	// GrowthBlocked is the reason why a key space that is set to grow cannot, or "".
+	GrowthBlocked string
+	// Codes is nil unless the key space is redeemable.
+	Codes *pb.CodeSpace
+}
+
+// LengthStats is the usage of one key length of a key space.
+type LengthStats struct {
+	Length             int
+	Size, Unused, Used uint64
+}
+
+// All returns the statistics of the key spaces with these rows, in the order of their first rows.
+func All(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats) []KeyspaceStats {
+	lengths := map[string][]*pb.Keyspace{}
+	for _, row := range rows {
+		lengths[row.Name] = append(lengths[row.Name], row)
+	}
+	stats := make([]KeyspaceStats, 0, len(lengths))
+	for _, row := range rows {
+		if all := lengths[row.Name]; all[0] == row {
+			stats = append(stats, Of(m, all, buffers[row.Name]))
+		}
+	}
+	return stats
+}
+
+// Of returns the statistics of the key space with these lengths.
+func Of(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats {
+	row := lengths[len(lengths)-1]
+	s := KeyspaceStats{
+		Name: row.Name, Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
+		Restricted: row.Restricted, RequireReceipt: row.RequireReceipt, Blocked: len(row.Blocklist),
+		Buffered: uint64(b.Available), Rate: b.Rate,
+	}
+	for _, row := range lengths {
+		length := LengthStats{Length: int(row.Length), Size: 1, Unused: row.Unused, Used: row.Used}
+		for range row.Length {
+			length.Size *= uint64(len(row.Alphabet))
+		}
+		s.Lengths = append(s.Lengths, length)
+		s.Size += length.Size
+		s.Unused += row.Unused
+		s.Used += row.Used
+		s.Returned += row.Returned
+		s.Lost += row.Lost
+		s.Regained += row.Regained
+	}
+	s.Generated = s.Unused + s.Used
+	if codes, err := m.Codes(row.Name); err == nil {
+		s.Codes, _ = codes.Space() // an error of the store shows up elsewhere soon enough
+	}
+	if err := cmp.Or(m.Growth(row), propose.CheckSupported(m, issuer.GrowCommand(row))); err == nil {
+		s.Grows = true
+	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
+		s.GrowthBlocked = err.Error()
+	}
+	if seconds := float64(s.Size-s.Used) / b.Rate; b.Rate > 0 && seconds < maxForecast.Seconds() {
+		s.Exhausted = time.Duration(seconds * float64(time.Second))
+	}
+	return s
+}
+
+// maxForecast limits how far ahead KeyspaceStats.Exhausted looks.
+const maxForecast = 100 * 365 * 24 * time.Hour
+
+// LeaderBuffers returns the statistics of the leader's buffers, or none if the leader is unreachable.
+func LeaderBuffers(ctx context.Context, leader forward.Ref, poller *peers.Poller) map[string]keybuf.Stats {
+	if leader.ID == "" {
+		return nil
+	}
+	m := poller.Ask(ctx, raft.Server{ID: raft.ServerID(leader.ID), Address: raft.ServerAddress(leader.Addr)})
+	buffers := map[string]keybuf.Stats{}
+	for _, b := range m.Status.GetBuffers() {
+		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Rate: b.Rate}
+	}
+	return buffers
+}

@@ -1,0 +1,117 @@
+package writes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// maxCommandBytes limits one command. It is more than any request of a front end needs, and less than
+// the maximum size of a row in the store.
+const maxCommandBytes = 8 << 20
+
+// prepare checks the commands and adds the keys. A link that may already exist gets no key, which
+// would then be lost. If it turns out not to exist, it gets a key when the command is repeated (again).
+func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool) *prepared {
+	p := &prepared{given: commands, commands: commands}
+	var keyless []int
+	for i, cmd := range commands {
+		size := proto.Size(cmd)
+		p.bytes += max(size, l.Machine.Work(cmd)*workBytes)
+		op := cmd.GetCreateLink()
+		search := op.GetFindIfExists() && op.Alias+op.TakenKey == "" && (again || l.mayExist(op.Link.GetUrl()))
+		if search {
+			p.bytes += fsm.SearchWork * workBytes
+		}
+		switch {
+		case cmd.Op == nil: // in the log, it would stop every node that does not know it
+			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: the leader %s does not know this command; it runs an older version", failure.ErrRefused, l.Node)})
+		case propose.CheckSupported(l.Machine, cmd) != nil: // the front end has checked this too, with a newer state
+			p.refuse(i, propose.Answer{Err: propose.CheckSupported(l.Machine, cmd)})
+		case cmd.Token != "" && cmd.GetRevokeToken().GetId() != cmd.Token && !l.Machine.HasToken(cmd.Token, l.Now().UnixMilli()):
+			p.refuse(i, propose.Answer{Err: failure.ErrRevoked})
+		case cmd.GetRecoverCluster() != nil: // only for a cluster that is stopped
+			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a recovery, while the cluster has a leader", failure.ErrRefused)})
+		case size > maxCommandBytes:
+			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a command of %d bytes", failure.ErrRefused, size)})
+		case cmd.GetLease() != nil && l.Keys.Jump() != 0:
+			p.addJump(i, l.Keys.Jump())
+		case cmd.GetTakeCodes() != nil:
+			p.addCodeJump(i, l.Keys.Jump())
+		case op == nil || op.Alias != "" || op.Keyspace != "" && l.Machine.IsRedeemable(op.Keyspace): // the log refuses the last
+			p.dropToken(i)
+		case op.TakenKey != "":
+			held, blocked, settledTo, err := l.Keys.Holds(op.Keyspace, op.TakenKey)
+			if err != nil {
+				p.refuse(i, propose.Answer{Err: err})
+				continue
+			}
+			if blocked || held && cmd.Idempotency == nil {
+				p.refuse(i, propose.Answer{Result: &pb.Result{Code: pb.Code_KEY_NOT_TAKEN, Detail: op.TakenKey}})
+				continue
+			}
+			if held { // The log must remember the refusal, or a repeat could get a key that was issued in between.
+				settledTo = 0 // it then refuses every key that was leased for the buffer in the term of the entry
+			}
+			p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: settledTo}})
+		case search && !again:
+			p.dropToken(i)
+		default:
+			keyless = append(keyless, i)
+		}
+	}
+	// Always in the same order of key spaces, so that calls cannot block each other.
+	spaceAt := func(i int) string { return issuer.SpaceName(commands[i].GetCreateLink().Keyspace) }
+	slices.SortStableFunc(keyless, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })
+	for len(keyless) > 0 {
+		space, count := spaceAt(keyless[0]), 1
+		for count < len(keyless) && spaceAt(keyless[count]) == space {
+			count++
+		}
+		l.addKeys(ctx, p, space, keyless[:count])
+		keyless = keyless[count:]
+	}
+	return p
+}
+
+// mayExist reports whether there may be a link with this URL. It ignores errors of the store, which
+// show up elsewhere soon enough.
+func (l *Leader) mayExist(url string) bool {
+	found, err := l.Machine.HasURL(url)
+	return err == nil && found
+}
+
+// addKeys adds keys to the links with these indexes, which are in the same key space. If fewer keys are
+// left, it refuses the remaining links.
+func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links []int) {
+	loan := &keybuf.Loan{Keyspace: space}
+	grants, err := l.Keys.Lend(ctx, loan, len(links))
+	if loan.Made() {
+		p.loans = append(p.loans, loan)
+	}
+	keyed := make([]keyedLink, len(links))
+	for _, g := range grants {
+		keys := string(g.Keys)
+		length := len(keys) / int(g.Count)
+		for ; g.Count > 0; g.From, g.Count = g.From+1, g.Count-1 {
+			k := &keyed[0]
+			k.key.Key, k.key.Position, k.key.Lease = keys[:length], g.From, g.Lease
+			k.create.Generated = &k.key
+			p.addKey(links[0], k)
+			links, keyed, keys = links[1:], keyed[1:], keys[length:]
+		}
+	}
+	for _, i := range links {
+		p.refuse(i, propose.Answer{Err: err})
+	}
+}

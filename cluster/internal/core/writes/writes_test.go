@@ -1,0 +1,275 @@
+package writes
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// node has both sides of writes, and leads.
+type node struct {
+	*Writer
+	log        *parttest.Log
+	leader     *Leader
+	spend      func() // fills the disk
+	catchUpErr error
+}
+
+type local struct {
+	forward.Leader // only Propose is called
+	leader         *Leader
+}
+
+func (l local) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
+	return l.leader.Propose(ctx, commands)
+}
+
+func withNode(t *testing.T, test func(*testing.T, *node)) {
+	check.Bubble(t, func(t *testing.T) {
+		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
+		guard, spend := parttest.NewDisk(t)
+		keys := issuer.New(issuer.Config{
+			Leader: r.Leadership, Proposer: log, Machine: log.Machine, Disk: guard, Log: hclog.NewNullLogger(),
+			Stopping: func() bool { return false }, BufferMin: 20, BufferMax: 20,
+		})
+		log.SetTerm(r.AwaitElection())
+		r.Lead(leadership.Work{Open: keys.Open, Close: keys.Close})
+		n := &node{log: log, spend: spend, leader: &Leader{Term: r.Leadership, Keys: keys, Proposer: log, Machine: log.Machine, Now: time.Now}}
+		n.Writer = NewWriter(Config{
+			Router:  forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft, Local: local{leader: n.leader}}),
+			Machine: log.Machine, Disk: guard, CatchUp: func(context.Context) error { return n.catchUpErr }, Now: time.Now,
+		})
+		if _, err := n.WriteOne(t.Context(), create("")); err != nil { // breaks the seal
+			t.Fatal(err)
+		}
+		test(t, n)
+	})
+}
+
+// create returns the command for a new link, with this idempotency key unless it is "".
+func create(once string) *pb.Command {
+	cmd := &pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Link: &pb.Link{Url: "https://a.example/"}}}}
+	if once != "" {
+		cmd.Idempotency = &pb.IdempotencyKey{Key: once, Fingerprint: []byte(once)}
+	}
+	return cmd
+}
+
+// answerNext answers the next new link with err, after applying it if that is a doubt. It returns the link's key.
+func (n *node) answerNext(err error) (key *string) {
+	key = new(string)
+	n.log.Intercept(func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
+		if cmd.GetCreateLink() == nil {
+			return apply()
+		}
+		n.log.Intercept(nil)
+		if *key = cmd.GetCreateLink().Generated.Key; failure.MaybeDone(err) {
+			apply()
+		}
+		return propose.FailAll(1, err)
+	})
+	return key
+}
+
+// withToken returns a context with a new valid token.
+func (n *node) withToken(ctx context.Context) context.Context {
+	id, hash, _ := fsm.ParseToken(fsm.NewToken())
+	n.log.Must(&pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{Id: id, Hash: hash[:], Name: id, Role: pb.Role_ADMIN}}})
+	return WithToken(ctx, id)
+}
+
+func TestARetryHasNoSecondEffect(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		first := n.answerNext(fsm.ErrOutcomeUnknown)
+		result, err := n.WriteOne(t.Context(), create(""))
+		if state, _ := n.log.Machine.State(); err != nil || result.Key != *first || state.Links != 2 {
+			t.Errorf("%v, %v; the first attempt had %s; %d links", result, err, *first, state.Links)
+		}
+	})
+}
+
+func TestAKeyGoesBackOnlyIfItIsCertainlyUnused(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		for cause, want := range map[error]bool{failure.ErrBusy: true, fsm.ErrOutcomeUnknown: false} {
+			key := n.answerNext(cause)
+			if a := n.leader.Propose(t.Context(), []*pb.Command{create("")})[0]; !errors.Is(a.Err, cause) {
+				t.Fatalf("%+v, want %v", a, cause)
+			}
+			if held, _, _, err := n.leader.Keys.Holds("", *key); err != nil || held != want {
+				t.Errorf("%v: the buffer holds the key: %t, %v", cause, held, err)
+			}
+		}
+	})
+}
+
+func TestTheLeaderRefusesSomeCommandsOfACall(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		first, err := n.WriteOne(t.Context(), create(""))
+		if err != nil {
+			t.Fatal(err)
+		}
+		perm, _, _ := n.log.Machine.Space("")
+		at, _ := perm.Position(first.Key)
+		guess, revoked := create(""), create("")
+		guess.GetCreateLink().TakenKey = string(perm.AppendKey(nil, at+5)) // it is in the buffer
+		revoked.Token = "unknown"
+		recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{}}}
+		want := []error{failure.ErrRefused, nil, fsm.ErrKeyNotTaken, failure.ErrRevoked, failure.ErrRefused, nil}
+		for i, a := range n.leader.Propose(t.Context(), []*pb.Command{{}, create(""), guess, revoked, recovery, create("")}) {
+			if _, err := a.Get(); !errors.Is(err, want[i]) {
+				t.Errorf("command %d: %v, want %v", i, err, want[i])
+			}
+		}
+	})
+}
+
+// The client would not see its write on this node.
+func TestAWriteThatThisNodeLacksHasAnUnknownOutcome(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		n.cfg.Machine = parttest.NewLog(t).Machine
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if result, err := n.WriteOne(ctx, create("")); !errors.As(err, new(*failure.UnknownOutcomeError)) {
+			t.Errorf("%v, %v", result, err)
+		}
+	})
+}
+
+func TestARefusedRepeatGetsItsStoredAnswer(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		first, err := n.WriteOne(t.Context(), create("a"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.answerNext(failure.ErrClock)
+		if again, err := n.WriteOne(t.Context(), create("a")); err != nil || again.Key != first.Key {
+			t.Errorf("a repeat: %v, %v", again, err)
+		}
+		n.answerNext(failure.ErrClock)
+		if _, err := n.WriteOne(t.Context(), create("b")); !errors.Is(err, failure.ErrClock) {
+			t.Errorf("a new request: %v", err)
+		}
+		n.answerNext(failure.ErrClock)
+		n.catchUpErr = failure.ErrNoLeader
+		if _, err := n.WriteOne(t.Context(), create("a")); !errors.Is(err, failure.ErrNoLeader) {
+			t.Errorf("a repeat on a node that cannot catch up: %v", err)
+		}
+	})
+}
+
+// A node that cannot catch up does not know whether a token was revoked.
+func TestRepeatsOnASpentDisk(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		anybody, bearer := t.Context(), n.withToken(t.Context())
+		first, err := n.WriteOne(bearer, create("a"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.spend()
+		for i, c := range []struct {
+			ctx           context.Context
+			once          string
+			catchUp, want error
+		}{
+			{anybody, "a", failure.ErrBusy, nil},
+			{anybody, "b", nil, failure.ErrDiskFull},
+			{bearer, "a", nil, nil},
+			{bearer, "a", failure.ErrBusy, failure.ErrDiskFull},
+			{WithToken(anybody, "unknown"), "a", nil, failure.ErrDiskFull},
+		} {
+			n.catchUpErr = c.catchUp
+			if again, err := n.WriteOne(c.ctx, create(c.once)); !errors.Is(err, c.want) || err == nil && again.Key != first.Key {
+				t.Errorf("case %d: %v, %v; want %v", i, again, err, c.want)
+			}
+		}
+	})
+}
+
+func TestKeysAreBurnedOnlyWhileNoneIsBuffered(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		const floor = 1000
+		n.log.Intercept(func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
+			if !propose.HasFloor(cmd) {
+				return apply()
+			}
+			if used := n.log.Keyspace(fsm.DefaultKeyspace).Used; used != 1 {
+				t.Errorf("%d keys are used, and one was issued", used)
+			}
+			if a := n.leader.Propose(t.Context(), []*pb.Command{create("")})[0]; !errors.Is(a.Err, failure.ErrNotLeader) {
+				t.Errorf("a link meanwhile: %+v", a)
+			}
+			return apply()
+		})
+		if _, err := n.WriteOne(t.Context(), &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Floor: floor}}}); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		result, err := n.WriteOne(ctx, create(""))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if state, err := n.log.Machine.Key("", result.Key); err != nil || state.Position < floor {
+			t.Errorf("the next key: %+v, %v", state, err)
+		}
+	})
+}
+
+// The log gets a receipt for each link's own key, and refuses the same links as with the whole receipt.
+func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		m := n.log.Machine
+		g := n.log.Must(&pb.Command{Op: &pb.Command_Lease{Lease: &pb.Lease{Count: 400, Direct: true}}}).Grants[0]
+		perm, id, _ := m.Space("")
+		receipt := fsm.Receipt{Space: id}
+		for i := range uint64(200) { // every other key, from the last to the first
+			receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From + 398 - 2*i, Count: 1})
+		}
+		sealed, private := receipt.SealOwned("taker", nil, m.ReceiptSecret()), receipt.SealFor("taker", nil, m.ReceiptSecret())
+		n.log.Intercept(func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
+			if size := len(cmd.GetCreateLink().GetReceipt()); size > fsm.ReceiptSize {
+				t.Errorf("the log gets a receipt of %d bytes", size)
+			}
+			return apply()
+		})
+		for _, c := range []struct {
+			offset  uint64
+			owner   string
+			receipt []byte
+			want    error
+		}{
+			{0, "", sealed, nil},
+			{398, "other", sealed, nil},
+			{2, "taker", private, nil},
+			{4, "other", private, fsm.ErrInvalidReceipt},
+			{5, "taker", sealed, fsm.ErrInvalidReceipt},
+			{6, "taker", sealed[:len(sealed)-3], fsm.ErrInvalidReceipt},
+			{0, "", sealed, fsm.ErrKeyBound},
+		} {
+			cmd := create("")
+			op := cmd.GetCreateLink()
+			op.TakenKey, op.Receipt, op.Link.Owner = string(perm.AppendKey(nil, g.From+c.offset)), c.receipt, c.owner
+			if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, c.want) || len(op.Receipt) != len(c.receipt) {
+				t.Errorf("key %d for %q: %v, want %v; the caller's receipt has %d bytes", c.offset, c.owner, err, c.want, len(op.Receipt))
+			}
+		}
+		cmd := create("")
+		cmd.GetCreateLink().TakenKey, cmd.GetCreateLink().Receipt, n.catchUpErr = "abcdef", sealed[1:], failure.ErrNoLeader
+		if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, failure.ErrNoLeader) {
+			t.Errorf("a node that may lag refuses a receipt: %v", err)
+		}
+	})
+}

@@ -1,0 +1,216 @@
+package mux
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/cluster/pb"
+)
+
+// The handshake. Numbers are big-endian. Messages are protobuf messages of package
+// kgs.cluster.v1, each after its length as a uint16, at most 4 KiB:
+//
+//	dialer   -> "KGS1" kind Hello
+//	acceptor -> Welcome, with its own Hello or a refusal, after which it closes the connection
+//	dialer   -> Verdict, immediately followed by the data of the connection
+//
+// With TLS (tls.go), the handshake takes place inside the TLS connection.
+//
+// The Verdict costs no round trip. It tells the acceptor if and why the dialer refuses it, so
+// that both sides log the same reason.
+
+const (
+	protocolName     = "KGS"
+	protocolVersion  = '1'
+	magic            = protocolName + string(protocolVersion)
+	maxHandshakeSize = 4 << 10
+	maxReason        = 1 << 10 // maximum length of a refusal's text in bytes
+)
+
+// RefusedError: one side refused the connection of the other. Retrying only helps after
+// something has changed on one of them. Package cluster has an alias for it, so every exported field and method
+// is public API.
+type RefusedError struct {
+	Addr   string // of the other side
+	Reason string
+	ByPeer bool  // the other side refused; otherwise this one
+	Unsure bool  // the other side has not caught up yet and may accept later
+	Alien  bool  // the other side belongs to another cluster
+	Err    error // this side's reason, or a verdict against it; otherwise nil
+}
+
+func (e *RefusedError) Error() string {
+	if e.ByPeer {
+		return fmt.Sprintf("%s refused the connection: %s", e.Addr, e.Reason)
+	}
+	return fmt.Sprintf("connection to %s refused: %s", e.Addr, e.Reason)
+}
+
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+var errNotKGS = errors.New("the other side does not speak the protocol of kgs nodes")
+
+// offerHandshake is the dialer's side of the handshake. conn has a deadline, which is removed
+// on success.
+func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (identity.Meeting, error) {
+	met := identity.Meeting{Raft: kind == Raft, Dialed: addr, Wanted: wanted}
+	head := append([]byte(magic), byte(kind))
+	var welcome pb.Welcome
+	err := writeMessage(conn, head, helloOf(m.cfg.Self(), wanted))
+	if err == nil {
+		err = readMessage(conn, &welcome)
+	}
+	switch {
+	case err != nil && m.cfg.TLS != nil:
+		return met, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
+	case err != nil:
+		return met, fmt.Errorf("handshake with %s: %w", addr, err)
+	}
+	met.Theirs = decodeRefusal(welcome.Refusal, welcome.Unsure, welcome.Ground)
+	if welcome.Hello == nil && met.Theirs != nil { // it does not say who it is
+		met.Theirs.Reason = identity.Unjudged
+		return met, refusedError(addr, met)
+	}
+	peer := identityOf(welcome.Hello)
+	if err := m.checkCertificate(conn, peer); err != nil {
+		var verdict pb.Verdict
+		verdict.Refusal = reasonOf(err)
+		_ = writeMessage(conn, nil, &verdict) // the connection ends anyway
+		return identity.Meeting{}, &RefusedError{Addr: addr, Reason: verdict.Refusal, Err: err}
+	}
+	met.Peer = peer
+	met.Ours = m.cfg.Check(met)
+	if met.Ours != nil && met.Ours.Reason == identity.WrongNode && met.Theirs != nil {
+		met.Theirs = nil // whatever it says, it is not the node that was asked
+	} else if met.Theirs == nil {
+		var verdict pb.Verdict
+		verdict.Refusal, verdict.Unsure, verdict.Ground = encodeRefusal(met.Ours)
+		if err := writeMessage(conn, nil, &verdict); err != nil {
+			return met, fmt.Errorf("handshake with %s: %w", addr, err)
+		}
+	}
+	return met, m.conclude(conn, addr, met)
+}
+
+// conclude ends a handshake in which the peer has shown who it is.
+func (m *Mux) conclude(conn net.Conn, addr string, met identity.Meeting) error {
+	var err error
+	if m.cfg.Met != nil {
+		err = m.cfg.Met(met)
+	}
+	switch {
+	case !met.Agreed():
+		return refusedError(addr, met)
+	case err != nil:
+		return &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
+	}
+	return conn.SetDeadline(time.Time{})
+}
+
+func refusedError(addr string, met identity.Meeting) *RefusedError {
+	if r := met.Theirs; r != nil {
+		return &RefusedError{Addr: addr, Reason: r.Text, ByPeer: true, Unsure: !r.Sure, Alien: r.Reason == identity.OtherCluster}
+	}
+	return &RefusedError{Addr: addr, Reason: reasonOf(met.Ours), Err: met.Ours}
+}
+
+// answerHandshake is the acceptor's side of the handshake. conn has a deadline, which is
+// removed on success.
+func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err error) {
+	var head [len(magic) + 1]byte
+	if _, err := io.ReadFull(conn, head[:]); err != nil {
+		return 0, peer, err
+	}
+	if m.cfg.TLS == nil && isTLS(head[:]) {
+		return 0, peer, refuseTLS(conn, head[:])
+	}
+	if version := head[len(magic)-1]; string(head[:len(magic)-1]) == protocolName && version > protocolVersion && version <= 'Z' {
+		return 0, peer, m.refuseVersion(conn, version)
+	}
+	kind = Kind(head[len(magic)])
+	if string(head[:len(magic)]) != magic || m.queues[kind] == nil {
+		return 0, peer, errNotKGS
+	}
+	var hello pb.Hello
+	if err := readMessage(conn, &hello); err != nil {
+		return 0, peer, err
+	}
+	peer = identityOf(&hello)
+	addr := conn.RemoteAddr().String()
+	if err := m.checkCertificate(conn, peer); err != nil {
+		refused := &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
+		return 0, peer, errors.Join(refused, writeMessage(conn, nil, &pb.Welcome{Refusal: refused.Reason}))
+	}
+	met := identity.Meeting{Peer: peer, Raft: kind == Raft, Wanted: hello.Wanted}
+	met.Ours = m.cfg.Check(met)
+	welcome := &pb.Welcome{Hello: helloOf(m.cfg.Self(), "")}
+	welcome.Refusal, welcome.Unsure, welcome.Ground = encodeRefusal(met.Ours)
+	if err := writeMessage(conn, nil, welcome); err != nil {
+		return 0, peer, err
+	}
+	if met.Ours == nil {
+		var verdict pb.Verdict
+		if err := readMessage(conn, &verdict); err != nil {
+			return 0, peer, err
+		}
+		met.Theirs = decodeRefusal(verdict.Refusal, verdict.Unsure, verdict.Ground)
+	}
+	return kind, peer, m.conclude(conn, addr, met)
+}
+
+var errVersion = errors.New("unknown version of the protocol between nodes")
+
+// refuseVersion refuses a newer protocol version with a message of this one. Newer programs
+// must be able to read a Welcome of version 1, so that both sides can report the reason.
+func (m *Mux) refuseVersion(conn net.Conn, version byte) error {
+	self := m.cfg.Self().NodeID
+	refusal := fmt.Errorf("%w: a node uses version %c, %s knows up to %c; upgrade %s first", errVersion, version, self, protocolVersion, self)
+	if err := readMessage(conn, &pb.Hello{}); err != nil { // unread data would reset the connection
+		return err
+	}
+	if err := writeMessage(conn, nil, &pb.Welcome{Refusal: reasonOf(refusal)}); err != nil {
+		return err
+	}
+	return &RefusedError{Addr: conn.RemoteAddr().String(), Reason: reasonOf(refusal), Err: refusal}
+}
+
+// writeMessage sends head and m in one write.
+func writeMessage(conn io.Writer, head []byte, m proto.Message) error {
+	body, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	if len(body) > maxHandshakeSize {
+		return fmt.Errorf("handshake message of %d bytes", len(body))
+	}
+	buf := binary.BigEndian.AppendUint16(head, uint16(len(body)))
+	_, err = conn.Write(append(buf, body...))
+	return err
+}
+
+// readMessage reads exactly one message and nothing after it.
+func readMessage(conn io.Reader, m proto.Message) error {
+	var size [2]byte
+	if _, err := io.ReadFull(conn, size[:]); err != nil {
+		return err
+	}
+	n := binary.BigEndian.Uint16(size[:])
+	if n > maxHandshakeSize {
+		return errNotKGS
+	}
+	body := make([]byte, n)
+	if _, err := io.ReadFull(conn, body); err != nil {
+		return err
+	}
+	if err := proto.Unmarshal(body, m); err != nil {
+		return fmt.Errorf("%w: %w", errNotKGS, err)
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package raftnet
+
+import (
+	"errors"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftmetrics"
+)
+
+var errDeposed = errors.New("this node no longer leads in the term of the entries")
+
+// AppendEntries sends a heartbeat, or the entries that the peer's pipeline has not sent yet. When it returns, args
+// contains only the entries that the answer is about.
+//
+// It only sends entries if this node still leads in the term of the request. Raft reads the
+// entries from the log after their predecessor, and may do so long after this node was deposed.
+// Then a later leader may have replaced them, and the peer would accept the new entries as
+// successors of the old predecessor. While this node leads, its log only grows.
+func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if IsHeartbeat(args) {
+		return t.heartbeat(id, target, args, resp)
+	}
+	t.unreachable.await(id, args.Term, 0)
+	if len(args.Entries) == 0 {
+		return t.appendEmpty(id, target, args, resp)
+	}
+	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
+		return errDeposed
+	}
+	err := inParts(args, resp, func(part *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+		return t.appendNext(id, target, part, resp)
+	})
+	if err == nil && resp.Success {
+		t.retention.acknowledged(id, args.Entries)
+	}
+	return err
+}
+
+// appendNext uses the pipeline's answer if that has sent the next entry, and otherwise sends the request.
+func (t *Transport) appendNext(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return skipStale(func() error {
+		acked, err := t.pipelines.awaitAck(id, args.Term, args.PrevLogEntry)
+		if err != nil {
+			return err
+		}
+		if acked <= args.PrevLogEntry {
+			return t.pipelines.send(id, target, args, resp)
+		}
+		args.Entries = args.Entries[:min(acked-args.PrevLogEntry, uint64(len(args.Entries)))]
+		resp.Term, resp.LastLog, resp.Success = args.Term, acked, true
+		return nil
+	})
+}
+
+// appendAside sends an append on another connection than the pipeline, so that it does not wait behind entries.
+func (t *Transport) appendAside(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	return skipStale(func() error {
+		a, err := t.beginAppend(id, args)
+		if err == nil {
+			err = t.NetworkTransport.AppendEntries(id, memberAddress(id, target), args, resp)
+			t.endAppend(a, resp, err)
+		}
+		return err
+	})
+}
+
+// attempt is an append on its way.
+type attempt struct {
+	peer    raft.ServerID
+	request *raft.AppendEntriesRequest
+	start   time.Time
+	round   uint64             // the read round that its answer confirms
+	claimed bool               // see tellCommitted
+	holds   func(index uint64) // see Hooks.Follower; may be nil
+}
+
+// beginAppend is called just before any append is written to a connection. If it succeeds, endAppend must follow.
+//
+// It limits the commit index to the last entry sent. Raft's followers commit up to the leader's
+// commit index or the end of their own log, instead of the last entry that they have compared
+// (Raft, figure 2). Raft also chooses the entries before replication backs off, but reads the
+// commit index afterwards, so that it may be seconds newer than the entries. In this situation,
+// a deposed leader that came back applied an entry of its own that was never committed
+// (TestRaftFollowerCommitsOnlyWhatItWasSent).
+func (t *Transport) beginAppend(id raft.ServerID, args *raft.AppendEntriesRequest) (*attempt, error) {
+	if t.isMuted(args.Term) {
+		return nil, errDeposed
+	}
+	a := &attempt{peer: id, request: args, claimed: t.tellCommitted(id, args)}
+	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
+	if follower := t.follower.Load(); follower != nil && args.LeaderCommitIndex > 0 {
+		a.holds = (*follower)(string(id))
+	}
+	a.round, a.start = t.quorum.latest(), time.Now()
+	return a, nil
+}
+
+// endAppend records what the answer to an append shows, or that there is none.
+func (t *Transport) endAppend(a *attempt, resp *raft.AppendEntriesResponse, err error) {
+	id, args := a.peer, a.request
+	if a.claimed {
+		defer t.endClaim(id, IsPartial(args))
+	}
+	if t.unreachable.note(id, args.Term, err); err != nil {
+		return
+	}
+	t.RoundTrips.Observe(id, time.Since(a.start))
+	if !IsHeartbeat(args) {
+		raftmetrics.ObserveAppend(string(id), a.start)
+	}
+	if resp.Success && a.holds != nil {
+		a.holds(args.LeaderCommitIndex)
+	}
+	if resp.Term == args.Term {
+		t.quorum.add(id, confirmation{args.Term, a.round})
+		if leads := t.leads.Load(); leads != nil && (*leads)(args.Term) { // this node counts for the majority too
+			t.followed.add(id, args.Term, a.start)
+		}
+	}
+}
+
+// commitIn returns the commit index, or 0 unless this node leads in the term: entries that another leader has
+// committed may differ from those that a follower has from this one.
+func (t *Transport) commitIn(term uint64) uint64 {
+	if commit := t.commit.Load(); commit != nil {
+		return (*commit)(term)
+	}
+	return 0
+}
+
+func (t *Transport) isMuted(term uint64) bool { return term != 0 && t.muted.Load() == term }

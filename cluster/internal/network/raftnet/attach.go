@@ -1,0 +1,156 @@
+package raftnet
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+)
+
+// Hooks is what the transport needs from the node.
+type Hooks struct {
+	// AvoidsLeadership reports whether another node should be elected if possible.
+	AvoidsLeadership func() bool
+	// KnowsCommitted reports whether this node leads in the term and knows all committed entries.
+	KnowsCommitted func(term uint64) bool
+	// Appended is called with each append of a leader, except heartbeats, before raft receives it.
+	Appended func(*raft.AppendEntriesRequest)
+	// Follower is called before each append. Its result is called with a committed index that the follower holds.
+	Follower func(id string) (holds func(index uint64))
+}
+
+// Attach connects the transport to the raft node that uses it. Until then, the transport corrects
+// only what needs no knowledge of raft's state.
+func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Store, logger hclog.Logger, h Hooks) {
+	n := node{r, log, &t.snapshot}
+	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
+	t.leads.Store(new(n.leads))
+	t.raft.Store(r)
+	t.knowsCommitted.Store(&h.KnowsCommitted)
+	t.servers.Store(new(n.servers))
+	t.appended.Store(&h.Appended)
+	t.follower.Store(&h.Follower)
+	t.commit.Store(new(n.commitOfTerm))
+	t.unreachable.wanted.Store(new(n.replicatesTo))
+	t.votersID.Store(new(n.votersID))
+	t.receiver.Store(&receiver{snaps: snaps, applied: r.AppliedIndex, log: logger, installing: make(chan struct{}, 1)})
+	t.avoidsLeadership.Store(&h.AvoidsLeadership)
+}
+
+// node answers questions about raft's state.
+type node struct {
+	raft     *raft.Raft
+	logs     raft.LogStore
+	snapshot *atomic.Pointer[raftlog.Position] // end of the newest snapshot
+}
+
+// leads reports whether this node leads in the term.
+func (n node) leads(term uint64) bool {
+	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
+}
+
+// servers returns the members in the latest configuration.
+func (n node) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
+
+// commitOfTerm returns the commit index if this node leads in the term, and 0 otherwise. It checks
+// that after it has read the index, which could be that of a later leader.
+func (n node) commitOfTerm(term uint64) uint64 {
+	if index := n.raft.CommitIndex(); n.leads(term) {
+		return index
+	}
+	return 0
+}
+
+// replicatesTo reports whether this node leads in the term and the peer is a member.
+func (n node) replicatesTo(id raft.ServerID, term uint64) bool {
+	return n.leads(term) && slices.ContainsFunc(n.servers(), func(s raft.Server) bool { return s.ID == id })
+}
+
+// The following methods are for the node.
+
+// BeginRound starts a read round; see readQuorum.
+func (t *Transport) BeginRound() (round uint64) {
+	round = t.quorum.begin()
+	if servers := t.servers.Load(); servers != nil {
+		t.pipelines.confirm((*servers)())
+	}
+	return round
+}
+
+// Distances returns the round trip in which this leader hears from a majority of the voters, and the one to the
+// farthest member. Members that do not answer are left out.
+func (t *Transport) Distances() (majority, farthest time.Duration) {
+	r := t.raft.Load()
+	if r == nil {
+		return 0, 0
+	}
+	voters, answering := 0, make([]time.Duration, 0, 8)
+	for _, s := range r.GetConfiguration().Configuration().Servers {
+		if s.Suffrage == raft.Voter {
+			voters++
+		}
+		if t.IsAway(s.ID, r.CurrentTerm()) {
+			continue
+		}
+		roundTrip := t.RoundTrips.To(s.ID) // 0 for this node
+		if farthest = max(farthest, roundTrip); s.Suffrage == raft.Voter {
+			answering = append(answering, roundTrip)
+		}
+	}
+	if slices.Sort(answering); len(answering) <= voters/2 {
+		return 0, farthest
+	}
+	return answering[voters/2], farthest
+}
+
+// AwaitRound returns true once a majority of the voters has confirmed the round in the term, and
+// false if ctx ends.
+func (t *Transport) AwaitRound(ctx context.Context, self raft.ServerID, servers []raft.Server, term, round uint64) bool {
+	return t.quorum.await(ctx, self, servers, confirmation{term, round})
+}
+
+// FollowedUntil returns the latest time at which a majority of the voters is known to have followed this
+// node in the term. No later leader has committed anything before that time.
+func (t *Transport) FollowedUntil(self raft.ServerID, servers []raft.Server, term uint64) (_ time.Time, known bool) {
+	return t.followed.until(servers, term, self)
+}
+
+// SendCommit sends the commit index to a peer that waits for an entry.
+func (t *Transport) SendCommit(to raft.ServerID) { t.pipelines.tell(to) }
+
+// SendsSnapshot reports whether a snapshot is being sent to the node. Meanwhile raft sends it
+// nothing else, and a second transfer of leadership to it would never end.
+func (t *Transport) SendsSnapshot(to raft.ServerID) bool { return t.retention.busy(to) }
+
+// IsAway reports whether the last call to the peer in the term got no answer.
+func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreachable.has(id, term) }
+
+// Log returns the log for raft to use. refused is called when entries could not be stored.
+func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
+	return retainingLog{log, t.retention, t.storing, func(err error) {
+		if t.writing.Store(false); err != nil {
+			refused()
+		}
+	}}
+}
+
+func (t *Transport) storing(entries []*raft.Log) {
+	t.writing.Store(true)
+	if len(entries) > 0 {
+		t.pipelines.storing(entries)
+		t.idle.stored(entries[len(entries)-1].Index)
+	}
+}
+
+// Wait returns when all calls in the background have ended, after Close.
+func (t *Transport) Wait() { t.calls.Wait() }
+
+// Mute stops all appends and heartbeats of the term. The followers then elect a leader, and raft steps down
+// when its lease expires.
+func (t *Transport) Mute(term uint64) { t.muted.Store(term) }

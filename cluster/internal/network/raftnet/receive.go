@@ -1,0 +1,167 @@
+package raftnet
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+)
+
+// Raft reads a snapshot from another node on its main loop, to the end even if it rejects it.
+// Meanwhile the node neither votes nor hears from a leader, for minutes or as long as the
+// sender is paused. So the transport receives the snapshot without blocking raft, and passes it
+// on once it is complete in a file.
+
+// receiver receives snapshots from other nodes.
+type receiver struct {
+	snaps   *snapshots.Store
+	applied func() uint64 // raft's applied index
+	log     hclog.Logger
+
+	mu     sync.Mutex
+	term   uint64 // of the snapshot being received
+	cancel context.CancelFunc
+
+	installing chan struct{} // holds a value while raft installs a snapshot
+}
+
+var errSuperseded = errors.New("superseded by another snapshot")
+
+// begin starts to receive a snapshot. It replaces a snapshot of an older leader, or an earlier
+// attempt of the same leader.
+func (r *receiver) begin(term uint64) (context.Context, context.CancelFunc, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if term < r.term {
+		return nil, nil, errSuperseded
+	}
+	if r.cancel != nil {
+		r.cancel()
+	}
+	ctx, cancel := context.WithCancelCause(context.Background())
+	r.term, r.cancel = term, func() { cancel(errSuperseded) }
+	return ctx, r.cancel, nil
+}
+
+// install receives a snapshot, has raft install it, and answers the request.
+func (t *Transport) install(r *receiver, rpc raft.RPC, request *raft.InstallSnapshotRequest) {
+	answer, err := t.receiveSnapshot(r, rpc, request)
+	if err != nil {
+		r.log.Warn("snapshot from another node not installed", "index", request.LastLogIndex, "bytes", request.Size, "reason", err)
+		endRequest(rpc.Reader)
+		answer = raft.RPCResponse{Response: &raft.InstallSnapshotResponse{Term: request.Term}, Error: err}
+	}
+	rpc.RespChan <- answer // buffered
+}
+
+func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.InstallSnapshotRequest) (answer raft.RPCResponse, err error) {
+	ctx, cancel, err := r.begin(request.Term)
+	if err != nil {
+		return answer, err
+	}
+	defer cancel()
+	before := r.applied()
+	spool, err := r.snaps.Receive(ctx, raftlog.Position{Index: request.LastLogIndex, Term: request.LastLogTerm}, rpc.Reader, request.Size)
+	if err != nil {
+		return answer, err
+	}
+	defer spool.Remove()
+	select {
+	case r.installing <- struct{}{}:
+		defer func() { <-r.installing }()
+	case <-ctx.Done():
+		return answer, errSuperseded
+	case <-t.closed:
+		return answer, raft.ErrTransportShutdown
+	}
+	if now := r.applied(); now != before && now > request.LastLogIndex {
+		return answer, fmt.Errorf("the log has reached index %d in the meantime", now) // raft would go back to the snapshot
+	}
+	defer spool.Offer()()
+	request.Configuration = t.withoutSoleVote(request.Configuration)
+	answers := make(chan raft.RPCResponse, 1)
+	select {
+	case t.requests <- raft.RPC{Command: request, Reader: strings.NewReader(""), RespChan: answers}:
+	case <-t.closed:
+		return answer, raft.ErrTransportShutdown
+	}
+	select {
+	case answer = <-answers:
+		// At a shutdown, raft answers while the machine may still be restoring. The next start settles it.
+		if answer.Error != nil && !errors.Is(answer.Error, raft.ErrRaftShutdown) {
+			answer.Error = errors.Join(answer.Error, spool.Withdraw())
+		}
+		return answer, nil
+	case <-t.closed:
+		return answer, raft.ErrTransportShutdown
+	}
+}
+
+// endRequest ends the connection of a request whose stream was not read to the end: otherwise,
+// raft would read the rest as the next request. If stream is no longer raft's own reader,
+// endRequest reads the rest instead.
+func endRequest(stream io.Reader) {
+	if limited, ok := stream.(*io.LimitedReader); ok {
+		if all, ok := limited.R.(*bufio.Reader); ok {
+			all.Reset(strings.NewReader(""))
+			return
+		}
+	}
+	_, _ = io.Copy(io.Discard, stream)
+}
+
+// patientLayer is raft's part of the port. It sets a timeout for incoming requests that have
+// begun.
+type patientLayer struct{ raft.StreamLayer }
+
+func (l patientLayer) Accept() (net.Conn, error) {
+	conn, err := l.StreamLayer.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return &requestConn{Conn: conn}, nil
+}
+
+// requestConn fails permanently if the other side sends nothing for Timeout in the middle
+// of a request. A request begins with the first read after an answer. In a pipeline it may begin earlier,
+// but snapshots never use one.
+type requestConn struct {
+	net.Conn
+	begun  bool
+	failed error
+}
+
+func (c *requestConn) Read(p []byte) (n int, err error) {
+	if c.failed != nil {
+		return 0, c.failed
+	}
+	if c.begun {
+		err = c.SetReadDeadline(time.Now().Add(Timeout))
+	}
+	if err == nil {
+		n, err = c.Conn.Read(p)
+	}
+	c.begun, c.failed = true, err
+	return n, err
+}
+
+func (c *requestConn) Write(p []byte) (int, error) {
+	if c.begun {
+		c.begun = false
+		if err := c.SetReadDeadline(time.Time{}); err != nil {
+			return 0, err
+		}
+	}
+	return c.Conn.Write(p)
+}

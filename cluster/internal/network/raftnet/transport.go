@@ -1,0 +1,228 @@
+// Package raftnet is raft's network transport. It works around faults in hashicorp/raft (docs/testing/hazards.md),
+// pipelines entries to followers while the leader writes them, and sends snapshots without slowing down clients.
+//
+// Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per heartbeat. Large
+// appends are split, entries for an unreachable peer wait until it is back, and the log that the receiver of a
+// snapshot needs next is retained. The transport also knows whether a majority still follows this leader, which
+// linearizable reads rely on.
+package raftnet
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+)
+
+// poolSize is the number of idle connections that raft keeps per peer, for heartbeats, votes and the next pipeline.
+const poolSize = 4
+
+// Timeout is the time limit of one RPC of raft.
+const Timeout = 5 * time.Second
+
+// Transport is raft's network transport without its fast path for heartbeats.
+//
+// NetworkTransport passes heartbeats to a callback on the connection's goroutine, concurrently
+// with raft's main loop. There, a heartbeat of a new leader changes term and state while the
+// main loop may be in the middle of dispatchLogs. The deposed leader then writes an entry with
+// the new term, so that two logs contain different entries at the same index and term
+// (hashicorp/raft#695, open; reproduced with v1.7.3). Without the callback, heartbeats use the
+// Consumer channel like any other RPC, and only the main loop processes them.
+//
+// Transport embeds the pointer to keep the optional interfaces that raft looks for (WithPreVote
+// in NewRaft and preElectSelf, WithClose in Shutdown). NetworkTransport does not implement
+// WithPeers, which only tests use.
+type Transport struct {
+	*raft.NetworkTransport
+	RoundTrips pace.RoundTrips
+
+	raft       atomic.Pointer[raft.Raft] // nil until Attach
+	writing    atomic.Bool               // raft is storing entries
+	heard      atomic.Pointer[time.Time] // see answerWhileWriting
+	handedOver atomic.Bool               // see HandedOver
+	muted      atomic.Uint64             // a term; see Mute
+
+	quorum           *readQuorum
+	pipelines        *pipelines
+	retention        *retention
+	unreachable      *unreachablePeers
+	idle             idlePeers
+	followed         followed
+	unmarked         sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
+	unmarkedAt       sync.Map                    // by peer, the time at which the last unmarked append ended
+	avoidsLeadership atomic.Pointer[func() bool] // this node should not start an election
+	leads            atomic.Pointer[func(term uint64) bool]
+	knowsCommitted   atomic.Pointer[func(term uint64) bool]
+	servers          atomic.Pointer[func() []raft.Server]
+	appended         atomic.Pointer[func(*raft.AppendEntriesRequest)]
+	follower         atomic.Pointer[func(id string) func(index uint64)]
+	snapshot         atomic.Pointer[raftlog.Position] // end of the newest snapshot; see truncate.go
+	receiver         atomic.Pointer[receiver]         // nil: raft reads snapshots itself
+	votersID         atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
+	electorate       atomic.Pointer[Electorate]
+	commit           atomic.Pointer[func(term uint64) uint64] // see commitIn
+
+	requests  chan raft.RPC
+	calls     sync.WaitGroup // see Wait
+	installs  sync.WaitGroup
+	closeOnce sync.Once
+	closed    chan struct{}
+}
+
+// New returns a transport that accepts connections on layer. Call Attach once raft runs.
+func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
+	return newTransport(layer, logger, Timeout)
+}
+
+// newTransport is New with another time limit, which applies to the sending of one RPC and to its
+// answer. Snapshots get more time, depending on their size.
+func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
+	t := &Transport{
+		quorum: newReadQuorum(), retention: newRetention(), unreachable: newUnreachablePeers(), requests: make(chan raft.RPC), closed: make(chan struct{}),
+		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+			Stream:          patientLayer{layer},
+			Logger:          logger,
+			MaxPool:         poolSize,
+			MaxRPCsInFlight: maxCalls,
+			Timeout:         timeout,
+		}),
+	}
+	t.TimeoutScale /= 2 // raft rounds down, so a snapshot of 511 KiB would get the time for 256
+	t.pipelines = newPipelines(t)
+	t.installs.Go(t.receive) // starts the other goroutines of installs
+	return t
+}
+
+// memberAddress returns the address under which the stream layer connects to this member and to no other node. Raft
+// credits each answer to the member that it has dialed, and never checks who answered.
+func memberAddress(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
+	return raft.ServerAddress(mux.At(string(id), string(addr)))
+}
+
+// Consumer returns the channel from which raft takes the requests of other nodes.
+func (t *Transport) Consumer() <-chan raft.RPC { return t.requests }
+
+// waitingRequest is a request that raft has not taken yet.
+type waitingRequest struct {
+	raft.RPC
+	since time.Time
+}
+
+// receive passes requests to raft until the transport is closed. If raft has not taken a
+// request by the time its sender gives up, receive answers it with an error: raft's main loop
+// may wait for its disk for hours, and each request keeps a connection and its buffer open.
+func (t *Transport) receive() {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	var waiting []waitingRequest
+	for {
+		var next waitingRequest
+		var to chan<- raft.RPC // nil if nothing is waiting
+		if len(waiting) > 0 {
+			next, to = waiting[0], t.requests
+			t.adjust(next.Command)
+		}
+		select {
+		case rpc := <-t.NetworkTransport.Consumer():
+			if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && t.receiver.Load() != nil {
+				t.installs.Go(func() { t.install(t.receiver.Load(), rpc, request) })
+			} else if !t.answerWhileWriting(rpc) {
+				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && !IsHeartbeat(request) {
+					if appended := t.appended.Load(); appended != nil {
+						(*appended)(request)
+					}
+					if len(request.Entries) == 0 && t.idle.timeout.Load() != 0 {
+						t.stateTimeout(&rpc)
+					}
+				}
+				if _, ok := rpc.Command.(*raft.TimeoutNowRequest); ok {
+					t.handedOver.Store(true)
+				}
+				waiting = append(waiting, waitingRequest{rpc, time.Now()})
+			}
+		case to <- next.RPC:
+			waiting = slices.Delete(waiting, 0, 1)
+		case <-tick.C:
+			for len(waiting) > 0 && time.Since(waiting[0].since) > Timeout {
+				waiting[0].giveUp()
+				waiting = slices.Delete(waiting, 0, 1)
+			}
+		case <-t.closed:
+			return
+		}
+	}
+}
+
+var errNotTaken = errors.New("raft did not process the request in time")
+
+func (r waitingRequest) giveUp() {
+	if r.Reader != nil {
+		endRequest(r.Reader)
+	}
+	r.Respond(nil, errNotTaken)
+}
+
+// adjust corrects requests that raft would judge wrongly. It removes from an append what the snapshot
+// contains, so that raft does not compare that with the log (see truncate.go).
+func (t *Transport) adjust(request any) {
+	switch r := request.(type) {
+	case *raft.AppendEntriesRequest:
+		if end := t.installed(); end != nil && beginsWithin(r, *end) {
+			if r.Entries = slices.DeleteFunc(r.Entries, func(e *raft.Log) bool { return e.Index <= end.Index }); len(r.Entries) == 0 {
+				r.LeaderCommitIndex = min(r.LeaderCommitIndex, end.Index)
+			}
+			r.PrevLogEntry, r.PrevLogTerm = 0, 0
+		}
+	case *raft.RequestVoteRequest:
+		if !t.supports(r.LastLogIndex) {
+			r.LastLogIndex, r.LastLogTerm = 0, 0 // raft refuses a shorter log
+		}
+		r.ID = t.asVoter(r.ID, raftlog.Position{Index: r.LastLogIndex, Term: r.LastLogTerm})
+	case *raft.RequestPreVoteRequest:
+		if !t.supports(r.LastLogIndex) {
+			r.LastLogIndex, r.LastLogTerm = 0, 0
+		}
+		r.ID = t.asVoter(r.ID, raftlog.Position{Index: r.LastLogIndex, Term: r.LastLogTerm})
+	}
+}
+
+// asVoter returns the id that raft uses to judge a candidate; see candidates.go.
+func (t *Transport) asVoter(candidate []byte, last raftlog.Position) []byte {
+	if id := t.votersID.Load(); id != nil {
+		return (*id)(candidate, last)
+	}
+	return candidate
+}
+
+// Close implements raft.WithClose.
+func (t *Transport) Close() error {
+	t.closeOnce.Do(func() { close(t.closed) })
+	t.pipelines.close()
+	err := t.NetworkTransport.Close()
+	t.installs.Wait() // their connections are closed now
+	return err
+}
+
+// SetHeartbeatHandler ignores the handler; see Transport.
+func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
+
+// RequestPreVote asks for no votes while this node should not be elected, because raft has no
+// other way to prevent it. This is safe: a node may always decline to be a candidate, and a
+// pre-vote changes no state.
+func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
+	if avoids := t.avoidsLeadership.Load(); avoids != nil && (*avoids)() || !t.supports(request.LastLogIndex) {
+		response.Term = request.Term
+		return nil // not granted
+	}
+	return skipStale(func() error {
+		return t.NetworkTransport.RequestPreVote(id, memberAddress(id, target), request, response)
+	})
+}

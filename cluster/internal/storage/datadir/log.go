@@ -1,0 +1,185 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+func (d *Dir) logDir() string { return d.Pinned.Path(d.Path("raft")) }
+
+// hadLog reports whether the identity proves that there was a log. A node learns its cluster only after
+// PrepareLog.
+func (d *Dir) hadLog() bool { return d.ID != nil && d.ID.Name().Cluster != "" }
+
+// findLog refuses a directory that has lost all files of its log, before anything is created in it. Other
+// disks need not have files; checkLog covers them.
+func (d *Dir) findLog() error {
+	if !d.onOSDisk() || !d.hadLog() {
+		return nil
+	}
+	exists, err := raftlog.Exists(d.logDir())
+	if err == nil && !exists {
+		err = fmt.Errorf("%w: this node belongs to a cluster, but %s is missing or empty", raftlog.ErrCorrupt, d.logDir())
+	}
+	return err
+}
+
+// openLog opens raft's log in the format that it has.
+func (d *Dir) openLog() error {
+	open := d.cfg.OpenLog
+	if d.onOSDisk() {
+		open = raftlog.OpenFile
+	}
+	log, err := open(d.logDir())
+	if err != nil {
+		return err
+	}
+	d.format = raftlog.Format(log)
+	if ended, ok := log.(interface{ Torn() int64 }); ok && ended.Torn() > 0 {
+		d.cfg.Log.Warn("the raft log ends with an incomplete write, as after a crash; it is ignored", "bytes", ended.Torn())
+	}
+	d.Logs, d.Stable, d.endLogs = raftlog.Guard(log, raftlog.Config{
+		OnStall: func(err error) {
+			d.stalled.Store(&err)
+			d.cfg.Log.Error("this node cannot lead", "reason", err)
+		},
+		OnRecover: func() {
+			d.stalled.Store(nil)
+			d.cfg.Log.Warn("the log's disk takes writes again")
+		},
+		OnDead:   d.Fail,
+		RaftRuns: func() bool { return d.running.Load() != nil },
+		Leads: func() bool {
+			r := d.running.Load()
+			return r != nil && r.State() == raft.Leader
+		},
+		Candidate: func() []byte {
+			if r := d.running.Load(); r != nil && r.State() == raft.Candidate {
+				return d.voteName
+			}
+			return nil
+		},
+		Disk: d.Disk,
+	})
+	// The cache serves entries to followers without the disk.
+	d.Logs, err = raft.NewLogCache(128, d.Logs)
+	return err
+}
+
+// checkLog refuses a log that has lost votes or entries that this node has promised to keep.
+func (d *Dir) checkLog() error {
+	term, err := d.Stable.GetUint64(raftlog.CurrentTermKey)
+	switch {
+	case raftlog.IsUnset(err) && d.hadLog():
+		return fmt.Errorf("%w: this node belongs to a cluster, but the raft log is gone", raftlog.ErrCorrupt)
+	case err != nil && !raftlog.IsUnset(err):
+		return fmt.Errorf("log: %w", err)
+	}
+	first, err1 := d.Logs.FirstIndex()
+	last, err2 := d.Logs.LastIndex()
+	snapshot, err3 := d.Snapshots.Newest()
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	var newest raft.Log
+	if last > 0 {
+		if err := d.Logs.GetLog(last, &newest); err != nil {
+			return fmt.Errorf("log: %w", err)
+		}
+	}
+	applied, end := d.Machine.Applied(), max(last, snapshot.Index)
+	switch {
+	case newest.Term > term: // raft stores a term before its entries
+		return fmt.Errorf("%w: it has entries of term %d, but has stored term %d", raftlog.ErrCorrupt, newest.Term, term)
+	case first > max(applied, snapshot.Index)+1:
+		return fmt.Errorf("%w: it begins at index %d, and the state is at %d", raftlog.ErrCorrupt, first, applied)
+	case end >= applied:
+		return nil
+	case end == 0:
+		return fmt.Errorf("%w: the state is at index %d, but the raft log is gone", raftlog.ErrCorrupt, applied)
+	}
+	received, err := d.Snapshots.ReceivedUpTo() // a state from another node may be ahead of the log
+	if err == nil && received < applied {
+		err = fmt.Errorf("%w: it ends at index %d, and the state is at %d", raftlog.ErrCorrupt, end, applied)
+	}
+	return err
+}
+
+// logFormat returns the newest format of the log that all builds with this command set can read.
+func logFormat(commands uint32) int {
+	switch {
+	case commands >= cmdset.VotesInBolt:
+		return 3
+	case commands >= cmdset.WriteAheadLog:
+		return 2
+	}
+	return 1
+}
+
+// PrepareLog makes the changes to a checked log that only a starting node may make. It stores a term, so that
+// checkLog can tell this log from a new one. And it converts the log, but only to the format of the cluster's
+// command set, because an admin may still downgrade to any build that knows it.
+func (d *Dir) PrepareLog() error {
+	if _, err := d.Stable.GetUint64(raftlog.CurrentTermKey); raftlog.IsUnset(err) {
+		return d.Stable.SetUint64(raftlog.CurrentTermKey, 0)
+	}
+	format := logFormat(d.Machine.Version())
+	if !d.onOSDisk() || d.format >= format {
+		return nil
+	}
+	if err := d.endLogs(); err != nil {
+		return err
+	}
+	switch err := raftlog.Convert(d.logDir(), format, d.Disk.RoomFor); {
+	case errors.Is(err, raftlog.ErrCorrupt):
+		return err
+	case err != nil:
+		d.cfg.Log.Warn("the log keeps its old format until the next start", "reason", err)
+	default:
+		d.cfg.Log.Info("the raft log has a new format, which older builds refuse", "format", format)
+	}
+	return d.openLog()
+}
+
+// LogBytes returns the size of the log's files.
+func (d *Dir) LogBytes() int64 { return disk.Size(d.cfg.Files, d.logDir()) }
+
+// LogEntries returns the number of entries in the log, or 0 if it cannot be read.
+func (d *Dir) LogEntries() uint64 {
+	first, err1 := d.Logs.FirstIndex()
+	last, err2 := d.Logs.LastIndex()
+	if err1 != nil || err2 != nil || first == 0 || last < first {
+		return 0
+	}
+	return last - first + 1
+}
+
+// LastIndex returns the end of raft's entries, or of the snapshot that replaces them.
+func (d *Dir) LastIndex() (uint64, error) {
+	last, err1 := d.Logs.LastIndex()
+	snapshot, err2 := d.Snapshots.Newest()
+	return max(last, snapshot.Index), errors.Join(err1, err2)
+}
+
+// HasState reports whether this node has been part of a cluster. For raft, a stored term is
+// enough to refuse a bootstrap (HasExistingState in its api.go). But if a bootstrap ends between
+// its two writes, the term is all that it leaves, and the cluster would never be formed. The node
+// has promised nothing in such a term, so HasState resets it.
+func (d *Dir) HasState() (bool, error) {
+	if last, err := d.LastIndex(); last > 0 || err != nil {
+		return last > 0, err
+	}
+	if voted, err := d.Stable.GetUint64(raftlog.VoteTermKey); err == nil && voted > 0 { // an error means that there is none
+		return true, nil
+	}
+	if term, err := d.Stable.GetUint64(raftlog.CurrentTermKey); err == nil && term > 0 {
+		return false, d.Stable.SetUint64(raftlog.CurrentTermKey, 0)
+	}
+	return false, nil
+}

@@ -1,0 +1,101 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Replay applies the entries that are known to be committed.
+func (d *Dir) Replay() error {
+	first, err1 := d.Logs.FirstIndex()
+	last, err2 := d.Logs.LastIndex()
+	if err := errors.Join(err1, err2); err != nil || last == 0 {
+		return err
+	}
+	committed, err := d.committedBefore(last, max(first, d.Machine.Applied()+1))
+	if err != nil {
+		return err
+	}
+	if noted, err := d.Stable.GetUint64(raftlog.CommittedKey); err == nil { // an error means that there is no note
+		committed = max(committed, min(noted, last))
+	}
+	var entries []fsm.LogEntry
+	size := 0
+	apply := func() error {
+		_, err := d.Machine.Apply(entries)
+		entries, size = nil, 0
+		return err
+	}
+	for index := max(first, d.Machine.Applied()+1); index <= committed; index++ {
+		var entry raft.Log
+		if err := d.Logs.GetLog(index, &entry); err != nil {
+			return fmt.Errorf("log entry %d: %w", index, err)
+		}
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+		entries = append(entries, fsm.LogEntry{Index: index, Term: entry.Term, Data: entry.Data})
+		if size += len(entry.Data); len(entries) == replayEntries || size > replayBytes {
+			if err := apply(); err != nil {
+				return err
+			}
+		}
+	}
+	return apply()
+}
+
+// The limits of one batch of the store.
+const (
+	replayEntries = 64
+	replayBytes   = 1 << 20
+)
+
+// committedBefore searches the entries from last back to first for the newest one that contains
+// a commit index, and returns that index; 0 if there is none. It is the index up to which the
+// leader had applied the log when it created the entry.
+func (d *Dir) committedBefore(last, first uint64) (uint64, error) {
+	for index := last; index >= first; index-- {
+		var log raft.Log
+		var entry pb.Entry
+		if err := d.Logs.GetLog(index, &log); err != nil {
+			return 0, fmt.Errorf("log entry %d: %w", index, err)
+		}
+		if log.Type != raft.LogCommand {
+			continue
+		}
+		if err := proto.Unmarshal(log.Data, &entry); err != nil {
+			return 0, fmt.Errorf("log entry %d: %w", index, err)
+		}
+		if entry.CheckIndex > 0 {
+			return entry.CheckIndex, nil
+		}
+	}
+	return 0, nil
+}
+
+// idleTick is how often a node checks whether to record the commit index. It does so if entries
+// were applied, but none since the previous check.
+const idleTick = time.Second
+
+// NoteCommitted records the commit index while there are no writes. Flushing the state instead
+// would cost far more: with many links, several megabytes for each single new one.
+func (d *Dir) NoteCommitted(ctx context.Context) {
+	var seen, noted uint64
+	for range pace.Ticks(ctx, idleTick) {
+		applied := d.Machine.Applied()
+		if applied == seen && applied != noted && d.Stable.SetUint64(raftlog.CommittedKey, applied) == nil { // after an error, the log has reported it
+			noted = applied
+		}
+		seen = applied
+	}
+}

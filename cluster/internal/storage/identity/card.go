@@ -1,0 +1,72 @@
+package identity
+
+import (
+	"slices"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+)
+
+// Card is what a node says about itself in a handshake. Builds before command set 7 send only the first five
+// fields.
+type Card struct {
+	ClusterID string // "" until the node knows its cluster
+	NodeID    string
+	DiskID    string
+	// MemberAt and MemberTerm are the position of the node's state if that lists this disk, even as removed.
+	MemberAt, MemberTerm uint64
+
+	Process      uint64   // random for each process, and never 0
+	Incarnations []uint64 // the latest ones of this disk, in ascending order
+	Lineage      Lineage
+	Ancestors    []Lineage        // the latest recoveries before it, oldest first
+	Changed      raftlog.Position // its last entry with a change for a client; see fsm.IsChange
+	Stored       uint64           // the end of its log
+	Committed    uint64           // up to here, it knows that its log is committed
+	Serves       bool             // it has a leader, and has caught up since its start
+	Damaged      bool             // its log counts for nothing: it is ending, or asks to be replaced
+
+	Address string            // that it advertises
+	Moved   map[string]string // by id, where it has found members that are not at their configured address
+	Lost    map[string]string // as File.Lost, so that later members look for these nodes too
+}
+
+// HasLog reports whether the node has been part of its cluster.
+func (c Card) HasLog() bool { return c.Stored > 0 || c.MemberAt > 0 }
+
+// Incarnation returns the latest incarnation, or 0 if there is none.
+func (c Card) Incarnation() uint64 {
+	if len(c.Incarnations) == 0 {
+		return 0
+	}
+	return c.Incarnations[len(c.Incarnations)-1]
+}
+
+// maxIncarnations is how many incarnations a card lists.
+const maxIncarnations = 32
+
+// nextIncarnations appends an incarnation. Its upper half counts, so that incarnations ascend, and its lower
+// half tells apart those of two copies.
+func nextIncarnations(past []uint64, random uint32) []uint64 {
+	next := (Card{Incarnations: past}.Incarnation()>>32+1)<<32 | uint64(random)
+	return append(slices.Clone(past[max(len(past)+1-maxIncarnations, 0):]), next)
+}
+
+// Mark is what a member has been seen to have. It has that for ever, unless it is an old copy.
+type Mark struct {
+	Incarnation uint64 `json:"incarnation,omitempty"`
+	Index       uint64 `json:"index,omitempty"` // a committed index in its log
+}
+
+// Mark returns what the card shows of the node.
+func (c Card) Mark() Mark { return Mark{c.Incarnation(), c.Committed} }
+
+// join returns a mark with everything that either has.
+func (m Mark) join(other Mark) Mark {
+	return Mark{max(m.Incarnation, other.Incarnation), max(m.Index, other.Index)}
+}
+
+// lacks reports whether the node is without something in the mark.
+func (c Card) lacks(m Mark) bool {
+	unlisted := m.Incarnation == 0 || len(c.Incarnations) == maxIncarnations && m.Incarnation>>32 < c.Incarnations[0]>>32
+	return c.Stored < m.Index || !unlisted && !slices.Contains(c.Incarnations, m.Incarnation)
+}

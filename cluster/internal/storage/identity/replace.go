@@ -1,0 +1,96 @@
+package identity
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+)
+
+// A data directory that cannot be a member again becomes an empty one with a new disk id. It may be a mount
+// point, so its content moves, into a subdirectory:
+//
+//  1. Successor writes the new name to planFile. It keeps an earlier one, which the cluster may know.
+//  2. The caller asks the cluster to replace the member. Until it has, nothing else changes.
+//  3. Replace adds the subdirectory to planFile, moves the data there, and renames planFile to NameFile. After a
+//     crash in between, Open completes this.
+
+const planFile = "rejoin.json"
+
+// data are the directories in which a node keeps its data.
+var data = []string{"raft", "snapshots", "state"}
+
+func hasData(files vfs.FS, dir string) bool {
+	return slices.ContainsFunc(data, func(name string) bool {
+		content, _ := files.List(filepath.Join(dir, name))
+		return len(content) > 0
+	})
+}
+
+// Successor returns the name that the directory will have after Replace.
+func (f *File) Successor() (Name, error) {
+	old := f.Name()
+	if planned, err := readJSON[Name](f.fs, f.dir, planFile); err == nil && planned.Replaces == old.Disk {
+		return planned, nil
+	}
+	next := Name{Node: old.Node, Disk: RandomID(), Replaces: old.Disk}
+	return next, f.write(planFile, next)
+}
+
+// Replace moves the data to a subdirectory, whose path it returns, and gives the directory the name that
+// Successor has returned.
+func (f *File) Replace(next Name, now time.Time) (aside string, err error) {
+	next.Aside = "damaged-" + now.UTC().Format("20060102T150405.000Z")
+	if err := errors.Join(f.Sync(), f.write(planFile, next)); err != nil {
+		return "", err
+	}
+	return filepath.Join(f.dir, next.Aside), f.moveAside(next)
+}
+
+// replacement returns the new name if a Replace has begun and is not complete.
+func replacement(files vfs.FS, dir string) (next Name, ok bool) {
+	next, err := readJSON[Name](files, dir, planFile)
+	return next, err == nil && next.Aside != ""
+}
+
+func (f *File) moveAside(next Name) error {
+	aside := filepath.Join(f.dir, next.Aside)
+	if err := disk.MakeDir(f.fs, aside); err != nil {
+		return err
+	}
+	// The history stays for its addresses. The copy keeps the old data from ever passing for a member.
+	old, err := readJSON[history](f.fs, f.dir, historyFile)
+	if err == nil {
+		err = f.write(filepath.Join(next.Aside, historyFile), old)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errDamaged) {
+		return err
+	}
+	names := data
+	if named, _ := readJSON[Name](f.fs, f.dir, NameFile); named != next { // a power loss may leave both ends of the last rename
+		names = append([]string{NameFile}, data...)
+	}
+	for _, name := range names {
+		if err := f.fs.Rename(filepath.Join(f.dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	for _, dir := range []string{aside, f.dir} { // the data must be there before it is gone from here
+		if err := disk.SyncDir(f.fs, dir); err != nil {
+			return err
+		}
+	}
+	if err := f.fs.Rename(filepath.Join(f.dir, planFile), filepath.Join(f.dir, NameFile)); err != nil {
+		return err
+	}
+	f.named, f.now, f.dirty = next, history{Name: next, Peers: old.addresses()}, true
+	if err := disk.SyncDir(f.fs, f.dir); err != nil {
+		return err
+	}
+	return f.Sync() // or a lost NameFile would bring back the old name
+}

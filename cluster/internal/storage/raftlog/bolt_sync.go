@@ -1,0 +1,137 @@
+package raftlog
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+	"syscall"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
+)
+
+// boltLog is raft's log in a bbolt file, made safe against failed syncs.
+//
+// A commit syncs its pages, then one of the two meta pages of the file, which refers to them.
+// If the second sync fails, bbolt continues from a meta page that may not be on the disk
+// (rollback in its tx.go), and soon overwrites pages that the other meta page refers to. A
+// power loss would then destroy the whole log. So nothing more is written, and the node ends.
+// The next process writes the meta pages again before it uses the file (syncMetaPages).
+//
+// A sync that fails for lack of disk space does not end the node: boltLog writes the meta pages
+// again.
+type boltLog struct {
+	Log
+	path string
+
+	mu        sync.Mutex
+	failed    error  // if set, nothing more is written
+	metaPages []byte // to write before anything else; nil: none
+}
+
+func (l *boltLog) write(do func() error) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.failed != nil {
+		return l.failed
+	}
+	if l.metaPages != nil {
+		if err := l.note(writeMetaPages(l.path, l.metaPages)); err != nil {
+			return err
+		}
+		l.metaPages = nil
+	}
+	err := do()
+	if !isSync(err) {
+		return err
+	}
+	metaPages, unread := readMetaPages(l.path) // immediately, while they are still in the page cache
+	if unread != nil {
+		return l.note(unread)
+	}
+	l.metaPages = metaPages
+	return l.note(err)
+}
+
+// note records a failure, unless its cause is a full disk.
+func (l *boltLog) note(err error) error {
+	if err != nil && !disk.IsFull(err) {
+		l.failed = fmt.Errorf("%w: %w", wal.ErrNotSynced, err)
+		return l.failed
+	}
+	return err
+}
+
+// isSync reports whether err is from a failed sync of bbolt. It calls fdatasync itself, and
+// package os for everything else.
+func isSync(err error) bool {
+	if _, bare := err.(syscall.Errno); bare {
+		return true
+	}
+	var of *fs.PathError
+	return errors.As(err, &of) && of.Op == "sync" // on platforms without fdatasync
+}
+
+// syncMetaPages makes sure that the meta pages are on the disk as read. The pages that they refer
+// to are: they were synced before.
+func syncMetaPages(path string) error {
+	metaPages, err := readMetaPages(path)
+	if err != nil {
+		return err
+	}
+	return writeMetaPages(path, metaPages)
+}
+
+func readMetaPages(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	size, err := boltPageSize(file)
+	if err != nil {
+		return nil, err
+	}
+	metaPages := make([]byte, 2*size)
+	_, err = io.ReadFull(file, metaPages)
+	return metaPages, err
+}
+
+func writeMetaPages(path string, metaPages []byte) error {
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteAt(metaPages, 0)
+	return errors.Join(err, file.Sync(), file.Close())
+}
+
+// StoreLog stores an entry.
+func (l *boltLog) StoreLog(entry *raft.Log) error {
+	return l.write(func() error { return l.Log.StoreLog(entry) })
+}
+
+// StoreLogs stores entries.
+func (l *boltLog) StoreLogs(entries []*raft.Log) error {
+	return l.write(func() error { return l.Log.StoreLogs(entries) })
+}
+
+// DeleteRange deletes the entries from first to last.
+func (l *boltLog) DeleteRange(first, last uint64) error {
+	return l.write(func() error { return l.Log.DeleteRange(first, last) })
+}
+
+// Set stores a value.
+func (l *boltLog) Set(key, value []byte) error {
+	return l.write(func() error { return l.Log.Set(key, value) })
+}
+
+// SetUint64 stores a number.
+func (l *boltLog) SetUint64(key []byte, value uint64) error {
+	return l.write(func() error { return l.Log.SetUint64(key, value) })
+}

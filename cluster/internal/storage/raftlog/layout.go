@@ -1,0 +1,78 @@
+package raftlog
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
+)
+
+// The directory of the log has one of three formats:
+//
+//	1  FileName is a bbolt file with entries, term and vote.
+//	2  The directory dirName contains a write-ahead log with all of them, and FileName is the note.
+//	   Programs that only know format 1 take the note for a damaged log, and refuse to start.
+//	3  Like 2, but term and vote are in the bbolt file ballotName (ballot.go). The write-ahead log
+//	   says so in a record at which programs that only know format 2 refuse to start.
+//
+// Formats 2 and 3 may have a mark in markName (mark.go).
+//
+// The note must never change: commit 32b1723 removes dirName if it finds any other text.
+const (
+	FileName   = "raft.db"
+	dirName    = "log"
+	ballotName = "vote.db"
+	markName   = "last-write"
+	note       = "The raft log is in the directory log. Only newer versions of kgs can read it.\n"
+)
+
+// maxNote tells a note, even a damaged one, from a bbolt file, which has at least four pages.
+const maxNote = 1 << 10
+
+// traces says which files a directory has. An empty file or directory counts as none.
+type traces struct {
+	bolt, note             bool // what FileName is
+	entries, ballots, mark bool
+}
+
+func (t traces) any() bool { return t != traces{} }
+
+func findTraces(files vfs.FS, dir string) (found traces, err error) {
+	found.entries, err = wal.Exists(files, filepath.Join(dir, dirName))
+	size := func(name string) int64 {
+		info, failed := files.Stat(filepath.Join(dir, name))
+		if failed == nil {
+			return info.Size()
+		}
+		if !errors.Is(failed, fs.ErrNotExist) {
+			err = errors.Join(err, failed)
+		}
+		return 0
+	}
+	first := size(FileName)
+	found.bolt, found.note = first > maxNote, first > 0 && first <= maxNote
+	found.ballots, found.mark = size(ballotName) > 0, size(markName) > 0
+	return found, err
+}
+
+// Exists reports whether a directory contains any part of a log. If not, OpenFile would create one.
+func Exists(dir string) (bool, error) {
+	found, err := findTraces(vfs.Default, dir)
+	return found.any(), err
+}
+
+// writeNote makes sure that the note is on the disk. It replaces a damaged one, which held no data.
+func writeNote(dir string) error {
+	path := filepath.Join(dir, FileName)
+	if info, err := os.Stat(path); err == nil && info.Size() == int64(len(note)) {
+		if text, err := os.ReadFile(path); err == nil && string(text) == note {
+			return disk.SyncDir(vfs.Default, dir) // the process that renamed it may have ended before this
+		}
+	}
+	return disk.ReplaceFile(vfs.Default, path, []byte(note))
+}

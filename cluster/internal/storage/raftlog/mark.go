@@ -1,0 +1,95 @@
+package raftlog
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io/fs"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+)
+
+// progress says how far the stores of a log have come. Only what is on the disk counts.
+type progress struct {
+	Log    uint64 // id of the write-ahead log
+	Batch  uint64 // number of its last batch
+	Ballot uint64 // number of the last ballot; 0 in format 2
+}
+
+// mark is a file with the progress after the last write.
+//
+// Both stores take damage to their last write for a crash, and silently go back to the write before.
+// A lost last segment or a page of zeros even looks as if nothing had been written. The mark
+// tells these cases apart.
+//
+// It is written after each sync of a store, and is never synced itself. So it is never ahead of sound
+// stores. It is exact after the process has ended, and may be some seconds old after a power loss.
+// A mark that is missing or damaged proves nothing, and is ignored.
+type mark struct {
+	mu   sync.Mutex
+	file vfs.File // nil if it is closed, or there was no space for it
+}
+
+// readMark returns the progress in a mark, or zero if there is none.
+func readMark(files vfs.FS, path string) (seen progress, err error) {
+	data, err := disk.ReadFile(files, path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return seen, nil
+	}
+	if size := binary.Size(seen) + crc32.Size; err == nil && len(data) >= size {
+		if content, ok := unseal(data[:size]); ok {
+			_, err = binary.Decode(content, binary.LittleEndian, &seen)
+		}
+	}
+	return seen, err
+}
+
+func openMark(files vfs.FS, path string) (*mark, error) {
+	file, err := files.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
+	if disk.IsFull(err) {
+		return &mark{}, nil
+	}
+	return &mark{file: file}, err
+}
+
+// write stores the result of now. If that fails, the old mark is still true.
+func (m *mark) write(now func() progress) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.file == nil {
+		return
+	}
+	p := now()
+	data := make([]byte, 0, 32)
+	for _, number := range [...]uint64{p.Log, p.Batch, p.Ballot} {
+		data = binary.LittleEndian.AppendUint64(data, number)
+	}
+	m.file.WriteAt(seal(data), 0)
+}
+
+func (m *mark) close() (err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.file != nil {
+		err = m.file.Close()
+	}
+	m.file = nil
+	return err
+}
+
+// seal appends a checksum.
+func seal(content []byte) []byte {
+	return binary.LittleEndian.AppendUint32(content, crc32.ChecksumIEEE(content))
+}
+
+// unseal reverses seal, and reports whether the checksum is right.
+func unseal(data []byte) (content []byte, ok bool) {
+	end := len(data) - crc32.Size
+	if end <= 0 {
+		return nil, false
+	}
+	return data[:end], binary.LittleEndian.Uint32(data[end:]) == crc32.ChecksumIEEE(data[:end])
+}

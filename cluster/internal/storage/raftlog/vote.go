@@ -1,0 +1,67 @@
+package raftlog
+
+import (
+	"bytes"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
+)
+
+// Raft's keys for its current term and the last vote that it granted (raft.go).
+var (
+	CurrentTermKey   = []byte("CurrentTerm")
+	VoteTermKey      = []byte("LastVoteTerm")
+	voteCandidateKey = []byte("LastVoteCand")
+)
+
+// CommittedKey is the key of the commit index that a node records while there are no writes.
+var CommittedKey = []byte("Committed")
+
+// IsUnset reports whether a stable store has no value for a key. Like raft, it compares the text.
+func IsUnset(err error) bool { return err != nil && err.Error() == "not found" }
+
+// voteStore stores the candidate of a vote before its term. Raft uses the reverse order
+// (persistVote in raft.go), so a crash in between leaves the new term with the candidate of an
+// older vote (raft#661). If that candidate asked for a vote in the new term, raft would
+// consider it a repeated request and grant it without checking its log.
+//
+// The new candidate with the old term is harmless. Before raft votes in a term, it has stored
+// that term as its current one, and never grants a vote in an older term again.
+//
+// A log of format 2 or 3 stores both in one write.
+type voteStore struct {
+	raft.StableStore
+	setAll    func(map[string][]byte) error // nil: the log cannot do that
+	candidate func() []byte                 // see Config.Candidate
+	term      uint64                        // of the vote being stored; used by raft's main goroutine only
+}
+
+// SetUint64 stores a number. The term of a vote is stored later, with the candidate.
+//
+// A candidate only stores a term to begin an election, and then votes for itself (electSelf in raft.go). That
+// vote may delay its requests to the others, so it is stored with the term, and raft's own write changes nothing.
+func (s *voteStore) SetUint64(key []byte, value uint64) error {
+	if bytes.Equal(key, VoteTermKey) {
+		s.term = value
+		return nil
+	}
+	if bytes.Equal(key, CurrentTermKey) && s.setAll != nil {
+		stored, err := s.GetUint64(key)
+		if self := s.candidate(); self != nil && err == nil && value > stored { // there is no vote in a new term
+			return s.setAll(map[string][]byte{string(key): wal.Number(value), string(VoteTermKey): wal.Number(value), string(voteCandidateKey): self})
+		}
+	}
+	return s.StableStore.SetUint64(key, value)
+}
+
+// Set stores a value. After the candidate of a vote, it stores the term.
+func (s *voteStore) Set(key, value []byte) error {
+	if s.setAll != nil && bytes.Equal(key, voteCandidateKey) {
+		return s.setAll(map[string][]byte{string(voteCandidateKey): value, string(VoteTermKey): wal.Number(s.term)})
+	}
+	if err := s.StableStore.Set(key, value); err != nil || !bytes.Equal(key, voteCandidateKey) {
+		return err
+	}
+	return s.StableStore.SetUint64(VoteTermKey, s.term)
+}

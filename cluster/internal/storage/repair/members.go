@@ -1,0 +1,71 @@
+package repair
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// members finds the members although raft's latest configuration may be lost. It takes the newest one that is
+// left, and corrects it by the rows of the table of nodes that are newer. A node gets its row before it becomes
+// a member, and loses it afterwards, so this errs toward too many.
+type members struct {
+	config raft.Configuration
+	index  uint64 // of config
+	rows   map[string]*pb.Node
+	known  map[string]uint64 // by node, the latest index at which its row is known to hold
+}
+
+func newMembers(machine *fsm.Machine, note raft.SnapshotMeta) (*members, error) {
+	m := &members{note.Configuration, note.ConfigurationIndex, map[string]*pb.Node{}, map[string]uint64{}}
+	rows, err := machine.Nodes()
+	for _, row := range rows {
+		m.rows[row.Id], m.known[row.Id] = row, machine.Applied()
+	}
+	return m, err
+}
+
+// configure notes an entry with a configuration.
+func (m *members) configure(e *raft.Log) error {
+	config, err := raftlog.Configuration(e)
+	if err == nil && e.Index >= m.index {
+		m.config, m.index = config, e.Index
+	}
+	return err
+}
+
+// read notes a command that the state lacks.
+func (m *members) read(index uint64, c *pb.Command) {
+	row := c.GetPutNode().GetNode()
+	if row == nil {
+		return
+	}
+	if old := m.rows[row.Id]; old.GetDiskId() == "" || old.Removed || old.DiskId == row.DiskId { // another disk is refused
+		m.rows[row.Id], m.known[row.Id] = row, index
+	}
+}
+
+func (m *members) result() (raft.Configuration, map[string]*pb.Node) {
+	config := m.config.Clone()
+	for _, id := range slices.Sorted(maps.Keys(m.rows)) {
+		row := m.rows[id]
+		at := slices.IndexFunc(config.Servers, func(s raft.Server) bool { return string(s.ID) == id })
+		switch {
+		case m.known[id] < m.index:
+		case row.Removed && at >= 0:
+			config.Servers = slices.Delete(config.Servers, at, at+1)
+		case !row.Removed && at < 0:
+			server := raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(row.Cluster)}
+			if row.NonVoter {
+				server.Suffrage = raft.Nonvoter
+			}
+			config.Servers = append(config.Servers, server)
+		}
+	}
+	return config, m.rows
+}

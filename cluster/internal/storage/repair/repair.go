@@ -1,0 +1,208 @@
+// Package repair rebuilds raft's files for a node whose state is intact, and which has no cluster to copy them from.
+//
+// The state needs nothing of the log up to its own index. So the new files are a snapshot note at that index, and
+// the readable entries after it. [Examine] collects them in memory and changes nothing. If entries may be missing,
+// the caller appends a recovery, which burns the keys that they may have issued. [Plan.Install] then switches to
+// the new files in one step, so the node never starts from a shorter log without that recovery.
+//
+// An empty state replaces a damaged one in the same step, if the log still begins with the cluster's first entry.
+package repair
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// The folders of a data directory that a repair replaces.
+const (
+	logDir       = "raft"
+	snapshotsDir = "snapshots"
+	stateDir     = "state"
+)
+
+// ErrStateLost means that the state and the log together are too little to continue from.
+var ErrStateLost = errors.New("this node cannot be repaired: keep its data directory, start a node with a new one, and restore a backup with `kgs snapshot restore`")
+
+// Dir is a locked data directory on the operating system's file system, with its open state.
+type Dir struct {
+	Path    string
+	DB      *store.DB
+	Machine *fsm.Machine
+}
+
+// Plan is the content of the new files.
+type Plan struct {
+	Cluster string
+	Members raft.Configuration  // in doubt, too many
+	Rows    map[string]*pb.Node // of the members, as far as they are known
+	Base    raftlog.Position    // of the state
+	Log     *raft.InmemStore    // the term, and the entries after Base
+	Lossy   bool                // acknowledged entries may be missing
+	Shared  bool                // the cluster has or had more than one member
+
+	ReplacesState bool // the state on disk is damaged, and the caller has examined an empty one instead
+}
+
+// Examine reads the whole state, and what is readable of the closed log and the snapshots.
+func Examine(d Dir) (*Plan, error) {
+	if err := ReadState(d.DB); err != nil {
+		return nil, err
+	}
+	at := d.DB.Applied()
+	p := &Plan{Cluster: d.Machine.ClusterID(), Base: raftlog.Position{Index: at.Index, Term: at.Term}, Log: raft.NewInmemStore()}
+	note, flushed, err := snapshots.Salvage(vfs.Default, filepath.Join(d.Path, snapshotsDir))
+	if err != nil {
+		return nil, err
+	}
+	remains, err := raftlog.Salvage(filepath.Join(d.Path, logDir), func(e *raft.Log) bool {
+		return e.Index > at.Index && e.Term >= at.Term || e.Type == raft.LogConfiguration
+	})
+	if err != nil {
+		return nil, err
+	}
+	members, err := newMembers(d.Machine, note)
+	if err != nil {
+		return nil, err
+	}
+	complete, err := p.fill(remains, members)
+	switch {
+	case err != nil:
+		return nil, err
+	case complete < flushed:
+		return nil, fmt.Errorf("the state and the log end at index %d, but the state once was at %d; %w", complete, flushed, ErrStateLost)
+	case p.Cluster == "":
+		return nil, fmt.Errorf("the state is empty, and the log lacks the start of the cluster; %w", ErrStateLost)
+	}
+	p.Members, p.Rows = members.result()
+	rows := 0 // Machine.Nodes leaves out those of removed nodes
+	if err := d.DB.Scan(store.Nodes, nil, nil, func(_, _ []byte) bool { rows++; return true }); err != nil {
+		return nil, err
+	}
+	p.Shared = max(rows, len(p.Rows)) > 1
+	p.Lossy = !remains.Ends || complete != remains.Last
+	if p.Lossy || len(p.Members.Servers) > 1 { // with other members, a lost batch may have replaced entries
+		return p, p.dropChecks()
+	}
+	return p, nil
+}
+
+// dropChecks removes from the entries the hash of the state before them, which cannot match behind a gap.
+func (p *Plan) dropChecks() error {
+	last, err := p.Log.LastIndex()
+	for index := p.Base.Index + 1; index <= last && err == nil; index++ {
+		var e raft.Log
+		var commands pb.Entry
+		if err = p.Log.GetLog(index, &e); err != nil || e.Type != raft.LogCommand {
+			continue
+		}
+		if err = proto.Unmarshal(e.Data, &commands); err != nil {
+			return err
+		}
+		commands.CheckIndex, commands.CheckChain = 0, 0
+		e.Data, err = proto.Marshal(&commands)
+		err = errors.Join(err, p.Log.StoreLog(&e))
+	}
+	return err
+}
+
+// ReadState reads every row, and returns an error if the state is damaged.
+func ReadState(db *store.DB) (err error) {
+	view, err := db.View()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, view.Close()) }()
+	_, err = view.WriteTo(io.Discard)
+	return err
+}
+
+// fill stores the entries after the state and the term in p.Log. It returns the index before the first gap.
+//
+// Entries behind a gap are used too: they hold links, and leases without which too few keys would be burned.
+func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64, err error) {
+	last := p.Base
+	complete = last.Index
+	for _, e := range remains.Entries {
+		var commands pb.Entry
+		if e.Type == raft.LogConfiguration && members.configure(&e) != nil ||
+			e.Type == raft.LogCommand && proto.Unmarshal(e.Data, &commands) != nil { // a log of format 1 has no checksums
+			continue
+		}
+		if e.Index <= last.Index || e.Term < last.Term {
+			continue
+		}
+		for _, c := range commands.Commands {
+			p.Cluster = cmp.Or(c.GetRecoverCluster().GetClusterId(), p.Cluster, c.GetInitCluster().GetClusterId())
+			members.read(e.Index, c)
+		}
+		if e.Index == complete+1 {
+			complete++
+		}
+		var entries []*raft.Log
+		for index := last.Index + 1; index < e.Index; index++ { // raft allows no gap
+			entries = append(entries, &raft.Log{Index: index, Term: e.Term, Type: raft.LogNoop})
+		}
+		if err := p.Log.StoreLogs(append(entries, &e)); err != nil {
+			return 0, err
+		}
+		last = raftlog.Position{Index: e.Index, Term: e.Term}
+	}
+	return complete, p.Log.SetUint64(raftlog.CurrentTermKey, max(remains.Term, last.Term)+1) // nobody knows the vote any more
+}
+
+// Only returns the row of the only member, or nil if there are more, or its disk is not known.
+func (p *Plan) Only() *pb.Node {
+	if len(p.Members.Servers) != 1 {
+		return nil
+	}
+	if row := p.Rows[string(p.Members.Servers[0].ID)]; row.GetDiskId() != "" {
+		return row
+	}
+	return nil
+}
+
+// Renote replaces a lost snapshot note of a cluster's only member, and reports whether it has done so. Raft cannot
+// start if its log begins after the newest note, although the state has everything in between.
+func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
+	first, err1 := log.FirstIndex()
+	last, err2 := log.LastIndex()
+	note, err3 := snaps.Newest()
+	if err := errors.Join(err1, err2, err3); err != nil || first <= note.Index+1 || first > machine.Applied()+1 {
+		return false, err
+	}
+	members, err := newMembers(machine, note)
+	if err != nil {
+		return false, err
+	}
+	for index := first; index <= min(last, machine.Applied()); index++ { // raft reads the later ones itself
+		var e raft.Log
+		err := log.GetLog(index, &e)
+		if err == nil && e.Type == raft.LogConfiguration {
+			err = members.configure(&e)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+	// With other members, the rows do not tell who votes.
+	found, _ := members.result()
+	if !slices.EqualFunc(found.Servers, []string{node}, func(s raft.Server, id string) bool { return string(s.ID) == id }) {
+		return false, nil
+	}
+	at := db.Applied()
+	return true, snaps.Note(raftlog.Position{Index: at.Index, Term: at.Term}, found)
+}

@@ -1,0 +1,114 @@
+package snapshots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+)
+
+// Received is a snapshot that has arrived but is not installed yet.
+type Received struct {
+	store *Store
+	path  string
+	End   raftlog.Position
+	Size  int64
+	id    string // of its note, once raft has taken the file
+}
+
+// Receive writes a snapshot from another node to a file. If ctx ends, it returns the cause.
+func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Reader, size int64) (*Received, error) {
+	// Restoring the snapshot takes about the same amount of space again.
+	if err := errors.Join(s.isNewest(end.Index), s.Room(2*size)); err != nil {
+		return nil, err
+	}
+	k := &Received{store: s, path: s.path(fmt.Sprintf("arriving-%016x", rand.Uint64()), ".data"), End: end, Size: size}
+	f, err := s.fs.Create(k.path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return nil, err
+	}
+	n, err := io.Copy(checkedWriter{f, func(p []byte) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		return s.Room(int64(len(p)))
+	}}, stream)
+	if err == nil && n != size {
+		err = io.ErrUnexpectedEOF
+	}
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return nil, errors.Join(err, k.Remove())
+	}
+	return k, nil
+}
+
+// Offer has raft install the snapshot: its sink takes over the file. Call done afterwards.
+func (k *Received) Offer() (done func()) {
+	k.store.offered.Store(k)
+	return func() { k.store.offered.Store(nil) }
+}
+
+// Offered returns the snapshot that raft is about to install, or nil.
+func (s *Store) Offered() *Received { return s.offered.Load() }
+
+// Remove deletes the file unless raft has installed the snapshot.
+func (k *Received) Remove() error { return k.store.removeIfThere(k.path) }
+
+// Withdraw deletes a snapshot that raft has failed to install. Raft makes the note visible before the
+// machine restores the stream, and leaves it there after an error. The node would then refuse older
+// snapshots, drop the notes that its log follows, and start from a state that it never had. The leader
+// got no acknowledgement, and raft has not deleted any entries.
+//
+// The note stays if the state may have been replaced before the error. No restore may be running.
+func (k *Received) Withdraw() error {
+	s := k.store
+	if k.id == "" {
+		return nil
+	}
+	n, err := s.note(k.id)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return s.removeIfThere(s.path(k.id, ".data"))
+	case err != nil, s.db.Applied().Index == n.Applied, s.db.Err() != nil:
+		return err
+	}
+	return s.drop(k.id)
+}
+
+// checkedWriter calls check before each write.
+type checkedWriter struct {
+	io.Writer
+	check func(p []byte) error
+}
+
+func (w checkedWriter) Write(p []byte) (int, error) {
+	if err := w.check(p); err != nil {
+		return 0, err
+	}
+	return w.Writer.Write(p)
+}
+
+// ReadFrom implements io.ReaderFrom, which raft uses to fill the sink: it renames the file of
+// the snapshot that has arrived.
+func (k *sink) ReadFrom(r io.Reader) (int64, error) {
+	arrived := k.store.offered.Load()
+	if arrived == nil || arrived.End != (raftlog.Position{Index: k.note.Index, Term: k.note.Term}) {
+		return io.Copy(checkedWriter{k, func([]byte) error { return nil }}, r) // hides ReadFrom from io.Copy
+	}
+	if err := k.store.fs.Rename(arrived.path, k.data()); err != nil {
+		return 0, err
+	}
+	f, err := k.store.fs.Open(k.data())
+	if err != nil {
+		return 0, errors.Join(err, k.store.fs.Remove(k.data()))
+	}
+	k.file, k.note.Received, k.note.Size = f, true, arrived.Size
+	arrived.id = k.note.ID
+	return arrived.Size, nil
+}

@@ -1,0 +1,360 @@
+// Package snapshots is raft's snapshot store. A node's own snapshots copy no data.
+package snapshots
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Store implements raft.SnapshotStore. The state already is on disk in the node's store, so a
+// snapshot of the node's own is only a note of its index ("the store was flushed at this index"),
+// and taking one copies no data. When a follower needs the data, Open streams the current state
+// of the store. It may be ahead of the noted index; the follower's machine then skips the log
+// entries that it already contains.
+//
+// A snapshot received from another node is a complete stream. It stays in a file until the
+// machine has restored it. From then on, its note is sufficient. If the restore fails, both are deleted.
+//
+//	DIR/ID.json   the note, made visible by rename
+//	DIR/ID.data   the stream of a received snapshot, complete if the note exists
+type Store struct {
+	fs   vfs.FS
+	dir  string
+	db   *store.DB
+	Room func(bytes int64) error // checks that the disk has space for a received snapshot
+	Took func(raftlog.Position)  // called when the node's own snapshot is complete, before raft deletes log entries
+
+	offered atomic.Pointer[Received]
+}
+
+// ErrDamaged means that a note cannot be read, or that the state lacks what a note says it has.
+var ErrDamaged = errors.New("the snapshots or the state of this node are damaged" + raftlog.Advice)
+
+// keptNotes is the number of notes to retain. Raft only needs the newest.
+const keptNotes = 2
+
+// note is raft's metadata of a snapshot and the state of the machine. Applied is the minimum
+// index that the machine must have applied. It may be lower than raft's index, because raft's
+// own entries, such as barriers, never reach the machine.
+type note struct {
+	raft.SnapshotMeta
+	Applied  uint64
+	Received bool // its stream is or was in a file
+
+	// ReceivedUpTo preserves the result of Store.ReceivedUpTo when older notes are dropped.
+	ReceivedUpTo uint64 `json:",omitempty"`
+}
+
+// New opens the snapshots in dir, and removes the leftovers of a crash.
+func New(fs vfs.FS, dir string, db *store.DB) (*Store, error) {
+	if err := disk.MakeDir(fs, dir); err != nil {
+		return nil, err
+	}
+	s := &Store{fs: fs, dir: dir, db: db, Room: func(int64) error { return nil }, Took: func(raftlog.Position) {}}
+	return s, s.clean()
+}
+
+func (s *Store) path(id, ext string) string { return filepath.Join(s.dir, id+ext) }
+
+// Create implements raft.SnapshotStore. For the node's own snapshots, raft writes nothing to
+// the sink; for received ones, it writes the stream.
+//
+// Create refuses a snapshot that ends before the newest one. Only a leader that knows too
+// little about this node's log sends one (see raftlog.Truncate). If raft installed it, the log,
+// which begins at the newest snapshot, would not follow it.
+func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration, configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
+	if version != 1 {
+		return nil, fmt.Errorf("unknown snapshot version %d", version)
+	}
+	if err := s.isNewest(index); err != nil {
+		return nil, err
+	}
+	id, err := s.newID(index, term)
+	if err != nil {
+		return nil, err
+	}
+	return &sink{store: s, note: note{Applied: s.db.Applied().Index, SnapshotMeta: raft.SnapshotMeta{ // not flushed yet
+		Version: version, ID: id, Index: index, Term: term,
+		Configuration: configuration, ConfigurationIndex: configurationIndex,
+	}}}, nil
+}
+
+// newID returns an id that sorts after those of earlier snapshots with the same index and term. Recover
+// compares the machine with the last note. An earlier snapshot may hold a later state, so its note must
+// not be the last.
+func (s *Store) newID(index, term uint64) (string, error) {
+	notes, err := s.notes()
+	prefix, last := fmt.Sprintf("%020d-%020d-", index, term), uint64(0)
+	for _, n := range notes {
+		if suffix, ok := strings.CutPrefix(n.ID, prefix); ok {
+			last, _ = strconv.ParseUint(suffix, 16, 64)
+		}
+	}
+	return fmt.Sprintf("%s%016x", prefix, last+1+uint64(rand.Uint32())), err // random, because two sinks may be open
+}
+
+// isNewest returns an error if there is a snapshot with a higher index.
+func (s *Store) isNewest(index uint64) error {
+	newest, err := s.Newest()
+	if index < newest.Index {
+		return fmt.Errorf("the snapshot at log index %d is older than the latest one at %d", index, newest.Index)
+	}
+	return err
+}
+
+// List implements raft.SnapshotStore. It returns the newest snapshot first.
+func (s *Store) List() ([]*raft.SnapshotMeta, error) {
+	notes, err := s.notes()
+	if err != nil {
+		return nil, err
+	}
+	var metas []*raft.SnapshotMeta
+	for i := len(notes) - 1; i >= 0; i-- {
+		metas = append(metas, &notes[i].SnapshotMeta)
+	}
+	return metas, nil
+}
+
+// Newest returns the newest snapshot, or the zero value if there is none.
+func (s *Store) Newest() (raft.SnapshotMeta, error) {
+	notes, err := s.notes()
+	if len(notes) == 0 {
+		return raft.SnapshotMeta{}, err
+	}
+	return notes[len(notes)-1].SnapshotMeta, nil
+}
+
+// ReceivedUpTo returns the highest applied index of a state that came from another node, or 0. Up to
+// this index, the state may be ahead of the log.
+func (s *Store) ReceivedUpTo() (index uint64, err error) {
+	notes, err := s.notes()
+	for _, n := range notes {
+		index = max(index, n.ReceivedUpTo)
+		if n.Received {
+			index = max(index, n.Applied)
+		}
+	}
+	return index, err
+}
+
+// notes returns all notes, oldest first: ids sort by index and term.
+func (s *Store) notes() ([]note, error) {
+	names, err := s.fs.List(s.dir)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(names)
+	var notes []note
+	for _, name := range names {
+		id, ok := strings.CutSuffix(name, ".json")
+		if !ok {
+			continue
+		}
+		n, err := s.note(id)
+		if err != nil {
+			return nil, err
+		}
+		notes = append(notes, n)
+	}
+	return notes, nil
+}
+
+func (s *Store) note(id string) (n note, err error) {
+	data, err := disk.ReadFile(s.fs, s.path(id, ".json"))
+	if err != nil {
+		return n, err
+	}
+	if err := json.Unmarshal(data, &n); err != nil {
+		return n, fmt.Errorf("%w: note %s: %w", ErrDamaged, id, err)
+	}
+	return n, nil
+}
+
+// Open implements raft.SnapshotStore. The size in the metadata is exact, because raft's
+// transport sends it before the data.
+func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	n, err := s.note(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	if n.Received {
+		if f, err := s.fs.Open(s.path(id, ".data")); err == nil {
+			return &n.SnapshotMeta, &closeOnce{File: f}, nil
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return nil, nil, err
+		}
+	}
+	view, err := s.db.View()
+	if err != nil {
+		return nil, nil, err
+	}
+	if at := view.Applied().Index; at < n.Applied {
+		return nil, nil, errors.Join(view.Close(), fmt.Errorf("the store is at index %d, but its snapshot at %d", at, n.Applied))
+	}
+	if n.Size, err = view.StreamSize(); err != nil {
+		return nil, nil, errors.Join(err, view.Close())
+	}
+	return &n.SnapshotMeta, newViewReader(view), nil
+}
+
+// closeOnce allows raft to close a stream that its machine has already closed.
+type closeOnce struct {
+	vfs.File
+	once sync.Once
+	err  error
+}
+
+func (c *closeOnce) Close() error {
+	c.once.Do(func() { c.err = c.File.Close() })
+	return c.err
+}
+
+// Recover restores the newest snapshot if a crash prevented this after its receipt. If that fails, it
+// drops the snapshot, provided that the state contains the previous one. This is safe: the node has not
+// acknowledged the snapshot, and raft has not deleted any log entries that follow the previous one.
+func (s *Store) Recover(m *fsm.Machine) error {
+	notes, err := s.notes()
+	if err != nil || len(notes) == 0 {
+		return err
+	}
+	newest := notes[len(notes)-1]
+	if m.Applied() >= newest.Applied {
+		return nil
+	}
+	if _, err := s.fs.Stat(s.path(newest.ID, ".data")); !newest.Received || errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: the state is at index %d, but was flushed at %d", ErrDamaged, m.Applied(), newest.Applied)
+	}
+	_, stream, err := s.Open(newest.ID)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(m.Restore(stream), stream.Close()); err != nil {
+		if len(notes) == 1 || m.Applied() < notes[len(notes)-2].Applied || s.db.Applied().Index >= newest.Applied || s.db.Err() != nil {
+			return fmt.Errorf("received snapshot %s: %w", newest.ID, err)
+		}
+		return s.drop(newest.ID)
+	}
+	return nil
+}
+
+// drop deletes a snapshot that was not restored. The note goes first: without its stream, it would
+// pass for restored.
+func (s *Store) drop(id string) error {
+	if err := s.fs.Remove(s.path(id, ".json")); err != nil {
+		return err
+	}
+	if err := disk.SyncDir(s.fs, s.dir); err != nil {
+		return err
+	}
+	return s.removeIfThere(s.path(id, ".data"))
+}
+
+// DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after the machine
+// has restored that snapshot: then the state that replaces the stream is durable.
+func (s *Store) DropRestored() error {
+	notes, err := s.notes()
+	if err != nil || len(notes) == 0 {
+		return err
+	}
+	newest := notes[len(notes)-1]
+	if s.db.Applied().Index < newest.Applied {
+		return nil
+	}
+	return s.removeIfThere(s.path(newest.ID, ".data"))
+}
+
+// dropOld removes old notes and all streams except those of the newest note and of keep, which
+// may have the same index. The other streams have been restored. It touches no other files,
+// because another snapshot may be arriving.
+func (s *Store) dropOld(keep string) error {
+	notes, err := s.notes()
+	if err != nil {
+		return err
+	}
+	for i, n := range notes {
+		if n.ID == keep {
+			continue
+		}
+		if i < len(notes)-keptNotes {
+			err = errors.Join(err, s.removeIfThere(s.path(n.ID, ".json")))
+		}
+		if i < len(notes)-1 {
+			err = errors.Join(err, s.removeIfThere(s.path(n.ID, ".data")))
+		}
+	}
+	return err
+}
+
+// clean removes the leftovers of a crash. No snapshot may be arriving.
+func (s *Store) clean() error {
+	if err := s.dropOld(""); err != nil {
+		return err
+	}
+	notes, err := s.notes()
+	if err != nil {
+		return err
+	}
+	known := map[string]bool{}
+	for _, n := range notes {
+		known[n.ID+".json"], known[n.ID+".data"] = true, true
+	}
+	names, err := s.fs.List(s.dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if !known[name] {
+			err = errors.Join(err, s.fs.Remove(filepath.Join(s.dir, name)))
+		}
+	}
+	return err
+}
+
+func (s *Store) removeIfThere(path string) error {
+	if err := s.fs.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// newViewReader returns a reader of the view's stream. Closing it closes the view.
+func newViewReader(view *store.View) io.ReadCloser {
+	r, w := io.Pipe()
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_, err := view.WriteTo(w)
+		w.CloseWithError(err)
+	}()
+	return &viewReader{PipeReader: r, view: view, done: done}
+}
+
+type viewReader struct {
+	*io.PipeReader
+	view *store.View
+	done chan struct{}
+}
+
+func (r *viewReader) Close() error {
+	err := r.PipeReader.Close()
+	<-r.done
+	return errors.Join(err, r.view.Close())
+}

@@ -1,0 +1,89 @@
+// Package backup moves backups between a cluster and a directory or an S3 bucket. 'kgs snapshot' saves, checks and
+// restores them on request, and a node writes them on a Schedule.
+//
+// A file gets its name only after the whole backup has been verified. Package cluster defines its content.
+package backup
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+)
+
+// defaultTimeout is the default of --timeout for snapshot commands, because backups may be large.
+const defaultTimeout = time.Hour
+
+// commandFlags are the flags of all snapshot commands.
+type commandFlags struct {
+	remote.Flags
+	s3 s3Flags
+}
+
+// runWithin is Run for an action that --timeout limits as a whole.
+func (f *commandFlags) runWithin(do remote.Action) func(*cobra.Command, []string) error {
+	return f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+		defer cancel()
+		return do(ctx, s, args)
+	})
+}
+
+// NewCommand returns 'kgs snapshot'.
+func NewCommand() *cobra.Command {
+	f := &commandFlags{}
+	group := f.Register(cli.NewGroup("snapshot", "Back up and restore the cluster",
+		newSave(f), newRestore(f), newStatus(f), newCancel(f),
+		newList(f), newInspect(f), f.newReadCommand("verify", "Check every byte of a backup file; needs no cluster", verify)))
+	f.s3.register(group.PersistentFlags())
+	f.SetDefaultTimeout(group, defaultTimeout, "")
+	f.NoRetry = true
+	return group
+}
+
+func newInspect(f *commandFlags) *cobra.Command {
+	var floors FloorsFlag
+	cmd := f.newReadCommand("inspect", "Show the contents of a backup file; needs no cluster", func(file io.Reader) (fileInfo, error) {
+		header, err := cluster.InspectBackup(file)
+		if err != nil {
+			return fileInfo{}, err
+		}
+		info := newFileInfo(header)
+		if floors.String() != "" {
+			info.Costs = FloorCosts(floors.Costs(header.Keyspaces))
+		}
+		return info, floors.Fit(header.Keyspaces)
+	})
+	cmd.Flags().Var(&floors, "floor", "show what a restore into another cluster burns with this `POSITION`, NAME=POSITION or auto; can be repeated")
+	return cmd
+}
+
+// newReadCommand returns a command that reads a backup file and prints its description.
+func (f *commandFlags) newReadCommand(name, short string, read func(io.Reader) (fileInfo, error)) *cobra.Command {
+	return &cobra.Command{
+		Use:               name + " FILE",
+		Short:             short,
+		Long:              short + ".\n\nFILE can also be s3://BUCKET/NAME, or - for standard input.",
+		Example:           "  kgs snapshot " + name + " links.backup",
+		Args:              cli.Args("FILE"),
+		ValidArgsFunction: cli.CompleteFile,
+		RunE: f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
+			from, err := f.s3.openSource(ctx, s, args[0])
+			if err != nil {
+				return cli.Local(err)
+			}
+			defer from.Close()
+			info, err := from.describe(read)
+			if err != nil {
+				return cli.Local(err)
+			}
+			info.File = args[0]
+			return printInfo(s, info)
+		}),
+	}
+}

@@ -1,0 +1,48 @@
+package backup
+
+import (
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+)
+
+// TestRestoreAsks: on a terminal, a restore needs a yes. TestSnapshotRestore shows that scripts are not asked.
+func TestRestoreAsks(t *testing.T) {
+	var restored atomic.Bool
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster": clitest.Answer(200, clitest.Status),
+		"GET /metrics":    clitest.Answer(200, "kgs_links 1.2e+06\n"),
+		"PUT /v1/cluster/snapshot": func(w http.ResponseWriter, r *http.Request) {
+			restored.Store(true)
+			clitest.Answer(200, `{"index":15}`)(w, r)
+		},
+	})
+	for _, tt := range []struct {
+		flag, typed string
+		restores    bool
+	}{{"", "\n", false}, {"", "no\n", false}, {"", "\x04", false}, {"", "Yes\n", true}, {"--yes", "", true}, {"--json", "", true}} {
+		s := clitest.NewTerminal(t, 100)
+		s.Type(tt.typed)
+		code := kgs.RunIO(t.Context(), append([]string{"snapshot", "restore", goldenBackup, "--addr", url}, strings.Fields(tt.flag)...), s.TTY, s.TTY, s.TTY)
+		text := s.Close()
+		if restored.Swap(false) != tt.restores || (code == cli.ExitOK) != tt.restores || strings.Contains(text, "has 1200000 links now") != (tt.flag == "") {
+			t.Errorf("%+v: exit code %d\n%s", tt, code, text)
+		}
+	}
+}
+
+// A terminal is neither sent a backup nor asked for one.
+func TestDashOnATerminal(t *testing.T) {
+	url := clitest.API(t, nil)
+	for _, command := range []string{"save", "verify", "restore"} {
+		s := clitest.NewTerminal(t, 200)
+		code := kgs.RunIO(t.Context(), []string{"snapshot", command, "-", "--addr", url}, s.TTY, s.TTY, s.TTY)
+		if text := s.Close(); code != cli.ExitLocal || !strings.Contains(text, "a terminal") {
+			t.Errorf("%s: exit code %d\n%s", command, code, text)
+		}
+	}
+}

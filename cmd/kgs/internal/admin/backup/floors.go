@@ -1,0 +1,42 @@
+package backup
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+)
+
+// FloorsFlag is the flag --floor of commands that burn keys.
+type FloorsFlag struct{ cluster.Floors }
+
+func (*FloorsFlag) Type() string { return "POSITION" }
+
+// Register adds the flag.
+func (f *FloorsFlag) Register(cmd *cobra.Command) {
+	cmd.Flags().Var(f, "floor", "`POSITION` below which no keys are issued afterwards, for all key spaces, or for one as NAME=POSITION, or auto; can be repeated")
+}
+
+// FloorCost is what a restore or a recovery costs a key space.
+type FloorCost struct {
+	Keyspace string `json:"keyspace"`
+	Burned   uint64 `json:"burned"`
+	Left     uint64 `json:"left"`
+}
+
+// FloorCosts converts costs for output.
+func FloorCosts(of []cluster.FloorCost) (costs []FloorCost) {
+	for _, c := range of {
+		costs = append(costs, FloorCost(c))
+	}
+	return costs
+}
+
+// CostRows adds a row for each cost.
+func CostRows(t *display.Table, costs []FloorCost) {
+	for _, c := range costs {
+		t.Row("cost", fmt.Sprintf("%s: about %d keys burned, %d left", c.Keyspace, c.Burned, c.Left))
+	}
+}

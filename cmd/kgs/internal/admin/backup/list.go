@@ -1,0 +1,55 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+)
+
+// listedBackup is a row of 'kgs snapshot list'.
+type listedBackup struct {
+	File    string    `json:"file"`
+	Bytes   int64     `json:"bytes"`
+	Written time.Time `json:"written"`
+}
+
+func newList(f *commandFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:               "list DIR",
+		Short:             "List the *.backup files in a directory or bucket, oldest first; needs no cluster",
+		Long:              `List the *.backup files in DIR, oldest first. DIR can also be s3://BUCKET/PATH.`,
+		Example:           `  kgs snapshot list .`,
+		Args:              cli.Args("DIR"),
+		ValidArgsFunction: cli.CompleteFile,
+		RunE: f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
+			store, err := f.s3.openStore(args[0])
+			if err != nil {
+				return cli.Local(err)
+			}
+			files, err := store.List(ctx)
+			if err != nil {
+				return cli.Local(err)
+			}
+			list := []listedBackup{}
+			for _, file := range files {
+				if strings.HasSuffix(file.Name, fileSuffix) {
+					list = append(list, listedBackup{strings.TrimRight(args[0], "/") + "/" + file.Name, file.Size, file.Modified.UTC()})
+				}
+			}
+			slices.SortStableFunc(list, func(a, b listedBackup) int { return a.Written.Compare(b.Written) })
+			return s.Out.Print(map[string]any{"backups": list}, func(t *display.Table) {
+				t.Head("FILE", "BYTES", "WRITTEN")
+				for _, b := range list {
+					t.Row(b.File, b.Bytes, display.Time(b.Written))
+				}
+			})
+		}),
+	}
+}

@@ -1,0 +1,152 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func newRestore(f *commandFlags) *cobra.Command {
+	var floors FloorsFlag
+	var idempotencyKey string
+	var yes, detach bool
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Restore the running cluster from a backup file",
+		Long: `Restore the running cluster from a backup file, from s3://BUCKET/NAME, or with - from
+standard input. Anything but a file is first copied to TMPDIR.
+
+  - The backup replaces all links. Links created since are gone.
+  - Keys are not restored. All keys issued so far are burned and never issued again.
+    Taken keys can still get their first link, unless the backup is from a lost log.
+  - Redeemable codes stay valid, and keep their redemptions.
+  - Members, tokens and settings of the cluster do not change.
+
+On a terminal, the command says what it will discard and asks first. It does not ask with
+--yes or --format json, or if its input or output is redirected.
+
+The cluster keeps serving while it prepares the restore, and discards those changes too.
+Ctrl-C and --timeout cancel the restore. With --detach, it continues without the command,
+and 'kgs snapshot status' shows its outcome.
+
+A backup of another cluster can only be restored into a new one. It needs --floor, because
+the backup does not show how many keys the other cluster issued afterwards. So does a
+backup that includes log entries which this cluster lost in a recovery. --floor auto is
+safe unless more than a billion keys were issued, or more than a tenth of a smaller key
+space. 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
+		Example: `  kgs snapshot restore kgs.backup
+  kgs snapshot restore other.backup --floor auto
+  kgs snapshot restore other.backup --floor 120000000 --floor vouchers=400000`,
+		Args:              cli.Args("FILE"),
+		ValidArgsFunction: cli.CompleteFile,
+	}
+	floors.Register(cmd)
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&detach, "detach", false, "print the id of the restore after the upload, and do not wait")
+	cmd.Flags().StringVar(&idempotencyKey, "idempotency-key", "", "`KEY` printed by an earlier attempt whose outcome is unknown, so that the restore takes effect once")
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		download, stop := context.WithTimeout(ctx, f.Timeout)
+		defer stop()
+		from, err := f.s3.openSource(download, s, args[0])
+		if err != nil {
+			return cli.Local(err)
+		}
+		defer from.Close()
+		if err := from.spool(s.Stderr); err != nil {
+			return cli.Local(err)
+		}
+		info, err := from.describe(verify)
+		if err != nil {
+			return cli.Local(err)
+		}
+		if !yes && s.Interactive() {
+			if err := confirmRestore(ctx, s, &f.Flags, info); err != nil {
+				return err
+			}
+		}
+		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+		defer cancel()
+		idempotencyKey = cmp.Or(idempotencyKey, rand.Text())
+		err = restore(ctx, s, from.file, from.size, floors.Floors, idempotencyKey, detach)
+		if errors.Is(err, client.ErrOutcomeUnknown) {
+			return fmt.Errorf("%w; it is safe to run it again with --idempotency-key %s: the restore takes effect only once", err, idempotencyKey)
+		}
+		return err
+	})
+	return cmd
+}
+
+// restore sends the backup, and prints the result of the restore, or its job if detach is set.
+func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, floors cluster.Floors, idempotencyKey string, detach bool) error {
+	sent := progressFile{file, display.NewProgress(s.Stderr, size)}
+	shown := &restoreProgress{w: s.Stderr, bar: sent.bar}
+	opts := []client.Option{client.WithIdempotencyKey(idempotencyKey), client.WithRestoreProgress(shown.show)}
+	for _, f := range floors.Named {
+		opts = append(opts, client.WithFloor(f.Keyspace, f.Position))
+	}
+	if floors.Auto {
+		opts = append(opts, client.WithAutoFloor())
+	}
+	if detach {
+		job, err := s.StartRestore(ctx, sent, size, floors.Others, opts...)
+		if shown.bar.Clear(); err != nil {
+			return err
+		}
+		return printRestoreJob(s, job)
+	}
+	done, err := s.Restore(ctx, sent, size, floors.Others, opts...)
+	shown.bar.Clear()
+	switch {
+	case errors.Is(err, client.ErrOutcomeUnknown) && shown.last.ID != "" && !shown.last.Ended():
+		return fmt.Errorf("%w; 'kgs snapshot status %s --wait' shows the outcome", err, shown.last.ID)
+	case err != nil:
+		return err
+	}
+	warnRestored(s, done)
+	spaces, _ := s.Keyspaces(ctx) // the restore has succeeded, even if this fails
+	s.WarnLostRedemptions(spaces)
+	return s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })
+}
+
+// progressFile shows the progress while a file is sent.
+type progressFile struct {
+	*os.File
+	bar display.Progress
+}
+
+func (f progressFile) ReadAt(p []byte, off int64) (int, error) {
+	n, err := f.File.ReadAt(p, off)
+	f.bar.Set(off+int64(n), "sending")
+	return n, err
+}
+
+func warnRestored(s *remote.Session, done client.Restored) {
+	for _, warning := range done.Warnings {
+		fmt.Fprintf(s.Stderr, "warning: %s\n", warning)
+	}
+}
+
+func restoredRows(t *display.Table, done client.Restored) {
+	t.Row("restored", fmt.Sprintf("at log index %d", done.Index))
+	t.Row("backup", fmt.Sprintf("cluster %s, log index %d, %s", done.Backup.ClusterID, done.Backup.Index, display.Time(done.Backup.Time)))
+	t.Row("links", done.Links)
+	t.Row("links lost", done.LinksLost)
+	for _, k := range done.Keyspaces {
+		of := k.Name
+		if k.Length != 0 {
+			of = fmt.Sprintf("%s, length %d", k.Name, k.Length)
+		}
+		t.Row("key space", fmt.Sprintf("%s: %d keys burned, new ones from position %d on, %d left", of, k.Burned, k.HighWaterMark, k.Left))
+	}
+}

@@ -1,0 +1,159 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// statusTable writes the state of the cluster, on one screen.
+func statusTable(t *display.Table, status client.ClusterStatus) {
+	nodes := byID(status.Nodes)
+	t.Line("cluster %s   leader %s   term %d", status.ClusterID, cmp.Or(status.Leader, "none"), status.Term)
+	t.Line("")
+	head := []string{"NODE", "ROLE", "HTTP", "[CLUSTER]", "HEALTHY", "APPLIED", "LAG", "LAST CONTACT"}
+	mixed := mixedVersions(nodes)
+	if mixed {
+		head = append(head, "VERSION")
+	}
+	t.Head(head...)
+	newest, newestKnown := newestApplied(status), uint32(0)
+	for _, n := range nodes {
+		newestKnown = max(newestKnown, n.Commands)
+	}
+	var remarks []string
+	for _, n := range nodes {
+		healthy, applied, lag, contact := display.Cell{Text: "no", Style: display.Bad}, "", "", ""
+		if n.Healthy {
+			healthy = display.Cell{Text: "yes", Style: display.Good}
+		}
+		if n.Healthy || n.AppliedIndex > 0 { // it has answered
+			applied = fmt.Sprint(n.AppliedIndex)
+			if n.ID != status.Leader {
+				behind, heard := newest-min(newest, n.AppliedIndex), time.Duration(n.LastContactMS)*time.Millisecond
+				lag, contact = fmt.Sprint(behind), heard.String()+" ago"
+				if n.Healthy && behind > maxLag {
+					remarks = append(remarks, fmt.Sprintf("%s lags: %d log entries behind", n.ID, behind))
+				}
+				if n.Healthy && heard > maxSilence {
+					remarks = append(remarks, fmt.Sprintf("%s has not heard from a leader for %s", n.ID, heard.Round(time.Second)))
+				}
+			}
+		}
+		if n.Problem != "" {
+			remarks = append(remarks, fmt.Sprintf("%s: %s", n.ID, n.Problem))
+		}
+		if n.Healthy && n.Commands < newestKnown {
+			remarks = append(remarks, fmt.Sprintf("%s needs an upgrade: it supports command set %d, another node %d; the cluster uses %d", n.ID, n.Commands, newestKnown, status.Commands))
+		}
+		if ahead := time.Duration(n.ClockAheadMS) * time.Millisecond; n.Problem == "" && ahead.Abs() > maxClockOffset {
+			remarks = append(remarks, fmt.Sprintf("%s: its clock is %s; correct the one that is wrong", n.ID, aheadOf(ahead, "that of the answering node")))
+		}
+		role := display.Cell{Text: n.Role}
+		if n.ID == status.Leader {
+			role.Style = display.Bold
+		}
+		row := []any{n.ID, role, n.HTTP, n.Cluster, healthy, applied, lag, contact}
+		if mixed {
+			row = append(row, n.Version)
+		}
+		t.Row(row...)
+	}
+	if ahead := status.Clock.Cluster.Sub(status.Clock.Nodes); ahead > maxClockOffset {
+		remarks = append(remarks, fmt.Sprintf("the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'", aheadOf(ahead, "the nodes'")))
+	}
+	t.Line("")
+	verdict := display.Cell{Text: tolerance(nodes), Style: display.Good}
+	switch _, _, spare := splitVoters(nodes); {
+	case spare < 0:
+		verdict.Style = display.Bad
+		if status.Leader == "" { // otherwise a majority runs, and the remarks say what it lacks
+			remarks = append(remarks, remote.AdviceNoMajority)
+		}
+	case spare == 0:
+		verdict.Style = display.Warning
+	}
+	t.Row(verdict)
+	for _, remark := range remarks {
+		t.Row(display.Cell{Text: remark, Style: display.Warning})
+	}
+}
+
+func byID(nodes []client.Node) []client.Node {
+	return slices.SortedFunc(slices.Values(nodes), func(a, b client.Node) int { return strings.Compare(a.ID, b.ID) })
+}
+
+// Thresholds for remarks about a node: log entries behind the leader, and time without contact, after which
+// any election is over.
+const (
+	maxLag     = 1000
+	maxSilence = 3 * time.Second
+)
+
+// mixedVersions reports whether the nodes that report a version run different ones.
+func mixedVersions(nodes []client.Node) bool {
+	versions := map[string]bool{}
+	for _, n := range nodes {
+		if n.Version != "" {
+			versions[n.Version] = true
+		}
+	}
+	return len(versions) > 1
+}
+
+// newestApplied returns the leader's applied index, or the highest one without a leader.
+func newestApplied(status client.ClusterStatus) uint64 {
+	var newest uint64
+	for _, n := range status.Nodes {
+		if n.ID == status.Leader && n.Healthy {
+			return n.AppliedIndex
+		}
+		newest = max(newest, n.AppliedIndex)
+	}
+	return newest
+}
+
+// splitVoters returns the ids of the healthy and the unhealthy voters, and how many more can fail before the
+// majority is lost.
+func splitVoters(nodes []client.Node) (well, sick []string, spare int) {
+	for _, n := range nodes {
+		switch {
+		case n.Role == "nonvoter":
+		case n.Healthy:
+			well = append(well, n.ID)
+		default:
+			sick = append(sick, n.ID)
+		}
+	}
+	return well, sick, len(well) - ((len(well)+len(sick))/2 + 1)
+}
+
+// tolerance describes how many nodes can fail before the majority that writes need is lost. Only voters
+// count.
+func tolerance(nodes []client.Node) string {
+	well, sick, spare := splitVoters(nodes)
+	healthy, voters := len(well), len(well)+len(sick)
+	unhealthy := strings.Join(sick, " and ") + " is unhealthy"
+	if len(sick) > 1 {
+		unhealthy = strings.Join(sick, " and ") + " are unhealthy"
+	}
+	switch {
+	case spare < 0:
+		return fmt.Sprintf("no majority: %d of %d voters are healthy, writes wait (%s)", healthy, voters, unhealthy)
+	case spare == 0 && len(sick) > 0:
+		return fmt.Sprintf("%s cannot be lost: %s", strings.Join(well, " and "), unhealthy)
+	case voters == 1:
+		return "no node can be lost: there is only one voter; add nodes to have 3 or 5"
+	case spare == 0:
+		return fmt.Sprintf("no node can be lost: all %d voters are needed; add nodes to have 3 or 5", voters)
+	case len(sick) > 0:
+		return fmt.Sprintf("can lose %s; %s", display.Plural(spare, "more node"), unhealthy)
+	}
+	return "can lose " + display.Plural(spare, "more node")
+}

@@ -1,0 +1,185 @@
+package dev
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/certs"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+const (
+	readyPoll  = 50 * time.Millisecond
+	leaderPoll = 500 * time.Millisecond
+)
+
+// welcome shows the cluster and how to try it. Afterwards it reports new leaders.
+func (c config) welcome(ctx context.Context, s *supervisor) error {
+	var urls []string
+	for _, n := range s.nodes {
+		urls = append(urls, n.url())
+	}
+	api, token, status, err := c.awaitLeader(ctx, s.nodes, urls)
+	if err != nil {
+		return err
+	}
+	go s.watchLeader(ctx, api, status.Leader)
+	return c.show(s, status, token)
+}
+
+// awaitLeader waits until there is a leader, trying each available token. It returns the client and the token
+// that worked.
+func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (api *client.Client, token string, status client.ClusterStatus, err error) {
+	trust, err := nodes[0].tlsConfig()
+	if err != nil {
+		return nil, "", status, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	defer cancel()
+	for {
+		err = errors.New("no node has created an admin token")
+		for _, token = range c.tokens(nodes) {
+			if api, err = client.New(client.Config{Addrs: urls, Token: token, TLS: trust, Timeout: remote.ProbeTimeout}); err != nil {
+				return nil, "", status, err
+			}
+			if status, err = api.ClusterStatus(ctx); err == nil && status.Leader != "" {
+				return api, token, status, nil
+			}
+			api.Close()
+		}
+		if !interrupt.Sleep(ctx, leaderPoll) {
+			return nil, "", status, fmt.Errorf("no leader after %s: %w", readyTimeout, remote.Explain(errors.Join(err, ctx.Err())))
+		}
+	}
+}
+
+// tokens returns the tokens to try: the user's and those created by the nodes.
+func (c config) tokens(nodes []node) []string {
+	if c.auth != "on" {
+		return []string{""}
+	}
+	var tokens []string
+	if token := os.Getenv("KGS_TOKEN"); token != "" {
+		tokens = append(tokens, token)
+	}
+	for _, n := range nodes {
+		if data, err := os.ReadFile(filepath.Join(n.dir, nodedir.AdminTokenFile)); err == nil {
+			tokens = append(tokens, strings.TrimSpace(string(data)))
+		}
+	}
+	return tokens
+}
+
+// summary is the output once the cluster has a leader.
+type summary struct {
+	Nodes     []nodeSummary `json:"nodes"`
+	Leader    string        `json:"leader"`
+	DataDir   string        `json:"data_dir"`
+	Token     string        `json:"token,omitempty"` // an admin token
+	CA        string        `json:"ca,omitempty"`
+	Temporary bool          `json:"temporary,omitempty"` // DataDir is deleted at the end
+}
+
+type nodeSummary struct {
+	ID   string `json:"id"`
+	PID  int    `json:"pid"`
+	HTTP string `json:"http"`
+	Role string `json:"role"`
+}
+
+// show prints the nodes and what to do next.
+func (c config) show(s *supervisor, status client.ClusterStatus, token string) error {
+	view := summary{Leader: status.Leader, DataDir: c.dataDir, Token: token, Temporary: c.temporary}
+	if dir := c.certDir(); dir != "" {
+		view.CA = filepath.Join(dir, certs.CAFile)
+	}
+	for i, n := range s.nodes {
+		if s.wasRemoved(i) {
+			continue
+		}
+		node := nodeSummary{ID: n.id, PID: s.process(i).pid(), HTTP: n.url()}
+		for _, known := range status.Nodes {
+			if known.ID == n.id {
+				node.Role = known.Role
+			}
+		}
+		view.Nodes = append(view.Nodes, node)
+	}
+	if err := c.out.Print(view, view.table); !errors.Is(err, syscall.EPIPE) { // the cluster keeps running if no one reads the output
+		return err
+	}
+	return nil
+}
+
+func (v summary) table(t *display.Table) {
+	t.Head("NODE", "PID", "URL", "ROLE")
+	var urls []string
+	leaderPID := 0
+	for _, n := range v.Nodes {
+		t.Row(n.ID, n.PID, n.HTTP, n.Role)
+		urls = append(urls, n.HTTP)
+		if n.ID == v.Leader {
+			leaderPID = n.PID
+		}
+	}
+	last, header, kgsCA := urls[len(urls)-1], "", ""
+	if v.CA != "" {
+		header, kgsCA = "--cacert "+v.CA+" ", " --ca "+v.CA
+	}
+	curl := header
+	if v.Token != "" {
+		t.Line("\nClients need a token:\n  export KGS_TOKEN=%s", v.Token)
+		header += `-H "X-Api-Key: $KGS_TOKEN" `
+	}
+	t.Line(`
+Open it in a browser:
+  %[1]s/ui/
+
+Try it on any node:
+  curl %[8]s-X POST %[1]s/v1/keys
+  curl %[8]s-H 'Content-Type: application/json' -d '{"url":"https://go.dev/","alias":"golang"}' %[1]s/v1/links
+  curl %[9]s-i %[2]s/golang
+  %[7]s cluster status --watch%[10]s --addr %[3]s
+
+Kill the leader, %[4]s, and watch another node take over:
+  kill -9 %[5]d
+
+Data and logs are in %[6]s.`,
+		urls[0], last, strings.Join(urls, ","), v.Leader, leaderPID, v.DataDir, os.Args[0], header, curl, kgsCA)
+	if v.Temporary {
+		t.Line("Ctrl-C stops the cluster and DELETES its data.\n%s", keepDataHint)
+	} else {
+		t.Line("Ctrl-C stops the cluster and keeps its data.")
+	}
+}
+
+// watchLeader reports new leaders until ctx ends.
+func (s *supervisor) watchLeader(ctx context.Context, api *client.Client, leader string) {
+	for interrupt.Sleep(ctx, leaderPoll) {
+		if status, err := api.ClusterStatus(ctx); err == nil {
+			leader = s.announce(status.Leader, leader)
+		}
+	}
+}
+
+// announce reports a new leader and returns the current one. It ignores leaders that have died, because the
+// other nodes may still name them.
+func (s *supervisor) announce(now, before string) string {
+	for i, n := range s.nodes {
+		if n.id == now && now != before && !isClosed(s.process(i).exited()) {
+			s.logf("%s is now the leader (pid %d)", now, s.process(i).pid())
+			return now
+		}
+	}
+	return before
+}

@@ -1,0 +1,167 @@
+package serve
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/backup"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/node/traces"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+)
+
+// nodeFlags are the settings of a node as given by the user.
+type nodeFlags struct {
+	nodeID, dataDir               string
+	httpAddr, httpAdvertise       string
+	clusterAddr, clusterAdvertise string
+	initialCluster                string
+	join                          []string
+	nonVoter, wipeAndRejoin       bool
+	bufferMin, bufferMax          int
+	memory                        memoryFlags
+	heartbeat, election           time.Duration
+	removeDeadAfter               time.Duration
+	baseURL                       string
+	auth                          string
+	corsOrigins                   []string
+	logLevel, logFormat           string
+	config                        string
+	insecure                      bool
+	debugAddr                     string
+	backups                       backup.Schedule
+	traces                        traces.Flags
+	signIn                        signInFlags
+	geo                           geoFlag
+	tls                           tlsFlags
+	acme                          acmeFlags
+	limits                        limitFlags
+}
+
+// newNodeFlags returns the default settings, and the flags that change them.
+func newNodeFlags() (*nodeFlags, *pflag.FlagSet) {
+	f, flags := &nodeFlags{}, pflag.NewFlagSet("serve", pflag.ContinueOnError)
+	f.register(flags)
+	return f, flags
+}
+
+func (f *nodeFlags) register(flags *pflag.FlagSet) {
+	flags.SortFlags = false
+	flags.StringVar(&f.nodeID, "node-id", "", "id of this node, unique in the cluster, such as n1")
+	flags.StringVar(&f.dataDir, "data-dir", "", "data `DIR`, not shared with other nodes; created if missing")
+	flags.StringVar(&f.httpAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` on which to listen for clients")
+	flags.StringVar(&f.httpAdvertise, "http-advertise", "", "`URL` at which clients reach this node (default: from --http-addr)")
+	flags.StringVar(&f.clusterAddr, "cluster-addr", "127.0.0.1:9080", "`HOST:PORT` on which to listen for other nodes")
+	flags.StringVar(&f.clusterAdvertise, "cluster-advertise", "", "`HOST:PORT` at which other nodes reach this one (default: --cluster-addr; if that means all interfaces, its entry in --initial-cluster)")
+	flags.StringVar(&f.initialCluster, "initial-cluster", "", "all nodes of a new cluster, as n1=`HOST:PORT,...`; the same on each node, and ignored once the node has data")
+	flags.StringSliceVar(&f.join, "join", nil, "`HOST:PORT,...` of members of a running cluster to join")
+	flags.BoolVar(&f.nonVoter, "non-voter", false, "with --join: stay a read replica without a vote")
+	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "if the data directory is damaged, old or removed: have the cluster replace this node, and move the data to DIR/damaged-TIME; refused if it is sound")
+	flags.IntVar(&f.bufferMin, "buffer-min", 10_000, "minimum number of keys that a leader buffers")
+	flags.IntVar(&f.bufferMax, "buffer-max", 0, "maximum number of keys that a leader buffers (default 1000000)")
+	f.memory.register(flags)
+	flags.DurationVar(&f.heartbeat, "heartbeat", cluster.DefaultHeartbeat, "heartbeat timeout, 20ms to 1m: a follower that hears nothing from the leader for one to two of these starts an election; increase it on machines that stall for longer")
+	flags.DurationVar(&f.election, "election", cluster.DefaultHeartbeat, "how long a candidate waits for votes; from --heartbeat to 1m")
+	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; at least 1m, and the same on all nodes; 0: never remove")
+	flags.StringVar(&f.baseURL, "base-url", "", "`URL` with which short links start, such as https://s.example/go (default: scheme and host of each request)")
+	settings.AuthFlag(flags, &f.auth)
+	f.signIn.register(flags)
+	flags.StringSliceVar(&f.corsOrigins, "cors-origins", nil, "`ORIGIN,...` of web pages that may use the API, such as https://app.example.org, or *; needs --auth on (default none)")
+	f.tls.register(flags)
+	f.acme.register(flags)
+	flags.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")
+	flags.StringVar(&f.logFormat, "log-format", "text", "text or json")
+	flags.StringVar(&f.config, settings.ConfigFlag, "", "YAML or JSON `FILE` with settings, such as \"node-id: n1\" for --node-id n1")
+	f.backups.Register(flags)
+	f.limits.register(flags)
+	f.geo.register(flags)
+	f.traces.Register(flags)
+	flags.StringVar(&f.debugAddr, "debug-addr", "", "loopback `HOST:PORT` on which to serve Go profiles, such as 127.0.0.1:6060 (default: not served)")
+	flags.BoolVar(&f.insecure, "insecure", false, "allow addresses that other machines can reach without TLS")
+	settings.Spell(flags)
+}
+
+// clusterConfig returns the configuration of the node. It reports all mistakes at once.
+func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
+	c := cluster.Config{
+		NodeID: f.nodeID, DataDir: f.dataDir,
+		ClusterAddr: f.clusterAddr, ClusterAdvertise: f.clusterAdvertise, HTTPAdvertise: f.advertisedURL(),
+		Join: f.join, NonVoter: f.nonVoter,
+		Keyspace:  keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
+		BufferMin: f.bufferMin, BufferMax: cmp.Or(f.bufferMax, max(1_000_000, f.bufferMin)),
+		Heartbeat: unlessDefault(f.heartbeat), Election: unlessDefault(f.election), RemoveDeadAfter: f.removeDeadAfter,
+	}
+	members, err := parseMembers(f.initialCluster)
+	c.InitialCluster = members
+	if c.ClusterAdvertise == "" {
+		c.ClusterAdvertise = c.ClusterAddr
+		if listed := members[f.nodeID]; listed != "" && isUnspecified(c.ClusterAddr) {
+			c.ClusterAdvertise = listed
+		}
+	}
+	if err == nil {
+		err = f.checkNode(c)
+	}
+	return c, errors.Join(err, f.checkAddrs(), f.memory.check(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkACME(), f.checkExposure(),
+		settings.CheckAuth(f.auth), f.checkCORS(), f.checkLog(), f.backups.Check(), f.limits.check(), f.traces.Check(), f.checkDebug())
+}
+
+// advertisedURL returns --http-advertise as a URL. Like --http-addr, the flag may be HOST:PORT.
+func (f *nodeFlags) advertisedURL() string {
+	if f.httpAdvertise == "" || strings.Contains(f.httpAdvertise, "://") {
+		return f.httpAdvertise
+	}
+	return f.scheme() + f.httpAdvertise
+}
+
+// scheme returns the URL scheme of the HTTP port.
+func (f *nodeFlags) scheme() string {
+	if f.tls.forHTTP() {
+		return "https://"
+	}
+	return "http://"
+}
+
+// parseMembers parses n1=HOST:PORT,n2=HOST:PORT.
+func parseMembers(list string) (map[string]string, error) {
+	members := map[string]string{}
+	for _, item := range settings.SplitList(list) {
+		id, addr, ok := strings.Cut(item, "=")
+		if _, twice := members[id]; twice {
+			return nil, fmt.Errorf("--initial-cluster contains %s twice", id)
+		}
+		if !ok || !cluster.ValidNodeID(id) || !hasPort(addr) {
+			return nil, fmt.Errorf("--initial-cluster %q: want ID=HOST:PORT, separated by commas", list)
+		}
+		for other, same := range members {
+			if same == addr {
+				return nil, fmt.Errorf("--initial-cluster has %s and %s at the same address %s", other, id, addr)
+			}
+		}
+		members[id] = addr
+	}
+	return members, nil
+}
+
+// ownHosts returns the host of the URL at which clients reach the node.
+func ownHosts(advertised string) []string {
+	if u, err := url.Parse(advertised); err == nil && u.Host != "" {
+		return []string{u.Host}
+	}
+	return nil
+}
+
+// unlessDefault returns 0 for the default, so that package cluster derives each timeout from the other one.
+func unlessDefault(d time.Duration) time.Duration {
+	if d == cluster.DefaultHeartbeat {
+		return 0
+	}
+	return d
+}

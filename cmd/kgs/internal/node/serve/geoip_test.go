@@ -1,0 +1,57 @@
+package serve
+
+import (
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/geotest"
+)
+
+func TestGeoIPIsReloaded(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		f, hangup := &geoFlag{path: filepath.Join(t.TempDir(), "countries.mmdb")}, make(chan os.Signal)
+		var log clitest.Buffer
+		must := func(err error) {
+			if t.Helper(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write := func(code string) {
+			must(os.WriteFile(f.path, geotest.File(map[string]geotest.Record{"192.0.2.0/24": geotest.Country(code)}), 0o600))
+			must(os.Chtimes(f.path, time.Unix(1, 0), time.Unix(1, 0)))
+		}
+		want := func(code string, errors int) {
+			t.Helper()
+			time.Sleep(3 * filePoll)
+			synctest.Wait()
+			if got := f.file.Country(netip.MustParseAddr("192.0.2.1")); got != code || strings.Count(log.String(), "ERROR") != errors {
+				t.Fatalf("%q, want %q and %d errors\n%s", got, code, errors, &log)
+			}
+		}
+		if f.open() == nil || (&geoFlag{path: t.TempDir()}).open() == nil {
+			t.Error("a missing file or a directory was accepted")
+		}
+		write("DE")
+		must(f.open())
+		go f.keepLoaded(t.Context(), hangup, hclog.New(&hclog.LoggerOptions{Output: &log}))
+		must(os.Truncate(f.path, 10))
+		want("DE", 1)
+		must(os.Remove(f.path))
+		want("DE", 2)
+		write("FR")
+		want("FR", 2)
+		write("JP") // with the same size and time
+		hangup <- syscall.SIGHUP
+		want("JP", 2)
+	})
+}

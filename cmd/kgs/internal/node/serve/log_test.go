@@ -1,0 +1,42 @@
+package serve
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func TestLogWithoutLeader(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var log clitest.Buffer
+		var led atomic.Bool
+		go warnWithoutLeader(t.Context(), func() []cluster.Check { return []cluster.Check{{Name: "leader", OK: led.Load()}} }, hclog.New(&hclog.LoggerOptions{Output: &log}))
+		time.Sleep(95 * time.Second)
+		led.Store(true)
+		if time.Sleep(time.Hour); strings.Count(log.String(), "cluster recover") != 2 {
+			t.Errorf("want one line per minute without a leader:\n%s", &log)
+		}
+	})
+}
+
+func TestLogOfSlowStop(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var log clitest.Buffer
+		running, stop := context.WithCancel(t.Context())
+		done := reportSlowStop(running, hclog.New(&hclog.LoggerOptions{Output: &log}), "the disk")
+		time.Sleep(time.Hour)
+		stop()
+		time.Sleep(stopReport + time.Second)
+		done()
+		time.Sleep(time.Hour)
+		clitest.CheckOneLine(t, log.String(), "still stopping", "the disk")
+	})
+}

@@ -1,0 +1,37 @@
+package serve
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+)
+
+const (
+	leaderCheck    = 10 * time.Second // much longer than an election
+	leaderReminder = time.Minute
+)
+
+// warnWithoutLeader logs what to do while a member has no leader, until ctx ends.
+func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hclog.Logger) {
+	var since, warned time.Time
+	for interrupt.Sleep(ctx, leaderCheck) {
+		failed := map[string]bool{}
+		for _, check := range ready() {
+			failed[check.Name] = !check.OK
+		}
+		switch {
+		case !failed["leader"] || failed["cluster"]: // a node that has not joined logs its own reason
+			since = time.Time{}
+		case since.IsZero():
+			since = time.Now()
+		case time.Since(warned) >= leaderReminder:
+			warned = time.Now()
+			log.Warn("no leader, so all changes fail: "+remote.AdviceNoMajority, "for_at_least", time.Since(since).Round(time.Second).String())
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/httpapi"
+)
+
+// A node must recover from a full disk by itself once there is space again, without a supervisor. A running
+// node waits for space in nearly all cases. There are two exceptions: after a failed sync, its files can only
+// be trusted once they have been reopened; and a start may find no space.
+
+// restartError is an error after which the node should restart.
+type restartError struct{ err error }
+
+func (e restartError) Error() string { return e.err.Error() + "; starting again" }
+func (e restartError) Unwrap() error { return e.err }
+
+// diskFullRetry is the interval between attempts to start while the disk is full.
+const diskFullRetry = time.Second
+
+// RestartIfNeeded restarts the node if the command has ended with an error that calls for it. It replaces the
+// process with a new one of the same program and settings. This removes whatever is blocked in the old process, and
+// a supervisor notices no exit. It returns if no restart is needed, if the restart fails, or if ctx ends.
+func RestartIfNeeded(ctx context.Context, err error) {
+	if !errors.As(err, new(restartError)) || !interrupt.Sleep(ctx, diskFullRetry) {
+		return
+	}
+	signal.Ignore(syscall.SIGHUP) // stays in effect until the new process listens for the signal
+	program, err := os.Executable()
+	if err == nil {
+		err = syscall.Exec(program, restartArgs(os.Args), os.Environ())
+	}
+	fmt.Fprintf(os.Stderr, "kgs: restart: %v\n", err)
+}
+
+// restartArgs returns the arguments for the restart. --wipe-and-rejoin must happen only once; a second time it
+// would be refused.
+func restartArgs(args []string) []string {
+	const done = "--wipe-and-rejoin=false"
+	if slices.Contains(args, done) {
+		return args
+	}
+	return append(slices.Clip(args), done)
+}
+
+// openNode opens the node. While the disk is too full, it tells clients so and retries; in that case it
+// returns a new listener. It returns neither a node nor an error if the process stops meanwhile.
+func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, error) {
+	node, err := cluster.Open(p.config)
+	if !errors.Is(err, cluster.ErrDiskFull) {
+		return node, listener, err
+	}
+	p.log.Error("waiting for free disk space before starting", "reason", err)
+	server := &http.Server{Handler: httpapi.Waiting(err), ReadHeaderTimeout: diskFullRetry, TLSConfig: p.certificates.serverConfig()}
+	if server.TLSConfig != nil {
+		go server.ServeTLS(listener, "", "")
+	} else {
+		go server.Serve(listener)
+	}
+	p.manager.serving() // the service manager must not wait for disk space
+	for errors.Is(err, cluster.ErrDiskFull) {
+		if !interrupt.Sleep(p.running, diskFullRetry) {
+			return nil, nil, server.Close()
+		}
+		node, err = cluster.Open(p.config)
+	}
+	if err = errors.Join(err, server.Close()); err == nil {
+		listener, err = listenAddr{"--http-addr", listener.Addr().String()}.listen()
+	}
+	if err != nil && node != nil {
+		err = errors.Join(err, closeNode(node))
+	}
+	return node, listener, err
+}

@@ -1,0 +1,72 @@
+package serve
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// showAdminToken prints a new admin token if stdout is a terminal. Otherwise stdout may be a log, and only gets
+// the name of the file.
+func showAdminToken(stdout io.Writer) func(text, file string) {
+	return func(text, file string) {
+		if display.IsTerminal(stdout) {
+			fmt.Fprintf(stdout, "admin token, shown once and stored in %s: %s\n", file, text)
+		} else {
+			fmt.Fprintf(stdout, "admin token stored in %s\n", file)
+		}
+	}
+}
+
+// isOpen reports whether anybody who can reach the HTTP address from another machine is an admin.
+func (f *nodeFlags) isOpen() bool { return f.auth != "on" && !f.insecure && isExposed(f.httpAddr) }
+
+// checkOpen refuses to form a new cluster that is open to everybody by mistake. Nodes of existing clusters may
+// be open, because the first release allowed it.
+func (f *nodeFlags) checkOpen() error {
+	if !f.isOpen() || f.initialCluster == "" || nodedir.HasNode(f.dataDir) {
+		return nil
+	}
+	return fmt.Errorf("without tokens, anybody who can reach --http-addr %s is an admin of the new cluster: set --auth on, or add --insecure if you trust the whole network", f.httpAddr)
+}
+
+// explainTokens logs what may surprise an operator about tokens when the node starts.
+func (f *nodeFlags) explainTokens(node *cluster.Node, log hclog.Logger) {
+	if f.auth == "on" && !f.tls.forCluster() {
+		log.Warn("tokens do not protect the cluster port: without TLS, anybody who can reach it can join a node and become an admin", "address", f.clusterAddr)
+	}
+	required, tokens := node.Machine().TokensRequired(), node.Machine().Tokens()
+	switch {
+	case f.auth == "on" && !required && len(tokens) > 0:
+		log.Warn("tokens that were created while none was needed stay valid: revoke those that you do not know, see 'kgs token list'", "tokens", listTokens(tokens))
+	case f.auth == "on":
+	case required:
+		log.Warn("the cluster requires tokens, so this node does too, although it is set to --auth off")
+	case f.isOpen():
+		log.Warn("anybody who can reach this node is an admin of the cluster: start all nodes with --auth on", "address", f.httpAddr)
+	case len(tokens) > 0:
+		log.Warn("the cluster has tokens, but this node ignores them: start it with --auth on to require tokens", "tokens", len(tokens))
+	}
+}
+
+// listTokens names the admins' tokens, which matter most, and counts the others.
+func listTokens(tokens []fsm.IdentifiedToken) string {
+	var admins []string
+	for _, t := range tokens {
+		if t.Token.Role == pb.Role_ADMIN && len(admins) < 20 {
+			admins = append(admins, fmt.Sprintf("%s (admin, %q)", t.ID, t.Token.Name))
+		}
+	}
+	if others := len(tokens) - len(admins); others > 0 {
+		admins = append(admins, fmt.Sprintf("%d others", others))
+	}
+	return strings.Join(admins, ", ")
+}

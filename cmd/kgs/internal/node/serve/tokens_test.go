@@ -1,0 +1,56 @@
+package serve
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+func TestANewReachableClusterNeedsTokens(t *testing.T) {
+	existing := t.TempDir()
+	if err := os.WriteFile(filepath.Join(existing, "node.json"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	open := nodeFlags{httpAddr: "192.0.2.1:8080", initialCluster: "n1=192.0.2.1:9080", dataDir: t.TempDir(), auth: "off"}
+	if open.checkOpen() == nil {
+		t.Error("an open cluster is formed")
+	}
+	for name, change := range map[string]func(*nodeFlags){
+		"--auth on":           func(f *nodeFlags) { f.auth = "on" },
+		"--insecure":          func(f *nodeFlags) { f.insecure = true },
+		"loopback":            func(f *nodeFlags) { f.httpAddr = "127.0.0.1:8080" },
+		"an existing cluster": func(f *nodeFlags) { f.dataDir = existing },
+	} {
+		f := open
+		change(&f)
+		if err := f.checkOpen(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestWarningsAboutTokens(t *testing.T) {
+	node := harness.Start(t, 1, nil).Node("n1")
+	old, err := node.CreateToken(t.Context(), cluster.TokenRequest{Role: pb.Role_ADMIN})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, f := range map[string]nodeFlags{
+		"anybody who can reach this node is an admin": {auth: "off", httpAddr: "192.0.2.1:8080"},
+		"tokens do not protect the cluster port":      {auth: "on"},
+		old.ID + " (admin":                            {auth: "on"},
+	} {
+		var log strings.Builder
+		f.explainTokens(node, hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn}))
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("no %q in %s", want, &log)
+		}
+	}
+}

@@ -1,0 +1,172 @@
+package traces
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/net/http/httpguts"
+
+	"github.com/kgs-cluster/kgs/cluster/certs"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// The variables are those of OpenTelemetry's specification of the OTLP exporter. As it requires, an empty variable
+// counts as unset, and a value that is not understood is ignored with a warning.
+
+const (
+	tracesPrefix   = "OTEL_EXPORTER_OTLP_TRACES_"
+	generalPrefix  = "OTEL_EXPORTER_OTLP_"
+	defaultTimeout = 10 * time.Second
+)
+
+// variable is a setting with the name under which the user has set it.
+type variable struct{ name, value string }
+
+func lookup(name string) variable { return variable{name, strings.TrimSpace(os.Getenv(name))} }
+
+// option returns an option of the exporter: that for traces, or else that for all signals.
+func option(name string) variable {
+	if v := lookup(tracesPrefix + name); v.value != "" {
+		return v
+	}
+	return lookup(generalPrefix + name)
+}
+
+// collector says where and how to send traces.
+type collector struct {
+	url     string // "": nowhere
+	headers http.Header
+	gzip    bool
+	timeout time.Duration // of one request; 0: none
+	tls     *tls.Config
+
+	warnings []string
+}
+
+// findCollector reads the environment. flag is the value of --otlp-endpoint. It reads no files.
+func findCollector(flag string) (c collector, err error) {
+	endpoint := option("ENDPOINT")
+	if flag != "" {
+		endpoint = variable{"--otlp-endpoint", flag}
+	}
+	if endpoint.value == "" {
+		if v := lookup("OTEL_TRACES_EXPORTER"); strings.EqualFold(v.value, "otlp") {
+			c.warnf("%s is otlp, but there is no collector: set --otlp-endpoint", v.name)
+		}
+		return c, nil
+	}
+	if off := c.offSwitch(); off != "" {
+		if flag != "" {
+			c.warnf("--otlp-endpoint has no effect, because %s turns traces off", off)
+		}
+		return c, nil
+	}
+	to, err := url.Parse(endpoint.value)
+	if err != nil || to.Scheme != "http" && to.Scheme != "https" || to.Host == "" {
+		return c, fmt.Errorf("%s %q: want a URL such as http://127.0.0.1:4318", endpoint.name, settings.WithoutPassword(endpoint.value))
+	}
+	if !strings.HasPrefix(endpoint.name, tracesPrefix) {
+		to = to.JoinPath("v1/traces")
+	}
+	c.url, c.headers, c.timeout = to.String(), c.readHeaders(), c.readTimeout()
+	c.gzip = c.choice(option("COMPRESSION"), "gzip", "none") == "gzip"
+	c.choice(option("PROTOCOL"), "http/protobuf")
+	return c, nil
+}
+
+func (c *collector) warnf(format string, args ...any) {
+	c.warnings = append(c.warnings, fmt.Sprintf(format, args...))
+}
+
+// choice returns the value of v in lower case if it is known, and otherwise "".
+func (c *collector) choice(v variable, known ...string) string {
+	value := strings.ToLower(v.value)
+	if value != "" && !slices.Contains(known, value) {
+		c.warnf("%s %q is ignored: want %s", v.name, v.value, strings.Join(known, " or "))
+		return ""
+	}
+	return value
+}
+
+// offSwitch returns the name of the variable that turns traces off, or "".
+func (c *collector) offSwitch() string {
+	if v := lookup("OTEL_SDK_DISABLED"); c.choice(v, "true", "false") == "true" {
+		return v.name
+	}
+	v := lookup("OTEL_TRACES_EXPORTER")
+	for exporter := range strings.SplitSeq(v.value, ",") {
+		if c.choice(variable{v.name, strings.TrimSpace(exporter)}, "otlp", "none") == "none" {
+			return v.name
+		}
+	}
+	return ""
+}
+
+func (c *collector) readHeaders() http.Header {
+	v, header := option("HEADERS"), http.Header{}
+	for i, pair := range strings.Split(v.value, ",") {
+		name, value, ok := strings.Cut(pair, "=")
+		name = strings.TrimSpace(name)
+		value, err := url.PathUnescape(strings.TrimSpace(value))
+		if ok && err == nil && httpguts.ValidHeaderFieldName(name) && httpguts.ValidHeaderFieldValue(value) {
+			header.Set(name, value)
+		} else if strings.TrimSpace(pair) != "" { // it may contain a secret
+			c.warnf("header %d of %s is ignored: want NAME=VALUE, with %%25 for a percent sign and %%2C for a comma", i+1, v.name)
+		}
+	}
+	return header
+}
+
+func (c *collector) readTimeout() time.Duration {
+	v := option("TIMEOUT")
+	ms, err := strconv.ParseUint(v.value, 10, 31)
+	if err == nil {
+		return time.Duration(ms) * time.Millisecond
+	}
+	if v.value != "" {
+		c.warnf("%s %q is ignored: want a number of milliseconds", v.name, v.value)
+	}
+	return defaultTimeout
+}
+
+// loadTLS reads the certificates for a collector with HTTPS.
+func (c *collector) loadTLS() error {
+	ca, cert, key := option("CERTIFICATE"), option("CLIENT_CERTIFICATE"), option("CLIENT_KEY")
+	if !strings.HasPrefix(c.url, "https:") {
+		if ca.value+cert.value+key.value != "" {
+			c.warnf("the certificates for traces are ignored, because the URL of the collector does not start with https")
+		}
+		return nil
+	}
+	c.tls = &tls.Config{}
+	if ca.value != "" {
+		pem, err := textfile.Read(ca.value)
+		if err == nil {
+			c.tls.RootCAs, err = certs.Roots(pem)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", ca.name, err)
+		}
+	}
+	if cert.value == "" && key.value == "" {
+		return nil
+	}
+	pair, err := textfile.KeyPair(cert.value, key.value)
+	if cert.value == "" || key.value == "" {
+		err = errors.New("set both or none")
+	}
+	if err != nil {
+		return fmt.Errorf("%s and %s: %w", cert.name, key.name, err)
+	}
+	c.tls.Certificates = []tls.Certificate{pair}
+	return nil
+}

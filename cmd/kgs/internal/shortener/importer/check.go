@@ -1,0 +1,133 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
+)
+
+// errDeleted means that an earlier import created the row's link, which was deleted since.
+var errDeleted = errors.New("its link was deleted")
+
+// The cluster reports a mismatch if an earlier import has made another link of the same row.
+var (
+	errOtherPassword = errors.New("an earlier import created this link with another password; --anew creates another link")
+	errOtherValues   = errors.New("an earlier import created this link with other values, such as its limits, owner or visits; --anew creates another link")
+)
+
+// checkAll turns answers into results, and fetches the links of ambiguous answers. If the cluster stops responding,
+// the remaining results are unknown.
+func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answers []client.BatchResult) []rowResult {
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	results := make([]rowResult, len(links))
+	var checks sync.WaitGroup
+	for i, a := range answers {
+		key := im.keyToFetch(links[i], a)
+		if key == "" {
+			results[i] = im.resultOf(links[i], a)
+			continue
+		}
+		im.checks <- struct{}{}
+		checks.Go(func() {
+			defer func() { <-im.checks }()
+			if results[i] = im.check(ctx, links[i], a, key); results[i].unknown && isRetryable(results[i].err) {
+				giveUp(errors.Unwrap(results[i].err))
+			}
+		})
+	}
+	checks.Wait()
+	return results
+}
+
+// keyToFetch returns the key of the link to fetch if the answer is ambiguous, or "". A node of an older version replays
+// an answer without saying whether the link was changed or deleted since.
+func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
+	switch {
+	case a.Own != nil:
+		return ""
+	case a.Err != nil && a.Err.Code == "alias_taken":
+		return client.Link{Domain: want.Domain, Key: want.Alias}.Name()
+	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, im.isNew(want, a):
+		return ""
+	}
+	return a.Link.Name()
+}
+
+// resultOf returns the result of an unambiguous answer.
+func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResult {
+	switch {
+	case a.Own != nil:
+		return rowResult{link: a.Own, existed: im.predatesRun(a.Own)}
+	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch && want.Password != "":
+		return rowResult{err: errOtherPassword}
+	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch:
+		return rowResult{err: errOtherValues}
+	case a.Err != nil && a.Err.Code == client.CodeInvalidTimes && !want.History.CreatedAt.IsZero() && want.ExpiresAt.After(want.NotBefore):
+		return rowResult{err: fmt.Errorf("%w; to import links that expired so long ago, keep them longer with 'kgs cluster retention'", a.Err)}
+	case a.Err != nil:
+		return rowResult{err: a.Err, unknown: isRetryable(a.Err)}
+	case a.Replay == client.ReplayDeleted:
+		return rowResult{link: a.Link, err: errDeleted}
+	}
+	return rowResult{link: a.Link, existed: !im.isNew(want, a) && im.predatesRun(a.Link)}
+}
+
+// isNew reports whether the request has created the link of an answer. A node that accepts a creation date marks all replays.
+func (im *importer) isNew(want client.NewLink, a client.BatchResult) bool {
+	return a.Replay == "" && (!want.History.CreatedAt.IsZero() || !im.predatesRun(a.Link))
+}
+
+func (im *importer) predatesRun(link *client.Link) bool { return !link.CreatedAt.After(im.began) }
+
+// check fetches the link of an ambiguous answer. A taken alias counts as imported if its link matches the row.
+func (im *importer) check(ctx context.Context, want client.NewLink, a client.BatchResult, key string) rowResult {
+	var link client.Link
+	err := context.Cause(ctx)
+	if err == nil {
+		err = im.retry(ctx, func(ctx context.Context) (err error) {
+			link, err = im.api.GetLink(ctx, key)
+			return err
+		})
+	}
+	missing := client.HasCode(err, "link_not_found") || client.HasCode(err, "link_expired") // expired and already deleted
+	switch {
+	case err != nil && !missing:
+		return rowResult{err: fmt.Errorf("unknown whether the existing link %s is from this row: %w", key, cmp.Or(context.Cause(ctx), err)), unknown: true}
+	case a.Err != nil && (missing || !matchesRow(link, want)):
+		return rowResult{err: a.Err}
+	case missing:
+		return rowResult{link: a.Link, err: errDeleted}
+	}
+	return rowResult{link: &link, existed: im.predatesRun(&link)}
+}
+
+// matchesRow reports whether link equals want in its stored form, with times in milliseconds and clean tags.
+func matchesRow(link client.Link, want client.NewLink) bool {
+	sameLimit := link.MaxVisits == want.MaxVisits || want.MaxVisits > 0 && link.MaxVisits-link.Visits == want.MaxVisits // see linkfile.Options.KeepHistory
+	return link.URL == want.URL && link.Title == want.Title && tagname.Equal(link.Tags, want.Tags) &&
+		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && sameLimit &&
+		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) && link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
+		link.ForwardQuery == want.ForwardQuery && link.Paused == want.Paused && slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
+		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes
+}
+
+// matchesRule reports whether rule equals want in its stored form, with the usual spelling of each code.
+func matchesRule(rule, want client.Rule) bool {
+	sameLanguage := func(tag, want string) bool { return strings.EqualFold(tag, strings.ReplaceAll(want, "_", "-")) }
+	sameCountry := func(code, want string) bool {
+		return strings.EqualFold(code, want) || code == "GB" && strings.EqualFold(want, "UK")
+	}
+	return rule.URL == want.URL && strings.EqualFold(rule.Device, want.Device) && slices.Equal(rule.Query, want.Query) &&
+		slices.EqualFunc(rule.Languages, want.Languages, sameLanguage) && slices.EqualFunc(rule.Countries, want.Countries, sameCountry) &&
+		rule.From.Equal(want.From.Truncate(time.Millisecond)) && rule.Before.Equal(want.Before.Truncate(time.Millisecond))
+}

@@ -1,0 +1,253 @@
+// Package importer is 'kgs links import': it creates a link for each row of a file, and never a second one if the
+// import runs again.
+//
+// Package linkfile parses the rows. Each row without an alias gets an idempotency key that is derived from its
+// content, so the cluster recognizes it in a later run. A few batches are in flight at a time, and their results
+// are reported in the order of the file.
+package importer
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+)
+
+const (
+	defaultTimeout = 60 * time.Second // for a batch
+	clockTimeout   = 5 * time.Second
+)
+
+// options are the flags of an import.
+type options struct {
+	linkfile.Options
+	dryRun   bool
+	rejects  string // path; "": none
+	anew     bool
+	salt     string // mixed into the rows' idempotency keys, so that they differ from those of other imports
+	commands uint32 // the version of the cluster's command set; 0: unknown
+	timeout  time.Duration
+	reserved []string // words that cannot be aliases
+
+	codesChosen bool // the user has said whether to keep short codes
+}
+
+// NewCommand returns 'kgs links import'. reserved are the words that nodes refuse as aliases.
+func NewCommand(f *remote.Flags, reserved []string) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "import FILE",
+		Short: "Create links from a file",
+		Long: `Create a link from every row of FILE ("-" for stdin). The format is detected from the
+start of the file. If that is ambiguous, nothing is imported: set --from.
+
+  jsonl    {"url": "https://...", "alias"?, "title"?, "tags"?: [...], "redirect"?,
+           "expires_at"?, "not_before"?, "max_visits"?, "forward_query"?, "rules"?,
+           "password"?, "paused"?}, or the output of 'kgs links export'; also as an array
+  csv      the same fields as columns in any order, with a header row; tags as a;b
+  urls     one URL per line
+  shlink, yourls, bitly
+           their exports, API answers and database tables
+
+Exports of Dub, Kutt, Polr, Rebrandly, Short.io, tiny.cc and TinyURL are detected, too.
+
+Unknown columns are listed and ignored. If several columns could have the targets, name one
+with --map THEIRS=url. A column that plainly names an expiry, a start, a password, a visit
+limit, a short domain or a disabled link stops its rows. Say what it is with
+--map THEIRS=OURS, or do without it with --ignore. A nested member of JSON is
+called parent.member. Try --dry-run first: an alias that was imported by mistake stays used.
+OURS is one of:
+
+` + fieldList() + `
+Links from 'kgs links export' keep their keys. Links of other services keep their short
+codes with --keep-codes; a row with several codes gets a link for each. Rows whose code is
+already in use, or cannot be a key, are refused. Disabled links are paused. An editor's import
+keeps creation dates, owners and visits; for others, a visit limit shrinks by its used part.
+Links from Shlink forward query parameters, unless the file says otherwise.
+Links of an export keep their domains, those of other files with --keep-domains. The
+domains must exist. Rows without one go to --domain.
+
+For every link, this prints KEY<TAB>URL, or the link with --format json, in the order of
+the file. Refused rows are printed to stderr with line number and reason. --rejects also
+writes them to a file in the format of FILE with an additional column reason: correct that
+file and import it. The previous content of that file is kept in a copy. The exit code is 2
+if rows were refused.
+
+If an import is interrupted, run it again. Rows that were already imported in the last 24
+hours create no second link, even if their order has changed; rows with a key never do.
+The summary says how many links existed before. Links that were deleted since are created
+again. --anew creates new links for all rows. If that is interrupted, it prints the
+--idempotency-key with which to continue. The cluster remembers 10 million rows; more than
+that in 24 hours are refused.`,
+		Example: `  kgs links import urls.txt > keys.tsv
+  kgs links import --dry-run --map Ziel=url --map Kurz=alias --ignore Status links.csv
+  kgs links import --from shlink --keep-codes --rejects rejects.csv short_urls.csv
+  kgs links import rejects.csv --from shlink --keep-codes       # once corrected
+  mysql --batch -e 'select * from yourls_url' yourls | kgs links import --keep-codes -
+  kgs links export --to csv > links.csv && kgs links import links.csv --addr http://other:8080`,
+		Args:              cli.Args("FILE"),
+		ValidArgsFunction: cli.CompleteFile,
+	}
+	o := options{reserved: reserved}
+	flags := cmd.Flags()
+	flags.StringVar(&o.Format, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
+	cli.CompleteFlag(cmd, "from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp))
+	flags.BoolVar(&o.KeepCodes, "keep-codes", false, "use the short codes of another service as keys (default: ask on a terminal, otherwise no)")
+	flags.BoolVar(&o.KeepDomains, "keep-domains", false, "use the domains of another service's short links; add them first")
+	var pairs []string
+	flags.StringArrayVar(&pairs, "map", nil, "`THEIRS=OURS`: import the column THEIRS as the field OURS; can be repeated")
+	flags.StringArrayVar(&o.Ignore, "ignore", nil, "import the rows without this `COLUMN`; can be repeated")
+	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs the role editor (default: the owners in FILE, or you)")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and all notes, and create nothing")
+	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
+	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
+	flags.StringVar(&o.salt, "idempotency-key", "", "continue the interrupted import with --anew that printed this `KEY`")
+	flags.DurationVar(&o.timeout, "timeout", defaultTimeout, "for each batch of 1,000 rows, including retries")
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		in, size, err := cli.Open(s.Cmd, args[0])
+		if err != nil {
+			return cli.Local(err)
+		}
+		defer in.Close()
+		return importFile(ctx, s, in, size, o)
+	})
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
+		if o.Map, err = parseMap(pairs); err != nil {
+			return cli.UsageError(cmd, "%v", err)
+		}
+		if err := cli.RefuseEmpty(cmd, "owner"); err != nil {
+			return err
+		}
+		if o.Format != "" && !slices.Contains(linkfile.Formats, o.Format) {
+			return cli.UsageError(cmd, "--from: %s: want %s", o.Format, strings.Join(linkfile.Formats, ", "))
+		}
+		if sameFile(args[0], cmd.InOrStdin(), o.rejects) {
+			return cli.UsageError(cmd, "--rejects %s: this is the file to import", o.rejects)
+		}
+		if o.anew && o.salt == "" {
+			o.salt = rand.Text()
+		}
+		o.codesChosen = flags.Changed("keep-codes")
+		f.Timeout = o.timeout
+		if f.Domain != client.AllDomains {
+			o.Domain = f.Domain
+		}
+		f.Domain = client.AllDomains // each row names its own
+		return nil
+	}
+	return cmd
+}
+
+// fieldList returns the names of the fields as an indented paragraph.
+func fieldList() string {
+	var text strings.Builder
+	for names := range slices.Chunk(linkfile.FieldNames(), 7) {
+		fmt.Fprintf(&text, "  %s\n", strings.Join(names, " "))
+	}
+	return text.String()
+}
+
+// sameFile reports whether the input, which may be stdin, is the file at the other path.
+func sameFile(path string, stdin io.Reader, other string) bool {
+	stat := func() (os.FileInfo, error) { return os.Stat(path) }
+	if path == "-" {
+		file, ok := stdin.(*os.File)
+		if !ok {
+			return false
+		}
+		stat = file.Stat
+	}
+	in, err := stat()
+	if err != nil || !in.Mode().IsRegular() {
+		return false
+	}
+	out, err := os.Stat(other)
+	return err == nil && os.SameFile(in, out)
+}
+
+// importFile imports the rows of in. size is -1 if it is unknown.
+func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64, o options) error {
+	if size < 0 && hasNames(o.Options) {
+		file, length, err := spool(in)
+		if err != nil {
+			return cli.Local(err)
+		}
+		defer file.Close()
+		in, size = file, length
+	}
+	if file, isFile := in.(io.ReadSeeker); isFile && size >= 0 {
+		if err := precheck(file, o.Options); err != nil {
+			return cli.Local(err)
+		}
+		if err := offerCodes(ctx, s, file, &o); err != nil {
+			return cli.Local(err)
+		}
+	}
+	unreachable := askCluster(ctx, s, &o)
+	counted := &countingReader{r: in}
+	source, err := linkfile.Open(counted, o.Options)
+	switch {
+	case err != nil:
+		return cli.Local(err)
+	case unreachable != nil && !o.dryRun:
+		return unreachable
+	case unreachable != nil:
+		fmt.Fprintln(s.Stderr, "no node answers, so this shows the import of an admin")
+	case o.Owner != "" && !o.KeepHistory:
+		return errors.New("--owner needs an editor or admin token, and nodes that are all upgraded")
+	}
+	report := newReporter(s, size, o)
+	if o.rejects != "" {
+		if report.rejects, err = createRejects(o.rejects, source); err != nil {
+			return cli.Local(err)
+		}
+	}
+	if o.dryRun {
+		return errors.Join(dryRun(ctx, s, source, report), cli.Local(report.rejects.close()))
+	}
+	printNotes(s, source.Notes())
+	im := &importer{
+		api: s.Client, timeout: o.timeout, keys: linkfile.NewRowKeys(o.salt, o.commands), began: o.Now,
+		waiting: func(err error) { report.reportRetry(err, o.timeout) },
+	}
+	defer im.keys.Close()
+	run := im.start(ctx, source, counted.count.Load)
+	if err = report.reportAll(ctx, run); run.isRead() {
+		printNotes(s, source.Notes())
+		if source.DropsCodes() && (o.KeepCodes || !o.codesChosen) && report.imported > report.aliases {
+			fmt.Fprintln(s.Stderr, report.undoAdvice(o.salt))
+		}
+	}
+	return errors.Join(err, cli.Local(report.rejects.close()))
+}
+
+func printNotes(s *remote.Session, notes []string) {
+	for _, note := range notes {
+		fmt.Fprintln(s.Stderr, display.Printable(note))
+	}
+}
+
+// countingReader counts the bytes read. Any goroutine may read the count.
+type countingReader struct {
+	r     io.Reader
+	count atomic.Int64
+}
+
+func (c *countingReader) Read(p []byte) (int, error) {
+	n, err := c.r.Read(p)
+	c.count.Add(int64(n))
+	return n, err
+}

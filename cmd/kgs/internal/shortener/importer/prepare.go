@@ -1,0 +1,100 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+	"github.com/kgs-cluster/kgs/internal/tempfile"
+)
+
+// parseMap parses the values of --map.
+func parseMap(values []string) (map[string]string, error) {
+	pairs := map[string]string{}
+	for _, value := range values {
+		list := strings.Split(value, ",")
+		if strings.Count(value, "=") != len(list) { // the comma belongs to a name
+			list = []string{value}
+		}
+		for _, pair := range list {
+			at := strings.LastIndexByte(pair, '=')
+			if at < 1 {
+				return nil, fmt.Errorf("--map %s: want THEIRS=OURS, such as Ziel=url", pair)
+			}
+			if _, twice := pairs[pair[:at]]; twice {
+				return nil, fmt.Errorf("--map %s: that column is mapped twice", pair)
+			}
+			pairs[pair[:at]] = pair[at+1:]
+		}
+	}
+	return pairs, nil
+}
+
+// askCluster sets the options that depend on the cluster: its time, which new links get, and whether it accepts
+// histories from this token. It fails only if no address leads to a node.
+//
+// Without an answer it assumes that the cluster accepts histories. A refused row can be imported again, but a link
+// that was created without its history keeps its alias.
+func askCluster(ctx context.Context, s *remote.Session, o *options) error {
+	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
+	defer cancel()
+	o.Now, o.KeepHistory, o.KeepAuthors = time.Now(), true, true
+	status, err := s.ClusterStatus(ctx)
+	if errors.Is(err, client.ErrUnreachable) && ctx.Err() == nil && !s.Cmd.Flags().Changed("timeout") {
+		return err
+	}
+	if err != nil {
+		o.KeepHistory = isRetryable(err)
+		return nil
+	}
+	o.commands = status.Commands
+	if !status.Clock.Cluster.IsZero() {
+		o.Now = status.Clock.Cluster
+	}
+	if o.KeepHistory = status.Commands >= cmdset.LinkHistories; o.KeepHistory {
+		self, err := s.Self(ctx)
+		o.KeepHistory = self.Role == "admin" || self.Role == "editor" || err != nil && isRetryable(err)
+		o.KeepAuthors = o.KeepHistory && self.Role != "editor" && status.Commands >= cmdset.Editors
+	}
+	return nil
+}
+
+// precheck finds the faults that show only at the end of a file, before any link is created: a wrong encoding, and
+// a name in --map or --ignore that no row has. It leaves the file at its start.
+func precheck(file io.ReadSeeker, o linkfile.Options) error {
+	rewind := func(err error) error {
+		_, seekErr := file.Seek(0, io.SeekStart)
+		return errors.Join(err, seekErr)
+	}
+	if err := rewind(linkfile.CheckEncoding(file)); err != nil || !hasNames(o) {
+		return err
+	}
+	source, err := linkfile.Open(file, o)
+	for err == nil && !source.HasNames() {
+		_, err = source.Next()
+	}
+	if err == io.EOF {
+		err = nil
+	}
+	return rewind(err)
+}
+
+func hasNames(o linkfile.Options) bool { return len(o.Map) > 0 || len(o.Ignore) > 0 }
+
+// spool copies a pipe to a temporary file, so that precheck can read it too.
+func spool(in io.Reader) (file *tempfile.File, size int64, err error) {
+	if file, err = tempfile.New("kgs-import-"); err != nil {
+		return nil, 0, err
+	}
+	if size, err = io.Copy(io.NewOffsetWriter(file, 0), in); err != nil { // the file position stays at 0
+		return nil, 0, errors.Join(err, file.Close())
+	}
+	return file, size, nil
+}

@@ -1,0 +1,308 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+)
+
+// The limits of an import. A batch of the API has at most 10,000 lines and 16 MiB.
+const (
+	batchLines  = 1000
+	batchBytes  = 2 << 20 // of rows in the file, to which JSON adds escapes
+	maxInFlight = 4
+	retryPause  = 200 * time.Millisecond
+	rowOverhead = 96 // approximate bytes of a row besides its text
+	maxLookups  = 60 // concurrent lookups; together with the batches, they fill the client's connection pool
+)
+
+// linkStore is the part of the client that an import uses.
+type linkStore interface {
+	CreateLinks(ctx context.Context, links []client.NewLink, opts ...client.Option) ([]client.BatchResult, error)
+	GetLink(ctx context.Context, key string, opts ...client.Option) (client.Link, error)
+}
+
+// batch holds the rows of one request.
+type batch struct {
+	rows []linkfile.Row
+	read int64 // approximate position in the file after the last row
+	done chan struct{}
+
+	// Valid once done is closed: one result per row, or an error for the whole batch.
+	// A row with a fault has an empty result.
+	results []rowResult
+	err     error
+}
+
+// rowResult is the outcome of a row: a link or an error.
+type rowResult struct {
+	link    *client.Link
+	existed bool // the link was there before this run
+	err     error
+	unknown bool // the outcome is unknown: the link may exist despite err
+}
+
+// isUnresolved reports whether the batch failed, or has a row whose outcome is unknown.
+func (b *batch) isUnresolved() bool {
+	return b.err != nil || slices.ContainsFunc(b.results, func(r rowResult) bool { return r.unknown })
+}
+
+// importer sends rows in concurrent batches.
+type importer struct {
+	api     linkStore
+	keys    *linkfile.RowKeys
+	began   time.Time     // by the cluster's clock; older links are from earlier runs
+	timeout time.Duration // for a batch, including retries
+	waiting func(error)   // called before each retry, from any goroutine
+	checks  chan struct{} // limits concurrent lookups
+	hashing sync.Mutex    // held by a batch with passwords; a node would interleave several, and all would time out
+}
+
+// pipeline is a running import.
+type pipeline struct {
+	// batches delivers each batch once it is in flight, in the order of the file.
+	// The other fields are valid after it is closed.
+	batches  chan *batch
+	readErr  error // why the file could not be read to its end
+	complete bool  // every row that was read was sent
+}
+
+// isRead reports whether the reading goroutine has ended. It may discard a batch.
+func (r *pipeline) isRead() bool {
+	select {
+	case _, more := <-r.batches:
+		return !more
+	default:
+		return false
+	}
+}
+
+// start reads and sends all rows in the background. After a batch fails, it starts no new ones. The end of ctx also
+// cancels those in flight.
+func (im *importer) start(ctx context.Context, source *linkfile.File, position func() int64) *pipeline {
+	run := &pipeline{batches: make(chan *batch, maxInFlight)}
+	slots := make(chan struct{}, maxInFlight)
+	im.checks = make(chan struct{}, maxLookups)
+	var failed atomic.Bool
+	go func() {
+		defer close(run.batches)
+		for {
+			slots <- struct{}{}
+			if failed.Load() || ctx.Err() != nil {
+				return
+			}
+			b, err := im.readBatch(source)
+			if len(b.rows) > 0 {
+				b.read = position()
+				go func() {
+					im.send(ctx, b)
+					failed.CompareAndSwap(false, b.isUnresolved())
+					close(b.done)
+					<-slots
+				}()
+				run.batches <- b
+			}
+			if err != nil {
+				if run.complete = true; err != io.EOF {
+					run.readErr = err
+				}
+				return
+			}
+		}
+	}()
+	return run
+}
+
+// readBatch reads the next batch. With an error, it returns the rows read so far.
+func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
+	b := &batch{done: make(chan struct{})}
+	for size, passwords := 0, 0; len(b.rows) < batchLines && size < batchBytes && passwords < client.MaxBatchPasswords; {
+		row, err := source.Next()
+		if err != nil {
+			return b, err
+		}
+		if row.Fault == nil {
+			if row.Link.IdempotencyKey, err = im.keys.Of(row.Basis(), row.Rest); err != nil {
+				return b, err
+			}
+		}
+		b.rows = append(b.rows, row)
+		size += len(row.Source) + rowOverhead // it contains the link's text, and the batch keeps it for a rejection
+		if row.Link.Password != "" {
+			passwords++
+		}
+	}
+	return b, nil
+}
+
+// send creates the links of a batch. Rows with aliases keep the order of the file. The others are sorted by
+// idempotency key, because nodes look up and store sorted keys faster.
+func (im *importer) send(ctx context.Context, b *batch) {
+	var order []int // indexes of the rows without a fault
+	for i, row := range b.rows {
+		if row.Fault == nil {
+			order = append(order, i)
+		}
+	}
+	if len(order) == 0 {
+		return
+	}
+	slices.SortStableFunc(order, func(i, j int) int {
+		return cmp.Compare(b.rows[i].Link.IdempotencyKey, b.rows[j].Link.IdempotencyKey)
+	})
+	links := make([]client.NewLink, len(order))
+	for at, i := range order {
+		links[at] = b.rows[i].Link
+	}
+	var results []rowResult
+	if results, b.err = im.create(ctx, links); results == nil {
+		return
+	}
+	b.results = make([]rowResult, len(b.rows))
+	for at, i := range order {
+		b.results[i] = results[at]
+	}
+}
+
+// create creates the links, or finds those that an earlier attempt or run created. A row whose link was deleted since
+// gets a new one. It returns either results or an error.
+func (im *importer) create(ctx context.Context, links []client.NewLink) (results []rowResult, err error) {
+	answers, err := im.submit(ctx, links)
+	if answers == nil {
+		return nil, err
+	}
+	results = im.checkAll(ctx, links, answers)
+	var open []replacement
+	for i, r := range results {
+		if r.err == errDeleted {
+			open = append(open, replacement{row: i, first: r.link.Key, n: max(answers[i].Replacements, 1)})
+		}
+	}
+	for len(open) > 0 {
+		open = im.replace(ctx, links, results, open)
+	}
+	return results, nil
+}
+
+// replacement is the next link to try for a row whose link was deleted. Its idempotency key is deterministic, so a later
+// run finds it.
+type replacement struct {
+	row   int
+	first string // the key of the row's first link
+	n     int    // see client.ReplacementKey
+}
+
+// replace creates or finds the replacements, and updates the results of their rows. It returns the successors of those
+// that were deleted too.
+func (im *importer) replace(ctx context.Context, links []client.NewLink, results []rowResult, open []replacement) (next []replacement) {
+	again := make([]client.NewLink, len(open))
+	for i, r := range open {
+		again[i] = links[r.row]
+		again[i].IdempotencyKey = client.ReplacementKey(again[i].IdempotencyKey, r.first, r.n)
+	}
+	answers, err := im.submit(ctx, again)
+	if answers == nil {
+		for _, r := range open {
+			results[r.row] = rowResult{err: err, unknown: true}
+		}
+		return nil
+	}
+	for i, result := range im.checkAll(ctx, again, answers) {
+		r := open[i]
+		if result.err == errDeleted && result.link.Key != results[r.row].link.Key { // the same link again would never end
+			next = append(next, replacement{r.row, r.first, r.n + 1})
+		}
+		results[r.row] = result
+	}
+	return next
+}
+
+// submit sends a batch, and retries all of it until every answer is final. The cluster replays the answers for links
+// that it has already created. If no attempt was answered, answers is nil.
+func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers []client.BatchResult, err error) {
+	if slices.ContainsFunc(links, func(l client.NewLink) bool { return l.Password != "" }) {
+		im.hashing.Lock()
+		defer im.hashing.Unlock()
+	}
+	err = im.retry(ctx, func(ctx context.Context) error {
+		got, err := im.post(ctx, links)
+		if got == nil {
+			return err
+		}
+		answers = got
+		return firstRetryable(got)
+	})
+	return answers, err
+}
+
+// post sends links in one request, or in halves if that is too large for a proxy.
+func (im *importer) post(ctx context.Context, links []client.NewLink) (answers []client.BatchResult, err error) {
+	answers, err = im.api.CreateLinks(ctx, links)
+	refusal, ok := errors.AsType[*client.Error](err)
+	switch {
+	case !ok || refusal.Status != http.StatusRequestEntityTooLarge || answers != nil:
+		return answers, err
+	case len(links) == 1:
+		return []client.BatchResult{{Err: refusal}}, nil
+	}
+	for half := range slices.Chunk(links, (len(links)+1)/2) {
+		got, err := im.post(ctx, half)
+		if got == nil {
+			return nil, err
+		}
+		answers = append(answers, got...)
+	}
+	return answers, nil
+}
+
+// retry calls try until it succeeds, a node refuses, or the timeout passes. Being throttled restarts the timeout.
+func (im *importer) retry(ctx context.Context, try func(context.Context) error) error {
+	for end := time.Now().Add(im.timeout); ; {
+		within, cancel := context.WithDeadline(ctx, end)
+		err := try(within)
+		cancel()
+		if err == nil || !isRetryable(err) {
+			return err
+		}
+		if ctx.Err() == nil {
+			im.waiting(err)
+		}
+		if client.HasCode(err, "too_many_requests") {
+			end = time.Now().Add(im.timeout)
+		}
+		interrupt.Sleep(ctx, min(retryPause, time.Until(end)))
+		if ctx.Err() != nil || !time.Now().Before(end) {
+			return fmt.Errorf("gave up: %w", err)
+		}
+	}
+}
+
+// firstRetryable returns the first error that a retry may change, or nil.
+func firstRetryable(answers []client.BatchResult) error {
+	for _, a := range answers {
+		if a.Err != nil && isRetryable(a.Err) {
+			return a.Err
+		}
+	}
+	return nil
+}
+
+// isRetryable reports whether a retry may have another outcome.
+func isRetryable(err error) bool {
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok {
+		return true // no node answered
+	}
+	return refusal.Retryable() || refusal.Code == "too_many_requests" || errors.Is(err, client.ErrOutcomeUnknown)
+}

@@ -1,0 +1,91 @@
+// Package cli holds the conventions that all commands of kgs follow: the layout of the help, usage errors, exit
+// codes, and the choice between a table and JSON. Data goes to stdout and everything else to stderr, where an
+// error takes one line.
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+)
+
+// Exit codes.
+const (
+	ExitOK     = 0
+	ExitLocal  = 1 // local error or usage error
+	ExitServer = 2 // the server refused the request or was unreachable
+)
+
+// Setup applies the conventions to a root command that has all its subcommands.
+func Setup(root *cobra.Command) *cobra.Command {
+	root.SilenceErrors, root.SilenceUsage = true, true // Run prints errors
+	root.Args = cobra.ArbitraryArgs                    // runGroup refuses them with a better error
+	root.RunE = runGroup
+	root.SetFlagErrorFunc(flagError)
+	root.SetHelpCommand(newHelp())
+	settings.SpellAll(root)
+	return root
+}
+
+// Run runs the command that args name. It prints an error to stderr, and returns it for ExitCode.
+func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) error {
+	root.SetArgs(append([]string{}, args...)) // not nil, because cobra would use os.Args
+	root.SetIn(stdin)
+	root.SetOut(stdout)
+	root.SetErr(stderr)
+	root.SetUsageFunc(func(cmd *cobra.Command) error { return printUsage(cmd, display.TerminalOf(stdout)) })
+	cmd, err := root.ExecuteContextC(ctx)
+	if err == nil {
+		return nil
+	}
+	text := display.OneLine(err)
+	if lines, ok := errors.AsType[MultilineError](err); ok {
+		text = string(lines)
+	}
+	fmt.Fprintf(stderr, "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), text)
+	return err
+}
+
+// ExitCode returns the exit code for the result of Run.
+func ExitCode(err error) int {
+	switch {
+	case err == nil:
+		return ExitOK
+	case errors.As(err, new(serverError)):
+		return ExitServer
+	}
+	return ExitLocal
+}
+
+// MultilineError is an error that keeps its line breaks, such as one that ends with a log.
+type MultilineError string
+
+func (e MultilineError) Error() string { return string(e) }
+
+// Server marks an error as the server's, which means ExitServer.
+func Server(err error) error { return serverError{err} }
+
+type serverError struct{ error }
+
+func (e serverError) Unwrap() error { return e.error }
+
+// Local marks an error of a client command as one that does not come from the server. Local(nil) is nil.
+func Local(err error) error {
+	if err == nil {
+		return nil
+	}
+	return localError{err}
+}
+
+// IsLocal reports whether Local has marked err.
+func IsLocal(err error) bool { return errors.As(err, new(localError)) }
+
+type localError struct{ error }
+
+func (e localError) Unwrap() error { return e.error }

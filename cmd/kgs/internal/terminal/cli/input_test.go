@@ -1,0 +1,64 @@
+package cli_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+func reading(ctx context.Context, stdin io.Reader) *cobra.Command {
+	cmd := &cobra.Command{}
+	cmd.SetContext(ctx)
+	cmd.SetIn(stdin)
+	return cmd
+}
+
+func TestReadSecret(t *testing.T) {
+	longest := strings.Repeat("x", 64<<10)
+	for _, tt := range []struct{ content, text, fault string }{
+		{"\ufeff sesame\r\n", "sesame", ""},
+		{longest, longest, ""},
+		{longest + "x", "", "more than 65536 bytes"},
+		{" \n", "", "is empty"},
+		{"gr\xfc\xdf", "", "line 1 is not UTF-8"},
+	} {
+		for _, path := range []string{"-", clitest.WriteFile(t, tt.content)} {
+			text, err := cli.ReadSecret(reading(t.Context(), strings.NewReader(tt.content)), path)
+			if text != tt.text || (err == nil) != (tt.fault == "") || !strings.Contains(fmt.Sprint(err), tt.fault) {
+				t.Errorf("%.20q in %s: %.20q, %v", tt.content, path, text, err)
+			}
+		}
+	}
+}
+
+func TestWaitForInputEndsWithTheCommand(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		silent, user := io.Pipe()
+		defer user.Close()
+		ctx, interrupt := context.WithCancel(t.Context())
+		time.AfterFunc(time.Hour, interrupt)
+		if _, err := cli.ReadSecret(reading(ctx, silent), "-"); fmt.Sprint(err) != "interrupted" {
+			t.Error(err)
+		}
+		if cli.ReadYes(ctx, silent) {
+			t.Error("an interruption is a yes")
+		}
+	})
+}
+
+func TestReadYes(t *testing.T) {
+	for typed, want := range map[string]bool{"y\n": true, " YES\r\n": true, "yes": true, "": false, "\ny\n": false, "yes but\n": false} {
+		if got := cli.ReadYes(t.Context(), strings.NewReader(typed)); got != want {
+			t.Errorf("%q: %t", typed, got)
+		}
+	}
+}

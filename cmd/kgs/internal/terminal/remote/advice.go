@@ -1,0 +1,111 @@
+package remote
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// Advice for an operator whose node has no leader.
+const (
+	AdviceNotJoined  = "the node is not in a cluster yet: start all nodes of its initial cluster, or check the addresses that it should join; its log says what it is waiting for"
+	AdviceNoMajority = "start or reconnect the missing nodes; if a majority is permanently lost, see 'kgs help cluster recover'"
+)
+
+// requestPrefix matches what net/http prepends to errors. The error already contains the address.
+var requestPrefix = regexp.MustCompile(`(Get|Post|Patch|Put|Delete) "[^"]*": `)
+
+// Reason returns the error of an HTTP request in one line, without the method and the URL.
+func Reason(err error) string { return requestPrefix.ReplaceAllString(display.OneLine(err), "") }
+
+// advice is what users can do about an error, by its code.
+var advice = map[string]string{
+	"unauthorized":       "set a valid token with --token or KGS_TOKEN",
+	"forbidden":          "set a token with this role with --token or KGS_TOKEN",
+	"not_owner":          "set a token of its owner, an editor or an admin with --token or KGS_TOKEN",
+	"not_found":          "check --addr, or upgrade the node if it is older than this command",
+	"keyspace_not_found": "'kgs keyspace list' shows all key spaces",
+	"link_not_found":     "'kgs links list --query TEXT' finds links",
+	"link_changed":       "'kgs links get KEY' shows the link as it is now",
+	"token_not_found":    "'kgs token list' shows the ids",
+	"restore_not_found":  "'kgs snapshot status' shows the ids",
+	"node_not_found":     "'kgs cluster status' shows the members",
+	"alias_taken":        "choose another alias, or leave out --alias",
+	"not_returnable":     "'kgs keys inspect KEY' shows the state of a key",
+	"redemptions_lost":   "see --accept-lost-redemptions in 'kgs help keyspace update'",
+	"take_not_found":     "'kgs codes takes' shows the ids",
+	"code_redeemed":      "'kgs codes verify CODE' shows the references",
+	"no_leader":          "'kgs cluster status' shows which nodes are missing",
+}
+
+// explain is Explain with the advice that depends on the flags.
+func (f *Flags) explain(cmd *cobra.Command, err error) error {
+	switch {
+	case cmd.Context().Err() != nil: // advice would blame the cluster for the interruption
+		return err
+	case f.tokenFrom != "" && client.HasCode(err, "unauthorized"):
+		return fmt.Errorf("%w; set another one with %s", err, f.tokenFrom)
+	case client.HasCode(err, "no_leader"):
+		return f.explainNoLeader(cmd, err)
+	}
+	return Explain(err)
+}
+
+// Explain adds advice to an error.
+func Explain(err error) error {
+	if refusal, ok := errors.AsType[*client.Error](err); ok && advice[refusal.Code] != "" {
+		return fmt.Errorf("%w; %s", err, advice[refusal.Code])
+	}
+	if !errors.Is(err, client.ErrUnreachable) {
+		return err
+	}
+	said := Reason(err)
+	switch {
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return fmt.Errorf("%s; set the cluster's CA with --ca or KGS_CA, and use a host name from the certificate in --addr", said)
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return fmt.Errorf("%s; this node does not use TLS: write its address with http://", said)
+	}
+	return fmt.Errorf("%s; is a node running there? Set other addresses with --addr or KGS_ADDR", said)
+}
+
+// explainNoLeader adds advice to the error no_leader. It asks /readyz, which answers in every state.
+func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
+	for _, addr := range f.Addrs {
+		if report := CheckReady(cmd.Context(), f.HTTPClient(), addr, ProbeTimeout); report != nil && nextStep(report.Error()) == AdviceNotJoined {
+			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), AdviceNotJoined)
+		}
+	}
+	if cmd.Name() != "status" {
+		err = Explain(err)
+	}
+	return fmt.Errorf("%w; %s", err, AdviceNoMajority)
+}
+
+// nextStep returns the advice for a report of /readyz?verbose, or "".
+func nextStep(report string) string {
+	switch {
+	case strings.Contains(report, "[-]cluster "):
+		return AdviceNotJoined
+	case strings.Contains(report, "[-]leader "):
+		return AdviceNoMajority
+	}
+	return ""
+}
+
+// ExplainNotReady adds advice to an error of CheckReady.
+func ExplainNotReady(err error) error {
+	if next := nextStep(err.Error()); next != "" {
+		return fmt.Errorf("%w; %s", err, next)
+	}
+	return err
+}

@@ -1,0 +1,94 @@
+// Package remote connects a client command to a running cluster. It owns the flags that all such commands share,
+// finds the token, retries until --timeout, and adds advice to errors.
+//
+// A command calls Flags.Register, checks its own flags in its PreRunE, and passes its Action to Flags.Run.
+package remote
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// Session is one run of a client command: its client and its output.
+type Session struct {
+	*client.Client
+	Cmd    *cobra.Command
+	Out    cli.Output
+	Stderr io.Writer
+	// Printed must be set after the first output, which a retry would repeat.
+	Printed bool
+}
+
+// Action is the function of a client command. Its errors come from the server unless they are marked by cli.Local.
+type Action func(ctx context.Context, s *Session, args []string) error
+
+// targetFlags select what a command acts on. Without them it acts on something else: the node of this machine,
+// without TLS, the default key space or domain, a new key, or Amazon's S3.
+var targetFlags = []string{"addr", "ca", "keyspace", "domain", "key", "s3-endpoint"}
+
+// Run returns an action as the RunE of a command.
+func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		if err := cli.RefuseEmpty(cmd, targetFlags...); err != nil {
+			return err
+		}
+		s, err := f.open(cmd)
+		if err != nil {
+			return err
+		}
+		defer func() { s.Close() }() // retry may have replaced the client
+		f.noteMissingHost(s)
+		err = f.retry(cmd.Context(), s, f.acceptShortURLs(do), args)
+		if err == nil || cli.IsLocal(err) {
+			return err
+		}
+		return cli.Server(f.explain(cmd, err))
+	}
+}
+
+// Show returns an action that prints the result of call: as JSON, or as the table that rows fills.
+func Show[T any](rows func(*display.Table, T), call func(ctx context.Context, s *Session, args []string) (T, error)) Action {
+	return func(ctx context.Context, s *Session, args []string) error {
+		result, err := call(ctx, s, args)
+		if err != nil {
+			return err
+		}
+		return s.Out.Print(result, func(t *display.Table) { rows(t, result) })
+	}
+}
+
+// ShowList is Show for a list that a method of the client returns. In JSON, the list is the field name.
+func ShowList[T any](name string, rows func(*display.Table, []T), list func(*client.Client, context.Context, ...client.Option) ([]T, error)) Action {
+	return func(ctx context.Context, s *Session, _ []string) error {
+		items, err := list(s.Client, ctx)
+		if err != nil {
+			return err
+		}
+		return s.Out.Print(map[string]any{name: items}, func(t *display.Table) { rows(t, items) })
+	}
+}
+
+// Confirm prints a line to stderr if err is nil, and returns err. It is for changes that have no data to show.
+func (s *Session) Confirm(err error, format string, args ...any) error {
+	if err == nil {
+		fmt.Fprintf(s.Stderr, format+"\n", args...)
+	}
+	return err
+}
+
+// Interactive reports whether a person runs the command. Any redirection, or JSON output, indicates a script.
+func (s *Session) Interactive() bool {
+	stdin, ok := s.Cmd.InOrStdin().(*os.File)
+	return ok && display.IsTerminal(stdin) && display.IsTerminal(s.Cmd.OutOrStdout()) && display.IsTerminal(s.Stderr) && !s.Out.JSON
+}
+
+// MaxTake is the maximum number of keys per request.
+const MaxTake = 100_000

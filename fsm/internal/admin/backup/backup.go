@@ -1,0 +1,117 @@
+// Package backup writes, reads and verifies backup files. It only reads the store.
+//
+// A backup that passes [Verify] can be restored without stopping the machine or leaving tables that contradict each other.
+package backup
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"io"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// ErrInvalid means that the data is not a complete, undamaged backup of a known version. Its text is part of a
+// replicated refusal, so it must not change.
+var ErrInvalid = errors.New("not a sound backup")
+
+// The format of a backup file, version 1. Integers are big-endian.
+//
+//	head     magic "kgsbackp", u32 version, u32 size of the header, the header
+//	         (pb.BackupHeader), SHA-256 of all this
+//	rows     the tables for which schema.Fate.InBackup is true, as a stream of the store with its own checksums
+//	trailer  SHA-256 of everything before it; nothing follows
+//
+// Later versions must keep the first 16 bytes and the trailer: package client checks downloads by them.
+//
+// A backup holds what a restore needs, not the whole state: no members, no requests, no receipt secret. It
+// does contain the secrets of the key spaces.
+const (
+	magic         = "kgsbackp"
+	formatVersion = 1
+	headSize      = 8 + 4 + 4
+	// maxHeader leaves room for the most key spaces with the longest blocklists: before version 3 of the
+	// command set, the header included the blocklists.
+	maxHeader = 64 << 20
+)
+
+// Write writes a backup of the state after the last applied entry. now is the time of the backup
+// in Unix milliseconds; the header records it. If Write fails, w contains an incomplete file,
+// which every reader rejects.
+func Write(db *store.DB, w io.Writer, now int64) (*pb.BackupHeader, error) {
+	view, err := db.View()
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	header, err := headerOf(view, now)
+	if err != nil {
+		return nil, err
+	}
+	encoded, err := schema.Marshal(header)
+	if err != nil {
+		return nil, err
+	}
+	sum := sha256.New()
+	both := io.MultiWriter(w, sum)
+	head := append(make([]byte, 0, headSize), magic...)
+	head = binary.BigEndian.AppendUint32(head, formatVersion)
+	head = binary.BigEndian.AppendUint32(head, uint32(len(encoded)))
+	head = append(head, encoded...)
+	headSum := sha256.Sum256(head)
+	if _, err := both.Write(append(head, headSum[:]...)); err != nil {
+		return nil, err
+	}
+	tables := slices.DeleteFunc(schema.Tables(), func(t store.Table) bool { return !schema.FateOf(t).InBackup() })
+	if _, err := view.WriteTables(both, tables...); err != nil {
+		return nil, err
+	}
+	_, err = w.Write(sum.Sum(nil))
+	return header, err
+}
+
+func headerOf(view *store.View, now int64) (*pb.BackupHeader, error) {
+	state := &pb.ClusterState{}
+	if err := schema.GetRow(view, store.Meta, schema.StateKey, state); err != nil {
+		return nil, err
+	}
+	h := &pb.BackupHeader{
+		ClusterId: state.ClusterId, Index: view.Applied().Index, Term: view.Applied().Term, Time: now,
+		Clock: state.Clock, NextLease: state.NextLease, NextKeyspace: state.NextKeyspace, Links: state.Links, Version: state.Version,
+		UrlsIndexed: state.UrlsIndexed, IndexUrlsFrom: state.IndexUrlsFrom, Recoveries: state.Recoveries, DomainLinks: state.DomainLinks,
+		ExpiredKept: state.ExpiredKept,
+	}
+	spacesErr := schema.EachRow(view, store.Keyspaces, nil, nil, func(_, value []byte) error {
+		row := &pb.Keyspace{}
+		err := proto.Unmarshal(value, row)
+		h.Keyspaces = append(h.Keyspaces, inHeader(row, state.Version))
+		return err
+	})
+	nodesErr := schema.EachRow(view, store.Nodes, nil, nil, func(key, value []byte) error {
+		row := &pb.Node{}
+		err := proto.Unmarshal(value, row)
+		if row.Barred {
+			h.Barred = append(h.Barred, string(key))
+		}
+		return err
+	})
+	return h, errors.Join(spacesErr, nodesErr)
+}
+
+// inHeader returns the form in which a backup's header holds the row of a key space, given the version of the
+// command set that the cluster uses.
+func inHeader(row *pb.Keyspace, version uint32) *pb.Keyspace {
+	row = spacerow.WithoutSecret(row)
+	if version >= cmdset.ShortHeaders {
+		row.Blocklist = nil
+	}
+	return row
+}

@@ -1,0 +1,124 @@
+package restore
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// plannedSpace is one length of a key space in its state after the restore.
+type plannedSpace struct {
+	row    *pb.Keyspace
+	report *pb.RestoredKeyspace
+	backed uint64         // number of positions that are used in the backup
+	spares bool           // its skipped keys may stay unused
+	spared []keyspace.Run // those that do
+}
+
+// continueSpace returns the new row of a key space of this cluster, with the higher of the two high-water marks.
+// Keys that remain in a leader's buffer are lost.
+func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
+	row := proto.CloneOf(own)
+	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
+	if p.now.uses(cmdset.CoveredAliases) {
+		// Neither number falls while the cluster goes on. A mark that fell would discard the draft.
+		row.Unused, row.Used = 0, max(own.Unused+own.Used, backed.GetUnused()+backed.GetUsed())
+		row.FloorAliases = max(own.FloorAliases, burn.FloorAliases(backed))
+	}
+	row.NextBurned = max(own.NextBurned, backed.GetNextBurned())
+	row.Lost += row.Buffered
+	row.Buffered = 0
+	if own.ClaimFrom != "" || backed == nil || backed.ClaimFrom != "" {
+		row.ClaimFrom = spacerow.ClaimStart(row) // the backup may contain aliases that were claimed neither there nor here
+	}
+	return row
+}
+
+// adoptSpace returns the new row of a key space of another cluster.
+func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
+	row := proto.CloneOf(backed)
+	if p.now.uses(cmdset.CoveredAliases) {
+		row.FloorAliases = burn.FloorAliases(backed)
+	}
+	row.Lost += row.Buffered
+	row.Buffered, row.BufferTerm = 0, 0
+	return row
+}
+
+// setMarks adds the key spaces to the plan. It burns each up to its known high-water mark plus margin, or
+// up to its floor if that is higher. If that uses up a key space, it adds its next length.
+func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
+	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
+	for i := 0; i < len(rows) && p.refused == nil; i++ {
+		row := rows[i]
+		size, known, mark := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
+		if before, last := spacerow.Place(row, rows); last {
+			var m burn.Margin
+			mark, m = p.floors.Mark(row, rows, above, p.jumps, cmdset.Of(p.now.state))
+			_, named := p.floors.Of(row.Name)
+			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {
+				p.refused = p.floors.RefuseUnreachable(row, rows)
+			}
+			grown := mark >= size && p.growTo(row, &rows)
+			if !named || !grown && !p.now.uses(cmdset.FloorsBeyondGrowth) { // a floor for all key spaces may use up one of them by mistake
+				p.refused = p.floors.RefuseExhausting(row.Name, before+size)
+			}
+			if !grown && p.now.uses(cmdset.Recoveries) {
+				burn.SpillOver(row, mark, m)
+			}
+		}
+		p.addSpace(row, min(mark, size), known, size)
+	}
+}
+
+// growTo adds the row of the next length to rows, if the key space can grow.
+func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
+	if !p.grow {
+		return false
+	}
+	next, refused := burn.NextLength(row, *rows)
+	if refused != nil {
+		return false
+	}
+	next.Id, next.CreatedAt = p.nextKeyspace, p.now.state.Clock
+	p.nextKeyspace++
+	*rows = append(*rows, next)
+	return true
+}
+
+// addSpace adds a key space that is burned up to mark.
+func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) {
+	row.HighWaterMark = mark
+	row.Unused, row.Used, row.Returned, row.LeasedTo = 0, 0, 0, mark
+	row.Skipped, row.JumpTerm = 0, 0
+	spacerow.EndSeal(row)
+	report := &pb.RestoredKeyspace{Name: row.Name, HighWaterMark: mark, Margin: mark - known, Left: size - mark}
+	if p.grow {
+		report.Length = row.Length
+	}
+	p.spaces = append(p.spaces, &plannedSpace{row: row, report: report})
+	p.result.Keyspaces = append(p.result.Keyspaces, report)
+}
+
+// count completes the row and the report. used is the number of positions in the draft's used_keys, which still
+// include the spared ones.
+func (s *plannedSpace) count(used uint64) {
+	s.row.Unused = schema.CountPositions(s.spared)
+	s.row.Skipped = s.row.Unused
+	s.row.Used = used - s.row.Unused
+	s.report.Burned = s.row.Used - s.backed
+	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
+}
+
+// finishKeyspaces writes the rows of the key spaces.
+func (e *edit) finishKeyspaces(t store.Table) {
+	for _, s := range e.spaces {
+		e.put(t, schema.SpaceKey(s.row.Id), s.row)
+	}
+}

@@ -1,0 +1,40 @@
+package restore
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// fillCodes writes the current rows, and sets aside those of the backup that tell more. A cluster that adopts a
+// backup has issued no codes, so it takes the backup's rows as they are.
+func (f *filler) fillCodes(t store.Table) error {
+	if f.undone.adopted {
+		return f.copyBackup(t)
+	}
+	if err := f.copyCurrent(t); err != nil {
+		return err
+	}
+	return f.eachBackupRow(t, func(key, value []byte) error {
+		if aside := codes.News(f.now.rows, key, value); aside != nil {
+			return f.put(t, aside, value)
+		}
+		return nil
+	})
+}
+
+func (e *edit) followCode(t store.Table, key []byte) {
+	if !e.undone.adopted {
+		e.followRow(t, key)
+	}
+}
+
+// finishCodes merges the rows that were set aside, and suspends redemptions if some may be lost.
+func (e *edit) finishCodes(store.Table) {
+	rows := make([]*pb.Keyspace, len(e.spaces))
+	for i, s := range e.spaces {
+		rows[i] = s.row
+	}
+	e.note(codes.NewMerger(e.rows).Finish(spacerow.Redeemable(rows), e.result.Adopted || e.ahead))
+}

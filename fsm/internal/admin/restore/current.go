@@ -1,0 +1,82 @@
+package restore
+
+import (
+	"bytes"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// current is the state that a restore replaces: that of its entry, or a view in the background.
+type current struct {
+	rows   schema.Reader
+	state  *pb.ClusterState
+	spaces []*pb.Keyspace
+	index  uint64         // of the restore's entry
+	job    *pb.RestoreJob // nil if the restore has none
+	tx     *txn.Txn       // nil in the background
+	paced  *pacedRows     // the same as rows in the background, otherwise nil
+}
+
+func (c current) inBackground() bool { return c.tx == nil }
+
+// blocked returns the row of used_keys for burned positions up to end. It names the entry that began the job, which a
+// preparation knows, or else the restore's own entry.
+func (c current) blocked(end uint64) *pb.Used {
+	if j := c.job; j != nil {
+		return &pb.Used{To: end, Purpose: pb.Purpose_BLOCKED, Node: j.Leader, Term: j.Term, Index: j.Index, Time: j.Time}
+	}
+	return &pb.Used{To: end, Purpose: pb.Purpose_BLOCKED, Node: c.tx.Node, Term: c.tx.Term, Index: c.tx.Index, Time: c.state.Clock}
+}
+
+// tombstone returns the row for a link that the restore removes. It has the time of the same entry as blocked.
+func (c current) tombstone(link *pb.Link) *pb.Link {
+	at := c.state.Clock
+	if c.job != nil {
+		at = max(c.job.Time, link.CreatedAt) // the link may be younger than the job
+	}
+	return &pb.Link{CreatedAt: link.CreatedAt, DeletedAt: max(at, 1), Alias: link.Alias}
+}
+
+func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= version }
+
+// isBehind reports whether a backup of this cluster is ahead of the log. For a job, that is decided when it starts:
+// staging adds entries, and clients add leases, but neither brings back the entries that were lost.
+func (c current) isBehind(h *pb.BackupHeader) bool {
+	if c.job.GetNextLease() != 0 && (h.Index >= c.job.Index || h.NextLease > c.job.NextLease) {
+		return true
+	}
+	return c.uses(cmdset.Recoveries) && lostlog.IsAhead(h, c.state, c.index)
+}
+
+// step counts work that reads no current rows. If it returns false, rows has an error.
+func (c current) step() bool { return !c.inBackground() || c.paced.step() }
+
+// hasSpaces reports whether this cluster has all of these key spaces with the same keys at the same positions.
+func (c current) hasSpaces(rows []*pb.Keyspace) bool {
+	for _, row := range rows {
+		own := find(c.spaces, row.Id)
+		if own == nil || own.Name != row.Name || own.Redeemable != row.Redeemable || spacerow.Space(own) != spacerow.Space(row) || !bytes.Equal(own.PermutationKey, row.PermutationKey) {
+			return false
+		}
+	}
+	return true
+}
+
+// isPristine reports whether this cluster has never issued a key or created a link. The leader returns the keys
+// in its buffer just before it proposes a restore, so in the background only links count.
+func (c current) isPristine() bool {
+	for _, row := range c.spaces {
+		if row.Used > 0 && row.Seal != pb.Keyspace_SEALED && !c.inBackground() {
+			return false
+		}
+	}
+	links := false
+	c.rows.Scan(store.Links, nil, nil, func(_, _ []byte) bool { links = true; return false })
+	return !links
+}

@@ -1,0 +1,158 @@
+package restore
+
+import (
+	"errors"
+	"io"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/backup"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// plan holds the decisions of a restore. They follow from the start of the backup and from the current state.
+type plan struct {
+	now    current
+	backup *backup.Reader
+	row    backupRow // the next row of the backup
+	floors burn.Floors
+	grow   bool
+	jumps  bool
+
+	refused      *pb.Result      // if it is set, the fields below are incomplete
+	ahead        bool            // the backup contains entries that this cluster's log does not have
+	spaces       []*plannedSpace // ordered by id
+	nextKeyspace uint32          // id of the next new key space
+	result       *pb.Restored    // the draft adds the counts
+}
+
+type backupRow struct {
+	table      store.Table // 0 after the last row
+	key, value []byte
+}
+
+// newPlan reads the staged backup up to the end of its key spaces, and decides.
+func newPlan(now current, op *pb.RestoreBackup) (p *plan, err error) {
+	p = &plan{
+		now: now, floors: burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor},
+		grow: op.Grow, jumps: op.Jumps, result: &pb.Restored{},
+	}
+	if err := copyTable(now.rows, store.Keyspaces, func(_ store.Table, _, value []byte) error { return appendKeyspace(&p.now.spaces, value) }); err != nil {
+		return nil, err
+	}
+	if p.backup, err = backup.Open(&stagedReader{rows: now.rows, parts: op.Parts}); err != nil {
+		return nil, err
+	}
+	if err := p.advance(); err != nil {
+		return nil, err
+	}
+	var backed []*pb.Keyspace
+	if err := p.eachBackupRow(store.Keyspaces, func(_, value []byte) error { return appendKeyspace(&backed, value) }); err != nil {
+		return nil, err
+	}
+	p.decide(backed)
+	for _, s := range p.spaces {
+		s.backed = find(backed, s.row.Id).GetUsed()
+	}
+	return p, now.rows.Err()
+}
+
+func appendKeyspace(rows *[]*pb.Keyspace, value []byte) error {
+	row := &pb.Keyspace{}
+	*rows = append(*rows, row)
+	return proto.Unmarshal(value, row)
+}
+
+// advance reads the next row of the backup.
+func (p *plan) advance() (err error) {
+	if p.row.table, p.row.key, p.row.value, err = p.backup.Next(); err == io.EOF {
+		return nil
+	}
+	return err
+}
+
+// eachBackupRow visits the backup's rows of a table. Tables must be visited in ascending order.
+func (p *plan) eachBackupRow(t store.Table, visit func(key, value []byte) error) error {
+	for p.row.table == t {
+		if err := errors.Join(visit(p.row.key, p.row.value), p.advance()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// decide determines whether a backup with these key spaces may be restored, and up to which position each key
+// space is burned. If the backup may not be restored, it sets p.refused.
+func (p *plan) decide(backed []*pb.Keyspace) {
+	own, header := p.now.state.ClusterId, p.backup.Header
+	p.result.Adopted = header.ClusterId != own || !p.now.hasSpaces(backed)
+	p.ahead = !p.result.Adopted && p.now.isBehind(header)
+	above := burn.OwnMargin()
+	if p.ahead {
+		above = burn.AdoptedMargin(true).WithJumps(p.jumps)
+	}
+	switch {
+	case header.Version > cmdset.Of(p.now.state):
+		p.refused = refuseTooNew(header, cmdset.Of(p.now.state))
+	case p.ahead && p.floors.Missing(backed) != nil:
+		p.refused = p.floors.RefuseIncomplete(header, p.now.state, true)
+	case !p.result.Adopted:
+		rows := slices.Clone(p.now.spaces)
+		for i, own := range rows {
+			rows[i] = p.continueSpace(own, find(backed, own.Id))
+		}
+		p.setMarks(rows, above)
+		for i, s := range p.spaces[:min(len(p.spaces), len(p.now.spaces))] {
+			s.spares = p.maySpare(p.now.spaces[i], find(backed, s.row.Id))
+		}
+		if name := p.floors.Unknown(rows); name != "" {
+			p.refused = burn.RefuseUnknown(name)
+		}
+	case p.floors.Missing(backed) != nil || p.floors.Unknown(backed) != "":
+		p.refused = p.floors.RefuseIncomplete(header, p.now.state, false)
+	case !p.now.isPristine():
+		p.refused = refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but this cluster has issued keys of its own; form a new cluster for it", header.ClusterId)
+	default:
+		rows := make([]*pb.Keyspace, len(backed))
+		for i, row := range backed {
+			rows[i] = p.adoptSpace(row)
+		}
+		p.setMarks(rows, burn.AdoptedMargin(p.grow).WithJumps(p.jumps))
+	}
+}
+
+func find(rows []*pb.Keyspace, id uint32) *pb.Keyspace {
+	for _, row := range rows {
+		if row.Id == id {
+			return row
+		}
+	}
+	return nil
+}
+
+// RefuseEarly checks the header of a backup against the state at a log index. It returns a refusal if a restore would
+// certainly be refused.
+func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState, index uint64) *pb.Result {
+	version := cmdset.Of(state)
+	if h.Version > version {
+		return refuseTooNew(h, version)
+	}
+	ahead := h.ClusterId == state.ClusterId && version >= cmdset.Recoveries && lostlog.IsAhead(h, state, index)
+	if h.ClusterId != state.ClusterId || ahead {
+		if refused := floors.RefuseIncomplete(h, state, ahead); refused != nil {
+			return refused
+		}
+	}
+	return floors.RefuseUnfit(h.Keyspaces, version)
+}
+
+// refuseTooNew refuses a backup that uses a newer version of the command set than this cluster.
+func refuseTooNew(h *pb.BackupHeader, used uint32) *pb.Result {
+	return refusal.New(pb.Code_RESTORE_REFUSED, "its cluster used commands of version %d, this one uses version %d until all its nodes have been upgraded", h.Version, used)
+}

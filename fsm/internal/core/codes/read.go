@@ -1,0 +1,217 @@
+package codes
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const (
+	// maxShown limits the redemptions in a State.
+	maxShown = 100
+	// maxScanned limits the rows that one read passes in search of those that it returns.
+	maxScanned = 20_000
+)
+
+// Reader reads the codes of one redeemable key space. Each call sees one committed state.
+type Reader struct {
+	db      *store.DB
+	lengths []spacerow.Length
+}
+
+// NewReader returns the Reader of the key space with these lengths.
+func NewReader(db *store.DB, lengths []spacerow.Length) Reader { return Reader{db, lengths} }
+
+// viewRows is a view as a source.
+type viewRows struct {
+	*store.Cursor
+	view *store.View
+	err  error
+}
+
+func (v *viewRows) Floor(t store.Table, prefix, key []byte) (k, value []byte, ok bool) {
+	k, value, ok, err := v.view.Floor(t, prefix, key)
+	v.err = cmp.Or(v.err, err)
+	return k, value, ok
+}
+
+func (r Reader) view(read func(*viewRows, *book)) error {
+	view, err := r.db.View()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	rows := &viewRows{Cursor: view.Cursor(), view: view}
+	defer rows.Close()
+	b := &book{rows: rows}
+	read(rows, b)
+	return cmp.Or(rows.Err(), rows.err, b.err)
+}
+
+// Space returns the counts of the key space, and whether it is suspended.
+func (r Reader) Space() (*pb.CodeSpace, error) {
+	row := &pb.CodeSpace{}
+	return row, schema.GetRow(r.db, store.Codes, head(spaceRows, r.lengths[0].ID), row)
+}
+
+// State is the state of a code.
+type State struct {
+	Code    string   // as it is issued; "" if it is mistyped
+	Refusal pb.Code  // why it cannot be redeemed, apart from a suspension; Code_OK if it is valid
+	Take    *pb.Take // nil unless it is issued
+
+	UsesLeft    uint64
+	Redemptions []Redemption // some of those that were not undone, the oldest first
+	Suspended   bool
+}
+
+// Redemption is a redemption with its code and its take.
+type Redemption struct {
+	*pb.Redemption
+	Code, Reference string
+	Take            uint64
+	Label           string
+}
+
+// Verify returns the state of the code that a text means. Expiry is judged by the machine's clock.
+func (r Reader) Verify(text string) (s State, err error) {
+	text, _ = Respell(r.lengths, text)
+	at, code, refused := locate(r.lengths, text)
+	if refused != nil {
+		return State{Code: code, Refusal: refused.Code}, nil
+	}
+	s = State{Code: code, Refusal: pb.Code_CODE_NOT_ISSUED}
+	err = r.view(func(rows *viewRows, b *book) {
+		c := b.code(at)
+		if c == nil {
+			return
+		}
+		state := &pb.ClusterState{}
+		b.note(schema.ReadRow(rows, store.Meta, schema.StateKey, state))
+		s.Take, s.UsesLeft, s.Refusal = c.take, usesLeft(c.take, c.use), judge(c.take, c.use, state.Clock)
+		s.Suspended = b.space(at.space, false).RedemptionsLost
+		want, scanned := min(c.use.Redemptions, maxShown), 0
+		if want == 0 {
+			return
+		}
+		rows.Scan(store.Codes, at.key(redemptionRows), place{at.space, at.length, at.pos + 1}.key(redemptionRows), func(key, value []byte) bool {
+			row := &pb.Redemption{}
+			if b.note(proto.Unmarshal(value, row)); row.UndoneAt == 0 {
+				s.Redemptions = append(s.Redemptions, Redemption{row, code, string(key[headSize+placeSize:]), c.take.Id, c.take.Label})
+			}
+			scanned++
+			return uint64(len(s.Redemptions)) < want && scanned < maxScanned
+		})
+	})
+	slices.SortStableFunc(s.Redemptions, func(a, b Redemption) int { return cmp.Compare(a.Time, b.Time) })
+	return s, err
+}
+
+// HasRedeemed reports whether a reference has redeemed the code that a text means, even if that was undone.
+func (r Reader) HasRedeemed(text, reference string) (bool, error) {
+	text, _ = Respell(r.lengths, text)
+	at, _, refused := locate(r.lengths, text)
+	if refused != nil {
+		return false, nil
+	}
+	row := &pb.Redemption{}
+	err := schema.GetRow(r.db, store.Codes, at.redemptionKey(reference), row)
+	return row.Time != 0, err
+}
+
+// ValidShare returns an upper bound of the chance that a guessed code is valid. It counts expired codes too, and
+// assumes that all have the shortest length.
+func (r Reader) ValidShare() (float64, error) {
+	row, err := r.Space()
+	n := row.Counts
+	valid := n.GetIssued() - max(n.GetRedeemed(), n.GetRevoked()) // a code can be both
+	return min(1, float64(valid)/float64(r.lengths[0].Perm.Size())), err
+}
+
+// Query selects a page of a list.
+type Query struct {
+	Label string // "" selects all
+	From  string // the end of the previous page; "" for the first one
+	Limit int
+}
+
+// page passes rows of one kind to add, which reports whether it has added the row. It returns where the next page
+// starts, or "". If few rows match, a page ends before it is full.
+func (r Reader) page(kind byte, q Query, add func(b *book, key, value []byte) bool) (next string, err error) {
+	space, added, scanned := r.lengths[0].ID, 0, 0
+	err = r.view(func(rows *viewRows, b *book) {
+		rows.Scan(store.Codes, append(head(kind, space), q.From...), head(kind, space+1), func(key, value []byte) bool {
+			if added == q.Limit || scanned == maxScanned {
+				next = string(key[headSize:])
+				return false
+			}
+			if scanned++; add(b, key, value) {
+				added++
+			}
+			return true
+		})
+	})
+	return next, err
+}
+
+// Takes returns a page of takes, the oldest first, and Query.From for the next one.
+func (r Reader) Takes(q Query) (takes []*pb.Take, next string, err error) {
+	next, err = r.page(takeRows, q, func(b *book, _, value []byte) bool {
+		take := &pb.Take{}
+		if b.note(proto.Unmarshal(value, take)); q.Label != "" && take.Label != q.Label {
+			return false
+		}
+		takes = append(takes, take)
+		return true
+	})
+	return takes, next, err
+}
+
+// Label is a label with the counts of its codes.
+type Label struct {
+	Name   string
+	Counts *pb.CodeCounts
+}
+
+// Labels is like Takes for the labels, in the order of their bytes. It ignores q.Label.
+func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
+	next, err = r.page(labelRows, q, func(b *book, key, value []byte) bool {
+		label := Label{string(key[headSize:]), &pb.CodeCounts{}}
+		b.note(proto.Unmarshal(value, label.Counts))
+		labels = append(labels, label)
+		return true
+	})
+	return labels, next, err
+}
+
+// Redemptions is like Takes for the redemptions, including those that were undone.
+func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error) {
+	next, err = r.page(timeRows, q, func(b *book, key, value []byte) bool {
+		if q.Label != "" && string(value[8:]) != q.Label {
+			return false
+		}
+		at, reference := placeAt(key, headSize+8)
+		item := Redemption{&pb.Redemption{}, r.codeAt(at), reference, binary.BigEndian.Uint64(value), string(value[8:])}
+		b.read(at.redemptionKey(reference), item.Redemption)
+		list = append(list, item)
+		return true
+	})
+	return list, next, err
+}
+
+// codeAt returns "" for a length that is newer than the Reader.
+func (r Reader) codeAt(p place) string {
+	for _, length := range r.lengths {
+		if length.ID == p.length && p.pos < length.Perm.Size() {
+			return string(length.Perm.AppendKey(nil, p.pos))
+		}
+	}
+	return ""
+}

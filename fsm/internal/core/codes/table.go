@@ -1,0 +1,231 @@
+package codes
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Limits of commands. Texts are measured in bytes.
+const (
+	MaxTake      = 100_000
+	MaxUses      = 1_000_000_000
+	MaxLabel     = 128
+	MaxReference = 256
+)
+
+// Keys is what a Table needs of the key tables.
+type Keys interface {
+	// CodeLengths returns the lengths of a redeemable key space, or a refusal.
+	CodeLengths(name string) ([]spacerow.Length, *pb.Result)
+	// LeaseCodes leases up to count positions of the last length.
+	LeaseCodes(op *pb.TakeCodes, count uint64) *pb.Result
+	// Redeemable returns the ids of the first lengths of all redeemable key spaces.
+	Redeemable() []uint32
+}
+
+// Listener is told about each redemption and each undo of one.
+type Listener func(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *pb.CodeChange)
+
+// Table applies the commands for codes. It belongs to the applying goroutine.
+type Table struct {
+	tx       *txn.Txn
+	keys     Keys
+	listener Listener
+	book     book
+}
+
+// New returns a Table.
+func New(tx *txn.Txn, keys Keys, listener Listener) *Table {
+	t := &Table{tx: tx, keys: keys, listener: listener}
+	t.book.put = func(key, value []byte) { tx.Batch.Put(store.Codes, key, value) }
+	t.book.add = func(key, value []byte) { tx.Batch.Add(store.Codes, key, value) }
+	return t
+}
+
+// Load forgets what the Table knows of the previous state.
+func (t *Table) Load(*store.DB) error {
+	t.book = book{put: t.book.put, add: t.book.add}
+	return nil
+}
+
+// StartEntry must be called before the commands of each entry.
+func (t *Table) StartEntry() { t.book.rows = t.tx.Batch }
+
+// Write writes the counts that the current entry has changed.
+func (t *Table) Write() {
+	t.book.flush()
+	t.tx.Fail(t.book.err)
+}
+
+// now returns the time for rows. It is that of the entry, which is right again as soon as the leader's clock is.
+func (t *Table) now() int64 { return max(t.tx.Time, 1) }
+
+// Take issues codes. It is refused with NOT_ENOUGH_UNUSED if the last length has too few. If that only shows when
+// keys with blocked words are replaced, the leased positions stay used.
+func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
+	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	if refused != nil {
+		return refused
+	}
+	if op.Count == 0 || op.Count > MaxTake || op.Uses > MaxUses || len(op.Label) > MaxLabel {
+		return refusal.New(pb.Code_INVALID, "a take is beyond its limits")
+	}
+	space, last := lengths[0].ID, lengths[len(lengths)-1]
+	terms := &pb.Take{Owner: op.Owner, Label: op.Label, Uses: max(op.Uses, 1), CreatedAt: t.now(), ExpiresAt: op.ExpiresAt}
+	if op.Ttl != 0 {
+		terms.ExpiresAt = t.now() + op.Ttl
+	}
+	if (op.Ttl != 0 || op.ExpiresAt != 0) && terms.ExpiresAt <= t.tx.State.Clock {
+		return &pb.Result{Code: pb.Code_LINK_TIMES}
+	}
+	result := &pb.Result{}
+	for result.Count < op.Count { // each round leaves at most a tenth of the previous one, see keyspace.CleanBlocklist
+		leased := t.keys.LeaseCodes(op, op.Count-result.Count)
+		if leased.Code != pb.Code_OK {
+			return leased
+		}
+		if len(leased.Grants) == 0 { // another round would get none either
+			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
+			return leased
+		}
+		for _, g := range leased.Grants {
+			result.Count += countAllowed(last, g)
+		}
+		result.Grants = append(result.Grants, leased.Grants...)
+	}
+	// The id follows the time in microseconds, so that a log that was set back does not repeat one.
+	terms.Id = max(t.book.space(space, false).LastTake+1, uint64(t.now())*1000)
+	result.Take = t.book.addTake(space, terms, result.Count).Id
+	for _, g := range result.Grants {
+		t.book.addRun(place{space, last.ID, g.From}, &pb.CodeRun{To: g.From + g.Count, Take: result.Take})
+		t.book.known.add(run{last.ID, keyspace.Run{From: g.From, To: g.From + g.Count}, result.Take, make([]uint64, (g.Count+63)/64)})
+	}
+	return result
+}
+
+// countAllowed returns how many keys of a grant have no blocked word.
+func countAllowed(in spacerow.Length, g *pb.Grant) uint64 {
+	allowed := g.Count
+	if in.Blocklist != nil {
+		size := in.Perm.Space().KeyLength()
+		for keys := in.Perm.AppendKeys(nil, g.From, g.Count); len(keys) > 0; keys = keys[size:] {
+			if in.Blocklist.Blocks(keys[:size]) {
+				allowed--
+			}
+		}
+	}
+	return allowed
+}
+
+// Change applies ChangeCode.
+func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
+	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	if refused != nil {
+		return refused
+	}
+	if op.Action < 0 || op.Action > pb.ChangeCode_REVOKE || (op.Reference == "") != (op.Action == pb.ChangeCode_REVOKE) || len(op.Reference) > MaxReference {
+		return refusal.New(pb.Code_INVALID, "a change of a code with a wrong action or reference")
+	}
+	at, code, refused := locate(lengths, op.Code)
+	if refused != nil {
+		return refused
+	}
+	c := t.book.code(at)
+	if c == nil {
+		return &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
+	}
+	change := &pb.CodeChange{Code: code, Take: c.take.Id, Label: c.take.Label}
+	replayed := t.tx.Uses(cmdset.CodeReplays) && t.isDone(op, c)
+	switch op.Action {
+	case pb.ChangeCode_REDEEM:
+		if why := t.redeem(op, c, change); why != pb.Code_OK {
+			return &pb.Result{Code: why}
+		}
+	case pb.ChangeCode_UNDO:
+		t.undo(op, c, change)
+	case pb.ChangeCode_REVOKE:
+		t.book.revoke(c)
+	}
+	return &pb.Result{CodeChange: change, Replayed: replayed}
+}
+
+// isDone reports whether an earlier command has made this change.
+func (t *Table) isDone(op *pb.ChangeCode, c *issuedCode) bool {
+	if op.Action == pb.ChangeCode_REVOKE {
+		return c.use.Revoked
+	}
+	r := t.book.redemption(c, op.Reference)
+	return r != nil && (op.Action == pb.ChangeCode_REDEEM || r.UndoneAt != 0)
+}
+
+// redeem looks for the reference first, so that nothing that has happened since changes the answer to a repeat.
+func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) pb.Code {
+	if r := t.book.redemption(c, op.Reference); r.GetUndoneAt() != 0 {
+		return pb.Code_REDEMPTION_UNDONE
+	} else if r != nil {
+		change.Time, change.UsesLeft = r.Time, r.UsesLeft
+		return pb.Code_OK
+	}
+	if why := judge(c.take, c.use, t.tx.State.Clock); why != pb.Code_OK {
+		return why
+	}
+	if t.book.space(c.space, false).RedemptionsLost {
+		return pb.Code_REDEMPTIONS_LOST
+	}
+	change.Time, change.UsesLeft = t.now(), usesLeft(c.take, c.use)-1
+	t.book.redeem(c, op.Reference, &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft})
+	t.listener(pb.WebhookEvent_CODE_REDEEMED, op, change)
+	return pb.Code_OK
+}
+
+// undo also records a reference that has not redeemed the code, because its redemption may still be on its way.
+func (t *Table) undo(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) {
+	r := t.book.redemption(c, op.Reference)
+	first := r.GetUndoneAt() == 0
+	if first {
+		t.book.undo(c, op.Reference, r, t.now())
+	}
+	change.Time, change.UsesLeft = r.GetTime(), usesLeft(c.take, c.use)
+	if first && r != nil {
+		t.listener(pb.WebhookEvent_CODE_UNDONE, op, change)
+	}
+}
+
+// RevokeTake revokes all codes of a take.
+func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
+	lengths, refused := t.keys.CodeLengths(op.Keyspace)
+	if refused != nil {
+		return refused
+	}
+	take := t.book.take(lengths[0].ID, op.Take)
+	if take == nil {
+		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
+	}
+	if op.As != "" && op.As != take.Owner {
+		return &pb.Result{Code: pb.Code_NOT_OWNER}
+	}
+	t.book.revokeTake(lengths[0].ID, take, t.now())
+	return &pb.Result{Count: take.Counts.GetIssued()}
+}
+
+// SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log may be lost.
+func (t *Table) SuspendAll() {
+	for _, space := range t.keys.Redeemable() {
+		t.book.suspend(space)
+	}
+}
+
+// Resume ends the suspension of a key space. It does nothing to one that has none.
+func (t *Table) Resume(name string) {
+	if lengths, refused := t.keys.CodeLengths(name); refused == nil && t.book.space(lengths[0].ID, false).RedemptionsLost {
+		t.book.space(lengths[0].ID, true).RedemptionsLost = false
+	}
+}

@@ -1,0 +1,180 @@
+package keytable
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+const (
+	// MaxLease is the maximum number of keys that one Lease or Generate moves.
+	MaxLease = 100_000_000
+	// maxGenerateRuns limits the expected number of claimed aliases among the positions of one Generate: it
+	// adds a run to unused_keys between any two of them.
+	maxGenerateRuns = 1024
+	// MaxLeaseRuns limits the rows that one Lease writes: claimed aliases fragment unused_keys.
+	MaxLeaseRuns = 1024
+)
+
+// Generate moves positions from above the high-water mark to unused_keys.
+func (t *Tables) Generate(op *pb.Generate) *pb.Result {
+	s, refused := t.spaceNamed(op.Keyspace)
+	if refused != nil {
+		return refused
+	}
+	more := t.endQuarantine(s)
+	if s.row.ClaimFrom != "" {
+		if t.claimAliases(s); s.row.ClaimFrom != "" {
+			return &pb.Result{}
+		}
+	}
+	if s.row.HighWaterMark == s.perm.Size() {
+		if more && t.tx.Uses(cmdset.EntryBudgets) {
+			return &pb.Result{} // the next Generate continues with the quarantine
+		}
+		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "all %d keys of %q are generated", s.perm.Size(), s.row.Name)
+	}
+	return &pb.Result{Count: t.generateSome(s, op.Count)}
+}
+
+// generateSome generates up to count positions, within the limits of one command.
+func (t *Tables) generateSome(s *space, count uint64) (added uint64) {
+	ungenerated := s.perm.Size() - s.row.HighWaterMark
+	spacing := min(ungenerated/(spacerow.ClaimedAhead(s.row)+1)+1, MaxLease) // the permutation spreads aliases evenly
+	return t.generateUpTo(s, s.row.HighWaterMark+min(count, ungenerated, MaxLease, maxGenerateRuns*spacing))
+}
+
+// generateUpTo raises the high-water mark to at least mark, and returns the number of new unused positions.
+func (t *Tables) generateUpTo(s *space, mark uint64) (added uint64) {
+	run := keyspace.Run{From: s.row.HighWaterMark, To: max(mark, s.row.HighWaterMark)}
+	for _, gap := range t.used(s).Gaps(run) { // skip aliases that were claimed before
+		t.expect(t.unused(s).Add(gap), s, gap, "generated before")
+		added += gap.Len()
+	}
+	s.row.HighWaterMark = run.To
+	s.row.Unused += added
+	s.dirty = true
+	return added
+}
+
+// Lease moves positions from unused_keys to used_keys, and returns them as grants. Only then may a leader hand out
+// their keys.
+func (t *Tables) Lease(op *pb.Lease) *pb.Result {
+	lengths, refused := t.lengthsOf(op.Keyspace)
+	if refused = cmp.Or(refused, t.refuseRedeemable(op.Keyspace)); refused != nil {
+		return refused
+	}
+	return t.lease(lengths, op)
+}
+
+func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
+	for _, s := range lengths {
+		t.endQuarantine(s)
+	}
+	s := lengths[len(lengths)-1]
+	count := min(op.Count, MaxLease)
+	if !op.Direct && !op.LastLength {
+		for _, older := range slices.Backward(lengths) {
+			if count <= older.row.Unused {
+				s = older
+			}
+		}
+	}
+	if count == 0 || count > s.row.Unused {
+		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
+	}
+	if s.row.ClaimFrom != "" && t.tx.Uses(cmdset.Jumps) { // a restore has spared keys, and Generate has yet to look for aliases among them
+		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
+	}
+	if op.Sealed && spacerow.MaySeal(s.row) {
+		s.row.Seal = pb.Keyspace_SEALED
+	} else {
+		spacerow.EndSeal(s.row)
+	}
+	t.jump(s, op.Jump)
+	var id uint32 // for the grants; 0 is the first length
+	if s != lengths[0] {
+		id = s.row.Id
+	}
+	row := t.newUsed(pb.Purpose_LEASE)
+	row.Lease, row.Direct = t.tx.State.NextLease, op.Direct
+	if op.Direct {
+		row.Owner = op.Owner
+	}
+	t.tx.State.NextLease++
+	result := &pb.Result{}
+	runs, skipped := t.moveToUsed(s, op, count, row)
+	for _, run := range skipped {
+		t.watch(s, op.Direct, run)
+	}
+	for _, run := range runs {
+		result.Grants = append(result.Grants, &pb.Grant{Lease: row.Lease, From: run.From, Count: run.Len(), Space: id})
+		result.Count += run.Len()
+		t.watch(s, op.Direct, keyspace.Run{From: max(run.From, s.row.LeasedTo), To: run.To})
+		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
+	}
+	t.accountBuffer(lengths[0], op.HandedOut)
+	if !op.Direct {
+		lengths[0].row.Buffered += result.Count
+	}
+	s.row.Unused -= result.Count
+	s.row.Used += result.Count
+	s.dirty = true
+	return result
+}
+
+// moveToUsed moves up to count positions to used_keys, with this row. Its results are those of takeUnused.
+func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) (runs, skipped []keyspace.Run) {
+	if run, ok := t.takeFront(s, op, count); ok {
+		skipped = t.pass(s, run)
+		t.usedRows(s).Put(run, row)
+		return []keyspace.Run{run}, skipped
+	}
+	runs, skipped = t.takeUnused(s, count)
+	for _, run := range runs {
+		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
+	}
+	return runs, skipped
+}
+
+// accountBuffer keeps track of the number of keys in the leader's buffer. The row of the first length counts
+// those of all lengths. What a previous leader left in its buffer is counted as lost.
+func (t *Tables) accountBuffer(s *space, handedOut uint64) {
+	s.dirty = true
+	if s.row.BufferTerm != t.tx.Term {
+		s.row.Lost += s.row.Buffered
+		s.row.Buffered, s.row.BufferTerm = 0, t.tx.Term
+	}
+	s.row.Buffered -= min(handedOut, s.row.Buffered)
+}
+
+// Release moves positions that a leader has leased for its buffer, and not handed out, back to unused_keys.
+func (t *Tables) Release(op *pb.Release) *pb.Result {
+	lengths, refused := t.lengthsOf(op.Keyspace)
+	if refused != nil {
+		return refused
+	}
+	if op.Unseal {
+		lengths[0].row.Seal, lengths[0].dirty = pb.Keyspace_UNSEALED, true
+	}
+	if op.Term != 0 && t.tx.Uses(cmdset.LateRelease) {
+		return t.releaseLate(lengths, op)
+	}
+	result := &pb.Result{}
+	for _, g := range op.Grants {
+		s := grantSpace(lengths, g)
+		if s != nil && t.free(s, g, func(u *pb.Used) bool { return u.Term == t.tx.Term }) {
+			result.Count += g.Count
+			result.Grants = append(result.Grants, g)
+		}
+	}
+	t.accountBuffer(lengths[0], op.HandedOut)
+	buffered := &lengths[0].row.Buffered
+	*buffered -= min(result.Count, *buffered)
+	return result
+}

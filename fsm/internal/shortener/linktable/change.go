@@ -1,0 +1,103 @@
+package linktable
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Update changes the fields that the command sets.
+func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
+	key := t.storedKey(op.Key)
+	link, refused := t.linkFor(key, op.As, op.IfVersion)
+	if refused != nil {
+		return refused
+	}
+	if refused := checkRulesAndPassword(op.Rules, op.GetPasswordHash()); refused != nil {
+		return refused
+	}
+	old := link
+	if link = updated(old, op, t.tx.State.Clock); op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil {
+		if refused := t.checkTimes(link); refused != nil {
+			return refused
+		}
+	}
+	if t.tx.Uses(cmdset.LinkVersions) {
+		link.Version++
+	}
+	t.attribute(link, op)
+	t.changeIndexes(key, old, link)
+	t.parts.Indexes.Update(key, old, link)
+	t.put(changelog.Changed, key, link)
+	return &pb.Result{Key: key, Link: link}
+}
+
+// linkFor returns the link that a command is about. It refuses the command if as is not its owner, or if the command
+// was meant for another version of the link. "" and nil are no conditions.
+func (t *Table) linkFor(key, as string, version *uint64) (*pb.Link, *pb.Result) {
+	link := t.tx.Link(key)
+	switch {
+	case link == nil:
+		return nil, refusal.New(pb.Code_LINK_NOT_FOUND, "%s", key)
+	case as != "" && link.Owner != "" && link.Owner != as:
+		return nil, refusal.New(pb.Code_NOT_OWNER, "it belongs to %s", link.Owner)
+	case version != nil && *version != link.Version:
+		return nil, refusal.New(pb.Code_LINK_CHANGED, "%s has version %d, not %d", key, link.Version, *version)
+	}
+	return link, nil
+}
+
+// updated returns a copy of the link with the command's changes.
+func updated(link *pb.Link, op *pb.UpdateLink, clock int64) *pb.Link {
+	link = proto.CloneOf(link)
+	schema.Patch(&link.Url, op.Url)
+	schema.Patch(&link.Title, op.Title)
+	schema.Patch(&link.Redirect, op.Redirect)
+	schema.Patch(&link.ExpiresAt, op.ExpiresAt)
+	schema.Patch(&link.NotBefore, op.NotBefore)
+	schema.Patch(&link.MaxVisits, op.MaxVisits)
+	schema.Patch(&link.ForwardQuery, op.ForwardQuery)
+	schema.Patch(&link.Paused, op.Paused)
+	schema.Patch(&link.PasswordHash, op.PasswordHash)
+	if op.SetRules {
+		link.Rules = op.Rules
+	}
+	if op.Ttl != nil {
+		link.ExpiresAt = clock + *op.Ttl
+	}
+	if op.SetTags {
+		link.Tags = op.Tags
+	}
+	link.UpdatedAt = clock
+	return link
+}
+
+// Delete replaces the link with a tombstone, so that its key is never issued again.
+func (t *Table) Delete(op *pb.DeleteLink) *pb.Result {
+	key := t.storedKey(op.Key)
+	link, refused := t.linkFor(key, op.As, op.IfVersion)
+	if refused != nil {
+		return refused
+	}
+	t.bury(key, link, t.tombstone(link))
+	return &pb.Result{Key: key}
+}
+
+func (t *Table) tombstone(link *pb.Link) *pb.Link {
+	return &pb.Link{CreatedAt: link.CreatedAt, DeletedAt: max(t.tx.State.Clock, 1), Alias: link.Alias}
+}
+
+// bury replaces a link with its tombstone.
+func (t *Table) bury(key string, link, tombstone *pb.Link) {
+	t.deleteIndexes(key, link)
+	t.parts.Indexes.Update(key, link, nil)
+	t.parts.Visits.Delete(key)
+	t.put(changelog.Deleted, key, tombstone)
+	t.owners.add(link.Owner, -1)
+	t.parts.Domains.CountLinks(key, -1)
+	t.tx.State.Links--
+}

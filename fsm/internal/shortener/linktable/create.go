@@ -1,0 +1,78 @@
+package linktable
+
+import (
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Create creates a link under an alias, a key that the caller took before, or a generated key.
+func (t *Table) Create(op *pb.CreateLink) *pb.Result {
+	if op.Link == nil {
+		return refusal.New(pb.Code_INVALID, "no link to create")
+	}
+	if t.tx.Uses(cmdset.Domains) && strings.HasPrefix(op.Alias, schema.DomainMark) {
+		return refusal.New(pb.Code_INVALID, "an alias that starts with %s", schema.DomainMark)
+	}
+	if refused := t.parts.Domains.Need(op.Domain); refused != nil {
+		return refused
+	}
+	if refused := checkRulesAndPassword(op.Link.Rules, op.Link.PasswordHash); refused != nil {
+		return refused
+	}
+	link := schema.CreatedLink(op, t.tx.State.Clock)
+	if refused := t.checkNew(link, op.History); refused != nil {
+		return refused
+	}
+	if op.FindIfExists {
+		if found := t.find(op, link); found != nil {
+			return found
+		}
+	}
+	if op.MaxLinks != 0 && t.owners.links[link.Owner] >= op.MaxLinks {
+		return refusal.New(pb.Code_TOO_MANY_LINKS, "%s has %d", link.Owner, t.owners.links[link.Owner])
+	}
+	key, refused := t.parts.Keys.Assign(op)
+	if refused != nil {
+		return refused
+	}
+	if id := schema.LinkID(op.Domain, key); id != key {
+		key = id
+		t.parts.Domains.CountLinks(id, 1)
+	}
+	t.put(changelog.Created, key, link)
+	t.addIndexes(key, link)
+	t.parts.Indexes.Update(key, nil, link)
+	t.owners.add(link.Owner, 1)
+	t.tx.State.Links++
+	if visits := op.History.GetTotalVisits(); visits > 0 { // the link had them elsewhere
+		t.addToLinks([]*pb.LinkVisits{{Key: key, Visits: &pb.Visits{Visits: visits}}}, false)
+	}
+	return &pb.Result{Key: key, Link: link}
+}
+
+// find returns an existing link that is equivalent to the wanted one, or nil. If the command names an alias or a
+// taken key, only the link with that key is considered.
+func (t *Table) find(op *pb.CreateLink, want *pb.Link) *pb.Result {
+	if key := op.Alias + op.TakenKey; key != "" { // at most one of the two is set
+		return t.urls.FindAmong(want, t.storedKey(schema.LinkID(op.Domain, key)))
+	}
+	return t.urls.Find(op.Domain, want)
+}
+
+// checkNew refuses a new link that would never redirect. If it has existed elsewhere, it is only refused once this
+// cluster would no longer keep it, because its owner can still extend it.
+func (t *Table) checkNew(link *pb.Link, history *pb.LinkHistory) *pb.Result {
+	switch {
+	case history != nil && !t.tx.Uses(cmdset.LinkHistories):
+		return refusal.New(pb.Code_INVALID, "the history of a link needs version %d", cmdset.LinkHistories)
+	case history.GetCreatedAt() != 0 && link.ExpiresAt > max(link.NotBefore, retention.Of(t.tx.State).Cutoff(t.tx.State.Clock)):
+		return nil
+	}
+	return t.checkTimes(link)
+}

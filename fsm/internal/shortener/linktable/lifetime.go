@@ -1,0 +1,65 @@
+package linktable
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// checkTimes refuses a link that would never redirect.
+func (t *Table) checkTimes(link *pb.Link) *pb.Result {
+	if link.ExpiresAt != 0 && (link.ExpiresAt <= t.tx.State.Clock || link.ExpiresAt <= link.NotBefore) {
+		return refusal.New(pb.Code_LINK_TIMES, "it is %s, expires_at %s",
+			time.UnixMilli(t.tx.State.Clock).UTC().Format(time.RFC3339), time.UnixMilli(link.ExpiresAt).UTC().Format(time.RFC3339))
+	}
+	return nil
+}
+
+// Visit counts a visit, unless the link has reached its visit limit or the visitor has not unlocked it.
+func (t *Table) Visit(op *pb.VisitLink) *pb.Result {
+	key := t.storedKey(op.Key)
+	link, refused := t.linkFor(key, "", nil)
+	if refused != nil {
+		return refused
+	}
+	if code := schema.Unusable(link, t.tx.State.Clock); code != pb.Code_OK {
+		return refusal.New(code, "%s", key)
+	}
+	if link.MaxVisits != 0 && link.PasswordHash == op.PasswordHash {
+		link.Visits++
+		if schema.IsUsedUp(link) && t.tx.Uses(cmdset.URLFingerprints) {
+			before := proto.CloneOf(link)
+			before.Visits--
+			t.urls.Delete(key, before)
+			t.urls.Put(key, link)
+		}
+		t.put(changelog.Changed, key, link)
+	}
+	return &pb.Result{Key: key, Link: link}
+}
+
+// Sweep replaces links that are no longer kept with tombstones, up to limit of them. It stops
+// early when subtracting their visits from the sums has taken as long as a step of a build.
+func (t *Table) Sweep(limit int) {
+	start := t.parts.Visits.Work()
+	for _, due := range t.tx.DueRows(store.LinkExpiry, retention.Of(t.tx.State).Cutoff(t.tx.DueBy()), limit) {
+		if t.parts.Visits.Work()-start >= lists.BuildStep {
+			break
+		}
+		key := string(due[8:])
+		link := &pb.Link{}
+		t.tx.Get(store.Links, []byte(key), link)
+		tombstone := t.tombstone(link)
+		tombstone.ExpiresAt = link.ExpiresAt
+		t.bury(key, link, tombstone)
+	}
+}

@@ -1,0 +1,169 @@
+// Package lists returns pages of links and tags, and keeps their indexes in the table link_lists. It reads the tables
+// of links, visits, owners and domains.
+//
+// [Indexes] follows the changes of links on the applying goroutine. The functions that take a store.DB read one
+// snapshot, on any goroutine, and their work is bounded however many links there are.
+package lists
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// KeyedLink is a link with its key.
+type KeyedLink struct {
+	Key  string
+	Link *pb.Link
+}
+
+const (
+	// maxVisited limits the number of links that are searched for one page. If few links match Text, pages
+	// are short or even empty, but have a cursor.
+	maxVisited = 20_000
+	// maxLookedUp replaces maxVisited in other orders than by key, which read the links at random.
+	maxLookedUp = 5000
+	// tombstonesPerLink is the number of tombstones that cost as much as one link.
+	tombstonesPerLink = 16
+)
+
+// Query selects a page of links.
+type Query struct {
+	LinkFilter
+	Order Order
+	After string // Page.Next of the previous page, in the same order
+	Limit int
+	// MayScan allows a search through all links if the index of each owner's keys is missing.
+	MayScan bool
+
+	WithVisits, WithTotal bool
+}
+
+// Page is a page of links. If few candidates match, it can be short or empty although more pages follow.
+type Page struct {
+	Links []KeyedLink
+	Next  string // "" on the last page
+	Index uint64 // the page shows all changes up to this log index
+
+	Visits []uint64 // of each link; only WithVisits
+	Bots   []uint64 // among these
+	Total  uint64   // the links on all pages; only WithTotal
+	Exact  bool     // Total is not an estimate
+}
+
+// listing is a running Read.
+type listing struct {
+	Query
+	reader
+	texts   []linkSearch
+	folding spacerow.Folding
+}
+
+// Read returns a page of links. Its work is bounded, however many links there are. It returns an *IndexError if
+// it needs an index that is not complete.
+func Read(db *store.DB, folding spacerow.Folding, q Query) (Page, error) {
+	if q.Order > ByPeople {
+		return Page{}, fmt.Errorf("fsm: unknown order %d", q.Order)
+	}
+	r, err := newReader(db)
+	if err != nil {
+		return Page{}, err
+	}
+	defer r.Close()
+	q.Domain = r.narrowDomain(q.Domain)
+	l := &listing{q, r, q.searches(), folding}
+	var list Page
+	if err := l.fill(&list); err != nil {
+		return Page{}, err
+	}
+	return list, nil
+}
+
+func (l *listing) fill(list *Page) error {
+	s, err := l.chooseSource()
+	if err != nil {
+		return err
+	}
+	most := maxVisited
+	if l.Order != ByKey {
+		most = maxLookedUp
+	}
+	list.Next, err = l.search(s, l.After, most, func(key []byte, link *pb.Link) bool {
+		if len(list.Links) == l.Limit {
+			return false
+		}
+		if link != nil {
+			list.Links = append(list.Links, KeyedLink{string(key), link})
+		}
+		return true
+	})
+	if l.WithVisits {
+		list.Visits, list.Bots = make([]uint64, len(list.Links)), make([]uint64, len(list.Links))
+		for i := 0; i < len(list.Links) && err == nil; i++ {
+			var total visittable.Count
+			total, err = l.visits(list.Links[i].Key)
+			list.Visits[i], list.Bots[i] = total.Visits, total.Bots
+		}
+	}
+	if l.WithTotal && err == nil {
+		list.Total, list.Exact, err = l.total(s)
+	}
+	return err
+}
+
+// search offers up to most links of a source to take, as nil if they do not match, until take refuses one. It
+// returns the position after which to continue, or "" at the end.
+func (l *listing) search(s source, after string, most int, take func(key []byte, link *pb.Link) bool) (next string, err error) {
+	left, last := most*tombstonesPerLink, []byte(nil)
+	var failed error
+	err = l.each(s, after, func(position, key, row []byte) bool {
+		link, deleted, err := l.match(key, row)
+		if link != nil && s.rest != nil {
+			var placed bool
+			if placed, err = l.isAt(position, key, link); !placed {
+				link = nil
+			}
+		}
+		if err != nil || left <= 0 || !deleted && !take(key, link) {
+			next, failed = string(last), err
+			return false
+		}
+		if last = append(last[:0], position...); deleted {
+			left--
+		} else {
+			left -= tombstonesPerLink
+		}
+		return true
+	})
+	return next, cmp.Or(err, failed)
+}
+
+// successor returns the smallest key greater than key, or nil for an empty key.
+func successor(key []byte) []byte {
+	if len(key) == 0 {
+		return nil
+	}
+	return append(bytes.Clone(key), 0)
+}
+
+// ErrBuilding means that a list needs an index that is not complete.
+var ErrBuilding = errors.New("the index for this list is being built")
+
+// IndexError is an ErrBuilding with details.
+type IndexError struct {
+	Index   uint32 // for BuildIndex
+	Started bool
+	Percent int // 0 to 99
+}
+
+func (e *IndexError) Error() string {
+	return fmt.Sprintf("%v: %d%% done; try again soon", ErrBuilding, e.Percent)
+}
+
+func (e *IndexError) Unwrap() error { return ErrBuilding }

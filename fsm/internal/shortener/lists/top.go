@@ -1,0 +1,139 @@
+package lists
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// maxRanked limits the links that the search for top links looks up at random.
+const maxRanked = 10_000
+
+// ranking is a running search for the top links of a range.
+type ranking struct {
+	VisitsQuery
+	counter *visittable.LinkCounter
+	top     []VisitedLink
+	seen    map[string]bool // in the order by visits
+	least   uint64          // the visits that a further link needs for a place
+	most    uint64          // the visits that it can have
+}
+
+// rank needs no index for each range, which every visit would have to update. It goes through the links by their
+// visits of all time, which no range exceeds, and stops once those are too few for a place (Fagin's threshold
+// algorithm). If that takes too many links, as after an import or a mailing, it scans the table of visits.
+func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter) (VisitsPage, error) {
+	r := &ranking{VisitsQuery: q, counter: counter, seen: map[string]bool{}, least: 1}
+	var failed error
+	next, err := l.search(s, "", maxRanked, func(key []byte, link *pb.Link) bool {
+		if len(r.seen) > 0 && (r.most < r.least || r.isStopped()) {
+			return false
+		}
+		if link == nil {
+			return true
+		}
+		row, _, err := l.Get(store.LinkVisits, key)
+		found := VisitedLink{KeyedLink: KeyedLink{string(key), link}}
+		found.LinkCount, failed = counter.CountRow(found.Key, row, r.least)
+		r.offer(found)
+		r.seen[found.Key], r.most, failed = true, found.AllTime.Visits, cmp.Or(err, failed)
+		return failed == nil
+	})
+	if err = cmp.Or(err, failed); err != nil || next == "" {
+		return VisitsPage{Links: r.top}, err
+	}
+	r.most = ^binary.BigEndian.Uint64([]byte(next)) // the search may have passed links of other domains
+	for _, ids := range idRanges(l.Domain) {
+		if stopped, err := l.scanVisits(r, s.name, ids); stopped || err != nil {
+			return VisitsPage{Links: r.top, Unranked: r.most}, err
+		}
+	}
+	return VisitsPage{Links: r.top}, nil
+}
+
+// scanVisits offers the links in a range of IDs that the ranking has not seen, as long as one can have a place.
+func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool, err error) {
+	var failed error
+	err = l.eachVisited(tag, ids, func(key, row []byte) bool {
+		if r.most < r.least {
+			return false
+		}
+		if stopped = r.isStopped(); !stopped && !r.seen[string(key)] {
+			failed = l.offerRow(r, key, row)
+		}
+		return !stopped && failed == nil
+	})
+	return stopped, cmp.Or(err, failed)
+}
+
+// eachVisited visits the rows of visits in a range of IDs. Unless most links have the tag, it looks up only the rows of
+// its links, which may be empty. Otherwise the time would go to busier links that cannot have a place.
+func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byte) bool) error {
+	counts, _ := l.current(tagCounts.in(l.Domain)) // incomplete counts only cost time
+	links, failed := l.tagCount(counts, l.Domain, tag)
+	if failed != nil {
+		return failed
+	}
+	if tag == "" || links > l.state.Links/2 {
+		return l.Scan(store.LinkVisits, []byte(ids.from), []byte(ids.to), visit)
+	}
+	keyAt := len(schema.TagKey(tag, ""))
+	err := l.Scan(store.LinkTags, schema.TagKey(tag, ids.from), schema.TagKey(tag, ids.to), func(tagged, _ []byte) bool {
+		var row []byte
+		row, _, failed = l.Get(store.LinkVisits, tagged[keyAt:])
+		return failed == nil && visit(tagged[keyAt:], row)
+	})
+	return cmp.Or(err, failed)
+}
+
+// offerRow offers the link of a row of visits, if it has one that matches.
+func (l *listing) offerRow(r *ranking, key, row []byte) error {
+	count, err := r.counter.CountRow(string(key), row, r.least)
+	if err != nil || r.score(count) < r.least {
+		return err
+	}
+	row, ok, err := l.Get(store.Links, key)
+	if !ok {
+		return err
+	}
+	link, _, err := l.match(key, row)
+	if link != nil {
+		r.offer(VisitedLink{KeyedLink{string(key), link}, count})
+	}
+	return err
+}
+
+func (r *ranking) isStopped() bool {
+	select {
+	case <-r.Stop:
+		return true
+	default:
+		return false
+	}
+}
+
+func (r *ranking) score(c visittable.LinkCount) uint64 {
+	if r.WithoutBots {
+		return c.InRange.People()
+	}
+	return c.InRange.Visits
+}
+
+// offer gives a link its place, if it has one, after those with as many visits.
+func (r *ranking) offer(link VisitedLink) {
+	if r.score(link.LinkCount) < r.least {
+		return
+	}
+	at, _ := slices.BinarySearchFunc(r.top, r.score(link.LinkCount)-1, func(l VisitedLink, less uint64) int {
+		return cmp.Compare(less, r.score(l.LinkCount))
+	})
+	if r.top = slices.Insert(r.top, at, link); len(r.top) >= r.Limit {
+		r.top = r.top[:r.Limit]
+		r.least = r.score(r.top[r.Limit-1].LinkCount) + 1
+	}
+}

@@ -1,0 +1,108 @@
+package visittable
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/timeline"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// A sum can have a megabyte of history, and a link with a dozen visits touches most of its rows. So from version 12 on,
+// an entry only appends its change to the backlog of the sum, as a tally and a timeline. Readers add the backlog. When
+// it is full, all its changes share one write of the sum.
+
+const (
+	maxBacklog = 512 << 10 // bytes
+	// changeOverhead is added to the size of each change. It limits a backlog to 256 rows.
+	changeOverhead = 2 << 10
+	// backlogFactor is the most room for each byte in the row of a sum, which grows with the sum's history.
+	backlogFactor = 256
+)
+
+// backlog is the row that describes the changes. Only a sum that has a row can have one.
+type backlog struct {
+	visits      uint64 // of the sum with its changes
+	room        uint64 // in bytes
+	first, next uint64 // numbers of changes
+}
+
+func backlogKey(sum string) []byte { return []byte("\x04" + sum[1:]) }
+
+func changeKey(sum string, number uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte("\x05"+sum[1:]+"\xff"), number)
+}
+
+func (b *backlog) fields() [4]*uint64 { return [...]*uint64{&b.visits, &b.room, &b.first, &b.next} }
+
+func (b *backlog) encode() (row []byte) {
+	for _, field := range b.fields() {
+		row = binary.AppendUvarint(row, *field)
+	}
+	return row
+}
+
+func (b *backlog) decode(row []byte) error {
+	for _, field := range b.fields() {
+		value, n := binary.Uvarint(row)
+		if n <= 0 {
+			return errTally
+		}
+		*field, row = value, row[n:]
+	}
+	return nil
+}
+
+// backlogOf returns the backlog of a sum, or a new one. The room of that is pseudo-random, or sums with similar traffic
+// would all be rewritten by the same entry. Its numbers follow those of earlier ones, so scans meet no deleted rows.
+func (l *Ledger) backlogOf(sum string) (b backlog) {
+	if row, ok := l.tx.Batch.Get(store.VisitSums, backlogKey(sum)); ok {
+		l.tx.Fail(b.decode(row))
+		return b
+	}
+	row, _ := l.tx.Batch.Get(store.VisitSums, []byte(sum))
+	visits, _ := binary.Varint(row)
+	room := (xxhash.Sum64String(sum) ^ xxhash.Sum64(row)) % uint64(1+min(backlogFactor*len(row), maxBacklog))
+	return backlog{uint64(visits), room, l.tx.Index, l.tx.Index}
+}
+
+// addToBacklog is addToSum from version 12 on.
+func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline) {
+	b, tally := l.backlogOf(sum), l.zero()
+	l.tx.Fail(addEncoded(tally, tallies))
+	change := append(appendTally(make([]byte, 0, 128+len(days)), tally), days...)
+	size := uint64(changeOverhead + len(change))
+	if b.visits += tally.Visits; b.visits != 0 && size <= b.room {
+		l.tx.Batch.Put(store.VisitSums, changeKey(sum, b.next), change)
+		b.room, b.next = b.room-size, b.next+1
+		l.tx.Batch.Put(store.VisitSums, backlogKey(sum), b.encode())
+		return
+	}
+	var all timeline.Sum
+	if all.Add(days); b.first < b.next {
+		l.tx.Batch.Scan(store.VisitSums, changeKey(sum, b.first), changeKey(sum, b.next), func(key, change []byte) bool {
+			days, err := addRow(tally, change)
+			l.tx.Fail(err)
+			all.Add(slices.Clone(days))
+			l.tx.Batch.Delete(store.VisitSums, key)
+			return true
+		})
+		l.tx.Batch.Delete(store.VisitSums, backlogKey(sum))
+	}
+	l.addToSum(sum, appendTally(nil, tally), all.Total())
+}
+
+// readBacklog visits the changes in the backlog of a sum.
+func readBacklog(r *store.Reader, sum string, visit func(key, change []byte) error) error {
+	var b backlog
+	row, ok, err := r.Get(store.VisitSums, backlogKey(sum))
+	if !ok {
+		return err
+	}
+	err = b.decode(row)
+	return cmp.Or(err, schema.EachRow(r, store.VisitSums, changeKey(sum, b.first), changeKey(sum, b.next), visit))
+}

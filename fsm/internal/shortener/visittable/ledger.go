@@ -1,0 +1,180 @@
+// Package visittable counts visits. It keeps the table link_visits, with a row for each link and for the unknown keys of each
+// domain, and the table visit_sums, with their sums by tag and domain. Visits reach both through the [Journal].
+//
+// These rows are bounded: they keep the latest days and hours, and the most frequent referrers, browsers and systems.
+// From version 11 on, each also has a timeline, from which a [Report] gets its periods and details.
+package visittable
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/timeline"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// The archives of timelines. A sum has room for more names than a link, because it has those of many.
+var (
+	ofLinks = timeline.Archive{Table: store.VisitArchive, Room: roomForNames, OlderRoom: timeline.Room{Names: 32}}
+	ofSums  = timeline.Archive{Table: store.VisitSums, Room: timeline.Room{Names: 256, Leading: 128}, OlderRoom: timeline.Room{Names: 128}}
+)
+
+// Ledger writes the tables link_visits, visit_archive and visit_sums. It belongs to the applying goroutine.
+type Ledger struct {
+	tx        *txn.Txn
+	changes   map[string][]byte        // of the current entry: encoded tallies by the key of their sum
+	timelines map[string]*timeline.Sum // the same for their timelines
+	work      int                      // see Work
+	ring      ring
+	row, past visitRow // scratch
+	scratch   *pb.Visits
+}
+
+// New returns a Ledger that has yet to be loaded.
+func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
+
+// AddToRow returns an encoded row of link_visits with more visits, and the visits that it had. It replaces
+// add.Timeline with the change of the row's timeline, which also has the names that were displaced.
+func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
+	if l.tx.Uses(cmdset.VisitDetails) {
+		return l.addToRow(key, value, add)
+	}
+	return l.addToOlderRow(value, add)
+}
+
+// addToOlderRow is addToRow before version 6.
+func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before Count) {
+	row := &pb.Visits{}
+	if err := proto.Unmarshal(value, row); err != nil {
+		l.tx.Fail(fmt.Errorf("table %s: %w", store.LinkVisits, err))
+		return value, before
+	}
+	if before = (Count{row.Visits, row.Bots}); l.tx.Uses(cmdset.FrequentNames) {
+		mergeVisits(row, add, addOlderNames)
+	} else {
+		mergeVisits(row, add, addFirstNames)
+	}
+	value, err := schema.Marshal(row)
+	l.tx.Fail(err)
+	return value, before
+}
+
+// Delete deletes the row of a link with its timeline and its past.
+func (l *Ledger) Delete(key string) {
+	value, visited := l.tx.Batch.Get(store.LinkVisits, []byte(key))
+	_, head, err := scanRow(value)
+	l.tx.Fail(err)
+	ofLinks.Drop(l.tx, key, head)
+	if visited && l.tx.Batch.Has(store.VisitArchive, pastKey(key)) {
+		l.tx.Batch.Delete(store.VisitArchive, pastKey(key))
+	}
+	l.tx.Batch.Delete(store.LinkVisits, []byte(key))
+}
+
+// MoveWork estimates the work of adding the timeline of a link to sums, or of subtracting it, in the unit of fsm.Work.
+func MoveWork(rows schema.Getter, link string) int {
+	const mostVisits = 25_000                               // with more, a timeline hardly grows
+	value, _, _ := rows.Get(store.LinkVisits, []byte(link)) // applying the command reports any damage
+	if total, head, _ := scanRow(value); head.HasArchive() {
+		return 8 + int(min(total.Visits, mostVisits))/100
+	}
+	return 0
+}
+
+// Merge adds the visits in add to those in to, within the limits of a row.
+func Merge(to, add *pb.Visits) {
+	mergeVisits(to, add, addNames)
+	addHoursAndCountries(to, add, plus)
+	hoursOf(to).trim(0, Hours)
+}
+
+func mergeVisits(to, add *pb.Visits, addNames func(to *map[string]uint64, add map[string]uint64)) {
+	mergeCounts(to, add)
+	addNames(&to.Referrers, add.Referrers)
+	addNames(&to.Browsers, add.Browsers)
+	addNames(&to.Systems, add.Systems)
+}
+
+func mergeCounts(to, add *pb.Visits) {
+	to.Visits += add.Visits
+	to.Bots += add.Bots
+	to.Last = max(to.Last, add.Last)
+	for day, count := range daysOf(add).all {
+		addDay(to, day, count)
+	}
+}
+
+func addDay(to *pb.Visits, day uint32, count uint64) {
+	at, found := slices.BinarySearch(to.Days, day)
+	if !found {
+		to.Days, to.Counts = slices.Insert(to.Days, at, day), slices.Insert(to.Counts, at, 0)
+	}
+	to.Counts[at] += count
+	if over := len(to.Days) - Days; over > 0 { // drop the oldest days
+		to.Days, to.Counts = slices.Delete(to.Days, 0, over), slices.Delete(to.Counts, 0, over)
+	}
+}
+
+// Total returns the totals in an encoded pb.Visits.
+func Total(row []byte) (Count, error) {
+	total, _, err := scanRow(row)
+	return total, err
+}
+
+// scanRow returns some fields of an encoded pb.Visits. Decoding the rest would take much longer.
+func scanRow(row []byte) (total Count, head timeline.Head, err error) {
+	const visitsField, botsField, timelineField = 1, 2, 150
+	err = eachField(row, func(number protowire.Number, field, content []byte) error {
+		switch kind := protowire.Type(field[0] & 7); {
+		case number == visitsField && kind == protowire.VarintType:
+			total.Visits, _ = protowire.ConsumeVarint(content)
+		case number == botsField && kind == protowire.VarintType:
+			total.Bots, _ = protowire.ConsumeVarint(content)
+		case number == timelineField && kind == protowire.BytesType:
+			head = content
+		}
+		return nil
+	})
+	return total, head, err
+}
+
+// Check checks a row of link_visits in a backup of a version of the command set.
+func Check(value []byte, version uint32) error {
+	row := &pb.Visits{}
+	if err := proto.Unmarshal(value, row); err != nil {
+		return err
+	}
+	if len(row.Days) != len(row.Counts) || !slices.IsSorted(row.Days) {
+		return fmt.Errorf("%d days with %d counts, or in disorder", len(row.Days), len(row.Counts))
+	}
+	if len(row.Timeline) > 0 && version < cmdset.VisitRanges || !timeline.Head(row.Timeline).Valid() {
+		return errTimeline
+	}
+	for _, h := range histogramsOf(row) {
+		if version >= cmdset.VisitDetails && !h.valid() {
+			return fmt.Errorf("%d hours or countries with %d counts, or in disorder", len(*h.keys), len(*h.counts))
+		}
+	}
+	return nil
+}
+
+var errTimeline = errors.New("a malformed timeline of visits")
+
+// CheckArchive checks a row of visit_archive in a backup of a version of the command set.
+func CheckArchive(key, value []byte, version uint32) error {
+	if version >= cmdset.ClosedDays && len(key) > 1 && key[len(key)-1] == pastMark {
+		return Check(value, version)
+	}
+	if version < cmdset.VisitRanges || !timeline.ValidRow(key, value) {
+		return errTimeline
+	}
+	return nil
+}

@@ -1,0 +1,108 @@
+package visittable
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// LinkCount has the visits of a link in a range, without those in the journal.
+type LinkCount struct {
+	InRange, AllTime Count
+	Approximate      uint64 // as in Report
+}
+
+// LinkCounter counts the visits of one link after the other in the same range.
+type LinkCounter struct {
+	from      *store.Reader
+	to        *reporter
+	row, past visitRow
+}
+
+// NewLinkCounter returns a counter for a range with one period.
+func NewLinkCounter(r *store.Reader, span Range) *LinkCounter {
+	return &LinkCounter{from: r, to: newReporter(span)}
+}
+
+// Bytes returns the size of the timelines that the counter has read.
+func (c *LinkCounter) Bytes() int { return c.to.bytes }
+
+// Count returns the visits of a link.
+func (c *LinkCounter) Count(link string) (LinkCount, error) {
+	value, _, err := c.from.Get(store.LinkVisits, []byte(link))
+	count, failed := c.CountRow(link, value, 0)
+	return count, cmp.Or(err, failed)
+}
+
+// CountRow is Count for a link with its row of link_visits. If the row shows that the link has fewer than least visits
+// in the range, it only returns those of all time, which is much faster.
+func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCount, error) {
+	own, err := c.skim(value)
+	if err != nil || own.total.Visits < least || !own.needsPast && own.inRange < least {
+		return LinkCount{AllTime: own.total}, err
+	}
+	if err := c.row.decode(value); err != nil {
+		return LinkCount{}, err
+	}
+	row, to := &c.row.counts, c.to
+	if own.needsPast {
+		value, _, err := c.from.Get(store.VisitArchive, pastKey(link))
+		if past, failed := c.skim(value); err != nil || failed != nil || own.inRange+past.inRange < least {
+			return LinkCount{AllTime: own.total}, cmp.Or(err, failed)
+		}
+		if err := c.past.decode(value); err != nil {
+			return LinkCount{}, err
+		}
+		addPast(row, &c.past.counts)
+	}
+	clear(to.days)
+	clear(to.hours)
+	to.report.Periods[0], to.report.Approximate = Count{}, 0
+	if n := len(row.Days); n > 0 && row.Days[n-1] >= to.first {
+		err = ofLinks.Read(c.from, link, row.Timeline, to.first, to.last, to.count)
+	}
+	report := to.finish(row)
+	return LinkCount{report.Periods[0], own.total, report.Approximate}, err
+}
+
+// skimmed is what the days of a row tell about a range.
+type skimmed struct {
+	total     Count
+	inRange   uint64 // the visits on the days in UTC that overlap with the range
+	needsPast bool   // the past of the link may have more of them
+}
+
+// skim reads an encoded pb.Visits without allocating.
+func (c *LinkCounter) skim(value []byte) (s skimmed, err error) {
+	const visitsField, botsField, daysField, countsField = 1, 2, 4, 5
+	var days, counts []byte
+	err = eachField(value, func(number protowire.Number, _, content []byte) error {
+		switch number {
+		case visitsField:
+			s.total.Visits, _ = binary.Uvarint(content)
+		case botsField:
+			s.total.Bots, _ = binary.Uvarint(content)
+		case daysField:
+			days = content
+		case countsField:
+			counts = content
+		}
+		return nil
+	})
+	first, _ := binary.Uvarint(days)
+	for dated := uint64(0); ; {
+		day, n := binary.Uvarint(days)
+		count, m := binary.Uvarint(counts)
+		if n <= 0 || m <= 0 {
+			s.needsPast = uint32(first) > c.to.first && dated != s.total.Visits
+			return s, err
+		}
+		if dated += count; uint32(day) >= c.to.first && uint32(day) <= c.to.last {
+			s.inRange += count
+		}
+		days, counts = days[n:], counts[m:]
+	}
+}

@@ -1,0 +1,172 @@
+package visittable
+
+import (
+	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/timeline"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// In seconds.
+const (
+	quarterLength = 15 * 60
+	hourLength    = 60 * 60
+	dayLength     = 24 * hourLength
+)
+
+// Count is a number of visits, and of the bots among them.
+type Count struct{ Visits, Bots uint64 }
+
+// People returns the visits that are not known to be those of bots.
+func (c Count) People() uint64 { return c.Visits - min(c.Bots, c.Visits) }
+
+// Range is a sequence of periods. Its times are in Unix seconds.
+type Range struct {
+	// Edges has the start of each period, and the end of the last. They ascend, and are multiples of a Quarter.
+	Edges []int64
+	// Now tells which days and hours are still complete.
+	Now int64
+	// WithoutBots means that the reader subtracts the bots.
+	WithoutBots bool
+}
+
+// Report has the visits in a Range.
+//
+// Visits from before version 11 are only known by day or hour in UTC, and the bots among them not at all. They count
+// in the period that has at least half of their day or hour.
+type Report struct {
+	AllTime *pb.Visits // without its timeline
+	Periods []Count
+	// Approximate is the number of earlier visits that may belong to another period or lie on the other side of an
+	// end of the range. For a range WithoutBots, it includes those that may be bots.
+	Approximate uint64
+	Details     Details
+}
+
+// Details describe the people who came in the days of UTC that overlap with a range. The name "" is unknown, or for
+// referrers a direct visit. People whose name had no room are missing in the map of its kind.
+type Details struct {
+	Since, Before                           int64 // Unix seconds
+	People                                  uint64
+	Countries, Referrers, Browsers, Systems map[string]uint64
+	// Undescribed is the number of visits on these days that are from before version 11, including bots.
+	Undescribed uint64
+}
+
+// reporter builds a Report from the timelines and then the row of the same visits.
+type reporter struct {
+	Range
+	report      Report
+	first, last uint32 // days
+	firstHour   uint32 // that rows still have
+	// The visits in the timelines. A row has these too, and those from before version 11.
+	days, hours map[uint32]uint64
+	bytes       int // of the timelines
+}
+
+func newReporter(span Range) *reporter {
+	r := &reporter{Range: span, days: map[uint32]uint64{}, hours: map[uint32]uint64{}}
+	r.first, r.last = uint32(max(0, span.Edges[0])/dayLength), uint32(max(0, span.Edges[len(span.Edges)-1]-1)/dayLength)
+	r.firstHour = uint32(max(0, span.Now/hourLength-Hours+1))
+	r.report.Periods = make([]Count, len(span.Edges)-1)
+	r.report.Details = Details{Since: int64(r.first) * dayLength, Before: int64(r.last+1) * dayLength,
+		Countries: map[string]uint64{}, Referrers: map[string]uint64{}, Browsers: map[string]uint64{}, Systems: map[string]uint64{}}
+	return r
+}
+
+// period returns the number of the period that contains a time.
+func (r *reporter) period(at int64) (i int, ok bool) {
+	i, _ = slices.BinarySearch(r.Edges, at+1)
+	return i - 1, i > 0 && i < len(r.Edges)
+}
+
+// count adds a timeline to the periods.
+func (r *reporter) count(t timeline.Timeline) {
+	r.bytes += len(t)
+	for day, cells := range t.Days {
+		if day < r.first || day > r.last {
+			continue
+		}
+		var total uint64
+		cells.Quarters(func(quarter uint32, bot bool, count uint64) {
+			quarter += day * timeline.QuartersPerDay
+			if total += count; quarter/quartersPerHour >= r.firstHour {
+				r.hours[quarter/quartersPerHour] += count
+			}
+			if i, ok := r.period(int64(quarter) * quarterLength); ok {
+				if r.report.Periods[i].Visits += count; bot {
+					r.report.Periods[i].Bots += count
+				}
+			}
+		})
+		r.days[day] += total
+	}
+}
+
+// describe adds a timeline to the periods and the details.
+func (r *reporter) describe(t timeline.Timeline) {
+	r.count(t)
+	d := &r.report.Details
+	names := [...]map[string]uint64{d.Countries, d.Referrers, d.Browsers, d.Systems}
+	for day, cells := range t.Days {
+		if day < r.first || day > r.last {
+			continue
+		}
+		cells.Quarters(func(_ uint32, bot bool, count uint64) {
+			if !bot {
+				d.People += count
+			}
+		})
+		cells.Details(func(kind timeline.Kind, name []byte, count uint64) {
+			names[kind-timeline.Country][string(name)] += count
+		})
+	}
+}
+
+// finish adds the visits of a row that the timelines lack, by hour as far as the row has hours.
+func (r *reporter) finish(row *pb.Visits) Report {
+	r.report.AllTime, row.Timeline = row, nil
+	for hour, count := range hoursOf(row).all {
+		if day := hour / 24; hour >= r.firstHour && day >= r.first && day <= r.last && count > r.hours[hour] {
+			r.days[day] += count - r.hours[hour]
+			r.place(int64(hour)*hourLength, int64(hour+1)*hourLength, count-r.hours[hour])
+		}
+	}
+	for day, count := range daysOf(row).all {
+		if day < r.first || day > r.last || int64(day) <= r.Now/dayLength-Days || count <= r.days[day] {
+			continue
+		}
+		start, end := int64(day)*dayLength, int64(day+1)*dayLength
+		if hours := int64(r.firstHour) * hourLength; start < hours {
+			end = min(end, hours)
+		}
+		r.place(start, end, count-r.days[day])
+	}
+	return r.report
+}
+
+// place adds visits of which it is only known that they lie between two times.
+func (r *reporter) place(start, end int64, count uint64) {
+	r.report.Details.Undescribed += count
+	if end <= r.Edges[0] || start >= r.Edges[len(r.Edges)-1] {
+		return
+	}
+	var shared int64
+	if i, ok := r.period((start + end) / 2); ok {
+		if shared = min(end, r.Edges[i+1]) - max(start, r.Edges[i]); 2*shared >= end-start {
+			r.report.Periods[i].Visits += count
+		}
+	}
+	if shared < end-start || r.WithoutBots && r.report.AllTime.Bots > 0 {
+		r.report.Approximate += count
+	}
+}
+
+// Of returns the report of visits that have no timeline.
+func (span Range) Of(v *pb.Visits) Report {
+	row := &pb.Visits{}
+	if v != nil {
+		Merge(row, v)
+	}
+	return newReporter(span).finish(row)
+}

@@ -1,0 +1,223 @@
+// Package backup serves the routes that download a backup, upload one for a restore, and follow or cancel restores. It
+// has no state. A transfer may take any time, as long as it makes progress.
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error)
+	Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error)
+	CancelRestore(ctx context.Context, id string) (found bool, err error)
+	Backup(ctx context.Context, w io.Writer) error
+	RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error)
+}
+
+// Handler serves /v1/cluster/snapshot and /v1/cluster/restores. All fields must be set. It is safe for concurrent use.
+type Handler struct {
+	Node      Node
+	Access    *access.Checker
+	Snapshots *limits.Slots // transfers
+	Log       hclog.Logger
+}
+
+// maxStall is how long a transfer may make no progress. The total time is unlimited, because the size of a
+// backup is.
+const maxStall = time.Minute
+
+// Save is GET /v1/cluster/snapshot: a backup. The request's deadline only applies to its first byte.
+func (h *Handler) Save(ctx context.Context, c echo.Context) error {
+	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
+	if err != nil {
+		return err
+	}
+	defer release()
+	w := &backupWriter{c: c, deadline: respond.DeadlineOf(c)}
+	if c.Request().Method == http.MethodHead {
+		w.begin()
+		return nil
+	}
+	err = h.Node.Backup(ctx, w)
+	w.deadline.Within(maxStall) // for what net/http has buffered
+	if !c.Response().Committed {
+		return err
+	}
+	if w.finish(err); err != nil {
+		h.Log.Warn("a backup was aborted", "error", err)
+		panic(http.ErrAbortHandler) // a partial backup must not look complete
+	}
+	return nil
+}
+
+// backupWriter starts the response with the first byte and sets a new deadline for each write.
+type backupWriter struct {
+	c        echo.Context
+	deadline respond.Deadline
+	finish   func(error) // set with the first byte
+}
+
+func (w *backupWriter) begin() {
+	respond.Attach(w.c, []string{"application/octet-stream"}, "kgs.backup")
+	w.c.Response().WriteHeader(http.StatusOK)
+}
+
+func (w *backupWriter) Write(p []byte) (int, error) {
+	if !w.c.Response().Committed {
+		w.finish = conns.ResetUnlessFinished(w.c.Response(), w.c.Request())
+		w.begin()
+	}
+	w.deadline.Within(maxStall)
+	defer w.deadline.Clear()
+	return w.c.Response().Write(p)
+}
+
+// restoredJSON is the result of a restore.
+type restoredJSON struct {
+	Index     uint64                    `json:"index"`
+	Backup    backupJSON                `json:"backup"`
+	Adopted   bool                      `json:"adopted"` // the backup came from another cluster
+	Links     uint64                    `json:"links"`
+	LinksLost uint64                    `json:"links_lost"`
+	Keyspaces []client.RestoredKeyspace `json:"keyspaces"`
+	Warnings  []string                  `json:"warnings,omitempty"`
+}
+
+type backupJSON struct {
+	ClusterID string `json:"cluster_id"`
+	Index     uint64 `json:"index"`
+	Term      uint64 `json:"term"`
+	Time      string `json:"time"`
+}
+
+func newBackupJSON(h *pb.BackupHeader) backupJSON {
+	return backupJSON{h.GetClusterId(), h.GetIndex(), h.GetTerm(), strictjson.FormatTime(h.GetTime())}
+}
+
+// Restore is PUT /v1/cluster/snapshot. X-Kgs-Timeout does not apply; the node limits the time of each
+// step.
+func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
+	req, err := readRestore(c)
+	if err != nil {
+		return err
+	}
+	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
+	if err != nil {
+		return err
+	}
+	defer release()
+	body := &backupBody{body: c.Request().Body, control: http.NewResponseController(c.Response())}
+	answer := respond.DeadlineOf(c)
+	answer.Clear()
+	unbounded := access.WithToken(c.Request().Context(), c)
+	var started cluster.StartedRestore
+	if request.Prefers(c.Request().Header, "respond-async") {
+		started, err = h.Node.StartRestore(unbounded, body, req)
+	} else {
+		started.Result = new(cluster.RestoreResult)
+		*started.Result, err = h.Node.RestoreBackup(unbounded, body, req)
+	}
+	answer.Within(maxStall)
+	if body.err != nil && body.err != io.EOF {
+		return request.BodyError(body.err)
+	}
+	if err != nil {
+		return err
+	}
+	result := started.Result
+	if result == nil {
+		return respond.JSON(c, http.StatusAccepted, newRestoreJobJSON(started.Job))
+	}
+	respond.MarkMutation(c.Response().Header(), result.Index, result.Replayed)
+	return respond.JSON(c, http.StatusOK, newRestoredJSON(*result))
+}
+
+func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
+	if r.IdempotencyKey, err = request.IdempotencyKey(c.Request().Header); err != nil {
+		return r, err
+	}
+	r.Owner = access.Bearer(c).Owner
+	for _, floor := range c.QueryParams()["floor"] {
+		if floor == "" {
+			continue
+		}
+		if err := r.Floors.Set(floor); err != nil {
+			return r, problem.Invalidf("%v", err)
+		}
+	}
+	return r, nil
+}
+
+// backupBody sets a new deadline for each read and remembers the error that ended the body. After the end
+// it sets no deadline: net/http then waits for the client to disconnect, and would mistake an expired
+// deadline for that.
+type backupBody struct {
+	body    io.Reader
+	control *http.ResponseController
+	err     error
+}
+
+func (b *backupBody) Read(p []byte) (int, error) {
+	if b.err != nil {
+		return 0, b.err
+	}
+	_ = b.control.SetReadDeadline(time.Now().Add(maxStall)) // some ResponseWriters do not support deadlines
+	n, err := b.body.Read(p)
+	b.err = err
+	return n, err
+}
+
+func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
+	h := r.Backup
+	answer := restoredJSON{
+		Index: r.Index, Backup: newBackupJSON(h),
+		Adopted: r.Restored.Adopted, Links: r.Restored.Links, LinksLost: r.Restored.LinksLost,
+		Keyspaces: []client.RestoredKeyspace{},
+	}
+	last := map[string]*pb.RestoredKeyspace{} // the last length of each key space
+	for _, k := range r.Restored.Keyspaces {
+		last[k.Name] = k
+	}
+	for _, k := range r.Restored.Keyspaces {
+		answer.Keyspaces = append(answer.Keyspaces, client.RestoredKeyspace{
+			Name: k.Name, Length: int(k.Length), Burned: k.Burned, HighWaterMark: k.HighWaterMark, Left: k.Left,
+		})
+		if last[k.Name] == k {
+			answer.Warnings = append(answer.Warnings, warnings(r.Restored.Adopted, h, k)...)
+		}
+	}
+	return answer
+}
+
+func warnings(adopted bool, h *pb.BackupHeader, k *pb.RestoredKeyspace) (texts []string) {
+	length := ""
+	if k.Length != 0 {
+		length = fmt.Sprintf(" of length %d", k.Length)
+	}
+	if k.Left == 0 {
+		texts = append(texts, fmt.Sprintf("key space %q has no keys left", k.Name))
+	} else if adopted {
+		texts = append(texts, fmt.Sprintf("if cluster %s issued keys%s of %q from position %d on after the backup, this cluster can issue them again",
+			h.ClusterId, length, k.Name, k.HighWaterMark))
+	}
+	return texts
+}

@@ -1,0 +1,226 @@
+// Package members serves the routes that show and change the cluster's members, its leader and its clock. Its only
+// state is the poller that all streams of /v1/cluster/watch share.
+package members
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/stream"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	SetClock(ctx context.Context, now time.Time, from string) (cluster.ClockSet, error)
+	Readmit(ctx context.Context, id string) error
+	Keyspaces(ctx context.Context, l cluster.Level) ([]cluster.KeyspaceStats, error)
+	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
+	Status(ctx context.Context) (cluster.Status, error)
+	Join(ctx context.Context, r cluster.JoinRequest) error
+	Remove(ctx context.Context, id string, force bool) error
+	Transfer(ctx context.Context, to string) error
+}
+
+// Handler serves the routes for the cluster's members. It is safe for concurrent use.
+type Handler struct {
+	node   Node
+	stream *stream.Hub
+	watch  *watch
+	geoIP  bool
+}
+
+// New returns a Handler. geoIP says whether this node knows the countries of visitors.
+func New(node Node, stream *stream.Hub, geoIP bool) *Handler {
+	return &Handler{node: node, stream: stream, geoIP: geoIP, watch: &watch{node: node, geoIP: geoIP}}
+}
+
+type statusJSON struct {
+	ClusterID string        `json:"cluster_id"`
+	Leader    string        `json:"leader"` // "" when there is none
+	Term      uint64        `json:"term"`
+	Commands  uint32        `json:"commands,omitempty"` // version of the command set in use
+	Nodes     []client.Node `json:"nodes"`
+	Digest    client.Digest `json:"digest"`
+	Clock     *clockJSON    `json:"clock,omitempty"`
+	NoGeoIP   bool          `json:"no_geoip,omitempty"`
+}
+
+// clockJSON is cluster.Clock.
+type clockJSON struct {
+	Cluster string `json:"cluster"`
+	Nodes   string `json:"nodes"`
+}
+
+// Status is GET /v1/cluster. It returns the view of this node and needs no leader.
+func (h *Handler) Status(ctx context.Context, c echo.Context) error {
+	status, err := h.node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, newStatusJSON(status, h.geoIP))
+}
+
+func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
+	answer := statusJSON{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Commands: status.Commands, Nodes: []client.Node{},
+		Digest: client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)}, NoGeoIP: !geoIP}
+	for _, n := range status.Nodes {
+		answer.Nodes = append(answer.Nodes, client.Node{
+			ID: n.ID, Role: string(n.Role), HTTP: n.HTTP, Cluster: n.Cluster, Healthy: n.Healthy, Problem: n.Problem,
+			AppliedIndex: n.Applied, LastContactMS: n.LastContact.Milliseconds(), Version: n.Version, Commands: n.Commands,
+			ClockAheadMS: n.ClockAhead.Milliseconds(),
+		})
+	}
+	if c := status.Clock; !c.Cluster.IsZero() {
+		answer.Clock = &clockJSON{strictjson.FormatTime(c.Cluster.UnixMilli()), strictjson.FormatTime(c.Nodes.UnixMilli())}
+	}
+	return answer
+}
+
+// Join is POST /v1/cluster/nodes.
+func (h *Handler) Join(ctx context.Context, c echo.Context) error {
+	var join cluster.JoinRequest
+	err := request.DecodeIdempotent(c, strictjson.NullIsAbsent,
+		strictjson.String("id", &join.ID),
+		strictjson.String("disk_id", &join.DiskID),
+		strictjson.String("http", &join.HTTP),
+		strictjson.String("cluster", &join.Cluster),
+		strictjson.Bool("non_voter", &join.NonVoter))
+	if err != nil {
+		return err
+	}
+	if err := checkJoin(join); err != nil {
+		return err
+	}
+	if err := h.node.Join(ctx, join); err != nil {
+		return err
+	}
+	return respond.Member(c, "id", join.ID)
+}
+
+func checkJoin(join cluster.JoinRequest) error {
+	if !isNodeID(join.ID) {
+		return problem.Invalidf("id %.80q: want 1 to 64 characters of A-Z a-z 0-9 . _ -", join.ID)
+	}
+	if max(len(join.DiskID), len(join.Cluster), len(join.HTTP)) > request.MaxValue {
+		return problem.Invalidf("disk_id, cluster and http: at most %d bytes each", request.MaxValue)
+	}
+	if host, port, err := net.SplitHostPort(join.Cluster); err != nil || host == "" || port == "" {
+		return problem.Invalidf("cluster %.80q: want host:port", join.Cluster)
+	}
+	if join.HTTP != "" {
+		if u, err := url.Parse(join.HTTP); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
+			return problem.Invalidf("http %.80q: want a URL", join.HTTP)
+		}
+	}
+	return nil
+}
+
+func isNodeID(id string) bool {
+	return id != "" && len(id) <= 64 && strings.Trim(id, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz._-") == ""
+}
+
+// changedNode returns the id in the path of an idempotent change. It checks an Idempotency-Key but does not use it.
+func changedNode(c echo.Context) (id string, err error) {
+	_, err = request.IdempotencyKey(c.Request().Header)
+	if id = request.PathParam(c, "id"); err == nil && !isNodeID(id) {
+		err = problem.NodeNotFound.Errorf("%.80q", id)
+	}
+	return id, err
+}
+
+// Remove is DELETE /v1/cluster/nodes/{id}[?force=true].
+func (h *Handler) Remove(ctx context.Context, c echo.Context) error {
+	id, err := changedNode(c)
+	if err != nil {
+		return err
+	}
+	force := c.QueryParam("force")
+	if force != "" && force != "true" && force != "false" {
+		return problem.Invalidf("force %.40q: want true or false", force)
+	}
+	if err := h.node.Remove(ctx, id, force == "true"); err != nil {
+		return err
+	}
+	return c.NoContent(http.StatusNoContent)
+}
+
+// Readmit is POST /v1/cluster/nodes/{id}/readmit.
+func (h *Handler) Readmit(ctx context.Context, c echo.Context) error {
+	id, err := changedNode(c)
+	if err != nil {
+		return err
+	}
+	if err := h.node.Readmit(ctx, id); err != nil {
+		return err
+	}
+	return c.NoContent(http.StatusNoContent)
+}
+
+// Transfer is POST /v1/cluster/transfer.
+func (h *Handler) Transfer(ctx context.Context, c echo.Context) error {
+	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
+		return err
+	}
+	var to string
+	if _, err := request.DecodeOptional(c, strictjson.String("to", &to)); err != nil {
+		return err
+	}
+	if to != "" && !isNodeID(to) {
+		return problem.NodeNotFound.Errorf("%.80q", to)
+	}
+	if err := h.node.Transfer(ctx, to); err != nil {
+		return err
+	}
+	// Another node than the chosen one may win the election. Counts waits until this node knows the winner.
+	// The transfer is done, so errors do not matter.
+	if _, err := h.node.Counts(ctx, cluster.Linearizable); err == nil || to == "" {
+		if status, err := h.node.Status(ctx); err == nil && status.Leader != "" {
+			to = status.Leader
+		}
+	}
+	return respond.JSON(c, http.StatusOK, struct {
+		Leader string `json:"leader,omitempty"`
+	}{to})
+}
+
+// SetClock is PUT /v1/cluster/clock. If the change takes too long for one request, the response contains a
+// cursor to continue from.
+func (h *Handler) SetClock(ctx context.Context, c echo.Context) error {
+	var text, cursor string
+	if err := request.DecodeIdempotent(c, strictjson.NullIsAbsent, strictjson.Time("time", &text), strictjson.String("cursor", &cursor)); err != nil {
+		return err
+	}
+	now, err := strictjson.ParseTime("time", &text)
+	if err != nil {
+		return err
+	}
+	if *now == 0 {
+		return problem.Invalidf("field \"time\": want the current time")
+	}
+	from, err := request.DecodeCursor(cursor)
+	if err != nil {
+		return err
+	}
+	set, err := h.node.SetClock(ctx, time.UnixMilli(*now), from)
+	if err != nil {
+		return err
+	}
+	respond.MarkMutation(c.Response().Header(), set.Index, false)
+	return respond.JSON(c, http.StatusOK, struct {
+		Changed uint64  `json:"changed"`
+		Next    *string `json:"next_cursor"`
+	}{set.Changed, request.NewCursor(set.Next)})
+}

@@ -1,0 +1,181 @@
+package members
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// watchPeriod is the interval at which the cluster's state is read, and so the minimum time between two
+// events of a type.
+const watchPeriod = time.Second
+
+// Watch is GET /v1/cluster/watch: server-sent events with this node's view of the cluster. The event
+// `cluster` has the data of GET /v1/cluster, `keyspaces` that of GET /v1/keyspaces. Both are sent at the
+// start and after each change.
+func (h *Handler) Watch(_ context.Context, c echo.Context) error {
+	leave, err := h.stream.Enter(c)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	stream := h.stream.Begin(c)
+	if stream == nil {
+		return nil
+	}
+	defer stream.End()
+	seen := h.watch.enter()
+	defer h.watch.leave()
+	var sent view
+	for out := []byte(": \n\n"); ; out = nil { // sent at once, to show that the stream works
+		now, changed := seen.latest()
+		out = appendEvent(out, "cluster", sent.cluster, now.cluster)
+		out = appendEvent(out, "keyspaces", sent.keyspaces, now.keyspaces)
+		sent = now
+		if len(out) == 0 {
+			out = append(out, ": \n\n"...)
+		}
+		if !stream.Send(out) {
+			return nil
+		}
+		if _, on := stream.Wait(changed); !on {
+			return nil
+		}
+	}
+}
+
+// appendEvent appends an event if its data, one line of JSON, has changed.
+func appendEvent(dst []byte, name string, old, data []byte) []byte {
+	if len(data) == 0 || bytes.Equal(old, data) {
+		return dst
+	}
+	dst = append(append(dst, "event: "...), name...)
+	dst = append(append(dst, "\ndata: "...), data...)
+	return append(dst, '\n') // data ends with a newline itself
+}
+
+// watch reads the cluster's state in one goroutine for all streams, because each read contacts every node.
+// Without streams there is no goroutine.
+type watch struct {
+	node  Node
+	geoIP bool
+
+	mu       sync.Mutex
+	watchers int
+	poller   *poller // nil: there are no streams
+}
+
+// view is the visible state, each field a line of JSON, or nil if not read yet.
+type view struct{ cluster, keyspaces []byte }
+
+// poller is the goroutine that reads the state, and its latest result.
+type poller struct {
+	cancel context.CancelFunc
+	done   chan struct{}
+
+	mu      sync.Mutex
+	last    view
+	changed chan struct{} // closed at the next change
+}
+
+// enter adds a stream, until leave is called.
+func (w *watch) enter() *poller {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.watchers++
+	if w.poller == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		w.poller = &poller{cancel: cancel, done: make(chan struct{}), changed: make(chan struct{})}
+		go w.run(ctx, w.poller)
+	}
+	return w.poller
+}
+
+// leave removes a stream. The last one stops the goroutine.
+func (w *watch) leave() {
+	w.mu.Lock()
+	if w.watchers--; w.watchers > 0 {
+		w.mu.Unlock()
+		return
+	}
+	last := w.poller
+	w.poller = nil
+	w.mu.Unlock()
+	last.cancel()
+	<-last.done
+}
+
+func (w *watch) run(ctx context.Context, seen *poller) {
+	defer close(seen.done)
+	tick := time.NewTicker(watchPeriod)
+	defer tick.Stop()
+	for {
+		seen.set(w.read(ctx))
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// read reads both at the same time, because a node that does not respond may delay either one for a full
+// period. The key spaces are this node's view, which needs no leader.
+func (w *watch) read(ctx context.Context) view {
+	ctx, cancel := context.WithTimeout(ctx, watchPeriod)
+	defer cancel()
+	var now view
+	var asked sync.WaitGroup
+	asked.Go(func() {
+		if status, err := w.node.Status(ctx); err == nil {
+			now.cluster = jsonLine(newStatusJSON(status, w.geoIP))
+		}
+	})
+	asked.Go(func() {
+		if spaces, err := w.node.Keyspaces(ctx, cluster.Local); err == nil {
+			now.keyspaces = jsonLine(keys.NewSpacesJSON(spaces))
+		}
+	})
+	asked.Wait()
+	return now
+}
+
+func jsonLine(v any) []byte {
+	var buf bytes.Buffer
+	if strictjson.Encode(&buf, v) != nil {
+		return nil
+	}
+	return buf.Bytes()
+}
+
+// set stores a new view. Parts that could not be read keep their old value.
+func (s *poller) set(now view) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now.cluster == nil {
+		now.cluster = s.last.cluster
+	}
+	if now.keyspaces == nil {
+		now.keyspaces = s.last.keyspaces
+	}
+	if bytes.Equal(now.cluster, s.last.cluster) && bytes.Equal(now.keyspaces, s.last.keyspaces) {
+		return
+	}
+	s.last = now
+	close(s.changed)
+	s.changed = make(chan struct{})
+}
+
+// latest returns the latest view, and a channel that is closed at the next change.
+func (s *poller) latest() (view, <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.last, s.changed
+}

@@ -1,0 +1,222 @@
+// Package signin lets people sign in through OpenID Connect, with the code flow and PKCE. They get a session: a token
+// that expires soon. The package keeps nothing about a sign-in, so each step can reach another node.
+//
+//  1. The page calls Start, keeps the state and the verifier in its tab, and goes to the provider.
+//  2. The provider sends the browser back to the page, with a code. The page checks the state, so that nobody can sign
+//     the person in to another account.
+//  3. The page calls Finish with the code and the verifier, and gets the token in the body of the response.
+//
+// So there are no cookies, no URL contains a token, and no node redirects.
+package signin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/labstack/echo/v4"
+	"golang.org/x/oauth2"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	ID() string
+	CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error)
+	RevokeToken(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
+}
+
+const (
+	maxRunning    = 32               // requests that wait for the provider
+	createTimeout = 10 * time.Second // outlasts an election, because the code is spent by then
+	maxCode       = 8 << 10          // bytes
+)
+
+// Handler serves /v1/sign-in and /v1/sessions. It is safe for concurrent use.
+type Handler struct {
+	node     Node
+	site     *site.Site
+	access   *access.Checker
+	audit    hclog.Logger
+	running  *limits.Slots
+	provider *provider // nil: nobody can sign in
+}
+
+// New returns a Handler. c must be valid, or nil if nobody can sign in.
+func New(node Node, own *site.Site, checker *access.Checker, c *Config, log, audit hclog.Logger) *Handler {
+	h := &Handler{node: node, site: own, access: checker, audit: audit, running: limits.NewSlots(maxRunning, "sign-ins")}
+	if c == nil {
+		return h
+	}
+	config := *c
+	config.GroupsClaim, config.SessionTTL = cmp.Or(c.GroupsClaim, "groups"), cmp.Or(c.SessionTTL, DefaultTTL)
+	h.provider = newProvider(config, log)
+	return h
+}
+
+// Offer is GET /v1/sign-in: whether people can sign in. It does not ask the provider.
+func (h *Handler) Offer(_ context.Context, c echo.Context) error {
+	var answer struct {
+		Enabled bool   `json:"enabled"`
+		PageURL string `json:"page_url,omitempty"`
+	}
+	if h.provider != nil {
+		answer.Enabled, answer.PageURL = true, h.provider.PageURL
+	}
+	c.Response().Header()["Cache-Control"] = respond.NoStore
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+// Start is POST /v1/sign-in.
+func (h *Handler) Start(ctx context.Context, c echo.Context) error {
+	answer := struct {
+		URL      string `json:"url"`
+		State    string `json:"state"`
+		Verifier string `json:"verifier"`
+	}{State: rand.Text(), Verifier: oauth2.GenerateVerifier()}
+	err := h.ask(ctx, c, func(ctx context.Context) (err error) {
+		answer.URL, err = h.provider.address(ctx, answer.State, answer.Verifier)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	c.Response().Header()["Cache-Control"] = respond.NoStore
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+// ask runs requests to the provider. Anybody can cause them, so the response has the provider's reason for a refusal,
+// and only the log says why anything else failed.
+func (h *Handler) ask(ctx context.Context, c echo.Context, requests func(context.Context) error) error {
+	if h.provider == nil {
+		return problem.NotFound.Errorf("sign-in is not set up on node %s: start every node with --oidc-issuer", h.node.ID())
+	}
+	release, err := h.running.Take(ctx, h.access.Client(c))
+	if err != nil {
+		return err
+	}
+	defer release()
+	ctx, cancel := context.WithTimeout(c.Request().Context(), providerTimeout)
+	defer cancel()
+	if err = requests(ctx); err == nil {
+		return nil
+	}
+	if c.Request().Context().Err() == nil {
+		h.provider.log.Warn("a sign-in through the identity provider has failed", "reason", fmt.Sprintf("%.1000v", err))
+	}
+	refused, hasReason := errors.AsType[*codeError](err)
+	switch stale := errors.Is(err, errStale); {
+	case stale && hasReason:
+		return problem.SignInRefused.Errorf("the identity provider refuses the code with %s; sign in again", refused.public())
+	case stale:
+		return problem.SignInRefused.Errorf("%v; sign in again", err)
+	case hasReason:
+		return problem.ProviderFailed.Errorf("it answers %s; an admin finds that in the log of node %s", refused.public(), h.node.ID())
+	}
+	return problem.ProviderFailed.Errorf("try again later; the log of node %s has the reason", h.node.ID())
+}
+
+// Finish is POST /v1/sessions.
+func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
+	code, verifier, err := h.decodeCode(c)
+	if err != nil {
+		return err
+	}
+	var said claims
+	err = h.ask(ctx, c, func(ctx context.Context) (err error) {
+		said, err = h.provider.redeem(ctx, code, verifier)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	p := h.provider.personOf(said)
+	g := grantOf(h.provider.rules, p)
+	audit := h.audit.With("owner", p.owner, "person", p.name, "from", h.site.ClientName(c.Request()))
+	if h.provider.lacksGroups(said) && said.withholds(h.provider.GroupsClaim) {
+		audit.Warn("the identity provider has left out the groups (overage), so this person may lack a role; "+
+			"make it send only the groups that are assigned to this application", "claim", h.provider.GroupsClaim)
+		if g.role == pb.Role_NO_ROLE {
+			return problem.SignInRefused.Errorf("the role of %s is unknown, because the identity provider leaves out the groups of people who have too many; "+
+				"ask an admin to make it send only the groups that are assigned to this application", p.name)
+		}
+	}
+	if g.role == pb.Role_NO_ROLE {
+		audit.Info("sign-in refused: no rule matches", "email", cleanName(said.text("email")), "verified", p.email != "", "groups", fmt.Sprintf("%.2000s", fmt.Sprintf("%q", p.groups)))
+		return refusal(p, said)
+	}
+	if g.domain != "" { // the host of the base URL means the default domain
+		if g.domain, err = h.access.AllowedDomain(c, g.domain); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(c.Request().Context(), createTimeout)
+	defer cancel()
+	made, err := h.node.CreateToken(ctx, cluster.TokenRequest{Role: g.role, Domain: g.domain, Name: p.owner, Person: p.name, TTL: h.provider.SessionTTL})
+	if err != nil {
+		return err
+	}
+	audit.Info("signed in", "token", made.ID, "role", access.RoleName(g.role), "domain", g.domain, "index", made.Index)
+	c.Response().Header()["Cache-Control"] = respond.NoStore
+	respond.MarkMutation(c.Response().Header(), made.Index, false)
+	return respond.JSON(c, http.StatusCreated, struct {
+		Token     string `json:"token"`
+		ExpiresAt string `json:"expires_at"`
+	}{made.Text, strictjson.FormatTime(made.Row.ExpiresAt)})
+}
+
+var verifierForm = regexp.MustCompile(`^[\w.~-]{43,128}$`) // RFC 7636, 4.1
+
+// decodeCode also logs the error that a provider has sent instead of a code, because only the browser has seen it.
+func (h *Handler) decodeCode(c echo.Context) (code, verifier string, err error) {
+	var reason string
+	_, err = request.Decode(c, strictjson.NullIsAbsent, strictjson.String("code", &code), strictjson.String("verifier", &verifier), strictjson.String("error", &reason))
+	switch {
+	case err != nil:
+	case (code == "") == (reason == "") || len(code) > maxCode || !verifierForm.MatchString(verifier):
+		err = problem.Invalidf("want the code from the identity provider, and the verifier from POST /v1/sign-in")
+	case reason != "" && h.provider != nil:
+		reason = fmt.Sprintf("%.300q", reason)
+		h.provider.log.Warn("a browser reports that the identity provider has refused a sign-in", "reason", reason, "from", h.site.ClientName(c.Request()))
+		err = problem.SignInRefused.Errorf("the identity provider answers %s", reason)
+	}
+	return code, verifier, err
+}
+
+// refusal tells a person without a role what to ask for.
+func refusal(p person, said claims) error {
+	if p.email == "" && said.text("email") != "" {
+		return problem.SignInRefused.Errorf("%s has no role here, and the identity provider has not verified the e-mail address; ask an admin to verify it there, or to consider --oidc-trust-email", p.name)
+	}
+	return problem.SignInRefused.Errorf("%s has no role here; ask an admin", cmp.Or(p.email, p.name))
+}
+
+// SignOut is DELETE /v1/sessions/self. It refuses other tokens, which programs may share.
+func (h *Handler) SignOut(ctx context.Context, c echo.Context) error {
+	bearer := access.Bearer(c)
+	if bearer.Person == "" {
+		return problem.NotFound.Errorf("the request's token is not a session; an admin can revoke it")
+	}
+	id, _, _ := fsm.ParseToken(access.Token(c.Request().Header))
+	outcome := h.node.RevokeToken(ctx, id, nil)
+	if outcome.Err == nil {
+		h.audit.Info("signed out", "owner", bearer.Owner, "token", id, "index", outcome.Index)
+	}
+	return respond.Deleted(c, outcome)
+}

@@ -1,0 +1,175 @@
+// Package tokens serves the routes that create, list and revoke tokens. It has no state; package access checks the
+// tokens of requests.
+package tokens
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/internal/timetext"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Now() time.Time
+	CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error)
+	RevokeToken(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
+	Tokens(ctx context.Context, l cluster.Level) ([]fsm.IdentifiedToken, error)
+}
+
+// Handler serves /v1/tokens. All fields must be set. It is safe for concurrent use.
+type Handler struct {
+	Node   Node
+	Access *access.Checker
+}
+
+const minTokenTTL = time.Second
+
+// tokenJSON is a token in a response.
+type tokenJSON struct {
+	ID        string `json:"id"`
+	Token     string `json:"token,omitempty"` // the secret; only in the response to its creation
+	Role      string `json:"role"`
+	Name      string `json:"name,omitempty"`
+	Person    string `json:"person,omitempty"` // only of a session
+	CreatedAt string `json:"created_at"`
+	ExpiresAt string `json:"expires_at,omitempty"` // "": never
+	MaxLinks  uint64 `json:"max_links,omitempty"`  // 0: no limit
+	Domain    string `json:"domain,omitempty"`     // "": all
+	Keyspace  string `json:"keyspace,omitempty"`   // "": all
+	Checkout  bool   `json:"checkout,omitempty"`
+}
+
+func newTokenJSON(id string, row *pb.Token) tokenJSON {
+	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, Person: row.Person, MaxLinks: row.MaxLinks, Domain: row.Domain, Keyspace: row.Keyspace,
+		Checkout: row.Checkout, CreatedAt: strictjson.FormatTime(row.CreatedAt), ExpiresAt: strictjson.OptionalTime(row.ExpiresAt)}
+}
+
+// Create is POST /v1/tokens. Only its response contains the token's secret.
+func (h *Handler) Create(ctx context.Context, c echo.Context) error {
+	if len(c.Request().Header["Idempotency-Key"]) > 0 {
+		return problem.IdempotencyUnsupported.Errorf("the token's secret is not stored, so a repeated request could not return it; send no Idempotency-Key, and revoke a token whose response was lost")
+	}
+	req, err := decodeToken(c)
+	if err != nil {
+		return err
+	}
+	if req.Domain != "" {
+		if req.Domain, err = h.Access.AllowedDomain(c, req.Domain); err != nil {
+			return err
+		}
+	}
+	made, err := h.Node.CreateToken(ctx, req)
+	if err != nil {
+		return err
+	}
+	if made.Row.Keyspace != req.Keyspace || made.Row.Checkout != req.Checkout { // another Service has ignored it; nobody learns the secret
+		return problem.NotSupported.Errorf("this node cannot limit a token to a key space or a checkout")
+	}
+	respond.MarkMutation(c.Response().Header(), made.Index, false)
+	answer := newTokenJSON(made.ID, made.Row)
+	answer.Token = made.Text
+	return respond.JSON(c, http.StatusCreated, answer)
+}
+
+func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
+	var role, ttl string
+	var domain, keyspace *string
+	_, err = request.Decode(c, strictjson.NullIsAbsent,
+		strictjson.String("role", &role),
+		strictjson.String("name", &r.Name),
+		strictjson.String("domain", &domain),
+		strictjson.String("keyspace", &keyspace),
+		strictjson.Bool("checkout", &r.Checkout),
+		strictjson.String("ttl", &ttl),
+		strictjson.Custom("max_links", &r.MaxLinks, "a whole number, or 0 for no limit"))
+	if err != nil {
+		return r, err
+	}
+	if r.Role, err = access.ParseRole(role); err != nil {
+		return r, err
+	}
+	if r.Domain = strictjson.Value(domain); domain != nil && r.Domain == "" {
+		return r, problem.Invalidf("domain: want a domain, or leave the field out for a token that can use all")
+	}
+	if domain != nil && r.Role == pb.Role_ADMIN {
+		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role editor")
+	}
+	if r.Keyspace = strictjson.Value(keyspace); keyspace != nil && (r.Keyspace == "" || len(r.Keyspace) > fsm.MaxKeyspaceName) {
+		return r, problem.Invalidf("keyspace: want a key space, or leave the field out for a token that can use all").About("keyspace")
+	}
+	if keyspace != nil && r.Role != pb.Role_READ && r.Role != pb.Role_KEYS {
+		return r, problem.Invalidf("a token that is limited to a key space cannot use links: use the role read or keys").About("role")
+	}
+	if r.Checkout && (keyspace == nil || r.Role != pb.Role_KEYS) {
+		return r, problem.Invalidf("a token for a checkout needs a key space and the role keys").About("checkout")
+	}
+	if err := access.CheckOwner("name", r.Name); err != nil {
+		return r, err
+	}
+	if ttl == "" {
+		return r, nil
+	}
+	if r.TTL, err = timetext.ParseDuration(ttl); err != nil || r.TTL < minTokenTTL || r.TTL > fsm.MaxTokenTTL {
+		return r, problem.Invalidf("ttl %.40q: want %s to %s, such as 30d", ttl, minTokenTTL, fsm.MaxTokenTTL)
+	}
+	return r, nil
+}
+
+// List is GET /v1/tokens.
+func (h *Handler) List(ctx context.Context, c echo.Context) error {
+	tokens, err := h.Node.Tokens(ctx, request.Level(c))
+	if err != nil {
+		return err
+	}
+	list, now := []tokenJSON{}, h.Node.Now().UnixMilli()
+	for _, t := range tokens {
+		if t.Person == "" || t.ExpiresAt > now { // sessions expire all the time
+			list = append(list, newTokenJSON(t.ID, t.Token))
+		}
+	}
+	return respond.Member(c, "tokens", list)
+}
+
+// Self is GET /v1/tokens/self: the permissions of the request's own token. Without authentication,
+// everyone is an admin.
+func (h *Handler) Self(_ context.Context, c echo.Context) error {
+	answer := struct {
+		Auth     bool   `json:"auth"`
+		Person   string `json:"person,omitempty"`
+		Role     string `json:"role"`
+		Owner    string `json:"owner,omitempty"` // of links and keys created with the token
+		Domain   string `json:"domain,omitempty"`
+		Keyspace string `json:"keyspace,omitempty"`
+		Checkout bool   `json:"checkout,omitempty"`
+	}{access.Guarded(c), access.Bearer(c).Person, access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain, access.Bearer(c).Keyspace, access.Bearer(c).Checkout}
+	if b := access.Bearer(c); access.Guarded(c) {
+		answer.Role, answer.Owner = access.RoleName(b.Role), b.Owner
+	}
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+// Revoke is DELETE /v1/tokens/{id}.
+func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
+	idem, err := access.Idempotency(c, nil)
+	if err != nil {
+		return err
+	}
+	id := strings.ToValidUTF8(request.PathParam(c, "id"), "\ufffd") // invalid UTF-8 would make the log entry, which contains other commands too, impossible to encode
+	if of, _, ok := fsm.ParseToken(id); ok {                        // the whole token
+		id = of
+	}
+	return respond.Deleted(c, h.Node.RevokeToken(ctx, id, idem))
+}

@@ -1,0 +1,60 @@
+package keys
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+)
+
+func TestAlphabet(t *testing.T) {
+	meant := map[string]string{
+		"hex": "0123456789abcdef", "0-9A-Za-z": keyspace.Base62, "a-c2-4_-": "abc234_-", "-a-c": "-abc",
+		"ABCDEFGHJKLMNPQRSTUVW2-4": "ABCDEFGHJKLMNPQRSTUVW234", "chars:hex": "hex", "chars:0-9": "0-9",
+	}
+	for _, text := range []string{"01", "1234567890", "ACGT", "wxyz", "abcABC123", "0123456789ABCDEF", "cbdefghijklnrtuv", "kq7-Xw2mZp9rT4vBn"} {
+		meant[text] = text
+	}
+	for text, want := range meant {
+		if got, err := parseAlphabet(text); got != want || err != nil {
+			t.Errorf("%s: got %q, %v; want %q", text, got, err, want)
+		}
+	}
+	for text := range strings.FieldsSeq(`base32 Base62 HEX Oct numeric alphanumeric lowercase-alphanumeric base64url url-safe
+		base-32 nums binary bin INT b58 62 az09 9-0 A-z 0-f a-z-9 a-za-f a-km-zA-HJ-NP-Z9-1 0-9Z-Aa-km-np-z_ [a-z] \d a..z äöü`) {
+		if got, err := parseAlphabet(text); err == nil || !strings.Contains(err.Error(), "crockford32") {
+			t.Errorf("%s: got %q, %v; want a refusal with the known names", text, got, err)
+		}
+	}
+	if _, err := parseAlphabet("numeric"); !strings.HasSuffix(err.Error(), "write chars:numeric") {
+		t.Errorf("no literal form in %q", err)
+	}
+}
+
+func TestBlocklistSkipsWords(t *testing.T) {
+	s := keyspace.Space{Alphabet: keyspace.Alphabets["hex"], Length: 8, Prefix: "Go-"}
+	words, note := parseBlocklist(s, false, []string{"two words", " BAD\r", "bad", "", "o-dead", "deadbeefcafe", "ab", "good", "fäde", strings.Repeat("a", 70)})
+	if want := []string{"bad", "deadbeefcafe", "o-dead"}; !slices.Equal(words, want) {
+		t.Errorf("got %q, want %q", words, want)
+	}
+	if want := `the blocklist skips 4 words that no key can contain (such as "two words"); 1 word of fewer than 3 characters, which keys may contain ("ab")`; note != want {
+		t.Errorf("note: %s", note)
+	}
+}
+
+func TestBlocklistShortensLongLists(t *testing.T) {
+	s := keyspace.Space{Alphabet: keyspace.Base62, Length: 6}
+	var list []string
+	for i := range 600 {
+		list = append(list, fmt.Sprintf("w%04d", i), fmt.Sprintf("w%04ds", i), fmt.Sprintf("long%04d", i))
+	}
+	words, note := parseBlocklist(s, false, list)
+	if _, err := keyspace.CleanBlocklist(s, words); len(words) != 600 || err != nil || strings.Count(note, "600 words") != 2 {
+		t.Errorf("%d words, %v: %s", len(words), err, note)
+	}
+	if words, _ := parseBlocklist(s, true, list); len(words) != 1200 {
+		t.Errorf("a key space that grows keeps %d words, want the long ones too", len(words))
+	}
+}

@@ -1,0 +1,173 @@
+// Package domains serves the routes that list, add, change and delete domains. It has no state. Package site finds the
+// domain of a visitor, and package access that of an API request.
+package domains
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	PutDomain(ctx context.Context, put *pb.PutDomain, idem *cluster.Idempotency) (*pb.Domain, cluster.Outcome)
+	DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome
+}
+
+// Handler serves /v1/domains. Only Certificates may be nil. It is safe for concurrent use.
+type Handler struct {
+	Node   Node
+	Site   *site.Site
+	Access *access.Checker
+
+	Certificates Certificates
+}
+
+// domainJSON is a domain in a response.
+type domainJSON struct {
+	Name        string `json:"name"`
+	BaseURL     string `json:"base_url"`
+	Links       uint64 `json:"links"`
+	CreatedAt   string `json:"created_at,omitempty"`
+	Root        string `json:"root_url,omitempty"`
+	UnknownKey  string `json:"unknown_key_url,omitempty"`
+	UnknownPath string `json:"unknown_path_url,omitempty"`
+	Expired     string `json:"expired_url,omitempty"`
+	Paused      string `json:"paused_url,omitempty"`
+
+	Certificate *certificateJSON   `json:"certificate,omitempty"`
+	FormerHosts []*certificateJSON `json:"former_hosts,omitempty"`
+}
+
+func (h *Handler) newDomainJSON(r *http.Request, row *pb.Domain) domainJSON {
+	return domainJSON{Name: row.Name, BaseURL: h.Site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
+		Expired: row.ExpiredUrl, Paused: row.PausedUrl, Certificate: h.certificateOf(row.Name), FormerHosts: h.formerHosts(row.Name),
+		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl, CreatedAt: strictjson.OptionalTime(row.CreatedAt)}
+}
+
+// List is GET /v1/domains.
+func (h *Handler) List(ctx context.Context, c echo.Context) error {
+	rows, err := h.Access.VisibleDomains(ctx, c)
+	if err != nil {
+		return err
+	}
+	list := respond.List(rows, func(row *pb.Domain) domainJSON { return h.newDomainJSON(c.Request(), row) })
+	return respond.Member(c, "domains", list)
+}
+
+// Get is GET /v1/domains/{name}.
+func (h *Handler) Get(ctx context.Context, c echo.Context) error {
+	name, err := h.Access.AllowedDomain(c, request.PathParam(c, "name"))
+	if err != nil {
+		return err
+	}
+	row, err := h.Access.FindDomain(ctx, request.Level(c), name)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, h.newDomainJSON(c.Request(), row))
+}
+
+// Create is POST /v1/domains.
+func (h *Handler) Create(ctx context.Context, c echo.Context) error {
+	put := &pb.PutDomain{Create: true}
+	return h.serveDomain(ctx, c, put, http.StatusCreated, strictjson.String("name", &put.Name))
+}
+
+// Update is PATCH /v1/domains/{name}.
+func (h *Handler) Update(ctx context.Context, c echo.Context) error {
+	return h.serveDomain(ctx, c, &pb.PutDomain{Name: request.PathParam(c, "name")}, http.StatusOK)
+}
+
+func (h *Handler) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDomain, status int, more ...strictjson.Field) error {
+	body, err := request.RequireJSON(c)
+	if err != nil {
+		return err
+	}
+	idem, err := access.Idempotency(c, body)
+	targets := []strictjson.Field{
+		strictjson.Custom("root_url", &put.RootUrl, WantTarget),
+		strictjson.Custom("unknown_key_url", &put.UnknownKeyUrl, WantTarget),
+		strictjson.Custom("unknown_path_url", &put.UnknownPathUrl, WantTarget),
+		strictjson.Custom("expired_url", &put.ExpiredUrl, WantTarget),
+		strictjson.Custom("paused_url", &put.PausedUrl, WantTarget),
+	}
+	if err = cmp.Or(err, strictjson.Decode(body, strictjson.NullIsWrong, append(more, targets...)...)); err != nil {
+		return err
+	}
+	if !put.Create && cmp.Or(put.RootUrl, put.UnknownKeyUrl, put.UnknownPathUrl, put.ExpiredUrl, put.PausedUrl) == nil {
+		return problem.Invalidf("nothing to change: give at least one of root_url, unknown_key_url, unknown_path_url, expired_url and paused_url")
+	}
+	row, err := h.Put(ctx, c, put, targets, idem)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, status, h.newDomainJSON(c.Request(), row))
+}
+
+// WantTarget describes the members that set the targets of a domain.
+const WantTarget = `a URL, or "" for none`
+
+// Put checks and proposes a decoded command. targets are the fields that its URLs were decoded from.
+func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, targets []strictjson.Field, idem *cluster.Idempotency) (*pb.Domain, error) {
+	r := c.Request()
+	name, err := h.Site.DomainName(r, put.Name)
+	if err != nil {
+		return nil, err
+	}
+	if put.Create && h.Site.ServesDefault(r, name) {
+		return nil, problem.DomainExists.Errorf("%.253s serves the default domain, whose short links would stop working; if it should not, set --base-url", put.Name)
+	}
+	if put.Create && h.isFormerHost(name) {
+		return nil, problem.DomainExists.Errorf("%s was the host of --base-url and still serves the default domain, whose short links would stop working there; if it should not, run 'kgs domains delete %[1]s' first", name)
+	}
+	if h.Access.IsRepeat(idem) {
+		r = site.AsRepeat(r)
+	}
+	for _, f := range targets {
+		target := strictjson.Value(*f.Into.(**string))
+		if target == "" {
+			continue
+		}
+		if err := h.Site.CheckTarget(target, r); err != nil {
+			return nil, problem.InvalidURL.Errorf("%s: %s", f.Name, problem.From(err).Detail).About(f.Name)
+		}
+		if at, _ := weburl.ParseTarget(target); at.Host == name {
+			return nil, problem.InvalidURL.Errorf("%s: the URL points to the domain itself", f.Name).About(f.Name)
+		}
+	}
+	put.Name = name
+	row, outcome := h.Node.PutDomain(ctx, put, idem)
+	return row, respond.MarkOutcome(c, outcome)
+}
+
+// Delete is DELETE /v1/domains/{name}.
+func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
+	name, err := h.Site.DomainName(c.Request(), request.PathParam(c, "name"))
+	if err != nil {
+		return err
+	}
+	idem, err := access.Idempotency(c, nil)
+	if err != nil {
+		return err
+	}
+	outcome := h.Node.DeleteDomain(ctx, name, idem)
+	if errors.Is(outcome.Err, fsm.ErrDomainNotFound) && h.isFormerHost(name) {
+		outcome.Err = h.Certificates.(hostKeeper).DeleteFormerHost(ctx, name)
+	}
+	return respond.Deleted(c, outcome)
+}

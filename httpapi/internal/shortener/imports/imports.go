@@ -1,0 +1,135 @@
+// Package imports reads a file of links for a client without a parser, such as the web page.
+//
+// It creates nothing and keeps nothing. It answers with the lines that 'kgs links import' would send to
+// POST /v1/links/batch, from the same parser and with the same idempotency keys. The client shows them, and then sends
+// them to any node. So an import outlives the node that has read its file.
+package imports
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Node is what the handlers need of the node.
+type Node interface {
+	DomainSet() *fsm.DomainSet
+	Now() time.Time
+	Status(ctx context.Context) (cluster.Status, error)
+}
+
+// Handler serves /v1/imports.
+type Handler struct {
+	Node   Node
+	Site   *site.Site
+	Access *access.Checker
+	Files  *limits.Slots // held while a file is in memory
+
+	Creator func(echo.Context) linkjson.Creator // of the links in a batch
+}
+
+// serve receives a file and reads it once, so that a fault anywhere in it is refused before the response starts.
+func (h *Handler) serve(ctx context.Context, c echo.Context, answer func(*upload, *summary) error) error {
+	release, err := h.Files.Take(ctx, h.Access.Client(c))
+	if err != nil {
+		return err
+	}
+	defer release()
+	u, err := receive(c)
+	if err != nil {
+		return err
+	}
+	if err := h.complete(c, u); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeoutCause(c.Request().Context(), maxTime, errSlow)
+	defer cancel()
+	if u.file, err = unpack(ctx, u.file); err != nil {
+		return err
+	}
+	s, err := u.survey(ctx)
+	if err != nil {
+		return err
+	}
+	return answer(u, s)
+}
+
+// statusTimeout is how long complete waits for the other nodes.
+const statusTimeout = 2 * time.Second
+
+// complete sets the options that depend on the token and the cluster, as the command does. In doubt it keeps the
+// history: a refused row can be imported again, but a link without its history keeps its alias.
+func (h *Handler) complete(c echo.Context, u *upload) error {
+	by, o := h.Creator(c), &u.options
+	if o.Owner != "" && !by.IsEditor {
+		return problem.Forbidden.Errorf("owner: only an editor or an admin can create links for others")
+	}
+	ctx, cancel := context.WithTimeout(c.Request().Context(), statusTimeout)
+	defer cancel()
+	status, err := h.Node.Status(ctx)
+	o.Now, u.commands = h.Node.Now(), status.Commands
+	o.KeepHistory = o.KeepHistory && by.IsEditor && (err != nil || status.Commands >= cmdset.LinkHistories)
+	o.KeepAuthors = by.IsAdmin && (err != nil || status.Commands >= cmdset.Editors)
+	return nil
+}
+
+// answerGrace is how long a client may wait before it reads a response. It must then read at request.BodyRate.
+const answerGrace = 30 * time.Second
+
+// stream responds with what write produces. If that fails, it breaks the connection, so that the response does not
+// look complete.
+func stream(c echo.Context, contentType []string, write func(io.Writer) error) error {
+	c.Response().Header()["Content-Type"] = contentType
+	c.Response().WriteHeader(http.StatusOK)
+	w := bufio.NewWriterSize(&pacedWriter{c, time.Now().Add(answerGrace)}, 32<<10)
+	if err := errors.Join(write(w), w.Flush()); err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	return nil
+}
+
+// pacedWriter fails if the client reads too slowly, because it occupies a slot.
+type pacedWriter struct {
+	c   echo.Context
+	due time.Time
+}
+
+func (w *pacedWriter) Write(p []byte) (int, error) {
+	w.due = w.due.Add(time.Duration(len(p)) * time.Second / request.BodyRate)
+	respond.DeadlineOf(w.c).Within(time.Until(w.due))
+	return w.c.Response().Write(p)
+}
+
+// contextReader reads a file until ctx ends.
+type contextReader struct {
+	*io.SectionReader
+	ctx context.Context
+}
+
+func readerOf(ctx context.Context, file []byte) contextReader {
+	return contextReader{io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))), ctx}
+}
+
+func (r contextReader) Read(p []byte) (int, error) {
+	if err := context.Cause(r.ctx); err != nil {
+		return 0, err
+	}
+	return r.SectionReader.Read(p)
+}

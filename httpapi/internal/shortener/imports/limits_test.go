@@ -1,0 +1,120 @@
+package imports
+
+import (
+	"archive/zip"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+)
+
+func gzipped(data []byte) []byte {
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	w.Write(data)
+	w.Close()
+	return packed.Bytes()
+}
+
+func TestUnpackIsBounded(t *testing.T) {
+	large := bytes.Repeat(gzipped(make([]byte, 1<<20)), maxFile>>20+1) // gzip joins its members
+	var workbook bytes.Buffer
+	w := zip.NewWriter(&workbook)
+	for _, name := range []string{"xl/a.xml", "xl/b.xml"} {
+		w.CreateRaw(&zip.FileHeader{Name: name, UncompressedSize64: maxText/2 + 1})
+	}
+	w.Close()
+	for _, test := range []struct {
+		file []byte
+		want string
+	}{
+		{gzipped(large), errUnpacked.Detail},
+		{gzipped(workbook.Bytes()), errText.Detail},
+		{gzipped(gzipped(gzipped(gzipped(nil)))), "more than 3 times"},
+	} {
+		if _, err := unpack(t.Context(), test.file); err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("got %v, want %s", err, test.want)
+		}
+	}
+}
+
+func TestRowsAreBounded(t *testing.T) {
+	if maxRows > linkfile.RowsInMemory {
+		t.Error("the keys of the rows would need a temporary file")
+	}
+	if testing.Short() {
+		t.Skip("it reads many rows")
+	}
+	u := &upload{file: bytes.Repeat([]byte("http://a.b\n"), maxRows+1)}
+	if _, err := u.survey(t.Context()); err != errRows {
+		t.Errorf("got %v", err)
+	}
+	u.file = bytes.Repeat([]byte("http://a.b/"+strings.Repeat("x", 1<<12)+"\n"), maxText>>12) // as a workbook can yield
+	if _, err := u.survey(t.Context()); !errors.Is(err, errText) {
+		t.Errorf("long rows: %v", err)
+	}
+}
+
+func TestReadingEndsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	u := &upload{file: []byte("http://a.b\n")}
+	cancel(errSlow)
+	if _, err := u.survey(ctx); err != errSlow {
+		t.Errorf("survey: %v", err)
+	}
+	if _, err := unpack(ctx, gzipped(u.file)); err != errSlow {
+		t.Errorf("unpack: %v", err)
+	}
+}
+
+func TestManyPartsAreNotListed(t *testing.T) {
+	var archive bytes.Buffer
+	w := zip.NewWriter(&archive)
+	for range maxParts + 1 {
+		w.CreateRaw(&zip.FileHeader{Name: "a"})
+	}
+	w.Close()
+	if n := testing.AllocsPerRun(1, func() { checkArchive(archive.Bytes()) }); n > 100 {
+		t.Errorf("%v allocations", n)
+	}
+	if _, err := (&upload{file: archive.Bytes()}).survey(t.Context()); err == nil || !strings.Contains(err.Error(), "10000 parts") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// laterContext ends when it has been asked a number of times.
+type laterContext struct {
+	context.Context
+	left *int
+}
+
+func (c laterContext) Err() error {
+	if *c.left--; *c.left < 0 {
+		return context.Canceled
+	}
+	return nil
+}
+
+// The parser has read all of a workbook before it scans the sheet.
+func TestScanOfWorkbookEndsWithItsContext(t *testing.T) {
+	var workbook bytes.Buffer
+	w := zip.NewWriter(&workbook)
+	for name, content := range map[string]string{
+		"_rels/.rels":             `<Relationship Type="officeDocument" Target="workbook.xml"/>`,
+		"_rels/workbook.xml.rels": `<Relationship Id="a" Type="worksheet" Target="a.xml"/>`,
+		"workbook.xml":            `<sheet id="a"/>`,
+		"a.xml":                   `<worksheet><sheetData><row><c t="str"><v>http://a.b</v></c></row>` + strings.Repeat(" ", 900<<10) + `</sheetData><cut>`,
+	} {
+		part, _ := w.Create(name)
+		part.Write([]byte(content))
+	}
+	w.Close()
+	u := &upload{file: workbook.Bytes()}
+	if _, err := u.open(laterContext{context.Background(), new(50)}); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}

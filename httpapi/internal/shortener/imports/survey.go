@@ -1,0 +1,84 @@
+package imports
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/shortener/linkfile"
+)
+
+// summary is what is known of a file after its last row.
+type summary struct {
+	Format  string       `json:"format,omitempty"`
+	Columns []columnJSON `json:"columns"`
+	Fields  []fieldJSON  `json:"fields"`
+	Notes   []string     `json:"notes"`
+	Fault   string       `json:"fault,omitempty"` // why there are no rows until the options name the column with the URLs
+
+	rows int
+}
+
+type columnJSON struct {
+	Name    string       `json:"name"`
+	Field   string       `json:"field,omitempty"`
+	Use     linkfile.Use `json:"use"`
+	Example string       `json:"example,omitempty"`
+}
+
+type fieldJSON struct {
+	Name    string `json:"name"`
+	Meaning string `json:"meaning"`
+}
+
+// survey reads the whole file, and refuses it if it is damaged or exceeds a limit.
+func (u *upload) survey(ctx context.Context) (*summary, error) {
+	s := &summary{Columns: []columnJSON{}, Notes: []string{}}
+	columns, err := s.read(ctx, u)
+	if undecided, ok := errors.AsType[*linkfile.ColumnError](err); ok && ctx.Err() == nil {
+		columns, s.Fault = undecided.Columns, err.Error()
+	} else if err != nil {
+		return nil, refusal(ctx, err)
+	}
+	for _, column := range columns {
+		s.Columns = append(s.Columns, columnJSON(column))
+	}
+	for _, field := range linkfile.Fields {
+		s.Fields = append(s.Fields, fieldJSON{field.Name, field.Meaning})
+	}
+	return s, nil
+}
+
+func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error) {
+	if err := linkfile.CheckEncoding(readerOf(ctx, u.file)); err != nil {
+		return nil, err
+	}
+	f, err := u.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var first error // the fault of the first row
+	size, after := 0, 0
+	err = eachRow(ctx, f, func(i int, row linkfile.Row) error {
+		if s.rows, size, after = i+1, size+len(row.Source), row.Line; i == 0 {
+			first = row.Fault
+		}
+		switch {
+		case s.rows > maxRows:
+			return errRows
+		case size > maxText:
+			return errText
+		}
+		return nil
+	})
+	if err != nil && after > 0 && !strings.HasPrefix(err.Error(), "line ") {
+		err = fmt.Errorf("after line %d: %w", after, err)
+	}
+	columns := f.Columns()
+	if _, undecided := errors.AsType[*linkfile.ColumnError](first); undecided && err == nil && len(columns) == 0 {
+		err = first // no line of JSON had a URL
+	}
+	s.Format, s.Notes = f.Format(), append(s.Notes, f.Notes()...)
+	return columns, err
+}

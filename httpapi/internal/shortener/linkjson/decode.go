@@ -1,0 +1,217 @@
+// Package linkjson converts links between JSON and the form in the log. It checks every field that a client can write,
+// so that all routes accept the same links. It has no state.
+package linkjson
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/rules"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// Fields are the fields of a link that clients can write; nil if absent. Other packages decode their own formats into
+// the exported ones.
+type Fields struct {
+	URL, Title     *string
+	Tags           *[]string
+	ForwardQuery   *bool
+	paused         *bool
+	ExpiresAt, TTL *string
+	MaxVisits      *int
+
+	redirect       *int
+	notBefore      *string
+	password, hash *string
+	rawRules       *[]json.RawMessage
+
+	owner *string // only for changes
+
+	// Only for new links.
+	Alias, Domain          *string
+	FindIfExists           *bool
+	key, keyspace, receipt *string
+	history                json.RawMessage
+
+	// Set by Check.
+	parsedLimits
+	rules []*pb.Rule
+}
+
+// parsedLimits are the limits of a link; nil if absent, 0 for none. Times and the lifetime are in milliseconds.
+type parsedLimits struct {
+	Expires, Lifetime, Starts *int64
+	Visits                    *uint64
+}
+
+// appendCommon appends the fields that both POST and PATCH accept.
+func (f *Fields) appendCommon(to []strictjson.Field) []strictjson.Field {
+	return append(to,
+		strictjson.String("url", &f.URL),
+		strictjson.String("title", &f.Title),
+		strictjson.Custom("redirect", &f.redirect, "301, 302, 307 or 308"),
+		strictjson.Strings("tags", &f.Tags).AtMost(MaxTags),
+		strictjson.Time("expires_at", &f.ExpiresAt),
+		strictjson.Duration("ttl", &f.TTL),
+		strictjson.Time("not_before", &f.notBefore),
+		strictjson.Number("max_visits", &f.MaxVisits),
+		strictjson.Custom("rules", &f.rawRules, wantRules).AtMost(fsm.MaxRules),
+		strictjson.String("password", &f.password),
+		strictjson.String("password_hash", &f.hash),
+		strictjson.Bool("paused", &f.paused),
+		strictjson.Bool("forward_query", &f.ForwardQuery))
+}
+
+// Check checks and parses the fields that both POST and PATCH accept.
+func (f *Fields) Check(own *site.Site, r *http.Request) error {
+	if f.URL != nil {
+		if err := own.CheckTarget(*f.URL, r); err != nil {
+			return err
+		}
+	}
+	if f.redirect != nil {
+		if err := checkRedirect(*f.redirect); err != nil {
+			return err
+		}
+	}
+	if err := checkTitle(strictjson.Value(f.Title)); err != nil {
+		return err
+	}
+	if f.Tags != nil {
+		tags, err := CleanTags(*f.Tags)
+		if err != nil {
+			return err
+		}
+		f.Tags = &tags
+	}
+	if err := f.checkPassword(); err != nil {
+		return err
+	}
+	var err error
+	if f.rules, err = DecodeRules(strictjson.Value(f.rawRules), decodeRule, own, r); err != nil {
+		return err
+	}
+	return f.CheckLimits()
+}
+
+// checkPlace checks the alias, key or key space of a new link.
+func (f *Fields) checkPlace() error {
+	if f.Alias != nil && f.key != nil {
+		return problem.Invalidf("give either alias or key, not both")
+	}
+	if f.Alias != nil {
+		if err := checkAlias(*f.Alias); err != nil {
+			return err
+		}
+	}
+	if f.key != nil && !paths.IsKey(*f.key) {
+		return problem.NotInKeyspace.Errorf("%.80q", *f.key)
+	}
+	return keys.CheckSpaceName(strictjson.Value(f.keyspace))
+}
+
+// DecodeCreate decodes and checks a new link. more are additional fields.
+func DecodeCreate(own *site.Site, by Creator, body []byte, r *http.Request, more ...strictjson.Field) (*pb.CreateLink, error) {
+	var f Fields
+	var room [22]strictjson.Field
+	fields := append(append(f.appendCommon(room[:0]),
+		strictjson.String("alias", &f.Alias),
+		strictjson.String("key", &f.key),
+		strictjson.String("domain", &f.Domain),
+		strictjson.String("keyspace", &f.keyspace),
+		strictjson.String("receipt", &f.receipt),
+		strictjson.Custom("history", &f.history, "an object"),
+		strictjson.Bool("find_if_exists", &f.FindIfExists)), more...)
+	if err := strictjson.Decode(body, strictjson.NullIsAbsent, fields...); err != nil {
+		return nil, err
+	}
+	if err := f.Check(own, r); err != nil {
+		return nil, err
+	}
+	create, err := f.NewLink(by)
+	if err == nil && f.history != nil {
+		err = by.addHistory(create, f.history)
+	}
+	return create, err
+}
+
+// NewLink returns the new link. Everything but alias, key and key space must have been checked.
+func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
+	if f.URL == nil {
+		return nil, problem.InvalidURL.Errorf("url is missing")
+	}
+	if err := f.checkPlace(); err != nil {
+		return nil, err
+	}
+	if err := rules.CheckLanguages(f.rules, nil); err != nil {
+		return nil, err
+	}
+	if strictjson.Value(f.FindIfExists) && f.Lifetime != nil {
+		return nil, problem.Invalidf("find_if_exists cannot be combined with ttl: use expires_at")
+	}
+	var receipt []byte
+	if f.receipt != nil {
+		if f.key == nil {
+			return nil, problem.Invalidf("receipt needs the field key")
+		}
+		var err error
+		if receipt, err = keys.DecodeReceipt(*f.receipt); err != nil {
+			return nil, err
+		}
+	}
+	return &pb.CreateLink{
+		Receipt: receipt, Domain: strictjson.Value(f.Domain), MaxLinks: by.MaxLinks,
+		Alias: strictjson.Value(f.Alias), TakenKey: strictjson.Value(f.key), Keyspace: strictjson.Value(f.keyspace),
+		FindIfExists: strictjson.Value(f.FindIfExists), Ttl: strictjson.Value(f.Lifetime),
+		Link: &pb.Link{
+			Url: *f.URL, Title: strictjson.Value(f.Title), Tags: strictjson.Value(f.Tags), Redirect: uint32(strictjson.Value(f.redirect)),
+			ExpiresAt: strictjson.Value(f.Expires), NotBefore: strictjson.Value(f.Starts), MaxVisits: strictjson.Value(f.Visits),
+			Owner:        by.Owner,
+			Paused:       strictjson.Value(f.paused),
+			ForwardQuery: strictjson.Value(f.ForwardQuery), Rules: f.rules, PasswordHash: strictjson.Value(f.hash),
+		},
+	}, nil
+}
+
+// WantVersion describes if_version in error messages.
+const WantVersion = "the version of the link, or 0 if it has none"
+
+// DecodeUpdate decodes and checks changes to a link.
+func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink, error) {
+	var f Fields
+	var version *uint64
+	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(f.appendCommon(nil), strictjson.String("owner", &f.owner), strictjson.Custom("if_version", &version, WantVersion))...); err != nil {
+		return nil, err
+	}
+	if err := f.Check(own, r); err != nil {
+		return nil, err
+	}
+	update := f.Changes()
+	if update == nil {
+		return nil, problem.Invalidf("nothing to change: give at least one of url, title, tags, owner, redirect, expires_at, ttl, not_before, max_visits, paused, forward_query, rules and password")
+	}
+	update.IfVersion = version
+	return update, nil
+}
+
+// Changes returns the checked changes, or nil if there are none.
+func (f *Fields) Changes() *pb.UpdateLink {
+	if f.URL == nil && f.Title == nil && f.owner == nil && f.redirect == nil && f.Tags == nil && f.ForwardQuery == nil && f.paused == nil && f.rawRules == nil && f.hash == nil && f.parsedLimits == (parsedLimits{}) {
+		return nil
+	}
+	update := &pb.UpdateLink{Url: f.URL, Title: f.Title, Owner: f.owner, SetRules: f.rawRules != nil, Rules: f.rules, PasswordHash: f.hash,
+		ExpiresAt: f.Expires, Ttl: f.Lifetime, NotBefore: f.Starts, MaxVisits: f.Visits, ForwardQuery: f.ForwardQuery, Paused: f.paused}
+	if f.redirect != nil {
+		update.Redirect = new(uint32(*f.redirect))
+	}
+	if f.Tags != nil {
+		update.SetTags, update.Tags = true, *f.Tags
+	}
+	return update
+}

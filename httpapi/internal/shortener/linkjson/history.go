@@ -1,0 +1,118 @@
+package linkjson
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+const (
+	// maxTotalVisits leaves room for the sums of many links.
+	maxTotalVisits = 1_000_000_000_000
+	// clockSkew is how far the clock that has dated a link may be ahead of this cluster's.
+	clockSkew = time.Minute
+)
+
+// Creator is who creates a link.
+type Creator struct {
+	Owner    string
+	MaxLinks uint64 // of Owner; 0: no limit
+	IsEditor bool   // may give the link a history
+	IsAdmin  bool   // may also say who has created and changed it
+	Clock    interface{ Now() time.Time }
+}
+
+// addHistory decodes and checks the member history of a new link. If it has nothing but an owner, the command gets no
+// history, so that every version of the command set accepts it.
+func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
+	if !by.IsEditor {
+		return problem.Forbidden.Errorf("history: only an editor or an admin can set the dates, the owner and the visits of a link").About("history")
+	}
+	var created, updated, owner, creator, updater *string
+	h := &pb.LinkHistory{}
+	err := strictjson.Decode(raw, strictjson.NullIsAbsent,
+		strictjson.Time("created_at", &created),
+		strictjson.Time("updated_at", &updated),
+		strictjson.String("owner", &owner),
+		strictjson.String("created_by", &creator),
+		strictjson.String("updated_by", &updater),
+		strictjson.Custom("visits", &h.Visits, wantCount),
+		strictjson.Custom("total_visits", &h.TotalVisits, wantCount),
+		strictjson.Bool("generated", &h.Generated))
+	if err == nil {
+		err = cmp.Or(by.parsePast("created_at", created, &h.CreatedAt), by.parsePast("updated_at", updated, &h.UpdatedAt),
+			access.CheckOwner("owner", strictjson.Value(owner)), access.CheckOwner("created_by", strictjson.Value(creator)),
+			access.CheckOwner("updated_by", strictjson.Value(updater)))
+	}
+	if err == nil && strictjson.Value(updater) != "" && h.UpdatedAt == 0 {
+		err = problem.Invalidf("updated_by needs updated_at")
+	}
+	if err == nil && (h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated) {
+		create.History = h
+		err = checkHistory(create)
+	}
+	if err != nil {
+		return problem.Invalidf("history: %s", problem.From(err).Detail).About("history")
+	}
+	if owner != nil && *owner != by.Owner { // the token's limit is not that of the other owner
+		create.Link.Owner, create.MaxLinks = *owner, 0
+	}
+	return by.attribute(create.Link, creator, updater)
+}
+
+// attribute sets who has created and changed a link with a history. An editor cannot put a link in another's name.
+func (by Creator) attribute(link *pb.Link, creator, updater *string) error {
+	switch {
+	case !by.IsAdmin && (creator != nil || updater != nil):
+		return problem.Forbidden.Errorf("history: only an admin can set created_by and updated_by").About("history")
+	case !by.IsAdmin:
+		link.Attribute(link.Owner, by.Owner)
+	case creator != nil:
+		link.Attribute(link.Owner, *creator)
+	}
+	link.UpdatedBy = strictjson.Value(updater)
+	return nil
+}
+
+const wantCount = "a whole number from 0"
+
+// parsePast parses a time that must not be in the future. A time that passes once always passes, so a replay gets the
+// original response.
+func (by Creator) parsePast(name string, text *string, into *int64) error {
+	at, err := strictjson.ParseTime(name, text)
+	if *into = strictjson.Value(at); *into == 0 {
+		return err
+	}
+	if now := by.Clock.Now(); *into > now.Add(clockSkew).UnixMilli() {
+		return problem.Invalidf("%s %s is in the future, it is now %s: check the time zone", name, strictjson.FormatTime(*into), strictjson.FormatTime(now.UnixMilli()))
+	}
+	return nil
+}
+
+// checkHistory checks that the history of a new link fits its other fields.
+func checkHistory(create *pb.CreateLink) error {
+	switch h := create.History; {
+	case h.UpdatedAt != 0 && h.CreatedAt == 0:
+		return problem.Invalidf("updated_at needs created_at")
+	case h.UpdatedAt != 0 && h.UpdatedAt < h.CreatedAt:
+		return problem.Invalidf("updated_at is before created_at")
+	case h.CreatedAt != 0 && create.Ttl != 0:
+		return problem.Invalidf("created_at cannot be combined with ttl: use expires_at")
+	case h.Visits > maxVisits:
+		return problem.Invalidf("visits: want at most %d", maxVisits)
+	case h.Visits != 0 && create.Link.MaxVisits == 0:
+		return problem.Invalidf("visits is the used part of max_visits, and needs it; for all visits so far, use total_visits")
+	case h.TotalVisits > maxTotalVisits:
+		return problem.Invalidf("total_visits: want at most %d", uint64(maxTotalVisits))
+	case h.Generated && create.Alias == "":
+		return problem.Invalidf("generated needs the field alias")
+	case create.FindIfExists:
+		return problem.Invalidf("only owner can be combined with find_if_exists, because a link that is found keeps its own history")
+	}
+	return nil
+}

@@ -1,0 +1,85 @@
+package links
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+)
+
+const (
+	maxLines = 10_000
+	maxLine  = 64 << 10 // bytes, without a receipt; fits the longest link with all but ASCII escaped
+)
+
+// line is one line of a batch. data is valid only until the next line is read.
+type line struct {
+	data []byte
+	err  error // set if the line is blank or too long
+}
+
+var (
+	errBlankLine = problem.Invalidf("the line is blank")
+	errLongLine  = problem.BodyTooLarge.Errorf("the line has more than %d bytes", maxLine)
+	errManyLines = problem.BodyTooLarge.Errorf("more than %d lines", maxLines)
+)
+
+// readLines calls visit for each line in order, without blank lines at the end. Lines end with \n or \r\n;
+// the last one may end with the input. Only one line is in memory at a time. readLines returns errManyLines
+// or the reader's error.
+func readLines(input io.Reader, visit func(line)) error {
+	reader := bufio.NewReaderSize(input, maxLine+2) // fits maxLine bytes and \r\n
+	count, blanks := 0, 0
+	for {
+		data, long, err := readLine(reader)
+		if err != nil && err != io.EOF {
+			return err
+		}
+		atEnd := err == io.EOF
+		next := checkLine(data, long)
+		if next.err == errBlankLine {
+			blanks++
+		} else {
+			if count += blanks + 1; count > maxLines {
+				return errManyLines
+			}
+			for ; blanks > 0; blanks-- {
+				visit(line{err: errBlankLine})
+			}
+			visit(next)
+		}
+		if atEnd {
+			return nil
+		}
+	}
+}
+
+// readLine returns the next line. If it is too long even with a receipt, readLine skips it.
+func readLine(reader *bufio.Reader) (data []byte, long bool, err error) {
+	if data, err = reader.ReadSlice('\n'); err != bufio.ErrBufferFull {
+		return data, false, err
+	}
+	data = bytes.Clone(data)
+	for err == bufio.ErrBufferFull {
+		var more []byte
+		more, err = reader.ReadSlice('\n')
+		if long = long || len(data)+len(more) > maxLine+maxReceipt; !long {
+			data = append(data, more...)
+		}
+	}
+	return data, long, err
+}
+
+func checkLine(data []byte, long bool) line {
+	data = bytes.TrimSuffix(bytes.TrimSuffix(data, []byte("\n")), []byte("\r"))
+	switch {
+	case long:
+		return line{err: errLongLine}
+	case len(data) > maxLine && len(data)-len(receiptIn(data).Text) > maxLine:
+		return line{data, errLongLine} // other lines may need its receipt
+	case len(bytes.TrimSpace(data)) == 0:
+		return line{err: errBlankLine}
+	}
+	return line{data: data}
+}

@@ -1,0 +1,66 @@
+package links
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+)
+
+// maxReceipt is how many bytes a receipt may add to a line. It fits that of 100,000 keys of which no two are adjacent.
+const maxReceipt = 2 << 20
+
+// receiptLines has the receipts of a batch by line. A receipt may be long, so a line can name an earlier one in
+// receipt_line instead of repeating its receipt.
+type receiptLines map[int]lineReceipt
+
+type lineReceipt struct {
+	sealed []byte
+	err    error // why it cannot be decoded
+}
+
+// share gives the link of a line the receipt of the line from, unless that is nil, and keeps it for later lines.
+func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
+	if from != nil {
+		r, ok := rs[*from]
+		switch {
+		case create.TakenKey == "" || create.Receipt != nil:
+			return problem.Invalidf("receipt_line needs the field key, and replaces the field receipt")
+		case !ok:
+			return problem.Invalidf("receipt_line %d: want the number of an earlier line with a receipt", *from)
+		case r.err != nil:
+			return r.err
+		}
+		create.Receipt = r.sealed
+	}
+	if create.Receipt != nil {
+		rs[line] = lineReceipt{sealed: create.Receipt}
+	}
+	return nil
+}
+
+// salvage keeps the receipt of a line that is refused, so that the lines that name it do not fail too.
+func (rs receiptLines) salvage(line int, data []byte) {
+	if in := receiptIn(data); in.Text != "" {
+		sealed, err := keys.DecodeReceipt(in.Text)
+		rs[line] = lineReceipt{sealed, err}
+	} else if r, ok := rs[in.Line]; ok {
+		rs[line] = r
+	}
+}
+
+// receiptFields are the two ways in which a line gives its receipt.
+type receiptFields struct {
+	Text string `json:"receipt"`
+	Line int    `json:"receipt_line"`
+}
+
+// receiptIn returns these fields of a line that has not been checked. Those that it cannot read are zero.
+func receiptIn(data []byte) (fields receiptFields) {
+	if bytes.Contains(data, []byte(`"receipt`)) {
+		_ = json.Unmarshal(data, &fields) // the line's own decoding reports the error
+	}
+	return fields
+}

@@ -1,0 +1,237 @@
+package links
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+const (
+	bulkLinks = 10_000        // candidates per step
+	bulkPage  = 4 * bulkEntry // candidates per read
+	bulkTime  = time.Second   // after which a step starts no more work
+	bulkEntry = 64            // links per log entry; other writes wait while it is applied
+	bulkTries = 4             // for a link that others keep editing
+)
+
+// BulkResult is the result of a step.
+type BulkResult struct {
+	Count        int     `json:"count"`
+	Skipped      int     `json:"skipped"` // links of other owners
+	Failed       int     `json:"failed,omitempty"`
+	Failure      string  `json:"failure,omitempty"` // why the first of them failed
+	Next         *string `json:"next_cursor"`
+	Undercounted bool    `json:"undercounted,omitempty"` // some outcomes are unknown
+	Newest       string  `json:"newest,omitempty"`       // the latest created_at that a dry run counted
+}
+
+func (j *BulkResult) fail(key string, why error) {
+	if j.Failed++; j.Failed == 1 {
+		j.Failure = fmt.Sprintf("%s: %v", fsm.LinkName(key), why)
+	}
+}
+
+// bulkRequest is one step of a bulk action.
+type bulkRequest struct {
+	filter   fsm.LinkFilter
+	concerns func(fsm.KeyedLink) bool // a further condition, or nil
+	dryRun   bool
+	after    string // the key after which the step starts
+	// cleaned is set if the action means the clean form of its tag. The cursor says so, because the steps of an action
+	// change which spellings are in use.
+	cleaned bool
+}
+
+const cleanedMark = "." // starts a cursor; base64 does not have it
+
+// bulkAction returns the change for this version of a link, on behalf of an owner, or of an editor if as is "". It
+// returns nil if the link needs no change, and an error if it cannot be changed.
+type bulkAction func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error)
+
+// runBulk runs one step and responds with its result.
+func (h *Handler) runBulk(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) error {
+	result, err := h.bulkResult(ctx, c, req, action)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, result)
+}
+
+// bulkResult runs one step and returns its result.
+func (h *Handler) bulkResult(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) (BulkResult, error) {
+	step, err := h.stepBulk(ctx, c, req, action)
+	if err != nil {
+		return BulkResult{}, err
+	}
+	respond.MarkMutation(c.Response().Header(), step.index, false)
+	if step.Next = request.NewCursor(step.after); step.dryRun && step.Count > 0 {
+		step.Newest = strictjson.FormatTime(step.latest)
+	}
+	if step.cleaned && step.after != "" {
+		step.Next = new(cleanedMark + *step.Next)
+	}
+	return step.BulkResult, nil
+}
+
+// stepBulk runs one step.
+func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) (*bulkStep, error) {
+	release, err := h.Bulks.Take(ctx, h.Access.Client(c))
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	req.filter.Domain = access.Domain(c)
+	deadline, _ := ctx.Deadline()
+	step := &bulkStep{bulkRequest: req, handler: h, action: action, as: access.Actor(c), by: access.Bearer(c).Owner,
+		end: time.Now().Add(min(bulkTime, time.Until(deadline)/2))}
+	// An error would tell the client that nothing happened. So a step that has changed links reports its progress
+	// instead. If the cause persists, the next step reports it.
+	if err = step.run(ctx); err != nil {
+		if step.Count == 0 {
+			return nil, err
+		}
+		if step.after == req.after { // the first entry succeeded only in part
+			return nil, problem.OutcomeUnknown.Errorf("only some links were changed; repeat the request")
+		}
+	}
+	step.Undercounted = errors.Is(err, fsm.ErrOutcomeUnknown)
+	return step, nil
+}
+
+// bulkStep is a running step. It advances after as it goes, and clears it at the end of the list.
+type bulkStep struct {
+	bulkRequest
+	BulkResult
+	handler *Handler
+	action  bulkAction
+	as, by  string
+	end     time.Time
+
+	index  uint64 // of the last change
+	latest int64  // the latest CreatedAt of the selected links
+}
+
+// run reads again before each log entry, and pauses only after it.
+func (b *bulkStep) run(ctx context.Context) error {
+	for left, limit := bulkLinks, bulkPage; left >= limit; {
+		began, before := time.Now(), b.BulkResult
+		page, err := b.read(ctx, b.filter, limit)
+		if err != nil {
+			return err
+		}
+		left, limit = left-limit, bulkPage
+		changes, next := b.choose(page)
+		if b.dryRun {
+			b.Count += len(changes)
+		} else if err := b.change(ctx, changes); err != nil {
+			b.Skipped, b.Failed, b.Failure = before.Skipped, before.Failed, before.Failure // the next step meets them again
+			return err
+		} else if len(changes) == bulkEntry && next == page.Links[bulkEntry-1].Key {
+			limit = bulkEntry // all candidates are chosen, so more would only be read twice
+		}
+		b.after = next
+		if throttle(ctx, began); next == "" || time.Now().After(b.end) {
+			break
+		}
+	}
+	return nil
+}
+
+func (b *bulkStep) read(ctx context.Context, filter fsm.LinkFilter, limit int) (fsm.List, error) {
+	filter.Now = b.handler.Node.Now().UnixMilli()
+	return b.handler.Node.List(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: filter, After: b.after, Limit: limit, MayScan: true})
+}
+
+// choose returns the changes for one log entry, or all of the page in a dry run. next is the cursor after them.
+func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next string) {
+	for i, l := range page.Links {
+		if len(changes) == bulkEntry && !b.dryRun {
+			return changes, page.Links[i-1].Key
+		}
+		if b.concerns != nil && !b.concerns(l) {
+			continue
+		}
+		if b.as != "" && l.Link.Owner != "" && l.Link.Owner != b.as { // the log checks this again
+			b.Skipped++
+		} else if change, err := b.action(b.as, l); err != nil {
+			b.fail(l.Key, err)
+		} else if change != nil {
+			if change.Update != nil {
+				change.Update.By = b.by
+			}
+			changes, b.latest = append(changes, *change), max(b.latest, l.Link.CreatedAt)
+		}
+	}
+	return changes, page.Next
+}
+
+// change applies the changes. Links that were edited after they were read are read and matched again.
+func (b *bulkStep) change(ctx context.Context, changes []cluster.LinkChange) (err error) {
+	for try := 1; len(changes) > 0; try++ {
+		again := b.filter
+		if again.Keys, err = b.propose(ctx, changes, try < bulkTries); err != nil || len(again.Keys) == 0 {
+			return err
+		}
+		page, err := b.read(ctx, again, bulkPage)
+		if err != nil {
+			return err
+		}
+		changes, _ = b.choose(page)
+	}
+	return nil
+}
+
+// propose counts the outcomes of the changes, and returns the keys to try again.
+func (b *bulkStep) propose(ctx context.Context, changes []cluster.LinkChange, mayRetry bool) (again []string, err error) {
+	for i, o := range b.send(ctx, changes) {
+		switch key := cmp.Or(changes[i].Update.GetKey(), changes[i].Delete.GetKey()); {
+		case o.Err == nil:
+			b.Count++
+			b.index = max(b.index, o.Index)
+		case errors.Is(o.Err, fsm.ErrLinkNotFound): // another request has deleted it
+		case errors.Is(o.Err, fsm.ErrLinkChanged) && mayRetry:
+			again = append(again, key)
+		case errors.Is(o.Err, fsm.ErrLinkChanged), errors.Is(o.Err, fsm.ErrLinkTimes):
+			b.fail(key, o.Err)
+		case !errors.Is(err, fsm.ErrOutcomeUnknown):
+			err = o.Err
+		}
+	}
+	return again, err
+}
+
+// send deletes unconditionally while links have no versions, because bulk deletions must work during an upgrade.
+func (b *bulkStep) send(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+	outcomes := b.handler.Node.ChangeLinks(ctx, changes)
+	if changes[0].Delete == nil || slices.ContainsFunc(outcomes, func(o cluster.Outcome) bool { return !errors.Is(o.Err, cluster.ErrUpgrade) }) {
+		return outcomes
+	}
+	for i, c := range changes {
+		changes[i].Delete = &pb.DeleteLink{Key: c.Delete.Key, As: b.as}
+	}
+	return b.handler.Node.ChangeLinks(ctx, changes)
+}
+
+// throttle pauses for as long as the work since began took. This leaves about half of the time to other
+// clients, however fast the cluster is.
+func throttle(ctx context.Context, began time.Time) {
+	select {
+	case <-time.After(min(time.Since(began), bulkTime/4)):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,58 @@
+// Package links serves the routes that create, read, change, delete, list and watch links, one at a time or many at
+// once. It has no state; package linkjson decodes and encodes a link.
+//
+// A batch creates up to 10,000 links, one per line, and answers each line separately. With the idempotency key K, line
+// i (from 1) has the key K#i and a fingerprint of its own bytes. So the same batch can be sent again, and a corrected
+// line can be sent under a new key without affecting the others.
+//
+// A bulk action changes all links that match a filter. Each request is one bounded step, and the only state is the
+// client's cursor, so any node can continue the action.
+package links
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/stream"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Machine() *fsm.Machine // may be nil
+	FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error
+	Now() time.Time // the time by which links expire; this machine's clock may be wrong
+	List(ctx context.Context, l cluster.Level, q fsm.ListQuery) (fsm.List, error)
+	Tags(ctx context.Context, l cluster.Level, after string, limit int) ([]string, error)
+	TagCounts(ctx context.Context, l cluster.Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error)
+	ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome
+	CreateLinks(ctx context.Context, rs []cluster.CreateRequest) []cluster.Outcome
+	UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.Idempotency) cluster.Outcome
+	DeleteLink(ctx context.Context, as, key string, idem *cluster.Idempotency) cluster.Outcome
+	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
+	WatchLinks(ctx context.Context, after fsm.ChangeID) (*fsm.LinkWatch, error)
+	Age() (age time.Duration, leading bool)
+	Retention(ctx context.Context, l cluster.Level) (fsm.Retention, error)
+	SetRetention(ctx context.Context, op *pb.SetRetention, idem *cluster.Idempotency) cluster.Outcome
+}
+
+// Handler serves /v1/links, /v1/tags, /v1/watch and /v1/cluster/retention. All fields must be set. It is safe for
+// concurrent use.
+type Handler struct {
+	Node    Node
+	Site    *site.Site
+	Access  *access.Checker
+	Stream  *stream.Hub
+	Batches *limits.Slots   // batches in memory
+	Unread  *limits.Budget  // bytes of the responses to batches that are still being sent
+	Bulks   *limits.Slots   // steps of bulk actions
+	Hashing *limits.Hashing // passwords
+	Log     hclog.Logger
+}

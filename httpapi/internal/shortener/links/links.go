@@ -1,0 +1,185 @@
+package links
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/rules"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
+)
+
+var errOutcomes = errors.New("the node did not return one outcome per link")
+
+// Create is POST /v1/links.
+func (h *Handler) Create(ctx context.Context, c echo.Context) error {
+	outcome, err := h.CreateWith(ctx, c, func(body []byte, r *http.Request) (*pb.CreateLink, error) {
+		return linkjson.DecodeCreate(h.Site, h.Creator(c), body, r)
+	})
+	if err != nil {
+		return err
+	}
+	link := linkjson.New(h.Site, c.Request(), outcome.Key, outcome.Link)
+	c.Response().Header()["Location"] = []string{weburl.Location(link.ShortURL)}
+	status := http.StatusCreated
+	if outcome.Found {
+		status = http.StatusOK
+	}
+	return respond.JSON(c, status, link)
+}
+
+// CreateWith creates the link that decode returns for the body and the Creator.
+func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.CreateLink, error)) (cluster.Outcome, error) {
+	create, body, idem, err := readChange(h, c, decode)
+	if err != nil {
+		return cluster.Outcome{}, err
+	}
+	if create.Domain, err = h.Access.DomainOfNew(c, create.Domain); err != nil {
+		return cluster.Outcome{}, err
+	}
+	if err := h.hashPassword(ctx, c, body, &create.Link.PasswordHash, idem); err != nil {
+		return cluster.Outcome{}, err
+	}
+	if err := h.Access.CheckKeyspaceOfNew(ctx, c, create.Keyspace); err != nil {
+		return cluster.Outcome{}, err
+	}
+	outcomes := h.createLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
+	if len(outcomes) != 1 {
+		return cluster.Outcome{}, errOutcomes
+	}
+	return outcomes[0], respond.MarkOutcome(c, outcomes[0])
+}
+
+// readChange reads and decodes the body of a request that creates or changes a link.
+func readChange[T any](h *Handler, c echo.Context, decode func([]byte, *http.Request) (*T, error)) (op *T, body []byte, idem *cluster.Idempotency, err error) {
+	if body, err = request.RequireJSON(c); err != nil {
+		return nil, nil, nil, err
+	}
+	if idem, err = access.Idempotency(c, body); err != nil {
+		return nil, nil, nil, err
+	}
+	if op, err = decode(body, c.Request()); err != nil && h.Access.IsRepeat(idem) {
+		op, err = decode(body, site.AsRepeat(c.Request()))
+	}
+	return op, body, idem, err
+}
+
+// Creator returns who creates the links of a request.
+func (h *Handler) Creator(c echo.Context) linkjson.Creator {
+	b := access.Bearer(c)
+	return linkjson.Creator{Owner: b.Owner, MaxLinks: b.MaxLinks, IsEditor: access.Has(c, pb.Role_EDITOR), IsAdmin: access.Has(c, pb.Role_ADMIN), Clock: h.Node}
+}
+
+// Get is GET /v1/links/{key}.
+func (h *Handler) Get(ctx context.Context, c echo.Context) error {
+	key, link, err := h.Find(ctx, c)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, h.asRead(c.Request(), key, link))
+}
+
+// asRead returns a link as a read shows it. Unlike the response to a change, that may depend on the time.
+func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Link {
+	j := linkjson.New(h.Site, r, key, link)
+	if expires := link.GetExpiresAt(); expires != 0 && expires <= h.Node.Now().UnixMilli() {
+		j.DeletesAt = strictjson.OptionalTime(h.Node.Machine().Retention().DeletesAt(link))
+	}
+	return j
+}
+
+// Find returns the link whose key is in the path. Unlike a change, it also reads the key as a redirect does.
+func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *pb.Link, err error) {
+	level, err := request.ParseLevel(c.Request())
+	if err != nil {
+		return "", nil, err
+	}
+	if key, err = access.PathLinkID(c); err != nil {
+		return "", nil, err
+	}
+	at, link, err := h.Node.Link(ctx, level, key)
+	if errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted) {
+		domain, typed := fsm.SplitID(key)
+		if meant := h.Node.Machine().Respell(typed); meant != typed {
+			return h.Node.Link(ctx, level, fsm.LinkID(domain, meant))
+		}
+	}
+	return at, link, err
+}
+
+// Update is PATCH /v1/links/{key}.
+func (h *Handler) Update(ctx context.Context, c echo.Context) error {
+	key, link, err := h.UpdateWith(ctx, c, func(body []byte, r *http.Request) (*pb.UpdateLink, error) {
+		return linkjson.DecodeUpdate(h.Site, body, r)
+	})
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
+}
+
+// UpdateWith applies the changes that decode returns for the body. If decode returns nil, it only looks up the
+// link.
+func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.UpdateLink, error)) (key string, link *pb.Link, err error) {
+	if key, err = access.PathLinkID(c); err != nil {
+		return "", nil, err
+	}
+	update, body, idem, err := readChange(h, c, decode)
+	if err != nil {
+		return "", nil, err
+	}
+	if update == nil {
+		return h.Node.Link(ctx, cluster.Linearizable, key)
+	}
+	if err := access.CheckNewOwner(c, "owner", update.Owner); err != nil {
+		return "", nil, err
+	}
+	err = rules.CheckLanguages(update.Rules, func() ([]*pb.Rule, error) {
+		_, old, err := h.Node.Link(ctx, cluster.Linearizable, key)
+		return old.GetRules(), err
+	})
+	if err != nil {
+		return "", nil, err
+	}
+	if err := h.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
+		return "", nil, err
+	}
+	update.Key, update.As, update.By = key, access.Actor(c), access.Bearer(c).Owner
+	outcome := h.Node.UpdateLink(ctx, update, idem)
+	return outcome.Key, outcome.Link, respond.MarkOutcome(c, outcome)
+}
+
+// Delete is DELETE /v1/links/{key}.
+func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
+	key, err := access.PathLinkID(c)
+	if err != nil {
+		return err
+	}
+	condition := c.QueryParam("if_version")
+	idem, err := access.Idempotency(c, []byte(condition))
+	if err != nil {
+		return err
+	}
+	var outcome cluster.Outcome
+	if !c.QueryParams().Has("if_version") {
+		outcome = h.Node.DeleteLink(ctx, access.Actor(c), key, idem)
+	} else if version, err := strconv.ParseUint(condition, 10, 64); err != nil {
+		return problem.Invalidf("if_version %.40q: want %s", condition, linkjson.WantVersion)
+	} else {
+		outcome = h.Node.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{Key: key, As: access.Actor(c), IfVersion: &version}, Idempotency: idem}})[0]
+	}
+	return respond.Deleted(c, outcome)
+}

@@ -1,0 +1,205 @@
+package links
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+var listOrders = map[string]fsm.Order{"key": fsm.ByKey, "newest": fsm.ByNewest, "updated": fsm.ByUpdated, "visits": fsm.ByVisits, "people": fsm.ByPeople}
+
+// linkPage is a page of the list of links.
+type linkPage struct {
+	Links []linkjson.Link `json:"links"`
+	Total *uint64         `json:"total,omitempty"`
+	Exact *bool           `json:"total_exact,omitempty"`
+	Next  *string         `json:"next_cursor"` // null on the last page
+}
+
+// List is GET /v1/links.
+func (h *Handler) List(ctx context.Context, c echo.Context) error {
+	r := c.Request()
+	q, err := h.readListQuery(r)
+	if err != nil {
+		return err
+	}
+	q.Domain = access.Domain(c)
+	list, err := h.findLinks(ctx, request.Level(c), q)
+	if err != nil {
+		return err
+	}
+	page := linkPage{Links: make([]linkjson.Link, len(list.Links)), Next: newListCursor(q.Order, list.Next)}
+	withPeople := strings.Contains(c.QueryParam("include"), "people")
+	withHashes := strings.Contains(c.QueryParam("include"), "password_hashes")
+	for i, l := range list.Links {
+		if page.Links[i] = h.asRead(r, l.Key, l.Link); q.WithVisits {
+			page.Links[i].TotalVisits = &list.Visits[i]
+		}
+		if withPeople && i < len(list.Bots) {
+			page.Links[i].PeopleVisits = new(fsm.VisitCount{Visits: list.Visits[i], Bots: list.Bots[i]}.People())
+		}
+		if withHashes {
+			page.Links[i].PasswordHash = exportedHash(c, l.Link)
+		}
+	}
+	if q.WithTotal {
+		page.Total, page.Exact = &list.Total, &list.Exact
+	}
+	respond.MarkMutation(c.Response().Header(), list.Index, false)
+	return respond.JSON(c, http.StatusOK, page)
+}
+
+func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
+	query := r.URL.Query()
+	var known bool
+	if q.Order, known = listOrders[query.Get("order")]; !known && query.Has("order") {
+		return q, problem.Invalidf("order %.40q: want key, newest, updated, visits or people", query.Get("order"))
+	}
+	if q.Limit, err = request.PageLimit(query); err != nil {
+		return q, err
+	}
+	if q.After, err = decodeListCursor(q.Order, query.Get("cursor")); err != nil {
+		return q, err
+	}
+	for part := range strings.SplitSeq(query.Get("include"), ",") {
+		switch {
+		case part == "total":
+			q.WithTotal = true
+		case part == "visits", part == "people":
+			q.WithVisits = true
+		case part == "password_hashes": // see List
+		case query.Has("include"):
+			return q, problem.Invalidf("include %.40q: want total, visits, people or password_hashes, or several with commas", part)
+		}
+	}
+	q.LinkFilter, err = h.linkFilter(filterParams(query), r)
+	return q, err
+}
+
+// In other orders than by key, a cursor starts with its order. No key starts with such a byte.
+
+func newListCursor(order fsm.Order, next string) *string {
+	if order != fsm.ByKey && next != "" {
+		next = string([]byte{byte(order)}) + next
+	}
+	return request.NewCursor(next)
+}
+
+func decodeListCursor(order fsm.Order, cursor string) (string, error) {
+	const head = 1 + 8 // order and rank
+	next, err := base64.RawURLEncoding.DecodeString(cursor)
+	switch {
+	case err != nil || len(next) == 0 || order == fsm.ByKey && next[0] > byte(fsm.ByPeople):
+		return request.DecodeCursor(cursor)
+	case next[0] != byte(order):
+		return "", problem.Invalidf("cursor: it belongs to a list in another order")
+	case len(next) <= head || !request.FitsKey(next[head:]):
+		return "", request.ErrCursor
+	}
+	return string(next[1:]), nil
+}
+
+// maxEmptyPages bounds how many empty pages of the service one request reads.
+const maxEmptyPages = 10
+
+// findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages. If few links
+// match, the service may return empty pages before the last one. Index and total are those of the first.
+func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
+	list, err := h.Node.List(ctx, level, q)
+	isFirst := q.After == ""
+	for n := 1; err == nil && len(list.Links) == 0 && list.Next != "" && n < maxEmptyPages && ctx.Err() == nil; n++ {
+		var more fsm.List
+		q.After, q.WithTotal = list.Next, false
+		more, err = h.Node.List(ctx, cluster.Local, q)
+		list.Links, list.Visits, list.Bots, list.Next = more.Links, more.Visits, more.Bots, more.Next
+	}
+	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {
+		list.Total, list.Exact = uint64(len(list.Links)), true
+	}
+	return list, err
+}
+
+var linkStates = map[string]fsm.LinkState{"active": fsm.Active, "scheduled": fsm.Scheduled, "paused": fsm.Paused, "expired": fsm.Expired, "used_up": fsm.UsedUp}
+
+// filterFields are the conditions of a list or a bulk action; nil if absent.
+type filterFields struct {
+	tags                                      []string
+	text, search, owner, since, before, state *string
+}
+
+// filterParams reads the conditions of a list. An empty search box is no condition.
+func filterParams(query url.Values) filterFields {
+	f := filterFields{tags: query["tag"]}
+	for name, into := range map[string]**string{"q": &f.text, "search": &f.search, "owner": &f.owner,
+		"created_since": &f.since, "created_before": &f.before, "state": &f.state} {
+		if query.Has(name) {
+			*into = &query[name][0]
+		}
+	}
+	if strictjson.Value(f.text) == "" {
+		f.text = nil
+	}
+	if strings.TrimSpace(strictjson.Value(f.search)) == "" {
+		f.search = nil
+	}
+	return f
+}
+
+// linkFilter refuses empty conditions. They usually come from an unset variable, and ignoring them would select
+// more links than the client meant.
+func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter, err error) {
+	if err := cmp.Or(checkCondition("q", in.text), checkCondition("search", in.search), checkCondition("owner", in.owner),
+		readCreated("created_since", in.since, &f.CreatedSince), readCreated("created_before", in.before, &f.CreatedBefore)); err != nil {
+		return f, err
+	}
+	if f.State = linkStates[strictjson.Value(in.state)]; f.State == 0 && in.state != nil {
+		return f, problem.Invalidf("state %.40q: want active, scheduled, paused, expired or used_up", *in.state)
+	}
+	if in.text != nil {
+		f.Texts = []string{*in.text}
+	}
+	words := slices.Compact(slices.Sorted(strings.FieldsSeq(strictjson.Value(in.search))))
+	if len(words) == 0 && in.search != nil {
+		return f, problem.Invalidf("search: want at least one word, or leave it out")
+	}
+	for _, word := range words {
+		if key, ok := h.Site.IDOfShortURL(word, r); ok {
+			f.Keys = append(f.Keys, key)
+		} else {
+			f.Texts = append(f.Texts, word)
+		}
+	}
+	f.Owner, f.Now = strictjson.Value(in.owner), h.Node.Now().UnixMilli()
+	f.Tags, err = linkjson.FilterTags(in.tags)
+	return f, err
+}
+
+func checkCondition(name string, text *string) error {
+	if text != nil && (*text == "" || len(*text) > request.MaxFilter) {
+		return problem.Invalidf("%s: want 1 to %d bytes, or leave it out", name, request.MaxFilter)
+	}
+	return nil
+}
+
+func readCreated(name string, text *string, into *int64) error {
+	at, err := strictjson.ParseTime(name, text)
+	if *into = strictjson.Value(at); err != nil || text != nil && *text == "" {
+		return problem.Invalidf(`%s: want a time like "2027-01-31T12:00:00Z" or a date like "2027-01-31"`, name)
+	}
+	return nil
+}

@@ -1,0 +1,101 @@
+package links
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/password"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// hashPassword replaces a hash that is unhashed with that of the password in body, a valid JSON object.
+//
+// It also replaces the fingerprint in idem, because a fast hash of the body would let anyone with the log try
+// passwords quickly. The new one covers the rest of the body and the slow hash. A retry must arrive at the same hash on
+// any node, so the salt is then derived from the idempotency key and the rest of the request.
+func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
+	if strictjson.Value(hash) != linkjson.Unhashed {
+		return nil
+	}
+	text, rest, err := cutPassword(body)
+	if err != nil {
+		return err
+	}
+	r, rest := c.Request(), access.WithDomain(c, rest)
+	var salt password.Salt
+	if idem == nil {
+		rand.Read(salt[:])
+	} else {
+		sum := sha256.Sum256(append(access.Fingerprint(r, rest), idem.Key...))
+		copy(salt[:], sum[:])
+	}
+	if err := h.Hashing.Run(ctx, h.Access.Client(c), func() { *hash = password.Hash(text, salt) }); err != nil {
+		return err
+	}
+	if idem != nil {
+		idem.Fingerprint = access.Fingerprint(r, append(rest, *hash...))
+	}
+	return nil
+}
+
+// cutPassword splits a JSON object into its password and an object with the other members.
+func cutPassword(body []byte) (text string, rest []byte, err error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(body, &members); err != nil {
+		return "", nil, err
+	}
+	if err := json.Unmarshal(members["password"], &text); err != nil {
+		return "", nil, err
+	}
+	delete(members, "password")
+	rest, err = json.Marshal(members)
+	return text, rest, err
+}
+
+// passwordLine is a line of a batch whose password is hashed once the whole body has been read.
+type passwordLine struct {
+	request int // index in batch.requests
+	data    []byte
+}
+
+// notePassword remembers the line of the batch's next request if it has a password.
+func (b *batch) notePassword(link *pb.Link, line []byte) error {
+	if link.PasswordHash != linkjson.Unhashed {
+		return nil
+	}
+	if len(b.passwords) == client.MaxBatchPasswords {
+		return problem.Invalidf("password: at most %d in a batch; send this link in another one", client.MaxBatchPasswords)
+	}
+	b.passwords = append(b.passwords, passwordLine{len(b.requests), bytes.Clone(line)})
+	return nil
+}
+
+func (h *Handler) hashPasswords(ctx context.Context, c echo.Context, b *batch) error {
+	for _, line := range b.passwords {
+		req := b.requests[line.request]
+		if err := h.hashPassword(ctx, c, line.data, &req.Create.Link.PasswordHash, req.Idempotency); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// exportedHash returns the hash of a link's password if the client may change the link, and "" otherwise. People
+// reuse passwords, so a hash is worth more than the link that it protects.
+func exportedHash(c echo.Context, link *pb.Link) string {
+	if access.Has(c, pb.Role_EDITOR) || access.Has(c, pb.Role_WRITE) && (link.Owner == "" || link.Owner == access.Bearer(c).Owner) {
+		return link.PasswordHash
+	}
+	return ""
+}

@@ -1,0 +1,63 @@
+// Package redirect serves the visitors of short links: the redirect, the preview, the QR code, the form for a password,
+// and problems as pages. It owns the budgets for misses and for wrong passwords.
+//
+// Its routes need no token, and answer from this node's own state, on followers as well. Short keys can be guessed, and
+// each answer reveals whether a key has a link. So all routes share one lookup, which charges misses to the visitor's
+// address. Previews and QR codes are refused whenever the redirect would be, except for the QR code of a scheduled link.
+// They do not count as visits.
+//
+// A link is 404 before its not_before, so that its target stays hidden, and 410 once it has expired or reached its
+// visit limit. The log enforces that limit. HEAD counts no visit, and bots use up none.
+package redirect
+
+import (
+	"context"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/visits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Machine() *fsm.Machine     // may be nil
+	Now() time.Time            // the time by which links expire; this machine's clock may be wrong
+	DomainSet() *fsm.DomainSet // nil without domains
+	VisitUnlocked(ctx context.Context, key, passwordHash string) cluster.Outcome
+	VisitLink(ctx context.Context, key string) cluster.Outcome
+	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
+	Age() (age time.Duration, leading bool)
+}
+
+// Config has the parts that a Handler uses. All must be set, except for MissLimit.
+type Config struct {
+	Site      *site.Site
+	Access    *access.Checker
+	Health    *health.Handler // answers monitors at /
+	Visits    *visits.Counter
+	Hashing   *limits.Hashing
+	Metrics   *metrics.Set
+	Drain     *conns.Drain
+	MissLimit float64 // keys without a link per second and address; 0: no limit
+}
+
+// Handler serves the public routes below a link's key, and /. It is safe for concurrent use.
+type Handler struct {
+	Config
+	node       Node
+	missLimits *limits.Rate // nil: none
+	guesses    guesses
+}
+
+// New returns a Handler.
+func New(node Node, c Config) *Handler {
+	return &Handler{Config: c, node: node, missLimits: limits.NewRate(c.MissLimit, missBurst), guesses: newGuesses()}
+}

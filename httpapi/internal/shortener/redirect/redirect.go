@@ -1,0 +1,150 @@
+package redirect
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/rules"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/visits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
+)
+
+// cachedHour is for permanent redirects: browsers may cache them for an hour.
+var cachedHour = []string{"public, max-age=3600"}
+
+// Follow is GET and HEAD /{key}, the most frequent request. It is answered from this node's own state, on
+// followers as well. Some links also redirect other methods.
+func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
+	key, r := request.PathParam(c, "key"), c.Request()
+	if !paths.IsKey(key) {
+		bare := paths.BareKey(key)
+		named, ok := strings.CutSuffix(bare, "+")
+		switch {
+		case !paths.IsKey(named):
+			return problem.LinkNotFound.Errorf("%.80q", key)
+		case ok && request.IsMutation(r):
+			return errOnlyRead(c)
+		case ok:
+			return h.preview(ctx, c, named)
+		}
+		key = bare
+	}
+	if request.IsMutation(r) {
+		if err := h.checkMethod(ctx, c, key); err != nil {
+			return err
+		}
+	}
+	isVisit := r.Method != http.MethodHead
+	key, link, err := h.lookUp(ctx, c, key, isVisit)
+	if err != nil {
+		if r.URL.Path == h.Site.Prefix() && errors.Is(err, fsm.ErrLinkNotFound) {
+			return h.Root(ctx, c)
+		}
+		return err
+	}
+	if link.PasswordHash != "" {
+		return askPassword(r, key)
+	}
+	if isVisit {
+		h.Visits.Count(key, r.Header, h.Site.Country(r), h.node.Now())
+	}
+	if isVisit && link.MaxVisits != 0 && h.Visits.IsUninvited(r) {
+		return h.deferVisit(c, key, link)
+	}
+	status := linkjson.RedirectStatus(link)
+	header := c.Response().Header()
+	if isVisit || link.MaxVisits == 0 || h.Access.MayRead(ctx, c, key) {
+		target := h.destination(r, link)
+		header["Location"] = []string{weburl.Location(passQuery(r, link, target))}
+		if !isVisit && !weburl.IsURI(target) { // for client.Resolve
+			header["X-Kgs-Target"] = []string{url.PathEscape(target)}
+		}
+	}
+	setCaching(header, link, status)
+	c.Response().WriteHeader(status)
+	if request.IsMutation(r) {
+		request.DiscardBody(c, h.Drain)
+	}
+	return nil
+}
+
+// deferVisit responds to a bot or a browser that requests a link with limited visits before a person does.
+// A prefetch gets an error, so that the browser repeats the request when its user clicks.
+func (h *Handler) deferVisit(c echo.Context, key string, link *pb.Link) error {
+	if visits.IsPrefetch(c.Request().Header) {
+		return problem.PrefetchRefused.Errorf("%s", fsm.LinkName(key))
+	}
+	return h.showPreview(c, key, link)
+}
+
+// checkMethod refuses a link with a 301 or 302 redirect, because clients may follow these with a GET and drop
+// the body.
+func (h *Handler) checkMethod(ctx context.Context, c echo.Context, key string) error {
+	key, link, err := h.lookUp(ctx, c, key, false)
+	if err != nil {
+		return err
+	}
+	if link.PasswordHash != "" {
+		return askPassword(c.Request(), key)
+	}
+	if status := linkjson.RedirectStatus(link); status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect {
+		return errOnlyRead(c)
+	}
+	return nil
+}
+
+func errOnlyRead(c echo.Context) error {
+	c.Response().Header()[echo.HeaderAllow] = []string{"GET, HEAD"}
+	return problem.MethodNotAllowed.Errorf("want GET or HEAD; only links with redirect 307 or 308 accept other methods")
+}
+
+// passQuery adds the query of the request to a target of the link, if the link forwards queries.
+func passQuery(r *http.Request, link *pb.Link, target string) string {
+	if link.ForwardQuery && r.URL.RawQuery != "" {
+		return weburl.WithQuery(target, r.URL.RawQuery)
+	}
+	return target
+}
+
+// destination returns the URL of the first rule that applies to the request, or else that of the link.
+func (h *Handler) destination(r *http.Request, link *pb.Link) string {
+	if len(link.Rules) > 0 {
+		if rule := rules.First(link.Rules, r, h.node.Now().UnixMilli(), h.Site.Country); rule != nil {
+			return rule.Url
+		}
+	}
+	return link.Url
+}
+
+// privateHour keeps a response out of shared caches, because many of them ignore Vary or the query.
+var privateHour = []string{"private, max-age=3600"}
+
+// setCaching says who may store the redirect of a link, and for which requests.
+func setCaching(header http.Header, link *pb.Link, status int) {
+	control := cachedHour
+	if len(link.Rules) > 0 {
+		needs := rules.NeedsOf(link.Rules)
+		if vary := needs.Vary(); vary != "" {
+			header["Vary"] = []string{vary}
+		}
+		if control = privateHour; needs.Country || needs.Time { // Vary cannot name these
+			control = respond.NoStore
+		}
+	}
+	if linkjson.IsLimited(link) || status != http.StatusMovedPermanently && status != http.StatusPermanentRedirect {
+		control = respond.NoStore
+	}
+	header["Cache-Control"] = control
+}

@@ -1,0 +1,60 @@
+// Package shlink serves the REST API of Shlink (https://shlink.io), version 3, as far as kgs has the data for it. It
+// has no state and only translates: packages links and domains check and make the changes.
+//
+// Programs written for Shlink only need another base URL. kgs ignores what Shlink ignores. It answers other members and
+// parameters that it cannot honor with invalid-data, and routes that it cannot support with 501 not_supported.
+//
+// Lists are sorted by short code by default. An order without an index reads all matching links, up to 100,000. Pages
+// end with item 10,000.
+package shlink
+
+import (
+	"context"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/domains"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shortener/links"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Now() time.Time // the time by which links expire; this machine's clock may be wrong
+	List(ctx context.Context, l cluster.Level, q fsm.ListQuery) (fsm.List, error)
+	TagCounts(ctx context.Context, l cluster.Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error)
+	SumVisits(ctx context.Context, l cluster.Level, domain, tag string) (*pb.Visits, error)
+	TagTotals(ctx context.Context, l cluster.Level, domain string, tags []string) ([]fsm.TagTotal, error)
+	UnknownVisits(ctx context.Context, l cluster.Level, domain string) (*pb.Visits, error)
+	CountsHours() error // nil once the cluster keeps sums of visits
+	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
+	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
+	Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error)
+	Tags(ctx context.Context, l cluster.Level, after string, limit int) ([]string, error)
+	Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
+	Machine() *fsm.Machine // nil for another Service
+	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
+}
+
+// Handler serves Shlink's API. It is safe for concurrent use.
+type Handler struct {
+	node    Node
+	site    *site.Site
+	access  *access.Checker
+	links   *links.Handler
+	domains *domains.Handler
+	health  *health.Handler
+	drain   *conns.Drain
+	walks   *limits.Slots
+}
+
+// New returns a Handler. A request that keeps more than one page of links in memory takes one of the walks.
+func New(node Node, site *site.Site, access *access.Checker, links *links.Handler, domains *domains.Handler, health *health.Handler, drain *conns.Drain, walks *limits.Slots) *Handler {
+	return &Handler{node: node, site: site, access: access, links: links, domains: domains, health: health, drain: drain, walks: walks}
+}

@@ -1,0 +1,162 @@
+package shlink
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+)
+
+// maxWalk is how many links one request may read. Shlink's lists have numbered pages, any order and
+// totals. kgs has no index of page numbers, so it reads all links before a page. For an order without an
+// index, or for the visits of a tag or of all links, it reads all matching links. Requests that would exceed
+// the limit are refused. Reading 100,000 links takes about 0.06 s of CPU time, or 0.35 s with their visits.
+const maxWalk = 100_000
+
+// maxSearches is how many pages one request may read with a text. Links without the text do not count towards
+// maxWalk. A page ends after 1,000 matches or 20,000 links, so this suffices for 100,000 among two million.
+const maxSearches = 200
+
+// walkWriteTimeout is how long a client may take to receive a response that occupies a slot.
+const walkWriteTimeout = 30 * time.Second
+
+var errLongWalk = problem.NotSupported.Errorf("this request would read too many links: narrow it with tags[], or use GET /v1/links, which has cursors")
+
+// lister returns a page of links, and the position after which the next one starts.
+type lister func(level cluster.Level, q fsm.LinkQuery) (links []countedLink, next string, err error)
+
+// walk reads links for one request, within its limits.
+type walk struct {
+	byKey  lister
+	ctx    context.Context
+	level  cluster.Level // of the next page: Local after the first one, which has made this node current
+	domain string        // of the request; "" for all
+
+	left     int // links that may still be read
+	searches int // pages that may still be read with a text
+
+	take    func() (release func(), err error) // waits for a slot, for walks of more than one page
+	release func()                             // nil without a slot
+
+	counting bool // only counts links and keeps none
+}
+
+func (h *Handler) newWalk(ctx context.Context, c echo.Context, level cluster.Level) *walk {
+	w := &walk{ctx: ctx, level: level, domain: access.Domain(c)}
+	w.take = func() (func(), error) { return h.walks.Take(ctx, h.access.Client(c)) }
+	w.byKey = func(level cluster.Level, q fsm.LinkQuery) ([]countedLink, string, error) {
+		page, err := h.node.Links(ctx, level, q)
+		return withoutVisits(page.Links), page.Next, err
+	}
+	w.restart(maxSearches)
+	return w
+}
+
+func withoutVisits(links []fsm.KeyedLink) []countedLink {
+	counted := make([]countedLink, len(links))
+	for i, l := range links {
+		counted[i].KeyedLink = l
+	}
+	return counted
+}
+
+// restart renews the limits for another way to the same answer.
+func (w *walk) restart(searches int) {
+	w.left, w.searches, w.counting = maxWalk+1, searches, false // one more link shows whether there are more
+}
+
+// end releases the slot.
+func (w *walk) end() {
+	if w.release != nil {
+		w.release()
+	}
+}
+
+// beginResponse is called before the response is written. For a response of up to request.MaxPage links, it
+// releases the slot. A larger response keeps the slot while it is in memory, so the client must receive it within
+// walkWriteTimeout.
+func (w *walk) beginResponse(links int, c echo.Context) {
+	if links <= request.MaxPage {
+		w.end()
+	} else {
+		respond.DeadlineOf(c).Within(walkWriteTimeout)
+	}
+}
+
+// stream is a list that a walk reads page by page.
+type stream struct {
+	query  fsm.LinkQuery
+	before []string      // the tags of earlier streams, which have their links too
+	links  []countedLink // read, but not visited yet
+	done   bool
+}
+
+// fill reads pages until the stream has a link or is done. Before any but the first page whose links are kept, it
+// waits for a slot.
+func (w *walk) fill(s *stream, list lister) (err error) {
+	for len(s.links) == 0 && !s.done {
+		if err := w.ctx.Err(); err != nil {
+			return err
+		}
+		if w.left <= 0 || w.searches <= 0 {
+			return errLongWalk
+		}
+		if (s.query.After != "" || w.left <= maxWalk-request.MaxPage) && !w.counting && w.release == nil {
+			if w.release, err = w.take(); err != nil {
+				return err
+			}
+		}
+		if s.links, s.query.After, err = list(w.level, s.query); err != nil {
+			return err
+		}
+		w.level, s.done = cluster.Local, s.query.After == ""
+		if w.left -= len(s.links); s.query.Text != "" && !s.done {
+			w.searches--
+		} else if !s.done { // the service has passed deleted links instead
+			w.left -= s.query.Limit - len(s.links)
+		}
+	}
+	return nil
+}
+
+// each calls visit for the links of a stream until it returns false.
+func (w *walk) each(s *stream, visit func(*stream, countedLink) bool) error {
+	return w.merge([]*stream{s}, w.byKey, nil, visit)
+}
+
+// merge is each for several streams that have the same order.
+func (w *walk) merge(streams []*stream, list lister, order func(a, b countedLink) int, visit func(*stream, countedLink) bool) error {
+	var ready []*stream // by their next link, the first one last
+	enqueue := func(s *stream) error {
+		if err := w.fill(s, list); err != nil || len(s.links) == 0 {
+			return err
+		}
+		at, _ := slices.BinarySearchFunc(ready, s, func(a, b *stream) int { return order(b.links[0], a.links[0]) })
+		ready = slices.Insert(ready, at, s)
+		return nil
+	}
+	for _, s := range streams {
+		if err := enqueue(s); err != nil {
+			return err
+		}
+	}
+	for len(ready) > 0 {
+		s := ready[len(ready)-1]
+		if ready = ready[:len(ready)-1]; !visit(s, s.links[0]) {
+			return nil
+		}
+		s.links = s.links[1:]
+		if err := enqueue(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,121 @@
+// Package access decides who sends a request and what they may touch: token, role, owner, domain and rate limit. Its
+// only state is the budgets of that limit.
+//
+// The router calls [Checker.Admit] and [Checker.EnterDomain] before a handler. They store their results in the
+// request's echo.Context, where the handler reads them with [Bearer], [Actor] and [Domain].
+//
+// Each API request has a domain: the one that it names, else that of its token, else the default domain. So a client
+// that knows nothing of domains sees exactly one, and can never confuse two links with the same key. The Host header
+// plays no part, because a node that lags might interpret it differently.
+//
+// Idempotency keys belong to their owner and their domain, so that nobody receives the response to another's request.
+package access
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	TokensRequired(ctx context.Context, change bool) (bool, error)
+	AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error)
+	Machine() *fsm.Machine // may be nil
+	Keyspace(ctx context.Context, l cluster.Level, name string) (cluster.KeyspaceStats, error)
+	Codes(ctx context.Context, l cluster.Level, space string) (fsm.CodeReader, error)
+	Remembers(idempotencyKey string) bool
+	DomainSet() *fsm.DomainSet // nil without domains
+	Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
+	Authenticate(ctx context.Context, token string) (fsm.Bearer, error)
+}
+
+// Config has the settings of a Checker.
+type Config struct {
+	Auth       bool    // requires tokens even if the cluster does not
+	RateLimit  float64 // requests per second and client; 0: no limit
+	HasDomains bool    // false if the node would ignore the domain of a link or a token
+}
+
+// Checker checks the rights of requests. It is safe for concurrent use.
+type Checker struct {
+	node          Node
+	site          *site.Site
+	metrics       *metrics.Set
+	auth          bool
+	hasDomains    bool
+	requestLimits *limits.Rate // nil: none
+}
+
+// New returns a Checker.
+func New(node Node, site *site.Site, metrics *metrics.Set, c Config) *Checker {
+	return &Checker{
+		node: node, site: site, metrics: metrics,
+		auth: c.Auth, hasDomains: c.HasDomains, requestLimits: limits.NewRate(c.RateLimit, requestBurst),
+	}
+}
+
+// Admit refuses a request that the client may not send, or not now. least is the lowest role that
+// may send it, and limited says whether the rate limit applies.
+func (a *Checker) Admit(ctx context.Context, c echo.Context, least pb.Role, limited bool) (err error) {
+	valid := false
+	if least != pb.Role_NO_ROLE {
+		needed, fault := a.needsToken(ctx, c)
+		switch {
+		case fault != nil:
+			err = fault
+		case needed:
+			valid, err = a.authorize(ctx, c, least)
+		case a.site.IsCrossOrigin(c.Request()):
+			return errCrossOrigin
+		}
+	}
+	if a.requestLimits != nil && limited {
+		if refusal := a.limitRequest(c.Request(), valid); refusal != nil {
+			return refusal
+		}
+	}
+	return err
+}
+
+// errCrossOrigin refuses a change that a browser sends on behalf of another site's page. Browsers send
+// requests that an HTML form could make without a CORS preflight. A token proves that the user wants the
+// change, so this error is only for servers without authentication.
+var errCrossOrigin = problem.CrossOrigin.Errorf("a web page of another origin sent this request; to allow that, start the nodes with --auth on and --cors-origins. If the page belongs to kgs itself, set --base-url to the address that the browser shows")
+
+// requestBurst is how long a client takes to earn a full burst of requests.
+const requestBurst = 2 * time.Second
+
+// limitRequest charges a request to its client, and refuses it if the client's budget is spent. valid says
+// whether the request's token is valid; only then is the token charged. So clients that guess tokens, or send the
+// id of someone else's token, spend the budget of their own address. Authentication therefore comes first.
+func (a *Checker) limitRequest(r *http.Request, valid bool) error {
+	ok, wait := a.requestLimits.Take(a.identify(r, valid), time.Now())
+	if ok {
+		return nil
+	}
+	a.metrics.LimitedRequests.Inc()
+	return problem.RateLimited(wait, "this client may send %v requests per second to this node", a.requestLimits.PerSecond())
+}
+
+// identify returns the client of a request: its token if that is valid, otherwise its address.
+func (a *Checker) identify(r *http.Request, valid bool) (client limits.Client) {
+	if !valid {
+		return limits.ClientAt(a.site.ClientAddress(r))
+	}
+	client.Token, _, _ = fsm.ParseToken(Token(r.Header))
+	return client
+}
+
+// Client returns the client of an admitted request, for limits.
+func (a *Checker) Client(c echo.Context) limits.Client { return a.identify(c.Request(), Guarded(c)) }

@@ -1,0 +1,78 @@
+package access
+
+import (
+	"crypto/sha256"
+	"net/http"
+	"sort"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+)
+
+const fingerprintSize = 16 // bytes of the SHA-256
+
+// Idempotency reads the Idempotency-Key of a request with this raw body. It returns nil without one.
+func Idempotency(c echo.Context, body []byte) (*cluster.Idempotency, error) {
+	r := c.Request()
+	key, err := request.IdempotencyKey(r.Header)
+	if key == "" || err != nil {
+		return nil, err
+	}
+	if limit := Bearer(c).Keyspace; limit != "" { // the body need not name it, and the owner may have other tokens
+		body = append([]byte(limit+"\x01"), body...)
+	}
+	return &cluster.Idempotency{Key: ownedKey(Bearer(c).Owner, key), Fingerprint: Fingerprint(r, WithDomain(c, body))}, nil
+}
+
+// LineIdempotency is idempotency for one line of a batch. It returns nil if key is empty.
+func LineIdempotency(r *http.Request, owner, key string, line []byte) *cluster.Idempotency {
+	if key == "" {
+		return nil
+	}
+	return &cluster.Idempotency{Key: ownedKey(owner, key), Fingerprint: Fingerprint(r, line)}
+}
+
+// IsRepeat reports whether the node has an answer under the idempotency key. Checks that depend on the domains do
+// not apply to such a request: these may have changed since, and the request will get the stored answer.
+func (a *Checker) IsRepeat(idem *cluster.Idempotency) bool {
+	return idem != nil && a.node.Remembers(idem.Key)
+}
+
+// Replacements returns how many of the keys that client.ReplacementKey derives from idem and from the key of its deleted
+// link are in use. Clients use them in order, so it takes a logarithmic number of lookups.
+func (a *Checker) Replacements(idem *cluster.Idempotency, deleted string) int {
+	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
+	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }
+	free := 1
+	for free < maxReplacements && isUsed(free) {
+		free *= 2
+	}
+	used := free / 2
+	return used + sort.Search(free-used-1, func(i int) bool { return !isUsed(used + i + 1) })
+}
+
+// maxReplacements bounds the search. The cluster remembers fewer keys.
+const maxReplacements = 1 << 24
+
+const ownerSeparator = "\x01"
+
+// ownedKey makes an idempotency key unique to its owner. Otherwise another owner with the same key would receive
+// the first owner's keys or links. The separator cannot occur in a key.
+func ownedKey(owner, key string) string {
+	if owner == "" {
+		return key
+	}
+	return key + ownerSeparator + owner
+}
+
+// Fingerprint tells requests with the same idempotency key apart.
+func Fingerprint(r *http.Request, body []byte) []byte {
+	hash := sha256.New()
+	hash.Write([]byte(r.Method + "\x00" + r.URL.Path + "\x00"))
+	hash.Write(body)
+	return hash.Sum(nil)[:fingerprintSize]
+}

@@ -1,0 +1,82 @@
+// Package health tells load balancers and monitors whether this node can serve. It has no state, and answers from
+// memory in plain text.
+package health
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Ready() []cluster.Check
+}
+
+// Handler serves the health checks. All fields must be set. It is safe for concurrent use.
+type Handler struct {
+	Node  Node
+	Drain *conns.Drain
+}
+
+// Live is GET /livez. It only shows that the process responds.
+func Live(_ context.Context, c echo.Context) error {
+	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("ok"))
+}
+
+// Ready is GET /readyz: whether this node can serve requests. ?verbose lists the checks.
+func (h *Handler) Ready(_ context.Context, c echo.Context) error {
+	checks := h.Checks()
+	status, summary := http.StatusOK, "ok"
+	var verbose []byte
+	for _, check := range checks {
+		if check.OK {
+			verbose = fmt.Appendf(verbose, "[+]%s ok\n", check.Name)
+			if check.Remark != "" {
+				verbose = fmt.Appendf(verbose, "[!]%s %s\n", check.Name, check.Remark)
+			}
+			continue
+		}
+		status, summary = http.StatusServiceUnavailable, "not ready"
+		verbose = fmt.Appendf(verbose, "[-]%s %s\n", check.Name, check.Detail)
+	}
+	if !c.Request().URL.Query().Has("verbose") {
+		return respond.Bytes(c, status, respond.TypeText, []byte(summary))
+	}
+	return respond.Bytes(c, status, respond.TypeText, append(verbose, summary...))
+}
+
+// Checks returns what this node needs in order to serve, and whether it has it.
+func (h *Handler) Checks() []cluster.Check {
+	checks := h.Node.Ready()
+	if h.Drain.Begun() {
+		checks = append(checks, cluster.Check{Name: "http", Detail: "shutting down"})
+	}
+	return checks
+}
+
+// Leaderless reports whether it is no use waiting for a leader.
+func (h *Handler) Leaderless() bool {
+	return slices.ContainsFunc(h.Node.Ready(), func(check cluster.Check) bool { return check.Leaderless })
+}
+
+// RedirectsReady is GET /readyz/redirects, for load balancers. Unlike readyz, it succeeds on a node without a
+// leader or with a full disk, because such a node still redirects. If readyz decided, a load balancer would drop
+// all nodes at once. A node that has never caught up since its start fails, so that a rolling update does not go
+// on to the next node, unless it finds that the cluster has no majority.
+func (h *Handler) RedirectsReady(_ context.Context, c echo.Context) error {
+	switch {
+	case h.Drain.Begun():
+		return respond.Bytes(c, http.StatusServiceUnavailable, respond.TypeText, []byte("stopping"))
+	case slices.ContainsFunc(h.Node.Ready(), func(check cluster.Check) bool { return check.Starting }):
+		return respond.Bytes(c, http.StatusServiceUnavailable, respond.TypeText, []byte("starting"))
+	}
+	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("ok"))
+}

@@ -1,0 +1,72 @@
+package limits
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+)
+
+const (
+	maxHashing       = 4   // hashes at once, with 8 cores or more
+	maxHashQueue     = 256 // requests that wait for a hash; those with a token may exceed it as much again
+	maxHashesPerUser = 32  // of these, from one token or address
+)
+
+// Hashing bounds the time and memory that password hashes take, so that raft and redirects always have enough. It
+// uses at most every second core, for half of the time. Clients take turns.
+type Hashing struct {
+	slots *Slots
+
+	mu     sync.Mutex
+	queued int
+	of     map[Client]int
+}
+
+// NewHashing returns a Hashing for the cores of this process.
+func NewHashing() *Hashing {
+	return &Hashing{slots: NewSlots(min(max(runtime.GOMAXPROCS(0)/2, 1), maxHashing), "passwords"), of: map[Client]int{}}
+}
+
+var errHashingBusy = problem.Busy.Errorf("this node is checking too many passwords; try again in a moment")
+
+// Run calls hash when it is the client's turn. It returns errHashingBusy if the queue is full or ctx ends first.
+func (h *Hashing) Run(ctx context.Context, client Client, hash func()) error {
+	if ctx.Err() != nil || !h.enter(client) {
+		return errHashingBusy
+	}
+	defer h.leave(client)
+	release, err := h.slots.Take(ctx, client)
+	if err != nil {
+		return errHashingBusy
+	}
+	defer func(start time.Time) { time.AfterFunc(time.Since(start), release) }(time.Now())
+	hash()
+	return nil
+}
+
+func (h *Hashing) enter(client Client) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	limit := maxHashQueue
+	if client.Token != "" { // an owner must be able to change a password while visitors fill the queue
+		limit *= 2
+	}
+	if h.queued >= limit || h.of[client] == maxHashesPerUser {
+		return false
+	}
+	h.queued++
+	h.of[client]++
+	return true
+}
+
+func (h *Hashing) leave(client Client) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.queued--
+	if h.of[client]--; h.of[client] == 0 {
+		delete(h.of, client)
+	}
+}

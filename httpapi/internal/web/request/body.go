@@ -1,0 +1,187 @@
+package request
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+const (
+	MaxBody      = 1 << 20  // bytes
+	MaxBatchBody = 16 << 20 // bytes
+	// bodyStep is the most memory allocated for a body before it arrives, because a client can announce any
+	// length and send nothing.
+	bodyStep = 16 << 10
+
+	// A batch, or a return of many keys, occupies one of a few slots while its body is read. So after
+	// bodyGrace, the body must arrive at BodyRate at least.
+	bodyGrace = 5 * time.Second
+	BodyRate  = 256 << 10 // bytes per second
+)
+
+// ReadJSON reads an optional JSON body; it returns nil without one.
+func ReadJSON(c echo.Context) ([]byte, error) {
+	if c.Request().ContentLength == 0 {
+		return nil, nil
+	}
+	body, err := BoundedBody(c, MaxBody)
+	if err != nil {
+		return nil, err
+	}
+	return ReadJSONFrom(c, body)
+}
+
+// ReadJSONFrom is ReadJSON with another reader for the body.
+func ReadJSONFrom(c echo.Context, body io.Reader) ([]byte, error) {
+	r, buf, began := c.Request(), bytes.Buffer{}, time.Now()
+	if r.ContentLength > 0 {
+		buf.Grow(int(min(r.ContentLength, bodyStep)) + bytes.MinRead)
+	}
+	if _, err := buf.ReadFrom(body); err != nil {
+		return nil, BodyError(err)
+	}
+	BodyRead(c, began)
+	if buf.Len() == 0 {
+		return nil, nil
+	}
+	if mediaType := MediaType(r.Header); mediaType != "" && mediaType != "application/json" && !strings.HasSuffix(mediaType, "+json") && !(paths.IsShlink(r.URL.Path) && shlinkTypes[mediaType]) {
+		return nil, problem.UnsupportedMediaType.Errorf("%.100q: want application/json", mediaType)
+	}
+	return buf.Bytes(), nil
+}
+
+// RequireJSON is ReadJSON for a route that requires a body.
+func RequireJSON(c echo.Context) ([]byte, error) {
+	body, err := ReadJSON(c)
+	if err == nil && len(body) == 0 {
+		err = problem.Invalidf("the body is empty: want a JSON object")
+	}
+	return body, err
+}
+
+// BoundedBody limits the body to limit bytes. It returns an error at once if Content-Length is larger.
+// Otherwise reading fails at the limit and the connection is closed.
+func BoundedBody(c echo.Context, limit int64) (io.Reader, error) {
+	r := c.Request()
+	if r.ContentLength > limit {
+		return nil, &http.MaxBytesError{Limit: limit}
+	}
+	return http.MaxBytesReader(c.Response().Writer, r.Body, limit), nil
+}
+
+// pacedBody fails if the client sends too slowly.
+type pacedBody struct {
+	body    io.Reader
+	control *http.ResponseController
+	due     time.Time // deadline for the next bytes
+}
+
+// PacedBody returns a body that fails if it arrives more slowly than BodyRate.
+func PacedBody(c echo.Context, body io.Reader) io.Reader {
+	return &pacedBody{body, http.NewResponseController(c.Response()), time.Now().Add(bodyGrace)}
+}
+
+func (b *pacedBody) Read(p []byte) (int, error) {
+	_ = b.control.SetReadDeadline(b.due) // some ResponseWriters do not support deadlines
+	n, err := b.body.Read(p)
+	b.due = b.due.Add(time.Duration(n) * time.Second / BodyRate)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return n, problem.BodyTooSlow.Errorf("want at least %d bytes per second", BodyRate)
+	}
+	return n, err
+}
+
+const (
+	// netHTTPDiscards is how many unread body bytes net/http reads by itself.
+	netHTTPDiscards = 256 << 10
+	discardTime     = 30 * time.Second
+)
+
+// DiscardBody sends the response, then reads and discards the rest of the body for a while. Many clients read the
+// response only after they have sent the whole body. They would never see it if the connection were closed
+// earlier.
+func DiscardBody(c echo.Context, drain *conns.Drain) {
+	r := c.Request()
+	if r.ProtoMajor != 1 || len(r.Header["Expect"]) > 0 || r.ContentLength >= 0 && r.ContentLength <= netHTTPDiscards {
+		return
+	}
+	if _, err := r.Body.Read(nil); err != nil { // the body has ended
+		return
+	}
+	control := http.NewResponseController(c.Response())
+	if control.Flush() != nil {
+		return
+	}
+	within := func(d time.Duration) { _ = control.SetReadDeadline(time.Now().Add(d)) } // some ResponseWriters do not support deadlines
+	within(discardTime)
+	defer drain.OnBegin(func() { within(drain.Linger) })()
+	_, _ = io.Copy(io.Discard, r.Body)
+}
+
+// BodyError converts an error of reading the body.
+func BodyError(err error) error {
+	if p := problem.From(err); p.Kind != problem.Internal {
+		return p
+	}
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return problem.BodyTooSlow.Errorf("the rest of the body did not arrive in time")
+	}
+	return problem.Invalidf("the body could not be read: %v", err) // the client disconnected, or sent an invalid chunk
+}
+
+// MediaType returns the media type of the body in lower case, without parameters.
+func MediaType(header http.Header) string {
+	values := header["Content-Type"]
+	if len(values) == 0 {
+		return ""
+	}
+	if values[0] == "application/json" {
+		return values[0]
+	}
+	mediaType, _, _ := strings.Cut(values[0], ";")
+	return strings.ToLower(strings.TrimSpace(mediaType))
+}
+
+// FormType is the media type of HTML forms.
+const FormType = "application/x-www-form-urlencoded"
+
+// shlinkTypes are the types, besides JSON, under which Shlink's clients send JSON. Shlink ignores the type.
+var shlinkTypes = map[string]bool{FormType: true, "text/plain": true, "application/octet-stream": true}
+
+// Decode reads the JSON object that a route requires into fields. It returns the raw body, for the fingerprint.
+func Decode(c echo.Context, null strictjson.Nulls, fields ...strictjson.Field) ([]byte, error) {
+	body, err := RequireJSON(c)
+	if err != nil {
+		return nil, err
+	}
+	return body, strictjson.Decode(body, null, fields...)
+}
+
+// DecodeOptional is Decode for a route whose body, like each of its members, may be absent.
+func DecodeOptional(c echo.Context, fields ...strictjson.Field) ([]byte, error) {
+	body, err := ReadJSON(c)
+	if len(body) == 0 {
+		return nil, err
+	}
+	return body, strictjson.Decode(body, strictjson.NullIsAbsent, fields...)
+}
+
+// DecodeIdempotent is Decode for an idempotent change. It checks an Idempotency-Key but does not use it.
+func DecodeIdempotent(c echo.Context, null strictjson.Nulls, fields ...strictjson.Field) error {
+	_, err := IdempotencyKey(c.Request().Header)
+	if err == nil {
+		_, err = Decode(c, null, fields...)
+	}
+	return err
+}

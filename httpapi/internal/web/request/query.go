@@ -1,0 +1,104 @@
+package request
+
+import (
+	"encoding/base64"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+)
+
+// Limits of lists.
+const (
+	defaultPage = 100
+	MaxPage     = 1000 // items
+	MaxFilter   = 256  // bytes of a search
+)
+
+// Level returns the consistency parameter of a request under /v1, where the router has checked it.
+func Level(c echo.Context) cluster.Level {
+	level, _ := ParseLevel(c.Request())
+	return level
+}
+
+// ParseLevel parses the consistency parameter of a GET.
+func ParseLevel(r *http.Request) (cluster.Level, error) {
+	if r.URL.RawQuery == "" {
+		return cluster.Linearizable, nil
+	}
+	query := r.URL.Query()
+	switch level := query.Get("consistency"); {
+	case level == "linearizable" || !query.Has("consistency"):
+		return cluster.Linearizable, nil
+	case level == "local":
+		return cluster.Local, nil
+	default:
+		return 0, problem.Invalidf("consistency %.100q: want linearizable or local", level)
+	}
+}
+
+// PageLimit parses the limit parameter of a list.
+func PageLimit(query url.Values) (int, error) {
+	if !query.Has("limit") {
+		return defaultPage, nil
+	}
+	limit, err := strconv.Atoi(query.Get("limit"))
+	if err != nil || limit < 1 || limit > MaxPage {
+		return 0, problem.Invalidf("limit %.100q: want 1 to %d", query.Get("limit"), MaxPage)
+	}
+	return limit, nil
+}
+
+// NewCursor returns the cursor for the page that starts at next, or nil if next is "". Cursors are opaque to clients.
+func NewCursor(next string) *string {
+	if next == "" {
+		return nil
+	}
+	return new(base64.RawURLEncoding.EncodeToString([]byte(next)))
+}
+
+// DecodeCursor is the inverse of NewCursor.
+func DecodeCursor(cursor string) (string, error) {
+	next, err := base64.RawURLEncoding.DecodeString(cursor)
+	if err != nil || !FitsKey(next) {
+		return "", ErrCursor
+	}
+	return string(next), nil
+}
+
+// FitsKey reports whether a part of a cursor is short enough for the ID of a link.
+func FitsKey(id []byte) bool {
+	domain, key := fsm.SplitID(string(id))
+	return len(domain) <= fsm.MaxDomainName && len(key) <= paths.MaxKey
+}
+
+// ErrCursor refuses a cursor that no page has returned.
+var ErrCursor = problem.Invalidf("cursor: want the unchanged next_cursor of the previous page")
+
+// PathParam returns an unescaped parameter of the path.
+func PathParam(c echo.Context, name string) string {
+	value := c.Param(name)
+	if c.Request().URL.RawPath == "" { // echo matched the unescaped path
+		return value
+	}
+	if unescaped, err := url.PathUnescape(value); err == nil {
+		return unescaped
+	}
+	return value
+}
+
+// Query parses the query. Unlike URL.Query, it refuses invalid escapes: without the garbled parameter, the
+// request would mean something else.
+func Query(r *http.Request) (url.Values, error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return nil, problem.Invalidf("invalid query: %v", err)
+	}
+	return query, nil
+}

@@ -1,0 +1,70 @@
+package site
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
+)
+
+// domainAt returns the domain with this host, or "". Clients send hosts in ASCII.
+func domainAt(set *fsm.DomainSet, authority string) string {
+	if set == nil {
+		return ""
+	}
+	host, _ := weburl.CutPort(authority)
+	if name := set.Get(strings.ToLower(strings.TrimSuffix(host, "."))).GetName(); name != fsm.DefaultDomain {
+		return name
+	}
+	return ""
+}
+
+// HostDomain returns the domain of the host that a visitor has asked for. Any host that is not in set serves the
+// default domain, "".
+func (s *Site) HostDomain(c echo.Context, set *fsm.DomainSet) string {
+	domain := domainAt(set, c.Request().Host)
+	if domain != "" || set == nil {
+		return domain
+	}
+	if allName(s.reportedHosts(c.Request()), c.Request().Host) {
+		return ""
+	}
+	respond.KeepPrivate(c) // also in the default domain, whose link a cache would serve for all domains
+	return domainAt(set, s.forwardedHost(c.Request()))
+}
+
+// DomainName returns the stored name for what a client calls a domain. The hosts of the default domain stand
+// for it.
+func (s *Site) DomainName(r *http.Request, text string) (string, error) {
+	name, err := weburl.DomainName(text)
+	if at, bad := weburl.ParseAuthority(text); bad == nil && s.node.DomainSet().Get(name) == nil {
+		// If the request's host is a valid name, it may be a domain that this node does not know yet. Only
+		// Shlink's clients depend on it.
+		if _, isOwn := s.ownPaths[at]; isOwn && (err != nil || name == at.Host) || (err != nil || paths.IsShlink(r.URL.Path)) && strings.EqualFold(text, s.DefaultAuthority(r)) {
+			return fsm.DefaultDomain, nil
+		}
+	}
+	return name, err
+}
+
+// ServesDefault reports whether short URLs of the default domain are known to have this host.
+func (s *Site) ServesDefault(r *http.Request, name string) bool {
+	shown, _ := weburl.DomainName(s.DefaultAuthority(r))
+	return name == fsm.DefaultDomain || name == shown || s.hasHost(name)
+}
+
+// Serves reports whether a name in its stored form is the host of the base URL, or a domain that this node knows.
+func (s *Site) Serves(name string) bool {
+	if base, err := url.Parse(s.baseURL); err == nil {
+		if host, _ := weburl.DomainName(base.Host); host == name {
+			return true
+		}
+	}
+	return domainAt(s.node.DomainSet(), name) != ""
+}

@@ -1,0 +1,67 @@
+package site
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
+)
+
+func (s *Site) hasHost(host string) bool {
+	for at := range s.ownPaths {
+		if at.Host == host {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckTarget refuses the target of a link if it is invalid or points to this service. Such a link would redirect to
+// another redirect, possibly forever.
+func (s *Site) CheckTarget(raw string, r *http.Request) error {
+	target, err := weburl.ParseTarget(raw)
+	if err != nil {
+		return problem.InvalidURL.Errorf("%v", err)
+	}
+	prefix, isOwn := s.ownPaths[target]
+	if (isOwn || s.isReachedAt(target, r)) && isBelow(raw, prefix) && r.Context().Value(repeatKey{}) == nil {
+		return problem.InvalidURL.Errorf("the URL points to this service itself")
+	}
+	return nil
+}
+
+// isReachedAt reports whether an origin is that of the request, or of an added domain.
+func (s *Site) isReachedAt(target weburl.Origin, r *http.Request) bool {
+	isDomain := domainAt(s.node.DomainSet(), target.Host) != ""
+	isAt := func(authority string) bool {
+		at, err := weburl.ParseAuthority(authority)
+		return err == nil && target.Port == at.Port && (isDomain || target.Host == at.Host)
+	}
+	forwarded := s.forwardedHost(r) // with a base URL, it may be another site that passes API calls on
+	return isAt(r.Host) || s.baseURL == "" && forwarded != "" && isAt(forwarded) || isDomain && (target.Port == "" || isAt(target.Host+s.domainPort(r)))
+}
+
+// isBelow reports whether the path of a valid URL is prefix or below it, as browsers and proxies interpret it.
+func isBelow(raw, prefix string) bool {
+	_, rest, _ := strings.Cut(raw, "://")
+	if end := strings.IndexAny(rest, "?#"); end >= 0 {
+		rest = rest[:end]
+	}
+	_, to, _ := strings.Cut(rest, "/")
+	if unescaped, err := url.PathUnescape(to); err == nil {
+		to = unescaped
+	}
+	to = path.Clean("/" + strings.ReplaceAll(to, `\`, "/"))
+	return strings.HasPrefix(to+"/", prefix+"/")
+}
+
+type repeatKey struct{}
+
+// AsRepeat marks a request that the node has already answered, so that CheckTarget accepts URLs of this service.
+func AsRepeat(r *http.Request) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), repeatKey{}, true))
+}

@@ -1,0 +1,206 @@
+package linkfile
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// columns describes the columns of a table, or the members of a JSON object.
+type columns struct {
+	product *product
+	names   []string
+	fields  []string // by column; "": it is not imported
+	about   []column // by column
+	used    []int    // the columns that have a field, in order; a sheet can have thousands of others
+
+	exact     bool // kgs wrote the file, so every character counts
+	export    bool // it is an export of kgs; its domains are kept without --keep-domains
+	flagAlias bool // the column alias says whether the key is an alias
+	ruleCode  bool // the column code may contain HTTP statuses instead of short codes
+	typed     bool // JSON members, to which Inert was not applied
+	verbatim  bool // JSON with only members of kgs, whose texts are not trimmed
+	pasted    bool // the URLs may have been copied with characters around them, see pastedURL
+	rejected  bool // the rows are rejected ones, to which inertRow was applied
+	bound     bool // the report has them
+}
+
+// column is what columns knows of one, besides its field.
+type column struct {
+	added   bool // see Row.Basis
+	chosen  bool // by Options.Map
+	ignored bool // by Options.Ignore
+	derived bool // ignored without a note
+	tally   *tally
+}
+
+// wrappers are the members in which some APIs put the properties of a link.
+var wrappers = []string{"attributes.", "fields.", "node.", "data."}
+
+// metaPrefix starts the members in which Shlink puts the limits of a link.
+const metaPrefix = "meta."
+
+// columnsOf maps names to fields. If format is "", it detects the product. flagAlias says that the values of alias
+// are known to be booleans. ok is false if no column has URLs.
+func (m *mapping) columnsOf(names []string, format string, flagAlias bool) (c *columns, ok bool) {
+	c = m.columnsIn("", names, format, flagAlias)
+	for _, prefix := range wrappers {
+		if !c.has(fieldURL) && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) }) {
+			c = m.columnsIn(prefix, names, format, flagAlias)
+		}
+	}
+	return c, c.has(fieldURL)
+}
+
+// columnsIn is columnsOf for names that may start with a wrapper.
+func (m *mapping) columnsIn(wrapper string, names []string, format string, flagAlias bool) *columns {
+	c := &columns{names: names, fields: make([]string, len(names)), about: make([]column, len(names))}
+	has := map[string]int{} // the column of each name, plus 1
+	for i, name := range slices.Backward(names) {
+		name = strings.TrimPrefix(strings.TrimPrefix(strings.Trim(name, spaces), wrapper), metaPrefix)
+		has[name], has[normal(name)] = i+1, i+1
+	}
+	delete(has, "")
+	isExport := has["url"] > 0 && (flagAlias || has["key"] > 0 && (has["alias"] > 0 || has["has_password"] > 0 && has["password_hash"] > 0))
+	withoutKeys := has["url"] > 0 && has["alias"] > 0 && has["forward_query"] > 0
+	if c.product = productOf(has, format); format == "" && (isExport || withoutKeys) {
+		c.product = generic // although a column such as domain, note or clicks gives an export the signs of another product
+	}
+	c.choose(m)
+	c.export, c.flagAlias = c.product == generic && isExport, flagAlias
+	if has["password"] > 0 {
+		delete(has, "secretkey") // beside a password, a secret key does not mean that the link is locked
+	}
+	if c.export { // in other files, the creator is the owner
+		c.offer(has[fieldCreator]-1, fieldCreator, true)
+		c.offer(has[fieldUpdater]-1, fieldUpdater, true)
+	}
+	for name, field := range c.product.fields {
+		c.offer(has[name]-1, field, false)
+	}
+	for _, known := range knownNames {
+		c.offer(has[known.name]-1, known.field, known.added)
+	}
+	c.ruleCode = has["code"] > 0 && c.fields[has["code"]-1] == fieldCode && slices.ContainsFunc(ruleNames, func(name string) bool { return has[name] > 0 })
+	c.exact = c.product == generic && c.has(fieldKey) && has["url"] > 0
+	for _, name := range derivedNames {
+		if at := has[name] - 1; at >= 0 && c.export {
+			c.about[at].derived = true
+		}
+	}
+	if at := c.column(fieldURL); at >= 0 && c.has(fieldCustom) && normal(names[at]) == "link" && !c.about[at].chosen {
+		c.fields[at] = fieldShort // an export of Bitly from which the destinations were removed
+	}
+	return c
+}
+
+// choose applies Options.Map and Options.Ignore.
+func (c *columns) choose(m *mapping) {
+	if len(m.mapped) == 0 && len(m.ignored) == 0 {
+		return
+	}
+	for i := range c.names {
+		name := c.label(i)
+		if field := m.fieldOf(name); field != "" {
+			c.use(i, field)
+			c.about[i].chosen = true
+			c.about[i].added = c.product.fields[normal(name)] != field && !slices.Contains(knownNames, knownName{normal(name), field, false})
+		} else {
+			c.about[i].ignored = m.isIgnored(name)
+		}
+	}
+}
+
+// offer gives a column a field, unless one of them is taken. column may be -1.
+func (c *columns) offer(column int, field string, added bool) {
+	if column >= 0 && c.fields[column] == "" && !c.about[column].ignored && !c.has(field) {
+		c.use(column, field)
+		c.about[column].added = added
+	}
+}
+
+func (c *columns) use(column int, field string) {
+	c.fields[column] = field
+	if at, found := slices.BinarySearch(c.used, column); !found {
+		c.used = slices.Insert(c.used, at, column)
+	}
+}
+
+// column returns the first column with a field, or -1.
+func (c *columns) column(field string) int {
+	for _, at := range c.used {
+		if c.fields[at] == field {
+			return at
+		}
+	}
+	return -1
+}
+
+func (c *columns) has(field string) bool { return c.column(field) >= 0 }
+
+// hasCodes reports whether a column has short codes that are only kept on request.
+func (c *columns) hasCodes() bool { return c.has(fieldCode) || c.has(fieldShort) || c.has(fieldCustom) }
+
+// label returns the name of a column, or its number if it has none.
+func (c *columns) label(column int) string {
+	if name := strings.Trim(c.names[column], spaces); name != "" {
+		return name
+	}
+	return "column " + strconv.Itoa(column+1)
+}
+
+// cell returns the tidy cell of a field. It is "" if no column has the field, or if the row ends before that column.
+func (c *columns) cell(cells []string, field string) string {
+	if at := c.column(field); at >= 0 && at < len(cells) {
+		return c.tidy(field, cells[at])
+	}
+	return ""
+}
+
+// tidy trims a cell. It also undoes Inert, or turns NULL into an empty cell, depending on who wrote the file.
+func (c *columns) tidy(field, cell string) string {
+	switch {
+	case c.verbatim:
+		return cell
+	case !c.exact:
+		cell = strings.Trim(cell, spaces)
+	case field != fieldTitle && field != fieldOwner:
+		cell = strings.Trim(cell, blanks)
+	}
+	inert := !c.typed && c.product.inert
+	if (cell == "NULL" || cell == `\N`) && !(inert && (c.exact || field == fieldTitle || field == fieldTags)) { // written by a database
+		return ""
+	}
+	if inert && field == fieldURL {
+		return textfile.FromInertURL(cell)
+	}
+	if inert && (c.exact || c.product == generic && c.has(fieldShort)) { // an export of kgs, perhaps without its keys
+		cell = textfile.FromInertSemicolons(cell)
+		if field == fieldKey {
+			return strings.TrimPrefix(cell, "'")
+		}
+	}
+	if inert || c.rejected {
+		return textfile.FromInert(cell)
+	}
+	return cell
+}
+
+// tags returns the tags in a cell. Each product has its own separators. For kgs it is the semicolon, but
+// tables written by hand may use others in cells without a semicolon.
+func (c *columns) tags(cell string) []string {
+	if c.product == generic && (c.exact || strings.Contains(cell, ";")) {
+		return splitTags(cell, tagSeparator)
+	}
+	return splitTags(cell, cmp.Or(c.product.separators, anySeparator))
+}
+
+func (c *columns) format() string {
+	if c.typed {
+		return cmp.Or(c.product.name, "jsonl")
+	}
+	return cmp.Or(c.product.name, "csv")
+}

@@ -1,0 +1,250 @@
+package linkfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// draft is a row on its way to a link.
+type draft struct {
+	m     *mapping
+	c     *columns
+	cells []string // the row may end before the last column
+
+	link  client.NewLink
+	basis *client.NewLink // link before the first added column, or nil
+	codes codes
+	past  past
+
+	locked  bool
+	targets map[string][]client.Rule // for devices and countries, by field
+	foreign []int                    // the columns whose cell has nothing to do with their field
+	stops   []string                 // the reasons
+	notes   []string                 // which count only if the row is not refused
+}
+
+var errNoURL = errors.New("the row has no URL")
+
+// convert sets the link or the fault of a row. If the row has several short codes, the further links go to m.more.
+func (m *mapping) convert(c *columns, cells []string, row *Row) {
+	m.bind(c)
+	d := draft{m: m, c: c, cells: cells}
+	d.link.ForwardQuery = c.product.forwards
+	if row.Fault = d.fill(); row.Fault != nil {
+		return
+	}
+	for _, text := range d.notes {
+		m.count(row.Line, text)
+	}
+	row.Link, row.basis, row.Rest = d.link, d.basis, d.rest()
+	for _, code := range d.codes.further {
+		more := *row
+		more.Link.Alias, more.Link.Domain, more.Link.History.TotalVisits = code.alias, code.domain, 0
+		m.more = append(m.more, more)
+	}
+}
+
+// rest returns Row.Rest. It leaves out a password, of which no fast hash may be stored, and what changes from one export
+// of a link to the next.
+func (d *draft) rest() (cells []string) {
+	for i, cell := range d.cells {
+		switch d.c.fields[i] {
+		case fieldURL, fieldPassword:
+			continue
+		case fieldVisits, fieldTotal, fieldUpdated:
+			if !d.c.about[i].chosen { // a run without Options.Map has counted it
+				continue
+			}
+		case fieldTitle, fieldTags, fieldRedirect, fieldExpires, fieldStarts, fieldLimit, fieldForward:
+			if !d.c.about[i].added { // the basis has the value, however it is spelled
+				continue
+			}
+		}
+		space := " "
+		if cell = textfile.FromInert(strings.Trim(cell, spaces)); strings.IndexAny(cell, "[{") == 0 { // JSON may be indented
+			space = ""
+		}
+		if cell != "" {
+			cells = append(cells, normal(d.c.label(i))+"="+strings.Join(strings.Fields(cell), space))
+		}
+	}
+	slices.Sort(cells)
+	return cells
+}
+
+// fill reads all cells.
+func (d *draft) fill() error {
+	if slices.ContainsFunc(d.cells, func(cell string) bool { return !utf8.ValidString(cell) }) {
+		return errNotUTF8
+	}
+	if err := cmp.Or(d.setAll(false), d.setAll(true)); err != nil {
+		return err
+	}
+	if err := cmp.Or(d.checkURL(), d.addUTM()); err != nil {
+		return err
+	}
+	if d.pauseByStatus(); d.link.Paused && !d.c.export {
+		d.addNote(notePaused)
+	}
+	d.addTargets()
+	d.includeLastDay()
+	fault := cmp.Or(d.setCodes(), d.setHistory())
+	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {
+		fault = errLocked
+	}
+	if d.judge(); d.stops != nil {
+		return errors.New(strings.Join(d.stops, "; "))
+	}
+	return fault
+}
+
+func (d *draft) checkURL() (err error) {
+	switch {
+	case d.link.URL == "":
+		return errNoURL
+	case d.c.pasted:
+		d.link.URL, err = pastedURL(d.link.URL)
+	case !d.c.exact:
+		err = checkScheme(d.link.URL)
+	}
+	if d.basis != nil {
+		d.basis.URL = d.link.URL
+	}
+	return err
+}
+
+// setAll reads the cells of the added columns, or of the others.
+func (d *draft) setAll(added bool) error {
+	for _, at := range d.c.used {
+		if at >= len(d.cells) || d.c.about[at].added != added {
+			continue
+		}
+		field := d.c.fields[at]
+		cell := d.c.tidy(field, d.cells[at])
+		if cell == "" {
+			continue
+		}
+		t := d.m.tallyOf(d.c, at)
+		t.offerExample(cell)
+		if added {
+			d.keepBasis()
+		}
+		if err := d.set(at, field, cell); err != nil {
+			if !t.secret {
+				return fmt.Errorf("%s %q: %w, or use %s", clip(t.Name), clip(cell), err, ignoreFlag(t.Name))
+			}
+			return fmt.Errorf("%s: %w, or use %s", clip(t.Name), err, ignoreFlag(t.Name))
+		}
+	}
+	return nil
+}
+
+// keepBasis must precede every change to the link that earlier releases did not make, see Row.Basis.
+func (d *draft) keepBasis() {
+	if d.basis == nil {
+		d.basis = new(d.link)
+	}
+}
+
+// addNote adds a note about the row.
+func (d *draft) addNote(text string) { d.notes = append(d.notes, text) }
+
+var (
+	errFlag    = errors.New("want true or false")
+	errFormula = errors.New("the cell has the error of a formula: correct it")
+)
+
+// isFailed reports whether the error of a formula would become a part of the link.
+func (d *draft) isFailed(field, cell string) bool {
+	switch field {
+	case fieldKey, fieldCode, fieldVisits, fieldTotal, fieldCreated, fieldUpdated: // see unmangled and past
+		return false
+	}
+	return isErrorCell(cell) && !d.c.verbatim && d.m.takes(d.c, field) && (!d.c.exact || field == fieldPassword)
+}
+
+// includeLastDay lets a link work on the day that a table names as its end. The column expires_at means what it does in the API.
+func (d *draft) includeLastDay() {
+	end := d.link.ExpiresAt.AddDate(0, 0, 1)
+	if d.link.ExpiresAt.IsZero() || end.Year() > 9999 || d.c.typed || strings.EqualFold(d.c.label(d.c.column(fieldExpires)), fieldExpires) {
+		return
+	}
+	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !number.MatchString(cell) {
+		d.keepBasis()
+		d.link.ExpiresAt = end
+		d.addNote("the link works until the end of its last day, 24:00 UTC")
+	}
+}
+
+// set reads a cell that is not empty.
+func (d *draft) set(at int, field, cell string) (err error) {
+	if d.isFailed(field, cell) {
+		return errFormula
+	}
+	link := &d.link
+	if field == fieldCode && d.c.ruleCode && redirectStatus.MatchString(cell) {
+		field = fieldRedirect
+	}
+	switch field {
+	case fieldURL:
+		link.URL = cell
+	case fieldTitle:
+		link.Title = cell
+	case fieldTags:
+		link.Tags = append(slices.Clip(link.Tags), d.c.tags(cell)...)
+	case fieldRedirect:
+		link.Redirect, err = statusOf(cell)
+	case fieldExpires:
+		link.ExpiresAt, err = limitTimeOf(cell)
+	case fieldStarts:
+		link.NotBefore, err = limitTimeOf(cell)
+	case fieldLimit:
+		if !isUnset(cell) {
+			link.MaxVisits, err = countOf(cell)
+		}
+	case fieldForward, fieldDrop:
+		set, invalid := flagOf(cell)
+		if link.ForwardQuery = set == (field == fieldForward); invalid != nil {
+			err = errFlag
+		}
+	case fieldDisabled:
+		link.Paused = link.Paused || !isUnset(cell) && (isFlag(cell) || !isLive(cell))
+	case fieldEnabled:
+		err = d.setEnabled(at, cell)
+	case fieldLocked, fieldPassword, fieldHash:
+		err = d.setPassword(at, field, cell)
+	case fieldRules, fieldIOS, fieldAndroid, fieldMobile, fieldDesktop, fieldCountry:
+		err = d.setTarget(at, field, cell)
+	case fieldVisits, fieldTotal, fieldCreated, fieldUpdated, fieldOwner, fieldCreator, fieldUpdater:
+		d.past.set(d, at, field, cell)
+	default:
+		d.codes.set(d.c, field, cell)
+	}
+	return err
+}
+
+// tidyLink gives a link its default domain, and a title that the API accepts. It reports whether it has shortened that.
+func (m *mapping) tidyLink(link *client.NewLink) (shortened bool) {
+	link.Domain = cmp.Or(link.Domain, m.Domain)
+	link.Title = strings.Map(spaceForControl, link.Title)
+	if shortened = utf8.RuneCountInString(link.Title) > maxTitle; shortened {
+		link.Title = string([]rune(link.Title)[:maxTitle-1]) + "…"
+	}
+	return shortened
+}
+
+// spaceForControl replaces control characters with spaces, so that a title stays on one line.
+func spaceForControl(r rune) rune {
+	if unicode.IsControl(r) {
+		return ' '
+	}
+	return r
+}

@@ -1,0 +1,131 @@
+package linkfile
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// urlList reads a list of URLs, one per line. It writes rejected rows as CSV.
+type urlList struct {
+	lines *lineReader
+	exact bool // use each line unchanged
+}
+
+func (m *mapping) openList(l *lineReader, p preview) (source, error) {
+	urls := 0
+	for i, line := range p.lines {
+		if i < titleLines && isJSON(line) {
+			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", l.line+p.at[i]+1)
+		}
+		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) || hostName.MatchString(target) {
+			urls++
+		}
+	}
+	if urls*4 < len(p.lines) {
+		return nil, errors.New("the file is a text with a few links: want one URL per line")
+	}
+	if len(p.lines) > 1 && !hasURL(p.lines[0]) && !hostName.Match(p.lines[0]) && hasURL(p.lines[1]) {
+		for range p.at[0] + 1 {
+			l.nextLine()
+		}
+		m.note("the first line is a heading: " + strings.TrimSpace(string(p.lines[0])))
+	}
+	return urlList{lines: l}, m.checkNames()
+}
+
+func (u urlList) next() (Row, error) {
+	row, err := u.lines.nextRow()
+	if err != nil || row.Fault != nil {
+		return row, err
+	}
+	if row.Link.URL = string(row.Source); !u.exact {
+		row.Link.URL, row.Fault = pastedURL(row.Link.URL)
+	}
+	return row, nil
+}
+
+var (
+	errStop    = errors.New("the URL ends with a full stop: remove it, or write %2E if it belongs to the URL")
+	errCut     = errors.New("the URL ends with …, so it was cut off: copy all of it")
+	errHTML    = errors.New("there is HTML around the URL")
+	errTwoURLs = errors.New("there are several URLs")
+	twoURLs    = regexp.MustCompile(`(?i)^([^?#]*[,;|]|https?://[^?#%]*[a-z0-9])https?://`)
+	htmlTag    = regexp.MustCompile(`^[^?#]*</?[a-zA-Z]`)
+)
+
+// pastedURL removes what was copied along with a URL, such as quotes, brackets and commas. It does not remove
+// a full stop, which may belong to the URL, as in /wiki/Apple_Inc. Elsewhere the user has to decide, so the
+// full stop is an error.
+func pastedURL(text string) (string, error) {
+	if strings.LastIndex(text, "://") > len("https") && twoURLs.MatchString(text) {
+		return text, errTwoURLs
+	}
+	if isBare(text) {
+		return text, checkScheme(text)
+	}
+	target := unwrap(text)
+	if target == "" {
+		return "", errNoURL
+	}
+	switch isWiki := strings.Contains(target, "/wiki/"); {
+	case strings.HasSuffix(target, "…") && !isWiki:
+		return target, errCut
+	case strings.HasSuffix(target, ".") && !isWiki:
+		return target, errStop
+	case htmlTag.MatchString(target):
+		return target, errHTML
+	}
+	return target, checkScheme(target)
+}
+
+// isBare reports whether nothing can surround the URL. It is fast, and true for most URLs.
+func isBare(text string) bool {
+	if !strings.HasPrefix(text, "http") || strings.Contains(text, "<") {
+		return false
+	}
+	last := text[len(text)-1]
+	return last == '/' || '0' <= last && last <= '9' || 'a' <= last && last <= 'z' || 'A' <= last && last <= 'Z'
+}
+
+// bullet matches what people and programs write before the items of a list.
+var bullet = regexp.MustCompile(`^([-*•·>]|\d{1,4}[.)])\s+`)
+
+// maxWrapped is twice the length of the longest URL. unwrap counts the brackets again for each one that it removes.
+const maxWrapped = 4096
+
+// unwrap removes the bullet, quotes, brackets, commas and semicolons around a URL.
+func unwrap(text string) string {
+	text = strings.Trim(bullet.ReplaceAllString(strings.Trim(text, spaces), ""), spaces)
+	for {
+		before := text
+		text = strings.TrimRight(text, ",;"+spaces)
+		if len(text) > maxWrapped {
+			return text
+		}
+		for _, pair := range []string{`""`, "''", "<>", "()", "[]", "{}", "“”", "‘’", "„“", "«»", "``"} {
+			runes := []rune(pair)
+			open, close := string(runes[0]), string(runes[1])
+			inner, found := strings.CutSuffix(text, close)
+			if !found {
+				continue
+			}
+			isOdd := strings.Count(text, close) > strings.Count(text, open) || open == close && strings.Count(text, open)%2 == 1
+			if isOdd || strings.HasPrefix(inner, open) {
+				text = strings.TrimPrefix(inner, open)
+			}
+		}
+		if text == before {
+			return text
+		}
+	}
+}
+
+func (urlList) Header() []byte { return csvLine(',', reasonColumn, "url") }
+
+func (urlList) Reject(row Row, reason string) []byte {
+	return inertRow(csvLine(',', textfile.Inert(reason), string(row.Source)), ',', true)
+}

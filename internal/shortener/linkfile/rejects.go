@@ -1,0 +1,65 @@
+package linkfile
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// Rejects writes refused rows in the format of their file, each with its reason. Open reads the result like the
+// original file, and ignores the reasons.
+type Rejects struct {
+	source source
+	w      io.Writer
+	begun  bool
+	last   []byte // the row written last
+	line   int
+}
+
+// Rejects returns a writer of the refused rows of f. It writes nothing to w before the first row. Another goroutine
+// may call Next meanwhile.
+func (f *File) Rejects(w io.Writer) *Rejects { return &Rejects{source: f.source, w: w} }
+
+// Add writes a row. reason has one line. If several links of a row are
+// refused, it writes the row once.
+func (r *Rejects) Add(row Row, reason string) error {
+	if row.Link.Alias != "" && row.Line == r.line && bytes.Equal(row.Source, r.last) {
+		return nil
+	}
+	r.line, r.last = row.Line, row.Source
+	var text []byte
+	if !r.begun {
+		text, r.begun = r.source.Header(), true
+	}
+	_, err := r.w.Write(append(text, r.source.Reject(row, fmt.Sprintf("line %d: %s", row.Line, reason))...))
+	return err
+}
+
+// Extension returns .csv or .jsonl, for the name of the file.
+func (r *Rejects) Extension() string {
+	if r.source.Header() == nil {
+		return ".jsonl"
+	}
+	return ".csv"
+}
+
+// inertRow keeps a spreadsheet from evaluating the cells of a rejected row, as Inert does. People correct that file in
+// a spreadsheet, although the original may have been a list or a workbook, in which the same cell was text. If marked
+// is true, a cell that starts with ' already has its mark.
+func inertRow(record []byte, comma byte, marked bool) []byte {
+	var row []byte
+	for len(record) > 0 {
+		cell := record[:fieldEnd(record, comma)]
+		record = record[len(cell):]
+		if cell[0] == '"' {
+			row, cell = append(row, '"'), cell[1:]
+		}
+		if textfile.IsFormula(cell) && !(marked && cell[0] == '\'') {
+			row = append(row, '\'')
+		}
+		row = append(row, cell...)
+	}
+	return row
+}

@@ -1,0 +1,34 @@
+package linkfile
+
+import "testing"
+
+// Identical rows get different keys, also beyond the rows that are counted in memory.
+func TestRowKeys(t *testing.T) {
+	var keys rowCounter
+	defer keys.close()
+	for i := range uint64(RowsInMemory) {
+		keys.repeats(i)
+	}
+	a, b := uint64(RowsInMemory), uint64(RowsInMemory+countSlots) // which want the same slot
+	for want := range 3 {
+		for _, row := range []uint64{a, b, 7} {
+			n, err := keys.repeats(row)
+			if row == 7 {
+				n--
+			}
+			if n != want || err != nil {
+				t.Errorf("row %d: %d, %v; want %d", row, n, err, want)
+			}
+		}
+	}
+	if keys.more == nil || len(keys.seen) != RowsInMemory {
+		t.Errorf("%d rows in memory", len(keys.seen))
+	}
+}
+
+// A row keeps its link if an older command uses its former key afterwards.
+func TestChoosePrefersTheWholeRow(t *testing.T) {
+	if got := ChooseRowKey("kgs-row:former:whole@abc", func(string) bool { return true }); got != "whole@abc" {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,71 @@
+package textfile
+
+import (
+	"regexp"
+	"strings"
+)
+
+// formula matches cells that a spreadsheet evaluates as a formula, and cells that Inert has changed.
+var formula = regexp.MustCompile(`^'*[-=+@＝＋－＠]`)
+
+// IsFormula reports whether Inert would put a ' at the start of the cell.
+func IsFormula(cell []byte) bool { return formula.Match(cell) }
+
+// In many locales, spreadsheets split rows at semicolons and ignore quotes in the middle of a cell.
+var (
+	formulaAfterSemicolon = regexp.MustCompile(`;('*[ "]*[-=+@＝＋－＠])`)
+	inertAfterSemicolon   = regexp.MustCompile(`;'('*[ "]*[-=+@＝＋－＠])`)
+)
+
+// Inert prefixes a cell with ' if a spreadsheet would evaluate it as a formula, see
+// https://owasp.org/www-community/attacks/CSV_Injection. It does the same after each semicolon. An import
+// undoes both.
+func Inert(cell string) string {
+	if strings.Contains(cell, ";") {
+		cell = formulaAfterSemicolon.ReplaceAllString(cell, ";'$1")
+	}
+	if formula.MatchString(cell) {
+		return "'" + cell
+	}
+	return cell
+}
+
+// FromInert removes the ' that Inert puts at the start of a cell.
+func FromInert(cell string) string {
+	if formula.MatchString(cell) {
+		return strings.TrimPrefix(cell, "'")
+	}
+	return cell
+}
+
+// FromInertSemicolons removes the ' that Inert puts after semicolons.
+func FromInertSemicolons(cell string) string {
+	if !strings.Contains(cell, ";'") {
+		return cell
+	}
+	return inertAfterSemicolon.ReplaceAllString(cell, ";$1")
+}
+
+// urlMark replaces a semicolon that could start a formula in a URL. No valid URL contains a space. So an import
+// never mistakes a part of a URL for the mark, and versions that do not know it refuse the row.
+const urlMark = "; '"
+
+var formulaInURL = regexp.MustCompile(`;("*[-=+@＝＋－＠])`)
+
+// InertURL is Inert for a URL.
+func InertURL(url string) string {
+	if !strings.Contains(url, ";") {
+		return url
+	}
+	return formulaInURL.ReplaceAllString(url, urlMark+"$1")
+}
+
+var inertInURL = regexp.MustCompile(urlMark + `("*[-=+@＝＋－＠])`)
+
+// FromInertURL undoes InertURL.
+func FromInertURL(cell string) string {
+	if !strings.Contains(cell, urlMark) {
+		return cell
+	}
+	return inertInURL.ReplaceAllString(cell, ";$1")
+}

@@ -1,0 +1,136 @@
+package keys
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+func TestP4_AliasesRacingOnAllNodesHaveOneWinner(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		for round := range 10 {
+			alias := fmt.Sprintf("racing-%d", round)
+			var mu sync.Mutex
+			var winners []string
+			var all sync.WaitGroup
+			for _, id := range c.Up() {
+				for client := range 3 {
+					all.Go(func() {
+						url := fmt.Sprintf("http://example.com/%s/%d", id, client)
+						o := harness.Create(harness.Patient(t), c.Node(id), harness.AliasTo(alias, url), nil)
+						if o.Err == nil {
+							mu.Lock()
+							winners = append(winners, url)
+							mu.Unlock()
+						} else if !errors.Is(o.Err, fsm.ErrAliasTaken) {
+							t.Error(o.Err)
+						}
+					})
+				}
+			}
+			all.Wait()
+			if len(winners) != 1 {
+				t.Fatalf("%s was created by %v", alias, winners)
+			}
+			c.CheckLinks(t, map[string]string{alias: winners[0]})
+		}
+	})
+}
+
+// A key that a client has taken, or that is in the leader's buffer, cannot be used as an alias.
+func TestP4_AKeyInUseIsNoAlias(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		taken := harness.List(harness.MustTake(t, c.Node("n1"), 1))[0]
+		generated := harness.MustCreate(t, c.Node("n2"), harness.LinkTo("http://example.com/"))
+		for _, key := range []string{taken, generated} {
+			for _, id := range c.Up() {
+				o := harness.Create(harness.Patient(t), c.Node(id), harness.AliasTo(key, "http://example.org/"), nil)
+				if !errors.Is(o.Err, fsm.ErrAliasTaken) {
+					t.Errorf("%s as an alias through %s: %v", key, id, o.Err)
+				}
+			}
+		}
+		if o := harness.Create(harness.Patient(t), c.Node("n3"), &pb.CreateLink{TakenKey: taken, Link: &pb.Link{Url: "http://example.org/"}}, nil); o.Err != nil {
+			t.Errorf("bound by the client that took it: %v", o.Err)
+		}
+	})
+}
+
+// All keys of the smallest possible key space, one million numbers, are taken while some of the numbers are
+// claimed as aliases. No number is used twice, and none is left out.
+func TestP4_AWholeKeySpaceWithAliasesAmongIt(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		const size, claims = 1_000_000, 300
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			cfg.Keyspace = keyspace.Space{Alphabet: "0123456789", Length: 6}
+			cfg.Heartbeat, cfg.Election = time.Second, time.Second // an election during a lease would lose its keys
+		})
+		c.WaitLeader()
+		c.WaitNewestCommands(t)
+		ends := false
+		if _, err := c.Node(c.WaitLeader()).UpdateKeyspace(harness.Patient(t), "", &ends, nil); err != nil {
+			t.Fatal(err)
+		}
+		var mu sync.Mutex
+		seen := make(map[string]string, size)
+		add := func(how string, keys ...string) {
+			mu.Lock()
+			defer mu.Unlock()
+			for _, key := range keys {
+				if first, again := seen[key]; again {
+					t.Errorf("%s: %s and %s", key, first, how)
+				}
+				seen[key] = how
+			}
+		}
+		claim := func(n *cluster.Node, from int) {
+			requests := make([]cluster.CreateRequest, claims)
+			for i := range requests {
+				requests[i].Create = harness.AliasTo(fmt.Sprintf("%06d", from+i), "http://example.com/")
+			}
+			for i, o := range n.CreateLinks(harness.Patient(t), requests) {
+				if o.Err == nil {
+					add("alias", requests[i].Create.Alias)
+				} else if !errors.Is(o.Err, fsm.ErrAliasTaken) {
+					t.Error(o.Err)
+				}
+			}
+		}
+		claim(c.Node("n1"), 0) // before any key is taken
+		var claimers sync.WaitGroup
+		for i, id := range c.Up() {
+			claimers.Go(func() { claim(c.Node(id), 1000*(i+1)) })
+		}
+		for left := 100_000; left > 0; {
+			keys, err := c.Node("n2").TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: left})
+			switch {
+			case err == nil:
+				add("taken", harness.List(keys)...)
+			case errors.Is(err, fsm.ErrKeyspaceExhausted):
+				left /= 2
+			default:
+				t.Fatal(err)
+			}
+		}
+		claimers.Wait()
+		s := harness.Stats(t, c.Node("n3"))
+		if s.Used != size || s.Unused != 0 || s.Lost != 0 || uint64(len(seen))+s.Buffered != size {
+			t.Errorf("%d different keys; %+v", len(seen), s)
+		}
+		c.WaitEqual(t)
+	})
+}

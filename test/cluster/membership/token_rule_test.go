@@ -1,0 +1,95 @@
+package membership
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+// statusWithout sends a request without a token to a front end that is not set to require one.
+func statusWithout(t *testing.T, n *cluster.Node, method string) int {
+	t.Helper()
+	s, err := httpapi.New(httpapi.Config{Service: n})
+	if err != nil {
+		t.Fatal(err)
+	}
+	body := ""
+	if method == http.MethodPost {
+		body = `{"url":"https://a.example/"}`
+	}
+	w := httptest.NewRecorder()
+	s.ServeHTTP(w, httptest.NewRequest(method, "/v1/links", strings.NewReader(body)))
+	return w.Code
+}
+
+// If all nodes are set to require tokens, the cluster requires them on every node, including new ones, until no
+// node is set to require them.
+func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
+			withTokens(cfg)
+		})
+		awaitRule := func(want bool) {
+			t.Helper()
+			check.Await(t, fmt.Sprint("tokens required: ", want), func() error {
+				for _, id := range c.Up() {
+					if c.Node(id).Machine().TokensRequired() != want {
+						return fmt.Errorf("not on %s", id)
+					}
+				}
+				return nil
+			})
+		}
+		awaitRule(true)
+		c.RunJoining("n4", func(c *cluster.Config) { c.AdminToken = nil })
+		for range 2 {
+			for _, method := range []string{http.MethodGet, http.MethodPost} {
+				if status := statusWithout(t, c.Node("n4"), method); status != http.StatusUnauthorized {
+					t.Errorf("%s through the added node: status %d", method, status)
+				}
+			}
+			c.Kill("n4")
+			c.Restart("n4") // gets a request immediately
+		}
+		for _, id := range []string{"n1", "n2", "n3"} {
+			time.Sleep(10 * time.Second)
+			awaitRule(true)
+			cfg := c.Config(id)
+			cfg.AdminToken = nil
+			c.Stop(id)
+			c.RunWith(cfg)
+			c.WaitLeader()
+		}
+		awaitRule(false)
+		if status := statusWithout(t, c.Node("n4"), http.MethodPost); status != http.StatusCreated {
+			t.Errorf("no node requires tokens: status %d", status)
+		}
+	})
+}
+
+// If only some nodes are set to require tokens, each node follows its own setting, as in the first release.
+func TestNodesWithDifferentTokenSettings(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, func(c *cluster.Config) {
+			harness.RareHeartbeats(c)
+			if c.NodeID != "n3" {
+				c.AdminToken = func(string, string) {}
+			}
+		})
+		time.Sleep(time.Minute)
+		for id, want := range map[string]int{"n1": http.StatusUnauthorized, "n2": http.StatusUnauthorized, "n3": http.StatusCreated} {
+			if status := statusWithout(t, c.Node(id), http.MethodPost); status != want {
+				t.Errorf("through %s: status %d, want %d", id, status, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,75 @@
+package requests
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+// A deletion by filter survives the death of the leader, and deletes exactly the links that match.
+func TestBulkDeleteWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		leader := c.WaitLeader()
+		node := &interruptedDeleter{Node: c.Node(c.Followers(leader)[0]), interrupt: func() { c.Kill(leader) }}
+		requests := make([]cluster.CreateRequest, 600)
+		for i := range requests {
+			requests[i].Create = &pb.CreateLink{Link: &pb.Link{Url: "https://a.example/", Tags: []string{fmt.Sprint("t", i%2)}}}
+		}
+		for _, o := range node.CreateLinks(harness.Within(t, harness.ClientDeadline), requests) {
+			if o.Err != nil {
+				t.Fatal(o.Err)
+			}
+		}
+		server, err := httpapi.New(httpapi.Config{Service: node})
+		if err != nil {
+			t.Fatal(err)
+		}
+		deleted, cursor := 0, ""
+		for more := true; more; more = cursor != "" {
+			w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/v1/links/bulk/delete", strings.NewReader(`{"tag":"t0","cursor":"`+cursor+`"}`))
+			r.Header.Set("X-Kgs-Timeout", "30s")
+			server.ServeHTTP(w, r)
+			var step struct {
+				Count int
+				Next  string `json:"next_cursor"`
+			}
+			if err := json.Unmarshal(w.Body.Bytes(), &step); err != nil || w.Code != 200 {
+				t.Fatal(w.Body, err)
+			}
+			deleted, cursor = deleted+step.Count, step.Next
+		}
+		c.Restart(leader)
+		c.WaitEqual(t)
+		left, _, err := c.Node(leader).Machine().Links(fsm.LinkQuery{Limit: 1000})
+		if err != nil || deleted != 300 || len(left) != 300 || slices.ContainsFunc(left, func(l fsm.KeyedLink) bool { return l.Link.Tags[0] == "t0" }) {
+			t.Errorf("%d links were deleted and %d are left: %v", deleted, len(left), err)
+		}
+	})
+}
+
+// interruptedDeleter calls interrupt before its second batch of deletions.
+type interruptedDeleter struct {
+	*cluster.Node
+	interrupt func()
+	batches   int
+}
+
+func (n *interruptedDeleter) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+	if n.batches++; n.batches == 2 {
+		n.interrupt()
+	}
+	return n.Node.ChangeLinks(ctx, changes)
+}

@@ -1,0 +1,53 @@
+package requests
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/harness"
+)
+
+// Each domain and link is created once while the leader dies, and no generated key appears in two domains.
+func TestDomainsWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		leader := c.WaitLeader()
+		node, ctx := c.Node(c.Followers(leader)[0]), harness.Within(t, harness.ClientDeadline)
+		var clients sync.WaitGroup
+		var generated sync.Map
+		added := make(chan struct{}, 12)
+		fill := func(domain string) {
+			_, outcome := node.PutDomain(ctx, &pb.PutDomain{Name: domain, Create: true}, nil)
+			if added <- struct{}{}; outcome.Err != nil {
+				t.Error(outcome.Err)
+			}
+			for _, alias := range []string{"", "shared", ""} {
+				o := node.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Domain: domain, Alias: alias, Link: &pb.Link{Url: "https://a.example/"}}}})[0]
+				got, key := fsm.SplitID(o.Key)
+				if _, twice := generated.LoadOrStore(key, true); o.Err != nil || got != domain || twice && alias == "" {
+					t.Errorf("%s in %s: %v", o.Key, domain, o.Err)
+				}
+			}
+		}
+		for i := range cap(added) {
+			if clients.Go(func() { fill(fmt.Sprintf("d%d.example", i)) }); i < 6 {
+				<-added
+			}
+		}
+		c.Kill(leader)
+		clients.Wait()
+		c.Restart(leader)
+		c.WaitEqual(t)
+		rows, err := c.Node(leader).Machine().Domains()
+		if err != nil || len(rows) != 1+cap(added) || slices.ContainsFunc(rows[1:], func(d *pb.Domain) bool { return d.Links != 3 }) {
+			t.Errorf("domains %v: %v", rows, err)
+		}
+	})
+}

@@ -1,0 +1,143 @@
+package browser
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+// upload chooses a file in the dialog and waits until the node has read it.
+func (p *page) upload(path string) {
+	p.t.Helper()
+	p.until(`$(".import")`)
+	p.run(`$(".import").ariaBusy = null`)
+	// A closed dialog stays in the document until the next frame.
+	p.do(chromedp.SetUploadFiles(chromedp.CSS("dialog[open] [type=file]"), []string{path}))
+	p.until(`$(".import").ariaBusy === "false"`)
+}
+
+func (p *page) preview(content string) {
+	p.t.Helper()
+	p.click("#files")
+	p.choose("#menu", "Import")
+	p.upload(tempFile(p.t, content))
+}
+
+// importFile imports a file and waits for a message.
+func (p *page) importFile(content, want string) {
+	p.t.Helper()
+	p.preview(content)
+	p.click("dialog .primary")
+	p.until(`$("dialog .fault") || !$("dialog .primary")`)
+	p.shows("dialog", want)
+	p.click("dialog [value=cancel]")
+}
+
+// asExcelSaves returns a table as Unicode text of Excel: tabs, CRLF and UTF-16. It is also compressed.
+func asExcelSaves(table string) string {
+	var file bytes.Buffer
+	w := gzip.NewWriter(&file)
+	for _, unit := range utf16.Encode([]rune("\ufeff" + strings.NewReplacer(",", "\t", "\n", "\r\n").Replace(table))) {
+		w.Write([]byte{byte(unit), byte(unit >> 8)})
+	}
+	w.Close()
+	return file.String()
+}
+
+// A row exists before only if it equals its link in every field. So the page and the command agree on every row.
+func importLikeTheCommand(p *page, node *proc.Node) {
+	t := p.t
+	table := "Long URL,Custom Alias,Title,Labels,Active From,Expires,Visit Limit,Redirect,Forward Query,Password\n" +
+		"https://go.dev/?a=<b>&é,,Line\u2028two,a;b,2098-01-01,2099-01-31 12:00,5,307,WAHR,\n" +
+		"https://go.dev/,spring,=1+1,,,2099-01-31,,,,sesame\n" +
+		strings.Repeat("https://go.dev/twice,,,,,,,,,\n", 2)
+	p.importFile(asExcelSaves(table), "Imported 4 links.")
+	byCommand := func(want string) {
+		t.Helper()
+		if out := command(t, node, "", "links", "import", "--keep-codes", tempFile(t, table)); !strings.Contains(out, want) {
+			t.Errorf("the command says:\n%s", out)
+		}
+	}
+	byCommand("4 of them existed before")
+
+	// Both create a deleted link again, under the same idempotency key.
+	command(t, node, "", "links", "delete", "--tag", "a", "--yes")
+	byCommand("3 of them existed before")
+	command(t, node, "", "links", "delete", "--tag", "a", "--yes")
+	p.importFile(table, "Imported 1 link. 3 existed before.")
+	byCommand("4 of them existed before")
+
+	// The user names the column with the URLs, decides about one that stops its row, and wants a second link.
+	const foreign = "Alt,Neu,Usage Cap\nhttps://go.dev/old,https://go.dev/new,5\n"
+	command(t, node, "", "links", "import", "--map", "Neu=url", "--ignore", "Usage Cap", tempFile(t, foreign))
+	p.preview(foreign)
+	p.shows("dialog .fault", "import “Alt” as Long URL or “Neu” as Long URL")
+	p.fill("[data-column=Neu]", "url")
+	p.shows(".rejected", "or ignore it")
+	p.fill("[data-column='Usage Cap']", "")
+	p.click("[name=anew]")
+	p.until(`$(".import").ariaBusy === "false"`)
+	p.click("dialog .primary")
+	p.shows("dialog .report", "Imported 1 link.")
+}
+
+func TestImportDialog(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	p := open(t, 360, node.URL+"/ui/")
+
+	// A corrected file keeps its name. The first node behind the load balancer is too old for the route.
+	p.click("#files")
+	p.choose("#menu", "Import")
+	path := tempFile(t, "https://go.dev/caf\xe9\n")
+	p.upload(path)
+	p.shows("dialog .fault", "not valid UTF-8")
+	const file = "Long URL,Slug,Remark,Max Visits\nhttps://go.dev/,go,<img src=x>,\nftp://go.dev/,ftp,,\nhttps://go.dev/2,go,,\nhttps://go.dev/3,,,many\n"
+	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.intercept(`if (url.includes("imports") && !window.met) return (window.met = refuse(404, { code: "not_found" }))`)
+	p.upload(path)
+	p.shows(".import-status", "4 rows, of which 2 will be rejected")
+	p.fill("[data-column=Remark]", "title")
+	p.shows(".import-links", "/go <img src=x> go.dev/")
+	p.accessible("import")
+
+	// The answer to the first batch is lost after it has taken effect.
+	p.intercept(`if (url.includes("batch") && !window.dropped && (await node(url, options)).ok) return (window.dropped = refuse(500, { title: "Lost" }))`)
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "Lost. Press Import to continue.")
+	p.click("dialog .primary")
+	p.shows("dialog .report", "1 existed before. Rejected 3 rows.")
+	p.shows(".rejected", "Line 4. The short code go is or was in use")
+	rejects := p.download(func() { p.choose("dialog", "Download") })
+	p.click("dialog [value=cancel]")
+	p.importFile(strings.NewReplacer("ftp:", "https:", "/2,go", "/2,two", ",many", ",3").Replace(rejects), "Imported 3 links.")
+	p.lists("#link-count", "4 links")
+	importInBatches(p)
+	p.quiet("status of 400", "status of 503")
+}
+
+// Batches keep their limits and those of a proxy, and only the lines that the cluster could not take are sent again.
+func importInBatches(p *page) {
+	p.run(`window.sizes = []`)
+	p.intercept(`if (!url.includes("batch")) return;
+		const lines = options.body.trimEnd().split("\n");
+		const answer = (line, i) => (sizes.length === 1 && i < 2 ? [{ status: 503, code: "busy" }, { status: 400, code: "invalid_request", detail: "unknown field" }][i] : {});
+		sizes.push(lines.length);
+		if (lines.length > 400) return new Response("<html>", { status: 413 });
+		return new Response(lines.map(answer).map((line) => JSON.stringify(line)).join("\n"))`)
+	file := "url,password\n" + strings.Repeat("https://go.dev/,sesame\n", 17) + strings.Repeat("https://go.dev/,\n", 500)
+	p.importFile(file, "Line 3. This works once all nodes are upgraded.")
+	if sizes := fmt.Sprint(evaluate[[]int](p, "sizes")); sizes != "[16 500 250 250 2]" {
+		p.t.Errorf("the batches have %s lines", sizes)
+	}
+}

@@ -1,0 +1,54 @@
+package browser
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/geotest"
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+func TestVisits(t *testing.T) {
+	t.Parallel()
+	findBrowser(t)
+	countries := tempFile(t, string(geotest.File(map[string]geotest.Record{"127.0.0.0/8": geotest.Country("NZ")})))
+	node := proc.Start(t, 1, "--geoip", countries).Nodes[0]
+	for _, key := range []string{"sale", "news"} {
+		command(t, node, "unused", "links", "create", "https://example.org/", "--alias", key, "--tag", key)
+		visit(t, node.URL+"/"+key, "")
+	}
+	robot, err := (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Get(node.URL + "/news")
+	if err != nil {
+		t.Fatal(err)
+	}
+	robot.Body.Close()
+	p := open(t, 360, node.URL+"/ui/#visits?bots=1")
+	p.shows("#visit-figures", "In this range 3 All time 3 Bots, included 1")
+	p.reread() // on a slow machine, the page rarely reads the top links again
+	p.lists("#top-links a", "news|sale")
+	p.click("#with-bots input")
+	p.shows("#visit-figures", "In this range 2 All time 2 Bots, left out 1")
+	p.lists("#tops bdi", "New Zealand|Direct|Firefox|Linux")
+	p.click("#visit-files")
+	if file := p.download(func() { p.choose("#menu", "Visits by link") }); !strings.Contains(file, ",news,1,1,0,1,") {
+		t.Error(file)
+	}
+	p.enter("#visit-scope [name=tag]", "sale")
+	p.shows("#visit-figures", "In this range 1")
+	p.choose("#presets", "7 days")
+	p.click("#hourly input")
+	p.until(`$$(".bars i").length === 168`)
+	p.accessible("visits")
+	p.click("#visit-files")
+	if file := p.download(func() { p.choose("#menu", "Visits by hour") }); !strings.HasPrefix(file, "hour,visits\n") || strings.Count(file, ":00:00+05:30,1\n") != 1 {
+		t.Error(file)
+	}
+	p.choose("#visit-kinds", "Unknown keys")
+	p.shows("#visit-figures", "In this range 0")
+
+	p.run(`location.hash = "#links/sale?days=1"`)
+	p.until(`$$("#link .bars i").length === 24 && $$('.bars i[data-tip$=": 1 visit"]').length === 1`)
+	p.lists("#tops bdi", "New Zealand|Direct|Firefox|Linux")
+	p.quiet(indexBuilding(node, "/v1/visits"), indexBuilding(node, "/v1/tags?"))
+}

@@ -1,0 +1,152 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+// Routine operations must not affect clients. Rovers, which know all addresses and only use the next one if a
+// connection is refused, see no error at all.
+
+// startWithRovers starts a run that has rovers in addition to the clients of each node.
+func startWithRovers(t *testing.T, nodes int) *run {
+	t.Helper()
+	r := start(t, "", newSettings(t, time.Minute), nodes)
+	r.load.rove(rovers, r.cluster.URLs())
+	return r
+}
+
+const rovers = 32
+
+// TestP9_RollingRestart restarts one node after the other, as documented.
+func TestP9_RollingRestart(t *testing.T) {
+	t.Parallel()
+	r := startWithRovers(t, 3)
+	for range 2 { // the second time, another node leads
+		r.strike(fault{class: "rolling restart", strike: func(r *run) []*proc.Node {
+			defer r.load.rush()()
+			return rollingRestart(r)
+		}})
+	}
+	r.finish()
+}
+
+// TestP9_ReplaceEveryNode replaces all nodes by new ones, one after the other.
+func TestP9_ReplaceEveryNode(t *testing.T) {
+	t.Parallel()
+	r := startWithRovers(t, 3)
+	r.strike(fault{class: "replacement of every node", strike: func(r *run) []*proc.Node {
+		for _, old := range slices.Clone(r.cluster.Nodes) {
+			r.takeIn()
+			r.retire(old)
+		}
+		return r.cluster.Nodes
+	}})
+	r.finish()
+}
+
+// TestP9_GrowAndShrink grows a cluster from one node to three and five, and shrinks it back to one. Nodes are
+// removed while they are serving.
+func TestP9_GrowAndShrink(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes half a minute")
+	}
+	t.Parallel()
+	r := startWithRovers(t, 1)
+	for _, size := range []int{3, 5, 3, 1} {
+		r.strike(fault{class: fmt.Sprintf("to %d nodes", size), strike: func(r *run) []*proc.Node {
+			for len(r.cluster.Nodes) < size {
+				r.takeIn()
+			}
+			for len(r.cluster.Nodes) > size {
+				r.retire(r.cluster.Nodes[0]) // the oldest, which is the leader at first
+			}
+			return r.cluster.Nodes
+		}})
+	}
+	r.finish()
+}
+
+// retire removes a node while the rovers rush, and waits until its process has ended.
+func (r *run) retire(n *proc.Node) {
+	defer r.load.rush()()
+	r.load.detach(n)
+	if err := r.remove(n); err != nil {
+		r.violatef(oracleReply, "removal of %s: %v", n.ID, err)
+	}
+	if code := n.WaitExit(busy * stopWithin); code != 1 {
+		r.violatef(oracleReply, "after its removal, %s ended with exit code %d", n.ID, code)
+	}
+	r.cluster.Forget(n)
+}
+
+// TestP9_UpgradeFromAnOlderBuild upgrades a cluster node by node. It starts with the last build of the
+// previous version of the command set, and goes back once after the first node. The new version of the
+// command set must not be used before the last node has been upgraded. At the end, all data are read.
+func TestP9_UpgradeFromAnOlderBuild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds another binary")
+	}
+	t.Parallel()
+	old := buildOlder(t)
+	// Build it now, so that a node is only down for a moment.
+	proc.Binary(t)
+	r := startOf(t, "", newSettings(t, time.Minute), 3, old) // without rovers, because the old build may fail requests when it shuts down
+	change := func(n *proc.Node, binary string) func(*run) []*proc.Node {
+		return func(r *run) []*proc.Node {
+			r.stop(n)
+			n.Binary = binary
+			n.Start()
+			return r.others(n)
+		}
+	}
+	first, rest := r.cluster.Nodes[0], r.cluster.Nodes[1:]
+	r.strike(fault{class: "upgrade of one node", strike: change(first, "")})
+	r.strike(fault{class: "the old build again", strike: change(first, old)})
+	r.strike(fault{class: "upgrade of one node", strike: change(first, "")})
+	r.transferTo(first.ID) // a new build leads old ones
+	r.heal()
+	for _, n := range rest {
+		if r.commands(first) == fsm.Version {
+			r.violatef(oracleReply, "version %d of the command set is in use, but %s does not support it", fsm.Version, n.ID)
+		}
+		r.strike(fault{class: "upgrade of one node", strike: change(n, "")})
+	}
+	r.within(leaderWithin, "the new version of the command set", func() (bool, string) {
+		used := r.commands(first)
+		return used == fsm.Version, fmt.Sprintf("version %d is used", used)
+	})
+	r.finish()
+}
+
+// commands returns the version of the command set that is in use, or 0 if it is unknown.
+func (r *run) commands(n *proc.Node) uint32 {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	status, err := connect(n.URL).ClusterStatus(ctx)
+	if err != nil {
+		return 0
+	}
+	return status.Commands
+}
+
+// buildOlder builds the commit named by KGS_CHAOS_FROM, or the last one before fsm.Version was raised.
+func buildOlder(t *testing.T) string {
+	t.Helper()
+	from := os.Getenv("KGS_CHAOS_FROM")
+	if from == "" {
+		raised := proc.Git(t, "log", "-1", "--format=%H", "-G", "^const Version = ", "--", ":/fsm/version.go")
+		if raised == "" {
+			t.Skip("needs a git clone with its history")
+		}
+		from = raised + "^"
+	}
+	return proc.BinaryOf(t, from)
+}

@@ -1,0 +1,244 @@
+package install
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/ports"
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+const (
+	chart            = "../../../deploy/chart"
+	plainObjects     = "../../../deploy/kubernetes.yaml"
+	oldestKubernetes = "1.30.0"
+)
+
+// helmEnv hides the user's clusters, plugins and settings from helm.
+func helmEnv(t *testing.T) []string {
+	var env []string
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HELM_") || strings.HasPrefix(name, "KUBERNETES_") {
+			env = append(env, name+"=")
+		}
+	}
+	dir := t.TempDir()
+	return append(env, "KUBECONFIG="+dir+"/none", "HELM_CACHE_HOME="+dir, "HELM_CONFIG_HOME="+dir, "HELM_DATA_HOME="+dir)
+}
+
+// noise matches the lines in which versions of helm differ.
+var noise = regexp.MustCompile(`(?m)^(# Source: .*)?\n`)
+
+// render returns the objects of a release named kgs.
+func render(t *testing.T, chart string, args ...string) string {
+	t.Helper()
+	out := run(t, helmEnv(t), "helm", append([]string{"template", "kgs", chart, "--kube-version", oldestKubernetes}, args...)...)
+	return noise.ReplaceAllString(out+"\n", "")
+}
+
+// kubernetes.yaml is a comment, followed by the objects of the chart with its default values.
+func TestKubernetesYAMLIsCurrent(t *testing.T) {
+	need(t, "helm")
+	have := read(t, plainObjects)
+	comment, _, _ := strings.Cut(have, "---\n")
+	want := comment + render(t, chart)
+	if os.Getenv("KGS_UPDATE") != "" {
+		write(t, plainObjects, want)
+	} else if have != want {
+		t.Errorf("deploy/kubernetes.yaml differs from the chart: change only the chart, then run KGS_UPDATE=1 go test ./test/real/install -run %s", t.Name())
+	}
+}
+
+func TestChartRefusesMistakes(t *testing.T) {
+	t.Parallel()
+	need(t, "helm")
+	for args, want := range map[string]string{
+		"kgs --set replicas=4":          "replicas",
+		"kgs --set replicaCount=5":      "replicaCount",
+		"kgs --set settings.node-id=n1": "remove settings.node-id",
+		"1st":                           "begin the release name with a letter",
+	} {
+		line := slices.Concat([]string{"template"}, strings.Fields(args), []string{chart, "--kube-version", oldestKubernetes})
+		_, err := attempt(t, helmEnv(t), "helm", line...)
+		if _, said, _ := strings.Cut(fmt.Sprint(err), "\n"); !strings.Contains(said, want) {
+			t.Errorf("%s: want an error with %q, got %v", args, want, err)
+		}
+	}
+}
+
+// allValues sets every value that the cluster in TestChart leaves alone.
+const allValues = `
+replicas: 5
+image: {repository: registry.example/kgs, tag: "1.2", digest: "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef", pullSecrets: [registry]}
+tls: {secret: nodes}
+volume: {size: 1Gi, storageClass: fast, accessMode: ReadWriteOnce}
+settings: {log-format: null}
+volumes: [{name: geoip, persistentVolumeClaim: {claimName: geoip}}]
+volumeMounts: [{name: geoip, mountPath: /usr/share/geoip}]
+service: {type: LoadBalancer, port: 8443, annotations: {example.org/a: b}, externalTrafficPolicy: Local, publishNotReadyAddresses: true}
+networkPolicy: false
+resources: {limits: {memory: 2Gi}}
+separateMachines: false
+nodeSelector: {disk: ssd}
+tolerations: [{key: kgs, operator: Exists}]
+priorityClassName: high
+podAnnotations: {example.org/a: b}
+`
+
+const clusterValues = `
+settings:
+  buffer-min: 100
+  buffer-max: 2000000
+  miss-limit: 1000.5
+  trusted-proxies: [10.0.0.0/8, 192.168.0.0/16]
+  backup-dir: /var/lib/kgs/$(POD_NAME)
+envSecrets: [extra]
+env: [{name: KGS_MEMORY_MIB, value: "256"}]
+`
+
+// TestChart gives the objects to a real API server. Then it installs the chart as its notes say, runs real nodes,
+// and grows the cluster from three to five as docs/releases.md says.
+func TestChart(t *testing.T) {
+	t.Parallel()
+	need(t, "helm")
+	api, dir := startAPIServer(t), t.TempDir()
+	api.create("plain", read(t, plainObjects))
+	api.create("all", render(t, chart, "--values", write(t, dir+"/all.yaml", allValues)))
+
+	api.addNamespace("shop")
+	values := write(t, dir+"/values.yaml", clusterValues)
+	helm := func(args ...string) (string, error) {
+		line := []string{"upgrade", "--install", "links", chart, "--kubeconfig", api.kubeconfig, "--namespace", "shop", "--values", values}
+		return attempt(t, helmEnv(t), "helm", append(line, args...)...)
+	}
+	notes, err := helm()
+	must(t, err)
+	k := &kubelet{t: t, api: api, namespace: "shop", name: "links-kgs", dir: dir, addresses: map[string]string{}}
+	certify := func(args ...string) map[string]string {
+		run(t, nil, "sh", append([]string{"-c", `cd "$0" && "$@"`, dir, proc.Binary(t), "tls", "init"}, args...)...)
+		return readFiles(t, dir+"/tls")
+	}
+	k.secrets = map[string]map[string]string{
+		noted(t, notes, "kubectl create secret generic -n shop ")[0]: certify(noted(t, notes, "kgs tls init ")...),
+		"extra": {"KGS_BASE_URL": "https://s.example"},
+	}
+	web := trusting(t, dir+"/tls/ca.crt")
+	pods := []*pod{k.startPod(0), k.startPod(1), k.startPod(2)}
+	for _, p := range pods {
+		p.awaitProbes(web)
+	}
+	if _, err := os.Stat(pods[0].root + "/etc/kgs/tls/ca.key"); err == nil {
+		t.Error("a pod has the key of the CA")
+	}
+	if want := "--backup-dir=" + pods[0].root + "/var/lib/kgs/links-kgs-0"; !slices.Contains(pods[0].cmd.Args, want) {
+		t.Errorf("the arguments lack %s", want)
+	}
+
+	if _, err := get(web, "https://"+k.behindService(pods[0], 443)+"/livez"); err != nil {
+		t.Error(err)
+	}
+
+	token := createToken(t, k, pods, noted(t, notes, "kubectl exec -n shop links-kgs-0 -- /kgs "))
+	kgs := func(p *pod, args ...string) (string, error) {
+		return k.exec(p, append(args, "--ca", "/etc/kgs/tls/ca.crt", "--token", token)...)
+	}
+	awaitVoters(t, 3, pods[0], kgs)
+	if link, err := kgs(pods[1], "links", "create", "https://go.dev/", "--alias", "golang"); !strings.Contains(link, "https://s.example/golang") {
+		t.Fatalf("the link is %q, %v", link, err)
+	}
+
+	files := certify("--dir", "tls", "--nodes", "links-kgs-3,links-kgs-4,public")
+	k.secrets["links-kgs-tls"], k.secrets["public"] = files, map[string]string{"tls.crt": files["public.crt"], "tls.key": files["public.key"]}
+	noCA := "https://" + ports.Reserve(t)
+	_, err = helm("--set", "replicas=5,tls.httpSecret=public,settings.acme-email=admin@s.example,settings.acme-directory="+noCA)
+	must(t, err)
+	pods = append(pods, k.startPod(3), k.startPod(4))
+	pods[2].stop()
+	pods[2] = k.startPod(2)
+	for _, p := range pods {
+		p.awaitProbes(web)
+	}
+	awaitVoters(t, 5, pods[4], kgs)
+	checkPublicPorts(t, k, web, pods[4])
+
+	if _, err := helm(); err == nil || !strings.Contains(err.Error(), "kgs cluster remove links-kgs-4") {
+		t.Errorf("going back to three nodes: %v", err)
+	}
+}
+
+// noted returns the rest of the command in the notes that begins with a prefix.
+func noted(t *testing.T, notes, prefix string) []string {
+	t.Helper()
+	_, rest, found := strings.Cut(notes, "\n  "+prefix)
+	if !found {
+		t.Fatalf("the notes lack %q:\n%s", prefix, notes)
+	}
+	line, _, _ := strings.Cut(rest, "\n")
+	return strings.Fields(line)
+}
+
+func readFiles(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	must(t, err)
+	files := map[string]string{}
+	for _, entry := range entries {
+		files[entry.Name()] = read(t, filepath.Join(dir, entry.Name()))
+	}
+	return files
+}
+
+// createToken runs the command of the notes in the pod that has logged the first token, and returns the new one.
+func createToken(t *testing.T, k *kubelet, pods []*pod, command []string) (token string) {
+	t.Helper()
+	proc.Until(t, patience, func() (bool, string) {
+		state := "no pod has logged a token"
+		for _, p := range pods {
+			if strings.Contains(p.log.String(), "admin token stored in") {
+				out, err := k.exec(p, command...)
+				if token, state = regexp.MustCompile(`kgs_\S+`).FindString(out), fmt.Sprint(err); err == nil {
+					return true, ""
+				}
+			}
+		}
+		return false, state
+	})
+	return token
+}
+
+// awaitVoters waits until the cluster consists of n voters.
+func awaitVoters(t *testing.T, n int, p *pod, kgs func(*pod, ...string) (string, error)) {
+	t.Helper()
+	p.await(func() error {
+		out, err := kgs(p, "cluster", "status", "--json")
+		if err != nil {
+			return err
+		}
+		type node struct{ Role string }
+		var status struct{ Nodes []node }
+		if err := json.Unmarshal([]byte(out), &status); err != nil || len(status.Nodes) != n || slices.Contains(status.Nodes, node{"nonvoter"}) {
+			return fmt.Errorf("want %d voters, got %s", n, out)
+		}
+		return nil
+	})
+}
+
+// checkPublicPorts checks the Service of a cluster that has yet to get a certificate from its CA.
+func checkPublicPorts(t *testing.T, k *kubelet, web *http.Client, p *pod) {
+	t.Helper()
+	response, err := get(web, "https://"+k.behindService(p, 443)+"/livez")
+	must(t, err)
+	if got := response.TLS.PeerCertificates[0].Subject.CommonName; got != "public" {
+		t.Errorf("clients get the certificate of %s, not that of tls.httpSecret", got)
+	}
+	if to := follow(t, "http://"+k.behindService(p, 80)+"/golang"); !strings.HasPrefix(to, "https://") {
+		t.Errorf("port 80 leads to %q", to)
+	}
+}

@@ -1,0 +1,103 @@
+package process
+
+import (
+	"encoding/pem"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/pebble"
+)
+
+func TestGuideKeys(t *testing.T) {
+	t.Parallel()
+	guide{page: "keys.md", varies: []string{`O-[0-9A-Z]{8}\b`, `"receipt":"[^"]+"`}}.run(t)
+}
+
+func TestGuideVouchers(t *testing.T) {
+	t.Parallel()
+	guide{page: "vouchers.md", varies: []string{`G-[0-9A-Z]{13}\b`}}.run(t)
+}
+
+func TestGuideMovingIn(t *testing.T) {
+	t.Parallel()
+	guide{page: "moving-in.md", varies: []string{`\S+ s, \S+ links/s`}}.run(t)
+}
+
+// patientAdmin retries what a busy machine can make fail, like insist.
+const patientAdmin = `
+kgs() {
+	[ "$1" = cluster ] || { command kgs "$@"; return; }
+	until out=$(command kgs "$@" --timeout 1m 2>&1) || [[ $out = *'%s'* && $out = *'%s'* ]]; do
+		grep -E '%s' <<<"$out" || { echo "$out"; return 1; }
+		sleep 1
+	done
+	echo "$out"
+}
+curl() { command curl --noproxy '*' --retry 10 "$@"; }
+`
+
+func TestGuideCluster(t *testing.T) {
+	t.Parallel()
+	guide{page: "cluster.md", prelude: fmt.Sprintf(patientAdmin, client.ErrOutcomeUnknown, client.CodeNodeNotFound, stalled)}.run(t)
+}
+
+// machines makes each machine a directory, and the internet a load balancer on loopback.
+const machines = `
+mkdir root@machine{1,2,3}
+echo '{trusted}' >trusted.pem
+
+ssh() (cd "$1" && shift && eval "$*")
+scp() { cp "${@/://}"; }
+dpkg() { test -f "$2" && mkdir -p etc/kgs/tls; }
+pick() { shift "${1#n}"; echo "$1"; } # the argument that belongs to node n1, n2 or n3
+
+systemctl() {
+	case $1 in
+	enable | start) kgs serve --data-dir data --config etc/kgs/kgs.yaml {ca} $(pick "${PWD: -1}" {nodes}) & ;;
+	stop) kill -9 "$(cat data/kgs.pid)" ;;
+	esac
+}
+
+# On a busy machine, a node can get the certificate later than the others, and the CA's validation can time out.
+curl() {
+	until command curl --noproxy '*' --cacert trusted.pem --connect-to ::{balancer} "$@"; do
+		if kgs domains list --json | grep '"cause"'; then kgs domains retry default || true; fi
+		sleep 0.5
+	done
+}
+`
+
+func TestGuideShortener(t *testing.T) {
+	t.Parallel()
+	ca := pebble.Start(t, 0)
+	args := ca.Args("s.example.com")
+	flag := func(name string) string { return " " + name + " '" + args[slices.Index(args, name)+1] + "'" }
+	var nodes string
+	for _, id := range []string{"n1", "n2", "n3"} {
+		nodes += " '" + strings.Join(ca.NodeArgs(id), " ") + "'"
+	}
+	guide{
+		page: "shortener.md",
+		prelude: strings.NewReplacer(
+			"{trusted}", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Intermediate.Raw})),
+			"{ca}", flag("--acme-directory")+flag("--acme-ca"),
+			"{nodes}", nodes,
+			"{balancer}", ca.HTTPS.Addr,
+		).Replace(machines),
+		replace: []string{
+			"$address:8080", "127.0.0.1:$(pick $node 8080 8081 8082)",
+			"$address:9080", "127.0.0.1:$(pick $node 9080 9081 9082)",
+			"10.0.0.1:", "127.0.0.1:",
+			"10.0.0.2:8080", "127.0.0.1:8081", "10.0.0.2:9080", "127.0.0.1:9081",
+			"10.0.0.3:8080", "127.0.0.1:8082", "10.0.0.3:9080", "127.0.0.1:9082",
+			"10.0.0.", "machine",
+			"/tmp/kgs.deb", "kgs.deb",
+			"/etc/kgs/", "etc/kgs/",
+			"/var/lib/kgs/", "data/",
+			"/run/credentials/kgs.service/tls_", "etc/kgs/tls/",
+		},
+	}.run(t)
+}

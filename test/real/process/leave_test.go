@@ -1,0 +1,64 @@
+package process
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+// TestLeave: the leader dies while it removes a node. The node is still a member, so it starts again and
+// serves requests. After the removal has been repeated, the node ends and reports why.
+func TestLeave(t *testing.T) {
+	c := proc.Start(t, 3)
+	leader := c.Leader()
+	gone := c.Nodes[(slices.Index(c.Nodes, leader)+1)%len(c.Nodes)]
+	remove := func(ctx context.Context) error {
+		api, err := client.New(client.Config{Addrs: c.URLs(), Timeout: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer api.Close()
+		return api.Remove(ctx, gone.ID, false)
+	}
+	says := func(text string) {
+		t.Helper()
+		check.Until(t, time.Minute, func() (bool, string) {
+			if !gone.Running() {
+				t.Skip("the leader was paused too late: the node has already been removed")
+			}
+			return strings.Contains(gone.Output.String(), text), gone.ID + " has not logged: " + text
+		})
+	}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	first := make(chan error, 1)
+	go func() { first <- remove(ctx) }()
+	says("leaving the cluster") // leaving takes a second if there are idle connections
+	leader.Signal(syscall.SIGSTOP)
+	says("still a member; starting again")
+	gone.WaitReady(time.Minute)
+	leader.Signal(syscall.SIGCONT)
+	cancel()
+	<-first
+
+	leader.WaitReady(time.Minute)
+	check.Until(t, time.Minute, func() (bool, string) {
+		err := remove(t.Context())
+		return err == nil || client.HasCode(err, "node_not_found"), fmt.Sprint("not removed: ", err)
+	})
+	if code := gone.WaitExit(time.Minute); code != 1 {
+		t.Errorf("exit code %d, want 1", code)
+	}
+	lines := strings.Split(strings.TrimSpace(gone.Output.String()), "\n")
+	if last := lines[len(lines)-1]; !strings.Contains(last, "was removed") {
+		t.Errorf("the last line of the log is %s", last)
+	}
+}

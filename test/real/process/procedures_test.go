@@ -1,0 +1,198 @@
+package process
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/ports"
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+// A new block of commands in these files needs a test here.
+func TestAllProceduresRun(t *testing.T) {
+	for file, tested := range map[string]int{"compose.yaml": 3, "kubernetes.yaml": 3, "kgs.service": 5} {
+		if found := commandBlock.FindAllString(deployed(t, file), -1); len(found) != tested {
+			t.Errorf("%s has %d blocks of commands, and %d are tested: %q", file, len(found), tested, found)
+		}
+	}
+}
+
+// On each platform, the node comes back whether its volume is empty or damaged, and a refusal stops the admin
+// before anything is deleted.
+func TestReplaceUnderSupervisor(t *testing.T) {
+	t.Parallel()
+	s := supervise(t, 3)
+	for _, file := range []string{"compose.yaml", "kubernetes.yaml"} {
+		s.run(s.tokenHolder(), procedure(t, file, "with TLS and tokens"))
+		s.run(s.tokenHolder(), procedure(t, file, "admin token stored in"))
+	}
+	n := s.Nodes[1]
+	for _, file := range []string{"compose.yaml", "kubernetes.yaml", "kgs.service"} {
+		commands := procedure(t, file, "has lost its data")
+		if strings.Count(commands, "\n") != strings.Count(commands, "&&\n") {
+			t.Errorf("%s goes on after a command has failed:\n%s", file, commands)
+		}
+		for _, lose := range []func(){func() { s.empty(n) }, func() { spoil(t, n.Dir+"/raft/log/*.wal") }} {
+			n.Kill()
+			lose()
+			s.settle(false)
+			s.run(n, commands)
+			s.awaitWhole()
+		}
+	}
+}
+
+// The initial cluster of the first node names only itself, so it would form a second cluster.
+func TestReplaceTheFounderOfAGrownCluster(t *testing.T) {
+	t.Parallel()
+	s := supervise(t, 1)
+	s.Join("n2")
+	s.Join("n3")
+	s.awaitWhole()
+	s.run(s.Nodes[0], procedure(t, "kgs.service", "has lost its data"))
+	s.awaitWhole()
+}
+
+// The tasks of docs/operations.md and the repairs of docs/recovery.md in which a process ends.
+func TestTasksUnderSupervisor(t *testing.T) {
+	t.Parallel()
+	s := supervise(t, 3)
+	n := s.Nodes[1]
+	for _, task := range []struct {
+		name string
+		do   func()
+	}{
+		{"add a node", func() { s.Join("n4") }},
+		{"remove it", func() {
+			s.run(n, "kgs cluster remove n4")
+			gone := s.Nodes[3]
+			gone.WaitExit(time.Minute)
+			s.restart()
+			if code := gone.WaitExit(time.Minute); code != 1 {
+				t.Errorf("a removed node that is restarted ends with exit code %d", code)
+			}
+			s.Forget(gone)
+		}},
+		{"move leadership", func() { s.run(n, "kgs cluster transfer-leader") }},
+		{"restart the leader", func() { s.Leader().Stop() }},
+		{"move a node", func() {
+			s.run(n, "systemctl stop kgs")
+			n.Addr = ports.Reserve(t)
+			s.run(n, "systemctl start kgs")
+		}},
+		{"wipe and rejoin", func() {
+			n.Kill()
+			spoil(t, n.Dir+"/raft/log/*.wal")
+			s.settle(false)
+			s.run(n, procedure(t, "kgs.service", "once with --wipe-and-rejoin"))
+		}},
+		{"the next crash of that node", func() { n.Kill() }},
+	} {
+		t.Log(task.name)
+		task.do()
+		s.awaitWhole()
+	}
+}
+
+// Two of three volumes are lost. The recovered cluster leaves the backups from before the recovery alone.
+func TestRecoverUnderSupervisor(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	backups := func() []string {
+		names, _ := filepath.Glob(dir + "/kgs-*.backup")
+		return names
+	}
+	s := supervise(t, 3, "--backup-dir", dir, "--backup-interval", "1s", "--backup-keep", "1")
+	s.until(func() (bool, string) { return len(backups()) > 0, "no backup" })
+	survivor := s.Leader() // it has all links
+	lost := slices.DeleteFunc(slices.Clone(s.Nodes), func(n *proc.Node) bool { return n == survivor })
+	for _, n := range lost {
+		n.Kill()
+		s.stopped[n] = true
+		s.empty(n)
+	}
+	s.stop(survivor)
+	before := backups()
+	s.run(survivor, procedure(t, "kgs.service", "lost for good"))
+	for _, n := range lost {
+		s.run(n, "systemctl start kgs")
+	}
+	s.awaitWhole()
+	s.until(func() (bool, string) {
+		now := backups()
+		return len(now) == len(before)+1 && slices.Equal(now[:len(before)], before), fmt.Sprintf("backups before: %v; now: %v", before, now)
+	})
+}
+
+func TestRepairUnderSupervisor(t *testing.T) {
+	t.Parallel()
+	s := supervise(t, 1)
+	n := s.Nodes[0]
+	n.Kill()
+	s.must(os.Remove(n.Dir + "/raft/vote.db"))
+	s.settle(false)
+	s.run(n, procedure(t, "kgs.service", "lost for good"))
+	s.awaitWhole()
+}
+
+// installUnder returns a text with the paths of a machine moved into root.
+func installUnder(root, text string) string {
+	return strings.NewReplacer("/etc/kgs", root+"/etc/kgs", "/var/lib", root+"/var/lib", "/run/credentials", root+"/run/credentials").Replace(text)
+}
+
+// The check in the unit passes before the first start, with both examples in kgs.yaml.
+func TestCheckOfTheUnit(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	runIn(t, root, installUnder(root, "mkdir -p /etc/kgs && kgs tls init --dir /etc/kgs/tls --nodes n1"))
+	single, cluster, _ := strings.Cut(deployed(t, "kgs.yaml"), "#node-id")
+	command := strings.TrimPrefix(procedure(t, "kgs.service", "To check"), "systemd-run --wait --pipe --quiet -p EnvironmentFile=-/etc/kgs/kgs.env ")
+	for settings, more := range map[string]string{single: "", "node-id" + strings.ReplaceAll(cluster, "\n#", "\n"): procedure(t, "kgs.service", "With certificates")} {
+		if err := os.WriteFile(root+"/etc/kgs/kgs.yaml", []byte(installUnder(root, settings)), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		runIn(t, root, installUnder(root, command+" "+more))
+	}
+}
+
+// The last line of kgs.env may lack its newline.
+func TestWipeAndRejoinKeepsOtherSettings(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	commands := regexp.MustCompile(`systemctl [a-z-]+ kgs`).ReplaceAllString(procedure(t, "kgs.service", "once with --wipe-and-rejoin"), "true")
+	runIn(t, root, installUnder(root, "mkdir -p /etc/kgs && printf A=b >/etc/kgs/kgs.env\n"+commands))
+	if got, err := os.ReadFile(root + "/etc/kgs/kgs.env"); string(got) != "A=b\n" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
+
+// systemd before 251 gets no directory to load, but each file under the name that kgs.yaml uses.
+func TestCredentialsForOlderSystemd(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ version, files, want string }{
+		{"247", "", "[Service]\nLoadCredential=\n"},
+		{"250", "n1.key ca.crt 100%", "[Service]\nLoadCredential=\nLoadCredential=tls_ca.crt:/etc/kgs/tls/ca.crt\nLoadCredential=tls_n1.key:/etc/kgs/tls/n1.key\n"},
+		{"251", "n1.key", ""},
+	} {
+		root := t.TempDir()
+		script := fmt.Sprintf("systemctl() { echo 'systemd %s (%[1]s.3-1)'; echo +PAM; }\n", c.version) + installUnder(root, deployed(t, "kgs-credentials"))
+		err := errors.Join(os.WriteFile(root+"/generator", []byte(script), 0o600), os.MkdirAll(root+"/etc/kgs/tls/old", 0o700))
+		for name := range strings.FieldsSeq(c.files) {
+			err = errors.Join(err, os.WriteFile(root+"/etc/kgs/tls/"+name, nil, 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		runIn(t, root, fmt.Sprintf("sh %s/generator %[1]s", root))
+		if got, _ := os.ReadFile(root + "/kgs.service.d/00-credentials.conf"); string(got) != installUnder(root, c.want) {
+			t.Errorf("systemd %s:\n%s", c.version, got)
+		}
+	}
+}

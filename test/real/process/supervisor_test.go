@@ -1,0 +1,248 @@
+package process
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/proc"
+)
+
+// supervisor stands in for systemd, Docker and Kubernetes. It runs a cluster with TLS and tokens, restarts each node
+// that ends, and carries out the commands in the comments of deploy/. The admin is slow: after each command, every
+// node gets as far as it can.
+type supervisor struct {
+	*proc.Cluster
+	t       *testing.T
+	api     *client.Client
+	links   sync.Map
+	stopped map[*proc.Node]bool // by the admin
+	failed  map[*proc.Node]bool // it has ended by itself, so systemd may have reached its limit of starts
+}
+
+func supervise(t *testing.T, nodes int, args ...string) *supervisor {
+	dir := t.TempDir()
+	withEnvFile := []string{"sh", "-c", `set -a; [ ! -f "$0/$4.env" ] || . "$0/$4.env"; exec "$@"`, dir} // $4 is the node's id
+	layout := proc.Layout{Nodes: nodes, Dir: dir, TLS: true, Prefix: withEnvFile, Args: append(args, "--auth", "on")}
+	s := &supervisor{Cluster: layout.Start(t), t: t, stopped: map[*proc.Node]bool{}, failed: map[*proc.Node]bool{}}
+	for _, n := range s.Nodes { // under systemd, the initial cluster is not a flag, so KGS_JOIN overrides it
+		s.must(os.WriteFile(n.Dir+".env", []byte("KGS_INITIAL_CLUSTER="+n.Args[1]+"\n"), 0o600))
+		n.Args = n.Args[2:]
+	}
+	s.AwaitToken()
+	var err error
+	s.api, err = client.New(client.Config{Addrs: s.URLs(), Token: s.Token, TLS: s.Trust(), Timeout: time.Minute})
+	s.must(err)
+	t.Cleanup(func() { s.api.Close() })
+	s.awaitWhole()
+	return s
+}
+
+func (s *supervisor) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// tokenHolder returns the node that has stored the first admin token, or nil.
+func (s *supervisor) tokenHolder() *proc.Node {
+	for _, n := range s.Nodes {
+		if _, err := os.Stat(n.Dir + "/admin.token"); err == nil {
+			return n
+		}
+	}
+	return nil
+}
+
+// restart starts the nodes that have ended, and returns them.
+func (s *supervisor) restart() (started []*proc.Node) {
+	for _, n := range s.Nodes {
+		if !s.stopped[n] && !n.Running() {
+			s.failed[n] = s.failed[n] || n.WaitExit(time.Minute) == 1
+			n.Output.Write([]byte(restarted))
+			n.Start()
+			started = append(started, n)
+		}
+	}
+	return started
+}
+
+const restarted = "--- restarted ---\n"
+
+// until restarts nodes until a condition holds.
+func (s *supervisor) until(condition func() (bool, string)) {
+	s.t.Helper()
+	proc.Until(s.t, time.Minute, func() (bool, string) {
+		s.restart()
+		return condition()
+	})
+}
+
+// settle waits until each node is ready, has ended again, or waits for the admin. It gives up on one that does
+// none of this, which only makes the admin faster.
+func (s *supervisor) settle(mayJoin bool) {
+	s.restart()
+	deadline := time.Now().Add(5 * time.Second)
+	for _, n := range s.Nodes {
+		for n.Running() && !n.Ready() && time.Now().Before(deadline) {
+			log := n.Output.String()
+			if !mayJoin && strings.Contains(log[max(strings.LastIndex(log, restarted), 0):], "kgs cluster readmit") {
+				break
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		s.failed[n] = s.failed[n] || !n.Running() && n.WaitExit(time.Minute) == 1
+	}
+}
+
+// awaitWhole waits until exactly the nodes are healthy voters. It then checks all earlier links, and adds one.
+func (s *supervisor) awaitWhole() {
+	s.t.Helper()
+	s.until(func() (bool, string) {
+		if i := slices.IndexFunc(s.Nodes, func(n *proc.Node) bool { return !n.Ready() }); i >= 0 {
+			return false, s.Nodes[i].ID + " is not ready"
+		}
+		status, err := s.api.ClusterStatus(s.t.Context())
+		lacking := slices.ContainsFunc(status.Nodes, func(n client.Node) bool { return !n.Healthy || n.Role != "leader" && n.Role != "follower" })
+		return len(status.Nodes) == len(s.Nodes) && !lacking, fmt.Sprint(status.Nodes, err)
+	})
+	for key := range s.links.Range {
+		_, err := s.api.Resolve(s.t.Context(), key.(string))
+		s.must(err)
+	}
+	link, err := s.api.CreateLink(s.t.Context(), client.NewLink{URL: "https://example.org/"})
+	s.must(err)
+	s.links.Store(link.Key, nil)
+}
+
+func (s *supervisor) stop(n *proc.Node) {
+	if s.stopped[n] = true; n.Running() {
+		n.Stop()
+	}
+}
+
+// empty replaces the volume of a node.
+func (s *supervisor) empty(n *proc.Node) {
+	s.must(errors.Join(os.RemoveAll(n.Dir), os.Mkdir(n.Dir, 0o700)))
+}
+
+// procedure returns the commands that follow a phrase in the comments of a file in deploy/.
+func procedure(t *testing.T, file, phrase string) string {
+	t.Helper()
+	_, rest, _ := strings.Cut(deployed(t, file), phrase)
+	commands := commandBlock.FindString(rest)
+	if commands == "" {
+		t.Fatalf("%s has no commands after %q", file, phrase)
+	}
+	return strings.TrimSpace(strings.ReplaceAll(commands, "#   ", ""))
+}
+
+var commandBlock = regexp.MustCompile(`(?m)(^#   .*\n)+`)
+
+func deployed(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile("../../../deploy/" + file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// run carries out commands that are about a node, or meant for its machine.
+func (s *supervisor) run(n *proc.Node, commands string) {
+	s.t.Helper()
+	commands = strings.NewReplacer(" -f deploy/compose.yaml", "", " -n NAMESPACE", "").Replace(commands)
+	for _, command := range regexp.MustCompile(`\s*(&&\s*|\n)`).Split(commands, -1) {
+		s.t.Log(command)
+		switch command {
+		case "systemctl stop kgs", "docker compose rm -sf n2":
+			s.stop(n)
+		case "systemctl reset-failed kgs":
+			s.failed[n] = false
+			continue // it is pasted together with the start
+		case "systemctl start kgs":
+			if s.failed[n] {
+				s.t.Fatal("systemd may refuse this start: the node has failed too often")
+			}
+			s.stopped[n] = false
+		case "docker compose up -d n2":
+			s.stopped[n] = false
+		case "docker volume rm -f kgs_n2":
+			if !s.stopped[n] {
+				s.t.Fatal("Docker refuses to remove a volume that is in use")
+			}
+			s.empty(n)
+		case "kubectl delete --ignore-not-found pvc/data-kgs-1 pod/kgs-1":
+			s.stop(n)
+			s.empty(n)
+			s.stopped[n] = false
+		case "docker compose cp n1:/var/lib/kgs/admin.token deploy/tls/":
+			s.shell(n, "cp /var/lib/kgs/admin.token deploy/tls/")
+		case "docker compose up --build", "sudo chown 65532 deploy/tls/n?.key", "kubectl create secret generic kgs-tls --from-file=tls", "kubectl apply -f deploy/kubernetes.yaml":
+			// The cluster runs already. The tests of 'kgs serve' check the settings in these files.
+		default:
+			s.shell(n, strings.Replace(command, "kubectl exec kgs-0 -- /kgs", "KGS_TOKEN= kgs", 1))
+		}
+		s.settle(strings.Contains(command, "readmit"))
+	}
+}
+
+// shell runs a command with the paths of a node. As under systemd, /var/lib/kgs is a symbolic link.
+func (s *supervisor) shell(n *proc.Node, command string) {
+	s.t.Helper()
+	link := n.Dir + ".link"
+	if err := os.Symlink(n.Dir, link); !errors.Is(err, os.ErrExist) {
+		s.must(err)
+	}
+	var others []string
+	for _, other := range s.Nodes {
+		if other != n {
+			others = append(others, other.Addr)
+		}
+	}
+	command = strings.NewReplacer(
+		" n2", " "+n.ID, "10.0.0.1:9080,10.0.0.3:9080", strings.Join(others, ","),
+		"kgs-1", n.ID, "/var/lib/private/kgs", n.Dir, "/var/lib/kgs/node", n.Dir, "/var/lib/kgs", link,
+		"/etc/kgs/kgs.env", n.Dir+".env", "/etc/kgs/tls", s.CertDir(),
+	).Replace(command)
+	insist(s.t, func() (string, error) {
+		return tryIn(s.t, s.Dir, command, "KGS_ADDR="+strings.Join(s.URLs(), ","), "KGS_TOKEN="+s.Token, "KGS_CA="+s.CA())
+	})
+}
+
+// beyondTest matches the programs and paths of a real installation.
+var beyondTest = regexp.MustCompile(`\b(systemctl|systemd-run|docker|kubectl|sudo)\b|[ =>]/(etc|var|run)/`)
+
+// runIn runs a command in a folder of dir. The command must succeed, and stay within dir.
+func runIn(t *testing.T, dir, command string) {
+	t.Helper()
+	if out, err := tryIn(t, dir, command); err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+}
+
+// tryIn is runIn for a command that may fail.
+func tryIn(t *testing.T, dir, command string, env ...string) (string, error) {
+	t.Helper()
+	if beyondTest.MatchString(strings.ReplaceAll(command, dir, "DIR")) {
+		t.Fatalf("this test does not know how to run: %s", command)
+	}
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
+	cmd.Dir = filepath.Join(dir, "admin")
+	cmd.Env = append(env, "PATH="+filepath.Dir(proc.Binary(t))+":"+os.Getenv("PATH"))
+	if err := os.MkdirAll(cmd.Dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}

@@ -1,0 +1,168 @@
+package harness
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// ClientDeadline is the default deadline of the HTTP front end for a request.
+const ClientDeadline = 5 * time.Second
+
+// Within returns a context with a deadline, which also ends with the test.
+func Within(t testing.TB, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// Patient returns a context for requests that must succeed.
+func Patient(t testing.TB) context.Context { return Within(t, 20*time.Second) }
+
+// Idem returns the Idempotency of a request with this key.
+func Idem(key string) *cluster.Idempotency {
+	return &cluster.Idempotency{Key: key, Fingerprint: []byte(key)}
+}
+
+// LinkTo is the creation of a link with a generated key.
+func LinkTo(url string) *pb.CreateLink { return &pb.CreateLink{Link: &pb.Link{Url: url}} }
+
+// AliasTo is the creation of a link with an alias.
+func AliasTo(alias, url string) *pb.CreateLink {
+	return &pb.CreateLink{Alias: alias, Link: &pb.Link{Url: url}}
+}
+
+// Create creates one link.
+func Create(ctx context.Context, n *cluster.Node, l *pb.CreateLink, i *cluster.Idempotency) cluster.Outcome {
+	return n.CreateLinks(ctx, []cluster.CreateRequest{{Create: l, Idempotency: i}})[0]
+}
+
+// MustCreate creates one link, which must succeed.
+func MustCreate(t testing.TB, n *cluster.Node, l *pb.CreateLink) string {
+	t.Helper()
+	o := Create(Patient(t), n, l, nil)
+	if o.Err != nil {
+		t.Fatalf("create through %s: %v", n.ID(), o.Err)
+	}
+	return o.Key
+}
+
+// MustTake takes keys of the default key space, which must succeed.
+func MustTake(t testing.TB, n *cluster.Node, count int) cluster.Keys {
+	t.Helper()
+	keys, err := n.TakeKeys(Patient(t), cluster.TakeRequest{Count: count})
+	if err != nil {
+		t.Fatalf("take %d keys through %s: %v", count, n.ID(), err)
+	}
+	return keys
+}
+
+// MustTakeOf is MustTake for any key space.
+func MustTakeOf(t testing.TB, n *cluster.Node, space string, count int) (keys []string, receipt []byte) {
+	t.Helper()
+	got, err := n.TakeKeys(Patient(t), cluster.TakeRequest{Keyspace: space, Count: count})
+	if err != nil {
+		t.Fatalf("take %d of %s through %s: %v", count, space, n.ID(), err)
+	}
+	return List(got), got.Receipt
+}
+
+// List returns the keys as strings.
+func List(k cluster.Keys) []string {
+	all, keys := string(k.Bytes), make([]string, k.Count())
+	for i := range keys {
+		keys[i] = all[i*k.Length : (i+1)*k.Length]
+	}
+	return keys
+}
+
+// Stats returns the current counters of the default key space.
+func Stats(t testing.TB, n *cluster.Node) cluster.KeyspaceStats {
+	t.Helper()
+	s, err := n.Keyspace(Patient(t), cluster.Linearizable, "")
+	if err != nil {
+		t.Fatalf("stats through %s: %v", n.ID(), err)
+	}
+	return s
+}
+
+// MustCreateKeyspace creates a key space, which must succeed.
+func MustCreateKeyspace(t testing.TB, n *cluster.Node, r cluster.KeyspaceRequest) cluster.CreatedKeyspace {
+	t.Helper()
+	made, err := n.CreateKeyspace(Patient(t), r, nil)
+	if err != nil {
+		t.Fatalf("create %s through %s: %v", r.Name, n.ID(), err)
+	}
+	return made
+}
+
+// CountLinks returns the number of links on a node, including all acknowledged ones.
+func CountLinks(t *testing.T, n *cluster.Node) int {
+	t.Helper()
+	page, err := n.Links(Patient(t), cluster.Linearizable, fsm.LinkQuery{Limit: 10_000})
+	if err != nil || page.Next != "" {
+		t.Fatalf("links on %s: %v, more from %q", n.ID(), err, page.Next)
+	}
+	return len(page.Links)
+}
+
+// Term returns the term that a node reports.
+func Term(t *testing.T, n *cluster.Node) uint64 {
+	t.Helper()
+	status, err := n.Status(Patient(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return status.Term
+}
+
+// MustBackup returns a backup.
+func MustBackup(t testing.TB, n *cluster.Node) []byte {
+	t.Helper()
+	var file bytes.Buffer
+	if err := n.Backup(Patient(t), &file); err != nil {
+		t.Fatalf("backup through %s: %v", n.ID(), err)
+	}
+	return file.Bytes()
+}
+
+// Restore restores a backup and waits for the result.
+func Restore(ctx context.Context, n *cluster.Node, file []byte, r cluster.RestoreRequest) (cluster.RestoreResult, error) {
+	return n.RestoreBackup(ctx, bytes.NewReader(file), r)
+}
+
+// MustRestore is Restore without options, which must succeed.
+func MustRestore(t testing.TB, n *cluster.Node, file []byte) *pb.Restored {
+	t.Helper()
+	done, err := Restore(Within(t, check.Patience), n, file, cluster.RestoreRequest{})
+	if err != nil {
+		t.Fatalf("restore through %s: %v", n.ID(), err)
+	}
+	return done.Restored
+}
+
+// Recover recovers the cluster with a stopped node as its only member.
+func Recover(t *testing.T, cfg cluster.Config) cluster.Survivor {
+	t.Helper()
+	stopped, err := cluster.OpenStopped(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, floor := range []string{"dafault=5", "56800235584"} {
+		var floors cluster.Floors
+		if err := errors.Join(floors.Set(floor), stopped.Recover(floors)); !errors.Is(err, cluster.ErrRefused) {
+			t.Fatalf("the floor %s: %v", floor, err)
+		}
+	}
+	if err := errors.Join(stopped.Recover(cluster.Floors{}), stopped.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return stopped.Survivor()
+}

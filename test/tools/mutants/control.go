@@ -1,0 +1,142 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/report"
+)
+
+// controls are trials without a bug, each run once.
+type controls struct {
+	dir      string // of the test binaries
+	outcomes map[trial]outcome
+	switched map[string]bool // the bugs that the binary of the simulation can switch on
+}
+
+func newControls() (*controls, error) {
+	dir, err := os.MkdirTemp("", "kgs-control-")
+	return &controls{dir: dir, outcomes: map[trial]outcome{}}, err
+}
+
+func (c *controls) binary(pkg string) string {
+	return filepath.Join(c.dir, strings.ReplaceAll(pkg, "/", "_"))
+}
+
+// share builds one simulation for the controls and for all bugs that can have a switch.
+func (c *controls) share(bugs []bug) error {
+	files, switched, err := withSwitches(bugs)
+	if err != nil {
+		return err
+	}
+	overlay, err := writeOverlay(c.dir, files)
+	if err != nil {
+		return err
+	}
+	if err := build(simulation, overlay, c.binary(simulation)); err != nil {
+		return err
+	}
+	c.switched = switched
+	return nil
+}
+
+// withBug returns the tests of a package with the bug. If necessary, it builds them in dir.
+func (c *controls) withBug(b bug, pkg, dir string) (p program, err error) {
+	if pkg == simulation && c.switched[b.name] {
+		return program{binary: c.binary(pkg), bug: b.name}, nil
+	}
+	if p.overlay, err = b.plant(dir); err != nil {
+		return p, err
+	}
+	p.binary = filepath.Join(dir, "test")
+	return p, build(pkg, p.overlay, p.binary)
+}
+
+func (c *controls) run(t trial) (outcome, error) {
+	if o, ok := c.outcomes[t]; ok {
+		return o, nil
+	}
+	binary := c.binary(t.pkg)
+	if _, err := os.Stat(binary); err != nil {
+		if err := build(t.pkg, "", binary); err != nil {
+			return outcome{}, err
+		}
+	}
+	o, err := t.start(program{binary: binary})
+	c.outcomes[t] = o
+	return o, err
+}
+
+// A test that does not end has run for so long, and this many times as long as without
+// the bug.
+const (
+	stuckFor   = time.Minute
+	stuckTimes = 4
+)
+
+// try plants the bug and runs the trials until one catches it, or the time is up.
+func (b bug) try(trials []trial, limit time.Duration, c *controls) (report.Mutant, error) {
+	m := report.Mutant{Name: b.name, Bug: b.words}
+	dir, err := os.MkdirTemp("", "kgs-mutant-")
+	if err != nil {
+		return m, err
+	}
+	defer os.RemoveAll(dir)
+	p, err := c.withBug(b, trials[0].pkg, dir)
+	if err != nil {
+		return m, err
+	}
+	for _, t := range trials {
+		if t.limit == 0 {
+			if t.limit, err = c.tooLong(t); err != nil {
+				return m, err
+			}
+		}
+		if m.Seconds >= limit.Seconds() {
+			break
+		}
+		o, err := t.start(p)
+		m.Trials++
+		m.Seconds += o.seconds
+		if err != nil {
+			return m, err
+		}
+		if m.Caught, err = c.confirm(t, o); m.Caught || err != nil {
+			m.By, m.Seed, m.Deaths, m.Violation = o.by, o.seed, o.deaths, o.text
+			return m, err
+		}
+	}
+	return m, nil
+}
+
+// tooLong is a limit for a trial that does not end with the bug: after the seeds that end,
+// the one that does not has run for as long as confirm wants.
+func (c *controls) tooLong(t trial) (time.Duration, error) {
+	t.limit = testLimit
+	control, err := c.run(t)
+	return stuckFor + time.Duration(2*control.seconds*float64(time.Second)), err
+}
+
+// confirm reports whether the trial has failed because of the bug. If it failed, the control
+// is the same trial; of the simulation, only the seed that failed.
+func (c *controls) confirm(t trial, o outcome) (bool, error) {
+	if !o.failed || o.stuck > 0 && o.stuck < stuckFor {
+		return false, nil
+	}
+	if t.limit = testLimit; o.seed != "" {
+		t.seed, t.profile, t.seeds = o.seed, "", 1
+	}
+	control, err := c.run(t)
+	if err != nil {
+		return false, err
+	}
+	if control.failed || o.stuck > 0 && control.seconds*stuckTimes > o.stuck.Seconds() {
+		fmt.Printf("%s (seed %q), and without the bug: %s after %.0f s\n", o.by, o.seed, cmp.Or(control.by, "nothing"), control.seconds)
+		return false, nil
+	}
+	return true, nil
+}

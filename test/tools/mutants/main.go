@@ -1,0 +1,94 @@
+// Command mutants proves the proof: it plants bugs in copies of the product, one at a
+// time, and reports which test or oracle detects each of them.
+//
+//	go run ./test/tools/mutants [NAME...]         against the test that is named with the bug
+//	go run ./test/tools/mutants -sim [NAME...]    against the simulation, with all its profiles
+//
+// A bug counts as caught only if the same run passes without it. The working tree is not
+// changed: the go command gets the changed files as an overlay.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/report"
+)
+
+func main() {
+	sim := flag.Bool("sim", false, "try each bug with the simulation, not with the test that is named with it")
+	seeds := flag.Int("seeds", 250, "with -sim: use the seeds below this one")
+	tries := flag.Int("tries", 250, "with -sim: the most seeds to try for a bug")
+	skip := flag.Int("skip", 0, "with -sim: leave out this many of those, to continue an earlier run")
+	limit := flag.Duration("for", 10*time.Minute, "with -sim: the longest time for a bug")
+	flag.Parse()
+	if *skip < 0 || *skip >= min(*seeds, *tries) {
+		fmt.Fprintln(os.Stderr, "mutants: no seed is left: -skip must be at least 0, and less than -seeds and -tries")
+		os.Exit(2)
+	}
+	var err error
+	if *sim {
+		err = run("mutants-sim", slices.Concat(bugs, fixes), flag.Args(), enough, *limit, func(b bug) []trial {
+			return simulated(b, *seeds)[*skip:min(*seeds, *tries)]
+		})
+	} else {
+		err = run("mutants", bugs, flag.Args(), 1, testLimit, named)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "mutants:", err)
+		os.Exit(1)
+	}
+}
+
+// enough of the bugs must be caught by the simulation.
+const enough = 0.9
+
+// run tries the bugs, or those that are named, and saves what comes of it.
+func run(part string, bugs []bug, names []string, least float64, limit time.Duration, trials func(bug) []trial) error {
+	controls, err := newControls()
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(controls.dir)
+	for _, name := range names {
+		if !slices.ContainsFunc(bugs, func(b bug) bool { return b.name == name }) {
+			return fmt.Errorf("no bug is named %q: see test/tools/mutants/bugs.go, and with -sim also fixes.go", name)
+		}
+	}
+	simulated := slices.DeleteFunc(slices.Clone(bugs), func(b bug) bool { return trials(b)[0].pkg != simulation })
+	if slices.ContainsFunc(simulated, func(b bug) bool { return len(names) == 0 || slices.Contains(names, b.name) }) {
+		if err := controls.share(simulated); err != nil { // all of them, so that the next run finds the build in the cache
+			fmt.Fprintln(os.Stderr, "mutants: each bug gets a build of its own:", err)
+		}
+	}
+	var results []report.Mutant
+	caught := 0
+	fmt.Println("| bug | what is wrong | caught by | seed | runs | seconds |\n|---|---|---|---|---|---|")
+	for _, b := range bugs {
+		if len(names) > 0 && !slices.Contains(names, b.name) {
+			continue
+		}
+		m, err := b.try(trials(b), limit, controls)
+		by := "**nothing**"
+		if err != nil {
+			by, m.Caught = err.Error(), false
+		}
+		if m.Caught {
+			caught++
+			by = m.By
+		}
+		fmt.Printf("| %s | %s | %s | %s | %d | %.0f |\n", m.Name, m.Bug, by, m.Seed, m.Trials, m.Seconds)
+		results = append(results, m)
+		if err := report.Save(part, results); err != nil { // a long run may be interrupted
+			return err
+		}
+	}
+	fmt.Printf("\n%d of %d bugs were caught\n", caught, len(results))
+	if float64(caught) < least*float64(len(results)) {
+		return fmt.Errorf("%d bugs were not caught", len(results)-caught)
+	}
+	return nil
+}
