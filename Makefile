@@ -105,16 +105,8 @@ STARTS         := ^\s*go [a-z]|\.Go\(|synctest|check\.Bubble|parttest|clitest|ht
 CONCURRENT      = $(sort $(dir $(shell grep -rlE '$(STARTS)' --include='*.go' ./cluster ./fsm ./store ./httpapi ./cmd ./internal)))
 CONCURRENT_FSM  = $(shell grep -lE '$(STARTS)' fsm/*_test.go | xargs grep -ho '^func Test\w*' | cut -c6- | paste -sd'|' -)
 
-# Long tests that have nothing to race with.
-ONE_GOROUTINE := AgainstModel|TestChangesAreTheTable|TestLinksVisitBoundedRows|TestOpenAPIIsWhatTheServerDoes|TestOpenAPIIsValid
-ONE_GOROUTINE := $(ONE_GOROUTINE)|TestBijectionOnWholeSpace|TestPrecomputedKeysAreTheSame|TestLogCorrupt
-
-# Long tests whose point is their size. Smaller ones run the same goroutines.
-LARGE := TestScatteredKeysAreHandedOutAgain|^TestReturnManyKeys$$|TestATransferDuringALongLease
-LARGE := $(LARGE)|TestReturnManyLongKeys|TestReturnManyKeysWhileOneIsBound
-LARGE := $(LARGE)|TestBatchesOfTwoKeySpacesGetTheirKeys
-
-RACE = go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)|$(LARGE)'
+# -short skips the long tests that have nothing to race with, or whose point is their size.
+RACE = go test -vet=off -timeout 30m -race -short
 
 race: export CGO_ENABLED = 1
 race: export GORACE = atexit_sleep_ms=0

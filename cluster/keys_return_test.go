@@ -39,6 +39,9 @@ func returnAtOnce(t *testing.T, n *Node, op *pb.ReturnKeys, key string) Outcome 
 // Many keys are returned by one request: others write in between, and a repeat, also of a
 // try that ended half-way, has no second effect and the same answer.
 func TestReturnManyKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("large; smaller tests run the same goroutines")
+	}
 	check.Bubble(t, func(t *testing.T) {
 		n, err := Open(Config{
 			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
@@ -132,6 +135,9 @@ func TestReturnManyKeysAndGiveUp(t *testing.T) {
 // A key of many gets a link while they are returned: it has the link, and the others are
 // returned; or it was returned, and has none.
 func TestReturnManyKeysWhileOneIsBound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("large; smaller tests run the same goroutines")
+	}
 	check.Bubble(t, func(t *testing.T) {
 		n, err := Open(Config{
 			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},

@@ -16,6 +16,9 @@ import (
 // Batches with links of two key spaces, or of one under both of its names, do not wait
 // for each other's keys.
 func TestBatchesOfTwoKeySpacesGetTheirKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("large; smaller tests run the same goroutines")
+	}
 	for _, spaces := range [][2]string{{"a", "b"}, {"", "default"}} {
 		t.Run(spaces[0]+" "+spaces[1], func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {

@@ -15,6 +15,9 @@ import (
 // The first keys of a key space take many log entries when there are many links. A
 // transfer waits for one of them, and loses no key.
 func TestATransferDuringALongLease(t *testing.T) {
+	if testing.Short() {
+		t.Skip("large; smaller tests run the same goroutines")
+	}
 	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
 		c := harness.Start(t, 2, func(cfg *cluster.Config) {

@@ -118,6 +118,9 @@ func equalChanges(t tester, got, want []Change) {
 // A second replica applies the same log with other batches and restarts, and keeps few changes. For each
 // place at which a watch may have been interrupted, it returns exactly the remaining changes or ErrWatchGone.
 func TestChangesAreTheTable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	t.Parallel()
 	gone, resumed := 0, 0
 	rapid.Check(t, func(t *rapid.T) {

@@ -78,6 +78,9 @@ func TestTagsInOrder(t *testing.T) {
 
 // The number of rows that are read for one page is limited.
 func TestLinksVisitBoundedRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	t.Parallel()
 	d := newDriver(t)
 	cmds := make([]*pb.Command, maxVisited+5)

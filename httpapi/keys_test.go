@@ -96,6 +96,9 @@ func TestPartialReturnHasItsCount(t *testing.T) {
 // All keys of one request can be returned in one request, whatever their length and number of leases. Only a
 // few such bodies are in memory at the same time.
 func TestReturnManyLongKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("large; smaller tests run the same goroutines")
+	}
 	node := &fakenode.Node{}
 	s := newServer(t, node)
 	keys := strings.Repeat(`"`+strings.Repeat("k", paths.MaxKey)+`", `, maxTake-1) + `"k"`

@@ -234,6 +234,9 @@ var badInput = []struct{ operation, code, target, body, header string }{
 // Sends the examples of each operation and invalid requests. Requests and responses must match the document:
 // status, headers, members and code.
 func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	x := newExchanger(t)
 	all, tooLarge := operations(t), strings.Repeat(" ", maxReturnBody+1)
 	// These need a provider or a session, see signin_test.go.

@@ -19,6 +19,9 @@ import (
 )
 
 func TestOpenAPIIsValid(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	data, err := servedDocument()
 	if err != nil {
 		t.Fatal(err)

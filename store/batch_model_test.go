@@ -218,6 +218,9 @@ func (m *batchMachine) check(t *rapid.T) {
 }
 
 func TestBatchAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		m := &batchMachine{fs: vfs.NewMem(), committed: model{}}

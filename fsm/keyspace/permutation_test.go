@@ -117,6 +117,9 @@ func TestAppendKeysAcrossHalves(t *testing.T) {
 }
 
 func TestBijectionOnWholeSpace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	for _, s := range []Space{{Alphabet: digits, Length: 6}, {Alphabet: Base62[:16], Length: 5}} { // even and odd length
 		t.Run(spaceName(s), func(t *testing.T) {
 			p := newTestPermutation(t, s)

@@ -6,6 +6,9 @@ import (
 )
 
 func TestPrecomputedKeysAreTheSame(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	for _, s := range []Space{
 		{Alphabet: Base62, Length: 6}, {Alphabet: Base62, Length: 5}, {Alphabet: "01", Length: 21},
 		{Alphabet: Base62, Length: 4}, {Alphabet: "0123456789", Length: 7}, {Alphabet: "0123456789", Length: 8},

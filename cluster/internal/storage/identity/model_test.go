@@ -14,6 +14,9 @@ import (
 // lets every node dial every other one, and checks the handshake. KGS_MODEL_DEEPER=n adds n steps; each costs
 // about twenty times as much.
 func TestRuleAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	deeper, _ := strconv.Atoi(os.Getenv("KGS_MODEL_DEEPER"))
 	for _, c := range []struct {
 		members, depth int

@@ -110,6 +110,9 @@ func TestLogInUse(t *testing.T) {
 // A damaged file either causes an error or does no harm. It never causes a panic, a fault or a
 // hang.
 func TestLogCorrupt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	// With small pages, few entries make a tree of three levels. With a free list that is an array, each run
 	// damages the same file.
 	const page, entries = boltMinPage, 300

@@ -329,6 +329,9 @@ func TestGuardForgetsWhatASnapshotReplacedOnAFullDisk(t *testing.T) {
 
 // Regardless of hangs and failures, the log always shows exactly what raft was told.
 func TestGuardAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long, and has nothing to race with")
+	}
 	for seed := range uint64(300) {
 		check.Bubble(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 7))

@@ -8,11 +8,19 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
+// retentionNode has the fake's methods. All others panic.
+type retentionNode struct {
+	*fakenode.Node
+	otherMethods
+}
+
+type otherMethods struct{ Node }
+
 func TestSetRetention(t *testing.T) {
 	const path = "/v1/cluster/retention"
 	node := &fakenode.Node{}
 	api := apitest.New(t, node)
-	api.Handle("PUT "+path, (&Handler{Node: node}).SetRetention)
+	api.Handle("PUT "+path, (&Handler{Node: retentionNode{Node: node}}).SetRetention)
 	set := func(text string) apitest.Response { return api.Send("PUT", path, `{"keep_expired":"`+text+`"}`) }
 
 	for _, wrong := range []string{"29d", "30d1h", "40000d", "never", ""} {
