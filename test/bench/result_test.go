@@ -92,10 +92,15 @@ func cpu() string {
 	return strings.TrimLeft(name, " \t:")
 }
 
-// print writes the table as Markdown, in the form that docs/benchmarks.md has.
-func (r *Result) print(w io.Writer) {
-	fmt.Fprintf(w, "\nkgs %s, %s, %s, %d cores (%s): %d rounds of %g s, %s links.\n\n",
+// heading describes the run in a paragraph.
+func (r *Result) heading() string {
+	return fmt.Sprintf("kgs %s, %s, %s, %d cores (%s): %d rounds of %g s, %s links.\n\n",
 		r.Version, r.Time.Format(time.DateOnly), r.Machine.Go, r.Machine.Cores, r.Machine.CPU, r.Rounds, r.Seconds, figure(float64(r.Links)))
+}
+
+// print writes the table as Markdown.
+func (r *Result) print(w io.Writer) {
+	fmt.Fprint(w, "\n", r.heading())
 	fmt.Fprintln(w, "| row | what | kgs | compared with | ratio (range) | CPU, µs | target |\n|---|---|---|---|---|---|---|")
 	for _, row := range r.Rows {
 		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.What, strings.Join(row.columns(), " | "))

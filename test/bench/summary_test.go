@@ -1,0 +1,142 @@
+package bench
+
+import (
+	"fmt"
+	"html"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// summaryRows are the rows of docs/benchmarks.md. They compare kgs only with other products. ONLY=summary selects them.
+var summaryRows = []struct{ id, what, rival string }{
+	{"keys-redis", "One key per request, at the leader", "Redis"},
+	{"keys-nextval", "One key per request, at the leader", "Postgres sequence"},
+	{"keys-follower", "One key per request, through a follower", "empty handler"},
+	{"keys-1000", "1,000 keys per request", "Redis"},
+	{"create-nats", "New links", "NATS"},
+	{"create-postgres", "New links", "Postgres"},
+	{"create-64", "New links", "etcd"},
+	{"batch-postgres", "1,000 new links per request", "Postgres"},
+	{"redeem-postgres", "Redeemed vouchers", "Postgres"},
+	{"redirect", "Redirects, mostly of popular links", "empty handler"},
+	{"redirect-uniform", "Redirects, evenly of all links", "empty handler"},
+	{"far-write-leader", "A write, with nodes 40 ms apart", "etcd"},
+	{"far-kill-40", "Pause after kill -9, with nodes 40 ms apart", "etcd"},
+	{"silent", "Pause after the leader goes silent", "etcd"},
+	{"sick-disk", "Pause after the leader's disk gets slow", "etcd"},
+	{"kill", "Pause after kill -9, with all links", ""},
+}
+
+func summaryPattern() string {
+	var ids []string
+	for _, s := range summaryRows {
+		ids = append(ids, s.id)
+	}
+	return "^(" + strings.Join(ids, "|") + ")$"
+}
+
+// summary returns the measured ones of summaryRows. Each ratio is that of the two rounded figures, so readers can check it.
+func (r *Result) summary() (rows []Row) {
+	for _, s := range summaryRows {
+		i := slices.IndexFunc(r.Rows, func(row Row) bool { return row.ID == s.id && row.Skipped == "" })
+		if i < 0 {
+			continue
+		}
+		row := r.Rows[i]
+		row.What, row.Rival = s.what, s.rival
+		row.KgsFigure, row.RivalFigure = rounded(row.KgsFigure, 3), rounded(row.RivalFigure, 3)
+		if row.Rival != "" {
+			row.Ratio = rounded(row.KgsFigure/row.RivalFigure, 2)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+func rounded(n float64, digits int) float64 {
+	n, _ = strconv.ParseFloat(strconv.FormatFloat(n, 'g', digits, 64), 64) // a formatted number always parses
+	return n
+}
+
+func summaryTable(rows []Row) string {
+	table := "| what | kgs | compared with | its figure | ratio |\n|---|---|---|---|---|\n"
+	for _, r := range rows {
+		rival := ""
+		if r.Rival != "" {
+			rival = figure(r.RivalFigure)
+		}
+		if r.Errors > 0 {
+			r.What += fmt.Sprintf(" (%d errors)", r.Errors)
+		}
+		table += fmt.Sprintf("| %s | %s %s | %s | %s | %s |\n", r.What, figure(r.KgsFigure), r.Unit, r.Rival, rival, r.RatioText())
+	}
+	return table
+}
+
+// summaryChart draws a bar for each ratio, as SVG. The scale is logarithmic, so a loss looks as large as the same gain.
+func summaryChart(rows []Row) string {
+	const axis, longest, top, step = 620, 130, 36, 24 // pixels
+	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Ratio == 0 })
+	widest, height := 1.0, top+step*len(rows)+8
+	for _, r := range rows {
+		widest = max(widest, math.Abs(math.Log(r.Ratio)))
+	}
+	var svg strings.Builder
+	text := func(x float64, y int, anchor, words string) {
+		fmt.Fprintf(&svg, `<text x="%.0f" y="%d" text-anchor="%s">%s</text>`+"\n", x, y, anchor, html.EscapeString(words))
+	}
+	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 800 %d" font-family="sans-serif" font-size="13" fill="#222">`+"\n", height)
+	svg.WriteString(`<rect width="100%" height="100%" fill="#fff"/>` + "\n")
+	text(axis-8, 20, "end", "kgs is slower")
+	text(axis+8, 20, "start", "kgs is faster")
+	for i, r := range rows {
+		y, speedup := top+i*step, r.KgsFigure/r.RivalFigure
+		if r.AtMost {
+			speedup = 1 / speedup
+		}
+		width := longest * math.Abs(math.Log(speedup)) / widest
+		left, label, anchor, color := float64(axis), axis+width+6, "start", "#2166ac"
+		if speedup < 1 {
+			left, label, anchor, color = axis-width, axis-width-6, "end", "#d6604d"
+		}
+		text(12, y+13, "start", r.What)
+		text(320, y+13, "start", r.Rival)
+		fmt.Fprintf(&svg, `<rect x="%.0f" y="%d" width="%.0f" height="16" fill="%s"/>`+"\n", left, y, width, color)
+		text(label, y+13, anchor, fmt.Sprintf("%.1f×", max(speedup, 1/speedup)))
+	}
+	fmt.Fprintf(&svg, `<path d="M%d 8V%d" stroke="#222"/>`+"\n</svg>\n", axis, height-8)
+	return svg.String()
+}
+
+// saveSummary writes the table and the chart of docs/benchmarks.md.
+func (r *Result) saveSummary(t *testing.T) {
+	rows := r.summary()
+	for name, content := range map[string]string{"summary.md": r.heading() + summaryTable(rows), "summary.svg": summaryChart(rows)} {
+		if err := os.WriteFile(filepath.Join(resultDir(t), name), []byte(content), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestSummary(t *testing.T) {
+	for _, s := range summaryRows {
+		if !slices.ContainsFunc(rows, func(r row) bool { return r.id == s.id && (r.rival == "") == (s.rival == "") }) {
+			t.Errorf("no row fits %s", s.id)
+		}
+	}
+	result := Result{Rows: []Row{
+		{ID: "create-nats", Unit: "links/s", KgsFigure: 3954, RivalFigure: 5907, Ratio: 0.856},
+		{ID: "silent", Unit: "s", KgsFigure: 1, RivalFigure: 2, AtMost: true},
+	}}
+	got := summaryTable(result.summary()) + summaryChart(result.summary())
+	for _, want := range []string{"| 3,950 links/s | NATS | 5,910 | 0.67 |", `"end">1.5×`, `"start">2.0×`} {
+		if !strings.Contains(got, want) {
+			t.Errorf("no %s in\n%s", want, got)
+		}
+	}
+}
