@@ -27,23 +27,13 @@ REAL := github.com/kgs-cluster/kgs/test/real/
 .DEFAULT_GOAL := help
 .PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
-help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+help:
+	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+##@ Start
 
 run: build ## a cluster of three nodes on this machine; ARGS="--nodes 5" and the like go to kgs dev
 	./bin/kgs dev $(ARGS)
-
-build: ## the binary, static: bin/kgs
-	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/kgs ./cmd/kgs
-
-# A module of its own. It runs on this machine, whatever GOARCH says.
-RELEASE_TOOL := GOOS= GOARCH= go run -C deploy/release .
-
-package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: GOARCH=arm64
-	@$(RELEASE_TOOL) packages "$$(mkdir -p '$(PACKAGES)' && cd '$(PACKAGES)' && pwd)" '$(VERSION)' linux/$$(go env GOARCH)
-
-release: httpapi/typescript/node_modules ## all files of a release in bin/release; needs npm; fewer: PLATFORMS=linux/amd64
-	@$(RELEASE_TOOL) all "$$(mkdir -p '$(RELEASE)' && cd '$(RELEASE)' && pwd)" '$(VERSION)' $(PLATFORMS)
 
 # Prints each package when it is done, and failed or skipped tests at the end.
 # go vet is part of make lint, which would have to repeat the work.
@@ -63,6 +53,8 @@ test test-real race: export RAPID_SEED ?= 1
 test: ## the tests that need nothing but Go
 	@$(TEST) -timeout 30m $(filter-out $(REAL)%,$(shell go list ./...))
 	@echo "make test-real runs the others, which are in test/real"
+
+##@ Check a change
 
 # -count=1: these tests run the binary, which the cache of results does not know. -parallel: they mostly wait.
 test-real: export KGS_TEST_BINARY = $(CURDIR)/bin/kgs
@@ -114,6 +106,8 @@ race: ## the tests of the packages with goroutines, under the race detector; nee
 	@$(RACE) $(filter-out ./fsm/,$(CONCURRENT))
 	@$(RACE) -run '^($(CONCURRENT_FSM))$$' ./fsm
 
+##@ Measure
+
 microbench: ## the benchmarks of the packages
 	go test -run '^$$' -bench . ./cluster/... ./fsm/... ./store/... ./httpapi/...
 
@@ -137,6 +131,8 @@ bench-check: bench-against ## the same as bench-against
 
 bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails if it is a fifth slower; some rows: ONLY=REGEXP
 	export KGS_BENCH_AGAINST='$(or $(COMMIT),HEAD)'; $(BENCH) -run TestAgainst
+
+##@ Search for faults
 
 sim: ## the death of leaders in virtual time: SEEDS (18) runs of 90 virtual seconds
 	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
@@ -180,6 +176,8 @@ report: ## bin/report/report.html about all parts of the proof; a part without a
 		go test ./test/real/chaos -run LeaderKills -count=1 -v -timeout 0 || echo "kills has failed"
 	go run ./test/support/report/cmd $(REPORT) > $(REPORT)/report.html
 
+##@ Generate
+
 reference: ## generates docs/reference from the program; make test fails if it is out of date
 	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/node/serve ./httpapi
 
@@ -188,6 +186,20 @@ screenshots: ## the pictures in docs/images, with invented data; needs Chromium
 
 proto: ## generates the code of the .proto files
 	go run $(BUF) generate --template .buf.gen.yaml
+
+##@ Build
+
+build: ## the binary, static: bin/kgs
+	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/kgs ./cmd/kgs
+
+# A module of its own. It runs on this machine, whatever GOARCH says.
+RELEASE_TOOL := GOOS= GOARCH= go run -C deploy/release .
+
+package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: GOARCH=arm64
+	@$(RELEASE_TOOL) packages "$$(mkdir -p '$(PACKAGES)' && cd '$(PACKAGES)' && pwd)" '$(VERSION)' linux/$$(go env GOARCH)
+
+release: httpapi/typescript/node_modules ## all files of a release in bin/release; needs npm; fewer: PLATFORMS=linux/amd64
+	@$(RELEASE_TOOL) all "$$(mkdir -p '$(RELEASE)' && cd '$(RELEASE)' && pwd)" '$(VERSION)' $(PLATFORMS)
 
 clean: ## removes what was built
 	rm -rf bin

@@ -19,6 +19,9 @@ import (
 // left quarantine all of them are handed out again, however they are asked for; only then
 // it is exhausted.
 func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("large; smaller tests run the same goroutines")
+	}
 	take := func(count int, idempotent bool) func(*Node) (int, error) {
 		return func(n *Node) (int, error) {
 			r := TakeRequest{Keyspace: "vouchers", Count: count}
