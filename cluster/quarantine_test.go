@@ -50,9 +50,6 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 			return made, err
 		},
 	} {
-		if testing.Short() && name != "from the buffer" {
-			continue
-		}
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				var ahead atomic.Int64
