@@ -67,7 +67,7 @@ func checkout(ctx context.Context, kgs *client.Client, code, order string) (disc
 			}
 			return false, err
 		}
-		// The order may have the voucher already. A repeat with the same reference is safe.
+		// The order may have the voucher already. A retry with the same reference is safe.
 	}
 	return false, err
 }

@@ -26,7 +26,7 @@ def checkout(code: str, order: str, retries: int = 10) -> bool:
             return False  # mistyped, not issued, revoked, expired, or another order was first
         if refused or retries == 0:
             raise
-    # The order may have the voucher already. A repeat with the same reference is safe.
+    # The order may have the voucher already. A retry with the same reference is safe.
     return checkout(code, order, retries - 1)
 
 

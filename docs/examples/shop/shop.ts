@@ -18,7 +18,7 @@ async function checkout(code: string, order: string, retries = 10): Promise<bool
       throw error;
     }
     if (retries === 0) throw error;
-    // The order may have the voucher already. A repeat with the same reference is safe.
+    // The order may have the voucher already. A retry with the same reference is safe.
     return checkout(code, order, retries - 1);
   }
 }

@@ -41,6 +41,7 @@ func TestConformance(t *testing.T) {
 						cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
 					}
 				}
+				cases.run("manual", s.manual)
 				s.calls(&cases, front)
 				s.codes(&cases, front)
 				s.takes(&cases, front)

@@ -26,6 +26,12 @@ func (in installation) command(program string, args ...string) []string {
 	return append(append(in.interpreter[:len(in.interpreter):len(in.interpreter)], program+in.suffix), args...)
 }
 
+// compile checks the types of a TypeScript program in the directory, and translates it.
+func (in installation) compile(t *testing.T, file string) {
+	run(t, in.dir, filepath.Join(in.tools, ".bin/tsc"), "--strict", "--target", "es2022", "--lib", "es2022", "--module", "nodenext", "--skipLibCheck",
+		"--typeRoots", filepath.Join(in.tools, "@types"), "--types", "node", file)
+}
+
 var installTypeScript, installPython = once(packTypeScript), once(packPython)
 
 // once lets tests share an installation. If it fails or is skipped, the next test tries again.

@@ -80,8 +80,7 @@ func goShop(t *testing.T) (dir string, line []string) {
 func typeScriptShop(t *testing.T) (dir string, line []string) {
 	in := installTypeScript(t)
 	run(t, shops, "cp", "shop.ts", in.dir)
-	run(t, in.dir, filepath.Join(in.tools, ".bin/tsc"), "--strict", "--target", "es2022", "--lib", "es2022", "--module", "nodenext", "--skipLibCheck",
-		"--typeRoots", filepath.Join(in.tools, "@types"), "--types", "node", "shop.ts")
+	in.compile(t, "shop.ts")
 	return in.dir, []string{"node", "shop.js"}
 }
 
