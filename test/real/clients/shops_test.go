@@ -159,7 +159,7 @@ func TestTheDocsShowTheRealShop(t *testing.T) {
 	if !strings.Contains(string(page), "```python\n"+string(source)+"```\n") {
 		t.Error("docs/vouchers.md does not show docs/examples/shop/shop.py as it is")
 	}
-	links := regexp.MustCompile(`\(\.\./docs/examples/shop/([\w.]+)\)`).FindAllSubmatch(page, -1)
+	links := regexp.MustCompile(`\(examples/shop/([\w.]+)\)`).FindAllSubmatch(page, -1)
 	if len(links) != 3 {
 		t.Errorf("docs/vouchers.md links to %d shops, want 3", len(links))
 	}
