@@ -70,7 +70,7 @@ func (f Floors) Fit(rows []*pb.Keyspace) error {
 	if name := burn.Floors(f).Unknown(rows); name != "" {
 		return ResultError(burn.RefuseUnknown(name))
 	}
-	return refusalError(burn.Floors(f).RefuseUnfit(rows, Version))
+	return refusalError(burn.Floors(f).RefuseTooHigh(rows, Version))
 }
 
 // FloorCost is what the loss of a log costs a key space: the keys of its last length that are Burned and Left.

@@ -86,7 +86,7 @@ func (b *buffered) depose() {
 func (b *buffered) frontier() uint64 {
 	rows := must(b.m.Lengths(digits))
 	last := rows[len(rows)-1]
-	before, _ := spacerow.Place(last, rows)
+	before, _ := spacerow.Offset(last, rows)
 	return before + last.LeasedTo
 }
 

@@ -5,15 +5,16 @@ import (
 	"math/bits"
 )
 
-// divisor divides by a fixed number with a multiplication. A key takes ten divisions, and one more for each character.
+// divisor replaces division by a fixed number with a faster multiplication. Computing a key needs ten divisions, plus one
+// for each character.
 type divisor struct{ n, inverse uint64 }
 
 func newDivisor(n uint64) divisor { return divisor{n, math.MaxUint64 / n} }
 
 // divide returns x/d.n and x%d.n.
 func (d divisor) divide(x uint64) (quotient, remainder uint64) {
-	quotient, _ = bits.Mul64(x, d.inverse) // right, or too low by one
+	quotient, _ = bits.Mul64(x, d.inverse) // exact, or too low by one
 	remainder = x - quotient*d.n
-	over, short := bits.Sub64(remainder, d.n, 0)
-	return quotient + 1 - short, over + d.n&-short
+	reduced, borrow := bits.Sub64(remainder, d.n, 0)
+	return quotient + 1 - borrow, reduced + d.n&-borrow
 }

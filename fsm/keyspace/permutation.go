@@ -26,7 +26,7 @@ type Permutation struct {
 	feistel feistel
 	tables  *tables // nil unless precomputed
 	radix   divisor
-	length  int       // of a whole key
+	length  int       // characters in a key, including prefix and check character
 	value   [256]byte // character as written -> numeral, or notInAlphabet
 	fold    [256]byte // character as written -> character of the key
 }
@@ -123,8 +123,8 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	return a*p.feistel.right + b, true
 }
 
-// Canonical returns the key at Position(key). It differs from key only in a case-insensitive space, by the
-// case of its letters, and is only allocated if it differs.
+// Canonical returns key as AppendKey spells it. The two differ only in a case-insensitive space, and only then does
+// Canonical allocate. ok is false if key is not in the space.
 func (p *Permutation) Canonical(key string) (canonical string, ok bool) {
 	if _, _, ok := p.halves(key); !ok {
 		return "", false
@@ -150,7 +150,7 @@ func (p *Permutation) halves(key string) (a, b uint64, ok bool) {
 	half := p.space.Length / 2
 	a, okA := p.number(body[:half])
 	b, okB := p.number(body[half:])
-	return a, b, okA && okB && (!p.space.Check || p.checks(body, key[p.length-1]))
+	return a, b, okA && okB && (!p.space.Check || p.isCheckCharacter(body, key[p.length-1]))
 }
 
 // body returns key without its prefix and check character. ok is false if the length or the prefix is
@@ -168,8 +168,8 @@ func (p *Permutation) body(key string) (body string, ok bool) {
 	return key[from : from+p.space.Length], true
 }
 
-// checks reports whether c is the check character of the body.
-func (p *Permutation) checks(body string, c byte) bool {
+// isCheckCharacter reports whether c is the check character of the body.
+func (p *Permutation) isCheckCharacter(body string, c byte) bool {
 	return p.space.Alphabet[p.checkDigit(body)] == p.fold[c]
 }
 
@@ -188,7 +188,7 @@ func (p *Permutation) Fault(key string) string {
 			return fmt.Sprintf("%q is not in the alphabet", c)
 		}
 	}
-	if p.space.Check && !p.checks(body, key[p.length-1]) {
+	if p.space.Check && !p.isCheckCharacter(body, key[p.length-1]) {
 		return "the check character is wrong: something in it is mistyped"
 	}
 	return ""

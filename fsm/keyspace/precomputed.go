@@ -20,14 +20,14 @@ var tableScratchPool = sync.Pool{New: func() any { return new(tableScratch) }}
 // tables holds the results of the steps of FF1 that depend on one half only.
 type tables struct {
 	rounds [rounds][]uint32 // for each value of B, the number that the round adds to A
-	// spelled has the characters of each value of the longer half, the first one in the lowest byte. It is nil unless
-	// that half has at most four, and keys have neither prefix nor check character.
+	// spelled maps each value of the longer half to its characters, the first one in the lowest byte. It is nil if keys
+	// have more than eight characters, a prefix or a check character.
 	spelled []uint32
 }
 
-// Precomputed returns an equal permutation whose AppendKeys looks up the results of AES, which is several
-// times as fast. That takes up to 11 MiB, and as long as encoding a quarter of a million keys. If the space is too
-// large for it, Precomputed returns p.
+// Precomputed returns the same permutation with lookup tables in place of AES, which makes AppendKeys several times as
+// fast. The tables need up to 11 MiB, and building them costs as much as computing 250,000 keys. If the space is too
+// large for tables, Precomputed returns p.
 func (p *Permutation) Precomputed() *Permutation {
 	f := &p.feistel
 	if p.tables != nil || f.right > maxTableRows {
@@ -96,8 +96,8 @@ func (p *Permutation) lookUp(out []byte, from uint64) {
 	}
 }
 
-// addRound applies one round to all keys. It waits for memory, and a short loop lets more lookups overlap. Inlined, the
-// loop would keep its counter on the stack.
+// addRound applies one round to all keys. Memory latency limits its speed, and a short loop lets more lookups overlap. If
+// it were inlined, the loop would keep its counter on the stack.
 //
 //go:noinline
 func addRound(a, b, table []uint32, modulus uint32) {

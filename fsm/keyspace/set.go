@@ -75,7 +75,7 @@ func (s Set) From(pos uint64) iter.Seq[Run] {
 	}
 }
 
-// next returns the first row that ends after pos. inside says that a row may start before pos and contain it.
+// next returns the first row that ends after pos. If inside is false, it only considers rows that start at or after pos.
 func (s Set) next(pos uint64, inside bool) (Run, bool) {
 	if inside && pos > 0 {
 		if row, _, ok := s.rows.Floor(pos); ok && row.Contains(pos) {

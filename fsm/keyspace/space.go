@@ -50,8 +50,8 @@ func (s Space) charsAt(i int) string {
 	return s.Alphabet
 }
 
-// writtenAt returns the characters that are accepted at index i.
-func (s Space) writtenAt(i int) string {
+// acceptedAt returns the characters that are accepted at index i.
+func (s Space) acceptedAt(i int) string {
 	chars := s.charsAt(i)
 	if s.CaseInsensitive {
 		return strings.ToUpper(chars) + strings.ToLower(chars)
@@ -59,7 +59,7 @@ func (s Space) writtenAt(i int) string {
 	return chars
 }
 
-// fold returns the character of the key for c as written.
+// fold converts c to the case that keys use, if the space is case-insensitive.
 func (s Space) fold(c byte) byte {
 	switch {
 	case !s.CaseInsensitive:
@@ -74,9 +74,8 @@ func (s Space) fold(c byte) byte {
 func (s Space) hasUpper() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, upperCase) }
 func (s Space) hasLower() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, lowerCase) }
 
-// Meets reports whether a string could be a key of both spaces: the key lengths are equal, and at each
-// index the spaces accept a common character. It ignores check characters, which may rule out all these
-// strings.
+// Meets reports whether two spaces overlap: their keys are equally long, and at each index they accept a common
+// character. It ignores check characters, so it may report an overlap although no string is valid in both.
 func (s Space) Meets(t Space) bool {
 	if s.KeyLength() != t.KeyLength() {
 		return false
@@ -87,7 +86,7 @@ func (s Space) Meets(t Space) bool {
 		}
 	}
 	for i := range s.KeyLength() {
-		if !strings.ContainsAny(s.writtenAt(i), t.writtenAt(i)) {
+		if !strings.ContainsAny(s.acceptedAt(i), t.acceptedAt(i)) {
 			return false
 		}
 	}
@@ -124,8 +123,8 @@ func (s Space) Validate() error {
 	return fmt.Errorf("%w: %s", ErrInvalidSpace, strings.Join(faults, "; "))
 }
 
-// alphabetFaults also returns the number of distinct valid characters, so that Validate can check the size
-// even if others are faulty.
+// alphabetFaults returns what is wrong with the alphabet. It also returns the number of distinct valid characters, so
+// that Validate can still check the size.
 func (s Space) alphabetFaults() (radix int, faults []string) {
 	var count [256]int
 	var unsafe, repeated []byte // each faulty character once
@@ -195,7 +194,7 @@ func (s Space) Contains(key string) bool {
 		return false
 	}
 	for i := range len(key) {
-		if strings.IndexByte(s.writtenAt(i), key[i]) < 0 {
+		if strings.IndexByte(s.acceptedAt(i), key[i]) < 0 {
 			return false
 		}
 	}

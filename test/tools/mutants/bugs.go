@@ -123,7 +123,7 @@ var assorted = []bug{
 	{name: "lost-keys-not-counted", words: "keys that died with a leader are not counted",
 		edits: []edit{{"fsm/internal/core/keytable/lease.go", "		s.row.Lost += s.row.Buffered\n", ""}}},
 	{name: "guessed-key-comes-back", words: "a deposed leader gives a key back that somebody has guessed and bound",
-		edits: []edit{{"fsm/internal/core/keytable/deposed.go", "!t.areBound(s, g) && ", ""}},
+		edits: []edit{{"fsm/internal/core/keytable/deposed.go", "!t.anyBound(s, g) && ", ""}},
 		pkg:   "./fsm", run: "TestADeposedLeaderGivesNothingElseBack|TestAgainstModel", profile: "lulls"},
 	{name: "lock-over-the-log", words: "a lock that every request needs is held while the log is waited for",
 		edits:   []edit{{"cluster/internal/core/issuer/release.go", "	buffers := is.buffersOf(term)\n", "	buffers := is.buffersOf(term)\n	is.mu.Lock()\n	defer is.mu.Unlock()\n"}},

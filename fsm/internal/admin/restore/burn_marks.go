@@ -58,7 +58,7 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 	for i := 0; i < len(rows) && p.refused == nil; i++ {
 		row := rows[i]
 		size, known, mark := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
-		if before, last := spacerow.Place(row, rows); last {
+		if before, last := spacerow.Offset(row, rows); last {
 			var m burn.Margin
 			mark, m = p.floors.Mark(row, rows, above, p.jumps, cmdset.Of(p.now.state))
 			_, named := p.floors.Of(row.Name)

@@ -17,7 +17,7 @@ func (f *filler) fillCodes(t store.Table) error {
 		return err
 	}
 	return f.eachBackupRow(t, func(key, value []byte) error {
-		if aside := codes.News(f.now.rows, key, value); aside != nil {
+		if aside := codes.PendingKey(f.now.rows, key, value); aside != nil {
 			return f.put(t, aside, value)
 		}
 		return nil

@@ -149,7 +149,7 @@ func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState,
 			return refused
 		}
 	}
-	return floors.RefuseUnfit(h.Keyspaces, version)
+	return floors.RefuseTooHigh(h.Keyspaces, version)
 }
 
 // refuseTooNew refuses a backup that uses a newer version of the command set than this cluster.

@@ -95,7 +95,7 @@ func TestFloorsMustLeaveKeys(t *testing.T) {
 	row := digits()
 	row.Grow = new(false)
 	row.HighWaterMark, row.Unused, row.Used = 10_000, 10_000, 200_000 // all used keys are aliases
-	fits := func(f Floors, version uint32) bool { return f.RefuseUnfit([]*pb.Keyspace{row}, version) == nil }
+	fits := func(f Floors, version uint32) bool { return f.RefuseTooHigh([]*pb.Keyspace{row}, version) == nil }
 	txntest.Equal(t, fits(Floors{Others: 749_999}, cmdset.Newest), true)
 	txntest.Equal(t, fits(Floors{Others: 750_000}, cmdset.Newest), false) // with the aliases and the range of the jumps
 	txntest.Equal(t, fits(Floors{Others: 750_000}, 7), true)              // it does not count aliases

@@ -15,10 +15,10 @@ import (
 type Floors struct {
 	Others uint64 // for key spaces without a floor of their own; 0 if unset
 	Named  []*pb.Floor
-	Auto   bool // replaces Others by a wide margin
+	Auto   bool // use a wide margin instead of Others
 }
 
-// Of returns the floor of a key space, and whether the key space is named.
+// Of returns the floor of a key space, and whether it comes from Named.
 func (f Floors) Of(space string) (floor uint64, named bool) {
 	for _, n := range f.Named {
 		if n.Keyspace == space {
@@ -44,8 +44,8 @@ func (f Floors) Missing(rows []*pb.Keyspace) *pb.Keyspace {
 	return nil
 }
 
-// Unknown returns a name that none of the key spaces has. A misspelled name would leave the intended
-// key space without its floor.
+// Unknown returns a name in Named that no key space has, or "". A misspelled name would leave the intended key space
+// without its floor.
 func (f Floors) Unknown(rows []*pb.Keyspace) string {
 	known := map[string]bool{}
 	for _, row := range rows {
@@ -59,8 +59,8 @@ func (f Floors) Unknown(rows []*pb.Keyspace) string {
 	return ""
 }
 
-// RefuseExhausting refuses a floor that leaves no keys in a key space, unless the floor names it
-// and burns exactly all of it.
+// RefuseExhausting refuses a floor that leaves no keys in a key space of this size. It allows a named floor that equals
+// the size, because that is deliberate.
 func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 	floor, named := f.Of(space)
 	if floor < size || named && floor == size {
@@ -73,12 +73,12 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 // mistake and would burn all keys. last is the row of the key space's last length.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	floor, _ := f.Of(last.Name)
-	before, _ := spacerow.Place(last, all)
+	before, _ := spacerow.Offset(last, all)
 	reach, longest, grow := before+spacerow.Space(last).Size(), last, true
 	for floor > reach {
-		may := proto.CloneOf(longest)
-		may.Grow = &grow // growth may have been allowed elsewhere
-		next, refused := NextLength(may, all)
+		growing := proto.CloneOf(longest)
+		growing.Grow = &grow // a lost entry may have allowed growth
+		next, refused := NextLength(growing, all)
 		if refused != nil {
 			return refusal.New(pb.Code_RESTORE_REFUSED, "the floor %d is above all %d positions that key space %q can have, at any length", floor, reach, last.Name)
 		}
@@ -87,13 +87,14 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 	return nil
 }
 
-// RefuseUnfit refuses a floor that leaves no keys in a key space. version is that of the command set in use.
-func (f Floors) RefuseUnfit(rows []*pb.Keyspace, version uint32) *pb.Result {
+// RefuseTooHigh checks the floors of all key spaces, and refuses the first that would leave no keys. version is the
+// cluster's version of the command set.
+func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	if version >= cmdset.CoveredAliases {
 		rows = WithFloorAliases(rows...)
 	}
 	for _, row := range rows {
-		before, last := spacerow.Place(row, rows)
+		before, last := spacerow.Offset(row, rows)
 		_, named := f.Of(row.Name)
 		if last && named && version >= cmdset.FloorsBeyondGrowth {
 			if refused := f.RefuseUnreachable(row, rows); refused != nil {
@@ -125,8 +126,9 @@ func (f Floors) RefuseUnfit(rows []*pb.Keyspace, version uint32) *pb.Result {
 	return nil
 }
 
-// RefuseIncomplete checks the floors for a backup after which keys may have been issued that this cluster does not
-// know of. It returns a refusal if a key space has no floor or a floor names an unknown key space.
+// RefuseIncomplete returns a refusal if a key space of a backup has no floor, or if a floor names an unknown key space. A
+// restore needs floors when this cluster cannot know which keys were issued after the backup. ahead says that the backup
+// comes from entries that this cluster has lost.
 func (f Floors) RefuseIncomplete(h *pb.BackupHeader, state *pb.ClusterState, ahead bool) *pb.Result {
 	if name := f.Unknown(h.Keyspaces); name != "" && !ahead { // if ahead, the key space may have been created after the backup
 		return RefuseUnknown(name)
@@ -145,7 +147,7 @@ func (f Floors) RefuseIncomplete(h *pb.BackupHeader, state *pb.ClusterState, ahe
 		text += "name a floor, the position that no key it may have issued lies above:"
 	}
 	for _, s := range h.Keyspaces {
-		if before, last := spacerow.Place(s, h.Keyspaces); last {
+		if before, last := spacerow.Offset(s, h.Keyspaces); last {
 			text += fmt.Sprintf(" %q had generated %d positions then,", s.Name, before+s.HighWaterMark)
 		}
 	}
@@ -161,9 +163,10 @@ func RefuseUnknown(name string) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "a floor is named for key space %q, which there is not", name)
 }
 
-// Mark returns the position up to which the last length of a key space is burned, which may lie beyond its end,
-// and the margin that applies. rows are those of all key spaces, and have recorded their [FloorAliases] if version
-// covers aliases. jumps says whether leases jump.
+// Mark returns the position up to which row is burned, and the margin that it has used. row is the last length of a key
+// space, and the position may lie beyond its end. jumps says whether leases jump.
+//
+// rows are those of all key spaces. From version cmdset.CoveredAliases on, they must have their [FloorAliases] set.
 func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, m Margin, jumps bool, version uint32) (uint64, Margin) {
 	if f.IsAuto(row.Name) {
 		m = m.Widened(true).WithJumps(jumps)
@@ -172,7 +175,7 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, m Margin, jumps bool
 	if version >= cmdset.CoveredAliases && m != OwnMargin() {
 		mark += spacerow.ClaimedAhead(row)
 	}
-	before, _ := spacerow.Place(row, rows)
+	before, _ := spacerow.Offset(row, rows)
 	floor, _ := f.Of(row.Name)
 	if floor = AboveAliases(floor, row.Name, rows); floor > before && jumps {
 		mark = max(mark, AboveJumps(floor-before, row))
@@ -185,7 +188,7 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, m Margin, jumps bool
 // Cost is what the loss of a log costs a key space.
 type Cost struct {
 	Keyspace     string
-	Burned, Left uint64 // keys of its last length
+	Burned, Left uint64 // numbers of keys in its last length
 }
 
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these floors. rows are
@@ -193,7 +196,7 @@ type Cost struct {
 func (f Floors) Costs(rows []*pb.Keyspace) (costs []Cost) {
 	rows = WithFloorAliases(rows...)
 	for _, row := range rows {
-		if _, last := spacerow.Place(row, rows); last {
+		if _, last := spacerow.Offset(row, rows); last {
 			size := spacerow.Space(row).Size()
 			mark, _ := f.Mark(row, rows, AdoptedMargin(true).WithJumps(true), true, cmdset.Newest)
 			mark = min(mark, size)

@@ -1,15 +1,14 @@
-// Package burn decides how many keys a restore or a recovery burns. It has no state: it computes marks, and changes
-// only the rows of key spaces that it is given.
+// Package burn decides how many keys a restore or a recovery burns.
 //
 // To burn a key is to block its position for good, because somebody may have the key although this cluster's log does
 // not say so. All positions below a mark are burned. The mark is the highest known high-water mark plus a [Margin], or
 // the floor that the operator has named ([Floors]) if that is higher. Floors and margins count positions through all
 // lengths of a key space, so a mark can lie in a length that does not exist yet.
 //
-// Leases and jumps skip the positions of aliases, and so reach further. Therefore the margin for a lost log, and each
-// floor, adds the aliases above the high-water mark. It adds all of them, because they need not be spread evenly: a
-// link that is imported with its old key lies where that key was issued. This never uses up a length that has more
-// free keys than the margin.
+// Leases and jumps step over aliases, so each alias lets them reach one position further. Floors, and the margin for a
+// lost log, therefore add the number of aliases above the high-water mark. All of these count, because they may be
+// clustered: imported links lie where their old keys were issued. The addition never exhausts a length that has more free
+// keys than the margin.
 //
 // Package restore applies the marks to the restored state, and package keytable to the current one.
 package burn
@@ -26,11 +25,11 @@ import (
 
 // The sizes of margins, in positions.
 const (
-	// ownKeys are burned above both high-water marks if a cluster restores its own backup.
+	// ownKeys is the margin if a cluster restores its own backup.
 	ownKeys = 100_000
-	// AdoptedKeys are burned if another cluster, or a lost part of the log, may have issued more keys.
+	// AdoptedKeys is the margin if another cluster, or lost log entries, may have issued more keys.
 	AdoptedKeys = 10_000_000
-	// autoKeys is the number of keys that a lost log may have leased if the floor is automatic.
+	// autoKeys is the margin if the floor is automatic. It assumes that lost entries have leased no more keys than this.
 	autoKeys = 1_000_000_000
 	// marginShare limits the margin of a small key space to 1/marginShare of its positions.
 	marginShare = 100
@@ -39,7 +38,7 @@ const (
 // Margin is the number of positions burned above the high-water mark, but at most 1/share of a key space.
 type Margin struct {
 	positions, share uint64
-	jumps            bool // plus all that jumps can skip
+	jumps            bool // add the positions that jumps can skip
 }
 
 // Of returns the margin of a length with size positions.
@@ -51,12 +50,12 @@ func (m Margin) Of(size uint64) uint64 {
 	return keys
 }
 
-// OwnMargin returns the margin for a backup whose whole history the cluster's log has.
+// OwnMargin returns the margin for a cluster that restores its own backup and has lost no log entries.
 func OwnMargin() Margin { return Margin{positions: ownKeys, share: marginShare} }
 
-// AdoptedMargin returns the margin for key spaces from which another cluster, or a lost part of the log, may
-// have issued more keys. If key spaces can grow, leaders generate a hundredth of a small one at a time. A
-// tenth leaves room for several of these steps and for the largest request.
+// AdoptedMargin returns the margin for key spaces from which another cluster, or lost log entries, may have issued more
+// keys. If key spaces can grow, it is up to a tenth of a key space. Leaders generate a hundredth at a time, so that
+// covers several such steps and the largest request.
 func AdoptedMargin(grow bool) Margin {
 	if grow {
 		return Margin{positions: AdoptedKeys, share: marginShare / 10}
@@ -84,8 +83,8 @@ func AboveJumps(floor uint64, row *pb.Keyspace) uint64 {
 	return jump.Above(floor, spacerow.Space(row).Size(), uint64(len(row.Alphabet)))
 }
 
-// FloorAliases returns what floors add for the aliases of a length: those that lie above its high-water mark, or those
-// that did when it was burned before. A floor that is raised later has to cover these, too.
+// FloorAliases returns the number of aliases that a floor must add for a length. These are the aliases above its
+// high-water mark, now or before an earlier burn, whichever are more.
 func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
@@ -100,7 +99,7 @@ func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	return floor
 }
 
-// WithFloorAliases returns copies of the rows that have recorded their [FloorAliases].
+// WithFloorAliases returns copies of the rows with their [FloorAliases] set.
 func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {
@@ -110,9 +109,8 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	return copies
 }
 
-// NextLength returns the row that follows the last length of a key space, without id and creation time, or
-// the reason why there can be none. Its first positions are burned if the last length says so. all are the rows
-// of all key spaces.
+// NextLength returns the row of the length after row, or a refusal if the key space cannot grow. The new row has no id
+// and no creation time, and its first row.NextBurned positions are burned. all holds the rows of all key spaces.
 func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
@@ -137,9 +135,9 @@ func BeginAt(row *pb.Keyspace, mark uint64) {
 	}
 }
 
-// SpillOver records how much of the next length is burned when this one is burned up to mark. If the key space
-// grows, now or after growing has been allowed, the next length starts above that. The margin is added to
-// what is already burned there, because keys above that may have been lost, too.
+// SpillOver carries a mark that reaches the end of a length over to the next one, which need not exist yet. It sets
+// row.NextBurned, where the next length will start. Each call adds at least a margin, because each loss of entries may
+// hide more issued keys.
 func SpillOver(row *pb.Keyspace, mark uint64, m Margin) {
 	next := spacerow.Space(row)
 	if size := next.Size(); mark >= size {

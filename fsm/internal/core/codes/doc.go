@@ -1,4 +1,9 @@
-// Package codes issues, redeems and revokes the codes of redeemable key spaces. It keeps the table codes.
+// Package codes issues, redeems and revokes the codes of redeemable key spaces, such as vouchers. It owns the table
+// codes.
+//
+// A take is a batch of codes that one request has issued. They share their terms: a label, a number of uses and an
+// expiry. A reference is the caller's name for a redemption, such as an order id. The function validity decides whether a
+// code can be redeemed, for both [Table.Change] and [Reader.Verify].
 //
 // A code is issued if its position lies in a run of a take, and it has no blocked word. Only Take writes runs, so
 // nothing that happens to used_keys, such as a floor or a restore, can issue a code or make one invalid. A code has no
@@ -6,10 +11,10 @@
 //
 // # A code never becomes valid again by itself
 //
-// Every fact only moves forward. A take or a code is revoked for good. A reference goes from unknown to redeemed to
-// undone, or directly to undone. A code expires by the machine's clock, which only an admin can set back.
+// All changes are monotonic. A revocation is permanent. A reference goes from unknown to redeemed to undone, or directly
+// to undone. A code expires by the machine's clock, which only an admin can turn back.
 //
-// So two states have a union, and that is what a restore leaves: the cluster's rows, and those facts of the backup that
-// the cluster lacks ([Merger]). If the log has lost entries, they may have redeemed codes. Then the key space is
-// suspended: it refuses new redemptions until an admin accepts the loss.
+// Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and adds what only the backup
+// knows ([Merger]). If log entries were lost, they may have redeemed codes. The key space is then suspended: it refuses
+// new redemptions until an admin accepts the loss.
 package codes

@@ -12,22 +12,22 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore keeps the cluster's rows. While it reads the backup, it sets aside the rows that may tell something new.
-// There are none unless the log has lost entries. The entry that completes the restore merges them.
+// A restore keeps the cluster's rows. While it reads the backup, it sets aside as pending the rows that may be newer than
+// the cluster's. Such rows only exist if log entries were lost. The entry that completes the restore merges them.
 //
-// Replicas read the backup at different times, so one may set aside more rows than another. But facts only move
-// forward, so the additional rows have no effect when they are merged.
+// Replicas read the backup at different times, so one may have more pending rows than another. Changes are monotonic, so
+// merging the additional rows has no effect.
 
-// News returns the key under which a draft keeps a row of the backup for Merger, or nil if the current state has its
-// facts. The keys follow those of all other rows, in the order of the backup.
-func News(now schema.Reader, key, value []byte) []byte {
-	if key[0] < takeRows || key[0] > redemptionRows { // counts and the list by time follow from the others
+// PendingKey returns the key under which a draft keeps a row of the backup for Merger. It returns nil if the row adds
+// nothing to the current state. Pending rows sort after all others, in the order of the backup.
+func PendingKey(now schema.Reader, key, value []byte) []byte {
+	if key[0] < takeRows || key[0] > redemptionRows { // counts and the index by time are derived from the other rows
 		return nil
 	}
 	if own, ok := now.Get(store.Codes, key); ok && (bytes.Equal(own, value) || isFinal(key, own) || !isFinal(key, value)) {
 		return nil
 	}
-	return append([]byte{newsRows}, key...)
+	return append([]byte{pendingRows}, key...)
 }
 
 // isFinal reports whether a row is revoked or undone.
@@ -44,91 +44,91 @@ func isFinal(key, value []byte) bool {
 	return false
 }
 
-// Merger completes the table in the draft of a restore.
+// Merger merges the codes of a backup into the draft of a restore.
 type Merger struct {
-	draft *store.Draft
-	book  book
+	draft  *store.Draft
+	ledger ledger
 }
 
 // NewMerger returns the Merger of a draft.
 func NewMerger(draft *store.Draft) *Merger {
 	put := func(key, value []byte) { draft.Put(store.Codes, key, value) }
-	return &Merger{draft, book{rows: draft, put: put, add: put}}
+	return &Merger{draft, ledger{rows: draft, put: put, add: put}}
 }
 
 // maxOpenRows bounds the memory of a merge.
 const maxOpenRows = 10_000
 
-// Finish merges the rows that News has set aside. Then it suspends the key spaces, which are the ids of first lengths,
-// if logLost is set or if the backup has proved a loss.
+// Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a row was new, which proves
+// that entries were lost. spaces has the id of each key space's first length.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
-	m.draft.Scan(store.Codes, []byte{newsRows}, nil, func(key, value []byte) bool {
+	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(key, value []byte) bool {
 		if slices.Contains(spaces, spaceOf(key[1:])) && m.merge(key[1:], value) {
 			logLost = true
 		}
 		m.draft.Delete(store.Codes, key)
-		if len(m.book.open) >= maxOpenRows {
-			m.book.flush()
+		if len(m.ledger.open) >= maxOpenRows {
+			m.ledger.flush()
 		}
-		return m.book.err == nil
+		return m.ledger.err == nil
 	})
 	if logLost {
 		for _, space := range spaces {
-			m.book.suspend(space)
+			m.ledger.suspend(space)
 		}
 	}
-	m.book.flush()
-	return m.book.err
+	m.ledger.flush()
+	return m.ledger.err
 }
 
-// merge adds the facts of a backup's row, and reports whether any was new.
+// merge applies a row of the backup, and reports whether that changed anything.
 func (m *Merger) merge(key, value []byte) bool {
-	b := &m.book
+	l := &m.ledger
 	if key[0] == takeRows {
 		theirs := &pb.Take{}
-		b.note(proto.Unmarshal(value, theirs))
-		theirs.Id = binary.BigEndian.Uint64(key[headSize:])
+		l.fail(proto.Unmarshal(value, theirs))
+		theirs.Id = binary.BigEndian.Uint64(key[prefixSize:])
 		return m.mergeTake(spaceOf(key), theirs)
 	}
-	at, reference := placeAt(key, headSize)
+	at, reference := decodeID(key, prefixSize)
 	if key[0] == runRows {
 		theirs := &pb.CodeRun{}
-		b.note(proto.Unmarshal(value, theirs))
-		// If both logs have issued a position, the cluster's take has it, and the backup's run stays invalid.
-		free := theirs.To > at.pos && b.runBefore(place{at.space, at.length, theirs.To - 1}).To <= at.pos
+		l.fail(proto.Unmarshal(value, theirs))
+		// If both sides have issued a position, the cluster's take wins, and the codes of the backup's run stay invalid.
+		free := theirs.To > at.pos && l.runBefore(codeID{at.space, at.length, theirs.To - 1}).To <= at.pos
 		if free {
-			b.addRun(at, theirs)
+			l.addRun(at, theirs)
 		}
 		return free
 	}
-	c := b.code(at)
+	c := l.code(at)
 	if c == nil {
 		return false
 	}
 	if key[0] == useRows {
-		return isFinal(key, value) && b.revoke(c)
+		return isFinal(key, value) && l.revoke(c)
 	}
 	theirs := &pb.Redemption{}
-	b.note(proto.Unmarshal(value, theirs))
+	l.fail(proto.Unmarshal(value, theirs))
 	return m.mergeRedemption(c, reference, theirs)
 }
 
 func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
-	own := m.book.take(space, theirs.Id)
+	own := m.ledger.take(space, theirs.Id)
 	if own == nil {
-		own, isNew = m.book.addTake(space, theirs, theirs.Counts.GetIssued()), true
+		own, isNew = m.ledger.addTake(space, theirs, theirs.Counts.GetIssued()), true
 	}
-	return theirs.RevokedAt != 0 && m.book.revokeTake(space, own, theirs.RevokedAt) || isNew
+	return theirs.RevokedAt != 0 && m.ledger.revokeTake(space, own, theirs.RevokedAt) || isNew
 }
 
 func (m *Merger) mergeRedemption(c *issuedCode, reference string, theirs *pb.Redemption) (isNew bool) {
-	own := m.book.redemption(c, reference)
+	own := m.ledger.redemption(c, reference)
 	if own == nil && theirs.Time != 0 {
 		own, isNew = &pb.Redemption{Time: theirs.Time, UsesLeft: theirs.UsesLeft}, true
-		m.book.redeem(c, reference, own)
+		m.ledger.redeem(c, reference, own)
 	}
 	if theirs.UndoneAt != 0 && own.GetUndoneAt() == 0 {
-		m.book.undo(c, reference, own, theirs.UndoneAt)
+		m.ledger.undo(c, reference, own, theirs.UndoneAt)
 		return true
 	}
 	return isNew

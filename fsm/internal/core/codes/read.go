@@ -16,7 +16,7 @@ import (
 const (
 	// maxShown limits the redemptions in a State.
 	maxShown = 100
-	// maxScanned limits the rows that one read passes in search of those that it returns.
+	// maxScanned limits the rows that one read scans, whether they match or not.
 	maxScanned = 20_000
 )
 
@@ -29,7 +29,7 @@ type Reader struct {
 // NewReader returns the Reader of the key space with these lengths.
 func NewReader(db *store.DB, lengths []spacerow.Length) Reader { return Reader{db, lengths} }
 
-// viewRows is a view as a source.
+// viewRows adapts a store.View to source.
 type viewRows struct {
 	*store.Cursor
 	view *store.View
@@ -42,7 +42,7 @@ func (v *viewRows) Floor(t store.Table, prefix, key []byte) (k, value []byte, ok
 	return k, value, ok
 }
 
-func (r Reader) view(read func(*viewRows, *book)) error {
+func (r Reader) view(read func(*viewRows, *ledger)) error {
 	view, err := r.db.View()
 	if err != nil {
 		return err
@@ -50,25 +50,25 @@ func (r Reader) view(read func(*viewRows, *book)) error {
 	defer view.Close()
 	rows := &viewRows{Cursor: view.Cursor(), view: view}
 	defer rows.Close()
-	b := &book{rows: rows}
-	read(rows, b)
-	return cmp.Or(rows.Err(), rows.err, b.err)
+	l := &ledger{rows: rows}
+	read(rows, l)
+	return cmp.Or(rows.Err(), rows.err, l.err)
 }
 
 // Space returns the counts of the key space, and whether it is suspended.
 func (r Reader) Space() (*pb.CodeSpace, error) {
 	row := &pb.CodeSpace{}
-	return row, schema.GetRow(r.db, store.Codes, head(spaceRows, r.lengths[0].ID), row)
+	return row, schema.GetRow(r.db, store.Codes, rowPrefix(spaceRows, r.lengths[0].ID), row)
 }
 
 // State is the state of a code.
 type State struct {
-	Code    string   // as it is issued; "" if it is mistyped
-	Refusal pb.Code  // why it cannot be redeemed, apart from a suspension; Code_OK if it is valid
+	Code    string   // the canonical spelling; "" if the code is mistyped
+	Refusal pb.Code  // why it cannot be redeemed, or Code_OK; this ignores Suspended
 	Take    *pb.Take // nil unless it is issued
 
 	UsesLeft    uint64
-	Redemptions []Redemption // some of those that were not undone, the oldest first
+	Redemptions []Redemption // up to maxShown that were not undone, the oldest first
 	Suspended   bool
 }
 
@@ -80,7 +80,7 @@ type Redemption struct {
 	Label           string
 }
 
-// Verify returns the state of the code that a text means. Expiry is judged by the machine's clock.
+// Verify returns the state of a code, given as a person typed it. Codes expire by the machine's clock.
 func (r Reader) Verify(text string) (s State, err error) {
 	text, _ = Respell(r.lengths, text)
 	at, code, refused := locate(r.lengths, text)
@@ -88,23 +88,23 @@ func (r Reader) Verify(text string) (s State, err error) {
 		return State{Code: code, Refusal: refused.Code}, nil
 	}
 	s = State{Code: code, Refusal: pb.Code_CODE_NOT_ISSUED}
-	err = r.view(func(rows *viewRows, b *book) {
-		c := b.code(at)
+	err = r.view(func(rows *viewRows, l *ledger) {
+		c := l.code(at)
 		if c == nil {
 			return
 		}
 		state := &pb.ClusterState{}
-		b.note(schema.ReadRow(rows, store.Meta, schema.StateKey, state))
-		s.Take, s.UsesLeft, s.Refusal = c.take, usesLeft(c.take, c.use), judge(c.take, c.use, state.Clock)
-		s.Suspended = b.space(at.space, false).RedemptionsLost
+		l.fail(schema.ReadRow(rows, store.Meta, schema.StateKey, state))
+		s.Take, s.UsesLeft, s.Refusal = c.take, usesLeft(c.take, c.use), validity(c.take, c.use, state.Clock)
+		s.Suspended = l.space(at.space, false).RedemptionsLost
 		want, scanned := min(c.use.Redemptions, maxShown), 0
 		if want == 0 {
 			return
 		}
-		rows.Scan(store.Codes, at.key(redemptionRows), place{at.space, at.length, at.pos + 1}.key(redemptionRows), func(key, value []byte) bool {
+		rows.Scan(store.Codes, at.key(redemptionRows), codeID{at.space, at.length, at.pos + 1}.key(redemptionRows), func(key, value []byte) bool {
 			row := &pb.Redemption{}
-			if b.note(proto.Unmarshal(value, row)); row.UndoneAt == 0 {
-				s.Redemptions = append(s.Redemptions, Redemption{row, code, string(key[headSize+placeSize:]), c.take.Id, c.take.Label})
+			if l.fail(proto.Unmarshal(value, row)); row.UndoneAt == 0 {
+				s.Redemptions = append(s.Redemptions, Redemption{row, code, string(key[prefixSize+codeIDSize:]), c.take.Id, c.take.Label})
 			}
 			scanned++
 			return uint64(len(s.Redemptions)) < want && scanned < maxScanned
@@ -114,7 +114,7 @@ func (r Reader) Verify(text string) (s State, err error) {
 	return s, err
 }
 
-// HasRedeemed reports whether a reference has redeemed the code that a text means, even if that was undone.
+// HasRedeemed reports whether a reference has redeemed a typed code, even if the redemption was undone.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	text, _ = Respell(r.lengths, text)
 	at, _, refused := locate(r.lengths, text)
@@ -144,15 +144,15 @@ type Query struct {
 
 // page passes rows of one kind to add, which reports whether it has added the row. It returns where the next page
 // starts, or "". If few rows match, a page ends before it is full.
-func (r Reader) page(kind byte, q Query, add func(b *book, key, value []byte) bool) (next string, err error) {
+func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
 	space, added, scanned := r.lengths[0].ID, 0, 0
-	err = r.view(func(rows *viewRows, b *book) {
-		rows.Scan(store.Codes, append(head(kind, space), q.From...), head(kind, space+1), func(key, value []byte) bool {
+	err = r.view(func(rows *viewRows, l *ledger) {
+		rows.Scan(store.Codes, append(rowPrefix(kind, space), q.From...), rowPrefix(kind, space+1), func(key, value []byte) bool {
 			if added == q.Limit || scanned == maxScanned {
-				next = string(key[headSize:])
+				next = string(key[prefixSize:])
 				return false
 			}
-			if scanned++; add(b, key, value) {
+			if scanned++; add(l, key, value) {
 				added++
 			}
 			return true
@@ -163,9 +163,9 @@ func (r Reader) page(kind byte, q Query, add func(b *book, key, value []byte) bo
 
 // Takes returns a page of takes, the oldest first, and Query.From for the next one.
 func (r Reader) Takes(q Query) (takes []*pb.Take, next string, err error) {
-	next, err = r.page(takeRows, q, func(b *book, _, value []byte) bool {
+	next, err = r.page(takeRows, q, func(l *ledger, _, value []byte) bool {
 		take := &pb.Take{}
-		if b.note(proto.Unmarshal(value, take)); q.Label != "" && take.Label != q.Label {
+		if l.fail(proto.Unmarshal(value, take)); q.Label != "" && take.Label != q.Label {
 			return false
 		}
 		takes = append(takes, take)
@@ -182,9 +182,9 @@ type Label struct {
 
 // Labels is like Takes for the labels, in the order of their bytes. It ignores q.Label.
 func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
-	next, err = r.page(labelRows, q, func(b *book, key, value []byte) bool {
-		label := Label{string(key[headSize:]), &pb.CodeCounts{}}
-		b.note(proto.Unmarshal(value, label.Counts))
+	next, err = r.page(labelRows, q, func(l *ledger, key, value []byte) bool {
+		label := Label{string(key[prefixSize:]), &pb.CodeCounts{}}
+		l.fail(proto.Unmarshal(value, label.Counts))
 		labels = append(labels, label)
 		return true
 	})
@@ -193,24 +193,24 @@ func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
 
 // Redemptions is like Takes for the redemptions, including those that were undone.
 func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error) {
-	next, err = r.page(timeRows, q, func(b *book, key, value []byte) bool {
+	next, err = r.page(timeRows, q, func(l *ledger, key, value []byte) bool {
 		if q.Label != "" && string(value[8:]) != q.Label {
 			return false
 		}
-		at, reference := placeAt(key, headSize+8)
+		at, reference := decodeID(key, prefixSize+8)
 		item := Redemption{&pb.Redemption{}, r.codeAt(at), reference, binary.BigEndian.Uint64(value), string(value[8:])}
-		b.read(at.redemptionKey(reference), item.Redemption)
+		l.read(at.redemptionKey(reference), item.Redemption)
 		list = append(list, item)
 		return true
 	})
 	return list, next, err
 }
 
-// codeAt returns "" for a length that is newer than the Reader.
-func (r Reader) codeAt(p place) string {
+// codeAt returns the text of a code, or "" if its length was added after the Reader was created.
+func (r Reader) codeAt(id codeID) string {
 	for _, length := range r.lengths {
-		if length.ID == p.length && p.pos < length.Perm.Size() {
-			return string(length.Perm.AppendKey(nil, p.pos))
+		if length.ID == id.length && id.pos < length.Perm.Size() {
+			return string(length.Perm.AppendKey(nil, id.pos))
 		}
 	}
 	return ""

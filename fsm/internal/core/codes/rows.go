@@ -10,8 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The first byte of a row's key. A key space is named by the id of its first length. A Merger needs takes before runs,
-// and runs before uses.
+// The kinds of rows, with the rest of their key and their value. The kind is the first byte of the key. A key space is
+// identified by the id of its first length. The order matters: a Merger needs takes before runs, and runs before uses.
 const (
 	spaceRows      byte = iota // key space                                pb.CodeSpace
 	labelRows                  // key space, label                         pb.CodeCounts
@@ -21,58 +21,58 @@ const (
 	redemptionRows             // key space, length, position, reference   pb.Redemption
 	timeRows                   // key space, time (8), length, position, reference   take (8), label
 
-	// newsRows precedes the keys of a backup's rows while a restore has yet to merge them.
-	newsRows byte = 0xff
+	// pendingRows is the prefix of a backup's rows until the restore has merged them.
+	pendingRows byte = 0xff
 )
 
 // Sizes of the parts of keys, in bytes.
 const (
-	headSize  = 1 + 4 // kind and key space
-	placeSize = 4 + 8 // length and position
+	prefixSize = 1 + 4 // kind and key space
+	codeIDSize = 4 + 8 // length and position
 )
 
-// place identifies a code.
-type place struct {
+// codeID identifies a code by the ids of its key space and its length, and by its position.
+type codeID struct {
 	space, length uint32
 	pos           uint64
 }
 
-func head(kind byte, space uint32) []byte {
+func rowPrefix(kind byte, space uint32) []byte {
 	return binary.BigEndian.AppendUint32(append(make([]byte, 0, 64), kind), space)
 }
 
-func (p place) appendTo(key []byte) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(key, p.length), p.pos)
+func (id codeID) appendTo(key []byte) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(key, id.length), id.pos)
 }
 
-func (p place) key(kind byte) []byte { return p.appendTo(head(kind, p.space)) }
+func (id codeID) key(kind byte) []byte { return id.appendTo(rowPrefix(kind, id.space)) }
 
 // runPrefix is the common start of the keys of all runs in the code's length.
-func (p place) runPrefix() []byte { return p.key(runRows)[:headSize+4] }
+func (id codeID) runPrefix() []byte { return id.key(runRows)[:prefixSize+4] }
 
-func (p place) redemptionKey(reference string) []byte {
-	return append(p.key(redemptionRows), reference...)
+func (id codeID) redemptionKey(reference string) []byte {
+	return append(id.key(redemptionRows), reference...)
 }
 
-func (p place) timeKey(time int64, reference string) []byte {
-	return append(p.appendTo(binary.BigEndian.AppendUint64(head(timeRows, p.space), uint64(time))), reference...)
+func (id codeID) timeKey(time int64, reference string) []byte {
+	return append(id.appendTo(binary.BigEndian.AppendUint64(rowPrefix(timeRows, id.space), uint64(time))), reference...)
 }
 
 func spaceOf(key []byte) uint32 { return binary.BigEndian.Uint32(key[1:]) }
 
-// placeAt decodes the place that starts at an offset of a key, and the reference after it.
-func placeAt(key []byte, at int) (_ place, reference string) {
-	return place{spaceOf(key), binary.BigEndian.Uint32(key[at:]), binary.BigEndian.Uint64(key[at+4:])}, string(key[at+placeSize:])
+// decodeID decodes the codeID at an offset of a row's key, and the reference that follows it.
+func decodeID(key []byte, at int) (_ codeID, reference string) {
+	return codeID{spaceOf(key), binary.BigEndian.Uint32(key[at:]), binary.BigEndian.Uint64(key[at+4:])}, string(key[at+codeIDSize:])
 }
 
 // Check returns an error if a row of a backup is malformed.
 func Check(key, value []byte) error {
-	if len(key) < headSize {
+	if len(key) < prefixSize {
 		return errMalformed
 	}
 	var row proto.Message
 	var fits bool
-	switch rest := len(key) - headSize; key[0] {
+	switch rest := len(key) - prefixSize; key[0] {
 	case spaceRows:
 		row, fits = &pb.CodeSpace{}, rest == 0
 	case labelRows:
@@ -80,13 +80,13 @@ func Check(key, value []byte) error {
 	case takeRows:
 		row, fits = &pb.Take{}, rest == 8
 	case runRows:
-		row, fits = &pb.CodeRun{}, rest == placeSize
+		row, fits = &pb.CodeRun{}, rest == codeIDSize
 	case useRows:
-		row, fits = &pb.CodeUse{}, rest == placeSize
+		row, fits = &pb.CodeUse{}, rest == codeIDSize
 	case redemptionRows:
-		row, fits = &pb.Redemption{}, rest > placeSize && rest <= placeSize+MaxReference
+		row, fits = &pb.Redemption{}, rest > codeIDSize && rest <= codeIDSize+MaxReference
 	case timeRows:
-		if rest > 8+placeSize && len(value) >= 8 {
+		if rest > 8+codeIDSize && len(value) >= 8 {
 			return nil
 		}
 	}
@@ -98,23 +98,23 @@ func Check(key, value []byte) error {
 
 var errMalformed = errors.New("a malformed row")
 
-// locate returns the place of the code that a text means, and the code as it is issued. Its refusals do not repeat the
-// text, because errors end up in logs.
-func locate(lengths []spacerow.Length, text string) (_ place, code string, refused *pb.Result) {
+// locate returns the id and the canonical spelling of a code. Its refusals do not quote the text, because codes are
+// secrets and errors end up in logs.
+func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refused *pb.Result) {
 	in, meant := spacerow.Locate(lengths, text)
 	pos, ok := in.Perm.Position(meant)
 	if !ok {
-		return place{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: in.Perm.Fault(meant)}
+		return codeID{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: in.Perm.Fault(meant)}
 	}
 	code, _ = in.Perm.Canonical(meant)
 	if in.Blocklist.Blocks([]byte(code)) {
-		return place{}, code, &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
+		return codeID{}, code, &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
-	return place{lengths[0].ID, in.ID, pos}, code, nil
+	return codeID{lengths[0].ID, in.ID, pos}, code, nil
 }
 
-// judge returns why a code cannot be redeemed at a time, or Code_OK.
-func judge(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
+// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason why not.
+func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || take.RevokedAt != 0:
 		return pb.Code_CODE_REVOKED
@@ -126,7 +126,7 @@ func judge(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	return pb.Code_OK
 }
 
-// usesLeft never falls below 0, although two logs together may have redeemed a code too often.
+// usesLeft returns how often a code can still be redeemed. After a merge, it may have more redemptions than uses.
 func usesLeft(take *pb.Take, use *pb.CodeUse) uint64 {
 	return take.Uses - min(take.Uses, use.Redemptions)
 }

@@ -7,16 +7,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// run is a row of runs in memory. Such rows never change.
+// run is a range of positions that one take has issued. Its row never changes, so it can be cached.
 type run struct {
 	length uint32
 	keyspace.Run
 	take uint64
-	// touched has a bit for each position whose code has a row. It is nil unless this process has seen the take.
+	// touched has one bit per position, which is set if the code has a row. It is nil unless this process has applied the
+	// take.
 	touched []uint64
 }
 
-func (r run) has(p place) bool { return r.length == p.length && r.Contains(p.pos) }
+func (r run) has(id codeID) bool { return r.length == id.length && r.Contains(id.pos) }
 
 func (r run) mayHaveRow(pos uint64) bool {
 	return r.touched == nil || r.touched[(pos-r.From)/64]&(1<<((pos-r.From)%64)) != 0
@@ -28,38 +29,39 @@ func (r run) touch(pos uint64) {
 	}
 }
 
-// Limits of knownRuns.
+// Limits of runCache.
 const (
-	maxKnownRuns    = 4096
+	maxCachedRuns   = 4096
 	maxTouchedWords = 1 << 20 // 8 MiB, for 67 million codes
 )
 
-// knownRuns saves the two lookups that take most of a redemption's time. It may differ between replicas.
-type knownRuns struct {
-	runs  []run // by length and first position
-	words int   // of all their touched
+// runCache saves the two lookups that would dominate a redemption: of the code's run, and of its row. It may differ
+// between replicas.
+type runCache struct {
+	runs  []run // sorted by length and first position
+	words int   // the total size of their bitmaps
 }
 
-// after returns the index of the first run that starts after a place.
-func (k *knownRuns) after(p place) int {
-	at, _ := slices.BinarySearchFunc(k.runs, p, func(r run, p place) int {
-		return cmp.Or(cmp.Compare(r.length, p.length), cmp.Compare(r.From, p.pos), -1)
+// after returns the index of the first run that starts after a code.
+func (c *runCache) after(id codeID) int {
+	at, _ := slices.BinarySearchFunc(c.runs, id, func(r run, id codeID) int {
+		return cmp.Or(cmp.Compare(r.length, id.length), cmp.Compare(r.From, id.pos), -1)
 	})
 	return at
 }
 
-func (k *knownRuns) find(p place) (_ run, ok bool) {
-	if at := k.after(p); at > 0 && k.runs[at-1].has(p) {
-		return k.runs[at-1], true
+func (c *runCache) find(id codeID) (_ run, ok bool) {
+	if at := c.after(id); at > 0 && c.runs[at-1].has(id) {
+		return c.runs[at-1], true
 	}
 	return run{}, false
 }
 
-// add adds a run that is not known. At a limit, it forgets all others.
-func (k *knownRuns) add(r run) {
-	if len(k.runs) == maxKnownRuns || k.words+len(r.touched) > maxTouchedWords {
-		*k = knownRuns{}
+// add adds a run that is not cached yet. If the cache is full, it is emptied first.
+func (c *runCache) add(r run) {
+	if len(c.runs) == maxCachedRuns || c.words+len(r.touched) > maxTouchedWords {
+		*c = runCache{}
 	}
-	k.runs = slices.Insert(k.runs, k.after(place{length: r.length, pos: r.From}), r)
-	k.words += len(r.touched)
+	c.runs = slices.Insert(c.runs, c.after(codeID{length: r.length, pos: r.From}), r)
+	c.words += len(r.touched)
 }

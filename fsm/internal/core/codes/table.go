@@ -31,7 +31,7 @@ type Keys interface {
 	Redeemable() []uint32
 }
 
-// Listener is told about each redemption and each undo of one.
+// Listener is called when a code is redeemed, and when a redemption is undone.
 type Listener func(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *pb.CodeChange)
 
 // Table applies the commands for codes. It belongs to the applying goroutine.
@@ -39,37 +39,38 @@ type Table struct {
 	tx       *txn.Txn
 	keys     Keys
 	listener Listener
-	book     book
+	ledger   ledger
 }
 
 // New returns a Table.
 func New(tx *txn.Txn, keys Keys, listener Listener) *Table {
 	t := &Table{tx: tx, keys: keys, listener: listener}
-	t.book.put = func(key, value []byte) { tx.Batch.Put(store.Codes, key, value) }
-	t.book.add = func(key, value []byte) { tx.Batch.Add(store.Codes, key, value) }
+	t.ledger.put = func(key, value []byte) { tx.Batch.Put(store.Codes, key, value) }
+	t.ledger.add = func(key, value []byte) { tx.Batch.Add(store.Codes, key, value) }
 	return t
 }
 
-// Load forgets what the Table knows of the previous state.
+// Load empties the caches, which describe the previous state.
 func (t *Table) Load(*store.DB) error {
-	t.book = book{put: t.book.put, add: t.book.add}
+	t.ledger = ledger{put: t.ledger.put, add: t.ledger.add}
 	return nil
 }
 
 // StartEntry must be called before the commands of each entry.
-func (t *Table) StartEntry() { t.book.rows = t.tx.Batch }
+func (t *Table) StartEntry() { t.ledger.rows = t.tx.Batch }
 
 // Write writes the counts that the current entry has changed.
 func (t *Table) Write() {
-	t.book.flush()
-	t.tx.Fail(t.book.err)
+	t.ledger.flush()
+	t.tx.Fail(t.ledger.err)
 }
 
-// now returns the time for rows. It is that of the entry, which is right again as soon as the leader's clock is.
+// now returns the timestamp for rows. It uses the entry's time, because the machine's clock stays ahead after a leader's
+// clock was wrong.
 func (t *Table) now() int64 { return max(t.tx.Time, 1) }
 
-// Take issues codes. It is refused with NOT_ENOUGH_UNUSED if the last length has too few. If that only shows when
-// keys with blocked words are replaced, the leased positions stay used.
+// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too few keys. If the keys run
+// out while Take replaces those with blocked words, the positions leased so far stay used.
 func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -87,7 +88,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return &pb.Result{Code: pb.Code_LINK_TIMES}
 	}
 	result := &pb.Result{}
-	for result.Count < op.Count { // each round leaves at most a tenth of the previous one, see keyspace.CleanBlocklist
+	for result.Count < op.Count { // each round replaces the blocked keys of the last, about a tenth at most
 		leased := t.keys.LeaseCodes(op, op.Count-result.Count)
 		if leased.Code != pb.Code_OK {
 			return leased
@@ -101,12 +102,12 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		}
 		result.Grants = append(result.Grants, leased.Grants...)
 	}
-	// The id follows the time in microseconds, so that a log that was set back does not repeat one.
-	terms.Id = max(t.book.space(space, false).LastTake+1, uint64(t.now())*1000)
-	result.Take = t.book.addTake(space, terms, result.Count).Id
+	// The id is based on the time in microseconds, so that it is not reused after a rollback of the log.
+	terms.Id = max(t.ledger.space(space, false).LastTake+1, uint64(t.now())*1000)
+	result.Take = t.ledger.addTake(space, terms, result.Count).Id
 	for _, g := range result.Grants {
-		t.book.addRun(place{space, last.ID, g.From}, &pb.CodeRun{To: g.From + g.Count, Take: result.Take})
-		t.book.known.add(run{last.ID, keyspace.Run{From: g.From, To: g.From + g.Count}, result.Take, make([]uint64, (g.Count+63)/64)})
+		t.ledger.addRun(codeID{space, last.ID, g.From}, &pb.CodeRun{To: g.From + g.Count, Take: result.Take})
+		t.ledger.runs.add(run{last.ID, keyspace.Run{From: g.From, To: g.From + g.Count}, result.Take, make([]uint64, (g.Count+63)/64)})
 	}
 	return result
 }
@@ -125,7 +126,7 @@ func countAllowed(in spacerow.Length, g *pb.Grant) uint64 {
 	return allowed
 }
 
-// Change applies ChangeCode.
+// Change redeems a code, undoes a redemption, or revokes a code.
 func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -138,7 +139,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	c := t.book.code(at)
+	c := t.ledger.code(at)
 	if c == nil {
 		return &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
@@ -152,7 +153,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	case pb.ChangeCode_UNDO:
 		t.undo(op, c, change)
 	case pb.ChangeCode_REVOKE:
-		t.book.revoke(c)
+		t.ledger.revoke(c)
 	}
 	return &pb.Result{CodeChange: change, Replayed: replayed}
 }
@@ -162,36 +163,37 @@ func (t *Table) isDone(op *pb.ChangeCode, c *issuedCode) bool {
 	if op.Action == pb.ChangeCode_REVOKE {
 		return c.use.Revoked
 	}
-	r := t.book.redemption(c, op.Reference)
+	r := t.ledger.redemption(c, op.Reference)
 	return r != nil && (op.Action == pb.ChangeCode_REDEEM || r.UndoneAt != 0)
 }
 
-// redeem looks for the reference first, so that nothing that has happened since changes the answer to a repeat.
+// redeem uses a code once. It looks up the reference first, so that a retry succeeds even if the code has expired, been
+// revoked or been used up since.
 func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) pb.Code {
-	if r := t.book.redemption(c, op.Reference); r.GetUndoneAt() != 0 {
+	if r := t.ledger.redemption(c, op.Reference); r.GetUndoneAt() != 0 {
 		return pb.Code_REDEMPTION_UNDONE
 	} else if r != nil {
 		change.Time, change.UsesLeft = r.Time, r.UsesLeft
 		return pb.Code_OK
 	}
-	if why := judge(c.take, c.use, t.tx.State.Clock); why != pb.Code_OK {
+	if why := validity(c.take, c.use, t.tx.State.Clock); why != pb.Code_OK {
 		return why
 	}
-	if t.book.space(c.space, false).RedemptionsLost {
+	if t.ledger.space(c.space, false).RedemptionsLost {
 		return pb.Code_REDEMPTIONS_LOST
 	}
 	change.Time, change.UsesLeft = t.now(), usesLeft(c.take, c.use)-1
-	t.book.redeem(c, op.Reference, &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft})
+	t.ledger.redeem(c, op.Reference, &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft})
 	t.listener(pb.WebhookEvent_CODE_REDEEMED, op, change)
 	return pb.Code_OK
 }
 
-// undo also records a reference that has not redeemed the code, because its redemption may still be on its way.
+// undo cancels a redemption. It also records an unknown reference, because its redemption may still be in flight.
 func (t *Table) undo(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) {
-	r := t.book.redemption(c, op.Reference)
+	r := t.ledger.redemption(c, op.Reference)
 	first := r.GetUndoneAt() == 0
 	if first {
-		t.book.undo(c, op.Reference, r, t.now())
+		t.ledger.undo(c, op.Reference, r, t.now())
 	}
 	change.Time, change.UsesLeft = r.GetTime(), usesLeft(c.take, c.use)
 	if first && r != nil {
@@ -205,27 +207,27 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	take := t.book.take(lengths[0].ID, op.Take)
+	take := t.ledger.take(lengths[0].ID, op.Take)
 	if take == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
 	}
 	if op.As != "" && op.As != take.Owner {
 		return &pb.Result{Code: pb.Code_NOT_OWNER}
 	}
-	t.book.revokeTake(lengths[0].ID, take, t.now())
+	t.ledger.revokeTake(lengths[0].ID, take, t.now())
 	return &pb.Result{Count: take.Counts.GetIssued()}
 }
 
 // SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log may be lost.
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
-		t.book.suspend(space)
+		t.ledger.suspend(space)
 	}
 }
 
-// Resume ends the suspension of a key space. It does nothing to one that has none.
+// Resume lets a suspended key space accept redemptions again. It does nothing to other key spaces.
 func (t *Table) Resume(name string) {
-	if lengths, refused := t.keys.CodeLengths(name); refused == nil && t.book.space(lengths[0].ID, false).RedemptionsLost {
-		t.book.space(lengths[0].ID, true).RedemptionsLost = false
+	if lengths, refused := t.keys.CodeLengths(name); refused == nil && t.ledger.space(lengths[0].ID, false).RedemptionsLost {
+		t.ledger.space(lengths[0].ID, true).RedemptionsLost = false
 	}
 }

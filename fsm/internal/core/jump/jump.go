@@ -1,14 +1,15 @@
 // Package jump computes where the leases of a new term begin. It is pure arithmetic.
 //
-// Two histories with a common past, such as a cluster before and after all its disks were set back, would
-// continue at the same position and issue the same keys. So each term skips a random number of positions
-// first. The histories then differ, unless one uses up the distance between them.
+// If all disks of a cluster are rolled back, the cluster forgets its latest leases. It would continue at the same
+// position as the lost history, and issue the same keys again. So each term first skips a random number of positions. The
+// two histories then issue different keys, until one catches up with the start of the other.
 //
-// Jumps that only went forward would have no bound: a lost log with enough elections could have issued any
-// key, and no margin of a restore would be safe. So jumps go round in a [Ring]: the lowest [Range] free
-// positions. Leases take the next free positions from there on, so they never leave more than Range behind. A
-// history that has at most n more keys in use than at its start therefore ends at most n + Range positions above
-// its start, however often it jumps, and however many keys it leases and frees again.
+// Jumps cannot only go forward: a lost log with enough elections could then have issued any key, and no margin of a
+// restore would be safe. So jumps wrap around in a [Ring], which consists of the lowest [Range] free positions. Leases
+// continue from where the jump lands, so at most Range free positions lie below them.
+//
+// This gives the bound that margins rely on. A history that never has more than n additional keys in use stays within n +
+// Range positions of its start, however often it jumps, leases and releases.
 package jump
 
 import "math"
@@ -18,42 +19,42 @@ const (
 	// space next to nothing.
 	share   = 1000
 	maxStep = 1_000_000_000
-	// perRound is the number of steps in a full ring.
-	perRound = 50
+	// stepsPerRing is the number of steps in a full ring.
+	stepsPerRing = 50
 	// maxAliases limits the expected number of aliases that one jump passes, because each costs a row.
 	maxAliases = 2048
 )
 
 // Range returns the number of positions in a full ring of a key space of this size.
-func Range(size uint64) uint64 { return perRound * step(size) }
+func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 func step(size uint64) uint64 { return min(size/share, maxStep) }
 
-// Distance turns a random number into the length of a jump. It reaches all of a full ring, except for a hundredth on
-// either side of its start: a history without an election has its keys there. It is less if the ungenerated positions
-// contain many aliases.
+// Distance turns a random number into the length of a jump. The jump can land anywhere in a full ring, except within a
+// hundredth of the ring from its start: a history without an election issues its keys there. Jumps are shorter if the
+// ungenerated positions contain many aliases.
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
-	most := amongAliases(Range(size)-step(size)/2, ungenerated, aliases)
+	most := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
 	least := min(step(size), most) / 2
 	return least + random%(most-least+1)
 }
 
 // ShortDistance is Distance before version 12 of the command set: between half a step and a step.
 func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
-	most := amongAliases(step(size), ungenerated, aliases)
+	most := limitByAliases(step(size), ungenerated, aliases)
 	return most/2 + random%(most-most/2+1)
 }
 
-// amongAliases shortens a distance that would pass too many aliases.
-func amongAliases(distance, ungenerated, aliases uint64) uint64 {
+// limitByAliases shortens a distance that would pass too many aliases.
+func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	if aliases <= maxAliases {
 		return distance
 	}
 	return min(distance, min(ungenerated/aliases, maxStep)*maxAliases)
 }
 
-// Above returns a floor plus the range of the length in which it lies. The floor counts from the first position
-// of a length with this size, and each further length has radix times as many.
+// Above adds to a floor the Range of the key length in which the floor lies. The floor counts from the start of a length
+// with size positions. Each further length has radix times as many.
 func Above(floor, size, radix uint64) uint64 {
 	for rest := floor; rest > size && step(size) < maxStep; size *= radix {
 		rest -= size

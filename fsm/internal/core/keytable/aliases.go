@@ -20,8 +20,8 @@ const (
 	maxClaimed = 1000
 )
 
-// claimAlias moves the alias to used_keys in every key space to which it belongs. It takes the alias as given
-// and in its canonical form. If it refuses, it may have called claimAliases but has changed nothing else.
+// claimAlias moves an alias to used_keys in every key space to which it belongs. written is the caller's spelling, and
+// alias its canonical form. A refusal changes nothing, but it may have advanced the search of claimExisting.
 func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	id := schema.LinkID(domain, alias)
 	if t.tx.Batch.Has(store.Links, []byte(id)) || written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && t.tx.Batch.Has(store.Links, []byte(schema.LinkID(domain, written))) {
@@ -40,12 +40,12 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 		}
 		_, used, taken := t.used(s).Find(pos)
 		if !taken && s.row.ClaimFrom != "" && s.row.CaseInsensitive && t.tx.Uses(cmdset.OneAliasPerKey) {
-			if !t.claimMore(s) {
+			if !t.claimOncePerEntry(s) {
 				return &pb.Result{Code: pb.Code_ALIASES_NOT_CLAIMED}
 			}
 			_, used, taken = t.used(s).Find(pos)
 		}
-		if taken && t.isShared(s, used, alias) {
+		if taken && t.canShare(s, used, alias) {
 			continue
 		}
 		if taken {
@@ -70,27 +70,27 @@ func (t *Tables) claim(s *space, pos uint64) {
 	s.dirty = true
 }
 
-// isShared reports whether an alias that is new in its domain can use a position that is already used. In a
-// case-insensitive key space, the position may belong to an older spelling in the same domain, which no lookup
-// would find. So the alias must exist in its canonical form.
-func (t *Tables) isShared(s *space, used *pb.Used, alias string) bool {
+// canShare reports whether a new alias may use a position that an alias in another domain has claimed. In a
+// case-insensitive key space, that alias must exist in its canonical form. Otherwise it could be an older spelling in the
+// same domain, which no lookup would find.
+func (t *Tables) canShare(s *space, used *pb.Used, alias string) bool {
 	return t.tx.Uses(cmdset.Domains) && used.Purpose == pb.Purpose_ALIAS && (!s.row.CaseInsensitive || t.hadLink([]byte(alias)))
 }
 
-// claimMore calls claimAliases for a command that creates an alias, at most once per entry. It reports
+// claimOncePerEntry calls claimExisting on behalf of a new alias, unless the entry has done so already. It reports
 // whether all links have been searched.
-func (t *Tables) claimMore(s *space) (done bool) {
+func (t *Tables) claimOncePerEntry(s *space) (done bool) {
 	if !t.claimed {
-		t.claimAliases(s)
+		t.claimExisting(s)
 		t.claimed = true
 	}
 	return s.row.ClaimFrom == ""
 }
 
-// claimAliases claims the existing links whose keys belong to a new key space. They are aliases, because no
-// other key space has such keys. After a restore the search also meets links with generated keys of this key
-// space, which are already in used_keys. It continues where the last call stopped.
-func (t *Tables) claimAliases(s *space) {
+// claimExisting searches the links for keys that belong to a new key space, and claims them. Each call continues where
+// the last one stopped. The keys are aliases, because key spaces do not overlap. After a restore, the search also finds
+// generated keys, but those are in used_keys already.
+func (t *Tables) claimExisting(s *space) {
 	if s.row.Redeemable {
 		s.row.ClaimFrom, s.dirty = "", true
 		return
@@ -100,7 +100,7 @@ func (t *Tables) claimAliases(s *space) {
 		prefix[len(prefix)-1]++ // the next character
 		end = prefix
 	}
-	// A length that has jumped has issued keys, so its first search has covered its aliases.
+	// Only the first search extends the burned range. A length that has jumped has issued keys, so that search is over.
 	covers := s.row.HighWaterMark > 0 && s.row.Jump == 0 && t.tx.Uses(cmdset.CoveredAliases)
 	var found, aliases []uint64
 	seen, next := 0, ""

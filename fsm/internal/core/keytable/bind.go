@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Assign returns the key of a new link, or a refusal. It claims an alias, or checks that the caller or the leader has
-// the key and that it never had a link. The caller must then create the link.
+// Assign returns the key of a new link, or a refusal. It claims an alias. For any other key, it checks that the key is
+// leased and never had a link. The caller must then create the link.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	if op.Alias == "" {
 		if refused := t.refuseRedeemable(op.Keyspace); refused != nil {
@@ -38,7 +38,7 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 
 // bindTaken binds a key that the caller took before. It refuses one that cannot have been issued to the caller.
 func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
-	s, refused := t.spaceWith(op.Keyspace, key)
+	s, refused := t.lengthFor(op.Keyspace, key)
 	if refused != nil {
 		return refused
 	}
@@ -47,11 +47,11 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 		return refusal.New(pb.Code_NOT_IN_KEYSPACE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
 	}
 	_, row, ok := t.used(s).Find(pos)
-	// The key may have been leased by this leader, but not have been in its buffer yet when it checked.
+	// The leader has checked that the key is not in its buffer. That check misses leases that reached the buffer later.
 	notIssued := ok && !row.Direct && row.Term == t.tx.Term && row.Index > op.BufferedTo
 	if ok && row.Purpose == pb.Purpose_BLOCKED {
-		row, ok = t.heldLease(s, pos)
-		notIssued = false // no buffer outlasts a restore
+		row, ok = t.leaseBeforeRestore(s, pos)
+		notIssued = false // a restore empties all buffers
 	}
 	if !ok || row.Purpose != pb.Purpose_LEASE || notIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
@@ -66,8 +66,8 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	return nil
 }
 
-// heldLease returns the lease that a position had when a restore blocked it, if the restore has kept it.
-func (t *Tables) heldLease(s *space, pos uint64) (*pb.Used, bool) {
+// leaseBeforeRestore returns the lease that a blocked position had before a restore, if the restore has recorded it.
+func (t *Tables) leaseBeforeRestore(s *space, pos uint64) (*pb.Used, bool) {
 	run, row, ok := schema.UsedRow(t.tx.Batch.Floor(store.HeldKeys, schema.SpaceKey(s.row.Id), schema.PositionKey(s.row.Id, pos)))
 	return row, ok && run.Contains(pos)
 }
@@ -91,7 +91,7 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *p
 // bindGenerated binds a key from the leader's buffer. It refuses one that is not, or no longer, part of the lease
 // that the leader named.
 func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
-	s, refused := t.spaceWith(space, key.GetKey())
+	s, refused := t.lengthFor(space, key.GetKey())
 	if refused != nil {
 		return refused
 	}
@@ -109,8 +109,8 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 
 // hasKeyAt reports whether key is the key at a position, in exactly this spelling.
 func (s *space) hasKeyAt(pos uint64, key string) bool {
-	var room [64]byte
-	return pos < s.perm.Size() && string(s.perm.AppendKey(room[:0], pos)) == key
+	var buf [64]byte
+	return pos < s.perm.Size() && string(s.perm.AppendKey(buf[:0], pos)) == key
 }
 
 // All domains share the key tables. A leased key gets one link, in one domain. An alias takes its position out
@@ -131,8 +131,8 @@ func (t *Tables) hadLink(key []byte) bool {
 	return t.tx.Batch.Has(store.Links, key) || t.hasBoundMarks && t.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
-// usedAt returns the used_keys row of a position, or nil. Generated keys come from few leases, so the last
-// row found usually fits. It is cached until it changes.
+// usedAt returns the used_keys row of a position, or nil. It caches the last row, because consecutive links usually get
+// their keys from the same lease.
 func (t *Tables) usedAt(s *space, pos uint64) *pb.Used {
 	if t.lastLease.space != s || !t.lastLease.run.Contains(pos) {
 		run, row, ok := t.used(s).Find(pos)

@@ -32,7 +32,8 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	}
 	if lengths := t.lengths[row.Name]; lengths != nil {
 		old, last := lengths[0].row, lengths[len(lengths)-1].row
-		if !slices.Equal(old.Blocklist, row.Blocklist) || spacerow.Space(old) != spacerow.Space(row) || row.Grow != nil && *row.Grow != spacerow.Grows(last) ||
+		if !slices.Equal(old.Blocklist, row.Blocklist) || spacerow.Space(old) != spacerow.Space(row) ||
+			row.Grow != nil && *row.Grow != spacerow.Grows(last) ||
 			row.RequireReceipt && !last.RequireReceipt || row.Restricted && !last.Restricted || row.Redeemable != old.Redeemable {
 			return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it is another one", row.Name)
 		}
@@ -40,7 +41,7 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 			if refused := t.raiseFloor(lengths, op.Floor, spacerow.Grows(last)); refused != nil {
 				return refused
 			}
-		} else if before, _ := spacerow.Place(last, rowsOf(t.spaces)); op.Floor > before+last.HighWaterMark+last.NextBurned {
+		} else if before, _ := spacerow.Offset(last, rowsOf(t.spaces)); op.Floor > before+last.HighWaterMark+last.NextBurned {
 			return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it may issue keys below %d", row.Name, op.Floor)
 		}
 		return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
@@ -64,12 +65,12 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	}
 	t.addSpace(s)
 	t.blockBelow(s)
-	t.claimAliases(s)
+	t.claimExisting(s)
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
 }
 
-// continueLost prepares a new key space for the case that one with the same keys existed in a lost part of
-// the log: the new one has the same keys at the same positions, and does not issue the first ones.
+// continueLost protects against an identical key space that was created in lost log entries. It gives the new one the
+// same permutation, and burns the positions that the lost one may have issued.
 func (t *Tables) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.spaces) > 0 {
 		row.PermutationKey = permutationKey(t.spaces[0].row.PermutationKey, spacerow.Space(row))
@@ -111,7 +112,7 @@ func permutationKey(secret []byte, s keyspace.Space) []byte {
 	return key
 }
 
-// newKeyspace returns the row for a requested key space, after checking the request on its own.
+// newKeyspace validates a requested key space and returns its row. It does not compare it with the existing ones.
 func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	if t.tx.State.ClusterId == "" {
 		return nil, refusal.New(pb.Code_INVALID, "a key space before there is a cluster")

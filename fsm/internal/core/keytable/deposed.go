@@ -10,8 +10,7 @@ import (
 // A deposed leader that is still running returns the keys that it has not handed out through the new leader.
 // The machine accepts a key only if nobody else can have it:
 //
-//   - Its row has the same lease and term. Once a position has been free, its next lease
-//     is another one.
+//   - Its row still has the same lease and term. A position that was freed and leased again has a new lease.
 //   - It never had a link. Somebody may have guessed the key and bound it.
 //   - It was leased after the last recovery. An older lease may have been released, and the
 //     key issued again, in the part of the log that was lost.
@@ -20,6 +19,7 @@ import (
 // position may need a lookup of its link.
 const MaxLate = 8192
 
+// releaseLate is Release for the buffer of a deposed leader.
 func (t *Tables) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 	if op.Term >= t.tx.Term {
 		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, t.tx.Term)
@@ -33,7 +33,7 @@ func (t *Tables) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 			continue
 		}
 		limit -= g.Count
-		if !t.areBound(s, g) && t.free(s, g, func(u *pb.Used) bool { return u.Term == op.Term && u.Index > recovered }) {
+		if !t.anyBound(s, g) && t.free(s, g, func(u *pb.Used) bool { return u.Term == op.Term && u.Index > recovered }) {
 			result.Count += g.Count
 			result.Grants = append(result.Grants, g)
 		}
@@ -50,12 +50,12 @@ func (t *Tables) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 	return result
 }
 
-// free moves positions that were leased into a leader's buffer to unused_keys: either
-// all of the grant or nothing.
-func (t *Tables) free(s *space, g *pb.Grant, may func(*pb.Used) bool) bool {
+// free moves a grant from a leader's buffer back to unused_keys, if allowed accepts all its rows. It moves the whole
+// grant or nothing, and reports which.
+func (t *Tables) free(s *space, g *pb.Grant, allowed func(*pb.Used) bool) bool {
 	run := keyspace.Run{From: g.From, To: g.From + g.Count}
 	ok := g.From >= s.row.Floor && t.used(s).Cut(run, func(u *pb.Used) bool {
-		return u.Lease == g.Lease && u.Purpose == pb.Purpose_LEASE && !u.Direct && may(u)
+		return u.Lease == g.Lease && u.Purpose == pb.Purpose_LEASE && !u.Direct && allowed(u)
 	})
 	if ok {
 		t.expect(t.unused(s).Add(run), s, run, "leased, and unused too")

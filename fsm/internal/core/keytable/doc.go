@@ -1,6 +1,9 @@
-// Package keytable moves keys between unused and used, so that no key is issued twice. It keeps the tables keyspaces,
-// unused_keys, used_keys, skipped_keys and quarantine, and the next ids of leases and key spaces in the cluster's
-// state. In the table links it only looks up keys, and marks those that are bound in other domains.
+// Package keytable moves keys between unused and used, so that no key is issued twice. Start reading at [Tables.Lease].
+//
+// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys and quarantine, and assigns the ids of
+// leases and key spaces. In the table links it only looks up keys, and marks those that are bound in other domains.
+//
+// # States of a key
 //
 // A key is identified by its position in the key space's permutation (package keyspace). The tables store
 // runs of positions. A position is in unused_keys, in used_keys, or not generated yet:
@@ -10,10 +13,19 @@
 //	     |                      |  |               +--Release (never handed out)-+--quarantine over--> unused
 //	     +--alias--> used(alias)   +--alias--> used(alias)
 //
-// The rules are:
+// # Terms
 //
-//   - A lease takes the lowest unused positions from a cursor on. The first lease of a new leader moves the
-//     cursor a random distance, in case this log was set back unnoticed.
+//   - A length is the part of a key space whose keys have the same number of characters. Each has its own permutation.
+//   - The high-water mark of a length is its first position that has not been generated.
+//   - A lease fills the leader's buffer. A direct lease serves a single request instead.
+//   - A grant is one run of a lease.
+//   - To bind a key is to create its link. To claim an alias is to mark its position as used.
+//   - To burn a position is to block it forever. Package burn explains floors and margins.
+//
+// # Rules
+//
+//   - A lease takes the lowest unused positions at or above a cursor. The first lease of a new leader moves the
+//     cursor a random distance, in case all disks were rolled back unnoticed.
 //   - A deleted link leaves a tombstone. Its key or alias stays used forever: it can be neither reused for a
 //     new link nor returned.
 //   - If an alias is also a key of some key space, the entry that creates the link marks the alias as used
@@ -21,11 +33,10 @@
 //   - A redeemable key space has only the direct leases of package codes, and aliases ignore it.
 //   - No string can be a key of two key spaces, because all links are in one table. A new key space that
 //     overlaps with another one is refused.
-//   - Existing aliases that are keys of a new key space are claimed when it is created. If there are many
-//     links to search, its first Generates claim the rest, and no key is generated before all are claimed.
-//     If the key space is case-insensitive, no new alias that belongs to it is accepted before then either,
-//     because an older one could differ only in case. A restore repeats the search, unless both the cluster
-//     and the backup had completed it.
+//   - A new key space claims the existing aliases that are among its keys. If there are many links, Generate
+//     continues the search, and generates nothing until it is complete. Until then, a case-insensitive key space
+//     also accepts no new alias, because an older one could differ only in case. A restore repeats the search,
+//     unless both the cluster and the backup had completed it.
 //   - A key space grows by one character when all its keys have been generated. Because it never
 //     grows earlier, floors and margins can count positions through all its lengths. A lease contains keys
 //     of one length. The default key space grows unless told otherwise; others only grow if told to, because
@@ -41,7 +52,6 @@
 //   - A malformed command is refused, not treated as fatal, because it would stop every node for good. Key
 //     tables that contradict each other stop the machine (schema.ErrDamaged), because continuing could issue a key
 //     twice.
-//   - The number of keys lost in a crashed leader's buffer is an upper bound: the keys leased for the
-//     buffer, minus those that the leader reported as handed out or released before a leader of the next
-//     term leases keys. A deposed leader that is still running can do both later.
+//   - The count of lost keys is an upper bound. When a new leader first leases keys, all keys that the old one has
+//     neither released nor reported as handed out count as lost. A deposed leader can correct the count later.
 package keytable

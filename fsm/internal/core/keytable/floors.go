@@ -13,9 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// raiseFloor burns the keys below a floor in a key space that exists. Keys that callers have can still be bound to
-// links, but never become unused again. The leader empties its buffers first. grow says whether the key space may
-// grow after the command.
+// raiseFloor burns the keys below a floor in an existing key space. Keys that were issued can still be bound to links,
+// but never become unused again. The leader empties its buffers before it proposes this. grow says whether the key space
+// may grow after the command.
 func (t *Tables) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Result {
 	last := lengths[len(lengths)-1]
 	floor, refused := t.effectiveFloor(lengths[0].row, last.row, floor, grow)
@@ -35,7 +35,7 @@ func (t *Tables) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Resul
 
 // refuseFloor refuses a floor that would leave a key space without keys. last is the row of its last length.
 func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Result {
-	before, _ := spacerow.Place(last, rowsOf(t.spaces))
+	before, _ := spacerow.Offset(last, rowsOf(t.spaces))
 	if size := before + spacerow.Space(last).Size(); floor >= size && !grow {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
 	}
@@ -47,8 +47,9 @@ func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Res
 	return refused
 }
 
-// effectiveFloor returns the position up to which a floor burns, or a refusal. It adds aliases to the floor, and
-// jumps if a part of the log was lost in which leases may have jumped. first and last are the rows of these lengths.
+// effectiveFloor returns the position up to which a floor burns, or a refusal. A floor only counts issued keys, so this
+// adds the aliases, and the positions that jumps in lost log entries may have skipped. first and last are the rows of the
+// key space's first and last length.
 func (t *Tables) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow bool) (uint64, *pb.Result) {
 	refused := t.refuseFloor(last, floor, grow)
 	if refused != nil || floor == 0 {
@@ -67,15 +68,16 @@ func (t *Tables) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow boo
 	return raised, refused
 }
 
-// recordAliases is called before a floor or a margin raises the high-water mark, which hides the aliases below it.
+// recordAliases saves the number of aliases above the high-water mark. Call it before a floor or a margin raises the
+// mark: afterwards, the counters no longer tell these aliases from other used positions.
 func (t *Tables) recordAliases(s *space) {
 	if t.tx.Uses(cmdset.CoveredAliases) {
 		s.row.FloorAliases = burn.FloorAliases(s.row)
 	}
 }
 
-// coverAliases completes the margin or floor of a length that was burned before its aliases were known. For each one
-// that was found among the burned positions, it burns one more. The length must have no unused positions.
+// coverAliases extends the burned range of a length whose aliases were unknown when it was burned. It burns one more
+// position for each alias found in that range. The length must have no unused positions.
 func (t *Tables) coverAliases(s *space, found []uint64) {
 	row, size := s.row, s.perm.Size()
 	// A search finds an alias once in each domain, and a restore may repeat the search.
@@ -105,7 +107,7 @@ func (t *Tables) burnBelow(s *space, floor uint64) {
 		return
 	}
 	blocked, below := t.newUsed(pb.Purpose_BLOCKED), keyspace.Run{To: floor}
-	t.dropQuarantine(s, blocked)
+	t.burnQuarantine(s, blocked)
 	t.generateUpTo(s, floor)
 	t.unskip(s, below)
 	for _, run := range t.unused(s).TakeIn(below, math.MaxUint64, math.MaxInt) {

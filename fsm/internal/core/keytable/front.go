@@ -6,24 +6,24 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Each request with an idempotency key has a lease of its own, so one entry may have hundreds. They take consecutive
-// positions from one row of unused_keys. So the entry looks that row up and checks it against used_keys once, and
-// writes it once. Nobody sees the outdated row: Tables.unused and Tables.Write close the front first.
+// Each request with an idempotency key has its own lease, so one entry may have hundreds. They take consecutive positions
+// from one row of unused_keys. The entry therefore reads, checks and writes that row only once, and keeps it in memory in
+// between. Tables.unused and Tables.EndEntry write it back first, so nobody sees a stale row.
 
-// front is the start of the unused positions, from which the direct leases of the current entry take their keys. Unlike
-// the caches, it must be the same on all replicas, because it decides the order of writes.
+// front is the first unused run, from which the direct leases of the current entry take their keys. Unlike a cache, it
+// must be the same on all replicas, because it determines the order of writes.
 type front struct {
 	space  *space // nil if there is no front
-	cursor uint64 // of the space, when the front was opened
+	cursor uint64 // the cursor of space when the front was opened
 	from   uint64 // the positions from here to left.From are leased, but still in unused_keys
 	left   keyspace.Run
 }
 
-// maxFront limits the positions of a front, and so the search in used_keys.
+// maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// takeFront takes the count positions that takeUnused would take, if they are consecutive. It has checked that they are
-// not in used_keys.
+// takeFront is the fast path of takeUnused for direct leases. ok is false unless the front has count positions left. The
+// run that it returns is known not to be in used_keys.
 func (t *Tables) takeFront(s *space, op *pb.Lease, count uint64) (_ keyspace.Run, ok bool) {
 	if !op.Direct || count > maxFront || !t.tx.Uses(cmdset.SharedFront) {
 		return keyspace.Run{}, false
@@ -49,7 +49,7 @@ func (t *Tables) openFront(s *space) {
 	}
 }
 
-// closeFront removes the positions that were taken from unused_keys.
+// closeFront removes the front's leased positions from unused_keys.
 func (t *Tables) closeFront() {
 	f := t.front
 	t.front = front{}

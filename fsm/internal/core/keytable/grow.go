@@ -20,7 +20,7 @@ import (
 // Grow adds the next length, but only once all keys of the last length have been generated: floors
 // and margins count positions through all lengths of a key space.
 func (t *Tables) Grow(op *pb.GrowKeyspace) *pb.Result {
-	s, refused := t.spaceNamed(op.Keyspace)
+	s, refused := t.lastLength(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
@@ -34,7 +34,7 @@ func (t *Tables) Grow(op *pb.GrowKeyspace) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	t.claimAliases(grown)
+	t.claimExisting(grown)
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(grown.row), Count: 1}
 }
 
@@ -53,9 +53,9 @@ func (t *Tables) grow(s *space) (*space, *pb.Result) {
 	return grown, nil
 }
 
-// Update changes the settings of a key space that can be changed.
+// Update changes the settings of a key space, or raises its floor.
 func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
-	s, refused := t.spaceNamed(op.Keyspace)
+	s, refused := t.lastLength(op.Keyspace)
 	if refused != nil {
 		return refused
 	}

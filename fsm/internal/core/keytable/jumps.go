@@ -12,16 +12,18 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Leases take the lowest unused positions from a cursor on. Each carries a random number that the leader drew
-// for its term. When a length sees a new number, it moves its cursor by a distance that follows from it
-// (package jump). The positions in between stay in unused_keys. The table skipped_keys lists those that were never
-// leased: a restore spares only these. Without jumps the cursor stays at 0.
+// Leases take the lowest unused positions at or above a cursor. Each lease carries a random number that the leader drew
+// for its term. A new number moves the cursor by a distance that package jump derives from it. Without jumps, the cursor
+// stays at 0.
+//
+// The positions that a jump passes stay in unused_keys. The table skipped_keys lists those that were never leased. They
+// are the only unused positions that a restore does not burn.
 
-// maxJumpRuns limits the runs that a jump passes, because writes wait meanwhile. Clients make runs by returning keys.
+// maxJumpRuns limits the runs that a jump reads, because it delays all writes. Each returned key can add a run.
 const maxJumpRuns = 4096
 
-// GenerateAhead returns how many positions to generate when a key space of this size has too few. For a small
-// one it is a part of it, because a restore burns them.
+// GenerateAhead returns how many positions to generate when a key space of this size runs low. A small key space
+// generates only a hundredth at a time, because a restore burns what was generated.
 func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 
 // jump moves the cursor, unless it has already been moved for this random number.
@@ -51,8 +53,8 @@ func (t *Tables) jump(s *space, random uint64) {
 	row.Jump, row.Cursor, row.Reached = random, to, to
 }
 
-// ring returns the positions at which a jump can land. Version 7 leaves out those that were leased before, so each
-// returned buffer moves its ring up.
+// ring returns the positions at which a jump can land. Version 7 of the command set excludes positions that were ever
+// leased, so there each released buffer moves the ring up.
 func (t *Tables) ring(s *space) jump.Ring {
 	if !t.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: t.skipped(s).From}
@@ -60,23 +62,25 @@ func (t *Tables) ring(s *space) jump.Ring {
 	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: t.unused(s).From, MaxRuns: maxJumpRuns}
 }
 
-// rewind makes the next jump start at a buffer that its leader has returned, and not behind it. Otherwise the
-// jump could land in that buffer, where a lost history has its keys.
+// rewind makes the next jump count from the start of a released buffer, not from its end. Otherwise the jump could land
+// in that buffer, whose keys may have been issued before a rollback.
 func (t *Tables) rewind(s *space, returned keyspace.Run) {
 	if t.tx.Uses(cmdset.JumpsAmongUnused) && returned.From >= s.row.Cursor {
 		s.row.Reached = min(s.row.Reached, returned.From)
 	}
 }
 
-// takeUnused removes up to count positions from unused_keys, which must have that many, and returns them in
-// ascending order. Leaders only generate keys if too few are unused, so it does that itself to avoid the skipped
-// ones. At the end of the length it continues at the start. It also returns positions that were skipped.
+// takeUnused removes up to count positions from unused_keys, which must have that many. It returns them in ascending
+// order, and separately those that a jump had skipped.
+//
+// If too few lie above the cursor, it generates more. The leader would not, because it counts skipped positions as
+// unused. At the end of the length, the cursor wraps around to 0.
 func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Run) {
 	row := s.row
 	take := func() (short bool) {
 		taken := t.unused(s).TakeIn(keyspace.Run{From: row.Cursor, To: math.MaxUint64}, count, MaxLeaseRuns-len(runs))
 		if len(taken) > 0 {
-			skipped = append(skipped, t.pass(s, keyspace.Run{From: taken[0].From, To: taken[len(taken)-1].To})...)
+			skipped = append(skipped, t.advancePast(s, keyspace.Run{From: taken[0].From, To: taken[len(taken)-1].To})...)
 		}
 		runs, count = append(runs, taken...), count-schema.CountPositions(taken)
 		return count > 0 && len(runs) < MaxLeaseRuns && row.Cursor > 0
@@ -92,8 +96,8 @@ func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Ru
 	return joinRuns(runs), skipped
 }
 
-// pass records that a lease has taken all unused positions in a run. It returns those that were skipped.
-func (t *Tables) pass(s *space, run keyspace.Run) (skipped []keyspace.Run) {
+// advancePast records that a lease has taken all unused positions in a run. It returns those that a jump had skipped.
+func (t *Tables) advancePast(s *space, run keyspace.Run) (skipped []keyspace.Run) {
 	if s.row.Jump != 0 {
 		s.row.Reached = max(s.row.Reached, run.To)
 	}

@@ -14,8 +14,8 @@ import (
 const (
 	// MaxLease is the maximum number of keys that one Lease or Generate moves.
 	MaxLease = 100_000_000
-	// maxGenerateRuns limits the expected number of claimed aliases among the positions of one Generate: it
-	// adds a run to unused_keys between any two of them.
+	// maxGenerateRuns limits the rows that one Generate is expected to write. Each claimed alias among its positions
+	// splits a run of unused_keys.
 	maxGenerateRuns = 1024
 	// MaxLeaseRuns limits the rows that one Lease writes: claimed aliases fragment unused_keys.
 	MaxLeaseRuns = 1024
@@ -23,13 +23,13 @@ const (
 
 // Generate moves positions from above the high-water mark to unused_keys.
 func (t *Tables) Generate(op *pb.Generate) *pb.Result {
-	s, refused := t.spaceNamed(op.Keyspace)
+	s, refused := t.lastLength(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 	more := t.endQuarantine(s)
 	if s.row.ClaimFrom != "" {
-		if t.claimAliases(s); s.row.ClaimFrom != "" {
+		if t.claimExisting(s); s.row.ClaimFrom != "" {
 			return &pb.Result{}
 		}
 	}
@@ -88,7 +88,7 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	if count == 0 || count > s.row.Unused {
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
 	}
-	if s.row.ClaimFrom != "" && t.tx.Uses(cmdset.Jumps) { // a restore has spared keys, and Generate has yet to look for aliases among them
+	if s.row.ClaimFrom != "" && t.tx.Uses(cmdset.Jumps) { // after a restore, Generate must first search the unused keys for aliases
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
 	}
 	if op.Sealed && spacerow.MaySeal(s.row) {
@@ -97,7 +97,7 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 		spacerow.EndSeal(s.row)
 	}
 	t.jump(s, op.Jump)
-	var id uint32 // for the grants; 0 is the first length
+	var id uint32 // grants name the first length as 0
 	if s != lengths[0] {
 		id = s.row.Id
 	}
@@ -128,10 +128,11 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	return result
 }
 
-// moveToUsed moves up to count positions to used_keys, with this row. Its results are those of takeUnused.
+// moveToUsed moves up to count positions from unused_keys to used_keys, where row describes their lease. It returns the
+// same as takeUnused.
 func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) (runs, skipped []keyspace.Run) {
 	if run, ok := t.takeFront(s, op, count); ok {
-		skipped = t.pass(s, run)
+		skipped = t.advancePast(s, run)
 		t.usedRows(s).Put(run, row)
 		return []keyspace.Run{run}, skipped
 	}
@@ -142,8 +143,8 @@ func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) 
 	return runs, skipped
 }
 
-// accountBuffer keeps track of the number of keys in the leader's buffer. The row of the first length counts
-// those of all lengths. What a previous leader left in its buffer is counted as lost.
+// accountBuffer subtracts handedOut from the count of keys in the leader's buffer. In a new term, it first counts what
+// the previous leader left as lost. s is the first length, whose row has the counts for the whole key space.
 func (t *Tables) accountBuffer(s *space, handedOut uint64) {
 	s.dirty = true
 	if s.row.BufferTerm != t.tx.Term {

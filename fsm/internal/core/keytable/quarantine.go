@@ -21,15 +21,15 @@ const (
 	// idempotency keys are kept, so the replayed result of an old request never contains keys that
 	// another caller has by now.
 	Quarantine = dedup.RecordKept + time.Hour
-	// maxQuarantineRows is the number of returned runs that one entry moves out of quarantine. The entry may
-	// move one more for each run that it returns, so that runs that are due cannot pile up.
+	// maxQuarantineRows limits the runs that one entry moves out of quarantine. The limit rises by one for each run that
+	// the entry puts into quarantine, so that no backlog can build up.
 	maxQuarantineRows = 512
 	// oldQuarantineRows is the limit for one command before version 3.
 	oldQuarantineRows = 64
 )
 
 // Return moves keys into quarantine. By default it returns either all keys or none; with op.Partly it
-// skips those that cannot be returned. The result's detail says why the first of them cannot.
+// skips those that cannot be returned, and the result's detail gives the reason for the first one.
 func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	receipt, err := receipts.OpenOwn(op.As, t.tx.State.ReceiptSecret, op.Receipt)
 	if err != nil {
@@ -43,16 +43,16 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 		return refusal.New(pb.Code_NOT_RETURNABLE, "%q is redeemable: revoke its codes instead", s.row.Name)
 	}
 	positions := make([]uint64, 0, len(op.Keys))
-	var others *pb.Result
+	var firstRefusal *pb.Result
 	for _, key := range op.Keys {
-		pos, refused := t.returnable(s, receipt, key)
+		pos, refused := t.checkReturn(s, receipt, key)
 		switch {
 		case refused == nil:
 			positions = append(positions, pos)
 		case !op.Partly:
 			return refused
-		case others == nil:
-			others = refused
+		case firstRefusal == nil:
+			firstRefusal = refused
 		}
 	}
 	slices.Sort(positions)
@@ -69,11 +69,11 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	if t.tx.Uses(cmdset.EntryBudgets) {
 		t.endQuarantine(s)
 	}
-	return &pb.Result{Count: uint64(len(positions)), Detail: others.GetDetail()}
+	return &pb.Result{Count: uint64(len(positions)), Detail: firstRefusal.GetDetail()}
 }
 
-// returnable checks a key against the receipt and against the key's current state.
-func (t *Tables) returnable(s *space, receipt receipts.Receipt, key string) (uint64, *pb.Result) {
+// checkReturn checks a key against the receipt and against the key's current state.
+func (t *Tables) checkReturn(s *space, receipt receipts.Receipt, key string) (uint64, *pb.Result) {
 	pos, ok := s.perm.Position(key)
 	if !ok {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
@@ -89,7 +89,8 @@ func (t *Tables) returnable(s *space, receipt receipts.Receipt, key string) (uin
 	if row == nil || row.Lease != lease || row.Purpose != pb.Purpose_LEASE {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
 	}
-	if t.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(t.tx.State) { // a repeated request gets a new receipt, but lost entries may have bound the key
+	// A retry gets a new receipt after a recovery, but a lost entry may have bound the key.
+	if t.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(t.tx.State) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
 	}
 	if pos < s.row.Floor {
@@ -118,13 +119,13 @@ func (t *Tables) endQuarantine(s *space) (more bool) {
 	if s.row.Returned == 0 {
 		return false
 	}
-	most := oldQuarantineRows
+	limit := oldQuarantineRows
 	if t.tx.Uses(cmdset.EntryBudgets) {
-		most = maxQuarantineRows - t.moved
+		limit = maxQuarantineRows - t.moved
 	}
 	seen := 0
 	over := t.tx.Rows(store.Quarantine, schema.SpaceKey(s.row.Id), quarantineKey(s.row.Id, t.tx.State.Clock+1, 0), func() bool {
-		more = seen == most
+		more = seen == limit
 		seen++
 		return !more
 	})
@@ -147,8 +148,8 @@ func (t *Tables) endQuarantine(s *space) (more bool) {
 	return more
 }
 
-// dropQuarantine blocks the returned positions.
-func (t *Tables) dropQuarantine(s *space, blocked *pb.Used) {
+// burnQuarantine blocks all positions that are in quarantine.
+func (t *Tables) burnQuarantine(s *space, blocked *pb.Used) {
 	for _, row := range t.tx.Rows(store.Quarantine, schema.SpaceKey(s.row.Id), schema.SpaceKey(s.row.Id+1), func() bool { return true }) {
 		t.tx.Batch.Delete(store.Quarantine, row.Key)
 		run := quarantinedRun(row)
@@ -158,8 +159,8 @@ func (t *Tables) dropQuarantine(s *space, blocked *pb.Used) {
 	s.row.Returned = 0
 }
 
-// Restamp is the part of SetClock that corrects the returned keys that would wait for longer than new ones. It asks
-// spend before it changes a row.
+// Restamp shortens the quarantines that began while the clock was ahead, as if they had begun now. It is a step of
+// SetClock. It calls spend before each row, and leaves the row unchanged if that returns false.
 func (t *Tables) Restamp(now int64, spend func() bool) {
 	latest := now + Quarantine.Milliseconds()
 	for _, s := range t.spaces {

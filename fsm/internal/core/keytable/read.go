@@ -22,8 +22,8 @@ type Spaces struct {
 
 	byID       map[uint32]spacerow.Length
 	blocklists map[*keyspace.Permutation]*keyspace.Blocklist
-	forms      []*pb.Keyspace // the rows, with only their ids, names and the form of their keys
-	obstacles  sync.Map       // the results of Obstacles, by keyspace.Space
+	formats    []*pb.Keyspace // the rows, reduced to id, name and key format
+	obstacles  sync.Map       // caches the results of Obstacles, by keyspace.Space
 }
 
 // Publish makes the current key spaces visible to readers.
@@ -40,8 +40,8 @@ func (t *Tables) Publish() {
 		perms = append(perms, s.perm)
 		row, length := s.row, s.length()
 		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
-		p.byID[row.Id], p.blocklists[s.perm] = length, s.list
-		p.forms = append(p.forms, &pb.Keyspace{
+		p.byID[row.Id], p.blocklists[s.perm] = length, s.blocklist
+		p.formats = append(p.formats, &pb.Keyspace{
 			Id: row.Id, Name: row.Name, Alphabet: row.Alphabet, Length: row.Length, Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
 		})
 	}
@@ -55,7 +55,7 @@ func (t *Tables) Published() *Spaces { return t.published.Load() }
 
 // Name returns the name of the key space that has a length with this id, or "".
 func (s *Spaces) Name(id uint32) string {
-	for _, row := range s.forms {
+	for _, row := range s.formats {
 		if row.Id == id {
 			return row.Name
 		}
@@ -66,14 +66,15 @@ func (s *Spaces) Name(id uint32) string {
 // Blocklist returns the blocklist of the key space that has this permutation.
 func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist { return s.blocklists[perm] }
 
-// Obstacles returns the key spaces that could share a key with the length after last. It searches once for each length.
+// Obstacles returns the key spaces that keep another one from growing, because they overlap with its next length. last is
+// the row of its last length.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
 	if known, ok := s.obstacles.Load(next); ok {
 		return known.([]*pb.Keyspace)
 	}
-	for _, row := range s.forms {
+	for _, row := range s.formats {
 		if spacerow.Space(row).Meets(next) {
 			rows = append(rows, row)
 		}
@@ -82,8 +83,8 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	return rows
 }
 
-// HasLink reports whether a key has a link in the default domain, or in one of the others. used is its row of
-// used_keys, or nil. It only tries all domains for a key that may be an alias, and for a mark that names none.
+// HasLink reports whether a key has a link in any domain. used is the key's row of used_keys, or nil. Usually the mark of
+// markBound names the domain. HasLink only searches all domains if the mark names none, or the key may be an alias.
 func HasLink(rows schema.Reader, id uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	read := func(t store.Table, key []byte, row proto.Message) {
 		err = cmp.Or(err, schema.ReadRow(rows, t, key, row))

@@ -10,11 +10,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Recover burns all keys that are unused, or that the lost nodes may have generated. It reports on each length.
+// Recover burns all keys that are unused, or that the lost nodes may have generated. It returns a report for each length.
 func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace) {
-	for i := 0; i < len(t.spaces); i++ { // burnedTo may add lengths to t.spaces
+	for i := 0; i < len(t.spaces); i++ { // recoveryMark may add lengths to t.spaces
 		s := t.spaces[i]
-		restored := t.burnUnused(s, t.burnedTo(s, op))
+		restored := t.burnUnused(s, t.recoveryMark(s, op))
 		if op.Grow {
 			restored.Length = s.row.Length
 		}
@@ -23,12 +23,11 @@ func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace)
 	return reports
 }
 
-// burnedTo returns the position below which keys may have been issued. If that includes the whole
-// key space, the key space grows if op.Grow is set and it may. Otherwise, the row records where
-// the next length must start.
-func (t *Tables) burnedTo(s *space, op *pb.RecoverCluster) uint64 {
+// recoveryMark returns the position below which keys may have been issued. If that covers the whole length and op.Grow is
+// set, it tries to add the next length. If none is added, the row records where the next length must start.
+func (t *Tables) recoveryMark(s *space, op *pb.RecoverCluster) uint64 {
 	size, mark := s.perm.Size(), s.row.HighWaterMark
-	if _, last := spacerow.Place(s.row, rowsOf(t.spaces)); !last {
+	if _, last := spacerow.Offset(s.row, rowsOf(t.spaces)); !last {
 		return mark
 	}
 	t.recordAliases(s)
@@ -50,7 +49,7 @@ func (t *Tables) burnedTo(s *space, op *pb.RecoverCluster) uint64 {
 func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 	known, before := s.row.HighWaterMark, s.row.Used
 	blocked := t.newUsed(pb.Purpose_BLOCKED)
-	t.dropQuarantine(s, blocked)
+	t.burnQuarantine(s, blocked)
 	t.unused(s).Take(s.row.Unused, math.MaxInt)
 	t.unskip(s, keyspace.Run{To: mark})
 	for _, gap := range t.used(s).Gaps(keyspace.Run{To: mark}) {
@@ -67,8 +66,8 @@ func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 	}
 }
 
-// BurnBeyondUsedUp burns the start of the next length of all key spaces that are used up and have not grown:
-// keys may have been issued there, which recoveries did not record before version 3.
+// BurnBeyondUsedUp runs at the upgrade to version 3. For each exhausted key space, it burns the start of the next length.
+// Lost entries may have issued keys there, and older recoveries did not record that.
 func (t *Tables) BurnBeyondUsedUp() {
 	for _, lengths := range t.lengths {
 		if s := lengths[len(lengths)-1]; s.row.HighWaterMark == s.perm.Size() {

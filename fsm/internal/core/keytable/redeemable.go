@@ -30,7 +30,8 @@ func (t *Tables) CodeLengths(name string) ([]spacerow.Length, *pb.Result) {
 // Redeemable returns the ids of the first lengths of all redeemable key spaces.
 func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.spaces)) }
 
-// LeaseCodes is a direct Lease of count positions for a take. It generates them if necessary. The key space must exist.
+// LeaseCodes leases up to count positions for a batch of codes, and generates them first if necessary. The key space must
+// exist.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) *pb.Result {
 	lengths, _ := t.lengthsOf(op.Keyspace)
 	if s := lengths[len(lengths)-1]; s.row.Unused < count || s.row.ClaimFrom != "" {
@@ -47,7 +48,7 @@ func (t *Tables) refuseRedeemable(name string) *pb.Result {
 	return nil
 }
 
-// Need returns a refusal unless the key space exists. "" needs none.
+// Need returns a refusal unless name is "" or the name of a key space.
 func (t *Tables) Need(name string) (refused *pb.Result) {
 	if name != "" {
 		_, refused = t.lengthsOf(name)

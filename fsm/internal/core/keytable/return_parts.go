@@ -10,13 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// MaxReturn is the maximum number of keys in one ReturnKeys command, because other writes wait for
-// it. It must not change: a request repeated with its idempotency key has to be split into the
-// same parts, see ReturnParts.
+// MaxReturn limits the keys in one ReturnKeys command, because other writes wait for it. It must not change: ReturnParts
+// has to split a retry into the same parts as the original request.
 const MaxReturn = 1000
 
-// ReturnParts splits a ReturnKeys of many keys into several commands. If a key cannot be returned even now, the
-// first command contains only this key, so that the log refuses the whole request.
+// ReturnParts splits a ReturnKeys of many keys into several commands. If it finds a key that cannot be returned, the
+// first command contains only that key, so that the state machine refuses the whole request.
 func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	first := func(keys ...string) *pb.ReturnKeys {
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
@@ -44,16 +43,16 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 		part.Receipt = proof.seal(slices.Compact(grants))
 		parts = append(parts, part)
 	}
-	wrong, err := s.unreturnable(db, receipt.Space, keys)
+	wrong, err := s.findUnreturnable(db, receipt.Space, keys)
 	if len(wrong) > 0 {
 		parts[0] = first(wrong...)
 	}
 	return parts, err
 }
 
-// unreturnable returns a key that can never be returned. If a key occurs twice, it returns this key two
-// times, so that the log refuses it for the same reason. It returns nil if all keys can be returned.
-func (s *Spaces) unreturnable(db *store.DB, space uint32, keys []grantedKey) ([]string, error) {
+// findUnreturnable returns the first key that can never be returned, or nil. It returns a duplicate key twice, so that
+// the state machine refuses it as a duplicate.
+func (s *Spaces) findUnreturnable(db *store.DB, space uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {
 		return nil, err

@@ -21,17 +21,17 @@ type Tables struct {
 	// setSpaces sets these together.
 	spaces  []*space            // ordered by id
 	lengths map[string][]*space // by name
-	index   spacerow.Index      // of spaces
+	index   spacerow.Index      // finds the elements of spaces that may have a key
 	folding spacerow.Folding
-	readers *Spaces // nil until Publish
+	readers *Spaces // the copy for readers; nil if Publish must make a new one
 
 	// The background work that the current entry has done.
 	moved   int  // runs moved out of quarantine, minus runs returned
-	claimed bool // it has claimed its share of existing aliases
+	claimed bool // whether claimOncePerEntry has searched for aliases
 
 	front front
 
-	// These only save lookups, and may differ between replicas.
+	// Caches, which may differ between replicas.
 	lastLease     leaseRow
 	watched       []watchedRun
 	hasBoundMarks bool // see markBound
@@ -41,14 +41,14 @@ type Tables struct {
 
 // space is one length of a key space, with its permutation.
 type space struct {
-	row   *pb.Keyspace
-	perm  *keyspace.Permutation
-	list  *keyspace.Blocklist
-	dirty bool // the current entry changed row
+	row       *pb.Keyspace
+	perm      *keyspace.Permutation
+	blocklist *keyspace.Blocklist
+	dirty     bool // the current entry changed row
 }
 
 func (s *space) length() spacerow.Length {
-	return spacerow.Length{ID: s.row.Id, Perm: s.perm, Blocklist: s.list, Redeemable: s.row.Redeemable, Restricted: s.row.Restricted}
+	return spacerow.Length{ID: s.row.Id, Perm: s.perm, Blocklist: s.blocklist, Redeemable: s.row.Redeemable, Restricted: s.row.Restricted}
 }
 
 // leaseRow is a row of used_keys in memory.
@@ -58,7 +58,7 @@ type leaseRow struct {
 	row   *pb.Used
 }
 
-// New returns Tables that have yet to be loaded.
+// New returns Tables. Call Load before using them.
 func New(tx *txn.Txn) *Tables { return &Tables{tx: tx} }
 
 // Load reads the key spaces.
@@ -103,7 +103,7 @@ func newSpace(row *pb.Keyspace) (*space, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &space{row: row, perm: perm, list: keyspace.NewBlocklist(row.Blocklist)}, nil
+	return &space{row: row, perm: perm, blocklist: keyspace.NewBlocklist(row.Blocklist)}, nil
 }
 
 // lengthsOf returns the lengths of a key space; "" is the default one.
@@ -115,8 +115,8 @@ func (t *Tables) lengthsOf(name string) ([]*space, *pb.Result) {
 	return nil, refusal.New(pb.Code_KEYSPACE_NOT_FOUND, "%q", name)
 }
 
-// spaceNamed returns the last length of a key space.
-func (t *Tables) spaceNamed(name string) (*space, *pb.Result) {
+// lastLength returns the last length of a key space.
+func (t *Tables) lastLength(name string) (*space, *pb.Result) {
 	lengths, refused := t.lengthsOf(name)
 	if refused != nil {
 		return nil, refused
@@ -124,9 +124,9 @@ func (t *Tables) spaceNamed(name string) (*space, *pb.Result) {
 	return lengths[len(lengths)-1], nil
 }
 
-// spaceWith returns the length of a key space to which the key can belong: each has keys of a different size. If
-// there is none, it returns the last length.
-func (t *Tables) spaceWith(name, key string) (*space, *pb.Result) {
+// lengthFor returns the length of a key space whose keys are as long as key. If there is none, it returns the last
+// length.
+func (t *Tables) lengthFor(name, key string) (*space, *pb.Result) {
 	lengths, refused := t.lengthsOf(name)
 	if refused != nil {
 		return nil, refused
@@ -167,14 +167,14 @@ func (t *Tables) addSpace(s *space) {
 func (t *Tables) setSpaces(spaces []*space) {
 	t.spaces, t.lengths, t.readers = spaces, map[string][]*space{}, nil
 	perms := make([]*keyspace.Permutation, len(spaces))
-	var ofLinks []*keyspace.Permutation
+	var linkable []*keyspace.Permutation
 	for i, s := range spaces {
 		if perms[i] = s.perm; !s.row.Redeemable {
-			ofLinks = append(ofLinks, s.perm)
+			linkable = append(linkable, s.perm)
 		}
 		t.lengths[s.row.Name] = append(t.lengths[s.row.Name], s)
 	}
-	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(ofLinks)
+	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(linkable)
 }
 
 // grantSpace returns the length to which a grant belongs, or nil.

@@ -12,12 +12,12 @@ const (
 	maxWatchedRun = 1 << 22 // positions, one bit each: 512 KiB
 )
 
-// watchedRun records in memory which keys of a leased run have, or had, a link. It needs no lookup in
-// the store: the run was leased for the first time, so no key had a link then, and the machine records
-// every link created since. This also holds for later leases of its keys, such as those that a leader returns.
+// watchedRun is a bitmap of the keys in a leased run that have, or had, a link. It saves a lookup in the store for each
+// new link. The bitmap is complete: no key had a link when the run was first leased, and bind records every link since.
+// It stays valid if the keys are released and leased again.
 type watchedRun struct {
 	space  *space
-	direct bool // as in pb.Used
+	direct bool // whether the lease was direct
 	run    keyspace.Run
 	bound  []uint64 // one bit for each position; nil if none has a link
 }
@@ -29,14 +29,14 @@ func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
 		return
 	}
 	// A stream of small leases, such as those for idempotent requests, must not displace the runs of
-	// the leader's buffer. So leases of one kind get at most half of the places.
-	alike, oldest := 0, 0
+	// the leader's buffer. So leases of one kind get at most half of the slots.
+	sameKind, oldest := 0, 0
 	for i, w := range slices.Backward(t.watched) {
 		if w.direct == direct && (w.direct || w.space == s) {
-			alike, oldest = alike+1, i
+			sameKind, oldest = sameKind+1, i
 		}
 	}
-	if alike == maxWatched/2 {
+	if sameKind == maxWatched/2 {
 		t.watched = slices.Delete(t.watched, oldest, oldest+1)
 	} else if len(t.watched) == maxWatched {
 		t.watched = slices.Delete(t.watched, 0, 1)
@@ -75,8 +75,8 @@ func (t *Tables) isBound(s *space, pos uint64, key string) bool {
 	return t.hadLink([]byte(key))
 }
 
-// areBound reports whether any key of a grant has, or had, a link.
-func (t *Tables) areBound(s *space, g *pb.Grant) bool {
+// anyBound reports whether any key of a grant has, or had, a link.
+func (t *Tables) anyBound(s *space, g *pb.Grant) bool {
 	var keys []byte
 	length := s.perm.Space().KeyLength()
 	for i := range g.Count {

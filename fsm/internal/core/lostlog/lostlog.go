@@ -1,10 +1,8 @@
-// Package lostlog keeps track of the places where a cluster's log has lost entries. It owns the field Recoveries of
-// the cluster's state.
+// Package lostlog records where a cluster's log has lost entries. It owns the field Recoveries of the cluster's state.
 //
-// The end of a cluster's log can be lost: a recovery continues with one node, whose log may be shorter than
-// those of the lost nodes, and a new cluster may adopt a backup whose own cluster continued after it. Entries
-// that nobody here has may have issued keys and created links. So the state records each such break in the
-// log, and a backup contains the breaks that its cluster knew of.
+// The end of a log can be lost in two ways. A recovery continues with one node, whose log may be shorter than those of
+// the others. Or a new cluster restores the backup of a cluster that kept running afterwards. The lost entries may have
+// issued keys and created links. So the state records each such break in the log, and backups include the breaks.
 package lostlog
 
 import (
@@ -16,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Record adds a break to state: the log continues after a lost part. It uses the entry's own time, because the
-// machine's clock stands still while it is ahead. backup are the breaks that a restored backup knows of.
+// Record adds a break at the current entry to state. backup holds the breaks of a restored backup, if any. The break gets
+// the entry's time, because the machine's clock stands still while it is ahead.
 func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	last := tx.Last
 	r := &pb.Recovery{Index: tx.Index, Time: tx.Time, LastIndex: last.Index, LastTerm: last.Term}
@@ -46,9 +44,8 @@ func LastRecovery(state *pb.ClusterState) uint64 {
 	return 0
 }
 
-// SharedUntil returns the last index, up to that of the backup, at which the logs of this cluster and of the
-// backup's cluster can have the same entry. The survivor of a recovery may have entries at the end of its log
-// that were never committed, at indexes where a later leader wrote others. The two differ in their terms.
+// SharedUntil returns the last index, at most the backup's, up to which this cluster and the backup can have the same
+// log. It also compares terms: the survivor of a recovery may have had uncommitted entries that a later leader replaced.
 func SharedUntil(state *pb.ClusterState, h *pb.BackupHeader) uint64 {
 	if h.ClusterId != state.ClusterId {
 		return 0
@@ -79,15 +76,14 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 	return nil
 }
 
-// IsAhead reports whether a backup of this cluster contains entries that this cluster's log does not have at
-// index. If so, the log also lacks the entries written after the backup.
+// IsAhead reports whether a backup of this cluster contains entries that are missing from its log up to index. If so, the
+// entries written after the backup are lost too.
 func IsAhead(h *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
 	return h.Index > index || h.NextLease > state.NextLease || SharedUntil(state, h) < h.Index
 }
 
-// Mark returns the identifier of the log for the IDs of changes. It differs for other clusters'
-// logs and changes whenever a part of the log is lost. It is 0 if the cluster uses a version of
-// the command set before 3.
+// Mark returns a hash that identifies this log in the IDs of changes. It differs between clusters, and changes with each
+// break. It is 0 before version 3 of the command set.
 func Mark(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0

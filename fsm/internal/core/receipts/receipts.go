@@ -1,5 +1,5 @@
-// Package receipts seals and opens receipts: the proof of which keys a caller was given. It has no state but a pool
-// of MACs. The secret is the cluster's.
+// Package receipts seals and opens receipts, which prove which keys a caller was given. To seal a receipt is to encode it
+// and authenticate it with the cluster's secret. To open it is to verify and decode it.
 package receipts
 
 import (
@@ -52,7 +52,7 @@ func (r Receipt) seal(version byte, tag, dst, secret []byte) []byte {
 		dst = binary.AppendUvarint(dst, g.From)
 		dst = binary.AppendUvarint(dst, g.Count)
 	}
-	mac := seal(secret, version, dst[start+headerSize:])
+	mac := computeMAC(secret, version, dst[start+headerSize:])
 	copy(dst[start+1:], mac[:])
 	return dst
 }
@@ -67,7 +67,7 @@ type sealer struct {
 // sealers is a pool of MACs. Only tests and owners' receipts use more than one secret.
 var sealers = sync.Pool{New: func() any { return &sealer{} }}
 
-func seal(secret []byte, version byte, body []byte) (mac [macSize]byte) {
+func computeMAC(secret []byte, version byte, body []byte) (mac [macSize]byte) {
 	s := sealers.Get().(*sealer)
 	defer sealers.Put(s)
 	if s.mac == nil || !bytes.Equal(s.secret, secret) {
@@ -91,13 +91,13 @@ func Open(secret, sealed []byte) (Receipt, error) {
 	return decode(body)
 }
 
-// unseal returns what follows the MAC of a sealed receipt of this version.
+// unseal verifies the version and the MAC of a sealed receipt, and returns the rest.
 func unseal(secret []byte, version byte, sealed []byte) (body []byte, ok bool) {
 	if len(sealed) < headerSize || sealed[0] != version || len(secret) == 0 {
 		return nil, false
 	}
 	body = sealed[headerSize:]
-	mac := seal(secret, version, body)
+	mac := computeMAC(secret, version, body)
 	return body, hmac.Equal(sealed[1:headerSize], mac[:])
 }
 
@@ -145,8 +145,8 @@ func tagOf(owner string) [tagSize]byte {
 	return [tagSize]byte(sum[:])
 }
 
-// OpenAny opens a receipt for a caller who creates a link. It may be anybody's, unless SealFor has sealed it: then
-// it must be the owner's.
+// OpenAny opens a receipt that owner presents to create a link. It accepts the receipts of other owners too, except those
+// from SealFor.
 func OpenAny(owner string, secret, sealed []byte) (Receipt, error) {
 	if r, _, err := openOwned(secret, sealed); err == nil {
 		return r, nil

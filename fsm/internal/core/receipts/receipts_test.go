@@ -93,7 +93,7 @@ func FuzzReceipt(f *testing.F) {
 			}
 		}
 		body := sealed[min(len(sealed), headerSize):]
-		mac := seal(testSecret, plainVersion, body)
+		mac := computeMAC(testSecret, plainVersion, body)
 		r, err := Open(testSecret, append(append([]byte{plainVersion}, mac[:]...), body...))
 		if err != nil {
 			return

@@ -41,7 +41,7 @@ func (f Folding) Has(key string) bool {
 	return ok
 }
 
-// fold returns the canonical form of a key. It belongs to one key space at most, because they do not overlap.
+// fold returns the canonical form of a key. At most one key space has the key, because key spaces do not overlap.
 func (f Folding) fold(key string) (canonical string, ok bool) {
 	for _, i := range f.index.Candidates(key) {
 		if canonical, ok := f.perms[i].Canonical(key); ok {

@@ -6,8 +6,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Index finds the few key spaces to which a string may belong, by its length and its first characters. There may be a
-// thousand. The zero value is empty.
+// Index narrows up to a thousand key spaces down to the few that may contain a string, by its length and prefix. The zero
+// value is empty.
 type Index struct {
 	prefixLengths map[int][]int    // by the length of keys
 	spaces        map[string][]int // by indexKey
@@ -27,22 +27,22 @@ func NewIndex(perms []*keyspace.Permutation) Index {
 	return x
 }
 
-// Candidates returns the places in the list of those permutations that may have the key, in ascending order. The
+// Candidates returns the permutations that may contain the key, as ascending indexes into the list given to NewIndex. The
 // caller must not modify the result.
-func (x Index) Candidates(key string) (places []int) {
-	var room [64]byte
+func (x Index) Candidates(key string) (indexes []int) {
+	var buf [64]byte
 	for _, n := range x.prefixLengths[len(key)] {
-		if more := x.spaces[string(indexKey(room[:0], len(key), key[:n]))]; places == nil {
-			places = more
+		if more := x.spaces[string(indexKey(buf[:0], len(key), key[:n]))]; indexes == nil {
+			indexes = more
 		} else if more != nil {
-			places = slices.Concat(places, more)
-			slices.Sort(places)
+			indexes = slices.Concat(indexes, more)
+			slices.Sort(indexes)
 		}
 	}
-	return places
+	return indexes
 }
 
-// indexKey appends the length of a key, and its prefix without the bit that tells upper from lower case.
+// indexKey appends a key length and a case-folded prefix to dst.
 func indexKey(dst []byte, length int, prefix string) []byte {
 	dst = append(dst, byte(length))
 	for i := range len(prefix) {

@@ -1,4 +1,4 @@
-// Package spacerow interprets the rows of the table keyspaces. It has no state.
+// Package spacerow interprets the rows of the table keyspaces.
 //
 // A key space has one row for each length of its keys. The rows share its name, and their ids grow with the length.
 package spacerow
@@ -18,7 +18,7 @@ import (
 // Default is the key space of requests that do not name one.
 const Default = "default"
 
-// Space returns the form of the row's keys.
+// Space returns the format of the row's keys.
 func Space(row *pb.Keyspace) keyspace.Space {
 	return keyspace.Space{Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check,
 		CaseInsensitive: row.CaseInsensitive}
@@ -45,7 +45,7 @@ func ClaimStart(row *pb.Keyspace) string {
 	if row.Prefix != "" && !row.CaseInsensitive { // otherwise, aliases may have the prefix in another case
 		return row.Prefix
 	}
-	return "-" // the lowest character that keys consist of
+	return "-" // the lowest character that a key can have
 }
 
 // ClaimedAhead returns the number of used positions above the high-water mark. They are aliases, which a restore may
@@ -54,9 +54,9 @@ func ClaimedAhead(row *pb.Keyspace) uint64 {
 	return max(row.GetUnused()+row.GetUsed(), row.GetHighWaterMark()) - row.GetHighWaterMark()
 }
 
-// Place returns the number of positions in the shorter lengths of the row's key space, and whether
+// Offset returns the number of positions in the shorter lengths of the row's key space, and whether
 // the row is the last length.
-func Place(row *pb.Keyspace, rows []*pb.Keyspace) (before uint64, last bool) {
+func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (before uint64, last bool) {
 	for _, other := range rows {
 		if other.Name == row.Name && other.Id < row.Id {
 			before += Space(other).Size()
@@ -75,8 +75,8 @@ func Grows(row *pb.Keyspace) bool {
 	return row.Name == Default
 }
 
-// RefuseGrowth returns the reason why no length can follow the last one of a key space, or nil. all are the rows of
-// all key spaces.
+// RefuseGrowth returns a refusal if a key space cannot grow, and otherwise nil. last is the row of its last length, and
+// all holds the rows of all key spaces.
 func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	if !Grows(last) {
 		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "%q does not grow", last.Name)
@@ -101,7 +101,8 @@ func NextPermutationKey(key []byte) []byte {
 	return mac.Sum(nil)[:keyspace.CipherKeySize]
 }
 
-// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
+// MaySeal reports whether a key space is known to have issued no key. A sealed lease keeps it so, because the leader
+// hands out none of its keys until it has unsealed the key space.
 func MaySeal(row *pb.Keyspace) bool {
 	return row.Seal == pb.Keyspace_SEALED || row.Seal == pb.Keyspace_NO_SEAL && row.Used == 0
 }
@@ -119,7 +120,7 @@ type Length struct {
 	Perm       *keyspace.Permutation
 	Blocklist  *keyspace.Blocklist
 	Redeemable bool
-	Restricted bool // the last length decides
+	Restricted bool // only the value of the last length applies
 }
 
 // Redeemable returns the ids of the first lengths of the redeemable key spaces.

@@ -8,9 +8,9 @@ import (
 )
 
 // Crockford's alphabet defines how to read what people type: O is 0, I and L are 1, and hyphens only group the
-// characters. Only readers do this. Commands have the key as it was issued, and an alias keeps its own spelling.
+// characters. Only reads apply these rules. Commands contain the key as it was issued, and an alias keeps its spelling.
 
-// Speller finds the key that a typed text means. It is immutable. The zero value changes no text.
+// Speller corrects the spelling of typed keys. It is immutable. The zero value changes no text.
 type Speller struct {
 	all       []*keyspace.Permutation
 	index     Index
@@ -22,8 +22,8 @@ func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
 	return Speller{all, index, slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool { return !isCrockford(p.Space()) })}
 }
 
-// Respell returns the key that a text means. It returns the text itself if that is a key of some key space, or if it
-// could mean no key or several.
+// Respell returns the canonical spelling of a typed key. It returns the text unchanged if it is a key already, matches no
+// key, or is ambiguous.
 func (s Speller) Respell(text string) string {
 	if len(s.crockford) == 0 || slices.ContainsFunc(s.index.Candidates(text), func(i int) bool { return s.all[i].Space().Contains(text) }) {
 		return text
@@ -41,8 +41,8 @@ func (s Speller) Respell(text string) string {
 	return meant
 }
 
-// Locate returns the length of a key space to which a typed text can belong, or else the last one, and the key that the
-// text means there. The key may still have a wrong character.
+// Locate returns the length of a key space that fits a typed text, and the text respelled for that length. If none fits,
+// it returns the last length. It does not check that the key is valid.
 func Locate(lengths []Length, text string) (in Length, key string) {
 	in = lengths[len(lengths)-1]
 	for _, length := range lengths {
@@ -63,8 +63,8 @@ func isCrockford(s keyspace.Space) bool {
 	return strings.EqualFold(s.Alphabet, keyspace.Alphabets["crockford32"])
 }
 
-// readCrockford returns "" if the text has another prefix or length than the keys. It leaves the case of letters to the
-// key space.
+// readCrockford applies Crockford's rules to a text, without changing the case of its letters. It returns "" if the
+// prefix or the length does not fit the key space.
 func readCrockford(s keyspace.Space, text string) string {
 	for _, want := range []byte(s.Prefix) {
 		if want == '-' {

@@ -1,7 +1,7 @@
 // Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable key spaces. Package keys
 // issues them. Its only state is each client's budget of wrong guesses.
 //
-// Codes are bearer secrets, so they travel only in bodies, and no error repeats one.
+// Codes are bearer secrets, so they never appear in URLs or in errors.
 package codes
 
 import (
@@ -53,7 +53,8 @@ func New(node Node, checker *access.Checker, guesses *Guesses) *Handler {
 	return &Handler{node, checker, guesses}
 }
 
-// maxTyped is the length from which a text is no code, even with a dash and invisible marks after each character.
+// maxTyped is the length in bytes at which a typed code is truncated. Every code fits, even with a dash and invisible
+// marks after each character.
 const maxTyped = 1024
 
 // codeRequest is the body of a request about a code.
@@ -63,7 +64,7 @@ type codeRequest struct {
 	code                *string // nil if absent
 }
 
-// decode reads the key space, the code, and more fields.
+// decode reads the key space, the code and any further fields from the body, and checks access to the key space.
 func (h *Handler) decode(ctx context.Context, c echo.Context, more ...strictjson.Field) (r codeRequest, err error) {
 	fields := append(more, strictjson.String("keyspace", &r.keyspace), strictjson.String("code", &r.code))
 	if r.body, err = request.Decode(c, strictjson.NullIsAbsent, fields...); err != nil {
@@ -84,8 +85,8 @@ func (h *Handler) decode(ctx context.Context, c echo.Context, more ...strictjson
 
 var errNoCode = problem.Invalidf("code: want the code as it was typed").About("code")
 
-// decodeUse reads a request with a code and a reference.
-func (h *Handler) decodeUse(ctx context.Context, c echo.Context) (codeRequest, error) {
+// decodeWithReference reads a request with a code and a reference.
+func (h *Handler) decodeWithReference(ctx context.Context, c echo.Context) (codeRequest, error) {
 	var reference string
 	r, err := h.decode(ctx, c, strictjson.String("reference", &reference))
 	switch r.reference = reference; {
@@ -171,8 +172,8 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	return change, respond.MarkOutcome(c, outcome)
 }
 
-// seemsNotIssued asks this node's own state. Otherwise a client could guess for free: it would hang up before each
-// answer, and look for its hits in the list of redemptions.
+// seemsNotIssued looks a code up in this node's local state, after a change with an unknown outcome. Without it, a client
+// could guess for free: it would disconnect before each response, and find its hits in the list of redemptions.
 func (h *Handler) seemsNotIssued(ctx context.Context, r codeRequest) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
@@ -196,7 +197,7 @@ type redemptionJSON struct {
 
 // Redeem is POST /v1/codes/redeem.
 func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
-	r, err := h.decodeUse(ctx, c)
+	r, err := h.decodeWithReference(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -209,7 +210,7 @@ func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
 
 // Undo is POST /v1/codes/undo.
 func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
-	r, err := h.decodeUse(ctx, c)
+	r, err := h.decodeWithReference(ctx, c)
 	if err != nil {
 		return err
 	}

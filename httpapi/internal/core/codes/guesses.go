@@ -15,12 +15,12 @@ import (
 const (
 	// guessBurst is how long a client takes to earn a full budget of guesses.
 	guessBurst = 10 * time.Second
-	// fullPrice is the most that a guess costs under an adaptive limit. Prices are rounded down, so guesses that are
-	// this many times less promising are free.
+	// fullPrice is the highest price of a wrong guess under an adaptive limit. The price falls with the chance of a hit
+	// and is rounded down, so guesses are free below an exposure of 1/fullPrice.
 	fullPrice = 1000
 )
 
-// Guesses keeps the clients' budgets of codes that were not issued.
+// Guesses limits how often each client may try codes that were not issued.
 type Guesses struct {
 	budgets  *limits.Rate
 	adaptive bool
@@ -36,7 +36,7 @@ func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *G
 	return &Guesses{limits.NewRate(perSecond, guessBurst), adaptive, limited}
 }
 
-// budget names the budget that pays for a client's guesses in a key space.
+// budget returns the key of the budget that pays for a client's guesses in a key space.
 func (g *Guesses) budget(who limits.Client, space string) limits.Client {
 	if g.adaptive {
 		who.Scope = space
@@ -52,12 +52,12 @@ func (h *Handler) price(space string) int {
 	return int(fullPrice * min(1, keys.Exposure(h.node.Machine(), space)))
 }
 
-// charge counts a wrong guess. A mistyped code is none, because anybody can tell that without asking.
+// charge counts a wrong guess. Mistyped codes do not count, because anybody can recognize them offline.
 func (h *Handler) charge(who limits.Client, space string) {
 	h.guesses.budgets.ChargeN(who, time.Now(), h.price(space))
 }
 
-// admit refuses a client that has guessed too often, even with a valid code: if those passed, it could go on guessing.
+// admit refuses a client that has guessed too often. It refuses valid codes too, or the client could keep guessing.
 // Concurrent requests can overdraw the budget, and the client then waits that much longer.
 func (h *Handler) admit(ctx context.Context, who limits.Client, r codeRequest) error {
 	ok, wait := h.guesses.budgets.Peek(who, time.Now())
@@ -80,7 +80,7 @@ func (h *Handler) isKnownRedemption(ctx context.Context, r codeRequest) (bool, e
 	if m == nil || r.reference == "" {
 		return false, nil
 	}
-	if _, err := h.node.Codes(ctx, cluster.Linearizable, r.keyspace); err != nil { // another node may just have answered it
+	if _, err := h.node.Codes(ctx, cluster.Linearizable, r.keyspace); err != nil { // catch up: the redemption may be very recent
 		return false, err
 	}
 	return m.HasRedeemed(r.keyspace, *r.code, r.reference)

@@ -23,8 +23,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// open returns the key space in the path, and the page that the query selects.
-func (h *Handler) open(ctx context.Context, c echo.Context) (codes fsm.CodeReader, q fsm.CodeQuery, err error) {
+// openList returns a reader for the key space in the path, and the page that the query selects.
+func (h *Handler) openList(ctx context.Context, c echo.Context) (codes fsm.CodeReader, q fsm.CodeQuery, err error) {
 	query := c.QueryParams()
 	if q.Limit, err = request.PageLimit(query); err != nil {
 		return codes, q, err
@@ -38,7 +38,7 @@ func (h *Handler) open(ctx context.Context, c echo.Context) (codes fsm.CodeReade
 	return codes, q, err
 }
 
-// respondPage sends the items of a page under a name.
+// respondPage sends a page, with its items in the JSON field name.
 func respondPage[T, J any](c echo.Context, name string, items []T, next string, asJSON func(T) J) error {
 	return respond.JSON(c, http.StatusOK, map[string]any{name: respond.List(items, asJSON), "next_cursor": request.NewCursor(next)})
 }
@@ -56,7 +56,7 @@ type takeJSON struct {
 
 // Takes is GET /v1/keyspaces/{name}/takes.
 func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
-	codes, q, err := h.open(ctx, c)
+	codes, q, err := h.openList(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (h *Handler) Takes(ctx context.Context, c echo.Context) error {
 
 // Labels is GET /v1/keyspaces/{name}/labels.
 func (h *Handler) Labels(ctx context.Context, c echo.Context) error {
-	codes, q, err := h.open(ctx, c)
+	codes, q, err := h.openList(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (h *Handler) Redemptions(ctx context.Context, c echo.Context) error {
 	case format == "csv" && c.QueryParam("limit") != "":
 		return problem.Invalidf("limit: a CSV file has all redemptions").About("limit")
 	}
-	codes, q, err := h.open(ctx, c)
+	codes, q, err := h.openList(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ const maxStall = 30 * time.Second
 func (h *Handler) sendCSV(c echo.Context, q fsm.CodeQuery) error {
 	name, w, deadline := request.PathParam(c, "name"), c.Response(), respond.DeadlineOf(c)
 	var buf bytes.Buffer
-	file := csv.NewWriter(&buf) // it cannot fail
+	file := csv.NewWriter(&buf) // writes to a buffer cannot fail
 	_ = file.Write([]string{"time", "code", "reference", "label", "take", "uses_left", "undone_at"})
 	for q.Limit = request.MaxPage; ; buf.Reset() {
 		var list []fsm.Redemption

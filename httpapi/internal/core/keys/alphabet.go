@@ -11,24 +11,24 @@ import (
 )
 
 const (
-	literal = "chars:" // marks characters that are meant as they are
-	// longestName is the longest text without repeated characters that may be a name.
+	literalPrefix = "chars:" // the characters after it are taken literally
+	// longestName is the length up to which a text may be a misspelled name, rather than a list of characters.
 	longestName = 15
 )
 
-// parseAlphabet returns the characters that a text means. The text is a name, or characters and ranges such as a-z0-9_, or
-// "chars:" and characters.
+// parseAlphabet returns the characters of an alphabet. The text has one of three forms: a name such as base58, characters
+// and ranges such as a-z0-9_, or "chars:" followed by literal characters.
 //
-// A key space is permanent, so a text that may mean two things is refused. The log only gets the result, and keeps
-// accepting every alphabet that it ever did.
+// A key space is permanent, so an ambiguous text is refused. The state machine only sees the result, so these rules can
+// change without a new version of the command set.
 func parseAlphabet(text string) (string, error) {
-	if chars, ok := strings.CutPrefix(text, literal); ok {
+	if chars, ok := strings.CutPrefix(text, literalPrefix); ok {
 		return chars, nil
 	}
 	if named, ok := keyspace.Alphabets[text]; ok || text == "" {
 		return named, nil
 	}
-	chars, fault := expand(text)
+	chars, fault := expandRanges(text)
 	switch {
 	case strings.Trim(text, keyChars) != "":
 		fault = "has characters other than A-Z a-z 0-9 _ -"
@@ -38,42 +38,42 @@ func parseAlphabet(text string) (string, error) {
 		return chars, nil
 	}
 	advice := "want " + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") + ", or characters and ranges such as A-Z2-7"
-	if strings.Trim(text, keyChars) == "" && repeated(text) == 0 {
-		advice += fmt.Sprintf("; for exactly these %d characters, write %s%s", len(text), literal, text)
+	if strings.Trim(text, keyChars) == "" && firstDuplicate(text) == 0 {
+		advice += fmt.Sprintf("; for exactly these %d characters, write %s%s", len(text), literalPrefix, text)
 	}
 	return "", fmt.Errorf("alphabet %.80q %s: %s", text, fault, advice)
 }
 
 const keyChars = keyspace.Base62 + "_-"
 
-// expand replaces ranges with their characters.
-func expand(text string) (chars, fault string) {
+// expandRanges replaces ranges with their characters.
+func expandRanges(text string) (chars, fault string) {
 	var all []byte
 	for i := 0; i < len(text); i++ {
 		switch from := text[i]; {
-		case joins(text, i+1) && class(from) == class(text[i+2]) && from < text[i+2]:
+		case isInnerHyphen(text, i+1) && class(from) == class(text[i+2]) && from < text[i+2]:
 			for i += 2; from <= text[i]; from++ {
 				all = append(all, from)
 			}
-		case joins(text, i) && (len(text) <= longestName || strings.Count(text, "-") > 1): // a shuffled alphabet may have its one hyphen anywhere
+		case isInnerHyphen(text, i) && (len(text) <= longestName || strings.Count(text, "-") > 1): // a shuffled alphabet may have its one hyphen anywhere
 			return "", "has " + text[i-1:i+2] + ", which is not a range"
 		default:
 			all = append(all, from)
 		}
 	}
-	if c := repeated(string(all)); c != 0 {
+	if c := firstDuplicate(string(all)); c != 0 {
 		return "", fmt.Sprintf("repeats %q", c)
 	}
 	return string(all), ""
 }
 
-// joins reports whether text[i] is a hyphen between letters or digits.
-func joins(text string, i int) bool {
+// isInnerHyphen reports whether text[i] is a hyphen between letters or digits.
+func isInnerHyphen(text string, i int) bool {
 	return i > 0 && i+1 < len(text) && text[i] == '-' && class(text[i-1]) != other && class(text[i+1]) != other
 }
 
-// repeated returns the first character that occurs twice, or 0.
-func repeated(chars string) byte {
+// firstDuplicate returns the first character that occurs twice, or 0.
+func firstDuplicate(chars string) byte {
 	for i := range len(chars) {
 		if strings.IndexByte(chars, chars[i]) < i {
 			return chars[i]
@@ -106,8 +106,8 @@ func class(c byte) int {
 // without their hyphens, and a few words.
 var orderedName = regexp.MustCompile(`^([A-Z][a-z]{2,}\d*|[A-Za-z]?[1-9]\d|(?i:az|af|09)+|(?i:any|bin|bits?|int)\d*)$`)
 
-// looksLikeName reports whether a text is more likely a word than a list of characters. People list the letters of
-// each case in order, and words hardly ever have them so.
+// looksLikeName reports whether a text is more likely a word than a list of characters. People list letters in
+// alphabetical order, and the letters of a word are rarely in that order.
 func looksLikeName(text string) bool {
 	if len(text) > longestName {
 		return false

@@ -11,11 +11,12 @@ import (
 // shortestWord is the shortest word that keyspace.CleanBlocklist accepts.
 const shortestWord = 3
 
-// parseBlocklist returns the words of a list that matter in a valid key space, for keyspace.CleanBlocklist, and a note about
-// the others, or "". Public lists have phrases, other scripts and more words than a key space can store.
+// parseBlocklist prepares a list for keyspace.CleanBlocklist. It drops the words that the key space cannot use, and
+// describes them in note. Published lists need this: they contain phrases, other scripts, and more words than a key space
+// can store. s must be valid.
 func parseBlocklist(s keyspace.Space, grows bool, list []string) (words []string, note string) {
 	var short, impossible []string
-	longest := grown(s) // an admin can let it grow later
+	longest := fullyGrown(s) // an admin can let it grow later
 	for _, word := range list {
 		switch word = strings.TrimSpace(word); {
 		case word == "":
@@ -31,24 +32,24 @@ func parseBlocklist(s keyspace.Space, grows bool, list []string) (words []string
 	words = slices.Compact(words)
 	var covered, long []string
 	if all := words; len(words) > keyspace.MaxBlocklist {
-		words, covered = split(words, func(word string) bool { return !containsAnother(word, all) })
+		words, covered = partition(words, func(word string) bool { return !containsAnother(word, all) })
 	}
 	if len(words) > keyspace.MaxBlocklist && !grows {
-		words, long = split(words, func(word string) bool { return canContain(s, word) })
+		words, long = partition(words, func(word string) bool { return canContain(s, word) })
 	}
 	notes := slices.Concat(
-		describe(impossible, "that no key can contain"),
-		describe(short, fmt.Sprintf("of fewer than %d characters, which keys may contain", shortestWord)),
-		describe(covered, "that other words of the list cover"),
-		describe(long, "that keys can only contain if the key space grows"))
+		describeSkipped(impossible, "that no key can contain"),
+		describeSkipped(short, fmt.Sprintf("of fewer than %d characters, which keys may contain", shortestWord)),
+		describeSkipped(covered, "that other words of the list cover"),
+		describeSkipped(long, "that keys can only contain if the key space grows"))
 	if len(notes) > 0 {
 		note = "the blocklist skips " + strings.Join(notes, "; ")
 	}
 	return words, note
 }
 
-// grown returns the key space with the longest keys that it can grow to.
-func grown(s keyspace.Space) keyspace.Space {
+// fullyGrown returns s with the greatest length to which it can grow.
+func fullyGrown(s keyspace.Space) keyspace.Space {
 	for next := s; next.Validate() == nil; next.Length++ {
 		s = next
 	}
@@ -82,7 +83,7 @@ func containsAnother(word string, sorted []string) bool {
 	return false
 }
 
-func split(words []string, keep func(string) bool) (kept, others []string) {
+func partition(words []string, keep func(string) bool) (kept, others []string) {
 	for _, word := range words {
 		if keep(word) {
 			kept = append(kept, word)
@@ -93,8 +94,8 @@ func split(words []string, keep func(string) bool) (kept, others []string) {
 	return kept, others
 }
 
-// describe returns a part of the note, or none if there are no such words.
-func describe(words []string, why string) []string {
+// describeSkipped returns the part of the note about these words, or nil if there are none.
+func describeSkipped(words []string, why string) []string {
 	switch len(words) {
 	case 0:
 		return nil

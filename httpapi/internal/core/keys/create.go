@@ -17,17 +17,17 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// maxWords limits a blocklist as it is sent. Duplicates and skipped words do not count towards keyspace.MaxBlocklist.
+// maxWords limits the blocklist of a request. It exceeds keyspace.MaxBlocklist, which applies after parseBlocklist.
 const maxWords = 10 * keyspace.MaxBlocklist
 
 // CreateSpace is POST /v1/keyspaces. It responds with 201, or with 200 if the same key space exists
 // already.
 func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
-	typed, body, err := decodeKeyspace(c)
+	raw, body, err := decodeKeyspace(c)
 	if err != nil {
 		return err
 	}
-	meant, note, err := h.readKeyspace(ctx, typed)
+	parsed, note, err := h.resolveKeyspace(ctx, raw)
 	if err != nil {
 		return err
 	}
@@ -35,11 +35,11 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	made, err := h.Node.CreateKeyspace(ctx, meant, idem)
-	if err == nil && meant.Restricted && !made.Stats.Restricted { // another Service has ignored it
-		err = problem.InvalidKeyspace.Errorf("this node cannot restrict key spaces, so %s is open to all tokens", meant.Name)
+	created, err := h.Node.CreateKeyspace(ctx, parsed, idem)
+	if err == nil && parsed.Restricted && !created.Stats.Restricted { // a custom httpapi.Service may ignore the field
+		err = problem.InvalidKeyspace.Errorf("this node cannot restrict key spaces, so %s is open to all tokens", parsed.Name)
 	}
-	return respondKeyspace(c, made, note, err)
+	return respondKeyspace(c, created, note, err)
 }
 
 func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err error) {
@@ -62,24 +62,25 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 	return r, body, err
 }
 
-// readKeyspace returns the key space that a request means, and a note about the words that it skips. Earlier versions
-// took alphabets and blocklists literally. A request that created its key space so still means that one, because
-// scripts repeat it.
-func (h *Handler) readKeyspace(ctx context.Context, typed cluster.KeyspaceRequest) (meant cluster.KeyspaceRequest, note string, err error) {
-	meant, note, fault := interpret(typed)
-	if old, ok := literally(typed); ok && (fault != nil || old.Space != meant.Space || !slices.Equal(old.Blocklist, meant.Blocklist)) {
+// resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words that it has skipped.
+//
+// Earlier releases took both literally, and setup scripts send the same request again after an upgrade. So if the key
+// space exists and matches the literal reading, that reading applies.
+func (h *Handler) resolveKeyspace(ctx context.Context, raw cluster.KeyspaceRequest) (parsed cluster.KeyspaceRequest, note string, err error) {
+	parsed, note, fault := interpret(raw)
+	if old, ok := interpretLiterally(raw); ok && (fault != nil || old.Space != parsed.Space || !slices.Equal(old.Blocklist, parsed.Blocklist)) {
 		existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, old.Name)
 		if err == nil && existing.Alphabet == old.Space.Alphabet && existing.Blocked == len(old.Blocklist) {
 			return old, "", nil
 		}
 		if err != nil && !errors.Is(err, fsm.ErrKeyspaceNotFound) {
-			return meant, "", err
+			return parsed, "", err
 		}
 	}
 	if fault != nil {
-		return meant, "", problem.InvalidKeyspace.Errorf("%v", fault)
+		return parsed, "", problem.InvalidKeyspace.Errorf("%v", fault)
 	}
-	return meant, note, nil
+	return parsed, note, nil
 }
 
 func interpret(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, note string, err error) {
@@ -94,7 +95,8 @@ func interpret(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, note strin
 	return r, note, err
 }
 
-func literally(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, valid bool) {
+// interpretLiterally reads a request as earlier releases did.
+func interpretLiterally(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, valid bool) {
 	r.Space.Alphabet = cmp.Or(keyspace.Alphabets[r.Space.Alphabet], r.Space.Alphabet)
 	err := r.Space.Validate()
 	if err == nil {

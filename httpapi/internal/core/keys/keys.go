@@ -1,5 +1,5 @@
-// Package keys serves the routes that issue, return and inspect keys, and those that manage key spaces. It has no
-// state: the leader issues the keys.
+// Package keys serves the routes that issue, return and inspect keys, and those that manage key spaces. Start reading at
+// [Handler.Take], which decodes a request and passes it to [cluster.Node.TakeKeys].
 package keys
 
 import (
@@ -44,16 +44,16 @@ type Node interface {
 type Handler struct {
 	Node    Node
 	Access  *access.Checker
-	Returns *limits.Slots // returns with a large body, while it is in memory
+	Returns *limits.Slots // limits how many large bodies of Return are in memory
 }
 
 const (
 	maxTake = 100_000 // keys per request
-	// maxReceipt is the maximum length of a receipt in a header. Clients refuse responses with long headers,
-	// Node.js above 16 KiB. A receipt contains one item per run of consecutive keys. The receipt for maxText
-	// keys fits if at most a tenth of the key space is blocked.
+	// maxReceipt is the maximum length of a receipt in a header. Clients refuse long headers: Node.js allows 16 KiB.
 	maxReceipt = 12_000
-	maxText    = 10_000
+	// maxTextKeys is the number of keys whose receipt fits into that header even if a tenth of the key space is blocked.
+	// Each blocked key splits a run, and a receipt lists all runs.
+	maxTextKeys = 10_000
 	// maxReturnBody fits maxTake keys of the maximum length, each from a different lease.
 	maxReturnBody = 16 << 20
 )
@@ -64,7 +64,8 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if access.Guarded(c) && request.BodyWasLate(c) { // the leader checks the tokens of all other changes
+	// The token may have been revoked while the body was in transit. For all other changes, the leader checks it again.
+	if access.Guarded(c) && request.BodyWasLate(c) {
 		if err := h.Access.Check(ctx, c, pb.Role_KEYS); err != nil {
 			return err
 		}
@@ -86,7 +87,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	}
 	take.Buffered = take.Idempotency != nil && request.Prefers(c.Request().Header, "buffered")
 	text := prefersText(c.Request().Header)
-	if text && take.Count > maxText {
+	if text && take.Count > maxTextKeys {
 		if err := h.checkTextReceipt(ctx, take.Keyspace); err != nil {
 			return err
 		}
@@ -99,7 +100,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		return problem.InvalidTimes.Errorf("the codes would have expired already by the cluster's clock")
 	case err != nil:
 		return err
-	case keys.Take == 0 && take.Terms != cluster.CodeTerms{}: // another Service has ignored them
+	case keys.Take == 0 && take.Terms != cluster.CodeTerms{}: // a custom httpapi.Service may ignore the terms
 		return fsm.ErrNotRedeemable
 	}
 	if keys.Length <= 0 || len(keys.Bytes) == 0 || len(keys.Bytes)%keys.Length != 0 {
@@ -126,18 +127,18 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	return respond.Bytes(c, http.StatusCreated, respond.TypeJSON, buf.Bytes())
 }
 
-// wantsCodes reports whether a take would issue codes. With terms, it does so even if this node does not know the key
-// space yet.
+// wantsCodes reports whether a request asks for codes. One with terms always does, even if this node does not know the
+// key space yet.
 func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
 	m := h.Node.Machine()
 	return take.Terms != cluster.CodeTerms{} || m != nil && m.IsRedeemable(take.Keyspace)
 }
 
-// checkTextReceipt refuses to take more than maxText keys as text from a key space with blocked words.
+// checkTextReceipt refuses to take more than maxTextKeys keys as text from a key space with blocked words.
 func (h *Handler) checkTextReceipt(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err == nil && space.Blocked > 0 && space.Codes == nil { // codes need no receipt
-		err = problem.NotAcceptable.Errorf("the key space has blocked words, so the receipt for more than %d keys is too long for a header: take fewer keys, or accept application/json", maxText)
+		err = problem.NotAcceptable.Errorf("the key space has blocked words, so the receipt for more than %d keys is too long for a header: take fewer keys, or accept application/json", maxTextKeys)
 	}
 	return err
 }
@@ -184,7 +185,7 @@ func appendKeysJSON(dst []byte, keys cluster.Keys, guessable bool) []byte {
 // appendEach appends each key and a separator of up to four bytes.
 func appendEach(dst []byte, keys cluster.Keys, separator string) []byte {
 	rest, length, step := keys.Bytes, keys.Length, keys.Length+len(separator)
-	if length <= 8 { // two fixed moves take a third of the time of two appends
+	if length <= 8 { // two copies of fixed size are three times as fast as two appends
 		var sep [4]byte
 		copy(sep[:], separator)
 		at := len(dst)
@@ -247,14 +248,14 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	if sealed == nil || len(keys) == 0 {
 		return problem.Invalidf("want a receipt and 1 to %d keys", maxTake)
 	}
-	if at := slices.IndexFunc(keys, func(key string) bool { return len(key) > paths.MaxKey }); at >= 0 { // it would enter the log
+	if at := slices.IndexFunc(keys, func(key string) bool { return len(key) > paths.MaxKey }); at >= 0 { // keep long texts out of the log
 		return problem.NotInKeyspace.Errorf("%.80q", keys[at])
 	}
 	receipt, err := DecodeReceipt(*sealed)
 	if err != nil {
 		return err
 	}
-	if limit := access.Bearer(c).Keyspace; limit != "" { // a receipt has keys of one key space
+	if limit := access.Bearer(c).Keyspace; limit != "" { // the first key suffices: a receipt covers one key space
 		if _, err := h.Node.Key(ctx, cluster.Linearizable, limit, keys[0]); errors.Is(err, fsm.ErrRedeemable) {
 			return problem.NotReturnable.Errorf("%s is redeemable: revoke its codes instead", limit)
 		} else if err != nil {

@@ -72,16 +72,16 @@ func (h *Handler) GetSpace(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, newKeyspaceJSON(stats))
 }
 
-func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, note string, err error) error {
-	respond.MarkMutation(c.Response().Header(), made.Index, made.Replayed)
+func respondKeyspace(c echo.Context, created cluster.CreatedKeyspace, note string, err error) error {
+	respond.MarkMutation(c.Response().Header(), created.Index, created.Replayed)
 	if err != nil {
 		return err
 	}
 	status := http.StatusOK
-	if made.New {
+	if created.New {
 		status = http.StatusCreated
 	}
-	answer := newKeyspaceJSON(made.Stats)
+	answer := newKeyspaceJSON(created.Stats)
 	answer.Note = note
 	return respond.JSON(c, status, answer)
 }
@@ -89,8 +89,12 @@ func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, note string, 
 // UpdateSpace is PATCH /v1/keyspaces/{name}.
 func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 	change := cluster.KeyspaceChange{Name: request.PathParam(c, "name")}
-	body, err := request.Decode(c, strictjson.NullIsWrong, strictjson.Bool("grow", &change.Grow), strictjson.Bool("require_receipt", &change.RequireReceipt),
-		strictjson.Bool("restricted", &change.Restricted), strictjson.Number("floor", &change.Floor), strictjson.Bool("accept_lost_redemptions", &change.AcceptLostRedemptions))
+	body, err := request.Decode(c, strictjson.NullIsWrong,
+		strictjson.Bool("grow", &change.Grow),
+		strictjson.Bool("require_receipt", &change.RequireReceipt),
+		strictjson.Bool("restricted", &change.Restricted),
+		strictjson.Number("floor", &change.Floor),
+		strictjson.Bool("accept_lost_redemptions", &change.AcceptLostRedemptions))
 	if err != nil {
 		return err
 	}
@@ -110,7 +114,7 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 
 // rowJSON is a row of unused_keys or used_keys: a range of positions, not the keys at these positions.
 type rowJSON struct {
-	Length  int        `json:"length,omitempty"` // of the keys
+	Length  int        `json:"length,omitempty"` // the length of the keys
 	From    uint64     `json:"from_position"`
 	To      uint64     `json:"to_position"` // exclusive
 	Count   uint64     `json:"count"`

@@ -12,14 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// termFields are the fields of a take that only redeemable key spaces have.
+// termFields are the fields of POST /v1/keys that only apply to redeemable key spaces.
 type termFields struct {
 	label          string
 	uses           *int64
 	expiresAt, ttl *string
 }
 
-// parse leaves it to the state machine whether the expiry is in the future, so that a replay gets the original response.
+// parse validates the terms. Only the state machine checks that the expiry is in the future, so that a late retry still
+// gets the original response.
 func (f termFields) parse() (t cluster.CodeTerms, err error) {
 	if f.uses != nil && (*f.uses < 1 || *f.uses > fsm.MaxUses) {
 		return t, problem.Invalidf("uses %d: want 1 to %d", *f.uses, fsm.MaxUses).About("uses")
@@ -38,15 +39,15 @@ func (f termFields) parse() (t cluster.CodeTerms, err error) {
 	return t, CheckText("label", f.label, fsm.MaxLabel)
 }
 
-// CheckText checks a field that names something in the caller's own words.
-func CheckText(field, text string, most int) error {
-	if len(text) > most || strings.ContainsFunc(text, unicode.IsControl) {
-		return problem.Invalidf("%s: want at most %d bytes and no control characters", field, most).About(field)
+// CheckText refuses a free-text field, such as a label, that is too long or has control characters.
+func CheckText(field, text string, maxBytes int) error {
+	if len(text) > maxBytes || strings.ContainsFunc(text, unicode.IsControl) {
+		return problem.Invalidf("%s: want at most %d bytes and no control characters", field, maxBytes).About(field)
 	}
 	return nil
 }
 
-// CountsJSON returns the counts of codes in a response.
+// CountsJSON converts the counts of codes for a response.
 func CountsJSON(c *pb.CodeCounts) client.CodeCounts {
 	return client.CodeCounts{Issued: c.GetIssued(), Redeemed: c.GetRedeemed(), Redemptions: c.GetRedemptions(), Revoked: c.GetRevoked()}
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 )
 
-// signs are the only characters of keys that are neither letters nor digits.
-const signs = "-_"
+// separators are the only characters of keys that are neither letters nor digits.
+const separators = "-_"
 
-var dropSigns = strings.NewReplacer("-", "", "_", "")
+var dropSeparators = strings.NewReplacer("-", "", "_", "")
 
-// Respell returns the code that a typed text means. If it means none, it returns false and the closest reading, so that
-// a refusal names the real mistake. Whether a code is issued plays no part, so one text is one guess.
+// Respell returns the canonical spelling of a code that a person has typed. If the text is no code, it returns the
+// closest reading and false, so that a refusal can name the real mistake. It never checks whether a code is issued, so
+// one text cannot test several guesses.
 //
 // Commands must not call it, because Unicode's tables differ between builds.
 func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
@@ -26,17 +27,17 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 		return code, true
 	}
 	form := lengths[0].Perm.Space()
-	text = strings.Map(plain, norm.NFKC.String(text))
+	text = strings.Map(normalizeRune, norm.NFKC.String(text))
 	body, ok := cutPrefix(text, form.Prefix)
 	if !ok {
 		return text, false
 	}
-	body = strings.Map(func(r rune) rune { return inAlphabet(form.Alphabet, r) }, body)
+	body = strings.Map(func(r rune) rune { return toAlphabet(form.Alphabet, r) }, body)
 	if code, ok := canonical(lengths, form.Prefix+body); ok {
 		return code, true
 	}
-	// An alphabet can have signs. They only group the characters if no code has room for any of them.
-	if code, ok := canonical(lengths[len(lengths)-1:], form.Prefix+dropSigns.Replace(body)); ok {
+	// The alphabet may contain separators. Dropping them is only safe if the rest is as long as the longest codes.
+	if code, ok := canonical(lengths[len(lengths)-1:], form.Prefix+dropSeparators.Replace(body)); ok {
 		return code, true
 	}
 	return form.Prefix + body, false
@@ -51,8 +52,8 @@ func canonical(lengths []spacerow.Length, text string) (code string, ok bool) {
 	return code, ok
 }
 
-// plain maps dashes and digits to ASCII, and drops other punctuation and all that is invisible.
-func plain(r rune) rune {
+// normalizeRune maps dashes and digits to ASCII, and drops other punctuation and invisible characters.
+func normalizeRune(r rune) rune {
 	switch {
 	case r == '_':
 		return r
@@ -70,15 +71,15 @@ func plain(r rune) rune {
 	return r
 }
 
-// cutPrefix returns the text after a prefix, whose signs may be missing.
+// cutPrefix returns the text after a prefix. The text may omit the prefix's separators.
 func cutPrefix(text, prefix string) (body string, ok bool) {
 	for _, want := range prefix {
-		if strings.ContainsRune(signs, want) {
+		if strings.ContainsRune(separators, want) {
 			text = strings.TrimPrefix(text, string(want))
 			continue
 		}
-		text = strings.TrimLeft(text, signs)
-		if text == "" || inAlphabet(string(want), rune(text[0])) != want {
+		text = strings.TrimLeft(text, separators)
+		if text == "" || toAlphabet(string(want), rune(text[0])) != want {
 			return "", false
 		}
 		text = text[1:]
@@ -86,13 +87,13 @@ func cutPrefix(text, prefix string) (body string, ok bool) {
 	return text, true
 }
 
-// inAlphabet returns the only character of an alphabet that r can stand for, or else r. It drops the signs that the
-// alphabet lacks.
-func inAlphabet(alphabet string, r rune) rune {
+// toAlphabet maps r to the character of the alphabet that it stands for, such as O to 0. If there is none or more than
+// one, it returns r. It drops separators that are not in the alphabet.
+func toAlphabet(alphabet string, r rune) rune {
 	if strings.ContainsRune(alphabet, r) {
 		return r
 	}
-	if strings.ContainsRune(signs, r) {
+	if strings.ContainsRune(separators, r) {
 		return -1
 	}
 	var cases string

@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Proof is an opened receipt. A receipt lists every run of its take, which may be hundreds of kilobytes. A Proof makes
-// short receipts for some of its keys, so that the log does not get the whole one with each command.
+// Proof is a verified receipt. A receipt lists every run of its keys, and can be hundreds of kilobytes long. A Proof
+// derives short receipts for some of the keys, so that commands need not carry the whole one.
 type Proof struct {
 	receipt receipts.Receipt // with its grants in ascending order
 	perm    *keyspace.Permutation
@@ -18,7 +18,7 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof opens a receipt with which an owner creates links. It returns nil if the receipt is invalid.
+// OpenProof verifies a receipt that owner presents to create links. It returns nil if the receipt is invalid.
 func (s *Spaces) OpenProof(owner string, secret, sealed []byte) *Proof {
 	receipt, err := receipts.OpenAny(owner, secret, sealed)
 	if err != nil {
@@ -37,7 +37,7 @@ func (s *Spaces) newProof(r receipts.Receipt, owner string, secret []byte) *Proo
 	return &Proof{r, perm, owner, secret}
 }
 
-// For returns a receipt that proves the key alone, or nil if the receipt did not come with it. p may be nil.
+// For returns a receipt for this key only. It returns nil if p is nil or does not cover the key.
 func (p *Proof) For(key string) []byte {
 	if p == nil {
 		return nil
