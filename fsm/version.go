@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
@@ -28,110 +29,159 @@ const _ = uint(Version-cmdset.Newest) + uint(cmdset.Newest-Version)
 
 // Needs returns the lowest version of the command set that has this command with these fields.
 func Needs(cmd *pb.Command) uint32 {
-	needs := func(version uint32, used bool) uint32 {
-		if used {
-			return version
-		}
-		return cmdset.First
-	}
-	if usesRestrictions(cmd) {
-		return cmdset.Restrictions
-	}
-	if usesPause(cmd) {
-		return cmdset.PausedLinks
-	}
-	if usesPeople(cmd) {
-		return max(cmdset.Sessions, cmdset.Editors)
-	}
-	if usesCodes(cmd) {
-		return cmdset.RedeemableCodes
-	}
-	if usesHistory(cmd) {
-		return cmdset.LinkHistories
-	}
-	if usesRulesOrPassword(cmd) {
-		return cmdset.Rules
-	}
 	switch op := cmd.Op.(type) {
-	case *pb.Command_RaiseVersion:
-		return max(op.RaiseVersion.GetVersion(), cmdset.Upgrades)
+	// Keys and codes.
+	case *pb.Command_Lease:
+		return max(
+			needs(cmdset.Growth, op.Lease.LastLength),
+			needs(cmdset.Jumps, op.Lease.Jump != 0),
+			needs(cmdset.SealedLeases, op.Lease.Sealed))
+	case *pb.Command_Release:
+		return max(
+			needs(cmdset.Growth, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })),
+			needs(cmdset.LateRelease, op.Release.Term != 0),
+			needs(cmdset.SealedLeases, op.Release.Unseal))
+	case *pb.Command_ReturnKeys:
+		return needs(cmdset.PartialReturns, op.ReturnKeys.Partly)
+	case *pb.Command_CreateKeyspace:
+		return max(keyspaceNeeds(op.CreateKeyspace.Keyspace), needs(cmdset.NewSpaceFloors, op.CreateKeyspace.Floor != 0))
+	case *pb.Command_GrowKeyspace:
+		return cmdset.Growth
+	case *pb.Command_UpdateKeyspace:
+		u := op.UpdateKeyspace
+		return max(
+			cmdset.Growth,
+			needs(cmdset.RequiredReceipts, u.RequireReceipt != nil),
+			needs(cmdset.RaisedFloors, u.Floor != 0),
+			needs(cmdset.RedeemableCodes, u.AcceptLostRedemptions),
+			needs(cmdset.Restrictions, u.Restricted != nil))
+	case *pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake:
+		return cmdset.RedeemableCodes
+
+	// The shortener.
+	case *pb.Command_CreateLink:
+		c, link := op.CreateLink, op.CreateLink.GetLink()
+		return max(
+			needs(cmdset.QueryForwarding, link.GetForwardQuery()),
+			needs(cmdset.RequiredReceipts, len(c.Receipt) > 0),
+			needs(cmdset.ShortKeys, isShortOrDotted(c.Alias)),
+			needs(cmdset.LinkVersions, link.GetVersion() != 0),
+			needs(cmdset.Domains, c.Domain != ""),
+			needs(cmdset.Rules, len(link.GetRules()) > 0 || link.GetPasswordHash() != ""),
+			needs(cmdset.LinkHistories, c.History != nil || link.GetWasGenerated()),
+			needs(cmdset.Editors, link != nil && (link.Creator != nil || link.UpdatedBy != "")),
+			needs(cmdset.PausedLinks, link.GetPaused()))
+	case *pb.Command_UpdateLink:
+		u := op.UpdateLink
+		return max(
+			needs(cmdset.QueryForwarding, u.ForwardQuery != nil),
+			needs(cmdset.LinkVersions, u.IfVersion != nil),
+			needs(cmdset.Rules, u.SetRules || len(u.Rules) > 0 || u.PasswordHash != nil),
+			needs(cmdset.Editors, u.Owner != nil || u.By != ""),
+			needs(cmdset.PausedLinks, u.Paused != nil))
+	case *pb.Command_DeleteLink:
+		return needs(cmdset.LinkVersions, op.DeleteLink.IfVersion != nil)
+	case *pb.Command_VisitLink:
+		return needs(cmdset.Rules, op.VisitLink.GetPasswordHash() != "")
 	case *pb.Command_SetRetention:
 		return cmdset.KeptLinks
-	case *pb.Command_SetClock:
-		return cmdset.ClockCorrection
-	case *pb.Command_RequireTokens:
-		return cmdset.RequiredTokens
-	case *pb.Command_ReadmitNode:
-		return cmdset.BarredNodes
 	case *pb.Command_BuildIndex:
 		return lists.Since(op.BuildIndex.GetIndex())
 	case *pb.Command_AddVisits:
-		return max(needs(cmdset.VisitDetails, hasDetails(op.AddVisits)), needs(cmdset.VisitRanges, linktable.HasTimeline(op.AddVisits)))
+		return max(
+			needs(cmdset.VisitDetails, hasDetails(op.AddVisits)),
+			needs(cmdset.VisitRanges, linktable.HasTimeline(op.AddVisits)))
 	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:
 		return cmdset.VisitJournal
 	case *pb.Command_DeleteVisits:
 		return cmdset.VisitDetails
-	case *pb.Command_DeleteLink:
-		return needs(cmdset.LinkVersions, op.DeleteLink.IfVersion != nil)
-	case *pb.Command_ChangeCertificates:
-		return cmdset.Certificates
-	case *pb.Command_PutDomain, *pb.Command_DeleteDomain:
+	case *pb.Command_PutDomain:
+		return max(cmdset.Domains, needs(cmdset.PausedLinks, op.PutDomain.ExpiredUrl != nil || op.PutDomain.PausedUrl != nil))
+	case *pb.Command_DeleteDomain:
 		return cmdset.Domains
-	case *pb.Command_CreateToken:
-		return needs(cmdset.Domains, op.CreateToken.GetDomain() != "")
 	case *pb.Command_PutWebhook:
 		return max(cmdset.Webhooks, needs(cmdset.WebhookHeaders, op.PutWebhook.GetHeaders() != nil))
 	case *pb.Command_RecordDelivery:
 		return max(cmdset.Webhooks, needs(cmdset.OversizedEvents, op.RecordDelivery.GetDropped()))
 	case *pb.Command_DeleteWebhook, *pb.Command_SweepWebhook:
 		return cmdset.Webhooks
+
+	// Administration.
+	case *pb.Command_InitCluster:
+		return keyspacesNeed(op.InitCluster.Keyspaces)
+	case *pb.Command_RaiseVersion:
+		return max(cmdset.Upgrades, op.RaiseVersion.GetVersion())
+	case *pb.Command_SetClock:
+		return cmdset.ClockCorrection
 	case *pb.Command_PutNode:
 		return needs(cmdset.BarredNodes, op.PutNode.GetNode().GetBarred())
 	case *pb.Command_RemoveNode:
 		return needs(cmdset.BarredNodes, op.RemoveNode.Barred)
-	case *pb.Command_GrowKeyspace:
-		return cmdset.Growth
-	case *pb.Command_UpdateKeyspace:
-		return max(cmdset.Growth, needs(cmdset.RequiredReceipts, op.UpdateKeyspace.RequireReceipt != nil),
-			needs(cmdset.RaisedFloors, op.UpdateKeyspace.Floor != 0))
-	case *pb.Command_InitCluster:
-		return keyspacesNeed(op.InitCluster.Keyspaces)
-	case *pb.Command_CreateKeyspace:
-		return max(keyspaceNeeds(op.CreateKeyspace.Keyspace), needs(cmdset.NewSpaceFloors, op.CreateKeyspace.Floor != 0))
-	case *pb.Command_ReturnKeys:
-		return needs(cmdset.PartialReturns, op.ReturnKeys.Partly)
-	case *pb.Command_CreateLink:
-		return max(needs(cmdset.QueryForwarding, op.CreateLink.GetLink().GetForwardQuery()),
-			needs(cmdset.RequiredReceipts, len(op.CreateLink.Receipt) > 0),
-			needs(cmdset.ShortKeys, isShortOrDotted(op.CreateLink.Alias)),
-			needs(cmdset.LinkVersions, op.CreateLink.GetLink().GetVersion() != 0), needs(cmdset.Domains, op.CreateLink.Domain != ""))
-	case *pb.Command_UpdateLink:
-		return max(needs(cmdset.QueryForwarding, op.UpdateLink.ForwardQuery != nil), needs(cmdset.LinkVersions, op.UpdateLink.IfVersion != nil))
-	case *pb.Command_Lease:
-		return max(needs(cmdset.Growth, op.Lease.LastLength), needs(cmdset.Jumps, op.Lease.Jump != 0), needs(cmdset.SealedLeases, op.Lease.Sealed))
-	case *pb.Command_Release:
-		return max(needs(cmdset.Growth, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })),
-			needs(cmdset.LateRelease, op.Release.Term != 0), needs(cmdset.SealedLeases, op.Release.Unseal))
+	case *pb.Command_ReadmitNode:
+		return cmdset.BarredNodes
+	case *pb.Command_RequireTokens:
+		return cmdset.RequiredTokens
+	case *pb.Command_CreateToken:
+		c := op.CreateToken
+		return max(
+			needs(cmdset.Domains, c.GetDomain() != ""),
+			needs(cmdset.RedeemableCodes, c.GetKeyspace() != ""),
+			needs(cmdset.Sessions, c.GetPerson() != ""),
+			needs(cmdset.Editors, c.GetRole() == pb.Role_EDITOR),
+			needs(cmdset.Restrictions, c.GetCheckout()))
+	case *pb.Command_ChangeCertificates:
+		return cmdset.Certificates
 	case *pb.Command_StageBackup:
 		return max(backupNeeds(op.StageBackup), needs(cmdset.RestoreJobs, op.StageBackup.GetJob()))
 	case *pb.Command_BeginRestore:
-		return max(cmdset.RestoreJobs, needs(cmdset.Domains, op.BeginRestore.GetBackup().GetDomainLinks() != 0),
-			needs(cmdset.KeptLinks, op.BeginRestore.GetBackup().GetExpiredKept() != 0),
+		header := op.BeginRestore.GetBackup()
+		return max(
+			cmdset.RestoreJobs,
+			keyspacesNeed(header.GetKeyspaces()),
+			needs(cmdset.Domains, header.GetDomainLinks() != 0),
 			needs(cmdset.Jumps, op.BeginRestore.Jumps || op.BeginRestore.AutoFloor),
-			needs(cmdset.CountedLosses, slices.ContainsFunc(op.BeginRestore.GetBackup().GetRecoveries(), func(r *pb.Recovery) bool { return r.Losses != nil })),
-			keyspacesNeed(op.BeginRestore.GetBackup().GetKeyspaces()))
+			needs(cmdset.CountedLosses, slices.ContainsFunc(header.GetRecoveries(), func(r *pb.Recovery) bool { return r.Losses != nil })),
+			needs(cmdset.KeptLinks, header.GetExpiredKept() != 0))
 	case *pb.Command_AbortRestore:
 		return cmdset.RestoreJobs
 	case *pb.Command_RestoreBackup:
-		return max(needs(cmdset.NamedFloors, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow),
-			needs(cmdset.Jumps, op.RestoreBackup.Jumps || op.RestoreBackup.AutoFloor))
+		r := op.RestoreBackup
+		return max(
+			needs(cmdset.NamedFloors, len(r.Floors) > 0 || r.Grow),
+			needs(cmdset.Jumps, r.Jumps || r.AutoFloor))
 	case *pb.Command_RecoverCluster:
-		return max(needs(cmdset.NamedFloors, len(op.RecoverCluster.Floors) > 0 || op.RecoverCluster.Grow),
-			needs(cmdset.Recoveries, op.RecoverCluster.Version != 0), needs(cmdset.Copies, op.RecoverCluster.ClusterId != ""),
-			needs(cmdset.BarredNodes, op.RecoverCluster.GetNode().GetBarred()),
-			needs(cmdset.Jumps, op.RecoverCluster.Jumps || op.RecoverCluster.AutoFloor))
+		r := op.RecoverCluster
+		return max(
+			needs(cmdset.NamedFloors, len(r.Floors) > 0 || r.Grow),
+			needs(cmdset.Recoveries, r.Version != 0),
+			needs(cmdset.BarredNodes, r.GetNode().GetBarred()),
+			needs(cmdset.Jumps, r.Jumps || r.AutoFloor),
+			needs(cmdset.Copies, r.ClusterId != ""))
 	}
 	return cmdset.First
+}
+
+// needs returns the version that introduced a feature if the feature is used, and otherwise the first version.
+func needs(version uint32, used bool) uint32 {
+	if used {
+		return version
+	}
+	return cmdset.First
+}
+
+// hasDetails reports whether a command has fields of version 6.
+func hasDetails(op *pb.AddVisits) bool {
+	return len(op.GetMissed()) > 0 || slices.ContainsFunc(op.GetLinks(), func(l *pb.LinkVisits) bool {
+		v := l.GetVisits()
+		return len(v.GetHours())+len(v.GetHourCounts())+len(v.GetCountries())+len(v.GetCountryCounts()) > 0
+	})
+}
+
+// isShortOrDotted reports whether a key has fewer than three characters, or a dot. Front ends of version 3
+// answer 404 for such a key without looking it up, although their state machine stores the link like any
+// other.
+func isShortOrDotted(key string) bool {
+	return key != "" && len(key) < 3 || strings.Contains(key, ".")
 }
 
 // backupNeeds returns the version of the command set that the backup's cluster used, given the first part of
