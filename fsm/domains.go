@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/certificates"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/domains"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -67,3 +68,12 @@ func LinkName(id string) string { return schema.LinkName(id) }
 // IsDomainName reports whether a name has the stored form. Front ends convert other spellings, because that
 // depends on the Unicode version of the build.
 func IsDomainName(name string) bool { return schema.IsDomainName(name) }
+
+// ErrCertificatesLocked refuses a change of certificates whose sender does not hold their lock.
+var ErrCertificatesLocked = errors.New("another node has taken the lock of the certificates")
+
+// CertificateSet is an immutable copy of the certificates from an ACME CA, with their private keys.
+type CertificateSet = certificates.Set
+
+// Certificates returns the current certificates without taking a lock.
+func (m *Machine) Certificates() *CertificateSet { return m.certificates.Published() }

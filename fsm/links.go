@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/retention"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -31,3 +32,22 @@ func MeasureRules(rules []*pb.Rule) (values, bytes int) { return linktable.Measu
 
 // SameRules reports whether two links have the same rules in the same order.
 func SameRules(a, b *pb.Link) bool { return schema.SameRules(a, b) }
+
+// Retention is how long a link is kept after it has expired, in milliseconds by the machine's clock. Until then its
+// expiry can still be extended. Afterwards a tombstone replaces it; DeletesAt says when.
+type Retention = retention.Period
+
+// A Retention is KeptForever, or lies between DefaultRetention and LongestRetention.
+const (
+	DefaultRetention = retention.Default
+	LongestRetention = retention.Longest
+	KeptForever      = retention.Forever
+)
+
+// Retention returns how long the cluster keeps expired links. A nil Machine returns the default.
+func (m *Machine) Retention() Retention {
+	if m == nil {
+		return DefaultRetention
+	}
+	return m.published.Load().retention
+}
