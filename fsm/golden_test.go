@@ -85,7 +85,7 @@ var golden = map[string]struct {
 		equal(t, d.m.Version(), uint32(7))
 		equal(t, d.m.Applied(), uint64(232))
 	}},
-	// Leaders of version 7 jump, between restores and raised floors (jumps_model_test.go). At the end, 120 of them
+	// Leaders of version 7 jump, between restores and raised floors (jump_model_test.go). At the end, 120 of them
 	// return their buffers, which later jumps leave out.
 	"testdata/v7.jumps.entries": {nil, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(7))
