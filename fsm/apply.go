@@ -116,13 +116,13 @@ func (m *Machine) replaceState() error {
 
 // writeChanged writes the rows that nearly every command changes. It runs once per entry.
 func (m *Machine) writeChanged() {
-	m.keys.Write()
-	m.codes.Write()
-	m.dedup.Write()
-	m.webhooks.Write()
+	m.keys.EndEntry()
+	m.codes.EndEntry()
+	m.dedup.EndEntry()
+	m.webhooks.EndEntry()
 	m.visits.WriteSums()
-	m.links.Write()
-	m.domains.Write()
+	m.links.EndEntry()
+	m.domains.EndEntry()
 	m.indexes.WriteTagCounts()
 	m.tx.Put(store.Meta, schema.StateKey, m.tx.State)
 }

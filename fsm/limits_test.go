@@ -23,7 +23,7 @@ const (
 	maxVisited  = 20_000 // lists
 	maxLookedUp = 5000
 
-	maxVisitNames = 64 // tally
+	maxVisitNames = 64 // visittable
 	maxVisitName  = 100
 	ringRows      = 128
 

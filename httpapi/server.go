@@ -48,12 +48,12 @@ type Server struct {
 	links    *links.Handler
 	imports  *imports.Handler
 	redirect *redirect.Handler
-	stats    *visitreports.Handler
+	reports  *visitreports.Handler
 	domains  *domains.Handler
 	tokens   *tokens.Handler
 	signIn   *signin.Handler
 	members  *members.Handler
-	backups  *backup.Handler
+	backup   *backup.Handler
 	webhooks *webhooks.Handler
 	health   *health.Handler
 	shlink   *shlink.Handler
@@ -138,12 +138,12 @@ func (s *Server) assemble(n node) error {
 		Site: own, Access: checker, Health: s.health, Visits: s.visits, Hashing: room.hashing,
 		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,
 	})
-	s.stats = &visitreports.Handler{Node: n, Site: own}
+	s.reports = &visitreports.Handler{Node: n, Site: own}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker, Certificates: c.Certificates}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}
 	s.signIn = signin.New(n, own, checker, c.SignIn, c.Logger, c.AuditLogger)
 	s.members = members.New(n, streams, c.Country != nil)
-	s.backups = &backup.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
+	s.backup = &backup.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
 	s.shlink = shlink.New(n, own, checker, s.links, s.domains, s.health, s.drain, room.walks)
 	s.openAPI = openapi.NewHandler(s.routes, c.Version, own.Prefix())
 	s.webhooks, err = webhooks.New(n, own, checker, webhooks.Config{

@@ -100,6 +100,6 @@
 // write it calls Logger.Fatalf, by default os.Exit, and continues if that returns. A failed directory sync
 // panics on a background goroutine. The directory entry of a new manifest is synced together with the
 // marker that refers to it, so a file system that does not order these writes can keep the marker and lose
-// the manifest. failure.go and fuse.go turn the failures into ErrFailed and sync the manifest's directory
+// the manifest. failure.go and failstop.go turn the failures into ErrFailed and sync the manifest's directory
 // entry first.
 package store

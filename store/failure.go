@@ -94,7 +94,7 @@ func (f *failure) untilRoom(write func() error) error {
 //   - retry a failed flush immediately and forever, while Flush and, with full memtables, Commit hang;
 //   - call Fatalf, by default os.Exit, when it cannot write the manifest or finds damage.
 //
-// Here, any of these sets f, which ends the waits and stops all further writes (see fuse.go).
+// Here, any of these sets f, which ends the waits and stops all further writes (see failstop.go).
 func watchFailures(f *failure, p *pebble.Options, log Logger) {
 	p.Logger = fatalLogger{f: f, log: log}
 	p.EventListener = &pebble.EventListener{

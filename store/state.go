@@ -30,7 +30,7 @@ func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	s := &state{dir: dir, failure: f, idle: make(chan struct{})}
 	p := pebbleOptions(db.opts, db.cache)
-	p.FS = &fuse{FS: db.opts.FS, failure: f}
+	p.FS = &failStopFS{FS: db.opts.FS, failure: f}
 	p.ErrorIfNotExists = !create
 	watchFailures(f, p, db.opts.Logger)
 
@@ -115,14 +115,14 @@ func (s *state) flush() error {
 	}
 	select {
 	case <-flushed:
-		return s.failure.Err() // Pebble does not learn of a failed last sync, see fuseDir
+		return s.failure.Err() // Pebble does not learn of a failed last sync, see failStopDir
 	case <-s.failure.done:
 		return s.failure.Err()
 	}
 }
 
 // close closes the Pebble instance; all references must have been released. A failed instance in which a
-// writer is stuck cannot be closed. It is abandoned, which is harmless, because its fuse blocks all writes.
+// writer is stuck cannot be closed. It is abandoned, which is harmless, because its failStopFS blocks all writes.
 func (s *state) close() error {
 	if s.failure.Err() != nil && s.inPebble.Load() > 0 {
 		return nil

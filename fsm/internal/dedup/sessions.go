@@ -140,8 +140,8 @@ func recreated(cmd *pb.Command, result *pb.Result, time int64) *pb.Result {
 	return result
 }
 
-// Write writes the sessions that the current entry has changed, and their new answers.
-func (f *Filter) Write() {
+// EndEntry writes the sessions that the current entry has changed, and their new answers.
+func (f *Filter) EndEntry() {
 	for _, s := range f.dirtySessions {
 		f.tx.Put(store.Sessions, requestKey(s.id, 0)[:8], s.row)
 		f.writeAnswers(s)

@@ -39,7 +39,7 @@ func (d *driver) apply(commands ...*pb.Command) (results []*pb.Result) {
 			results = append(results, d.f.Apply(cmd))
 		}
 		d.f.Sweep(10)
-		d.f.Write()
+		d.f.EndEntry()
 	})
 	return results
 }

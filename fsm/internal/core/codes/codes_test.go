@@ -45,7 +45,7 @@ func newDriver(t *testing.T) *driver {
 func (d *driver) expect(want pb.Code, command func() *pb.Result) *pb.Result {
 	return d.Expect(want, func() *pb.Result {
 		d.table.StartEntry()
-		defer d.table.Write()
+		defer d.table.EndEntry()
 		return command()
 	})
 }

@@ -59,8 +59,8 @@ func (t *Table) Load(*store.DB) error {
 // StartEntry must be called before the commands of each entry.
 func (t *Table) StartEntry() { t.ledger.rows = t.tx.Batch }
 
-// Write writes the counts that the current entry has changed.
-func (t *Table) Write() {
+// EndEntry writes the counts that the current entry has changed.
+func (t *Table) EndEntry() {
 	t.ledger.flush()
 	t.tx.Fail(t.ledger.err)
 }

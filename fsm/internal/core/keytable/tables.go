@@ -84,8 +84,8 @@ func (t *Tables) Load(db *store.DB) error {
 // StartEntry must be called before the commands of each entry.
 func (t *Tables) StartEntry() { t.moved, t.claimed = 0, false }
 
-// Write writes the rows of the key spaces that the current entry has changed.
-func (t *Tables) Write() {
+// EndEntry writes the rows of the key spaces that the current entry has changed.
+func (t *Tables) EndEntry() {
 	t.closeFront()
 	for _, s := range t.spaces {
 		if s.dirty {

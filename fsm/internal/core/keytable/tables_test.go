@@ -47,7 +47,7 @@ func (d *driver) lease(op *pb.Lease) *pb.Grant {
 			d.Generate(&pb.Generate{Count: GenerateAhead(s.perm.Size())})
 		}
 		result = d.Lease(op)
-		d.Write()
+		d.EndEntry()
 	})
 	if result.Code != pb.Code_OK {
 		d.t.Fatal(result)
@@ -133,7 +133,7 @@ func TestTheFrontLeasesTheSameKeys(t *testing.T) {
 						fronts++
 					}
 				}
-				d.Write()
+				d.EndEntry()
 			})
 			for _, table := range []store.Table{store.UnusedKeys, store.UsedKeys, store.SkippedKeys, store.Keyspaces} {
 				d.log.Check(d.log.DB.Scan(table, nil, nil, func(key, value []byte) bool {

@@ -94,8 +94,8 @@ func (t *Table) CountLinks(id string, links int) {
 	}
 }
 
-// Write writes the numbers of links that the current entry has changed.
-func (t *Table) Write() {
+// EndEntry writes the numbers of links that the current entry has changed.
+func (t *Table) EndEntry() {
 	if len(t.dirty) == 0 {
 		return
 	}

@@ -73,7 +73,7 @@ func TestLinksAreCountedAndPreventADeletion(t *testing.T) {
 			d.table.CountLinks(id, 1)
 			d.Tx.State.Links++
 		}
-		d.table.Write()
+		d.table.EndEntry()
 		d.Tx.Put(store.Meta, schema.StateKey, d.Tx.State)
 	})
 	rows, err := List(d.DB)
@@ -102,7 +102,7 @@ func TestADeletedDomainIsNotWrittenAgain(t *testing.T) {
 		d.table.CountLinks("~a.example/key", 1)
 		d.table.CountLinks("~a.example/key", -1)
 		d.table.Delete("a.example")
-		d.table.Write()
+		d.table.EndEntry()
 	})
 	txntest.Equal(t, d.Count(store.Domains), 0)
 }

@@ -47,8 +47,8 @@ func (t *Table) Load(db *store.DB) error { return t.owners.load(db) }
 // StartEntry resets the work that one log entry may spend on the URL index.
 func (t *Table) StartEntry() { t.urls = urlindex.ForEntry(t.tx) }
 
-// Write writes the rows of the owners that the entry has changed.
-func (t *Table) Write() { t.owners.write(t.tx) }
+// EndEntry writes the rows of the owners that the entry has changed.
+func (t *Table) EndEntry() { t.owners.write(t.tx) }
 
 // put writes a link's row or the tombstone that replaces it.
 func (t *Table) put(kind changelog.Kind, key string, row *pb.Link) {

@@ -43,7 +43,7 @@ func newDriver(t *testing.T) driver {
 func (d driver) do(want pb.Code, op any) *pb.Link {
 	return d.Expect(want, func() *pb.Result {
 		d.table.StartEntry()
-		defer d.table.Write()
+		defer d.table.EndEntry()
 		switch op := op.(type) {
 		case *pb.CreateLink:
 			return d.table.Create(op)

@@ -82,8 +82,8 @@ func (t *Table) Load(db *store.DB) error {
 	})
 }
 
-// Write writes the rows that the current entry has changed.
-func (t *Table) Write() {
+// EndEntry writes the rows that the current entry has changed.
+func (t *Table) EndEntry() {
 	for _, h := range t.all {
 		if h.dirty {
 			t.tx.Put(store.Webhooks, rowKey(settingRows, h.Id), h.Webhook)

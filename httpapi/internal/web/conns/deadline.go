@@ -9,24 +9,24 @@ import (
 	"time"
 )
 
-// lateConn postpones the setting of deadlines until they are needed. net/http changes them five times per
-// request and changes a runtime timer each time, which takes 5% of the time of a redirect. Instead, lateConn
+// lazyConn postpones the setting of deadlines until they are needed. net/http changes them five times per
+// request and changes a runtime timer each time, which takes 5% of the time of a redirect. Instead, lazyConn
 // leaves a timer that expires too early in place; Read and Write then compare the time with the real deadline
 // and continue. It must wrap the connection below TLS, because a TLS connection is unusable after a write has
 // timed out.
-type lateConn struct {
+type lazyConn struct {
 	net.Conn
-	read, write lateDeadline
+	read, write lazyDeadline
 }
 
-func newLateConn(conn net.Conn) *lateConn {
+func newLazyConn(conn net.Conn) *lazyConn {
 	now := time.Now()
-	return &lateConn{conn,
-		lateDeadline{set: conn.SetReadDeadline, epoch: now, deadline: never, timer: never},
-		lateDeadline{set: conn.SetWriteDeadline, epoch: now, deadline: never, timer: never}}
+	return &lazyConn{conn,
+		lazyDeadline{set: conn.SetReadDeadline, epoch: now, deadline: never, timer: never},
+		lazyDeadline{set: conn.SetWriteDeadline, epoch: now, deadline: never, timer: never}}
 }
 
-func (c *lateConn) Read(p []byte) (n int, err error) {
+func (c *lazyConn) Read(p []byte) (n int, err error) {
 	if !c.read.begin() {
 		return 0, os.ErrDeadlineExceeded
 	}
@@ -38,7 +38,7 @@ func (c *lateConn) Read(p []byte) (n int, err error) {
 	}
 }
 
-func (c *lateConn) Write(p []byte) (written int, err error) {
+func (c *lazyConn) Write(p []byte) (written int, err error) {
 	if !c.write.begin() {
 		return 0, os.ErrDeadlineExceeded
 	}
@@ -51,17 +51,17 @@ func (c *lateConn) Write(p []byte) (written int, err error) {
 	}
 }
 
-func (c *lateConn) CloseWrite() error { return closeWrite(c.Conn) }
+func (c *lazyConn) CloseWrite() error { return closeWrite(c.Conn) }
 
-func (c *lateConn) SetReadDeadline(t time.Time) error  { return c.read.change(t) }
-func (c *lateConn) SetWriteDeadline(t time.Time) error { return c.write.change(t) }
+func (c *lazyConn) SetReadDeadline(t time.Time) error  { return c.read.change(t) }
+func (c *lazyConn) SetWriteDeadline(t time.Time) error { return c.write.change(t) }
 
-func (c *lateConn) SetDeadline(t time.Time) error {
+func (c *lazyConn) SetDeadline(t time.Time) error {
 	return errors.Join(c.read.change(t), c.write.change(t))
 }
 
-// lateDeadline is the deadline for one direction. While a call runs, its timer never expires later than the deadline.
-type lateDeadline struct {
+// lazyDeadline is the deadline for one direction. While a call runs, its timer never expires later than the deadline.
+type lazyDeadline struct {
 	set   func(time.Time) error // sets the timer
 	epoch time.Time
 
@@ -72,7 +72,7 @@ type lateDeadline struct {
 
 const never = math.MaxInt64
 
-func (d *lateDeadline) change(t time.Time) error {
+func (d *lazyDeadline) change(t time.Time) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.deadline = never; !t.IsZero() {
@@ -85,7 +85,7 @@ func (d *lateDeadline) change(t time.Time) error {
 }
 
 // move sets the timer to the deadline.
-func (d *lateDeadline) move() error {
+func (d *lazyDeadline) move() error {
 	var t time.Time
 	if d.timer = d.deadline; d.timer != never {
 		t = d.epoch.Add(d.timer)
@@ -95,7 +95,7 @@ func (d *lateDeadline) move() error {
 
 // begin reports whether a call may start. After each request, net/http sets a deadline in the distant past to
 // interrupt a Read. After a quick handler that Read has not started yet, so begin refuses it, and the timer can stay.
-func (d *lateDeadline) begin() bool {
+func (d *lazyDeadline) begin() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.deadline < 0 {
@@ -107,7 +107,7 @@ func (d *lateDeadline) begin() bool {
 	return true
 }
 
-func (d *lateDeadline) end() {
+func (d *lazyDeadline) end() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.running--
@@ -115,7 +115,7 @@ func (d *lateDeadline) end() {
 
 // early reports whether err comes from a timer that expired before the deadline. If so, it sets the timer to
 // the deadline.
-func (d *lateDeadline) early(err error) bool {
+func (d *lazyDeadline) early(err error) bool {
 	if err == nil {
 		return false
 	}

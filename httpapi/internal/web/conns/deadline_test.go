@@ -12,10 +12,10 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// lateCase is a connection in virtual time.
-type lateCase struct {
+// lazyCase is a connection in virtual time.
+type lazyCase struct {
 	t     *testing.T
-	conn  *lateConn
+	conn  *lazyConn
 	inner *countingConn
 	peer  net.Conn
 	start time.Time
@@ -37,23 +37,23 @@ func (c *countingConn) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-func withLateConn(t *testing.T, f func(c *lateCase)) {
+func withLazyConn(t *testing.T, f func(c *lazyCase)) {
 	check.Bubble(t, func(t *testing.T) {
 		here, there := net.Pipe()
 		defer here.Close()
 		defer there.Close()
 		inner := &countingConn{Conn: here}
-		f(&lateCase{t, newLateConn(inner), inner, there, time.Now()})
+		f(&lazyCase{t, newLazyConn(inner), inner, there, time.Now()})
 	})
 }
 
 // in returns the time some seconds after the start.
-func (c *lateCase) in(seconds int) time.Time {
+func (c *lazyCase) in(seconds int) time.Time {
 	return c.start.Add(time.Duration(seconds) * time.Second)
 }
 
 // sends makes the peer send a byte.
-func (c *lateCase) sends(after time.Duration) {
+func (c *lazyCase) sends(after time.Duration) {
 	go func() {
 		time.Sleep(after)
 		_, _ = c.peer.Write([]byte("x"))
@@ -61,7 +61,7 @@ func (c *lateCase) sends(after time.Duration) {
 }
 
 // reads expects the next byte, or a timeout, after some seconds.
-func (c *lateCase) reads(timeout bool, seconds int) {
+func (c *lazyCase) reads(timeout bool, seconds int) {
 	c.t.Helper()
 	began := time.Now()
 	_, err := c.conn.Read(make([]byte, 1))
@@ -70,8 +70,8 @@ func (c *lateCase) reads(timeout bool, seconds int) {
 	}
 }
 
-func TestLateConnTimesOut(t *testing.T) {
-	withLateConn(t, func(c *lateCase) {
+func TestLazyConnTimesOut(t *testing.T) {
+	withLazyConn(t, func(c *lazyCase) {
 		_ = c.conn.SetReadDeadline(c.in(10))
 		c.reads(true, 10)
 		c.reads(true, 0) // the deadline has passed
@@ -83,10 +83,10 @@ func TestLateConnTimesOut(t *testing.T) {
 	})
 }
 
-func TestLateConnMeetsAnEarlierTimer(t *testing.T) {
+func TestLazyConnMeetsAnEarlierTimer(t *testing.T) {
 	for name, later := range map[string]time.Duration{"a later deadline": time.Hour, "none": 0} {
 		t.Run(name, func(t *testing.T) {
-			withLateConn(t, func(c *lateCase) {
+			withLazyConn(t, func(c *lazyCase) {
 				_ = c.conn.SetReadDeadline(c.in(10))
 				c.sends(5 * time.Second)
 				c.reads(false, 5)
@@ -106,8 +106,8 @@ func TestLateConnMeetsAnEarlierTimer(t *testing.T) {
 }
 
 // net/http interrupts a read by setting a deadline.
-func TestLateConnDeadlineComesWhileOneWaits(t *testing.T) {
-	withLateConn(t, func(c *lateCase) {
+func TestLazyConnDeadlineComesWhileOneWaits(t *testing.T) {
+	withLazyConn(t, func(c *lazyCase) {
 		_ = c.conn.SetReadDeadline(c.in(100))
 		time.AfterFunc(time.Second, func() { _ = c.conn.SetReadDeadline(c.in(5)) })
 		c.reads(true, 5)
@@ -121,8 +121,8 @@ func TestLateConnDeadlineComesWhileOneWaits(t *testing.T) {
 	})
 }
 
-func TestLateConnWritesOn(t *testing.T) {
-	withLateConn(t, func(c *lateCase) {
+func TestLazyConnWritesOn(t *testing.T) {
+	withLazyConn(t, func(c *lazyCase) {
 		_ = c.conn.SetWriteDeadline(c.in(1))
 		go io.ReadFull(c.peer, make([]byte, 1))
 		if _, err := c.conn.Write([]byte("x")); err != nil {
@@ -151,9 +151,9 @@ func TestLateConnWritesOn(t *testing.T) {
 
 // For each request, net/http sets five deadlines, and one more to interrupt the read that waits for the
 // client to disconnect. None of them must cause an extra read.
-func TestLateConnLeavesTheTimerAlone(t *testing.T) {
+func TestLazyConnLeavesTheTimerAlone(t *testing.T) {
 	const idleTimeout, readHeaderTimeout, readTimeout = 2 * time.Minute, 10 * time.Second, time.Minute
-	withLateConn(t, func(c *lateCase) {
+	withLazyConn(t, func(c *lazyCase) {
 		const requests = 100
 		for range requests {
 			_ = c.conn.SetReadDeadline(time.Now().Add(idleTimeout))
@@ -179,8 +179,8 @@ func TestLateConnLeavesTheTimerAlone(t *testing.T) {
 }
 
 // After a quick handler, the read that net/http interrupts has not started. That needs no timer at all.
-func TestLateConnRefusesAnInterruptedRead(t *testing.T) {
-	withLateConn(t, func(c *lateCase) {
+func TestLazyConnRefusesAnInterruptedRead(t *testing.T) {
+	withLazyConn(t, func(c *lazyCase) {
 		const requests = 100
 		for range requests {
 			_ = c.conn.SetReadDeadline(time.Now().Add(time.Minute))

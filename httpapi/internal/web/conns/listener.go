@@ -91,7 +91,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			limit++ // its client may have sent a request
 		}
 	}
-	return newLateConn(conn), nil
+	return newLazyConn(conn), nil
 }
 
 func (l *limitedListener) Close() error {
@@ -173,7 +173,7 @@ type countedConn struct {
 }
 
 // Read ends a displaced connection unless something has already arrived: a busy machine may read it late. The
-// lateConn above restores the deadline.
+// lazyConn above restores the deadline.
 func (c *countedConn) Read(p []byte) (n int, err error) {
 	for {
 		since := c.idle.Load()
@@ -217,8 +217,8 @@ func countedOf(conn net.Conn) *countedConn {
 	if secure, ok := conn.(*tls.Conn); ok {
 		conn = secure.NetConn()
 	}
-	if late, ok := conn.(*lateConn); ok {
-		conn = late.Conn
+	if lazy, ok := conn.(*lazyConn); ok {
+		conn = lazy.Conn
 	}
 	counted, _ := conn.(*countedConn)
 	return counted

@@ -17,7 +17,7 @@ func TestManifestFailureIsKeptFromPebble(t *testing.T) {
 		}
 		return nil
 	}))
-	f := &fuse{FS: broken, failure: newFailure("", func(error) bool { return false })}
+	f := &failStopFS{FS: broken, failure: newFailure("", func(error) bool { return false })}
 	manifest, err := f.Create("MANIFEST-000001", vfs.WriteCategoryUnspecified)
 	check(t, err)
 	if n, err := manifest.Write([]byte("edit")); n != 4 || err != nil {

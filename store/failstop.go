@@ -6,13 +6,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// fuse is the fail-stop file system of one Pebble instance: after the first failure it lets nothing more
+// failStopFS is the fail-stop file system of one Pebble instance: after the first failure it lets nothing more
 // reach the disk. Otherwise Pebble would retry, and a write to a manifest whose last sync failed could list
 // files that are lost. The next Open finds the state after some earlier commit.
 //
 // A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync is never
 // retried, because the kernel may have dropped the unsynced data when it reported the error.
-type fuse struct {
+type failStopFS struct {
 	vfs.FS
 	failure *failure
 }
@@ -22,9 +22,9 @@ const (
 	manifestPrefix = "MANIFEST-"
 )
 
-func (f *fuse) Unwrap() vfs.FS { return f.FS }
+func (f *failStopFS) Unwrap() vfs.FS { return f.FS }
 
-func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (f *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if err := f.failure.Err(); err != nil {
 		return nil, f.failure.refuse(err)
 	}
@@ -37,39 +37,39 @@ func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	}
 	file, err := f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.Create(name, c) }))
 	if err == nil && strings.HasPrefix(f.FS.PathBase(name), manifestPrefix) {
-		return &fuseManifest{fuseDir{File: file, failure: f.failure}}, nil
+		return &failStopManifest{failStopDir{File: file, failure: f.failure}}, nil
 	}
 	return file, err
 }
 
-func (f *fuse) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
+func (f *failStopFS) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.OpenOption) (vfs.File, error) {
 	if err := f.failure.Err(); err != nil {
 		return nil, err
 	}
 	return f.wrap(f.FS.OpenReadWrite(name, c, o...))
 }
 
-func (f *fuse) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
+func (f *failStopFS) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	return f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.ReuseForWrite(oldname, newname, c) }))
 }
 
-func (f *fuse) OpenDir(name string) (vfs.File, error) {
+func (f *failStopFS) OpenDir(name string) (vfs.File, error) {
 	dir, err := f.FS.OpenDir(name)
 	if err != nil {
 		return nil, err
 	}
-	return &fuseDir{File: dir, failure: f.failure}, nil
+	return &failStopDir{File: dir, failure: f.failure}, nil
 }
 
-func (f *fuse) Link(oldname, newname string) error {
+func (f *failStopFS) Link(oldname, newname string) error {
 	return f.failure.untilRoom(func() error { return f.FS.Link(oldname, newname) })
 }
 
-func (f *fuse) Rename(oldname, newname string) error {
+func (f *failStopFS) Rename(oldname, newname string) error {
 	return f.failure.untilRoom(func() error { return f.FS.Rename(oldname, newname) })
 }
 
-func (f *fuse) Remove(name string) error {
+func (f *failStopFS) Remove(name string) error {
 	if err := f.failure.Err(); err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func (f *fuse) Remove(name string) error {
 }
 
 // GetDiskUsage hides errors, because Pebble would report them as failed writes.
-func (f *fuse) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+func (f *failStopFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	u, err := f.FS.GetDiskUsage(path)
 	if err != nil {
 		return u, vfs.ErrUnsupported
@@ -85,7 +85,7 @@ func (f *fuse) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	return u, nil
 }
 
-func (f *fuse) openWithRoom(open func() (vfs.File, error)) (file vfs.File, err error) {
+func (f *failStopFS) openWithRoom(open func() (vfs.File, error)) (file vfs.File, err error) {
 	err = f.failure.untilRoom(func() (err error) {
 		file, err = open()
 		return err
@@ -93,48 +93,48 @@ func (f *fuse) openWithRoom(open func() (vfs.File, error)) (file vfs.File, err e
 	return file, err
 }
 
-func (f *fuse) wrap(file vfs.File, err error) (vfs.File, error) {
+func (f *failStopFS) wrap(file vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &fuseFile{File: file, failure: f.failure}, nil
+	return &failStopFile{File: file, failure: f.failure}, nil
 }
 
-// fuseDir records a failed sync but reports success, because Pebble panics on a background goroutine if it
+// failStopDir records a failed sync but reports success, because Pebble panics on a background goroutine if it
 // cannot sync a directory (atomicfs.Marker.Move). This is safe: nothing that depends on the sync reaches
 // the disk afterwards, and callers that wait for durability check the failure.
-type fuseDir struct {
+type failStopDir struct {
 	vfs.File
 	failure *failure
 }
 
-func (f *fuseDir) Sync() error {
+func (f *failStopDir) Sync() error {
 	if err := f.File.Sync(); err != nil {
 		f.failure.set(err)
 	}
 	return nil
 }
 
-// fuseManifest records a failed write or sync of the manifest but reports success, like fuseDir. If Pebble
+// failStopManifest records a failed write or sync of the manifest but reports success, like failStopDir. If Pebble
 // knew of a failed write, it would forever retry a flush that creates no file, and so never make a call that
 // can be throttled (retryPause).
-type fuseManifest struct {
-	fuseDir // for its Sync; the File is a fuseFile
+type failStopManifest struct {
+	failStopDir // for its Sync; the File is a failStopFile
 }
 
-func (f *fuseManifest) Write(p []byte) (int, error) {
+func (f *failStopManifest) Write(p []byte) (int, error) {
 	if _, err := f.File.Write(p); err != nil {
 		f.failure.set(err)
 	}
 	return len(p), nil
 }
 
-type fuseFile struct {
+type failStopFile struct {
 	vfs.File
 	failure *failure
 }
 
-func (f *fuseFile) Write(p []byte) (int, error) {
+func (f *failStopFile) Write(p []byte) (int, error) {
 	n := 0 // bytes written so far: a full disk accepts only part of p
 	err := f.failure.untilRoom(func() error {
 		k, err := f.File.Write(p[n:])
@@ -144,7 +144,7 @@ func (f *fuseFile) Write(p []byte) (int, error) {
 	return n, err
 }
 
-func (f *fuseFile) WriteAt(p []byte, off int64) (int, error) {
+func (f *failStopFile) WriteAt(p []byte, off int64) (int, error) {
 	n := 0
 	err := f.failure.untilRoom(func() error {
 		k, err := f.File.WriteAt(p[n:], off+int64(n))
@@ -154,21 +154,21 @@ func (f *fuseFile) WriteAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-func (f *fuseFile) Sync() error {
+func (f *failStopFile) Sync() error {
 	if err := f.failure.Err(); err != nil {
 		return err
 	}
 	return f.File.Sync()
 }
 
-func (f *fuseFile) SyncData() error {
+func (f *failStopFile) SyncData() error {
 	if err := f.failure.Err(); err != nil {
 		return err
 	}
 	return f.File.SyncData()
 }
 
-func (f *fuseFile) SyncTo(length int64) (bool, error) {
+func (f *failStopFile) SyncTo(length int64) (bool, error) {
 	if err := f.failure.Err(); err != nil {
 		return false, err
 	}
