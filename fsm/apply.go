@@ -79,7 +79,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	m.tx.State.Clock = max(m.tx.State.Clock, entry.Time)
 	results := make([]*pb.Result, len(entry.Commands))
 	for i, cmd := range entry.Commands {
-		results[i] = m.dedup.Apply(cmd)
+		results[i] = m.dedup.Apply(cmd, m.executeAndMark)
 	}
 	sweep := 2*len(entry.Commands) + 8 // more rows than the entry can add, so that due ones cannot pile up
 	m.dedup.Sweep(sweep)
@@ -127,12 +127,35 @@ func (m *Machine) writeChanged() {
 	m.tx.Put(store.Meta, schema.StateKey, m.tx.State)
 }
 
+// executeAndMark executes a command. If it has changed something for a client, its entry becomes the last change.
+func (m *Machine) executeAndMark(cmd *pb.Command) *pb.Result {
+	result := m.execute(cmd)
+	if result.Code == pb.Code_OK && m.tx.Uses(cmdset.LastChange) && IsChange(cmd) {
+		m.tx.State.ChangeIndex, m.tx.State.ChangeTerm = m.tx.Index, m.tx.Term
+	}
+	return result
+}
+
 // execute applies a command that has not been answered before.
 func (m *Machine) execute(cmd *pb.Command) *pb.Result {
 	if m.tx.Err() != nil {
 		return &pb.Result{} // nobody gets it
 	}
 	switch op := cmd.Op.(type) {
+	case *pb.Command_Generate:
+		return m.keys.Generate(op.Generate)
+	case *pb.Command_Lease:
+		return m.keys.Lease(op.Lease)
+	case *pb.Command_Release:
+		return m.keys.Release(op.Release)
+	case *pb.Command_ReturnKeys:
+		return m.keys.Return(op.ReturnKeys)
+	case *pb.Command_TakeCodes:
+		return m.codes.Take(op.TakeCodes)
+	case *pb.Command_ChangeCode:
+		return m.codes.Change(op.ChangeCode)
+	case *pb.Command_RevokeTake:
+		return m.codes.RevokeTake(op.RevokeTake)
 	case *pb.Command_CreateLink:
 		return m.links.Create(op.CreateLink)
 	case *pb.Command_UpdateLink:
@@ -151,20 +174,6 @@ func (m *Machine) execute(cmd *pb.Command) *pb.Result {
 		return m.links.Delete(op.DeleteLink)
 	case *pb.Command_BuildIndex:
 		return m.indexes.Build(op.BuildIndex)
-	case *pb.Command_Generate:
-		return m.keys.Generate(op.Generate)
-	case *pb.Command_Lease:
-		return m.keys.Lease(op.Lease)
-	case *pb.Command_Release:
-		return m.keys.Release(op.Release)
-	case *pb.Command_ReturnKeys:
-		return m.keys.Return(op.ReturnKeys)
-	case *pb.Command_TakeCodes:
-		return m.codes.Take(op.TakeCodes)
-	case *pb.Command_ChangeCode:
-		return m.codes.Change(op.ChangeCode)
-	case *pb.Command_RevokeTake:
-		return m.codes.RevokeTake(op.RevokeTake)
 	case *pb.Command_StageBackup:
 		return m.restorer.Stage(op.StageBackup)
 	case *pb.Command_RestoreBackup:

@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
-)
+import "github.com/kgs-cluster/kgs/fsm/pb"
 
 // IsChange reports whether a client would miss the command if it were lost: it changes links, keys or settings, or
 // says that keys were issued. The cluster's own upkeep, its members and counted visits are no changes.
@@ -21,13 +18,4 @@ func IsChange(cmd *pb.Command) bool {
 		return false
 	}
 	return true
-}
-
-// executeAndMark is execute, and records the position of a change.
-func (m *Machine) executeAndMark(cmd *pb.Command) *pb.Result {
-	result := m.execute(cmd)
-	if result.Code == pb.Code_OK && m.tx.Uses(cmdset.LastChange) && IsChange(cmd) {
-		m.tx.State.ChangeIndex, m.tx.State.ChangeTerm = m.tx.Index, m.tx.Term
-	}
-	return result
 }

@@ -79,7 +79,7 @@ func New(db *store.DB) (*Machine, error) { return newMachine(db, NewChangeLog())
 
 func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 	m := &Machine{db: db, changes: changes}
-	m.dedup = dedup.New(&m.tx, m.executeAndMark)
+	m.dedup = dedup.New(&m.tx)
 	m.keys = keytable.New(&m.tx)
 	m.domains = domains.New(&m.tx)
 	m.certificates = certificates.New(&m.tx)

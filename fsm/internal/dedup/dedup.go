@@ -15,24 +15,21 @@ import (
 
 // Filter stands between the log and the commands' effects. It belongs to the applying goroutine.
 type Filter struct {
-	tx      *txn.Txn
-	execute func(*pb.Command) *pb.Result
+	tx *txn.Txn
 
 	sessions      map[uint64]*session
 	dirtySessions []*session
 	swept         int64 // minute of the last sweep of sessions
 }
 
-// New returns a Filter that has yet to be loaded. It calls execute for each command that has not been answered before.
-func New(tx *txn.Txn, execute func(*pb.Command) *pb.Result) *Filter {
-	return &Filter{tx: tx, execute: execute}
-}
+// New returns a Filter. Call Load before using it.
+func New(tx *txn.Txn) *Filter { return &Filter{tx: tx} }
 
-// Apply applies cmd, unless it has been applied before: then it returns the answer given then.
-func (f *Filter) Apply(cmd *pb.Command) *pb.Result {
+// Apply returns execute(cmd). If cmd is a retry, it returns the original answer instead, and does not call execute.
+func (f *Filter) Apply(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *pb.Result {
 	id := cmd.Request
 	if id == nil {
-		return f.applyIdempotent(cmd)
+		return f.applyIdempotent(cmd, execute)
 	}
 	s := f.session(id)
 	f.forgetAnswered(s, id.Answered)
@@ -46,7 +43,7 @@ func (f *Filter) Apply(cmd *pb.Command) *pb.Result {
 	if len(s.answers) >= MaxSessionResults {
 		return f.stamped(refusal.New(pb.Code_TOO_MANY_RECORDS, "session %x has %d unanswered requests", id.Session, len(s.answers)))
 	}
-	result := f.applyIdempotent(cmd)
+	result := f.applyIdempotent(cmd, execute)
 	if !isTransient(result) {
 		f.keep(s, id.Seq, cmd, result)
 	}

@@ -33,9 +33,9 @@ const (
 )
 
 // applyIdempotent applies cmd, unless its idempotency key has been used: then it returns the stored result.
-func (f *Filter) applyIdempotent(cmd *pb.Command) *pb.Result {
+func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *pb.Result {
 	if cmd.Idempotency == nil {
-		return f.stamped(f.execute(cmd))
+		return f.stamped(execute(cmd))
 	}
 	key, err := recordKey(f.tx.Batch, f.tx.State, cmd)
 	f.tx.Fail(err)
@@ -52,7 +52,7 @@ func (f *Filter) applyIdempotent(cmd *pb.Command) *pb.Result {
 	if refused != nil {
 		return f.stamped(refused)
 	}
-	result := f.stamped(f.execute(cmd))
+	result := f.stamped(execute(cmd))
 	if isTransient(result) || !remembered {
 		return result
 	}

@@ -25,18 +25,20 @@ func newDriver(t *testing.T) *driver {
 	return d
 }
 
+func (d *driver) execute(*pb.Command) *pb.Result {
+	d.executed++
+	return &pb.Result{}
+}
+
 func (d *driver) reopen() {
-	d.f = New(&d.Tx, func(*pb.Command) *pb.Result {
-		d.executed++
-		return &pb.Result{}
-	})
+	d.f = New(&d.Tx)
 	d.Check(d.f.Load(d.DB))
 }
 
 func (d *driver) apply(commands ...*pb.Command) (results []*pb.Result) {
 	d.Apply(func() {
 		for _, cmd := range commands {
-			results = append(results, d.f.Apply(cmd))
+			results = append(results, d.f.Apply(cmd, d.execute))
 		}
 		d.f.Sweep(10)
 		d.f.EndEntry()
