@@ -62,6 +62,13 @@ func TestRefmodelSeesDamage(t *testing.T) {
 	check(t, seen(lived(t), whole))
 }
 
+// Programs for the first release pass Rows, and later ones a State.
+func TestRefmodelLoadsRowsAndStates(t *testing.T) {
+	var state refmodel.State = lived(t).m.db
+	rows := struct{ refmodel.Rows }{state}
+	check(t, refmodel.Diff(must(refmodel.Load(rows)), must(refmodel.Load(state))))
+}
+
 // seen returns what is wrong with the machine's rows, or nil.
 func seen(d *driver, whole *refmodel.Model) error {
 	m, err := refmodel.Load(d.m.db)

@@ -25,10 +25,18 @@ type State interface {
 // Load reads the state from rows in the format that package schema describes. It returns an error if they
 // contradict each other: a position is in both key tables or in neither, a counter is wrong, or an index
 // does not match its table.
-func Load(rows State) (*Model, error) {
+//
+// If rows is a [State], the model continues after its last applied entry. Otherwise that entry has index and term 0.
+func Load(rows Rows) (*Model, error) {
 	l := loader{Model: New(), rows: rows}
-	l.Model.index, l.Model.term = rows.Applied().Index, rows.Applied().Term
-	for _, part := range []func() error{l.state, l.spaces, l.used, l.unused, l.skipped, l.held, l.quarantine, l.codes, l.links, l.domains, l.certificates, l.tags, l.urls, l.expiries, l.visits, l.timelines, l.visitJournal, l.lists, l.owners, l.nodes, l.tokens, l.sessions, l.records, l.staged} {
+	if state, ok := rows.(State); ok {
+		l.Model.index, l.Model.term = state.Applied().Index, state.Applied().Term
+	}
+	for _, part := range []func() error{
+		l.state, l.spaces, l.used, l.unused, l.skipped, l.held, l.quarantine, l.codes,
+		l.links, l.domains, l.certificates, l.tags, l.urls, l.expiries, l.visits, l.timelines, l.visitJournal, l.lists, l.owners,
+		l.nodes, l.tokens, l.sessions, l.records, l.staged,
+	} {
 		if err := part(); err != nil {
 			return nil, err
 		}
