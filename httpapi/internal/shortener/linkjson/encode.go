@@ -72,8 +72,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 // batch returns thousands.
 func Append(own *site.Site, buf *bytes.Buffer, r *http.Request, key string, link *pb.Link) error {
 	short := own.ShortURL(r, key)
-	if !isPlain(short) || !fsm.InDomain(key, fsm.DefaultDomain) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || IsLimited(link) || link.GetOwner() != "" || link.CreatedBy() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) ||
-		len(link.GetRules()) > 0 || link.GetPasswordHash() != "" {
+	if !isPlain(short) || !isPlain(link.GetUrl()) || !fsm.InDomain(key, fsm.DefaultDomain) || hasOptionalFields(link) {
 		return strictjson.Encode(buf, New(own, r, key, link))
 	}
 	dst := buf.AvailableBuffer()
@@ -85,6 +84,12 @@ func Append(own *site.Site, buf *bytes.Buffer, r *http.Request, key string, link
 	dst = strconv.AppendBool(append(dst, `,"alias":`...), isAlias(link))
 	_, err := buf.Write(append(dst, "}\n"...))
 	return err
+}
+
+func hasOptionalFields(link *pb.Link) bool {
+	return link.GetTitle() != "" || len(link.GetTags()) > 0 || IsLimited(link) || link.GetForwardQuery() ||
+		len(link.GetRules()) > 0 || link.GetPasswordHash() != "" || link.GetOwner() != "" || link.CreatedBy() != "" ||
+		link.GetUpdatedAt() != 0 || link.GetUpdatedBy() != "" || link.GetVersion() != 0
 }
 
 // isAlias reports whether somebody has chosen the key of the link, here or before an import.

@@ -9,28 +9,27 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The fast path must write the same line as the encoder.
 func TestAppendLink(t *testing.T) {
-	for name, c := range map[string]struct {
+	type testCase struct {
 		host string
 		link *pb.Link
-	}{
+	}
+	cases := map[string]testCase{
 		"plain":            {"a.example", &pb.Link{Url: "https://b.example/?q=1&r=<2>#%20'", CreatedAt: 1_700_000_000_123}},
 		"alias":            {"a.example:8080", &pb.Link{Url: "https://b.example/", Alias: true}},
 		"redirect":         {"a.example", &pb.Link{Url: "https://b.example/", Redirect: 308}},
 		"not ASCII":        {"a.example", &pb.Link{Url: "https://b.example/ü\u2028"}},
 		"escapes":          {"a.example", &pb.Link{Url: `https://b.example/"\` + "\x7f\x01"}},
 		"host with quotes": {`a"b\c`, &pb.Link{Url: "https://b.example/"}},
-		"title":            {"a.example", &pb.Link{Url: "https://b.example/", Title: "t"}},
-		"tags":             {"a.example", &pb.Link{Url: "https://b.example/", Tags: []string{"t"}}},
-		"updated":          {"a.example", &pb.Link{Url: "https://b.example/", UpdatedAt: 1}},
-		"expires":          {"a.example", &pb.Link{Url: "https://b.example/", ExpiresAt: 1}},
-		"starts":           {"a.example", &pb.Link{Url: "https://b.example/", NotBefore: 1}},
-		"forwards":         {"a.example", &pb.Link{Url: "https://b.example/", ForwardQuery: true}},
-		"visits":           {"a.example", &pb.Link{Url: "https://b.example/", MaxVisits: 2, Visits: 1}},
-	} {
+	}
+	for field, link := range check.EachField[pb.Link]() {
+		cases["only "+field] = testCase{"a.example", link}
+	}
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			own, err := site.New(fakenode.WithDomains{}, site.Config{})
 			if err != nil {
