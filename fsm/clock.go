@@ -32,7 +32,7 @@ func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 	}
 	next := max(op.From, "\x00") // lower than the key of any link
 	// Delete the records that are due before the clock goes back, or they would be valid again. Before version 7, a
-	// repeated request could then get keys that another caller has by now.
+	// retried request could then get keys that another caller has by now.
 	const most = setClockWork / linktable.RewriteCost
 	records := m.tx.State.IdempotencyRecords
 	m.dedup.SweepRecords(m.tx.SweepBy(), most)

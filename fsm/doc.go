@@ -24,39 +24,15 @@
 //
 // # Parts
 //
-// This package offers the public API, and applies the commands that change the tables of several parts: InitCluster,
-// DeleteDomain, SetClock, RaiseVersion and RecoverCluster. The rest is in the packages under internal, whose comments
-// name their tables.
+// This package offers the public API, and applies the few commands that change the tables of several packages. The
+// rest is in the folder internal, where the comment of each package names the tables that it owns:
 //
-// These parts have state:
+//	core/        the key service: the key tables, receipts and codes. Start with package keytable.
+//	shortener/   links, with their indexes, visits, domains and webhooks
+//	admin/       members, tokens, certificates, backups and restores
 //
-//	keytable    generates, leases, returns and binds keys; creates and grows key spaces
-//	linktable   creates, changes and deletes links, and adds visits to them
-//	codes       issues, redeems and revokes the codes of redeemable key spaces
-//	restore     replaces the state with that of a backup, and burns the keys that somebody may have
-//	dedup       gives a repeated command one effect and one answer
-//	lists       returns pages of links and tags, and keeps their indexes
-//	urlindex    finds a link by its URL
-//	tally       counts visits, and sums them by tag and domain
-//	webhooks    queues events, and records when a failed delivery is retried
-//	domains     keeps the host names under which links are served
-//	tokens      keeps the tokens, and authenticates clients
-//	members     keeps the addresses of the nodes, and which are removed or barred
-//	changelog   keeps the latest changes of links for watchers
-//	linkcache   keeps recently read links for redirects
-//
-// They share these:
-//
-//	txn         the entry that is being applied, with its batch and the cluster's state
-//	schema      how rows are keyed and encoded, and what a restore does with each table
-//	refusal     the results of refused commands
-//	backup      the backup file
-//	burn        how many keys a restore or a recovery burns: margins and floors
-//	lostlog     the places where the log has lost entries
-//	spacerow    what the row of a key space means
-//	receipts    the sealed proof of which keys a caller was given
-//	jump        where the leases of a new term begin
-//	codec       decodes entries and encodes links faster than package proto
+// The packages beside these folders serve all commands: they decode an entry, recognize retries, and encode rows and
+// refusals.
 //
 // The module's internal/cmdset names the versions of the command set.
 //

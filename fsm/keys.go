@@ -231,7 +231,7 @@ func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]K
 // has succeeded. A key that has become unreturnable by the time its command is applied is skipped.
 //
 // If a key cannot be returned even now, the first command contains only this key, so that the log refuses the
-// whole request. The exception is a repeated request with an idempotency key: it gets the stored answer to
+// whole request. The exception is a retried request with an idempotency key: it gets the stored answer to
 // its first part, and then the remaining parts are sent.
 func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	return m.keys.Published().ReturnParts(m.db, m.ReceiptSecret(), op)

@@ -8,53 +8,14 @@
 // may call each route. The Server itself only listens and shuts down. Each package declares the methods that it needs
 // of the node as an interface; New supplies those that a [Service] lacks.
 //
-// Every request passes through these packages:
+// Package router takes each request to its handler. The handlers, and what they share, are in four folders:
 //
-//	conns       bounds connections, and lets them finish during a shutdown
-//	router      finds the route, sets the deadline, and turns errors into responses
-//	access      checks the token, the role, the domain and the rate limit
+//	core/        the key service: keys, key spaces and codes. Start with package keys.
+//	shortener/   links, redirects, visits, domains, imports, webhooks and Shlink's API
+//	admin/       members, backups, tokens and sign-in
+//	web/         what all routes need: connections, access checks, limits, JSON, errors and metrics
 //
-// It then reaches the handlers of one subject:
-//
-//	keys        keys and key spaces
-//	links       links, batches, lists, bulk actions, tags, and the stream of changes
-//	redirect    what visitors see: redirects, previews, QR codes, the form for a password
-//	codes       redeemable codes
-//	stats       reports of visits
-//	domains     domains
-//	tokens      tokens
-//	signin      sessions of people, through OpenID Connect
-//	members     the cluster's members, leader and clock
-//	retention   how long the cluster keeps expired links
-//	backups     backups and restores
-//	imports     reads the files that the web page imports
-//	webhooks    webhooks, and the delivery of their events
-//	shlink      Shlink's REST API, on top of links and domains
-//	health      checks for load balancers and monitors
-//	ui          the web page
-//	openapi     the OpenAPI document
-//
-// The handlers share these packages, which own some state:
-//
-//	site        the hosts and short URLs of this service, and the addresses of its clients
-//	limits      rates, slots and other budgets of clients
-//	stream      open streams of server-sent events
-//	visits      counts visits and recognizes bots
-//	metrics     Prometheus collectors
-//
-// And these, which only convert and check:
-//
-//	request     bodies, timeouts, queries and cursors
-//	respond     responses and their headers
-//	problem     errors as clients see them
-//	strictjson  JSON and its times
-//	linkjson    links in JSON, and the limits of their fields
-//	rules       the conditions of redirect rules
-//	device      the operating system in a User-Agent
-//	spacetext   alphabets and blocklists as people write them
-//	password    password hashes
-//	weburl      URLs and host names as browsers read them
-//	paths       which paths are keys, and which belong to the API
+// Packages ui and openapi serve the web page and the OpenAPI document.
 //
 // Responses use the types of package client where these encode to the same JSON. Types with times or cursors are
 // declared twice: the server writes times with exactly three decimals, and a null cursor on the last page, which

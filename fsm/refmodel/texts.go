@@ -14,7 +14,7 @@ type Texts struct{ told map[string]string }
 const maxText = 1000 // bytes
 
 // Judge returns what is wrong with the text of an answer at a log index, or "". Since version 3 of the
-// command set, the text has a maximum length, and a repeated request gets the same text.
+// command set, the text has a maximum length, and a retried request gets the same text.
 func (t *Texts) Judge(index uint64, version uint32, c *pb.Command, r *pb.Result) string {
 	if r.GetCode() == pb.Code_OK || r.Index == 0 || version < 3 { // without an index it is not kept
 		return ""
@@ -29,7 +29,7 @@ func (t *Texts) Judge(index uint64, version uint32, c *pb.Command, r *pb.Result)
 		return "" // it has no repeats
 	}
 	if again(r) {
-		return "" // a repeat is another try
+		return "" // a retry is executed again
 	}
 	same = fmt.Sprint(r.Index, " ", r.Code, " ", same)
 	if first, repeated := t.told[same]; repeated && first != r.Detail {

@@ -97,7 +97,7 @@ func (c *Client) Verify(ctx context.Context, keyspace, code string) (CodeState, 
 	return state, err
 }
 
-// Redeem uses a code once. reference, such as an order id, names the redemption: a repeat with it gets the same
+// Redeem uses a code once. reference, such as an order id, names the redemption: a retry with it gets the same
 // success at any later time. After ErrOutcomeUnknown, repeat the call or call Undo.
 func (c *Client) Redeem(ctx context.Context, keyspace, code, reference string, opts ...Option) (r Redemption, err error) {
 	r.Meta, err = c.mutate(ctx, http.MethodPost, "/v1/codes/redeem", codeRequest{keyspace, code, reference}, opts, &r)

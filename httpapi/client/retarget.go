@@ -28,7 +28,7 @@ type RetargetFailure struct {
 const maxExamples, maxFailures = 5, 100
 
 // RetargetLinks replaces the beginning of the targets of links and their rules, in steps like DeleteLinks. The filter
-// may be empty. from matches only a whole host and whole path segments. Concurrent edits are kept, and a repeat
+// may be empty. from matches only a whole host and whole path segments. Concurrent edits are kept, and a retry
 // changes no link twice.
 func (c *Client) RetargetLinks(ctx context.Context, b Bulk, from, to string) (total RetargetResult, err error) {
 	total.BulkResult, err = c.bulk(ctx, "/v1/links/bulk/retarget", bulkBody{Bulk: b, From: from, To: to, decode: func(got *answer) error {

@@ -1,4 +1,4 @@
-// Package cmdset names the versions of the command set by what they changed. It has no state.
+// Package cmdset names the versions of the command set by what they changed.
 //
 // Code that depends on a version uses the name of the change that it implements, so several names have the same
 // number. The numbers are stored and never change.

@@ -1,5 +1,5 @@
-// Package timezone finds time zones by name, and the start of their days. It has no state. It embeds the zones, because
-// containers and Windows have no files for them.
+// Package timezone finds time zones by name, and the start of their days. It embeds the zones, because containers and
+// Windows have no files for them.
 package timezone
 
 import (

@@ -1,4 +1,4 @@
-// Package dedup gives a repeated command one effect and one answer. It keeps the tables sessions, requests, idempotency
+// Package dedup gives a retried command one effect and one answer. It keeps the tables sessions, requests, idempotency
 // and idempotency_expiry, and counts the idempotency records in the cluster's state.
 //
 // There are two kinds of repetition. A front end retries a command after an election, with the same request id: its

@@ -56,7 +56,7 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 	if isTransient(result) || !remembered {
 		return result
 	}
-	// The table of codes answers the repeat of a success. A refusal is stored, or a delayed copy could still succeed.
+	// The table of codes answers the retry of a success. A refusal is stored, or a delayed copy could still succeed.
 	if result.CodeChange != nil {
 		return result
 	}

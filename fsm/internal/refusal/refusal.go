@@ -1,4 +1,4 @@
-// Package refusal builds the results of refused commands. It has no state.
+// Package refusal builds the results of refused commands.
 //
 // A refusal is stored for retries, so its text enters the hash chain. Changing a text needs a new version of the
 // command set.

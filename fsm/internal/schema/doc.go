@@ -1,4 +1,4 @@
-// Package schema says how rows are keyed and encoded, for all packages that share a table. It has no state.
+// Package schema says how rows are keyed and encoded, for all packages that share a table.
 //
 // How the rows of each table are keyed:
 //

@@ -1,4 +1,4 @@
-// Package router takes a request to the handler of its route, and does what all routes have in common. It has no state.
+// Package router takes a request to the handler of its route, and does what all routes have in common.
 //
 // Each request passes these steps in order:
 //

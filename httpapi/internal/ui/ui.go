@@ -1,5 +1,5 @@
-// Package ui serves the web page and the API documentation from the files in the folder static. It has no state, and
-// never asks the node: the page uses the API like any other client.
+// Package ui serves the web page and the API documentation from the files in the folder static. It never asks the node:
+// the page uses the API like any other client.
 package ui
 
 import (

@@ -1,4 +1,4 @@
-// Package tagname gives tags that look the same one spelling. It has no state.
+// Package tagname gives tags that look the same one spelling.
 //
 // Front ends clean a tag before it enters the log. The state machine stores tags as they come, because Unicode tables
 // differ between Go releases. So links from earlier versions may have tags that are not clean, and a filter names both

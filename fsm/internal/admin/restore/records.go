@@ -48,7 +48,7 @@ func (p *plan) selectUndone() undone {
 	if p.now.uses(cmdset.Recoveries) {
 		u.after = lostlog.SharedUntil(p.now.state, p.backup.Header)
 	}
-	if p.now.uses(cmdset.RolledBackLogs) && p.ahead && u.after == p.backup.Header.Index { // the log was set back, and nobody knows how far
+	if p.now.uses(cmdset.RolledBackLogs) && p.ahead && u.after == p.backup.Header.Index { // the log was rolled back, and nobody knows how far
 		u.after = 0
 	}
 	return u

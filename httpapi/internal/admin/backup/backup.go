@@ -1,5 +1,5 @@
-// Package backup serves the routes that download a backup, upload one for a restore, and follow or cancel restores. It
-// has no state. A transfer may take any time, as long as it makes progress.
+// Package backup serves the routes that download a backup, upload one for a restore, and follow or cancel restores. A
+// transfer may take any time, as long as it makes progress.
 package backup
 
 import (

@@ -1,5 +1,4 @@
-// Package tokens serves the routes that create, list and revoke tokens. It has no state; package access checks the
-// tokens of requests.
+// Package tokens serves the routes that create, list and revoke tokens. Package access checks the tokens of requests.
 package tokens
 
 import (

@@ -1,5 +1,4 @@
 // Package device finds the operating system in a User-Agent. Redirect rules and statistics both use it, so they agree.
-// It has no state.
 //
 // It looks for single words, because apps follow no grammar: "(iPhone; CPU iPhone OS 18_1", "iPhone14,2", "iOS/18.1" and
 // "com.example.ios" all name the same system.

@@ -78,7 +78,7 @@ func (h *Handler) RetryCertificate(ctx context.Context, c echo.Context) error {
 	if h.Certificates == nil {
 		return errNoACME
 	}
-	if _, err := access.Idempotency(c, nil); err != nil { // a repeat does no harm, so the key is not stored
+	if _, err := access.Idempotency(c, nil); err != nil { // a retry does no harm, so the key is not stored
 		return err
 	}
 	name, err := h.Access.AllowedDomain(c, request.PathParam(c, "name"))

@@ -1,5 +1,5 @@
-// Package domains serves the routes that list, add, change and delete domains. It has no state. Package site finds the
-// domain of a visitor, and package access that of an API request.
+// Package domains serves the routes that list, add, change and delete domains. Package site finds the domain of a
+// visitor, and package access that of an API request.
 package domains
 
 import (

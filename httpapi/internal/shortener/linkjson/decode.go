@@ -1,5 +1,5 @@
 // Package linkjson converts links between JSON and the form in the log. It checks every field that a client can write,
-// so that all routes accept the same links. It has no state.
+// so that all routes accept the same links.
 package linkjson
 
 import (

@@ -1,5 +1,5 @@
 // Package links serves the routes that create, read, change, delete, list and watch links, one at a time or many at
-// once. It has no state; package linkjson decodes and encodes a link.
+// once. Package linkjson decodes and encodes a link.
 //
 // A batch creates up to 10,000 links, one per line, and answers each line separately. With the idempotency key K, line
 // i (from 1) has the key K#i and a fingerprint of its own bytes. So the same batch can be sent again, and a corrected

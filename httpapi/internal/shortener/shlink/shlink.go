@@ -1,5 +1,5 @@
 // Package shlink serves the REST API of Shlink (https://shlink.io), version 3, as far as kgs has the data for it. It
-// has no state and only translates: packages links and domains check and make the changes.
+// only translates: packages links and domains check and make the changes.
 //
 // Programs written for Shlink only need another base URL. kgs ignores what Shlink ignores. It answers other members and
 // parameters that it cannot honor with invalid-data, and routes that it cannot support with 501 not_supported.

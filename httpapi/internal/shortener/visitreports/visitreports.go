@@ -1,5 +1,5 @@
-// Package visitreports serves the reports of visits, by link, tag, period and country, and deletes visits. It has no state;
-// package visits does the counting.
+// Package visitreports serves the reports of visits, by link, tag, period and country, and deletes visits. Package
+// visits does the counting.
 package visitreports
 
 import (

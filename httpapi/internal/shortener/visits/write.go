@@ -131,7 +131,7 @@ func (c *Counter) writeFirst(ctx context.Context) error {
 }
 
 // writeLegacy writes a few visits of the first batch to a cluster that has no journal yet. That cluster would count a
-// repeated command twice, so a stop does not cancel the write.
+// retried command twice, so a stop does not cancel the write.
 func (c *Counter) writeLegacy(ctx context.Context, batch *pb.RecordVisits) error {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)

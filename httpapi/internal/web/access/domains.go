@@ -75,7 +75,7 @@ func (a *Checker) EnterDomain(ctx context.Context, c echo.Context, reach Reach) 
 }
 
 // MissingDomain returns the refusal for a batch whose domain does not exist, or nil. It does not apply if the batch is
-// a repeat, and only its lines can tell, because each has its own idempotency key.
+// a retry, and only its lines can tell, because each has its own idempotency key.
 func MissingDomain(c echo.Context) error {
 	err, _ := c.Get(missingKey).(error)
 	return err

@@ -1,5 +1,4 @@
-// Package health tells load balancers and monitors whether this node can serve. It has no state, and answers from
-// memory in plain text.
+// Package health tells load balancers and monitors whether this node can serve. It answers from memory in plain text.
 package health
 
 import (

@@ -1,5 +1,5 @@
 // Package paths says what the path of a request means: which paths belong to the service itself, which can be the key
-// of a link, and which key a visitor meant if another program has attached text to the link. It has no state.
+// of a link, and which key a visitor meant if another program has attached text to the link.
 package paths
 
 import "strings"

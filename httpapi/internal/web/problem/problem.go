@@ -1,4 +1,4 @@
-// Package problem defines the errors that clients see (RFC 9457). It has no state.
+// Package problem defines the errors that clients see (RFC 9457).
 //
 // A [Kind] has the status and the code that clients rely on. Handlers refuse a request with [Kind.Errorf], and return
 // the errors of the node as they are; [From] finds the kind of those in one table. A new kind also needs a constant in

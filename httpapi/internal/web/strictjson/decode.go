@@ -1,4 +1,4 @@
-// Package strictjson reads and writes the JSON of the API. It has no state.
+// Package strictjson reads and writes the JSON of the API.
 //
 // [Decode] refuses what encoding/json would tolerate, and names the wrong member in its error. A caller lists the
 // members that an object may have, each as a [Field]. Times are in RFC 3339, and are written with exactly three

@@ -1,4 +1,4 @@
-// Package weburl parses and encodes URLs and host names as browsers do. It has no state.
+// Package weburl parses and encodes URLs and host names as browsers do.
 //
 // Hosts are equal regardless of case, IDNA form, percent escapes, trailing dots and the spelling of IPv6 addresses.
 // "localhost" equals all loopback addresses, and port 80 equals port 443. Numeric hosts in other forms than four
