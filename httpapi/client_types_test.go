@@ -24,12 +24,12 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{"links.linkPage", "client.LinkPage", nil},
 		{"links.tagPageJSON", "client.TagPage", nil},
 		{"links.BulkResult", "client.BulkResult", nil},
-		{"stats.statsJSON", "client.LinkStats", nil},
+		{"visitreports.statsJSON", "client.LinkStats", nil},
 		{"keys.keyJSON", "client.KeyState", nil},
 		{"keys.rowPage", "client.KeyRowPage", nil},
 		{"members.statusJSON", "client.ClusterStatus", nil},
-		{"backups.restoredJSON", "client.Restored", nil},
-		{"backups.restoreJobJSON", "client.RestoreJob", nil},
+		{"backup.restoredJSON", "client.Restored", nil},
+		{"backup.restoreJobJSON", "client.RestoreJob", nil},
 		{"domains.certificateJSON", "client.Certificate", nil},
 		{"tokens.tokenJSON", "client.Token", nil},
 		{"webhooks.webhookJSON", "client.Webhook", nil},
@@ -121,7 +121,7 @@ func sourceFiles(t *testing.T) []*ast.File {
 }
 
 var parsedSource = sync.OnceValues(func() (files []*ast.File, err error) {
-	for _, pattern := range []string{"client/*.go", "internal/*/*.go"} {
+	for _, pattern := range []string{"client/*.go", "internal/*/*.go", "internal/*/*/*.go"} {
 		names, _ := filepath.Glob(pattern) // fails only for a bad pattern
 		for _, name := range names {
 			if strings.HasSuffix(name, "_test.go") {

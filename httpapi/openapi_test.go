@@ -125,7 +125,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 }
 
 func TestOpenAPIHasEveryCode(t *testing.T) {
-	source, err := parser.ParseFile(token.NewFileSet(), "internal/problem/kinds.go", nil, 0)
+	source, err := parser.ParseFile(token.NewFileSet(), "internal/web/problem/kinds.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -174,10 +174,10 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON",
 		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",
 		"VisitDetails": "client.VisitDetails", "VisitedLinks": "client.VisitedLinks", "VisitedLink": "client.VisitedLink",
-		"Stats": "stats.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",
+		"Stats": "visitreports.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",
 		"Status": "members.statusJSON", "Digest": "client.Digest", "Node": "client.Node",
-		"RestoreJob": "backups.restoreJobJSON", "RestoreNode": "client.RestoreNode",
-		"Restored": "backups.restoredJSON", "Backup": "backups.backupJSON", "RestoredKeyspace": "client.RestoredKeyspace",
+		"RestoreJob": "backup.restoreJobJSON", "RestoreNode": "client.RestoreNode",
+		"Restored": "backup.restoredJSON", "Backup": "backup.backupJSON", "RestoredKeyspace": "client.RestoredKeyspace",
 		"Webhook": "webhooks.webhookJSON", "WebhookTest": "webhooks.webhookTestJSON", "WebhookEvent": "webhooks.webhookEventJSON",
 		"CodeState": "codes.stateJSON", "CodeUse": "codes.useJSON", "Redemption": "codes.redemptionJSON", "Take": "codes.takeJSON",
 		"Label": "client.Label", "CodeCounts": "client.CodeCounts",
