@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/formation"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 )
@@ -48,7 +48,7 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	}
 	n.clock.Verify(ctx, n.peers)
 	n.keys.DrawJump(term, n.transport.HandedOver())
-	return formation.Founder{
+	return membership.Founder{
 		ID: n.dir.ID, Keyspace: n.cfg.Keyspace, Machine: n.machine, Peers: n.peers, Log: n.log,
 		Apply: n.proposer.Apply, IsElected: n.lead.IsElected, Transfer: n.transfers.BeforeServing,
 		Formed: n.upgrades.Try, // before any node is ready, so that the first client can use every feature

@@ -9,7 +9,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/divergence"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/failover"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/formation"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/fulldisk"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/keptvisits"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
@@ -98,7 +97,7 @@ func (n *Node) startTasks() {
 	n.spawn(n.life.Run)
 	n.spawn(func(ctx context.Context) { n.reads.Run(ctx, n.life.Nudge) })
 	n.spawn(n.dir.NoteCommitted)
-	n.spawn(formation.Registrar{
+	n.spawn(membership.Registrar{
 		ID: n.dir.ID, HTTP: n.cfg.HTTPAdvertise, Address: n.cfg.ClusterAdvertise, NonVoter: n.cfg.NonVoter, Machine: n.machine,
 		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Fail: n.dir.Fail,
 	}.Register)

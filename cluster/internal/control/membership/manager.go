@@ -2,7 +2,7 @@
 // configuration, and the table of nodes through the log.
 //
 // A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed only
-// if a healthy majority remains.
+// if a healthy majority remains. The Founder lists the first members, and each Registrar keeps its node's row up to date.
 //
 // The leader checks and makes one change of the members at a time: two removals that each leave a healthy
 // majority may together leave none. It makes the change only in the term in which it was checked, because

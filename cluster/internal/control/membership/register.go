@@ -1,4 +1,4 @@
-package formation
+package membership
 
 import (
 	"context"

@@ -1,6 +1,4 @@
-// Package formation writes the first state of a new cluster, and records each node in the table of nodes.
-// Package life decides before that whether a node founds a cluster or joins one.
-package formation
+package membership
 
 import (
 	"context"
@@ -20,7 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Founder is the leader's task that sets up a new cluster.
+// Founder is the leader's task that writes the first state of a new cluster. Package lifecycle has decided before
+// whether a node founds a cluster or joins one.
 type Founder struct {
 	ID        *identity.File
 	Keyspace  keyspace.Space // the first one
