@@ -14,7 +14,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/upgrade"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/upkeep"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keyrequests"
@@ -69,7 +68,7 @@ func (n *Node) assemble() {
 		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, Log: n.log,
 		Disk: func(id string) string { row, _ := n.machine.Node(id); return row.GetDiskId() },
 	})
-	n.upgrades = upgrade.New(upgrade.Config{
+	n.upgrades = membership.NewUpgrader(membership.UpgraderConfig{
 		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.Apply,
 		Heartbeat: func(ctx context.Context) { _ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) },
 	})

@@ -3,6 +3,7 @@
 //
 // A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed only
 // if a healthy majority remains. The Founder lists the first members, and each Registrar keeps its node's row up to date.
+// The Upgrader enables newer commands once all members support them.
 //
 // The leader checks and makes one change of the members at a time: two removals that each leave a healthy
 // majority may together leave none. It makes the change only in the term in which it was checked, because

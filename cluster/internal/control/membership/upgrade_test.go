@@ -1,4 +1,4 @@
-package upgrade
+package membership
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 func withUpgrader(t *testing.T, test func(*testing.T, *peerstest.Cluster, *Upgrader)) {
 	check.Bubble(t, func(t *testing.T) {
 		c := peerstest.Formed(t, 2, "n1", "n2", "n3")
-		test(t, c, New(Config{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply}))
+		test(t, c, NewUpgrader(UpgraderConfig{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply}))
 	})
 }
 
@@ -37,7 +37,7 @@ func TestTheVersionFollowsTheOldestMember(t *testing.T) {
 			{peerstest.Node{Commands: fsm.Version + 1}, fsm.Version},
 		} {
 			c.Set("n3", step.n3)
-			time.Sleep(pollInterval * 5 / 2)
+			time.Sleep(upgradeTick * 5 / 2)
 			if got := c.Machine.Version(); got != step.want || ended() != (got == fsm.Version) {
 				t.Fatalf("with %+v, the version is %d, want %d; Run has ended: %t", step.n3, got, step.want, ended())
 			}
@@ -50,11 +50,11 @@ func TestTheVersionIsNotRaisedOnAnOldAnswer(t *testing.T) {
 	withUpgrader(t, func(t *testing.T, c *peerstest.Cluster, u *Upgrader) {
 		c.Set("n3", peerstest.Node{Commands: 2})
 		c.Go(u.Run)
-		time.Sleep(pollInterval * 9 / 10)
+		time.Sleep(upgradeTick * 9 / 10)
 		c.Peers.Ask(t.Context(), c.Servers()[1])
 		c.Set("n2", peerstest.Node{Commands: 2})
 		c.Set("n3", peerstest.Node{})
-		time.Sleep(3 * pollInterval)
+		time.Sleep(3 * upgradeTick)
 		if got := c.Machine.Version(); got != 2 {
 			t.Errorf("the version is %d, and n2 knows 2", got)
 		}

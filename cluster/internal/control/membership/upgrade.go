@@ -1,6 +1,4 @@
-// Package upgrade is the leader's part in a rolling upgrade: it enables a new version of the command set once all
-// members support it.
-package upgrade
+package membership
 
 import (
 	"context"
@@ -16,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Config is what an Upgrader needs of its node.
-type Config struct {
+// UpgraderConfig is what an Upgrader needs of its node.
+type UpgraderConfig struct {
 	Commands  uint32 // the newest version that this build supports
 	Machine   *fsm.Machine
 	Peers     *peers.Poller
@@ -26,15 +24,15 @@ type Config struct {
 	Heartbeat func(ctx context.Context) // sends a heartbeat to each member
 }
 
-// Upgrader raises the version of the command set.
-type Upgrader struct{ cfg Config }
+// Upgrader is the leader's part in a rolling upgrade: it raises the version of the command set.
+type Upgrader struct{ cfg UpgraderConfig }
 
-// New returns the Upgrader of a node.
-func New(cfg Config) *Upgrader { return &Upgrader{cfg} }
+// NewUpgrader returns the Upgrader of a node.
+func NewUpgrader(cfg UpgraderConfig) *Upgrader { return &Upgrader{cfg} }
 
-// pollInterval is how often the leader asks which commands the members know, as
+// upgradeTick is how often the leader asks which commands the members know, as
 // long as it knows newer ones than the cluster uses.
-const pollInterval = time.Second
+const upgradeTick = time.Second
 
 // Run enables newer commands once all members support them, that is, at the end of a rolling
 // upgrade. It waits for unreachable members, which may return with their old version.
@@ -42,7 +40,7 @@ func (u *Upgrader) Run(ctx context.Context) {
 	if u.isDone() {
 		return
 	}
-	for members := range u.cfg.Peers.Watch(ctx, pollInterval) {
+	for members := range u.cfg.Peers.Watch(ctx, upgradeTick) {
 		if u.raise(ctx, members); u.isDone() {
 			return
 		}
