@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/delays"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
@@ -39,7 +38,7 @@ type Sources struct {
 	Members  *membership.Manager
 	Clock    *clocks.Clock
 	Health   *health.Monitor
-	Delays   *delays.Monitor
+	Delays   *health.Delays
 
 	Divergence prometheus.Collector
 }

@@ -1,4 +1,4 @@
-package delays
+package health
 
 import (
 	"context"
@@ -21,14 +21,14 @@ func TestPauses(t *testing.T) {
 	}{{400 * time.Millisecond, 0, 0}, {9500 * time.Millisecond, 9, 2}} {
 		check.Bubble(t, func(t *testing.T) {
 			var log strings.Builder
-			m := New(time.Second, hclog.New(&hclog.LoggerOptions{Output: &log}))
+			d := NewDelays(time.Second, hclog.New(&hclog.LoggerOptions{Output: &log}))
 			registry := prometheus.NewRegistry()
-			registry.MustRegister(m.Counts)
+			registry.MustRegister(d.Counts)
 			ctx, cancel := context.WithTimeout(t.Context(), 95*time.Second)
 			defer cancel()
-			m.run(ctx, func(d time.Duration) <-chan time.Time { return time.After(d + c.late) })
-			counted := int(promtest.Sums(t, registry, "kgs_delays_total")[cpu])
-			if counted != c.counted || strings.Count(log.String(), warnings[cpu]) != c.logged {
+			d.run(ctx, func(d time.Duration) <-chan time.Time { return time.After(d + c.late) })
+			counted := int(promtest.Sums(t, registry, "kgs_delays_total")[noCPU])
+			if counted != c.counted || strings.Count(log.String(), delayWarnings[noCPU]) != c.logged {
 				t.Errorf("timers %s late: counted %d, logged %s", c.late, counted, &log)
 			}
 		})
