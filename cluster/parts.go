@@ -7,9 +7,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/divergence"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/failover"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/fulldisk"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/keptvisits"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
@@ -64,7 +64,7 @@ func (n *Node) assemble() {
 	}
 	n.changes = &membership.Client{Local: n.members, Router: n.leader, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, CheckToken: n.tokens.Recheck}
 	n.departure = membership.NewDeparture(n.cfg.NodeID, n.leader, n.cfg.Leave, n.log)
-	n.divergence = divergence.New(divergence.Config{
+	n.divergence = health.NewDivergence(health.DivergenceConfig{
 		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, Log: n.log,
 		Disk: func(id string) string { row, _ := n.machine.Node(id); return row.GetDiskId() },
 	})

@@ -1,4 +1,4 @@
-package divergence
+package health
 
 import (
 	"testing"
@@ -14,20 +14,20 @@ import (
 func TestHowLongAReportCounts(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		disks := map[string]string{"n2": "old"}
-		r := New(Config{Self: "n1", Disk: func(id string) string { return disks[id] }, Log: hclog.NewNullLogger()})
+		d := NewDivergence(DivergenceConfig{Self: "n1", Disk: func(id string) string { return disks[id] }, Log: hclog.NewNullLogger()})
 		want := func(when string, counts bool) {
 			t.Helper()
-			if r.counts("n2") != counts {
+			if d.counts("n2") != counts {
 				t.Errorf("%s: want %v", when, counts)
 			}
 		}
-		r.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "other"}, nil)
+		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "other"}, nil)
 		want("from another disk", false)
-		r.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "old"}, nil)
+		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "old"}, nil)
 		want("at once", true)
-		time.Sleep(remembered)
+		time.Sleep(divergenceTTL)
 		want("later", false)
-		r.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "old"}, nil)
+		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "old"}, nil)
 		disks["n2"] = "new"
 		want("after a replacement", false)
 	})

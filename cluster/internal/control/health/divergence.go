@@ -1,0 +1,106 @@
+package health
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+)
+
+// divergenceTTL is how long a report counts. A node that a supervisor restarts repeats it.
+const divergenceTTL = 10 * time.Minute
+
+// DivergenceConfig is what a Divergence needs of its node.
+type DivergenceConfig struct {
+	Self    raft.ServerID
+	Client  *rpc.Client
+	Servers func() ([]raft.Server, error)
+	Disk    func(id string) string // of a member; "" if it is unknown
+	Log     hclog.Logger
+}
+
+// Divergence lets the other members report a node whose state differs from the leader's. That node exits long before
+// the next scrape of its own metrics, so it tells them first.
+//
+// It is a prometheus.Collector, and safe for concurrent use.
+type Divergence struct {
+	cfg DivergenceConfig
+
+	mu      sync.Mutex
+	reports map[string]divergenceReport // by the id of a member
+}
+
+type divergenceReport struct {
+	disk string
+	at   time.Time
+}
+
+// NewDivergence returns the Divergence of a node.
+func NewDivergence(cfg DivergenceConfig) *Divergence {
+	return &Divergence{cfg: cfg, reports: map[string]divergenceReport{}}
+}
+
+// Announce tells the other members that this node has diverged. It waits for them for at most peers.AskTimeout.
+func (d *Divergence) Announce() {
+	ctx, cancel := context.WithTimeout(context.Background(), peers.AskTimeout)
+	defer cancel()
+	servers, _ := d.cfg.Servers() // without them, the log and the exit code still tell
+	var told sync.WaitGroup
+	for _, s := range servers {
+		if s.ID != d.cfg.Self {
+			told.Go(func() { // a member may be down, or of a build without this method
+				_ = peers.Call(ctx, d.cfg.Client, peers.Target(s), peers.MethodDiverged, &emptypb.Empty{}, &emptypb.Empty{})
+			})
+		}
+	}
+	told.Wait()
+}
+
+// Receive handles the call of Announce.
+func (d *Divergence) Receive(_ context.Context, from mux.Identity, _ *emptypb.Empty) (*emptypb.Empty, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if from.DiskID == d.cfg.Disk(from.NodeID) {
+		if !d.counts(from.NodeID) {
+			d.cfg.Log.Error("a node has stopped because its state differs from the leader's; its log has the details", "node", from.NodeID)
+		}
+		d.reports[from.NodeID] = divergenceReport{from.DiskID, time.Now()}
+	}
+	return &emptypb.Empty{}, nil
+}
+
+// counts reports whether there is a recent report of a member, and it has not been replaced since.
+func (d *Divergence) counts(id string) bool {
+	last, ok := d.reports[id]
+	return ok && time.Since(last.at) < divergenceTTL && last.disk == d.cfg.Disk(id)
+}
+
+var divergedMetric = prometheus.NewDesc("kgs_peer_diverged",
+	"1 for ten minutes after another member has stopped because its state differs from the leader's, or until it is removed.", []string{"peer_id"}, nil)
+
+// Describe implements prometheus.Collector.
+func (d *Divergence) Describe(ch chan<- *prometheus.Desc) { ch <- divergedMetric }
+
+// Collect implements prometheus.Collector.
+func (d *Divergence) Collect(ch chan<- prometheus.Metric) {
+	servers, _ := d.cfg.Servers() // fails only while the node closes
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range servers {
+		value := 0.0
+		if d.counts(string(s.ID)) {
+			value = 1
+		}
+		if s.ID != d.cfg.Self {
+			ch <- prometheus.MustNewConstMetric(divergedMetric, prometheus.GaugeValue, value, string(s.ID))
+		}
+	}
+}
