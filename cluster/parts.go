@@ -8,7 +8,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/failover"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/fulldisk"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/keptvisits"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
@@ -23,7 +22,7 @@ import (
 
 // assemble creates the parts that need raft, each after those that it uses. None of them runs yet.
 func (n *Node) assemble() {
-	n.disks = fulldisk.New(fulldisk.Config{
+	n.disks = health.NewDisks(health.DisksConfig{
 		Self: n.cfg.NodeID, Disk: n.dir.Disk, Peers: n.peers, Log: n.log, Transfer: n.transferToAny,
 		IsElected: func() bool { return n.raft.State() == raft.Leader },
 	})

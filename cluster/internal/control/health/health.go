@@ -3,6 +3,9 @@
 //
 // A healthy node has no fault of its own, such as a full disk or a wrong clock. And it makes progress: a follower
 // applies what is committed and can call the leader, and a leader commits.
+//
+// Besides the Monitor, which makes these checks, Disks reacts to full disks, Delays warns about a slow machine or
+// network, and Divergence reports members whose state is wrong.
 package health
 
 import (

@@ -1,17 +1,4 @@
-// Package fulldisk decides what the leader does while disks are full.
-//
-//   - A leader whose disk is full transfers leadership to a voter with free space, as long as
-//     such voters are a majority.
-//   - Without such a majority it remains the leader and immediately refuses commands
-//     (ErrDiskFull). They were never proposed, so they certainly had no effect. Reads still
-//     work.
-//   - A node whose disk is full, or whose log accepts no writes, leaves elections to the others.
-//   - A full disk is "spent" when its reserve runs low too. Then the log rejects
-//     commands from any leader, so that votes, flushes and
-//     compactions still have space (disk.Guard.Admit).
-//
-// All of this ends automatically when there is free space again.
-package fulldisk
+package health
 
 import (
 	"cmp"
@@ -29,8 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// pollInterval is how often the leader asks the voters about their disks.
-const pollInterval = 500 * time.Millisecond
+// diskTick is how often the leader asks the voters about their disks.
+const diskTick = 500 * time.Millisecond
 
 // diskView is the conclusion from the state of all disks. In the zero value, all have free
 // space.
@@ -39,8 +26,8 @@ type diskView struct {
 	move    bool  // a voter with free space should lead
 }
 
-// judge decides what the leader, self, does about the voters' disks.
-func judge(self string, voters []peers.Member) diskView {
+// judgeDisks decides what the leader, self, does about the voters' disks.
+func judgeDisks(self string, voters []peers.Member) diskView {
 	var view diskView
 	var full []string
 	selfFull := false
@@ -65,8 +52,8 @@ func judge(self string, voters []peers.Member) diskView {
 	return view
 }
 
-// Config is what a Watch needs of its node.
-type Config struct {
+// DisksConfig is what Disks needs of its node.
+type DisksConfig struct {
 	Self      string
 	Disk      *disk.Guard
 	Peers     *peers.Poller
@@ -75,18 +62,29 @@ type Config struct {
 	Transfer  func(ctx context.Context) error // moves leadership to any other voter
 }
 
-// Watch holds the latest view of the voters' disks.
-type Watch struct {
-	cfg  Config
+// Disks decides what the leader does while disks are full.
+//
+//   - A leader whose disk is full transfers leadership to a voter with free space, as long as
+//     such voters are a majority.
+//   - Without such a majority it remains the leader and immediately refuses commands
+//     (ErrDiskFull). They were never proposed, so they certainly had no effect. Reads still
+//     work.
+//   - A node whose disk is full, or whose log accepts no writes, leaves elections to the others.
+//   - A disk is completely full when its reserve runs low too. Then the log rejects commands from
+//     any leader, so that votes, flushes and compactions still have space (disk.Guard.Admit).
+//
+// All of this ends automatically when there is free space again.
+type Disks struct {
+	cfg  DisksConfig
 	view atomic.Pointer[diskView]
 }
 
-// New returns a Watch for which all disks have space until Run has asked.
-func New(cfg Config) *Watch { return &Watch{cfg: cfg} }
+// NewDisks returns Disks that assume free space everywhere until Run has asked the voters.
+func NewDisks(cfg DisksConfig) *Disks { return &Disks{cfg: cfg} }
 
 // Refusal returns why the leader refuses commands, or nil.
-func (w *Watch) Refusal() error {
-	if view := w.view.Load(); view != nil {
+func (d *Disks) Refusal() error {
+	if view := d.view.Load(); view != nil {
 		return view.refusal
 	}
 	return nil
@@ -94,45 +92,45 @@ func (w *Watch) Refusal() error {
 
 // CheckSpent returns an error if this node's log cannot store an entry. That is ErrNotLeader until it is known who
 // else can lead, because a failed write would make raft give up leadership.
-func (w *Watch) CheckSpent() error {
-	if _, spent := w.cfg.Disk.Fullness(); spent {
-		return cmp.Or(w.Refusal(), failure.ErrNotLeader)
+func (d *Disks) CheckSpent() error {
+	if _, spent := d.cfg.Disk.Fullness(); spent {
+		return cmp.Or(d.Refusal(), failure.ErrNotLeader)
 	}
 	return nil
 }
 
 // Admit returns an error if a call must not be written to the log. Returning keys and aborting a restore are
 // allowed as long as there is any space.
-func (w *Watch) Admit(c *propose.Call) error {
-	if err := w.CheckSpent(); err != nil || c.ReturnsKeys() || c.AbortsRestore() {
+func (d *Disks) Admit(c *propose.Call) error {
+	if err := d.CheckSpent(); err != nil || c.ReturnsKeys() || c.AbortsRestore() {
 		return err
 	}
-	return w.Refusal()
+	return d.Refusal()
 }
 
 // Run updates the view while this node leads, and transfers leadership if necessary.
-func (w *Watch) Run(ctx context.Context) {
-	tick := time.NewTicker(pollInterval)
+func (d *Disks) Run(ctx context.Context) {
+	tick := time.NewTicker(diskTick)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-		case <-w.cfg.Disk.Changed:
+		case <-d.cfg.Disk.Changed:
 		case <-ctx.Done():
 			return
 		}
-		if !w.cfg.IsElected() {
-			w.view.Store(nil)
+		if !d.cfg.IsElected() {
+			d.view.Store(nil)
 			continue
 		}
-		voters, err := w.cfg.Peers.Poll(ctx, peers.IsVoter)
+		voters, err := d.cfg.Peers.Poll(ctx, peers.IsVoter)
 		if err != nil {
 			continue
 		}
-		view := judge(w.cfg.Self, voters)
-		w.view.Store(&view)
+		view := judgeDisks(d.cfg.Self, voters)
+		d.view.Store(&view)
 		if view.move {
-			w.cfg.Log.Debug("leadership transfer to a node with free disk space", "error", w.cfg.Transfer(ctx))
+			d.cfg.Log.Debug("leadership transfer to a node with free disk space", "error", d.cfg.Transfer(ctx))
 		}
 	}
 }

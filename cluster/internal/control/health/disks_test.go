@@ -1,4 +1,4 @@
-package fulldisk
+package health
 
 import (
 	"errors"
@@ -36,7 +36,7 @@ func TestJudgeDisks(t *testing.T) {
 		for i := range test.voters {
 			test.voters[i].ID = raft.ServerID(fmt.Sprint(i + 1))
 		}
-		view := judge("1", test.voters)
+		view := judgeDisks("1", test.voters)
 		if errors.Is(view.refusal, failure.ErrDiskFull) != test.refuses || view.move != test.move {
 			t.Errorf("%s: %+v", test.name, view)
 		}
