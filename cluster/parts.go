@@ -9,7 +9,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/failover"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/keptvisits"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
@@ -39,7 +38,7 @@ func (n *Node) assemble() {
 	n.keyRequests = &keyrequests.Handler{
 		Machine: n.machine, Issuer: n.keys, Router: n.leader, Write: n.writes.Write, CatchUp: n.reads.CatchUp, Spawn: n.spawn,
 	}
-	n.keptVisits = keptvisits.Files{FS: n.dir.Files(), Dir: n.dir.Path(), Fullness: n.dir.Disk.Fullness, Log: n.log}
+	n.keptVisits = upkeep.VisitFiles{FS: n.dir.Files(), Dir: n.dir.Path(), Fullness: n.dir.Disk.Fullness, Log: n.log}
 	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
 	n.transfers = transfer.New(transfer.Config{
 		Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Router: n.leader, Peers: n.peers,

@@ -1,8 +1,4 @@
-// Package keptvisits owns the files visits-* in a data directory. They hold the visits that a node could not write
-// to the log before it stopped, for example because the other nodes had stopped first. The next start writes them.
-//
-// A batch counts once, however often it is written. So a file is simply removed after its last batch was accepted.
-package keptvisits
+package upkeep
 
 import (
 	"bytes"
@@ -24,14 +20,17 @@ import (
 )
 
 const (
-	prefix       = "visits-"
-	maxFiles     = 100 // one for each stop
-	writeTimeout = 5 * time.Second
-	retryPause   = time.Second
+	visitFilePrefix = "visits-"
+	maxVisitFiles   = 100 // one for each stop
+	replayTimeout   = 5 * time.Second
+	replayRetry     = time.Second
 )
 
-// Files are those of one data directory.
-type Files struct {
+// VisitFiles are the files visits-* in a data directory. They hold the visits that a node could not write to the log
+// before it stopped, for example because the other nodes had stopped first. The next start writes them.
+//
+// A batch counts once, however often it is written. So a file is simply removed after its last batch was accepted.
+type VisitFiles struct {
 	FS       vfs.FS
 	Dir      string
 	Fullness func() (full string, spent bool) // see disk.Guard
@@ -39,7 +38,7 @@ type Files struct {
 }
 
 // Save writes the remaining batches of a source to a new file. There must be at least one.
-func (f Files) Save(batches []*pb.RecordVisits) error {
+func (f VisitFiles) Save(batches []*pb.RecordVisits) error {
 	if full, spent := f.Fullness(); spent { // a few megabytes may use the reserve
 		return fmt.Errorf("%w on %s", disk.ErrFull, full)
 	}
@@ -47,7 +46,7 @@ func (f Files) Save(batches []*pb.RecordVisits) error {
 	if err != nil {
 		return err
 	}
-	if len(paths) >= maxFiles {
+	if len(paths) >= maxVisitFiles {
 		return fmt.Errorf("the visits of %d earlier stops still wait in %s", len(paths), f.Dir)
 	}
 	var data bytes.Buffer
@@ -56,13 +55,13 @@ func (f Files) Save(batches []*pb.RecordVisits) error {
 			return err
 		}
 	}
-	return disk.ReplaceFile(f.FS, f.FS.PathJoin(f.Dir, fmt.Sprintf("%s%016x", prefix, batches[0].Source)), data.Bytes())
+	return disk.ReplaceFile(f.FS, f.FS.PathJoin(f.Dir, fmt.Sprintf("%s%016x", visitFilePrefix, batches[0].Source)), data.Bytes())
 }
 
-func (f Files) list() (paths []string, err error) {
+func (f VisitFiles) list() (paths []string, err error) {
 	names, err := f.FS.List(f.Dir)
 	for _, name := range names {
-		if strings.HasPrefix(name, prefix) {
+		if strings.HasPrefix(name, visitFilePrefix) {
 			paths = append(paths, f.FS.PathJoin(f.Dir, name))
 		}
 	}
@@ -71,7 +70,7 @@ func (f Files) list() (paths []string, err error) {
 }
 
 // Replay records the batches of all files that exist now. It retries until they are accepted, or ctx ends.
-func (f Files) Replay(ctx context.Context, record func(context.Context, *pb.RecordVisits) error) {
+func (f VisitFiles) Replay(ctx context.Context, record func(context.Context, *pb.RecordVisits) error) {
 	paths, err := f.list()
 	if err != nil {
 		f.Log.Warn("cannot look for visits from before the last stop; the next start tries again", "error", err)
@@ -99,7 +98,7 @@ func (f Files) Replay(ctx context.Context, record func(context.Context, *pb.Reco
 	}
 }
 
-func (f Files) remove(path string) {
+func (f VisitFiles) remove(path string) {
 	if err := f.FS.Remove(path); err != nil {
 		f.Log.Warn("cannot remove a file of visits", "file", path, "error", err)
 	}
@@ -115,7 +114,7 @@ func replay(ctx context.Context, file *bytes.Reader, record func(context.Context
 			return errors.New("a batch has no visits")
 		}
 		for {
-			attempt, cancel := context.WithTimeout(ctx, writeTimeout)
+			attempt, cancel := context.WithTimeout(ctx, replayTimeout)
 			err := record(attempt, batch)
 			if cancel(); err == nil {
 				break
@@ -123,7 +122,7 @@ func replay(ctx context.Context, file *bytes.Reader, record func(context.Context
 			if errors.Is(err, fsm.ErrInvalidCommand) || ctx.Err() != nil {
 				return err
 			}
-			await.Sleep(ctx, retryPause)
+			await.Sleep(ctx, replayRetry)
 		}
 	}
 	return nil

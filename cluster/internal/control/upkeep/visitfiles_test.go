@@ -1,4 +1,4 @@
-package keptvisits
+package upkeep
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 )
 
 func TestUnfinishedAndZeroedFilesAreNotReplayed(t *testing.T) {
-	f := Files{FS: vfs.Default, Dir: t.TempDir(), Fullness: func() (string, bool) { return "", false }, Log: hclog.NewNullLogger()}
+	f := VisitFiles{FS: vfs.Default, Dir: t.TempDir(), Fullness: func() (string, bool) { return "", false }, Log: hclog.NewNullLogger()}
 	save := func(source uint64) error {
 		return f.Save([]*pb.RecordVisits{{Source: source, Number: 1, Missed: []*pb.VisitGroup{{}}}})
 	}
