@@ -9,7 +9,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/admin/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/failover"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/upkeep"
@@ -80,7 +79,7 @@ func (n *Node) assemble() {
 // startTasks starts what runs on every node until it closes. The leader's own tasks are in leaderWork.
 func (n *Node) startTasks() {
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
-		n.spawn(func(ctx context.Context) { logsize.Tune(ctx, n.raft, n.adaptor.Applied, n.log) })
+		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.adaptor.Applied, n.log) })
 	}
 	n.spawn(n.leader.Run)
 	n.spawn(n.failover.Run)

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/control/logsize"
+	"github.com/kgs-cluster/kgs/cluster/internal/control/upkeep"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
@@ -28,8 +28,8 @@ func (n *Node) startRaft() error {
 	// Followers learn the commit index with the next entries or after this.
 	c.CommitTimeout = 5 * time.Millisecond
 	c.SnapshotInterval = n.cfg.SnapshotInterval
-	c.SnapshotThreshold = cmp.Or(n.cfg.SnapshotThreshold, logsize.FirstLimit)
-	c.TrailingLogs = cmp.Or(n.cfg.TrailingLogs, logsize.FirstLimit)
+	c.SnapshotThreshold = cmp.Or(n.cfg.SnapshotThreshold, upkeep.InitialLogLimit)
+	c.TrailingLogs = cmp.Or(n.cfg.TrailingLogs, upkeep.InitialLogLimit)
 	c.BatchApplyCh = true
 	c.NoSnapshotRestoreOnStart = true // the store itself is the snapshot; see datadir.Dir.Open
 	c.ShutdownOnRemove = false

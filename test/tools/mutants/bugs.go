@@ -217,7 +217,7 @@ var assorted = []bug{
 		edits: []edit{{"cluster/raft.go", "	c.BatchApplyCh = true\n", "	c.BatchApplyCh = true\n	c.PreVoteDisabled = true\n"}},
 		pkg:   "./test/cluster/membership", run: "TestAReturningNodeDoesNotDisturb", profile: "one failure at a time"},
 	{name: "short-lives-keep-the-log", words: "a node whose processes end early never takes a snapshot",
-		edits: []edit{{"cluster/internal/control/logsize/logsize.go", "	if last < taken.Index+", "	if true || last < taken.Index+"}},
+		edits: []edit{{"cluster/internal/control/upkeep/logsize.go", "	if last < taken.Index+", "	if true || last < taken.Index+"}},
 		pkg:   "./test/cluster/storage", run: "TestTheLogIsBoundedAcrossShortLives", profile: "one failure at a time"},
 	{name: "stream-never-let-go", words: "a stop waits for a follower that reads no more of a snapshot",
 		edits: []edit{{"cluster/internal/storage/snapshots/snapshots.go", "	err := r.PipeReader.Close()\n	<-r.done\n", "	<-r.done\n	err := r.PipeReader.Close()\n"}},

@@ -1,7 +1,9 @@
-// Package upkeep runs the leader's background work that is too large for one log entry. It has no state: the state
-// machine records how far each job has come, so the next leader continues it.
+// Package upkeep runs the background work of a node.
 //
-// Each task proposes one small command at a time, and normally leaves half of the time or more to other writes.
+// The leader's Tasks are too large for one log entry. Each proposes one small command at a time, and normally leaves
+// half of the time or more to other writes. The state machine records their progress, so the next leader continues them.
+//
+// Every node also limits the size of its log (TuneLog), and records the visits that it saved at its last stop (VisitFiles).
 package upkeep
 
 import (

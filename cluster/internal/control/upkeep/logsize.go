@@ -1,9 +1,4 @@
-// Package logsize decides how many entries stay in raft's log after a snapshot.
-//
-// Raft counts its log in entries, but an entry holds one command or a thousand. So the limit follows their size:
-// many small ones, so that a follower that was away for minutes still catches up from the log, or few large ones,
-// so that the log stays small.
-package logsize
+package upkeep
 
 import (
 	"context"
@@ -19,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/snapshots"
 )
 
-// FirstLimit is the number of entries to retain until their size is known.
-const FirstLimit = 8192
+// InitialLogLimit is the number of entries to retain until their size is known.
+const InitialLogLimit = 8192
 
 const (
 	minKeptEntries  = 512
@@ -28,8 +23,12 @@ const (
 	logSizeInterval = 2 * time.Second
 )
 
-// Tune adapts raft's limits to the size of recent entries. applied returns the totals of this process.
-func Tune(ctx context.Context, r *raft.Raft, applied func() (entries, bytes uint64), log hclog.Logger) {
+// TuneLog decides how many entries stay in raft's log after a snapshot. applied returns the totals of this process.
+//
+// Raft counts its log in entries, but an entry holds one command or a thousand. So the limit follows their size:
+// many small ones, so that a follower that was away for minutes still catches up from the log, or few large ones,
+// so that the log stays small.
+func TuneLog(ctx context.Context, r *raft.Raft, applied func() (entries, bytes uint64), log hclog.Logger) {
 	growth := logGrowth{{}}
 	for range pace.Ticks(ctx, logSizeInterval) {
 		if !growth.add(applied()) {

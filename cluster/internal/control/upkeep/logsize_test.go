@@ -1,4 +1,4 @@
-package logsize
+package upkeep
 
 import "testing"
 
