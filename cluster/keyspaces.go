@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/usage"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keyrequests"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -54,7 +54,7 @@ func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeys
 		}
 	}
 	return CreatedKeyspace{
-		Stats: usage.Of(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}), New: r.Count > 0,
+		Stats: keyrequests.Usage(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}), New: r.Count > 0,
 		Index: r.Index, Replayed: r.Replayed,
 	}, err
 }
@@ -68,7 +68,7 @@ func (n *Node) Keyspaces(ctx context.Context, l Level) ([]KeyspaceStats, error) 
 	if err != nil {
 		return nil, err
 	}
-	return usage.All(n.machine, rows, usage.LeaderBuffers(ctx, n.leader.Current(), n.peers)), nil
+	return keyrequests.Usages(n.machine, rows, keyrequests.LeaderBuffers(ctx, n.leader.Current(), n.peers)), nil
 }
 
 // Keyspace returns the statistics of a key space. "" is the default one.
@@ -80,5 +80,5 @@ func (n *Node) Keyspace(ctx context.Context, l Level, name string) (KeyspaceStat
 	if err != nil {
 		return KeyspaceStats{}, err
 	}
-	return usage.Of(n.machine, lengths, usage.LeaderBuffers(ctx, n.leader.Current(), n.peers)[lengths[0].Name]), nil
+	return keyrequests.Usage(n.machine, lengths, keyrequests.LeaderBuffers(ctx, n.leader.Current(), n.peers)[lengths[0].Name]), nil
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
 	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/usage"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keyrequests"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -149,10 +149,10 @@ type CreatedKeyspace struct {
 
 // KeyspaceStats describes a key space and its usage. Counts are in keys: Size is the whole key space, and Generated
 // is Unused plus Used. Returned, Buffered and Lost are parts of Used.
-type KeyspaceStats = usage.KeyspaceStats
+type KeyspaceStats = keyrequests.KeyspaceStats
 
 // LengthStats is the usage of one key length of a key space.
-type LengthStats = usage.LengthStats
+type LengthStats = keyrequests.LengthStats
 
 // KeyPlace is a place in the key tables of a key space.
 type KeyPlace struct {

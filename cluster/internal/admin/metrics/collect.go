@@ -7,7 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/usage"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keyrequests"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -79,7 +79,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	for space, b := range c.keys.Buffers() {
 		buffers[space] = b.Stats()
 	}
-	for _, stats := range usage.All(c.machine, rows, buffers) {
+	for _, stats := range keyrequests.Usages(c.machine, rows, buffers) {
 		b := buffers[stats.Name]
 		keysUnused.send(ch, float64(stats.Unused), stats.Name)
 		keysUsed.send(ch, float64(stats.Used), stats.Name)

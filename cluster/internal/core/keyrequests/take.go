@@ -1,5 +1,7 @@
 // Package keyrequests serves a client's requests for keys on the node that the client has reached: it takes keys,
 // seals their receipts, and returns keys. It holds no keys itself. They come from the leader's issuer, or from the log.
+//
+// Usage computes how much of a key space is used, and when it runs out.
 package keyrequests
 
 import (

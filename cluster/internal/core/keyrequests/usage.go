@@ -1,5 +1,4 @@
-// Package usage computes how much of a key space is used, and when it runs out. It only reads.
-package usage
+package keyrequests
 
 import (
 	"cmp"
@@ -55,8 +54,8 @@ type LengthStats struct {
 	Size, Unused, Used uint64
 }
 
-// All returns the statistics of the key spaces with these rows, in the order of their first rows.
-func All(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats) []KeyspaceStats {
+// Usages returns the statistics of the key spaces with these rows, in the order of their first rows.
+func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats) []KeyspaceStats {
 	lengths := map[string][]*pb.Keyspace{}
 	for _, row := range rows {
 		lengths[row.Name] = append(lengths[row.Name], row)
@@ -64,14 +63,14 @@ func All(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats) [
 	stats := make([]KeyspaceStats, 0, len(lengths))
 	for _, row := range rows {
 		if all := lengths[row.Name]; all[0] == row {
-			stats = append(stats, Of(m, all, buffers[row.Name]))
+			stats = append(stats, Usage(m, all, buffers[row.Name]))
 		}
 	}
 	return stats
 }
 
-// Of returns the statistics of the key space with these lengths.
-func Of(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats {
+// Usage returns the statistics of the key space with these lengths.
+func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats {
 	row := lengths[len(lengths)-1]
 	s := KeyspaceStats{
 		Name: row.Name, Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,

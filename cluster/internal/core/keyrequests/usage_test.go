@@ -1,4 +1,4 @@
-package usage
+package keyrequests
 
 import (
 	"slices"
@@ -16,7 +16,7 @@ func TestLengthsAddUp(t *testing.T) {
 		{Name: "a", Alphabet: "0123456789", Length: 12},
 		{Name: "b", Alphabet: "0123456789", Length: 3, Used: 200, Unused: 50, Lost: 4},
 	}
-	all := All(parttest.NewLog(t).Machine, rows, map[string]keybuf.Stats{"a": {Rate: 1}, "b": {Available: 20, Rate: 10}})
+	all := Usages(parttest.NewLog(t).Machine, rows, map[string]keybuf.Stats{"a": {Rate: 1}, "b": {Available: 20, Rate: 10}})
 	if len(all) != 2 || all[0].Name != "b" || all[1].Name != "a" {
 		t.Fatalf("%+v", all)
 	}
