@@ -34,22 +34,39 @@ type Interceptor func(cmd *pb.Command, apply func() []propose.Answer) []propose.
 // NewLog returns the log of a new cluster in term 1, which uses the newest commands. All such logs begin alike.
 func NewLog(t *testing.T) *Log {
 	t.Helper()
+	l := emptyLog(t)
+	l.form(fsm.Version)
+	return l
+}
+
+func emptyLog(t *testing.T) *Log {
+	t.Helper()
 	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { db.Close() })
-	l := &Log{t: t, term: 1}
-	if l.Machine, err = fsm.New(db); err != nil {
+	m, err := fsm.New(db)
+	if err != nil {
 		t.Fatal(err)
 	}
+	return LogOf(t, m)
+}
+
+// LogOf returns a log in term 1 that applies its entries to m.
+func LogOf(t *testing.T, m *fsm.Machine) *Log { return &Log{Machine: m, t: t, term: 1} }
+
+// form writes the first state of a cluster that uses this version of the command set.
+func (l *Log) form(version uint32) {
+	l.t.Helper()
 	secret := make([]byte, keyspace.CipherKeySize)
 	l.Must(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
 		ClusterId: "c", ReceiptSecret: secret,
 		Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: keyspace.Base62, Length: 6}},
 	}}})
-	l.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}})
-	return l
+	if version > 1 {
+		l.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: version}}})
+	}
 }
 
 // SetTerm sets the term of later entries.
@@ -107,15 +124,30 @@ func (l *Log) Keyspace(name string) *pb.Keyspace {
 	return row
 }
 
-func (l *Log) append(commands []*pb.Command) []propose.Answer {
+// Advance raises the applied index, as if so many entries had been written.
+func (l *Log) Advance(entries uint64) {
+	if _, err := l.apply(entries, nil); err != nil {
+		l.t.Error(err)
+	}
+}
+
+// apply applies one entry, whose index is step above the last one.
+func (l *Log) apply(step uint64, commands []*pb.Command) ([][]*pb.Result, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	m := l.Machine
-	data, err := proto.Marshal(&pb.Entry{Version: max(m.Version(), fsm.Needs(commands[0])), Time: time.Now().UnixMilli(), Commands: commands})
-	if err != nil {
-		return propose.FailAll(len(commands), err)
+	version := l.Machine.Version()
+	for _, cmd := range commands {
+		version = max(version, fsm.Needs(cmd))
 	}
-	results, err := m.Apply([]fsm.LogEntry{{Index: m.Applied() + 1, Term: l.term, Data: data}})
+	data, err := proto.Marshal(&pb.Entry{Version: version, Time: time.Now().UnixMilli(), Commands: commands})
+	if err != nil {
+		return nil, err
+	}
+	return l.Machine.Apply([]fsm.LogEntry{{Index: l.Machine.Applied() + step, Term: l.term, Data: data}})
+}
+
+func (l *Log) append(commands []*pb.Command) []propose.Answer {
+	results, err := l.apply(1, commands)
 	if err != nil {
 		return propose.FailAll(len(commands), err)
 	}

@@ -56,19 +56,30 @@ func NewClient(t *testing.T, answer func(rpc.Method) (proto.Message, error), met
 			return proto.Marshal(response)
 		}
 	}
-	conns := make(chan net.Conn)
+	return connect(t, handlers)
+}
+
+// connect returns a client of one server, which answers for all nodes. A handler gets the identity of the dialed node.
+func connect(t *testing.T, handlers map[rpc.Method]rpc.Handler) *rpc.Client {
+	type dialed struct {
+		conn net.Conn
+		id   string
+	}
+	conns := make(chan dialed)
 	server := rpc.NewServer(func() (net.Conn, mux.Identity, error) {
 		select {
-		case conn := <-conns:
-			return conn, mux.Identity{}, nil
+		case next := <-conns:
+			return next.conn, mux.Identity{NodeID: next.id}, nil
 		case <-t.Context().Done():
 			return nil, mux.Identity{}, net.ErrClosed
 		}
 	}, handlers, failure.Encode, hclog.NewNullLogger())
-	client := rpc.NewClient(func(context.Context, string) (net.Conn, error) {
+	client := rpc.NewClient(func(_ context.Context, target string) (net.Conn, error) {
+		_, addr := mux.Split(target)
+		id, _, _ := net.SplitHostPort(addr)
 		near, far := net.Pipe()
 		select {
-		case conns <- far:
+		case conns <- dialed{far, id}:
 			return near, nil
 		case <-t.Context().Done():
 			return nil, net.ErrClosed

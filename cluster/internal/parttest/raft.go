@@ -110,12 +110,13 @@ func (r *Raft) Lead(w leadership.Work) (term uint64) {
 	return r.AwaitElection()
 }
 
-// Go runs a task until the test ends, and then waits for it.
-func Go(t *testing.T, task func(context.Context)) {
-	done := make(chan struct{})
-	t.Cleanup(func() { <-done })
+// Go runs a task until it returns or the test ends, and then waits for it. ended reports whether it has returned.
+func Go(t *testing.T, task func(context.Context)) (ended func() bool) {
+	done, signal := context.WithCancel(context.Background())
+	t.Cleanup(func() { <-done.Done() })
 	go func() {
-		defer close(done)
+		defer signal()
 		task(t.Context())
 	}()
+	return func() bool { return done.Err() != nil }
 }

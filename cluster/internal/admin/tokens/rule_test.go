@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
@@ -14,15 +14,15 @@ import (
 // Another task has asked n2 just before it lost its setting.
 func TestTheRuleChangesOnlyWhileAllMembersAgree(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c, on := peerstest.Formed(t, fsm.Version, "n1", "n2", "n3"), peerstest.Node{RequiresTokens: true}
+		c, on := parttest.FormedCluster(t, fsm.Version, "n1", "n2", "n3"), parttest.Node{RequiresTokens: true}
 		c.Set("n1", on)
 		c.Set("n2", on)
-		ended := c.Go(Rule{Required: true, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Apply: c.Apply}.Run)
+		ended := parttest.Go(t, Rule{Required: true, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Apply: c.Apply}.Run)
 		time.Sleep(ruleTick * 9 / 10)
 		c.Peers.Ask(t.Context(), c.Servers()[1])
-		c.Set("n2", peerstest.Node{})
+		c.Set("n2", parttest.Node{})
 		c.Set("n3", on)
-		for _, n2 := range []peerstest.Node{{}, {Down: true}, on} {
+		for _, n2 := range []parttest.Node{{}, {Down: true}, on} {
 			c.Set("n2", n2)
 			time.Sleep(2 * ruleTick)
 			if required := c.Machine.TokensRequired(); required != n2.RequiresTokens || ended() != required {

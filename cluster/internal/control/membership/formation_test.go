@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -28,7 +28,7 @@ func newIdentity(t *testing.T) *identity.File {
 	return id
 }
 
-func newFounder(t *testing.T, c *peerstest.Cluster) Founder {
+func newFounder(t *testing.T, c *parttest.Cluster) Founder {
 	return Founder{
 		ID: newIdentity(t), Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 7},
 		Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply,
@@ -38,8 +38,8 @@ func newFounder(t *testing.T, c *peerstest.Cluster) Founder {
 
 func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c := peerstest.New(t, "n1", "n2", "n3")
-		c.Set("n3", peerstest.Node{Hangs: true})
+		c := parttest.NewCluster(t, "n1", "n2", "n3")
+		c.Set("n3", parttest.Node{Hangs: true})
 		f, formed := newFounder(t, c), 0
 		f.Formed = func(context.Context) { formed++ }
 		for term := range uint64(2) {
@@ -48,7 +48,7 @@ func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
 			}
 		}
 		rows, err := c.Machine.Nodes()
-		if want := (&pb.Node{Id: "n2", DiskId: peerstest.Disk("n2"), Http: "http://n2", Cluster: "n2:1"}); err != nil || len(rows) != 2 || !proto.Equal(rows[1], want) {
+		if want := (&pb.Node{Id: "n2", DiskId: parttest.DiskID("n2"), Http: "http://n2", Cluster: "n2:1"}); err != nil || len(rows) != 2 || !proto.Equal(rows[1], want) {
 			t.Errorf("the nodes are %v, %v", rows, err)
 		}
 		if spaces, err := c.Machine.Keyspaces(); err != nil || len(spaces) != 1 || spaces[0].Length != 7 {
@@ -71,7 +71,7 @@ func TestAFounderThatFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
-				c := peerstest.New(t, "n1", "n2")
+				c := parttest.NewCluster(t, "n1", "n2")
 				f, failed, asked := newFounder(t, c), false, false
 				f.IsElected = func(uint64) bool { return !test.deposed }
 				f.Transfer = func(context.Context) error { asked = true; return test.transfer }
@@ -91,7 +91,7 @@ func TestAFounderThatFails(t *testing.T) {
 }
 
 // newRegistrar returns that of n1. It appends the reasons why the node must end to fatal.
-func newRegistrar(t *testing.T, c *peerstest.Cluster, fatal *[]error) Registrar {
+func newRegistrar(t *testing.T, c *parttest.Cluster, fatal *[]error) Registrar {
 	done := func(context.Context) error { return nil }
 	return Registrar{
 		ID: newIdentity(t), HTTP: "http://n1", Address: "n1:1", Machine: c.Machine, AwaitFormed: done, CatchUp: done,
@@ -103,7 +103,7 @@ func newRegistrar(t *testing.T, c *peerstest.Cluster, fatal *[]error) Registrar 
 func TestANodeRegistersOnlyWhatHasChanged(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var fatal []error
-		c := peerstest.Formed(t, fsm.Version)
+		c := parttest.FormedCluster(t, fsm.Version)
 		r, before := newRegistrar(t, c, &fatal), c.Machine.Applied()
 		r.NonVoter = true
 		r.Register(t.Context())
@@ -126,7 +126,7 @@ func TestANodeThatIsRecordedWithAnotherDirectoryEnds(t *testing.T) {
 		var fatal []error
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		newRegistrar(t, peerstest.Formed(t, fsm.Version, "n1"), &fatal).Register(ctx)
+		newRegistrar(t, parttest.FormedCluster(t, fsm.Version, "n1"), &fatal).Register(ctx)
 		if len(fatal) != 1 || !errors.Is(fatal[0], fsm.ErrNodeConflict) {
 			t.Errorf("fatal: %v", fatal)
 		}

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -13,18 +13,18 @@ import (
 
 func TestARefusedJoinChangesNothing(t *testing.T) {
 	for name, test := range map[string]struct {
-		node    peerstest.Node // how n3 answers
+		node    parttest.Node // how n3 answers
 		request func(*clusterpb.JoinRequest)
 		want    error
 		text    string
 	}{
-		"silent":            {node: peerstest.Node{Down: true}, want: failure.ErrRefused, text: "does not answer"},
-		"older":             {node: peerstest.Node{Commands: fsm.Version - 1}, want: failure.ErrUpgrade, text: "upgrade n3 first"},
-		"another directory": {node: peerstest.Node{Disk: "other"}, want: failure.ErrRefused, text: "another node"},
+		"silent":            {node: parttest.Node{Down: true}, want: failure.ErrRefused, text: "does not answer"},
+		"older":             {node: parttest.Node{Commands: fsm.Version - 1}, want: failure.ErrUpgrade, text: "upgrade n3 first"},
+		"another directory": {node: parttest.Node{Disk: "other"}, want: failure.ErrRefused, text: "another node"},
 		"address of a member": {want: failure.ErrRefused, text: "is the address of n2",
-			request: func(r *clusterpb.JoinRequest) { r.Cluster = peerstest.Address("n2") }},
+			request: func(r *clusterpb.JoinRequest) { r.Cluster = parttest.Address("n2") }},
 		"mistyped by an admin": {want: failure.ErrRefused, text: "is n4, not n3",
-			request: func(r *clusterpb.JoinRequest) { r.Cluster, r.Disk, r.Listens = peerstest.Address("n4"), "", false }},
+			request: func(r *clusterpb.JoinRequest) { r.Cluster, r.Disk, r.Listens = parttest.Address("n4"), "", false }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withLeader(t, "n1 n2", func(t *testing.T, l *leader) {
@@ -58,9 +58,9 @@ func TestAReplacedVoterReturnsAsANonVoter(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
 		r := joining("n3")
 		r.Disk, r.Replaces, r.Listens = "new", r.Disk, false
-		l.Set("n2", peerstest.Node{Down: true})
+		l.Set("n2", parttest.Node{Down: true})
 		wantError(t, l.m.Join(t.Context(), r), failure.ErrRefused, "no healthy majority")
-		l.Set("n2", peerstest.Node{})
+		l.Set("n2", parttest.Node{})
 		l.join(r)
 		l.want("n1 n2 (n3)")
 		if row := l.row("n3"); row.DiskId != "new" || row.Removed {
@@ -80,17 +80,17 @@ func TestACopyDoesNotReplaceItsRunningOriginal(t *testing.T) {
 
 func TestWithTokensARemovedNodeStaysOutUntilItIsReadmitted(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
-		l.MustApply(&pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: true}}})
+		l.Must(&pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: true}}})
 		if err := l.m.Remove(t.Context(), "n3", false); err != nil {
 			t.Fatal(err)
 		}
 		r := joining("n3")
 		r.Disk = "new"
-		l.Set("n3", peerstest.Node{Disk: r.Disk})
+		l.Set("n3", parttest.Node{Disk: r.Disk})
 		if err := l.m.Join(t.Context(), r); err == nil || err.Error() != identity.Bar("n3").Error() {
 			t.Fatalf("a barred node joins: %v", err)
 		}
-		l.MustApply(readmission("n3"))
+		l.Must(readmission("n3"))
 		l.join(r)
 		l.want("n1 n2 (n3)")
 	})

@@ -14,7 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -23,7 +23,7 @@ import (
 
 // leader is the Manager of n1 in a simulated cluster. It is also that Manager's Raft.
 type leader struct {
-	*peerstest.Cluster
+	*parttest.Cluster
 	m *Manager
 	t *testing.T
 
@@ -35,9 +35,9 @@ type leader struct {
 // withLeader runs a test in a bubble. voters is a list of ids, like "n1 n2".
 func withLeader(t *testing.T, voters string, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
-		l := &leader{Cluster: peerstest.Formed(t, fsm.Version, strings.Fields(voters)...), t: t}
+		l := &leader{Cluster: parttest.FormedCluster(t, fsm.Version, strings.Fields(voters)...), t: t}
 		l.m = New(t.Context(), Config{
-			Self: "n1", Address: peerstest.Address("n1"), Raft: l, Futures: await.NewFutures(), Machine: l.Machine,
+			Self: "n1", Address: parttest.Address("n1"), Raft: l, Futures: await.NewFutures(), Machine: l.Machine,
 			Peers: l.Peers, Client: l.Client, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Apply: l.Apply,
 			Leading:     func() (uint64, error) { return l.term.Load(), nil },
 			Transfer:    func(context.Context) error { l.transfers++; return nil },
@@ -76,7 +76,7 @@ func (committed) Index() uint64 { return 1 }
 
 // joining returns the request with which a node asks to join.
 func joining(id string) *clusterpb.JoinRequest {
-	return &clusterpb.JoinRequest{Id: id, Disk: peerstest.Disk(id), Cluster: peerstest.Address(id), Commands: fsm.Version, Listens: true}
+	return &clusterpb.JoinRequest{Id: id, Disk: parttest.DiskID(id), Cluster: parttest.Address(id), Commands: fsm.Version, Listens: true}
 }
 
 func (l *leader) join(r *clusterpb.JoinRequest) {
@@ -121,7 +121,7 @@ func wantError(t *testing.T, err, want error, text string) {
 // Each of the two removals alone leaves a healthy majority.
 func TestOneChangeIsMadeAtATime(t *testing.T) {
 	withLeader(t, "n1 n2 n3 n4", func(t *testing.T, l *leader) {
-		l.Set("n4", peerstest.Node{Down: true})
+		l.Set("n4", parttest.Node{Down: true})
 		l.commit = time.Minute
 		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -133,7 +133,7 @@ func TestOneChangeIsMadeAtATime(t *testing.T) {
 
 func TestAChangeIsMadeOnlyInTheTermOfItsCheck(t *testing.T) {
 	withLeader(t, "n1 n2 n3 n4", func(t *testing.T, l *leader) {
-		l.Set("n4", peerstest.Node{Hangs: true}) // it prolongs the check
+		l.Set("n4", parttest.Node{Hangs: true}) // it prolongs the check
 		time.AfterFunc(time.Millisecond, func() { l.term.Add(2) })
 		wantError(t, l.m.Remove(t.Context(), "n2", false), failure.ErrNotLeader, "")
 		l.want("n1 n2 n3 n4")

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/peerstest"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 func TestARemovalMustLeaveAHealthyMajority(t *testing.T) {
-	for text, sick := range map[string]peerstest.Node{
+	for text, sick := range map[string]parttest.Node{
 		"no answer":           {Down: true},
 		"disk full":           {Fault: "disk full"},
 		"its log is at index": {Lag: 1},
@@ -39,8 +39,8 @@ func TestARemovalMustLeaveAHealthyMajority(t *testing.T) {
 
 func TestAVoterThatLagsBrieflyIsHealthy(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
-		l.Set("n2", peerstest.Node{Lag: 1})
-		time.AfterFunc(storeWithin/2, func() { l.Set("n2", peerstest.Node{}) })
+		l.Set("n2", parttest.Node{Lag: 1})
+		time.AfterFunc(storeWithin/2, func() { l.Set("n2", parttest.Node{}) })
 		if err := l.m.Remove(t.Context(), "n3", false); err != nil {
 			t.Fatal(err)
 		}
@@ -81,19 +81,19 @@ func TestAnInterruptedRemovalIsCompletedByTheNext(t *testing.T) {
 func TestDeadMembersAreRemovedDownToThreeVoters(t *testing.T) {
 	const after = 6 * deadTick
 	withLeader(t, "n1 n2 n3 n4 n5", func(t *testing.T, l *leader) {
-		l.Go(func(ctx context.Context) { l.m.RemoveDead(ctx, after) })
-		l.Set("n2", peerstest.Node{Fault: "disk full"}) // it answers, so it is not dead
+		parttest.Go(t, func(ctx context.Context) { l.m.RemoveDead(ctx, after) })
+		l.Set("n2", parttest.Node{Fault: "disk full"}) // it answers, so it is not dead
 		time.Sleep(deadTick / 2)
 		for range 3 { // each answer restarts the count
-			l.Set("n5", peerstest.Node{Down: true})
+			l.Set("n5", parttest.Node{Down: true})
 			time.Sleep(after - deadTick)
-			l.Set("n5", peerstest.Node{})
+			l.Set("n5", parttest.Node{})
 			time.Sleep(deadTick)
 		}
 		l.want("n1 n2 n3 n4 n5")
-		l.Set("n2", peerstest.Node{})
+		l.Set("n2", parttest.Node{})
 		for _, id := range []string{"n5", "n4", "n3"} {
-			l.Set(id, peerstest.Node{Down: true})
+			l.Set(id, parttest.Node{Down: true})
 			time.Sleep(2 * after)
 		}
 		l.want("n1 n2 n3")
