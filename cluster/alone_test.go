@@ -55,7 +55,7 @@ func two(t *testing.T, cfg Config) (leader, follower *Node) {
 	if _, err := nodes["n1"].TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
 		t.Fatal(err)
 	}
-	if nodes["n1"].lead.Serves() {
+	if nodes["n1"].leadership.Serves() {
 		return nodes["n1"], nodes["n2"]
 	}
 	return nodes["n2"], nodes["n1"]

@@ -44,7 +44,7 @@ func (n *Node) watchClock(ctx context.Context) {
 	n.clock.Run(ctx, clocks.Cluster{
 		Peers: n.peers, Log: n.log, Remark: func() string { return n.clock.Remark(n.machine) },
 		StepDown: func(ctx context.Context) (stuck bool) {
-			if !n.lead.Serves() {
+			if !n.leadership.Serves() {
 				return false
 			}
 			err := n.transferToAny(ctx)

@@ -16,28 +16,28 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-// spendableDisk reports too little free space for any command once spent is set.
-type spendableDisk struct {
+// fillableDisk reports too little free space for any command once completelyFull is set.
+type fillableDisk struct {
 	vfs.FS
-	spent atomic.Bool
+	completelyFull atomic.Bool
 }
 
-func (d *spendableDisk) Files() vfs.FS { return d }
+func (d *fillableDisk) Files() vfs.FS { return d }
 
-func (d *spendableDisk) OpenLog(dir string) (cluster.Log, error) {
+func (d *fillableDisk) OpenLog(dir string) (cluster.Log, error) {
 	return cluster.OpenLog(d.FS, dir, 0)
 }
 
-func (d *spendableDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	if d.spent.Load() {
+func (d *fillableDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	if d.completelyFull.Load() {
 		return vfs.DiskUsage{AvailBytes: 2 << 20, TotalBytes: 64 << 20}, nil
 	}
 	return vfs.DiskUsage{AvailBytes: 32 << 20, TotalBytes: 64 << 20}, nil
 }
 
-// spend returns once the node has noticed.
-func (d *spendableDisk) spend() {
-	d.spent.Store(true)
+// fill returns once the node has noticed.
+func (d *fillableDisk) fill() {
+	d.completelyFull.Store(true)
 	time.Sleep(time.Second)
 }
 
@@ -45,7 +45,7 @@ func (d *spendableDisk) spend() {
 // back. Later callers still hear that the disk is full.
 func TestALeaseThatCannotBeReturnedHoldsNobodyUp(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		disk := &spendableDisk{FS: vfs.Default}
+		disk := &fillableDisk{FS: vfs.Default}
 		var slow atomic.Bool
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
 			cfg.Disk, cfg.BufferMin, cfg.BufferMax = disk, 100, 2000
@@ -70,7 +70,7 @@ func TestALeaseThatCannotBeReturnedHoldsNobodyUp(t *testing.T) {
 		if err := take(1500); !errors.Is(err, cluster.ErrBusy) {
 			t.Errorf("while the leader is slow: %v", err)
 		}
-		disk.spend()
+		disk.fill()
 		slow.Store(false)
 		for _, count := range []int{1500, 900} { // with a lease of its own, and from the buffer
 			if err := take(count); !errors.Is(err, cluster.ErrDiskFull) {
@@ -80,9 +80,9 @@ func TestALeaseThatCannotBeReturnedHoldsNobodyUp(t *testing.T) {
 	})
 }
 
-func TestARepeatIsAnsweredOnASpentDisk(t *testing.T) {
+func TestARepeatIsAnsweredOnACompletelyFullDisk(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		disks := map[string]*spendableDisk{"n1": {FS: vfs.Default}, "n2": {FS: vfs.Default}, "n3": {FS: vfs.Default}}
+		disks := map[string]*fillableDisk{"n1": {FS: vfs.Default}, "n2": {FS: vfs.Default}, "n3": {FS: vfs.Default}}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Disk = disks[cfg.NodeID] })
 		leader := c.Node(c.WaitLeader())
 		id := c.Followers(leader.ID())[0]
@@ -97,7 +97,7 @@ func TestARepeatIsAnsweredOnASpentDisk(t *testing.T) {
 		if first.Err != nil {
 			t.Fatal(first.Err)
 		}
-		disks[id].spend()
+		disks[id].fill()
 		if o := create(ctx, leader, "unseen", "a"); o.Err != nil { // the node lags from now on
 			t.Fatal(o.Err)
 		}

@@ -58,10 +58,10 @@ func (f slowRestorer) Restore(stream io.ReadCloser) error {
 // HoldLeases has the buffer of a key space get no keys until release is called. The
 // node leads.
 func (n *Node) HoldLeases(space string) (release func(), err error) {
-	if _, _, _, err := n.keys.Holds(space, ""); err != nil { // opens the buffer
+	if _, _, _, err := n.issuer.Holds(space, ""); err != nil { // opens the buffer
 		return nil, err
 	}
-	b := n.keys.Buffers()[issuer.SpaceName(space)]
+	b := n.issuer.Buffers()[issuer.SpaceName(space)]
 	return b.Leasing.Unlock, b.Leasing.Lock(n.ctx)
 }
 

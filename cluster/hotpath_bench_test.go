@@ -131,7 +131,7 @@ func followerOfTwo(tb testing.TB, cfg Config) *Node {
 	if _, err := nodes["n1"].TakeKeys(ctx, TakeRequest{Count: 1}); err != nil {
 		tb.Fatal(err)
 	}
-	if nodes["n1"].leader.Current().ID == "n1" {
+	if nodes["n1"].router.Current().ID == "n1" {
 		return nodes["n2"]
 	}
 	return nodes["n1"]

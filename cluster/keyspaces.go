@@ -68,7 +68,7 @@ func (n *Node) Keyspaces(ctx context.Context, l Level) ([]KeyspaceStats, error) 
 	if err != nil {
 		return nil, err
 	}
-	return keyrequests.Usages(n.machine, rows, keyrequests.LeaderBuffers(ctx, n.leader.Current(), n.peers)), nil
+	return keyrequests.Usages(n.machine, rows, keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)), nil
 }
 
 // Keyspace returns the statistics of a key space. "" is the default one.
@@ -80,5 +80,5 @@ func (n *Node) Keyspace(ctx context.Context, l Level, name string) (KeyspaceStat
 	if err != nil {
 		return KeyspaceStats{}, err
 	}
-	return keyrequests.Usage(n.machine, lengths, keyrequests.LeaderBuffers(ctx, n.leader.Current(), n.peers)[lengths[0].Name]), nil
+	return keyrequests.Usage(n.machine, lengths, keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)[lengths[0].Name]), nil
 }

@@ -15,16 +15,16 @@ func (n *Node) leaderWork() leadership.Work {
 	w := leadership.Work{
 		Elected: n.upgrades.HeartbeatOlderNodes,
 		Prepare: n.prepareTerm,
-		Open:    n.keys.Open,
+		Open:    n.issuer.Open,
 		Tasks: []func(context.Context){
 			func(ctx context.Context) {
 				n.upgrades.Run(ctx)
-				n.keys.Prefill()
+				n.issuer.Prefill()
 			},
 			tokens.Rule{
-				Required: n.cfg.AdminToken != nil, Machine: n.machine, Peers: n.peers, Apply: n.proposer.Apply, Log: n.log, Audit: n.cfg.AuditLogger,
+				Required: n.cfg.AdminToken != nil, Machine: n.machine, Peers: n.peers, Apply: n.proposer.SubmitOwn, Log: n.log, Audit: n.cfg.AuditLogger,
 			}.Run,
-			n.keys.CountLost,
+			n.issuer.CountLost,
 			n.upkeep.ClaimAliases,
 			n.upkeep.BuildIndexes,
 			n.upkeep.SweepWebhooks,
@@ -32,7 +32,7 @@ func (n *Node) leaderWork() leadership.Work {
 			n.members.Promote,
 		},
 		StepDown: n.reads.StepDown,
-		Close:    n.keys.Close,
+		Close:    n.issuer.Close,
 		Deposed:  n.startGivingBack,
 	}
 	if n.cfg.RemoveDeadAfter > 0 {
@@ -43,26 +43,28 @@ func (n *Node) leaderWork() leadership.Work {
 
 // prepareTerm reports whether a leader that has passed its barrier can serve.
 func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
-	if !n.life.MayLead(ctx) {
+	if !n.lifecycle.MayLead(ctx) {
 		return false
 	}
 	n.clock.Verify(ctx, n.peers)
-	n.keys.DrawJump(term, n.transport.HandedOver())
+	n.issuer.DrawJump(term, n.transport.HandedOver())
 	return membership.Founder{
 		ID: n.dir.ID, Keyspace: n.cfg.Keyspace, Machine: n.machine, Peers: n.peers, Log: n.log,
-		Apply: n.proposer.Apply, IsElected: n.lead.IsElected, Transfer: n.transfers.BeforeServing,
+		Apply: n.proposer.SubmitOwn, IsElected: n.leadership.IsElected, Transfer: n.transfers.BeforeServing,
 		Formed: n.upgrades.Try, // before any node is ready, so that the first client can use every feature
 	}.Form(ctx, term)
 }
 
 // AwaitLeading waits until this node leads and has applied all entries of earlier terms. It returns a context that
 // ends with the leadership, or earlier if the leader restarts its work.
-func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) { return n.lead.Await(ctx) }
+func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) {
+	return n.leadership.Await(ctx)
+}
 
 // startGivingBack returns the keys that a deposed leader has left in its buffers, through the new leader. It
 // tries once, in the background until stop.
 func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
-	commands := n.keys.Leftovers()
+	commands := n.issuer.Leftovers()
 	if len(commands) == 0 {
 		return func() {}
 	}
@@ -83,7 +85,7 @@ func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
 // closed soon, and still serves until then. If the transfer fails, Close tries again.
 func (n *Node) HandOver(ctx context.Context) {
 	n.stopping.Store(true)
-	if _, err := n.lead.Leading(); err != nil {
+	if _, err := n.leadership.Leading(); err != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)

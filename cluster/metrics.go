@@ -9,7 +9,7 @@ import (
 
 // UnansweredKeys returns how many keys this node has requested from leaders whose answers were lost. It is
 // an upper bound of the keys lost this way. KeyspaceStats.Lost may not include them.
-func (n *Node) UnansweredKeys() uint64 { return n.leader.Unanswered() }
+func (n *Node) UnansweredKeys() uint64 { return n.router.Unanswered() }
 
 // BridgeRaftMetrics registers the measurements of hashicorp/raft and raft-boltdb. These
 // libraries report to a single receiver per process, the last one set. So call it before Open,
@@ -18,7 +18,7 @@ func BridgeRaftMetrics(registry prometheus.Registerer) error { return raftmetric
 
 func (n *Node) metricSources() metrics.Sources {
 	return metrics.Sources{
-		Dir: n.dir, Raft: n.raft, Client: n.client, Peers: n.peers, Router: n.leader, Term: n.lead, Keys: n.keys, Proposer: n.proposer,
+		Dir: n.dir, Raft: n.raft, Client: n.client, Peers: n.peers, Router: n.router, Term: n.leadership, Keys: n.issuer, Proposer: n.proposer,
 		Reads: n.reads, Members: n.members, Clock: n.clock, Health: n.health, Delays: n.delays, Divergence: n.divergence,
 	}
 }

@@ -47,8 +47,8 @@ func TestKeyCountersOutliveLeadership(t *testing.T) {
 	}
 	setTransferInProgress(n.raft, true) // so that the barrier fails
 	defer setTransferInProgress(n.raft, false)
-	n.lead.Restart(n.raft.CurrentTerm())
-	check.AwaitTrue(t, "the node has stopped serving", func() bool { return !n.lead.Serves() })
+	n.leadership.Restart(n.raft.CurrentTerm())
+	check.AwaitTrue(t, "the node has stopped serving", func() bool { return !n.leadership.Serves() })
 	if after := promtest.Sums(t, registry, "kgs_keys_handed_out_total")["default"]; after != before {
 		t.Errorf("from %v to %v", before, after)
 	}
@@ -66,7 +66,7 @@ func TestEntriesAreMeasured(t *testing.T) {
 	if before < 1 || promtest.Sums(t, registry, "kgs_entry_duration_seconds")[""] == 0 {
 		t.Fatalf("%v commands", before)
 	}
-	if err := n.keys.Generate(t.Context(), "default", 1); err != nil {
+	if err := n.issuer.Generate(t.Context(), "default", 1); err != nil {
 		t.Fatal(err)
 	}
 	if after := promtest.Sums(t, registry, "kgs_entry_commands")[""]; after < before+1 {

@@ -28,51 +28,51 @@ func (n *Node) assemble() {
 		Node: n.cfg.NodeID, Raft: n.raft, Futures: n.futures, Machine: n.machine,
 		Time: n.clock.EntryTime, Admit: n.disks.Admit, Network: n.transport, Tracer: n.cfg.Tracer,
 	})
-	n.keys = issuer.New(issuer.Config{
-		Leader: n.lead, Proposer: n.proposer, Machine: n.machine, Disk: n.dir.Disk, Log: n.log,
+	n.issuer = issuer.New(issuer.Config{
+		Leader: n.leadership, Proposer: n.proposer, Machine: n.machine, Disk: n.dir.Disk, Log: n.log,
 		Spawn: n.spawn, Stopping: n.stopping.Load, Commands: n.cfg.commands,
 		BufferMin: n.cfg.BufferMin, BufferMax: n.cfg.BufferMax, Reserved: n.cfg.Reserved, NoJumps: n.cfg.NoJumps, Issued: n.cfg.Issued,
 	})
-	n.writes = writes.NewWriter(writes.Config{Router: n.leader, Machine: n.machine, Disk: n.dir.Disk, CatchUp: n.reads.CatchUp, Now: n.cfg.Now})
+	n.writes = writes.NewWriter(writes.Config{Router: n.router, Machine: n.machine, Disk: n.dir.Disk, CatchUp: n.reads.CatchUp, Now: n.cfg.Now})
 	n.keyRequests = &keyrequests.Handler{
-		Machine: n.machine, Issuer: n.keys, Router: n.leader, Write: n.writes.Write, CatchUp: n.reads.CatchUp, Spawn: n.spawn,
+		Machine: n.machine, Issuer: n.issuer, Router: n.router, Write: n.writes.Write, CatchUp: n.reads.CatchUp, Spawn: n.spawn,
 	}
 	n.keptVisits = upkeep.VisitFiles{FS: n.dir.Files(), Dir: n.dir.Path(), Fullness: n.dir.Disk.Fullness, Log: n.log}
-	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
+	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.leadership, Keys: n.issuer, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
 	n.transfers = transfer.New(transfer.Config{
-		Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Router: n.leader, Peers: n.peers,
+		Node: n.cfg.NodeID, Term: n.leadership, Keys: n.issuer, Router: n.router, Peers: n.peers,
 		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Health: n.health, Log: n.log, Spawn: n.spawn,
 	})
 	n.failover = failover.New(failover.Config{
-		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.leader, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
+		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.router, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
 		Raft: n.raft, Logs: n.dir.Logs, Writes: n.health.Writes, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
 		AvoidsLeadership: n.health.AvoidsLeadership, Heartbeat: n.cfg.Heartbeat, Transport: n.transport, RoundTrips: &n.transport.RoundTrips,
 	})
-	n.upkeep = &upkeep.Tasks{Leader: n.lead, Apply: n.proposer.Apply, Machine: n.machine, Now: n.cfg.Now}
+	n.upkeep = &upkeep.Tasks{Leader: n.leadership, Apply: n.proposer.SubmitOwn, Machine: n.machine, Now: n.cfg.Now}
 	n.members = membership.New(n.ctx, membership.Config{
 		Self: n.cfg.NodeID, Address: n.cfg.ClusterAdvertise, Raft: n.raft, Futures: n.futures, Machine: n.machine,
 		Peers: n.peers, Client: n.client, Log: n.log, Audit: n.cfg.AuditLogger,
-		Leading: n.lead.Leading, Apply: n.proposer.Apply, Transfer: n.transferToAny, CheckDisk: n.disks.CheckSpent,
-		OwnStatus: n.ownStatus, IsElsewhere: n.life.IsElsewhere, Greet: n.mux.Greet,
+		Leading: n.leadership.Leading, Apply: n.proposer.SubmitOwn, Transfer: n.transferToAny, CheckDisk: n.disks.CheckSpace,
+		OwnStatus: n.ownStatus, IsElsewhere: n.lifecycle.IsElsewhere, Greet: n.mux.Greet,
 	})
 	n.tokens = &tokens.Checker{
-		Setting: n.cfg.AdminToken != nil, IsNew: n.life.Card().MemberAt == 0, Machine: n.machine, Disk: n.dir.Disk,
-		Reads: n.reads, Progress: n.progress, Now: n.cfg.Now, Outside: n.life.Outside,
+		Setting: n.cfg.AdminToken != nil, IsNew: n.lifecycle.Card().MemberAt == 0, Machine: n.machine, Disk: n.dir.Disk,
+		Reads: n.reads, Progress: n.progress, Now: n.cfg.Now, Outside: n.lifecycle.Outside,
 	}
-	n.changes = &membership.Client{Local: n.members, Router: n.leader, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, CheckToken: n.tokens.Recheck}
-	n.departure = membership.NewDeparture(n.cfg.NodeID, n.leader, n.cfg.Leave, n.log)
+	n.changes = &membership.Client{Local: n.members, Router: n.router, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, CheckToken: n.tokens.Recheck}
+	n.departure = membership.NewDeparture(n.cfg.NodeID, n.router, n.cfg.Leave, n.log)
 	n.divergence = health.NewDivergence(health.DivergenceConfig{
 		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, Log: n.log,
 		Disk: func(id string) string { row, _ := n.machine.Node(id); return row.GetDiskId() },
 	})
 	n.upgrades = membership.NewUpgrader(membership.UpgraderConfig{
-		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.Apply,
+		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.SubmitOwn,
 		Heartbeat: func(ctx context.Context) { _ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) },
 	})
 	n.restores = restore.New(n.ctx, restore.Config{
 		Self: n.cfg.NodeID, Dir: n.dir, Machine: n.machine, Peers: n.peers, Log: n.log,
-		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Jumps: n.keys.Jumps,
-		Leading: n.lead.Leading, Apply: n.proposer.Apply, DiskRefusal: n.disks.Refusal, Switch: n.leaderWrites.ProposePaused,
+		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Jumps: n.issuer.Jumps,
+		Leading: n.leadership.Leading, Apply: n.proposer.SubmitOwn, DiskRefusal: n.disks.Refusal, Switch: n.leaderWrites.ProposePaused,
 	})
 }
 
@@ -81,7 +81,7 @@ func (n *Node) startTasks() {
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
 		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.adaptor.Applied, n.log) })
 	}
-	n.spawn(n.leader.Run)
+	n.spawn(n.router.Run)
 	n.spawn(n.failover.Run)
 	n.spawn(n.transfers.ResignWhenSick)
 	n.spawn(n.links.Run)
@@ -89,9 +89,9 @@ func (n *Node) startTasks() {
 	n.spawn(n.disks.Run)
 	n.spawn(n.watchClock)
 	n.spawn(n.delays.Run)
-	n.spawn(func(ctx context.Context) { n.lead.Run(ctx, n.leaderWork()) })
-	n.spawn(n.life.Run)
-	n.spawn(func(ctx context.Context) { n.reads.Run(ctx, n.life.Nudge) })
+	n.spawn(func(ctx context.Context) { n.leadership.Run(ctx, n.leaderWork()) })
+	n.spawn(n.lifecycle.Run)
+	n.spawn(func(ctx context.Context) { n.reads.Run(ctx, n.lifecycle.Nudge) })
 	n.spawn(n.dir.NoteCommitted)
 	n.spawn(membership.Registrar{
 		ID: n.dir.ID, HTTP: n.cfg.HTTPAdvertise, Address: n.cfg.ClusterAdvertise, NonVoter: n.cfg.NonVoter, Machine: n.machine,
@@ -99,7 +99,7 @@ func (n *Node) startTasks() {
 	}.Register)
 	n.spawn(tokens.Admin{
 		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Required: n.tokens.KnownRequired, Show: n.cfg.AdminToken,
-		Leading: n.lead.Leading, Apply: n.proposer.Apply, Write: n.writes.WriteOne,
+		Leading: n.leadership.Leading, Apply: n.proposer.SubmitOwn, Write: n.writes.WriteOne,
 	}.Run)
 	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })
 	n.spawn(n.restores.Stage)

@@ -34,7 +34,7 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			}
 		}
 		<-time.After(5 * time.Second) // all are registered
-		leader := nodes["n1"].leader.Current().ID
+		leader := nodes["n1"].router.Current().ID
 		gone, next := "", ""
 		for id := range nodes {
 			if id != leader {
@@ -63,7 +63,7 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			if err := nodes[leader].Transfer(t.Context(), to); err != nil {
 				t.Fatal(err)
 			}
-			for !nodes[to].lead.Serves() {
+			for !nodes[to].leadership.Serves() {
 				<-time.After(time.Millisecond)
 			}
 			propose, take, join := ask(to)

@@ -35,7 +35,7 @@ func (n *Node) startRaft() error {
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true // these metrics are duplicates
 	c.Logger = raftnet.NewLogger(n.ctx, n.log)
-	n.lead.Observe(c)
+	n.leadership.Observe(c)
 	n.transport = raftnet.New(n.mux.RaftLayer(), c.Logger)
 	restored := func() error {
 		if err := n.dir.Snapshots.DropRestored(); err != nil {
@@ -74,29 +74,29 @@ func (n *Node) startRaft() error {
 		return fmt.Errorf("raft: %w", err)
 	}
 	started()
-	n.lead.Attach(n.raft)
+	n.leadership.Attach(n.raft)
 	n.dir.Attach(n.raft, n.voteName())
 	n.client = peers.NewClient(n.mux, failure.Decode)
-	n.leader = forward.NewRouter(n.ctx, forward.Config{
+	n.router = forward.NewRouter(n.ctx, forward.Config{
 		Node: n.cfg.NodeID, Raft: n.raft, Lease: c.LeaderLeaseTimeout, Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
 		RoundTrips: &n.transport.RoundTrips,
 	})
 	n.reads = reads.New(n.ctx, reads.Config{
 		Node: n.cfg.NodeID, Started: n.started, Heartbeat: n.cfg.Heartbeat,
 		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Servers: n.servers,
-		Leader: n.lead, Router: n.leader, Progress: n.progress,
+		Leader: n.leadership, Router: n.router, Progress: n.progress,
 	}, n.clock.StateAge(n.machine))
 	n.peers = peers.NewPoller(peers.Config{
 		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,
 	})
-	n.links = &health.Links{Self: c.LocalID, Heartbeat: n.cfg.Heartbeat, Peers: n.peers, Client: n.client, Router: n.leader, Transport: n.transport}
+	n.links = &health.Links{Self: c.LocalID, Heartbeat: n.cfg.Heartbeat, Peers: n.peers, Client: n.client, Router: n.router, Transport: n.transport}
 	n.health = &health.Monitor{
 		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
-		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Disputed: n.life.Disputed, Stopping: n.stopping.Load,
-		Writes: writes, Raft: n.raft, Links: n.links, Leader: func() string { return n.leader.Current().ID },
+		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.lifecycle.Outside, Disputed: n.lifecycle.Disputed, Stopping: n.stopping.Load,
+		Writes: writes, Raft: n.raft, Links: n.links, Leader: func() string { return n.router.Current().ID },
 	}
 	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
-		AvoidsLeadership: n.health.AvoidsLeadership, KnowsCommitted: n.lead.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.life.Follower,
+		AvoidsLeadership: n.health.AvoidsLeadership, KnowsCommitted: n.leadership.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.lifecycle.Follower,
 	})
 	return nil
 }

@@ -17,7 +17,7 @@ func (n *Node) Ready() []Check { return n.health.Ready() }
 
 // Status asks every member and says who leads, who lags and who is away.
 func (n *Node) Status(ctx context.Context) (Status, error) {
-	leader := n.leader.Current()
+	leader := n.router.Current()
 	status := Status{ClusterID: n.machine.ClusterID(), Leader: leader.ID, Term: n.raft.CurrentTerm(), Commands: n.machine.Version()}
 	status.Applied, status.Chain = n.machine.Position()
 	status.Clock = n.clock.Times(n.machine)
@@ -77,7 +77,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	s := &clusterpb.StatusResponse{
 		Node: self.NodeID, Disk: self.DiskID, ClusterId: self.ClusterID,
 		HasState: n.raft.LastIndex() > 0, InitialCluster: n.cfg.initialCluster(),
-		Leader: n.leader.Current().ID, Term: n.raft.CurrentTerm(),
+		Leader: n.router.Current().ID, Term: n.raft.CurrentTerm(),
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading,
@@ -85,7 +85,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	}
 	n.health.Report(s)
 	if leading {
-		for space, b := range n.keys.Buffers() {
+		for space, b := range n.issuer.Buffers() {
 			stats := b.Stats()
 			s.Buffers = append(s.Buffers, &clusterpb.BufferStatus{Keyspace: space, Buffered: uint64(stats.Available), Rate: stats.Rate})
 		}

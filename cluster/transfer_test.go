@@ -23,8 +23,8 @@ import (
 // behind raft's back: for good, it leaves a goroutine of raft for good, too.
 func TestAStuckTransferEndsTheNode(t *testing.T) {
 	for name, again := range map[string]func(*Node, context.Context){
-		"same term":  func(n *Node, ctx context.Context) { _ = n.lead.AwaitCommit(ctx) },
-		"later term": func(n *Node, _ context.Context) { n.lead.Restart(n.raft.CurrentTerm()) },
+		"same term":  func(n *Node, ctx context.Context) { _ = n.leadership.AwaitCommit(ctx) },
+		"later term": func(n *Node, _ context.Context) { n.leadership.Restart(n.raft.CurrentTerm()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
@@ -65,7 +65,7 @@ func TestATransferThatEndedDoesNotEndTheNode(t *testing.T) {
 	n := alone(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	if err := n.lead.AwaitCommit(ctx); err != nil || n.dir.Fault() != nil {
+	if err := n.leadership.AwaitCommit(ctx); err != nil || n.dir.Fault() != nil {
 		t.Error("gave up")
 	}
 }
@@ -73,14 +73,14 @@ func TestATransferThatEndedDoesNotEndTheNode(t *testing.T) {
 // failTransfer returns the buffered keys, and then the transfer fails.
 func failTransfer(t *testing.T, n *Node, ctx context.Context) {
 	t.Helper()
-	term, err := n.lead.Leading()
-	if err != nil || !n.lead.Pause() {
+	term, err := n.leadership.Leading()
+	if err != nil || !n.leadership.Pause() {
 		t.Fatal("cannot transfer", err)
 	}
-	if err := n.keys.Release(ctx, term, false); err != nil {
+	if err := n.issuer.Release(ctx, term, false); err != nil {
 		t.Fatal(err)
 	}
-	n.keys.Resume(term)
+	n.issuer.Resume(term)
 }
 
 // What was certainly not returned is not given up: neither while a lease is on its
@@ -103,7 +103,7 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 					t.Fatal(err)
 				}
 				<-time.After(3 * time.Second) // the buffer is full, and all is reported
-				b := n.keys.Buffers()[fsm.DefaultKeyspace]
+				b := n.issuer.Buffers()[fsm.DefaultKeyspace]
 				before := b.Stats()
 				end := hinder(n, b)
 				if err := n.transfers.To(t.Context(), ""); !errors.Is(err, ErrRefused) {

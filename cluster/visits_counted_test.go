@@ -175,7 +175,7 @@ func TestP12_VisitsAreCountedDuringAnUpgrade(t *testing.T) {
 // The cluster takes writes, but a follower cannot apply them. It still redirects.
 func TestP12_AFollowerThatLagsWritesItsVisits(t *testing.T) {
 	var stuck atomic.Value
-	disks := map[string]*spendableDisk{"n1": {FS: vfs.Default}, "n2": {FS: vfs.Default}, "n3": {FS: vfs.Default}}
+	disks := map[string]*fillableDisk{"n1": {FS: vfs.Default}, "n2": {FS: vfs.Default}, "n3": {FS: vfs.Default}}
 	withMailing(t, func(cfg *cluster.Config) {
 		id := cfg.NodeID
 		cfg.Disk = disks[id]
@@ -195,7 +195,7 @@ func TestP12_AFollowerThatLagsWritesItsVisits(t *testing.T) {
 		}
 		m.wantEach(1)
 
-		disks[follower].spend()
+		disks[follower].fill()
 		m.visitAll(follower)()
 		m.wantEach(2)
 	})

@@ -76,7 +76,7 @@ func (l *Log) SetTerm(term uint64) {
 	l.term = term
 }
 
-// Intercept passes later calls of Submit and Apply to f. nil ends that.
+// Intercept passes later calls of Submit and SubmitOwn to f. nil ends that.
 func (l *Log) Intercept(f Interceptor) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,8 +97,8 @@ func (l *Log) Submit(_ context.Context, commands []*pb.Command, _ int) []propose
 	return intercept(commands[0], func() []propose.Answer { return l.append(commands) })
 }
 
-// Apply is propose.Proposer.Apply.
-func (l *Log) Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
+// SubmitOwn is propose.Proposer.SubmitOwn.
+func (l *Log) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	return l.Submit(ctx, append([]*pb.Command{cmd}, others...), 0)[0].Get()
 }
 

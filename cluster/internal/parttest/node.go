@@ -17,28 +17,28 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// NewDisk returns the guard of a disk that has space until the caller calls spend.
-func NewDisk(t *testing.T) (g *disk.Guard, spend func()) {
+// NewDisk returns the guard of a disk that has space until the caller calls fillDisk.
+func NewDisk(t *testing.T) (g *disk.Guard, fillDisk func()) {
 	t.Helper()
-	fs := &spendable{FS: vfs.NewMem()}
+	fs := &fillable{FS: vfs.NewMem()}
 	g, err := disk.NewGuard(t.Context(), fs, "", Self, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
 	return g, func() {
-		fs.spent.Store(true)
+		fs.completelyFull.Store(true)
 		Go(t, g.Run)
 		time.Sleep(time.Second)
 	}
 }
 
-type spendable struct {
+type fillable struct {
 	vfs.FS
-	spent atomic.Bool
+	completelyFull atomic.Bool
 }
 
-func (s *spendable) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	if s.spent.Load() {
+func (s *fillable) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	if s.completelyFull.Load() {
 		return vfs.DiskUsage{AvailBytes: 2 << 20, TotalBytes: 64 << 20}, nil
 	}
 	return vfs.DiskUsage{AvailBytes: 32 << 20, TotalBytes: 64 << 20}, nil

@@ -37,7 +37,7 @@ var fixes = []bug{
 		edits: []edit{{"cluster/internal/network/raftnet/away.go", "	if last.term != term || wanted == nil {\n", "	if last.term != term || wanted == nil || true {\n"}},
 		pkg:   "./test/cluster/leadership", run: "TestReadyNodesCanBeCountedOn", profile: "one failure at a time"},
 	{name: "removed-node-served", words: "the leader goes on answering a node that was removed",
-		edits: []edit{{"cluster/life.go", "			if n.lead.Serves() {\n", "			if false {\n"}},
+		edits: []edit{{"cluster/lifecycle.go", "			if n.leadership.Serves() {\n", "			if false {\n"}},
 		pkg:   "./cluster", run: "TestARemovedNodeIsNotServed", profile: "writes"},
 	{name: "expired-answer", words: "an idempotency key answers after its time, with keys that are somebody else's by now",
 		edits: []edit{{"fsm/internal/dedup/idempotency.go", "	if found && isExpired(record, f.tx.State, f.tx.Time) {", "	if found && false {"}},

@@ -90,10 +90,10 @@ func (d *Disks) Refusal() error {
 	return nil
 }
 
-// CheckSpent returns an error if this node's log cannot store an entry. That is ErrNotLeader until it is known who
+// CheckSpace returns an error if this node's log cannot store an entry. That is ErrNotLeader until it is known who
 // else can lead, because a failed write would make raft give up leadership.
-func (d *Disks) CheckSpent() error {
-	if _, spent := d.cfg.Disk.Fullness(); spent {
+func (d *Disks) CheckSpace() error {
+	if _, completelyFull := d.cfg.Disk.Fullness(); completelyFull {
 		return cmp.Or(d.Refusal(), failure.ErrNotLeader)
 	}
 	return nil
@@ -102,7 +102,7 @@ func (d *Disks) CheckSpent() error {
 // Admit returns an error if a call must not be written to the log. Returning keys and aborting a restore are
 // allowed as long as there is any space.
 func (d *Disks) Admit(c *propose.Call) error {
-	if err := d.CheckSpent(); err != nil || c.ReturnsKeys() || c.AbortsRestore() {
+	if err := d.CheckSpace(); err != nil || c.ReturnsKeys() || c.AbortsRestore() {
 		return err
 	}
 	return d.Refusal()

@@ -62,9 +62,9 @@ func TestVerdicts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
-				guard, spend := parttest.NewDisk(t)
+				guard, fillDisk := parttest.NewDisk(t)
 				if c.full {
-					spend()
+					fillDisk()
 				}
 				m := Monitor{
 					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Applies: facts{stall: c.applies}, Reads: c.facts, Progress: c.facts,

@@ -60,7 +60,7 @@ func (a *addresses) noteFound(id, configured, actual string) (news bool) {
 }
 
 // Resolve returns the address at which to dial the member whose configured address is addr.
-func (l *Life) Resolve(id, addr string) string {
+func (l *Loop) Resolve(id, addr string) string {
 	l.addresses.mu.Lock()
 	defer l.addresses.mu.Unlock()
 	if d, ok := l.addresses.detours[id]; ok && (addr == d.configured || addr == Vacated(id)) {
@@ -70,7 +70,7 @@ func (l *Life) Resolve(id, addr string) string {
 }
 
 // IsElsewhere reports whether a member, which may be this node, is known not to be at its configured address.
-func (l *Life) IsElsewhere(id, configured string) bool {
+func (l *Loop) IsElsewhere(id, configured string) bool {
 	return id == l.id && configured != l.Address || l.Resolve(id, configured) != configured
 }
 

@@ -41,28 +41,28 @@ const slowly = time.Second
 
 // quickly returns the interval between two greetings otherwise. It is shorter than the time for which a founder
 // listens for callers.
-func (l *Life) quickly() time.Duration { return min(200*time.Millisecond, l.Heartbeat*3/4) }
+func (l *Loop) quickly() time.Duration { return min(200*time.Millisecond, l.Heartbeat*3/4) }
 
 // Hurry makes the node greet everybody, and keep at it until a leader that is gone would be missed. Raft takes up
 // to three heartbeat timeouts for that.
-func (l *Life) Hurry() {
+func (l *Loop) Hurry() {
 	l.hurry.Store(time.Now().Add(4 * l.Heartbeat).UnixNano())
 	l.Nudge()
 }
 
-func (l *Life) hurries() bool { return time.Now().UnixNano() < l.hurry.Load() }
+func (l *Loop) hurries() bool { return time.Now().UnixNano() < l.hurry.Load() }
 
 // greetNow makes the node greet everybody once, at once.
-func (l *Life) greetNow() {
+func (l *Loop) greetNow() {
 	l.news.Add(1)
 	l.Nudge()
 }
 
 // Nudge makes the loop take a step.
-func (l *Life) Nudge() { pace.Wake(l.wake) }
+func (l *Loop) Nudge() { pace.Wake(l.wake) }
 
 // pause returns how long the loop waits if nothing happens.
-func (l *Life) pause(f Facts) time.Duration {
+func (l *Loop) pause(f Facts) time.Duration {
 	switch left := time.Until(l.listens); {
 	case left > 0: // see admit and stepNew
 		return min(left, l.quickly())
@@ -73,7 +73,7 @@ func (l *Life) pause(f Facts) time.Duration {
 }
 
 // probe begins the greetings that are due. Each has its own goroutine, so that a silent node delays no other.
-func (l *Life) probe(ctx context.Context, f Facts) {
+func (l *Loop) probe(ctx context.Context, f Facts) {
 	wanted := map[string]bool{}
 	add := func(id, addr string, counts bool) *contact {
 		target := mux.At(id, addr)
@@ -118,7 +118,7 @@ func (l *Life) probe(ctx context.Context, f Facts) {
 	}
 }
 
-func (l *Life) isDue(c *contact, f Facts) bool {
+func (l *Loop) isDue(c *contact, f Facts) bool {
 	since, unsettled := time.Since(c.began), !f.HasLeader || l.moves(f)
 	switch {
 	case c.busy:
@@ -136,7 +136,7 @@ func (l *Life) isDue(c *contact, f Facts) bool {
 }
 
 // greet greets one address.
-func (l *Life) greet(id, addr string) (a answer) {
+func (l *Loop) greet(id, addr string) (a answer) {
 	a.meeting, a.err = l.Greet(mux.At(id, addr))
 	return a
 }

@@ -7,9 +7,9 @@ import (
 )
 
 // Card returns what this node says about itself.
-func (l *Life) Card() identity.Card { return l.card(l.Node.Facts()) }
+func (l *Loop) Card() identity.Card { return l.card(l.Node.Facts()) }
 
-func (l *Life) card(f Facts) identity.Card {
+func (l *Loop) card(f Facts) identity.Card {
 	c, at := l.File.Card(), l.Roster.MemberAt(l.File.Name())
 	if l.File.Verdict() != nil { // nobody may yield to it
 		return identity.Card{ClusterID: c.ClusterID, NodeID: c.NodeID, DiskID: c.DiskID, Process: l.process, Damaged: true}
@@ -22,7 +22,7 @@ func (l *Life) card(f Facts) identity.Card {
 }
 
 // Judge returns why this node refuses the peer of a meeting, or nil.
-func (l *Life) Judge(m identity.Meeting) *identity.Refusal {
+func (l *Loop) Judge(m identity.Meeting) *identity.Refusal {
 	row, err := l.Roster.Row(m.Peer.NodeID)
 	if l.File.Verdict() != nil {
 		err = errEnded // what it knows may be of a past that never was
@@ -38,7 +38,7 @@ func (l *Life) Judge(m identity.Meeting) *identity.Refusal {
 }
 
 // knownAddresses returns the addresses of the members, and of the nodes that a recovery has left behind.
-func (l *Life) knownAddresses(f Facts) map[string]string {
+func (l *Loop) knownAddresses(f Facts) map[string]string {
 	known := map[string]string{}
 	maps.Copy(known, l.File.Lost())
 	maps.Copy(known, f.Members)
@@ -47,7 +47,7 @@ func (l *Life) knownAddresses(f Facts) map[string]string {
 
 // Met draws the conclusions from a handshake, however it has ended. If raft is to use the connection, Met waits
 // until the node is admitted. An error closes the connection.
-func (l *Life) Met(m identity.Meeting) error {
+func (l *Loop) Met(m identity.Meeting) error {
 	f := l.Node.Facts()
 	self := l.card(f)
 	if verdict := identity.Concede(self, f.Members, m); verdict != nil {
@@ -85,7 +85,7 @@ func (l *Life) Met(m identity.Meeting) error {
 }
 
 // learn notes what a node of this cluster has shown. What a caller says is only a reason to greet it.
-func (l *Life) learn(self identity.Card, f Facts, m identity.Meeting) {
+func (l *Loop) learn(self identity.Card, f Facts, m identity.Meeting) {
 	peer, known := m.Peer, l.knownAddresses(f)
 	switch {
 	case peer.NodeID == l.id:
@@ -112,7 +112,7 @@ func (l *Life) learn(self identity.Card, f Facts, m identity.Meeting) {
 
 // Follower returns the function that records which committed index a member has acknowledged. Get it before the
 // request, because the member may be replaced in the meantime.
-func (l *Life) Follower(id string) (holds func(index uint64)) {
+func (l *Loop) Follower(id string) (holds func(index uint64)) {
 	if holds, ok := l.followers.Load(id); ok {
 		return holds.(func(uint64))
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// State is where a node is in its life.
+// State is where a node is in its lifecycle.
 type State string
 
 // The states; see the package comment.
@@ -26,7 +26,7 @@ const (
 	Refused State = "refused"
 )
 
-// Config is what a Life needs to know.
+// Config is what a Loop needs to know.
 type Config struct {
 	File   *identity.File
 	Roster *identity.Roster
@@ -42,7 +42,7 @@ type Config struct {
 	Log         hclog.Logger
 }
 
-// Node is the node whose life it is. Its methods are called concurrently.
+// Node is the node that a Loop drives. Its methods are called concurrently.
 type Node interface {
 	Facts() Facts
 	// Status asks a target for its status.
@@ -69,8 +69,8 @@ type Facts struct {
 	Alone, Current, Leads, Upgraded bool // as in identity.Knowledge
 }
 
-// Life is the life of one process.
-type Life struct {
+// Loop moves one node through its states.
+type Loop struct {
 	Config
 	id      string
 	process uint64
@@ -102,9 +102,9 @@ type Life struct {
 	reported map[string]report // by message
 }
 
-// Begin returns the life of a node that starts. The node must be complete before Run, and before any handshake.
-func Begin(cfg Config) *Life {
-	return &Life{
+// NewLoop returns the loop of a node that starts. The node must be complete before Run, and before any handshake.
+func NewLoop(cfg Config) *Loop {
+	return &Loop{
 		Config: cfg, id: cfg.File.Name().Node, process: rand.Uint64() | 1, state: New,
 		wake: make(chan struct{}, 1), admitted: make(chan struct{}), ended: make(chan struct{}), asking: make(chan struct{}, 1),
 		contacts: map[string]*contact{}, answers: make(chan answer), reported: map[string]report{},
@@ -113,7 +113,7 @@ func Begin(cfg Config) *Life {
 }
 
 // Run drives the state machine until ctx is done or the node has ended.
-func (l *Life) Run(ctx context.Context) {
+func (l *Loop) Run(ctx context.Context) {
 	if l.File.Damage != nil {
 		l.Log.Warn("this node has forgotten its earlier starts, so other members may take it for an old copy", "reason", l.File.Damage)
 	}
@@ -128,9 +128,9 @@ func (l *Life) Run(ctx context.Context) {
 }
 
 // Wait returns when no greeting is in progress after Run. Closing the port ends them.
-func (l *Life) Wait() { l.probes.Wait() }
+func (l *Loop) Wait() { l.probes.Wait() }
 
-func (l *Life) loop(ctx context.Context) error {
+func (l *Loop) loop(ctx context.Context) error {
 	l.listens = time.Now().Add(l.Heartbeat + rand.N(l.Heartbeat/10)) // random like raft's timeout, which it stands in for
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -155,7 +155,7 @@ func (l *Life) loop(ctx context.Context) error {
 }
 
 // step makes the transitions that are due. It returns why the node ends, if it does.
-func (l *Life) step(f Facts) (end error) {
+func (l *Loop) step(f Facts) (end error) {
 	verdict := l.File.Verdict()
 	if verdict != nil && verdict.Winner == nil && (f.Alone || verdict.Reason == identity.OtherLineage) { // the latter is an older build's
 		verdict = verdict.WithCaution()
@@ -184,7 +184,7 @@ func (l *Life) step(f Facts) (end error) {
 	return end
 }
 
-func (l *Life) enter(next State) {
+func (l *Loop) enter(next State) {
 	if next == l.state {
 		return
 	}
@@ -202,7 +202,7 @@ const patience = 2 * time.Second
 
 // rejection returns an error once the peers have kept this node out for long enough. Unlike a verdict, that may
 // change: an admin can remove the old member, or correct the settings.
-func (l *Life) rejection(f Facts) error {
+func (l *Loop) rejection(f Facts) error {
 	var firm, alien error
 	allAlien := true
 	for _, c := range l.contacts {
@@ -240,7 +240,7 @@ func (l *Life) rejection(f Facts) error {
 
 // admit lets the node take part in raft once everybody who could object has been greeted. It waits no longer for
 // silent nodes than raft would, unless the node is about to lead alone after a recovery.
-func (l *Life) admit() {
+func (l *Loop) admit() {
 	if isClosed(l.admitted) {
 		return
 	}
@@ -257,7 +257,7 @@ func (l *Life) admit() {
 var errEnded = errors.New("this node is ending")
 
 // awaitAdmission returns nil once the node may take part in raft, and an error if it never will.
-func (l *Life) awaitAdmission(done <-chan struct{}) error {
+func (l *Loop) awaitAdmission(done <-chan struct{}) error {
 	select {
 	case <-l.admitted:
 		if !isClosed(l.ended) && l.File.Verdict() == nil {
@@ -270,7 +270,7 @@ func (l *Life) awaitAdmission(done <-chan struct{}) error {
 }
 
 // MayLead waits until a node that raft has elected may serve. It returns false if it never may, or ctx is done.
-func (l *Life) MayLead(ctx context.Context) bool {
+func (l *Loop) MayLead(ctx context.Context) bool {
 	if l.awaitAdmission(ctx.Done()) != nil {
 		return false
 	}
@@ -284,7 +284,7 @@ func (l *Life) MayLead(ctx context.Context) bool {
 }
 
 // Outside returns why the cluster does not let this node join, or "" if it does or has not answered.
-func (l *Life) Outside() string {
+func (l *Loop) Outside() string {
 	if reason := l.outside.Load(); reason != nil {
 		return *reason
 	}
@@ -292,7 +292,7 @@ func (l *Life) Outside() string {
 }
 
 // save writes what the node has learned, unless it did so more recently than after.
-func (l *Life) save(after time.Duration) {
+func (l *Loop) save(after time.Duration) {
 	if time.Since(l.saved) < after {
 		return
 	}
@@ -306,7 +306,7 @@ func (l *Life) save(after time.Duration) {
 const reportEvery = 10 * time.Second
 
 // report logs what the loop is waiting for. It repeats the same reason only once a minute.
-func (l *Life) report(level hclog.Level, what string, why error) {
+func (l *Loop) report(level hclog.Level, what string, why error) {
 	last := l.reported[what]
 	if since := time.Since(last.at); since > time.Minute || since > reportEvery && last.why != why.Error() {
 		l.reported[what] = report{why.Error(), time.Now()}

@@ -41,7 +41,7 @@ type fakePeer struct {
 
 // fakeNode is a Node with its peers. A peer's id is the host of its address.
 type fakeNode struct {
-	*Life
+	*Loop
 	t *testing.T
 
 	mu    sync.Mutex
@@ -58,7 +58,7 @@ func withNode(t *testing.T, id string, test func(n *fakeNode)) {
 			t.Fatal(err)
 		}
 		n := &fakeNode{t: t, peers: map[string]fakePeer{}}
-		n.Life = Begin(Config{
+		n.Loop = NewLoop(Config{
 			File: file, Node: n, Greet: n.answerGreeting, Address: three[id], Initial: three, InitialList: list,
 			Heartbeat: heartbeat, Log: hclog.NewNullLogger(),
 		})

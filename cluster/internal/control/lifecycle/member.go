@@ -13,7 +13,7 @@ import (
 
 // addMembers adds the contacts of a member. It is one of them itself: if another process answers at its
 // configured address, it is a clone.
-func (l *Life) addMembers(f Facts, add func(id, addr string, counts bool) *contact) {
+func (l *Loop) addMembers(f Facts, add func(id, addr string, counts bool) *contact) {
 	checked, missing := false, false
 	for id, addr := range f.Members {
 		if c := add(id, addr, id != l.id); id == l.id {
@@ -42,7 +42,7 @@ func (l *Life) addMembers(f Facts, add func(id, addr string, counts bool) *conta
 
 // askAsMember returns a function that looks for a node at each address where it may be. If this node has moved,
 // it then asks that node to record the new address.
-func (l *Life) askAsMember(f Facts) func(ctx context.Context, id, addr string) answer {
+func (l *Loop) askAsMember(f Facts) func(ctx context.Context, id, addr string) answer {
 	moves := l.moves(f) && f.HasLeader
 	return func(ctx context.Context, id, addr string) answer {
 		a, through := l.greet(id, addr), mux.At(id, addr)
@@ -64,7 +64,7 @@ func (l *Life) askAsMember(f Facts) func(ctx context.Context, id, addr string) a
 }
 
 // search tries the other addresses of a member that the first greeting has not found at its configured one.
-func (l *Life) search(ctx context.Context, a answer, id, configured string) answer {
+func (l *Loop) search(ctx context.Context, a answer, id, configured string) answer {
 	tried := []string{"", configured}
 	for _, addr := range []string{l.addresses.claim(id), l.Initial[id], l.File.Addresses()[id]} {
 		if a.err == nil || ctx.Err() != nil || slices.Contains(tried, addr) {
@@ -82,13 +82,13 @@ func (l *Life) search(ctx context.Context, a answer, id, configured string) answ
 }
 
 // moves reports whether the cluster has yet to record this node's address. If an admin changes that later, it stays.
-func (l *Life) moves(f Facts) bool {
+func (l *Loop) moves(f Facts) bool {
 	at := f.Members[l.id]
 	return f.CaughtUp && at != "" && at != l.Address && (!l.placed || at == Vacated(l.id))
 }
 
 // stepMember keeps the file in step with the members.
-func (l *Life) stepMember(f Facts) {
+func (l *Loop) stepMember(f Facts) {
 	if !f.CaughtUp {
 		return
 	}

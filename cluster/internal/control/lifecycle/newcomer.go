@@ -20,7 +20,7 @@ import (
 // existing cluster has called it for one heartbeat timeout. The others wait for the first leader. If the cluster
 // exists, an initial node joins it. All members refuse it until an admin has removed its old disk.
 
-func (l *Life) askAsNew(ctx context.Context, id, addr string) answer {
+func (l *Loop) askAsNew(ctx context.Context, id, addr string) answer {
 	a := l.greet(id, addr)
 	if a.err == nil {
 		a.status, a.failed = l.Node.Status(ctx, mux.At(id, addr))
@@ -29,7 +29,7 @@ func (l *Life) askAsNew(ctx context.Context, id, addr string) answer {
 }
 
 // stepNew forms the cluster, or finds that it exists. It returns an error if the settings rule out both.
-func (l *Life) stepNew() error {
+func (l *Loop) stepNew() error {
 	var missing, mistake error
 	for _, id := range slices.Sorted(maps.Keys(l.Initial)) {
 		addr := l.Initial[id]
@@ -73,7 +73,7 @@ func (l *Life) stepNew() error {
 
 var errNoAnswer = errors.New("no answer yet")
 
-func (l *Life) formCluster() error {
+func (l *Loop) formCluster() error {
 	defer l.Nudge()
 	err := l.File.Found()
 	if errors.Is(err, identity.ErrExpected) {
@@ -90,14 +90,14 @@ func (l *Life) formCluster() error {
 
 // isExpected reports whether a cluster has called this empty initial node as a member with another disk. A caller
 // that the list has at another address belongs to a cluster that this host has left.
-func (l *Life) isExpected(self identity.Card, m identity.Meeting) bool {
+func (l *Loop) isExpected(self identity.Card, m identity.Meeting) bool {
 	listed, known := l.Initial[m.Peer.NodeID]
 	return !self.HasLog() && len(l.Initial) > 0 && m.Dialed == "" && m.Wanted == l.id && m.Peer.Address != "" &&
 		m.Theirs != nil && m.Theirs.Reason == identity.Occupied && (!known || listed == m.Peer.Address)
 }
 
 // entrances returns the addresses of the nodes that can add this one to the cluster.
-func (l *Life) entrances() []string { return Entrances(l.File, l.Initial, l.Join) }
+func (l *Loop) entrances() []string { return Entrances(l.File, l.Initial, l.Join) }
 
 // Entrances returns the addresses of the other nodes that the settings name or the file remembers.
 func Entrances(file *identity.File, initial map[string]string, join []string) []string {
@@ -112,7 +112,7 @@ func Entrances(file *identity.File, initial map[string]string, join []string) []
 }
 
 // askToJoin asks one member at a time, because two addresses may lead to different clusters.
-func (l *Life) askToJoin(ctx context.Context, _, addr string) answer {
+func (l *Loop) askToJoin(ctx context.Context, _, addr string) answer {
 	a := l.greet("", addr)
 	if isFailedHandshake(a.err) {
 		a.err = fmt.Errorf("%w; check that this is a member's cluster port (--cluster-addr), not its HTTP port", a.err)
@@ -157,7 +157,7 @@ func isFailedHandshake(err error) bool {
 }
 
 // stepJoining returns an error if the cluster will never add this node.
-func (l *Life) stepJoining() error {
+func (l *Loop) stepJoining() error {
 	level, why := hclog.Info, error(nil)
 	for _, addr := range l.entrances() {
 		switch c := l.contacts[mux.At("", addr)]; {
@@ -183,7 +183,7 @@ func (l *Life) stepJoining() error {
 }
 
 // noteOutside records a contact's refusal for clients, and reports whether there is one.
-func (l *Life) noteOutside(c *contact) bool {
+func (l *Loop) noteOutside(c *contact) bool {
 	refusal := c.meeting.Theirs
 	if refusal == nil || refusal.Reason == identity.Itself {
 		return false

@@ -9,7 +9,7 @@ import (
 )
 
 // noteRival records a meeting with a node that competes for this node's clients, but proves no verdict.
-func (l *Life) noteRival(f Facts, m identity.Meeting) {
+func (l *Loop) noteRival(f Facts, m identity.Meeting) {
 	switch {
 	case m.Ours == nil:
 	case m.Ours.Heir && m.Ours.Outranked && !f.CaughtUp:
@@ -25,13 +25,13 @@ func (l *Life) noteRival(f Facts, m identity.Meeting) {
 	}
 }
 
-func (l *Life) isLoneFounder(f Facts) bool {
+func (l *Loop) isLoneFounder(f Facts) bool {
 	return len(l.Initial) == 1 && f.Alone && l.File.Card().Lineage.Count == 0
 }
 
 // deferToRival gives a side that outranks this one the time for an election. When both start together, the faster
 // one would otherwise accept a change, and win by it.
-func (l *Life) deferToRival(ctx context.Context) {
+func (l *Loop) deferToRival(ctx context.Context) {
 	if until := l.defersUntil.Load(); until != nil {
 		select {
 		case <-time.After(time.Until(*until)):
@@ -42,7 +42,7 @@ func (l *Life) deferToRival(ctx context.Context) {
 }
 
 // origin returns where the original would run if this recovered node were a copy, or "".
-func (l *Life) origin(f Facts) string {
+func (l *Loop) origin(f Facts) string {
 	if origin := l.File.Origin(); origin != l.Address && len(f.Members) == 1 {
 		return origin
 	}
@@ -50,7 +50,7 @@ func (l *Life) origin(f Facts) string {
 }
 
 // isDrill looks for the original once more before this node yields, because both may have just come within reach.
-func (l *Life) isDrill(f Facts, other identity.Lineage) bool {
+func (l *Loop) isDrill(f Facts, other identity.Lineage) bool {
 	if origin := l.origin(f); origin != "" {
 		l.greet(l.id, origin)
 	}
@@ -62,7 +62,7 @@ const disputeLasts = 15 * time.Second
 
 // Disputed returns why clients should avoid this node, or "". It has founded a cluster by itself, but another
 // cluster calls it as a member: it has probably started without its data.
-func (l *Life) Disputed() string {
+func (l *Loop) Disputed() string {
 	if last := l.disputed.Load(); last != nil && time.Since(last.at) < disputeLasts {
 		return last.why
 	}

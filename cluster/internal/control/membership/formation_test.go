@@ -31,7 +31,7 @@ func newIdentity(t *testing.T) *identity.File {
 func newFounder(t *testing.T, c *parttest.Cluster) Founder {
 	return Founder{
 		ID: newIdentity(t), Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 7},
-		Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply,
+		Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.SubmitOwn,
 		IsElected: func(uint64) bool { return true }, Formed: func(context.Context) {},
 	}
 }
@@ -80,7 +80,7 @@ func TestAFounderThatFails(t *testing.T) {
 						failed = true
 						return nil, test.err
 					}
-					return c.Apply(ctx, cmd, others...)
+					return c.SubmitOwn(ctx, cmd, others...)
 				}
 				if formed := f.Form(t.Context(), 1); formed != test.formed || formed != (c.Machine.ClusterID() != "") || asked != test.asks {
 					t.Errorf("formed: %t, with the id %q; asked for a transfer: %t", formed, c.Machine.ClusterID(), asked)
@@ -95,7 +95,7 @@ func newRegistrar(t *testing.T, c *parttest.Cluster, fatal *[]error) Registrar {
 	done := func(context.Context) error { return nil }
 	return Registrar{
 		ID: newIdentity(t), HTTP: "http://n1", Address: "n1:1", Machine: c.Machine, AwaitFormed: done, CatchUp: done,
-		Write: func(ctx context.Context, cmd *pb.Command) (*pb.Result, error) { return c.Apply(ctx, cmd) },
+		Write: func(ctx context.Context, cmd *pb.Command) (*pb.Result, error) { return c.SubmitOwn(ctx, cmd) },
 		Fail:  func(err error) { *fatal = append(*fatal, err) },
 	}
 }

@@ -38,7 +38,7 @@ func withLeader(t *testing.T, voters string, test func(*testing.T, *leader)) {
 		l := &leader{Cluster: parttest.FormedCluster(t, fsm.Version, strings.Fields(voters)...), t: t}
 		l.m = New(t.Context(), Config{
 			Self: "n1", Address: parttest.Address("n1"), Raft: l, Futures: await.NewFutures(), Machine: l.Machine,
-			Peers: l.Peers, Client: l.Client, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Apply: l.Apply,
+			Peers: l.Peers, Client: l.Client, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Apply: l.SubmitOwn,
 			Leading:     func() (uint64, error) { return l.term.Load(), nil },
 			Transfer:    func(context.Context) error { l.transfers++; return nil },
 			CheckDisk:   func() error { return nil },
@@ -140,7 +140,7 @@ func TestAChangeIsMadeOnlyInTheTermOfItsCheck(t *testing.T) {
 	})
 }
 
-func TestNoChangeIsMadeOnASpentDisk(t *testing.T) {
+func TestNoChangeIsMadeOnACompletelyFullDisk(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
 		l.m.cfg.CheckDisk = func() error { return failure.ErrDiskFull }
 		wantError(t, l.m.Remove(t.Context(), "n2", true), failure.ErrDiskFull, "")

@@ -70,7 +70,7 @@ func TestAnInterruptedRemovalIsCompletedByTheNext(t *testing.T) {
 			return nil, failure.ErrNotLeader
 		}
 		wantError(t, l.m.Remove(t.Context(), "n3", false), fsm.ErrOutcomeUnknown, "not recorded yet")
-		l.m.cfg.Apply = l.Apply
+		l.m.cfg.Apply = l.SubmitOwn
 		if err := l.m.Remove(t.Context(), "n3", false); err != nil || !l.row("n3").Removed {
 			t.Fatal(err, l.row("n3"))
 		}

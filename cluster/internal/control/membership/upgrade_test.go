@@ -18,7 +18,7 @@ import (
 func withUpgrader(t *testing.T, test func(*testing.T, *parttest.Cluster, *Upgrader)) {
 	check.Bubble(t, func(t *testing.T) {
 		c := parttest.FormedCluster(t, 2, "n1", "n2", "n3")
-		test(t, c, NewUpgrader(UpgraderConfig{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply}))
+		test(t, c, NewUpgrader(UpgraderConfig{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.SubmitOwn}))
 	})
 }
 

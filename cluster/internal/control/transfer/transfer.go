@@ -115,7 +115,7 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 	if !m.cfg.Term.IsElected(term) || m.cfg.Term.HasResigned(term) {
 		return failure.ErrNotLeader
 	}
-	if _, spent := m.cfg.Disk.Fullness(); spent {
+	if _, completelyFull := m.cfg.Disk.Fullness(); completelyFull {
 		err = nil // the log of such a leader accepts no keys, and another node must lead
 	}
 	if err == nil && !begun.Take() {

@@ -32,7 +32,7 @@ func (l *leader) Paused() bool { return l.paused.Load() }
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
 		l := &leader{Log: parttest.NewLog(t)}
-		l.tasks = &Tasks{Leader: l, Apply: l.Log.Apply, Machine: l.Machine, Now: time.Now}
+		l.tasks = &Tasks{Leader: l, Apply: l.Log.SubmitOwn, Machine: l.Machine, Now: time.Now}
 		test(t, l)
 	})
 }

@@ -33,13 +33,13 @@ const (
 type VisitFiles struct {
 	FS       vfs.FS
 	Dir      string
-	Fullness func() (full string, spent bool) // see disk.Guard
+	Fullness func() (full string, completelyFull bool) // see disk.Guard
 	Log      hclog.Logger
 }
 
 // Save writes the remaining batches of a source to a new file. There must be at least one.
 func (f VisitFiles) Save(batches []*pb.RecordVisits) error {
-	if full, spent := f.Fullness(); spent { // a few megabytes may use the reserve
+	if full, completelyFull := f.Fullness(); completelyFull { // a few megabytes may use the reserve
 		return fmt.Errorf("%w on %s", disk.ErrFull, full)
 	}
 	paths, err := f.list()

@@ -33,19 +33,19 @@ func Deadline(ctx context.Context) time.Time {
 	return time.Now().Add(MaxRequestTime)
 }
 
-type atOnceKey struct{}
+type noWaitKey struct{}
 
-// AtOnce marks a request, if wanted is set, as one that must not wait for keys. The leader then refuses it
+// NoWait marks a request, if wanted is set, as one that must not wait for keys. The leader then refuses it
 // with failure.ErrLater instead.
-func AtOnce(ctx context.Context, wanted bool) context.Context {
+func NoWait(ctx context.Context, wanted bool) context.Context {
 	if !wanted {
 		return ctx
 	}
-	return context.WithValue(ctx, atOnceKey{}, true)
+	return context.WithValue(ctx, noWaitKey{}, true)
 }
 
-// IsAtOnce reports whether AtOnce has marked the request.
-func IsAtOnce(ctx context.Context) bool { return ctx.Value(atOnceKey{}) != nil }
+// IsNoWait reports whether NoWait has marked the request.
+func IsNoWait(ctx context.Context) bool { return ctx.Value(noWaitKey{}) != nil }
 
 // Claim decides the race between a worker that begins a request and a caller that gives up on it. If the
 // caller wins, it knows that the request had no effect.

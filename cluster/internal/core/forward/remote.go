@@ -64,7 +64,7 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]
 }
 
-func newRPCQueue[T any](ctx context.Context, gap func() time.Duration, maxCount, maxBytes int, size func(T) (count, bytes int), send func(calls []T, atOnce bool)) rpcQueue[T] {
+func newRPCQueue[T any](ctx context.Context, gap func() time.Duration, maxCount, maxBytes int, size func(T) (count, bytes int), send func(calls []T, noWait bool)) rpcQueue[T] {
 	return rpcQueue[T]{
 		await.NewBatcher(ctx, await.Limits{Queued: propose.MaxQueuedCalls, InFlight: maxRPCsAhead, Count: maxCount, Bytes: maxBytes, Gap: gap}, size,
 			func(calls []T, done func()) {
@@ -152,12 +152,12 @@ func spaceOf(cmd *pb.Command) string {
 }
 
 // sendCommands answers the calls with one RPC.
-func (r *remoteLeader) sendCommands(calls []*propose.Call, atOnce bool) {
+func (r *remoteLeader) sendCommands(calls []*propose.Call, noWait bool) {
 	calls = propose.InTime(calls)
-	err := r.sendTogether(calls, atOnce)
+	err := r.sendTogether(calls, noWait)
 	if errors.Is(err, peers.ErrUnencodable) { // because of one of them: send the others without it
 		calls = propose.DropUnencodable(calls)
-		err = r.sendTogether(calls, atOnce)
+		err = r.sendTogether(calls, noWait)
 	}
 	if err != nil {
 		for _, c := range calls {
@@ -167,11 +167,11 @@ func (r *remoteLeader) sendCommands(calls []*propose.Call, atOnce bool) {
 }
 
 // sendTogether answers the calls, unless it returns an error.
-func (r *remoteLeader) sendTogether(calls []*propose.Call, atOnce bool) error {
+func (r *remoteLeader) sendTogether(calls []*propose.Call, noWait bool) error {
 	if len(calls) == 0 {
 		return nil
 	}
-	request := &clusterpb.ProposeRequest{AtOnce: atOnce}
+	request := &clusterpb.ProposeRequest{AtOnce: noWait}
 	var until deadlines
 	for _, c := range calls {
 		until.add(c.Deadline)
@@ -181,7 +181,7 @@ func (r *remoteLeader) sendTogether(calls []*propose.Call, atOnce bool) error {
 		}
 	}
 	response := &clusterpb.ProposeResponse{}
-	if err := r.call(until.last, until.told(atOnce), peers.MethodPropose, request, response); err != nil {
+	if err := r.call(until.last, until.told(noWait), peers.MethodPropose, request, response); err != nil {
 		return err
 	}
 	answers := response.Answers
@@ -191,7 +191,7 @@ func (r *remoteLeader) sendTogether(calls []*propose.Call, atOnce bool) error {
 	for _, c := range calls {
 		own := make([]propose.Answer, len(c.Commands))
 		for i := range own {
-			if own[i] = answerOf(answers[i]); !atOnce {
+			if own[i] = answerOf(answers[i]); !noWait {
 				own[i].Err = until.refusal(own[i].Err, c.Deadline)
 			}
 		}

@@ -66,20 +66,20 @@ func (c *takeCall) wait(ctx context.Context, pulse *await.Pulse) error {
 
 // sendTakes answers the calls with one RPC, in which it merges requests for the same key space. If the
 // leader has too few keys for a merged request, it gives none. Then each of its requests is sent again.
-func (r *remoteLeader) sendTakes(calls []*takeCall, atOnce bool) {
+func (r *remoteLeader) sendTakes(calls []*takeCall, noWait bool) {
 	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
 		return
 	}
-	if again := r.takeTogether(calls, maxMergedKeys, atOnce); len(again) > 0 {
-		r.takeTogether(again, 0, atOnce)
+	if again := r.takeTogether(calls, maxMergedKeys, noWait); len(again) > 0 {
+		r.takeTogether(again, 0, noWait)
 	}
 }
 
 // takeTogether answers the calls, except for those to send again. It merges consecutive calls for up to
 // this many keys.
-func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, atOnce bool) (again []*takeCall) {
-	request := &clusterpb.TakeRequest{AtOnce: atOnce}
+func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, noWait bool) (again []*takeCall) {
+	request := &clusterpb.TakeRequest{AtOnce: noWait}
 	var groups [][]*takeCall // one for each of request.Takes
 	var until deadlines
 	for i, c := range calls {
@@ -97,7 +97,7 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, atOnce bool) 
 		}
 	}
 	response := &clusterpb.TakeResponse{}
-	err := r.call(until.last, until.told(atOnce), peers.MethodTake, request, response)
+	err := r.call(until.last, until.told(noWait), peers.MethodTake, request, response)
 	if err == nil && len(response.Answers) != len(groups) {
 		err = fmt.Errorf("%w: %d answers to %d requests", rpc.ErrNoAnswer, len(response.Answers), len(groups))
 	}
@@ -116,7 +116,7 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, atOnce bool) 
 			}
 		}
 		for _, c := range group {
-			if c.err = refused; !atOnce {
+			if c.err = refused; !noWait {
 				c.err = until.refusal(refused, c.deadline)
 			}
 			close(c.done)

@@ -46,9 +46,9 @@ func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, to
 	}
 }
 
-// Propose has the leader apply the commands, and fills in their answers. It retries those
+// Forward has the leader apply the commands, and fills in their answers. It retries those
 // without a final answer. Their request ids make this harmless.
-func (r *Router) Propose(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
+func (r *Router) Forward(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	open := make([]int, len(commands)) // indexes of the commands without a final answer
 	for i := range open {
 		open[i] = i

@@ -180,7 +180,7 @@ func TestProposeSaysWhatIsKnown(t *testing.T) {
 				defer cancel()
 				commands := []*pb.Command{{Request: &pb.RequestID{Session: 1, Seq: 1}}}
 				answers := make([]propose.Answer, 1)
-				r.Propose(ctx, commands, answers)
+				r.Forward(ctx, commands, answers)
 				if err := answers[0].Err; !errors.Is(err, c.want) {
 					t.Errorf("after %d tries: %v, want %v", tries, err, c.want)
 				}

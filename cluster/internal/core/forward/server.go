@@ -36,7 +36,7 @@ type Server struct {
 func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
 	ctx, answered := s.arrived(ctx, "propose", from, r.Origins)
 	defer answered()
-	answers := s.Leader.Propose(await.AtOnce(ctx, r.AtOnce), r.Commands)
+	answers := s.Leader.Propose(await.NoWait(ctx, r.AtOnce), r.Commands)
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
 	applied := false
 	for i, a := range answers {
@@ -57,7 +57,7 @@ func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.Pr
 // Take answers the requests for keys in one RPC. If some must wait for keys, they do not delay the
 // others from taking theirs.
 func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
-	ctx, answered := s.arrived(await.AtOnce(ctx, r.AtOnce), "take", from, r.Origins)
+	ctx, answered := s.arrived(await.NoWait(ctx, r.AtOnce), "take", from, r.Origins)
 	defer answered()
 	if len(r.Takes) > MaxTakes {
 		return nil, fmt.Errorf("%w: %d requests at once", failure.ErrRefused, len(r.Takes))

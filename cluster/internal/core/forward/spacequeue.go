@@ -108,8 +108,8 @@ func (d *deadlines) add(t time.Time) {
 
 // told returns the deadline for the leader. In an RPC that waits for keys, it is early enough for the
 // answer to reach the caller with the first deadline.
-func (d *deadlines) told(atOnce bool) time.Time {
-	if atOnce {
+func (d *deadlines) told(noWait bool) time.Time {
+	if noWait {
 		return d.last
 	}
 	return d.first.Add(-min(answerRoom, time.Until(d.first)/10))

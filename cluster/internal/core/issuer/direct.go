@@ -96,7 +96,7 @@ func (is *Issuer) leaseDirect(ctx context.Context, term uint64, space string, co
 // releaseUnissued returns keys that nobody has received, unless the term ends first. Nobody can have bound one of
 // them, because the buffer has not settled their lease. That is only true while the caller holds Leasing.
 //
-// On a spent disk it gives the keys up. The log may refuse them for hours, and meanwhile a transfer would wait for
+// On a completely full disk it gives the keys up. The log may refuse them for hours, and meanwhile a transfer would wait for
 // the lock, and callers would time out instead of hearing that the disk is full.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
@@ -104,7 +104,7 @@ func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string
 		if a := is.proposeInTerm(ctx, cmd); a.Err == nil || failure.MaybeDone(a.Err) {
 			return
 		}
-		if _, spent := is.cfg.Disk.Fullness(); spent {
+		if _, completelyFull := is.cfg.Disk.Fullness(); completelyFull {
 			is.cfg.Log.Warn("leased keys are lost", "keyspace", SpaceName(space), "reason", failure.ErrDiskFull)
 			return
 		}

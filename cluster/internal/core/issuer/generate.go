@@ -53,7 +53,7 @@ func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, w
 }
 
 func (is *Issuer) generate(ctx context.Context, space string, count uint64) error {
-	_, err := is.cfg.Proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: space, Count: count}}})
+	_, err := is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: space, Count: count}}})
 	return err
 }
 
@@ -78,7 +78,7 @@ func (is *Issuer) grow(ctx context.Context, row *pb.Keyspace) error {
 	if err := propose.CheckSupported(is.cfg.Machine, cmd); err != nil {
 		return err
 	}
-	result, err := is.cfg.Proposer.Apply(ctx, cmd)
+	result, err := is.cfg.Proposer.SubmitOwn(ctx, cmd)
 	if err == nil && result.Count > 0 {
 		is.cfg.Log.Warn("all keys are generated: the key space goes on with longer ones", "keyspace", row.Name, "length", result.Keyspace.Length)
 	}

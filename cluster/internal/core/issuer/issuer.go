@@ -31,7 +31,7 @@ type Leader interface {
 // Proposer writes to the log. Package propose documents the methods.
 type Proposer interface {
 	Submit(ctx context.Context, commands []*pb.Command, bytes int) []propose.Answer
-	Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
+	SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
 }
 
 // Config is what an Issuer needs of its node.

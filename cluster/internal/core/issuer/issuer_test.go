@@ -269,8 +269,8 @@ func TestTheLeaseOfACallerWhoGaveUpIsReleased(t *testing.T) {
 	})
 }
 
-// The leader retries a refused release, but not on a spent disk, where others would wait for hours.
-func TestAnUnissuedLeaseIsGivenUpOnASpentDisk(t *testing.T) {
+// The leader retries a refused release, but not on a completely full disk, where others would wait for hours.
+func TestAnUnissuedLeaseIsGivenUpOnACompletelyFullDisk(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		n := c.leader(1)
 		proceed := c.hold(isLease)
@@ -280,7 +280,7 @@ func TestAnUnissuedLeaseIsGivenUpOnASpentDisk(t *testing.T) {
 		})
 		proceed()
 		n.wantNoKeys(directKeys, failure.ErrBusy)
-		n.spend()
+		n.fillDisk()
 		n.wantNoKeys(directKeys, failure.ErrDiskFull)
 	})
 }

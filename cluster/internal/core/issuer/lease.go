@@ -80,7 +80,7 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 			b.Exhaust(err, of, time.Now())
 		}
 	case handedOut > 0:
-		result, err = is.cfg.Proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, HandedOut: handedOut}}})
+		result, err = is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, HandedOut: handedOut}}})
 	default:
 		return false, nil
 	}

@@ -41,11 +41,11 @@ func (c *cluster) row() *pb.Keyspace { return c.Keyspace(fsm.DefaultKeyspace) }
 // node is an issuer that leads when the test says so.
 type node struct {
 	*Issuer
-	c      *cluster
-	term   atomic.Uint64
-	paused atomic.Bool
-	end    func() // ends the term
-	spend  func() // fills the disk
+	c        *cluster
+	term     atomic.Uint64
+	paused   atomic.Bool
+	end      func() // ends the term
+	fillDisk func() // fills the disk
 }
 
 func (n *node) IsElected(term uint64) bool { return n.term.Load() == term }
@@ -62,8 +62,8 @@ func (n *node) Leading() (uint64, error) {
 // leader returns a new node that leads in the term.
 func (c *cluster) leader(term uint64) *node {
 	n := &node{c: c}
-	guard, spend := parttest.NewDisk(c.t)
-	n.spend, n.Issuer = spend, New(Config{
+	guard, fillDisk := parttest.NewDisk(c.t)
+	n.fillDisk, n.Issuer = fillDisk, New(Config{
 		Leader: n, Proposer: c.Log, Machine: c.Machine, Disk: guard, Log: hclog.NewNullLogger(),
 		Spawn: func(task func(context.Context)) { parttest.Go(c.t, task) }, Stopping: func() bool { return false },
 		Commands: fsm.Version, BufferMin: bufferKeys, BufferMax: bufferKeys,

@@ -43,7 +43,7 @@ func (is *Issuer) isSealed(space string) bool {
 func (is *Issuer) breakSeal(ctx context.Context) error {
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
 	if is.cfg.Machine.Version() >= cmdset.SealedLeases { // otherwise no lease was sealed, and none will be
-		_, err := is.cfg.Proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
+		_, err := is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
 		if errors.Is(err, fsm.ErrOutcomeUnknown) {
 			return noKeys(ctx)
 		}

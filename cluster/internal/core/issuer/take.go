@@ -18,13 +18,13 @@ func (is *Issuer) TakeBuffered(space string, count int, l *keybuf.Loan) (grants 
 	if err != nil || is.isSealed(space) {
 		return nil, false
 	}
-	grants, err = popAtOnce(b, count, l)
+	grants, err = popNoWait(b, count, l)
 	is.reportIssued(space, grants, l)
 	return grants, err == nil
 }
 
-// popAtOnce returns ErrLater if the buffer has too few keys.
-func popAtOnce(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
+// popNoWait returns ErrLater if the buffer has too few keys.
+func popNoWait(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
 	if count > b.MaxTake() { // needs a lease of its own; see takeDirect
 		return nil, failure.ErrLater
 	}
@@ -51,8 +51,8 @@ func (is *Issuer) Take(ctx context.Context, space string, count int, l *keybuf.L
 		b.RetryExhausted(is.supply(space), time.Now())
 	}
 	switch {
-	case await.IsAtOnce(ctx):
-		grants, err = popAtOnce(b, count, l)
+	case await.IsNoWait(ctx):
+		grants, err = popNoWait(b, count, l)
 	case count <= b.MaxTake():
 		grants, err = b.Take(ctx, nil, count, l)
 	default:

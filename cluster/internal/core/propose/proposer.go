@@ -39,7 +39,7 @@ const (
 // ownTimeout limits the wait for a command of the leader itself.
 const ownTimeout = 5 * time.Second
 
-// ApplyFunc is Proposer.Apply, for the tasks of a leader.
+// ApplyFunc is Proposer.SubmitOwn, for the tasks of a leader.
 type ApplyFunc func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
 
 // Network knows how far away the other members are. Package raftnet documents the method.
@@ -114,9 +114,9 @@ func (p *Proposer) Collectors() []prometheus.Collector {
 // Queued returns how many calls wait for the next log entry.
 func (p *Proposer) Queued() int { return p.group.Queued() }
 
-// Apply proposes a command of the leader itself, together with others in one log entry, and returns its
+// SubmitOwn proposes a command of the leader itself, together with others in one log entry, and returns its
 // result. The commands need no request ids, because they are never retried.
-func (p *Proposer) Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
+func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, ownTimeout)
 	defer cancel()
 	commands := append([]*pb.Command{cmd}, others...)

@@ -122,7 +122,7 @@ func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result,
 		if op == nil {
 			return false, nil
 		}
-		if await.IsAtOnce(ctx) {
+		if await.IsNoWait(ctx) {
 			return false, failure.ErrLater
 		}
 		err := l.Keys.Generate(ctx, op.Keyspace, op.Count)

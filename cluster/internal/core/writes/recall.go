@@ -56,7 +56,7 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool 
 	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, failure.ErrBusy)
 }
 
-// recallPatience limits how long a node with a spent disk tries to catch up. If it lacks entries, it cannot store them.
+// recallPatience limits how long a node with a completely full disk tries to catch up. If it lacks entries, it cannot store them.
 const recallPatience = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot write: repeats with their stored answers, and all others

@@ -65,7 +65,7 @@ const maxCallCommands = 512
 // Write has the leader apply the commands, and returns an answer for each once this node has applied
 // them too.
 func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	if full, spent := w.cfg.Disk.Fullness(); spent { // this node could not apply them, see awaitOwn
+	if full, completelyFull := w.cfg.Disk.Fullness(); completelyFull { // this node could not apply them, see awaitOwn
 		return w.recallOrRefuse(ctx, commands, fmt.Errorf("%w on %s", failure.ErrDiskFull, full))
 	}
 	if err := w.checkSupported(ctx, commands); err != nil {
@@ -86,9 +86,9 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 	var others sync.WaitGroup
 	for from := first; from < len(commands); from += maxCallCommands {
 		to := min(from+maxCallCommands, len(commands))
-		others.Go(func() { w.cfg.Router.Propose(ctx, commands[from:to], answers[from:to]) })
+		others.Go(func() { w.cfg.Router.Forward(ctx, commands[from:to], answers[from:to]) })
 	}
-	w.cfg.Router.Propose(ctx, commands[:first], answers[:first])
+	w.cfg.Router.Forward(ctx, commands[:first], answers[:first])
 	others.Wait()
 	w.recallAnswers(ctx, commands, answers)
 	w.awaitOwn(ctx, commands, answers)
@@ -101,12 +101,12 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 }
 
 // Send is WriteOne for a supported command whose effect no client expects to read on this node. It does not wait for
-// this node to apply the command, so it also works while the node lags or its disk is spent.
+// this node to apply the command, so it also works while the node lags or its disk is completely full.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	commands, answers := []*pb.Command{cmd}, make([]propose.Answer, 1)
 	w.requests.Number(commands)
 	defer w.requests.Finish(commands)
-	w.cfg.Router.Propose(ctx, commands, answers)
+	w.cfg.Router.Forward(ctx, commands, answers)
 	_, err := answers[0].Get()
 	return err
 }

@@ -24,7 +24,7 @@ type node struct {
 	*Writer
 	log        *parttest.Log
 	leader     *Leader
-	spend      func() // fills the disk
+	fillDisk   func() // fills the disk
 	catchUpErr error
 }
 
@@ -40,14 +40,14 @@ func (l local) Propose(ctx context.Context, commands []*pb.Command) []propose.An
 func withNode(t *testing.T, test func(*testing.T, *node)) {
 	check.Bubble(t, func(t *testing.T) {
 		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
-		guard, spend := parttest.NewDisk(t)
+		guard, fillDisk := parttest.NewDisk(t)
 		keys := issuer.New(issuer.Config{
 			Leader: r.Leadership, Proposer: log, Machine: log.Machine, Disk: guard, Log: hclog.NewNullLogger(),
 			Stopping: func() bool { return false }, BufferMin: 20, BufferMax: 20,
 		})
 		log.SetTerm(r.AwaitElection())
 		r.Lead(leadership.Work{Open: keys.Open, Close: keys.Close})
-		n := &node{log: log, spend: spend, leader: &Leader{Term: r.Leadership, Keys: keys, Proposer: log, Machine: log.Machine, Now: time.Now}}
+		n := &node{log: log, fillDisk: fillDisk, leader: &Leader{Term: r.Leadership, Keys: keys, Proposer: log, Machine: log.Machine, Now: time.Now}}
 		n.Writer = NewWriter(Config{
 			Router:  forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft, Local: local{leader: n.leader}}),
 			Machine: log.Machine, Disk: guard, CatchUp: func(context.Context) error { return n.catchUpErr }, Now: time.Now,
@@ -171,14 +171,14 @@ func TestARefusedRepeatGetsItsStoredAnswer(t *testing.T) {
 }
 
 // A node that cannot catch up does not know whether a token was revoked.
-func TestRepeatsOnASpentDisk(t *testing.T) {
+func TestRepeatsOnACompletelyFullDisk(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		anybody, bearer := t.Context(), n.withToken(t.Context())
 		first, err := n.WriteOne(bearer, create("a"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		n.spend()
+		n.fillDisk()
 		for i, c := range []struct {
 			ctx           context.Context
 			once          string

@@ -48,9 +48,9 @@ const ballastFile = "ballast"
 type level int
 
 const (
-	levelRoomy level = iota
-	levelFull        // below the reserve: as the leader, the node accepts no commands
-	levelSpent       // below half of the reserve: the log accepts no commands either
+	levelRoomy          level = iota
+	levelFull                 // below the reserve: as the leader, the node accepts no commands
+	levelCompletelyFull       // below half of the reserve: the log accepts no commands either
 )
 
 // Guard monitors the free space of the data directory, so that the node stops growing before
@@ -103,7 +103,7 @@ func (g *Guard) Run(ctx context.Context) {
 		switch g.measure() {
 		case levelRoomy:
 			g.takeBallast()
-		case levelSpent:
+		case levelCompletelyFull:
 			g.release()
 		}
 	}
@@ -149,7 +149,7 @@ func (g *Guard) judge() {
 	}
 	switch {
 	case !g.noRoom.IsZero() && time.Since(g.noRoom) < DoubtTime, g.known && g.free < g.reserve/2:
-		level = levelSpent
+		level = levelCompletelyFull
 	case g.known && g.free < wanted:
 		level = levelFull
 	}
@@ -170,15 +170,15 @@ func (g *Guard) describe() string {
 	return fmt.Sprintf("%s: %d bytes free, needs %d", g.node, max(g.free, 0), g.reserve)
 }
 
-// Fullness returns a description of a full disk, or "" if there is enough space. If spent is
+// Fullness returns a description of a full disk, or "" if there is enough space. If completelyFull is
 // set, the log accepts no commands.
-func (g *Guard) Fullness() (text string, spent bool) {
+func (g *Guard) Fullness() (text string, completelyFull bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.level == levelRoomy {
 		return "", false
 	}
-	return g.describe(), g.level == levelSpent
+	return g.describe(), g.level == levelCompletelyFull
 }
 
 // Free returns how much space the node may use; 0 if the file system does not report it.
@@ -195,7 +195,7 @@ func (g *Guard) Reserve() int64 {
 	return g.reserve
 }
 
-// Admit rejects commands for the log on a spent disk. It accepts raft's own entries, which take
+// Admit rejects commands for the log on a completely full disk. It accepts raft's own entries, which take
 // some bytes per election: so even if all disks are full, the cluster still has a leader, and
 // reads work.
 func (g *Guard) Admit(entries []*raft.Log) error {
@@ -207,7 +207,7 @@ func (g *Guard) Admit(entries []*raft.Log) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	left := g.free - int64(bytes)
-	if commands && (g.level == levelSpent || g.known && left < g.reserve/2) {
+	if commands && (g.level == levelCompletelyFull || g.known && left < g.reserve/2) {
 		return fmt.Errorf("%w on %s", ErrFull, g.describe())
 	}
 	g.free = left

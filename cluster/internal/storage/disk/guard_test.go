@@ -85,16 +85,16 @@ func TestDiskLevels(t *testing.T) {
 		want level
 	}{
 		{3 * testReserve, levelRoomy}, {testReserve, levelRoomy}, {testReserve - 1, levelFull},
-		{testReserve / 2, levelFull}, {testReserve/2 - 1, levelSpent}, {-ballast, levelSpent},
+		{testReserve / 2, levelFull}, {testReserve/2 - 1, levelCompletelyFull}, {-ballast, levelCompletelyFull},
 		{testReserve, levelFull}, {testReserve + testReserve/4 - 1, levelFull}, {testReserve + testReserve/4, levelRoomy},
-		{0, levelSpent}, {3 * testReserve, levelRoomy},
+		{0, levelCompletelyFull}, {3 * testReserve, levelRoomy},
 	} {
 		disk.free.Store(step.free + ballast)
 		if got := g.measure(); got != step.want {
 			t.Errorf("%d free: level %d, want %d", step.free, got, step.want)
 		}
-		if text, spent := g.Fullness(); (text == "") != (step.want == levelRoomy) || spent != (step.want == levelSpent) {
-			t.Errorf("%d free: %q, %v", step.free, text, spent)
+		if text, completelyFull := g.Fullness(); (text == "") != (step.want == levelRoomy) || completelyFull != (step.want == levelCompletelyFull) {
+			t.Errorf("%d free: %q, %v", step.free, text, completelyFull)
 		}
 	}
 	if full, over := strings.Count(log.String(), "disk is full"), strings.Count(log.String(), "free disk space again"); full != 2 || over != 2 {
@@ -123,7 +123,7 @@ func TestDiskBallast(t *testing.T) {
 			t.Errorf("ballast of %d bytes on a full disk, %d free", disk.ballast.Load(), disk.free.Load())
 		}
 		look()
-		if _, spent := g.Fullness(); !spent {
+		if _, completelyFull := g.Fullness(); !completelyFull {
 			t.Error("the ballast counts as free space")
 		}
 		disk.free.Store(2 * testReserve)
@@ -201,7 +201,7 @@ func TestDiskNoRoomWhateverItSays(t *testing.T) {
 		if !g.Await(errors.New("no space")) {
 			t.Error("no retry")
 		}
-		if g.measure() != levelSpent || g.Admit(command(1)) == nil {
+		if g.measure() != levelCompletelyFull || g.Admit(command(1)) == nil {
 			t.Error("no longer full right after a write failed for lack of space")
 		}
 		time.Sleep(DoubtTime)

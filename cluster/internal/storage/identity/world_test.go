@@ -14,7 +14,7 @@ import (
 )
 
 // This file is a small world for TestRuleAgainstModel. Its nodes use the real rule and the real history, and draw the
-// conclusions that package life draws. Raft is reduced to one step, in which a majority commits an entry.
+// conclusions that package lifecycle draws. Raft is reduced to one step, in which a majority commits an entry.
 
 const (
 	maxMembers = 5

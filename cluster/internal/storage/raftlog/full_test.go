@@ -44,7 +44,7 @@ func (g *guardUnderTest) onDisk(t *testing.T) *testDisk {
 	return disk
 }
 
-func TestLogRefusesOnASpentDisk(t *testing.T) {
+func TestLogRefusesOnACompletelyFullDisk(t *testing.T) {
 	g := newGuardUnderTest()
 	space := g.onDisk(t)
 	if err := g.StoreLogs([]*raft.Log{logtest.Entry(1, 1, "a"), logtest.Entry(2, 1, "b")}); err != nil {

@@ -17,25 +17,24 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// living is a node as package life sees it.
-type living struct{ n *Node }
+// lifecycleNode is a node as package lifecycle sees it.
+type lifecycleNode struct{ n *Node }
 
-// begin returns the node's life, which does nothing before Run.
-func (l living) begin() *lifecycle.Life {
-	n := l.n
-	return lifecycle.Begin(lifecycle.Config{
-		File: n.dir.ID, Roster: n.roster, Node: l,
+// newLifecycle returns the node's loop, which does nothing before Run.
+func (n *Node) newLifecycle() *lifecycle.Loop {
+	return lifecycle.NewLoop(lifecycle.Config{
+		File: n.dir.ID, Roster: n.roster, Node: lifecycleNode{n},
 		Greet:   func(target string) (identity.Meeting, error) { return n.mux.Greet(target, peers.DialTimeout) },
 		Address: n.cfg.ClusterAdvertise, Initial: n.cfg.InitialCluster, InitialList: n.cfg.initialCluster(), Join: n.cfg.Join,
 		Heartbeat: n.cfg.Heartbeat, Log: n.log,
 	})
 }
 
-func (l living) Facts() lifecycle.Facts {
+func (l lifecycleNode) Facts() lifecycle.Facts {
 	n := l.n
 	f := lifecycle.Facts{
-		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.Current().ID != "", CaughtUp: n.progress.EverCaughtUp(),
-		Current: n.progress.CaughtUp() && n.reads.InTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cmdset.IdentityCards,
+		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.router.Current().ID != "", CaughtUp: n.progress.EverCaughtUp(),
+		Current: n.progress.CaughtUp() && n.reads.InTouch(), Leads: n.leadership.Serves(), Upgraded: n.machine.Version() >= cmdset.IdentityCards,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID
@@ -48,12 +47,12 @@ func (l living) Facts() lifecycle.Facts {
 	return f
 }
 
-func (l living) Status(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
+func (l lifecycleNode) Status(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
 	l.n.client.ResetBackoff(target) // a greeting has just succeeded
 	return l.n.peers.StatusAt(ctx, target)
 }
 
-func (l living) Join(ctx context.Context, target string, moves bool) (cluster string, err error) {
+func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (cluster string, err error) {
 	n := l.n
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
@@ -73,7 +72,7 @@ func (l living) Join(ctx context.Context, target string, moves bool) (cluster st
 	return response.ClusterId, err
 }
 
-func (l living) Found() error {
+func (l lifecycleNode) Found() error {
 	n := l.n
 	var c raft.Configuration
 	for id, addr := range n.cfg.InitialCluster {
@@ -90,7 +89,7 @@ func (l living) Found() error {
 }
 
 // End does not wait for the process to stop: the node must neither vote nor issue another key.
-func (l living) End(why error) {
+func (l lifecycleNode) End(why error) {
 	n := l.n
 	if n.ctx.Err() != nil {
 		return
@@ -100,8 +99,8 @@ func (l living) End(why error) {
 	}
 	n.mux.DropRaft()
 	n.dir.Fail(why)
-	if term, err := n.lead.Leading(); err == nil {
-		n.lead.Restart(term) // which lifecycle.MayLead now prevents
+	if term, err := n.leadership.Leading(); err == nil {
+		n.leadership.Restart(term) // which lifecycle.MayLead now prevents
 	}
 }
 
@@ -113,7 +112,7 @@ func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]r
 			continue
 		}
 		handlers[m] = func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
-			if n.lead.Serves() {
+			if n.leadership.Serves() {
 				if err := n.roster.Recheck(from); err != nil { // ErrNotLeader makes the peer's clients try another node
 					return nil, fmt.Errorf("%w of this node: %v", ErrNotLeader, err)
 				}
