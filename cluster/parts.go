@@ -19,60 +19,60 @@ import (
 )
 
 // assemble creates the parts that need raft, each after those that it uses. None of them runs yet.
+// The order matters: a part that gets a field of n before it is set keeps the nil pointer.
 func (n *Node) assemble() {
 	n.disks = health.NewDisks(health.DisksConfig{
-		Self: n.cfg.NodeID, Disk: n.dir.Disk, Peers: n.peers, Log: n.log, Transfer: n.transferToAny,
-		IsElected: func() bool { return n.raft.State() == raft.Leader },
+		Self: n.cfg.NodeID, Disk: n.dir.Disk, Peers: n.peers, Raft: n.raft, Log: n.log, Transfer: n.transferToAny,
 	})
 	n.proposer = propose.New(n.ctx, propose.Config{
 		Node: n.cfg.NodeID, Raft: n.raft, Futures: n.futures, Machine: n.machine,
 		Time: n.clock.EntryTime, Admit: n.disks.Admit, Network: n.transport, Tracer: n.cfg.Tracer,
 	})
 	n.issuer = issuer.New(issuer.Config{
-		Leader: n.leadership, Proposer: n.proposer, Machine: n.machine, Disk: n.dir.Disk, Log: n.log,
+		Leadership: n.leadership, Proposer: n.proposer, Machine: n.machine, Disk: n.dir.Disk, Log: n.log,
 		Spawn: n.spawn, Stopping: n.stopping.Load, Commands: n.cfg.commands,
 		BufferMin: n.cfg.BufferMin, BufferMax: n.cfg.BufferMax, Reserved: n.cfg.Reserved, NoJumps: n.cfg.NoJumps, Issued: n.cfg.Issued,
 	})
-	n.writes = writes.NewWriter(writes.Config{Router: n.router, Machine: n.machine, Disk: n.dir.Disk, CatchUp: n.reads.CatchUp, Now: n.cfg.Now})
+	n.writes = writes.NewWriter(writes.Config{Router: n.router, Machine: n.machine, Disk: n.dir.Disk, Reads: n.reads, Now: n.cfg.Now})
 	n.keyRequests = &keyrequests.Handler{
-		Machine: n.machine, Issuer: n.issuer, Router: n.router, Write: n.writes.Write, CatchUp: n.reads.CatchUp, Spawn: n.spawn,
+		Machine: n.machine, Issuer: n.issuer, Router: n.router, Writes: n.writes, Reads: n.reads, Spawn: n.spawn,
 	}
-	n.keptVisits = upkeep.VisitFiles{FS: n.dir.Files(), Dir: n.dir.Path(), Fullness: n.dir.Disk.Fullness, Log: n.log}
-	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.leadership, Keys: n.issuer, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
+	n.keptVisits = upkeep.VisitFiles{FS: n.dir.Files(), Dir: n.dir.Path(), Disk: n.dir.Disk, Log: n.log}
+	n.leaderWrites = &writes.Leader{
+		Node: n.cfg.NodeID, Leadership: n.leadership, Issuer: n.issuer, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now,
+	}
 	n.transfers = transfer.New(transfer.Config{
-		Node: n.cfg.NodeID, Term: n.leadership, Keys: n.issuer, Router: n.router, Peers: n.peers,
+		Node: n.cfg.NodeID, Leadership: n.leadership, Issuer: n.issuer, Router: n.router, Peers: n.peers,
 		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Health: n.health, Log: n.log, Spawn: n.spawn,
 	})
 	n.failover = failover.New(failover.Config{
 		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.router, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
-		Raft: n.raft, Logs: n.dir.Logs, Writes: n.health.Writes, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
-		AvoidsLeadership: n.health.AvoidsLeadership, Heartbeat: n.cfg.Heartbeat, Transport: n.transport, RoundTrips: &n.transport.RoundTrips,
+		Raft: n.raft, Logs: n.dir.Logs, Writes: n.health.Writes, Log: n.log, DB: n.dir.DB,
+		Health: n.health, Heartbeat: n.cfg.Heartbeat, Transport: n.transport, RoundTrips: &n.transport.RoundTrips,
 	})
-	n.upkeep = &upkeep.Tasks{Leader: n.leadership, Apply: n.proposer.SubmitOwn, Machine: n.machine, Now: n.cfg.Now}
+	n.upkeep = &upkeep.Tasks{Leadership: n.leadership, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
 	n.members = membership.New(n.ctx, membership.Config{
 		Self: n.cfg.NodeID, Address: n.cfg.ClusterAdvertise, Raft: n.raft, Futures: n.futures, Machine: n.machine,
 		Peers: n.peers, Client: n.client, Log: n.log, Audit: n.cfg.AuditLogger,
-		Leading: n.leadership.Leading, Apply: n.proposer.SubmitOwn, Transfer: n.transferToAny, CheckDisk: n.disks.CheckSpace,
-		OwnStatus: n.ownStatus, IsElsewhere: n.lifecycle.IsElsewhere, Greet: n.mux.Greet,
+		Leadership: n.leadership, Proposer: n.proposer, Transfers: n.transfers, Disks: n.disks,
+		OwnStatus: n.ownStatus, Lifecycle: n.lifecycle, Mux: n.mux,
 	})
 	n.tokens = &tokens.Checker{
 		Setting: n.cfg.AdminToken != nil, IsNew: n.lifecycle.Card().MemberAt == 0, Machine: n.machine, Disk: n.dir.Disk,
-		Reads: n.reads, Progress: n.progress, Now: n.cfg.Now, Outside: n.lifecycle.Outside,
+		Reads: n.reads, Progress: n.progress, Now: n.cfg.Now, Lifecycle: n.lifecycle,
 	}
-	n.changes = &membership.Client{Local: n.members, Router: n.router, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, CheckToken: n.tokens.Recheck}
+	n.changes = &membership.Client{Local: n.members, Router: n.router, Reads: n.reads, Writes: n.writes, CheckToken: n.tokens.Recheck}
 	n.departure = membership.NewDeparture(n.cfg.NodeID, n.router, n.cfg.Leave, n.log)
 	n.divergence = health.NewDivergence(health.DivergenceConfig{
-		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, Log: n.log,
-		Disk: func(id string) string { row, _ := n.machine.Node(id); return row.GetDiskId() },
+		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Peers: n.peers, Machine: n.machine, Log: n.log,
 	})
 	n.upgrades = membership.NewUpgrader(membership.UpgraderConfig{
-		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.SubmitOwn,
-		Heartbeat: func(ctx context.Context) { _ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) },
+		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Proposer: n.proposer, Raft: n.raft, Futures: n.futures,
 	})
 	n.restores = restore.New(n.ctx, restore.Config{
 		Self: n.cfg.NodeID, Dir: n.dir, Machine: n.machine, Peers: n.peers, Log: n.log,
-		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Jumps: n.issuer.Jumps,
-		Leading: n.leadership.Leading, Apply: n.proposer.SubmitOwn, DiskRefusal: n.disks.Refusal, Switch: n.leaderWrites.ProposePaused,
+		Reads: n.reads, Writes: n.writes, Issuer: n.issuer,
+		Leadership: n.leadership, Proposer: n.proposer, Disks: n.disks, LeaderWrites: n.leaderWrites,
 	})
 }
 
@@ -95,11 +95,11 @@ func (n *Node) startTasks() {
 	n.spawn(n.dir.NoteCommitted)
 	n.spawn(membership.Registrar{
 		ID: n.dir.ID, HTTP: n.cfg.HTTPAdvertise, Address: n.cfg.ClusterAdvertise, NonVoter: n.cfg.NonVoter, Machine: n.machine,
-		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Fail: n.dir.Fail,
+		Reads: n.reads, Writes: n.writes, Fail: n.dir.Fail,
 	}.Register)
 	n.spawn(tokens.Admin{
-		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Required: n.tokens.KnownRequired, Show: n.cfg.AdminToken,
-		Leading: n.leadership.Leading, Apply: n.proposer.SubmitOwn, Write: n.writes.WriteOne,
+		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Checker: n.tokens, Show: n.cfg.AdminToken,
+		Leadership: n.leadership, Proposer: n.proposer, Writes: n.writes,
 	}.Run)
 	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })
 	n.spawn(n.restores.Stage)

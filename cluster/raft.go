@@ -81,19 +81,19 @@ func (n *Node) startRaft() error {
 		Node: n.cfg.NodeID, Raft: n.raft, Lease: c.LeaderLeaseTimeout, Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
 		RoundTrips: &n.transport.RoundTrips,
 	})
-	n.reads = reads.New(n.ctx, reads.Config{
-		Node: n.cfg.NodeID, Started: n.started, Heartbeat: n.cfg.Heartbeat,
-		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Servers: n.servers,
-		Leader: n.leadership, Router: n.router, Progress: n.progress,
-	}, n.clock.StateAge(n.machine))
 	n.peers = peers.NewPoller(peers.Config{
 		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,
 	})
+	n.reads = reads.New(n.ctx, reads.Config{
+		Node: n.cfg.NodeID, Started: n.started, Heartbeat: n.cfg.Heartbeat,
+		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Peers: n.peers,
+		Leadership: n.leadership, Router: n.router, Progress: n.progress,
+	}, n.clock.StateAge(n.machine))
 	n.links = &health.Links{Self: c.LocalID, Heartbeat: n.cfg.Heartbeat, Peers: n.peers, Client: n.client, Router: n.router, Transport: n.transport}
 	n.health = &health.Monitor{
 		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
-		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.lifecycle.Outside, Disputed: n.lifecycle.Disputed, Stopping: n.stopping.Load,
-		Writes: writes, Raft: n.raft, Links: n.links, Leader: func() string { return n.router.Current().ID },
+		Applies: timed, Reads: n.reads, Progress: n.progress, Lifecycle: n.lifecycle, Stopping: n.stopping.Load,
+		Writes: writes, Raft: n.raft, Links: n.links, Router: n.router,
 	}
 	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
 		AvoidsLeadership: n.health.AvoidsLeadership, KnowsCommitted: n.leadership.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.lifecycle.Follower,

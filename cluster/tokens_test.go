@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -32,7 +31,7 @@ func TestTheLogHoldsNoTokens(t *testing.T) {
 		{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: "alias"}}},
 	}
 	n.writes.Write(WithToken(ctx, token.Text), given) // adds the token and request ids
-	leader, proposed := *n.leaderWrites, &recordingProposer{Proposer: n.proposer}
+	leader, proposed := *n.leaderWrites, &recordingProposer{Submitter: n.proposer}
 	leader.Proposer = proposed
 	leader.Propose(ctx, given)
 	for _, cmd := range given {
@@ -45,11 +44,11 @@ func TestTheLogHoldsNoTokens(t *testing.T) {
 
 // recordingProposer records the commands that go into the log.
 type recordingProposer struct {
-	writes.Proposer
+	propose.Submitter
 	commands []*pb.Command
 }
 
 func (r *recordingProposer) Submit(ctx context.Context, commands []*pb.Command, bytes int) []propose.Answer {
 	r.commands = append(r.commands, commands...)
-	return r.Proposer.Submit(ctx, commands, bytes)
+	return r.Submitter.Submit(ctx, commands, bytes)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Log stands in for propose.Proposer. It applies each call as one entry to a real state machine.
+// Log is a propose.Submitter and a writes.Committer. It applies each call as one entry to a real state machine.
 type Log struct {
 	Machine *fsm.Machine
 
@@ -76,7 +76,7 @@ func (l *Log) SetTerm(term uint64) {
 	l.term = term
 }
 
-// Intercept passes later calls of Submit and SubmitOwn to f. nil ends that.
+// Intercept passes all later calls to f. nil ends that.
 func (l *Log) Intercept(f Interceptor) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -100,6 +100,24 @@ func (l *Log) Submit(_ context.Context, commands []*pb.Command, _ int) []propose
 // SubmitOwn is propose.Proposer.SubmitOwn.
 func (l *Log) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	return l.Submit(ctx, append([]*pb.Command{cmd}, others...), 0)[0].Get()
+}
+
+// Write is writes.Writer.Write.
+func (l *Log) Write(ctx context.Context, commands []*pb.Command) []propose.Answer {
+	return l.Submit(ctx, commands, 0)
+}
+
+// WriteOne is writes.Writer.WriteOne.
+func (l *Log) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, error) {
+	return l.SubmitOwn(ctx, cmd)
+}
+
+// FailNext answers the next call, which has one command, with err.
+func (l *Log) FailNext(err error) {
+	l.Intercept(func(*pb.Command, func() []propose.Answer) []propose.Answer {
+		l.Intercept(nil)
+		return propose.FailAll(1, err)
+	})
 }
 
 // Must applies the commands as one entry, which is not intercepted. It ends the test if one is refused.

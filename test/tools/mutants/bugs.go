@@ -175,7 +175,7 @@ var assorted = []bug{
 		edits:   []edit{{"cluster/internal/storage/identity/card.go", "return c.Stored < m.Index || ", "return c.Stored <= m.Index && m.Index > 0 || "}},
 		profile: "kills"},
 	{name: "exhausted-too-early", words: "keys are reported exhausted while some are not generated yet",
-		edits:   []edit{{"cluster/internal/core/writes/leader.go", "		err := l.Keys.Generate(ctx, op.Keyspace, op.Count)\n", "		err := fsm.ErrKeyspaceExhausted\n"}},
+		edits:   []edit{{"cluster/internal/core/writes/leader.go", "		err := l.Issuer.Generate(ctx, op.Keyspace, op.Count)\n", "		err := fsm.ErrKeyspaceExhausted\n"}},
 		profile: "kills"},
 	{name: "large-lease-twice", words: "keys of a request that is larger than the buffer are in the buffer, too",
 		edits:   []edit{{"cluster/internal/core/keybuf/refill.go", "	b.handedOut += keys\n	b.poke()\n", "	b.handedOut += keys\n	for _, g := range grants {\n		b.chunks, b.available = append(b.chunks, g), b.available+int(g.Count)\n	}\n	b.poke()\n"}},

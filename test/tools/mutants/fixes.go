@@ -14,7 +14,7 @@ var fixes = []bug{
 			{"cluster/internal/control/lifecycle/lifecycle.go", "const patience = 2 * time.Second\n", "const patience = 0\n"}},
 		pkg: "./cluster", run: "TestAJoinerOutlastsARefusalForLackOfNews", profile: "admins"},
 	{name: "full-first-start", words: "a new cluster on full disks is not set up when there is space again",
-		edits: []edit{{"cluster/internal/control/membership/formation.go", "		if ctx.Err() != nil || !f.IsElected(term) {\n", "		if true {\n"}},
+		edits: []edit{{"cluster/internal/control/membership/formation.go", "		if ctx.Err() != nil || !f.Leadership.IsElected(term) {\n", "		if true {\n"}},
 		pkg:   "./test/cluster/storage", run: "TestDiskFullAtTheFirstStart", profile: "writes"},
 	{name: "old-links-after-restart", words: "a node that has just started serves links as they were at its last flush",
 		edits: []edit{

@@ -26,19 +26,19 @@ import (
 
 // Sources are the parts of a node that the metrics read.
 type Sources struct {
-	Dir      *datadir.Dir
-	Raft     *raft.Raft
-	Client   *rpc.Client
-	Peers    *peers.Poller
-	Router   *forward.Router
-	Term     *leadership.Leadership
-	Keys     *issuer.Issuer
-	Proposer *propose.Proposer
-	Reads    *reads.Reader
-	Members  *membership.Manager
-	Clock    *clocks.Clock
-	Health   *health.Monitor
-	Delays   *health.Delays
+	Dir        *datadir.Dir
+	Raft       *raft.Raft
+	Client     *rpc.Client
+	Peers      *peers.Poller
+	Router     *forward.Router
+	Leadership *leadership.Leadership
+	Issuer     *issuer.Issuer
+	Proposer   *propose.Proposer
+	Reads      *reads.Reader
+	Members    *membership.Manager
+	Clock      *clocks.Clock
+	Health     *health.Monitor
+	Delays     *health.Delays
 
 	Divergence prometheus.Collector
 }
@@ -47,8 +47,8 @@ type Sources struct {
 // registry.
 func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	all := slices.Concat(s.gauges(), s.counters(), s.Proposer.Collectors())
-	all = append(all, s.Term.Collector(), s.Delays.Counts, s.Divergence,
-		keyspaceCollector{s.Dir.Machine, s.Keys, s.Term.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client}, checkCollector{s.Health})
+	all = append(all, s.Leadership.Collector(), s.Delays.Counts, s.Divergence,
+		keyspaceCollector{s.Dir.Machine, s.Issuer, s.Leadership.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client}, checkCollector{s.Health})
 	registry.MustRegister(all...)
 	return func() {
 		for _, c := range all {
@@ -65,7 +65,7 @@ func (s Sources) gauges() []prometheus.Collector {
 	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 {
 		return oneIf(!slices.ContainsFunc(s.Health.Ready(), func(c health.Check) bool { return !c.OK }))
 	})
-	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(s.Term.Serves()) })
+	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(s.Leadership.Serves()) })
 	gauge("leader_known", "1 while this node knows of a leader.", func() float64 { return oneIf(s.Router.Current().ID != "") })
 	gauge("leader_contact_seconds", "Time since this node heard from the leader.", func() float64 {
 		return s.Reads.Silence().Seconds()

@@ -56,7 +56,7 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 	op := &pb.BeginRestore{
 		Restore: identity.RandomID(), Node: r.cfg.Self, Size: uint64(u.Size()), PartSize: backupPart, Floor: u.floors.Others, Floors: u.floors.Named,
 		Backup: &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links}, Attended: attended,
-		Jumps: r.cfg.Jumps(), AutoFloor: u.floors.Auto,
+		Jumps: r.cfg.Issuer.Jumps(), AutoFloor: u.floors.Auto,
 	}
 	op.Token = writes.Token(ctx)
 	running, _ := r.cfg.Machine.RunningRestore()
@@ -129,7 +129,7 @@ func (r *Runner) awaitJob(ctx context.Context, id string) (fsm.RestoreJob, error
 			continue
 		case <-time.After(stageTimeout):
 			contact, cancel := context.WithTimeout(ctx, restoreTimeout)
-			err := r.cfg.CatchUp(contact)
+			err := r.cfg.Reads.CatchUp(contact)
 			if cancel(); err == nil {
 				continue
 			}

@@ -128,7 +128,7 @@ func (r *Runner) lead(ctx context.Context, id string) {
 			r.logOutcome(id)
 			return
 		}
-		if term, err := r.cfg.Leading(); err == nil {
+		if term, err := r.cfg.Leadership.Leading(); err == nil {
 			if term != watched {
 				watch, watched = newRestoreWatch(r.cfg.Self, time.Now()), term
 			}
@@ -144,7 +144,7 @@ func (r *Runner) lead(ctx context.Context, id string) {
 // advance completes or aborts the job if it is time.
 func (r *Runner) advance(ctx context.Context, job fsm.RestoreJob, watch *restoreWatch) error {
 	abort := func(failure pb.RestoreJob_Failure, reason error) error {
-		_, err := r.cfg.Apply(ctx, abortRestore(job.ID(), failure, reason.Error()))
+		_, err := r.cfg.Proposer.SubmitOwn(ctx, abortRestore(job.ID(), failure, reason.Error()))
 		return err
 	}
 	members := r.askMembers(ctx, job.ID())
@@ -164,12 +164,12 @@ func (r *Runner) advance(ctx context.Context, job fsm.RestoreJob, watch *restore
 	if err != nil {
 		return abort(pb.RestoreJob_NOT_PREPARED, err)
 	}
-	if refusal := r.cfg.DiskRefusal(); !ready || refusal != nil {
+	if refusal := r.cfg.Disks.Refusal(); !ready || refusal != nil {
 		return refusal
 	}
 	proposing, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
-	a := r.cfg.Switch(proposing, job.Command())
+	a := r.cfg.LeaderWrites.ProposePaused(proposing, job.Command())
 	switch {
 	case errors.Is(a.Err, failure.ErrRevoked):
 		return abort(pb.RestoreJob_REVOKED, a.Err)

@@ -16,8 +16,12 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/control/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/cluster/internal/ctxlock"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
@@ -34,16 +38,14 @@ type Config struct {
 	Peers   *peers.Poller
 	Log     hclog.Logger
 
-	AwaitFormed func(ctx context.Context) error
-	CatchUp     func(ctx context.Context) error // waits until the state has all that was acknowledged
-	Write       writes.WriteFunc
-	Jumps       func() bool // whether leases jump
+	Reads  reads.Waiter
+	Writes writes.Committer
+	Issuer *issuer.Issuer
 
-	Leading     func() (term uint64, err error)
-	Apply       propose.ApplyFunc
-	DiskRefusal func() error // why the leader refuses commands, or nil
-	// Switch proposes the command that completes a restore, and issues no keys meanwhile.
-	Switch func(ctx context.Context, cmd *pb.Command) propose.Answer
+	Leadership   leadership.State
+	Proposer     propose.Submitter
+	Disks        *health.Disks
+	LeaderWrites *writes.Leader
 }
 
 // Runner runs this node's part of restores. It needs Stage, Prepare and Lead running.
@@ -122,7 +124,7 @@ func (r *Runner) Restore(ctx context.Context, backup io.Reader, request Request)
 func (r *Runner) writeWithin(ctx context.Context, timeout time.Duration, cmd *pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return r.cfg.Write(ctx, cmd)
+	return r.cfg.Writes.WriteOne(ctx, cmd)
 }
 
 // asNotApplied turns an unknown outcome into a failure. It is for commands that restore nothing, even if
@@ -185,12 +187,12 @@ func (r *Runner) Jobs(ctx context.Context) []Job {
 
 // Cancel ends a job without restoring anything, and reports whether the job exists.
 func (r *Runner) Cancel(ctx context.Context, id string) (found bool, err error) {
-	if err := r.cfg.CatchUp(ctx); err != nil {
+	if err := r.cfg.Reads.CatchUp(ctx); err != nil {
 		return false, err
 	}
 	job, _, err := r.findJob(id)
 	if job.Running() {
-		if _, err := r.cfg.Write(ctx, abortRestore(id, pb.RestoreJob_CANCELED, "an admin canceled the restore")); !errors.Is(err, fsm.ErrNotStaged) {
+		if _, err := r.cfg.Writes.WriteOne(ctx, abortRestore(id, pb.RestoreJob_CANCELED, "an admin canceled the restore")); !errors.Is(err, fsm.ErrNotStaged) {
 			return true, err
 		}
 		job, _, err = r.findJob(id) // it has just ended

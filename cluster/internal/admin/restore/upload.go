@@ -92,10 +92,10 @@ func (r *Runner) idempotencyKey(backup fsm.Backup, request Request) *pb.Idempote
 func (r *Runner) checkRestorable(ctx context.Context, h *pb.BackupHeader, floors fsm.Floors, size int64) error {
 	ctx, cancel := context.WithTimeout(ctx, stageTimeout)
 	defer cancel()
-	if err := r.cfg.AwaitFormed(ctx); err != nil {
+	if err := r.cfg.Reads.AwaitFormed(ctx); err != nil {
 		return err
 	}
-	if err := r.cfg.CatchUp(ctx); err != nil { // the backup may be newer than what this node has applied
+	if err := r.cfg.Reads.CatchUp(ctx); err != nil { // the backup may be newer than what this node has applied
 		return err
 	}
 	if err := r.cfg.Machine.MayRestore(h, floors); err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
@@ -53,11 +54,11 @@ type Admin struct {
 	Dir        *datadir.Dir
 	Log, Audit hclog.Logger
 	Now        func() time.Time
-	Required   func() bool             // whether this node is known to require tokens
+	Checker    *Checker
 	Show       func(text, file string) // gets each new token; if nil, the log names the file
-	Leading    func() (term uint64, err error)
-	Apply      propose.ApplyFunc
-	Write      writes.WriteFunc
+	Leadership leadership.State
+	Proposer   propose.Submitter
+	Writes     writes.Committer
 }
 
 // Run creates an admin token whenever one is missing or requested.
@@ -65,7 +66,7 @@ func (a Admin) Run(ctx context.Context) {
 	unfinished, logged := true, "" // an earlier process may have left a pending token
 	for range pace.NowAndTicks(ctx, adminTokenTick) {
 		var err error
-		if a.Required() {
+		if a.Checker.KnownRequired() {
 			if requested := a.isRequested(); unfinished || requested || a.lacksAdmin() {
 				err = a.ensure(ctx, requested)
 			}
@@ -83,7 +84,7 @@ func (a Admin) Run(ctx context.Context) {
 }
 
 func (a Admin) lacksAdmin() bool {
-	_, err := a.Leading()
+	_, err := a.Leadership.Leading()
 	return err == nil && !a.Dir.Machine.HasAdmin(a.Now().UnixMilli())
 }
 
@@ -105,7 +106,7 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 	}
 	// Look for any admin first. If the pending token is still unknown after that, the admin is another one.
 	now := a.Now().UnixMilli()
-	_, err = a.Leading()
+	_, err = a.Leadership.Leading()
 	leads := err == nil
 	hasAdmin := a.Dir.Machine.HasAdmin(now)
 	bearer, _ := a.Dir.Machine.Authenticate(text, now)
@@ -127,7 +128,7 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 	if requested {
 		err = a.createRequested(ctx, text)
 	} else {
-		_, err = a.Apply(ctx, createAdminToken(text))
+		_, err = a.Proposer.SubmitOwn(ctx, createAdminToken(text))
 	}
 	if err != nil {
 		return err
@@ -144,7 +145,7 @@ func createAdminToken(text string) *pb.Command {
 func (a Admin) createRequested(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()
-	_, err := a.Write(ctx, createAdminToken(text))
+	_, err := a.Writes.WriteOne(ctx, createAdminToken(text))
 	if !errors.Is(err, fsm.ErrTooManyTokens) {
 		return err
 	}
@@ -160,12 +161,12 @@ func (a Admin) createRequested(ctx context.Context, text string) error {
 	if !a.Dir.Machine.HasToken(id, a.Now().UnixMilli()) { // the error omits the content, which may be a secret
 		return fmt.Errorf("the cluster has %d tokens: write one that may be revoked, or its id, into %s", fsm.MaxTokens, path)
 	}
-	revoked, err := a.Write(ctx, revoke(id))
+	revoked, err := a.Writes.WriteOne(ctx, revoke(id))
 	if err != nil {
 		return err
 	}
 	a.Audit.Info("token revoked to make room for an admin token", "id", id, "index", revoked.Index)
-	_, err = a.Write(ctx, createAdminToken(text))
+	_, err = a.Writes.WriteOne(ctx, createAdminToken(text))
 	return err
 }
 

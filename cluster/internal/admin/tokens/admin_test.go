@@ -11,9 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
-	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -123,15 +122,15 @@ func TestARevokedFirstAdminTokenStaysRevoked(t *testing.T) {
 		g.open()
 		first := g.next()
 		second, op := fsm.NewToken(), &pb.CreateToken{Role: pb.Role_ADMIN, Ttl: time.Hour.Milliseconds()}
-		if _, err := g.apply(t.Context(), Create(second, op)); err != nil {
+		if _, err := g.log.SubmitOwn(t.Context(), Create(second, op)); err != nil {
 			t.Fatal(err)
 		}
 		id, _, _ := fsm.ParseToken(first)
-		if _, err := g.apply(t.Context(), revoke(id)); err != nil {
+		if _, err := g.log.SubmitOwn(t.Context(), revoke(id)); err != nil {
 			t.Fatal(err)
 		}
 		g.wantRole(first, pb.Role_NO_ROLE)
-		if _, err := g.apply(t.Context(), revoke(op.Id)); !errors.Is(err, fsm.ErrLastAdmin) {
+		if _, err := g.log.SubmitOwn(t.Context(), revoke(op.Id)); !errors.Is(err, fsm.ErrLastAdmin) {
 			t.Fatal(err)
 		}
 		g.reopen()
@@ -197,7 +196,7 @@ func TestARequestedAdminTokenAtTheLimit(t *testing.T) {
 			texts[i] = fsm.NewToken()
 			commands[i] = Create(texts[i], &pb.CreateToken{Role: pb.Role_READ})
 		}
-		if _, err := g.apply(t.Context(), commands[0], commands[1:]...); err != nil {
+		if _, err := g.log.SubmitOwn(t.Context(), commands[0], commands[1:]...); err != nil {
 			t.Fatal(err)
 		}
 		id, _, _ := fsm.ParseToken(texts[1])
@@ -213,11 +212,11 @@ func TestARequestedAdminTokenAtTheLimit(t *testing.T) {
 
 // leader is the least that an Admin needs: a directory, and a state machine that applies commands at once.
 type leader struct {
-	t        *testing.T
-	dir      *datadir.Dir
-	shown    chan string
-	stop     func()
-	applying sync.Mutex
+	t     *testing.T
+	dir   *datadir.Dir
+	shown chan string
+	stop  func()
+	log   *parttest.Log
 }
 
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
@@ -231,10 +230,11 @@ func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 		if g.dir.Machine, err = fsm.New(db); err != nil {
 			t.Fatal(err)
 		}
+		g.log = parttest.LogOf(t, g.dir.Machine)
 		secret := make([]byte, 32)
 		first := &pb.InitCluster{ClusterId: "c", ReceiptSecret: secret,
 			Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: keyspace.Base62, Length: 6}}}
-		if _, err := g.apply(t.Context(), &pb.Command{Op: &pb.Command_InitCluster{InitCluster: first}}); err != nil {
+		if _, err := g.log.SubmitOwn(t.Context(), &pb.Command{Op: &pb.Command_InitCluster{InitCluster: first}}); err != nil {
 			t.Fatal(err)
 		}
 		defer func() { g.stop() }()
@@ -242,30 +242,13 @@ func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 	})
 }
 
-func (g *leader) apply(_ context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
-	g.applying.Lock()
-	defer g.applying.Unlock()
-	m := g.dir.Machine
-	data, err := proto.Marshal(&pb.Entry{Version: m.Version(), Time: time.Now().UnixMilli(), Commands: append(others, cmd)})
-	if err != nil {
-		return nil, err
-	}
-	results, err := m.Apply([]fsm.LogEntry{{Index: m.Applied() + 1, Term: 1, Data: data}})
-	if err != nil {
-		return nil, err
-	}
-	return propose.Answer{Result: results[0][len(others)]}.Get()
-}
-
 func (g *leader) open() {
 	ctx, cancel := context.WithCancel(g.t.Context())
 	var running sync.WaitGroup
 	running.Go(func() {
 		Admin{
-			Dir: g.dir, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Now: time.Now, Apply: g.apply,
-			Write:    func(ctx context.Context, cmd *pb.Command) (*pb.Result, error) { return g.apply(ctx, cmd) },
-			Required: func() bool { return true },
-			Leading:  func() (uint64, error) { return 1, nil },
+			Dir: g.dir, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Now: time.Now,
+			Proposer: g.log, Writes: g.log, Leadership: parttest.LeaderIn(1), Checker: &Checker{Setting: true},
 			Show: func(text, file string) {
 				if file != g.path(adminTokenFile) {
 					g.t.Errorf("the file is %s", file)

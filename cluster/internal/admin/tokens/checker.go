@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/control/lifecycle"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
@@ -14,14 +15,14 @@ import (
 
 // Checker checks the tokens of requests against this node's state. It makes sure that the state is recent enough.
 type Checker struct {
-	Setting  bool // whether this node is set to require tokens
-	IsNew    bool // at its start, the state did not list this node as a member yet
-	Machine  *fsm.Machine
-	Disk     *disk.Guard
-	Reads    *reads.Reader
-	Progress *reads.Progress
-	Now      func() time.Time
-	Outside  func() string // why the cluster does not let this node join, or ""
+	Setting   bool // whether this node is set to require tokens
+	IsNew     bool // at its start, the state did not list this node as a member yet
+	Machine   *fsm.Machine
+	Disk      *disk.Guard
+	Reads     *reads.Reader
+	Progress  *reads.Progress
+	Now       func() time.Time
+	Lifecycle *lifecycle.Loop
 }
 
 // Authenticate returns the bearer of a token. It catches up only if the token's id is unknown here.
@@ -108,7 +109,7 @@ func (c *Checker) KnownRequired() bool {
 
 // checkJoined returns the reason why the cluster does not let this node join, as an error for its clients.
 func (c *Checker) checkJoined() error {
-	if reason := c.Outside(); reason != "" && !c.Progress.EverCaughtUp() { // only a member can catch up
+	if reason := c.Lifecycle.Outside(); reason != "" && !c.Progress.EverCaughtUp() { // only a member can catch up
 		return fmt.Errorf("%w: %s", failure.ErrNoLeader, reason)
 	}
 	return nil

@@ -29,7 +29,7 @@ type Rule struct {
 	Machine    *fsm.Machine
 	Peers      *peers.Poller
 	Log, Audit hclog.Logger
-	Apply      propose.ApplyFunc
+	Proposer   propose.Submitter
 }
 
 // Run changes the flag when the members' settings agree. It returns once the flag is this node's setting.
@@ -57,7 +57,7 @@ func (r Rule) Run(ctx context.Context) {
 
 // set changes the flag to this node's setting, and reports whether it has.
 func (r Rule) set(ctx context.Context) bool {
-	result, err := r.Apply(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: r.Required}}})
+	result, err := r.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: r.Required}}})
 	switch {
 	case err != nil:
 	case r.Required:

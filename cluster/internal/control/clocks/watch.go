@@ -9,16 +9,16 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/fsm"
 )
 
 // Cluster is what Run needs of the node.
 type Cluster struct {
-	Peers *peers.Poller
-	Log   hclog.Logger
+	Machine *fsm.Machine
+	Peers   *peers.Poller
+	Log     hclog.Logger
 	// StepDown transfers leadership if this node leads, and reports whether it has to stay because no other can.
 	StepDown func(ctx context.Context) (stuck bool)
-	// Remark returns a warning about the replicated clock, or "".
-	Remark func() string
 }
 
 // compare asks all other voters what time it is.
@@ -62,7 +62,7 @@ func (c *Clock) Run(ctx context.Context, cluster Cluster) {
 				cluster.Log.Info("this node's clock is right again")
 			}
 		}
-		if remark := cluster.Remark(); (remark != "") != ahead {
+		if remark := c.Remark(cluster.Machine); (remark != "") != ahead {
 			if ahead = !ahead; ahead {
 				cluster.Log.Warn(remark)
 			}

@@ -29,6 +29,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // The waits grow with the round trip between the voters; see Detector.wait.
@@ -51,6 +52,11 @@ type Transport interface {
 	ElectNow(context.Context) bool
 }
 
+// Health knows whether another node should be elected if possible; see health.Monitor.
+type Health interface {
+	AvoidsLeadership() bool
+}
+
 // Config is what a Detector needs of its node.
 type Config struct {
 	Node        string        // its id
@@ -67,8 +73,8 @@ type Config struct {
 	Logs        raft.LogStore
 	Log         hclog.Logger
 
-	AppliedTerm      func() uint64 // of the last entry in the state
-	AvoidsLeadership func() bool   // whether another node should be elected if possible
+	DB     *store.DB
+	Health Health
 }
 
 // Detector finds out, together with the other voters, whether the leader is gone.
@@ -249,12 +255,12 @@ func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneRespons
 	if gone && d.term == leader.Term && time.Since(d.at) < evidenceAge {
 		return d.said
 	}
-	answer := &clusterpb.GoneResponse{Gone: gone, LastLog: d.cfg.Raft.LastIndex(), Fit: !d.cfg.AvoidsLeadership()}
+	answer := &clusterpb.GoneResponse{Gone: gone, LastLog: d.cfg.Raft.LastIndex(), Fit: !d.cfg.Health.AvoidsLeadership()}
 	var last raft.Log
 	if err := d.cfg.Logs.GetLog(answer.LastLog, &last); err == nil {
 		answer.LastTerm = last.Term
 	} else { // the log is empty after a snapshot
-		answer.LastTerm = d.cfg.AppliedTerm()
+		answer.LastTerm = d.cfg.DB.Applied().Term
 	}
 	if gone {
 		d.said, d.term, d.at = answer, leader.Term, time.Now()

@@ -39,6 +39,8 @@ type transport struct {
 func (t transport) Silence() time.Duration            { return t.silence }
 func (t transport) ElectNow(ctx context.Context) bool { return t.elect(ctx) }
 
+func (s scene) AvoidsLeadership() bool { return s.avoids }
+
 func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detector {
 	r := parttest.NewRaft(t, nil)
 	r.Follow("leader")
@@ -64,7 +66,7 @@ func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detecto
 			conn, _ := net.Pipe()
 			return conn, nil
 		},
-		AvoidsLeadership: func() bool { return s.avoids }, Writes: &health.TimedLog{}, Heartbeat: time.Second, Transport: transport{s.silence, elect},
+		Health: s, Writes: &health.TimedLog{}, Heartbeat: time.Second, Transport: transport{s.silence, elect},
 	})
 }
 
@@ -126,7 +128,7 @@ func TestAnswersToOtherVoters(t *testing.T) {
 			t.Error("gone, although another node leads")
 		}
 		first := ask("leader")
-		d.cfg.AvoidsLeadership = func() bool { return true }
+		d.cfg.Health = scene{avoids: true}
 		if second := ask("leader"); !first.Gone || !first.Fit || !proto.Equal(first, second) {
 			t.Errorf("two voters hear %v and %v", first, second)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
@@ -54,12 +55,12 @@ func judgeDisks(self string, voters []peers.Member) diskView {
 
 // DisksConfig is what Disks needs of its node.
 type DisksConfig struct {
-	Self      string
-	Disk      *disk.Guard
-	Peers     *peers.Poller
-	Log       hclog.Logger
-	IsElected func() bool                     // whether raft leads, even if the node does not serve yet
-	Transfer  func(ctx context.Context) error // moves leadership to any other voter
+	Self     string
+	Disk     *disk.Guard
+	Peers    *peers.Poller
+	Log      hclog.Logger
+	Raft     *raft.Raft
+	Transfer func(ctx context.Context) error // moves leadership to any other voter
 }
 
 // Disks decides what the leader does while disks are full.
@@ -119,7 +120,7 @@ func (d *Disks) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		if !d.cfg.IsElected() {
+		if d.cfg.Raft.State() != raft.Leader { // a leader that does not serve yet needs the view too
 			d.view.Store(nil)
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
+	"github.com/kgs-cluster/kgs/fsm"
 )
 
 // divergenceTTL is how long a report counts. A node that a supervisor restarts repeats it.
@@ -22,8 +23,8 @@ const divergenceTTL = 10 * time.Minute
 type DivergenceConfig struct {
 	Self    raft.ServerID
 	Client  *rpc.Client
-	Servers func() ([]raft.Server, error)
-	Disk    func(id string) string // of a member; "" if it is unknown
+	Peers   *peers.Poller
+	Machine *fsm.Machine
 	Log     hclog.Logger
 }
 
@@ -52,7 +53,7 @@ func NewDivergence(cfg DivergenceConfig) *Divergence {
 func (d *Divergence) Announce() {
 	ctx, cancel := context.WithTimeout(context.Background(), peers.AskTimeout)
 	defer cancel()
-	servers, _ := d.cfg.Servers() // without them, the log and the exit code still tell
+	servers, _ := d.cfg.Peers.Servers(peers.All) // without them, the log and the exit code still tell
 	var told sync.WaitGroup
 	for _, s := range servers {
 		if s.ID != d.cfg.Self {
@@ -68,7 +69,7 @@ func (d *Divergence) Announce() {
 func (d *Divergence) Receive(_ context.Context, from mux.Identity, _ *emptypb.Empty) (*emptypb.Empty, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if from.DiskID == d.cfg.Disk(from.NodeID) {
+	if from.DiskID == d.diskID(from.NodeID) {
 		if !d.counts(from.NodeID) {
 			d.cfg.Log.Error("a node has stopped because its state differs from the leader's; its log has the details", "node", from.NodeID)
 		}
@@ -80,7 +81,13 @@ func (d *Divergence) Receive(_ context.Context, from mux.Identity, _ *emptypb.Em
 // counts reports whether there is a recent report of a member, and it has not been replaced since.
 func (d *Divergence) counts(id string) bool {
 	last, ok := d.reports[id]
-	return ok && time.Since(last.at) < divergenceTTL && last.disk == d.cfg.Disk(id)
+	return ok && time.Since(last.at) < divergenceTTL && last.disk == d.diskID(id)
+}
+
+// diskID returns the id of a member's data directory, or "" if it is unknown.
+func (d *Divergence) diskID(member string) string {
+	row, _ := d.cfg.Machine.Node(member)
+	return row.GetDiskId()
 }
 
 var divergedMetric = prometheus.NewDesc("kgs_peer_diverged",
@@ -91,7 +98,7 @@ func (d *Divergence) Describe(ch chan<- *prometheus.Desc) { ch <- divergedMetric
 
 // Collect implements prometheus.Collector.
 func (d *Divergence) Collect(ch chan<- prometheus.Metric) {
-	servers, _ := d.cfg.Servers() // fails only while the node closes
+	servers, _ := d.cfg.Peers.Servers(peers.All) // fails only while the node closes
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, s := range servers {

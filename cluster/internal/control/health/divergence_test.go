@@ -7,14 +7,17 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A report counts only for the disk of a member, and only for a while. test/real/process covers the call and the metric.
 func TestHowLongAReportCounts(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		disks := map[string]string{"n2": "old"}
-		d := NewDivergence(DivergenceConfig{Self: "n1", Disk: func(id string) string { return disks[id] }, Log: hclog.NewNullLogger()})
+		c := parttest.FormedCluster(t, fsm.Version, "n1", "n2")
+		d := NewDivergence(DivergenceConfig{Self: "n1", Machine: c.Machine, Log: hclog.NewNullLogger()})
 		want := func(when string, counts bool) {
 			t.Helper()
 			if d.counts("n2") != counts {
@@ -23,12 +26,13 @@ func TestHowLongAReportCounts(t *testing.T) {
 		}
 		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "other"}, nil)
 		want("from another disk", false)
-		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "old"}, nil)
+		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: parttest.DiskID("n2")}, nil)
 		want("at once", true)
 		time.Sleep(divergenceTTL)
 		want("later", false)
-		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: "old"}, nil)
-		disks["n2"] = "new"
+		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: parttest.DiskID("n2")}, nil)
+		c.Must(&pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: "n2"}}})
+		c.Must(&pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{Id: "n2", DiskId: "new", Cluster: "n2:1"}}}})
 		want("after a replacement", false)
 	})
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -68,6 +69,17 @@ type Network interface {
 	LeftOut() bool
 }
 
+// Router knows who leads; see forward.Router.
+type Router interface {
+	Current() forward.Ref
+}
+
+// Lifecycle knows why the node has not joined, or why its cluster may be a mistake; see lifecycle.Loop.
+type Lifecycle interface {
+	Outside() string
+	Disputed() string
+}
+
 // Monitor judges one node. It is safe for concurrent use.
 type Monitor struct {
 	Node      string        // its id
@@ -84,10 +96,9 @@ type Monitor struct {
 	Reads    Freshness
 	Progress Progress
 
-	Leader   func() string // its id, or ""
-	Outside  func() string // why the node has not joined, or ""
-	Disputed func() string // why its cluster may be a mistake, or ""
-	Stopping func() bool
+	Router    Router
+	Lifecycle Lifecycle
+	Stopping  func() bool
 
 	waiting  atomic.Pointer[waitingCommit]
 	stranded atomic.Bool // see watchStart
@@ -96,7 +107,7 @@ type Monitor struct {
 
 // Ready lists what the node needs in order to serve, and what is missing.
 func (m *Monitor) Ready() []Check {
-	problem, wrongClock, leader := m.Problem(), m.Clock.Fault(), m.Leader()
+	problem, wrongClock, leader := m.Problem(), m.Clock.Fault(), m.Router.Current().ID
 	age, leading := m.Reads.Age()
 	checks := []Check{
 		{Name: "node", OK: problem == "", Detail: problem},
@@ -117,7 +128,7 @@ func (m *Monitor) Ready() []Check {
 
 // Leaderless reports whether a check says that it is no use waiting for a leader.
 func (m *Monitor) Leaderless() bool {
-	if leader := m.Leader(); leader != "" {
+	if leader := m.Router.Current().ID; leader != "" {
 		return m.Links.Broken()[leader] != nil
 	}
 	return m.Reads.Silence() >= patience(m.Heartbeat)
@@ -152,10 +163,10 @@ func (m *Monitor) checkContact(leader string) Check {
 
 func (m *Monitor) checkJoined() Check {
 	c := Check{Name: "cluster", OK: m.Machine.ClusterID() != "", Detail: "not formed, or not joined yet"}
-	if reason := m.Outside(); reason != "" {
+	if reason := m.Lifecycle.Outside(); reason != "" {
 		c.Detail = "not joined yet: " + reason
 	}
-	if reason := m.Disputed(); reason != "" {
+	if reason := m.Lifecycle.Disputed(); reason != "" {
 		c.OK, c.Detail, c.Starting = false, reason, true
 	}
 	return c

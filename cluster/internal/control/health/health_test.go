@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/control/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -35,6 +36,9 @@ func (f facts) AppliedIndex() uint64     { return 0 }
 func (f facts) Broken() map[string]error { return f.broken }
 func (f facts) Uncallable() bool         { return false }
 func (f facts) LeftOut() bool            { return false }
+func (f facts) Current() forward.Ref     { return forward.Ref{ID: f.leader} }
+func (f facts) Outside() string          { return "" }
+func (f facts) Disputed() string         { return "" }
 
 func TestVerdicts(t *testing.T) {
 	const long = 4 * time.Second // three heartbeats and a second
@@ -69,8 +73,8 @@ func TestVerdicts(t *testing.T) {
 				m := Monitor{
 					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Applies: facts{stall: c.applies}, Reads: c.facts, Progress: c.facts,
 					Disk: guard, Machine: parttest.NewLog(t).Machine, Clock: clocks.New("n1", time.Now),
-					Leader: func() string { return c.leader }, Raft: c.facts, Links: c.facts, Writes: &TimedLog{},
-					Disputed: func() string { return "" }, Outside: func() string { return "" }, Stopping: func() bool { return c.stopping },
+					Router: c.facts, Raft: c.facts, Links: c.facts, Writes: &TimedLog{},
+					Lifecycle: c.facts, Stopping: func() bool { return c.stopping },
 				}
 				var missing []string
 				for _, check := range m.Ready() {

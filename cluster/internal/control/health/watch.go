@@ -40,7 +40,7 @@ func (m *Monitor) Run(ctx context.Context, log hclog.Logger) {
 
 func (m *Monitor) watchCommits() {
 	commit := m.Raft.CommitIndex()
-	if m.Leader() != m.Node || m.Raft.LastIndex() <= commit {
+	if m.Router.Current().ID != m.Node || m.Raft.LastIndex() <= commit {
 		m.waiting.Store(nil)
 	} else if w := m.waiting.Load(); w == nil || w.index != commit {
 		m.waiting.Store(&waitingCommit{commit, time.Now()})
@@ -63,7 +63,7 @@ func (m *Monitor) watchStart(log hclog.Logger) {
 	} else if m.leftOut++; m.leftOut > 3 { // not at once: when a majority returns, no other node may be ready yet
 		m.stranded.Store(false)
 	}
-	alone := m.leftOut == 0 && m.Leader() == "" && m.Reads.Silence() >= max(strandedAfter, patience(m.Heartbeat))
+	alone := m.leftOut == 0 && m.Router.Current().ID == "" && m.Reads.Silence() >= max(strandedAfter, patience(m.Heartbeat))
 	if alone && m.checkJoined().OK && !m.stranded.Swap(true) {
 		log.Warn(strandedRemark)
 	}

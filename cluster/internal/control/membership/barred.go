@@ -39,7 +39,7 @@ func readmission(id string) *pb.Command {
 
 // isBarredAt reports whether the barred node with this id answers at addr.
 func (m *Manager) isBarredAt(id, addr string) bool {
-	met, _ := m.cfg.Greet(mux.At(id, addr), peers.DialTimeout)
+	met, _ := m.cfg.Mux.Greet(mux.At(id, addr), peers.DialTimeout)
 	return met.Ours != nil && met.Ours.Reason == identity.Barred
 }
 

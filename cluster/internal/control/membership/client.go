@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
@@ -19,8 +20,8 @@ import (
 type Client struct {
 	Local      *Manager
 	Router     *forward.Router
-	CatchUp    func(ctx context.Context) error
-	Write      writes.WriteFunc
+	Reads      reads.Waiter
+	Writes     writes.Committer
 	CheckToken func(ctx context.Context) error // changes of members carry no token to the leader
 }
 
@@ -29,7 +30,7 @@ func (c *Client) Add(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if err := validateJoin(r); err != nil {
 		return err
 	}
-	if err := c.CatchUp(ctx); err != nil {
+	if err := c.Reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	barred, err := c.Local.needsReadmission(ctx, r)
@@ -45,7 +46,7 @@ func (c *Client) Add(ctx context.Context, r *clusterpb.JoinRequest) error {
 
 // Readmit lifts the ban on an id.
 func (c *Client) Readmit(ctx context.Context, id string) error {
-	_, err := c.Write(ctx, readmission(id))
+	_, err := c.Writes.WriteOne(ctx, readmission(id))
 	return err
 }
 
@@ -81,7 +82,7 @@ func (c *Client) Transfer(ctx context.Context, to string) error {
 // confirmRemoval returns nil if an earlier attempt has removed the node, and notFound if it never
 // existed. A node that cannot catch up does not know which.
 func (c *Client) confirmRemoval(ctx context.Context, id string, notFound error) error {
-	if c.CatchUp(ctx) != nil {
+	if c.Reads.CatchUp(ctx) != nil {
 		return fsm.ErrOutcomeUnknown
 	}
 	switch row, err := c.Local.cfg.Machine.Node(id); {
@@ -135,7 +136,7 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 // raiseFloors burns the keys that a joining node has issued apart from this cluster.
 func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor) error {
 	for _, floor := range floors {
-		_, err := c.Write(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}}})
+		_, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}}})
 		switch what := []any{"node", id, "keyspace", floor.Keyspace, "floor", floor.Position}; {
 		case err == nil:
 			c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", what...)

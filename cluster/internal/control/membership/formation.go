@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
@@ -21,15 +22,15 @@ import (
 // Founder is the leader's task that writes the first state of a new cluster. Package lifecycle has decided before
 // whether a node founds a cluster or joins one.
 type Founder struct {
-	ID        *identity.File
-	Keyspace  keyspace.Space // the first one
-	Machine   *fsm.Machine
-	Peers     *peers.Poller
-	Log       hclog.Logger
-	Apply     propose.ApplyFunc
-	IsElected func(term uint64) bool
-	Transfer  func(ctx context.Context) error // moves leadership to any other voter, before this node serves
-	Formed    func(ctx context.Context)       // called once the first state is applied
+	ID         *identity.File
+	Keyspace   keyspace.Space // the first one
+	Machine    *fsm.Machine
+	Peers      *peers.Poller
+	Log        hclog.Logger
+	Proposer   propose.Submitter
+	Leadership leadership.State
+	Transfers  Transfers
+	Upgrader   *Upgrader
 }
 
 // formRetry is the pause after a failed attempt to set up a new cluster.
@@ -43,7 +44,7 @@ func (f Founder) Form(ctx context.Context, term uint64) bool {
 		if err == nil {
 			return true
 		}
-		if ctx.Err() != nil || !f.IsElected(term) {
+		if ctx.Err() != nil || !f.Leadership.IsElected(term) {
 			return false
 		}
 		if err.Error() != said {
@@ -55,7 +56,7 @@ func (f Founder) Form(ctx context.Context, term uint64) bool {
 		if errors.Is(err, failure.ErrDiskFull) || errors.Is(err, fsm.ErrOutcomeUnknown) {
 			continue
 		}
-		if f.Transfer(ctx) == nil {
+		if f.Transfers.BeforeServing(ctx) == nil {
 			return false
 		}
 	}
@@ -84,10 +85,10 @@ func (f Founder) formOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err = f.Apply(ctx, first, members...); err != nil {
+	if _, err = f.Proposer.SubmitOwn(ctx, first, members...); err != nil {
 		return err
 	}
-	f.Formed(ctx)
+	f.Upgrader.Try(ctx) // before any node is ready, so that the first client can use every feature
 	return nil
 }
 

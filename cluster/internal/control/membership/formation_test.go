@@ -31,8 +31,8 @@ func newIdentity(t *testing.T) *identity.File {
 func newFounder(t *testing.T, c *parttest.Cluster) Founder {
 	return Founder{
 		ID: newIdentity(t), Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 7},
-		Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.SubmitOwn,
-		IsElected: func(uint64) bool { return true }, Formed: func(context.Context) {},
+		Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Proposer: c.Log,
+		Leadership: parttest.LeaderIn(1), Upgrader: newUpgrader(c),
 	}
 }
 
@@ -40,11 +40,10 @@ func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := parttest.NewCluster(t, "n1", "n2", "n3")
 		c.Set("n3", parttest.Node{Hangs: true})
-		f, formed := newFounder(t, c), 0
-		f.Formed = func(context.Context) { formed++ }
+		f := newFounder(t, c)
 		for term := range uint64(2) {
-			if !f.Form(t.Context(), term) || formed != 1 || c.Machine.Applied() != 1 || c.Machine.ClusterID() == "" {
-				t.Fatalf("cluster %q was formed %d times, in %d entries", c.Machine.ClusterID(), formed, c.Machine.Applied())
+			if !f.Form(t.Context(), term) || c.Machine.Applied() != 1 || c.Machine.ClusterID() == "" {
+				t.Fatalf("cluster %q was formed in %d entries", c.Machine.ClusterID(), c.Machine.Applied())
 			}
 		}
 		rows, err := c.Machine.Nodes()
@@ -53,6 +52,15 @@ func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
 		}
 		if spaces, err := c.Machine.Keyspaces(); err != nil || len(spaces) != 1 || spaces[0].Length != 7 {
 			t.Errorf("the key spaces are %v, %v", spaces, err)
+		}
+	})
+}
+
+func TestANewClusterUsesTheNewestCommandsBeforeItServes(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := parttest.NewCluster(t, "n1", "n2")
+		if !newFounder(t, c).Form(t.Context(), 1) || c.Machine.Version() != fsm.Version {
+			t.Errorf("the version is %d, want %d", c.Machine.Version(), fsm.Version)
 		}
 	})
 }
@@ -72,18 +80,14 @@ func TestAFounderThatFails(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				c := parttest.NewCluster(t, "n1", "n2")
-				f, failed, asked := newFounder(t, c), false, false
-				f.IsElected = func(uint64) bool { return !test.deposed }
-				f.Transfer = func(context.Context) error { asked = true; return test.transfer }
-				f.Apply = func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
-					if !failed {
-						failed = true
-						return nil, test.err
-					}
-					return c.SubmitOwn(ctx, cmd, others...)
+				f, m := newFounder(t, c), &mover{err: test.transfer}
+				f.Transfers = m
+				if test.deposed {
+					f.Leadership = &parttest.Leadership{}
 				}
-				if formed := f.Form(t.Context(), 1); formed != test.formed || formed != (c.Machine.ClusterID() != "") || asked != test.asks {
-					t.Errorf("formed: %t, with the id %q; asked for a transfer: %t", formed, c.Machine.ClusterID(), asked)
+				c.FailNext(test.err)
+				if formed := f.Form(t.Context(), 1); formed != test.formed || formed != (c.Machine.ClusterID() != "") || (m.transfers > 0) != test.asks {
+					t.Errorf("formed: %t, with the id %q; %d transfers", formed, c.Machine.ClusterID(), m.transfers)
 				}
 			})
 		})
@@ -92,11 +96,9 @@ func TestAFounderThatFails(t *testing.T) {
 
 // newRegistrar returns that of n1. It appends the reasons why the node must end to fatal.
 func newRegistrar(t *testing.T, c *parttest.Cluster, fatal *[]error) Registrar {
-	done := func(context.Context) error { return nil }
 	return Registrar{
-		ID: newIdentity(t), HTTP: "http://n1", Address: "n1:1", Machine: c.Machine, AwaitFormed: done, CatchUp: done,
-		Write: func(ctx context.Context, cmd *pb.Command) (*pb.Result, error) { return c.SubmitOwn(ctx, cmd) },
-		Fail:  func(err error) { *fatal = append(*fatal, err) },
+		ID: newIdentity(t), HTTP: "http://n1", Address: "n1:1", Machine: c.Machine, Reads: &parttest.Reads{}, Writes: c.Log,
+		Fail: func(err error) { *fatal = append(*fatal, err) },
 	}
 }
 

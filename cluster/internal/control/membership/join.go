@@ -18,7 +18,7 @@ import (
 // Join records the node, then adds it as a non-voter. Promote makes it a voter once it
 // has caught up. A new voter that lags or is unreachable could cost the majority.
 func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
-	if _, err := m.cfg.Leading(); err != nil {
+	if _, err := m.cfg.Leadership.Leading(); err != nil {
 		return err
 	}
 	if r.Listens {
@@ -71,7 +71,7 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 		}
 		return func(term uint64) error {
 			if old.GetBarred() { // when tokens were still required
-				if _, err := m.cfg.Apply(m.ctx, readmission(r.Id)); err != nil {
+				if _, err := m.cfg.Proposer.SubmitOwn(m.ctx, readmission(r.Id)); err != nil {
 					return err
 				}
 			}
@@ -82,7 +82,7 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 
 // add records the node. Unless it already is a member at this address, it also adds it to raft.
 func (m *Manager) add(term uint64, row *pb.Node, known bool) error {
-	result, err := m.cfg.Apply(m.ctx, &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}})
+	result, err := m.cfg.Proposer.SubmitOwn(m.ctx, &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}})
 	if err != nil || known {
 		return err
 	}

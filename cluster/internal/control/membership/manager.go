@@ -23,21 +23,39 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/ctxlock"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
-	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// Raft is the part of raft that changes the configuration.
+// Raft is the part of raft that changes the configuration and reaches the members.
 type Raft interface {
 	AddNonvoter(id raft.ServerID, addr raft.ServerAddress, prevIndex uint64, timeout time.Duration) raft.IndexFuture
 	AddVoter(id raft.ServerID, addr raft.ServerAddress, prevIndex uint64, timeout time.Duration) raft.IndexFuture
 	RemoveServer(id raft.ServerID, prevIndex uint64, timeout time.Duration) raft.IndexFuture
 	CommitIndex() uint64
+	VerifyLeader() raft.Future
+}
+
+// Transfers moves leadership to another voter; see transfer.Mover.
+type Transfers interface {
+	To(ctx context.Context, id string) error
+	BeforeServing(ctx context.Context) error
+}
+
+// Disks knows whether raft's log has space for a change; see health.Disks.
+type Disks interface {
+	CheckSpace() error
+}
+
+// Lifecycle knows whether a member has left an address; see lifecycle.Loop.
+type Lifecycle interface {
+	IsElsewhere(id, addr string) bool
 }
 
 // Config is what a Manager needs of its node.
@@ -50,13 +68,13 @@ type Config struct {
 	Client        *rpc.Client
 	Log, Audit    hclog.Logger
 
-	Leading     func() (term uint64, err error)
-	Apply       propose.ApplyFunc
-	Transfer    func(ctx context.Context) error // moves leadership to any other voter
-	CheckDisk   func() error                    // returns an error if raft's log has no space for a change
-	OwnStatus   func() *clusterpb.StatusResponse
-	IsElsewhere func(id, addr string) bool // whether the member is known to have left this address
-	Greet       func(target string, timeout time.Duration) (identity.Meeting, error)
+	Leadership leadership.State
+	Proposer   propose.Submitter
+	Transfers  Transfers
+	Disks      Disks
+	OwnStatus  func() *clusterpb.StatusResponse
+	Lifecycle  Lifecycle
+	Mux        *mux.Mux
 }
 
 // Manager changes the members.
@@ -79,9 +97,9 @@ func (m *Manager) changeAlone(ctx context.Context, check func() (change func(ter
 		return fmt.Errorf("%w: another change of the members is under way", failure.ErrBusy)
 	}
 	var change func(uint64) error
-	term, err := m.cfg.Leading()
+	term, err := m.cfg.Leadership.Leading()
 	if err == nil { // if the change could not be written, this node would end
-		err = m.cfg.CheckDisk()
+		err = m.cfg.Disks.CheckSpace()
 	}
 	if err == nil {
 		change, err = check()
@@ -110,7 +128,7 @@ func (m *Manager) changeAlone(ctx context.Context, check func() (change func(ter
 // reconfigure changes raft's configuration. It returns once a majority has committed the change, or when this
 // node no longer leads.
 func (m *Manager) reconfigure(term uint64, ask func() raft.IndexFuture) error {
-	if now, err := m.cfg.Leading(); err != nil || now != term {
+	if now, err := m.cfg.Leadership.Leading(); err != nil || now != term {
 		return failure.ErrNotLeader
 	}
 	var change raft.IndexFuture

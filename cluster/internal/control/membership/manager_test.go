@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,29 +20,27 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-// leader is the Manager of n1 in a simulated cluster. It is also that Manager's Raft.
+// leader is the Manager of n1 in a simulated cluster. It is also that Manager's Raft, Disks and Lifecycle.
 type leader struct {
 	*parttest.Cluster
 	m *Manager
 	t *testing.T
 
-	term      atomic.Uint64
-	transfers int
-	commit    time.Duration // how long a change of the configuration takes
+	leadership *parttest.Leadership
+	mover
+	diskErr error
+	commit  time.Duration // how long a change of the configuration takes
 }
 
 // withLeader runs a test in a bubble. voters is a list of ids, like "n1 n2".
 func withLeader(t *testing.T, voters string, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
-		l := &leader{Cluster: parttest.FormedCluster(t, fsm.Version, strings.Fields(voters)...), t: t}
+		l := &leader{Cluster: parttest.FormedCluster(t, fsm.Version, strings.Fields(voters)...), t: t, leadership: parttest.LeaderIn(1)}
 		l.m = New(t.Context(), Config{
 			Self: "n1", Address: parttest.Address("n1"), Raft: l, Futures: await.NewFutures(), Machine: l.Machine,
-			Peers: l.Peers, Client: l.Client, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Apply: l.SubmitOwn,
-			Leading:     func() (uint64, error) { return l.term.Load(), nil },
-			Transfer:    func(context.Context) error { l.transfers++; return nil },
-			CheckDisk:   func() error { return nil },
-			OwnStatus:   func() *clusterpb.StatusResponse { return l.Status("n1") },
-			IsElsewhere: func(string, string) bool { return false },
+			Peers: l.Peers, Client: l.Client, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Proposer: l.Log,
+			Leadership: l.leadership, Transfers: &l.mover, Disks: l, Lifecycle: l,
+			OwnStatus: func() *clusterpb.StatusResponse { return l.Status("n1") },
 		})
 		test(t, l)
 	})
@@ -61,12 +58,28 @@ func (l *leader) RemoveServer(id raft.ServerID, _ uint64, _ time.Duration) raft.
 	return l.change(id)
 }
 
-func (l *leader) CommitIndex() uint64 { return l.Machine.Applied() }
+func (l *leader) CommitIndex() uint64             { return l.Machine.Applied() }
+func (l *leader) VerifyLeader() raft.Future       { return committed{} }
+func (l *leader) CheckSpace() error               { return l.diskErr }
+func (l *leader) IsElsewhere(string, string) bool { return false }
 
 func (l *leader) change(id raft.ServerID, to ...raft.Server) raft.IndexFuture {
 	time.Sleep(l.commit)
 	l.Reconfigure(id, to...)
 	return committed{}
+}
+
+// mover counts transfers, and answers them with err.
+type mover struct {
+	transfers int
+	err       error
+}
+
+func (m *mover) BeforeServing(ctx context.Context) error { return m.To(ctx, "") }
+
+func (m *mover) To(context.Context, string) error {
+	m.transfers++
+	return m.err
 }
 
 type committed struct{}
@@ -134,7 +147,7 @@ func TestOneChangeIsMadeAtATime(t *testing.T) {
 func TestAChangeIsMadeOnlyInTheTermOfItsCheck(t *testing.T) {
 	withLeader(t, "n1 n2 n3 n4", func(t *testing.T, l *leader) {
 		l.Set("n4", parttest.Node{Hangs: true}) // it prolongs the check
-		time.AfterFunc(time.Millisecond, func() { l.term.Add(2) })
+		time.AfterFunc(time.Millisecond, func() { l.leadership.Term.Add(2) })
 		wantError(t, l.m.Remove(t.Context(), "n2", false), failure.ErrNotLeader, "")
 		l.want("n1 n2 n3 n4")
 	})
@@ -142,7 +155,7 @@ func TestAChangeIsMadeOnlyInTheTermOfItsCheck(t *testing.T) {
 
 func TestNoChangeIsMadeOnACompletelyFullDisk(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
-		l.m.cfg.CheckDisk = func() error { return failure.ErrDiskFull }
+		l.diskErr = failure.ErrDiskFull
 		wantError(t, l.m.Remove(t.Context(), "n2", true), failure.ErrDiskFull, "")
 		l.want("n1 n2 n3")
 	})

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
@@ -22,9 +23,8 @@ type Registrar struct {
 	HTTP, Address string // as advertised
 	NonVoter      bool
 	Machine       *fsm.Machine
-	AwaitFormed   func(ctx context.Context) error
-	CatchUp       func(ctx context.Context) error // waits until the state has all that was acknowledged
-	Write         writes.WriteFunc
+	Reads         reads.Waiter
+	Writes        writes.Committer
 	Fail          func(error) // ends the node
 }
 
@@ -34,7 +34,7 @@ const registerRetry = 200 * time.Millisecond
 // Register records this node's data directory and addresses in the table of nodes. It first waits until this node
 // has the initial state of the cluster.
 func (r Registrar) Register(ctx context.Context) {
-	for ctx.Err() == nil && r.AwaitFormed(ctx) != nil {
+	for ctx.Err() == nil && r.Reads.AwaitFormed(ctx) != nil {
 		await.Sleep(ctx, registerRetry)
 	}
 	for ctx.Err() == nil {
@@ -51,7 +51,7 @@ func (r Registrar) Register(ctx context.Context) {
 func (r Registrar) registerOnce(ctx context.Context) error {
 	try, done := context.WithTimeout(ctx, peers.AskTimeout)
 	defer done()
-	if err := r.CatchUp(try); err != nil {
+	if err := r.Reads.CatchUp(try); err != nil {
 		return err
 	}
 	if err := r.ID.Adopt(r.Machine.ClusterID()); err != nil {
@@ -74,7 +74,7 @@ func (r Registrar) registerOnce(ctx context.Context) error {
 	if proto.Equal(old, row) {
 		return nil
 	}
-	_, err = r.Write(ctx, putNode(row))
+	_, err = r.Writes.WriteOne(ctx, putNode(row))
 	return err
 }
 

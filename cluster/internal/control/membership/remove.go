@@ -57,7 +57,7 @@ func (m *Manager) remove(ctx context.Context, r removal) error {
 	if err != nil || !itself {
 		return err
 	}
-	if err := m.cfg.Transfer(ctx); err != nil {
+	if err := m.cfg.Transfers.To(ctx, ""); err != nil {
 		return err
 	}
 	return failure.ErrNotLeader
@@ -99,7 +99,7 @@ func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) erro
 			return err
 		}
 	}
-	_, err := m.cfg.Apply(m.ctx, &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: r.id, Barred: r.admin && m.barsRemoved()}}})
+	_, err := m.cfg.Proposer.SubmitOwn(m.ctx, &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: r.id, Barred: r.admin && m.barsRemoved()}}})
 	switch {
 	case err == nil, errors.Is(err, fsm.ErrNodeNotFound): // it never registered
 		m.cfg.Log.Info("node removed", "node", r.id, "force", r.force)

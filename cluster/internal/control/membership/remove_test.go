@@ -9,7 +9,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 func TestARemovalMustLeaveAHealthyMajority(t *testing.T) {
@@ -66,11 +65,8 @@ func TestTheLeaderLeavesItsOwnRemovalToItsSuccessor(t *testing.T) {
 
 func TestAnInterruptedRemovalIsCompletedByTheNext(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
-		l.m.cfg.Apply = func(context.Context, *pb.Command, ...*pb.Command) (*pb.Result, error) {
-			return nil, failure.ErrNotLeader
-		}
+		l.FailNext(failure.ErrNotLeader)
 		wantError(t, l.m.Remove(t.Context(), "n3", false), fsm.ErrOutcomeUnknown, "not recorded yet")
-		l.m.cfg.Apply = l.SubmitOwn
 		if err := l.m.Remove(t.Context(), "n3", false); err != nil || !l.row("n3").Removed {
 			t.Fatal(err, l.row("n3"))
 		}

@@ -16,12 +16,13 @@ import (
 
 // UpgraderConfig is what an Upgrader needs of its node.
 type UpgraderConfig struct {
-	Commands  uint32 // the newest version that this build supports
-	Machine   *fsm.Machine
-	Peers     *peers.Poller
-	Log       hclog.Logger
-	Apply     propose.ApplyFunc
-	Heartbeat func(ctx context.Context) // sends a heartbeat to each member
+	Commands uint32 // the newest version that this build supports
+	Machine  *fsm.Machine
+	Peers    *peers.Poller
+	Log      hclog.Logger
+	Proposer propose.Submitter
+	Raft     Raft
+	Futures  *await.Futures
 }
 
 // Upgrader is the leader's part in a rolling upgrade: it raises the version of the command set.
@@ -67,7 +68,7 @@ func (u *Upgrader) raise(ctx context.Context, members []peers.Member) {
 	if common <= u.cfg.Machine.Version() {
 		return
 	}
-	if _, err := u.cfg.Apply(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}}); err == nil {
+	if _, err := u.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}}); err == nil {
 		u.cfg.Log.Info("all nodes are upgraded: commands of a new version are used", "version", common)
 	}
 }
@@ -79,7 +80,7 @@ const olderBeat = 50 * time.Millisecond
 // shorter timeout causes no election during an upgrade.
 func (u *Upgrader) HeartbeatOlderNodes(ctx context.Context) {
 	for u.cfg.Machine.Version() < cmdset.LongHeartbeats && ctx.Err() == nil {
-		u.cfg.Heartbeat(ctx)
+		_ = u.cfg.Futures.AwaitUntil(ctx, u.cfg.Raft.VerifyLeader) // sends a heartbeat to each member
 		await.Sleep(ctx, olderBeat)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -18,8 +19,12 @@ import (
 func withUpgrader(t *testing.T, test func(*testing.T, *parttest.Cluster, *Upgrader)) {
 	check.Bubble(t, func(t *testing.T) {
 		c := parttest.FormedCluster(t, 2, "n1", "n2", "n3")
-		test(t, c, NewUpgrader(UpgraderConfig{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.SubmitOwn}))
+		test(t, c, newUpgrader(c))
 	})
+}
+
+func newUpgrader(c *parttest.Cluster) *Upgrader {
+	return NewUpgrader(UpgraderConfig{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Proposer: c.Log})
 }
 
 func TestTheVersionFollowsTheOldestMember(t *testing.T) {
@@ -61,14 +66,25 @@ func TestTheVersionIsNotRaisedOnAnOldAnswer(t *testing.T) {
 	})
 }
 
+type heartbeats struct {
+	Raft // only VerifyLeader is called
+	send func()
+}
+
+func (h heartbeats) VerifyLeader() raft.Future {
+	h.send()
+	return committed{}
+}
+
 func TestExtraHeartbeatsEndWithVersion3(t *testing.T) {
 	withUpgrader(t, func(t *testing.T, c *parttest.Cluster, u *Upgrader) {
 		beats := 0
-		u.cfg.Heartbeat = func(context.Context) {
+		u.cfg.Futures = await.NewFutures()
+		u.cfg.Raft = heartbeats{send: func() {
 			if beats++; beats == 5 {
 				c.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: 3}}})
 			}
-		}
+		}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if u.HeartbeatOlderNodes(ctx); beats != 5 {

@@ -36,7 +36,7 @@ func (m *Mover) ResignWhenSick(ctx context.Context) {
 	var retry time.Time // of a transfer
 	for range pace.Ticks(ctx, resignPoll) {
 		term := m.cfg.Raft.CurrentTerm()
-		if !m.cfg.Term.IsElected(term) || m.cfg.Term.HasResigned(term) {
+		if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
 			continue
 		}
 		if term != seen || !m.isStuck(term) {
@@ -62,14 +62,14 @@ func (m *Mover) ResignWhenSick(ctx context.Context) {
 }
 
 func (m *Mover) resign(term uint64, why *leadership.Reason) {
-	if m.cfg.Term.IsElected(term) {
+	if m.cfg.Leadership.IsElected(term) {
 		m.cfg.Transport.Mute(term)
-		m.cfg.Term.Resign(term, why)
+		m.cfg.Leadership.Resign(term, why)
 	}
 }
 
 func (m *Mover) isStuck(term uint64) bool {
-	return !m.cfg.Term.ServesIn(term) || m.cfg.Health.Applies.Stall() != nil
+	return !m.cfg.Leadership.ServesIn(term) || m.cfg.Health.Applies.Stall() != nil
 }
 
 func (m *Mover) voters(ctx context.Context) []peers.Member {

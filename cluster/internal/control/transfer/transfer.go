@@ -40,18 +40,18 @@ var (
 
 // Config is what a Mover needs of its node.
 type Config struct {
-	Node      string // its id
-	Term      *leadership.Leadership
-	Keys      *issuer.Issuer
-	Router    *forward.Router
-	Peers     *peers.Poller
-	Raft      *raft.Raft
-	Futures   *await.Futures
-	Transport *raftnet.Transport
-	Disk      *disk.Guard
-	Health    *health.Monitor
-	Log       hclog.Logger
-	Spawn     func(task func(context.Context)) // runs a task until the node closes
+	Node       string // its id
+	Leadership *leadership.Leadership
+	Issuer     *issuer.Issuer
+	Router     *forward.Router
+	Peers      *peers.Poller
+	Raft       *raft.Raft
+	Futures    *await.Futures
+	Transport  *raftnet.Transport
+	Disk       *disk.Guard
+	Health     *health.Monitor
+	Log        hclog.Logger
+	Spawn      func(task func(context.Context)) // runs a task until the node closes
 }
 
 // Mover moves leadership from this node to another one. It is safe for concurrent use.
@@ -67,7 +67,7 @@ func New(cfg Config) *Mover { return &Mover{cfg: cfg} }
 // To transfers leadership to the voter with this id, or to a suitable one if to is "". If
 // this node still leads afterwards, it serves again, even if ctx has ended.
 func (m *Mover) To(ctx context.Context, to string) error {
-	term, err := m.cfg.Term.Leading()
+	term, err := m.cfg.Leadership.Leading()
 	if err != nil {
 		return err
 	}
@@ -86,11 +86,11 @@ func (m *Mover) To(ctx context.Context, to string) error {
 
 // move pauses the leader of the term, and transfers leadership.
 func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) error {
-	if !m.cfg.Term.Pause() {
+	if !m.cfg.Leadership.Pause() {
 		return ErrInProgress
 	}
-	if !m.cfg.Term.ServesIn(term) { // a later term may have begun, and nobody would end its pause
-		m.cfg.Term.Unpause()
+	if !m.cfg.Leadership.ServesIn(term) { // a later term may have begun, and nobody would end its pause
+		m.cfg.Leadership.Unpause()
 		return failure.ErrNotLeader
 	}
 	var begun await.Claim // taken when raft's transfer begins, or by a caller who gives up before that
@@ -100,7 +100,7 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 	case err := <-done:
 		return err
 	case <-time.After(time.Until(await.Deadline(ctx))): // not ctx itself, which also ends with this leadership
-		if begun.Take() && !m.cfg.Term.HasResigned(term) {
+		if begun.Take() && !m.cfg.Leadership.HasResigned(term) {
 			return fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned in time", failure.ErrRefused, m.cfg.Node)
 		}
 		return fsm.ErrOutcomeUnknown
@@ -112,7 +112,7 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 // that this node commits afterwards in the same term shows that it still leads.
 func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
 	slow, err := m.returnKeys(ctx, term)
-	if !m.cfg.Term.IsElected(term) || m.cfg.Term.HasResigned(term) {
+	if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
 		return failure.ErrNotLeader
 	}
 	if _, completelyFull := m.cfg.Disk.Fullness(); completelyFull {
@@ -122,18 +122,18 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 		err = errGivenUp
 	}
 	if err != nil {
-		m.cfg.Keys.Resume(term)
+		m.cfg.Issuer.Resume(term)
 		return err
 	}
 	if slow {
 		return m.resignFor(ctx, term, to)
 	}
 	if err = m.transferInRaft(ctx, to); err == nil {
-		m.cfg.Term.AwaitEnd(term)
+		m.cfg.Leadership.AwaitEnd(term)
 		return nil
 	}
-	m.cfg.Keys.Resume(term)
-	if m.cfg.Term.AwaitCommit(ctx) != nil || !m.cfg.Term.IsElected(term) {
+	m.cfg.Issuer.Resume(term)
+	if m.cfg.Leadership.AwaitCommit(ctx) != nil || !m.cfg.Leadership.IsElected(term) {
 		return fsm.ErrOutcomeUnknown
 	}
 	return fmt.Errorf("%w: leadership stays with %s: %v", failure.ErrRefused, m.cfg.Node, err)
@@ -146,12 +146,12 @@ func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error
 	defer hurry(nil)
 	m.hurry.Store(&hurry)
 	defer m.hurry.CompareAndSwap(&hurry, nil)
-	err := m.cfg.Keys.Settle(waiting, term) // first, so that the release does not queue behind slow writes
+	err := m.cfg.Issuer.Settle(waiting, term) // first, so that the release does not queue behind slow writes
 	if m.othersAreFaster(ctx) {
 		return true, nil
 	}
 	if err == nil && waiting.Err() == nil {
-		err = m.cfg.Keys.Release(waiting, term, false)
+		err = m.cfg.Issuer.Release(waiting, term, false)
 	}
 	switch {
 	case context.Cause(waiting) == errTooSlow: // if the release is being written, the followers have it already
@@ -167,7 +167,7 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, leadership.StuckAfter)
 	defer cancel()
 	defer m.cfg.Transport.StayAwake()()
-	failed := m.cfg.Term.ExpectTransfer()
+	failed := m.cfg.Leadership.ExpectTransfer()
 	err := m.cfg.Futures.AwaitUntil(ctx, func() raft.Future { return m.cfg.Raft.LeadershipTransferToServer(to.ID, to.Address) })
 	if err == nil {
 		return nil
@@ -187,10 +187,10 @@ func (m *Mover) OnClose(ctx context.Context) error {
 	var term uint64
 	for {
 		var err error
-		if term, err = m.cfg.Term.Leading(); err != nil {
+		if term, err = m.cfg.Leadership.Leading(); err != nil {
 			return err
 		}
-		if m.cfg.Term.Pause() {
+		if m.cfg.Leadership.Pause() {
 			break
 		}
 		if ctx.Err() != nil {
@@ -199,7 +199,7 @@ func (m *Mover) OnClose(ctx context.Context) error {
 		await.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
 	}
 	to, chosen := m.successor(ctx, "", leaving)
-	if err := m.cfg.Keys.Release(ctx, term, true); err != nil {
+	if err := m.cfg.Issuer.Release(ctx, term, true); err != nil {
 		m.cfg.Log.Warn("buffered keys are lost", "reason", err)
 	}
 	if chosen != nil {

@@ -5,12 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"google.golang.org/protobuf/proto"
-
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/store"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -41,52 +39,21 @@ func TestFoldsComeInRounds(t *testing.T) {
 	}
 }
 
-type servingLeader struct{}
-
-func (servingLeader) Serves() bool { return true }
-func (servingLeader) Paused() bool { return false }
-
-// machineWithJournal returns a machine whose journal has just got a visit.
-func machineWithJournal(t *testing.T) *fsm.Machine {
-	db, err := store.Open(store.Options{Dir: "data", FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: 256 << 10})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	machine, err := fsm.New(db)
-	if err != nil {
-		t.Fatal(err)
-	}
-	space := &pb.Keyspace{Name: fsm.DefaultKeyspace, Alphabet: "0123456789", Length: 6, PermutationKey: make([]byte, 32)}
-	visit := &pb.VisitGroup{Keys: []string{"a"}, Counts: []uint64{1}, Latest: []uint32{0}}
-	for i, cmd := range []*pb.Command{
-		{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c", ReceiptSecret: make([]byte, 32), Keyspaces: []*pb.Keyspace{space}}}},
-		{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}},
-		{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{Source: 1, Number: 1, Links: []*pb.VisitGroup{visit}}}},
-	} {
-		data, err := proto.Marshal(&pb.Entry{Version: fsm.Version, Time: time.Now().UnixMilli(), Node: "n1", Commands: []*pb.Command{cmd}})
-		if err == nil {
-			_, err = machine.Apply([]fsm.LogEntry{{Index: uint64(i + 1), Term: 1, Data: data}})
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	return machine
-}
-
 // The journal stays small, but the folds do not catch up with it. Each takes a round trip of 100 ms.
 func TestFoldsSpeedUpBeforeVisitsAreTwoMinutesOld(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		start, links := time.Now(), map[time.Duration]uint32{}
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
-		tasks := Tasks{Leader: servingLeader{}, Machine: machineWithJournal(t), Now: time.Now}
-		tasks.Apply = func(_ context.Context, cmd *pb.Command, _ ...*pb.Command) (*pb.Result, error) {
+		log := parttest.NewLog(t)
+		visit := &pb.VisitGroup{Keys: []string{"a"}, Counts: []uint64{1}, Latest: []uint32{0}}
+		log.Must(&pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{Source: 1, Number: 1, Links: []*pb.VisitGroup{visit}}}})
+		tasks := Tasks{Leadership: parttest.LeaderIn(1), Proposer: log, Machine: log.Machine, Now: time.Now}
+		log.Intercept(func(cmd *pb.Command, _ func() []propose.Answer) []propose.Answer {
 			links[time.Since(start).Truncate(time.Second)] += cmd.GetFoldVisits().GetLinks()
 			time.Sleep(100 * time.Millisecond)
-			return &pb.Result{}, nil
-		}
+			return []propose.Answer{{Result: &pb.Result{}}}
+		})
 		tasks.FoldVisits(ctx)
 		if early, late := links[70*time.Second], links[100*time.Second]; early != 5*foldLinks || late != 20*foldLinks {
 			t.Errorf("%d links per second at first, and %d later", early, late)

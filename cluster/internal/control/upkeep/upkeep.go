@@ -12,31 +12,26 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Leader says whether this node may write. Package leadership documents the methods.
-type Leader interface {
-	Serves() bool
-	Paused() bool
-}
-
 // Tasks are the leader's background tasks. Each runs until its context ends.
 type Tasks struct {
-	Leader  Leader
-	Apply   propose.ApplyFunc
-	Machine *fsm.Machine
-	Now     func() time.Time
+	Leadership leadership.State
+	Proposer   propose.Submitter
+	Machine    *fsm.Machine
+	Now        func() time.Time
 }
 
 // Propose applies a command of the leader itself, except during a transfer or a restore.
 func (t *Tasks) Propose(ctx context.Context, cmd *pb.Command) error {
-	if !t.Leader.Serves() || t.Leader.Paused() {
+	if !t.Leadership.Serves() || t.Leadership.Paused() {
 		return failure.ErrNotLeader
 	}
-	_, err := t.Apply(ctx, cmd)
+	_, err := t.Proposer.SubmitOwn(ctx, cmd)
 	return err
 }
 
@@ -72,7 +67,7 @@ func (t *Tasks) claimAll(ctx context.Context) bool {
 			}
 			start := time.Now()
 			claim := &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: row.Name}}} // generates no keys, only claims
-			if _, err := t.Apply(ctx, claim); err != nil || t.Leader.Paused() {
+			if _, err := t.Proposer.SubmitOwn(ctx, claim); err != nil || t.Leadership.Paused() {
 				return false
 			}
 			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
@@ -97,13 +92,13 @@ func (t *Tasks) BuildIndexes(ctx context.Context) {
 
 // buildAll reports whether all indexes are complete.
 func (t *Tasks) buildAll(ctx context.Context) bool {
-	for ctx.Err() == nil && !t.Leader.Paused() {
+	for ctx.Err() == nil && !t.Leadership.Paused() {
 		indexes, err := t.Machine.IncompleteIndexes()
 		if err != nil || len(indexes) == 0 {
 			return err == nil
 		}
 		start := time.Now()
-		if _, err := t.Apply(ctx, IndexCommand(indexes[0])); err != nil {
+		if _, err := t.Proposer.SubmitOwn(ctx, IndexCommand(indexes[0])); err != nil {
 			return false
 		}
 		await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes

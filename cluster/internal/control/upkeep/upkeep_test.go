@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -22,17 +20,13 @@ import (
 
 type leader struct {
 	*parttest.Log
-	tasks           *Tasks
-	follows, paused atomic.Bool
+	tasks *Tasks
 }
-
-func (l *leader) Serves() bool { return !l.follows.Load() }
-func (l *leader) Paused() bool { return l.paused.Load() }
 
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
 		l := &leader{Log: parttest.NewLog(t)}
-		l.tasks = &Tasks{Leader: l, Apply: l.Log.SubmitOwn, Machine: l.Machine, Now: time.Now}
+		l.tasks = &Tasks{Leadership: parttest.LeaderIn(1), Proposer: l.Log, Machine: l.Machine, Now: time.Now}
 		test(t, l)
 	})
 }
@@ -44,10 +38,7 @@ func (l *leader) wantFinished(t *testing.T, task func(context.Context), finished
 	if finished() {
 		t.Fatal("this test shows nothing: there is no work")
 	}
-	l.Intercept(func(*pb.Command, func() []propose.Answer) []propose.Answer {
-		l.Intercept(nil)
-		return propose.FailAll(1, failure.ErrBusy)
-	})
+	l.FailNext(failure.ErrBusy)
 	parttest.Go(t, task)
 	if time.Sleep(5 * time.Second); !finished() {
 		t.Error("the work is not finished")
@@ -60,13 +51,15 @@ func (l *leader) wantFinished(t *testing.T, task func(context.Context), finished
 
 func TestOnlyALeaderThatIsNotPausedProposes(t *testing.T) {
 	withLeader(t, func(t *testing.T, l *leader) {
-		for _, obstacle := range []*atomic.Bool{&l.follows, &l.paused} {
-			obstacle.Store(true)
+		paused := parttest.LeaderIn(1)
+		paused.Pause()
+		for _, state := range []*parttest.Leadership{{}, paused} {
+			l.tasks.Leadership = state
 			if err := l.tasks.Propose(t.Context(), IndexCommand(0x10)); !errors.Is(err, failure.ErrNotLeader) {
-				t.Errorf("serves: %t, paused: %t: %v", l.Serves(), l.Paused(), err)
+				t.Errorf("serves: %t, paused: %t: %v", state.Serves(), state.Paused(), err)
 			}
-			obstacle.Store(false)
 		}
+		paused.Unpause()
 		if err := l.tasks.Propose(t.Context(), IndexCommand(0x10)); err != nil {
 			t.Error(err)
 		}

@@ -31,15 +31,15 @@ const (
 //
 // A batch counts once, however often it is written. So a file is simply removed after its last batch was accepted.
 type VisitFiles struct {
-	FS       vfs.FS
-	Dir      string
-	Fullness func() (full string, completelyFull bool) // see disk.Guard
-	Log      hclog.Logger
+	FS   vfs.FS
+	Dir  string
+	Disk *disk.Guard
+	Log  hclog.Logger
 }
 
 // Save writes the remaining batches of a source to a new file. There must be at least one.
 func (f VisitFiles) Save(batches []*pb.RecordVisits) error {
-	if full, completelyFull := f.Fullness(); completelyFull { // a few megabytes may use the reserve
+	if full, completelyFull := f.Disk.Fullness(); completelyFull { // a few megabytes may use the reserve
 		return fmt.Errorf("%w on %s", disk.ErrFull, full)
 	}
 	paths, err := f.list()

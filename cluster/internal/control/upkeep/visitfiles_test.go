@@ -10,11 +10,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 func TestUnfinishedAndZeroedFilesAreNotReplayed(t *testing.T) {
-	f := VisitFiles{FS: vfs.Default, Dir: t.TempDir(), Fullness: func() (string, bool) { return "", false }, Log: hclog.NewNullLogger()}
+	guard, _ := parttest.NewDisk(t)
+	f := VisitFiles{FS: vfs.Default, Dir: t.TempDir(), Disk: guard, Log: hclog.NewNullLogger()}
 	save := func(source uint64) error {
 		return f.Save([]*pb.RecordVisits{{Source: source, Number: 1, Missed: []*pb.VisitGroup{{}}}})
 	}

@@ -11,25 +11,21 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Keys are the leader's key buffers. Package issuer documents the methods.
-type Keys interface {
-	TakeBuffered(space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, ok bool)
-	Take(ctx context.Context, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error)
-}
-
 // Server answers the requests that the routers of other nodes send to this one.
 type Server struct {
-	Leader     Leader // this node as the leader
-	Keys       Keys
-	SendCommit func(to raft.ServerID) // tells a follower the commit index without delay
-	Log        hclog.Logger
-	Tracer     trace.Tracer // may be nil
+	Leader    Leader // this node as the leader
+	Issuer    *issuer.Issuer
+	Transport *raftnet.Transport
+	Log       hclog.Logger
+	Tracer    trace.Tracer // may be nil
 }
 
 // Propose answers the commands of one RPC.
@@ -49,7 +45,7 @@ func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.Pr
 		}
 	}
 	if applied { // the other node must apply them before it answers its clients
-		s.SendCommit(raft.ServerID(from.NodeID))
+		s.Transport.SendCommit(raft.ServerID(from.NodeID))
 	}
 	return response, nil
 }
@@ -69,12 +65,12 @@ func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeR
 			response.Answers[i] = takeAnswer(nil, fmt.Errorf("%w: %d keys at once", failure.ErrRefused, take.Count))
 			continue
 		}
-		if grants, ok := s.Keys.TakeBuffered(take.Keyspace, int(take.Count), keybuf.ToPeer); ok {
+		if grants, ok := s.Issuer.TakeBuffered(take.Keyspace, int(take.Count), keybuf.ToPeer); ok {
 			response.Answers[i] = takeAnswer(grants, nil)
 			continue
 		}
 		slow.Go(func() {
-			grants, err := s.Keys.Take(ctx, take.Keyspace, int(take.Count), keybuf.ToPeer)
+			grants, err := s.Issuer.Take(ctx, take.Keyspace, int(take.Count), keybuf.ToPeer)
 			response.Answers[i] = takeAnswer(grants, err)
 		})
 	}

@@ -21,8 +21,8 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, failure.ErrBusy
 	}
-	term, err := is.cfg.Leader.Leading()
-	if err != nil || is.cfg.Leader.Paused() {
+	term, err := is.cfg.Leadership.Leading()
+	if err != nil || is.cfg.Leadership.Paused() {
 		b.Leasing.Unlock()
 		return nil, failure.ErrNotLeader
 	}
@@ -100,7 +100,7 @@ func (is *Issuer) leaseDirect(ctx context.Context, term uint64, space string, co
 // the lock, and callers would time out instead of hearing that the disk is full.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
-	for len(grants) > 0 && is.cfg.Leader.IsElected(term) && ctx.Err() == nil {
+	for len(grants) > 0 && is.cfg.Leadership.IsElected(term) && ctx.Err() == nil {
 		if a := is.proposeInTerm(ctx, cmd); a.Err == nil || failure.MaybeDone(a.Err) {
 			return
 		}

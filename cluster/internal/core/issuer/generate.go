@@ -26,7 +26,7 @@ func (is *Issuer) Generate(ctx context.Context, space string, count uint64) erro
 // key space grows: immediately if whole is set, otherwise after the last keys were leased. This
 // may take many log entries. A transfer of leadership waits for at most one of them.
 func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, whole bool) (unused uint64, err error) {
-	for !is.cfg.Leader.Paused() {
+	for !is.cfg.Leadership.Paused() {
 		perm, id, err := is.cfg.Machine.Space(space)
 		if err != nil {
 			return 0, err

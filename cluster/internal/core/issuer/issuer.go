@@ -13,6 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -20,30 +21,16 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Leader says whether the node may issue keys. Package leadership documents the methods.
-type Leader interface {
-	Leading() (term uint64, err error)
-	IsElected(term uint64) bool
-	Paused() bool
-	Unpause()
-}
-
-// Proposer writes to the log. Package propose documents the methods.
-type Proposer interface {
-	Submit(ctx context.Context, commands []*pb.Command, bytes int) []propose.Answer
-	SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
-}
-
 // Config is what an Issuer needs of its node.
 type Config struct {
-	Leader   Leader
-	Proposer Proposer
-	Machine  *fsm.Machine
-	Disk     *disk.Guard
-	Log      hclog.Logger
-	Spawn    func(task func(context.Context)) // runs a task until the node closes
-	Stopping func() bool                      // whether the node is about to close
-	Commands uint32                           // the newest version of the command set that the node knows
+	Leadership leadership.State
+	Proposer   propose.Submitter
+	Machine    *fsm.Machine
+	Disk       *disk.Guard
+	Log        hclog.Logger
+	Spawn      func(task func(context.Context)) // runs a task until the node closes
+	Stopping   func() bool                      // whether the node is about to close
+	Commands   uint32                           // the newest version of the command set that the node knows
 
 	// As in cluster.Config.
 	BufferMin, BufferMax int
@@ -128,7 +115,7 @@ func SpaceName(space string) string { return cmp.Or(space, fsm.DefaultKeyspace) 
 // openBuffer opens the buffer of a key space. The caller holds the lock.
 func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	open := is.open
-	if open == nil || open.ctx.Err() != nil || is.cfg.Leader.Paused() {
+	if open == nil || open.ctx.Err() != nil || is.cfg.Leadership.Paused() {
 		return nil, failure.ErrNotLeader
 	}
 	if is.cfg.Machine.IsRedeemable(space) { // the log would refuse its leases
@@ -160,7 +147,7 @@ func (is *Issuer) bufferFor(space string, keys keybuf.Encoder) *keybuf.Buffer {
 // bufferOf returns the leader's buffer of a key space, and opens it if necessary. "" is the
 // default key space.
 func (is *Issuer) bufferOf(space string) (*keybuf.Buffer, error) {
-	if _, err := is.cfg.Leader.Leading(); err != nil {
+	if _, err := is.cfg.Leadership.Leading(); err != nil {
 		return nil, err
 	}
 	space = SpaceName(space)

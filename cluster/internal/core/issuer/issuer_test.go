@@ -74,7 +74,7 @@ func TestNoBufferOpensInATermThatHasEnded(t *testing.T) {
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		n.Open(ended, 2, &sync.WaitGroup{})
-		n.term.Store(2)
+		n.Term.Store(2)
 		n.wantNoKeys(1, failure.ErrNotLeader)
 	})
 }

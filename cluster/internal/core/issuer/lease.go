@@ -43,7 +43,7 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 			}
 			if full, _ := is.cfg.Disk.Fullness(); full != "" || errors.Is(err, failure.ErrDiskFull) {
 				await.Sleep(ctx, disk.RetryInterval) // the disk guard has logged this
-			} else if !is.cfg.Leader.Paused() && why != said {
+			} else if !is.cfg.Leadership.Paused() && why != said {
 				said = why
 				is.cfg.Log.Warn("no keys leased", "keyspace", space, "reason", err)
 			}
@@ -67,7 +67,7 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 		return false, err
 	}
 	defer b.Leasing.Unlock()
-	if is.cfg.Leader.Paused() {
+	if is.cfg.Leadership.Paused() {
 		return true, failure.ErrNotLeader
 	}
 	count, handedOut := b.Want(time.Now())

@@ -28,7 +28,7 @@ func (is *Issuer) CountLost(ctx context.Context) {
 // releaseNothing proposes an empty release for each key space with keys in a buffer of an earlier term. It reports
 // whether there was none.
 func (is *Issuer) releaseNothing(ctx context.Context) (none bool) {
-	term, err := is.cfg.Leader.Leading()
+	term, err := is.cfg.Leadership.Leading()
 	if err != nil {
 		return false
 	}

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
@@ -41,22 +39,10 @@ func (c *cluster) row() *pb.Keyspace { return c.Keyspace(fsm.DefaultKeyspace) }
 // node is an issuer that leads when the test says so.
 type node struct {
 	*Issuer
+	parttest.Leadership
 	c        *cluster
-	term     atomic.Uint64
-	paused   atomic.Bool
 	end      func() // ends the term
 	fillDisk func() // fills the disk
-}
-
-func (n *node) IsElected(term uint64) bool { return n.term.Load() == term }
-func (n *node) Paused() bool               { return n.paused.Load() }
-func (n *node) Unpause()                   { n.paused.Store(false) }
-
-func (n *node) Leading() (uint64, error) {
-	if term := n.term.Load(); term != 0 {
-		return term, nil
-	}
-	return 0, failure.ErrNotLeader
 }
 
 // leader returns a new node that leads in the term.
@@ -64,7 +50,7 @@ func (c *cluster) leader(term uint64) *node {
 	n := &node{c: c}
 	guard, fillDisk := parttest.NewDisk(c.t)
 	n.fillDisk, n.Issuer = fillDisk, New(Config{
-		Leader: n, Proposer: c.Log, Machine: c.Machine, Disk: guard, Log: hclog.NewNullLogger(),
+		Leadership: n, Proposer: c.Log, Machine: c.Machine, Disk: guard, Log: hclog.NewNullLogger(),
 		Spawn: func(task func(context.Context)) { parttest.Go(c.t, task) }, Stopping: func() bool { return false },
 		Commands: fsm.Version, BufferMin: bufferKeys, BufferMax: bufferKeys,
 	})
@@ -78,7 +64,7 @@ func (n *node) lead(term uint64) {
 	var fillers sync.WaitGroup
 	n.c.t.Cleanup(fillers.Wait)
 	n.end = func() {
-		n.term.Store(0)
+		n.Term.Store(0)
 		n.Close()
 		cancel()
 		fillers.Wait()
@@ -86,7 +72,7 @@ func (n *node) lead(term uint64) {
 	n.c.SetTerm(term)
 	n.Unpause()
 	n.Open(ctx, term, &fillers)
-	n.term.Store(term)
+	n.Term.Store(term)
 	synctest.Wait()
 }
 
@@ -156,8 +142,8 @@ func (n *node) holds(key string) bool {
 }
 
 func (n *node) release() error {
-	n.paused.Store(true)
-	return n.Release(n.c.t.Context(), n.term.Load(), false)
+	n.Pause()
+	return n.Release(n.c.t.Context(), n.Term.Load(), false)
 }
 
 // keysOf returns the keys at the positions of the grants.

@@ -20,7 +20,7 @@ import (
 // it must call Leave when it has repaid its loans. Release waits for that.
 func (is *Issuer) Enter() bool {
 	is.serving.Add(1) // before looking at the pause: either Release waits for this caller, or the caller sees it
-	if is.cfg.Leader.Paused() {
+	if is.cfg.Leadership.Paused() {
 		is.Leave()
 		return false
 	}
@@ -160,11 +160,11 @@ func (is *Issuer) release(ctx context.Context, releases []release, bytes int) er
 func (is *Issuer) Resume(term uint64) {
 	is.mu.Lock()
 	defer is.mu.Unlock()
-	if open := is.open; open == nil || open.term != term || !is.cfg.Leader.IsElected(term) {
+	if open := is.open; open == nil || open.term != term || !is.cfg.Leadership.IsElected(term) {
 		return // the term is ending; a new one begins by itself
 	}
 	for _, b := range is.open.buffers {
 		b.Reopen(term, time.Now())
 	}
-	is.cfg.Leader.Unpause()
+	is.cfg.Leadership.Unpause()
 }

@@ -21,11 +21,8 @@ func newHandler(t *testing.T) (*Handler, *parttest.Log) {
 	log.Must(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: fsm.DefaultKeyspace, Count: 10 * fsm.MaxReturn}}})
 	return &Handler{
 		Machine: log.Machine, Issuer: issuer.New(issuer.Config{Machine: log.Machine, Log: hclog.NewNullLogger()}),
-		Write: func(ctx context.Context, commands []*pb.Command) []propose.Answer {
-			return log.Submit(ctx, commands, 0)
-		},
-		CatchUp: func(context.Context) error { return nil },
-		Spawn:   func(task func(context.Context)) { parttest.Go(t, task) },
+		Writes: log, Reads: &parttest.Reads{},
+		Spawn: func(task func(context.Context)) { parttest.Go(t, task) },
 	}, log
 }
 

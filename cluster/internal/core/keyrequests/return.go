@@ -28,7 +28,7 @@ func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.Idempo
 	if whole || keys == 0 || h.Machine.Version() < cmdset.PartialReturns { // another node may not know the parts
 		return h.returnPart(ctx, op, idem)
 	}
-	if err := h.CatchUp(ctx); err != nil {
+	if err := h.Reads.CatchUp(ctx); err != nil {
 		return Returned{Err: err}
 	}
 	parts, err := h.Machine.ReturnParts(op)
@@ -72,7 +72,7 @@ func (h *Handler) returnOthers(ctx context.Context, all Returned, keys int, part
 }
 
 func (h *Handler) returnPart(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
-	a := h.Write(ctx, []*pb.Command{{Idempotency: idem, Op: &pb.Command_ReturnKeys{ReturnKeys: op}}})[0]
+	a := h.Writes.Write(ctx, []*pb.Command{{Idempotency: idem, Op: &pb.Command_ReturnKeys{ReturnKeys: op}}})[0]
 	if a.Err != nil {
 		return Returned{Err: a.Err}
 	}

@@ -14,7 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -25,8 +26,8 @@ type Handler struct {
 	Machine *fsm.Machine
 	Issuer  *issuer.Issuer // of this node
 	Router  *forward.Router
-	Write   func(context.Context, []*pb.Command) []propose.Answer
-	CatchUp func(context.Context) error // waits until this node has applied everything that was acknowledged
+	Writes  writes.Committer
+	Reads   reads.Waiter
 	Spawn   func(func(context.Context)) // runs a task that the node awaits when it closes
 }
 
@@ -36,7 +37,7 @@ func (h *Handler) SpaceID(ctx context.Context, space string) (uint32, error) {
 	if err == nil {
 		return id, nil
 	}
-	if err := h.CatchUp(ctx); err != nil {
+	if err := h.Reads.CatchUp(ctx); err != nil {
 		return 0, err
 	}
 	_, id, err = h.Machine.GrantSpace(space, 0)
@@ -82,7 +83,7 @@ func (h *Handler) TakeCodes(ctx context.Context, op *pb.TakeCodes, idem *pb.Idem
 
 // lease writes a command whose result grants positions, and returns their keys.
 func (h *Handler) lease(ctx context.Context, space string, cmd *pb.Command) ([]keybuf.Grant, *pb.Result, error) {
-	r, err := h.Write(ctx, []*pb.Command{cmd})[0].Get()
+	r, err := h.Writes.Write(ctx, []*pb.Command{cmd})[0].Get()
 	if err != nil {
 		return nil, nil, err
 	}

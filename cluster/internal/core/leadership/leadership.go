@@ -19,6 +19,16 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 )
 
+// State tells other parts whether this node leads. [Leadership] implements it.
+type State interface {
+	Leading() (term uint64, err error)
+	Serves() bool
+	ServesIn(term uint64) bool
+	IsElected(term uint64) bool
+	Paused() bool
+	Unpause()
+}
+
 // Leadership knows whether this node serves as the leader. It is safe for concurrent use.
 type Leadership struct {
 	ctx     context.Context // ends when the node closes

@@ -39,8 +39,11 @@ const (
 // ownTimeout limits the wait for a command of the leader itself.
 const ownTimeout = 5 * time.Second
 
-// ApplyFunc is Proposer.SubmitOwn, for the tasks of a leader.
-type ApplyFunc func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
+// Submitter appends commands to the log of this node, which must lead. [Proposer] implements it.
+type Submitter interface {
+	Submit(ctx context.Context, commands []*pb.Command, bytes int) []Answer
+	SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
+}
 
 // Network knows how far away the other members are. Package raftnet documents the method.
 type Network interface {

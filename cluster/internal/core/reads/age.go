@@ -101,7 +101,7 @@ func (r *Reader) StepDown(term uint64) {
 // Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading
 // reports whether this node is the leader. Age does not allocate, because every redirect calls it.
 func (r *Reader) Age() (age time.Duration, leading bool) {
-	if r.cfg.Leader.Serves() {
+	if r.cfg.Leadership.Serves() {
 		return 0, true
 	}
 	return r.fresh.age(), false
@@ -109,7 +109,7 @@ func (r *Reader) Age() (age time.Duration, leading bool) {
 
 // Silence returns the time since this node last heard from the leader, or 0 if it leads.
 func (r *Reader) Silence() time.Duration {
-	if r.cfg.Leader.Serves() {
+	if r.cfg.Leadership.Serves() {
 		return 0
 	}
 	last := r.cfg.Raft.LastContact()

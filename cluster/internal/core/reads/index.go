@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 )
 
 // ReadIndex returns, as the leader, the log index that a linearizable read must see.
@@ -22,7 +23,7 @@ func (r *Reader) ReadIndex(ctx context.Context) (uint64, error) {
 // a process that was paused, or whose answers took long, would confirm itself. confirmedIndex calls it only
 // because it sends a heartbeat to every peer. The transport decides which answers count.
 func (r *Reader) confirmedIndex() (uint64, error) {
-	term, err := r.cfg.Leader.Leading()
+	term, err := r.cfg.Leadership.Leading()
 	if err != nil {
 		return 0, err
 	}
@@ -39,7 +40,7 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	}
 	// ServesIn is not enough: it may take a while to notice that leadership was lost and won again, and
 	// another leader may have written in between.
-	if !r.cfg.Leader.ServesIn(term) || !r.cfg.Leader.IsElected(term) {
+	if !r.cfg.Leadership.ServesIn(term) || !r.cfg.Leadership.IsElected(term) {
 		return 0, failure.ErrNotLeader
 	}
 	return index, nil
@@ -63,7 +64,7 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 // confirmed reports whether a majority confirms the round in the term within a heartbeat timeout. After
 // that, the leader has lost its lease.
 func (r *Reader) confirmed(term, round uint64) bool {
-	servers, err := r.cfg.Servers()
+	servers, err := r.cfg.Peers.Servers(peers.All)
 	if err != nil {
 		return false
 	}

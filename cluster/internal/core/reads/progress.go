@@ -113,7 +113,7 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InTouch() {
 		return r.CatchUpAfterStart(ctx)
 	}
-	if r.cfg.Leader.Serves() {
+	if r.cfg.Leadership.Serves() {
 		return nil // the leader has applied everything that it has acknowledged
 	}
 	index, err := r.lastCommand(r.cfg.Raft.CommitIndex())

@@ -19,18 +19,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/fsm"
 )
-
-// Leader says whether this node leads. Package leadership documents the methods.
-type Leader interface {
-	Leading() (term uint64, err error)
-	Serves() bool
-	ServesIn(term uint64) bool
-	IsElected(term uint64) bool
-}
 
 // Config is what a Reader needs of its node.
 type Config struct {
@@ -43,11 +37,17 @@ type Config struct {
 	Futures   *await.Futures
 	Logs      raft.LogStore
 	Transport *raftnet.Transport
-	Servers   func() ([]raft.Server, error)
+	Peers     *peers.Poller
 
-	Leader   Leader
-	Router   *forward.Router
-	Progress *Progress
+	Leadership leadership.State
+	Router     *forward.Router
+	Progress   *Progress
+}
+
+// Waiter waits until the state of this node is fresh enough. [Reader] implements it.
+type Waiter interface {
+	CatchUp(ctx context.Context) error
+	AwaitFormed(ctx context.Context) error
 }
 
 // Reader makes the state of this node fresh enough to read. It is safe for concurrent use.

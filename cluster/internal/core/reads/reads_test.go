@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -70,8 +71,8 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 		n.Reader = New(t.Context(), Config{
 			Node: parttest.Self, Started: time.Now(), Heartbeat: parttest.Heartbeat,
 			Machine: n.log.Machine, Raft: r.Raft, Futures: r.Futures, Logs: r.Logs, Transport: transport,
-			Servers: func() ([]raft.Server, error) { return []raft.Server{{ID: n.voter}}, nil },
-			Leader:  r.Leadership, Progress: NewProgress(),
+			Peers:      peers.NewPoller(peers.Config{Servers: func() ([]raft.Server, error) { return []raft.Server{{ID: n.voter}}, nil }}),
+			Leadership: r.Leadership, Progress: NewProgress(),
 			Router: forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft, Local: n.told}),
 		}, 0)
 		test(t, n)
@@ -112,12 +113,12 @@ func TestNoReadIndexWithoutAMajority(t *testing.T) {
 }
 
 // servesEarlier is a leader that still serves in the term before raft's.
-type servesEarlier struct{ Leader }
+type servesEarlier struct{ leadership.State }
 
-func (l servesEarlier) ServesIn(term uint64) bool { return l.Leader.ServesIn(term + 1) }
+func (l servesEarlier) ServesIn(term uint64) bool { return l.State.ServesIn(term + 1) }
 
 func (l servesEarlier) Leading() (uint64, error) {
-	term, err := l.Leader.Leading()
+	term, err := l.State.Leading()
 	return term - 1, err
 }
 
@@ -127,7 +128,7 @@ func TestReadIndexIsOfTheTermThatTheNodeIsReadyFor(t *testing.T) {
 		if index, err := n.ReadIndex(t.Context()); err != nil || index == 0 {
 			t.Fatalf("%d, %v", index, err)
 		}
-		n.cfg.Leader = servesEarlier{n.cfg.Leader}
+		n.cfg.Leadership = servesEarlier{n.cfg.Leadership}
 		if index, err := n.ReadIndex(t.Context()); !errors.Is(err, failure.ErrNotLeader) {
 			t.Errorf("ready for an older term: %d, %v", index, err)
 		}

@@ -28,23 +28,23 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 // again once the leader has started its work anew, after a barrier. So no key that was leased before the
 // restore is issued after it, whatever the outcome of the proposal.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
-	if !l.Term.Pause() {
+	if !l.Leadership.Pause() {
 		return propose.Answer{Err: failure.ErrNotLeader} // a transfer is in progress, so another node may lead soon
 	}
 	if cmd.Token != "" && !l.Machine.HasToken(cmd.Token, l.Now().UnixMilli()) {
-		l.Term.Unpause()
+		l.Leadership.Unpause()
 		return propose.Answer{Err: failure.ErrRevoked}
 	}
-	term, err := l.Term.Leading() // the pause ends with this term, or when it begins anew
+	term, err := l.Leadership.Leading() // the pause ends with this term, or when it begins anew
 	if err != nil {
-		l.Term.Unpause()
+		l.Leadership.Unpause()
 		return propose.Answer{Err: err}
 	}
-	if err := l.Keys.Release(ctx, term, false); err != nil {
-		l.Keys.Resume(term)
+	if err := l.Issuer.Release(ctx, term, false); err != nil {
+		l.Issuer.Resume(term)
 		return propose.Answer{Err: failure.ErrNotLeader} // not proposed yet
 	}
-	defer l.Term.Restart(term)
+	defer l.Leadership.Restart(term)
 	cmd = proto.CloneOf(cmd) // the given one may still be on its way from an earlier try
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {

@@ -14,34 +14,29 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Proposer writes to the log; see propose.Proposer.
-type Proposer interface {
-	Submit(ctx context.Context, commands []*pb.Command, bytes int) []propose.Answer
-}
-
 // Leader is the leader's side of writes, for the front ends of all nodes. It has no state of its own.
 type Leader struct {
-	Node     string // its id
-	Term     *leadership.Leadership
-	Keys     *issuer.Issuer
-	Proposer Proposer
-	Machine  *fsm.Machine
-	Now      func() time.Time
+	Node       string // its id
+	Leadership *leadership.Leadership
+	Issuer     *issuer.Issuer
+	Proposer   propose.Submitter
+	Machine    *fsm.Machine
+	Now        func() time.Time
 }
 
 // Propose adds keys to new links that need one, and proposes the commands. It retries those whose refusal
 // is transient. If this node does not lead, the answers are failure.ErrNotLeader.
 func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	if _, err := l.Term.Leading(); err != nil {
+	if _, err := l.Leadership.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)
 	}
 	if len(commands) == 1 && l.burnsKeys(commands[0]) {
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
-	if !l.Keys.Enter() {
+	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}
-	defer l.Keys.Leave()
+	defer l.Issuer.Leave()
 	answers := l.submit(ctx, commands, false)
 	for done := (repeats{}); ; {
 		again, searching := l.transient(ctx, commands, answers, &done)
@@ -125,7 +120,7 @@ func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result,
 		if await.IsNoWait(ctx) {
 			return false, failure.ErrLater
 		}
-		err := l.Keys.Generate(ctx, op.Keyspace, op.Count)
+		err := l.Issuer.Generate(ctx, op.Keyspace, op.Count)
 		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
 			return false, nil
 		}

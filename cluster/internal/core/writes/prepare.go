@@ -44,14 +44,14 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a recovery, while the cluster has a leader", failure.ErrRefused)})
 		case size > maxCommandBytes:
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a command of %d bytes", failure.ErrRefused, size)})
-		case cmd.GetLease() != nil && l.Keys.Jump() != 0:
-			p.addJump(i, l.Keys.Jump())
+		case cmd.GetLease() != nil && l.Issuer.Jump() != 0:
+			p.addJump(i, l.Issuer.Jump())
 		case cmd.GetTakeCodes() != nil:
-			p.addCodeJump(i, l.Keys.Jump())
+			p.addCodeJump(i, l.Issuer.Jump())
 		case op == nil || op.Alias != "" || op.Keyspace != "" && l.Machine.IsRedeemable(op.Keyspace): // the log refuses the last
 			p.dropToken(i)
 		case op.TakenKey != "":
-			held, blocked, settledTo, err := l.Keys.Holds(op.Keyspace, op.TakenKey)
+			held, blocked, settledTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 			if err != nil {
 				p.refuse(i, propose.Answer{Err: err})
 				continue
@@ -95,7 +95,7 @@ func (l *Leader) mayExist(url string) bool {
 // left, it refuses the remaining links.
 func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links []int) {
 	loan := &keybuf.Loan{Keyspace: space}
-	grants, err := l.Keys.Lend(ctx, loan, len(links))
+	grants, err := l.Issuer.Lend(ctx, loan, len(links))
 	if loan.Made() {
 		p.loans = append(p.loans, loan)
 	}

@@ -29,7 +29,7 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 		return
 	}
 	var stored []*pb.Result
-	err := w.cfg.CatchUp(ctx)
+	err := w.cfg.Reads.CatchUp(ctx)
 	if err == nil {
 		stored, err = w.cfg.Machine.Answered(refused, w.cfg.Now().UnixMilli())
 	}
@@ -69,7 +69,7 @@ func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, ref
 	}
 	ctx, cancel := context.WithTimeout(ctx, recallPatience)
 	defer cancel()
-	current := w.cfg.CatchUp(ctx) == nil // the first attempt may have gone through another node
+	current := w.cfg.Reads.CatchUp(ctx) == nil // the first attempt may have gone through another node
 	now := w.cfg.Now().UnixMilli()
 	if id := Token(ctx); id != "" && !(current && w.cfg.Machine.HasToken(id, now)) {
 		return answers

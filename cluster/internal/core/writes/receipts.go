@@ -27,7 +27,7 @@ func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) er
 		}
 		short := proofs.open(op).For(op.TakenKey)
 		if short == nil && !current { // this node may not know the key space or the secret yet
-			if err := w.cfg.CatchUp(ctx); err != nil {
+			if err := w.cfg.Reads.CatchUp(ctx); err != nil {
 				return err
 			}
 			proofs.opened, current = nil, true

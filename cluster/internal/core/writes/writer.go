@@ -19,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -29,8 +30,14 @@ type Config struct {
 	Router  *forward.Router
 	Machine *fsm.Machine
 	Disk    *disk.Guard
-	CatchUp func(context.Context) error // waits until this node has applied everything that was acknowledged
+	Reads   reads.Waiter
 	Now     func() time.Time
+}
+
+// Committer commits commands through whichever node leads. [Writer] implements it.
+type Committer interface {
+	Write(ctx context.Context, commands []*pb.Command) []propose.Answer
+	WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, error)
 }
 
 // Writer is the front end's side of writes. It is safe for concurrent use.
@@ -41,9 +48,6 @@ type Writer struct {
 
 // NewWriter returns a writer with a new session of request ids.
 func NewWriter(cfg Config) *Writer { return &Writer{cfg: cfg, requests: propose.NewRequestIDs()} }
-
-// WriteFunc is Writer.WriteOne, for the tasks of any node.
-type WriteFunc func(ctx context.Context, cmd *pb.Command) (*pb.Result, error)
 
 type tokenKey struct{}
 
@@ -145,7 +149,7 @@ func (w *Writer) checkSupported(ctx context.Context, commands []*pb.Command) err
 	if unknown() == nil {
 		return nil
 	}
-	if err := w.cfg.CatchUp(ctx); err != nil {
+	if err := w.cfg.Reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	return unknown()

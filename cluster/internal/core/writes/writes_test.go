@@ -22,10 +22,10 @@ import (
 // node has both sides of writes, and leads.
 type node struct {
 	*Writer
-	log        *parttest.Log
-	leader     *Leader
-	fillDisk   func() // fills the disk
-	catchUpErr error
+	log      *parttest.Log
+	leader   *Leader
+	fillDisk func() // fills the disk
+	reads    parttest.Reads
 }
 
 type local struct {
@@ -42,15 +42,15 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
 		guard, fillDisk := parttest.NewDisk(t)
 		keys := issuer.New(issuer.Config{
-			Leader: r.Leadership, Proposer: log, Machine: log.Machine, Disk: guard, Log: hclog.NewNullLogger(),
+			Leadership: r.Leadership, Proposer: log, Machine: log.Machine, Disk: guard, Log: hclog.NewNullLogger(),
 			Stopping: func() bool { return false }, BufferMin: 20, BufferMax: 20,
 		})
 		log.SetTerm(r.AwaitElection())
 		r.Lead(leadership.Work{Open: keys.Open, Close: keys.Close})
-		n := &node{log: log, fillDisk: fillDisk, leader: &Leader{Term: r.Leadership, Keys: keys, Proposer: log, Machine: log.Machine, Now: time.Now}}
+		n := &node{log: log, fillDisk: fillDisk, leader: &Leader{Leadership: r.Leadership, Issuer: keys, Proposer: log, Machine: log.Machine, Now: time.Now}}
 		n.Writer = NewWriter(Config{
 			Router:  forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft, Local: local{leader: n.leader}}),
-			Machine: log.Machine, Disk: guard, CatchUp: func(context.Context) error { return n.catchUpErr }, Now: time.Now,
+			Machine: log.Machine, Disk: guard, Reads: &n.reads, Now: time.Now,
 		})
 		if _, err := n.WriteOne(t.Context(), create("")); err != nil { // breaks the seal
 			t.Fatal(err)
@@ -108,7 +108,7 @@ func TestAKeyGoesBackOnlyIfItIsCertainlyUnused(t *testing.T) {
 			if a := n.leader.Propose(t.Context(), []*pb.Command{create("")})[0]; !errors.Is(a.Err, cause) {
 				t.Fatalf("%+v, want %v", a, cause)
 			}
-			if held, _, _, err := n.leader.Keys.Holds("", *key); err != nil || held != want {
+			if held, _, _, err := n.leader.Issuer.Holds("", *key); err != nil || held != want {
 				t.Errorf("%v: the buffer holds the key: %t, %v", cause, held, err)
 			}
 		}
@@ -163,7 +163,7 @@ func TestARefusedRepeatGetsItsStoredAnswer(t *testing.T) {
 			t.Errorf("a new request: %v", err)
 		}
 		n.answerNext(failure.ErrClock)
-		n.catchUpErr = failure.ErrNoLeader
+		n.reads.Err = failure.ErrNoLeader
 		if _, err := n.WriteOne(t.Context(), create("a")); !errors.Is(err, failure.ErrNoLeader) {
 			t.Errorf("a repeat on a node that cannot catch up: %v", err)
 		}
@@ -190,7 +190,7 @@ func TestRepeatsOnACompletelyFullDisk(t *testing.T) {
 			{bearer, "a", failure.ErrBusy, failure.ErrDiskFull},
 			{WithToken(anybody, "unknown"), "a", nil, failure.ErrDiskFull},
 		} {
-			n.catchUpErr = c.catchUp
+			n.reads.Err = c.catchUp
 			if again, err := n.WriteOne(c.ctx, create(c.once)); !errors.Is(err, c.want) || err == nil && again.Key != first.Key {
 				t.Errorf("case %d: %v, %v; want %v", i, again, err, c.want)
 			}
@@ -267,7 +267,7 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 			}
 		}
 		cmd := create("")
-		cmd.GetCreateLink().TakenKey, cmd.GetCreateLink().Receipt, n.catchUpErr = "abcdef", sealed[1:], failure.ErrNoLeader
+		cmd.GetCreateLink().TakenKey, cmd.GetCreateLink().Receipt, n.reads.Err = "abcdef", sealed[1:], failure.ErrNoLeader
 		if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, failure.ErrNoLeader) {
 			t.Errorf("a node that may lag refuses a receipt: %v", err)
 		}
