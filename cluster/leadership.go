@@ -33,7 +33,7 @@ func (n *Node) leaderWork() leadership.Work {
 		},
 		StepDown: n.reads.StepDown,
 		Close:    n.issuer.Close,
-		Deposed:  n.startGivingBack,
+		Deposed:  n.releaseLeftovers,
 	}
 	if n.cfg.RemoveDeadAfter > 0 {
 		w.Tasks = append(w.Tasks, func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) })
@@ -60,9 +60,9 @@ func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) {
 	return n.leadership.Await(ctx)
 }
 
-// startGivingBack returns the keys that a deposed leader has left in its buffers, through the new leader. It
+// releaseLeftovers returns the keys that a deposed leader has left in its buffers, through the new leader. It
 // tries once, in the background until stop.
-func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
+func (n *Node) releaseLeftovers(ctx context.Context) (stop func()) {
 	commands := n.issuer.Leftovers()
 	if len(commands) == 0 {
 		return func() {}
@@ -70,7 +70,7 @@ func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
 	ctx, stop = context.WithCancel(ctx)
 	n.spawn(func(context.Context) {
 		defer stop()
-		count, err := n.writes.GiveBack(ctx, n.cfg.NodeID, commands)
+		count, err := n.writes.ReleaseLeftovers(ctx, n.cfg.NodeID, commands)
 		if err != nil {
 			n.log.Warn("buffered keys are lost", "returned", count, "reason", err)
 			return

@@ -34,7 +34,7 @@ func (l lifecycleNode) Facts() lifecycle.Facts {
 	n := l.n
 	f := lifecycle.Facts{
 		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.router.Current().ID != "", CaughtUp: n.progress.EverCaughtUp(),
-		Current: n.progress.CaughtUp() && n.reads.InTouch(), Leads: n.leadership.Serves(), Upgraded: n.machine.Version() >= cmdset.IdentityCards,
+		Current: n.progress.CaughtUp() && n.reads.InContact(), Leads: n.leadership.Serves(), Upgraded: n.machine.Version() >= cmdset.IdentityCards,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID

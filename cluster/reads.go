@@ -13,6 +13,6 @@ func (n *Node) catchUp(ctx context.Context, l Level) error {
 	return n.reads.CatchUp(ctx)
 }
 
-// Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading
-// reports whether this node is the leader. Age does not allocate, because every redirect calls it.
+// Age returns how far this node's state may lag: it has every change that was acknowledged more than age ago.
+// leading reports whether this node is the leader. Age does not allocate, because every redirect calls it.
 func (n *Node) Age() (age time.Duration, leading bool) { return n.reads.Age() }

@@ -8,7 +8,7 @@ import (
 
 // Rejoin has the cluster replace a member whose data directory is damaged, refused or removed, and moves its data to a
 // subdirectory. It asks the nodes of cfg.Join or cfg.InitialCluster, and the members that the directory remembers.
-// It returns the Config with which to open the node. It refuses a sound directory. After an error, the data is
+// It returns the Config with which to open the node. It refuses an intact directory. After an error, the data is
 // where it was.
 func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 	cfg = cfg.withDefaults()

@@ -33,7 +33,7 @@ type damaged struct {
 	Damage
 	plan  *repair.Plan
 	files bool           // the state or raft's files are damaged
-	name  *identity.Name // nil if the identity is sound
+	name  *identity.Name // nil if the identity is intact
 }
 
 // openOrExamine opens the state and the log. If they, the snapshots or the identity are damaged, it prepares

@@ -39,7 +39,7 @@ type Stopped struct {
 	last    raftlog.Position
 	logEnd  uint64 // last index of the snapshot and the log; the state may be ahead of it
 
-	damage *damaged // nil if the directory is sound
+	damage *damaged // nil if the directory is intact
 }
 
 // Survivor describes such a directory. Among the survivors of a lost majority, the newest has the
@@ -48,7 +48,7 @@ type Survivor struct {
 	Node, Cluster       string
 	LastTerm, LastIndex uint64
 	Members             []SurvivorMember
-	Damage              *Damage // nil if the directory is sound
+	Damage              *Damage // nil if the directory is intact
 }
 
 // SurvivorMember is a member of the cluster according to the directory.

@@ -17,7 +17,8 @@ func TestTheRuleChangesOnlyWhileAllMembersAgree(t *testing.T) {
 		c, on := parttest.FormedCluster(t, fsm.Version, "n1", "n2", "n3"), parttest.Node{RequiresTokens: true}
 		c.Set("n1", on)
 		c.Set("n2", on)
-		ended := parttest.Go(t, Rule{Required: true, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Proposer: c.Log}.Run)
+		log := hclog.NewNullLogger()
+		ended := parttest.Go(t, Rule{Required: true, Machine: c.Machine, Peers: c.Peers, Log: log, Audit: log, Proposer: c.Log}.Run)
 		time.Sleep(ruleTick * 9 / 10)
 		c.Peers.Ask(t.Context(), c.Servers()[1])
 		c.Set("n2", parttest.Node{})

@@ -276,7 +276,7 @@ func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.Gone
 }
 
 // isReplacing reports whether this node has found the leader gone, and the election has begun. Its verdict must
-// stand, or a voter that asks late would leave it out of the ranking and go first too.
+// not change, or a voter that asks late would leave it out of the ranking and go first too.
 func (d *Detector) isReplacing(leader forward.Ref) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

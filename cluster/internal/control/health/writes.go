@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// SlowWrite is far more than a sound disk takes for a write to the log, even a busy one.
+	// SlowWrite is far more than a healthy disk takes for a write to the log, even a busy one.
 	SlowWrite = 250 * time.Millisecond
 	// hiccup is how much time the slow ones of the recent writes may take before they count.
 	hiccup = 2 * time.Second

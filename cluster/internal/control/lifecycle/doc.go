@@ -1,4 +1,4 @@
-// Package lifecycle takes a node into its cluster, keeps it in touch with the other members, and ends it when it no
+// Package lifecycle takes a node into its cluster, keeps it in touch with the other members, and stops it when it no
 // longer belongs. One loop drives this state machine:
 //
 //	from      when                                                  to

@@ -52,7 +52,7 @@ type Node interface {
 	Join(ctx context.Context, target string, moves bool) (cluster string, err error)
 	// Found makes the initial nodes the members of a new cluster.
 	Found() error
-	// End stops the node's part in the cluster, and ends the process.
+	// End stops the node's part in the cluster, and makes the process exit.
 	End(why error)
 }
 
@@ -154,7 +154,7 @@ func (l *Loop) loop(ctx context.Context) error {
 	}
 }
 
-// step makes the transitions that are due. It returns why the node ends, if it does.
+// step makes the transitions that are due. It returns why the node must stop, or nil.
 func (l *Loop) step(f Facts) (end error) {
 	verdict := l.File.Verdict()
 	if verdict != nil && verdict.Winner == nil && (f.Alone || verdict.Reason == identity.OtherLineage) { // the latter is an older build's

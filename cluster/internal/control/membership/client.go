@@ -136,7 +136,8 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 // raiseFloors burns the keys that a joining node has issued apart from this cluster.
 func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor) error {
 	for _, floor := range floors {
-		_, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}}})
+		op := &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}
+		_, err := c.Writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: op}})
 		switch what := []any{"node", id, "keyspace", floor.Keyspace, "floor", floor.Position}; {
 		case err == nil:
 			c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", what...)

@@ -47,7 +47,8 @@ func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
 			}
 		}
 		rows, err := c.Machine.Nodes()
-		if want := (&pb.Node{Id: "n2", DiskId: parttest.DiskID("n2"), Http: "http://n2", Cluster: "n2:1"}); err != nil || len(rows) != 2 || !proto.Equal(rows[1], want) {
+		want := &pb.Node{Id: "n2", DiskId: parttest.DiskID("n2"), Http: "http://n2", Cluster: "n2:1"}
+		if err != nil || len(rows) != 2 || !proto.Equal(rows[1], want) {
 			t.Errorf("the nodes are %v, %v", rows, err)
 		}
 		if spaces, err := c.Machine.Keyspaces(); err != nil || len(spaces) != 1 || spaces[0].Length != 7 {

@@ -98,7 +98,7 @@ func (m *Manager) changeAlone(ctx context.Context, check func() (change func(ter
 	}
 	var change func(uint64) error
 	term, err := m.cfg.Leadership.Leading()
-	if err == nil { // if the change could not be written, this node would end
+	if err == nil { // if the change could not be written, this node would stop
 		err = m.cfg.Disks.CheckSpace()
 	}
 	if err == nil {

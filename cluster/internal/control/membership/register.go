@@ -25,7 +25,7 @@ type Registrar struct {
 	Machine       *fsm.Machine
 	Reads         reads.Waiter
 	Writes        writes.Committer
-	Fail          func(error) // ends the node
+	Fail          func(error) // stops the node
 }
 
 // registerRetry is the pause after a failed attempt to register.

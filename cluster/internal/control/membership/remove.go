@@ -99,7 +99,8 @@ func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) erro
 			return err
 		}
 	}
-	_, err := m.cfg.Proposer.SubmitOwn(m.ctx, &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: r.id, Barred: r.admin && m.barsRemoved()}}})
+	op := &pb.RemoveNode{Id: r.id, Barred: r.admin && m.barsRemoved()}
+	_, err := m.cfg.Proposer.SubmitOwn(m.ctx, &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: op}})
 	switch {
 	case err == nil, errors.Is(err, fsm.ErrNodeNotFound): // it never registered
 		m.cfg.Log.Info("node removed", "node", r.id, "force", r.force)

@@ -31,20 +31,20 @@ const (
 // ResignWhenSick ends each term in which other voters would lead much better than this node. It returns when ctx ends.
 func (m *Mover) ResignWhenSick(ctx context.Context) {
 	patience := max(resignAfter, resignHeartbeats*m.cfg.Raft.ReloadableConfig().HeartbeatTimeout)
-	var seen uint64     // the last term in which this node led
-	var sound time.Time // when it was last not stuck
-	var retry time.Time // of a transfer
+	var seen uint64       // the last term in which this node led
+	var healthy time.Time // when it was last not stuck
+	var retry time.Time   // of a transfer
 	for range pace.Ticks(ctx, resignPoll) {
 		term := m.cfg.Raft.CurrentTerm()
 		if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
 			continue
 		}
 		if term != seen || !m.isStuck(term) {
-			seen, sound = term, time.Now()
+			seen, healthy = term, time.Now()
 		}
 		_, slowFor := m.cfg.Health.Writes.Speed()
 		switch { // asking the voters takes time, so each symptom is checked again
-		case time.Since(sound) >= patience && canReplace(m.cfg.Node, m.voters(ctx)) && m.isStuck(term):
+		case time.Since(healthy) >= patience && canReplace(m.cfg.Node, m.voters(ctx)) && m.isStuck(term):
 			m.resign(term, leadership.Stuck)
 		case slowFor >= patience/2 && m.othersAreFaster(ctx):
 			if hurry := m.hurry.Swap(nil); hurry != nil { // that transfer resigns, in favour of its successor
@@ -77,9 +77,9 @@ func (m *Mover) voters(ctx context.Context) []peers.Member {
 	return voters
 }
 
-// canReplace reports whether another leader would do better than a stuck one. That takes sound voters that have applied
-// as much as the leader, and form a majority with it. If the majority needs a voter that lags, each election would only
-// restart the snapshot for that voter.
+// canReplace reports whether another leader would do better than a stuck one. That takes healthy voters that have
+// applied as much as the leader, and form a majority with it. If the majority needs a voter that lags, each election
+// would only restart the snapshot for that voter.
 func canReplace(leader string, voters []peers.Member) bool {
 	var applied uint64
 	for _, v := range voters {
@@ -96,8 +96,8 @@ func canReplace(leader string, voters []peers.Member) bool {
 	return fit > 0 && fit+1 > len(voters)/2
 }
 
-// othersSuffice reports whether a majority can elect a leader and commit without this node: sound voters that are fit,
-// and can call each other.
+// othersSuffice reports whether a majority can elect a leader and commit without this node: healthy voters that are
+// fit, and can call each other.
 func (m *Mover) othersSuffice(voters []peers.Member, fit func(peers.Member) bool) bool {
 	var able []peers.Member
 	for _, v := range voters {

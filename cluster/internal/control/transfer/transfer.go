@@ -146,7 +146,7 @@ func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error
 	defer hurry(nil)
 	m.hurry.Store(&hurry)
 	defer m.hurry.CompareAndSwap(&hurry, nil)
-	err := m.cfg.Issuer.Settle(waiting, term) // first, so that the release does not queue behind slow writes
+	err := m.cfg.Issuer.Quiesce(waiting, term) // first, so that the release does not queue behind slow writes
 	if m.othersAreFaster(ctx) {
 		return true, nil
 	}

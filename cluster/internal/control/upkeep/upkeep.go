@@ -3,7 +3,8 @@
 // The leader's Tasks are too large for one log entry. Each proposes one small command at a time, and normally leaves
 // half of the time or more to other writes. The state machine records their progress, so the next leader continues them.
 //
-// Every node also limits the size of its log (TuneLog), and records the visits that it saved at its last stop (VisitFiles).
+// Every node also limits the size of its log (TuneLog), and records the visits that it saved at its last stop
+// (VisitFiles).
 package upkeep
 
 import (

@@ -1,7 +1,7 @@
-// Package await provides the ways in which requests wait. Its types hold no state but their own queues.
+// Package await lets requests wait cheaply and with a deadline.
 //
 // Under load, many requests wait for the same thing, so they share the cost: a Batcher combines them into one
-// log entry or RPC, Rounds into one question, and a Pulse gives them one timer. Futures makes sure that nobody
+// log entry or RPC, Rounds into one read index, and a SharedTimer gives them one timer. Futures makes sure that nobody
 // waits for a raft that has shut down.
 package await
 
@@ -35,8 +35,8 @@ func Deadline(ctx context.Context) time.Time {
 
 type noWaitKey struct{}
 
-// NoWait marks a request, if wanted is set, as one that must not wait for keys. The leader then refuses it
-// with failure.ErrLater instead.
+// NoWait marks a request that must not wait for keys: the leader refuses it with failure.ErrWouldWait instead. If
+// wanted is false, it returns ctx.
 func NoWait(ctx context.Context, wanted bool) context.Context {
 	if !wanted {
 		return ctx

@@ -12,14 +12,14 @@ import (
 // Batcher combines the items that arrive while earlier batches are in flight. When idle, it sends an
 // item immediately, and under load the batches grow by themselves.
 type Batcher[T any] struct {
-	queue   chan T
-	flying  atomic.Int32 // batches in flight
-	sent    time.Time    // when the last one left
-	limits  Limits
-	size    func(T) (count, bytes int)
-	flush   func(batch []T, done func())
-	stopped chan struct{}
-	ended   chan struct{} // cap 1; signaled when a batch ends
+	queue    chan T
+	inFlight atomic.Int32 // batches in flight
+	sent     time.Time    // when the last batch was sent
+	limits   Limits
+	size     func(T) (count, bytes int)
+	flush    func(batch []T, done func())
+	stopped  chan struct{}
+	ended    chan struct{} // cap 1; signaled when a batch is answered
 }
 
 // Limits bound the queue and the batches of a Batcher.
@@ -27,11 +27,12 @@ type Limits struct {
 	Queued   int // waiting items
 	InFlight int // batches in flight
 	Count    int // commands, or requests for keys, in one batch
-	Bytes    int // in one batch
-	// OnlyFull sends a batch while others are in flight only if it is full. Otherwise many small batches take the
+	Bytes    int // size of one batch
+	// OnlyFull holds back a partial batch while others are in flight. Otherwise many small batches take the
 	// place of a few large ones, although the cost of a batch hardly depends on its size.
 	OnlyFull bool
-	// Gap lets up to pace.MaxOverlap more batches leave, if nodes are far apart; see pace.Gap. It may be nil.
+	// Gap returns how soon a batch may overlap those in flight. If nodes are far apart, up to pace.MaxOverlap extra
+	// batches do so; see pace.Gap. It may be nil.
 	Gap func() time.Duration
 }
 
@@ -69,10 +70,10 @@ func (b *Batcher[T]) Queued() int { return len(b.queue) }
 
 func (b *Batcher[T]) run(ctx context.Context) {
 	defer close(b.stopped)
-	var left *T // taken from the queue, but too much for the last batch
+	var carried *T // taken from the queue, but did not fit into the last batch
 	for {
 		overlaps := false
-		for !overlaps && int(b.flying.Load()) >= b.limits.InFlight {
+		for !overlaps && int(b.inFlight.Load()) >= b.limits.InFlight {
 			select {
 			case <-b.ended:
 			case <-b.gapEnd():
@@ -85,15 +86,15 @@ func (b *Batcher[T]) run(ctx context.Context) {
 		take := func(item T) bool {
 			c, size := b.size(item)
 			if len(batch) > 0 && (count+c > b.limits.Count || bytes+size > b.limits.Bytes) {
-				left = &item
+				carried = &item
 				return false
 			}
 			batch, count, bytes = append(batch, item), count+c, bytes+size
 			return true
 		}
-		if left != nil {
-			item := *left
-			left = nil
+		if carried != nil {
+			item := *carried
+			carried = nil
 			take(item)
 		} else {
 			select {
@@ -104,7 +105,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 			}
 		}
 		var gapEnd <-chan time.Time
-		if b.limits.OnlyFull && b.flying.Load() > 0 {
+		if b.limits.OnlyFull && b.inFlight.Load() > 0 {
 			gapEnd = b.gapEnd()
 		}
 		for more := true; more; {
@@ -114,7 +115,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				continue
 			default:
 			}
-			if !b.limits.OnlyFull || overlaps || b.flying.Load() == 0 || count >= b.limits.Count || bytes >= b.limits.Bytes {
+			if !b.limits.OnlyFull || overlaps || b.inFlight.Load() == 0 || count >= b.limits.Count || bytes >= b.limits.Bytes {
 				break
 			}
 			select {
@@ -127,7 +128,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				more = false
 			}
 		}
-		b.flying.Add(1)
+		b.inFlight.Add(1)
 		b.sent = time.Now()
 		b.flush(batch, b.end)
 	}
@@ -135,7 +136,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 
 // gapEnd fires when the next batch may overlap those in flight. It is nil if the batch must wait for an answer.
 func (b *Batcher[T]) gapEnd() <-chan time.Time {
-	if b.limits.Gap != nil && int(b.flying.Load()) < b.limits.InFlight+pace.MaxOverlap {
+	if b.limits.Gap != nil && int(b.inFlight.Load()) < b.limits.InFlight+pace.MaxOverlap {
 		if gap := b.limits.Gap(); gap > 0 {
 			return time.After(gap - time.Since(b.sent))
 		}
@@ -143,8 +144,8 @@ func (b *Batcher[T]) gapEnd() <-chan time.Time {
 	return nil
 }
 
-// end makes room for another batch.
+// end frees the slot of an answered batch.
 func (b *Batcher[T]) end() {
-	b.flying.Add(-1)
+	b.inFlight.Add(-1)
 	pace.Wake(b.ended)
 }

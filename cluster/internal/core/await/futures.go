@@ -14,28 +14,28 @@ import (
 // accepts new ones: the callers would wait forever, even beyond the timeout of their request. So
 // the node sends no requests once it closes, and shuts raft down only after the last answer.
 type Futures struct {
-	mu     sync.Mutex
-	open   int
-	closed bool
-	idle   chan struct{} // closed when no request is open and none can follow
+	mu      sync.Mutex
+	pending int
+	closed  bool
+	idle    chan struct{} // closed when no request is pending and none can follow
 }
 
 // NewFutures returns a tracker without requests.
 func NewFutures() *Futures { return &Futures{idle: make(chan struct{})} }
 
 // Await sends a request to raft and waits for the answer.
-func (f *Futures) Await(ask func() raft.Future) error {
+func (f *Futures) Await(request func() raft.Future) error {
 	if !f.Begin() {
 		return raft.ErrRaftShutdown
 	}
 	defer f.End()
-	return ask().Error()
+	return request().Error()
 }
 
 // AwaitUntil is Await with a context. If ctx ends first, raft may still carry out the request.
-func (f *Futures) AwaitUntil(ctx context.Context, ask func() raft.Future) error {
+func (f *Futures) AwaitUntil(ctx context.Context, request func() raft.Future) error {
 	answer := make(chan error, 1)
-	go func() { answer <- f.Await(ask) }()
+	go func() { answer <- f.Await(request) }()
 	select {
 	case err := <-answer:
 		return err
@@ -51,7 +51,7 @@ func (f *Futures) Begin() bool {
 	if f.closed {
 		return false
 	}
-	f.open++
+	f.pending++
 	return true
 }
 
@@ -59,18 +59,18 @@ func (f *Futures) Begin() bool {
 func (f *Futures) End() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.open--
+	f.pending--
 	f.signalIdle()
 }
 
 func (f *Futures) signalIdle() {
-	if f.closed && f.open == 0 {
+	if f.closed && f.pending == 0 {
 		close(f.idle)
 	}
 }
 
 // Close rejects further requests and waits for the remaining answers.
-func (f *Futures) Close(within time.Duration) error {
+func (f *Futures) Close(timeout time.Duration) error {
 	f.mu.Lock()
 	if !f.closed {
 		f.closed = true
@@ -80,7 +80,7 @@ func (f *Futures) Close(within time.Duration) error {
 	select {
 	case <-f.idle:
 		return nil
-	case <-time.After(within):
+	case <-time.After(timeout):
 		return errors.New("raft does not answer")
 	}
 }

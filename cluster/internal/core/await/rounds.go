@@ -30,8 +30,8 @@ type round struct {
 	err   error
 }
 
-// Do returns the answer of a round that begins after the call. ask must end by itself, because it does
-// not depend on the context of a single reader.
+// Do returns the answer of a round that begins after the call. ask needs its own timeout, because it serves many
+// readers.
 func (r *Rounds) Do(ctx context.Context, ask func() (uint64, error)) (uint64, error) {
 	r.mu.Lock()
 	if r.next == nil {
@@ -66,7 +66,7 @@ func (r *Rounds) run(ask func() (uint64, error)) {
 	}
 }
 
-// begin begins a round, and returns when the next one may begin.
+// begin runs a round, and returns when the next one may start.
 func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
 	var gap time.Duration
 	if r.overlapping.Add(1) <= pace.MaxOverlap && r.Gap != nil {

@@ -1,8 +1,8 @@
-// Package failure defines what a caller hears when a request fails, and whether it may retry. It has no state.
+// Package failure defines the errors of a request, and whether the caller may retry.
 //
 // Two questions decide what happens to a failed attempt: whether another one can succeed (Retryable), and
 // whether this one may have taken effect (MaybeDone). A write that may have reached the log is never
-// reported as failed. Errors keep their text and both answers when they travel to another node.
+// reported as failed. Errors keep their text and both properties when they travel to another node.
 package failure
 
 import (
@@ -33,14 +33,14 @@ var (
 )
 
 var (
-	// ErrLater: the request would have to wait for keys, but must be answered at once. It had no effect.
-	ErrLater = fmt.Errorf("%w: no keys at once", ErrBusy)
-	// ErrNoTurn: the request was still in a queue at its deadline, so it had no effect.
-	ErrNoTurn = fmt.Errorf("%w: no turn came before the deadline", ErrBusy)
+	// ErrWouldWait means that the request would have to wait for keys, but is marked with await.NoWait. It had no effect.
+	ErrWouldWait = fmt.Errorf("%w: no keys at once", ErrBusy)
+	// ErrQueueTimeout means that the request was still in a queue at its deadline, so it had no effect.
+	ErrQueueTimeout = fmt.Errorf("%w: no turn came before the deadline", ErrBusy)
 )
 
-// UnknownOutcomeError: the deadline passed while the request may have reached
-// the log. A repeat with the same idempotency key has no second effect.
+// UnknownOutcomeError means that the deadline has passed, and the request may have reached the log. A retry with the
+// same idempotency key has no second effect.
 type UnknownOutcomeError struct {
 	Request string // id of the request, as in the logs
 }
@@ -68,8 +68,7 @@ func MaybeDone(err error) bool {
 	return errors.Is(err, fsm.ErrOutcomeUnknown) || errors.Is(err, rpc.ErrNoAnswer)
 }
 
-// FromRaft distinguishes between entries that were certainly not proposed and those that may have been.
-// Only the former have failed.
+// FromRaft translates an error of raft. Unless the entry was certainly not appended, the outcome is unknown.
 func FromRaft(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):

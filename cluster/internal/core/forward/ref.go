@@ -16,9 +16,9 @@ import (
 // Leader is the node that leads: this one, or another one. Each call is one attempt and ends with its
 // context. The Router decides whether another attempt follows.
 type Leader interface {
-	// Propose has the commands applied, and returns an answer for each.
+	// Propose commits the commands, and returns an answer for each.
 	Propose(ctx context.Context, commands []*pb.Command) []propose.Answer
-	// TakeKeys takes keys for good from the buffer of a key space.
+	// TakeKeys issues keys from the buffer of a key space.
 	TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error)
 	// ReadIndex returns the log index that a linearizable read must see.
 	ReadIndex(ctx context.Context) (uint64, error)
@@ -36,7 +36,7 @@ type Ref struct {
 	cancel   context.CancelFunc
 }
 
-// Bind returns a context that ends with ctx, or when the leader is no longer the same.
+// Bind returns a context that ends with ctx, or when the leader changes.
 func (r Ref) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	attempt := &attemptContext{Context: ctx, leader: r.ctx}
 	return attempt, attempt.release
@@ -63,8 +63,8 @@ func (r Ref) AwaitChange(ctx context.Context) {
 	}
 }
 
-// attemptContext ends with the context of a request or that of a leader. It joins them only when a caller
-// waits for it.
+// attemptContext ends with its request, or when the leader changes. Joining two contexts is costly, so it does that
+// only at the first call of Done.
 type attemptContext struct {
 	context.Context
 	leader context.Context

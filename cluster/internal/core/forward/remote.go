@@ -25,14 +25,14 @@ import (
 const (
 	maxRPCCommands  = propose.MaxEntryCommands // so a call that needs its own entry fills an RPC too
 	maxRPCBytes     = 1 << 20
-	maxRPCsAhead    = 4       // shared RPCs of one kind in flight, unless the leader is far away
+	maxRPCsInFlight = 4       // shared RPCs of one kind in flight, unless the leader is far away
 	MaxTakes        = 1024    // requests for keys in one RPC
 	maxRPCTakenKeys = 100_000 // keys in one RPC, unless one request is for more
 	maxMergedKeys   = 256     // keys of merged requests
 	MaxTakenKeys    = 1 << 18 // keys of one request; even the longest ones fit into a frame
 )
 
-// remoteLeader is another node as the leader.
+// remoteLeader is a Leader on another node, which it calls by RPC.
 type remoteLeader struct {
 	router   *Router
 	id, addr string
@@ -40,7 +40,7 @@ type remoteLeader struct {
 	commands rpcQueue[*propose.Call]
 	takes    rpcQueue[*takeCall]
 	reads    await.Rounds
-	stop     context.CancelFunc // ends the queues
+	stop     context.CancelFunc // stops the queues
 }
 
 func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
@@ -64,9 +64,12 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]
 }
 
-func newRPCQueue[T any](ctx context.Context, gap func() time.Duration, maxCount, maxBytes int, size func(T) (count, bytes int), send func(calls []T, noWait bool)) rpcQueue[T] {
+func newRPCQueue[T any](
+	ctx context.Context, gap func() time.Duration, maxCount, maxBytes int,
+	size func(T) (count, bytes int), send func(calls []T, noWait bool),
+) rpcQueue[T] {
 	return rpcQueue[T]{
-		await.NewBatcher(ctx, await.Limits{Queued: propose.MaxQueuedCalls, InFlight: maxRPCsAhead, Count: maxCount, Bytes: maxBytes, Gap: gap}, size,
+		await.NewBatcher(ctx, await.Limits{Queued: propose.MaxQueuedCalls, InFlight: maxRPCsInFlight, Count: maxCount, Bytes: maxBytes, Gap: gap}, size,
 			func(calls []T, done func()) {
 				go func() {
 					defer done()
@@ -93,14 +96,14 @@ func (r *remoteLeader) Change(ctx context.Context, m rpc.Method, request, respon
 
 // Propose sends the commands together with those of other requests.
 func (r *remoteLeader) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	ctx, answered := r.router.forwarding(ctx, r.id)
+	ctx, answered := r.router.traceForward(ctx, r.id)
 	defer answered()
 	c := r.newCall(ctx, commands)
 	if err := r.commands.Add(ctx, c); err != nil {
 		return propose.FailAll(len(commands), err)
 	}
-	answers := c.Wait(ctx, &r.router.pulse)
-	for slices.ContainsFunc(answers, func(a propose.Answer) bool { return a.Err == failure.ErrLater }) {
+	answers := c.Wait(ctx, &r.router.timer)
+	for slices.ContainsFunc(answers, func(a propose.Answer) bool { return a.Err == failure.ErrWouldWait }) {
 		r.proposeBySpace(ctx, commands, answers)
 	}
 	return answers
@@ -116,7 +119,7 @@ func (r *remoteLeader) newCall(ctx context.Context, commands []*pb.Command) *pro
 func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	later := map[string][]int{} // indexes of commands, by key space
 	for i, a := range answers {
-		if a.Err == failure.ErrLater {
+		if a.Err == failure.ErrWouldWait {
 			space := spaceOf(commands[i])
 			later[space] = append(later[space], i)
 		}
@@ -134,7 +137,7 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 		calls[space] = c
 	}
 	for space, c := range calls {
-		for i, a := range c.Wait(ctx, &r.router.pulse) {
+		for i, a := range c.Wait(ctx, &r.router.timer) {
 			answers[later[space][i]] = a
 		}
 	}
@@ -153,11 +156,11 @@ func spaceOf(cmd *pb.Command) string {
 
 // sendCommands answers the calls with one RPC.
 func (r *remoteLeader) sendCommands(calls []*propose.Call, noWait bool) {
-	calls = propose.InTime(calls)
-	err := r.sendTogether(calls, noWait)
-	if errors.Is(err, peers.ErrUnencodable) { // because of one of them: send the others without it
+	calls = propose.ClaimWaiting(calls)
+	err := r.sendBatch(calls, noWait)
+	if errors.Is(err, peers.ErrUnencodable) { // one bad command must not fail the other calls
 		calls = propose.DropUnencodable(calls)
-		err = r.sendTogether(calls, noWait)
+		err = r.sendBatch(calls, noWait)
 	}
 	if err != nil {
 		for _, c := range calls {
@@ -166,8 +169,8 @@ func (r *remoteLeader) sendCommands(calls []*propose.Call, noWait bool) {
 	}
 }
 
-// sendTogether answers the calls, unless it returns an error.
-func (r *remoteLeader) sendTogether(calls []*propose.Call, noWait bool) error {
+// sendBatch answers the calls, unless it returns an error.
+func (r *remoteLeader) sendBatch(calls []*propose.Call, noWait bool) error {
 	if len(calls) == 0 {
 		return nil
 	}
@@ -181,7 +184,7 @@ func (r *remoteLeader) sendTogether(calls []*propose.Call, noWait bool) error {
 		}
 	}
 	response := &clusterpb.ProposeResponse{}
-	if err := r.call(until.last, until.told(noWait), peers.MethodPropose, request, response); err != nil {
+	if err := r.call(until.last, until.leaderDeadline(noWait), peers.MethodPropose, request, response); err != nil {
 		return err
 	}
 	answers := response.Answers
@@ -192,7 +195,7 @@ func (r *remoteLeader) sendTogether(calls []*propose.Call, noWait bool) error {
 		own := make([]propose.Answer, len(c.Commands))
 		for i := range own {
 			if own[i] = answerOf(answers[i]); !noWait {
-				own[i].Err = until.refusal(own[i].Err, c.Deadline)
+				own[i].Err = until.errorFor(own[i].Err, c.Deadline)
 			}
 		}
 		answers = answers[len(c.Commands):]
@@ -206,18 +209,19 @@ func answerOf(a *clusterpb.ProposeAnswer) propose.Answer {
 		return propose.Answer{Result: a.Result}
 	}
 	if a.Later {
-		return propose.Answer{Err: failure.ErrLater}
+		return propose.Answer{Err: failure.ErrWouldWait}
 	}
 	return propose.Answer{Err: failure.FromCode(uint16(a.Error), a.Detail)}
 }
 
-// call makes an RPC, which ends when the leader changes. told is the deadline for the leader.
-func (r *remoteLeader) call(deadline, told time.Time, m rpc.Method, request, response proto.Message) error {
-	now := r.router.Current()
-	if now.Leader != Leader(r) {
-		return failure.ErrNotLeader // it changed while the requests waited: nothing was sent
+// call makes an RPC, which ends when the leader changes. This node waits until deadline, and the leader until
+// leaderDeadline.
+func (r *remoteLeader) call(deadline, leaderDeadline time.Time, m rpc.Method, request, response proto.Message) error {
+	current := r.router.Current()
+	if current.Leader != Leader(r) {
+		return failure.ErrNotLeader // the leader changed while the requests waited, so nothing was sent
 	}
-	ctx, cancel := context.WithDeadline(now.ctx, deadline)
+	ctx, cancel := context.WithDeadline(current.ctx, deadline)
 	defer cancel()
-	return peers.Call(toldContext{ctx, told}, r.router.cfg.Client, r.target, m, request, response)
+	return peers.Call(peerContext{ctx, leaderDeadline}, r.router.cfg.Client, r.target, m, request, response)
 }

@@ -22,7 +22,7 @@ type takeCall struct {
 	origin   *clusterpb.Origin // may be nil
 	deadline time.Time
 	grants   []keybuf.Grant
-	room     [1]keybuf.Grant // for grants; nearly always enough
+	inline   [1]keybuf.Grant // backs grants, which nearly always saves an allocation
 	err      error
 	claim    await.Claim
 	done     chan struct{}
@@ -33,15 +33,15 @@ func (c *takeCall) size() (int, int) { return 1, c.count }
 // TakeKeys requests keys together with other callers. If the answer is lost, so are the keys: no other
 // caller gets them.
 func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
-	ctx, answered := r.router.forwarding(ctx, r.id)
+	ctx, answered := r.router.traceForward(ctx, r.id)
 	defer answered()
 	c := &takeCall{space: space, count: count, origin: r.router.origin(ctx), deadline: await.Deadline(ctx), done: make(chan struct{})}
 	err := r.takes.Add(ctx, c)
 	for err == nil {
-		if err = c.wait(ctx, &r.router.pulse); err == nil {
+		if err = c.wait(ctx, &r.router.timer); err == nil {
 			return c.grants, nil
 		}
-		if err == failure.ErrLater {
+		if err == failure.ErrWouldWait {
 			c = &takeCall{space: space, count: count, origin: c.origin, deadline: c.deadline, done: make(chan struct{})}
 			err = r.takes.bySpace.add(ctx, space, c)
 		}
@@ -54,31 +54,31 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 
 // wait returns once the call is answered. When ctx ends first, the call leaves its queue. If it was
 // already sent, the leader may have issued the keys.
-func (c *takeCall) wait(ctx context.Context, pulse *await.Pulse) error {
+func (c *takeCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	switch {
-	case pulse.Await(ctx, c.done):
+	case timer.Await(ctx, c.done):
 		return c.err
 	case c.claim.Take():
-		return failure.ErrNoTurn
+		return failure.ErrQueueTimeout
 	}
 	return rpc.ErrNoAnswer
 }
 
 // sendTakes answers the calls with one RPC, in which it merges requests for the same key space. If the
-// leader has too few keys for a merged request, it gives none. Then each of its requests is sent again.
+// leader has too few keys for a merged request, it gives none. Then the requests are retried separately.
 func (r *remoteLeader) sendTakes(calls []*takeCall, noWait bool) {
 	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
 		return
 	}
-	if again := r.takeTogether(calls, maxMergedKeys, noWait); len(again) > 0 {
-		r.takeTogether(again, 0, noWait)
+	if again := r.takeBatch(calls, maxMergedKeys, noWait); len(again) > 0 {
+		r.takeBatch(again, 0, noWait)
 	}
 }
 
-// takeTogether answers the calls, except for those to send again. It merges consecutive calls for up to
-// this many keys.
-func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, noWait bool) (again []*takeCall) {
+// takeBatch answers the calls, and returns those that must be retried instead. It merges consecutive calls into
+// requests of at most maxMerged keys.
+func (r *remoteLeader) takeBatch(calls []*takeCall, maxMerged int, noWait bool) (again []*takeCall) {
 	request := &clusterpb.TakeRequest{AtOnce: noWait}
 	var groups [][]*takeCall // one for each of request.Takes
 	var until deadlines
@@ -88,7 +88,7 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, noWait bool) 
 			request.Origins = append(request.Origins, c.origin)
 		}
 		last := len(groups) - 1
-		if last >= 0 && c.space == request.Takes[last].Keyspace && int(request.Takes[last].Count)+c.count <= merged {
+		if last >= 0 && c.space == request.Takes[last].Keyspace && int(request.Takes[last].Count)+c.count <= maxMerged {
 			request.Takes[last].Count += uint64(c.count)
 			groups[last] = groups[last][:len(groups[last])+1]
 		} else {
@@ -97,7 +97,7 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, noWait bool) 
 		}
 	}
 	response := &clusterpb.TakeResponse{}
-	err := r.call(until.last, until.told(noWait), peers.MethodTake, request, response)
+	err := r.call(until.last, until.leaderDeadline(noWait), peers.MethodTake, request, response)
 	if err == nil && len(response.Answers) != len(groups) {
 		err = fmt.Errorf("%w: %d answers to %d requests", rpc.ErrNoAnswer, len(response.Answers), len(groups))
 	}
@@ -105,19 +105,19 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, noWait bool) 
 		refused := err
 		if err == nil {
 			if a := response.Answers[i]; a.Later {
-				refused = failure.ErrLater
+				refused = failure.ErrWouldWait
 			} else if a.Error != 0 || len(a.Grants) == 0 {
 				if refused = failure.FromCode(uint16(a.Error), a.Detail); len(group) > 1 && !failure.Retryable(refused) && !errors.Is(refused, failure.ErrBusy) {
 					again = append(again, group...)
 					continue
 				}
 			} else {
-				refused = share(a, group)
+				refused = distribute(a, group)
 			}
 		}
 		for _, c := range group {
 			if c.err = refused; !noWait {
-				c.err = until.refusal(refused, c.deadline)
+				c.err = until.errorFor(refused, c.deadline)
 			}
 			close(c.done)
 		}
@@ -125,8 +125,8 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, noWait bool) 
 	return again
 }
 
-// share distributes the keys of an answer among merged calls.
-func share(a *clusterpb.TakeAnswer, calls []*takeCall) error {
+// distribute divides the keys of an answer among merged calls.
+func distribute(a *clusterpb.TakeAnswer, calls []*takeCall) error {
 	left := make([]keybuf.Grant, len(a.Grants))
 	var total, wanted uint64
 	for i, g := range a.Grants {
@@ -148,7 +148,7 @@ func share(a *clusterpb.TakeAnswer, calls []*takeCall) error {
 		left[i].Keys, keys = keys[:g.Count*length:g.Count*length], keys[g.Count*length:]
 	}
 	for _, c := range calls {
-		c.grants = c.room[:0]
+		c.grants = c.inline[:0]
 		for need := uint64(c.count); need > 0; {
 			g := &left[0]
 			n := min(need, g.Count)

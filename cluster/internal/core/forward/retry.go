@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// retryable also retries what was waiting at a leader when another one was elected.
+// retryable is failure.Retryable, but also reports true for a request that was still queued when the leader changed.
 func (r Ref) retryable(err error) bool {
 	return failure.Retryable(err) || errors.Is(err, failure.ErrBusy) && r.ctx.Err() != nil
 }
@@ -46,23 +46,23 @@ func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, to
 	}
 }
 
-// Forward has the leader apply the commands, and fills in their answers. It retries those
+// Forward sends the commands to the leader, and fills in their answers. It retries those
 // without a final answer. Their request ids make this harmless.
 func (r *Router) Forward(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
-	open := make([]int, len(commands)) // indexes of the commands without a final answer
-	for i := range open {
-		open[i] = i
+	pending := make([]int, len(commands)) // indexes of the commands without a final answer
+	for i := range pending {
+		pending[i] = i
 	}
 	unknown := make([]bool, len(commands)) // whether an attempt may have succeeded
 	err := r.Retry(ctx, func(ctx context.Context, to Ref) error {
-		attempted := make([]*pb.Command, len(open))
-		for i, at := range open {
+		attempted := make([]*pb.Command, len(pending))
+		for i, at := range pending {
 			attempted[i] = commands[at]
 		}
 		var again []int
 		var last error
 		for i, a := range to.Propose(ctx, attempted) {
-			at := open[i]
+			at := pending[i]
 			unknown[at] = unknown[at] || failure.MaybeDone(a.Err)
 			if answers[at] = a; to.retryable(a.Err) {
 				again, last = append(again, at), a.Err
@@ -70,14 +70,14 @@ func (r *Router) Forward(ctx context.Context, commands []*pb.Command, answers []
 				answers[at].Err = failure.UnknownOutcome(commands[at])
 			}
 		}
-		open = again
+		pending = again
 		return last
 	})
-	for _, at := range open {
+	for _, at := range pending {
 		switch {
 		case unknown[at]:
 			answers[at].Err = failure.UnknownOutcome(commands[at])
-		case err != nil && !errors.Is(err, fsm.ErrOutcomeUnknown): // that of another command
+		case err != nil && !errors.Is(err, fsm.ErrOutcomeUnknown): // an unknown outcome would be that of another command
 			answers[at].Err = err
 		default:
 			answers[at].Err = failure.ErrNoLeader

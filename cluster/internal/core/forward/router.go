@@ -2,9 +2,9 @@
 // and the queues of requests to another node. It touches neither the log nor the state machine.
 //
 // A Router gives callers the same interface for this node and for another one, and retries through elections. It
-// keeps apart what certainly failed and what may have succeeded. Requests to another node share RPCs, which the
-// Server there answers. A request that must wait for keys would delay all others in its RPC. So the leader refuses it,
-// and the router repeats it in an RPC for its key space alone.
+// distinguishes requests that certainly failed from those that may have succeeded. Requests to another node share RPCs,
+// which the Server there answers. A request that must wait for keys would delay all others in its RPC. So the leader
+// refuses it, and the router retries it in an RPC for its key space alone.
 package forward
 
 import (
@@ -23,10 +23,10 @@ import (
 
 // Config is what a Router needs of its node.
 type Config struct {
-	Node       string // its id
+	Node       string // this node's id
 	Raft       *raft.Raft
 	Lease      time.Duration // raft's leader lease
-	Local      Leader        // this node as the leader
+	Local      Leader        // serves the requests while this node leads
 	Client     *rpc.Client
 	RoundTrips *pace.RoundTrips // may be nil
 	Tracer     trace.Tracer     // may be nil
@@ -36,25 +36,25 @@ type Config struct {
 type Router struct {
 	ctx   context.Context // ends when the node closes
 	cfg   Config
-	pulse await.Pulse
+	timer await.SharedTimer
 
-	ref    atomic.Pointer[Ref]
-	last   atomic.Pointer[Ref]
-	looked atomic.Int64 // when look was last called, in Unix nanoseconds
+	ref       atomic.Pointer[Ref]
+	last      atomic.Pointer[Ref]
+	refreshed atomic.Int64 // when refresh was last called, in Unix nanoseconds
 
-	remote *remoteLeader // the last other node that led; only look uses it
+	remote *remoteLeader // the last other node that led; only refresh uses it
 
 	changes, unanswered atomic.Uint64
 }
 
-// NewRouter returns the router of a node that closes with ctx. It knows of later leaders only while Run runs.
+// NewRouter returns the router of a node that closes with ctx. Run keeps it up to date.
 func NewRouter(ctx context.Context, cfg Config) *Router {
 	r := &Router{ctx: ctx, cfg: cfg}
-	r.look()
+	r.refresh()
 	return r
 }
 
-// electionTick is the interval between looks while there is no leader: raft reports new leaders, but
+// electionTick is the interval between refreshes while there is no leader: raft reports new leaders, but
 // not new terms.
 const electionTick = 50 * time.Millisecond
 
@@ -68,8 +68,8 @@ func (r *Router) Run(ctx context.Context) {
 	r.cfg.Raft.RegisterObserver(observer)
 	defer r.cfg.Raft.DeregisterObserver(observer)
 	for {
-		r.look()
-		wait := r.cfg.Lease / 3 // only so that Seen reveals a pause
+		r.refresh()
+		wait := r.cfg.Lease / 3 // only so that SinceRefresh reveals a paused process
 		if r.Current().ID == "" {
 			wait = min(wait, electionTick)
 		}
@@ -82,11 +82,11 @@ func (r *Router) Run(ctx context.Context) {
 	}
 }
 
-func (r *Router) look() {
+func (r *Router) refresh() {
 	addr, id := r.cfg.Raft.LeaderWithID()
 	term := r.cfg.Raft.CurrentTerm()
-	r.looked.Store(time.Now().UnixNano())
-	if now := r.ref.Load(); now == nil || now.ID != string(id) || now.Addr != string(addr) || now.Term != term {
+	r.refreshed.Store(time.Now().UnixNano())
+	if current := r.ref.Load(); current == nil || current.ID != string(id) || current.Addr != string(addr) || current.Term != term {
 		r.set(string(id), string(addr), term)
 	}
 }
@@ -98,13 +98,13 @@ func (r *Router) set(id, addr string, term uint64) {
 		ref.Leader = r.leaderAt(id, addr)
 	}
 	ref.ctx, ref.cancel = context.WithCancel(r.ctx)
-	r.count(ref)
+	r.countChange(ref)
 	if previous := r.ref.Swap(ref); previous != nil {
 		previous.cancel()
 	}
 }
 
-func (r *Router) count(ref *Ref) {
+func (r *Router) countChange(ref *Ref) {
 	if ref.ID == "" {
 		return
 	}
@@ -119,9 +119,9 @@ func (r *Router) Last() Ref { return *cmp.Or(r.last.Load(), r.ref.Load()) }
 // Current returns the leader as known now.
 func (r *Router) Current() Ref { return *r.ref.Load() }
 
-// Seen returns how long ago the router last asked raft for the leader. This is at most a third of the lease, unless the
-// process was paused.
-func (r *Router) Seen() time.Duration { return time.Since(time.Unix(0, r.looked.Load())) }
+// SinceRefresh returns how long ago the router last asked raft for the leader. This is at most a third of the lease,
+// unless the process was paused.
+func (r *Router) SinceRefresh() time.Duration { return time.Since(time.Unix(0, r.refreshed.Load())) }
 
 // leaderAt returns the leader with this id and address. It is only called when the leader changes, so
 // requests need not ask whether this node leads.

@@ -199,7 +199,7 @@ func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 		}
 		time.Sleep(2 * await.MaxRequestTime)
 		withdrawnCall, withdrawnTake := propose.NewCall(t.Context(), nil, 0), &takeCall{} // never sent
-		propose.InTime([]*propose.Call{withdrawnCall})
+		propose.ClaimWaiting([]*propose.Call{withdrawnCall})
 		withdrawnTake.claim.Take()
 		for _, l := range []Leader{former, current} {
 			to := l.(*remoteLeader)
@@ -271,7 +271,7 @@ func hasEnded[T any](t *testing.T, queue *await.Batcher[T], item T) bool {
 func TestLeaderChanges(t *testing.T) {
 	w := &Router{}
 	for _, id := range []string{"", "n1", "", "n1", "n2", "", "n3"} {
-		w.count(&Ref{ID: id})
+		w.countChange(&Ref{ID: id})
 	}
 	if got := w.Changes(); got != 2 {
 		t.Errorf("%d changes", got)

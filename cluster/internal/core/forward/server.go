@@ -21,7 +21,7 @@ import (
 
 // Server answers the requests that the routers of other nodes send to this one.
 type Server struct {
-	Leader    Leader // this node as the leader
+	Leader    Leader // serves the requests while this node leads
 	Issuer    *issuer.Issuer
 	Transport *raftnet.Transport
 	Log       hclog.Logger
@@ -30,13 +30,13 @@ type Server struct {
 
 // Propose answers the commands of one RPC.
 func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
-	ctx, answered := s.arrived(ctx, "propose", from, r.Origins)
+	ctx, answered := s.traceReceived(ctx, "propose", from, r.Origins)
 	defer answered()
 	answers := s.Leader.Propose(await.NoWait(ctx, r.AtOnce), r.Commands)
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
 	applied := false
 	for i, a := range answers {
-		if a.Err == failure.ErrLater {
+		if a.Err == failure.ErrWouldWait {
 			response.Answers[i] = &clusterpb.ProposeAnswer{Later: true}
 		} else if a.Err != nil {
 			response.Answers[i] = &clusterpb.ProposeAnswer{Error: uint32(failure.Code(a.Err)), Detail: a.Err.Error()}
@@ -50,10 +50,10 @@ func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.Pr
 	return response, nil
 }
 
-// Take answers the requests for keys in one RPC. If some must wait for keys, they do not delay the
-// others from taking theirs.
+// Take answers the requests for keys in one RPC. Requests that must wait for keys run concurrently, so they do not
+// block each other.
 func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
-	ctx, answered := s.arrived(await.NoWait(ctx, r.AtOnce), "take", from, r.Origins)
+	ctx, answered := s.traceReceived(await.NoWait(ctx, r.AtOnce), "take", from, r.Origins)
 	defer answered()
 	if len(r.Takes) > MaxTakes {
 		return nil, fmt.Errorf("%w: %d requests at once", failure.ErrRefused, len(r.Takes))
@@ -79,7 +79,7 @@ func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeR
 }
 
 func takeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {
-	if err == failure.ErrLater {
+	if err == failure.ErrWouldWait {
 		return &clusterpb.TakeAnswer{Later: true}
 	}
 	if err != nil {

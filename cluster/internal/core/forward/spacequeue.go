@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	maxSpaceRPCs  = 64 // in flight; together with the shared ones less than rpc's maxHandlers
-	minSpaceCalls = 64 // how many calls may always wait for one key space
+	maxSpaceRPCs  = 64 // RPCs in flight; with the shared RPCs, it must stay below rpc's maxHandlers
+	minSpaceCalls = 64 // calls that a key space may queue even if the queue is full
 )
 
 // spaceQueue groups calls by key space. Those that arrive while an RPC for their key space is in flight
-// share the next one. It holds the calls that got failure.ErrLater, so its RPCs may take as long as they need.
+// share the next one. It holds the calls that got failure.ErrWouldWait, so its RPCs may take as long as they need.
 type spaceQueue[T any] struct {
 	maxCount int
 	maxBytes int
 	size     func(T) (count, bytes int)
-	send     func([]T)     // returns once all are answered
+	send     func([]T)     // returns once all calls are answered
 	slots    chan struct{} // one for each RPC in flight
 
 	mu      sync.Mutex
-	count   int                         // of all waiting calls
-	waiting map[string][]waitingCall[T] // each key space in it has a goroutine
+	count   int                         // the number of waiting calls
+	waiting map[string][]waitingCall[T] // by key space; one goroutine serves each
 }
 
 type waitingCall[T any] struct {
-	ctx  context.Context // of the caller
+	ctx  context.Context // the caller's context
 	call T
 }
 
@@ -90,9 +90,9 @@ func (q *spaceQueue[T]) next(space string) (group []T) {
 	return group
 }
 
-// answerRoom is the most time that the leader reserves for its answer to travel. If the answer "no keys"
+// answerMargin is the most time that the leader reserves for its answer to travel. If the answer "no keys"
 // arrived after the caller's deadline, the outcome would be unknown.
-const answerRoom = 200 * time.Millisecond
+const answerMargin = 200 * time.Millisecond
 
 // deadlines are the first and last deadline of the calls in one RPC.
 type deadlines struct{ first, last time.Time }
@@ -106,27 +106,28 @@ func (d *deadlines) add(t time.Time) {
 	}
 }
 
-// told returns the deadline for the leader. In an RPC that waits for keys, it is early enough for the
+// leaderDeadline returns the deadline for the leader. In an RPC that waits for keys, it is early enough for the
 // answer to reach the caller with the first deadline.
-func (d *deadlines) told(noWait bool) time.Time {
+func (d *deadlines) leaderDeadline(noWait bool) time.Time {
 	if noWait {
 		return d.last
 	}
-	return d.first.Add(-min(answerRoom, time.Until(d.first)/10))
+	return d.first.Add(-min(answerMargin, time.Until(d.first)/10))
 }
 
-// refusal returns ErrLater for a caller who still has time when another one's deadline ended the RPC.
-func (d *deadlines) refusal(err error, deadline time.Time) error {
-	if errors.Is(err, failure.ErrBusy) && deadline.Sub(d.first) > answerRoom {
-		return failure.ErrLater
+// errorFor returns the error for a caller with this deadline. If the RPC timed out because of another caller's earlier
+// deadline, that is ErrWouldWait, so the caller retries.
+func (d *deadlines) errorFor(err error, deadline time.Time) error {
+	if errors.Is(err, failure.ErrBusy) && deadline.Sub(d.first) > answerMargin {
+		return failure.ErrWouldWait
 	}
 	return err
 }
 
-// toldContext has a different deadline for the peer than for the caller.
-type toldContext struct {
+// peerContext has a different deadline for the peer than for the caller.
+type peerContext struct {
 	context.Context
 	deadline time.Time
 }
 
-func (t toldContext) Deadline() (time.Time, bool) { return t.deadline, true }
+func (t peerContext) Deadline() (time.Time, bool) { return t.deadline, true }

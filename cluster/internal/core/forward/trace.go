@@ -29,8 +29,8 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 }
 
 const (
-	tracedBytes    = 16 + 8 + 1 // of Origin.trace
-	maxOriginBytes = 128        // of Origin.request; longer ones are not logged
+	tracedBytes    = 16 + 8 + 1 // size of Origin.trace: trace id, span id and flags
+	maxOriginBytes = 128        // longer request ids are not logged
 )
 
 // origin returns what the leader needs to log and trace a request, or nil.
@@ -50,22 +50,22 @@ func (r *Router) origin(ctx context.Context) *clusterpb.Origin {
 	return o
 }
 
-func nothing() {}
+func noop() {}
 
-// forwarding begins the span of an attempt at a leader on another node.
-func (r *Router) forwarding(ctx context.Context, leader string) (context.Context, func()) {
+// traceForward begins the span of an attempt at a leader on another node.
+func (r *Router) traceForward(ctx context.Context, leader string) (context.Context, func()) {
 	if r.cfg.Tracer == nil || !trace.SpanContextFromContext(ctx).IsSampled() {
-		return ctx, nothing
+		return ctx, noop
 	}
 	ctx, span := r.cfg.Tracer.Start(ctx, "forward", trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attribute.String("kgs.leader", leader)))
 	return ctx, func() { span.End() }
 }
 
-// arrived logs the requests that another node forwards, and begins their spans.
-func (s *Server) arrived(ctx context.Context, name string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
+// traceReceived logs the requests that another node forwards, and begins their spans.
+func (s *Server) traceReceived(ctx context.Context, name string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
 	if len(origins) == 0 {
-		return ctx, nothing
+		return ctx, noop
 	}
 	var spans []trace.Span
 	var parents []context.Context
@@ -76,15 +76,15 @@ func (s *Server) arrived(ctx context.Context, name string, from mux.Identity, or
 		if s.Tracer == nil || len(o.Trace) != tracedBytes {
 			continue
 		}
-		above := trace.NewSpanContext(trace.SpanContextConfig{
+		remote := trace.NewSpanContext(trace.SpanContextConfig{
 			TraceID: trace.TraceID(o.Trace[:16]), SpanID: trace.SpanID(o.Trace[16:24]), TraceFlags: trace.TraceFlags(o.Trace[24]), Remote: true,
 		})
-		parent, span := s.Tracer.Start(trace.ContextWithSpanContext(ctx, above), name, trace.WithSpanKind(trace.SpanKindServer),
+		parent, span := s.Tracer.Start(trace.ContextWithSpanContext(ctx, remote), name, trace.WithSpanKind(trace.SpanKindServer),
 			trace.WithAttributes(attribute.String("kgs.from", from.NodeID), attribute.String("kgs.request_id", o.Request)))
 		spans, parents = append(spans, span), append(parents, parent)
 	}
 	if len(spans) == 0 {
-		return ctx, nothing
+		return ctx, noop
 	}
 	return propose.WithParents(ctx, parents), func() {
 		for _, span := range spans {

@@ -12,8 +12,8 @@ import (
 )
 
 // A request for more keys than the buffer may give gets a lease of its own. A proposed lease cannot be withdrawn,
-// so the leader sees it through even if the caller gives up, and then releases the keys. It holds Buffer.Leasing
-// all the while. So a term ends with at most one lease in flight, and a transfer waits for it (P7).
+// so the leader waits for it even if the caller gives up, and then releases the keys. It holds Buffer.Leasing
+// throughout. So a term ends with at most one lease in flight, and a transfer waits for it (P7).
 
 // takeDirect leases keys for one caller. The log counts them as buffered until the leader reports that
 // they were issued. So if the term ends first, they are counted as lost with it.
@@ -38,7 +38,7 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 			if c.err = err; err == nil {
 				c.grants = lease.keys
 				b.RecordDirect(term, lease.count, lease.keys, l)
-				b.Settle(term, lease.index, 0, nil)
+				b.RecordLease(term, lease.index, 0, nil)
 				close(c.done)
 				return
 			}
@@ -59,7 +59,7 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 
 // directCall is a caller that waits for a lease of its own.
 type directCall struct {
-	claim  await.Claim // taken when the lease has ended, or when the caller gives up
+	claim  await.Claim // taken when the lease is answered, or when the caller gives up
 	grants []keybuf.Grant
 	err    error
 	done   chan struct{}
@@ -68,8 +68,8 @@ type directCall struct {
 // directLease is what was leased for one caller.
 type directLease struct {
 	keys         []keybuf.Grant
-	grants       []*pb.Grant // with the positions of blocked keys
-	count, index uint64      // positions in grants, and the log index of the last of them
+	grants       []*pb.Grant // all leased positions, including those of blocked keys
+	count, index uint64      // the number of those positions, and the log index of the last lease
 }
 
 // leaseDirect leases until it has count keys that are not blocked. After an error, it returns what it has leased so
@@ -94,10 +94,10 @@ func (is *Issuer) leaseDirect(ctx context.Context, term uint64, space string, co
 }
 
 // releaseUnissued returns keys that nobody has received, unless the term ends first. Nobody can have bound one of
-// them, because the buffer has not settled their lease. That is only true while the caller holds Leasing.
+// them, because the buffer has not recorded their lease. That is only true while the caller holds Leasing.
 //
-// On a completely full disk it gives the keys up. The log may refuse them for hours, and meanwhile a transfer would wait for
-// the lock, and callers would time out instead of hearing that the disk is full.
+// On a completely full disk it abandons the keys. The log may refuse them for hours, and meanwhile a transfer would
+// wait for the lock, and callers would time out instead of learning that the disk is full.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
 	for len(grants) > 0 && is.cfg.Leadership.IsElected(term) && ctx.Err() == nil {

@@ -11,17 +11,17 @@
 //     believe they lead still issue different keys, and no clock or timeout matters.
 //  2. A buffer only gets the keys of a lease that this process proposed, and that was applied in the term of the
 //     buffer. It hands out each of them once. It is never stored, and it is empty when a term begins.
-//  3. A key goes back only if certainly nobody has it. The leader takes keys out of the buffer before it returns
+//  3. A key is reused only if nobody can have it. The leader takes keys out of the buffer before it returns
 //     them through the log (Release, Leftovers). The key of a new link returns to the buffer only if the log has
 //     certainly not used it (Lend). Nobody can create a link under a guessed key that is in a buffer (Holds).
-//  4. Doubt loses keys. If the outcome of a lease or of a release is unknown, or the process dies, its keys stay
+//  4. In doubt, keys are lost. If the outcome of a lease or release is unknown, or the process dies, its keys stay
 //     used and nobody gets them. The size of the buffers bounds this loss.
 //  5. A restore blocks keys that a lost history may have issued (fsm/internal/core/burn), and buffered keys may be among
 //     them. So the leader releases all buffers first, and leases again only after it has applied the restore.
 //
 // All this assumes one log. A cluster that starts from a copy of its disks has lost the end of its log, and
 // would lease the same keys again. So each term skips a random number of keys, which makes it improbable that the
-// two histories meet (DrawJump).
+// two histories overlap (DrawJump).
 //
 // # A term
 //
@@ -30,6 +30,6 @@
 //
 // # Locks
 //
-// A buffer's Leasing lock is held from the proposal of a lease until its keys have arrived. Issuer.mu may be taken
-// while it is held, and the buffer's own mutex last. Nobody waits for the log while holding one of those two.
+// A buffer's Leasing lock is held from the proposal of a lease until its keys have arrived. The lock order is Leasing,
+// Issuer.mu, and then the buffer's own mutex. Only Leasing may be held while waiting for the log.
 package issuer

@@ -6,17 +6,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder for a key space's keys of one length, given by its permutation. It keeps the last
-// one, because each request with an idempotency key needs it, and a new one decrypts all reserved words.
+// encoder returns the encoder for a key space's keys of one length, given by its permutation. It caches the last
+// encoder: each request with an idempotency key needs one, and creating one decrypts all reserved words.
 func (is *Issuer) encoder(name string, space uint32, perm *keyspace.Permutation) keybuf.Encoder {
-	e := is.recent.Load()
+	e := is.cached.Load()
 	if e == nil || e.Perm != perm || e.Space != space {
 		reserved := is.cfg.Reserved
 		if is.cfg.Machine.IsRedeemable(name) { // codes get no links, and the log has counted them all as issued
 			reserved = nil
 		}
 		e = new(keybuf.NewEncoder(space, perm, reserved, is.cfg.Machine.Blocklist(perm)))
-		is.recent.Store(e)
+		is.cached.Store(e)
 	}
 	return *e
 }
@@ -28,23 +28,23 @@ func (is *Issuer) lastEncoder(space string) (keybuf.Encoder, error) {
 		return keybuf.Encoder{}, err
 	}
 	if !is.hasGrown(space) {
-		id = 0 // as in pb.Grant
+		id = 0 // pb.Grant.Space is 0 for the first length
 	}
 	return is.encoder(space, id, perm), nil
 }
 
-// grantEncoder returns the encoder for the grants of one lease, which this node has applied. Call
-// it only then: before, the key space may grow, or a restore may replace its permutation.
+// grantEncoder returns the encoder for the grants of one lease. This node must have applied the lease. Until then, the
+// key space may grow, or a restore may replace its permutation.
 func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
-	var of uint32
+	var id uint32
 	if len(grants) > 0 {
-		of = grants[0].Space
+		id = grants[0].Space
 	}
-	perm, _, err := is.cfg.Machine.GrantSpace(space, of)
+	perm, _, err := is.cfg.Machine.GrantSpace(space, id)
 	if err != nil {
 		return keybuf.Encoder{}, err
 	}
-	return is.encoder(space, of, perm), nil
+	return is.encoder(space, id, perm), nil
 }
 
 // Encode returns the keys of a lease, without those that must not be issued.

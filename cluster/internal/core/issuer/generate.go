@@ -21,25 +21,25 @@ func (is *Issuer) Generate(ctx context.Context, space string, count uint64) erro
 	return err
 }
 
-// generateFor generates keys until count keys of the newest length are unused, and returns how
-// many are. One Generate may create fewer keys than requested. When all keys are generated, the
-// key space grows: immediately if whole is set, otherwise after the last keys were leased. This
-// may take many log entries. A transfer of leadership waits for at most one of them.
+// generateFor generates keys until count keys of the newest length are unused, and returns the number of unused keys.
+// One Generate may create fewer keys than requested. When all keys are generated, the key space grows: immediately if
+// whole is set, otherwise after the last keys were leased. This may take many log entries. A transfer of leadership
+// waits for at most one of them.
 func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, whole bool) (unused uint64, err error) {
 	for !is.cfg.Leadership.Paused() {
 		perm, id, err := is.cfg.Machine.Space(space)
 		if err != nil {
 			return 0, err
 		}
-		generated := is.generate(ctx, space, max(count, fsm.GenerateAhead(perm.Size())))
-		if generated != nil && !errors.Is(generated, fsm.ErrKeyspaceExhausted) {
-			return 0, generated
+		generateErr := is.generate(ctx, space, max(count, fsm.GenerateAhead(perm.Size())))
+		if generateErr != nil && !errors.Is(generateErr, fsm.ErrKeyspaceExhausted) {
+			return 0, generateErr
 		}
 		row, err := is.cfg.Machine.Keyspace(space)
 		if err != nil {
 			return 0, err
 		}
-		exhausted := generated != nil && row.Id == id // otherwise another caller has added a length in the meantime
+		exhausted := generateErr != nil && row.Id == id // otherwise another caller has added a length in the meantime
 		if row.Unused >= count || exhausted && row.Unused > 0 && !whole {
 			return row.Unused, nil
 		}
@@ -60,7 +60,7 @@ func (is *Issuer) generate(ctx context.Context, space string, count uint64) erro
 // exhaustedError returns the error for an exhausted key space that could not grow.
 func exhaustedError(err error, left, wanted uint64) error {
 	switch {
-	case errors.Is(err, fsm.ErrKeyspaceExhausted): // it does not grow
+	case errors.Is(err, fsm.ErrKeyspaceExhausted): // the key space is not set to grow
 		return fmt.Errorf("%w: %d are left, %d were asked for", fsm.ErrKeyspaceExhausted, left, wanted)
 	case errors.Is(err, fsm.ErrKeyspacesMeet), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
 		return fmt.Errorf("%w: %d are left, %d were asked for: %v", fsm.ErrKeyspaceExhausted, left, wanted, err)

@@ -32,7 +32,7 @@ type Config struct {
 	Stopping   func() bool                      // whether the node is about to close
 	Commands   uint32                           // the newest version of the command set that the node knows
 
-	// As in cluster.Config.
+	// See cluster.Config for these settings.
 	BufferMin, BufferMax int
 	Reserved             []string
 	NoJumps              bool
@@ -43,10 +43,10 @@ type Config struct {
 type Issuer struct {
 	cfg Config
 
-	jump    atomic.Uint64                  // see DrawJump
-	seal    atomic.Uint32                  // see breakSeal
-	serving atomic.Int64                   // see Enter
-	recent  atomic.Pointer[keybuf.Encoder] // see encoder
+	jump      atomic.Uint64                  // see DrawJump
+	seal      atomic.Uint32                  // see breakSeal
+	borrowers atomic.Int64                   // see Enter
+	cached    atomic.Pointer[keybuf.Encoder] // see encoder
 
 	mu      sync.Mutex
 	buffers map[string]*keybuf.Buffer // by key space; kept for later terms, but closed
@@ -64,8 +64,8 @@ type termBuffers struct {
 // New returns an issuer that is closed.
 func New(cfg Config) *Issuer { return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}} }
 
-// Open begins a term, after its barrier. It opens the buffer of the default key space. Those of others, of which
-// there may be a thousand, are opened when somebody first requests a key. Their fillers end with ctx.
+// Open begins a term, after its barrier. It opens the buffer of the default key space. There may be a thousand other
+// key spaces, so their buffers open at their first request. The goroutines that fill the buffers stop with ctx.
 func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
 	is.startSeal()
 	is.mu.Lock()
@@ -81,7 +81,7 @@ func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup
 // Prefill opens the default buffer before anybody asks for a key, unless a new cluster cannot seal leases yet.
 // Call it again once the cluster has raised its version.
 func (is *Issuer) Prefill() {
-	if is.cfg.Stopping() { // the others may be stopping too, and then nobody takes the keys back
+	if is.cfg.Stopping() { // the other nodes may be stopping too, and then nobody takes the keys back
 		return
 	}
 	is.mu.Lock()
@@ -127,7 +127,7 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	}
 	b := is.buffers[space]
 	if b == nil || b.Encoder.Perm != keys.Perm { // the key space has grown, or a restore has replaced it
-		b = is.bufferFor(space, keys).Continue(b)
+		b = is.bufferFor(space, keys).InheritStats(b)
 		is.buffers[space] = b
 	}
 	b.Open(open.term, time.Now())
@@ -140,8 +140,8 @@ func (is *Issuer) bufferFor(space string, keys keybuf.Encoder) *keybuf.Buffer {
 	if space == fsm.DefaultKeyspace {
 		return keybuf.New(keys, 0, is.cfg.BufferMin, is.cfg.BufferMax)
 	}
-	share := max(is.cfg.BufferMax/is.cfg.Machine.CountKeyspaces(), spaceBufferLeast)
-	return keybuf.New(keys, spaceBufferFirst, 0, min(share, spaceBufferMax, is.cfg.BufferMax))
+	share := max(is.cfg.BufferMax/is.cfg.Machine.CountKeyspaces(), spaceBufferMinShare)
+	return keybuf.New(keys, spaceBufferInitial, 0, min(share, spaceBufferMax, is.cfg.BufferMax))
 }
 
 // bufferOf returns the leader's buffer of a key space, and opens it if necessary. "" is the
@@ -161,12 +161,12 @@ func (is *Issuer) bufferOf(space string) (*keybuf.Buffer, error) {
 	return is.openBuffer(space)
 }
 
-// Sizes of the buffers of key spaces other than the default one: after the first request, and at
-// most. The maximum is lower if there are many key spaces, but at least spaceBufferLeast.
+// Buffer sizes of all key spaces but the default one. A buffer starts at spaceBufferInitial keys, and grows up to an
+// equal share of Config.BufferMax. That share is kept between spaceBufferMinShare and spaceBufferMax.
 const (
-	spaceBufferFirst = 100
-	spaceBufferMax   = 10_000
-	spaceBufferLeast = 1000
+	spaceBufferInitial  = 100
+	spaceBufferMax      = 10_000
+	spaceBufferMinShare = 1000
 )
 
 // buffersOf returns the buffers of the term by key space, or nil if the term is over.

@@ -246,7 +246,7 @@ func TestReleaseWaitsForLoans(t *testing.T) {
 		if !entered || err != nil {
 			t.Fatal(entered, err)
 		}
-		time.AfterFunc(servedTimeout/2, func() {
+		time.AfterFunc(borrowersTimeout/2, func() {
 			loan.Repay(lent)
 			n.Leave()
 		})

@@ -22,13 +22,13 @@ const fillRetry = 50 * time.Millisecond
 func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) {
 	tick := time.NewTicker(time.Second) // updates the target
 	defer tick.Stop()
-	said := "" // last logged reason for missing keys
+	logged := "" // last logged reason for missing keys
 	for {
 		for more := true; more; {
 			var err error
 			if more, err = is.refill(ctx, term, space, b); err == nil {
 				if more {
-					said = ""
+					logged = ""
 				}
 				continue
 			}
@@ -43,8 +43,8 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 			}
 			if full, _ := is.cfg.Disk.Fullness(); full != "" || errors.Is(err, failure.ErrDiskFull) {
 				await.Sleep(ctx, disk.RetryInterval) // the disk guard has logged this
-			} else if !is.cfg.Leadership.Paused() && why != said {
-				said = why
+			} else if !is.cfg.Leadership.Paused() && why != logged {
+				logged = why
 				is.cfg.Log.Warn("no keys leased", "keyspace", space, "reason", err)
 			}
 			await.Sleep(ctx, fillRetry)
@@ -52,7 +52,7 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 		select {
 		case <-b.Low:
 		case <-tick.C:
-			b.ReportSoon() // after a recovery elsewhere, only the log shows that this side has clients
+			b.ReportSoon() // if a recovery splits the cluster, only the log shows that this part issues keys
 		case <-ctx.Done():
 			return
 		}
@@ -70,14 +70,14 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	if is.cfg.Leadership.Paused() {
 		return true, failure.ErrNotLeader
 	}
-	count, handedOut := b.Want(time.Now())
+	count, handedOut := b.NextRefill(time.Now())
 	var result *pb.Result
 	switch {
 	case count > 0:
-		of := is.supply(space) // before the lease, so that a change during it is noticed
+		supply := is.supply(space) // before the lease, so that a change during it is noticed
 		result, err = is.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: is.leasable(space, uint64(count)), HandedOut: handedOut, Sealed: is.sealsLease(space)}, false)
 		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
-			b.Exhaust(err, of, time.Now())
+			b.Exhaust(err, supply, time.Now())
 		}
 	case handedOut > 0:
 		result, err = is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, HandedOut: handedOut}}})
@@ -100,11 +100,11 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	if err != nil {
 		return true, err
 	}
-	coming := make([]keyspace.Run, len(result.Grants))
+	incoming := make([]keyspace.Run, len(result.Grants))
 	for i, g := range result.Grants {
-		coming[i] = keyspace.Run{From: g.From, To: g.From + g.Count}
+		incoming[i] = keyspace.Run{From: g.From, To: g.From + g.Count}
 	}
-	b.Settle(term, result.Index, keys.Space, coming)
+	b.RecordLease(term, result.Index, keys.Space, incoming)
 	for _, g := range result.Grants {
 		if !b.Add(term, keys, g.Lease, keyspace.Run{From: g.From, To: g.From + g.Count}) {
 			return true, failure.ErrNotLeader

@@ -8,12 +8,12 @@ import (
 
 const _ = uint(fsm.MaxLate - keybuf.ChunkKeys) // a chunk fits into one command
 
-// Leftovers returns the commands that release what the buffers held when they closed, but only once. A deposed
-// leader that is still running sends them to the new leader.
+// Leftovers returns the commands that release what the buffers held when they closed. A deposed leader that is still
+// running sends them to the new leader. A second call returns none.
 //
 // Nobody has those keys, and nobody gets them from this node: keys that were handed out, or lent to a link that is
 // being created, have left the buffer. A closed buffer takes none back, and is empty when it opens again. The state
-// machine checks what others did with the keys in the meantime, so a late or repeated command does no harm.
+// machine checks what others did with the keys in the meantime, so a late or duplicate command does no harm.
 func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	is.mu.Lock()
 	defer is.mu.Unlock()

@@ -19,15 +19,15 @@ const lostDelay = time.Second
 func (is *Issuer) CountLost(ctx context.Context) {
 	for done := false; !done && ctx.Err() == nil; {
 		if await.Sleep(ctx, lostDelay); ctx.Err() == nil && is.Enter() {
-			done = is.releaseNothing(ctx)
+			done = is.proposeEmptyReleases(ctx)
 			is.Leave()
 		}
 	}
 }
 
-// releaseNothing proposes an empty release for each key space with keys in a buffer of an earlier term. It reports
+// proposeEmptyReleases proposes an empty release for each key space with keys in a buffer of an earlier term. It reports
 // whether there was none.
-func (is *Issuer) releaseNothing(ctx context.Context) (none bool) {
+func (is *Issuer) proposeEmptyReleases(ctx context.Context) (none bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {
 		return false

@@ -16,10 +16,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Enter reports whether the caller may borrow keys and propose commands, which it may not during a pause. If so,
-// it must call Leave when it has repaid its loans. Release waits for that.
+// Enter reports whether the caller may borrow keys and propose commands. It reports false during a pause. Otherwise the
+// caller must call Leave when it has repaid its loans. Release waits for that.
 func (is *Issuer) Enter() bool {
-	is.serving.Add(1) // before looking at the pause: either Release waits for this caller, or the caller sees it
+	is.borrowers.Add(1) // count first: either Release waits for this caller, or the caller sees the pause
 	if is.cfg.Leadership.Paused() {
 		is.Leave()
 		return false
@@ -28,19 +28,19 @@ func (is *Issuer) Enter() bool {
 }
 
 // Leave undoes Enter.
-func (is *Issuer) Leave() { is.serving.Add(-1) }
+func (is *Issuer) Leave() { is.borrowers.Add(-1) }
 
-// servedTimeout limits how long Release waits for callers to leave.
-const servedTimeout = 2 * time.Second
+// borrowersTimeout limits how long Release waits for callers to leave.
+const borrowersTimeout = 2 * time.Second
 
-// awaitServed waits until no caller holds keys that it has not used yet. Those that wait for more keys fail.
-func (is *Issuer) awaitServed(ctx context.Context, term uint64) {
+// awaitBorrowers waits until no caller holds keys that it has not used yet. Those that wait for more keys fail.
+func (is *Issuer) awaitBorrowers(ctx context.Context, term uint64) {
 	for _, b := range is.buffersOf(term) {
 		b.StopWaits()
 	}
-	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
+	ctx, cancel := context.WithTimeout(ctx, borrowersTimeout)
 	defer cancel()
-	for is.serving.Load() > 0 && ctx.Err() == nil {
+	for is.borrowers.Load() > 0 && ctx.Err() == nil {
 		await.Sleep(ctx, time.Millisecond)
 	}
 }
@@ -48,36 +48,36 @@ func (is *Issuer) awaitServed(ctx context.Context, term uint64) {
 // releaseTimeout limits the wait for leases in progress, and then the wait for the log.
 const releaseTimeout = 5 * time.Second
 
-// leavingTimeout is the shorter wait for leases when the leader stops. It leaves some of the node's time for
-// closing to the log.
-const leavingTimeout = 2 * time.Second
+// stoppingTimeout is the shorter wait for leases when the leader stops. The node has little time to close, and the
+// release needs some of it.
+const stoppingTimeout = 2 * time.Second
 
 // Release empties the buffers of the term and returns their keys through the log. The caller has paused the
 // leader. From then on, the node issues no keys until Resume or a new term.
 //
 // Release uses as few entries as possible, because the leader serves no requests meanwhile. After an error, a
 // buffer gets its keys back, unless the outcome is unknown. If a lease in progress times out, Release empties no
-// buffer; if the node is leaving, it skips only that one.
-func (is *Issuer) Release(ctx context.Context, term uint64, leaving bool) error {
-	is.awaitServed(ctx, term)
+// buffer; if the node is stopping, it skips only the buffer of that lease.
+func (is *Issuer) Release(ctx context.Context, term uint64, stopping bool) error {
+	is.awaitBorrowers(ctx, term)
 	buffers := is.buffersOf(term)
 	if buffers == nil {
 		return failure.ErrNotLeader
 	}
-	patience := releaseTimeout
-	if leaving {
-		patience = leavingTimeout
+	timeout := releaseTimeout
+	if stopping {
+		timeout = stoppingTimeout
 	}
-	filled, cancel := context.WithTimeout(ctx, patience)
+	lockCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var failed error
 	for space, b := range buffers {
-		if b.Leasing.Lock(filled) == nil {
+		if b.Leasing.Lock(lockCtx) == nil {
 			defer b.Leasing.Unlock()
 			continue
 		}
 		failed = stillLeasing(space)
-		if !leaving {
+		if !stopping {
 			return failed
 		}
 		delete(buffers, space)
@@ -103,10 +103,10 @@ func (is *Issuer) Release(ctx context.Context, term uint64, leaving bool) error 
 	return failed
 }
 
-// Settle waits until no key is on its way into or out of a buffer, so that Leftovers will have all that were not issued.
+// Quiesce waits until no key is on its way into or out of a buffer, so that Leftovers will have all that were not issued.
 // The caller has paused the leader.
-func (is *Issuer) Settle(ctx context.Context, term uint64) error {
-	is.awaitServed(ctx, term)
+func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
+	is.awaitBorrowers(ctx, term)
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	for space, b := range is.buffersOf(term) {
@@ -149,7 +149,7 @@ func (is *Issuer) release(ctx context.Context, releases []release, bytes int) er
 		if a.Result == nil && !errors.Is(a.Err, fsm.ErrOutcomeUnknown) { // it was certainly not proposed
 			releases[i].buffer.Undrain()
 		}
-		failed = a.Err // mostly the same for all
+		failed = a.Err // usually the same error for all releases
 	}
 	is.cfg.Log.Info("buffered keys returned", "keyspaces", len(releases), "count", returned)
 	return failed

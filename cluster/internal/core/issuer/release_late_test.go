@@ -13,7 +13,7 @@ func TestALateTransferLeavesTheNextTermAlone(t *testing.T) {
 		n.end()
 		defer c.hold(isLease)()
 		n.lead(3)
-		n.Settle(t.Context(), 1)
+		n.Quiesce(t.Context(), 1)
 		n.wantNoKeys(1, failure.ErrBusy) // it has waited for the lease
 	})
 }

@@ -29,7 +29,8 @@ func (is *Issuer) startSeal() {
 	is.seal.Store(state)
 }
 
-// sealsLease returns the value for Lease.Sealed. It reads the version first, see breakSeal.
+// sealsLease returns the value for Lease.Sealed. It must read the version before the seal, because breakSeal changes
+// the seal before it reads the version.
 func (is *Issuer) sealsLease(space string) bool {
 	return is.cfg.Machine.Version() >= cmdset.SealedLeases && is.isSealed(space) && is.seal.Load() == sealIntact
 }
@@ -39,7 +40,8 @@ func (is *Issuer) isSealed(space string) bool {
 	return is.seal.Load() != sealBroken && SpaceName(space) == fsm.DefaultKeyspace
 }
 
-// breakSeal takes one log entry, once in the life of a cluster. Even a shared RPC can wait for that.
+// breakSeal records in the log that keys may be issued from now on. That happens once per cluster, so even a request
+// marked with await.NoWait waits for it.
 func (is *Issuer) breakSeal(ctx context.Context) error {
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
 	if is.cfg.Machine.Version() >= cmdset.SealedLeases { // otherwise no lease was sealed, and none will be

@@ -23,14 +23,14 @@ func (is *Issuer) TakeBuffered(space string, count int, l *keybuf.Loan) (grants 
 	return grants, err == nil
 }
 
-// popNoWait returns ErrLater if the buffer has too few keys.
+// popNoWait returns ErrWouldWait if the buffer has too few keys.
 func popNoWait(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
 	if count > b.MaxTake() { // needs a lease of its own; see takeDirect
-		return nil, failure.ErrLater
+		return nil, failure.ErrWouldWait
 	}
 	grants, more, err := b.Pop(nil, count, l)
 	if more != nil {
-		return nil, failure.ErrLater
+		return nil, failure.ErrWouldWait
 	}
 	return grants, err
 }
@@ -72,7 +72,7 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, l *keybuf.Lo
 	}
 }
 
-// Lend takes keys for new links. The caller must repay the loan if it was made. If the key space has fewer keys
+// Lend takes keys for new links. The caller must repay the loan if it is Active. If the key space has fewer keys
 // left, Lend returns those together with the error.
 func (is *Issuer) Lend(ctx context.Context, l *keybuf.Loan, count int) ([]keybuf.Grant, error) {
 	grants, err := is.Take(ctx, l.Keyspace, count, l)
@@ -97,8 +97,8 @@ func (is *Issuer) takeLast(ctx context.Context, space string, count int, l *keyb
 }
 
 // Holds reports whether a key in used_keys was never issued, so that no caller may bind it: it is held in
-// this leader's buffer, or blocked. settledTo is the log index of the buffer's latest lease.
-func (is *Issuer) Holds(space, key string) (held, blocked bool, settledTo uint64, err error) {
+// this leader's buffer, or blocked. knownTo is the log index of the buffer's latest lease.
+func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		return false, false, 0, nil // the state machine will refuse it
@@ -110,8 +110,8 @@ func (is *Issuer) Holds(space, key string) (held, blocked bool, settledTo uint64
 	if err != nil || !ok {
 		return false, false, 0, nil // the state machine will refuse it
 	}
-	held, settledTo, err = b.Holds(length, pos)
-	return held, is.encoder(space, length, perm).Blocks(pos), settledTo, err
+	held, knownTo, err = b.Holds(length, pos)
+	return held, is.encoder(space, length, perm).Blocks(pos), knownTo, err
 }
 
 // noKeys returns the error for a caller who got no keys because the outcome of a log entry is unknown.

@@ -13,13 +13,13 @@ import (
 )
 
 var (
-	// ErrNotLeader: the buffer is closed.
+	// ErrNotLeader means that the buffer is closed.
 	ErrNotLeader = errors.New("not the leader")
-	// ErrBusy: the keys did not arrive before the deadline.
+	// ErrBusy means that the keys did not arrive before the deadline.
 	ErrBusy = errors.New("busy")
 )
 
-// MaxShare limits a buffer to one in MaxShare keys of its key space, because a crash loses the
+// MaxShare limits a buffer to 1/MaxShare of its key space, because a crash loses the
 // keys in the buffer.
 const MaxShare = 100
 
@@ -42,50 +42,50 @@ type Buffer struct {
 	Low chan struct{}
 
 	min, max int // bounds of target
-	first    int // target of an empty buffer when the first keys are requested
+	initial  int // target of an empty buffer when the first keys are requested
 
-	mu        sync.Mutex
-	term      uint64 // 0 if closed
-	settled   settledLease
-	coming    []keyspace.Run // positions of a lease that are about to be added
-	comingOf  uint32         // their key length, as in pb.Grant.Space
-	chunks    chunks
-	drained   drained
-	left      *pb.Release        // content at the end of the term; see Leftover
-	lent      map[*Loan]struct{} // loans that may return keys
-	onLoan    int                // number of keys in them; for the log they are in the buffer
-	available int
-	short     int           // largest request that failed for lack of keys since keys last arrived
-	handedOut uint64        // keys since the last report to the log
-	unsure    uint64        // those of them that possibly nobody received
-	reportDue bool          // see ReportSoon
-	more      chan struct{} // closed when keys arrive or the buffer closes
-	target    int           // number of keys to hold
-	rate      float64       // keys taken per second, smoothed
-	hot       hotPermutation
-	taken     uint64    // keys taken since rate was updated
-	burst     uint64    // keys taken before that, since the demand was last below hotRate
-	looked    time.Time // when rate was updated
-	leases    uint64    // leases added by this process
-	total     uint64    // keys handed out by this process
-	dry       error     // why no keys arrive; nil if they do, or if none are needed
-	exhausted exhausted // set if the reason is that the key space has none left
-	paused    bool      // a transfer or restore is in progress: nobody may wait for keys
+	mu            sync.Mutex
+	term          uint64 // 0 if closed
+	known         knownLease
+	incoming      []keyspace.Run // positions of a lease that are about to be added
+	incomingSpace uint32         // their key length, as in pb.Grant.Space
+	chunks        chunks
+	drained       drained
+	left          *pb.Release        // content at the end of the term; see Leftover
+	lent          map[*Loan]struct{} // loans that may return keys
+	onLoan        int                // number of keys in those loans; the log counts them as buffered
+	available     int
+	unmet         int           // largest request that failed for lack of keys since keys last arrived
+	handedOut     uint64        // keys issued since the last report to the log
+	unconfirmed   uint64        // how many of handedOut may not have reached a client
+	reportDue     bool          // see ReportSoon
+	more          chan struct{} // closed when keys arrive or the buffer closes
+	target        int           // number of keys to hold
+	rate          float64       // keys taken per second, smoothed
+	hot           hotPermutation
+	taken         uint64    // keys taken since rate was updated
+	burst         uint64    // keys taken while the demand has stayed at or above hotRate
+	measuredAt    time.Time // when rate was updated
+	leases        uint64    // leases added by this process
+	total         uint64    // keys handed out by this process
+	refillErr     error     // why refills fail; nil if they succeed or are not needed
+	exhausted     exhausted // set if they fail because the key space has no keys left
+	paused        bool      // a transfer or restore is in progress: nobody may wait for keys
 }
 
 // New returns a closed buffer that holds between minKeys and maxKeys, depending on the demand.
-// first is its size after the first request, if that is more.
-func New(keys Encoder, first, minKeys, maxKeys int) *Buffer {
+// The first request raises its target to initial, if that is more.
+func New(keys Encoder, initial, minKeys, maxKeys int) *Buffer {
 	maxKeys = int(min(uint64(maxKeys), keys.Perm.Size()/MaxShare)) // at least 10^4: a key space has 10^6 keys
 	minKeys = min(minKeys, maxKeys)
 	return &Buffer{
-		Encoder: keys, first: min(first, maxKeys), min: minKeys, max: maxKeys, target: minKeys,
+		Encoder: keys, initial: min(initial, maxKeys), min: minKeys, max: maxKeys, target: minKeys,
 		more: make(chan struct{}), Low: make(chan struct{}, 1), Leasing: ctxlock.New(),
 	}
 }
 
-// Continue copies the statistics of the buffer that this one replaces, if there is one.
-func (b *Buffer) Continue(old *Buffer) *Buffer {
+// InheritStats copies the statistics of the buffer that this one replaces, if there is one.
+func (b *Buffer) InheritStats(old *Buffer) *Buffer {
 	if old != nil {
 		s := old.Stats()
 		b.leases, b.total, b.rate = s.Leases, s.Total, s.Rate
@@ -103,7 +103,7 @@ func (b *Buffer) Open(term uint64, now time.Time) {
 func (b *Buffer) begin(term uint64, now time.Time) {
 	b.reset()
 	b.left = nil
-	b.term, b.looked, b.taken, b.handedOut, b.unsure = term, now, 0, 0, 0
+	b.term, b.measuredAt, b.taken, b.handedOut, b.unconfirmed = term, now, 0, 0, 0
 }
 
 // Reopen continues the term after a failed transfer. A buffer that was not drained keeps its
@@ -115,7 +115,7 @@ func (b *Buffer) Reopen(term uint64, now time.Time) {
 		b.begin(term, now)
 	}
 	b.paused = false
-	b.poke()
+	b.requestRefill()
 }
 
 // StopWaits makes callers that would wait for keys fail with ErrNotLeader, until the buffer is
@@ -133,7 +133,7 @@ func (b *Buffer) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.term != 0 {
-		b.left = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: b.handedOut - min(b.unsure, b.handedOut)}
+		b.left = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: b.handedOut - min(b.unconfirmed, b.handedOut)}
 	}
 	b.reset()
 }
@@ -189,7 +189,7 @@ func (b *Buffer) reset() {
 		b.countHandedOut(l.count)
 	}
 	b.lent, b.onLoan = nil, 0
-	b.term, b.coming, b.chunks, b.available, b.short, b.dry = 0, nil, nil, 0, 0, nil
+	b.term, b.incoming, b.chunks, b.available, b.unmet, b.refillErr = 0, nil, nil, 0, 0, nil
 	b.hot, b.burst = hotPermutation{}, 0
 	b.drained, b.exhausted, b.paused = drained{}, exhausted{}, false
 	b.wake()

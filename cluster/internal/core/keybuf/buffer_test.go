@@ -67,7 +67,7 @@ func TestBufferRule2NothingBeforeItOpens(t *testing.T) {
 	if keys, err := popped(b, 1); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("%v, %v", keys, err)
 	}
-	if count, _ := b.Want(time.Now()); count != 0 {
+	if count, _ := b.NextRefill(time.Now()); count != 0 {
 		t.Errorf("a closed buffer wants %d keys", count)
 	}
 }
@@ -176,17 +176,17 @@ func TestBufferHoldsWhatItHasNotHandedOut(t *testing.T) {
 // later leases the answer is not valid.
 func TestBufferSaysUpToWhichLeaseItKnows(t *testing.T) {
 	b := testBuffer(10, 100)
-	expect := func(pos uint64, held bool, settledTo uint64) {
+	expect := func(pos uint64, held bool, knownTo uint64) {
 		t.Helper()
-		if h, s, err := b.Holds(0, pos); h != held || s != settledTo || err != nil {
-			t.Errorf("position %d: %v, settled to %d, %v; want %v, %d", pos, h, s, err, held, settledTo)
+		if h, s, err := b.Holds(0, pos); h != held || s != knownTo || err != nil {
+			t.Errorf("position %d: %v, settled to %d, %v; want %v, %d", pos, h, s, err, held, knownTo)
 		}
 	}
 	b.Open(3, time.Now())
 	expect(10, false, 0)
-	b.Settle(2, 9, 0, []keyspace.Run{run(10, 20)}) // of another term
+	b.RecordLease(2, 9, 0, []keyspace.Run{run(10, 20)}) // of another term
 	expect(10, false, 0)
-	b.Settle(3, 7, 0, []keyspace.Run{run(10, 20), run(30, 40)})
+	b.RecordLease(3, 7, 0, []keyspace.Run{run(10, 20), run(30, 40)})
 	expect(10, true, 7)
 	b.push(3, Grant{0, 1, 10, 5, make([]byte, 5*b.Encoder.Perm.Space().Length)})
 	expect(10, true, 7)
@@ -248,7 +248,7 @@ func TestBufferConcurrentTakers(t *testing.T) {
 	go func() {
 		var at uint64
 		for lease := uint64(1); ; lease++ {
-			if n, _ := b.Want(time.Now()); n > 0 {
+			if n, _ := b.NextRefill(time.Now()); n > 0 {
 				b.Add(1, b.Encoder, lease, run(at, at+uint64(n)))
 				at += uint64(n)
 			}
@@ -281,9 +281,9 @@ func TestBufferOfTwoLengths(t *testing.T) {
 	longer.Space = 9
 	longer.Perm, _ = keyspace.NewPermutation(keyspace.Space{Alphabet: keyspace.Base62, Length: 7}, make([]byte, 32))
 	b.Open(1, time.Now())
-	b.Settle(1, 5, 0, []keyspace.Run{run(0, 5)})
+	b.RecordLease(1, 5, 0, []keyspace.Run{run(0, 5)})
 	b.Add(1, b.Encoder, 1, run(0, 5))
-	b.Settle(1, 6, 9, []keyspace.Run{run(0, 30)})
+	b.RecordLease(1, 6, 9, []keyspace.Run{run(0, 30)})
 	if held, _, _ := b.Holds(9, 3); !held {
 		t.Error("a key on its way is not held")
 	}
@@ -317,7 +317,7 @@ func TestBufferOfTwoLengths(t *testing.T) {
 	if _, more, err := b.Pop(nil, 9, nil); more == nil || err != nil {
 		t.Fatalf("nine of two lengths were taken, %v", err)
 	}
-	if count, _ := b.Want(time.Now()); count < 9 {
+	if count, _ := b.NextRefill(time.Now()); count < 9 {
 		t.Errorf("%d are to be fetched", count)
 	}
 	took(8, 9)
@@ -379,7 +379,7 @@ func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
 			t.Errorf("tables after %d looks: single large requests do not pay for them", i)
 		}
 		b.taken, now = taken, now.Add(200*time.Millisecond)
-		b.Want(now)
+		b.NextRefill(now)
 	}
 	b.Add(1, b.Encoder, 1, run(7, 8))
 	if fast := b.hot.fast; fast == nil || fast != b.fastest(bufferSpace()) {
@@ -388,7 +388,7 @@ func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
 	if keys, err := popped(b, 1); err != nil || keys[0] != string(bufferSpace().AppendKey(nil, 7)) {
 		t.Errorf("the key at position 7: %v, %v", keys, err)
 	}
-	if b.Want(now.Add(time.Minute)); b.hot.fast != nil {
+	if b.NextRefill(now.Add(time.Minute)); b.hot.fast != nil {
 		t.Error("the tables outlast the demand")
 	}
 }

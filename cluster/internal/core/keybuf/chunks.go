@@ -11,8 +11,8 @@ import (
 // No method that serves a request looks at all of them.
 type chunks []Grant
 
-// place returns the index at which a grant belongs.
-func (cs chunks) place(g Grant) int {
+// indexFor returns the index at which a grant belongs.
+func (cs chunks) indexFor(g Grant) int {
 	at, _ := slices.BinarySearchFunc(cs, g, func(a, b Grant) int {
 		return cmp.Or(cmp.Compare(a.Space, b.Space), cmp.Compare(a.Lease, b.Lease), cmp.Compare(a.From, b.From))
 	})
@@ -20,7 +20,7 @@ func (cs chunks) place(g Grant) int {
 }
 
 // add adds a grant as a chunk of its own.
-func (cs *chunks) add(g Grant) { *cs = slices.Insert(*cs, cs.place(g), g) }
+func (cs *chunks) add(g Grant) { *cs = slices.Insert(*cs, cs.indexFor(g), g) }
 
 // holds reports whether a chunk has the position. It searches each lease separately.
 func (cs chunks) holds(space uint32, pos uint64) bool {
@@ -57,14 +57,14 @@ func (cs chunks) lengthWith(n int) (start, most int) {
 	return -1, most
 }
 
-// searchPerKey is how many more chunks inARow may look at for each key of the request.
+// searchPerKey is how many more chunks findConsecutive may look at for each key of the request.
 const searchPerKey = 16
 
-// inARow returns the index of the first chunk from start on that begins n consecutive keys of the same length, or
-// start if it finds none. Consecutive keys make a short receipt, because it lists each run.
-func (cs chunks) inARow(start, n int) int {
+// findConsecutive returns the index of a chunk that begins n consecutive keys of the same length. It searches from
+// start, and returns start if it finds none. Consecutive keys make a short receipt, because it lists each run.
+func (cs chunks) findConsecutive(start, n int) int {
 	first, count := start, 0
-	for i := start; i < min(len(cs), start+maxPieces+searchPerKey*n) && cs[i].Space == cs[start].Space; i++ {
+	for i := start; i < min(len(cs), start+maxRestoredChunks+searchPerKey*n) && cs[i].Space == cs[start].Space; i++ {
 		if i > start && !cs[i-1].precedes(&cs[i]) {
 			first, count = i, 0
 		}
@@ -86,7 +86,7 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 		}
 	}
 	if empty := end - start; empty > 0 {
-		copy(all[empty:], all[:start]) // the caller has just searched these; those behind may be many more
+		copy(all[empty:], all[:start]) // the caller has just searched these; far more chunks may follow
 		clear(all[:empty])
 		*cs = all[empty:]
 	}
@@ -94,21 +94,21 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	maxPieces    = 1000 // chunks in the buffer; with more, returned keys stay used
-	maxPieceKeys = 1000 // keys in a chunk that was joined from returned ones
+	maxRestoredChunks = 1000 // with this many chunks, restore adds no more, and the keys stay used
+	maxJoinedKeys     = 1000 // restore joins chunks up to this many keys
 )
 
 // restore adds keys that were lent, and joins them to an adjacent chunk if it can. It reports whether there was room.
 func (cs *chunks) restore(g Grant) bool {
-	all, at := *cs, cs.place(g)
+	all, at := *cs, cs.indexFor(g)
 	switch {
-	case at > 0 && all[at-1].precedes(&g) && all[at-1].Count+g.Count <= maxPieceKeys:
+	case at > 0 && all[at-1].precedes(&g) && all[at-1].Count+g.Count <= maxJoinedKeys:
 		c := &all[at-1]
 		c.Keys, c.Count = slices.Concat(c.Keys, g.Keys), c.Count+g.Count
-	case at < len(all) && g.precedes(&all[at]) && all[at].Count+g.Count <= maxPieceKeys:
+	case at < len(all) && g.precedes(&all[at]) && all[at].Count+g.Count <= maxJoinedKeys:
 		c := &all[at]
 		c.Keys, c.From, c.Count = slices.Concat(g.Keys, c.Keys), g.From, c.Count+g.Count
-	case len(all) < maxPieces:
+	case len(all) < maxRestoredChunks:
 		cs.add(g)
 	default:
 		return false

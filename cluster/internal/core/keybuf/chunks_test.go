@@ -35,7 +35,7 @@ func TestChunksHoldExactlyTheirKeys(t *testing.T) {
 		if start < 0 {
 			break
 		}
-		taken := cs.cut(nil, cs.inARow(start, n), n)
+		taken := cs.cut(nil, cs.findConsecutive(start, n), n)
 		for _, g := range taken {
 			for pos := range g.Count {
 				if !held[key{g.Space, g.From + pos}] || g.Space != taken[0].Space {
@@ -80,9 +80,9 @@ func BenchmarkScatteredKeys(bench *testing.B) {
 	for _, keys := range []uint64{5000, 50_000} {
 		b := scattered(keys)
 		b.Pop(nil, 100_000, nil)
-		bench.Run(fmt.Sprint("Want/", keys), func(bench *testing.B) {
+		bench.Run(fmt.Sprint("NextRefill/", keys), func(bench *testing.B) {
 			for bench.Loop() {
-				b.Want(time.Now())
+				b.NextRefill(time.Now())
 			}
 		})
 		bench.Run(fmt.Sprint("Holds/", keys), func(bench *testing.B) {

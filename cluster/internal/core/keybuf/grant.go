@@ -20,7 +20,7 @@ func (g *Grant) precedes(next *Grant) bool {
 	return g.Space == next.Space && g.Lease == next.Lease && g.From+g.Count == next.From
 }
 
-// First returns the grants without the keys after the first n. It may modify them.
+// First truncates the grants to their first n keys, in place.
 func First(grants []Grant, n uint64) []Grant {
 	for i := range grants {
 		if n == 0 {
@@ -42,7 +42,7 @@ func CountKeys(grants []Grant) (n uint64) {
 	return n
 }
 
-// SameLength adds more grants for the same caller, who must get keys of one length. If the key
+// SameLength appends more to the grants of one caller, who must get keys of one length. If the key
 // space has grown since, it drops the earlier grants, and nobody gets their keys.
 func SameLength(before, more []Grant) []Grant {
 	if len(before) > 0 && len(more) > 0 && before[0].Space != more[0].Space {

@@ -13,20 +13,20 @@ import "slices"
 
 // Loan is a set of keys that were taken for new links and may return to the buffer.
 type Loan struct {
-	Keyspace string // name of the key space, never ""
-	Grants   []Grant
-	Unsure   int // number of links whose outcome is unknown; set it before Repay
-	buffer   *Buffer
-	count    int
+	Keyspace    string // name of the key space, never ""
+	Grants      []Grant
+	Unconfirmed int // number of links whose outcome is unknown; set it before Repay
+	buffer      *Buffer
+	count       int
 }
 
-// Made reports whether keys were taken for the loan.
-func (l *Loan) Made() bool { return l.buffer != nil }
+// Active reports whether keys were taken for the loan.
+func (l *Loan) Active() bool { return l.buffer != nil }
 
 // Repay ends the loan and returns the keys in back to the buffer.
 func (l *Loan) Repay(back []Grant) { l.buffer.repay(l, back) }
 
-// ToPeer stands for keys that another node requested. They do not come back. If this leader is
+// ToPeer is passed instead of a loan for keys that another node requested. They do not come back. If this leader is
 // deposed, the answer may be lost, and the other node asks the next leader.
 var ToPeer = &Loan{}
 
@@ -48,8 +48,8 @@ func (b *Buffer) repay(l *Loan, back []Grant) {
 	}
 	delete(b.lent, l)
 	b.onLoan -= l.count
-	if b.short > 0 {
-		b.poke() // the loan may have prevented a lease
+	if b.unmet > 0 {
+		b.requestRefill() // the loan may have prevented a lease
 	}
 	left := 0
 	for _, g := range back {
@@ -58,7 +58,7 @@ func (b *Buffer) repay(l *Loan, back []Grant) {
 		}
 	}
 	b.countHandedOut(l.count - left)
-	b.unsure += uint64(l.Unsure)
+	b.unconfirmed += uint64(l.Unconfirmed)
 	if b.available += left; left > 0 {
 		b.wake()
 	}

@@ -8,32 +8,33 @@ import (
 )
 
 const (
-	// targetSeconds is for how many seconds the keys should last, at the recent rate.
+	// targetSeconds is how many seconds a full buffer should last at the recent rate.
 	targetSeconds = 10
 	// ChunkKeys is how many keys are encoded before callers can take them.
 	ChunkKeys = 8192
 	// hotRate is the number of keys per second from which a precomputed permutation is worth its memory.
 	hotRate = 500_000
-	// hotKeys is how many keys must be taken at that rate before it is made. Encoding them takes as long as making it.
+	// hotKeys is how many keys must be taken at that rate before the permutation is precomputed. Encoding that many
+	// keys takes as long as precomputing it.
 	hotKeys = 250_000
 )
 
-// Want returns how many keys the next lease should bring, or 0 if there are enough, and how many
+// NextRefill returns how many keys the next lease should bring, or 0 if there are enough, and how many
 // keys were handed out since the last report. After many keys, the caller should report them even
 // without a lease, because a crash counts all unreported keys as lost.
-func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
+func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.term == 0 {
 		return 0, 0
 	}
-	if elapsed := now.Sub(b.looked).Seconds(); elapsed > 0.1 {
+	if elapsed := now.Sub(b.measuredAt).Seconds(); elapsed > 0.1 {
 		b.rate += (float64(b.taken)/elapsed - b.rate) * min(1, elapsed/targetSeconds*2)
 		b.target = min(max(int(b.rate*targetSeconds), b.target*3/4, b.min), b.max)
 		if b.burst += b.taken; float64(b.taken) < hotRate*elapsed {
 			b.burst = 0
 		}
-		b.taken, b.looked = 0, now
+		b.taken, b.measuredAt = 0, now
 		if b.burst == 0 && b.rate < hotRate/10 {
 			b.hot = hotPermutation{}
 		}
@@ -42,58 +43,58 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 	enough := false
 	if !b.exhausted.at.IsZero() {
 		count, enough = 0, b.available > 0
-	} else if _, most := b.chunks.lengthWith(b.short); most < b.short { // even if the target has decreased in the meantime
-		short := 2*b.short - most
+	} else if _, most := b.chunks.lengthWith(b.unmet); most < b.unmet { // even if the target has decreased in the meantime
+		missing := 2*b.unmet - most
 		if b.onLoan > 0 { // a crash must not lose more than max keys; the rest is leased after the loans have ended
-			short = min(short, b.max-b.available-b.onLoan)
+			missing = min(missing, b.max-b.available-b.onLoan)
 		}
-		count = max(count, short)
+		count = max(count, missing)
 	} else if b.available > b.target/2 {
 		count, enough = 0, true
 	}
 	if count == 0 && b.exhausted.at.IsZero() {
-		b.dry = nil // no lease follows that could clear it; the next request starts one
+		b.refillErr = nil // no lease follows that could clear it; the next request starts one
 	}
 	due := b.reportDue
 	b.reportDue = false
 	if enough && !due && b.handedOut <= uint64(b.max)/2 {
 		return 0, 0
 	}
-	handedOut, b.handedOut, b.unsure = b.handedOut, 0, 0
+	handedOut, b.handedOut, b.unconfirmed = b.handedOut, 0, 0
 	return count, handedOut
 }
 
-// ReportSoon makes the next call of Want return the keys that were handed out, however few.
+// ReportSoon makes the next call of NextRefill return the keys that were handed out, however few.
 func (b *Buffer) ReportSoon() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.reportDue = true
 }
 
-// Unreport undoes the report of Want, which did not reach the log. Otherwise these keys would
+// Unreport undoes the report of NextRefill, which did not reach the log. Otherwise these keys would
 // count as lost.
 func (b *Buffer) Unreport(handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.handedOut += handedOut
-	b.unsure += handedOut // at most
+	b.unconfirmed += handedOut // an upper bound
 }
 
-// poke signals that a refill may be due.
-func (b *Buffer) poke() { pace.Wake(b.Low) }
+// requestRefill signals that a refill may be due.
+func (b *Buffer) requestRefill() { pace.Wake(b.Low) }
 
 // Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
 // false if the term of the lease has ended: then the remaining keys are abandoned.
-func (b *Buffer) Add(term uint64, of Encoder, lease uint64, run keyspace.Run) bool {
+func (b *Buffer) Add(term uint64, enc Encoder, lease uint64, run keyspace.Run) bool {
 	step := uint64(ChunkKeys)
-	if fast := b.fastest(of.Perm); fast != of.Perm {
-		of.Perm, step = fast, keyspace.PrecomputedBatch
+	if fast := b.fastest(enc.Perm); fast != enc.Perm {
+		enc.Perm, step = fast, keyspace.PrecomputedBatch
 	}
-	for _, part := range of.unblocked(run) {
+	for _, part := range enc.unblocked(run) {
 		for from := part.From; from < part.To; from += step {
 			n := min(step, part.To-from)
-			keys := of.Perm.AppendKeys(make([]byte, 0, int(n)*of.Perm.Space().KeyLength()), from, n)
-			for part := range of.allowed(Grant{of.Space, lease, from, n, keys}) {
+			keys := enc.Perm.AppendKeys(make([]byte, 0, int(n)*enc.Perm.Space().KeyLength()), from, n)
+			for part := range enc.allowed(Grant{enc.Space, lease, from, n, keys}) {
 				for part.Count > 0 {
 					if !b.push(term, part.Split(min(ChunkKeys, part.Count))) {
 						return false
@@ -134,10 +135,10 @@ func (b *Buffer) push(term uint64, g Grant) bool {
 	if b.term != term {
 		return false
 	}
-	b.arrived(g.From, g.From+g.Count)
+	b.trimIncoming(g.From, g.From+g.Count)
 	b.chunks.add(g)
 	b.available += int(g.Count)
-	b.short, b.dry, b.exhausted = 0, nil, exhausted{} // callers that still lack keys set short again
+	b.unmet, b.refillErr, b.exhausted = 0, nil, exhausted{} // callers that still lack keys set unmet again
 	b.wake()
 	return true
 }
@@ -153,45 +154,45 @@ func (b *Buffer) RecordDirect(term, keys uint64, grants []Grant, l *Loan) {
 	switch l {
 	case nil:
 	case ToPeer:
-		b.unsure += keys
+		b.unconfirmed += keys
 	default:
 		b.lend(l, grants)
 		keys -= min(keys, uint64(l.count))
 	}
 	b.handedOut += keys
-	b.poke()
+	b.requestRefill()
 }
 
 // FailWaits makes callers fail with err instead of waiting for keys, until keys arrive.
 func (b *Buffer) FailWaits(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.dry = err
+	b.refillErr = err
 	b.wake()
 }
 
 // exhausted records when a lease found no keys, and the supply at that time.
 type exhausted struct {
-	at time.Time
-	of Supply
+	at     time.Time
+	supply Supply
 }
 
 // Supply is the state of a key space that decides whether it can provide keys again.
 type Supply struct {
-	Version, Length uint32 // of the commands, and of the newest keys
+	Version, Length uint32 // the version of the command set, and the newest key length
 	Unused          uint64
-	Grow, OwnGrow   bool
+	Grow, OwnGrow   bool // the setting to grow, and whether the key space has that setting at all
 }
 
-// ExhaustedRetry is how long an exhausted key space is not asked again while its supply does not
-// change. Keys leave quarantine only when a lease looks for them.
+// ExhaustedRetry is the interval between leases from an exhausted key space whose supply has not changed. They are
+// needed because keys leave quarantine only when a lease looks for them.
 const ExhaustedRetry = 10 * time.Second
 
 // Exhaust is FailWaits for an exhausted key space. There are no more leases until RetryExhausted.
-func (b *Buffer) Exhaust(err error, of Supply, now time.Time) {
+func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.dry, b.short, b.exhausted = err, 0, exhausted{now, of}
+	b.refillErr, b.unmet, b.exhausted = err, 0, exhausted{now, supply}
 	b.wake()
 }
 
@@ -204,10 +205,10 @@ func (b *Buffer) Exhausted() bool {
 
 // RetryExhausted allows another lease if the exhausted key space may have keys again. Call it
 // before taking keys.
-func (b *Buffer) RetryExhausted(of Supply, now time.Time) {
+func (b *Buffer) RetryExhausted(supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !b.exhausted.at.IsZero() && (b.exhausted.of != of || now.Sub(b.exhausted.at) >= ExhaustedRetry) {
-		b.dry, b.exhausted = nil, exhausted{}
+	if !b.exhausted.at.IsZero() && (b.exhausted.supply != supply || now.Sub(b.exhausted.at) >= ExhaustedRetry) {
+		b.refillErr, b.exhausted = nil, exhausted{}
 	}
 }

@@ -26,7 +26,7 @@ func TestBufferTargetFollowsUse(t *testing.T) {
 			at += 500
 		}
 		now = now.Add(time.Second)
-		b.Want(now)
+		b.NextRefill(now)
 		return b.target
 	}
 	for range 60 {
@@ -62,11 +62,11 @@ func TestBufferReportsEachKeyOnce(t *testing.T) {
 	if _, err := popped(b, 8); err != nil {
 		t.Fatal(err)
 	}
-	count, handedOut := b.Want(now)
+	count, handedOut := b.NextRefill(now)
 	if count != 8 || handedOut != 8 {
 		t.Fatalf("wants %d, reports %d", count, handedOut)
 	}
-	if _, again := b.Want(now); again != 0 {
+	if _, again := b.NextRefill(now); again != 0 {
 		t.Errorf("reports %d again", again)
 	}
 	b.Unreport(handedOut)
@@ -91,9 +91,9 @@ func TestBufferFetchesWhatSomebodyWaitsFor(t *testing.T) {
 				}
 				for range 50 { // looks, none of which brings keys
 					now = now.Add(time.Second)
-					b.Want(now)
+					b.NextRefill(now)
 				}
-				count, _ := b.Want(now)
+				count, _ := b.NextRefill(now)
 				if b.available+count < n {
 					t.Fatalf("%d keys are there, %d are wanted, %d more are to come", b.available, n, count)
 				}
@@ -122,7 +122,7 @@ func TestBufferForgetsWhyNoKeysCame(t *testing.T) {
 	b.FailWaits(disk.ErrFull)
 	for tries := 0; ; tries++ {
 		now = now.Add(time.Second)
-		if count, _ := b.Want(now); count == 0 {
+		if count, _ := b.NextRefill(now); count == 0 {
 			break
 		}
 		if _, err := popped(b, 1); tries < 3 && !errors.Is(err, disk.ErrFull) {
@@ -132,7 +132,7 @@ func TestBufferForgetsWhyNoKeysCame(t *testing.T) {
 	if _, err := popped(b, 1); errors.Is(err, disk.ErrFull) {
 		t.Error("nobody tries a lease, and it says", err)
 	}
-	if count, _ := b.Want(now); count == 0 {
+	if count, _ := b.NextRefill(now); count == 0 {
 		t.Error("somebody waits, and no lease is due")
 	}
 }
@@ -144,7 +144,7 @@ func TestBufferCountsItsLoans(t *testing.T) {
 	next := uint64(0)
 	fill := func() {
 		for {
-			count, _ := b.Want(now)
+			count, _ := b.NextRefill(now)
 			if count == 0 {
 				return
 			}
@@ -188,7 +188,7 @@ func TestExhaustedBufferRetries(t *testing.T) {
 		if _, err := popped(b, 1); errors.Is(err, fsm.ErrKeyspaceExhausted) {
 			return false
 		}
-		count, _ := b.Want(at)
+		count, _ := b.NextRefill(at)
 		return count > 0
 	}
 	if !tries(of, now) {

@@ -30,21 +30,21 @@ func (b *Buffer) Pop(dst []Grant, n int, l *Loan) (grants []Grant, more <-chan s
 		return dst, nil, ErrNotLeader
 	}
 	if b.available-n < b.target/2 {
-		b.poke()
+		b.requestRefill()
 	}
 	start := -1
 	if b.available >= n {
 		start, _ = b.chunks.lengthWith(n)
 	}
 	if start < 0 {
-		if b.dry != nil {
-			return dst, nil, b.dry
+		if b.refillErr != nil {
+			return dst, nil, b.refillErr
 		}
 		if b.paused {
 			return dst, nil, ErrNotLeader
 		}
-		b.target = max(b.target, min(max(2*n, b.first), b.max))
-		b.short = max(b.short, n)
+		b.target = max(b.target, min(max(2*n, b.initial), b.max))
+		b.unmet = max(b.unmet, n)
 		return dst, b.more, nil
 	}
 	return b.cut(dst, start, n, l), nil, nil
@@ -63,25 +63,25 @@ func (b *Buffer) PopLast(n int, l *Loan) []Grant {
 
 // The caller of the following methods holds the lock.
 
-// cut takes n keys of the length whose chunks begin at start, and have at least n.
+// cut takes n keys of one length. The chunks of that length begin at start, and must have enough keys.
 func (b *Buffer) cut(dst []Grant, start, n int, l *Loan) []Grant {
-	forGood := l == nil || l == ToPeer
-	if forGood {
-		start = b.chunks.inARow(start, n)
+	issued := l == nil || l == ToPeer
+	if issued {
+		start = b.chunks.findConsecutive(start, n)
 	}
 	dst = b.chunks.cut(dst, start, n)
 	b.available -= n
-	if !forGood {
+	if !issued {
 		b.lend(l, dst)
 		return dst
 	}
 	if b.countHandedOut(n); l == ToPeer {
-		b.unsure += uint64(n)
+		b.unconfirmed += uint64(n)
 	}
 	return dst
 }
 
-// countHandedOut counts keys that have left the buffer for good.
+// countHandedOut counts keys that will not return to the buffer.
 func (b *Buffer) countHandedOut(keys int) {
 	b.handedOut += uint64(keys)
 	b.taken += uint64(keys)

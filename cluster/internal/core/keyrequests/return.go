@@ -17,15 +17,15 @@ const maxWholeReceipt = 8 << 10
 // Returned is the outcome of Return.
 type Returned struct {
 	Err   error
-	Count int        // of the keys that were returned, also beside an error
-	Last  *pb.Result // of the last command; nil if it is unknown
+	Count int        // how many keys were returned, even if Err is set
+	Last  *pb.Result // the result of the last command; nil if it is unknown
 }
 
-// Return takes back keys. Many keys take several log entries, so that others can write in between.
+// Return takes back keys. It splits many keys into several log entries, so that others can write in between.
 func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	keys := len(op.Keys)
 	whole := keys <= fsm.MaxReturn && len(op.Receipt) <= maxWholeReceipt
-	if whole || keys == 0 || h.Machine.Version() < cmdset.PartialReturns { // another node may not know the parts
+	if whole || keys == 0 || h.Machine.Version() < cmdset.PartialReturns { // another node may not support parts
 		return h.returnPart(ctx, op, idem)
 	}
 	if err := h.Reads.CatchUp(ctx); err != nil {
@@ -54,11 +54,11 @@ func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.Idempo
 	}
 }
 
-// returnOthers returns all parts but the first one.
+// returnOthers writes the parts after the first one, and adds their outcomes to all.
 func (h *Handler) returnOthers(ctx context.Context, all Returned, keys int, parts []*pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	leftOut := ""
 	for n := 1; n < len(parts); n++ {
-		r := h.returnPart(ctx, parts[n], part(idem, n))
+		r := h.returnPart(ctx, parts[n], partKey(idem, n))
 		if r.Err != nil {
 			return Returned{Count: all.Count, Err: fmt.Errorf("%w: at least %d of %d keys were returned: %v", fsm.ErrOutcomeUnknown, all.Count, keys, r.Err)}
 		}

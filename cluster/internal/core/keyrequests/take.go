@@ -1,5 +1,5 @@
 // Package keyrequests serves a client's requests for keys on the node that the client has reached: it takes keys,
-// seals their receipts, and returns keys. It holds no keys itself. They come from the leader's issuer, or from the log.
+// signs their receipts, and returns keys. It holds no keys itself. They come from the leader's issuer, or from the log.
 //
 // Usage computes how much of a key space is used, and when it runs out.
 package keyrequests
@@ -24,7 +24,7 @@ import (
 // Handler takes and returns keys. It is safe for concurrent use.
 type Handler struct {
 	Machine *fsm.Machine
-	Issuer  *issuer.Issuer // of this node
+	Issuer  *issuer.Issuer // has keys only while this node leads
 	Router  *forward.Router
 	Writes  writes.Committer
 	Reads   reads.Waiter
@@ -61,15 +61,15 @@ func (h *Handler) Take(ctx context.Context, space string, count int) (grants []k
 }
 
 // TakeOnce takes keys with an idempotency key. It leases them directly from the log, which records the
-// positions, so that a repeated request gets the same keys. The result is that of the last lease.
+// positions, so that a retry gets the same keys. The result is that of the last lease.
 func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) (grants []keybuf.Grant, r *pb.Result, err error) {
-	for n, left := 0, count; left > 0; n++ { // a second part replaces blocked keys of the first, see also keybuf.SameLength
+	for n, left := 0, count; left > 0; n++ { // further leases make up for blocked keys
 		lease := &pb.Lease{Keyspace: space, Count: left, Direct: true, Owner: owner}
 		var leased []keybuf.Grant
-		if leased, r, err = h.lease(ctx, space, &pb.Command{Idempotency: part(idem, n), Op: &pb.Command_Lease{Lease: lease}}); err != nil {
+		if leased, r, err = h.lease(ctx, space, &pb.Command{Idempotency: partKey(idem, n), Op: &pb.Command_Lease{Lease: lease}}); err != nil {
 			return nil, nil, err
 		}
-		// A stored part can have more keys than are missing, if the one before it had expired.
+		// On a retry, a stored lease may have more keys than are missing, if the record of the previous one has expired.
 		grants = keybuf.First(keybuf.SameLength(grants, leased), count)
 		left = count - keybuf.CountKeys(grants)
 	}
@@ -91,7 +91,7 @@ func (h *Handler) lease(ctx context.Context, space string, cmd *pb.Command) ([]k
 	return grants, r, err
 }
 
-// Receipt returns the sealed proof that owner has taken the grants from the key space with this id.
+// Receipt returns the signed proof that owner has taken the grants from the key space with this id.
 func (h *Handler) Receipt(space uint32, grants []keybuf.Grant, owner string) []byte {
 	receipt := fsm.Receipt{Space: cmp.Or(grants[0].Space, space), Grants: make([]fsm.Grant, 0, 1)}
 	for _, g := range grants {
@@ -109,8 +109,8 @@ func (h *Handler) Receipt(space uint32, grants []keybuf.Grant, owner string) []b
 	return seal(owner, make([]byte, 0, fsm.ReceiptSize), h.Machine.ReceiptSecret())
 }
 
-// part returns the idempotency key of one of the commands of a request, counted from 0.
-func part(idem *pb.IdempotencyKey, n int) *pb.IdempotencyKey {
+// partKey returns the idempotency key of a request's nth command, counted from 0.
+func partKey(idem *pb.IdempotencyKey, n int) *pb.IdempotencyKey {
 	if idem == nil || n == 0 {
 		return idem
 	}

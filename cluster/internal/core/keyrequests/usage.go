@@ -21,27 +21,27 @@ import (
 type KeyspaceStats struct {
 	Name      string
 	Alphabet  string
-	Length    int // of the keys that are generated now, without prefix and check character
+	Length    int // the length of new keys, without prefix and check character
 	Prefix    string
 	Check     bool
-	Blocked   int // words
+	Blocked   int // the number of blocked words
 	Size      uint64
 	Generated uint64 // Unused + Used
 	Unused    uint64
 	Used      uint64
-	Returned  uint64        // of Used, those in quarantine
-	Buffered  uint64        // of Used, those in the leader's memory
-	Lost      uint64        // of Used, an upper bound of those lost with a leader's buffer
-	Regained  uint64        // no longer counted in Lost: their leader was still running and returned them
-	Rate      float64       // handed out per second, recently
-	Exhausted time.Duration // until the current length runs out at that rate; 0: not within 100 years
-	// CaseInsensitive: keys may be written in either case.
+	Returned  uint64        // used keys that are in quarantine
+	Buffered  uint64        // used keys that are in the leader's memory
+	Lost      uint64        // an upper bound of the used keys that were lost with a leader's buffer
+	Regained  uint64        // keys no longer counted in Lost: their leader was still running and returned them
+	Rate      float64       // the recent number of keys issued per second
+	Exhausted time.Duration // time until the current length runs out at that rate; 0 if over 100 years
+	// CaseInsensitive is set if keys may be written in either case.
 	CaseInsensitive bool
 	Restricted      bool // as in KeyspaceRequest
 	RequireReceipt  bool // as in KeyspaceRequest
 	// Lengths lists the key lengths, shortest first. All but the last are fully generated.
 	Lengths []LengthStats
-	Grows   bool // it will go on with longer keys
+	Grows   bool // whether it continues with longer keys when it runs out
 	// GrowthBlocked is the reason why a key space that is set to grow cannot, or "".
 	GrowthBlocked string
 	// Codes is nil unless the key space is redeemable.

@@ -1,7 +1,7 @@
 // Package leadership decides when this node serves as the leader, and starts and stops the leader's work. It
 // owns the term in which the node serves, and the pause. It writes nothing to the log but barriers.
 //
-// To be elected is not enough. Raft reports a new leader before that node has applied the entries of earlier
+// Winning the election is not enough. Raft reports a new leader before that node has applied the entries of earlier
 // terms, so it might answer from an old state. The node serves only after a barrier in its own term. It stops
 // serving, and closes its key buffers, before anything else happens at the end of the term.
 package leadership
@@ -38,14 +38,14 @@ type Leadership struct {
 	fail    func(error)
 	losses  *losses
 
-	notify  chan bool            // raft says that it won or lost leadership
-	restart chan uint64          // see Restart
-	offers  chan context.Context // see Await
+	notify       chan bool            // raft reports that it won or lost leadership
+	restart      chan uint64          // see Restart
+	termContexts chan context.Context // see Await
 
-	ready    atomic.Uint64 // the term in which this node serves, or 0
-	resigned atomic.Uint64 // a term; see Resign
-	paused   atomic.Bool
-	last     atomic.Pointer[servedTerm]
+	servingTerm atomic.Uint64 // the term in which this node serves, or 0
+	resigned    atomic.Uint64 // the last term in which Resign was called
+	paused      atomic.Bool
+	last        atomic.Pointer[servedTerm]
 }
 
 // servedTerm is a term in which this node has begun to serve.
@@ -58,7 +58,7 @@ type servedTerm struct {
 func New(ctx context.Context, futures *await.Futures, log hclog.Logger, fail func(error)) *Leadership {
 	return &Leadership{
 		ctx: ctx, futures: futures, log: log, fail: fail, losses: newLosses(log),
-		notify: make(chan bool, 16), restart: make(chan uint64), offers: make(chan context.Context),
+		notify: make(chan bool, 16), restart: make(chan uint64), termContexts: make(chan context.Context),
 	}
 }
 
@@ -73,17 +73,17 @@ func (l *Leadership) Attach(r *raft.Raft) { l.raft = r }
 
 // Leading returns the term in which this node serves as the leader, or failure.ErrNotLeader.
 func (l *Leadership) Leading() (term uint64, err error) {
-	if term = l.ready.Load(); term == 0 {
+	if term = l.servingTerm.Load(); term == 0 {
 		return 0, failure.ErrNotLeader
 	}
 	return term, nil
 }
 
 // Serves reports whether this node serves as the leader.
-func (l *Leadership) Serves() bool { return l.ready.Load() != 0 }
+func (l *Leadership) Serves() bool { return l.servingTerm.Load() != 0 }
 
 // ServesIn reports whether this node serves as the leader in the term. If so, it knows all committed entries.
-func (l *Leadership) ServesIn(term uint64) bool { return l.ready.Load() == term }
+func (l *Leadership) ServesIn(term uint64) bool { return l.servingTerm.Load() == term }
 
 // IsElected reports whether raft leads in the term. Raft knows of a change before Serves does.
 func (l *Leadership) IsElected(term uint64) bool {
@@ -124,7 +124,7 @@ func (l *Leadership) HasResigned(term uint64) bool { return l.resigned.Load() ==
 // Await waits until this node serves. It returns a context that ends with the term, or at a Restart.
 func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	select {
-	case term := <-l.offers:
+	case term := <-l.termContexts:
 		return term, nil
 	case <-l.ctx.Done():
 		return nil, failure.ErrStopped
@@ -146,16 +146,16 @@ func (l *Leadership) AwaitEnd(term uint64) {
 // transfer and even after the term. Then only a restart clears it (hashicorp/raft#696).
 const StuckAfter = 15 * time.Second
 
-// ErrStuck: raft has refused entries for StuckAfter, so the node cannot continue.
+// ErrStuck means that raft has refused entries for StuckAfter, so the node cannot continue.
 var ErrStuck = errors.New("raft is stuck in a leadership transfer that has ended; the node must be restarted")
 
 // AwaitCommit makes sure that raft accepts entries again after a failed transfer, and returns nil once one is
-// committed. If raft is stuck, it ends the node with ErrStuck. The barrier of a new term does the same.
+// committed. If raft is stuck, it stops the node with ErrStuck. The barrier of a new term does the same.
 func (l *Leadership) AwaitCommit(ctx context.Context) error {
-	refusing := time.Now().Add(StuckAfter)
+	deadline := time.Now().Add(StuckAfter)
 	ctx, cancel := context.WithTimeout(ctx, StuckAfter+barrierTimeout)
 	defer cancel()
-	for ctx.Err() == nil && time.Now().Before(refusing) {
+	for ctx.Err() == nil && time.Now().Before(deadline) {
 		if err := l.barrier(ctx, time.Second); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			return err
 		}

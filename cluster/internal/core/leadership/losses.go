@@ -29,7 +29,7 @@ var (
 type losses struct {
 	log     hclog.Logger
 	counts  *prometheus.CounterVec
-	pending atomic.Pointer[Reason] // for the next loss; nil means byHigherTerm
+	pending atomic.Pointer[Reason] // the reason for the next loss; nil means byHigherTerm
 }
 
 func newLosses(log hclog.Logger) *losses {
@@ -67,7 +67,7 @@ type raftLogger struct {
 func (l raftLogger) Warn(msg string, args ...any) {
 	switch msg {
 	case "failed to contact quorum of nodes, stepping down":
-		if why := l.losses.pending.Load(); why == nil || why == byTransfer { // a leader that resigns stops asking
+		if why := l.losses.pending.Load(); why == nil || why == byTransfer { // after Resign, the lost quorum is only a consequence
 			l.losses.pending.Store(byNoQuorum)
 		}
 	case "heartbeat timeout reached, starting election":

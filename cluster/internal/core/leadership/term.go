@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 )
 
-// Work is what a node does as the leader, in the order of a term. Each context ends with the term.
+// Work is what a node does as the leader. The fields are in the order of their calls. Each context ends with the term.
 type Work struct {
 	// Elected runs from the election on, concurrently with the rest.
 	Elected func(ctx context.Context)
@@ -32,7 +32,7 @@ type Work struct {
 
 const (
 	barrierTimeout = 5 * time.Second       // limits one attempt at the barrier of a new leader
-	barrierRetry   = 50 * time.Millisecond // between two attempts
+	barrierRetry   = 50 * time.Millisecond // the pause between two attempts
 )
 
 // Run starts and stops the work as raft reports changes of leadership, until ctx ends. It never waits for
@@ -68,10 +68,10 @@ func (l *Leadership) start(ctx context.Context, w Work) (stop func()) {
 	tasks.Go(func() { l.serve(ctx, w, &tasks) })
 	tasks.Go(func() { w.Elected(ctx) })
 	end := func() {
-		if term := l.ready.Load(); term != 0 {
+		if term := l.servingTerm.Load(); term != 0 {
 			w.StepDown(term)
 		}
-		l.ready.Store(0)
+		l.servingTerm.Store(0)
 		w.Close()
 	}
 	return func() {
@@ -83,7 +83,7 @@ func (l *Leadership) start(ctx context.Context, w Work) (stop func()) {
 	}
 }
 
-// serve serves once a barrier in the node's own term has been applied. From then on, the state
+// serve opens the node to requests once a barrier in the node's own term has been applied. From then on, the state
 // contains everything that was ever acknowledged.
 func (l *Leadership) serve(ctx context.Context, w Work, tasks *sync.WaitGroup) {
 	start := time.Now()
@@ -94,21 +94,21 @@ func (l *Leadership) serve(ctx context.Context, w Work, tasks *sync.WaitGroup) {
 	l.Unpause()
 	l.last.Store(&servedTerm{term, ctx.Done()})
 	w.Open(ctx, term, tasks)
-	l.ready.Store(term)
+	l.servingTerm.Store(term)
 	l.log.Info("leading", "term", term, "after", time.Since(start).Round(time.Millisecond))
 	for _, task := range w.Tasks {
 		tasks.Go(func() { task(ctx) })
 	}
 	for ctx.Err() == nil {
 		select {
-		case l.offers <- ctx:
+		case l.termContexts <- ctx:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// passBarrier reports whether a barrier was applied, and raft still leads in the term. If it no longer does,
-// it will report that too.
+// passBarrier reports whether a barrier was applied, and raft still leads in the term. If raft has lost leadership, Run
+// gets a notification.
 func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
 	for start := time.Now(); l.resigned.Load() != term; {
 		err := l.barrier(ctx, barrierTimeout)

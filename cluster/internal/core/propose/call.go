@@ -29,20 +29,20 @@ func (a Answer) Get() (*pb.Result, error) {
 	return a.Result, fsm.ResultError(a.Result)
 }
 
-// Call is a group of commands that one request waits for, in the queue of a Proposer or in one to another node.
+// Call is a group of commands that one request waits for. It is queued for a log entry, or for an RPC to the leader.
 type Call struct {
 	Commands []*pb.Command
-	Deadline time.Time         // of the caller
-	Origin   *clusterpb.Origin // for a remote leader; may be nil
+	Deadline time.Time         // when the caller gives up
+	Origin   *clusterpb.Origin // lets a remote leader log and trace the request; may be nil
 
 	bytes   int   // how much of a log entry the commands count for
-	spans   spans // on the leader
+	spans   spans // set only on the leader
 	claim   await.Claim
 	answers []Answer // set before done is closed
 	done    chan struct{}
 }
 
-// NewCall returns a call with the deadline of ctx, which counts for that many bytes of a log entry.
+// NewCall returns a call with the deadline of ctx. bytes is how much of a log entry the commands count for.
 func NewCall(ctx context.Context, commands []*pb.Command, bytes int) *Call {
 	return &Call{Commands: commands, bytes: bytes, Deadline: await.Deadline(ctx), done: make(chan struct{})}
 }
@@ -96,20 +96,20 @@ func DropUnencodable(calls []*Call) []*Call {
 	})
 }
 
-// Wait returns the answers. If ctx ends first, the call leaves its queue. If it has already left, the
+// Wait returns the answers. If ctx ends first, the call leaves its queue. If it was already sent, the
 // outcome is unknown, because the commands may be in the log.
-func (c *Call) Wait(ctx context.Context, pulse *await.Pulse) []Answer {
-	if pulse.Await(ctx, c.done) {
+func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
+	if timer.Await(ctx, c.done) {
 		return c.answers
 	}
 	if c.claim.Take() {
-		return FailAll(len(c.Commands), failure.ErrNoTurn)
+		return FailAll(len(c.Commands), failure.ErrQueueTimeout)
 	}
 	return FailAll(len(c.Commands), fsm.ErrOutcomeUnknown)
 }
 
-// InTime claims the calls, and returns those whose callers still wait.
-func InTime(calls []*Call) []*Call {
+// ClaimWaiting claims the calls, and returns those whose callers still wait.
+func ClaimWaiting(calls []*Call) []*Call {
 	now := time.Now()
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		if !c.claim.Take() {
@@ -117,7 +117,7 @@ func InTime(calls []*Call) []*Call {
 		}
 		late := now.After(c.Deadline)
 		if late {
-			c.Fail(failure.ErrNoTurn)
+			c.Fail(failure.ErrQueueTimeout)
 		}
 		return late
 	})

@@ -3,7 +3,7 @@
 //
 // A log entry costs two syncs, however many commands it has. So the leader's Proposer combines all calls that
 // wait into one entry (group commit). A caller learns one of three things about each command: its result, that
-// it certainly was not proposed, or that its outcome is unknown. In the last case the caller may repeat it:
+// it certainly was not proposed, or that its outcome is unknown. In the last case the caller may retry it:
 // RequestIDs gives each command an id, by which the state machine executes it only once.
 package propose
 
@@ -29,11 +29,11 @@ import (
 
 // Limits of group commit.
 const (
-	MaxEntryCommands = 1024    // commands in one log entry
-	MaxEntryBytes    = 1 << 20 // bytes of one log entry, unless one command is larger
-	maxEntriesAhead  = 4       // full entries that are not committed yet
-	MaxQueuedCalls   = 16_384  // calls that wait for the next entry
-	enqueueTimeout   = time.Second
+	MaxEntryCommands   = 1024    // commands in one log entry
+	MaxEntryBytes      = 1 << 20 // bytes of one log entry, unless one command is larger
+	maxEntriesInFlight = 4       // full entries that are not committed yet
+	MaxQueuedCalls     = 16_384  // calls that wait for the next entry
+	enqueueTimeout     = time.Second
 )
 
 // ownTimeout limits the wait for a command of the leader itself.
@@ -52,24 +52,24 @@ type Network interface {
 
 // Config is what a Proposer needs of its node.
 type Config struct {
-	Node    string // its id
+	Node    string // this node's id
 	Raft    *raft.Raft
 	Futures *await.Futures
 	Machine *fsm.Machine
-	Time    func() (ms int64, refusal error) // the time of an entry, or why it may only return keys
-	Admit   func(*Call) error                // why a call must not go into the log now
+	Time    func() (ms int64, refusal error) // the next entry's timestamp; with a refusal, it may only release keys
+	Admit   func(*Call) error                // returns an error if the call must not go into the log now
 	Network Network                          // may be nil
 	Tracer  trace.Tracer                     // may be nil
 }
 
 // Proposer combines waiting commands into log entries.
 type Proposer struct {
-	cfg   Config
-	group *await.Batcher[*Call]
-	pulse await.Pulse
-	work  atomic.Int64 // of an entry; see pace.Work
+	cfg     Config
+	batcher *await.Batcher[*Call]
+	timer   await.SharedTimer
+	work    atomic.Int64 // an entry's latency without the network; see pace.Work
 
-	commands, took prometheus.Histogram // of each entry
+	commands, took prometheus.Histogram // the size and the latency of each entry
 }
 
 // New starts a proposer that ends with ctx.
@@ -84,17 +84,17 @@ func New(ctx context.Context, cfg Config) *Proposer {
 		Help: "From the proposal of a log entry by this node to its application.",
 	})
 	// Raft's main loop does nothing else while it writes an entry. If the next one were waiting, the loop would write it
-	// too before it noticed that the first is committed, and that one's callers would wait for another sync.
-	limits := await.Limits{Queued: MaxQueuedCalls, InFlight: maxEntriesAhead, OnlyFull: true, Count: MaxEntryCommands, Bytes: MaxEntryBytes}
+	// too before it noticed that the first is committed, and the callers of the first would wait for another sync.
+	limits := await.Limits{Queued: MaxQueuedCalls, InFlight: maxEntriesInFlight, OnlyFull: true, Count: MaxEntryCommands, Bytes: MaxEntryBytes}
 	if cfg.Network != nil {
 		limits.Gap = p.gap
 	}
-	p.group = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) { p.appendEntry(InTime(calls), done) })
+	p.batcher = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) { p.appendEntry(ClaimWaiting(calls), done) })
 	return p
 }
 
-// gap returns how soon an entry may follow one that is not committed yet. A member that lags gets 64 entries per
-// round trip, so even the farthest one must see fewer new ones in that time.
+// gap returns how soon an entry may follow one that is not committed yet. A member that lags gets 64 entries per round
+// trip. To let it catch up, fewer new entries must be proposed in a round trip to the farthest member.
 func (p *Proposer) gap() time.Duration {
 	majority, farthest := p.cfg.Network.Distances()
 	return pace.Gap(majority, max(time.Duration(p.work.Load()), farthest/pace.MaxOverlap))
@@ -115,10 +115,10 @@ func (p *Proposer) Collectors() []prometheus.Collector {
 }
 
 // Queued returns how many calls wait for the next log entry.
-func (p *Proposer) Queued() int { return p.group.Queued() }
+func (p *Proposer) Queued() int { return p.batcher.Queued() }
 
-// SubmitOwn proposes a command of the leader itself, together with others in one log entry, and returns its
-// result. The commands need no request ids, because they are never retried.
+// SubmitOwn proposes commands of the leader itself in one log entry, and returns the result of the first. The commands
+// need no request ids, because they are never retried.
 func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, ownTimeout)
 	defer cancel()
@@ -134,7 +134,7 @@ func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int
 	}
 	entries := min(1+(bytes-1)/MaxEntryBytes, len(commands))
 	if entries == 1 {
-		return p.enqueue(ctx, commands, bytes).Wait(ctx, &p.pulse)
+		return p.enqueue(ctx, commands, bytes).Wait(ctx, &p.timer)
 	}
 	answers := make([]Answer, len(commands))
 	each := len(commands) / entries
@@ -142,7 +142,7 @@ func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int
 	for from := 0; from < len(commands); from += each {
 		to := min(from+each, len(commands))
 		c := p.enqueue(ctx, commands[from:to], bytes/entries)
-		calls.Go(func() { copy(answers[from:to], c.Wait(ctx, &p.pulse)) })
+		calls.Go(func() { copy(answers[from:to], c.Wait(ctx, &p.timer)) })
 	}
 	calls.Wait()
 	return answers
@@ -154,13 +154,13 @@ func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes in
 	if p.cfg.Tracer != nil {
 		c.spans = newSpans(ctx)
 	}
-	if err := p.group.Add(ctx, c); err != nil {
+	if err := p.batcher.Add(ctx, c); err != nil {
 		c.Fail(err)
 	}
 	return c
 }
 
-// appendEntry has raft append the commands of the calls as one log entry, in their order.
+// appendEntry appends the commands of the calls as one log entry, in their order.
 func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	now, refusal := p.cfg.Time()
 	calls = slices.DeleteFunc(calls, func(c *Call) bool {
@@ -207,7 +207,7 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	}()
 }
 
-// answer answers the calls once their entry is applied, or certainly or possibly lost.
+// answer waits until raft has applied the entry or returns an error, and then finishes the calls.
 func (p *Proposer) answer(calls []*Call, entry raft.ApplyFuture, start time.Time, commands int) {
 	results, err := entryResults(entry)
 	if err == nil {

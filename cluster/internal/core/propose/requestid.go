@@ -11,18 +11,18 @@ import (
 // The state machine can forget the results of a session up to its oldest command in progress. A slow command
 // would make it remember all later ones, so these continue in a new session.
 const (
-	maxHeldBack    = 8192 // finished commands after one in progress, before a new session begins
-	maxOldSessions = 64   // with commands in progress; then the newest session grows up to fsm.MaxSessionResults
+	maxHeldBack    = 8192 // a new session begins once a slow command holds back this many results
+	maxOldSessions = 64   // with this many unfinished sessions, the newest grows up to fsm.MaxSessionResults
 )
 
 // RequestIDs numbers the commands of this process. It tracks up to which number all are finished, so that the
 // state machine can forget their results.
 type RequestIDs struct {
-	heldBack int // maxHeldBack
+	heldBack int // maxHeldBack, except in tests
 
 	mu     sync.Mutex
 	newest *idSession
-	old    []*idSession // the state machine does not know yet that all their commands are finished
+	old    []*idSession // earlier sessions that the state machine cannot forget yet
 }
 
 // idSession numbers the commands of a session.
@@ -40,8 +40,8 @@ func newIDSession() *idSession {
 	return &idSession{id: rand.Uint64(), next: 1, answered: 1, finished: map[uint64]struct{}{}}
 }
 
-// Number gives each command its id.
-func (r *RequestIDs) Number(commands []*pb.Command) {
+// Assign gives each command its id.
+func (r *RequestIDs) Assign(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.newest.finished) >= r.heldBack && len(r.old) < maxOldSessions {
@@ -50,14 +50,14 @@ func (r *RequestIDs) Number(commands []*pb.Command) {
 	}
 	ended := slices.IndexFunc(r.old, func(s *idSession) bool { return s.answered == s.next })
 	if ended >= 0 && len(commands) > 0 { // a last command in this session tells the state machine
-		r.old[ended].number(commands[:1])
+		r.old[ended].assign(commands[:1])
 		r.old = slices.Delete(r.old, ended, ended+1)
 		commands = commands[1:]
 	}
-	r.newest.number(commands)
+	r.newest.assign(commands)
 }
 
-func (s *idSession) number(commands []*pb.Command) {
+func (s *idSession) assign(commands []*pb.Command) {
 	for _, cmd := range commands {
 		cmd.Request = &pb.RequestID{Session: s.id, Seq: s.next, Answered: s.answered}
 		s.next++

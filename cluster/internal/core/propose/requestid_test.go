@@ -92,12 +92,12 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 		var open [][]*pb.Command // calls under way
 		var late []*pb.Command   // finished
 		executed := 0
-		number := func(n int) []*pb.Command {
+		assign := func(n int) []*pb.Command {
 			call := make([]*pb.Command, n)
 			for i := range call {
 				call[i] = generating()
 			}
-			ids.Number(call)
+			ids.Assign(call)
 			executed += n
 			for i, r := range log.apply(call...) {
 				if r.Code != pb.Code_OK {
@@ -113,7 +113,7 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"number": func(t *rapid.T) {
 				if len(open) < mostOpen {
-					open = append(open, number(rapid.IntRange(1, most).Draw(t, "commands")))
+					open = append(open, assign(rapid.IntRange(1, most).Draw(t, "commands")))
 				}
 			},
 			"finish": func(t *rapid.T) {
@@ -125,7 +125,7 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 			},
 			"others": func(t *rapid.T) {
 				for range rapid.IntRange(1, 20).Draw(t, "calls") {
-					finish(number(1))
+					finish(assign(1))
 				}
 			},
 			"repeat": func(t *rapid.T) {
@@ -157,7 +157,7 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 			finish(call)
 		}
 		for range len(ids.old) + 2 {
-			finish(number(1))
+			finish(assign(1))
 		}
 		if got := log.remembered(); got > 1+len(late)/heldBack { // the last command of each session
 			t.Fatalf("all is finished, and %d answers of %d commands are remembered", got, executed)
@@ -168,14 +168,14 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 // One command is under way for long, and others follow in any number.
 func TestALongRequestHoldsBackFewAnswers(t *testing.T) {
 	ids := NewRequestIDs()
-	ids.Number([]*pb.Command{{}})
+	ids.Assign([]*pb.Command{{}})
 	held := 0
 	call := make([]*pb.Command, 1000)
 	for i := range call {
 		call[i] = &pb.Command{}
 	}
 	for range 2 * fsm.MaxSessionResults / len(call) {
-		ids.Number(call)
+		ids.Assign(call)
 		last := call[len(call)-1].Request
 		held = max(held, int(last.Seq-last.Answered))
 		ids.Finish(call)

@@ -18,7 +18,7 @@ func WithParents(ctx context.Context, parents []context.Context) context.Context
 
 // spans traces how long a call waits for its log entry.
 type spans struct {
-	parents []context.Context // of the traced requests; usually none
+	parents []context.Context // one for each traced request; usually none
 	since   time.Time
 }
 

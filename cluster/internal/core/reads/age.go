@@ -98,7 +98,7 @@ func (r *Reader) StepDown(term uint64) {
 	}
 }
 
-// Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading
+// Age returns how far this node's state may lag: it has every change that was acknowledged more than age ago. leading
 // reports whether this node is the leader. Age does not allocate, because every redirect calls it.
 func (r *Reader) Age() (age time.Duration, leading bool) {
 	if r.cfg.Leadership.Serves() {

@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 )
 
-// ReadIndex returns, as the leader, the log index that a linearizable read must see.
+// ReadIndex returns the log index that a linearizable read must see. This node must lead.
 func (r *Reader) ReadIndex(ctx context.Context) (uint64, error) {
 	return r.rounds.Do(ctx, r.confirmedIndex)
 }
@@ -46,8 +46,8 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	return index, nil
 }
 
-// lastCommand returns the newest entry up to index that the state machine applies. A reader would wait
-// in vain for one of raft's own entries.
+// lastCommand returns the newest entry up to index that the state machine applies. A reader would wait forever for one
+// of raft's own entries.
 func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	for ; index > r.cfg.Machine.Applied() && !r.cfg.Transport.InSnapshot(index); index-- { // the log may lack what is in a snapshot
 		var entry raft.Log

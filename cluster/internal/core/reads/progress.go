@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	startPatience = 2 * time.Second       // how long after the start local reads wait; longer than an election
-	catchUpRetry  = 20 * time.Millisecond // between two attempts to catch up
+	startTimeout = 2 * time.Second       // how long after the start local reads wait; longer than an election
+	catchUpRetry = 20 * time.Millisecond // the pause between two attempts to catch up
 )
 
 // Progress tracks whether a node has caught up since its start. Create it with NewProgress.
@@ -23,19 +23,17 @@ const (
 // entries are committed. So a node that has just started may know less than it has acknowledged. It has caught up
 // once it has applied a read index that it requested after its start. Until then:
 //
-//	peers         are judged by the whole log, and by their own claim if they know
-//	              more of the log (package identity)
-//	local reads   wait, but only for a short time after the start, so that redirects
-//	              work without a majority (AwaitStart)
-//	tokens        likewise; for changes, and on a new node, there is no time limit
-//	refusals      for an outdated version of the commands wait
-//	its own row   is not compared with what it should be
-//	readiness     waits
+//   - It checks peers against its whole log, and believes a peer that has more of the log (package identity).
+//   - Local reads wait, but only briefly after the start, so that redirects work without a majority (AwaitStart).
+//   - Checks of tokens wait in the same way. For changes, and on a new node, they wait until their deadline.
+//   - It does not refuse a command because of the version of the command set.
+//   - It does not check its own row in the table of nodes.
+//   - It is not ready.
 //
-// To find out whether a link does not exist or was deleted, a node always asks the leader.
+// Before it reports a link as missing or deleted, a node always asks the leader.
 //
-// To know as much as possible from the beginning, a node first applies all entries that are known to be committed.
-// Each entry says this of earlier ones. For the last entries, the node records it itself (package datadir).
+// To shorten the gap, a starting node first applies all entries that it knows to be committed. Each entry names an
+// earlier one that is committed, and package datadir records the commit index for the last ones.
 type Progress struct {
 	caughtUp, ever atomic.Bool
 	behind         chan struct{} // signaled by FallBehind
@@ -84,7 +82,7 @@ func (p *Progress) endWait() {
 // Run catches up after the start, and again whenever the node has fallen behind. It calls caughtUp each time.
 func (r *Reader) Run(ctx context.Context, caughtUp func()) {
 	p := r.cfg.Progress
-	timer := time.AfterFunc(time.Until(r.cfg.Started.Add(startPatience)), p.endWait)
+	timer := time.AfterFunc(time.Until(r.cfg.Started.Add(startTimeout)), p.endWait)
 	defer timer.Stop()
 	for ctx.Err() == nil {
 		try, cancel := context.WithTimeout(ctx, peers.AskTimeout)
@@ -110,7 +108,7 @@ func (r *Reader) Run(ctx context.Context, caughtUp func()) {
 // It only asks the leader if this node may be behind: if it has not caught up, or has not heard
 // from the leader for a heartbeat timeout.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
-	if !r.cfg.Progress.CaughtUp() || !r.InTouch() {
+	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
 	}
 	if r.cfg.Leadership.Serves() {
@@ -132,9 +130,9 @@ func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	return err
 }
 
-// InTouch reports whether this node leads or has just heard from the leader, and its process
+// InContact reports whether this node leads or has just heard from the leader, and its process
 // has not been paused since.
-func (r *Reader) InTouch() bool {
+func (r *Reader) InContact() bool {
 	age, _ := r.Age()
-	return age < r.cfg.Heartbeat && r.cfg.Router.Seen() < r.cfg.Heartbeat
+	return age < r.cfg.Heartbeat && r.cfg.Router.SinceRefresh() < r.cfg.Heartbeat
 }

@@ -28,8 +28,8 @@ import (
 
 // Config is what a Reader needs of its node.
 type Config struct {
-	Node      string        // its id
-	Started   time.Time     // when it started
+	Node      string        // this node's id
+	Started   time.Time     // when this node started
 	Heartbeat time.Duration // raft's heartbeat timeout, which is also the leader's lease
 
 	Machine   *fsm.Machine
@@ -54,11 +54,11 @@ type Waiter interface {
 type Reader struct {
 	ctx    context.Context // ends when the node closes
 	cfg    Config
-	rounds await.Rounds // of ReadIndex
+	rounds await.Rounds // shared by the callers of ReadIndex
 	fresh  freshness
 }
 
-// New returns the reader of a node that closes with ctx. age is that of its state at its start.
+// New returns the reader of a node that closes with ctx. age is the initial value of Age.
 func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 	r := &Reader{ctx: ctx, cfg: cfg}
 	r.rounds.Gap = func() time.Duration {

@@ -161,10 +161,10 @@ func TestProgressAfterAStart(t *testing.T) {
 			}
 		}
 		parttest.Go(t, func(ctx context.Context) { n.Run(ctx, func() {}) })
-		if err := within(t, startPatience/2, p.AwaitStart); !errors.Is(err, failure.ErrNoLeader) {
+		if err := within(t, startTimeout/2, p.AwaitStart); !errors.Is(err, failure.ErrNoLeader) {
 			t.Errorf("a local read at the start: %v", err)
 		}
-		if err := within(t, startPatience, p.AwaitStart); err != nil {
+		if err := within(t, startTimeout, p.AwaitStart); err != nil {
 			t.Errorf("a local read later: %v", err)
 		}
 		want("without a leader", false, false)

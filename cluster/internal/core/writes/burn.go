@@ -25,7 +25,7 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 
 // ProposePaused proposes a restore, or a floor, as the leader. It issues no keys meanwhile: first it returns all buffered
 // keys through the log, and only then proposes the restore, which names the term. The buffers are filled
-// again once the leader has started its work anew, after a barrier. So no key that was leased before the
+// again once the leader has restarted its work, after a barrier. So no key that was leased before the
 // restore is issued after it, whatever the outcome of the proposal.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
 	if !l.Leadership.Pause() {
@@ -35,7 +35,7 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		l.Leadership.Unpause()
 		return propose.Answer{Err: failure.ErrRevoked}
 	}
-	term, err := l.Leadership.Leading() // the pause ends with this term, or when it begins anew
+	term, err := l.Leadership.Leading() // the pause ends with this term, or when the leader restarts its work
 	if err != nil {
 		l.Leadership.Unpause()
 		return propose.Answer{Err: err}
@@ -45,7 +45,7 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		return propose.Answer{Err: failure.ErrNotLeader} // not proposed yet
 	}
 	defer l.Leadership.Restart(term)
-	cmd = proto.CloneOf(cmd) // the given one may still be on its way from an earlier try
+	cmd = proto.CloneOf(cmd) // an earlier attempt may still be sending the original
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {
 		op.Term, op.Grow = term, l.Machine.Version() >= cmdset.Growth

@@ -14,9 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Leader is the leader's side of writes, for the front ends of all nodes. It has no state of its own.
+// Leader is the leader's side of writes, for the front ends of all nodes.
 type Leader struct {
-	Node       string // its id
+	Node       string // this node's id
 	Leadership *leadership.Leadership
 	Issuer     *issuer.Issuer
 	Proposer   propose.Submitter
@@ -38,16 +38,16 @@ func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.
 	}
 	defer l.Issuer.Leave()
 	answers := l.submit(ctx, commands, false)
-	for done := (repeats{}); ; {
-		again, searching := l.transient(ctx, commands, answers, &done)
+	for done := (retries{}); ; {
+		again, searching := l.selectRetries(ctx, commands, answers, &done)
 		if len(again) == 0 {
 			return answers
 		}
-		repeated := make([]*pb.Command, len(again))
+		retried := make([]*pb.Command, len(again))
 		for i, at := range again {
-			repeated[i] = commands[at]
+			retried[i] = commands[at]
 		}
-		for i, a := range l.submit(ctx, repeated, !searching) {
+		for i, a := range l.submit(ctx, retried, !searching) {
 			answers[again[i]] = a
 		}
 	}
@@ -61,36 +61,35 @@ func (l *Leader) submit(ctx context.Context, commands []*pb.Command, again bool)
 	return answers
 }
 
-// repeats counts how often commands of a call were repeated.
-type repeats struct{ keys, searches int }
+// retries counts how often commands of a call were retried.
+type retries struct{ keys, searches int }
 
 const (
-	// maxKeyRepeats limits how often a link gets another generated key because the previous one was
+	// maxKeyRetries limits how often a link gets another generated key because the previous one was
 	// bound in the meantime.
-	maxKeyRepeats = 3
-	// maxSearches limits the repeats that each search through more links: for a URL while URLs are
-	// being indexed, or for an alias while older ones are being claimed. Other requests in the same
-	// RPC wait too.
+	maxKeyRetries = 3
+	// maxSearches limits the retries of a command that searches the links: for a URL while URLs are being indexed, or
+	// for an alias while older ones are being claimed. Each retry continues the search, and delays the other requests
+	// in its RPC.
 	maxSearches = 10
 )
 
-// searches reports whether the refusal ends once all links have been searched.
-func searches(r *pb.Result) bool {
+// isSearching reports whether a command was refused because its search through the links is not finished.
+func isSearching(r *pb.Result) bool {
 	return r.Code == pb.Code_URLS_NOT_INDEXED || r.Code == pb.Code_ALIASES_NOT_CLAIMED
 }
 
-// transient returns the indexes of the commands to repeat, and whether some of them search through more
-// links.
-func (l *Leader) transient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, done *repeats) (again []int, searching bool) {
+// selectRetries returns the indexes of the commands to retry, and whether any of them continues a search.
+func (l *Leader) selectRetries(ctx context.Context, commands []*pb.Command, answers []propose.Answer, done *retries) (again []int, searching bool) {
 	for i, a := range answers {
 		if a.Err != nil {
 			continue
 		}
-		if repeat, err := l.shouldRetry(ctx, commands[i], a.Result, *done); err != nil {
+		if retry, err := l.shouldRetry(ctx, commands[i], a.Result, *done); err != nil {
 			answers[i] = propose.Answer{Err: err}
-		} else if repeat {
+		} else if retry {
 			again = append(again, i)
-			searching = searching || searches(a.Result)
+			searching = searching || isSearching(a.Result)
 		}
 	}
 	if searching {
@@ -103,10 +102,10 @@ func (l *Leader) transient(ctx context.Context, commands []*pb.Command, answers 
 
 // shouldRetry reports whether a command's refusal is transient. If a lease found too few keys, it
 // generates more.
-func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result, done repeats) (bool, error) {
+func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result, done retries) (bool, error) {
 	switch r.Code {
 	case pb.Code_GENERATED_KEY_BOUND:
-		return done.keys < maxKeyRepeats, nil // it gets another key
+		return done.keys < maxKeyRetries, nil // it gets another key
 	case pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED:
 		return done.searches < maxSearches && ctx.Err() == nil, nil
 	case pb.Code_NOT_ENOUGH_UNUSED:
@@ -118,7 +117,7 @@ func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result,
 			return false, nil
 		}
 		if await.IsNoWait(ctx) {
-			return false, failure.ErrLater
+			return false, failure.ErrWouldWait
 		}
 		err := l.Issuer.Generate(ctx, op.Keyspace, op.Count)
 		if errors.Is(err, fsm.ErrKeyspaceExhausted) {

@@ -20,10 +20,10 @@ import (
 // the maximum size of a row in the store.
 const maxCommandBytes = 8 << 20
 
-// prepare checks the commands and adds the keys. A link that may already exist gets no key, which
-// would then be lost. If it turns out not to exist, it gets a key when the command is repeated (again).
+// prepare checks the commands and adds the keys. A link that may already exist gets no key, because it probably needs
+// none. If it turns out not to exist, it gets a key on the retry, for which again is set.
 func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool) *prepared {
-	p := &prepared{given: commands, commands: commands}
+	p := &prepared{original: commands, commands: commands}
 	var keyless []int
 	for i, cmd := range commands {
 		size := proto.Size(cmd)
@@ -48,10 +48,10 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 			p.addJump(i, l.Issuer.Jump())
 		case cmd.GetTakeCodes() != nil:
 			p.addCodeJump(i, l.Issuer.Jump())
-		case op == nil || op.Alias != "" || op.Keyspace != "" && l.Machine.IsRedeemable(op.Keyspace): // the log refuses the last
+		case op == nil || op.Alias != "" || op.Keyspace != "" && l.Machine.IsRedeemable(op.Keyspace): // the log refuses links on codes
 			p.dropToken(i)
 		case op.TakenKey != "":
-			held, blocked, settledTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
+			held, blocked, knownTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)
 			if err != nil {
 				p.refuse(i, propose.Answer{Err: err})
 				continue
@@ -60,17 +60,17 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 				p.refuse(i, propose.Answer{Result: &pb.Result{Code: pb.Code_KEY_NOT_TAKEN, Detail: op.TakenKey}})
 				continue
 			}
-			if held { // The log must remember the refusal, or a repeat could get a key that was issued in between.
-				settledTo = 0 // it then refuses every key that was leased for the buffer in the term of the entry
+			if held { // The log must remember the refusal, or a retry could get a key that was issued in between.
+				knownTo = 0 // the log then refuses every key that was leased for the buffer in the term of the entry
 			}
-			p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: settledTo}})
+			p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: knownTo}})
 		case search && !again:
 			p.dropToken(i)
 		default:
 			keyless = append(keyless, i)
 		}
 	}
-	// Always in the same order of key spaces, so that calls cannot block each other.
+	// Borrow from the key spaces in a fixed order, so that calls cannot block each other.
 	spaceAt := func(i int) string { return issuer.SpaceName(commands[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(keyless, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })
 	for len(keyless) > 0 {
@@ -96,7 +96,7 @@ func (l *Leader) mayExist(url string) bool {
 func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links []int) {
 	loan := &keybuf.Loan{Keyspace: space}
 	grants, err := l.Issuer.Lend(ctx, loan, len(links))
-	if loan.Made() {
+	if loan.Active() {
 		p.loans = append(p.loans, loan)
 	}
 	keyed := make([]keyedLink, len(links))

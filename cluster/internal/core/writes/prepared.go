@@ -13,13 +13,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// prepared are the commands of a call as they go into the log: with a key for each new link that needs
+// prepared holds the commands of a call as they go into the log: with a key for each new link that needs
 // one, and without tokens.
 type prepared struct {
-	given    []*pb.Command // not modified, because an earlier attempt may still be sending them
+	original []*pb.Command // not modified, because an earlier attempt may still be sending them
 	commands []*pb.Command
 	bytes    int              // how much of a log entry they count for
-	refused  []propose.Answer // of the commands that cannot be proposed; nil if all can
+	refused  []propose.Answer // by command, why it cannot be proposed; nil if all can
 	loans    []*keybuf.Loan   // the added keys
 }
 
@@ -41,15 +41,15 @@ type keyedLink struct {
 
 // replace replaces a command by a copy.
 func (p *prepared) replace(i int, cmd *pb.Command) {
-	if &p.commands[0] == &p.given[0] {
-		p.commands = slices.Clone(p.given)
+	if &p.commands[0] == &p.original[0] {
+		p.commands = slices.Clone(p.original)
 	}
 	p.commands[i] = cmd
 }
 
 // addKey replaces a command by a copy with the key in l.create.
 func (p *prepared) addKey(i int, l *keyedLink) {
-	from := p.given[i]
+	from := p.original[i]
 	op := from.GetCreateLink()
 	l.create.Keyspace, l.create.Link, l.create.Ttl, l.create.FindIfExists = op.Keyspace, op.Link, op.Ttl, op.FindIfExists
 	l.create.Domain, l.create.History = op.Domain, op.History
@@ -62,14 +62,14 @@ func (p *prepared) addKey(i int, l *keyedLink) {
 
 // dropToken removes the token, which the log does not need.
 func (p *prepared) dropToken(i int) {
-	if from := p.given[i]; from.Token != "" {
+	if from := p.original[i]; from.Token != "" {
 		p.replace(i, &pb.Command{Request: from.Request, Idempotency: from.Idempotency, Op: from.Op})
 	}
 }
 
 func (p *prepared) refuse(i int, a propose.Answer) {
 	if p.refused == nil {
-		p.refused = make([]propose.Answer, len(p.given))
+		p.refused = make([]propose.Answer, len(p.original))
 	}
 	p.refused[i] = a
 }
@@ -105,16 +105,16 @@ func (p *prepared) answers(accepted []propose.Answer) []propose.Answer {
 	return p.refused
 }
 
-// addJump replaces a front end's lease by a copy with the leader's number, and without the token.
+// addJump replaces a front end's lease by a copy with the leader's jump number, and without the token.
 func (p *prepared) addJump(i int, jump uint64) {
-	from, given := p.given[i], p.given[i].GetLease()
-	op := &pb.Lease{Keyspace: given.Keyspace, Count: given.Count, Direct: given.Direct, Owner: given.Owner, Jump: jump}
+	from, original := p.original[i], p.original[i].GetLease()
+	op := &pb.Lease{Keyspace: original.Keyspace, Count: original.Count, Direct: original.Direct, Owner: original.Owner, Jump: jump}
 	p.replace(i, &pb.Command{Request: from.Request, Idempotency: from.Idempotency, Op: &pb.Command_Lease{Lease: op}})
 }
 
-// addCodeJump is addJump for a take of codes.
+// addCodeJump is addJump for a batch of codes.
 func (p *prepared) addCodeJump(i int, jump uint64) {
-	cmd := proto.CloneOf(p.given[i])
+	cmd := proto.CloneOf(p.original[i])
 	cmd.Token, cmd.GetTakeCodes().Jump = "", jump
 	p.replace(i, cmd)
 }
@@ -125,12 +125,12 @@ func (p *prepared) putBack(answers []propose.Answer) {
 		var back []keybuf.Grant
 		for i, cmd := range p.commands {
 			op := cmd.GetCreateLink()
-			if cmd == p.given[i] || op.GetGenerated() == nil || issuer.SpaceName(op.Keyspace) != l.Keyspace {
+			if cmd == p.original[i] || op.GetGenerated() == nil || issuer.SpaceName(op.Keyspace) != l.Keyspace {
 				continue
 			}
 			if !keyUnused(answers[i], op.Generated.Key) {
 				if answers[i].Err != nil {
-					l.Unsure++
+					l.Unconfirmed++
 				}
 				continue
 			}

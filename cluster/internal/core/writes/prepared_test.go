@@ -26,7 +26,7 @@ func TestAddingAKeyKeepsAllOtherFields(t *testing.T) {
 			value.Set(reflect.ValueOf(1).Convert(field.Type))
 		}
 		commands := []*pb.Command{{Op: &pb.Command_CreateLink{CreateLink: op}}}
-		(&prepared{given: commands, commands: commands}).addKey(0, keyed)
+		(&prepared{original: commands, commands: commands}).addKey(0, keyed)
 		if reflect.ValueOf(&keyed.create).Elem().FieldByIndex(field.Index).IsZero() {
 			t.Errorf("the copy lacks %s", field.Name)
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A leader refuses some commands without the log, for example because no key is left. But the command may repeat
-// one that the log has answered (P5). So the front end looks for a stored answer before it passes such a refusal
-// on. This needs no log entry, so it also works while the leader accepts none.
+// A leader refuses some commands without the log, for example because no key is left. But the command may be a retry of
+// one that the log has answered (P5). So the front end looks for a stored answer before it passes such a refusal on.
+// This needs no log entry, so it also works while the leader accepts none.
 
 // recallAnswers replaces refusals that did not come from the log with the stored answers, where there are any.
 func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
@@ -43,7 +43,7 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 	}
 }
 
-// mayBeAnswered reports whether it is worth looking for a stored answer to a command that got this one.
+// mayBeAnswered reports whether it is worth looking for a stored answer to cmd, whose latest attempt ended with a.
 func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool {
 	switch {
 	case a.Err == nil:
@@ -56,10 +56,11 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool 
 	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, failure.ErrBusy)
 }
 
-// recallPatience limits how long a node with a completely full disk tries to catch up. If it lacks entries, it cannot store them.
-const recallPatience = 200 * time.Millisecond
+// recallTimeout limits how long a node with a completely full disk tries to catch up. If it lacks entries, it cannot
+// store them.
+const recallTimeout = 200 * time.Millisecond
 
-// recallOrRefuse answers commands on a node that cannot write: repeats with their stored answers, and all others
+// recallOrRefuse answers commands on a node that cannot write: retries with their stored answers, and all others
 // with the refusal. An old state is good enough to find an answer, but not to accept a token, which may have been
 // revoked since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
@@ -67,14 +68,14 @@ func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, ref
 	if !slices.ContainsFunc(commands, func(cmd *pb.Command) bool { return cmd.Idempotency != nil }) {
 		return answers
 	}
-	ctx, cancel := context.WithTimeout(ctx, recallPatience)
+	ctx, cancel := context.WithTimeout(ctx, recallTimeout)
 	defer cancel()
 	current := w.cfg.Reads.CatchUp(ctx) == nil // the first attempt may have gone through another node
 	now := w.cfg.Now().UnixMilli()
 	if id := Token(ctx); id != "" && !(current && w.cfg.Machine.HasToken(id, now)) {
 		return answers
 	}
-	stored, _ := w.cfg.Machine.Answered(commands, now) // after an error, the refusal stands
+	stored, _ := w.cfg.Machine.Answered(commands, now) // after an error, the refusal remains
 	for i, result := range stored {
 		if result != nil {
 			answers[i] = propose.Answer{Result: result}

@@ -12,12 +12,12 @@ import (
 // longReceipt is the size in bytes above which a receipt does not go into the log with a link.
 const longReceipt = 2 * fsm.ReceiptSize
 
-// wrongReceipt stands for a long receipt that does not prove the key. The log refuses it in the same words, and
+// invalidReceipt replaces a long receipt that does not prove the key. The log refuses it with the same error, and
 // remembers that for an idempotency key.
-var wrongReceipt = []byte{0}
+var invalidReceipt = []byte{0}
 
-// shortenReceipts gives each new link with a long receipt one for its own key instead. It changes the commands, but
-// not the links that they had.
+// shortenReceipts replaces the long receipt of each new link with one that covers only its key. It changes the
+// commands, but copies their operations, which the caller may still use.
 func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) error {
 	proofs, current := proofs{machine: w.cfg.Machine}, false
 	for _, cmd := range commands {
@@ -34,7 +34,7 @@ func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) er
 			short = proofs.open(op).For(op.TakenKey)
 		}
 		if short == nil {
-			short = wrongReceipt
+			short = invalidReceipt
 		}
 		cmd.Op = &pb.Command_CreateLink{CreateLink: withReceipt(op, short)}
 	}

@@ -6,7 +6,7 @@
 // a client that stays on one node sees its own writes.
 //
 // The Leader checks the commands, adds a key to each new link (package issuer), and proposes them (package
-// propose). It puts unused keys back, and repeats commands whose refusal is transient.
+// propose). It puts unused keys back, and retries commands whose refusal is transient.
 package writes
 
 import (
@@ -66,10 +66,9 @@ func Token(ctx context.Context) string {
 // batch goes separately, so that other requests fit into the same log entries.
 const maxCallCommands = 512
 
-// Write has the leader apply the commands, and returns an answer for each once this node has applied
-// them too.
+// Write commits the commands through the leader, and returns an answer for each once this node has applied them.
 func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	if full, completelyFull := w.cfg.Disk.Fullness(); completelyFull { // this node could not apply them, see awaitOwn
+	if full, completelyFull := w.cfg.Disk.Fullness(); completelyFull { // this node could not apply them, see awaitApplied
 		return w.recallOrRefuse(ctx, commands, fmt.Errorf("%w on %s", failure.ErrDiskFull, full))
 	}
 	if err := w.checkSupported(ctx, commands); err != nil {
@@ -83,7 +82,7 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 			cmd.Token = id
 		}
 	}
-	w.requests.Number(commands)
+	w.requests.Assign(commands)
 	defer w.requests.Finish(commands)
 	answers := make([]propose.Answer, len(commands))
 	first := min(len(commands), maxCallCommands)
@@ -95,7 +94,7 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 	w.cfg.Router.Forward(ctx, commands[:first], answers[:first])
 	others.Wait()
 	w.recallAnswers(ctx, commands, answers)
-	w.awaitOwn(ctx, commands, answers)
+	w.awaitApplied(ctx, commands, answers)
 	return answers
 }
 
@@ -108,16 +107,16 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 // this node to apply the command, so it also works while the node lags or its disk is completely full.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
 	commands, answers := []*pb.Command{cmd}, make([]propose.Answer, 1)
-	w.requests.Number(commands)
+	w.requests.Assign(commands)
 	defer w.requests.Finish(commands)
 	w.cfg.Router.Forward(ctx, commands, answers)
 	_, err := answers[0].Get()
 	return err
 }
 
-// awaitOwn waits until this node has applied what it is about to acknowledge, so that a client that
+// awaitApplied waits until this node has applied what it is about to acknowledge, so that a client that
 // stays on this node sees its own writes.
-func (w *Writer) awaitOwn(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
+func (w *Writer) awaitApplied(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var index uint64
 	for _, a := range answers {
 		if a.Err == nil {

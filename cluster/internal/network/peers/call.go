@@ -1,4 +1,4 @@
-// Package peers calls the other members, and asks them for their status. It has no state.
+// Package peers calls the other members, and asks them for their status.
 package peers
 
 import (

@@ -219,7 +219,7 @@ func (d *Dir) pin() (err error) {
 	return nil
 }
 
-// WatchPath ends the node when its path leads to another directory, which the next start would use.
+// WatchPath stops the node when its path leads to another directory, which the next start would use.
 func (d *Dir) WatchPath(ctx context.Context) {
 	if err := d.Pinned.Watch(ctx); err != nil {
 		d.Fail(err)

@@ -13,7 +13,7 @@
 // An address is none of them. It is only a hint where to dial.
 //
 // In the handshake of every connection, both nodes show a [Card]. [Judge] decides whether to accept the other
-// one, and [Concede] whether the meeting proves that this node must end for good. Both are pure functions. A
+// one, and [Concede] whether the meeting proves that this node must stop permanently. Both are pure functions. A
 // [File] stores what they need after a restart, and a [Roster] reads the members from the log.
 //
 // # Evidence
@@ -23,5 +23,5 @@
 // reach the member. A clone can call anybody and claim anything, but nobody calls it while its original answers.
 // So it cannot make the original look old.
 //
-// An old copy goes unnoticed if every node that has seen newer data is down, or was set back as well.
+// An old copy goes unnoticed if every node that has seen newer data is down, or was rolled back as well.
 package identity

@@ -193,7 +193,7 @@ func (p *peer) raise(process uint64, shown Mark) bool {
 const cardAge = 5 * time.Second
 
 // Mark returns what the node with this card must have. It is nothing if this very process has just raised the
-// mark, possibly after it made the card. Later the mark counts again: a virtual machine can be set back with its
+// mark, possibly after it made the card. Later the mark counts again: a virtual machine can be rolled back with its
 // processes.
 func (f *File) Mark(of Card) Mark {
 	f.mu.Lock()

@@ -20,7 +20,7 @@ import (
 // A commit syncs its pages, then one of the two meta pages of the file, which refers to them.
 // If the second sync fails, bbolt continues from a meta page that may not be on the disk
 // (rollback in its tx.go), and soon overwrites pages that the other meta page refers to. A
-// power loss would then destroy the whole log. So nothing more is written, and the node ends.
+// power loss would then destroy the whole log. So nothing more is written, and the node stops.
 // The next process writes the meta pages again before it uses the file (syncMetaPages).
 //
 // A sync that fails for lack of disk space does not end the node: boltLog writes the meta pages

@@ -25,7 +25,7 @@ type progress struct {
 // A lost last segment or a page of zeros even looks as if nothing had been written. The mark
 // tells these cases apart.
 //
-// It is written after each sync of a store, and is never synced itself. So it is never ahead of sound
+// It is written after each sync of a store, and is never synced itself. So it is never ahead of intact
 // stores. It is exact after the process has ended, and may be some seconds old after a power loss.
 // A mark that is missing or damaged proves nothing, and is ignored.
 type mark struct {

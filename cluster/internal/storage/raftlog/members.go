@@ -16,7 +16,7 @@ import (
 //     log.
 //
 // Such a node could elect a leader without a real majority, or miss a real one. So it accepts
-// no more entries, and the process ends. The next process reads the configuration from the log.
+// no more entries, and the process exits. The next process reads the configuration from the log.
 
 // mustStore reports whether raft's configuration will differ from its log unless a store that
 // begins with this entry succeeds.
@@ -38,7 +38,7 @@ func (g *guardedLog) mustStore(first *raft.Log) bool {
 	return false
 }
 
-// end prevents all further writes and reports that the process must end.
+// end prevents all further writes and reports that the process must exit.
 func (g *guardedLog) end(why error) {
 	g.mu.Lock()
 	g.ended = why

@@ -38,8 +38,8 @@ func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	return nil
 }
 
-// read reads a stored entry, and ends the node if it cannot. Raft would only log the error and retry:
-// a leader would keep its office, and the follower that needs the entry would never catch up.
+// read reads a stored entry, and stops the node if it cannot. Raft would only log the error and retry:
+// a leader would keep leading, and the follower that needs the entry would never catch up.
 func (g *guardedLog) read(index uint64, entry *raft.Log) error {
 	err := g.inner.GetLog(index, entry)
 	switch {

@@ -131,7 +131,7 @@ func (w *stallWatch) during() (over func()) {
 // are never abandoned: raft panics if one fails, and a vote must not be granted before it is on
 // disk. Only followers and candidates make them.
 //
-// If a write fails, the node ends and reports why. To avoid raft's panic, its main goroutine
+// If a write fails, the node stops and reports why. To avoid raft's panic, its main goroutine
 // exits here.
 type guardedStable struct {
 	raft.StableStore

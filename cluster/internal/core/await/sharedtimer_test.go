@@ -17,15 +17,15 @@ func TestAwait(t *testing.T) {
 	}{
 		"answered at once":          {answer: 1, want: true, most: 1},
 		"answered late":             {answer: time.Second, want: true, most: time.Second},
-		"a short deadline":          {deadline: pulseTick / 2, most: pulseTick / 2},
-		"a long deadline":           {deadline: 10 * pulseTick, most: 10 * pulseTick},
+		"a short deadline":          {deadline: sharedTick / 2, most: sharedTick / 2},
+		"a long deadline":           {deadline: 10 * sharedTick, most: 10 * sharedTick},
 		"cancelled":                 {cancelled: time.Second + 1, most: time.Second + 1},
-		"cancelled before the tick": {cancelled: 1, most: pulseTick},
+		"cancelled before the tick": {cancelled: 1, most: sharedTick},
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
-				p := &Pulse{}
-				<-p.tick() // the pulse stops after this, and must start again
+				s := &SharedTimer{}
+				<-s.tick() // the pulse stops after this, and must start again
 				after := func(d time.Duration, do func()) {
 					if d > 0 {
 						time.AfterFunc(d, do)
@@ -41,7 +41,7 @@ func TestAwait(t *testing.T) {
 				after(c.answer, func() { close(answered) })
 				after(c.cancelled, cancel)
 				start := time.Now()
-				if got := p.Await(ctx, answered); got != c.want {
+				if got := s.Await(ctx, answered); got != c.want {
 					t.Errorf("answered: %v", got)
 				}
 				if waited := time.Since(start); waited > c.most {

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	giveBackTime     = 10 * time.Minute // a node that is cut off waits this long for another leader
-	giveBackCommands = 4                // proposed at once: they fit into one log entry
+	leftoversTimeout  = 10 * time.Minute // a node that is cut off waits this long for another leader
+	leftoversPerEntry = 4                // this many commands fit into one log entry
 )
 
-// GiveBack writes the commands that return a deposed leader's keys, once a node other than self leads. It returns
+// ReleaseLeftovers writes the commands that return a deposed leader's keys, once a node other than self leads. It returns
 // the number of keys that were taken back.
-func (w *Writer) GiveBack(ctx context.Context, self string, commands []*pb.Command) (count uint64, err error) {
-	ctx, stop := context.WithTimeout(ctx, giveBackTime)
+func (w *Writer) ReleaseLeftovers(ctx context.Context, self string, commands []*pb.Command) (count uint64, err error) {
+	ctx, stop := context.WithTimeout(ctx, leftoversTimeout)
 	defer stop()
 	for to := w.cfg.Router.Current(); to.ID == "" || to.ID == self; to = w.cfg.Router.Current() {
 		if ctx.Err() != nil {
@@ -28,7 +28,7 @@ func (w *Writer) GiveBack(ctx context.Context, self string, commands []*pb.Comma
 	}
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()
-	for some := range slices.Chunk(commands, giveBackCommands) {
+	for some := range slices.Chunk(commands, leftoversPerEntry) {
 		for _, a := range w.Write(ctx, some) {
 			result, err := a.Get()
 			if err != nil {

@@ -1,0 +1,49 @@
+package await
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// To wait on a context costs a timer and an entry in each parent context, which is a tenth of the leader's work for a
+// new link. Nearly all answers arrive quickly. So a caller first waits for the next shared tick, and only then on its
+// context.
+
+// sharedTick is the longest wait for a tick.
+const sharedTick = 50 * time.Millisecond
+
+// SharedTimer is a timer that many callers share. It only runs while callers wait. The zero value is ready to use.
+type SharedTimer struct {
+	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
+}
+
+// tick returns a channel that is closed at the next tick.
+func (s *SharedTimer) tick() <-chan struct{} {
+	for {
+		if next := s.next.Load(); next != nil {
+			return *next
+		}
+		if s.next.CompareAndSwap(nil, new(make(chan struct{}))) {
+			time.AfterFunc(sharedTick, func() { close(*s.next.Swap(nil)) })
+		}
+	}
+}
+
+// Await waits for an answer. It returns false if ctx ends first. It keeps a deadline exactly, but notices a
+// cancellation only at the next tick.
+func (s *SharedTimer) Await(ctx context.Context, answered <-chan struct{}) bool {
+	if end, ok := ctx.Deadline(); !ok || time.Until(end) > sharedTick {
+		select {
+		case <-answered:
+			return true
+		case <-s.tick():
+		}
+	}
+	select {
+	case <-answered:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
