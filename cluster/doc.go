@@ -1,45 +1,32 @@
 // Package cluster is one node of kgs. It connects the replicated state machine (package fsm), its store and
 // hashicorp/raft to the network, and serves the front end.
 //
-// A Node only assembles the parts and offers their API. Each part is a package in internal, which owns its state.
+// A Node only assembles the parts and offers their API. Each part is a package that owns its state, in one of these
+// folders of internal. A folder imports only from itself and from those below it.
 //
-// # A write
+//	admin    what operators use: tokens, restores, recovery and metrics
+//	control  keeps the cluster running: members, failover, health, clocks and background work
+//	core     the key service: issues keys, and carries writes and reads
+//	network  connections, RPCs and raft's transport
+//	storage  the data directory: the node's identity, raft's log and snapshots
 //
-//	writes      numbers the command, and later waits until this node has applied it
-//	forward     sends it to the leader, and to the next one after an election
-//	issuer      gives a new link its key; its comment explains why no key is issued twice
-//	propose     combines all waiting commands into one log entry
-//	raftnet     sends the entry to the followers while raftlog writes it
+// Read core first. The comment of its package issuer explains why no key is issued twice.
 //
 // # A request for keys
 //
-// Package keyrequests asks the leader's issuer for keys from its buffer, and adds a receipt. That writes nothing to the log.
+// [Node.TakeKeys] takes keys from the leader's buffer, and adds a receipt. The request writes nothing to the log: the
+// leader has leased its keys in advance, with one entry that moved many keys to used_keys.
+//
+// # A write
+//
+// The node gives the command a request id and forwards it to the leader, and to the next one after an election. The
+// leader adds a key if the command creates a link, and combines all waiting commands into one log entry. The node
+// answers once it has applied that entry itself.
 //
 // # A read
 //
-// Every node answers reads from its own state. For a linearizable one, package reads first gets a log index
-// from the leader, and waits until this node has applied it.
-//
-// # The leader
-//
-//	leadership  when a node serves as the leader
-//	transfer    moves leadership without losing a key
-//	failover    starts an election as soon as the leader's process has died
-//	membership  who is a member, and who may vote
-//	upgrade     enables newer commands once all members support them
-//	upkeep      builds indexes, claims aliases and cleans up the queues of webhooks
-//	fulldisk    what the leader does while disks are full
-//	clocks      keeps a wrong clock out of the log
-//
-// # A node's life
-//
-//	datadir     the files of a node
-//	identity    who a node is, and whom it accepts
-//	health      whether it is ready to serve, and fit to lead
-//	life        new, joining, member, removed or refused
-//	formation   the first state of a new cluster
-//	restores    takes a backup to all nodes
-//	recovery    continues after a majority or a log was lost
+// Every node answers reads from its own state. For a linearizable one, it first gets a read index from the leader,
+// and waits until it has applied that index.
 //
 // # Safety
 //
@@ -49,7 +36,7 @@
 //     still issue different keys.
 //   - A write that may have reached the log is never reported as failed. It is retried with its
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
-//   - A cluster cannot split into two clusters: see internal/life.
+//   - A cluster cannot split into two clusters: see internal/control/lifecycle.
 //
 // Nodes trust each other: they forward what a front end has authorized. For each change, the leader only checks
 // the token again.
@@ -64,7 +51,7 @@
 //   - A front end waits until its own replica has applied a write before it acknowledges it. If
 //     that does not happen before the deadline, the outcome is reported as unknown, although
 //     the write succeeded: otherwise the client might not see its own write.
-//   - The process of a removed node ends, and says why.
+//   - The process of a removed node exits, and says why.
 //   - If a token id is unknown on this node, the node catches up and looks again: the token may
 //     have been created through another node. A revoked token cannot change anything from then
 //     on, because the leader checks it. It can still read on a node that has not applied the
