@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// TakeKeys issues keys. Nobody else ever gets them.
+// TakeKeys issues keys. Nobody else gets them, unless the caller returns them.
 func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if r.Count < 1 {
 		return Keys{}, fmt.Errorf("cluster: %d keys asked for", r.Count)

@@ -116,6 +116,9 @@ func (m *Machine) ReportVisits(q VisitQuery) (VisitReport, error) {
 // ones, or all by key After the previous page. Closing the channel Stop ends the search for the top ones.
 type VisitedQuery = lists.VisitsQuery
 
+// LinkCount holds the visits of a link InRange and of AllTime.
+type LinkCount = visittable.LinkCount
+
 // VisitedLink is a link with its visits.
 type VisitedLink = lists.VisitedLink
 

@@ -46,7 +46,7 @@
 //
 // # Tables are runs
 //
-// Positions are generated, leased and returned in bulk, so each row of both tables holds a [Run], the
+// Positions are generated, leased and returned in bulk, so each row of the key tables holds a [Run], the
 // half-open range [From, To). Leasing a million keys changes one or two rows instead of a million.
 //
 //   - [Set] is `unused_keys`: runs without values. Adjacent runs are merged, so a set of positions has
@@ -76,7 +76,7 @@
 // words. The tests contain the general FF1 (any radix, tweak and length, with math/big). It is checked
 // against NIST's nine published samples, and this implementation is checked against it.
 //
-// The tweak is empty. Its purpose is to separate different uses of one secret. Here, each key space has its
+// FF1's optional tweak is empty. It separates different uses of one secret. Here, each key space has its
 // own secret instead, and a growing key space has one for each length.
 //
 // FF1 requires at least a million strings (SP 800-38G Revision 1, which raised the earlier minimum of 100

@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Leader is the node that leads: this one, or another one. Each call is one attempt and ends with its
-// context. The Router decides whether another attempt follows.
+// Leader is the node that leads: this one (localLeader in package cluster), or another one (remoteLeader). Each call is
+// one attempt and ends with its context. The Router decides whether another attempt follows.
 type Leader interface {
 	// Propose commits the commands, and returns an answer for each.
 	Propose(ctx context.Context, commands []*pb.Command) []propose.Answer

@@ -55,8 +55,8 @@ const stoppingTimeout = 2 * time.Second
 // Release empties the buffers of the term and returns their keys through the log. The caller has paused the
 // leader. From then on, the node issues no keys until Resume or a new term.
 //
-// Release uses as few entries as possible, because the leader serves no requests meanwhile. After an error, a
-// buffer gets its keys back, unless the outcome is unknown. If a lease in progress times out, Release empties no
+// Release uses as few entries as possible, because the leader serves no requests meanwhile. A buffer gets its
+// keys back only if its release was certainly not proposed. If a lease in progress times out, Release empties no
 // buffer; if the node is stopping, it skips only the buffer of that lease.
 func (is *Issuer) Release(ctx context.Context, term uint64, stopping bool) error {
 	is.awaitBorrowers(ctx, term)

@@ -93,7 +93,7 @@ func (is *Issuer) takeLast(ctx context.Context, space string, count int, l *keyb
 			return grants
 		}
 	}
-	return b.PopLast(count, l)
+	return b.PopUpTo(count, l)
 }
 
 // Holds reports whether a key in used_keys was never issued, so that no caller may bind it: it is held in

@@ -38,7 +38,7 @@ type Buffer struct {
 	Encoder Encoder
 	// Leasing is held from the proposal of a lease until its keys are in the buffer.
 	Leasing ctxlock.Mutex
-	// Low is signaled when a refill may be due.
+	// Low is signaled when a refill may be due. Issuer.fill receives from it.
 	Low chan struct{}
 
 	min, max int // bounds of target

@@ -5,8 +5,8 @@ import "context"
 // MaxTake returns how many keys a caller may take from the buffer. Lease more than that directly.
 func (b *Buffer) MaxTake() int { return b.max / 2 }
 
-// Take appends n keys to dst, and waits for them until ctx ends (rule 5). With a loan, the caller
-// may return them.
+// Take appends n keys to dst, and waits for them until ctx ends (rule 5 of [Buffer]). l may be nil. A [Loan] lets the
+// caller put back the keys that it has not used.
 func (b *Buffer) Take(ctx context.Context, dst []Grant, n int, l *Loan) ([]Grant, error) {
 	for {
 		grants, more, err := b.Pop(dst, n, l)
@@ -50,8 +50,8 @@ func (b *Buffer) Pop(dst []Grant, n int, l *Loan) (grants []Grant, more <-chan s
 	return b.cut(dst, start, n, l), nil, nil
 }
 
-// PopLast takes up to n keys of the same length.
-func (b *Buffer) PopLast(n int, l *Loan) []Grant {
+// PopUpTo takes up to n keys of the same length.
+func (b *Buffer) PopUpTo(n int, l *Loan) []Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.available == 0 {

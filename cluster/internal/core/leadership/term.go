@@ -11,11 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 )
 
-// Work is what a node does as the leader. The fields are in the order of their calls. Each context ends with the term.
+// Work is what a node does as the leader. Node.leaderWork in package cluster fills it in. The fields are in the order of
+// their calls. Each context ends with the term.
 type Work struct {
 	// Elected runs from the election on, concurrently with the rest.
 	Elected func(ctx context.Context)
-	// Prepare is called after the barrier. If it reports false, the node does not serve in this term.
+	// Prepare is called once all earlier entries are applied (the barrier). If it reports false, the node
+	// does not serve in this term.
 	Prepare func(ctx context.Context, term uint64) bool
 	// Open is called just before the node serves. It may start goroutines in tasks.
 	Open func(ctx context.Context, term uint64, tasks *sync.WaitGroup)

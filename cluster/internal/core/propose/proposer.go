@@ -148,7 +148,7 @@ func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int
 	return answers
 }
 
-// enqueue returns a call that is queued or has failed.
+// enqueue returns a call that has failed, or is queued for appendEntry.
 func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes int) *Call {
 	c := NewCall(ctx, commands, bytes)
 	if p.cfg.Tracer != nil {
@@ -160,7 +160,8 @@ func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes in
 	return c
 }
 
-// appendEntry appends the commands of the calls as one log entry, in their order.
+// appendEntry appends the commands of the calls as one log entry, in their order. Once it is committed, raft passes it
+// to [fsm.Raft.ApplyBatch] on every node.
 func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	now, refusal := p.cfg.Time()
 	calls = slices.DeleteFunc(calls, func(c *Call) bool {

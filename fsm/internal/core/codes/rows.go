@@ -113,7 +113,9 @@ func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refu
 	return codeID{lengths[0].ID, in.ID, pos}, code, nil
 }
 
-// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason why not.
+// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason why not. Redeeming and
+// verifying share these rules. The replicated clock stands still without writes, so Node.VerifyCode must advance it for
+// every rule that depends on it.
 func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || take.RevokedAt != 0:

@@ -8,19 +8,23 @@
 // A key is identified by its position in the key space's permutation (package keyspace). The tables store
 // runs of positions. A position is in unused_keys, in used_keys, or not generated yet:
 //
-//	ungenerated --Generate--> unused --Lease--> used(lease) --ReturnKeys--> used(returned)
-//	     |                      ^  |               |                             |
-//	     |                      |  |               +--Release (never handed out)-+--quarantine over--> unused
-//	     +--alias--> used(alias)   +--alias--> used(alias)
+//	ungenerated --Generate--> unused --Lease--> used(lease)
+//
+//	used(lease) --Release--> unused                                  the leader never handed it out
+//	used(lease) --ReturnKeys--> used(returned) --25 hours--> unused  its holder gave it back
+//	ungenerated or unused --alias--> used(alias)
 //
 // # Terms
 //
 //   - A length is the part of a key space whose keys have the same number of characters. Each has its own permutation.
 //   - The high-water mark of a length is its first position that has not been generated.
-//   - A lease fills the leader's buffer. A direct lease serves a single request instead.
+//   - A lease moves a batch of positions to used_keys, and never expires. It fills the leader's buffer. A direct lease
+//     serves a single request instead.
 //   - A grant is one run of a lease.
-//   - To bind a key is to create its link. To claim an alias is to mark its position as used.
-//   - To burn a position is to block it forever. Package burn explains floors and margins.
+//   - To bind a key is to create its link.
+//   - An alias is a name that a user chose for a link. If it is also a key, claiming it marks its position as used.
+//   - To burn a position is to block it forever. A restore or recovery burns up to the high-water mark plus a margin,
+//     or up to the admin's floor. See package burn.
 //
 // # Rules
 //
@@ -30,7 +34,7 @@
 //     new link nor returned.
 //   - If an alias is also a key of some key space, the entry that creates the link marks the alias as used
 //     there, even if the key has not been generated yet.
-//   - A redeemable key space has only the direct leases of package codes, and aliases ignore it.
+//   - A redeemable key space holds vouchers (package codes). They are never buffered, and aliases ignore them.
 //   - No string can be a key of two key spaces, because all links are in one table. A new key space that
 //     overlaps with another one is refused.
 //   - A new key space claims the existing aliases that are among its keys. If there are many links, Generate
@@ -41,7 +45,7 @@
 //     grows earlier, floors and margins can count positions through all its lengths. A lease contains keys
 //     of one length. The default key space grows unless told otherwise; others only grow if told to, because
 //     a ten-character voucher should stay that long.
-//   - Returned keys stay in used_keys for 25 hours by the machine's clock. Later commands for keys of the
+//   - Returned keys stay in quarantine for 25 hours by the replicated clock. Later commands for keys of the
 //     same key space move them to unused_keys. Lease and Generate do so even if they are refused. Apart from
 //     this and similar background work, a refused command changes nothing.
 //   - A command does a limited amount of work: a Generate or Lease that would touch too many rows or

@@ -129,7 +129,7 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 }
 
 // moveToUsed moves up to count positions from unused_keys to used_keys, where row describes their lease. It returns the
-// same as takeUnused.
+// moved runs, and separately those that a jump had skipped.
 func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) (runs, skipped []keyspace.Run) {
 	if run, ok := t.takeFront(s, op, count); ok {
 		skipped = t.advancePast(s, run)

@@ -127,8 +127,8 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	return respond.Bytes(c, http.StatusCreated, respond.TypeJSON, buf.Bytes())
 }
 
-// wantsCodes reports whether a request asks for codes. One with terms always does, even if this node does not know the
-// key space yet.
+// wantsCodes reports whether a request asks for codes. One that sets a label, uses or an expiry always does, even if
+// this node does not know the key space yet.
 func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
 	m := h.Node.Machine()
 	return take.Terms != cluster.CodeTerms{} || m != nil && m.IsRedeemable(take.Keyspace)
