@@ -109,9 +109,7 @@ func TestServeWithTokens(t *testing.T) {
 	check.AwaitTrue(t, "--auth off takes effect", func() bool {
 		return kgs.Run(t, "", "keys", "take", "--addr", node.URL).Code == cli.ExitOK
 	})
-	if node.Stop(); strings.Count(node.Log.String(), "the cluster requires tokens, so this node does too") != 1 {
-		t.Error("no warning that the cluster requires tokens, or more than one")
-	}
+	node.Stop()
 
 	node = kgs.Serve(t, args)
 	if node.Stop(); strings.Count(node.Log.String(), "ignores them: start it with --auth on") != 1 {

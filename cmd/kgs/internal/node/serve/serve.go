@@ -289,7 +289,7 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 		return err
 	}
 	p.log.Info("node is up", "node", config.NodeID, "http", config.HTTPAdvertise, "cluster", config.ClusterAdvertise, "version", p.version)
-	f.explainTokens(node, p.log)
+	f.explainTokens(node.Machine().TokensRequired(), node.Machine().Tokens(), p.log)
 	defer reportSlowStop(p.running, p.log, "the leadership transfer and the requests in flight")()
 	return server.ServePorts(p.running, ports...)
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -39,11 +38,10 @@ func (f *nodeFlags) checkOpen() error {
 }
 
 // explainTokens logs what may surprise an operator about tokens when the node starts.
-func (f *nodeFlags) explainTokens(node *cluster.Node, log hclog.Logger) {
+func (f *nodeFlags) explainTokens(required bool, tokens []fsm.IdentifiedToken, log hclog.Logger) {
 	if f.auth == "on" && !f.tls.forCluster() {
 		log.Warn("tokens do not protect the cluster port: without TLS, anybody who can reach it can join a node and become an admin", "address", f.clusterAddr)
 	}
-	required, tokens := node.Machine().TokensRequired(), node.Machine().Tokens()
 	switch {
 	case f.auth == "on" && !required && len(tokens) > 0:
 		log.Warn("tokens that were created while none was needed stay valid: revoke those that you do not know, see 'kgs token list'", "tokens", listTokens(tokens))

@@ -48,9 +48,21 @@ func TestWarningsAboutTokens(t *testing.T) {
 		old.ID + " (admin":                            {auth: "on"},
 	} {
 		var log strings.Builder
-		f.explainTokens(node, hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn}))
+		f.explainTokens(node.Machine().TokensRequired(), node.Machine().Tokens(), hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Warn}))
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("no %q in %s", want, &log)
+		}
+	}
+}
+
+// A real single node cannot show this reliably: it may lift the requirement before it logs.
+func TestWarningThatTheClusterOverridesAuthOff(t *testing.T) {
+	for _, required := range []bool{false, true} {
+		var out strings.Builder
+		f := nodeFlags{auth: "off", httpAddr: "127.0.0.1:8080"}
+		f.explainTokens(required, nil, hclog.New(&hclog.LoggerOptions{Output: &out}))
+		if strings.Contains(out.String(), "so this node does too") != required {
+			t.Errorf("required is %v, and the log says %q", required, out.String())
 		}
 	}
 }
