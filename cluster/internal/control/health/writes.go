@@ -45,6 +45,8 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 		if _, sum := l.longerThan(SlowWrite); sum >= hiccup/2 {
 			l.spell, l.spellAt = l.took[0], l.slowAt
 		}
+	} else if time.Since(l.slowAt) > slowCounts {
+		clear(l.took[1:]) // the disk has recovered, so the next slow write must not make these count again
 	}
 	return err
 }
