@@ -137,3 +137,32 @@ func TestAnswersToOtherVoters(t *testing.T) {
 		}
 	})
 }
+
+// A vote ends the silence and raises the term, so no evidence is left for a voter that asks late.
+func TestAVerdictOutlastsItsEvidenceOnlyInAnElection(t *testing.T) {
+	for name, c := range map[string]struct {
+		silence  time.Duration // at the first question
+		election bool
+		later    time.Duration
+		gone     bool
+	}{
+		"the election has begun":      {silence: time.Second, election: true, gone: true},
+		"it began long ago":           {silence: time.Second, election: true, later: evidenceAge},
+		"the leader is back":          {silence: time.Second},
+		"this node has not missed it": {election: true},
+	} {
+		check.Bubble(t, func(t *testing.T) {
+			d, question := scene{silence: c.silence}.detector(t, nil), &clusterpb.GoneRequest{Leader: "leader"}
+			first, _ := d.Answer(t.Context(), mux.Identity{}, question)
+			d.cfg.Transport = transport{}
+			for term := d.cfg.Raft.CurrentTerm(); c.election && d.cfg.Raft.CurrentTerm() == term; {
+				time.Sleep(turnDelay) // raft elects itself, and the router does not notice
+			}
+			time.Sleep(c.later)
+			second, err := d.Answer(t.Context(), mux.Identity{}, question)
+			if err != nil || second.Gone != c.gone || c.gone && !proto.Equal(first, second) {
+				t.Errorf("%s: two voters hear %v and %v, %v", name, first, second, err)
+			}
+		})
+	}
+}
