@@ -87,8 +87,8 @@ func TestAFounderThatFails(t *testing.T) {
 					f.Leadership = &parttest.Leadership{}
 				}
 				c.FailNext(test.err)
-				if formed := f.Form(t.Context(), 1); formed != test.formed || formed != (c.Machine.ClusterID() != "") || (m.transfers > 0) != test.asks {
-					t.Errorf("formed: %t, with the id %q; %d transfers", formed, c.Machine.ClusterID(), m.transfers)
+				if formed := f.Form(t.Context(), 1); formed != test.formed || formed != (c.Machine.ClusterID() != "") || (m.beforeServing > 0) != test.asks {
+					t.Errorf("formed: %t, with the id %q; %d transfers", formed, c.Machine.ClusterID(), m.beforeServing)
 				}
 			})
 		})

@@ -71,11 +71,14 @@ func (l *leader) change(id raft.ServerID, to ...raft.Server) raft.IndexFuture {
 
 // mover counts transfers, and answers them with err.
 type mover struct {
-	transfers int
-	err       error
+	transfers, beforeServing int
+	err                      error
 }
 
-func (m *mover) BeforeServing(ctx context.Context) error { return m.To(ctx, "") }
+func (m *mover) BeforeServing(context.Context) error {
+	m.beforeServing++
+	return m.err
+}
 
 func (m *mover) To(context.Context, string) error {
 	m.transfers++
