@@ -15,7 +15,8 @@
 // # A request for keys
 //
 // [Node.TakeKeys] takes keys from the leader's buffer, and adds a receipt. The request writes nothing to the log: the
-// leader has leased its keys in advance, with one entry that moved many keys to used_keys.
+// leader has leased its keys in advance, with one entry that moved many keys to used_keys. Codes, very large requests,
+// and keys that a retry must get again need an entry of their own.
 //
 // # A write
 //

@@ -25,7 +25,7 @@ func TestAwait(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				s := &SharedTimer{}
-				<-s.tick() // the pulse stops after this, and must start again
+				<-s.tick() // the timer stops after this, and must start again
 				after := func(d time.Duration, do func()) {
 					if d > 0 {
 						time.AfterFunc(d, do)

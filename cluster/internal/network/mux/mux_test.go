@@ -209,7 +209,7 @@ func TestWireSilentStrangersAreBounded(t *testing.T) {
 	if _, err := strangers[0].Read(make([]byte, 1)); err != io.EOF {
 		t.Fatal("the oldest has not made room:", err)
 	}
-	w.Close() // must not wait for the strangers' deadlines, see leakCheck
+	w.Close() // must not wait for the strangers' deadlines
 }
 
 func TestWireDeadlinesAreCleared(t *testing.T) {
