@@ -62,13 +62,15 @@ func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) {
 
 // releaseLeftovers returns the keys that a deposed leader has left in its buffers, through the new leader. It
 // tries once, in the background until stop.
-func (n *Node) releaseLeftovers(ctx context.Context) (stop func()) {
+func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) {
 	commands := n.issuer.Leftovers()
 	if len(commands) == 0 {
+		done()
 		return func() {}
 	}
 	ctx, stop = context.WithCancel(ctx)
 	n.spawn(func(context.Context) {
+		defer done()
 		defer stop()
 		count, err := n.writes.ReleaseLeftovers(ctx, n.cfg.NodeID, commands)
 		if err != nil {
@@ -84,12 +86,16 @@ func (n *Node) releaseLeftovers(ctx context.Context) (stop func()) {
 // closed soon, and still serves until then. If the transfer fails, Close tries again.
 func (n *Node) HandOver(ctx context.Context) {
 	n.stopping.Store(true)
-	if _, err := n.leadership.Leading(); err != nil {
+	term, err := n.leadership.Leading()
+	if err != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 	if err := n.transfers.To(ctx, ""); err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
 		n.log.Warn("stopping as the leader", "reason", err)
+	}
+	if n.leadership.HasResigned(term) { // it has yet to return its keys, through the new leader
+		n.leadership.AwaitRetired(ctx)
 	}
 }

@@ -174,6 +174,25 @@ func TestP7_ATransferFromASlowDiskLosesNoKey(t *testing.T) {
 	}
 }
 
+func TestP7_StoppingALeaderWithASlowDiskLosesNoKey(t *testing.T) {
+	for _, sync := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond} {
+		check.Bubble(t, func(t *testing.T) {
+			c, disks := startApart(t, 0, 0)
+			old := c.Node(c.WaitLeader())
+			disks[old.ID()].Slow(sync)
+			if err := write(t, old); err != nil {
+				t.Fatal(err)
+			}
+			old.HandOver(t.Context())
+			c.Kill(old.ID())
+			cure(c, disks)
+			if stats := harness.Stats(t, c.Node(c.WaitLeaderOther(old.ID()))); stats.Lost > 0 {
+				t.Errorf("with syncs of %s: %+v", sync, stats)
+			}
+		})
+	}
+}
+
 func TestP9_ASurvivorDoesNotKeepVisitorsWaiting(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, _ := startApart(t, 0, 0)

@@ -46,6 +46,7 @@ type Leadership struct {
 	resigned    atomic.Uint64 // the last term in which Resign was called
 	paused      atomic.Bool
 	last        atomic.Pointer[servedTerm]
+	retired     atomic.Pointer[servedTerm] // the last term for which Work.Deposed is done
 }
 
 // servedTerm is a term in which this node has begun to serve.
@@ -138,6 +139,13 @@ func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 func (l *Leadership) AwaitEnd(term uint64) {
 	if last := l.last.Load(); last != nil && last.number == term {
 		<-last.ended // also when the node closes
+	}
+}
+
+// AwaitRetired waits until Work.Deposed is done with the last term that this node has served, or ctx ends.
+func (l *Leadership) AwaitRetired(ctx context.Context) {
+	for last := l.last.Load(); l.retired.Load() != last && ctx.Err() == nil; {
+		await.Sleep(ctx, 10*time.Millisecond)
 	}
 }
 

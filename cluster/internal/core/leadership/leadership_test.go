@@ -68,7 +68,7 @@ func (s *steps) work() leadership.Work {
 				s.note("close")
 			}
 		},
-		Deposed: func(context.Context) func() {
+		Deposed: func(context.Context, func()) func() {
 			s.note("deposed")
 			return func() { s.note("deposed ends") }
 		},

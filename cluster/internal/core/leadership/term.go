@@ -29,7 +29,8 @@ type Work struct {
 	Close func()
 	// Deposed is called once all tasks have ended, if the node has lost leadership. It must not block. Its
 	// context ends with the node, and stop is called at the next change of leadership.
-	Deposed func(ctx context.Context) (stop func())
+	// It calls done when its work has ended.
+	Deposed func(ctx context.Context, done func()) (stop func())
 }
 
 const (
@@ -50,7 +51,8 @@ func (l *Leadership) Run(ctx context.Context, w Work) {
 				stop = l.start(ctx, w)
 			} else {
 				l.losses.record()
-				stop = w.Deposed(ctx)
+				last := l.last.Load()
+				stop = w.Deposed(ctx, func() { l.retired.Store(last) })
 			}
 		case term := <-l.restart:
 			if leading && l.ServesIn(term) {
