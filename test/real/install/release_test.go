@@ -60,7 +60,7 @@ func TestReleaseIsReproducible(t *testing.T) {
 	first, clone := release(t), t.TempDir()
 	const script = `
 		umask 077
-		cd ../..
+		cd ../../..
 		git ls-files -z --cached --others --exclude-standard | tar --null -T - --ignore-failed-read -c | tar -C "$CLONE" --no-same-permissions -xm
 		ln -s "$PWD/httpapi/typescript/node_modules" "$CLONE/httpapi/typescript"
 		make -C "$CLONE" --old-file=httpapi/typescript/node_modules RELEASE=bin/release "$@"`
