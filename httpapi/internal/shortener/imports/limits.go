@@ -17,7 +17,7 @@ const (
 	maxFile    = 32 << 20         // bytes, also after gunzip
 	maxOptions = 16 << 20         // bytes; most of them are the reasons of refused rows
 	maxText    = 64 << 20         // bytes of a workbook's parts, and of all rows: a workbook stores a repeated text once
-	maxRows    = 250_000          // below rowkey.InMemory, so that the node writes no temporary file
+	maxRows    = 250_000          // below linkfile.RowsInMemory, so that the node writes no temporary file
 	maxTime    = 20 * time.Second // to unpack and survey a file
 	maxParts   = 10_000           // of an archive, as in the parser
 	maxGzip    = 3                // layers of compression
