@@ -84,7 +84,7 @@ func TestAVoterWithoutRoomIsNotHealthy(t *testing.T) {
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
-		disks.Fill(harness.DiskSpent, others[0])
+		disks.Fill(harness.DiskCompletelyFull, others[0])
 		harness.WaitDiskFull(t, c.Node(others[0]), true)
 		err := c.Node(leader).Remove(harness.Patient(t), others[1], false)
 		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "disk full on "+others[0]) {
@@ -117,7 +117,7 @@ func TestANodeWithoutRoomIsNotPromoted(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 1, harness.Heartbeat)
 		harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
-		disks.Fill(harness.DiskSpent, "n2")
+		disks.Fill(harness.DiskCompletelyFull, "n2")
 		c.RunJoining("n2", nil)
 		c.WaitRole(t, "n2", harness.Nonvoter)
 		<-time.After(10 * time.Second)
@@ -140,7 +140,7 @@ func TestALeaderWithoutAMajorityOfDisksStops(t *testing.T) {
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		other := c.Followers(leader)[0]
-		disks.Fill(harness.DiskSpent, other)
+		disks.Fill(harness.DiskCompletelyFull, other)
 		harness.WaitDiskFull(t, c.Node(other), true)
 		c.Stop(leader)
 		c.Restart(leader)

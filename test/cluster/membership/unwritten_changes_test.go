@@ -73,7 +73,7 @@ func TestARemovalOnFullDisks(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
 		c.WaitRegistered(t)
-		disks.Fill(harness.DiskSpent, c.Up()...)
+		disks.Fill(harness.DiskCompletelyFull, c.Up()...)
 		for _, id := range c.Up() {
 			harness.WaitDiskFull(t, c.Node(id), true)
 		}

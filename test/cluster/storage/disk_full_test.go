@@ -54,7 +54,7 @@ func TestDiskFullAtTheFirstStart(t *testing.T) {
 		check.Bubble(t, func(t *testing.T) {
 			d := &harness.SizedDisks{}
 			c := harness.New(t, test.nodes, func(cfg *cluster.Config) { cfg.Disk = d.Of(cfg.NodeID) })
-			d.Fill(harness.DiskSpent, test.full...)
+			d.Fill(harness.DiskCompletelyFull, test.full...)
 			for i := range test.nodes {
 				c.Run(fmt.Sprintf("n%d", i+1))
 			}
@@ -71,14 +71,14 @@ func TestDiskFullAtTheFirstStart(t *testing.T) {
 
 // A follower's disk fills up completely. The follower refuses changes at once, continues to redirect, and
 // catches up when there is free space again.
-func TestDiskSpentOnAFollower(t *testing.T) {
+func TestDiskCompletelyFullOnAFollower(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
 		leader := c.WaitLeader()
 		full := c.Node(c.Followers(leader)[0])
 		known := harness.MustCreate(t, full, harness.LinkTo("http://example.com/known"))
-		disks.Fill(harness.DiskSpent, full.ID())
+		disks.Fill(harness.DiskCompletelyFull, full.ID())
 		harness.WaitDiskFull(t, full, true)
 		for range 100 {
 			harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/"))
@@ -108,7 +108,7 @@ func TestDiskFullEverywhere(t *testing.T) {
 	for _, level := range []struct {
 		name string
 		free uint64
-	}{{"full", harness.DiskFull}, {"spent", harness.DiskSpent}} {
+	}{{"full", harness.DiskFull}, {"completely full", harness.DiskCompletelyFull}} {
 		t.Run(level.name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
@@ -134,7 +134,7 @@ func TestDiskFullEverywhere(t *testing.T) {
 					if _, _, err := n.Link(harness.Patient(t), cluster.Local, known); err != nil {
 						t.Errorf("redirect through %s: %v", id, err)
 					}
-					if level.free == harness.DiskSpent && id != c.WaitLeader() {
+					if level.free == harness.DiskCompletelyFull && id != c.WaitLeader() {
 						continue // it may lack entries that the others wrote before their disks filled up
 					}
 					if _, _, err := n.Link(harness.Patient(t), cluster.Linearizable, known); err != nil {
@@ -238,7 +238,7 @@ func TestDiskFullOnTheOnlyNode(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 1, harness.Heartbeat)
 		n := c.Node("n1")
 		known := harness.MustCreate(t, n, harness.LinkTo("http://example.com/"))
-		disks.Fill(harness.DiskSpent, "n1")
+		disks.Fill(harness.DiskCompletelyFull, "n1")
 		harness.WaitDiskFull(t, n, true)
 		if o := harness.Create(harness.Patient(t), n, harness.LinkTo("http://example.com/"), nil); !errors.Is(o.Err, cluster.ErrDiskFull) {
 			t.Error(o.Err)

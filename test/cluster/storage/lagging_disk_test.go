@@ -16,7 +16,7 @@ func TestANodeCatchesUpAfterAFullDiskBeforeItIsReady(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, cluster.DefaultHeartbeat)
 		leader := c.WaitLeader()
 		full := c.Followers(leader)[0]
-		disks.Fill(harness.DiskSpent, full)
+		disks.Fill(harness.DiskCompletelyFull, full)
 		harness.WaitDiskFull(t, c.Node(full), true)
 		key := harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/"))
 		<-time.After(2 * time.Minute)
@@ -36,7 +36,7 @@ func TestAJoinerWaitsForAMemberThatLags(t *testing.T) {
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		full, again := c.Followers(leader)[0], c.Followers(leader)[1]
-		disks.Fill(harness.DiskSpent, full)
+		disks.Fill(harness.DiskCompletelyFull, full)
 		harness.WaitDiskFull(t, c.Node(full), true)
 		c.Remove(t, again)
 		c.Wipe(again)

@@ -45,7 +45,7 @@ type member struct {
 	cfg    cluster.Config
 	node   *cluster.Node // nil while down
 	fatal  error
-	closed chan struct{} // closed when the last process has ended
+	closed chan struct{} // closed when the last process has exited
 }
 
 // New returns a cluster with the ids n1 to nN and starts no node. tune changes the configuration of
@@ -135,7 +135,7 @@ func (c *Cluster) RunJoining(id string, tune func(*cluster.Config)) *cluster.Nod
 	return c.RunWith(cfg)
 }
 
-// RunWith waits until the node's last process has ended, and starts a new one.
+// RunWith waits until the node's last process has exited, and starts a new one.
 func (c *Cluster) RunWith(cfg cluster.Config) *cluster.Node {
 	c.T.Helper()
 	node, err := c.TryRun(cfg)

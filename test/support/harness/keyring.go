@@ -112,7 +112,7 @@ func (r *Keyring) takeOnce(ctx context.Context, c *Cluster, n *cluster.Node, nam
 		if m := c.Node(other); m != nil {
 			again, err := m.TakeKeys(ctx, request)
 			if err != nil {
-				r.explain(m, "repeat", err)
+				r.explain(m, "retry", err)
 			} else if string(again.Bytes) != string(first.Bytes) || !again.Replayed {
 				r.t.Errorf("%s: first %v, then %v (replayed: %v)", name, List(first), List(again), again.Replayed)
 			}

@@ -44,10 +44,10 @@ func (d *SizedDisk) OpenLog(dir string) (cluster.Log, error) {
 
 // The size of a SizedDisk, and amounts of free space on it.
 const (
-	DiskSize  = 64 << 20
-	DiskRoomy = DiskSize / 2
-	DiskFull  = DiskSize/4 - 1 // a node needs a quarter of the disk
-	DiskSpent = 2 << 20
+	DiskSize           = 64 << 20
+	DiskRoomy          = DiskSize / 2
+	DiskFull           = DiskSize/4 - 1 // a node needs a quarter of the disk
+	DiskCompletelyFull = 2 << 20
 )
 
 type sizedLog struct {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// drawn is a history of n requests that a sound cluster could have given: each
+// drawn is a history of n requests that a healthy cluster could have given: each
 // has its effect at a moment of its own, within the time it is under way.
 func drawn(n int) *History {
 	rng := rand.New(rand.NewPCG(1, 2))

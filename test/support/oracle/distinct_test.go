@@ -56,7 +56,7 @@ func TestIdempotent(t *testing.T) {
 		{"another key", "two answers", []Op{index(7, under("k", generated(0, 5, "a", "u"))), index(7, under("k", replayed(generated(6, 7, "b", "u"))))}},
 		{"other keys", "two answers", []Op{index(7, under("k", take(0, 5, "r", "a"))), index(7, under("k", replayed(take(6, 7, "r", "b"))))}},
 		{"another receipt", "two answers", []Op{index(7, under("k", take(0, 5, "r", "a"))), index(7, under("k", replayed(take(6, 7, "s", "a"))))}},
-		{"a repeat is refused by its own effect", "two outcomes", []Op{first, refused("alias_taken", again)}},
+		{"a retry is refused by its own effect", "two outcomes", []Op{first, refused("alias_taken", again)}},
 		{"a refusal, then done", "two outcomes", []Op{refused("alias_taken", first), again}},
 		{"two refusals", "two outcomes", []Op{refused("key_not_taken", under("k", taken(0, 1, "a", "u"))), refused("key_bound", replayed(under("k", taken(2, 3, "a", "u"))))}},
 		{"another request is done", "two different requests", []Op{first, index(8, under("k", alias(6, 7, "y", "u")))}},

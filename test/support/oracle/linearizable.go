@@ -125,23 +125,23 @@ func partitions(h *History, r Rules) map[string][]porcupine.Operation {
 }
 
 func (r Rules) operations(part []*effect) []porcupine.Operation {
-	place := func(e *effect) uint64 {
+	logIndex := func(e *effect) uint64 {
 		if e.Kind == Backup {
 			return 2*e.Index + 1
 		}
 		return 2 * e.Index
 	}
-	var places []uint64
+	var indexes []uint64
 	for _, e := range part {
 		if e.Index != 0 {
-			places = append(places, place(e))
+			indexes = append(indexes, logIndex(e))
 		}
 	}
-	slices.Sort(places)
+	slices.Sort(indexes)
 	ops := make([]porcupine.Operation, len(part))
 	for i, e := range part {
 		s := step{effect: e, quarantine: r.Quarantine}
-		s.lower, _ = slices.BinarySearch(places, place(e)) // commands of one entry share their index
+		s.lower, _ = slices.BinarySearch(indexes, logIndex(e)) // commands of one entry share their index
 		ops[i] = porcupine.Operation{ClientId: e.Client, Input: s, Call: e.from, Return: e.to}
 	}
 	return ops

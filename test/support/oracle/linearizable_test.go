@@ -85,9 +85,9 @@ func TestLinearizableOutcomes(t *testing.T) {
 		{"a refused deletion, and seen", noOrder, []Op{x, refused("stopped", remove(11, 12, "x")), missing(get(13, 14, "x", ""))}},
 		{"a read without an answer", "", []Op{x, unknown(get(11, 12, "x", "")), refused("no_leader", get(11, 12, "x", ""))}},
 
-		{"a repeat whose first try did it", "", []Op{under("k", unknown(x)), get(11, 12, "x", "u"), replayed(under("k", alias(13, 14, "x", "u")))}},
-		{"a repeat that did it", noOrder, []Op{under("k", unknown(x)), get(11, 12, "x", "u"), under("k", alias(13, 14, "x", "u"))}},
-		{"a repeat has no second effect", noOrder, []Op{x, under("k", update(11, 12, "x", "v")), update(13, 14, "x", "w"), replayed(under("k", update(15, 16, "x", "v"))), get(17, 18, "x", "v")}},
+		{"a retry whose first try did it", "", []Op{under("k", unknown(x)), get(11, 12, "x", "u"), replayed(under("k", alias(13, 14, "x", "u")))}},
+		{"a retry that did it", noOrder, []Op{under("k", unknown(x)), get(11, 12, "x", "u"), under("k", alias(13, 14, "x", "u"))}},
+		{"a retry has no second effect", noOrder, []Op{x, under("k", update(11, 12, "x", "v")), update(13, 14, "x", "w"), replayed(under("k", update(15, 16, "x", "v"))), get(17, 18, "x", "v")}},
 		{"nor undoes what came between", "", []Op{x, under("k", update(11, 12, "x", "v")), update(13, 14, "x", "w"), replayed(under("k", update(15, 16, "x", "v"))), get(17, 18, "x", "w")}},
 	})
 }
@@ -120,7 +120,7 @@ func TestLinearizableRestores(t *testing.T) {
 		{"the backup's index excludes the change", noOrder, []Op{x, index(7, backup(11, 30, "f")), index(7, update(11, 30, "x", "v")), index(8, update(11, 30, "x", "w")), index(9, restore(31, 32, "f")), get(33, 34, "x", "w")}},
 		{"the backup lacks a change of its index", noOrder, []Op{x, index(7, backup(11, 30, "f")), index(7, update(11, 30, "x", "v")), index(9, restore(31, 32, "f")), get(33, 34, "x", "u")}},
 		{"a link that was restored is on no lease", "", []Op{generated(0, 1, key, "u"), f, restore(15, 16, "f"), refused("key_not_taken", taken(17, 18, key, "v"))}},
-		{"a repeat after it", "", []Op{f, under("k", alias(13, 14, "x", "u")), restore(15, 16, "f"), replayed(under("k", alias(17, 18, "x", "u"))), missing(get(19, 20, "x", ""))}},
+		{"a retry after it", "", []Op{f, under("k", alias(13, 14, "x", "u")), restore(15, 16, "f"), replayed(under("k", alias(17, 18, "x", "u"))), missing(get(19, 20, "x", ""))}},
 	})
 }
 

@@ -15,15 +15,15 @@ func loggedRun() *raftLog {
 	sealed, _ := receipt(0, 10)
 	first := createOf("x", "u")
 	first.Request = &pb.RequestID{Session: 1, Seq: 1}
-	repeat := proto.CloneOf(first)
-	repeat.Request.Answered = 1
-	l.add(first, repeat)                                                                      // 4
+	retry := proto.CloneOf(first)
+	retry.Request.Answered = 1
+	l.add(first, retry)                                                                       // 4
 	l.add(l.generatedOf(100, "g"))                                                            // 5
 	l.add(takenOf(l.key(0), "t"))                                                             // 6
 	l.add(updateOf("x", "v"))                                                                 // 7
 	l.add(returnOf(sealed, l.key(3), l.key(4)))                                               // 8
 	l.add(idempotentOf("k", createOf("y", "u")), idempotentOf("k", createOf("y", "u")))       // 9: with its replay
-	l.add(first, idempotentOf("k", createOf("y", "u")), createOf("x", "no"), deleteOf("nil")) // 10: repeats and refusals
+	l.add(first, idempotentOf("k", createOf("y", "u")), createOf("x", "no"), deleteOf("nil")) // 10: retries and refusals
 	l.add(deleteOf("x"))                                                                      // 11
 	return l
 }

@@ -30,7 +30,7 @@ type Replayed struct {
 	texts    refmodel.Texts
 }
 
-// executed is a command of a client that took effect: no repeat, no refusal.
+// executed is a command of a client that took effect: no retry, no refusal.
 type executed struct {
 	index   uint64
 	command *pb.Command
@@ -169,7 +169,7 @@ func (r *Replayed) note(index uint64, c *pb.Command, result *pb.Result) {
 	if id := c.Request; id != nil {
 		place := [3]uint64{index, id.Session, id.Seq}
 		if r.placed[place] {
-			return // the front end's repeat came into the same entry
+			return // the front end's retry came into the same entry
 		}
 		r.placed[place] = true
 	}

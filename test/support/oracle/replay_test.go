@@ -207,7 +207,7 @@ func TestReplaySeesDifferences(t *testing.T) {
 	}
 }
 
-// The text of a refusal is bounded, and a repeat is told the same.
+// The text of a refusal is bounded, and a retry is told the same.
 func TestReplayJudgesTexts(t *testing.T) {
 	var texts refmodel.Texts
 	asked := idempotentOf("k", createOf("a", "u"))
@@ -217,7 +217,7 @@ func TestReplayJudgesTexts(t *testing.T) {
 	for _, c := range []struct {
 		command *pb.Command
 		told    *pb.Result
-		sound   bool
+		valid   bool
 	}{
 		{asked, told(4, "a"), true},
 		{asked, told(4, "a"), true},
@@ -230,7 +230,7 @@ func TestReplayJudgesTexts(t *testing.T) {
 		{asked, told(0, "a"), true}, // it is not kept: who sent it has its answer
 		{asked, told(0, "b"), true},
 	} {
-		if fault := texts.Judge(c.told.Index, 3, c.command, c.told); (fault == "") != c.sound {
+		if fault := texts.Judge(c.told.Index, 3, c.command, c.told); (fault == "") != c.valid {
 			t.Errorf("%v told %v: %q", c.command, c.told, fault)
 		}
 	}

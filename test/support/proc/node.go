@@ -65,12 +65,12 @@ func (n *Node) Start() {
 	n.process, n.exited = cmd, exited
 	if !n.watched {
 		n.watched = true
-		tb.Cleanup(n.end)
+		tb.Cleanup(n.cleanUp)
 	}
 }
 
-// end kills the process that is running when the test ends.
-func (n *Node) end() {
+// cleanUp kills the process that is running when the test ends.
+func (n *Node) cleanUp() {
 	n.mu.Lock()
 	process, exited := n.process, n.exited
 	n.mu.Unlock()
@@ -124,7 +124,7 @@ func (n *Node) Stop() int {
 	return n.WaitExit(check.Patience)
 }
 
-// WaitExit waits until the process has ended. It returns the exit code, or -1 if a signal ended the process.
+// WaitExit waits until the process has exited. It returns the exit code, or -1 if a signal ended the process.
 func (n *Node) WaitExit(d time.Duration) int {
 	n.cluster.tb.Helper()
 	n.mu.Lock()
@@ -134,7 +134,7 @@ func (n *Node) WaitExit(d time.Duration) int {
 	case <-exited:
 		return process.ProcessState.ExitCode()
 	case <-time.After(d):
-		n.cluster.tb.Fatalf("%s did not end within %s; it wrote:\n%s", n.ID, d, n.Output)
+		n.cluster.tb.Fatalf("%s did not exit within %s; it wrote:\n%s", n.ID, d, n.Output)
 		return -1
 	}
 }
@@ -159,7 +159,7 @@ func (n *Node) WaitReady(d time.Duration) {
 	check.Until(n.cluster.tb, d, func() (bool, string) {
 		select {
 		case <-exited:
-			n.cluster.tb.Fatalf("%s ended during startup; it wrote:\n%s", n.ID, n.Output)
+			n.cluster.tb.Fatalf("%s exited during startup; it wrote:\n%s", n.ID, n.Output)
 		default:
 		}
 		response, err := n.cluster.web.Get(n.URL + "/readyz?verbose")

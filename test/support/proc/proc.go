@@ -173,7 +173,7 @@ func (c *Cluster) Join(id string) *Node {
 	return node
 }
 
-// Forget removes a node that has left the cluster and ended.
+// Forget removes a node that has left the cluster and exited.
 func (c *Cluster) Forget(node *Node) {
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(n *Node) bool { return n == node })
 }

@@ -24,7 +24,7 @@ func decided(a wire.Answer) bool {
 	return a.Heard && a.Status < 500 && a.Status != http.StatusTooManyRequests && a.Code() != "upgrade_pending"
 }
 
-// settle repeats a request through one node after the other until it is decided. It gives up soon after the run
+// settle retries a request through one node after the other until it is decided. It gives up soon after the run
 // has ended. Any goroutine may call it.
 func (s *Shop) settle(node int, method, path, body string) answer {
 	a := answer{request: method + " " + path + " " + body}

@@ -26,7 +26,7 @@ func (s *Shop) issue() error {
 func (s *Shop) work(v *voucher) (err error) {
 	switch n := s.random.IntN(20); {
 	case n < 4 && len(v.redeemed) > 0:
-		err = s.repeat(v, v.redeemed[s.random.IntN(len(v.redeemed))])
+		err = s.retry(v, v.redeemed[s.random.IntN(len(v.redeemed))])
 	case n < 9 && len(v.redeemed) > 0:
 		err = s.refund(v, s.random.IntN(len(v.redeemed)))
 	case n < 11 && len(v.undone) > 0:
@@ -92,8 +92,8 @@ func (s *Shop) race(v *voucher) error {
 	return nil
 }
 
-// repeat sends a redemption again.
-func (s *Shop) repeat(v *voucher, want redemption) error {
+// retry sends a redemption again.
+func (s *Shop) retry(v *voucher, want redemption) error {
 	var got redemption
 	a := s.call(s.random.Int(), "redeem", v.code, want.Reference)
 	if s.restricted && a.Status == http.StatusOK && a.Header.Get("Idempotent-Replay") != "true" {
