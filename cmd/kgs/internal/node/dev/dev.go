@@ -50,7 +50,8 @@ func NewCommand(serveFlags *pflag.FlagSet) *cobra.Command {
 		Long: `Run a cluster on this machine to try kgs. Each node is a separate process: n1 listens on
 --http-port, n2 on the next port, and so on. A node that dies is restarted. Ctrl-C stops
 the cluster and, without --data-dir, deletes its data. A node that you remove from the
-cluster stays stopped.
+cluster stays stopped. With three nodes or more, n2 starts as the leader, so that you can
+kill the leader and keep using n1.
 
 The data, log and pid of each node are in DIR/n1, DIR/n2 and so on. With the same
 --data-dir, the cluster continues where it stopped. Settings of 'kgs serve' that can be

@@ -165,3 +165,26 @@ func TestDevTokens(t *testing.T) {
 		t.Errorf("--auth off: %q", tokens)
 	}
 }
+
+// The summary suggests a kill only if the page that it names survives it.
+func TestSummarySuggestsSafeKill(t *testing.T) {
+	nodes := []nodeSummary{{ID: "n1", PID: 101, HTTP: "http://a"}, {ID: "n2", PID: 102, HTTP: "http://b"}, {ID: "n3", PID: 103, HTTP: "http://c"}}
+	for _, tt := range []struct {
+		nodes             int
+		leader, page, pid string
+	}{
+		{3, "n2", "http://a/ui/", "102"},
+		{3, "n1", "http://b/ui/", "101"},
+		{3, "added", "http://a/ui/", ""},
+		{2, "n1", "http://a/ui/", ""},
+		{1, "n1", "http://a/ui/", ""},
+	} {
+		var out strings.Builder
+		view := summary{Nodes: nodes[:tt.nodes], Leader: tt.leader}
+		err := cli.Output{W: &out}.Print(view, view.table)
+		_, rest, _ := strings.Cut(out.String(), "kill -9 ")
+		if pid, _, _ := strings.Cut(rest, "\n"); err != nil || pid != tt.pid || !strings.Contains(out.String(), tt.page) {
+			t.Errorf("%+v: %v\n%s", tt, err, &out)
+		}
+	}
+}

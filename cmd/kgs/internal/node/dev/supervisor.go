@@ -74,7 +74,7 @@ func (s *supervisor) run(ctx context.Context, welcome func(context.Context) erro
 	}
 	keepers.Wait()
 	if ctx.Err() == nil {
-		return errors.New("all nodes have ended, and with --restart-after 0 they are not restarted")
+		return errors.New("all nodes have exited, and with --restart-after 0 they are not restarted")
 	}
 	s.logf("stopping")
 	return nil
@@ -120,7 +120,7 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 			return nil
 		}
 	case <-p.exited():
-		err = errors.New("it ended")
+		err = errors.New("it exited")
 	}
 	text := fmt.Sprintf("%s does not serve: %v", s.nodes[i].id, err)
 	for _, line := range p.lastLines() {
@@ -136,7 +136,7 @@ func (s *supervisor) supervise(ctx context.Context, i int, started chan<- error)
 	id, serving := s.nodes[i].id, false
 	var once sync.Once
 	tell := func(err error) { once.Do(func() { started <- err }) }
-	defer tell(fmt.Errorf("%s has ended", id))
+	defer tell(fmt.Errorf("%s has exited", id))
 	for {
 		err := s.await(ctx, i)
 		p := s.process(i)

@@ -233,7 +233,7 @@ func TestSupervisorStartFaults(t *testing.T) {
 				return ctx.Err()
 			}
 			err := s.run(t.Context(), nil)
-			clitest.CheckContains(t, fmt.Sprint(err), "n2 does not serve: it ended", "\n  kgs serve: it will not do", filepath.Join("d", "n2", "log"))
+			clitest.CheckContains(t, fmt.Sprint(err), "n2 does not serve: it exited", "\n  kgs serve: it will not do", filepath.Join("d", "n2", "log"))
 			for _, p := range c.started {
 				<-p.ended // all were stopped
 			}

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,19 +20,33 @@ import (
 )
 
 const (
-	readyPoll  = 50 * time.Millisecond
-	leaderPoll = 500 * time.Millisecond
+	readyPoll       = 50 * time.Millisecond
+	leaderPoll      = 500 * time.Millisecond
+	transferTimeout = 15 * time.Second
+
+	failoverNodes = 3 // the smallest cluster that survives the loss of its leader
 )
 
 // welcome shows the cluster and how to try it. Afterwards it reports new leaders.
 func (c config) welcome(ctx context.Context, s *supervisor) error {
-	var urls []string
-	for _, n := range s.nodes {
+	var urls, members []string
+	for i, n := range s.nodes {
 		urls = append(urls, n.url())
+		if !s.wasRemoved(i) {
+			members = append(members, n.id)
+		}
 	}
 	api, token, status, err := c.awaitLeader(ctx, s.nodes, urls)
 	if err != nil {
 		return err
+	}
+	// The user is about to kill the leader. The first node must survive that: it is the default address of all commands.
+	if len(members) >= failoverNodes {
+		if status, err = makeLeader(ctx, api, status, members[1]); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
+			s.logf("could not make %s the leader: %v", members[1], err)
+		}
 	}
 	go s.watchLeader(ctx, api, status.Leader)
 	return c.show(s, status, token)
@@ -61,6 +76,23 @@ func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (a
 			return nil, "", status, fmt.Errorf("no leader after %s: %w", readyTimeout, remote.Explain(errors.Join(err, ctx.Err())))
 		}
 	}
+}
+
+// makeLeader transfers leadership to a node. It retries, because a node that has just started may not count as healthy
+// yet. It returns the latest status that has a leader, also with an error.
+func makeLeader(ctx context.Context, api *client.Client, status client.ClusterStatus, id string) (client.ClusterStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	for status.Leader != id {
+		_, err := api.Transfer(ctx, id)
+		if now, err := api.ClusterStatus(ctx); err == nil && now.Leader != "" {
+			status = now
+		}
+		if status.Leader != id && (client.HasCode(err, client.CodeForbidden) || !interrupt.Sleep(ctx, leaderPoll)) {
+			return status, cmp.Or(err, ctx.Err())
+		}
+	}
+	return status, nil
 }
 
 // tokens returns the tokens to try: the user's and those created by the nodes.
@@ -123,39 +155,41 @@ func (c config) show(s *supervisor, status client.ClusterStatus, token string) e
 
 func (v summary) table(t *display.Table) {
 	t.Head("NODE", "PID", "URL", "ROLE")
-	var urls []string
+	var urls, followers []string
 	leaderPID := 0
 	for _, n := range v.Nodes {
 		t.Row(n.ID, n.PID, n.HTTP, n.Role)
 		urls = append(urls, n.HTTP)
 		if n.ID == v.Leader {
 			leaderPID = n.PID
+		} else {
+			followers = append(followers, n.HTTP)
 		}
 	}
-	last, header, kgsCA := urls[len(urls)-1], "", ""
-	if v.CA != "" {
-		header, kgsCA = "--cacert "+v.CA+" ", " --ca "+v.CA
+	failover := len(urls) >= failoverNodes && leaderPID != 0 // a node that the user has added can lead
+	first, last := urls[0], urls[len(urls)-1]
+	if failover {
+		first, last = followers[0], followers[len(followers)-1]
 	}
-	curl := header
+	curl, ca := "curl", ""
+	if v.CA != "" {
+		curl, ca = "curl --cacert "+v.CA, " --ca "+v.CA
+	}
+	curlAPI := curl
 	if v.Token != "" {
 		t.Line("\nClients need a token:\n  export KGS_TOKEN=%s", v.Token)
-		header += `-H "X-Api-Key: $KGS_TOKEN" `
+		curlAPI += ` -H "X-Api-Key: $KGS_TOKEN"`
 	}
-	t.Line(`
-Open it in a browser:
-  %[1]s/ui/
-
-Try it on any node:
-  curl %[8]s-X POST %[1]s/v1/keys
-  curl %[8]s-H 'Content-Type: application/json' -d '{"url":"https://go.dev/","alias":"golang"}' %[1]s/v1/links
-  curl %[9]s-i %[2]s/golang
-  %[7]s cluster status --watch%[10]s --addr %[3]s
-
-Kill the leader, %[4]s, and watch another node take over:
-  kill -9 %[5]d
-
-Data and logs are in %[6]s.`,
-		urls[0], last, strings.Join(urls, ","), v.Leader, leaderPID, v.DataDir, os.Args[0], header, curl, kgsCA)
+	takeKey := fmt.Sprintf("%s -X POST %s/v1/keys", curlAPI, first)
+	t.Line("\nOpen it in a browser:\n  %s/ui/", first)
+	t.Line("\nTry it on any node:\n  %s", takeKey)
+	t.Line(`  %s -H 'Content-Type: application/json' -d '{"url":"https://go.dev/","alias":"golang"}' %s/v1/links`, curlAPI, first)
+	t.Line("  %s -i %s/golang", curl, last)
+	t.Line("  %s cluster status --watch%s --addr %s", os.Args[0], ca, strings.Join(urls, ","))
+	if failover {
+		t.Line("\nKill the leader, %s. Another node takes over, and keys keep coming:\n  kill -9 %d\n  %s", v.Leader, leaderPID, takeKey)
+	}
+	t.Line("\nData and logs are in %s.", v.DataDir)
 	if v.Temporary {
 		t.Line("Ctrl-C stops the cluster and DELETES its data.\n%s", keepDataHint)
 	} else {
