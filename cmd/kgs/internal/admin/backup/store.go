@@ -49,10 +49,26 @@ func (d dirStore) List(context.Context) (files []bucket.File, err error) {
 }
 
 func (d dirStore) Write(_ context.Context, name string, write func(io.Writer) error) (fileInfo, error) {
-	if err := os.MkdirAll(string(d), 0o750); err != nil {
+	if err := makeDir(filepath.Clean(string(d)), syncDir); err != nil {
 		return fileInfo{}, err
 	}
 	return writeToFile(filepath.Join(string(d), name), write)
+}
+
+// makeDir creates a directory and its missing parents. It syncs the parent of each, because a power failure could
+// otherwise lose the directory with the backups in it.
+func makeDir(dir string, syncDir func(string) error) error {
+	parent := filepath.Dir(dir)
+	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
+		return err
+	}
+	if err := makeDir(parent, syncDir); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o750); err != nil { // another node may just have created it
+		return err
+	}
+	return syncDir(parent)
 }
 
 func (d dirStore) Remove(_ context.Context, name string) error {

@@ -1,0 +1,25 @@
+package backup
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+func TestNewDirectoriesAreSynced(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "backups", "kgs")
+	var durable []string
+	for range 2 { // the second call has nothing to sync
+		err := makeDir(dir, func(parent string) error {
+			entries, err := os.ReadDir(parent)
+			for _, entry := range entries {
+				durable = append(durable, entry.Name())
+			}
+			return err
+		})
+		if err != nil || !slices.Equal(durable, []string{"backups", "kgs"}) {
+			t.Fatalf("synced %q: %v", durable, err)
+		}
+	}
+}
