@@ -137,4 +137,5 @@ func TestLateAnswers(t *testing.T) {
 	if got := evaluate[string](p, `$("#create [name=url]").value`); got != "go.dev/2" {
 		t.Errorf("the next URL became %q", got)
 	}
+	p.focused("#create [name=url]")
 }

@@ -36,7 +36,7 @@ func TestCluster(t *testing.T) {
 	p.until(fmt.Sprintf(`/^(?!%s)n\d leads$/.test($("#leads").innerText)`, leader.ID))
 	next, _, _ := strings.Cut(p.text("#leads"), " ")
 	p.shows("#history", next+" was elected leader")
-	p.shows("#verdict", " cannot be lost: "+leader.ID+" is unhealthy")
+	p.shows("#verdict", "one more failure stops all writes: "+leader.ID+" is unhealthy")
 	p.focused(".node a")
 	proc.Until(t, 30*time.Second, func() (bool, string) {
 		out, verdict := command(t, own, "", "cluster", "status"), p.text("#verdict")

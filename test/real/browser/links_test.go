@@ -19,6 +19,8 @@ func TestLink(t *testing.T) {
 	p.press(kb.Tab + kb.Enter) // the first tab stop skips the navigation
 	p.focused("main")
 	p.enter("#create [name=url]", " example.com/my page?q=<b>&é\u00a0x ")
+	p.until(`!$("#progress") && $("#link-count").textContent === "1 link"`)
+	p.focused("#link-list .new [title=Copy]")
 	p.click("#link-list .name")
 	p.lists("#link-facts a", "https://example.com/my%20page?q=<b>&é%C2%A0x")
 	p.until(`$(".qr img").naturalWidth > 0`)
@@ -41,6 +43,7 @@ func TestLink(t *testing.T) {
 	p.until(`$$(".bars i").length === 4 && getComputedStyle(document.body).colorScheme === "dark"`)
 	p.choose("#presets", "7 days")
 	p.until(`$$(".bars i").length === 7 && $$('.bars i[data-tip$=": 1 visit"]').length === 1`)
+	p.ticksMatchBars(4)
 
 	p.choose("#link-actions", "Edit")
 	p.run("history.back()")
@@ -65,12 +68,12 @@ func TestLink(t *testing.T) {
 	p.shows("#link-fault", "does not exist")
 }
 
-// An error names the field as the page labels it, and leads to it.
+// An error names the field as the page labels it, and appears below it.
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "taken", "--title", "\u202egpj.exe")
-	p := open(t, 1280, node.URL+"/ui/")
+	p := open(t, 360, node.URL+"/ui/")
 	p.lists("#link-list .name", `\u202egpj.exe`) // a title cannot turn text around
 	p.click("#show-options")
 	for _, tt := range []struct{ field, value, want string }{
@@ -89,6 +92,9 @@ func TestMistakes(t *testing.T) {
 		p.click("#create .primary")
 		p.shows("#create .fault", tt.want)
 		p.focused(control + "[aria-invalid]")
+		p.until(`$$("#create .fault").length === 1 && ((field, error) =>
+			field.top >= 0 && error.top >= field.bottom && error.top < field.bottom + 100 && error.bottom < innerHeight + 1
+		)(document.activeElement.getBoundingClientRect(), $("#create .fault").getBoundingClientRect())`)
 		p.fill(control, "")
 	}
 	p.press("01")

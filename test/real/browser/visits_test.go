@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -39,6 +40,7 @@ func TestVisits(t *testing.T) {
 	p.choose("#presets", "7 days")
 	p.click("#hourly input")
 	p.until(`$$(".bars i").length === 168`)
+	p.ticksMatchBars(4)
 	p.accessible("visits")
 	p.click("#visit-files")
 	if file := p.download(func() { p.choose("#menu", "Visits by hour") }); !strings.HasPrefix(file, "hour,visits\n") || strings.Count(file, ":00:00+05:30,1\n") != 1 {
@@ -49,6 +51,17 @@ func TestVisits(t *testing.T) {
 
 	p.run(`location.hash = "#links/sale?days=1"`)
 	p.until(`$$("#link .bars i").length === 24 && $$('.bars i[data-tip$=": 1 visit"]').length === 1`)
+	p.ticksMatchBars(3)
 	p.lists("#tops bdi", "New Zealand|Direct|Firefox|Linux")
 	p.quiet(indexBuilding(node, "/v1/visits"), indexBuilding(node, "/v1/tags?"))
+}
+
+// ticksMatchBars waits until the chart has n labels that do not overlap, each below a bar with its date or time.
+func (p *page) ticksMatchBars(n int) {
+	p.t.Helper()
+	p.until(fmt.Sprintf(`$$(".ticks span").length === %d && $$(".ticks span").every((tick, i, all) => {
+		const box = (el) => el.getBoundingClientRect(), { left, right } = box(tick);
+		return (i === 0 || box(all[i - 1]).right < left) &&
+			$$(".bars i").some((bar) => bar.dataset.tip.includes(tick.textContent) && box(bar).left < right && box(bar).right > left);
+	})`, n))
 }

@@ -53,7 +53,7 @@ function headline(status, nodes) {
   put($("term"), `term ${count(status.term)}`);
 }
 
-// tolerance returns the same text as `kgs cluster status`.
+// tolerance says how many nodes can fail before writes stop.
 function tolerance(nodes) {
   const voters = nodes.filter((n) => n.role !== "nonvoter");
   const sick = voters.filter((n) => !n.healthy).map((n) => n.id);
@@ -62,9 +62,9 @@ function tolerance(nodes) {
   const more = left === 1 ? "1 more node" : `${left} more nodes`;
   const unhealthy = `${sick.join(" and ")} ${sick.length > 1 ? "are" : "is"} unhealthy`;
   if (left < 0) return `no majority: ${healthy} of ${voters.length} voters are healthy, writes wait (${unhealthy})`;
-  if (left === 0 && sick.length > 0) return `${voters.filter((n) => n.healthy).map((n) => n.id).join(" and ")} cannot be lost: ${unhealthy}`;
-  if (voters.length === 1) return "no node can be lost: there is only one voter; add nodes to have 3 or 5";
-  if (left === 0) return `no node can be lost: all ${voters.length} voters are needed; add nodes to have 3 or 5`;
+  if (left === 0 && sick.length > 0) return `one more failure stops all writes: ${unhealthy}`;
+  if (voters.length === 1) return "one failure stops all writes: there is only one voter; add nodes to have 3 or 5";
+  if (left === 0) return `one failure stops all writes: all ${voters.length} voters are needed; add nodes to have 3 or 5`;
   if (sick.length > 0) return `can lose ${more}; ${unhealthy}`;
   return `can lose ${more}`;
 }

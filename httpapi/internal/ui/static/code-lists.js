@@ -65,11 +65,12 @@ const counts = (codes) => counted.map((name) => h("td", { className: "number" },
 
 function table(list, title, extra, head, rows, { next }) {
   const cursors = view.cursors[list];
-  const turn = (text, possible, change) => button({ className: "small", disabled: !possible, ariaLabel: `${text} ${list}`, onclick: () => { change(); read(); } }, text);
+  const noun = list === "takes" ? "batches" : list;
+  const turn = (text, possible, change) => button({ className: "small", disabled: !possible, ariaLabel: `${text} ${noun}`, onclick: () => { change(); read(); } }, text);
   for (const row of rows) [...head, ...counted].forEach((name, i) => { row.cells[i].dataset.column = name; }); // a phone has no room for columns
   return h("div", { className: "code-list", "data-key": list },
     h("div", { className: "bar-line" }, h("h3", {}, title), h("span", { className: "acts" }, extra)),
-    rows.length === 0 ? h("p", { className: "dim" }, "No codes have been issued yet.") : h("div", { className: "scrolls", tabIndex: 0, role: "group", ariaLabel: `Table of ${list}` },
+    rows.length === 0 ? h("p", { className: "dim" }, "No codes have been issued yet.") : h("div", { className: "scrolls", tabIndex: 0, role: "group", ariaLabel: `Table of ${noun}` },
       h("table", {},
         h("thead", {}, h("tr", {}, head.map((name) => h("th", { scope: "col" }, name)), counted.map((name) => h("th", { scope: "col", className: "number" }, name)),
           h("th", { scope: "col" }, h("span", { className: "unseen" }, "Actions")))),
@@ -82,7 +83,7 @@ function labelTable(page) {
   const rows = page.items.map(({ label, codes }) => h("tr", { "data-key": label },
     h("td", { className: "text" }, label ? h("bdi", {}, label) : h("span", { className: "dim" }, "no label")), counts(codes),
     h("td", { className: "number" }, label && [
-      button({ className: "small", ariaLabel: `Takes of ${label}`, onclick: () => narrow(label) }, "Takes"), " ",
+      button({ className: "small", ariaLabel: `Batches of ${label}`, onclick: () => narrow(label) }, "Batches"), " ",
       may("keys") && button({ className: "small", ariaLabel: `CSV of ${label}`, onclick: () => save(label) }, "CSV")])));
   return table("labels", "Labels", may("keys") && button({ className: "small", onclick: () => save("") }, icon("download"), "All redemptions as CSV"), ["Label"], rows, page);
 }
@@ -92,9 +93,9 @@ function takeTable(page) {
     h("td", {}, take.id), h("td", { className: "text" }, h("bdi", {}, take.label)), h("td", {}, when(take.created_at)),
     h("td", {}, take.expires_at ? when(take.expires_at) : "Never"), h("td", {}, count(take.uses)), counts(take.codes),
     h("td", { className: "number" }, take.revoked_at ? h("span", { className: "badge" }, "Revoked")
-      : may("keys") && button({ className: "small danger", ariaLabel: `Revoke take ${take.id}`, onclick: () => revokeTake(view.keyspace, take.id, take.codes.issued) }, "Revoke"))));
-  const title = view.label ? ["Takes of ", h("bdi", {}, view.label)] : "Takes";
-  return table("takes", title, view.label && button({ className: "small", onclick: () => narrow("") }, "Show all takes"), ["Take", "Label", "Created", "Expires", "Uses"], rows, page);
+      : may("keys") && button({ className: "small danger", ariaLabel: `Revoke batch ${take.id}`, onclick: () => revokeTake(view.keyspace, take.id, take.codes.issued) }, "Revoke"))));
+  const title = view.label ? ["Batches of ", h("bdi", {}, view.label)] : "Batches";
+  return table("takes", title, view.label && button({ className: "small", onclick: () => narrow("") }, "Show all batches"), ["Batch", "Label", "Created", "Expires", "Uses"], rows, page);
 }
 
 function narrow(label) {
@@ -118,7 +119,7 @@ async function save(label) {
 // revokeTake asks first. Afterwards, next gets the focus.
 export function revokeTake(keyspace, take, issued, next = $("code-space")) {
   ask({
-    title: `Revoke the ${plural(issued, "code")} of take ${take}?`,
+    title: `Revoke the ${plural(issued, "code")} of batch ${take}?`,
     body: h("p", {}, "They can never be redeemed again. Their redemptions stay."),
     action: "Revoke",
     danger: true,

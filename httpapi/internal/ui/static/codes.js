@@ -62,7 +62,7 @@ function describe({ code, state, take, label, expires_at, uses, uses_left, redem
         state === "valid" && button({ className: "small", "data-key": "redeem", onclick: () => redeem(which) }, "Redeem"),
         take && state !== "revoked" && mayTake(space) && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke"))),
     take && h("dl", { className: "link-facts" },
-      fact("Take", take, label && [" · ", h("bdi", {}, label)]),
+      fact("Batch", take, label && [" · ", h("bdi", {}, label)]),
       fact("Expires", expires_at ? when(expires_at) : "Never"),
       fact("Uses left", `${count(uses_left)} of ${count(uses)}`),
       redemptions.map(({ reference, time }) => fact("Redeemed", h("span", { className: "bar-line" }, h("bdi", {}, reference), when(time),
@@ -82,7 +82,7 @@ function redeem(which) {
   const reference = h("input", { name: "reference", autocomplete: "off", autocapitalize: "off" });
   ask({
     title: `Redeem ${which.code}`,
-    body: h("label", { className: "field" }, "Reference", reference, h("small", {}, "Such as the id of the order. A repeat with the same reference takes no further use.")),
+    body: h("label", { className: "field" }, "Reference", reference, h("small", {}, "Such as the id of the order. A retry with the same reference does not use the code again.")),
     action: "Redeem",
     async work() {
       if (!reference.value.trim()) throw mistake("reference", "enter one, such as the id of the order");

@@ -1,8 +1,9 @@
 // Submitting forms, and showing their errors.
-import { put } from "./dom.js";
+import { h, put } from "./dom.js";
 
 // fault shows an error next to what caused it; null removes it.
 export function fault(within, error) {
+  within.querySelector(".at-field")?.remove();
   const el = within.matches(".fault") ? within : within.querySelector(".fault");
   el.hidden = !error;
   put(el, error?.message ?? "");
@@ -24,15 +25,26 @@ export async function busy(form, work) {
   }
 }
 
+// blame shows an error below its field, or else in the form's place for errors.
 function blame(form, error) {
-  fault(form, error);
   const control = error.field && form.elements.namedItem(error.field);
-  if (control) {
-    control.dispatchEvent(new Event("invalid")); // lets the form reveal the control
+  if (control) control.dispatchEvent(new Event("invalid")); // lets the form reveal the control
+  if (control?.offsetParent) {
     control.ariaInvalid = "true";
     control.focus();
+    endOfLine(control).after(h("p", { className: "fault at-field", role: "alert" }, error.message));
+  } else {
+    fault(form, error);
   }
-  form.querySelector(".fault").scrollIntoView({ block: "nearest" }); // the form can be longer than the screen
+  form.querySelector(".fault:not([hidden])").scrollIntoView({ block: "nearest" }); // the form can be longer than the screen
+}
+
+// endOfLine returns the last element beside a control. An error after that leaves the line as it is.
+function endOfLine(control) {
+  let last = control.closest(":is(.grid, .row, .create-line, .stack, form) > *");
+  const { bottom } = last.getBoundingClientRect();
+  while (last.nextElementSibling?.getBoundingClientRect().top < bottom) last = last.nextElementSibling;
+  return last;
 }
 
 export function onSubmit(form, work) {

@@ -26,7 +26,7 @@ onSubmit($("create"), async (form) => {
   options.show({});
   utm.reset();
   reveal(false);
-  input.focus();
   toast(`Created ${bare(link.short_url)}`);
-  showNew(link);
+  const copyButton = showNew(link);
+  (input.value ? input : copyButton)?.focus();
 });

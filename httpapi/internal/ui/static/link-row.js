@@ -41,7 +41,7 @@ const summary = (link) => h("div", { className: "summary" }, emblem(link),
   h("p", {}, h("a", { className: "name", href: `#links/${idOf(link)}`, title: link.url }, h("bdi", {}, nameOf(link))),
     link.has_password && trait("lock", "Has a password"), link.rules && trait("rules", "Has redirect rules"), stateBadge(link)),
   h("p", {}, shortLink(link),
-    button({ className: "plain tiny", ariaLabel: `Copy ${bare(link.short_url)}`, title: "Copy", onclick: () => copyLink(link) }, icon("copy")),
+    button({ className: "plain tiny copy", ariaLabel: `Copy ${bare(link.short_url)}`, title: "Copy", onclick: () => copyLink(link) }, icon("copy")),
     link.title && h("span", { className: "target", title: link.url }, bare(link.url))));
 
 const actions = (link, on) => [

@@ -46,13 +46,14 @@ function createIn(domain) {
   select.selectedIndex = Math.max(0, [...select.options].findIndex((option) => option.value === domain));
 }
 
-// showNew puts a link at the top of the list. Only a filter for its domain stays.
+// showNew puts a link at the top of the list, and returns its Copy button. Only a filter for its domain stays.
 export function showNew(link) {
-  if ($("links").hidden) return;
+  if ($("links").hidden) return null;
   created = { ...link, total_visits: 0 };
   cursors = [];
   selection.clear();
   replace(hashWithoutFilter(link.domain ?? "default"));
+  return $("link-list").querySelector(".new .copy");
 }
 
 async function load(signal) {

@@ -3,9 +3,13 @@ import { h } from "./dom.js";
 import { count, plural } from "./format.js";
 
 const mostBars = 100; // a range with more days has a bar per week
+const mostTicks = 7; // a narrow chart shows every other one
+const hour = 3_600_000;
 
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
 const hourFormat = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", timeZone: "UTC" });
+const dayTick = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", timeZone: "UTC" });
+const hourTick = new Intl.DateTimeFormat("en-GB", { timeStyle: "short", timeZone: "UTC" });
 
 // wallTime returns the milliseconds at which clocks in UTC show the same as a time with an offset.
 export const wallTime = (text) => Date.parse(`${text.slice(0, 19)}Z`);
@@ -15,7 +19,7 @@ export const periodName = ({ start }, hourly) => (hourly ? hourFormat : dateForm
 export function chart(periods, hourly, zone) {
   const weekly = !hourly && periods.length > mostBars;
   const unit = weekly ? "week" : hourly ? "hour" : "day";
-  const bars = weekly ? group(periods, 7) : periods.map((p) => ({ name: periodName(p, hourly), visits: p.visits }));
+  const bars = weekly ? group(periods, 7) : periods.map((p) => ({ ...p, name: periodName(p, hourly) }));
   const peak = bars.reduce((a, b) => (b.visits >= a.visits ? b : a));
   const top = ceiling(peak.visits);
   const summary = peak.visits ? `Visits per ${unit}, at most ${count(peak.visits)}: ${peak.name}` : "No visits in this range";
@@ -23,9 +27,23 @@ export function chart(periods, hourly, zone) {
     h("div", { className: "scale" }, [top, top / 2, 0].map((n) => h("span", {}, count(n)))),
     h("div", { className: "bars" },
       bars.map(({ name, visits }, i) =>
-        h("i", { style: `--share: ${visits / top}; --at: ${(100 * (i + 0.5)) / bars.length}%`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
+        h("i", { style: `--share: ${visits / top}; ${position(i, bars)}`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
       !peak.visits && h("p", {}, summary)),
-    h("div", { className: "axis" }, [periodName(periods[0], hourly), `per ${unit}, ${zone}`, periodName(periods.at(-1), hourly)].map((text) => h("span", {}, text))));
+    h("div", { className: "axis" },
+      h("div", { className: "ticks" }, ticks(bars, hourly)),
+      `${dateFormat.formatRange(periods[0].start, periods.at(-1).start)}, per ${unit}, ${zone}`));
+}
+
+const position = (i, bars) => `--at: ${(100 * (i + 0.5)) / bars.length}%`;
+
+// ticks labels evenly spaced bars. It chooses round hours, and labels midnight with its date.
+function ticks(bars, hourly) {
+  const least = Math.ceil(bars.length / mostTicks);
+  const step = hourly ? [1, 2, 3, 4, 6, 12].find((n) => n >= least) ?? 24 * Math.ceil(least / 24) : least;
+  return bars.map(({ start }, i) => {
+    const n = hourly ? Math.floor(start / hour) : i;
+    return n % step === 0 && h("span", { style: position(i, bars) }, (hourly && n % 24 ? hourTick : dayTick).format(start));
+  });
 }
 
 // group counts back from the last day, so that the latest bar is a full one.
@@ -33,7 +51,7 @@ function group(days, size) {
   const bars = [];
   for (let end = days.length; end > 0; end -= size) {
     const part = days.slice(Math.max(0, end - size), end);
-    bars.unshift({ name: dateFormat.formatRange(part[0].start, part.at(-1).start), visits: part.reduce((n, d) => n + d.visits, 0) });
+    bars.unshift({ start: part[0].start, name: dateFormat.formatRange(part[0].start, part.at(-1).start), visits: part.reduce((n, d) => n + d.visits, 0) });
   }
   return bars;
 }

@@ -54,7 +54,7 @@ function draw(chosen = chooser.value) {
   listed = text;
 }
 
-const describe = (k) => `${shape(k)}.${k.restricted ? "" : " Not restricted: whoever can take keys or create links can also issue these codes."}`;
+const describe = (k) => `${shape(k)}.${k.restricted ? "" : " Not restricted: every user and token with more than read access can issue these codes."}`;
 
 function explainNone(all) {
   if (all.length > 0) return "Vouchers are restricted to admins, and to tokens that are limited to their key space.";
@@ -73,7 +73,7 @@ const warning = ({ name }) => h("p", { className: "banner bar-line", "data-key":
 function acceptLoss(name) {
   ask({
     title: `Accept lost redemptions of ${name}?`,
-    body: h("p", {}, "Codes can then be redeemed again, even if their redemption or revocation was lost. First repeat the lost revocations, and stop your shop. Afterwards, repeat the redemptions of your latest orders."),
+    body: h("p", {}, "Codes can then be redeemed again, even if their redemption or revocation was lost. First redo the lost revocations, and stop your shop. Afterwards, redo the redemptions of your latest orders."),
     action: "Accept",
     danger: true,
     async work() {
