@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,11 +19,12 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// guide runs a page of docs/guides as a reader does, in a stand-in for a clone. The language of a code block says
+// guide runs the README or a guide as a reader does, in a stand-in for a clone. The language of a code block says
 // what happens to it:
 //
 //	sh      runs in one shell with the others, and must succeed
 //	text    each of its lines must be a line of the last sh block's output, in this order
+//	console is both: "$ " starts a command, and "..." stands for more output
 //	others  are saved if the text before them ends with "as `FILE`:", and otherwise ignored
 //
 // The ports 8080 to 8084 and 9080 to 9084 become free ones, also as defaults of kgs. 'kgs dev' returns when its cluster
@@ -31,11 +33,13 @@ type guide struct {
 	page    string
 	varies  []string // regular expressions for output that differs between runs, such as keys
 	replace []string // pairs of old and new text, for what a test cannot have, such as other machines
+	leaves  []string // what it may create in the clone outside bin, where it could be in the way of the next guide
 	prelude string   // shell commands that run first, such as stand-ins for programs
 }
 
 var (
 	codeBlock = regexp.MustCompile("(?ms)(?:as `([^`\n]+)`:\\s+)?^```(\\w*)\n(.*?)^```")
+	prompted  = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*\n)`)
 	usualPort = regexp.MustCompile(`\b[89]08[0-4]\b`)
 )
 
@@ -57,7 +61,7 @@ func (g guide) run(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	page, err := os.ReadFile("../../../docs/guides/" + g.page)
+	page, err := os.ReadFile("../../../" + g.page)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,16 +71,24 @@ func (g guide) run(t *testing.T) {
 	})
 	dir := fakeClone(t, fmt.Sprintf(kgsWrapper, proc.Binary(t), free[0], free[5]))
 
-	script := fmt.Sprintf("export KGS_ADDR=127.0.0.1:%d\n%s\n", free[0], g.prelude)
+	script := fmt.Sprintf("export KGS_ADDR=127.0.0.1:%d TMPDIR='%s'\n%s\n", free[0], t.TempDir(), g.prelude)
 	var commands, expected []string // by sh block
 	output := func(block int) string { return filepath.Join(dir, fmt.Sprintf(".output-%d", block)) }
+	add := func(code, want string) {
+		script += fmt.Sprintf("{\n%s} >'%s' 2>&1\n", code, output(len(commands)))
+		commands, expected = append(commands, code), append(expected, want)
+	}
 	for _, block := range codeBlock.FindAllStringSubmatch(text, -1) {
 		switch file, language, code := block[1], block[2], block[3]; {
 		case file != "":
 			script += fmt.Sprintf("cat >'%s' <<'END OF FILE'\n%sEND OF FILE\n", file, code)
 		case language == "sh":
-			script += fmt.Sprintf("{\n%s} >'%s' 2>&1\n", code, output(len(commands)))
-			commands, expected = append(commands, code), append(expected, "")
+			add(code, "")
+		case language == "console":
+			printed := prompted.Split(code, -1)[1:]
+			for i, command := range prompted.FindAllStringSubmatch(code, -1) {
+				add(command[1], strings.TrimSuffix(printed[i], "...\n"))
+			}
 		case language == "text" && len(commands) > 0:
 			expected[len(commands)-1] += code
 		}
@@ -96,6 +108,20 @@ func (g guide) run(t *testing.T) {
 		t.Logf("\n%s--- printed:\n%s", code, got)
 		if line := missingLine(g.blur(string(got)), g.blur(expected[i])); line != "" {
 			t.Errorf("the block above did not print %q", line)
+		}
+	}
+	g.checkLeftovers(t, dir)
+}
+
+func (g guide) checkLeftovers(t *testing.T, clone string) {
+	entries, err := os.ReadDir(clone)
+	if err != nil {
+		t.Fatal(err)
+	}
+	allowed := append([]string{"bin", "Makefile"}, g.leaves...)
+	for _, entry := range entries {
+		if name := entry.Name(); entry.Type() != os.ModeSymlink && name[0] != '.' && !slices.Contains(allowed, name) {
+			t.Errorf("%s leaves %s in the clone", g.page, name)
 		}
 	}
 }
@@ -131,7 +157,7 @@ func missingLine(got, want string) string {
 // fakeClone returns a directory with the sources of a clone, in which 'make build' only installs the given bin/kgs,
 // and 'make package' an empty file.
 func fakeClone(t *testing.T, kgs string) string {
-	const makefile = "build:\n\tmkdir -p bin && cp .kgs bin/kgs\npackage:\n\tmkdir -p bin/packages && touch bin/packages/kgs_1_amd64.deb\n"
+	const makefile = "build:\n\tmkdir -p bin && cp .kgs bin/kgs\nrun: build\n\tbin/kgs dev\npackage:\n\tmkdir -p bin/packages && touch bin/packages/kgs_1_amd64.deb\n"
 	dir := t.TempDir()
 	root, err := filepath.Abs("../../..")
 	if err != nil {

@@ -11,23 +11,37 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/pebble"
 )
 
+func TestReadme(t *testing.T) {
+	t.Parallel()
+	guide{
+		page:    "README.md",
+		varies:  []string{`(?m)^[0-9A-Za-z]{6}$`},
+		prelude: patientAdmin + "export PATH=$PWD/bin:$PATH",
+		replace: []string{
+			"LEADER_PID", "$(sed -n 's/^ *kill -9 //p' .dev.log)",
+			"bin/kgs cluster", "kgs cluster",
+			"```sh\ngo install", "```\ngo install", // tested in ../install
+		},
+	}.run(t)
+}
+
 func TestGuideKeys(t *testing.T) {
 	t.Parallel()
-	guide{page: "keys.md", varies: []string{`O-[0-9A-Z]{8}\b`, `"receipt":"[^"]+"`}}.run(t)
+	guide{page: "docs/guides/keys.md", varies: []string{`O-[0-9A-Z]{8}\b`, `"receipt":"[^"]+"`}}.run(t)
 }
 
 func TestGuideVouchers(t *testing.T) {
 	t.Parallel()
-	guide{page: "vouchers.md", varies: []string{`G-[0-9A-Z]{13}\b`}}.run(t)
+	guide{page: "docs/guides/vouchers.md", varies: []string{`G-[0-9A-Z]{13}\b`}}.run(t)
 }
 
 func TestGuideMovingIn(t *testing.T) {
 	t.Parallel()
-	guide{page: "moving-in.md", varies: []string{`\S+ s, \S+ links/s`}}.run(t)
+	guide{page: "docs/guides/moving-in.md", varies: []string{`\S+ s, \S+ links/s`}}.run(t)
 }
 
 // patientAdmin retries what a busy machine can make fail, like insist.
-const patientAdmin = `
+var patientAdmin = fmt.Sprintf(`
 kgs() {
 	[ "$1" = cluster ] || { command kgs "$@"; return; }
 	until out=$(command kgs "$@" --timeout 1m 2>&1) || [[ $out = *'%s'* && $out = *'%s'* ]]; do
@@ -37,11 +51,11 @@ kgs() {
 	echo "$out"
 }
 curl() { command curl --noproxy '*' --retry 10 "$@"; }
-`
+`, client.ErrOutcomeUnknown, client.CodeNodeNotFound, stalled)
 
 func TestGuideCluster(t *testing.T) {
 	t.Parallel()
-	guide{page: "cluster.md", prelude: fmt.Sprintf(patientAdmin, client.ErrOutcomeUnknown, client.CodeNodeNotFound, stalled)}.run(t)
+	guide{page: "docs/guides/cluster.md", prelude: patientAdmin}.run(t)
 }
 
 // machines makes each machine a directory, and the internet a load balancer on loopback.
@@ -80,7 +94,8 @@ func TestGuideShortener(t *testing.T) {
 		nodes += " '" + strings.Join(ca.NodeArgs(id), " ") + "'"
 	}
 	guide{
-		page: "shortener.md",
+		page:   "docs/guides/shortener.md",
+		leaves: []string{"tls", "trusted.pem", "root@machine1", "root@machine2", "root@machine3"},
 		prelude: strings.NewReplacer(
 			"{trusted}", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Intermediate.Raw})),
 			"{ca}", flag("--acme-directory")+flag("--acme-ca"),
