@@ -62,9 +62,9 @@ If the cluster requires tokens, the node can only join again after 'kgs cluster 
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			err := s.Remove(ctx, args[0], force)
-			return s.Confirm(err, "%s is no longer a member, and its process ends by itself; to bring it back, start it once with --wipe-and-rejoin. "+
-				"If its data directory is empty, start it with --join instead; --initial-cluster could form a second cluster. "+
-				"If the cluster requires tokens, it also needs 'kgs cluster readmit %s'", args[0], args[0])
+			return s.Confirm(err, "%s is no longer a member, and its process exits.\nTo bring it back, start it once with --wipe-and-rejoin.\n"+
+				"If its data directory is empty, start it with --join instead; --initial-cluster could form a second cluster.\n"+
+				"If the cluster requires tokens, it also needs 'kgs cluster readmit %s'.", args[0], args[0])
 		}),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if no healthy majority remains")

@@ -45,8 +45,8 @@ highest term, then the highest index.
     'kgs keyspace update NAME --accept-lost-redemptions'.
   - Scheduled backups get new names, and the earlier ones are never deleted.
   - No key is issued twice. All keys that the lost nodes may have issued are burned: all
-    unused keys, a twentieth of the key space that new leaders may have skipped, and 10
-    million more, or a tenth of a smaller key space. If the survivor was away for so long
+    unused keys, the 5 % of the key space that new leaders may have skipped, and 10
+    million more, or 10 % of a smaller key space. If the survivor was away for so long
     that the others may have issued more, set --floor auto for a billion, or a position.
     Keys taken before can still be bound to links, but not returned.
   - The lost nodes are removed. If a majority of them starts again, it runs as a second

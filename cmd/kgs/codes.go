@@ -110,7 +110,7 @@ func newCodesRedeem(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "redeem CODE --reference TEXT",
 		Short: "Use a code once",
-		Long: `Use a code once. The reference, such as an order id, names the redemption: a repeat with
+		Long: `Use a code once. The reference, such as an order id, names the redemption: a retry with
 the same one gets the same success at any later time, and takes no further use.`,
 		Example: `  kgs codes redeem 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
 	}
@@ -134,7 +134,7 @@ func newCodesUndo(f *remote.Flags) *cobra.Command {
 		Use:   "undo CODE --reference TEXT",
 		Short: "Undo a redemption, for example after a refund",
 		Long: `Give a code back the use that a reference has taken. From then on, that reference cannot
-redeem the code, even if it never did. A repeat has no further effect.`,
+redeem the code, even if it never did. A retry has no further effect.`,
 		Example: `  kgs codes undo 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
 	}
 	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
@@ -180,15 +180,15 @@ func adviseRepeat(err error) error {
 func newCodesRevoke(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke (CODE | --take ID)",
-		Short: "Revoke a code, or all codes of a take",
-		Long: `Make a code invalid, or all codes of a take. This cannot be undone. Their redemptions stay.
-Only its owner or an admin can revoke a take.`,
+		Short: "Revoke a code, or a batch of codes",
+		Long: `Make a code invalid, or all codes of a batch. This cannot be undone. Their redemptions stay.
+Only its owner or an admin can revoke a batch.`,
 		Example: `  kgs codes revoke 7QK2M9XW4TBDH --keyspace gifts
   kgs codes takes --keyspace gifts    # shows the ids
   kgs codes revoke --take ID --keyspace gifts`,
 		Args: cli.Args("[CODE]"),
 	}
-	take := cmd.Flags().String("take", "", "`ID` of the take")
+	take := cmd.Flags().String("take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) (err error) {
 		var r client.Revoked
 		if len(args) > 0 {

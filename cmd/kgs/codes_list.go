@@ -23,12 +23,12 @@ A code counts as redeemed when it has no use left. Redemptions that were undone 
 func newCodesTakes(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "takes",
-		Short:   "List the takes that have issued codes",
-		Long:    "List the takes that have issued codes, the oldest first." + countsHelp,
+		Short:   "List the batches of codes",
+		Long:    "List the batches of codes, the oldest first. 'kgs keys take' issues them." + countsHelp,
 		Example: `  kgs codes takes --keyspace gifts --label spring`,
 		Args:    cli.Args(),
 	}
-	label := cmd.Flags().String("label", "", "only takes with this `LABEL`")
+	label := cmd.Flags().String("label", "", "only batches with this `LABEL`")
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
 		head := []string{"ID", "LABEL", "[OWNER]", "[CREATED]", "EXPIRES", "USES", "ISSUED", "REDEEMED", "REDEMPTIONS", "REVOKED"}
 		return printList(s, "takes", s.Takes(ctx, keyspace, *label), head, func(t client.Take) []any {
@@ -80,15 +80,17 @@ func newCodesRedemptions(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "redemptions",
 		Short: "List redemptions, or export them as CSV",
-		Long: `List all redemptions, including those that were undone. --to prints them while it reads
-them, which suits millions. In CSV, a text that a spreadsheet would treat as a formula starts
+		Long: `List all redemptions, including those that were undone. --csv and --to jsonl stream them,
+which suits millions. In CSV, a text that a spreadsheet would treat as a formula starts
 with a '.`,
 		Example: `  kgs codes redemptions --keyspace gifts
-  kgs codes redemptions --keyspace gifts --label spring --to csv >spring.csv`,
+  kgs codes redemptions --keyspace gifts --label spring --csv >spring.csv`,
 		Args: cli.Args(),
 	}
 	label := cmd.Flags().String("label", "", "only redemptions of codes with this `LABEL`")
 	to := cmd.Flags().String("to", "", "export in this `FORMAT`: csv or jsonl")
+	var asCSV bool
+	f.Format.RegisterCSV(cmd, &asCSV)
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
 		all := s.Redemptions(ctx, keyspace, *label)
 		switch *to {
@@ -102,10 +104,7 @@ with a '.`,
 		})
 	})
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if cmd.Flags().Changed("to") && *to != "csv" && *to != "jsonl" {
-			return cli.UsageError(cmd, "--to %s: want csv or jsonl", *to)
-		}
-		return nil
+		return chooseExport(cmd, to, asCSV, f.Format)
 	}
 	return cmd
 }

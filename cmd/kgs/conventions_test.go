@@ -95,3 +95,20 @@ func TestUnknownOutcomeCanBeRepeated(t *testing.T) {
 		}
 	}
 }
+
+func TestCSVHasTheSameFlagsEverywhere(t *testing.T) {
+	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(200, `{"interval":"day"}`)}))
+	for line, header := range map[string]string{
+		"links export": "key,url,", "codes redemptions --keyspace gifts": "time,code,",
+		"visits show": "day,visits", "visits top": "key,", "visits links": "key,",
+	} {
+		for _, flag := range []string{" --csv", " --format csv", " -o csv"} {
+			if got := kgs.Run(t, "", strings.Fields(line+flag)...); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, header) {
+				t.Errorf("%s: %+v", line+flag, got)
+			}
+			clitest.CheckOneLine(t, kgs.Run(t, "", strings.Fields(line+flag+" --json")...).Stderr, "either --csv or JSON")
+		}
+	}
+	clitest.CheckOneLine(t, kgs.Run(t, "", "links", "export", "--csv", "--to", "jsonl").Stderr, "either --csv or JSON")
+	clitest.CheckOneLine(t, kgs.Run(t, "", "links", "list", "--format", "csv").Stderr, "want table or json")
+}

@@ -91,8 +91,8 @@ receipt that came with the key.
 was too low. This cannot be undone.
 
 After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem.
---accept-lost-redemptions ends that. Codes whose redemption or revocation was lost can then be
-redeemed. So first repeat the lost revocations and stop your shop, and afterwards repeat the
+--accept-lost-redemptions lifts that. Codes whose redemption or revocation was lost can then be
+redeemed. So first redo the lost revocations and stop your shop, and afterwards redo the
 redemptions of your latest orders.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt`,

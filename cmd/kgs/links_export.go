@@ -24,7 +24,7 @@ import (
 
 func newLinksExport(f *remote.Flags) *cobra.Command {
 	var to string
-	var textKeys bool
+	var asCSV, textKeys bool
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Export all links as JSON lines or CSV, ordered by key",
@@ -32,27 +32,41 @@ func newLinksExport(f *remote.Flags) *cobra.Command {
 import' creates the same links from either, with the same keys; an admin's import also keeps
 their dates, owners and visits. total_visits counts all visits of a link, and visits those that
 have used up a part of max_visits. In CSV, a text that a spreadsheet would treat as a formula
-starts with a ', which the import removes. --format has no effect on the export. Without
---domain, it has the links of all domains.`,
+starts with a ', which the import removes. Any --format but csv gives JSON lines. Without
+--domain, the export has the links of all domains.`,
 		Example: `  kgs links export > links.jsonl
-  kgs links export --to csv > links.csv`,
+  kgs links export --csv > links.csv`,
 		Args: cli.Args(),
 	}
 	cmd.Flags().StringVar(&to, "to", "jsonl", "output format: jsonl or csv")
-	cmd.Flags().BoolVar(&textKeys, "text-keys", false, "with --to csv: start each key with ', so that spreadsheets do not change keys such as 00123")
+	f.Format.RegisterCSV(cmd, &asCSV)
+	cmd.Flags().BoolVar(&textKeys, "text-keys", false, "with --csv: start each key with ', so that spreadsheets do not change keys such as 00123")
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		return exportLinks(ctx, s, to, textKeys)
 	})
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		if to != "jsonl" && to != "csv" {
-			return cli.UsageError(cmd, "--to %s: want jsonl or csv", to)
+		if err := chooseExport(cmd, &to, asCSV, f.Format); err != nil {
+			return err
 		}
 		if textKeys && to != "csv" {
-			return cli.UsageError(cmd, "--text-keys needs --to csv")
+			return cli.UsageError(cmd, "--text-keys needs --csv")
 		}
 		return nil
 	}
 	return cmd
+}
+
+// chooseExport checks --to, and sets it if another flag has asked for CSV.
+func chooseExport(cmd *cobra.Command, to *string, asCSV bool, format cli.Format) error {
+	switch given := cmd.Flags().Changed("to"); {
+	case given && *to != "csv" && *to != "jsonl":
+		return cli.UsageError(cmd, "--to %s: want csv or jsonl", *to)
+	case asCSV && (given && *to != "csv" || format == cli.FormatJSON):
+		return cli.UsageError(cmd, "want either --csv or JSON")
+	case asCSV:
+		*to = "csv"
+	}
+	return nil
 }
 
 func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys bool) error {

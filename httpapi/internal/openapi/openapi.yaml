@@ -24,8 +24,8 @@ info:
     `method_not_allowed` with an `Allow` header. If a link cannot be followed, clients that name `text/html` in `Accept` get a page
     with the same status.
 
-    Send an `Idempotency-Key` with a change to repeat it safely: it takes effect once, and the repeat gets the same response.
-    504 `outcome_unknown` means that the change may or may not have taken effect: repeat it with the same key.
+    Send an `Idempotency-Key` with a change to retry it safely: it takes effect once, and the retry gets the same response.
+    504 `outcome_unknown` means that the change may or may not have taken effect: retry it with the same key.
 
     With `--auth on`, an operation requires a token with the role shown, or a higher one: `read` < `keys` < `write` < `editor` < `admin`.
     With the default, `--auth off`, tokens are ignored.
@@ -153,8 +153,8 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Redeem a code
       description: |
-        Of any number of concurrent requests, as many succeed as the code has uses. A repeat with the same `reference` gets the same
-        success at any later time, unless it was undone. After `outcome_unknown`, repeat the request or undo it. Only refusals are stored
+        Of any number of concurrent requests, as many succeed as the code has uses. A retry with the same `reference` gets the same
+        success at any later time, unless it was undone. After `outcome_unknown`, retry the request or undo it. Only refusals are stored
         under an `Idempotency-Key`: it keeps a delayed copy of a refused request from succeeding. Other requests may use the same key.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records,
@@ -175,7 +175,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Undo a redemption
       description: |
-        The code gets its use back. The `reference` can never redeem it again, even if its redemption is still on its way. The request may be repeated.
+        The code gets its use back. The `reference` can never redeem it again, even if its redemption is still on its way. The request may be retried.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records]
       requestBody:
@@ -192,9 +192,9 @@ paths:
       tags: [codes]
       operationId: revokeCodes
       x-headers: [X-Kgs-Index, Idempotent-Replay]
-      summary: Revoke a code or a take
+      summary: Revoke a code or a batch of codes
       description: |
-        This is final. Earlier redemptions stay. Only its owner and admins can revoke a take. The request may be repeated.
+        This is final. Earlier redemptions stay. Only its owner and admins can revoke a batch (`take`). The request may be retried.
       parameters: [Idempotency-Key]
       x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records, take_not_found]
       requestBody:
@@ -210,7 +210,7 @@ paths:
     get:
       tags: [codes]
       operationId: listTakes
-      summary: List the takes of a redeemable key space
+      summary: List the batches of codes of a redeemable key space
       description: The oldest comes first.
       parameters: [Name, Limit, Cursor, Label, Consistency]
       x-codes: [keyspace_not_found, not_redeemable]
@@ -303,8 +303,8 @@ paths:
       summary: Create many links
       description: |
         The body has one link per line, at most 10,000 lines and 16 MiB. Each line succeeds or fails on its own, with the same problem
-        as in `POST /v1/links`. With an `Idempotency-Key`, the unchanged batch can be repeated. Alternatively, a line can have its own
-        `idempotency_key` and be repeated in any batch. A repeated line returns the link as it was created, and `replay` says what has
+        as in `POST /v1/links`. With an `Idempotency-Key`, the unchanged batch can be retried. Alternatively, a line can have its own
+        `idempotency_key` and be retried in any batch. A retried line returns the link as it was created, and `replay` says what has
         happened to it since. If all lines fail for the same reason, such as a missing leader, the whole request returns that error.
       parameters: [Idempotency-Key]
       requestBody:
@@ -329,7 +329,7 @@ paths:
         Each request is one step: it works for about a second and deletes at most 10,000 links, in the order of their keys. Repeat it with
         `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an editor's or an admin's.
 
-        The deletion is not atomic: a link that is edited during its step is matched again. After an error, repeat the request. A repeat
+        The deletion is not atomic: a link that is edited during its step is matched again. After an error, retry the request. A retry
         deletes the links that match then, so an `Idempotency-Key` is validated but not used. Set `created_before` to spare new links.
       parameters: [Idempotency-Key]
       requestBody:
@@ -365,7 +365,7 @@ paths:
         Replaces `from` with `to` in the URLs of links and of their rules. It works in steps, like `POST /v1/links/bulk/delete`, but needs no filter.
         `from` matches only a whole host and whole path segments: `https://old.example` does not match `https://old.example.org`.
 
-        Each new URL is checked like that of a new link. Concurrent edits are kept, and a repeat changes no link twice.
+        Each new URL is checked like that of a new link. Concurrent edits are kept, and a retry changes no link twice.
       parameters: [Idempotency-Key]
       x-codes: [invalid_url]
       requestBody:
@@ -386,7 +386,7 @@ paths:
       summary: Read a file of links
       description: |
         Reads a file as `kgs links import` does, and creates nothing. To import the file, send the `link` of each row as a line of
-        `POST /v1/links/batch`. It has the idempotency key that the command would give it, so a repeat creates no second link.
+        `POST /v1/links/batch`. It has the idempotency key that the command would give it, so a retry creates no second link.
 
         A file has at most 32 MiB, also after gunzip, and 250,000 rows. A workbook unpacks to at most 64 MiB. Reading may take 20 seconds.
         Other files are `body_too_large`, and damaged ones `invalid_request`. A node reads two files at a time, and one for each client.
@@ -1003,7 +1003,7 @@ paths:
         Replaces all links with those of the backup. Keys are not restored: every key issued so far is burned and never issued again.
         The restore runs as a job and ends any other one. The response waits for its result, unless the request has
         `Prefer: respond-async`. `X-Kgs-Timeout` does not limit the wait; if the client stops waiting, the job fails.
-        A repeated request with the same `Idempotency-Key` joins the
+        A retry with the same `Idempotency-Key` joins the
         running job, or gets its result.
       parameters: [Floor, Prefer, Idempotency-Key]
       x-codes: [invalid_backup, not_restored, refused, idempotency_mismatch, too_many_records]
@@ -1025,7 +1025,7 @@ paths:
                 links_lost: 1
                 keyspaces: [{name: default, burned: 10090000, high_water_mark: 10100000, left: 56790135584}]
         '202':
-          description: 'The job, with `Prefer: respond-async`. Until all nodes support jobs, and for a repeated request whose job is done, the status is 200.'
+          description: 'The job, with `Prefer: respond-async`. Until all nodes support jobs, and for a retry whose job is done, the status is 200.'
           content:
             application/json:
               schema: RestoreJob
@@ -1204,7 +1204,7 @@ paths:
       x-headers: [X-Kgs-Index]
       summary: Create a token
       description: |
-        Only this response contains the token itself; the cluster stores a hash. `Idempotency-Key` is therefore not accepted: a repeat
+        Only this response contains the token itself; the cluster stores a hash. `Idempotency-Key` is therefore not accepted: a retry
         could not return the token again. If the response is lost, revoke the token.
       x-codes: [idempotency_unsupported, domain_not_found, keyspace_not_found, too_many_tokens]
       requestBody:
@@ -1951,7 +1951,7 @@ components:
     Idempotency-Key:
       name: Idempotency-Key
       in: header
-      description: Identifies this change for 24 hours, so that it can be repeated safely. Printable ASCII.
+      description: Identifies this change for 24 hours, so that it can be retried safely. Printable ASCII.
       schema: {type: string, minLength: 1, maxLength: 128, pattern: '^[ -~]+$'}
       example: 3f8e2c1d
     X-Kgs-Timeout:
@@ -1967,8 +1967,8 @@ components:
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
-    X-Kgs-Warning: {description: The `warning` of a take in a plain text response., schema: {type: string}}
-    X-Kgs-Take: {description: The id of a take of codes in a plain text response., schema: {type: string}}
+    X-Kgs-Warning: {description: The `warning` of a batch of codes in a plain text response., schema: {type: string}}
+    X-Kgs-Take: {description: The id of a batch of codes in a plain text response., schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
     Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key, or with this code and reference, made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}
@@ -2036,7 +2036,7 @@ components:
         keyspace: {type: string}
         keys: {type: array, items: Key, minItems: 1, maxItems: 100000}
         receipt: {type: string, description: An opaque text that proves which keys were taken.}
-        take: {type: string, description: 'The id of the take, in a redeemable key space.'}
+        take: {type: string, description: 'The id of the batch of codes, in a redeemable key space.'}
         warning: {type: string, description: 'Present if the key space has so many valid codes that they can be guessed.'}
     VerifyCode:
       type: object
@@ -2301,7 +2301,7 @@ components:
         replacements:
           type: integer
           description: |
-            Only for a deleted link. To create it again and still be safe to repeat, send the line with the idempotency key `K@KEY`, where `K` is its
+            Only for a deleted link. To create it again and still be safe to retry, send the line with the idempotency key `K@KEY`, where `K` is its
             former one and `KEY` the link's key. If that link is deleted too, use `K@KEY@2`, and so on. This is the number of those keys
             that the node knows to be in use, so a later run can begin with the last one.
     LinkChanges:

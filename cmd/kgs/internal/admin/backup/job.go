@@ -23,12 +23,12 @@ func newStatus(f *commandFlags) *cobra.Command {
 		Short: "Show the progress or the outcome of restores",
 		Long: `List the latest restores, or show the one with this ID. Any node can answer.
 
-With --wait, the command waits until that restore, or the latest one, has ended. The exit
+With --wait, the command waits until that restore, or the latest one, has finished. The exit
 code is then 0 only if the backup was restored.`,
 		Example: `  kgs snapshot status`,
 		Args:    cli.Args("[ID]"),
 	}
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the restore has ended")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the restore has finished")
 	cmd.RunE = f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
 		if len(args) > 0 {
 			return showRestore(ctx, s, args[0], wait)

@@ -31,7 +31,7 @@ n1    leader    http://h1:1  h1:2     yes      110      -    -
 n2    follower  http://h2:1  h2:2     yes      100      10   12ms ago
 n3    follower  -            h3:2     no       -        -    -
 
-n1 and n2 cannot be lost: n3 is unhealthy
+n1 and n2 cannot be lost: n3 is unhealthy, so one more failure stops all writes
 n3: gone
 `, clitest.Status+"\n")
 }
@@ -111,8 +111,8 @@ func TestTolerance(t *testing.T) {
 		{"VVV", "can lose 1 more node"},
 		{"VVVVV", "can lose 2 more nodes"},
 		{"VVVVv", "can lose 1 more node; n5 is unhealthy"},
-		{"VvV", "n1 and n3 cannot be lost: n2 is unhealthy"},
-		{"VvVvV", "n1 and n3 and n5 cannot be lost: n2 and n4 are unhealthy"},
+		{"VvV", "n1 and n3 cannot be lost: n2 is unhealthy, so one more failure stops all writes"},
+		{"VvVvV", "n1 and n3 and n5 cannot be lost: n2 and n4 are unhealthy, so one more failure stops all writes"},
 		{"Vvv", "no majority: 1 of 3 voters are healthy, writes wait (n2 and n3 are unhealthy)"},
 		{"V", "no node can be lost: there is only one voter; add nodes to have 3 or 5"},
 		{"VV", "no node can be lost: all 2 voters are needed; add nodes to have 3 or 5"},

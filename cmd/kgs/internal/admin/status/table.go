@@ -147,7 +147,7 @@ func tolerance(nodes []client.Node) string {
 	case spare < 0:
 		return fmt.Sprintf("no majority: %d of %d voters are healthy, writes wait (%s)", healthy, voters, unhealthy)
 	case spare == 0 && len(sick) > 0:
-		return fmt.Sprintf("%s cannot be lost: %s", strings.Join(well, " and "), unhealthy)
+		return fmt.Sprintf("%s cannot be lost: %s, so one more failure stops all writes", strings.Join(well, " and "), unhealthy)
 	case voters == 1:
 		return "no node can be lost: there is only one voter; add nodes to have 3 or 5"
 	case spare == 0:

@@ -26,7 +26,7 @@ func (f *limitFlags) register(flags *pflag.FlagSet) {
 	flags.Float64Var(&f.misses, "miss-limit", 0, "unknown keys per second that one address may request before this node refuses its redirects; 0: no limit")
 	flags.Float64Var(&f.guesses, "guess-limit", 0, "codes per second that one client (a token, or an address without one) may try at this node although they were not issued; 0: 10 in each key space, and more the smaller its share of valid codes is")
 	flags.IntVar(&f.connections, "max-connections", 16_384, "maximum number of open client connections on each port; further ones displace idle ones, or wait")
-	flags.StringSliceVar(&f.trustedProxies, "trusted-proxies", nil, "`CIDR,...` of proxies whose X-Forwarded-For, X-Forwarded-Host, X-Forwarded-Proto and Forwarded are trusted (default none)")
+	flags.StringSliceVar(&f.trustedProxies, "trusted-proxies", nil, "`CIDR,...` of proxies whose X-Forwarded-For, X-Forwarded-Host, X-Forwarded-Proto and Forwarded are trusted (default: none, but any client may then state its scheme)")
 	flags.StringSliceVar(&f.webhookAllow, "webhook-allow", nil, "`CIDR,...` of private networks to which webhooks may send; the same on every node (default: only public addresses)")
 }
 

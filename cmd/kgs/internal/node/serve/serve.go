@@ -50,7 +50,7 @@ until all nodes have --auth off. If there is no admin token, the leader creates 
 in its DIR/admin.token, and shows it if stdout is a terminal.
 
 SIGTERM or Ctrl-C stops the node: it reports that it is not ready, transfers leadership,
-accepts no more connections, and answers the requests in flight. A second signal ends the
+accepts no more connections, and answers the requests in flight. A second signal stops the
 process immediately. The pid is in DIR/kgs.pid.`,
 		Example: `  kgs serve --node-id n1 --data-dir /var/lib/kgs --initial-cluster n1=127.0.0.1:9080`,
 		Args:    cli.Args(),

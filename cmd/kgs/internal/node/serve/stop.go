@@ -19,7 +19,7 @@ func reportSlowStop(running context.Context, log hclog.Logger, what string) (don
 	step, done := context.WithCancel(context.Background())
 	context.AfterFunc(running, func() {
 		for interrupt.Sleep(step, stopReport) {
-			log.Warn("still stopping; a second signal ends the process at once, and loses nothing that was acknowledged", "waiting_for", what)
+			log.Warn("still stopping; a second signal stops the process at once, and loses nothing that was acknowledged", "waiting_for", what)
 		}
 	})
 	return done
@@ -35,6 +35,6 @@ func closeNode(node io.Closer) error {
 	case err := <-done:
 		return err
 	case <-time.After(closeTimeout):
-		return fmt.Errorf("the node did not stop within %s, so the process ends as in a crash; nothing acknowledged is lost", closeTimeout)
+		return fmt.Errorf("the node did not stop within %s, so the process exits as in a crash; nothing acknowledged is lost", closeTimeout)
 	}
 }

@@ -97,7 +97,7 @@ that in 24 hours are refused.`,
   kgs links import --from shlink --keep-codes --rejects rejects.csv short_urls.csv
   kgs links import rejects.csv --from shlink --keep-codes       # once corrected
   mysql --batch -e 'select * from yourls_url' yourls | kgs links import --keep-codes -
-  kgs links export --to csv > links.csv && kgs links import links.csv --addr http://other:8080`,
+  kgs links export --csv > links.csv && kgs links import links.csv --addr http://other:8080`,
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
 	}

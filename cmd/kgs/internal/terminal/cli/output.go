@@ -44,6 +44,28 @@ func (f *Format) Set(text string) error {
 	return nil
 }
 
+// RegisterCSV lets one command accept --format csv and --csv, which set csv. Its --format shadows that of its group.
+func (f *Format) RegisterCSV(cmd *cobra.Command, csv *bool) {
+	*f = FormatTable
+	cmd.Flags().VarP(formatOrCSV{f, csv}, "format", "o", "output format: table, json or csv")
+	cmd.Flags().BoolVar(csv, "csv", false, "the same as --format csv")
+	CompleteFlag(cmd, "format", cobra.FixedCompletions([]string{"table", "json", "csv"}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+type formatOrCSV struct {
+	*Format
+	csv *bool
+}
+
+func (f formatOrCSV) Set(text string) error {
+	if text == "csv" {
+		*f.csv = true
+	} else if f.Format.Set(text) != nil {
+		return errors.New("want table, json or csv")
+	}
+	return nil
+}
+
 // Output prints results as a line of JSON or as a table.
 type Output struct {
 	W    io.Writer
