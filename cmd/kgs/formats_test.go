@@ -154,7 +154,11 @@ func checkFormatFlag(t *testing.T, cmd *cobra.Command) {
 		return
 	}
 	got := kgs.Run(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--format", "xml")...)
-	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "--format xml: want table or json; see 'kgs help") {
+	formats := "table or json"
+	if cmd.Flag("csv") != nil {
+		formats = "table, json or csv"
+	}
+	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "--format xml: want "+formats+"; see 'kgs help") {
 		t.Errorf("%s --format xml: %+v", cmd.CommandPath(), got)
 	}
 }
