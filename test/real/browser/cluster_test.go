@@ -36,11 +36,11 @@ func TestCluster(t *testing.T) {
 	p.until(fmt.Sprintf(`/^(?!%s)n\d leads$/.test($("#leads").innerText)`, leader.ID))
 	next, _, _ := strings.Cut(p.text("#leads"), " ")
 	p.shows("#history", next+" was elected leader")
-	p.shows("#verdict", "one more failure stops all writes: "+leader.ID+" is unhealthy")
+	p.shows("#verdict", leader.ID+" is unhealthy, so one more failure stops all writes")
 	p.focused(".node a")
 	proc.Until(t, 30*time.Second, func() (bool, string) {
 		out, verdict := command(t, own, "", "cluster", "status"), p.text("#verdict")
-		return strings.Contains(out, "\n"+verdict+"\n"), fmt.Sprintf("the page shows %q, kgs cluster status:\n%s", verdict, out)
+		return strings.Contains(out, ": "+verdict+"\n"), fmt.Sprintf("the page shows %q, kgs cluster status:\n%s", verdict, out)
 	})
 	p.accessible("leader-dead")
 	p.quiet("status of 50", "409 (Conflict) "+own.URL+"/v1/cluster/transfer")

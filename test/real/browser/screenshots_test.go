@@ -65,7 +65,7 @@ func TestScreenshots(t *testing.T) {
 	p.intercept(inventedVisits)
 	p.run(`location.hash = "#visits"`)
 	p.shows("#tops", "Germany")
-	p.picture(filepath.Join(dir, "visits.png"), 620)
+	p.picture(filepath.Join(dir, "visits.png"), 644)
 
 	kgs("keyspace create gifts --redeemable --restricted --prefix G- --alphabet crockford32 --length 12 --check")
 	kgs("keys take -n 250 --keyspace gifts --label newsletter")

@@ -62,7 +62,7 @@ function tolerance(nodes) {
   const more = left === 1 ? "1 more node" : `${left} more nodes`;
   const unhealthy = `${sick.join(" and ")} ${sick.length > 1 ? "are" : "is"} unhealthy`;
   if (left < 0) return `no majority: ${healthy} of ${voters.length} voters are healthy, writes wait (${unhealthy})`;
-  if (left === 0 && sick.length > 0) return `one more failure stops all writes: ${unhealthy}`;
+  if (left === 0 && sick.length > 0) return `${unhealthy}, so one more failure stops all writes`;
   if (voters.length === 1) return "one failure stops all writes: there is only one voter; add nodes to have 3 or 5";
   if (left === 0) return `one failure stops all writes: all ${voters.length} voters are needed; add nodes to have 3 or 5`;
   if (sick.length > 0) return `can lose ${more}; ${unhealthy}`;

@@ -43,7 +43,8 @@ function blame(form, error) {
 function endOfLine(control) {
   let last = control.closest(":is(.grid, .row, .create-line, .stack, form) > *");
   const { bottom } = last.getBoundingClientRect();
-  while (last.nextElementSibling?.getBoundingClientRect().top < bottom) last = last.nextElementSibling;
+  const beside = (el) => el && !el.matches("footer") && el.getBoundingClientRect().top < bottom; // a dialog's footer can cover a field
+  while (beside(last.nextElementSibling)) last = last.nextElementSibling;
   return last;
 }
 
