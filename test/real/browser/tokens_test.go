@@ -65,7 +65,7 @@ func TestLimitedTokens(t *testing.T) {
 	code := strings.Fields(p.download(func() { p.choose("#issued", "Download") }))[0]
 	p.enter("#check-code [name=code]", code)
 	p.shows("#code-state .badge", "Valid")
-	p.lists("#code-lists button", "All redemptions as CSV|Takes|CSV|Revoke")
+	p.lists("#code-lists button", "All redemptions as CSV|Batches|CSV|Revoke")
 	p.shoot("keyspace-token")
 	p.part("cluster")
 	p.shows("#leads", "n1 leads")
