@@ -143,7 +143,7 @@ func startDev(t *testing.T) *dev {
 	for i := range 3 {
 		d.urls = append(d.urls, fmt.Sprintf("http://127.0.0.1:%d", http+i))
 	}
-	d.waitReady(t)
+	awaitText(t, said, "Ctrl-C") // until then, kgs dev may still transfer leadership
 	return d
 }
 
