@@ -50,7 +50,7 @@ func (a *admin) wrongName() {
 	dead := a.pick(a.voters())
 	a.upset(dead)
 	others := without(a.members, dead)
-	if running := a.those(others, runsSound); len(running) > 0 {
+	if running := a.those(others, runsIntact); len(running) > 0 {
 		others = running
 	}
 	to := a.pick(others)

@@ -115,7 +115,7 @@ func (a *admin) leftBehind() {
 	a.letLearn()
 	a.upset()
 	a.stands(stale, old)
-	if len(a.those(without(a.members, m), runsSound)) == 0 {
+	if len(a.those(without(a.members, m), runsIntact)) == 0 {
 		a.start(a.pick(without(a.members, m)))
 		time.Sleep(time.Millisecond)
 	}

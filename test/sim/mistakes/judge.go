@@ -157,9 +157,9 @@ func (a *admin) write(m *machine) error {
 // runs. If there is no such majority, no write may succeed.
 func (a *admin) judgeMajority() {
 	a.check()
-	voters, running := a.voters(), a.those(a.members, runsSound)
-	sure := a.those(voters, runsSound)
-	possible := a.those(voters, func(m *machine) bool { return runsSound(m) || m.standing == damaged })
+	voters, running := a.voters(), a.those(a.members, runsIntact)
+	sure := a.those(voters, runsIntact)
+	possible := a.those(voters, func(m *machine) bool { return runsIntact(m) || m.standing == damaged })
 	if len(running) == 0 {
 		return
 	}
@@ -188,7 +188,7 @@ func (a *admin) judgeLinks() {
 	links := a.links()
 	ctx, cancel := context.WithTimeout(context.Background(), writesWithin)
 	defer cancel()
-	for _, m := range a.those(a.members, runsSound) {
+	for _, m := range a.those(a.members, runsIntact) {
 		node := a.nodeOf(m)
 		a.check()
 		for key, want := range links {

@@ -9,7 +9,7 @@ import (
 
 // interrupt comes between two steps: a member that runs may crash and restart, or be cut off for a while.
 func (a *admin) interrupt() {
-	running := a.those(a.members, runsSound)
+	running := a.those(a.members, runsIntact)
 	if len(running) == 0 {
 		return
 	}

@@ -71,7 +71,7 @@ func (a *admin) remove(m *machine) {
 		a.check()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		node := a.nodeOf(a.those(without(a.members, m), runsSound)[0])
+		node := a.nodeOf(a.those(without(a.members, m), runsIntact)[0])
 		if node == nil {
 			return false
 		}

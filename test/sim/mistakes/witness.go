@@ -29,7 +29,7 @@ func (w *world) watch(ctx context.Context) {
 		var connected []*process
 		for _, m := range w.machines {
 			w.judgeStale(m)
-			if node := m.node(); runsSound(m) && isReady(node) {
+			if node := m.node(); runsIntact(m) && isReady(node) {
 				m.process.past = append(m.process.past, sample{time.Now(), news{node.Machine().Applied(), m.disk.starts}})
 				connected = append(connected, m.process)
 			}
@@ -81,11 +81,11 @@ func (a *admin) startWitnessed(machines ...*machine) {
 	seen := true
 	for _, m := range machines {
 		witnesses := a.witnesses(m)
-		if len(witnesses) > 0 && len(a.those(witnesses, runsSound)) == 0 && !a.oneIn(4) {
+		if len(witnesses) > 0 && len(a.those(witnesses, runsIntact)) == 0 && !a.oneIn(4) {
 			a.start(a.pick(witnesses))
 			time.Sleep(a.upTo(time.Second) + time.Millisecond)
 		}
-		seen = seen && len(a.those(witnesses, runsSound)) > 0
+		seen = seen && len(a.those(witnesses, runsIntact)) > 0
 	}
 	if !seen {
 		a.excuse(machines...)

@@ -192,7 +192,7 @@ func (w *world) those(machines []*machine, so func(*machine) bool) []*machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *machine) bool { return !so(m) })
 }
 
-func runsSound(m *machine) bool { return m.standing == sound && m.process != nil && !m.cut }
+func runsIntact(m *machine) bool { return m.standing == sound && m.process != nil && !m.cut }
 func hasEnded(m *machine) bool  { return m.ends > 0 }
 
 // cutOff cuts or heals all links of a machine.

@@ -16,7 +16,7 @@ import (
 var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{Alphabet: "0123456789", Length: 9, Prefix: "V-"}}
 
 // A lost history without an election shares no key with the next one. Without jumps, it does.
-func TestAllDisksAreSetBack(t *testing.T) {
+func TestAllDisksAreRolledBack(t *testing.T) {
 	for _, c := range []struct {
 		nodes int
 		jumps bool

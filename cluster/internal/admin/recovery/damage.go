@@ -40,7 +40,7 @@ type damaged struct {
 // their repair. nameErr is why the identity cannot be read, or nil.
 func (s *Stopped) openOrExamine(nameErr error) error {
 	d := s.dir
-	problem := s.openSound(nameErr)
+	problem := s.openIntact(nameErr)
 	switch {
 	case problem == nil && nameErr == nil:
 		if nameErr = s.checkDisk(); nameErr == nil {
@@ -89,8 +89,8 @@ func (s *Stopped) addPeers() {
 	}
 }
 
-// openSound opens the directory like a start, but creates no log in one that has lost its identity too.
-func (s *Stopped) openSound(nameErr error) error {
+// openIntact opens the directory like a start, but creates no log in one that has lost its identity too.
+func (s *Stopped) openIntact(nameErr error) error {
 	d := s.dir
 	if nameErr != nil {
 		if err := d.RequireLog(); err != nil {
