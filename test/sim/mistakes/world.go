@@ -193,7 +193,7 @@ func (w *world) those(machines []*machine, so func(*machine) bool) []*machine {
 }
 
 func runsIntact(m *machine) bool { return m.standing == sound && m.process != nil && !m.cut }
-func hasEnded(m *machine) bool  { return m.ends > 0 }
+func hasEnded(m *machine) bool   { return m.ends > 0 }
 
 // cutOff cuts or heals all links of a machine.
 func (w *world) cutOff(m *machine, cut bool) {
