@@ -104,7 +104,10 @@ func (r *Raft) Lead(w leadership.Work) (term uint64) {
 		w.StepDown = func(uint64) {}
 	}
 	if w.Deposed == nil {
-		w.Deposed = func(context.Context) func() { return func() {} }
+		w.Deposed = func(_ context.Context, done func()) func() {
+			done()
+			return func() {}
+		}
 	}
 	Go(r.t, func(ctx context.Context) { r.Leadership.Run(ctx, w) })
 	return r.AwaitElection()

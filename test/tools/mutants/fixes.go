@@ -81,7 +81,7 @@ var fixes = []bug{
 		edits: []edit{{"cluster/internal/core/reads/age.go", "	return r.fresh.age(), false\n", "	return r.Silence(), false\n"}},
 		pkg:   "./cluster", run: "TestTheAgeOfAnswers", profile: "disks"},
 	{name: "deposed-buffer-lost", words: "a leader that is deposed and lives on gives no key back",
-		edits: []edit{{"cluster/internal/core/leadership/term.go", "				stop = w.Deposed(ctx)\n", "				stop = func() {}\n"}},
+		edits: []edit{{"cluster/internal/core/leadership/term.go", "stop = w.Deposed(ctx, func() { l.retired.Store(last) })\n", "stop = func() {}\nl.retired.Store(last)\n"}},
 		pkg:   "./test/cluster/keys", run: "TestP7_ADeposedLeaderGivesItsKeysBack", profile: "one failure at a time"},
 	{name: "dead-leader-awaited", words: "the successor of a dead leader waits for the election timeout",
 		edits: []edit{{"cluster/parts.go", "	n.spawn(n.failover.Run)\n", ""}},
