@@ -40,13 +40,16 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	copy(l.took[1:], l.took[:])
-	if l.took[0], l.began = time.Since(l.began), (time.Time{}); l.took[0] >= SlowWrite {
+	l.took[0] = time.Since(l.began)
+	if l.began.Sub(l.slowAt) > slowCounts && min(l.took[0], l.took[1]) < SlowWrite {
+		clear(l.took[1:]) // the disk has recovered from these, so a new slow write must not make them count again
+	}
+	l.began = time.Time{}
+	if l.took[0] >= SlowWrite {
 		l.slowAt = time.Now()
 		if _, sum := l.longerThan(SlowWrite); sum >= hiccup/2 {
 			l.spell, l.spellAt = l.took[0], l.slowAt
 		}
-	} else if time.Since(l.slowAt) > slowCounts {
-		clear(l.took[1:]) // the disk has recovered, so the next slow write must not make these count again
 	}
 	return err
 }

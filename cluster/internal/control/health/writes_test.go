@@ -50,19 +50,22 @@ func TestWhichDisksAreTooSlow(t *testing.T) {
 // In a quiet cluster, the recent writes may be hours apart.
 func TestSlowWritesBeforeARecoveryDoNotCountAgain(t *testing.T) {
 	for name, c := range map[string]struct {
-		ms   []time.Duration
+		ms   [][]time.Duration // the writes of each hour
 		slow bool
 	}{
-		"two stalls":        {[]time.Duration{1500, 1, 1500}, false},
-		"busy after a cure": {[]time.Duration{1000, 1000, 1000, 1, 1, 260}, false},
-		"always slow":       {[]time.Duration{1000, 1000, 1000}, true},
+		"two stalls":        {[][]time.Duration{{1500}, {1}, {1500}}, false},
+		"quick at once":     {[][]time.Duration{{1500, 1, 1}, {1500}}, false},
+		"busy after a cure": {[][]time.Duration{{1000}, {1000}, {1000}, {1}, {1}, {260}}, false},
+		"always slow":       {[][]time.Duration{{1000}, {1000}, {1000}}, true},
 	} {
 		check.Bubble(t, func(t *testing.T) {
 			var l TimedLog
-			for _, ms := range c.ms {
+			for _, burst := range c.ms {
 				time.Sleep(time.Hour)
-				l.LogStore = sleepyLog{took: ms * time.Millisecond}
-				l.StoreLogs(nil)
+				for _, ms := range burst {
+					l.LogStore = sleepyLog{took: ms * time.Millisecond}
+					l.StoreLogs(nil)
+				}
 			}
 			_, slowFor := l.Speed()
 			if got := l.slowerThan(600 * time.Millisecond); (got != "") != c.slow || (slowFor >= hiccup) != c.slow {
