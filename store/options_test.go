@@ -2,8 +2,11 @@ package store
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	testcheck "github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Memtables take their memory from the block cache. If they take all of it, every lookup reads a whole filter.
@@ -43,4 +46,33 @@ func TestMemtablesLeaveRoomForBlocks(t *testing.T) {
 		return false
 	}))
 	check(t, d.Close())
+}
+
+// Visits move links within lists all the time. Each flush has their deletions, and its files span other tables.
+func TestMovedRowsDoNotRewriteTheLastLevel(t *testing.T) {
+	testcheck.Bubble(t, func(t *testing.T) {
+		db := must(Open(Options{Dir: "data", FS: vfs.NewMem()}))
+		defer func() { check(t, db.Close()) }()
+		const links = 500
+		move := func(round uint64) {
+			commit(t, db, round, func(b *Batch) {
+				for i := range uint64(links) {
+					b.Delete(LinkLists, key64((round-1)*links+i))
+					b.Put(LinkLists, key64(round*links+i), nil)
+				}
+			})
+			check(t, db.Flush())
+			synctest.Wait()
+		}
+		compactions := func() int64 { return asDB(db.current.Load().pdb).Metrics().Compact.Count }
+		move(1)
+		compact(t, db)
+		synctest.Wait()
+		before := compactions()
+		move(2)
+		move(3)
+		if n := compactions() - before; n != 0 {
+			t.Errorf("two flushes caused %d compactions", n)
+		}
+	})
 }
