@@ -213,8 +213,13 @@ type KeyRow struct {
 // KeyRows returns up to limit rows of a key table, starting with the first run at or after position from. id
 // is the id of the key space's row.
 func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]KeyRow, error) {
+	r, err := m.db.Reader() // it skips the rows that leases have deleted
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
 	var rows []KeyRow
-	err := m.db.Scan(t, schema.PositionKey(id, from), schema.SpaceKey(id+1), func(key, value []byte) bool {
+	err = r.Scan(t, schema.PositionKey(id, from), schema.SpaceKey(id+1), func(key, value []byte) bool {
 		row := KeyRow{}
 		if t == store.UsedKeys {
 			row.Run, row.Used, _ = schema.UsedRow(key, value, true)

@@ -248,3 +248,26 @@ func TestReadersWhileApplying(t *testing.T) {
 	cancel()
 	readers.Wait()
 }
+
+// Every lease leaves a deleted row in unused_keys and in requests. A large store keeps millions of them.
+func TestReadsStepOverDeletedRowsOnce(t *testing.T) {
+	for table, read := range map[store.Table]func(d *driver){
+		store.UnusedKeys: func(d *driver) { equal(d.t, len(d.rows(store.UnusedKeys, digits)), 1) },
+		store.Requests: func(d *driver) {
+			results, err := d.m.Answered([]*pb.Command{request(lease(digits, 1), 77, 50, 50)}, d.now)
+			check(d.t, err)
+			equal(d.t, results[0].GetIndex(), d.index)
+		},
+	} {
+		t.Run(table.String(), func(t *testing.T) {
+			d := newDriver(t)
+			d.ok(generate(digits, 100))
+			for seq := uint64(1); seq <= 50; seq++ {
+				d.ok(request(lease(digits, 1), 77, seq, seq))
+			}
+			d.reopen() // forgets what the leases have found out
+			read(d)
+			d.wantNoDeletedRowsPassed(table)
+		})
+	}
+}

@@ -88,6 +88,7 @@
 //
 // Pebble steps over deleted rows until it compacts them. A Batch and a Reader remember where they have met
 // many, in any table, and later ones seek past them. So callers can use a table as a queue, and need no cursor.
+// A DB, a View and a Cursor step over them every time, and a large store can keep millions of them.
 //
 // Restore writes sorted tables and ingests them: a million rows take 0.35 s, without memtables or
 // compactions.

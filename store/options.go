@@ -108,7 +108,7 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
 	// By default, Pebble pushes a file with many deletions down to the last level at once. Visits put such files in
-	// every flush, and scans skip deleted rows anyway (see gaps.go). Pebble replaces 0 with its default.
+	// every flush, and a Batch or Reader skips deleted rows (see gaps.go). Pebble replaces 0 with its default.
 	p.Experimental.TombstoneDenseCompactionThreshold = -1
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)

@@ -1,7 +1,6 @@
 package dedup
 
 import (
-	"cmp"
 	"encoding/binary"
 	"math"
 
@@ -46,7 +45,7 @@ func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, er
 			}
 		} else if id := cmd.Request; id != nil {
 			if sessions[id.Session] == nil {
-				sessions[id.Session], err = readAnswers(rows, id.Session)
+				sessions[id.Session], err = readAnswers(db, id.Session)
 			}
 			if k, ok := sessions[id.Session][id.Seq]; ok {
 				results[i] = k.repeat(cmd)
@@ -60,16 +59,20 @@ func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, er
 }
 
 // readAnswers returns the stored answers of a session by the numbers of their requests.
-func readAnswers(rows schema.Reader, session uint64) (answers map[uint64]answer, err error) {
-	answers = map[uint64]answer{}
-	rows.Scan(store.Requests, requestKey(session, 0), requestKey(session, math.MaxUint64), func(key, value []byte) bool {
+func readAnswers(db *store.DB, session uint64) (map[uint64]answer, error) {
+	r, err := db.Reader() // it skips the rows of acknowledged answers
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	answers := map[uint64]answer{}
+	return answers, schema.EachRow(r, store.Requests, requestKey(session, 0), requestKey(session, math.MaxUint64), func(key, value []byte) error {
 		row := &pb.Answers{}
-		if err = proto.Unmarshal(value, row); err == nil {
-			err = eachAnswer(key, row, func(seq uint64, k answer) { answers[seq] = k })
+		if err := proto.Unmarshal(value, row); err != nil {
+			return err
 		}
-		return err == nil
+		return eachAnswer(key, row, func(seq uint64, k answer) { answers[seq] = k })
 	})
-	return answers, cmp.Or(err, rows.Err())
 }
 
 // eachAnswer visits the answers in a row of the requests table.
