@@ -65,7 +65,7 @@ test-real: build ## the tests on real processes: kill -9, full disks, upgrades, 
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
-	@! grep -rnF 'synctest.Test(' --include='*_test.go' cluster cmd fsm httpapi internal store test || { echo "use check.Bubble, which ends a stuck test"; exit 1; }
+	@! grep -rnF 'synctest.Test(' --include='*_test.go' cluster cmd fsm httpapi internal store test | grep -vF 'not check.Bubble' || { echo "use check.Bubble, which ends a stuck test"; exit 1; }
 	go run ./test/tools/layers
 	go vet ./...
 	go run $(STATICCHECK) ./...

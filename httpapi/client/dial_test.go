@@ -5,14 +5,13 @@ import (
 	"errors"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The addresses of a name must be tried before the caller gives up.
 func TestNameWithDeadAddresses(t *testing.T) {
-	check.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // not check.Bubble, which would add a module to those of the client's users
 		refused := errors.New("refused")
 		near, far := net.Pipe()
 		late, _ := net.Pipe()
