@@ -139,7 +139,7 @@ var assorted = []bug{
 		edits: []edit{
 			{"cluster/internal/storage/identity/roster.go", "		err = r.follow(r.log, applied.Index)\n", "\n"},
 			{"cluster/raft.go", "	if err := n.dir.Replay(); err != nil {\n", "	if err := error(nil); err != nil {\n"}},
-		profile: "outages"},
+		pkg: "./test/cluster/storage", run: "PowerLoss", profile: "outages"},
 	{name: "old-members-judge", words: "a node refuses its vote to who became a voter in entries that it lacks",
 		edits:   []edit{{"cluster/internal/network/raftnet/attach.go", "	t.votersID.Store(new(n.votersID))\n", ""}},
 		profile: "outages"},
