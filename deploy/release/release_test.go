@@ -107,6 +107,18 @@ func TestPackagesOfAllPlatforms(t *testing.T) {
 	}
 }
 
+func TestPackagesReplaceEarlierOnes(t *testing.T) {
+	first, second := testRelease(t, "1a2b3c"), testRelease(t, "v1.2.0")
+	second.dir = first.dir
+	must(t, errors.Join(first.writePackages(standIn("linux", "amd64")), first.writePackages(standIn("linux", "arm64")),
+		first.write("kgs-tools_1.0.0_amd64.deb", nil), second.writePackages(standIn("linux", "amd64")), second.removeOtherPackages()))
+	left, err := readTree(second.dir)
+	want := strings.Fields("kgs-1.2.0-1.x86_64.rpm kgs-tools_1.0.0_amd64.deb kgs_1.2.0_amd64.deb kgs_1.2.0_linux_amd64.tar.gz")
+	if !slices.Equal(left.names(), want) {
+		t.Errorf("got %q, %v, want %q", left.names(), err, want)
+	}
+}
+
 // The second run has another clock, time zone, umask and directory.
 func TestPackingIsReproducible(t *testing.T) {
 	pack := func(t *testing.T, r *release) {
