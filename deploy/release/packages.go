@@ -28,6 +28,14 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 # dpkg says "remove", rpm says 0; both say something else before an upgrade.
 if [ -d /run/systemd/system ] && { [ "$1" = remove ] || [ "$1" = 0 ]; }; then systemctl disable --now kgs; fi
 `
+
+	// The .deb copies its settings into place. If they were a conffile, every change to their comments would make dpkg
+	// offer to replace a cluster's settings with those of a single node, and fail without a terminal.
+	debInstallScript = reloadScript + `if [ ! -e /etc/kgs/kgs.yaml ] && [ ! -L /etc/kgs/kgs.yaml ]; then install -D -m 644 ` + debSettings + ` /etc/kgs/kgs.yaml; fi
+`
+	debRemoveScript = reloadScript + `if [ "$1" = purge ]; then rm -f /etc/kgs/kgs.yaml; fi
+`
+	debSettings = "/usr/share/kgs/kgs.yaml" // minimal systems leave out /usr/share/doc
 )
 
 // Paths under /usr or /usr/local.
@@ -73,7 +81,10 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	staged := tree{"reload.sh": plain([]byte(reloadScript)), "stop.sh": plain([]byte(stopScript))}
+	staged := tree{
+		"reload.sh": plain([]byte(reloadScript)), "stop.sh": plain([]byte(stopScript)),
+		"postinst": plain([]byte(debInstallScript)), "postrm": plain([]byte(debRemoveScript)),
+	}
 	maps.Copy(staged, usr)
 	for name, f := range staged {
 		path := filepath.Join(dir, name)
@@ -87,6 +98,9 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 	for _, packager := range []nfpm.Packager{deb.Default, rpm.DefaultRPM} {
 		info := r.packageInfo(arch, dir)
 		info.Contents = contents(dir, usr, packager == deb.Default)
+		if packager == deb.Default {
+			info.Scripts.PostInstall, info.Scripts.PostRemove = filepath.Join(dir, "postinst"), filepath.Join(dir, "postrm")
+		}
 		// Both formats mark a pre-release with a tilde, which GitHub does not keep in the name of a download.
 		name := strings.ReplaceAll(packager.ConventionalFileName(info), "~", "-")
 		var out bytes.Buffer
@@ -120,6 +134,9 @@ func contents(dir string, usr tree, debian bool) files.Contents {
 	list := files.Contents{
 		{Source: filepath.Join(dir, settingsFile), Destination: "/etc/kgs/kgs.yaml", Type: files.TypeConfigNoReplace, FileInfo: &files.ContentFileInfo{Mode: 0o644}},
 		{Destination: "/etc/kgs/tls", Type: files.TypeDir, FileInfo: &files.ContentFileInfo{Mode: 0o700}}, // for root alone, see kgs.service
+	}
+	if debian {
+		list[0].Destination, list[0].Type = debSettings, files.TypeFile
 	}
 	for _, name := range usr.names() {
 		destination := "/usr/" + name
