@@ -21,11 +21,11 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 export CGO_ENABLED = 0
 export GOFLAGS    += -trimpath
 
-# What needs more than Go, or real time: processes, a browser, npm, root, an older commit. The longest starts first.
+# What needs more than Go, or real time: processes, a browser, npm, an older commit. The longest starts first.
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-real test-vm lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -62,6 +62,9 @@ test-real: build ## the tests on real processes: kill -9, full disks, upgrades, 
 	@$(TEST) -timeout 30m -count=1 -parallel 3 $(addprefix $(REAL),process install chaos clients shlink)
 	@cd test/real/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -timeout 30m -count=1 -parallel 3 .
 	@cd deploy/release && $(TEST) .
+
+test-vm: ## the package, the image, Compose and power cuts in QEMU; some: ONLY=cluster/replace
+	KGS_VM=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestVM/$(subst |,|TestVM/,$(value ONLY))'
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }

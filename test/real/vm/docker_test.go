@@ -1,0 +1,88 @@
+//go:build linux
+
+package vm
+
+import (
+	"regexp"
+	"strings"
+)
+
+const (
+	compose = "docker compose -f deploy/compose.yaml "
+	healthy = "docker ps --quiet --filter health=healthy | wc -l | grep -x "
+)
+
+// loadImage loads the image of the release, and names it kgs.
+func (g *guest) loadImage() {
+	g.t.Helper()
+	g.t.Cleanup(func() {
+		if g.t.Failed() {
+			g.t.Log(g.try("docker ps --all; docker ps --all --quiet | xargs -rn1 docker logs --tail 30 2>&1"))
+		}
+		g.run("docker ps --all --quiet | xargs -r docker rm --force; docker volume prune --all --force")
+	})
+	g.run("docker image inspect kgs || { docker load -i image.tar && docker tag $(cut -d@ -f1 image.txt) kgs; }")
+}
+
+func testImage(g *guest) {
+	g.loadImage()
+	start := regexp.MustCompile(`(?m)^docker run (.*\\\n)*.*`).FindString(read(g.t, "docs/releases.md"))
+	if start == "" {
+		g.t.Fatal("docs/releases.md has no docker run")
+	}
+	// The page says that the node writes only to its volume. Health checks every five seconds would occupy the emulator.
+	start = regexp.MustCompile(`\S+ \\\n\s*serve`).ReplaceAllString(start, "--read-only --health-interval 1m --health-timeout 1m kgs serve")
+	g.run(start)
+	g.connect("127.0.0.1:8080")
+	g.await(healthy + "1")
+	g.expect("docker top kgs -o pid,uid", `\s65532$`)
+	g.expect("docker exec kgs /kgs keys take", `^\w{6}$`)
+
+	// These commands need temporary files.
+	g.run("docker exec kgs /kgs snapshot save - >image.backup")
+	g.run(`printf 'key,url\nimported,https://go.dev/\n' | docker exec -i kgs /kgs links import -`)
+	g.expect(redirect+"localhost:8080/imported", "^302 https://go.dev/$")
+	g.run("docker exec -i kgs /kgs snapshot restore - --yes <image.backup")
+	g.expect(redirect+"localhost:8080/imported", "^404")
+
+	g.expect("docker stop --time 60 kgs; docker wait kgs; docker rm kgs", "^kgs\n0\nkgs$")
+	g.run(start)
+	g.checkCluster()
+}
+
+func testCompose(g *guest) {
+	g.loadImage()
+	g.install() // for the admin's commands
+	g.write("deploy/compose.yaml", strings.Replace(read(g.t, "deploy/compose.yaml"), "  environment:\n",
+		"  healthcheck: {interval: 90s, timeout: 1m, start_period: 1s}\n  environment:\n    KGS_HEARTBEAT: "+heartbeat+"\n", 1))
+	// The build would need a registry.
+	g.run(strings.Replace(procedure(g.t, "compose.yaml", "with TLS and tokens"), "--build", "--no-build -d", 1))
+
+	const holder = compose + "logs | grep 'admin token stored in'"
+	g.await(holder)
+	id, _, _ := strings.Cut(g.run(holder), "-")
+	fetch, export, _ := strings.Cut(procedure(g.t, "compose.yaml", "admin token stored in"), "\n")
+	g.run(strings.Replace(fetch, "n1:", id+":", 1))
+	g.env = export
+	g.connect("127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082")
+	g.await(healthy + "3")
+
+	// kgs trusts the CAs at the path where the image has them, and no others.
+	const probe = "docker run --rm --no-healthcheck --network host "
+	const health = "kgs health --redirects --addr https://localhost:8080"
+	g.expectFailure(probe+health, "certificate")
+	g.run(probe + "-v $PWD/$KGS_CA:/etc/ssl/certs/ca-certificates.crt " + health)
+
+	g.run("kill -KILL $(docker inspect --format '{{.State.Pid}}' kgs-n2-1)")
+	g.await("docker inspect --format '{{.RestartCount}}' kgs-n2-1 | grep -x 1")
+	g.awaitReady(2)
+	g.checkCluster()
+
+	g.run(compose + "stop n2; shred -n 1 /var/lib/docker/volumes/kgs_n2/_data/raft/log/*.wal; " + compose + "start n2")
+	g.run(procedure(g.t, "compose.yaml", "has lost its data"))
+	g.awaitReady(2)
+	g.checkCluster()
+
+	g.run(compose + "down && " + compose + "up -d") // new containers, old volumes
+	g.checkCluster()
+}

@@ -1,0 +1,98 @@
+//go:build linux
+
+package vm
+
+import (
+	"context"
+	"crypto/sha256"
+	_ "embed"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// released is the commit whose package the guest upgrades.
+const released = "122c7a1"
+
+//go:embed debian.sh
+var debianScript string
+
+func checkTools(t *testing.T) {
+	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin") // for mkfs.ext4
+	tools := [][2]string{
+		{"qemu-system-x86_64", "qemu-system-x86"}, {"qemu-img", "qemu-utils"}, {"mmdebstrap", "mmdebstrap"},
+		{"fakeroot", "fakeroot"}, {"mkfs.ext4", "e2fsprogs"}, {"git", "git"}, {"npm", "npm"},
+	}
+	if os.Geteuid() != 0 {
+		tools = append(tools, [2]string{"newuidmap", "uidmap"})
+	}
+	var programs, packages []string
+	for _, tool := range tools {
+		if _, err := exec.LookPath(tool[0]); err != nil {
+			programs, packages = append(programs, tool[0]), append(packages, tool[1])
+		}
+	}
+	if programs != nil {
+		t.Fatalf("cannot find %s; on Debian, run: sudo apt install %s", strings.Join(programs, ", "), strings.Join(packages, " "))
+	}
+	if exec.Command("git", "cat-file", "-e", released).Run() != nil {
+		t.Fatalf("the upgrade needs commit %s: use a git clone, and run 'git fetch --unshallow' if it is shallow", released)
+	}
+}
+
+// onHost runs a script in a directory of this machine.
+func onHost(t *testing.T, dir, script string, args ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "bash", append([]string{"-euc", script, "bash"}, args...)...)
+	cmd.Dir, cmd.WaitDelay = dir, time.Minute
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%s\n%v\n%s", script, err, out)
+	}
+}
+
+// cached returns a directory that a script has filled, in this run or an earlier one.
+func cached(t *testing.T, name, script string, args ...string) string {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	must(t, err)
+	dir := filepath.Join(cache, "kgs-vm", name)
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	t.Logf("building %s, which later runs reuse", dir)
+	partial := dir + ".partial"
+	must(t, os.RemoveAll(partial))
+	must(t, os.MkdirAll(partial, 0o755))
+	onHost(t, partial, script, args...)
+	must(t, os.Rename(partial, dir))
+	return dir
+}
+
+// debian returns the directory with the files of debian.sh.
+func debian(t *testing.T) string {
+	return cached(t, fmt.Sprintf("debian-%.6x", sha256.Sum256([]byte(debianScript))), debianScript)
+}
+
+// packFiles writes files.tar into dir. It has the package and the image of this tree, and the released package.
+func packFiles(t *testing.T, dir string) {
+	root, err := filepath.Abs(repository)
+	must(t, err)
+	old := cached(t, released, `
+		git clone --quiet --no-checkout --shared "$1" source
+		git -C source checkout --quiet "$2"
+		make -C source package GOARCH=amd64 VERSION="$2" PACKAGES=bin/packages
+		mv source/bin/packages/kgs_*.deb released.deb
+		rm -rf source`, root, released)
+	t.Log("make release")
+	onHost(t, dir, `
+		make -C "$1" release PLATFORMS=linux/amd64 RELEASE="$PWD"
+		mv kgs_*.deb kgs.deb
+		mv kgs_*_image_amd64.tar image.tar
+		tar -cf files.tar kgs.deb image.tar image.txt -C "$2" released.deb`, root, old)
+}

@@ -1,0 +1,118 @@
+//go:build linux
+
+package vm
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/ports"
+)
+
+// firstRelay is the guest's port to which QEMU forwards the first of machine.addrs.
+const firstRelay = 7000
+
+// faster turns off features of the kernel that only slow the emulator down.
+const faster = "mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests lsm=capability audit=0 nowatchdog"
+
+// machine is QEMU with a disk. The guest can reach nothing outside it.
+type machine struct {
+	dir    string
+	addrs  []string // on this machine's loopback, one for each node
+	qemu   *exec.Cmd
+	input  *os.File // of the guest's shell
+	output *os.File
+	reader *bufio.Reader // of output
+}
+
+func newMachine(t *testing.T) *machine {
+	m := &machine{dir: t.TempDir(), addrs: []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)}}
+	onHost(t, m.dir, `ln -s "$1/kernel" . && qemu-img create -f qcow2 -F raw -b "$1/disk" disk`, debian(t))
+	packFiles(t, m.dir)
+	t.Cleanup(m.cutPower)
+	m.boot(t)
+	versions, err := m.shell("tar -xf /dev/vda; uname -r; dpkg-query -W systemd docker.io docker-compose")
+	must(t, err)
+	t.Log(versions)
+	return m
+}
+
+func (m *machine) boot(t *testing.T) {
+	t.Helper()
+	network := "user,model=virtio-net-pci,restrict=on,ipv6=off"
+	for i, addr := range m.addrs {
+		network += fmt.Sprintf(",hostfwd=tcp:%s-:%d", addr, firstRelay+i)
+	}
+	qemu := exec.Command("qemu-system-x86_64", "-accel", "kvm", "-accel", "tcg", "-cpu", "qemu64,+rdrand", "-m", "2G",
+		"-nodefaults", "-display", "none", "-no-reboot",
+		"-kernel", "kernel", "-serial", "file:console",
+		"-append", "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 systemd.unit=shell.service "+faster,
+		"-drive", "file=disk,format=qcow2,if=none,id=disk", "-device", "nvme,drive=disk,serial=disk",
+		"-drive", "file=files.tar,format=raw,if=virtio,readonly=on",
+		"-nic", network,
+		"-device", "virtio-serial", "-chardev", "stdio,id=shell", "-device", "virtserialport,chardev=shell,name=shell")
+	stdin, input, err := os.Pipe()
+	must(t, err)
+	output, stdout, err := os.Pipe()
+	must(t, err)
+	var stderr strings.Builder
+	qemu.Dir, qemu.Stdin, qemu.Stdout, qemu.Stderr = m.dir, stdin, stdout, &stderr
+	qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	must(t, qemu.Start())
+	stdin.Close()
+	stdout.Close()
+	m.qemu, m.input, m.output, m.reader = qemu, input, output, bufio.NewReader(output)
+
+	output.SetReadDeadline(time.Now().Add(patience))
+	if _, err := m.reader.ReadString('\n'); err != nil {
+		m.cutPower()
+		console, _ := os.ReadFile(m.dir + "/console")
+		t.Fatalf("the guest did not boot: %v\n%s%s", err, &stderr, console)
+	}
+	_, err = m.shell("ip address add 10.0.2.15/24 dev eth0; ip link set eth0 up") // where QEMU expects its guest
+	must(t, err)
+}
+
+// cutPower kills QEMU. The guest's page cache is lost, and with it all that has not reached the disk.
+func (m *machine) cutPower() {
+	if m.qemu == nil {
+		return
+	}
+	m.qemu.Process.Kill()
+	m.qemu.Wait()
+	m.input.Close()
+	m.output.Close()
+	m.qemu = nil
+}
+
+// shell runs a script as root, and returns its standard output. The error contains all that it has printed.
+func (m *machine) shell(script string) (string, error) {
+	const request = `(set -eo pipefail; eval %s) </dev/null >/run/out 2>/run/err; printf '%%s\0' $? "$(</run/out)" "$(</run/err)"`
+	deadline := time.Now().Add(patience)
+	m.input.SetWriteDeadline(deadline)
+	m.output.SetReadDeadline(deadline)
+	_, err := fmt.Fprintf(m.input, request+"\n", quote(script))
+	next := func() (field string) {
+		if err == nil {
+			field, err = m.reader.ReadString(0)
+		}
+		return strings.TrimSuffix(field, "\x00")
+	}
+	code, stdout, stderr := next(), next(), next()
+	switch {
+	case err != nil:
+		m.cutPower() // a late answer would be taken for the next one
+		return "", fmt.Errorf("the guest does not answer: %w", err)
+	case code != "0":
+		return stdout, fmt.Errorf("exit code %s\n%s\n%s", code, stdout, stderr)
+	}
+	return stdout, nil
+}
+
+func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

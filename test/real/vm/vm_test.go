@@ -1,0 +1,107 @@
+//go:build linux
+
+// Package vm runs what a release ships in a virtual machine: the package under systemd, the image under Docker, and
+// Compose. It also cuts the machine's power. Only make test-vm runs it.
+package vm
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	repository = "../../.."
+	// patience bounds every wait for the guest, which may be emulated on a busy machine.
+	patience = 10 * time.Minute
+)
+
+// TestVM boots one guest. Each subtest can run alone.
+func TestVM(t *testing.T) {
+	if os.Getenv("KGS_VM") == "" {
+		t.Skip("make test-vm runs this test")
+	}
+	checkTools(t)
+	m := newMachine(t)
+	for _, s := range []subtest{
+		{"package", testPackage},
+		{"credentials", testCredentials},
+		{"node", testNode},
+		{"cluster", testCluster},
+		{"image", testImage},
+		{"compose", testCompose},
+		{"upgrade", testUpgrade},
+	} {
+		t.Run(s.name, func(t *testing.T) { s.run(newGuest(t, m)) })
+	}
+}
+
+type subtest struct {
+	name string
+	run  func(*guest)
+}
+
+func testNode(g *guest) {
+	g.install()
+	g.run("systemctl enable --now kgs")
+	g.connect("127.0.0.1:8080")
+	g.runInTurn([]subtest{
+		{"backups", testBackups},
+		{"power-cut", testPowerCut},
+		{"repair", testRepair},
+		{"unsynced", testPowerCutWithoutSyncs}, // last, because it loses links
+	})
+}
+
+func testCluster(g *guest) {
+	g.install()
+	g.startCluster()
+	g.runInTurn([]subtest{
+		{"power-cut", testPowerCut},
+		{"wipe-and-rejoin", testWipeAndRejoin},
+		{"replace", testReplace},
+		{"lost-majority", testLostMajority},
+	})
+}
+
+// runInTurn runs subtests that share the running nodes, until one fails.
+func (g *guest) runInTurn(subtests []subtest) {
+	for _, s := range subtests {
+		passed := g.t.Run(s.name, func(t *testing.T) {
+			child := *g
+			child.t = t
+			s.run(&child)
+		})
+		if !passed {
+			return
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// read returns a file of the repository.
+func read(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(repository + "/" + path)
+	must(t, err)
+	return string(text)
+}
+
+// procedure returns the commands that follow a phrase in the comments of a file in deploy/.
+func procedure(t *testing.T, file, phrase string) string {
+	t.Helper()
+	_, rest, _ := strings.Cut(read(t, "deploy/"+file), phrase)
+	commands := regexp.MustCompile(`(?m)(^#   .*\n)+`).FindString(rest)
+	if commands == "" {
+		t.Fatalf("%s has no commands after %q", file, phrase)
+	}
+	return strings.TrimSpace(strings.ReplaceAll(commands, "#   ", ""))
+}
