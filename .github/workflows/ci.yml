@@ -39,7 +39,3 @@ jobs:
       - run: .ci/run
         env:
           KGS_REPRODUCE: 1
-      - name: Run the image, which needs root
-        run: go test -trimpath -vet=off -count=1 -timeout 30m -exec "sudo -E env PATH=$PATH" -run '^TestImage$' -v ./test/real/install
-        env:
-          CGO_ENABLED: 0

@@ -1,26 +1,14 @@
 package install
 
 import (
-	"context"
 	"encoding/json"
-	"encoding/pem"
-	"errors"
 	"fmt"
-	"io"
-	"log"
 	"maps"
-	"net/http"
-	"net/http/httptest"
-	"os"
-	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
-
-	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
 // image is the file that 'docker load' reads, unpacked.
@@ -59,109 +47,18 @@ func loadImage(t *testing.T) (i image) {
 	return i
 }
 
-// container runs commands in the files of an image, as its user and with its environment.
-type container struct {
-	t    *testing.T
-	root string
-	user syscall.Credential
-	env  []string
-}
-
-func (i image) unpack(t *testing.T) *container {
-	t.Helper()
-	c := &container{t: t, root: t.TempDir(), env: i.Config.Env}
-	if _, err := fmt.Sscanf(i.Config.User, "%d:%d", &c.user.Uid, &c.user.Gid); err != nil || c.user.Uid == 0 {
-		t.Fatalf("the user is %q; runAsNonRoot needs a number other than 0", i.Config.User)
-	}
-	must(t, os.Chmod(c.root, 0o755))
-	// Root may lack these privileges in a container.
-	if err := os.Chown(t.TempDir(), int(c.user.Uid), int(c.user.Gid)); err != nil {
-		t.Skipf("this machine has no user %s: %v", i.Config.User, err)
-	}
-	run(t, nil, "tar", "-C", c.root, "--numeric-owner", "-xpzf", i.layer)
-	if _, err := output(c.command("/kgs", "version")); errors.Is(err, syscall.EPERM) {
-		t.Skipf("chroot is not permitted: %v", err)
-	}
-	return c
-}
-
-func (c *container) command(line ...string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(context.Background(), 4*patience)
-	c.t.Cleanup(cancel)
-	cmd := exec.CommandContext(ctx, line[0], line[1:]...)
-	cmd.Dir, cmd.Env, cmd.SysProcAttr = "/", c.env, &syscall.SysProcAttr{Chroot: c.root, Credential: &c.user}
-	return cmd
-}
-
-// kgs runs a client command that must succeed.
-func (c *container) kgs(input string, args ...string) string {
-	c.t.Helper()
-	cmd := c.command(slices.Concat([]string{"/kgs"}, args, []string{"--timeout", patience.String()})...)
-	cmd.Stdin = strings.NewReader(input)
-	out, err := output(cmd)
-	must(c.t, err)
-	return out
-}
-
-// TestImage runs a node in the unpacked image: serve, the health check, a backup and a restore.
+// TestImage checks what a node needs of the image. make test-vm runs it.
 func TestImage(t *testing.T) {
 	t.Parallel()
-	if os.Geteuid() != 0 {
-		t.Skip("only root can run the image in a chroot, as its user")
-	}
 	i := loadImage(t)
-	c := i.unpack(t)
-	web, peers := ports.Reserve(t), ports.Reserve(t)
-	c.env = append(c.env, "KGS_ADDR=http://"+web)
-	health := func() error {
-		_, err := output(c.command(i.Config.Healthcheck.Test[1:]...))
-		return err
+	var uid int
+	if _, err := fmt.Sscanf(i.Config.User, "%d:", &uid); err != nil || uid == 0 {
+		t.Errorf("the user is %q; runAsNonRoot needs a number other than 0", i.Config.User)
 	}
-	if health() == nil {
-		t.Error("the health check passes without a node")
-	}
-	serve := slices.Concat(i.Config.Entrypoint, []string{"serve", "--node-id", "n1", "--data-dir", "/var/lib/kgs",
-		"--http-addr", web, "--cluster-addr", peers, "--initial-cluster", "n1=" + peers})
-	node := start(t, c.command(serve...))
-	node.await(health)
-
-	c.kgs("", "links", "create", "https://go.dev/", "--alias", "before")
-	c.kgs("", "snapshot", "save", "/tmp/kgs.backup")
-	c.kgs("", "links", "create", "https://go.dev/", "--alias", "after")
-	c.kgs("", "snapshot", "restore", "/tmp/kgs.backup")
-	must(t, os.RemoveAll(c.root+"/tmp")) // with a read-only root, temporary files must go to the volume
-	c.kgs("key,url\nimported,https://go.dev/\n", "links", "import", "-")
-	node.stop()
-
-	start(t, c.command(serve...)).await(func() error {
-		_, err := output(c.command("/kgs", "health"))
-		return err
-	})
-	for alias, want := range map[string]string{"before": "https://go.dev/", "after": "", "imported": "https://go.dev/"} {
-		if got := follow(t, "http://"+web+"/"+alias); got != want {
-			t.Errorf("%s leads to %q, want %q", alias, got, want)
-		}
-	}
-	checkTrust(t, c)
-}
-
-// checkTrust checks that kgs trusts the CAs in the image, and only those.
-func checkTrust(t *testing.T, c *container) {
-	t.Helper()
-	service := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	service.Config.ErrorLog = log.New(io.Discard, "", 0)
-	service.StartTLS()
-	defer service.Close()
-	if _, err := output(c.command("/kgs", "health", "--addr", service.URL)); err == nil {
-		t.Error("kgs trusts an unknown CA")
-	}
-	path := c.root + "/etc/ssl/certs/ca-certificates.crt"
-	public := read(t, path)
+	public := run(t, nil, "tar", "-xzOf", i.layer, "etc/ssl/certs/ca-certificates.crt")
 	if n := strings.Count(public, "BEGIN CERTIFICATE"); n < 50 {
 		t.Errorf("the image has only %d CAs", n)
 	}
-	write(t, path, public+string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: service.Certificate().Raw})))
-	c.kgs("", "health", "--addr", service.URL)
 }
 
 // The image that Compose builds runs like the released one.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// A new block of commands in these files needs a test here.
+// A new block of commands in these files needs a test: here for Kubernetes, and in test/real/vm for the others.
 func TestAllProceduresRun(t *testing.T) {
 	for file, tested := range map[string]int{"compose.yaml": 3, "kubernetes.yaml": 3, "kgs.service": 5} {
 		if found := commandBlock.FindAllString(deployed(t, file), -1); len(found) != tested {
@@ -24,46 +23,36 @@ func TestAllProceduresRun(t *testing.T) {
 	}
 }
 
-// On each platform, the node comes back whether its volume is empty or damaged, and a refusal stops the admin
-// before anything is deleted.
-func TestReplaceUnderSupervisor(t *testing.T) {
-	t.Parallel()
-	s := supervise(t, 3)
-	for _, file := range []string{"compose.yaml", "kubernetes.yaml"} {
-		s.run(s.tokenHolder(), procedure(t, file, "with TLS and tokens"))
-		s.run(s.tokenHolder(), procedure(t, file, "admin token stored in"))
-	}
-	n := s.Nodes[1]
+// A refusal stops the admin before anything is deleted.
+func TestReplacementsStopAtARefusal(t *testing.T) {
 	for _, file := range []string{"compose.yaml", "kubernetes.yaml", "kgs.service"} {
-		commands := procedure(t, file, "has lost its data")
-		if strings.Count(commands, "\n") != strings.Count(commands, "&&\n") {
+		if commands := procedure(t, file, "has lost its data"); strings.Count(commands, "\n") != strings.Count(commands, "&&\n") {
 			t.Errorf("%s goes on after a command has failed:\n%s", file, commands)
 		}
-		for _, lose := range []func(){func() { s.empty(n) }, func() { spoil(t, n.Dir+"/raft/log/*.wal") }} {
-			n.Kill()
-			lose()
-			s.settle(false)
-			s.run(n, commands)
-			s.awaitWhole()
-		}
 	}
 }
 
-// The initial cluster of the first node names only itself, so it would form a second cluster.
-func TestReplaceTheFounderOfAGrownCluster(t *testing.T) {
+// The pod comes back whether its volume is empty or damaged.
+func TestReplaceUnderSupervisor(t *testing.T) {
 	t.Parallel()
-	s := supervise(t, 1)
-	s.Join("n2")
-	s.Join("n3")
-	s.awaitWhole()
-	s.run(s.Nodes[0], procedure(t, "kgs.service", "has lost its data"))
-	s.awaitWhole()
+	const file = "kubernetes.yaml"
+	s := supervise(t)
+	s.run(s.tokenHolder(), procedure(t, file, "with TLS and tokens"))
+	s.run(s.tokenHolder(), procedure(t, file, "admin token stored in"))
+	n := s.Nodes[1]
+	for _, lose := range []func(){func() { s.empty(n) }, func() { spoil(t, n.Dir+"/raft/log/*.wal") }} {
+		n.Kill()
+		lose()
+		s.settle(false)
+		s.run(n, procedure(t, file, "has lost its data"))
+		s.awaitWhole()
+	}
 }
 
-// The tasks of docs/operations.md and the repairs of docs/recovery.md in which a process ends.
+// The tasks of docs/operations.md in which a process ends.
 func TestTasksUnderSupervisor(t *testing.T) {
 	t.Parallel()
-	s := supervise(t, 3)
+	s := supervise(t)
 	n := s.Nodes[1]
 	for _, task := range []struct {
 		name string
@@ -83,15 +72,8 @@ func TestTasksUnderSupervisor(t *testing.T) {
 		{"move leadership", func() { s.run(n, "kgs cluster transfer-leader") }},
 		{"restart the leader", func() { s.Leader().Stop() }},
 		{"move a node", func() {
-			s.run(n, "systemctl stop kgs")
+			n.Stop()
 			n.Addr = ports.Reserve(t)
-			s.run(n, "systemctl start kgs")
-		}},
-		{"wipe and rejoin", func() {
-			n.Kill()
-			spoil(t, n.Dir+"/raft/log/*.wal")
-			s.settle(false)
-			s.run(n, procedure(t, "kgs.service", "once with --wipe-and-rejoin"))
 		}},
 		{"the next crash of that node", func() { n.Kill() }},
 	} {
@@ -109,7 +91,7 @@ func TestRecoverUnderSupervisor(t *testing.T) {
 		names, _ := filepath.Glob(dir + "/kgs-*.backup")
 		return names
 	}
-	s := supervise(t, 3, "--backup-dir", dir, "--backup-interval", "1s", "--backup-keep", "1")
+	s := supervise(t, "--backup-dir", dir, "--backup-interval", "1s", "--backup-keep", "1")
 	s.until(func() (bool, string) { return len(backups()) > 0, "no backup" })
 	survivor := s.Leader() // it has all links
 	lost := slices.DeleteFunc(slices.Clone(s.Nodes), func(n *proc.Node) bool { return n == survivor })
@@ -120,10 +102,10 @@ func TestRecoverUnderSupervisor(t *testing.T) {
 	}
 	s.stop(survivor)
 	before := backups()
-	s.run(survivor, procedure(t, "kgs.service", "lost for good"))
-	for _, n := range lost {
-		s.run(n, "systemctl start kgs")
-	}
+	s.run(survivor, "kgs cluster recover --data-dir /var/lib/kgs/node --yes")
+	s.stopped[survivor] = false
+	s.settle(false)
+	clear(s.stopped)
 	s.awaitWhole()
 	s.until(func() (bool, string) {
 		now := backups()
@@ -131,46 +113,9 @@ func TestRecoverUnderSupervisor(t *testing.T) {
 	})
 }
 
-func TestRepairUnderSupervisor(t *testing.T) {
-	t.Parallel()
-	s := supervise(t, 1)
-	n := s.Nodes[0]
-	n.Kill()
-	s.must(os.Remove(n.Dir + "/raft/vote.db"))
-	s.settle(false)
-	s.run(n, procedure(t, "kgs.service", "lost for good"))
-	s.awaitWhole()
-}
-
 // installUnder returns a text with the paths of a machine moved into root.
 func installUnder(root, text string) string {
-	return strings.NewReplacer("/etc/kgs", root+"/etc/kgs", "/var/lib", root+"/var/lib", "/run/credentials", root+"/run/credentials").Replace(text)
-}
-
-// The check in the unit passes before the first start, with both examples in kgs.yaml.
-func TestCheckOfTheUnit(t *testing.T) {
-	t.Parallel()
-	root := t.TempDir()
-	runIn(t, root, installUnder(root, "mkdir -p /etc/kgs && kgs tls init --dir /etc/kgs/tls --nodes n1"))
-	single, cluster, _ := strings.Cut(deployed(t, "kgs.yaml"), "#node-id")
-	command := strings.TrimPrefix(procedure(t, "kgs.service", "To check"), "systemd-run --wait --pipe --quiet -p EnvironmentFile=-/etc/kgs/kgs.env ")
-	for settings, more := range map[string]string{single: "", "node-id" + strings.ReplaceAll(cluster, "\n#", "\n"): procedure(t, "kgs.service", "With certificates")} {
-		if err := os.WriteFile(root+"/etc/kgs/kgs.yaml", []byte(installUnder(root, settings)), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		runIn(t, root, installUnder(root, command+" "+more))
-	}
-}
-
-// The last line of kgs.env may lack its newline.
-func TestWipeAndRejoinKeepsOtherSettings(t *testing.T) {
-	t.Parallel()
-	root := t.TempDir()
-	commands := regexp.MustCompile(`systemctl [a-z-]+ kgs`).ReplaceAllString(procedure(t, "kgs.service", "once with --wipe-and-rejoin"), "true")
-	runIn(t, root, installUnder(root, "mkdir -p /etc/kgs && printf A=b >/etc/kgs/kgs.env\n"+commands))
-	if got, err := os.ReadFile(root + "/etc/kgs/kgs.env"); string(got) != "A=b\n" {
-		t.Errorf("%q, %v", got, err)
-	}
+	return strings.ReplaceAll(text, "/etc/kgs", root+"/etc/kgs")
 }
 
 // systemd before 251 gets no directory to load, but each file under the name that kgs.yaml uses.

@@ -17,8 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// supervisor stands in for systemd, Docker and Kubernetes. It runs a cluster with TLS and tokens, restarts each node
-// that ends, and carries out the commands in the comments of deploy/. The admin is slow: after each command, every
+// supervisor stands in for Kubernetes. It runs a cluster with TLS and tokens, restarts each node
+// that ends, and carries out the commands in the comments of kubernetes.yaml. The admin is slow: after each command, every
 // node gets as far as it can.
 type supervisor struct {
 	*proc.Cluster
@@ -26,18 +26,11 @@ type supervisor struct {
 	api     *client.Client
 	links   sync.Map
 	stopped map[*proc.Node]bool // by the admin
-	failed  map[*proc.Node]bool // it has ended by itself, so systemd may have reached its limit of starts
 }
 
-func supervise(t *testing.T, nodes int, args ...string) *supervisor {
-	dir := t.TempDir()
-	withEnvFile := []string{"sh", "-c", `set -a; [ ! -f "$0/$4.env" ] || . "$0/$4.env"; exec "$@"`, dir} // $4 is the node's id
-	layout := proc.Layout{Nodes: nodes, Dir: dir, TLS: true, Prefix: withEnvFile, Args: append(args, "--auth", "on")}
-	s := &supervisor{Cluster: layout.Start(t), t: t, stopped: map[*proc.Node]bool{}, failed: map[*proc.Node]bool{}}
-	for _, n := range s.Nodes { // under systemd, the initial cluster is not a flag, so KGS_JOIN overrides it
-		s.must(os.WriteFile(n.Dir+".env", []byte("KGS_INITIAL_CLUSTER="+n.Args[1]+"\n"), 0o600))
-		n.Args = n.Args[2:]
-	}
+func supervise(t *testing.T, args ...string) *supervisor {
+	layout := proc.Layout{Nodes: 3, TLS: true, Args: append(args, "--auth", "on")}
+	s := &supervisor{Cluster: layout.Start(t), t: t, stopped: map[*proc.Node]bool{}}
 	s.AwaitToken()
 	var err error
 	s.api, err = client.New(client.Config{Addrs: s.URLs(), Token: s.Token, TLS: s.Trust(), Timeout: time.Minute})
@@ -68,7 +61,6 @@ func (s *supervisor) tokenHolder() *proc.Node {
 func (s *supervisor) restart() (started []*proc.Node) {
 	for _, n := range s.Nodes {
 		if !s.stopped[n] && !n.Running() {
-			s.failed[n] = s.failed[n] || n.WaitExit(time.Minute) == 1
 			n.Output.Write([]byte(restarted))
 			n.Start()
 			started = append(started, n)
@@ -101,7 +93,6 @@ func (s *supervisor) settle(mayJoin bool) {
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		s.failed[n] = s.failed[n] || !n.Running() && n.WaitExit(time.Minute) == 1
 	}
 }
 
@@ -158,38 +149,19 @@ func deployed(t *testing.T, file string) string {
 	return string(text)
 }
 
-// run carries out commands that are about a node, or meant for its machine.
+// run carries out commands that are about a node.
 func (s *supervisor) run(n *proc.Node, commands string) {
 	s.t.Helper()
-	commands = strings.NewReplacer(" -f deploy/compose.yaml", "", " -n NAMESPACE", "").Replace(commands)
+	commands = strings.ReplaceAll(commands, " -n NAMESPACE", "")
 	for _, command := range regexp.MustCompile(`\s*(&&\s*|\n)`).Split(commands, -1) {
 		s.t.Log(command)
 		switch command {
-		case "systemctl stop kgs", "docker compose rm -sf n2":
-			s.stop(n)
-		case "systemctl reset-failed kgs":
-			s.failed[n] = false
-			continue // it is pasted together with the start
-		case "systemctl start kgs":
-			if s.failed[n] {
-				s.t.Fatal("systemd may refuse this start: the node has failed too often")
-			}
-			s.stopped[n] = false
-		case "docker compose up -d n2":
-			s.stopped[n] = false
-		case "docker volume rm -f kgs_n2":
-			if !s.stopped[n] {
-				s.t.Fatal("Docker refuses to remove a volume that is in use")
-			}
-			s.empty(n)
 		case "kubectl delete --ignore-not-found pvc/data-kgs-1 pod/kgs-1":
 			s.stop(n)
 			s.empty(n)
 			s.stopped[n] = false
-		case "docker compose cp n1:/var/lib/kgs/admin.token deploy/tls/":
-			s.shell(n, "cp /var/lib/kgs/admin.token deploy/tls/")
-		case "docker compose up --build", "sudo chown 65532 deploy/tls/n?.key", "kubectl create secret generic kgs-tls --from-file=tls", "kubectl apply -f deploy/kubernetes.yaml":
-			// The cluster runs already. The tests of 'kgs serve' check the settings in these files.
+		case "kubectl create secret generic kgs-tls --from-file=tls", "kubectl apply -f deploy/kubernetes.yaml":
+			// The cluster runs already. The tests of 'kgs serve' check the settings in the manifest.
 		default:
 			s.shell(n, strings.Replace(command, "kubectl exec kgs-0 -- /kgs", "KGS_TOKEN= kgs", 1))
 		}
@@ -197,24 +169,10 @@ func (s *supervisor) run(n *proc.Node, commands string) {
 	}
 }
 
-// shell runs a command with the paths of a node. As under systemd, /var/lib/kgs is a symbolic link.
+// shell runs a command with the paths of a node.
 func (s *supervisor) shell(n *proc.Node, command string) {
 	s.t.Helper()
-	link := n.Dir + ".link"
-	if err := os.Symlink(n.Dir, link); !errors.Is(err, os.ErrExist) {
-		s.must(err)
-	}
-	var others []string
-	for _, other := range s.Nodes {
-		if other != n {
-			others = append(others, other.Addr)
-		}
-	}
-	command = strings.NewReplacer(
-		" n2", " "+n.ID, "10.0.0.1:9080,10.0.0.3:9080", strings.Join(others, ","),
-		"kgs-1", n.ID, "/var/lib/private/kgs", n.Dir, "/var/lib/kgs/node", n.Dir, "/var/lib/kgs", link,
-		"/etc/kgs/kgs.env", n.Dir+".env", "/etc/kgs/tls", s.CertDir(),
-	).Replace(command)
+	command = strings.NewReplacer("kgs-1", n.ID, "/var/lib/kgs/node", n.Dir, "/etc/kgs/tls", s.CertDir()).Replace(command)
 	insist(s.t, func() (string, error) {
 		return tryIn(s.t, s.Dir, command, "KGS_ADDR="+strings.Join(s.URLs(), ","), "KGS_TOKEN="+s.Token, "KGS_CA="+s.CA())
 	})
