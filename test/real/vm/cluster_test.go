@@ -9,9 +9,6 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// heartbeat allows for three nodes on one emulated processor.
-const heartbeat = "5s"
-
 // units are the services of n1, n2 and n3. The procedures are about n2, so it runs the installed unit. The others
 // run copies with their own directories.
 var units = []string{"kgs1", "kgs", "kgs3"}
@@ -39,7 +36,7 @@ func (g *guest) startCluster() {
 			"id: n1", "id: "+id, "tls_n1", "tls_"+id, "addr: 10.0.0.1", fmt.Sprint("addr: 10.0.0.", i+1),
 			"kgs.service", unit+".service", "/etc/kgs", "/etc/"+unit, "/lib/kgs", "/lib/"+unit, "Directory=kgs", "Directory="+unit,
 		).Replace
-		g.write("/etc/"+unit+"/kgs.yaml", adapt(example)+"\nheartbeat: "+heartbeat+"\n")
+		g.write("/etc/"+unit+"/kgs.yaml", adapt(example)+"\n")
 		g.run(fmt.Sprintf("install -D -m 600 -t /etc/%s/tls tls/ca.crt tls/%s.*", unit, id))
 		if unit != "kgs" {
 			g.write("/etc/systemd/system/"+unit+".service", adapt(service))

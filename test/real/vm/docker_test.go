@@ -30,8 +30,8 @@ func testImage(g *guest) {
 	if start == "" {
 		g.t.Fatal("docs/releases.md has no docker run")
 	}
-	// The page says that the node writes only to its volume. Health checks every five seconds would occupy the emulator.
-	start = regexp.MustCompile(`\S+ \\\n\s*serve`).ReplaceAllString(start, "--read-only --health-interval 1m --health-timeout 1m kgs serve")
+	// The page says that the node writes only to its volume.
+	start = strings.NewReplacer("docker run", "docker run --read-only", "bin/release/", "").Replace(start)
 	g.run(start)
 	g.connect("127.0.0.1:8080")
 	g.await(healthy + "1")
@@ -53,14 +53,13 @@ func testImage(g *guest) {
 func testCompose(g *guest) {
 	g.loadImage()
 	g.install() // for the admin's commands
-	g.write("deploy/compose.yaml", strings.Replace(read(g.t, "deploy/compose.yaml"), "  environment:\n",
-		"  healthcheck: {interval: 90s, timeout: 1m, start_period: 1s}\n  environment:\n    KGS_HEARTBEAT: "+heartbeat+"\n", 1))
+	g.write("deploy/compose.yaml", read(g.t, "deploy/compose.yaml"))
 	// The build would need a registry.
 	g.run(strings.Replace(procedure(g.t, "compose.yaml", "with TLS and tokens"), "--build", "--no-build -d", 1))
 
 	const holder = compose + "logs | grep 'admin token stored in'"
 	g.await(holder)
-	id, _, _ := strings.Cut(g.run(holder), "-")
+	id := regexp.MustCompile(`n\d`).FindString(g.run(holder))
 	fetch, export, _ := strings.Cut(procedure(g.t, "compose.yaml", "admin token stored in"), "\n")
 	g.run(strings.Replace(fetch, "n1:", id+":", 1))
 	g.env = export

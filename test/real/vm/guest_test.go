@@ -31,6 +31,7 @@ const reset = `
 	systemctl stop 'kgs*' 'relay*'
 	systemctl reset-failed
 	rm -rf /etc/kgs[13] /etc/kgs/{kgs.env,tls/*} /var/lib/{,private/}kgs* /{etc,run}/systemd/system/{,*.wants/}kgs* tls deploy
+	systemctl daemon-reload
 	journalctl --rotate --vacuum-size=1`
 
 func newGuest(t *testing.T, m *machine) *guest {

@@ -49,7 +49,9 @@ func (m *machine) boot(t *testing.T) {
 	for i, addr := range m.addrs {
 		network += fmt.Sprintf(",hostfwd=tcp:%s-:%d", addr, firstRelay+i)
 	}
-	qemu := exec.Command("qemu-system-x86_64", "-accel", "kvm", "-accel", "tcg", "-cpu", "qemu64,+rdrand", "-m", "2G",
+	// With -icount, the guest's clock counts instructions. So it sees a processor of ordinary speed, however slow the
+	// emulator is, and nodes can run with their default timeouts.
+	qemu := exec.Command("qemu-system-x86_64", "-icount", "shift=1", "-cpu", "qemu64,+rdrand", "-m", "2G",
 		"-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", "kernel", "-serial", "file:console",
 		"-append", "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 systemd.unit=shell.service "+faster,

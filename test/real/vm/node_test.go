@@ -16,7 +16,7 @@ func (g *guest) install() {
 
 // The life of a package, from its installation to its removal.
 func testPackage(g *guest) {
-	g.run("apt install -y ./kgs.deb")
+	g.run("dpkg --purge kgs; apt install -y ./kgs.deb")
 	g.expectFailure("systemctl is-active kgs", "inactive")
 	g.expect("systemd-analyze verify kgs.service 2>&1", "^$")
 	checkSettings := procedure(g.t, "kgs.service", "To check")
@@ -109,7 +109,7 @@ func testRepair(g *guest) {
 // exhaustStarts starts a node that cannot run until systemd gives up, which is how an admin finds it.
 func (g *guest) exhaustStarts() {
 	g.t.Helper()
-	// An emulated node may be too slow for the unit's own limit.
+	// The unit's own 20 starts would take the emulator minutes.
 	g.write("/run/systemd/system/kgs.service.d/limit.conf", "[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=2\n")
 	g.run("systemctl daemon-reload; systemctl reset-failed kgs; systemctl start --no-block kgs")
 	g.await("systemctl is-failed kgs")

@@ -14,7 +14,7 @@ import (
 
 const (
 	repository = "../../.."
-	// patience bounds every wait for the guest, which may be emulated on a busy machine.
+	// patience bounds every wait for the guest, which is emulated, perhaps on a busy machine.
 	patience = 10 * time.Minute
 )
 
@@ -26,12 +26,12 @@ func TestVM(t *testing.T) {
 	checkTools(t)
 	m := newMachine(t)
 	for _, s := range []subtest{
-		{"package", testPackage},
-		{"credentials", testCredentials},
+		{"compose", testCompose},
+		{"image", testImage},
 		{"node", testNode},
 		{"cluster", testCluster},
-		{"image", testImage},
-		{"compose", testCompose},
+		{"credentials", testCredentials},
+		{"package", testPackage},
 		{"upgrade", testUpgrade},
 	} {
 		t.Run(s.name, func(t *testing.T) { s.run(newGuest(t, m)) })
