@@ -26,7 +26,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-// These tests cover all platforms with stand-ins for the program. test/real/install runs a real release for this machine.
+// These tests cover all platforms with stand-ins for the program. test/real/install checks a real release for this machine.
 
 func must(t *testing.T, err error) {
 	t.Helper()
