@@ -198,7 +198,9 @@ build: ## the binary, static: bin/kgs
 # A module of its own. It runs on this machine, whatever GOARCH says.
 RELEASE_TOOL := GOOS= GOARCH= go run -C deploy/release .
 
+# bin/packages/kgs_*.deb must name one file. A folder that PACKAGES names may be an archive, so it keeps its files.
 package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: GOARCH=arm64
+	@$(if $(filter file,$(origin PACKAGES)),rm -f bin/packages/kgs[-_][0-9]*)
 	@$(RELEASE_TOOL) packages "$$(mkdir -p '$(PACKAGES)' && cd '$(PACKAGES)' && pwd)" '$(VERSION)' linux/$$(go env GOARCH)
 
 release: httpapi/typescript/node_modules ## all files of a release in bin/release; needs npm; fewer: PLATFORMS=linux/amd64

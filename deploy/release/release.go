@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -66,30 +65,7 @@ func (r *release) sourceTime() (time.Time, error) {
 
 // buildPackages writes the archives and the Linux packages.
 func (r *release) buildPackages(platforms []platform) error {
-	if err := r.compileEach(platforms, r.writePackages); err != nil {
-		return err
-	}
-	return r.removeOtherPackages()
-}
-
-var packageName = regexp.MustCompile(`^kgs[-_]\d+\.\d+\.\d+.*(\.deb|\.rpm|_linux_\w+\.tar\.gz)$`)
-
-// removeOtherPackages deletes the packages of earlier builds, so that a pattern such as kgs_*.deb names one file.
-func (r *release) removeOtherPackages() error {
-	entries, err := os.ReadDir(r.dir)
-	if err != nil {
-		return err
-	}
-	for _, entry := range entries {
-		if _, written := r.sums[entry.Name()]; written || !packageName.MatchString(entry.Name()) {
-			continue
-		}
-		if err := os.Remove(filepath.Join(r.dir, entry.Name())); err != nil {
-			return err
-		}
-		log.Printf("removed the earlier %s", entry.Name())
-	}
-	return nil
+	return r.compileEach(platforms, r.writePackages)
 }
 
 // buildAll writes a whole release. It begins with the quick steps, so that a missing tool shows early.

@@ -107,16 +107,46 @@ func TestPackagesOfAllPlatforms(t *testing.T) {
 	}
 }
 
-func TestPackagesReplaceEarlierOnes(t *testing.T) {
-	first, second := testRelease(t, "1a2b3c"), testRelease(t, "v1.2.0")
-	second.dir = first.dir
-	must(t, errors.Join(first.writePackages(standIn("linux", "amd64")), first.writePackages(standIn("linux", "arm64")),
-		first.write("kgs-tools_1.0.0_amd64.deb", nil), second.writePackages(standIn("linux", "amd64")), second.removeOtherPackages()))
-	left, err := readTree(second.dir)
-	want := strings.Fields("kgs-1.2.0-1.x86_64.rpm kgs-tools_1.0.0_amd64.deb kgs_1.2.0_amd64.deb kgs_1.2.0_linux_amd64.tar.gz")
-	if !slices.Equal(left.names(), want) {
-		t.Errorf("got %q, %v, want %q", left.names(), err, want)
+// shell runs a script in the directory of a release, and stops at the first command that fails.
+func shell(t *testing.T, r *release, script string) {
+	t.Helper()
+	root, err := filepath.Abs(r.root)
+	must(t, err)
+	cmd := exec.Command("sh", "-exc", script)
+	cmd.Dir, cmd.Env = r.dir, append(os.Environ(), "repository="+root)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
+}
+
+func TestMakePackageClearsOnlyItsOwnFolder(t *testing.T) {
+	shell(t, testRelease(t, "v1.2.0"), `
+		unset PACKAGES MAKEFLAGS
+		mkdir -p bin/packages archive
+		touch bin/packages/kgs_1.0.0_arm64.deb bin/packages/kgs-1.0.0-1.x86_64.rpm bin/packages/kgs-notes archive/kgs_1.0.0_amd64.deb
+		make -f "$repository/Makefile" package RELEASE_TOOL=true PACKAGES=archive
+		ls archive/kgs_1.0.0_amd64.deb bin/packages/kgs_1.0.0_arm64.deb
+		make -f "$repository/Makefile" package RELEASE_TOOL=true
+		test "$(ls bin/packages)" = kgs-notes`)
+}
+
+// The scripts of the .deb create the settings once, and only a purge deletes them. Here their paths are relative.
+func TestDebKeepsSettings(t *testing.T) {
+	if _, err := exec.LookPath("dpkg-deb"); err != nil {
+		t.Skip(err)
+	}
+	r := testRelease(t, "v1.2.0")
+	must(t, r.writePackages(standIn("linux", "amd64")))
+	shell(t, r, `
+		dpkg-deb -x kgs_*.deb .
+		for script in postinst postrm; do dpkg-deb --info kgs_*.deb $script | sed 's| /| ./|g' >$script; done
+		sh postinst configure
+		cmp "$repository/deploy/kgs.yaml" etc/kgs/kgs.yaml
+		echo edited >etc/kgs/kgs.yaml
+		sh postrm upgrade; sh postinst configure 1.1.0; sh postrm remove
+		grep -x edited etc/kgs/kgs.yaml
+		sh postrm purge
+		test ! -e etc/kgs/kgs.yaml`)
 }
 
 // The second run has another clock, time zone, umask and directory.
