@@ -20,17 +20,17 @@ import (
 // the old entries, finds that log and snapshot differ, and sends the snapshot again and again (raft#697).
 func TestADeposedLeaderNeedsOneSnapshot(t *testing.T) {
 	t.Parallel()
-	var cases, snapshots int64
 	for _, beyond := range []uint64{0, 2} {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d entries beyond the snapshot, restart %v", beyond, restart), func(t *testing.T) {
-				cases++
-				check.Bubble(t, func(t *testing.T) { snapshots += deposedLeader(t, beyond, restart) })
+				for tries, snapshots := 0, int64(0); snapshots == 0 && !t.Failed(); tries++ {
+					if tries == 100 {
+						t.Fatal("no try needed a snapshot, so the test proves nothing")
+					}
+					check.Bubble(t, func(t *testing.T) { snapshots = deposedLeader(t, beyond, restart) })
+				}
 			})
 		}
-	}
-	if cases == 4 && snapshots == 0 { // -run may select fewer
-		t.Error("no case needed a snapshot, so the test proves nothing")
 	}
 }
 
@@ -59,7 +59,7 @@ func deposedLeader(t *testing.T, beyond uint64, restart bool) int64 {
 		c.Restart(old)
 		<-time.After(5 * time.Second)
 	}
-	// Rarely, none is needed: the successor prepared an append with all its entries before it compacted them.
+	// None is needed if the successor prepared an append with all its entries before it compacted them.
 	n := streams[old].received.Load() - before
 	if n > 1 {
 		t.Errorf("%d snapshots were sent to %s", n, old)

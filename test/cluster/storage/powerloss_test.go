@@ -203,6 +203,7 @@ func TestAPowerLossAfterAPromotion(t *testing.T) {
 		c.RunJoining("n3", nil)
 		c.WaitRole(t, "n3", harness.Nonvoter)
 		harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/")) // commits the addition of n3, which needs n2
+		check.AwaitTrue(t, "n3 is ready, which needs n2 too", func() bool { return harness.IsReady(c.Node("n3")) })
 		c.Net.CutBoth("n2", "n1")
 		c.Net.CutBoth("n2", "n3")
 		c.WaitRole(t, "n3", harness.Voter)
