@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// summaryRows are the rows of docs/benchmarks.md. They compare kgs only with other products. ONLY=summary selects them.
+// summaryRows are for people who choose a product, so they have no targets. ONLY=summary selects them.
 var summaryRows = []struct{ id, what, rival string }{
 	{"keys-redis", "One key per request, at the leader", "Redis"},
 	{"keys-nextval", "One key per request, at the leader", "Postgres sequence"},
@@ -113,7 +113,7 @@ func summaryChart(rows []Row) string {
 	return svg.String()
 }
 
-// saveSummary writes the table and the chart of docs/benchmarks.md.
+// saveSummary writes the table and the chart of summaryRows.
 func (r *Result) saveSummary(t *testing.T) {
 	rows := r.summary()
 	for name, content := range map[string]string{"summary.md": r.heading() + summaryTable(rows), "summary.svg": summaryChart(rows)} {
