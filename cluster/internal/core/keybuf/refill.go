@@ -12,6 +12,9 @@ const (
 	targetSeconds = 10
 	// ChunkKeys is how many keys are encoded before callers can take them.
 	ChunkKeys = 8192
+	// firstChunkKeys is the size of the first of several chunks. Callers wait for it after an election, and a full
+	// chunk takes milliseconds.
+	firstChunkKeys = 256
 	// hotRate is the number of keys per second from which a precomputed permutation is worth its memory.
 	hotRate = 500_000
 	// hotKeys is how many keys must be taken at that rate before the permutation is precomputed. Encoding that many
@@ -91,8 +94,10 @@ func (b *Buffer) Add(term uint64, enc Encoder, lease uint64, run keyspace.Run) b
 		enc.Perm, step = fast, keyspace.PrecomputedBatch
 	}
 	for _, part := range enc.unblocked(run) {
-		for from := part.From; from < part.To; from += step {
-			n := min(step, part.To-from)
+		for from, n := part.From, uint64(0); from < part.To; from += n {
+			if n = min(step, part.To-from); from == run.From && part.Len() > ChunkKeys {
+				n = firstChunkKeys
+			}
 			keys := enc.Perm.AppendKeys(make([]byte, 0, int(n)*enc.Perm.Space().KeyLength()), from, n)
 			for part := range enc.allowed(Grant{enc.Space, lease, from, n, keys}) {
 				for part.Count > 0 {

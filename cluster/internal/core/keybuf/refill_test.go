@@ -2,6 +2,7 @@ package keybuf
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -204,5 +205,22 @@ func TestExhaustedBufferRetries(t *testing.T) {
 	b.Exhaust(fsm.ErrKeyspaceExhausted, of, now)
 	if !tries(Supply{Length: 6, Unused: 1}, now) {
 		t.Error("it does not look although there are keys")
+	}
+}
+
+func TestALargeLeaseBeginsWithASmallChunk(t *testing.T) {
+	for leased, want := range map[uint64][]uint64{1000: {1000}, 10_000: {256, 8192, 1552}} {
+		b := testBuffer(100, 10_000)
+		b.Open(1, time.Now())
+		b.Add(1, b.Encoder, 1, run(7, 7+leased))
+		var got []uint64
+		for i, c := range b.chunks {
+			if got = append(got, c.Count); i > 0 && !b.chunks[i-1].precedes(&c) {
+				t.Errorf("chunk %d begins at %d", i, c.From)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%d keys arrive in chunks of %v, want %v", leased, got, want)
+		}
 	}
 }
