@@ -18,5 +18,13 @@
 //
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating
 // order. The results are the medians of the ratios of all rounds, because noise on the machine affects both
-// sides of a ratio.
+// sides of a ratio. A target within the range of the rounds is "undecided". CPU is the time that all servers together
+// need per key, link or redirect.
+//
+// docs/benchmarks.md has the method of the main rows. Of the others:
+//   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.
+//   - In mixed, all nodes together get 5,000 requests per second, 90 % of them redirects. A request that is due but not
+//     sent when the round ends counts as an error.
+//   - Idle nodes wake for raft's heartbeats, five to ten times per --heartbeat.
+//   - The target of redirect-uniform is meant for ten million links.
 package bench
