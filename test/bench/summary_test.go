@@ -116,6 +116,9 @@ func summaryChart(rows []Row) string {
 // saveSummary writes the table and the chart of summaryRows.
 func (r *Result) saveSummary(t *testing.T) {
 	rows := r.summary()
+	if missing := len(summaryRows) - len(rows); missing > 0 {
+		t.Errorf("the summary lacks %d rows; the table above says why they were skipped", missing)
+	}
 	for name, content := range map[string]string{"summary.md": r.heading() + summaryTable(rows), "summary.svg": summaryChart(rows)} {
 		if err := os.WriteFile(filepath.Join(resultDir(t), name), []byte(content), 0o644); err != nil {
 			t.Fatal(err)

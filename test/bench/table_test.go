@@ -19,13 +19,16 @@ func TestTable(t *testing.T) {
 	setting(t, "KGS_BENCH")
 	o := options{rounds: 5, seconds: 4, links: 1_800_000}
 	o.read(t)
-	if o.only.String() == "summary" {
+	summary := o.only.String() == "summary"
+	if summary {
 		o.only = regexp.MustCompile(summaryPattern())
 	}
 	b := newBench(t, interruptible(t), seconds(o.seconds), o.links)
 	result := o.run(b)
 	result.print(os.Stdout)
-	result.saveSummary(t)
+	if summary {
+		result.saveSummary(t)
+	}
 	fmt.Printf("\nsaved as %s.md, .json and .html\n", result.save(t, "bench"))
 }
 
