@@ -3,6 +3,7 @@ package await
 import (
 	"context"
 	"errors"
+	"reflect"
 	"sync"
 	"time"
 
@@ -18,10 +19,14 @@ type Futures struct {
 	pending int
 	closed  bool
 	idle    chan struct{} // closed when no request is pending and none can follow
+
+	abandoned chan struct{} // closed when Close stops waiting for answers
 }
 
 // NewFutures returns a tracker without requests.
-func NewFutures() *Futures { return &Futures{idle: make(chan struct{})} }
+func NewFutures() *Futures {
+	return &Futures{idle: make(chan struct{}), abandoned: make(chan struct{})}
+}
 
 // Await sends a request to raft and waits for the answer.
 func (f *Futures) Await(request func() raft.Future) error {
@@ -29,7 +34,17 @@ func (f *Futures) Await(request func() raft.Future) error {
 		return raft.ErrRaftShutdown
 	}
 	defer f.End()
-	return request().Error()
+	future := request()
+	f.Bind(future)
+	return future.Error()
+}
+
+// Bind makes the future fail with raft.ErrRaftShutdown if Close gets no answer. That happens if the disk has hung or
+// ended raft's main goroutine. Raft has an exported field for this, but in an unexported type (future.go).
+func (f *Futures) Bind(future raft.Future) {
+	if field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh"); field.CanSet() {
+		field.Set(reflect.ValueOf(f.abandoned))
+	}
 }
 
 // AwaitUntil is Await with a context. If ctx ends first, raft may still carry out the request.
@@ -44,7 +59,8 @@ func (f *Futures) AwaitUntil(ctx context.Context, request func() raft.Future) er
 	}
 }
 
-// Begin reports whether the caller may send a request to raft. If so, it must call End after the answer.
+// Begin reports whether the caller may send a request to raft. If so, it must Bind the future, and call End
+// after the answer.
 func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -69,11 +85,12 @@ func (f *Futures) signalIdle() {
 	}
 }
 
-// Close rejects further requests and waits for the remaining answers.
+// Close rejects further requests and waits for the remaining answers. After the timeout, their requests fail.
 func (f *Futures) Close(timeout time.Duration) error {
 	f.mu.Lock()
 	if !f.closed {
 		f.closed = true
+		defer close(f.abandoned)
 		f.signalIdle()
 	}
 	f.mu.Unlock()

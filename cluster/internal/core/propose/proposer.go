@@ -204,6 +204,7 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	go func() {
 		defer done()
 		defer p.cfg.Futures.End()
+		p.cfg.Futures.Bind(future)
 		p.answer(calls, future, start, len(entry.Commands))
 	}()
 }

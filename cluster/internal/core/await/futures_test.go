@@ -1,0 +1,63 @@
+package await
+
+import (
+	"errors"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
+// failingVotes ends raft's main goroutine at its first vote, as a node does if its disk fails.
+type failingVotes struct{ raft.StableStore }
+
+func (failingVotes) Set(_, _ []byte) error {
+	runtime.Goexit()
+	return nil
+}
+
+func TestCloseEndsTheRequestsThatRaftNeverAnswers(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := raft.DefaultConfig()
+		c.LocalID, c.BatchApplyCh, c.Logger = "n1", true, hclog.NewNullLogger()
+		logs := raft.NewInmemStore()
+		addr, transport := raft.NewInmemTransport("")
+		r, err := raft.NewRaft(c, &raft.MockFSM{}, logs, failingVotes{logs}, raft.NewInmemSnapshotStore(), transport)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Shutdown()
+		if err := r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: c.LocalID, Address: addr}}}).Error(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * c.HeartbeatTimeout)
+
+		f := NewFutures()
+		requests := []func() raft.Future{
+			func() raft.Future { return r.Apply(nil, time.Second) },
+			func() raft.Future { return r.Barrier(time.Second) },
+			r.LeadershipTransfer,
+		}
+		answers := make(chan error, len(requests))
+		for _, request := range requests {
+			go func() { answers <- f.Await(request) }()
+		}
+		synctest.Wait()
+		if f.Close(time.Second) == nil {
+			t.Error("Close does not report the missing answers")
+		}
+		if synctest.Wait(); len(answers) < len(requests) {
+			t.Fatalf("%d of %d requests have ended", len(answers), len(requests))
+		}
+		for range requests {
+			if err := <-answers; !errors.Is(err, raft.ErrRaftShutdown) {
+				t.Errorf("got %v, want ErrRaftShutdown", err)
+			}
+		}
+	})
+}
