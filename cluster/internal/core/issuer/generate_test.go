@@ -1,6 +1,7 @@
 package issuer
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
@@ -31,5 +32,30 @@ func TestTwoCallersGrowAKeySpaceOnce(t *testing.T) {
 		if row := c.Keyspace(space); row.Length != 7 || row.Unused <= size {
 			t.Errorf("%d unused keys of length %d", row.Unused, row.Length)
 		}
+	})
+}
+
+// A floor restarts the leader's work within its term. A key space that has grown then gets a new buffer.
+func TestATakenKeyGetsALinkAfterItsBufferWasReplaced(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		const space, size = "small", 1_000_000
+		n := c.leader(1)
+		c.Must(&pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
+			Name: space, Prefix: "s-", Alphabet: "0123456789", Length: 6, Grow: new(true), PermutationKey: make([]byte, keyspace.CipherKeySize),
+		}}}})
+		grants, err := n.Take(t.Context(), space, 1, nil)
+		if err := errors.Join(err, n.Generate(t.Context(), space, size+1), n.release()); err != nil {
+			t.Fatal(err)
+		}
+		n.end()
+		n.lead(1)
+		key := split(grants)[0]
+		held, _, knownTo, err := n.Holds(space, key)
+		if held || err != nil {
+			t.Fatalf("held: %t, %v", held, err)
+		}
+		c.Must(&pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{
+			Keyspace: space, TakenKey: key, BufferedTo: knownTo, Link: &pb.Link{Url: "https://example.com/"},
+		}}})
 	})
 }

@@ -127,7 +127,7 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	}
 	b := is.buffers[space]
 	if b == nil || b.Encoder.Perm != keys.Perm { // the key space has grown, or a restore has replaced it
-		b = is.bufferFor(space, keys).InheritStats(b)
+		b = is.bufferFor(space, keys).Inherit(b)
 		is.buffers[space] = b
 	}
 	b.Open(open.term, time.Now())

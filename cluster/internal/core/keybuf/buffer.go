@@ -84,11 +84,13 @@ func New(keys Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// InheritStats copies the statistics of the buffer that this one replaces, if there is one.
-func (b *Buffer) InheritStats(old *Buffer) *Buffer {
+// Inherit copies the statistics and the newest lease of the buffer that this one replaces, if there is one. The term
+// may go on, and without that lease, Holds would not cover the keys that clients have taken.
+func (b *Buffer) Inherit(old *Buffer) *Buffer {
 	if old != nil {
-		s := old.Stats()
-		b.leases, b.total, b.rate = s.Leases, s.Total, s.Rate
+		old.mu.Lock()
+		defer old.mu.Unlock()
+		b.known, b.leases, b.total, b.rate = old.known, old.leases, old.total, old.rate
 	}
 	return b
 }
