@@ -196,3 +196,22 @@ func TestLeadershipThatEndsWhileItBegins(t *testing.T) {
 		}
 	})
 }
+
+func TestALeaderThatResignsWhileItPreparesDoesNotServe(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		r := parttest.NewRaft(t, nil)
+		l := r.Leadership
+		w, starts := (&steps{lead: l}).work(), 0
+		w.Prepare = func(_ context.Context, term uint64) bool {
+			if starts++; starts == 2 {
+				l.Resign(term, leadership.SlowDisk)
+				time.Sleep(time.Millisecond)
+			}
+			return true
+		}
+		l.Restart(r.Lead(w))
+		if time.Sleep(time.Second); l.Serves() {
+			t.Error("it serves")
+		}
+	})
+}

@@ -92,7 +92,7 @@ func (l *Leadership) start(ctx context.Context, w Work) (stop func()) {
 func (l *Leadership) serve(ctx context.Context, w Work, tasks *sync.WaitGroup) {
 	start := time.Now()
 	term := l.raft.CurrentTerm()
-	if !l.passBarrier(ctx, term) || !w.Prepare(ctx, term) {
+	if !l.passBarrier(ctx, term) || !w.Prepare(ctx, term) || l.HasResigned(term) {
 		return
 	}
 	l.Unpause()
