@@ -43,6 +43,7 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 	l.took[0] = time.Since(l.began)
 	if l.began.Sub(l.slowAt) > slowCounts && min(l.took[0], l.took[1]) < SlowWrite {
 		clear(l.took[1:]) // the disk has recovered from these, so a new slow write must not make them count again
+		l.spell = 0
 	}
 	l.began = time.Time{}
 	if l.took[0] >= SlowWrite {
@@ -79,7 +80,7 @@ func (l *TimedLog) Speed() (each, slowFor time.Duration) {
 }
 
 // recently is Speed for comparisons with a leader. It remembers a slow spell for longer than the leader does, in case
-// they have shared it.
+// they have shared it, unless later writes show that the disk has recovered.
 func (l *TimedLog) recently() time.Duration {
 	each, _ := l.Speed()
 	l.mu.Lock()

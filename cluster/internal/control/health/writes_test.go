@@ -74,3 +74,22 @@ func TestSlowWritesBeforeARecoveryDoNotCountAgain(t *testing.T) {
 		})
 	}
 }
+
+// A sick leader stays for as long as its followers report a slow spell.
+func TestAQuickWriteEndsAnOldSlowSpell(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		var l TimedLog
+		write := func(took time.Duration) {
+			l.LogStore = sleepyLog{took: took}
+			l.StoreLogs(nil)
+		}
+		write(2 * time.Second)
+		write(time.Millisecond)
+		if time.Sleep(slowCounts + time.Second); l.recently() != 2*time.Second {
+			t.Errorf("without a new write: %s", l.recently())
+		}
+		if write(time.Millisecond); l.recently() != time.Millisecond {
+			t.Errorf("after a quick write: %s", l.recently())
+		}
+	})
+}
