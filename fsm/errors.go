@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -126,6 +127,10 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_TAKE_NOT_FOUND:       ErrTakeNotFound,
 	pb.Code_CLOCKS_DIFFER:        ErrClocksDiffer,
 }
+
+// IsLateCopy reports whether a command had no effect because its sender had already got an answer, or given up. An
+// earlier copy of it may have succeeded.
+func IsLateCopy(r *pb.Result) bool { return dedup.IsLateCopy(r) }
 
 // ResultError returns nil for a result with code OK, and otherwise one of the errors above, wrapped
 // with the result's detail.

@@ -7,6 +7,8 @@
 package dedup
 
 import (
+	"strings"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -35,7 +37,7 @@ func (f *Filter) Apply(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *p
 	f.forgetAnswered(s, id.Answered)
 	if id.Seq < s.row.Answered {
 		// A late copy: the front end has received the answer or has given up.
-		return refusal.New(pb.Code_OUTCOME_UNKNOWN, "request %x-%d was closed by its sender", id.Session, id.Seq)
+		return refusal.New(pb.Code_OUTCOME_UNKNOWN, "request %x-%d"+closedBySender, id.Session, id.Seq)
 	}
 	if k, ok := s.answers[id.Seq]; ok {
 		return k.repeat(cmd)
@@ -48,6 +50,13 @@ func (f *Filter) Apply(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *p
 		f.keep(s, id.Seq, cmd, result)
 	}
 	return result
+}
+
+const closedBySender = " was closed by its sender"
+
+// IsLateCopy reports whether Apply did not execute a command because its sender no longer waits for it.
+func IsLateCopy(r *pb.Result) bool {
+	return r.Code == pb.Code_OUTCOME_UNKNOWN && strings.HasSuffix(r.Detail, closedBySender)
 }
 
 // Recall returns the answers to an entry that was already applied, before a restart or as part of a restore.

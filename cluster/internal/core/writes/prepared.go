@@ -160,5 +160,5 @@ func keyUnused(a propose.Answer, key string) bool {
 		pb.Code_DOMAIN_NOT_FOUND, pb.Code_URLS_NOT_INDEXED:
 		return true
 	}
-	return false
+	return fsm.IsLateCopy(a.Result)
 }

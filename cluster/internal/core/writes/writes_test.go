@@ -115,6 +115,25 @@ func TestAKeyGoesBackOnlyIfItIsCertainlyUnused(t *testing.T) {
 	})
 }
 
+// A broken link may deliver a request long after its sender has given up.
+func TestALateCopyOfARequestCostsNoKey(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		newer, late := create(""), create("")
+		newer.Request, late.Request = &pb.RequestID{Session: 7, Seq: 2, Answered: 2}, &pb.RequestID{Session: 7, Seq: 1}
+		buffer := n.leader.Issuer.Buffers()[fsm.DefaultKeyspace]
+		before := buffer.Stats().Total
+		if _, err := n.leader.Propose(t.Context(), []*pb.Command{newer, late})[1].Get(); !errors.Is(err, fsm.ErrOutcomeUnknown) {
+			t.Fatalf("the late copy: %v", err)
+		}
+		if used := buffer.Stats().Total - before; used != 1 {
+			t.Errorf("one link took %d keys", used)
+		}
+	})
+	if keyUnused(propose.Answer{Result: &pb.Result{Code: pb.Code_OUTCOME_UNKNOWN}}, "key") {
+		t.Error("any unknown outcome returns the key")
+	}
+}
+
 func TestTheLeaderRefusesSomeCommandsOfACall(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		first, err := n.WriteOne(t.Context(), create(""))
