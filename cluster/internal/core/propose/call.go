@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -104,6 +105,13 @@ func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
 	}
 	if c.claim.Take() {
 		return FailAll(len(c.Commands), failure.ErrQueueTimeout)
+	}
+	if context.Cause(ctx) == rpc.ErrCallerGone { // the leader still needs the answers, to put unused keys back
+		select {
+		case <-c.done:
+			return c.answers
+		case <-time.After(time.Until(c.Deadline)):
+		}
 	}
 	return FailAll(len(c.Commands), fsm.ErrOutcomeUnknown)
 }

@@ -368,6 +368,23 @@ func TestRPCServerCloseWaitsForHandlers(t *testing.T) {
 	})
 }
 
+func TestAHandlerLearnsThatItsCallerIsGone(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		p, handling := newPair(t, memnet.New().Node("a"), "a"), make(chan context.Context)
+		p.server.handlers[mHang] = func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
+			handling <- ctx
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		go p.client.Call(within(t, time.Minute), "a", mHang, nil)
+		ctx := <-handling
+		p.client.Close()
+		if <-ctx.Done(); context.Cause(ctx) != ErrCallerGone {
+			t.Error(context.Cause(ctx))
+		}
+	})
+}
+
 func BenchmarkRPC(b *testing.B) {
 	p := newPair(b, muxtest.TCP{}, "127.0.0.1:0")
 	payload := make([]byte, 64)

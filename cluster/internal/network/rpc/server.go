@@ -20,6 +20,9 @@ import (
 // the server stops reading from the connection, and callers wait.
 const maxHandlers = 256
 
+// ErrCallerGone is the cause with which a handler's context ends if its connection fails.
+var ErrCallerGone = errors.New("the connection to the caller has ended")
+
 // Server answers the calls of other nodes.
 type Server struct {
 	handlers map[Method]Handler
@@ -73,14 +76,14 @@ func (s *Server) start(conn net.Conn, from mux.Identity) {
 // serve handles a connection until it fails, and waits for its handlers.
 func (s *Server) serve(conn net.Conn, from mux.Identity) {
 	defer context.AfterFunc(s.ctx, func() { conn.Close() })()
-	ctx, cancel := context.WithCancel(s.ctx)
+	ctx, cancel := context.WithCancelCause(s.ctx)
 	queue := make(chan *frame, queueSize)
 	var wg sync.WaitGroup
 	end := func(err error) {
 		if err != nil && ctx.Err() == nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
 			s.logger.Debug("rpc connection ended", "node", from.NodeID, "error", err)
 		}
-		cancel()
+		cancel(ErrCallerGone)
 		conn.Close()
 	}
 	wg.Go(func() { end(writeFrames(conn, queue, ctx.Done())) })
