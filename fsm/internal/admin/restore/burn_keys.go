@@ -64,12 +64,12 @@ func (e *edit) burn(planned *plannedSpace) {
 
 // followUsed merges a changed row of used_keys.
 func (e *edit) followUsed(t store.Table, key []byte) {
+	if e.holds {
+		e.followRow(store.HeldKeys, key) // undoes holdLease; its read would invalidate value
+	}
 	value, ok := e.now.rows.Get(t, key)
 	e.mergeUsed(key, value, ok)
-	if e.holds {
-		e.followRow(store.HeldKeys, key) // undoes holdLease
-		e.holdLease(key, value, ok)
-	}
+	e.holdLease(key, value, ok)
 }
 
 // mergeUsed merges a current row of used_keys. Above the mark, a position that only this cluster uses is blocked.
