@@ -54,7 +54,7 @@ func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) {
 	adds[schema.DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
 	for _, domain := range slices.Sorted(maps.Keys(adds)) {
 		value, _ := l.tx.Batch.Get(store.LinkVisits, missKey(domain))
-		value, _ = l.addToRow(string(missKey(domain)), value, adds[domain])
+		value, _ = l.addToRow(string(missKey(domain)), slices.Clone(value), adds[domain])
 		l.tx.Batch.Put(store.LinkVisits, missKey(domain), value)
 	}
 }

@@ -33,7 +33,7 @@ type countedName struct {
 	count uint64
 }
 
-// addToRow is AddToRow without decoding the maps of names.
+// addToRow is AddToRow without decoding the maps of names. It reads the batch, so value must be a copy.
 func (l *Ledger) addToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	row := &l.row
 	if err := row.decode(value); err != nil {
