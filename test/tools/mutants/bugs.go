@@ -41,7 +41,7 @@ var assorted = []bug{
 		edits: []edit{{"cluster/internal/core/leadership/term.go", "		err := l.barrier(ctx, barrierTimeout)\n", "		err := error(nil)\n"}}},
 	{name: "no-verify-leader", words: "a leader answers linearizable reads without asking whether it still leads",
 		edits: []edit{
-			{"cluster/internal/core/reads/index.go", "	if err := r.cfg.Futures.Await(r.cfg.Raft.VerifyLeader); err != nil {\n		return 0, failure.ErrNotLeader\n	}\n", ""},
+			{"cluster/internal/core/reads/index.go", "	if err := r.cfg.Futures.Verify(r.cfg.Raft.VerifyLeader); err != nil {\n		return 0, failure.ErrNotLeader\n	}\n", ""},
 			{"cluster/internal/core/reads/index.go", "	if !r.confirmed(term, round) {", "	if round == 0 {"}},
 		pkg: "./test/cluster/requests", run: "TestP6_APartitionedLeader", profile: "disks"},
 	{name: "no-read-index", words: "the leader proves that it leads, and does not say up to where a reader must see",

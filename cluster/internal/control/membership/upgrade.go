@@ -80,7 +80,7 @@ const olderBeat = 50 * time.Millisecond
 // shorter timeout causes no election during an upgrade.
 func (u *Upgrader) HeartbeatOlderNodes(ctx context.Context) {
 	for u.cfg.Machine.Version() < cmdset.LongHeartbeats && ctx.Err() == nil {
-		_ = u.cfg.Futures.AwaitUntil(ctx, u.cfg.Raft.VerifyLeader) // sends a heartbeat to each member
+		_ = await.Until(ctx, func() error { return u.cfg.Futures.Verify(u.cfg.Raft.VerifyLeader) }) // sends a heartbeat to each member
 		await.Sleep(ctx, olderBeat)
 	}
 }

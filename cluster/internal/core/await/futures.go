@@ -21,11 +21,12 @@ type Futures struct {
 	idle    chan struct{} // closed when no request is pending and none can follow
 
 	abandoned chan struct{} // closed when Close stops waiting for answers
+	verifying chan struct{} // closed and replaced by EndVerifications
 }
 
 // NewFutures returns a tracker without requests.
 func NewFutures() *Futures {
-	return &Futures{idle: make(chan struct{}), abandoned: make(chan struct{})}
+	return &Futures{idle: make(chan struct{}), abandoned: make(chan struct{}), verifying: make(chan struct{})}
 }
 
 // Await sends a request to raft and waits for the answer.
@@ -40,23 +41,55 @@ func (f *Futures) Await(request func() raft.Future) error {
 }
 
 // Bind makes the future fail with raft.ErrRaftShutdown if Close gets no answer. That happens if the disk has hung or
-// ended raft's main goroutine. Raft has an exported field for this, but in an unexported type (future.go).
-func (f *Futures) Bind(future raft.Future) {
+// ended raft's main goroutine.
+func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
+
+// failOn makes the future fail with raft.ErrRaftShutdown once end is closed. Raft has an exported field for this,
+// but in an unexported type (future.go).
+func failOn(future raft.Future, end chan struct{}) {
 	if field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh"); field.CanSet() {
-		field.Set(reflect.ValueOf(f.abandoned))
+		field.Set(reflect.ValueOf(end))
 	}
 }
 
 // AwaitUntil is Await with a context. If ctx ends first, raft may still carry out the request.
 func (f *Futures) AwaitUntil(ctx context.Context, request func() raft.Future) error {
+	return Until(ctx, func() error { return f.Await(request) })
+}
+
+// Until waits for the result of call, or until ctx ends. The call then continues in the background.
+func Until(ctx context.Context, call func() error) error {
 	answer := make(chan error, 1)
-	go func() { answer <- f.Await(request) }()
+	go func() { answer <- call() }()
 	select {
 	case err := <-answer:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// Verify is Await for raft's VerifyLeader. It also fails when EndVerifications is called.
+func (f *Futures) Verify(verifyLeader func() raft.Future) error {
+	f.mu.Lock()
+	end := f.verifying
+	f.mu.Unlock()
+	if !f.Begin() {
+		return raft.ErrRaftShutdown
+	}
+	defer f.End()
+	future := verifyLeader()
+	failOn(future, end)
+	return future.Error()
+}
+
+// EndVerifications fails all pending calls of Verify. It must follow each change of the configuration: raft keeps
+// waiting for the majority of the old voters, which may never answer again.
+func (f *Futures) EndVerifications() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	close(f.verifying)
+	f.verifying = make(chan struct{})
 }
 
 // Begin reports whether the caller may send a request to raft. If so, it must Bind the future, and call End
@@ -91,6 +124,7 @@ func (f *Futures) Close(timeout time.Duration) error {
 	if !f.closed {
 		f.closed = true
 		defer close(f.abandoned)
+		defer f.EndVerifications()
 		f.signalIdle()
 	}
 	f.mu.Unlock()

@@ -38,14 +38,15 @@ func TestCloseEndsTheRequestsThatRaftNeverAnswers(t *testing.T) {
 		time.Sleep(5 * c.HeartbeatTimeout)
 
 		f := NewFutures()
-		requests := []func() raft.Future{
-			func() raft.Future { return r.Apply(nil, time.Second) },
-			func() raft.Future { return r.Barrier(time.Second) },
-			r.LeadershipTransfer,
+		requests := []func() error{
+			func() error { return f.Await(func() raft.Future { return r.Apply(nil, time.Second) }) },
+			func() error { return f.Await(func() raft.Future { return r.Barrier(time.Second) }) },
+			func() error { return f.Await(r.LeadershipTransfer) },
+			func() error { return f.Verify(r.VerifyLeader) },
 		}
 		answers := make(chan error, len(requests))
 		for _, request := range requests {
-			go func() { answers <- f.Await(request) }()
+			go func() { answers <- request() }()
 		}
 		synctest.Wait()
 		if f.Close(time.Second) == nil {

@@ -32,7 +32,7 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := r.cfg.Futures.Await(r.cfg.Raft.VerifyLeader); err != nil {
+	if err := r.cfg.Futures.Verify(r.cfg.Raft.VerifyLeader); err != nil {
 		return 0, failure.ErrNotLeader
 	}
 	if !r.confirmed(term, round) {
