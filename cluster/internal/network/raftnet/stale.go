@@ -37,7 +37,7 @@ func (l patientLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.
 	if err != nil {
 		return nil, dialError{err}
 	}
-	return conn, nil
+	return &dialedConn{Conn: conn}, nil
 }
 
 // RequestVote implements raft.Transport.
