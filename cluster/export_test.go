@@ -20,7 +20,7 @@ func (n *Node) Propose(ctx context.Context, cmd *pb.Command) error {
 }
 
 // ElectNow makes the node start an election.
-func (n *Node) ElectNow(ctx context.Context) { n.transport.ElectNow(ctx) }
+func (n *Node) ElectNow(ctx context.Context) { n.transport.ElectNow(ctx, n.raft.CurrentTerm()) }
 
 // Term returns raft's current term.
 func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }

@@ -83,7 +83,7 @@ func (l lifecycleNode) Found() error {
 	}
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
 	if !n.health.AvoidsLeadership() { // it has waited for a heartbeat timeout already
-		n.transport.ElectNow(n.ctx)
+		n.transport.ElectNow(n.ctx, n.raft.CurrentTerm())
 	}
 	return nil
 }

@@ -2,8 +2,11 @@ package leadership
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/support/check"
@@ -45,5 +48,28 @@ func TestShutdownsUnderLoad(t *testing.T) {
 		}
 		l.End()
 		c.WaitEqual(t)
+	})
+}
+
+// The successor's requests for votes are slower than the news that the leader has exited.
+func TestAStoppingLeaderCausesOneElection(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		disks, log := harness.MemDisks{}, &harness.LogBuffer{}
+		c := harness.Start(t, 2, func(cfg *cluster.Config) {
+			disks.Tune(cfg)
+			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: log, Level: hclog.Warn})
+		})
+		leader := c.WaitLeader()
+		successor := c.Followers(leader)[0] // the oldest member, if all logs are level
+		for _, id := range []string{"n3", "n4", "n5"} {
+			c.RunJoining(id, nil)
+			c.WaitRole(t, id, harness.Voter)
+			c.Net.Delay(successor, id, 30*time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		c.Stop(leader)
+		if time.Sleep(time.Second); c.Leader() != successor || strings.Contains(log.String(), "starting an election") {
+			t.Errorf("a follower has competed with %s, and %s leads:\n%s", successor, c.Leader(), log)
+		}
 	})
 }

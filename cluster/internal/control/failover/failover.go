@@ -49,7 +49,7 @@ const (
 // Transport is raft's transport. Package raftnet documents the methods.
 type Transport interface {
 	Silence() time.Duration
-	ElectNow(context.Context) bool
+	ElectNow(ctx context.Context, term uint64) bool
 }
 
 // Health knows whether another node should be elected if possible; see health.Monitor.
@@ -184,20 +184,30 @@ func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 		return false
 	}
 	turn, fit := d.turnAmong(agree)
-	if !fit || !d.awaitTurn(ctx, leader, turn) {
-		return false
-	}
-	if found == silent && d.cfg.Raft.CurrentTerm() == leader.Term && d.cfg.Transport.Silence() < d.cfg.Heartbeat {
-		return false // the leader is back
-	}
-	d.cfg.Log.Warn(string(found)+": starting an election", "leader", leader.ID, "term", leader.Term)
-	electing, cancel := context.WithTimeout(d.cfg.Router.Current().Context(), askTimeout) // raft's main loop may have other work
-	defer cancel()
-	return d.cfg.Transport.ElectNow(electing)
+	return fit && d.stand(ctx, leader, turn, found)
 }
 
-// awaitTurn gives the voters before this one time to win, and reports whether there is still no successor.
-func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) bool {
+// stand starts an election in this node's turn, unless there is a leader by then. It reports whether it started one.
+func (d *Detector) stand(ctx context.Context, leader forward.Ref, turn int, found evidence) bool {
+	for {
+		term, vacant := d.awaitTurn(ctx, leader, turn)
+		if !vacant {
+			return false
+		}
+		if found == silent && term == leader.Term && d.cfg.Transport.Silence() < d.cfg.Heartbeat {
+			return false // the leader is back
+		}
+		d.cfg.Log.Warn(string(found)+": starting an election", "leader", leader.ID, "term", leader.Term)
+		electing, cancel := context.WithTimeout(d.cfg.Router.Current().Context(), askTimeout) // raft's main loop may have other work
+		started := d.cfg.Transport.ElectNow(electing, term)
+		if cancel(); started || d.cfg.Raft.CurrentTerm() == term {
+			return started
+		}
+	}
+}
+
+// awaitTurn gives the voters before this one time to win. It returns the current term, and whether there is still no successor.
+func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (term uint64, vacant bool) {
 	// A vote may need a new connection. Each side stores the term and the vote, with two syncs each.
 	delay := d.wait(turnDelay, 4) + min(8*d.cfg.Writes.Last(), 2*d.cfg.Heartbeat)
 	term, end := gone.Term, time.Now().Add(time.Duration(turn)*delay)
@@ -206,13 +216,13 @@ func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) bo
 			term, end = now, time.Now().Add(time.Duration(max(turn, 1))*delay)
 		}
 		if _, id := d.cfg.Raft.LeaderWithID(); id != "" && term != gone.Term {
-			return false
+			return term, false
 		}
 		if !time.Now().Before(end) {
-			return true
+			return term, true
 		}
 	}
-	return false
+	return term, false
 }
 
 // agreeing collects up to waiting answers, and returns the voters that find the leader gone. Once they are

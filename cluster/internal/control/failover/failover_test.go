@@ -36,8 +36,8 @@ type transport struct {
 	elect   func(context.Context) bool
 }
 
-func (t transport) Silence() time.Duration            { return t.silence }
-func (t transport) ElectNow(ctx context.Context) bool { return t.elect(ctx) }
+func (t transport) Silence() time.Duration                      { return t.silence }
+func (t transport) ElectNow(ctx context.Context, _ uint64) bool { return t.elect(ctx) }
 
 func (s scene) AvoidsLeadership() bool { return s.avoids }
 
@@ -162,6 +162,25 @@ func TestAVerdictOutlastsItsEvidenceOnlyInAnElection(t *testing.T) {
 			second, err := d.Answer(t.Context(), mux.Identity{}, question)
 			if err != nil || second.Gone != c.gone || c.gone && !proto.Equal(first, second) {
 				t.Errorf("%s: two voters hear %v and %v, %v", name, first, second, err)
+			}
+		})
+	}
+}
+
+func TestAVoterStandsAgainIfAnEarlierCandidateFails(t *testing.T) {
+	for winner, want := range map[string]int{"other": 1, "": 2} {
+		check.Bubble(t, func(t *testing.T) {
+			r, tries := parttest.NewRaft(t, nil), 0
+			r.Follow("leader")
+			d := scene{}.detector(t, func(context.Context) bool {
+				if tries++; tries == 1 {
+					r.Follow(winner) // begins the next term
+				}
+				return tries > 1
+			})
+			d.cfg.Raft = r.Raft
+			if d.stand(t.Context(), d.cfg.Router.Last(), 0, died); tries != want {
+				t.Errorf("winner %q: %d tries, want %d", winner, tries, want)
 			}
 		})
 	}

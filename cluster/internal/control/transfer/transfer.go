@@ -170,6 +170,7 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 	failed := m.cfg.Leadership.ExpectTransfer()
 	err := m.cfg.Futures.AwaitUntil(ctx, func() raft.Future { return m.cfg.Raft.LeadershipTransferToServer(to.ID, to.Address) })
 	if err == nil {
+		m.awaitSuccessor(ctx)
 		return nil
 	}
 	failed()
@@ -179,6 +180,18 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 		return errors.New("the transfer did not end")
 	}
 	return err
+}
+
+// awaitSuccessor waits briefly for the end of the election; raft's transfer ends at its start. If this node exited
+// in between, the followers would find their leader dead, and start a second election.
+func (m *Mover) awaitSuccessor(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, m.cfg.Raft.ReloadableConfig().HeartbeatTimeout)
+	defer cancel()
+	for ; ctx.Err() == nil; await.Sleep(ctx, time.Millisecond) {
+		if _, id := m.cfg.Raft.LeaderWithID(); id != "" {
+			return
+		}
+	}
 }
 
 // OnClose returns the buffered keys and transfers leadership. It does each even if the other

@@ -54,15 +54,20 @@ func (t *Transport) HandOver(to raft.Server) error {
 func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 
 // ElectNow makes raft start an election immediately, like a leader that transfers its leadership.
-// It returns false if this node may not be elected, or raft did not take the request before ctx ended.
-func (t *Transport) ElectNow(ctx context.Context) bool {
+// It returns false if this node may not be elected, the term is over, or raft did not take the request before ctx ended.
+func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 	if r := t.raft.Load(); r != nil {
 		if !t.supports(r.LastIndex()) {
 			return false
 		}
+		// Raft may be storing another candidate's term, and this node would depose the winner. Raft ignores a heartbeat
+		// of term 0, but takes it only after that write.
+		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
+			return false
+		}
 		// A candidate whose pre-vote has failed would go on waiting for its timer (runCandidate in raft.go). A
 		// heartbeat from nobody makes it a follower again.
-		if term := r.CurrentTerm(); r.State() == raft.Candidate && !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous, Term: term}) {
+		if r.State() == raft.Candidate && !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous, Term: term}) {
 			return false
 		}
 	}

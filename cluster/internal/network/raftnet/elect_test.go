@@ -24,9 +24,31 @@ func TestACandidateStartsAnElectionWhenAsked(t *testing.T) {
 			time.Sleep(100 * time.Millisecond)
 		}
 		term := n.raft.CurrentTerm()
-		n.transport.ElectNow(t.Context())
+		n.transport.ElectNow(t.Context(), term)
 		if time.Sleep(time.Second); n.raft.CurrentTerm() == term {
 			t.Error("no election")
+		}
+	})
+}
+
+func TestNoElectionWhileAVoteIsBeingStored(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		r := newRig(t, rigConfig{timeout: Timeout, tune: rarely})
+		defer r.stop()
+		r.leader(time.Minute)
+		time.Sleep(time.Second) // all nodes know the term
+		n := r.follower()
+		n.transport.raft.Store(n.raft)
+		n.raft.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool { // runs in raft's main loop
+			if _, ok := o.Data.(raft.RequestVoteRequest); ok {
+				time.Sleep(10 * time.Millisecond)
+			}
+			return false
+		}))
+		term := n.raft.CurrentTerm()
+		n.transport.inject(t.Context(), &raft.RequestVoteRequest{RPCHeader: anonymous, Term: term + 1, LeadershipTransfer: true})
+		if n.transport.ElectNow(t.Context(), term) {
+			t.Error("the node competes with a candidate that has asked first")
 		}
 	})
 }
