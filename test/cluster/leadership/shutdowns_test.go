@@ -61,12 +61,15 @@ func TestAStoppingLeaderCausesOneElection(t *testing.T) {
 		})
 		leader := c.WaitLeader()
 		successor := c.Followers(leader)[0] // the oldest member, if all logs are level
-		for _, id := range []string{"n3", "n4", "n5"} {
+		others := []string{"n3", "n4", "n5"}
+		for _, id := range others {
 			c.RunJoining(id, nil)
 			c.WaitRole(t, id, harness.Voter)
-			c.Net.Delay(successor, id, 30*time.Millisecond)
 		}
-		time.Sleep(time.Second)
+		time.Sleep(5 * time.Second)
+		for _, id := range others {
+			c.Net.Delay(successor, id, 40*time.Millisecond)
+		}
 		c.Stop(leader)
 		if time.Sleep(time.Second); c.Leader() != successor || strings.Contains(log.String(), "starting an election") {
 			t.Errorf("a follower has competed with %s, and %s leads:\n%s", successor, c.Leader(), log)

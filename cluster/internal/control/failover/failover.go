@@ -200,7 +200,8 @@ func (d *Detector) stand(ctx context.Context, leader forward.Ref, turn int, foun
 		d.cfg.Log.Warn(string(found)+": starting an election", "leader", leader.ID, "term", leader.Term)
 		electing, cancel := context.WithTimeout(d.cfg.Router.Current().Context(), askTimeout) // raft's main loop may have other work
 		started := d.cfg.Transport.ElectNow(electing, term)
-		if cancel(); started || d.cfg.Raft.CurrentTerm() == term {
+		overtaken := electing.Err() == context.Canceled || d.cfg.Raft.CurrentTerm() != term // raft forgets the leader before it stores the term
+		if cancel(); started || !overtaken {
 			return started
 		}
 	}

@@ -170,7 +170,9 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 	failed := m.cfg.Leadership.ExpectTransfer()
 	err := m.cfg.Futures.AwaitUntil(ctx, func() raft.Future { return m.cfg.Raft.LeadershipTransferToServer(to.ID, to.Address) })
 	if err == nil {
-		m.awaitSuccessor(ctx)
+		if m.cfg.Health.Stopping() {
+			m.awaitSuccessor(ctx)
+		}
 		return nil
 	}
 	failed()
