@@ -30,7 +30,7 @@ func (r Recovery) Before(h *History) *History {
 // Of the requests before, it has the changes that are in that log, and no reads. A change
 // that is not may have been made again: it counts as unknown. Its keys are given all the same.
 func (r *Replayed) Survived(h *History, at Recovery) *History {
-	s := &survival{History: &History{}, shared: at.Shared, executed: map[string][]executed{}}
+	s := &survival{History: &History{}, shared: at.Shared, executed: map[string][]executed{}, taken: map[loggedTake]bool{}}
 	s.held = stillLeased(r.moves, at.Last)
 	s.locate = func(key string) (uint32, uint64, bool) {
 		space, of, pos := locate(r.Model.Lengths(""), key)
@@ -62,6 +62,13 @@ type survival struct {
 	held     holdings
 	locate   func(key string) (space uint32, pos uint64, ok bool)
 	lost     []string // keys that were given, and of which the log does not know
+	taken    map[loggedTake]bool
+}
+
+// loggedTake identifies a Take under an Idempotency-Key, together with its replays.
+type loggedTake struct {
+	idempotency string
+	index       uint64
 }
 
 func (s *survival) take(op Op) {
@@ -98,7 +105,9 @@ func (s *survival) keys(op Op) {
 			s.lost = append(s.lost, key)
 		}
 	}
-	if len(kept) > 0 {
+	// The record has no Idempotency-Key, so that of a replay would look like a second Take.
+	if id := (loggedTake{op.Idempotency, op.Index}); len(kept) > 0 && !s.taken[id] {
+		s.taken[id] = op.Idempotency != ""
 		op.Count, op.GotKeys, op.Idempotency, op.Replayed, op.Index = len(kept), kept, "", false, 0
 		s.Record(op)
 	}

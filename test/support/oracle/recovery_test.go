@@ -23,6 +23,7 @@ func TestRecovery(t *testing.T) {
 		index(6, update(6, 7, "x", "v")), index(7, alias(8, 9, "y", "u")), index(8, generated(10, 11, made, "h")),
 		index(9, remove(12, 13, k100)), take(14, 15, "later", lost), under("k", index(10, take(14, 15, "under k", l.key(2001)))),
 		get(16, 17, "x", "v"), unknown(alias(18, 60, "z", "u"))}
+	leased := under("l", index(11, take(20, 21, "under l", l.key(5)))) // the survivor has another lease of this key
 	after := []Op{index(7, alias(61, 62, "y", "again")), index(8, taken(63, 64, k0, "t")), get(65, 66, "x", "u")}
 	for name, c := range map[string]struct {
 		want string
@@ -35,6 +36,9 @@ func TestRecovery(t *testing.T) {
 		"a lost key comes again":         {"given twice", []Op{take(70, 71, "new", lost)}},
 		"the key of a lost link comes":   {"given twice", []Op{take(70, 71, "new", made)}},
 		"a key from before comes again":  {"given twice", []Op{take(70, 71, "new", k1)}},
+		"a lost take was replayed":       {"", []Op{leased, replayed(leased)}},
+		"a lost take was executed twice": {"given twice", []Op{leased, index(12, leased)}},
+		"two lost takes share a key":     {"given twice", []Op{leased, under("m", leased)}},
 		"a receipt from before":          {noOrder, []Op{giveBack(70, 71, proof, k1), taken(72, 73, k1, "t")}},
 		"is refused":                     {"", []Op{refused("not_returnable", giveBack(70, 71, proof, k1)), refused("key_bound", taken(72, 73, k0, "t"))}},
 		"a link of the survivor is lost": {"acknowledged, but not", []Op{index(5, alias(20, 21, "w", "u"))}},
