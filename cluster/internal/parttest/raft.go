@@ -47,7 +47,13 @@ func NewRaft(t *testing.T, apply func()) *Raft {
 	if r.Raft, err = raft.NewRaft(c, applyFunc{apply: apply}, logs, logs, raft.NewInmemSnapshotStore(), transport); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { r.Shutdown().Error() })
+	t.Cleanup(func() {
+		// Like a node, wait for the answers first: raft forgets the requests in its queues.
+		if err := r.Futures.Close(time.Minute); err != nil {
+			t.Error(err)
+		}
+		r.Shutdown().Error()
+	})
 	if err := r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: Self, Address: Self}}}).Error(); err != nil {
 		t.Fatal(err)
 	}
