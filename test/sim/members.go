@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
@@ -17,10 +18,31 @@ import (
 func (w *world) judgeMembers() {
 	for _, p := range w.alive() {
 		var why string
-		if !await(levelWithin, func() bool { why = w.differs(w.roles(p)); return why == "" }) {
+		if !await(levelWithin, func() bool {
+			roles := w.roles(p)
+			w.setJoinersClocks(roles)
+			why = w.differs(roles)
+			return why == ""
+		}) {
 			w.violate("membership", "all is well, and by %s %s", p.member.id, why)
 		}
 		w.counts.checked("membership", 1)
+	}
+}
+
+// setJoinersClocks gives the leader's time to joiners that report a wrong clock, as an admin would.
+// They get no vote until then, and heal leaves all clocks as they are.
+func (w *world) setJoinersClocks(roles map[string]string) {
+	wrong := func(c cluster.Check) bool { return c.Name == "clock" && !c.OK }
+	for _, p := range w.alive() {
+		if roles[p.member.id] != "nonvoter" || p.member.cfg.NonVoter || !slices.ContainsFunc(p.node.Ready(), wrong) {
+			continue
+		}
+		disagrees := func(m *member) bool { return time.Duration(m.clock.Load()-p.member.clock.Load()).Abs() > time.Minute }
+		if leader := w.leader(); leader != nil && slices.ContainsFunc(w.running(), disagrees) { // a false alarm must still fail
+			w.note("the clock of %s is set to the leader's", p.member.id)
+			p.member.clock.Store(leader.member.clock.Load())
+		}
 	}
 }
 

@@ -1,6 +1,11 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
 
 func TestDiffers(t *testing.T) {
 	w := &world{members: []*member{{id: "n1"}, {id: "n2"}, {id: "n3", gone: true}}}
@@ -24,6 +29,27 @@ func TestDiffers(t *testing.T) {
 	if w.differs(map[string]string{"n1": "leader", "n2": "voter"}) == "" {
 		t.Error("a removal was acknowledged and has not happened, and that is accepted")
 	}
+}
+
+// If the voters agree on a wrong time, a new node with the right time is the odd one out.
+func TestAJoinerVotesOnceItsClockIsSet(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		w := newWorld(newPlan(0, 0), logger)
+		defer w.close()
+		w.form()
+		for _, m := range w.running() {
+			m.clock.Store(int64(time.Hour))
+		}
+		w.start(w.add("joiner", nil))
+		time.Sleep(10 * time.Second)
+		if role := w.roles(w.leader())["joiner"]; role != "nonvoter" {
+			t.Errorf("before its clock is set, the joiner is %q, want nonvoter", role)
+		}
+		w.judgeMembers()
+		for _, v := range w.violations {
+			t.Error(v.text)
+		}
+	})
 }
 
 // A fault without an effect does not count as tried.
