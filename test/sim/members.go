@@ -38,12 +38,28 @@ func (w *world) setJoinersClocks(roles map[string]string) {
 		if roles[p.member.id] != "nonvoter" || p.member.cfg.NonVoter || !slices.ContainsFunc(p.node.Ready(), wrong) {
 			continue
 		}
-		disagrees := func(m *member) bool { return time.Duration(m.clock.Load()-p.member.clock.Load()).Abs() > time.Minute }
-		if leader := w.leader(); leader != nil && slices.ContainsFunc(w.running(), disagrees) { // a false alarm must still fail
+		if leader := w.leader(); leader != nil && w.clockIsWrong(p.member, roles) { // a false alarm must still fail
 			w.note("the clock of %s is set to the leader's", p.member.id)
 			p.member.clock.Store(leader.member.clock.Load())
 		}
 	}
+}
+
+// clockIsWrong reports whether a majority of the voters agree within 30 s, and are all over a minute from the joiner.
+func (w *world) clockIsWrong(joiner *member, roles map[string]string) bool {
+	var ahead []time.Duration // of the joiner, for each voter
+	for _, m := range w.running() {
+		if role := roles[m.id]; role != "" && role != "nonvoter" {
+			ahead = append(ahead, time.Duration(m.clock.Load()-joiner.clock.Load()))
+		}
+	}
+	slices.Sort(ahead)
+	for i, last := range ahead[len(ahead)/2:] {
+		if first := ahead[i]; last-first <= 30*time.Second && (first > time.Minute || last < -time.Minute) {
+			return true
+		}
+	}
+	return false
 }
 
 // differs says how the members as a node sees them are not what was acknowledged.

@@ -52,6 +52,28 @@ func TestAJoinerVotesOnceItsClockIsSet(t *testing.T) {
 	})
 }
 
+func TestOnlyAMajorityOfVotersMakesAClockWrong(t *testing.T) {
+	w := &world{members: []*member{{id: "n1"}, {id: "n2"}, {id: "n3"}, {id: "replica"}, {id: "joiner"}}}
+	roles := map[string]string{"n1": "leader", "n2": "follower", "n3": "follower", "replica": "nonvoter", "joiner": "nonvoter"}
+	for name, c := range map[string]struct {
+		seconds []int64 // in the order of the members
+		wrong   bool
+	}{
+		"two voters ahead":      {[]int64{91, 0, 61, 0, 0}, true},
+		"two voters behind":     {[]int64{0, 600, 0, 600, 600}, true},
+		"one of two is near":    {[]int64{90, 0, 60, 0, 0}, false},
+		"a voter and a replica": {[]int64{0, 0, 600, 600, 0}, false},
+		"scattered":             {[]int64{0, 1200, 2400, 0, 600}, false},
+	} {
+		for i, m := range w.members {
+			m.clock.Store(c.seconds[i] * int64(time.Second))
+		}
+		if got := w.clockIsWrong(w.members[4], roles); got != c.wrong {
+			t.Errorf("%s: wrong = %t, want %t", name, got, c.wrong)
+		}
+	}
+}
+
 // A fault without an effect does not count as tried.
 func TestFaultsInVain(t *testing.T) {
 	w := newWorld(newPlan(0, 0), logger)
