@@ -5,10 +5,12 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
@@ -34,6 +36,7 @@ type sharedLink struct {
 	key, url  string
 	maxVisits int              // 0: any number
 	expires   time.Time        // zero: never
+	extended  uint64           // the log index of the last extension
 	version   int              // goes on with each change, before it and after it
 	visits    int              // that were redirected
 	asked     int              // the same and those of unknown outcome, or under way
@@ -147,6 +150,7 @@ func (s *sharer) extend(p *process, link *sharedLink) {
 	switch {
 	case changed != nil:
 		link.expires = changed.Expires
+		link.extended, _ = strconv.ParseUint(a.Header.Get("X-Kgs-Index"), 10, 64) // 0 excuses no node
 	case a.Status/100 == 4: // refused
 		if now := s.w.today(); a.Code() == "link_not_found" && !link.isBuried(now) {
 			s.w.violate("limits", "%s, which expires at %s, cannot be extended at %s: %s", link.key, link.expires, now, a.Body)
@@ -179,8 +183,11 @@ func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (
 	s.links.mu.Lock()
 	before, version := s.w.today(), link.version
 	settled := s.w.now()-time.Duration(s.w.aged.Load()) > 2*ageEach // the nodes have compared their clocks
+	behind := p.node.Machine().Applied() < link.extended
 	link.asked++
 	s.links.mu.Unlock()
+	sent := time.Now()
+	leaderless := behind && slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Leaderless })
 	a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: "/" + link.key, Header: header, Timeout: patience})
 	s.w.counts.checked("limits", 1)
 	s.links.mu.Lock()
@@ -210,6 +217,8 @@ func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (
 	switch {
 	case code == "link_used_up" && (link.maxVisits == 0 || link.asked < link.maxVisits):
 		s.w.violate("limits", "%s is used up after at most %d visits of %d", link.key, link.asked, link.maxVisits)
+	case code == "link_expired" && behind && (leaderless || time.Since(sent) >= patience):
+		// A node that reaches no leader answers from its own state (P9), which lacks the extension.
 	case code == "link_expired" && known && now.Before(link.expires.Add(-clockSlack)),
 		code == "link_expired" && version == 0 && link.version == 0 && link.expires.IsZero():
 		s.w.violate("limits", "%s expires at %s, and for %s it has at %s", link.key, link.expires, p.name, now)

@@ -1,0 +1,54 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/sim/wire"
+	"github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/oracle"
+)
+
+func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		w := newWorld(newPlan(0, 0), logger)
+		defer w.close()
+		w.form()
+		s := &sharer{w: w, random: rand.New(rand.NewPCG(1, 1)), links: &sharedLinks{}}
+		leader, follower := w.leader(), (&nemesis{w: w, random: s.random}).follower()
+		made, a := s.ask(leader, oracle.Op{Kind: oracle.Create, URL: "https://shared.example/", Limits: `{"ttl":"2s"}`})
+		if made == nil {
+			t.Fatalf("no link: %s", a.Body)
+		}
+		time.Sleep(5 * time.Second)
+		visit := func(when string, link *sharedLink, want int) {
+			t.Helper()
+			w.violations = nil
+			if redirected := s.visit(follower, link, nil); redirected || len(w.violations) != want {
+				t.Errorf("%s: redirected = %t, violations = %v; want a refusal and %d", when, redirected, w.violations, want)
+			}
+		}
+		tomorrow := w.today().Add(24 * time.Hour)
+		visit("behind, with a leader", &sharedLink{key: made.Key, expires: tomorrow, extended: 1 << 40}, 1)
+
+		for _, m := range w.running() {
+			w.net.Cut(m.id, follower.member.id)
+			w.net.Cut(follower.member.id, m.id)
+		}
+		link := &sharedLink{key: made.Key, expires: made.Expires}
+		if s.extend(leader, link); !link.expires.After(made.Expires) {
+			t.Fatal("the link is not extended")
+		}
+		visit("just cut off", link, 0)
+		visit("cut off for long", link, 0)
+		visit("cut off, but not behind", &sharedLink{key: made.Key, expires: tomorrow}, 1)
+
+		w.heal()
+		time.Sleep(10 * time.Second)
+		if a := w.send(follower, wire.Request{Method: http.MethodGet, Path: "/" + made.Key, Timeout: patience}); a.Status != http.StatusFound {
+			t.Errorf("after the cut: %d %s", a.Status, a.Body)
+		}
+	})
+}
