@@ -70,3 +70,8 @@ func (p *process) isBehind() bool {
 	return time.Since(p.started) >= settlesWithin &&
 		slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Name == "caught-up" && !c.OK })
 }
+
+// isLeaderless reports whether the node has stopped waiting for a leader.
+func (p *process) isLeaderless() bool {
+	return slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Leaderless })
+}

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 	"github.com/kgs-cluster/kgs/test/support/oracle"
@@ -186,9 +185,9 @@ func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (
 	behind := p.node.Machine().Applied() < link.extended
 	link.asked++
 	s.links.mu.Unlock()
-	sent := time.Now()
-	leaderless := behind && slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Leaderless })
+	sent, alone := time.Now(), behind && p.isLeaderless()
 	a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: "/" + link.key, Header: header, Timeout: patience})
+	stale := alone || behind && a.Heard && (p.isLeaderless() || time.Since(sent) >= patience)
 	s.w.counts.checked("limits", 1)
 	s.links.mu.Lock()
 	defer s.links.mu.Unlock()
@@ -217,8 +216,8 @@ func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (
 	switch {
 	case code == "link_used_up" && (link.maxVisits == 0 || link.asked < link.maxVisits):
 		s.w.violate("limits", "%s is used up after at most %d visits of %d", link.key, link.asked, link.maxVisits)
-	case code == "link_expired" && behind && (leaderless || time.Since(sent) >= patience):
-		// A node that reaches no leader answers from its own state (P9), which lacks the extension.
+	case code == "link_expired" && stale:
+		// A node that cannot catch up answers from its own state (P9), which lacks the extension.
 	case code == "link_expired" && known && now.Before(link.expires.Add(-clockSlack)),
 		code == "link_expired" && version == 0 && link.version == 0 && link.expires.IsZero():
 		s.w.violate("limits", "%s expires at %s, and for %s it has at %s", link.key, link.expires, p.name, now)

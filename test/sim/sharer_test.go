@@ -44,6 +44,13 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 		visit("just cut off", link, 0)
 		visit("cut off for long", link, 0)
 		visit("cut off, but not behind", &sharedLink{key: made.Key, expires: tomorrow}, 1)
+		m := follower.member
+		w.end(follower, 100)
+		w.start(m)
+		if !await(time.Second, func() bool { follower = w.up(m); return follower != nil }) {
+			t.Fatal("the follower does not restart")
+		}
+		visit("cut off and just restarted", link, 0)
 
 		w.heal()
 		time.Sleep(10 * time.Second)
