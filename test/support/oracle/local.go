@@ -29,8 +29,8 @@ func LocalReads(h *History, r Rules) []Violation {
 		}
 		if !w.wasCurrent(e) {
 			report(e, "a URL that the link never had")
-		} else if own := w.ownBefore(e); own != nil && !e.Behind && !w.currentSince(own, e) && !past.undone(own, e) {
-			report(e, "the client's own change, through the same node, is not seen, %v", own)
+		} else if own := w.ownBefore(e); own != nil && !e.Behind && !past.currentSince(own, e) && !past.undone(own, e) {
+			report(e, "the client's own change, through the same node, is not seen, %v, among %v", own, w)
 		}
 	}
 	return found
@@ -88,10 +88,11 @@ func (w writes) ownBefore(read *effect) *effect {
 	return last
 }
 
-// currentSince: the URL that was read may have been the link's after own.
-func (w writes) currentSince(own, read *effect) bool {
-	for _, e := range w {
-		if e.Kind != Delete && e.URL == read.GotURL && e.from <= read.to && !own.later(e) && own.Kind != Delete {
+// currentSince: the URL that was read may have been the link's after own. Only a restore ends a deletion.
+func (p *past) currentSince(own, read *effect) bool {
+	for _, e := range p.links[read.Key] {
+		between := func(r *effect) bool { return !own.later(r) && !r.later(e) && r.from <= read.to }
+		if e.Kind != Delete && e.URL == read.GotURL && e.from <= read.to && !own.later(e) && (own.Kind != Delete || slices.ContainsFunc(p.restores, between)) {
 			return true
 		}
 	}

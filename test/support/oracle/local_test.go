@@ -43,6 +43,9 @@ func TestLocalReads(t *testing.T) {
 		{"one's own update is in the backup", "own change", []Op{x, update(11, 12, "x", "v"), backup(13, 14, "f"), restore(15, 16, "f"), redirect(17, 18, "x", "u")}},
 		{"the backup holds it", "not found", []Op{x, backup(11, 12, "f"), restore(13, 14, "f"), missing(redirect(15, 16, "x", ""))}},
 		{"one's own update is not seen after a restore", "own change", []Op{x, restore(10, 11, "f"), update(12, 13, "x", "v"), redirect(15, 16, "x", "u")}},
+		{"one's own deletion is undone, and another updates", "", []Op{x, backup(11, 12, "f"), remove(13, 14, "x"), restore(15, 16, "f"), at("n2", 1, update(17, 18, "x", "v")), redirect(19, 20, "x", "v")}},
+		{"one's own deletion is undone, and so is the update", "own change", []Op{x, backup(11, 12, "f"), remove(13, 14, "x"), at("n2", 1, update(13, 14, "x", "v")), restore(15, 16, "f"), redirect(19, 20, "x", "v")}},
+		{"one's own deletion comes after the restore", "own change", []Op{x, backup(11, 12, "f"), restore(13, 14, "f"), remove(15, 16, "x"), at("n2", 1, update(15, 18, "x", "v")), redirect(19, 20, "x", "v")}},
 		{"a restore brings no new URL", "never had", []Op{x, restore(11, 12, "f"), redirect(13, 14, "x", "w")}},
 		{"linearizable reads are judged elsewhere", "", []Op{x, update(11, 12, "x", "v"), get(13, 14, "x", "u")}},
 	})
