@@ -31,6 +31,11 @@ var (
 	ErrTakeNotFound     = errors.New("no such take")
 )
 
+// ErrRedemptionUnconfirmed refuses the retry of a redemption that a recovery has kept, but that may never have been
+// committed. The redemption keeps its use until it is undone.
+var ErrRedemptionUnconfirmed = errors.New("this reference redeemed the code before a recovery, and the lost nodes may have given that use to another one; " +
+	"undo it if you never saw it succeed, or retry once an admin has set accept_lost_redemptions")
+
 type (
 	// CodeState is the state of a Code: the Refusal that redeeming it would get, its Take, its UsesLeft and some of its
 	// Redemptions, and whether the key space is Suspended.

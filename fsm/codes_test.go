@@ -127,20 +127,58 @@ func TestRepeatedRedemptionsGetTheSameAnswer(t *testing.T) {
 	first := d.ok(idempotent(redeem(code, "a"), "k")).CodeChange
 	equal(t, d.count(store.Idempotency), 0)
 	for _, later := range []struct {
-		c    *pb.Command
+		do   func()
 		then pb.Code
 	}{
-		{redeem(code, "b"), pb.Code_CODE_EXPIRED},
-		{cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}), pb.Code_CODE_EXPIRED},
-		{cmd(&pb.RevokeTake{Keyspace: gifts.Name, Take: r.Take}), pb.Code_CODE_REVOKED},
+		{func() { d.ok(redeem(code, "b")) }, pb.Code_CODE_EXPIRED},
+		{func() { d.recoverAfter(d.m.Position()) }, pb.Code_CODE_EXPIRED},
+		{func() { d.ok(cmd(&pb.RevokeTake{Keyspace: gifts.Name, Take: r.Take})) }, pb.Code_CODE_REVOKED},
 	} {
-		d.ok(later.c)
+		later.do()
 		d.now += 2 * minute
 		d.apply()
 		d.now -= 2 * minute // the next leader's clock is behind
 		d.refused(later.then, redeem(code, "c"))
 		equal(t, d.ok(redeem(strings.ToLower(code), "a")).CodeChange.String(), first.String())
 	}
+}
+
+// A leader that is cut off stores redemptions, while the others give the same uses to other orders. Only it survives.
+func TestRecoveryConfirmsOnlyCommittedRedemptions(t *testing.T) {
+	d, codes := shop(t)
+	d.ok(redeem(codes[0], "committed"))
+	committed, chain := d.m.Position()
+	late := func() *pb.Command { return idempotent(redeem(codes[1], "late"), "k") }
+	first := d.ok(late()).CodeChange
+	d.ok(redeem(codes[2], "canceled"))
+	for range 2 { // the second recovery knows that the first one has committed everything
+		d.recoverAfter(committed, chain)
+		d.ok(redeem(codes[0], "committed"))
+		d.refused(pb.Code_REDEMPTION_UNCONFIRMED, late())
+		d.refused(pb.Code_REDEMPTION_UNCONFIRMED, redeem(codes[2], "canceled"))
+		committed, chain = d.m.Position()
+	}
+	for _, into := range []*driver{d, elsewhere(t)} {
+		into.restored(d.backup(), 100)
+		into.refused(pb.Code_REDEMPTION_UNCONFIRMED, late())
+	}
+	d.ok(undo(codes[2], "canceled"))
+	d.ok(acceptLoss(gifts.Name))
+	d.ok(redeem(codes[2], "an order of the lost nodes"))
+	equal(t, d.ok(late()).CodeChange.String(), first.String())
+
+	d.recoverAfter(0, 0) // a repair has left only the log
+	d.refused(pb.Code_REDEMPTION_UNCONFIRMED, redeem(codes[0], "committed"))
+}
+
+func TestRecoveryConfirmsTheRedemptionsOfAnotherCluster(t *testing.T) {
+	from, codes := shop(t)
+	from.index += 1000
+	from.ok(redeem(codes[0], "a"))
+	d := elsewhere(t)
+	d.restored(from.backup(), 100)
+	d.recoverAfter(d.m.Position())
+	d.ok(redeem(codes[0], "a"))
 }
 
 // Only the replica that has seen the take knows without a lookup which codes have rows.

@@ -122,7 +122,7 @@ func TestCodesAgainstModel(t *testing.T) {
 			}
 		}
 	}
-	for _, code := range []pb.Code{pb.Code_CODE_NOT_ISSUED, pb.Code_CODE_REDEEMED, pb.Code_REDEMPTION_UNDONE} {
+	for _, code := range []pb.Code{pb.Code_CODE_NOT_ISSUED, pb.Code_CODE_REDEEMED, pb.Code_REDEMPTION_UNDONE, pb.Code_REDEMPTION_UNCONFIRMED} {
 		if answers[code] == 0 {
 			t.Errorf("no command was refused with %v", code)
 		}

@@ -126,6 +126,8 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_REDEMPTIONS_LOST:     ErrRedemptionsLost,
 	pb.Code_TAKE_NOT_FOUND:       ErrTakeNotFound,
 	pb.Code_CLOCKS_DIFFER:        ErrClocksDiffer,
+
+	pb.Code_REDEMPTION_UNCONFIRMED: ErrRedemptionUnconfirmed,
 }
 
 // IsLateCopy reports whether a command had no effect because its sender had already got an answer, or given up. An

@@ -340,6 +340,14 @@ func TestBackupOfLongBlocklists(t *testing.T) {
 	}
 }
 
+// recoverAfter recovers a node that knows its log to be committed up to this position.
+func (d *driver) recoverAfter(committed, chain uint64) {
+	d.index++
+	_, err := d.m.Apply([]LogEntry{encodeEntry(d.index, d.term, &pb.Entry{Version: Version, Time: d.now, Node: d.node,
+		CheckIndex: committed, CheckChain: chain, Commands: []*pb.Command{recoverWith()}})})
+	check(d.t, err)
+}
+
 // The survivor's log can end with an entry that was never committed. The lost nodes may have
 // issued its keys to somebody else, so who asked for them and asks again gets others.
 func TestRecoveryForgetsWhoTookKeys(t *testing.T) {
@@ -351,10 +359,7 @@ func TestRecoveryForgetsWhoTookKeys(t *testing.T) {
 	early := d.keysOf(digits, take("early"))
 	committed, chain := d.m.Position()
 	late := d.keysOf(digits, take("late"))
-	d.index++
-	_, err := d.m.Apply([]LogEntry{encodeEntry(d.index, d.term, &pb.Entry{Version: Version, Time: d.now, Node: d.node,
-		CheckIndex: committed, CheckChain: chain, Commands: []*pb.Command{recoverWith()}})})
-	check(t, err)
+	d.recoverAfter(committed, chain)
 	d.ok(generate(digits, 100))
 	if again := take("early"); !again.Replayed || !slices.Equal(d.keysOf(digits, again), early) {
 		t.Errorf("the answer of a committed entry is forgotten: %v", again)

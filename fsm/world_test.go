@@ -113,10 +113,15 @@ func (w *world) next() (e *pb.Entry, want []*pb.Result) {
 			e.Commands = append(e.Commands, w.command())
 		}
 	}
-	if w.position != nil {
+	recovers := len(e.Commands) == 1 && e.Commands[0].GetRecoverCluster() != nil
+	repaired := recovers && w.chance(2, "repaired") // such a survivor knows of no committed entry
+	if w.position != nil && !repaired {
 		e.CheckIndex, e.CheckChain = w.position()
 	}
 	want = w.model.Apply(w.index, w.term, proto.CloneOf(e))
+	if recovers && len(w.model.State.Recoveries) == 0 {
+		w.grants = nil // a build that records no recovery releases no keys after their term either
+	}
 	for i, r := range want {
 		if op := e.Commands[i].GetLease(); op != nil {
 			for _, g := range r.Grants {

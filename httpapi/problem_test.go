@@ -36,6 +36,7 @@ var nodeErrors = []struct {
 	{"fsm.ErrCodeRevoked", fsm.ErrCodeRevoked, 410, "code_revoked"},
 	{"fsm.ErrRedemptionUndone", fsm.ErrRedemptionUndone, 409, "redemption_undone"},
 	{"fsm.ErrRedemptionsLost", fsm.ErrRedemptionsLost, 409, "redemptions_lost"},
+	{"fsm.ErrRedemptionUnconfirmed", fsm.ErrRedemptionUnconfirmed, 409, "redemptions_lost"},
 	{"fsm.ErrTakeNotFound", fsm.ErrTakeNotFound, 404, "take_not_found"},
 	{"fsm.ErrNotRedeemable", fsm.ErrNotRedeemable, 409, "not_redeemable"},
 	{"fsm.ErrRedeemable", fsm.ErrRedeemable, 409, "keyspace_redeemable"},

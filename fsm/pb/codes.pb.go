@@ -486,8 +486,12 @@ type CodeSpace struct {
 	LastTake uint64 `protobuf:"varint,2,opt,name=last_take,json=lastTake,proto3" json:"last_take,omitempty"`
 	// Redemptions may have been lost, so there are no new ones until an admin accepts that.
 	RedemptionsLost bool `protobuf:"varint,3,opt,name=redemptions_lost,json=redemptionsLost,proto3" json:"redemptions_lost,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The log entries between these two indexes may never have been committed before a recovery. Both are 0 once an
+	// admin has accepted the loss.
+	UnconfirmedAfter  uint64 `protobuf:"varint,4,opt,name=unconfirmed_after,json=unconfirmedAfter,proto3" json:"unconfirmed_after,omitempty"`
+	UnconfirmedBefore uint64 `protobuf:"varint,5,opt,name=unconfirmed_before,json=unconfirmedBefore,proto3" json:"unconfirmed_before,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CodeSpace) Reset() {
@@ -539,6 +543,20 @@ func (x *CodeSpace) GetRedemptionsLost() bool {
 		return x.RedemptionsLost
 	}
 	return false
+}
+
+func (x *CodeSpace) GetUnconfirmedAfter() uint64 {
+	if x != nil {
+		return x.UnconfirmedAfter
+	}
+	return 0
+}
+
+func (x *CodeSpace) GetUnconfirmedBefore() uint64 {
+	if x != nil {
+		return x.UnconfirmedBefore
+	}
+	return 0
 }
 
 // Take is a row of codes: what the codes of one TakeCodes have in common.
@@ -759,8 +777,10 @@ type Redemption struct {
 	// 0 if the undo came first.
 	Time int64 `protobuf:"varint,1,opt,name=time,proto3" json:"time,omitempty"`
 	// Right after the redemption.
-	UsesLeft      uint64 `protobuf:"varint,2,opt,name=uses_left,json=usesLeft,proto3" json:"uses_left,omitempty"`
-	UndoneAt      int64  `protobuf:"varint,3,opt,name=undone_at,json=undoneAt,proto3" json:"undone_at,omitempty"`
+	UsesLeft uint64 `protobuf:"varint,2,opt,name=uses_left,json=usesLeft,proto3" json:"uses_left,omitempty"`
+	UndoneAt int64  `protobuf:"varint,3,opt,name=undone_at,json=undoneAt,proto3" json:"undone_at,omitempty"`
+	// Of the log entry that redeemed the code; 0 before version 12, and if a restore has merged the row.
+	Index         uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -816,6 +836,13 @@ func (x *Redemption) GetUndoneAt() int64 {
 	return 0
 }
 
+func (x *Redemption) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 var File_fsm_pb_codes_proto protoreflect.FileDescriptor
 
 const file_fsm_pb_codes_proto_rawDesc = "" +
@@ -863,11 +890,13 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\x06issued\x18\x01 \x01(\x04R\x06issued\x12\x1a\n" +
 	"\bredeemed\x18\x02 \x01(\x04R\bredeemed\x12 \n" +
 	"\vredemptions\x18\x03 \x01(\x04R\vredemptions\x12\x18\n" +
-	"\arevoked\x18\x04 \x01(\x04R\arevoked\"\x83\x01\n" +
+	"\arevoked\x18\x04 \x01(\x04R\arevoked\"\xdf\x01\n" +
 	"\tCodeSpace\x12.\n" +
 	"\x06counts\x18\x01 \x01(\v2\x16.kgs.fsm.v1.CodeCountsR\x06counts\x12\x1b\n" +
 	"\tlast_take\x18\x02 \x01(\x04R\blastTake\x12)\n" +
-	"\x10redemptions_lost\x18\x03 \x01(\bR\x0fredemptionsLost\"\xe3\x01\n" +
+	"\x10redemptions_lost\x18\x03 \x01(\bR\x0fredemptionsLost\x12+\n" +
+	"\x11unconfirmed_after\x18\x04 \x01(\x04R\x10unconfirmedAfter\x12-\n" +
+	"\x12unconfirmed_before\x18\x05 \x01(\x04R\x11unconfirmedBefore\"\xe3\x01\n" +
 	"\x04Take\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
@@ -885,12 +914,13 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\x04take\x18\x02 \x01(\x04R\x04take\"E\n" +
 	"\aCodeUse\x12 \n" +
 	"\vredemptions\x18\x01 \x01(\x04R\vredemptions\x12\x18\n" +
-	"\arevoked\x18\x02 \x01(\bR\arevoked\"Z\n" +
+	"\arevoked\x18\x02 \x01(\bR\arevoked\"p\n" +
 	"\n" +
 	"Redemption\x12\x12\n" +
 	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x1b\n" +
 	"\tuses_left\x18\x02 \x01(\x04R\busesLeft\x12\x1b\n" +
-	"\tundone_at\x18\x03 \x01(\x03R\bundoneAtB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
+	"\tundone_at\x18\x03 \x01(\x03R\bundoneAt\x12\x14\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05indexB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
 
 var (
 	file_fsm_pb_codes_proto_rawDescOnce sync.Once

@@ -96,10 +96,12 @@ const (
 	Code_REDEMPTION_UNDONE Code = 127
 	Code_REDEMPTIONS_LOST  Code = 128
 	Code_TAKE_NOT_FOUND    Code = 129
-	Code_DOMAIN_NOT_FOUND  Code = 80
-	Code_DOMAIN_EXISTS     Code = 81
-	Code_DOMAIN_IN_USE     Code = 82
-	Code_TOO_MANY_DOMAINS  Code = 83
+	// The reference has redeemed the code, but lost nodes may have given that use to another one.
+	Code_REDEMPTION_UNCONFIRMED Code = 131
+	Code_DOMAIN_NOT_FOUND       Code = 80
+	Code_DOMAIN_EXISTS          Code = 81
+	Code_DOMAIN_IN_USE          Code = 82
+	Code_TOO_MANY_DOMAINS       Code = 83
 	// The sender does not hold the lock of the certificates.
 	Code_CERTIFICATES_LOCKED Code = 130
 	// The link does not have the version that the command expects.
@@ -163,6 +165,7 @@ var (
 		127: "REDEMPTION_UNDONE",
 		128: "REDEMPTIONS_LOST",
 		129: "TAKE_NOT_FOUND",
+		131: "REDEMPTION_UNCONFIRMED",
 		80:  "DOMAIN_NOT_FOUND",
 		81:  "DOMAIN_EXISTS",
 		82:  "DOMAIN_IN_USE",
@@ -173,66 +176,67 @@ var (
 		111: "TOO_MANY_WEBHOOKS",
 	}
 	Code_value = map[string]int32{
-		"OK":                   0,
-		"UNKNOWN_COMMAND":      1,
-		"KEYSPACE_NOT_FOUND":   2,
-		"KEYSPACE_EXHAUSTED":   3,
-		"NOT_ENOUGH_UNUSED":    4,
-		"NOT_IN_KEYSPACE":      5,
-		"ALIAS_TAKEN":          6,
-		"KEY_NOT_TAKEN":        7,
-		"KEY_BOUND":            8,
-		"LINK_NOT_FOUND":       9,
-		"NOT_RETURNABLE":       10,
-		"INVALID_RECEIPT":      11,
-		"IDEMPOTENCY_MISMATCH": 12,
-		"TOO_MANY_RECORDS":     13,
-		"NODE_NOT_FOUND":       14,
-		"NODE_CONFLICT":        15,
-		"OUTCOME_UNKNOWN":      16,
-		"GENERATED_KEY_BOUND":  17,
-		"INVALID":              18,
-		"NOT_STAGED":           19,
-		"NOT_STOPPED":          20,
-		"RESTORE_REFUSED":      21,
-		"TOO_MANY_TOKENS":      22,
-		"TOKEN_NOT_FOUND":      23,
-		"LAST_ADMIN":           24,
-		"NODE_BARRED":          25,
-		"KEYSPACE_EXISTS":      40,
-		"KEYSPACES_MEET":       41,
-		"INVALID_KEYSPACE":     42,
-		"TOO_MANY_KEYSPACES":   43,
-		"LINK_EXPIRED":         30,
-		"LINK_NOT_YET":         31,
-		"LINK_USED_UP":         32,
-		"LINK_PAUSED":          160,
-		"LINKS_DUE":            161,
-		"LINK_TIMES":           33,
-		"NOT_OWNER":            34,
-		"TOO_MANY_LINKS":       35,
-		"URLS_NOT_INDEXED":     36,
-		"ALIASES_NOT_CLAIMED":  37,
-		"RECEIPT_REQUIRED":     38,
-		"CLOCKS_DIFFER":        50,
-		"NOT_REDEEMABLE":       120,
-		"REDEEMABLE":           121,
-		"CODE_MISTYPED":        122,
-		"CODE_NOT_ISSUED":      123,
-		"CODE_REDEEMED":        124,
-		"CODE_EXPIRED":         125,
-		"CODE_REVOKED":         126,
-		"REDEMPTION_UNDONE":    127,
-		"REDEMPTIONS_LOST":     128,
-		"TAKE_NOT_FOUND":       129,
-		"DOMAIN_NOT_FOUND":     80,
-		"DOMAIN_EXISTS":        81,
-		"DOMAIN_IN_USE":        82,
-		"TOO_MANY_DOMAINS":     83,
-		"CERTIFICATES_LOCKED":  130,
-		"LINK_CHANGED":         70,
-		"WEBHOOK_NOT_FOUND":    110,
-		"TOO_MANY_WEBHOOKS":    111,
+		"OK":                     0,
+		"UNKNOWN_COMMAND":        1,
+		"KEYSPACE_NOT_FOUND":     2,
+		"KEYSPACE_EXHAUSTED":     3,
+		"NOT_ENOUGH_UNUSED":      4,
+		"NOT_IN_KEYSPACE":        5,
+		"ALIAS_TAKEN":            6,
+		"KEY_NOT_TAKEN":          7,
+		"KEY_BOUND":              8,
+		"LINK_NOT_FOUND":         9,
+		"NOT_RETURNABLE":         10,
+		"INVALID_RECEIPT":        11,
+		"IDEMPOTENCY_MISMATCH":   12,
+		"TOO_MANY_RECORDS":       13,
+		"NODE_NOT_FOUND":         14,
+		"NODE_CONFLICT":          15,
+		"OUTCOME_UNKNOWN":        16,
+		"GENERATED_KEY_BOUND":    17,
+		"INVALID":                18,
+		"NOT_STAGED":             19,
+		"NOT_STOPPED":            20,
+		"RESTORE_REFUSED":        21,
+		"TOO_MANY_TOKENS":        22,
+		"TOKEN_NOT_FOUND":        23,
+		"LAST_ADMIN":             24,
+		"NODE_BARRED":            25,
+		"KEYSPACE_EXISTS":        40,
+		"KEYSPACES_MEET":         41,
+		"INVALID_KEYSPACE":       42,
+		"TOO_MANY_KEYSPACES":     43,
+		"LINK_EXPIRED":           30,
+		"LINK_NOT_YET":           31,
+		"LINK_USED_UP":           32,
+		"LINK_PAUSED":            160,
+		"LINKS_DUE":              161,
+		"LINK_TIMES":             33,
+		"NOT_OWNER":              34,
+		"TOO_MANY_LINKS":         35,
+		"URLS_NOT_INDEXED":       36,
+		"ALIASES_NOT_CLAIMED":    37,
+		"RECEIPT_REQUIRED":       38,
+		"CLOCKS_DIFFER":          50,
+		"NOT_REDEEMABLE":         120,
+		"REDEEMABLE":             121,
+		"CODE_MISTYPED":          122,
+		"CODE_NOT_ISSUED":        123,
+		"CODE_REDEEMED":          124,
+		"CODE_EXPIRED":           125,
+		"CODE_REVOKED":           126,
+		"REDEMPTION_UNDONE":      127,
+		"REDEMPTIONS_LOST":       128,
+		"TAKE_NOT_FOUND":         129,
+		"REDEMPTION_UNCONFIRMED": 131,
+		"DOMAIN_NOT_FOUND":       80,
+		"DOMAIN_EXISTS":          81,
+		"DOMAIN_IN_USE":          82,
+		"TOO_MANY_DOMAINS":       83,
+		"CERTIFICATES_LOCKED":    130,
+		"LINK_CHANGED":           70,
+		"WEBHOOK_NOT_FOUND":      110,
+		"TOO_MANY_WEBHOOKS":      111,
 	}
 )
 
@@ -4816,7 +4820,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xae\t\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xcb\t\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -4874,7 +4878,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fCODE_REVOKED\x10~\x12\x15\n" +
 	"\x11REDEMPTION_UNDONE\x10\x7f\x12\x15\n" +
 	"\x10REDEMPTIONS_LOST\x10\x80\x01\x12\x13\n" +
-	"\x0eTAKE_NOT_FOUND\x10\x81\x01\x12\x14\n" +
+	"\x0eTAKE_NOT_FOUND\x10\x81\x01\x12\x1b\n" +
+	"\x16REDEMPTION_UNCONFIRMED\x10\x83\x01\x12\x14\n" +
 	"\x10DOMAIN_NOT_FOUND\x10P\x12\x11\n" +
 	"\rDOMAIN_EXISTS\x10Q\x12\x11\n" +
 	"\rDOMAIN_IN_USE\x10R\x12\x14\n" +

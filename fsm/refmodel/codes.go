@@ -27,6 +27,13 @@ type Codes struct {
 	Issued      map[string]uint64   // the take of each code
 	Revoked     map[string]bool     // one by one
 	Redemptions map[string]map[string]*pb.Redemption
+
+	unconfirmed between
+}
+
+// between is a range of log indexes without its ends.
+type between struct {
+	after, before uint64
 }
 
 // codesOf returns the codes of a redeemable key space.
@@ -193,11 +200,13 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 		}
 	case op.Action == pb.ChangeCode_UNDO:
 		if r.GetUndoneAt() == 0 {
-			c.put(key, op.Reference, &pb.Redemption{Time: r.GetTime(), UsesLeft: r.GetUsesLeft(), UndoneAt: now})
+			c.put(key, op.Reference, &pb.Redemption{Time: r.GetTime(), UsesLeft: r.GetUsesLeft(), Index: r.GetIndex(), UndoneAt: now})
 		}
 		change.Time, change.UsesLeft = r.GetTime(), c.usesLeft(key)
 	case r.GetUndoneAt() != 0:
 		return code(pb.Code_REDEMPTION_UNDONE)
+	case r.GetIndex() > c.unconfirmed.after && r.GetIndex() < c.unconfirmed.before:
+		return code(pb.Code_REDEMPTION_UNCONFIRMED)
 	case r != nil:
 		change.Time, change.UsesLeft = r.Time, r.UsesLeft
 	case why != pb.Code_OK:
@@ -207,6 +216,9 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 	default:
 		change.Time, change.UsesLeft = now, c.usesLeft(key)-1
 		c.put(key, op.Reference, &pb.Redemption{Time: now, UsesLeft: change.UsesLeft})
+		if m.since(12) {
+			c.Redemptions[key][op.Reference].Index = m.index
+		}
 	}
 	return &pb.Result{CodeChange: change, Replayed: m.since(12) && done[op.Action]}
 }
@@ -235,11 +247,14 @@ func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {
 	return r
 }
 
-func (m *Model) suspendCodes() {
+func (m *Model) suspendCodes(unconfirmed between) {
 	for _, s := range m.Spaces {
 		if s.Row.Redeemable && m.Space(s.Row.Name) == s {
 			c := m.codesOf(s.Row.Name)
 			c.Suspended, c.LastTake = true, c.LastTake+lostTakes
+			if m.since(12) && c.unconfirmed == (between{}) {
+				c.unconfirmed = unconfirmed
+			}
 		}
 	}
 }
@@ -254,7 +269,7 @@ func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
 		lost = m.codesOf(name).add(theirs) || lost
 	}
 	if lost {
-		m.suspendCodes()
+		m.suspendCodes(between{})
 	}
 }
 
@@ -275,7 +290,7 @@ func (c *Codes) add(theirs *Codes) (isNew bool) {
 		for reference, r := range all {
 			switch own := c.Redemptions[key][reference]; {
 			case own == nil:
-				c.put(key, reference, r)
+				c.put(key, reference, &pb.Redemption{Time: r.Time, UsesLeft: r.UsesLeft, UndoneAt: r.UndoneAt})
 				isNew = true
 			case own.UndoneAt == 0 && r.UndoneAt != 0:
 				own.UndoneAt, isNew = r.UndoneAt, true

@@ -100,6 +100,7 @@ func (l *loader) codeRow(name string, kind byte, key, value []byte, stored deriv
 	switch kind {
 	case 0:
 		c.LastTake, c.Suspended = space.LastTake, space.RedemptionsLost
+		c.unconfirmed = between{space.UnconfirmedAfter, space.UnconfirmedBefore}
 		stored.addCounts(space.Counts, name)
 	case 1:
 		stored.addCounts(label, name, "label", string(key))
@@ -150,6 +151,9 @@ func diffCodes(got, want *Model) error {
 		g, w := got.codesOf(s.Row.Name), want.codesOf(s.Row.Name)
 		if g.LastTake != w.LastTake || g.Suspended != w.Suspended {
 			return fmt.Errorf("%s: last take %d, suspended %t, want %d, %t", s.Row.Name, g.LastTake, g.Suspended, w.LastTake, w.Suspended)
+		}
+		if g.unconfirmed != w.unconfirmed {
+			return fmt.Errorf("%s: unconfirmed %+v, want %+v", s.Row.Name, g.unconfirmed, w.unconfirmed)
 		}
 		err := errors.Join(diffRows("take", g.Takes, w.Takes), diffMaps("take of", g.Issued, w.Issued), diffMaps("revoked", g.Revoked, w.Revoked))
 		keys := maps.Clone(g.Redemptions)

@@ -176,7 +176,8 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 		s.Row.Restricted = *op.Restricted
 	}
 	if op.AcceptLostRedemptions && s.Row.Redeemable {
-		m.codesOf(s.Row.Name).Suspended = false
+		c := m.codesOf(s.Row.Name)
+		c.Suspended, c.unconfirmed = false, between{}
 	}
 	return &pb.Result{Keyspace: told(s.Row)}
 }

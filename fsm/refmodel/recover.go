@@ -32,7 +32,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.ClusterId != "" {
 		m.State.ClusterId = op.ClusterId
 	}
-	m.suspendCodes()
+	m.suspendCodes(between{m.committed, m.index})
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	if m.since(3) { // others may have been given the keys
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {

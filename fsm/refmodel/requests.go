@@ -116,9 +116,9 @@ func (s *Session) forget(answered uint64) {
 	}
 }
 
-// again reports whether the leader may retry the request after fixing the cause of the refusal.
+// again reports whether the request may be retried once the cause of the refusal is fixed.
 func again(r *pb.Result) bool {
-	return r.Code == pb.Code_NOT_ENOUGH_UNUSED || r.Code == pb.Code_GENERATED_KEY_BOUND ||
+	return r.Code == pb.Code_NOT_ENOUGH_UNUSED || r.Code == pb.Code_GENERATED_KEY_BOUND || r.Code == pb.Code_REDEMPTION_UNCONFIRMED ||
 		r.Code == pb.Code_NOT_STAGED || r.Code == pb.Code_NOT_STOPPED || r.Code == pb.Code_URLS_NOT_INDEXED || r.Code == pb.Code_ALIASES_NOT_CLAIMED
 }
 

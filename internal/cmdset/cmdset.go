@@ -130,6 +130,8 @@ const (
 	WideJumps    = 12 // a jump lands anywhere in its ring
 	HeldKeys     = 12 // taken keys can still get links after a restore of the cluster's own backup
 	CodeReplays  = 12 // a retried change of a code is a replay, whatever else has used its idempotency key
+
+	UnconfirmedRedemptions = 12 // a recovery does not confirm the redemptions that only the survivor may have had
 )
 
 // Of returns the version that a cluster uses.

@@ -79,11 +79,12 @@ func (f *Filter) Sweep(limit int) {
 	f.SweepRecords(f.tx.SweepBy(), limit)
 }
 
-// isTransient reports whether the leader may retry the command after fixing the cause of the refusal.
+// isTransient reports whether the command may be retried once the leader or an admin has fixed the cause of the refusal.
 // Such results are not stored.
 func isTransient(r *pb.Result) bool {
 	switch r.Code {
-	case pb.Code_NOT_ENOUGH_UNUSED, pb.Code_GENERATED_KEY_BOUND, pb.Code_NOT_STAGED, pb.Code_NOT_STOPPED, pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED:
+	case pb.Code_NOT_ENOUGH_UNUSED, pb.Code_GENERATED_KEY_BOUND, pb.Code_NOT_STAGED, pb.Code_NOT_STOPPED, pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED,
+		pb.Code_REDEMPTION_UNCONFIRMED:
 		return true
 	}
 	return false

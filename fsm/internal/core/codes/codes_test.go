@@ -121,7 +121,11 @@ func TestExpiryAndSuspension(t *testing.T) {
 	d.take(ok, &pb.TakeCodes{Count: 3, Ttl: 10})
 	d.Now += 9
 	d.change(ok, redeem, 0, "a")
-	d.expect(ok, func() *pb.Result { d.table.SuspendAll(); return &pb.Result{} })
+	d.expect(ok, func() *pb.Result {
+		d.Tx.Committed = d.Tx.Index - 1
+		d.table.SuspendAll()
+		return &pb.Result{}
+	})
 	d.change(ok, redeem, 0, "a")
 	d.change(pb.Code_REDEMPTIONS_LOST, redeem, 1, "a")
 	d.expect(ok, func() *pb.Result { d.table.Resume(""); return &pb.Result{} })

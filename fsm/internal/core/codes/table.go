@@ -172,6 +172,8 @@ func (t *Table) isDone(op *pb.ChangeCode, c *issuedCode) bool {
 func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) pb.Code {
 	if r := t.ledger.redemption(c, op.Reference); r.GetUndoneAt() != 0 {
 		return pb.Code_REDEMPTION_UNDONE
+	} else if r != nil && isUnconfirmed(t.ledger.space(c.space, false), r) {
+		return pb.Code_REDEMPTION_UNCONFIRMED
 	} else if r != nil {
 		change.Time, change.UsesLeft = r.Time, r.UsesLeft
 		return pb.Code_OK
@@ -183,7 +185,11 @@ func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) 
 		return pb.Code_REDEMPTIONS_LOST
 	}
 	change.Time, change.UsesLeft = t.now(), usesLeft(c.take, c.use)-1
-	t.ledger.redeem(c, op.Reference, &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft})
+	r := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
+	if t.tx.Uses(cmdset.UnconfirmedRedemptions) {
+		r.Index = t.tx.Index
+	}
+	t.ledger.redeem(c, op.Reference, r)
 	t.listener(pb.WebhookEvent_CODE_REDEEMED, op, change)
 	return pb.Code_OK
 }
@@ -218,16 +224,28 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	return &pb.Result{Count: take.Counts.GetIssued()}
 }
 
-// SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log may be lost.
+// SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log may be lost. It also
+// marks the redemptions after the last entry that is known to be committed: the lost nodes may have given their uses to
+// other references.
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
+		// An earlier mark stays, because nothing was redeemed since.
+		if row := t.ledger.space(space, true); row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
+			row.UnconfirmedAfter, row.UnconfirmedBefore = t.tx.Committed, t.tx.Index
+		}
 	}
+}
+
+// isUnconfirmed reports whether SuspendAll has marked a redemption. Higher indexes come from another cluster's backup.
+func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
+	return space.UnconfirmedAfter < r.Index && r.Index < space.UnconfirmedBefore
 }
 
 // Resume lets a suspended key space accept redemptions again. It does nothing to other key spaces.
 func (t *Table) Resume(name string) {
 	if lengths, refused := t.keys.CodeLengths(name); refused == nil && t.ledger.space(lengths[0].ID, false).RedemptionsLost {
-		t.ledger.space(lengths[0].ID, true).RedemptionsLost = false
+		row := t.ledger.space(lengths[0].ID, true)
+		row.RedemptionsLost, row.UnconfirmedAfter, row.UnconfirmedBefore = false, 0, 0
 	}
 }

@@ -169,6 +169,9 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) || errors.Is(outcome.Err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r) {
 		h.charge(who, r.keyspace)
 	}
+	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
+		return nil, outcome.Err // an index would tell the client that no earlier attempt took effect
+	}
 	return change, respond.MarkOutcome(c, outcome)
 }
 

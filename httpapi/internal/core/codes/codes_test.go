@@ -59,6 +59,13 @@ func TestInvalidRequests(t *testing.T) {
 	api.WantUnasked()
 }
 
+// Clients take a refusal with an index as proof that their earlier attempts had no effect.
+func TestTheRefusalOfAnUnconfirmedRedemptionIsNotFinal(t *testing.T) {
+	for err, index := range map[error]string{fsm.ErrRedemptionsLost: "7", fsm.ErrRedemptionUnconfirmed: ""} {
+		about(serve(t, &fakenode.Node{Err: err}), "redeem", "V-1", order).WantProblem(409, "redemptions_lost").WantHeader("X-Kgs-Index", index)
+	}
+}
+
 func TestTypedCodesAreCleaned(t *testing.T) {
 	node := &fakenode.Node{}
 	api := serve(t, node)

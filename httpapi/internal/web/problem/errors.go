@@ -51,6 +51,7 @@ var errorTable = []errorRow{
 	{fsm.ErrCodeRedeemed, CodeRedeemed},
 	{fsm.ErrRedemptionUndone, RedemptionUndone},
 	{fsm.ErrRedemptionsLost, RedemptionsLost},
+	{fsm.ErrRedemptionUnconfirmed, RedemptionsLost},
 	{fsm.ErrTakeNotFound, TakeNotFound},
 	{fsm.ErrNotRedeemable, NotRedeemable},
 	{fsm.ErrRedeemable, KeyspaceRedeemable},
