@@ -92,8 +92,8 @@ was too low. This cannot be undone.
 
 After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem.
 --accept-lost-redemptions lifts that. Codes whose redemption or revocation was lost can then be
-redeemed. So first redo the lost revocations and stop your shop, and afterwards redo the
-redemptions of your latest orders.`,
+redeemed. So first redo the lost revocations, stop your shop, and undo the redemptions whose
+success it never saw. Afterwards redo those of your latest successful orders.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt`,
 		Args:              cli.Args("NAME"),
