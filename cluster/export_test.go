@@ -72,3 +72,8 @@ func (n *Node) QueueBarriers(count int) {
 		n.raft.Barrier(time.Millisecond)
 	}
 }
+
+// BeginRemoval takes the first step of a removal: it changes raft's configuration.
+func (n *Node) BeginRemoval(id string) error {
+	return n.raft.RemoveServer(raft.ServerID(id), 0, 0).Error()
+}

@@ -30,6 +30,7 @@ func (n *Node) leaderWork() leadership.Work {
 			n.upkeep.SweepWebhooks,
 			n.upkeep.FoldVisits,
 			n.members.Promote,
+			n.members.RemoveStrays,
 		},
 		StepDown: n.reads.StepDown,
 		Close:    n.issuer.Close,

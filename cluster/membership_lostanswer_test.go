@@ -85,3 +85,19 @@ func TestARemovalWhoseAnswerIsLostAtALaggingNode(t *testing.T) {
 		}
 	})
 }
+
+// Leadership moves between the two steps of a removal, and nobody repeats the request.
+func TestTheNextLeaderFinishesARemoval(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 4, nil)
+		c.WaitRegistered(t)
+		leader := c.WaitLeader()
+		leaves := c.Followers(leader)[0]
+		if err := c.Node(leader).BeginRemoval(leaves); err != nil {
+			t.Fatal(err)
+		}
+		c.Kill(leader)
+		time.Sleep(15 * time.Second)
+		c.WaitFatal(t, leaves, "was removed")
+	})
+}

@@ -25,6 +25,7 @@ type removal struct {
 	force bool   // even if no healthy majority is left
 	disk  string // if set, do nothing unless the node has this data directory
 	dead  bool   // only if the node does not answer, and at least deadVoters voters remain
+	stray bool   // only if the node is not a member
 }
 
 // Remove removes a node for an admin. With force, it does so even if no healthy majority remains.
@@ -81,6 +82,9 @@ func (m *Manager) checkRemoval(ctx context.Context, r removal) (member *raft.Ser
 	if member == nil {
 		return nil, nil
 	}
+	if r.stray {
+		return nil, fmt.Errorf("%w: %s has joined meanwhile", failure.ErrRefused, r.id)
+	}
 	if r.dead {
 		if err := m.checkDead(ctx, *member, len(left)); err != nil {
 			return nil, err
@@ -90,7 +94,7 @@ func (m *Manager) checkRemoval(ctx context.Context, r removal) (member *raft.Ser
 }
 
 // removeMember removes the member, if there is one, and then its row. If it fails in between, the
-// next removal completes it.
+// next removal or RemoveStrays completes it.
 func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) error {
 	if member != nil {
 		m.askToLeave(m.ctx, *member)
