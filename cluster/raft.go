@@ -51,7 +51,7 @@ func (n *Node) startRaft() error {
 	}
 	n.dir.Snapshots.Took = n.transport.SetSnapshot
 	n.adaptor = fsm.NewRaft(n.machine, n.dir.DB.Flush, n.dir.Fail)
-	machine := raft.BatchingFSM(raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: restored})
+	machine := n.transport.FSM(raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: restored})
 	if n.cfg.wrapFSM != nil {
 		machine = n.cfg.wrapFSM(machine)
 	}

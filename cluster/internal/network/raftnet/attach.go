@@ -39,7 +39,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.commit.Store(new(n.commitOfTerm))
 	t.unreachable.wanted.Store(new(n.replicatesTo))
 	t.votersID.Store(new(n.votersID))
-	t.receiver.Store(&receiver{snaps: snaps, applied: r.AppliedIndex, log: logger, installing: make(chan struct{}, 1)})
+	t.receiver.Store(&receiver{snaps: snaps, applied: r.AppliedIndex, log: logger})
 	t.avoidsLeadership.Store(&h.AvoidsLeadership)
 }
 

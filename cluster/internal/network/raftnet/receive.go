@@ -32,8 +32,6 @@ type receiver struct {
 	mu     sync.Mutex
 	term   uint64 // of the snapshot being received
 	cancel context.CancelFunc
-
-	installing chan struct{} // holds a value while raft installs a snapshot
 }
 
 var errSuperseded = errors.New("superseded by another snapshot")
@@ -78,8 +76,8 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 	}
 	defer spool.Remove()
 	select {
-	case r.installing <- struct{}{}:
-		defer func() { <-r.installing }()
+	case t.snapshotting <- struct{}{}:
+		defer func() { <-t.snapshotting }()
 	case <-ctx.Done():
 		return answer, errSuperseded
 	case <-t.closed:

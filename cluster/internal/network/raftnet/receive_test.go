@@ -66,7 +66,7 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 				}
 				snaps.Room = func(int64) error { return row.room }
 				var applied atomic.Uint64 // each snapshot has its own goroutine
-				to.receiver.Store(&receiver{snaps: snaps, applied: func() uint64 { return applied.Add(5) }, log: hclog.NewNullLogger(), installing: make(chan struct{}, 1)})
+				to.receiver.Store(&receiver{snaps: snaps, applied: func() uint64 { return applied.Add(5) }, log: hclog.NewNullLogger()})
 				installed := 0
 				go func() {
 					for {
@@ -123,7 +123,7 @@ func TestSnapshotsAreInstalledInTurn(t *testing.T) {
 			t.Fatal(err)
 		}
 		to.receiver.Store(&receiver{snaps: snaps,
-			applied: func() uint64 { return 0 }, log: hclog.NewNullLogger(), installing: make(chan struct{}, 1)})
+			applied: func() uint64 { return 0 }, log: hclog.NewNullLogger()})
 		go func() {
 			for {
 				select {

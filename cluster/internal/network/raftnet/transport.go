@@ -70,6 +70,8 @@ type Transport struct {
 	electorate       atomic.Pointer[Electorate]
 	commit           atomic.Pointer[func(term uint64) uint64] // see commitIn
 
+	snapshotting chan struct{} // holds a value while raft takes or installs a snapshot; see exclusive.go
+
 	requests  chan raft.RPC
 	calls     sync.WaitGroup // see Wait
 	installs  sync.WaitGroup
@@ -87,6 +89,7 @@ func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
 func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
 	t := &Transport{
 		quorum: newReadQuorum(), retention: newRetention(), unreachable: newUnreachablePeers(), requests: make(chan raft.RPC), closed: make(chan struct{}),
+		snapshotting: make(chan struct{}, 1),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:          patientLayer{layer},
 			Logger:          logger,
