@@ -13,10 +13,18 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-// slowNote is a file system that delays the next note of a snapshot.
+// slowNote is a file system that delays the next note of a snapshot, and notices when a snapshot arrives.
 type slowNote struct {
 	vfs.FS
-	delay *atomic.Int64
+	delay   *atomic.Int64
+	arrived *atomic.Bool
+}
+
+func (f slowNote) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if strings.Contains(name, "/arriving-") {
+		f.arrived.Store(true)
+	}
+	return f.FS.Create(name, category)
 }
 
 func (f slowNote) Rename(from, to string) error {
@@ -27,14 +35,14 @@ func (f slowNote) Rename(from, to string) error {
 }
 
 // A voter receives the leader's snapshot while it writes an older one of its own. The next leader's snapshot lies
-// between the two, so the voter can only catch up from the log.
+// between the two, so the voter would refuse it, and must catch up from the log.
 func TestP8_AnOwnSnapshotDoesNotUndoAReceivedOne(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		disks, delay := harness.MemDisks{}, new(atomic.Int64)
+		disks, delay, arrived := harness.MemDisks{}, new(atomic.Int64), new(atomic.Bool)
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
-			disks[cfg.NodeID].FS = slowNote{disks[cfg.NodeID].FS, delay}
+			disks[cfg.NodeID].FS = slowNote{disks[cfg.NodeID].FS, delay, arrived}
 			cfg.SnapshotThreshold, cfg.TrailingLogs = 1<<30, 1
 		})
 		c.WaitRegistered(t)
@@ -56,6 +64,9 @@ func TestP8_AnOwnSnapshotDoesNotUndoAReceivedOne(t *testing.T) {
 		check.AwaitTrue(t, "the voter's note", func() bool { return delay.Load() == 0 })
 		c.Heal()
 		time.Sleep(2 * time.Second)
+		if !arrived.Load() {
+			t.Fatal("the leader's snapshot has not arrived")
+		}
 		c.Net.CutBoth(leader, voter) // or the leader would repeat its snapshot
 		if err := <-own; err != nil {
 			t.Fatal(err)

@@ -8,7 +8,8 @@ import (
 
 // Raft takes its own snapshots on one goroutine and installs received ones on another, and treats the one that ends
 // last as the newest (setLastSnapshot). If that is the older one, the node forgets where its log continues. It then
-// rejects the entries that follow, and every snapshot between the two. So only one of them runs at a time.
+// rejects the entries that follow, and every snapshot between the two. So a node never takes and installs a
+// snapshot at the same time.
 
 var errInstalling = errors.New("a snapshot from another node is being installed")
 
@@ -22,7 +23,7 @@ type exclusiveFSM struct {
 	snapshotting chan struct{}
 }
 
-// Snapshot cannot wait for an installation, which needs this goroutine. Raft tries again at its next interval.
+// Snapshot cannot wait for an installation, which needs raft's FSM goroutine too. Raft tries again at its next interval.
 func (f exclusiveFSM) Snapshot() (raft.FSMSnapshot, error) {
 	snapshot, err := f.BatchingFSM.Snapshot()
 	if err != nil {

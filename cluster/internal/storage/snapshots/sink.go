@@ -52,7 +52,7 @@ func (k *sink) Close() error {
 			return errors.Join(err, k.store.fs.Remove(k.data()))
 		}
 	} else {
-		// A snapshot from another node may have arrived since Create. Received ones were
+		// The store does not rely on its caller to keep snapshots from overlapping. Received ones were
 		// compared in Create.
 		if err := k.store.isNewest(k.note.Index); err != nil {
 			return err
