@@ -44,7 +44,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Serve serves the listener until ctx is canceled, then shuts down gracefully and returns nil. During the
 // shutdown it reports not ready, calls HandOver, accepts the connections that wait and then no more, asks each
 // client to close its connection, and waits for running requests for up to the drain timeout. Then it writes the
-// last visits. Clients that try another node when a connection is refused or reset see no errors. Stop the node only after Serve has returned,
+// last visits. Clients that retry at another node see no errors. Stop the node only after Serve has returned,
 // because running requests need it.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	return s.ServePorts(ctx, Port{Listener: listener, TLS: s.config.TLS})

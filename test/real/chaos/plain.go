@@ -15,10 +15,11 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// plainClient sends each request once: it follows no redirects, does not retry and uses no proxy.
+// plainClient sends each request once: it follows no redirects, does not retry and uses no proxy. It drops idle
+// connections early, because a node that stops closes them after a second, and a request may cross that close.
 var plainClient = &http.Client{
 	Timeout:       callTimeout,
-	Transport:     &http.Transport{MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute},
+	Transport:     &http.Transport{MaxIdleConnsPerHost: 16, IdleConnTimeout: 250 * time.Millisecond},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
