@@ -92,10 +92,14 @@ func (m *matching) accounts(h *History, rules Rules) {
 	}
 	unsure := map[string]bool{}  // signatures of requests that were not answered once
 	var doubtful, largest uint64 // keys of those who may have been given some
+	var recovered uint64         // the index of the last recovery
 	for _, tries := range requests(h.Ops(), rules) {
 		op := bestOf(tries)
 		if op.Kind != Take && op.Kind != Recover || op.space() != fsm.DefaultKeyspace {
 			continue
+		}
+		if op.Kind == Recover {
+			recovered = max(recovered, op.Index)
 		}
 		largest = max(largest, uint64(op.Count))
 		if op.Outcome == Unknown {
@@ -115,7 +119,9 @@ func (m *matching) accounts(h *History, rules Rules) {
 	}
 	var left, unanswered uint64
 	for _, x := range leased {
-		if x.lease.direct && x.left == x.to-x.from {
+		// If only the survivor of a recovery had the lease, the lost nodes may have given some of its keys to others.
+		reissued := x.lease.index < recovered && unsure[x.lease.asked]
+		if x.lease.direct && (x.left == x.to-x.from || reissued) {
 			unanswered += x.left
 		}
 		left += x.left

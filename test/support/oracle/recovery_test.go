@@ -61,3 +61,31 @@ func TestRecovery(t *testing.T) {
 		})
 	}
 }
+
+// A leader that is cut off leases keys for one caller, while the majority gives the first of them to another. After the
+// recovery, the caller's retry gets new keys, and nobody gets the rest of that lease.
+func TestAccountsOfALeaseThatOnlyTheSurvivorHad(t *testing.T) {
+	lease := func() *pb.Command {
+		c := directOf(2)
+		c.Idempotency = &pb.IdempotencyKey{Key: "k"}
+		return c
+	}
+	l := newLog()
+	l.add(lease()) // 4
+	l.add(&pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Version: fsm.Version}}})
+	l.add(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 2}}})
+	l.add(lease()) // 7
+	state := mustReplay(t, l)
+	next := state.moves[len(state.moves)-1].grants[0].From
+	for given, want := range map[int]string{2: "", 1: "went to nobody"} { // the lease after the recovery is not excused
+		retry := under("k", index(7, take(60, 61, "retry", []string{l.key(next), l.key(next + 1)}[:given]...)))
+		retry.Count = 2
+		h := &History{}
+		for _, op := range []Op{under("k", unknown(req(0, 1, Op{Kind: Take, Count: 2}))), take(2, 3, "other", l.key(1000)), retry} {
+			op.Began, op.Ended = uint64(op.Call/ms)+1, uint64(op.Return/ms)+1
+			h.Record(op)
+		}
+		survived := state.Survived(h, Recovery{At: 50 * ms, Began: 50, Ended: 51, Shared: 3, Last: 4, Index: 5})
+		expect(t, state.Check(survived, rules), want)
+	}
+}
