@@ -82,6 +82,7 @@ func (r *run) end(n *proc.Node) {
 	if code := n.Stop(); code != 0 {
 		r.violatef(oracleEnds, "%s ended with exit code %d after SIGTERM:\n%s", n.ID, code, n.Output)
 	}
+	r.load.noteShutdown(shutdown{n.URL, began, time.Now()})
 	r.healed("process ended after SIGTERM", began)
 	if took := time.Since(began); took > stopWithin {
 		r.violatef(oracleEnds, "%s ended %s after SIGTERM, want at most %s", n.ID, took, stopWithin)

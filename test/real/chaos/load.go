@@ -48,14 +48,15 @@ type load struct {
 	// epoch is the number of restores. A restore makes all earlier receipts void.
 	epoch atomic.Uint64
 
-	mu       sync.Mutex
-	workers  sync.WaitGroup
-	stops    map[*proc.Node]context.CancelFunc // the key nil is for the rovers
-	counts   map[string]int                    // requests by kind
-	outcomes map[string]int
-	troubles []trouble
-	routes   []string // the URLs of all nodes that have ever existed, for the rovers
-	hired    int      // number of clients started so far; makes their names unique
+	mu        sync.Mutex
+	workers   sync.WaitGroup
+	stops     map[*proc.Node]context.CancelFunc // the key nil is for the rovers
+	counts    map[string]int                    // requests by kind
+	outcomes  map[string]int
+	troubles  []trouble
+	shutdowns []shutdown
+	routes    []string // the URLs of all nodes that have ever existed, for the rovers
+	hired     int      // number of clients started so far; makes their names unique
 }
 
 // trouble is a request that failed in a way that only faults can explain.
@@ -139,7 +140,7 @@ func (l *load) stop() {
 }
 
 // troublesSince returns the failed requests of rovers and of clients of these nodes
-// that began after a moment.
+// that began after a moment, unless a shutdown explains them.
 func (l *load) troublesSince(since time.Time, nodes []*proc.Node) []trouble {
 	at := map[*proc.Node]bool{}
 	for _, n := range nodes {
@@ -149,7 +150,8 @@ func (l *load) troublesSince(since time.Time, nodes []*proc.Node) []trouble {
 	defer l.mu.Unlock()
 	var found []trouble
 	for _, t := range l.troubles {
-		if (t.node == nil || at[t.node]) && t.began.After(since) {
+		explains := func(s shutdown) bool { return s.explains(t) }
+		if (t.node == nil || at[t.node]) && t.began.After(since) && !slices.ContainsFunc(l.shutdowns, explains) {
 			found = append(found, t)
 		}
 	}

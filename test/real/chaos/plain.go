@@ -15,22 +15,11 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// The plain clients follow no redirects and use no proxy. A node that stops closes idle connections after a second,
-// and a request may cross that close. net/http then repeats a GET, but no write, so plainWriter drops idle
-// connections early. Responses to it need a body, or its timer may close the connection before they are delivered.
-var (
-	plainClient = newPlainClient(time.Minute)
-	plainWriter = newPlainClient(staleAfter)
-)
-
-const staleAfter = 250 * time.Millisecond
-
-func newPlainClient(idle time.Duration) *http.Client {
-	return &http.Client{
-		Timeout:       callTimeout,
-		Transport:     &http.Transport{MaxIdleConnsPerHost: 16, IdleConnTimeout: idle},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+// plainClient sends each request once: it follows no redirects, does not retry and uses no proxy.
+var plainClient = &http.Client{
+	Timeout:       callTimeout,
+	Transport:     &http.Transport{MaxIdleConnsPerHost: 16, IdleConnTimeout: time.Minute},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
 // plainAnswer is an HTTP response.
@@ -68,11 +57,7 @@ func plainRequest(ctx context.Context, method, url, body string, header ...strin
 	for i := 0; i < len(header); i += 2 {
 		request.Header.Set(header[i], header[i+1])
 	}
-	sender := plainWriter
-	if method == http.MethodGet {
-		sender = plainClient
-	}
-	response, err := sender.Do(request)
+	response, err := plainClient.Do(request)
 	if err == nil {
 		defer response.Body.Close()
 		var text []byte
@@ -84,6 +69,9 @@ func plainRequest(ctx context.Context, method, url, body string, header ...strin
 	var dial *net.OpError
 	if method == http.MethodGet || errors.As(err, &dial) && dial.Op == "dial" {
 		return plainAnswer{}, fmt.Errorf("%w: %w", client.ErrUnreachable, err)
+	}
+	if response == nil && !errors.Is(err, context.DeadlineExceeded) {
+		err = hangUp{err, url}
 	}
 	return plainAnswer{}, fmt.Errorf("%w: %w", client.ErrOutcomeUnknown, err)
 }
