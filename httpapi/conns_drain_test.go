@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -178,6 +179,29 @@ func TestServeClosesSilentConnections(t *testing.T) {
 		if stop(); time.Since(began) > 2*s.drain.Linger {
 			t.Errorf("a connection without a request was waited for: %v", time.Since(began))
 		}
+	})
+}
+
+func TestServeAnswersAWriteThatOutlastsTheLinger(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		node, entered := &fakenode.Node{}, make(chan struct{})
+		s := newServer(t, node)
+		node.Hook = func(_ context.Context, method string) {
+			if method == "TakeKeys" {
+				close(entered)
+				time.Sleep(2 * s.drain.Linger)
+			}
+		}
+		dial, stop := serveUntilStopped(t, s)
+		conn := dial()
+		defer conn.Close()
+		slow := rawConn{conn, bufio.NewReader(conn)}
+		slow.askForKey(t)
+		<-entered
+		var stopping sync.WaitGroup
+		defer stopping.Wait()
+		stopping.Go(stop)
+		slow.awaitKey(t)
 	})
 }
 
