@@ -71,10 +71,8 @@ func (r *run) takeOut(n *proc.Node) {
 	}
 	r.load.detach(n)
 	r.cluster.Forget(n)
-	began := time.Now()
 	if err := r.remove(n); err != nil {
 		r.violatef(oracleReply, "removal of %s: %v", n.ID, err)
 	}
 	n.Stop()
-	r.load.noteShutdown(shutdown{n.URL, began, time.Now()})
 }

@@ -78,12 +78,14 @@ func TestP9_GrowAndShrink(t *testing.T) {
 func (r *run) retire(n *proc.Node) {
 	defer r.load.rush()()
 	r.load.detach(n)
+	began := time.Now()
 	if err := r.remove(n); err != nil {
 		r.violatef(oracleReply, "removal of %s: %v", n.ID, err)
 	}
 	if code := n.WaitExit(busy * stopWithin); code != 1 {
 		r.violatef(oracleReply, "after its removal, %s ended with exit code %d", n.ID, code)
 	}
+	r.load.noteShutdown(shutdown{n.URL, began, time.Now()})
 	r.cluster.Forget(n)
 }
 
