@@ -112,12 +112,16 @@ var golden = map[string]struct {
 		equal(t, d.m.Applied(), uint64(543))
 	}},
 	// Random commands of version 11.
-	"testdata/v11.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v11.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(11))
 		equal(t, d.m.Applied(), uint64(529))
 	}},
 	"testdata/v11.visits.entries": {writeVisits, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(11))
+	}},
+	// Random commands of version 12.
+	"testdata/v12.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(12))
 	}},
 }
 
