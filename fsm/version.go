@@ -22,7 +22,7 @@ import (
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Name it in that package, add it to [Needs], and make a changed effect depend on
 // Txn.Uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash chain.
-const Version = 12
+const Version = 13
 
 // This line only compiles if the two are equal.
 const _ = uint(Version-cmdset.Newest) + uint(cmdset.Newest-Version)

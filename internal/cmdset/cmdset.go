@@ -9,7 +9,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // First is the version of a cluster that has never raised it, and Newest the last one that this program knows.
 const (
 	First  = 1
-	Newest = 12
+	Newest = 13
 )
 
 // The changes of version 2.
