@@ -57,6 +57,10 @@ func Needs(cmd *pb.Command) uint32 {
 			needs(cmdset.Restrictions, u.Restricted != nil))
 	case *pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake:
 		return cmdset.RedeemableCodes
+	case *pb.Command_UpdateTake:
+		return cmdset.TakeExpiry
+	case *pb.Command_ExcludeKeys:
+		return cmdset.Exclusions
 
 	// The shortener.
 	case *pb.Command_CreateLink:
@@ -206,6 +210,10 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row.GetStandalone():
+		return cmdset.Standalone
+	case row.GetTally() != nil:
+		return cmdset.Tallies
 	case row.GetRestricted():
 		return cmdset.Restrictions
 	case row.GetRedeemable():

@@ -1052,10 +1052,13 @@ func (x *RestoreStatus) GetProblem() string {
 }
 
 type BufferStatus struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	Buffered      uint64                 `protobuf:"varint,2,opt,name=buffered,proto3" json:"buffered,omitempty"`
-	Rate          float64                `protobuf:"fixed64,3,opt,name=rate,proto3" json:"rate,omitempty"`
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Buffered uint64                 `protobuf:"varint,2,opt,name=buffered,proto3" json:"buffered,omitempty"`
+	Rate     float64                `protobuf:"fixed64,3,opt,name=rate,proto3" json:"rate,omitempty"`
+	// Keys that the leader has handed out in this term.
+	HandedOut     uint64 `protobuf:"varint,4,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
+	Term          uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1107,6 +1110,20 @@ func (x *BufferStatus) GetBuffered() uint64 {
 func (x *BufferStatus) GetRate() float64 {
 	if x != nil {
 		return x.Rate
+	}
+	return 0
+}
+
+func (x *BufferStatus) GetHandedOut() uint64 {
+	if x != nil {
+		return x.HandedOut
+	}
+	return 0
+}
+
+func (x *BufferStatus) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
 	}
 	return 0
 }
@@ -1518,11 +1535,14 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +
 	"\x05steps\x18\x03 \x01(\x04R\x05steps\x12\x18\n" +
 	"\apercent\x18\x04 \x01(\rR\apercent\x12\x18\n" +
-	"\aproblem\x18\x05 \x01(\tR\aproblem\"Z\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblem\"\x8d\x01\n" +
 	"\fBufferStatus\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
 	"\bbuffered\x18\x02 \x01(\x04R\bbuffered\x12\x12\n" +
-	"\x04rate\x18\x03 \x01(\x01R\x04rate\"\xf9\x01\n" +
+	"\x04rate\x18\x03 \x01(\x01R\x04rate\x12\x1d\n" +
+	"\n" +
+	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x12\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"\xf9\x01\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +

@@ -72,8 +72,8 @@ func (ChangeCode_Action) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{1, 0}
 }
 
-// TakeCodes issues keys of a redeemable key space. Result.grants also covers the keys with blocked words, which are
-// not issued.
+// TakeCodes issues keys of a redeemable key space. Before version 13, Result.grants also covers the keys with blocked
+// words, which are not issued.
 type TakeCodes struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -310,6 +310,76 @@ func (x *RevokeTake) GetAs() string {
 	return ""
 }
 
+// UpdateTake changes when the codes of a take expire. Result.count is their number.
+type UpdateTake struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Take     uint64                 `protobuf:"varint,2,opt,name=take,proto3" json:"take,omitempty"`
+	// As in TakeCodes. If both are 0, the codes never expire.
+	ExpiresAt     int64 `protobuf:"varint,3,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	Ttl           int64 `protobuf:"varint,4,opt,name=ttl,proto3" json:"ttl,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UpdateTake) Reset() {
+	*x = UpdateTake{}
+	mi := &file_fsm_pb_codes_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UpdateTake) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UpdateTake) ProtoMessage() {}
+
+func (x *UpdateTake) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_codes_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UpdateTake.ProtoReflect.Descriptor instead.
+func (*UpdateTake) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *UpdateTake) GetKeyspace() string {
+	if x != nil {
+		return x.Keyspace
+	}
+	return ""
+}
+
+func (x *UpdateTake) GetTake() uint64 {
+	if x != nil {
+		return x.Take
+	}
+	return 0
+}
+
+func (x *UpdateTake) GetExpiresAt() int64 {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return 0
+}
+
+func (x *UpdateTake) GetTtl() int64 {
+	if x != nil {
+		return x.Ttl
+	}
+	return 0
+}
+
 // CodeChange is the result of ChangeCode, and a part of a webhook's event.
 type CodeChange struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -329,7 +399,7 @@ type CodeChange struct {
 
 func (x *CodeChange) Reset() {
 	*x = CodeChange{}
-	mi := &file_fsm_pb_codes_proto_msgTypes[3]
+	mi := &file_fsm_pb_codes_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -341,7 +411,7 @@ func (x *CodeChange) String() string {
 func (*CodeChange) ProtoMessage() {}
 
 func (x *CodeChange) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_codes_proto_msgTypes[3]
+	mi := &file_fsm_pb_codes_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -354,7 +424,7 @@ func (x *CodeChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeChange.ProtoReflect.Descriptor instead.
 func (*CodeChange) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CodeChange) GetCode() string {
@@ -422,7 +492,7 @@ type CodeCounts struct {
 
 func (x *CodeCounts) Reset() {
 	*x = CodeCounts{}
-	mi := &file_fsm_pb_codes_proto_msgTypes[4]
+	mi := &file_fsm_pb_codes_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -434,7 +504,7 @@ func (x *CodeCounts) String() string {
 func (*CodeCounts) ProtoMessage() {}
 
 func (x *CodeCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_codes_proto_msgTypes[4]
+	mi := &file_fsm_pb_codes_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -447,7 +517,7 @@ func (x *CodeCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeCounts.ProtoReflect.Descriptor instead.
 func (*CodeCounts) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CodeCounts) GetIssued() uint64 {
@@ -496,7 +566,7 @@ type CodeSpace struct {
 
 func (x *CodeSpace) Reset() {
 	*x = CodeSpace{}
-	mi := &file_fsm_pb_codes_proto_msgTypes[5]
+	mi := &file_fsm_pb_codes_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -508,7 +578,7 @@ func (x *CodeSpace) String() string {
 func (*CodeSpace) ProtoMessage() {}
 
 func (x *CodeSpace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_codes_proto_msgTypes[5]
+	mi := &file_fsm_pb_codes_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -521,7 +591,7 @@ func (x *CodeSpace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeSpace.ProtoReflect.Descriptor instead.
 func (*CodeSpace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CodeSpace) GetCounts() *CodeCounts {
@@ -570,16 +640,18 @@ type Take struct {
 	Uses      uint64 `protobuf:"varint,4,opt,name=uses,proto3" json:"uses,omitempty"`
 	CreatedAt int64  `protobuf:"varint,5,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// By the machine's clock; 0 means never.
-	ExpiresAt     int64       `protobuf:"varint,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
-	RevokedAt     int64       `protobuf:"varint,7,opt,name=revoked_at,json=revokedAt,proto3" json:"revoked_at,omitempty"`
-	Counts        *CodeCounts `protobuf:"bytes,8,opt,name=counts,proto3" json:"counts,omitempty"`
+	ExpiresAt int64       `protobuf:"varint,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	RevokedAt int64       `protobuf:"varint,7,opt,name=revoked_at,json=revokedAt,proto3" json:"revoked_at,omitempty"`
+	Counts    *CodeCounts `protobuf:"bytes,8,opt,name=counts,proto3" json:"counts,omitempty"`
+	// Time of the last UpdateTake; 0 if there was none.
+	UpdatedAt     int64 `protobuf:"varint,9,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Take) Reset() {
 	*x = Take{}
-	mi := &file_fsm_pb_codes_proto_msgTypes[6]
+	mi := &file_fsm_pb_codes_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +663,7 @@ func (x *Take) String() string {
 func (*Take) ProtoMessage() {}
 
 func (x *Take) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_codes_proto_msgTypes[6]
+	mi := &file_fsm_pb_codes_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +676,7 @@ func (x *Take) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Take.ProtoReflect.Descriptor instead.
 func (*Take) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Take) GetId() uint64 {
@@ -663,6 +735,13 @@ func (x *Take) GetCounts() *CodeCounts {
 	return nil
 }
 
+func (x *Take) GetUpdatedAt() int64 {
+	if x != nil {
+		return x.UpdatedAt
+	}
+	return 0
+}
+
 // CodeRun is a row of codes: positions of one take. The row's key contains the first one.
 type CodeRun struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -675,7 +754,7 @@ type CodeRun struct {
 
 func (x *CodeRun) Reset() {
 	*x = CodeRun{}
-	mi := &file_fsm_pb_codes_proto_msgTypes[7]
+	mi := &file_fsm_pb_codes_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +766,7 @@ func (x *CodeRun) String() string {
 func (*CodeRun) ProtoMessage() {}
 
 func (x *CodeRun) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_codes_proto_msgTypes[7]
+	mi := &file_fsm_pb_codes_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +779,7 @@ func (x *CodeRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeRun.ProtoReflect.Descriptor instead.
 func (*CodeRun) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CodeRun) GetTo() uint64 {
@@ -729,7 +808,7 @@ type CodeUse struct {
 
 func (x *CodeUse) Reset() {
 	*x = CodeUse{}
-	mi := &file_fsm_pb_codes_proto_msgTypes[8]
+	mi := &file_fsm_pb_codes_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -741,7 +820,7 @@ func (x *CodeUse) String() string {
 func (*CodeUse) ProtoMessage() {}
 
 func (x *CodeUse) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_codes_proto_msgTypes[8]
+	mi := &file_fsm_pb_codes_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -754,7 +833,7 @@ func (x *CodeUse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeUse.ProtoReflect.Descriptor instead.
 func (*CodeUse) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CodeUse) GetRedemptions() uint64 {
@@ -787,7 +866,7 @@ type Redemption struct {
 
 func (x *Redemption) Reset() {
 	*x = Redemption{}
-	mi := &file_fsm_pb_codes_proto_msgTypes[9]
+	mi := &file_fsm_pb_codes_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -799,7 +878,7 @@ func (x *Redemption) String() string {
 func (*Redemption) ProtoMessage() {}
 
 func (x *Redemption) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_codes_proto_msgTypes[9]
+	mi := &file_fsm_pb_codes_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -812,7 +891,7 @@ func (x *Redemption) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redemption.ProtoReflect.Descriptor instead.
 func (*Redemption) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_codes_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Redemption) GetTime() int64 {
@@ -875,7 +954,14 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"RevokeTake\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
 	"\x04take\x18\x02 \x01(\x04R\x04take\x12\x0e\n" +
-	"\x02as\x18\x03 \x01(\tR\x02as\"\xb5\x01\n" +
+	"\x02as\x18\x03 \x01(\tR\x02as\"m\n" +
+	"\n" +
+	"UpdateTake\x12\x1a\n" +
+	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
+	"\x04take\x18\x02 \x01(\x04R\x04take\x12\x1d\n" +
+	"\n" +
+	"expires_at\x18\x03 \x01(\x03R\texpiresAt\x12\x10\n" +
+	"\x03ttl\x18\x04 \x01(\x03R\x03ttl\"\xb5\x01\n" +
 	"\n" +
 	"CodeChange\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
@@ -896,7 +982,7 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"\tlast_take\x18\x02 \x01(\x04R\blastTake\x12)\n" +
 	"\x10redemptions_lost\x18\x03 \x01(\bR\x0fredemptionsLost\x12+\n" +
 	"\x11unconfirmed_after\x18\x04 \x01(\x04R\x10unconfirmedAfter\x12-\n" +
-	"\x12unconfirmed_before\x18\x05 \x01(\x04R\x11unconfirmedBefore\"\xe3\x01\n" +
+	"\x12unconfirmed_before\x18\x05 \x01(\x04R\x11unconfirmedBefore\"\x82\x02\n" +
 	"\x04Take\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x14\n" +
@@ -908,7 +994,9 @@ const file_fsm_pb_codes_proto_rawDesc = "" +
 	"expires_at\x18\x06 \x01(\x03R\texpiresAt\x12\x1d\n" +
 	"\n" +
 	"revoked_at\x18\a \x01(\x03R\trevokedAt\x12.\n" +
-	"\x06counts\x18\b \x01(\v2\x16.kgs.fsm.v1.CodeCountsR\x06counts\"-\n" +
+	"\x06counts\x18\b \x01(\v2\x16.kgs.fsm.v1.CodeCountsR\x06counts\x12\x1d\n" +
+	"\n" +
+	"updated_at\x18\t \x01(\x03R\tupdatedAt\"-\n" +
 	"\aCodeRun\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x04R\x02to\x12\x12\n" +
 	"\x04take\x18\x02 \x01(\x04R\x04take\"E\n" +
@@ -935,24 +1023,25 @@ func file_fsm_pb_codes_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_codes_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_pb_codes_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_fsm_pb_codes_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_fsm_pb_codes_proto_goTypes = []any{
 	(ChangeCode_Action)(0), // 0: kgs.fsm.v1.ChangeCode.Action
 	(*TakeCodes)(nil),      // 1: kgs.fsm.v1.TakeCodes
 	(*ChangeCode)(nil),     // 2: kgs.fsm.v1.ChangeCode
 	(*RevokeTake)(nil),     // 3: kgs.fsm.v1.RevokeTake
-	(*CodeChange)(nil),     // 4: kgs.fsm.v1.CodeChange
-	(*CodeCounts)(nil),     // 5: kgs.fsm.v1.CodeCounts
-	(*CodeSpace)(nil),      // 6: kgs.fsm.v1.CodeSpace
-	(*Take)(nil),           // 7: kgs.fsm.v1.Take
-	(*CodeRun)(nil),        // 8: kgs.fsm.v1.CodeRun
-	(*CodeUse)(nil),        // 9: kgs.fsm.v1.CodeUse
-	(*Redemption)(nil),     // 10: kgs.fsm.v1.Redemption
+	(*UpdateTake)(nil),     // 4: kgs.fsm.v1.UpdateTake
+	(*CodeChange)(nil),     // 5: kgs.fsm.v1.CodeChange
+	(*CodeCounts)(nil),     // 6: kgs.fsm.v1.CodeCounts
+	(*CodeSpace)(nil),      // 7: kgs.fsm.v1.CodeSpace
+	(*Take)(nil),           // 8: kgs.fsm.v1.Take
+	(*CodeRun)(nil),        // 9: kgs.fsm.v1.CodeRun
+	(*CodeUse)(nil),        // 10: kgs.fsm.v1.CodeUse
+	(*Redemption)(nil),     // 11: kgs.fsm.v1.Redemption
 }
 var file_fsm_pb_codes_proto_depIdxs = []int32{
 	0, // 0: kgs.fsm.v1.ChangeCode.action:type_name -> kgs.fsm.v1.ChangeCode.Action
-	5, // 1: kgs.fsm.v1.CodeSpace.counts:type_name -> kgs.fsm.v1.CodeCounts
-	5, // 2: kgs.fsm.v1.Take.counts:type_name -> kgs.fsm.v1.CodeCounts
+	6, // 1: kgs.fsm.v1.CodeSpace.counts:type_name -> kgs.fsm.v1.CodeCounts
+	6, // 2: kgs.fsm.v1.Take.counts:type_name -> kgs.fsm.v1.CodeCounts
 	3, // [3:3] is the sub-list for method output_type
 	3, // [3:3] is the sub-list for method input_type
 	3, // [3:3] is the sub-list for extension type_name
@@ -971,7 +1060,7 @@ func file_fsm_pb_codes_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_codes_proto_rawDesc), len(file_fsm_pb_codes_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

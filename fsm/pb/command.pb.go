@@ -66,10 +66,12 @@ const (
 	Code_KEYSPACES_MEET     Code = 41
 	Code_INVALID_KEYSPACE   Code = 42
 	Code_TOO_MANY_KEYSPACES Code = 43
-	Code_LINK_EXPIRED       Code = 30
-	Code_LINK_NOT_YET       Code = 31
-	Code_LINK_USED_UP       Code = 32
-	Code_LINK_PAUSED        Code = 160
+	// The keys of a standalone key space get no links.
+	Code_STANDALONE   Code = 44
+	Code_LINK_EXPIRED Code = 30
+	Code_LINK_NOT_YET Code = 31
+	Code_LINK_USED_UP Code = 32
+	Code_LINK_PAUSED  Code = 160
 	// A shorter retention would delete expired links at once.
 	Code_LINKS_DUE Code = 161
 	// The link would never redirect.
@@ -143,6 +145,7 @@ var (
 		41:  "KEYSPACES_MEET",
 		42:  "INVALID_KEYSPACE",
 		43:  "TOO_MANY_KEYSPACES",
+		44:  "STANDALONE",
 		30:  "LINK_EXPIRED",
 		31:  "LINK_NOT_YET",
 		32:  "LINK_USED_UP",
@@ -206,6 +209,7 @@ var (
 		"KEYSPACES_MEET":         41,
 		"INVALID_KEYSPACE":       42,
 		"TOO_MANY_KEYSPACES":     43,
+		"STANDALONE":             44,
 		"LINK_EXPIRED":           30,
 		"LINK_NOT_YET":           31,
 		"LINK_USED_UP":           32,
@@ -329,7 +333,7 @@ func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RestoreJob_Failure.Descriptor instead.
 func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28, 0}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30, 0}
 }
 
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
@@ -456,6 +460,7 @@ type Command struct {
 	//	*Command_CreateKeyspace
 	//	*Command_GrowKeyspace
 	//	*Command_UpdateKeyspace
+	//	*Command_ExcludeKeys
 	//	*Command_VisitLink
 	//	*Command_AddVisits
 	//	*Command_DeleteVisits
@@ -469,6 +474,7 @@ type Command struct {
 	//	*Command_TakeCodes
 	//	*Command_ChangeCode
 	//	*Command_RevokeTake
+	//	*Command_UpdateTake
 	//	*Command_PutDomain
 	//	*Command_DeleteDomain
 	//	*Command_ChangeCertificates
@@ -720,6 +726,15 @@ func (x *Command) GetUpdateKeyspace() *UpdateKeyspace {
 	return nil
 }
 
+func (x *Command) GetExcludeKeys() *ExcludeKeys {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ExcludeKeys); ok {
+			return x.ExcludeKeys
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetVisitLink() *VisitLink {
 	if x != nil {
 		if x, ok := x.Op.(*Command_VisitLink); ok {
@@ -832,6 +847,15 @@ func (x *Command) GetRevokeTake() *RevokeTake {
 	if x != nil {
 		if x, ok := x.Op.(*Command_RevokeTake); ok {
 			return x.RevokeTake
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetUpdateTake() *UpdateTake {
+	if x != nil {
+		if x, ok := x.Op.(*Command_UpdateTake); ok {
+			return x.UpdateTake
 		}
 	}
 	return nil
@@ -993,6 +1017,10 @@ type Command_UpdateKeyspace struct {
 	UpdateKeyspace *UpdateKeyspace `protobuf:"bytes,42,opt,name=update_keyspace,json=updateKeyspace,proto3,oneof"`
 }
 
+type Command_ExcludeKeys struct {
+	ExcludeKeys *ExcludeKeys `protobuf:"bytes,43,opt,name=exclude_keys,json=excludeKeys,proto3,oneof"`
+}
+
 type Command_VisitLink struct {
 	VisitLink *VisitLink `protobuf:"bytes,30,opt,name=visit_link,json=visitLink,proto3,oneof"`
 }
@@ -1043,6 +1071,10 @@ type Command_ChangeCode struct {
 
 type Command_RevokeTake struct {
 	RevokeTake *RevokeTake `protobuf:"bytes,122,opt,name=revoke_take,json=revokeTake,proto3,oneof"`
+}
+
+type Command_UpdateTake struct {
+	UpdateTake *UpdateTake `protobuf:"bytes,123,opt,name=update_take,json=updateTake,proto3,oneof"`
 }
 
 type Command_PutDomain struct {
@@ -1117,6 +1149,8 @@ func (*Command_GrowKeyspace) isCommand_Op() {}
 
 func (*Command_UpdateKeyspace) isCommand_Op() {}
 
+func (*Command_ExcludeKeys) isCommand_Op() {}
+
 func (*Command_VisitLink) isCommand_Op() {}
 
 func (*Command_AddVisits) isCommand_Op() {}
@@ -1142,6 +1176,8 @@ func (*Command_TakeCodes) isCommand_Op() {}
 func (*Command_ChangeCode) isCommand_Op() {}
 
 func (*Command_RevokeTake) isCommand_Op() {}
+
+func (*Command_UpdateTake) isCommand_Op() {}
 
 func (*Command_PutDomain) isCommand_Op() {}
 
@@ -1540,6 +1576,9 @@ func (x *Generate) GetCount() uint64 {
 
 // Lease moves count positions from unused_keys to used_keys. It moves fewer only if it reaches the machine's
 // limit of positions or runs.
+//
+// From version 13 on, it also moves the excluded and blocked positions in between, but neither counts nor grants
+// them. At the end of a length, a lease for the buffer then gets the keys that are left, which may be none.
 type Lease struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -1800,6 +1839,150 @@ func (x *ReturnKeys) GetPartly() bool {
 	return false
 }
 
+// ExcludeKeys makes sure that no later lease grants the keys, and revokes those that are issued codes. It passes over
+// texts that are no keys of the key space.
+type ExcludeKeys struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Keyspace string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	Keys     []string               `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
+	// Term in which the leader has made sure that its buffer has none of the keys. In any other term the command is
+	// refused.
+	Term          uint64 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExcludeKeys) Reset() {
+	*x = ExcludeKeys{}
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExcludeKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExcludeKeys) ProtoMessage() {}
+
+func (x *ExcludeKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExcludeKeys.ProtoReflect.Descriptor instead.
+func (*ExcludeKeys) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ExcludeKeys) GetKeyspace() string {
+	if x != nil {
+		return x.Keyspace
+	}
+	return ""
+}
+
+func (x *ExcludeKeys) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *ExcludeKeys) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+// Excluded is the result of ExcludeKeys. added, known and invalid add up to the number of keys.
+type Excluded struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Added uint64                 `protobuf:"varint,1,opt,name=added,proto3" json:"added,omitempty"`
+	// Keys that were excluded before, are named twice, or are aliases.
+	Known   uint64 `protobuf:"varint,2,opt,name=known,proto3" json:"known,omitempty"`
+	Invalid uint64 `protobuf:"varint,3,opt,name=invalid,proto3" json:"invalid,omitempty"`
+	// Indexes into ExcludeKeys.keys, in ascending order: of the first invalid keys, and of all keys that may have been
+	// issued before they were excluded.
+	FirstInvalid  []uint32 `protobuf:"varint,4,rep,packed,name=first_invalid,json=firstInvalid,proto3" json:"first_invalid,omitempty"`
+	MaybeIssued   []uint32 `protobuf:"varint,5,rep,packed,name=maybe_issued,json=maybeIssued,proto3" json:"maybe_issued,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Excluded) Reset() {
+	*x = Excluded{}
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Excluded) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Excluded) ProtoMessage() {}
+
+func (x *Excluded) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Excluded.ProtoReflect.Descriptor instead.
+func (*Excluded) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Excluded) GetAdded() uint64 {
+	if x != nil {
+		return x.Added
+	}
+	return 0
+}
+
+func (x *Excluded) GetKnown() uint64 {
+	if x != nil {
+		return x.Known
+	}
+	return 0
+}
+
+func (x *Excluded) GetInvalid() uint64 {
+	if x != nil {
+		return x.Invalid
+	}
+	return 0
+}
+
+func (x *Excluded) GetFirstInvalid() []uint32 {
+	if x != nil {
+		return x.FirstInvalid
+	}
+	return nil
+}
+
+func (x *Excluded) GetMaybeIssued() []uint32 {
+	if x != nil {
+		return x.MaybeIssued
+	}
+	return nil
+}
+
 type CreateLink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The link's key is either an alias, a key that the caller took before, or, if both are empty, generated,
@@ -1833,7 +2016,7 @@ type CreateLink struct {
 
 func (x *CreateLink) Reset() {
 	*x = CreateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1845,7 +2028,7 @@ func (x *CreateLink) String() string {
 func (*CreateLink) ProtoMessage() {}
 
 func (x *CreateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[12]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1858,7 +2041,7 @@ func (x *CreateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateLink.ProtoReflect.Descriptor instead.
 func (*CreateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CreateLink) GetAlias() string {
@@ -1963,7 +2146,7 @@ type LinkHistory struct {
 
 func (x *LinkHistory) Reset() {
 	*x = LinkHistory{}
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1975,7 +2158,7 @@ func (x *LinkHistory) String() string {
 func (*LinkHistory) ProtoMessage() {}
 
 func (x *LinkHistory) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1988,7 +2171,7 @@ func (x *LinkHistory) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkHistory.ProtoReflect.Descriptor instead.
 func (*LinkHistory) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LinkHistory) GetCreatedAt() int64 {
@@ -2038,7 +2221,7 @@ type GeneratedKey struct {
 
 func (x *GeneratedKey) Reset() {
 	*x = GeneratedKey{}
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2050,7 +2233,7 @@ func (x *GeneratedKey) String() string {
 func (*GeneratedKey) ProtoMessage() {}
 
 func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2063,7 +2246,7 @@ func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GeneratedKey.ProtoReflect.Descriptor instead.
 func (*GeneratedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GeneratedKey) GetKey() string {
@@ -2125,7 +2308,7 @@ type UpdateLink struct {
 
 func (x *UpdateLink) Reset() {
 	*x = UpdateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2137,7 +2320,7 @@ func (x *UpdateLink) String() string {
 func (*UpdateLink) ProtoMessage() {}
 
 func (x *UpdateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2150,7 +2333,7 @@ func (x *UpdateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateLink.ProtoReflect.Descriptor instead.
 func (*UpdateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *UpdateLink) GetKey() string {
@@ -2299,7 +2482,7 @@ type VisitLink struct {
 
 func (x *VisitLink) Reset() {
 	*x = VisitLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2311,7 +2494,7 @@ func (x *VisitLink) String() string {
 func (*VisitLink) ProtoMessage() {}
 
 func (x *VisitLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2324,7 +2507,7 @@ func (x *VisitLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitLink.ProtoReflect.Descriptor instead.
 func (*VisitLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *VisitLink) GetKey() string {
@@ -2356,7 +2539,7 @@ type AddVisits struct {
 
 func (x *AddVisits) Reset() {
 	*x = AddVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2368,7 +2551,7 @@ func (x *AddVisits) String() string {
 func (*AddVisits) ProtoMessage() {}
 
 func (x *AddVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2381,7 +2564,7 @@ func (x *AddVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddVisits.ProtoReflect.Descriptor instead.
 func (*AddVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AddVisits) GetLinks() []*LinkVisits {
@@ -2419,7 +2602,7 @@ type DeleteVisits struct {
 
 func (x *DeleteVisits) Reset() {
 	*x = DeleteVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2431,7 +2614,7 @@ func (x *DeleteVisits) String() string {
 func (*DeleteVisits) ProtoMessage() {}
 
 func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2444,7 +2627,7 @@ func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteVisits.ProtoReflect.Descriptor instead.
 func (*DeleteVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteVisits) GetKey() string {
@@ -2478,7 +2661,7 @@ type LinkVisits struct {
 
 func (x *LinkVisits) Reset() {
 	*x = LinkVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2490,7 +2673,7 @@ func (x *LinkVisits) String() string {
 func (*LinkVisits) ProtoMessage() {}
 
 func (x *LinkVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2503,7 +2686,7 @@ func (x *LinkVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkVisits.ProtoReflect.Descriptor instead.
 func (*LinkVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LinkVisits) GetKey() string {
@@ -2532,7 +2715,7 @@ type DeleteLink struct {
 
 func (x *DeleteLink) Reset() {
 	*x = DeleteLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2544,7 +2727,7 @@ func (x *DeleteLink) String() string {
 func (*DeleteLink) ProtoMessage() {}
 
 func (x *DeleteLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2557,7 +2740,7 @@ func (x *DeleteLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLink.ProtoReflect.Descriptor instead.
 func (*DeleteLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteLink) GetKey() string {
@@ -2592,7 +2775,7 @@ type BuildIndex struct {
 
 func (x *BuildIndex) Reset() {
 	*x = BuildIndex{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2604,7 +2787,7 @@ func (x *BuildIndex) String() string {
 func (*BuildIndex) ProtoMessage() {}
 
 func (x *BuildIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2617,7 +2800,7 @@ func (x *BuildIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildIndex.ProtoReflect.Descriptor instead.
 func (*BuildIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BuildIndex) GetIndex() uint32 {
@@ -2645,7 +2828,7 @@ type PutDomain struct {
 
 func (x *PutDomain) Reset() {
 	*x = PutDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2840,7 @@ func (x *PutDomain) String() string {
 func (*PutDomain) ProtoMessage() {}
 
 func (x *PutDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2853,7 @@ func (x *PutDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDomain.ProtoReflect.Descriptor instead.
 func (*PutDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PutDomain) GetName() string {
@@ -2732,7 +2915,7 @@ type DeleteDomain struct {
 
 func (x *DeleteDomain) Reset() {
 	*x = DeleteDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2744,7 +2927,7 @@ func (x *DeleteDomain) String() string {
 func (*DeleteDomain) ProtoMessage() {}
 
 func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2757,7 +2940,7 @@ func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDomain.ProtoReflect.Descriptor instead.
 func (*DeleteDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DeleteDomain) GetName() string {
@@ -2783,7 +2966,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2795,7 +2978,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2808,7 +2991,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -2869,7 +3052,7 @@ type BeginRestore struct {
 
 func (x *BeginRestore) Reset() {
 	*x = BeginRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2881,7 +3064,7 @@ func (x *BeginRestore) String() string {
 func (*BeginRestore) ProtoMessage() {}
 
 func (x *BeginRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2894,7 +3077,7 @@ func (x *BeginRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
 func (*BeginRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *BeginRestore) GetRestore() string {
@@ -2986,7 +3169,7 @@ type AbortRestore struct {
 
 func (x *AbortRestore) Reset() {
 	*x = AbortRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2998,7 +3181,7 @@ func (x *AbortRestore) String() string {
 func (*AbortRestore) ProtoMessage() {}
 
 func (x *AbortRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3011,7 +3194,7 @@ func (x *AbortRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
 func (*AbortRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AbortRestore) GetRestore() string {
@@ -3045,7 +3228,7 @@ type RestoreJobs struct {
 
 func (x *RestoreJobs) Reset() {
 	*x = RestoreJobs{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3057,7 +3240,7 @@ func (x *RestoreJobs) String() string {
 func (*RestoreJobs) ProtoMessage() {}
 
 func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3070,7 +3253,7 @@ func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
 func (*RestoreJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RestoreJobs) GetJobs() []*RestoreJob {
@@ -3105,7 +3288,7 @@ type RestoreJob struct {
 
 func (x *RestoreJob) Reset() {
 	*x = RestoreJob{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3117,7 +3300,7 @@ func (x *RestoreJob) String() string {
 func (*RestoreJob) ProtoMessage() {}
 
 func (x *RestoreJob) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3130,7 +3313,7 @@ func (x *RestoreJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
 func (*RestoreJob) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RestoreJob) GetRequest() *BeginRestore {
@@ -3243,7 +3426,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3255,7 +3438,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3268,7 +3451,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -3339,7 +3522,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3351,7 +3534,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3364,7 +3547,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -3406,7 +3589,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3418,7 +3601,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3431,7 +3614,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CreateToken) GetId() string {
@@ -3513,7 +3696,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3525,7 +3708,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3538,7 +3721,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -3571,7 +3754,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3583,7 +3766,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3596,7 +3779,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -3669,7 +3852,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3681,7 +3864,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3694,7 +3877,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -3722,7 +3905,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3734,7 +3917,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3747,7 +3930,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -3767,7 +3950,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3779,7 +3962,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3792,7 +3975,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -3818,7 +4001,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3830,7 +4013,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3843,7 +4026,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -3872,7 +4055,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3884,7 +4067,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3897,7 +4080,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -3931,7 +4114,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3943,7 +4126,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3956,7 +4139,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -4015,7 +4198,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4027,7 +4210,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4040,7 +4223,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -4087,7 +4270,8 @@ type Result struct {
 	Key  string `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"`
 	Link *Link  `protobuf:"bytes,7,opt,name=link,proto3" json:"link,omitempty"`
 	// Lease: the leased positions. Release, ReturnKeys: count is the number of positions. CreateKeyspace,
-	// GrowKeyspace: count is 1 if the command added a row.
+	// GrowKeyspace: count is 1 if the command added a row. NOT_ENOUGH_UNUSED: count is the number of free positions
+	// that are excluded or blocked, if the last length has too few others.
 	Grants []*Grant `protobuf:"bytes,8,rep,name=grants,proto3" json:"grants,omitempty"`
 	Count  uint64   `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
 	// RestoreBackup, RecoverCluster: what changed.
@@ -4103,6 +4287,9 @@ type Result struct {
 	// TakeCodes: the id of the take.
 	Take       uint64      `protobuf:"varint,120,opt,name=take,proto3" json:"take,omitempty"`
 	CodeChange *CodeChange `protobuf:"bytes,121,opt,name=code_change,json=codeChange,proto3" json:"code_change,omitempty"`
+	// TakeCodes from version 13 on, and UpdateTake: as in Take.
+	ExpiresAt int64     `protobuf:"varint,122,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
+	Excluded  *Excluded `protobuf:"bytes,41,opt,name=excluded,proto3" json:"excluded,omitempty"`
 	// CreateLink: the link already existed.
 	Found bool `protobuf:"varint,30,opt,name=found,proto3" json:"found,omitempty"`
 	// SetClock: the value of from for the next command, or "" if the work is done.
@@ -4115,7 +4302,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4314,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4327,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Result) GetCode() Code {
@@ -4255,6 +4442,20 @@ func (x *Result) GetCodeChange() *CodeChange {
 	return nil
 }
 
+func (x *Result) GetExpiresAt() int64 {
+	if x != nil {
+		return x.ExpiresAt
+	}
+	return 0
+}
+
+func (x *Result) GetExcluded() *Excluded {
+	if x != nil {
+		return x.Excluded
+	}
+	return nil
+}
+
 func (x *Result) GetFound() bool {
 	if x != nil {
 		return x.Found
@@ -4291,7 +4492,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4303,7 +4504,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4316,7 +4517,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -4367,7 +4568,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4379,7 +4580,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[43]
+	mi := &file_fsm_pb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4392,7 +4593,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -4451,7 +4652,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xf5\x14\n" +
+	"checkChain\"\xee\x15\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -4481,7 +4682,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0frecover_cluster\x18\x18 \x01(\v2\x1a.kgs.fsm.v1.RecoverClusterH\x00R\x0erecoverCluster\x12E\n" +
 	"\x0fcreate_keyspace\x18( \x01(\v2\x1a.kgs.fsm.v1.CreateKeyspaceH\x00R\x0ecreateKeyspace\x12?\n" +
 	"\rgrow_keyspace\x18) \x01(\v2\x18.kgs.fsm.v1.GrowKeyspaceH\x00R\fgrowKeyspace\x12E\n" +
-	"\x0fupdate_keyspace\x18* \x01(\v2\x1a.kgs.fsm.v1.UpdateKeyspaceH\x00R\x0eupdateKeyspace\x126\n" +
+	"\x0fupdate_keyspace\x18* \x01(\v2\x1a.kgs.fsm.v1.UpdateKeyspaceH\x00R\x0eupdateKeyspace\x12<\n" +
+	"\fexclude_keys\x18+ \x01(\v2\x17.kgs.fsm.v1.ExcludeKeysH\x00R\vexcludeKeys\x126\n" +
 	"\n" +
 	"visit_link\x18\x1e \x01(\v2\x15.kgs.fsm.v1.VisitLinkH\x00R\tvisitLink\x126\n" +
 	"\n" +
@@ -4500,7 +4702,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vchange_code\x18y \x01(\v2\x16.kgs.fsm.v1.ChangeCodeH\x00R\n" +
 	"changeCode\x129\n" +
 	"\vrevoke_take\x18z \x01(\v2\x16.kgs.fsm.v1.RevokeTakeH\x00R\n" +
-	"revokeTake\x126\n" +
+	"revokeTake\x129\n" +
+	"\vupdate_take\x18{ \x01(\v2\x16.kgs.fsm.v1.UpdateTakeH\x00R\n" +
+	"updateTake\x126\n" +
 	"\n" +
 	"put_domain\x18P \x01(\v2\x15.kgs.fsm.v1.PutDomainH\x00R\tputDomain\x12?\n" +
 	"\rdelete_domain\x18Q \x01(\v2\x18.kgs.fsm.v1.DeleteDomainH\x00R\fdeleteDomain\x12R\n" +
@@ -4559,7 +4763,17 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\x01 \x01(\fR\areceipt\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x0e\n" +
 	"\x02as\x18\x03 \x01(\tR\x02as\x12\x16\n" +
-	"\x06partly\x18\x04 \x01(\bR\x06partly\"\x94\x03\n" +
+	"\x06partly\x18\x04 \x01(\bR\x06partly\"Q\n" +
+	"\vExcludeKeys\x12\x1a\n" +
+	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x12\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x12\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\"\x98\x01\n" +
+	"\bExcluded\x12\x14\n" +
+	"\x05added\x18\x01 \x01(\x04R\x05added\x12\x14\n" +
+	"\x05known\x18\x02 \x01(\x04R\x05known\x12\x18\n" +
+	"\ainvalid\x18\x03 \x01(\x04R\ainvalid\x12#\n" +
+	"\rfirst_invalid\x18\x04 \x03(\rR\ffirstInvalid\x12!\n" +
+	"\fmaybe_issued\x18\x05 \x03(\rR\vmaybeIssued\"\x94\x03\n" +
 	"\n" +
 	"CreateLink\x12\x14\n" +
 	"\x05alias\x18\x01 \x01(\tR\x05alias\x12\x1b\n" +
@@ -4785,7 +4999,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05space\x18\x04 \x01(\rR\x05space\"\xfe\x04\n" +
+	"\x05space\x18\x04 \x01(\rR\x05space\"\xcf\x05\n" +
 	"\x06Result\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.kgs.fsm.v1.CodeR\x04code\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -4804,7 +5018,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\bkeyspace\x18( \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x12\n" +
 	"\x04take\x18x \x01(\x04R\x04take\x127\n" +
 	"\vcode_change\x18y \x01(\v2\x16.kgs.fsm.v1.CodeChangeR\n" +
-	"codeChange\x12\x14\n" +
+	"codeChange\x12\x1d\n" +
+	"\n" +
+	"expires_at\x18z \x01(\x03R\texpiresAt\x120\n" +
+	"\bexcluded\x18) \x01(\v2\x14.kgs.fsm.v1.ExcludedR\bexcluded\x12\x14\n" +
 	"\x05found\x18\x1e \x01(\bR\x05found\x12\x12\n" +
 	"\x04next\x182 \x01(\tR\x04next\x12-\n" +
 	"\awebhook\x18n \x01(\v2\x13.kgs.fsm.v1.WebhookR\awebhook\"\x95\x01\n" +
@@ -4820,7 +5037,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xcb\t\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xdb\t\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -4854,7 +5071,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fKEYSPACE_EXISTS\x10(\x12\x12\n" +
 	"\x0eKEYSPACES_MEET\x10)\x12\x14\n" +
 	"\x10INVALID_KEYSPACE\x10*\x12\x16\n" +
-	"\x12TOO_MANY_KEYSPACES\x10+\x12\x10\n" +
+	"\x12TOO_MANY_KEYSPACES\x10+\x12\x0e\n" +
+	"\n" +
+	"STANDALONE\x10,\x12\x10\n" +
 	"\fLINK_EXPIRED\x10\x1e\x12\x10\n" +
 	"\fLINK_NOT_YET\x10\x1f\x12\x10\n" +
 	"\fLINK_USED_UP\x10 \x12\x10\n" +
@@ -4902,7 +5121,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 46)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                  // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),    // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -4918,60 +5137,63 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*Lease)(nil),              // 11: kgs.fsm.v1.Lease
 	(*Release)(nil),            // 12: kgs.fsm.v1.Release
 	(*ReturnKeys)(nil),         // 13: kgs.fsm.v1.ReturnKeys
-	(*CreateLink)(nil),         // 14: kgs.fsm.v1.CreateLink
-	(*LinkHistory)(nil),        // 15: kgs.fsm.v1.LinkHistory
-	(*GeneratedKey)(nil),       // 16: kgs.fsm.v1.GeneratedKey
-	(*UpdateLink)(nil),         // 17: kgs.fsm.v1.UpdateLink
-	(*VisitLink)(nil),          // 18: kgs.fsm.v1.VisitLink
-	(*AddVisits)(nil),          // 19: kgs.fsm.v1.AddVisits
-	(*DeleteVisits)(nil),       // 20: kgs.fsm.v1.DeleteVisits
-	(*LinkVisits)(nil),         // 21: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),         // 22: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),         // 23: kgs.fsm.v1.BuildIndex
-	(*PutDomain)(nil),          // 24: kgs.fsm.v1.PutDomain
-	(*DeleteDomain)(nil),       // 25: kgs.fsm.v1.DeleteDomain
-	(*StageBackup)(nil),        // 26: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),       // 27: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),       // 28: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),        // 29: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),         // 30: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),      // 31: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),              // 32: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),        // 33: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),        // 34: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),     // 35: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),     // 36: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),       // 37: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),      // 38: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),           // 39: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),       // 40: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),     // 41: kgs.fsm.v1.UpdateKeyspace
-	(*Grant)(nil),              // 42: kgs.fsm.v1.Grant
-	(*Result)(nil),             // 43: kgs.fsm.v1.Result
-	(*Restored)(nil),           // 44: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil),   // 45: kgs.fsm.v1.RestoredKeyspace
-	(*RecordVisits)(nil),       // 46: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),         // 47: kgs.fsm.v1.FoldVisits
-	(*SetRetention)(nil),       // 48: kgs.fsm.v1.SetRetention
-	(*TakeCodes)(nil),          // 49: kgs.fsm.v1.TakeCodes
-	(*ChangeCode)(nil),         // 50: kgs.fsm.v1.ChangeCode
-	(*RevokeTake)(nil),         // 51: kgs.fsm.v1.RevokeTake
-	(*ChangeCertificates)(nil), // 52: kgs.fsm.v1.ChangeCertificates
-	(*PutWebhook)(nil),         // 53: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),      // 54: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),     // 55: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),       // 56: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),           // 57: kgs.fsm.v1.Keyspace
-	(*Node)(nil),               // 58: kgs.fsm.v1.Node
-	(*Link)(nil),               // 59: kgs.fsm.v1.Link
-	(*Rule)(nil),               // 60: kgs.fsm.v1.Rule
-	(*Visits)(nil),             // 61: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),       // 62: kgs.fsm.v1.BackupHeader
-	(Role)(0),                  // 63: kgs.fsm.v1.Role
-	(*Token)(nil),              // 64: kgs.fsm.v1.Token
-	(*Domain)(nil),             // 65: kgs.fsm.v1.Domain
-	(*CodeChange)(nil),         // 66: kgs.fsm.v1.CodeChange
-	(*Webhook)(nil),            // 67: kgs.fsm.v1.Webhook
+	(*ExcludeKeys)(nil),        // 14: kgs.fsm.v1.ExcludeKeys
+	(*Excluded)(nil),           // 15: kgs.fsm.v1.Excluded
+	(*CreateLink)(nil),         // 16: kgs.fsm.v1.CreateLink
+	(*LinkHistory)(nil),        // 17: kgs.fsm.v1.LinkHistory
+	(*GeneratedKey)(nil),       // 18: kgs.fsm.v1.GeneratedKey
+	(*UpdateLink)(nil),         // 19: kgs.fsm.v1.UpdateLink
+	(*VisitLink)(nil),          // 20: kgs.fsm.v1.VisitLink
+	(*AddVisits)(nil),          // 21: kgs.fsm.v1.AddVisits
+	(*DeleteVisits)(nil),       // 22: kgs.fsm.v1.DeleteVisits
+	(*LinkVisits)(nil),         // 23: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),         // 24: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),         // 25: kgs.fsm.v1.BuildIndex
+	(*PutDomain)(nil),          // 26: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),       // 27: kgs.fsm.v1.DeleteDomain
+	(*StageBackup)(nil),        // 28: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),       // 29: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),       // 30: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),        // 31: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),         // 32: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),      // 33: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),              // 34: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),        // 35: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),        // 36: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),     // 37: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),     // 38: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),       // 39: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),      // 40: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),           // 41: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),       // 42: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),     // 43: kgs.fsm.v1.UpdateKeyspace
+	(*Grant)(nil),              // 44: kgs.fsm.v1.Grant
+	(*Result)(nil),             // 45: kgs.fsm.v1.Result
+	(*Restored)(nil),           // 46: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil),   // 47: kgs.fsm.v1.RestoredKeyspace
+	(*RecordVisits)(nil),       // 48: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),         // 49: kgs.fsm.v1.FoldVisits
+	(*SetRetention)(nil),       // 50: kgs.fsm.v1.SetRetention
+	(*TakeCodes)(nil),          // 51: kgs.fsm.v1.TakeCodes
+	(*ChangeCode)(nil),         // 52: kgs.fsm.v1.ChangeCode
+	(*RevokeTake)(nil),         // 53: kgs.fsm.v1.RevokeTake
+	(*UpdateTake)(nil),         // 54: kgs.fsm.v1.UpdateTake
+	(*ChangeCertificates)(nil), // 55: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 56: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 57: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 58: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 59: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 60: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 61: kgs.fsm.v1.Node
+	(*Link)(nil),               // 62: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 63: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 64: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 65: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 66: kgs.fsm.v1.Role
+	(*Token)(nil),              // 67: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 68: kgs.fsm.v1.Domain
+	(*CodeChange)(nil),         // 69: kgs.fsm.v1.CodeChange
+	(*Webhook)(nil),            // 70: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4984,78 +5206,81 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	11, // 7: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
 	12, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
 	13, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
-	14, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
-	17, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
-	22, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	26, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	31, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	27, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
-	28, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
-	33, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	34, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	35, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	36, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	40, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	41, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
-	18, // 23: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
-	19, // 24: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	20, // 25: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	46, // 26: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
-	47, // 27: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
-	37, // 28: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	39, // 29: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	38, // 30: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	9,  // 31: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	48, // 32: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
-	49, // 33: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
-	50, // 34: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
-	51, // 35: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
-	24, // 36: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	25, // 37: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	52, // 38: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
-	23, // 39: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	53, // 40: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	54, // 41: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	55, // 42: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	56, // 43: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	57, // 44: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	58, // 45: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	42, // 46: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	16, // 47: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	59, // 48: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	15, // 49: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	60, // 50: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	21, // 51: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	21, // 52: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	61, // 53: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	62, // 54: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	32, // 55: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 56: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	30, // 57: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	27, // 58: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 59: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	44, // 60: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 61: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	32, // 62: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	63, // 63: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	58, // 64: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	32, // 65: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	57, // 66: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 67: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	59, // 68: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	42, // 69: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	44, // 70: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	64, // 71: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	65, // 72: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	57, // 73: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	66, // 74: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
-	67, // 75: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	45, // 76: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	77, // [77:77] is the sub-list for method output_type
-	77, // [77:77] is the sub-list for method input_type
-	77, // [77:77] is the sub-list for extension type_name
-	77, // [77:77] is the sub-list for extension extendee
-	0,  // [0:77] is the sub-list for field type_name
+	16, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
+	19, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
+	24, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
+	28, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	33, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	29, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	30, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	35, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	36, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	37, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	38, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	42, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	43, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	14, // 23: kgs.fsm.v1.Command.exclude_keys:type_name -> kgs.fsm.v1.ExcludeKeys
+	20, // 24: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
+	21, // 25: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
+	22, // 26: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
+	48, // 27: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	49, // 28: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	39, // 29: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	41, // 30: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	40, // 31: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	9,  // 32: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	50, // 33: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
+	51, // 34: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
+	52, // 35: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
+	53, // 36: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
+	54, // 37: kgs.fsm.v1.Command.update_take:type_name -> kgs.fsm.v1.UpdateTake
+	26, // 38: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	27, // 39: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	55, // 40: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	25, // 41: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	56, // 42: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	57, // 43: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	58, // 44: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	59, // 45: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	60, // 46: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	61, // 47: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	44, // 48: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	18, // 49: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	62, // 50: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	17, // 51: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	63, // 52: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	23, // 53: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	23, // 54: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	64, // 55: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	65, // 56: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	34, // 57: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 58: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	32, // 59: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	29, // 60: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 61: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	46, // 62: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 63: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	34, // 64: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	66, // 65: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	61, // 66: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	34, // 67: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	60, // 68: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 69: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	62, // 70: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	44, // 71: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	46, // 72: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	67, // 73: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	68, // 74: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	60, // 75: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	69, // 76: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
+	15, // 77: kgs.fsm.v1.Result.excluded:type_name -> kgs.fsm.v1.Excluded
+	70, // 78: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	47, // 79: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -5090,6 +5315,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_CreateKeyspace)(nil),
 		(*Command_GrowKeyspace)(nil),
 		(*Command_UpdateKeyspace)(nil),
+		(*Command_ExcludeKeys)(nil),
 		(*Command_VisitLink)(nil),
 		(*Command_AddVisits)(nil),
 		(*Command_DeleteVisits)(nil),
@@ -5103,6 +5329,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_TakeCodes)(nil),
 		(*Command_ChangeCode)(nil),
 		(*Command_RevokeTake)(nil),
+		(*Command_UpdateTake)(nil),
 		(*Command_PutDomain)(nil),
 		(*Command_DeleteDomain)(nil),
 		(*Command_ChangeCertificates)(nil),
@@ -5112,17 +5339,17 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_RecordDelivery)(nil),
 		(*Command_SweepWebhook)(nil),
 	}
-	file_fsm_pb_command_proto_msgTypes[15].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[20].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[17].OneofWrappers = []any{}
 	file_fsm_pb_command_proto_msgTypes[22].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[39].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[24].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   44,
+			NumMessages:   46,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -253,7 +253,11 @@ type Keyspace struct {
 	// The keys are codes: only TakeCodes issues them, and they have nothing to do with links and aliases.
 	Redeemable bool `protobuf:"varint,120,opt,name=redeemable,proto3" json:"redeemable,omitempty"`
 	// Front ends admit only admins, and tokens that are limited to the key space. The row of the last length decides.
-	Restricted    bool `protobuf:"varint,121,opt,name=restricted,proto3" json:"restricted,omitempty"`
+	Restricted bool `protobuf:"varint,121,opt,name=restricted,proto3" json:"restricted,omitempty"`
+	// The keys never become links, and are unique only within the key space.
+	Standalone bool `protobuf:"varint,32,opt,name=standalone,proto3" json:"standalone,omitempty"`
+	// The row of the first length has it for all lengths, from version 13 on.
+	Tally         *Tally `protobuf:"bytes,33,opt,name=tally,proto3" json:"tally,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -519,6 +523,245 @@ func (x *Keyspace) GetRestricted() bool {
 	return false
 }
 
+func (x *Keyspace) GetStandalone() bool {
+	if x != nil {
+		return x.Standalone
+	}
+	return false
+}
+
+func (x *Keyspace) GetTally() *Tally {
+	if x != nil {
+		return x.Tally
+	}
+	return nil
+}
+
+// Tally says what has become of the used positions of a key space. Those that are not counted here, nor as buffered,
+// lost or returned, are issued.
+type Tally struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Burned  uint64                 `protobuf:"varint,1,opt,name=burned,proto3" json:"burned,omitempty"`
+	Aliases uint64                 `protobuf:"varint,2,opt,name=aliases,proto3" json:"aliases,omitempty"`
+	// Positions that leases have passed over, because the key has a blocked word or is excluded.
+	Blocked  uint64 `protobuf:"varint,3,opt,name=blocked,proto3" json:"blocked,omitempty"`
+	Excluded uint64 `protobuf:"varint,4,opt,name=excluded,proto3" json:"excluded,omitempty"`
+	// Positions that counted as issued when the tally began. They include those that were burned, blocked or claimed
+	// before.
+	Uncertain uint64 `protobuf:"varint,5,opt,name=uncertain,proto3" json:"uncertain,omitempty"`
+	// Keys that the leader of Keyspace.buffer_term has reported as handed out.
+	HandedOut uint64 `protobuf:"varint,6,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
+	// By length, from the first one. It may have lengths that the key space has not reached yet.
+	Exclusions []*Exclusions `protobuf:"bytes,7,rep,name=exclusions,proto3" json:"exclusions,omitempty"`
+	// Time at which the tally began, in Unix milliseconds.
+	Since int64 `protobuf:"varint,8,opt,name=since,proto3" json:"since,omitempty"`
+	// One for each period of the last week in which keys were leased or released, oldest first.
+	Samples       []*Sample `protobuf:"bytes,9,rep,name=samples,proto3" json:"samples,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Tally) Reset() {
+	*x = Tally{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Tally) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Tally) ProtoMessage() {}
+
+func (x *Tally) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Tally.ProtoReflect.Descriptor instead.
+func (*Tally) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Tally) GetBurned() uint64 {
+	if x != nil {
+		return x.Burned
+	}
+	return 0
+}
+
+func (x *Tally) GetAliases() uint64 {
+	if x != nil {
+		return x.Aliases
+	}
+	return 0
+}
+
+func (x *Tally) GetBlocked() uint64 {
+	if x != nil {
+		return x.Blocked
+	}
+	return 0
+}
+
+func (x *Tally) GetExcluded() uint64 {
+	if x != nil {
+		return x.Excluded
+	}
+	return 0
+}
+
+func (x *Tally) GetUncertain() uint64 {
+	if x != nil {
+		return x.Uncertain
+	}
+	return 0
+}
+
+func (x *Tally) GetHandedOut() uint64 {
+	if x != nil {
+		return x.HandedOut
+	}
+	return 0
+}
+
+func (x *Tally) GetExclusions() []*Exclusions {
+	if x != nil {
+		return x.Exclusions
+	}
+	return nil
+}
+
+func (x *Tally) GetSince() int64 {
+	if x != nil {
+		return x.Since
+	}
+	return 0
+}
+
+func (x *Tally) GetSamples() []*Sample {
+	if x != nil {
+		return x.Samples
+	}
+	return nil
+}
+
+// Exclusions counts the rows of excluded_keys for one length.
+type Exclusions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Rows  uint64                 `protobuf:"varint,1,opt,name=rows,proto3" json:"rows,omitempty"`
+	// Rows whose position is not used.
+	Ahead         uint64 `protobuf:"varint,2,opt,name=ahead,proto3" json:"ahead,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Exclusions) Reset() {
+	*x = Exclusions{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Exclusions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Exclusions) ProtoMessage() {}
+
+func (x *Exclusions) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Exclusions.ProtoReflect.Descriptor instead.
+func (*Exclusions) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Exclusions) GetRows() uint64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *Exclusions) GetAhead() uint64 {
+	if x != nil {
+		return x.Ahead
+	}
+	return 0
+}
+
+// Sample is the number of positions that a key space had consumed when a period began.
+type Sample struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Start of the period in Unix milliseconds.
+	Time          int64  `protobuf:"varint,1,opt,name=time,proto3" json:"time,omitempty"`
+	Consumed      uint64 `protobuf:"varint,2,opt,name=consumed,proto3" json:"consumed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sample) Reset() {
+	*x = Sample{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sample) ProtoMessage() {}
+
+func (x *Sample) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sample.ProtoReflect.Descriptor instead.
+func (*Sample) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Sample) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *Sample) GetConsumed() uint64 {
+	if x != nil {
+		return x.Consumed
+	}
+	return 0
+}
+
 // Used is a row of used_keys. The row's key contains the first position of the run.
 type Used struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -541,7 +784,7 @@ type Used struct {
 
 func (x *Used) Reset() {
 	*x = Used{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[1]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -553,7 +796,7 @@ func (x *Used) String() string {
 func (*Used) ProtoMessage() {}
 
 func (x *Used) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[1]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -566,7 +809,7 @@ func (x *Used) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Used.ProtoReflect.Descriptor instead.
 func (*Used) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{1}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Used) GetTo() uint64 {
@@ -678,7 +921,7 @@ type Link struct {
 
 func (x *Link) Reset() {
 	*x = Link{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[2]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -690,7 +933,7 @@ func (x *Link) String() string {
 func (*Link) ProtoMessage() {}
 
 func (x *Link) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[2]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -703,7 +946,7 @@ func (x *Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Link.ProtoReflect.Descriptor instead.
 func (*Link) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Link) GetUrl() string {
@@ -874,7 +1117,7 @@ type Rule struct {
 
 func (x *Rule) Reset() {
 	*x = Rule{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -886,7 +1129,7 @@ func (x *Rule) String() string {
 func (*Rule) ProtoMessage() {}
 
 func (x *Rule) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -899,7 +1142,7 @@ func (x *Rule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rule.ProtoReflect.Descriptor instead.
 func (*Rule) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Rule) GetUrl() string {
@@ -972,7 +1215,7 @@ type Domain struct {
 
 func (x *Domain) Reset() {
 	*x = Domain{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -984,7 +1227,7 @@ func (x *Domain) String() string {
 func (*Domain) ProtoMessage() {}
 
 func (x *Domain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -997,7 +1240,7 @@ func (x *Domain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domain.ProtoReflect.Descriptor instead.
 func (*Domain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Domain) GetName() string {
@@ -1070,7 +1313,7 @@ type IndexBuild struct {
 
 func (x *IndexBuild) Reset() {
 	*x = IndexBuild{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1325,7 @@ func (x *IndexBuild) String() string {
 func (*IndexBuild) ProtoMessage() {}
 
 func (x *IndexBuild) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1338,7 @@ func (x *IndexBuild) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexBuild.ProtoReflect.Descriptor instead.
 func (*IndexBuild) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *IndexBuild) GetComplete() bool {
@@ -1129,7 +1372,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1141,7 +1384,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1154,7 +1397,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Owner) GetLinks() uint64 {
@@ -1194,7 +1437,7 @@ type Visits struct {
 
 func (x *Visits) Reset() {
 	*x = Visits{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1206,7 +1449,7 @@ func (x *Visits) String() string {
 func (*Visits) ProtoMessage() {}
 
 func (x *Visits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1219,7 +1462,7 @@ func (x *Visits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Visits.ProtoReflect.Descriptor instead.
 func (*Visits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Visits) GetVisits() uint64 {
@@ -1333,7 +1576,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1345,7 +1588,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1358,7 +1601,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Node) GetId() string {
@@ -1439,7 +1682,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1451,7 +1694,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1464,7 +1707,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Token) GetHash() []byte {
@@ -1582,7 +1825,7 @@ type ClusterState struct {
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1594,7 +1837,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1607,7 +1850,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -1770,7 +2013,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1782,7 +2025,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1795,7 +2038,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Recovery) GetIndex() uint64 {
@@ -1846,7 +2089,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1858,7 +2101,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1871,7 +2114,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Losses) GetCount() uint64 {
@@ -1911,7 +2154,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2166,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2179,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Session) GetAnswered() uint64 {
@@ -1974,7 +2217,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2229,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2242,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Answers) GetTerm() uint64 {
@@ -2037,7 +2280,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2049,7 +2292,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2062,7 +2305,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Answer) GetSeq() uint64 {
@@ -2103,7 +2346,7 @@ type IdempotencyRecord struct {
 
 func (x *IdempotencyRecord) Reset() {
 	*x = IdempotencyRecord{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2115,7 +2358,7 @@ func (x *IdempotencyRecord) String() string {
 func (*IdempotencyRecord) ProtoMessage() {}
 
 func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2128,7 +2371,7 @@ func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdempotencyRecord.ProtoReflect.Descriptor instead.
 func (*IdempotencyRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *IdempotencyRecord) GetFingerprint() []byte {
@@ -2179,7 +2422,7 @@ type Staged struct {
 
 func (x *Staged) Reset() {
 	*x = Staged{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[17]
+	mi := &file_fsm_pb_rows_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2191,7 +2434,7 @@ func (x *Staged) String() string {
 func (*Staged) ProtoMessage() {}
 
 func (x *Staged) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[17]
+	mi := &file_fsm_pb_rows_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2204,7 +2447,7 @@ func (x *Staged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Staged.ProtoReflect.Descriptor instead.
 func (*Staged) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Staged) GetRestore() string {
@@ -2259,7 +2502,7 @@ type BackupHeader struct {
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[18]
+	mi := &file_fsm_pb_rows_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2271,7 +2514,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[18]
+	mi := &file_fsm_pb_rows_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2284,7 +2527,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -2404,7 +2647,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\xfc\a\n" +
+	"kgs.fsm.v1\"\xc5\b\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2447,13 +2690,37 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"redeemable\x12\x1e\n" +
 	"\n" +
 	"restricted\x18y \x01(\bR\n" +
-	"restricted\"-\n" +
+	"restricted\x12\x1e\n" +
+	"\n" +
+	"standalone\x18  \x01(\bR\n" +
+	"standalone\x12'\n" +
+	"\x05tally\x18! \x01(\v2\x11.kgs.fsm.v1.TallyR\x05tally\"-\n" +
 	"\x04Seal\x12\v\n" +
 	"\aNO_SEAL\x10\x00\x12\n" +
 	"\n" +
 	"\x06SEALED\x10\x01\x12\f\n" +
 	"\bUNSEALED\x10\x02B\a\n" +
-	"\x05_grow\"\xdb\x01\n" +
+	"\x05_grow\"\xa8\x02\n" +
+	"\x05Tally\x12\x16\n" +
+	"\x06burned\x18\x01 \x01(\x04R\x06burned\x12\x18\n" +
+	"\aaliases\x18\x02 \x01(\x04R\aaliases\x12\x18\n" +
+	"\ablocked\x18\x03 \x01(\x04R\ablocked\x12\x1a\n" +
+	"\bexcluded\x18\x04 \x01(\x04R\bexcluded\x12\x1c\n" +
+	"\tuncertain\x18\x05 \x01(\x04R\tuncertain\x12\x1d\n" +
+	"\n" +
+	"handed_out\x18\x06 \x01(\x04R\thandedOut\x126\n" +
+	"\n" +
+	"exclusions\x18\a \x03(\v2\x16.kgs.fsm.v1.ExclusionsR\n" +
+	"exclusions\x12\x14\n" +
+	"\x05since\x18\b \x01(\x03R\x05since\x12,\n" +
+	"\asamples\x18\t \x03(\v2\x12.kgs.fsm.v1.SampleR\asamples\"6\n" +
+	"\n" +
+	"Exclusions\x12\x12\n" +
+	"\x04rows\x18\x01 \x01(\x04R\x04rows\x12\x14\n" +
+	"\x05ahead\x18\x02 \x01(\x04R\x05ahead\"8\n" +
+	"\x06Sample\x12\x12\n" +
+	"\x04time\x18\x01 \x01(\x03R\x04time\x12\x1a\n" +
+	"\bconsumed\x18\x02 \x01(\x04R\bconsumed\"\xdb\x01\n" +
 	"\x04Used\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x04R\x02to\x12-\n" +
 	"\apurpose\x18\x02 \x01(\x0e2\x13.kgs.fsm.v1.PurposeR\apurpose\x12\x14\n" +
@@ -2681,52 +2948,58 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
 	(Keyspace_Seal)(0),        // 2: kgs.fsm.v1.Keyspace.Seal
 	(*Keyspace)(nil),          // 3: kgs.fsm.v1.Keyspace
-	(*Used)(nil),              // 4: kgs.fsm.v1.Used
-	(*Link)(nil),              // 5: kgs.fsm.v1.Link
-	(*Rule)(nil),              // 6: kgs.fsm.v1.Rule
-	(*Domain)(nil),            // 7: kgs.fsm.v1.Domain
-	(*IndexBuild)(nil),        // 8: kgs.fsm.v1.IndexBuild
-	(*Owner)(nil),             // 9: kgs.fsm.v1.Owner
-	(*Visits)(nil),            // 10: kgs.fsm.v1.Visits
-	(*Node)(nil),              // 11: kgs.fsm.v1.Node
-	(*Token)(nil),             // 12: kgs.fsm.v1.Token
-	(*ClusterState)(nil),      // 13: kgs.fsm.v1.ClusterState
-	(*Recovery)(nil),          // 14: kgs.fsm.v1.Recovery
-	(*Losses)(nil),            // 15: kgs.fsm.v1.Losses
-	(*Session)(nil),           // 16: kgs.fsm.v1.Session
-	(*Answers)(nil),           // 17: kgs.fsm.v1.Answers
-	(*Answer)(nil),            // 18: kgs.fsm.v1.Answer
-	(*IdempotencyRecord)(nil), // 19: kgs.fsm.v1.IdempotencyRecord
-	(*Staged)(nil),            // 20: kgs.fsm.v1.Staged
-	(*BackupHeader)(nil),      // 21: kgs.fsm.v1.BackupHeader
-	nil,                       // 22: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 23: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 24: kgs.fsm.v1.Visits.SystemsEntry
+	(*Tally)(nil),             // 4: kgs.fsm.v1.Tally
+	(*Exclusions)(nil),        // 5: kgs.fsm.v1.Exclusions
+	(*Sample)(nil),            // 6: kgs.fsm.v1.Sample
+	(*Used)(nil),              // 7: kgs.fsm.v1.Used
+	(*Link)(nil),              // 8: kgs.fsm.v1.Link
+	(*Rule)(nil),              // 9: kgs.fsm.v1.Rule
+	(*Domain)(nil),            // 10: kgs.fsm.v1.Domain
+	(*IndexBuild)(nil),        // 11: kgs.fsm.v1.IndexBuild
+	(*Owner)(nil),             // 12: kgs.fsm.v1.Owner
+	(*Visits)(nil),            // 13: kgs.fsm.v1.Visits
+	(*Node)(nil),              // 14: kgs.fsm.v1.Node
+	(*Token)(nil),             // 15: kgs.fsm.v1.Token
+	(*ClusterState)(nil),      // 16: kgs.fsm.v1.ClusterState
+	(*Recovery)(nil),          // 17: kgs.fsm.v1.Recovery
+	(*Losses)(nil),            // 18: kgs.fsm.v1.Losses
+	(*Session)(nil),           // 19: kgs.fsm.v1.Session
+	(*Answers)(nil),           // 20: kgs.fsm.v1.Answers
+	(*Answer)(nil),            // 21: kgs.fsm.v1.Answer
+	(*IdempotencyRecord)(nil), // 22: kgs.fsm.v1.IdempotencyRecord
+	(*Staged)(nil),            // 23: kgs.fsm.v1.Staged
+	(*BackupHeader)(nil),      // 24: kgs.fsm.v1.BackupHeader
+	nil,                       // 25: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 26: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 27: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
 	2,  // 0: kgs.fsm.v1.Keyspace.seal:type_name -> kgs.fsm.v1.Keyspace.Seal
-	0,  // 1: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
-	6,  // 2: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
-	22, // 3: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	23, // 4: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	24, // 5: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
-	1,  // 6: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
-	14, // 7: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
-	15, // 8: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
-	18, // 9: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
-	3,  // 10: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	14, // 11: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
-	12, // [12:12] is the sub-list for method output_type
-	12, // [12:12] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	4,  // 1: kgs.fsm.v1.Keyspace.tally:type_name -> kgs.fsm.v1.Tally
+	5,  // 2: kgs.fsm.v1.Tally.exclusions:type_name -> kgs.fsm.v1.Exclusions
+	6,  // 3: kgs.fsm.v1.Tally.samples:type_name -> kgs.fsm.v1.Sample
+	0,  // 4: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
+	9,  // 5: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
+	25, // 6: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	26, // 7: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	27, // 8: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	1,  // 9: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
+	17, // 10: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
+	18, // 11: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
+	21, // 12: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
+	3,  // 13: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	17, // 14: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
+	15, // [15:15] is the sub-list for method output_type
+	15, // [15:15] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_rows_proto_init() }
@@ -2735,14 +3008,14 @@ func file_fsm_pb_rows_proto_init() {
 		return
 	}
 	file_fsm_pb_rows_proto_msgTypes[0].OneofWrappers = []any{}
-	file_fsm_pb_rows_proto_msgTypes[2].OneofWrappers = []any{}
+	file_fsm_pb_rows_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   22,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -7,23 +7,41 @@ import (
 )
 
 // Keyspace is the state of a key space. Counts are numbers of keys.
+//
+// Issued, Left, Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size.
 type Keyspace struct {
-	Name      string  `json:"name"`
-	Alphabet  string  `json:"alphabet"`
-	Length    int     `json:"length"` // without prefix and check character
-	Prefix    string  `json:"prefix,omitempty"`
-	Check     bool    `json:"check,omitempty"`
-	AnyCase   bool    `json:"case_insensitive,omitempty"` // as in NewKeyspace
-	Blocked   int     `json:"blocked_words,omitempty"`
-	Size      uint64  `json:"size"`
-	Generated uint64  `json:"generated"`
-	Unused    uint64  `json:"unused"`
-	Used      uint64  `json:"used"`
-	Returned  uint64  `json:"returned"`
-	Buffered  uint64  `json:"buffered"`
-	Lost      uint64  `json:"lost"`
-	Rate      float64 `json:"rate"` // keys per second
-	// ExhaustedInSeconds is when the key space runs out at this rate; nil: not foreseeable.
+	Name     string `json:"name"`
+	Alphabet string `json:"alphabet"`
+	Length   int    `json:"length"` // without prefix and check character
+	Prefix   string `json:"prefix,omitempty"`
+	Check    bool   `json:"check,omitempty"`
+	AnyCase  bool   `json:"case_insensitive,omitempty"` // as in NewKeyspace
+	Blocked  int    `json:"blocked_words,omitempty"`
+	Size     uint64 `json:"size"`
+
+	// Issued counts the keys that callers and links have received, and have not returned.
+	Issued uint64 `json:"issued"`
+	// IssuedUncertain is the part of Issued that was used before the cluster began to count. It may include keys that
+	// were burned, blocked or claimed as aliases.
+	IssuedUncertain uint64 `json:"issued_uncertain,omitempty"`
+	// Left counts the keys that can still be issued without growing, including Buffered. With blocked words it is an
+	// upper bound, because kgs finds such keys only when it reaches them.
+	Left        uint64 `json:"left"`
+	Burned      uint64 `json:"burned"`   // by restores, recoveries and floors
+	Excluded    uint64 `json:"excluded"` // without those that were issued, lost or burned
+	BlockedKeys uint64 `json:"blocked"`  // found to contain a blocked word
+	Aliases     uint64 `json:"aliases"`
+
+	Generated uint64 `json:"generated"`
+	Unused    uint64 `json:"unused"`
+	Used      uint64 `json:"used"`
+	Returned  uint64 `json:"returned"`
+	Buffered  uint64 `json:"buffered"`
+	Lost      uint64 `json:"lost"`
+
+	// Rate is the number of keys that leave the key space per second, averaged over up to a week.
+	Rate float64 `json:"rate"`
+	// ExhaustedInSeconds is when the key space runs out at this rate; 0: it has; nil: not within 100 years.
 	ExhaustedInSeconds *float64    `json:"exhausted_in_seconds"`
 	Grows              bool        `json:"grows,omitempty"`           // continues with longer keys instead of running out
 	GrowthBlocked      string      `json:"growth_blocked,omitempty"`  // why it cannot grow although Grows is set
@@ -31,10 +49,12 @@ type Keyspace struct {
 	Restricted         bool        `json:"restricted,omitempty"`      // as in NewKeyspace
 	RequireReceipt     bool        `json:"require_receipt,omitempty"` // as in NewKeyspace
 	Redeemable         bool        `json:"redeemable,omitempty"`      // as in NewKeyspace
+	Standalone         bool        `json:"standalone,omitempty"`      // as in NewKeyspace
 	Codes              *CodeCounts `json:"codes,omitempty"`           // if Redeemable
 	// RedemptionsLost means that the key space refuses to redeem; see KeyspaceChanges.AcceptLostRedemptions.
 	RedemptionsLost bool `json:"redemptions_lost,omitempty"`
-	// Note says which words of the blocklist were skipped. Only CreateKeyspace sets it.
+	// Note says which words of the blocklist were skipped, and which key spaces this one keeps from growing. Only
+	// CreateKeyspace sets it.
 	Note string `json:"note,omitempty"`
 }
 
@@ -80,6 +100,9 @@ type NewKeyspace struct {
 	RequireReceipt bool `json:"require_receipt,omitempty"`
 	// Redeemable makes the keys codes for Verify and Redeem. They cannot be returned, and get no links.
 	Redeemable bool `json:"redeemable,omitempty"`
+	// Standalone allows keys of any form, even that of another key space. They get no links, and are unique only within
+	// this key space.
+	Standalone bool `json:"standalone,omitempty"`
 }
 
 // CreateKeyspace creates a key space, or returns the existing one if it is the same. The error has the code

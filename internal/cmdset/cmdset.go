@@ -134,5 +134,14 @@ const (
 	UnconfirmedRedemptions = 12 // a recovery does not confirm the redemptions that only the survivor may have had
 )
 
+// The changes of version 13.
+const (
+	Exclusions  = 13 // ExcludeKeys; leases grant neither excluded keys nor those with blocked words
+	Standalone  = 13 // standalone key spaces
+	Tallies     = 13 // key spaces count what has become of their used positions
+	NamedFaults = 13 // the refusal of a new key space names the setting that differs, or the way out
+	TakeExpiry  = 13 // UpdateTake; the result of TakeCodes has the expiry
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

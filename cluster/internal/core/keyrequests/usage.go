@@ -29,12 +29,28 @@ type KeyspaceStats struct {
 	Generated uint64 // Unused + Used
 	Unused    uint64
 	Used      uint64
-	Returned  uint64        // used keys that are in quarantine
-	Buffered  uint64        // used keys that are in the leader's memory
-	Lost      uint64        // an upper bound of the used keys that were lost with a leader's buffer
-	Regained  uint64        // keys no longer counted in Lost: their leader was still running and returned them
-	Rate      float64       // the recent number of keys issued per second
-	Exhausted time.Duration // time until the current length runs out at that rate; 0 if over 100 years
+	Returned  uint64 // used keys that are in quarantine
+	Buffered  uint64 // used keys that are in the leader's memory
+	Lost      uint64 // an upper bound of the used keys that were lost with a leader's buffer
+	Regained  uint64 // keys no longer counted in Lost: their leader was still running and returned them
+
+	// These add up to Size, together with Returned and Lost.
+	Issued      uint64 // keys that callers and links have received, and have not returned
+	Left        uint64 // keys that can still be issued; an upper bound if there are blocked words
+	Burned      uint64
+	Excluded    uint64 // excluded keys that were not issued, lost or burned
+	BlockedKeys uint64 // keys that leases have passed over for a blocked word
+	Aliases     uint64
+	// IssuedUncertain is the part of Issued that was used before the cluster began to count. It may include keys that
+	// were burned, blocked or claimed as aliases.
+	IssuedUncertain uint64
+
+	// Rate is the number of keys that leave the key space per second, averaged over up to a week.
+	Rate float64
+	// Exhausted is the time until Left is 0 at that rate, and at least a nanosecond; 0 if it is over 100 years.
+	Exhausted time.Duration
+
+	Standalone bool // as in KeyspaceRequest
 	// CaseInsensitive is set if keys may be written in either case.
 	CaseInsensitive bool
 	Restricted      bool // as in KeyspaceRequest

@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+)
+
+// MaxExclude is the number of keys that one request can exclude.
+const MaxExclude = 10_000
+
+// maxInvalidExamples limits Exclusion.InvalidExamples.
+const maxInvalidExamples = 10
+
+// Exclusion reports what Exclude has done. New, Known and Invalid add up to the number of keys.
+type Exclusion struct {
+	Keyspace string `json:"keyspace"`
+	New      int    `json:"new"`
+	Known    int    `json:"known"`   // excluded before, named twice, or in use as an alias
+	Invalid  int    `json:"invalid"` // texts that cannot be keys of the key space
+
+	// InvalidExamples describes the first ten invalid texts.
+	InvalidExamples []InvalidKey `json:"invalid_examples"`
+	// MaybeIssued lists the keys that kgs may have issued before they were excluded. A repeated call lists them again.
+	MaybeIssued []string `json:"maybe_issued"`
+}
+
+// InvalidKey is a text that cannot be a key of a key space.
+type InvalidKey struct {
+	Index  int    `json:"index"` // in the keys of the call
+	Key    string `json:"key"`   // shortened if it is longer than any key
+	Reason string `json:"reason"`
+}
+
+// Exclude makes sure that kgs never issues these keys, for example because another system has issued them. In a
+// redeemable key space, it also revokes those that kgs has issued. It needs the role admin.
+//
+// Exclude sends MaxExclude keys at a time. After an error, the result covers the requests that have succeeded, and it is
+// safe to repeat the whole call.
+func (c *Client) Exclude(ctx context.Context, keyspace string, keys []string) (Exclusion, error) {
+	total := Exclusion{Keyspace: keyspace}
+	for from := 0; from < len(keys); from += MaxExclude {
+		request := struct {
+			Keyspace string   `json:"keyspace,omitempty"`
+			Keys     []string `json:"keys"`
+		}{keyspace, keys[from:min(from+MaxExclude, len(keys))]}
+
+		part, err := write[Exclusion](ctx, c, http.MethodPost, "/v1/keys/exclude", request, nil)
+		if err != nil && from > 0 {
+			err = fmt.Errorf("after the first %d keys: %w", from, err)
+		}
+		if err != nil {
+			return total, err
+		}
+
+		total.add(part, from)
+	}
+	return total, nil
+}
+
+// add adds the result of a request whose first key has this index.
+func (e *Exclusion) add(part Exclusion, firstIndex int) {
+	e.Keyspace = part.Keyspace
+	e.New += part.New
+	e.Known += part.Known
+	e.Invalid += part.Invalid
+	e.MaybeIssued = append(e.MaybeIssued, part.MaybeIssued...)
+
+	for _, example := range part.InvalidExamples {
+		if len(e.InvalidExamples) < maxInvalidExamples {
+			example.Index += firstIndex
+			e.InvalidExamples = append(e.InvalidExamples, example)
+		}
+	}
+}
