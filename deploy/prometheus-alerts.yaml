@@ -122,10 +122,24 @@ groups:
             Links expire by it, and are deleted 30 days later. Correct the nodes' clocks, then run
             'kgs cluster clock --set'.
 
+      - alert: KgsKeysLow
+        # Every node reports every key space, so the alerts about them drop the instance.
+        expr: >-
+          min by (job, keyspace) (kgs_keys_free_ratio{job="kgs"} <= 0.25 unless kgs_keyspace_grows{job="kgs"} == 1)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The key space {{ $labels.keyspace }} has {{ $value | humanizePercentage }} of its keys left
+          description: >-
+            'kgs keyspace stats NAME' shows how long they will last. Plan for a key space with longer keys, or let this
+            one grow: 'kgs keyspace update NAME --grow=true'. A recovery burns keys, so do not wait for the last ones.
+
       - alert: KgsKeysNearlyExhausted
         expr: >-
-          (kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400 or kgs_keys_free_ratio{job="kgs"} < 0.1)
-          unless on (job, instance, keyspace) kgs_keyspace_grows{job="kgs"} == 1
+          group by (job, keyspace) (
+            (kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400 or kgs_keys_free_ratio{job="kgs"} < 0.1)
+            unless kgs_keyspace_grows{job="kgs"} == 1
+          )
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -137,8 +151,10 @@ groups:
 
       - alert: KgsKeysGetLonger
         expr: >-
-          (kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400 or kgs_keys_free_ratio{job="kgs"} < 0.1)
-          and on (job, instance, keyspace) kgs_keyspace_grows{job="kgs"} == 1
+          group by (job, keyspace) (
+            (kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400 or kgs_keys_free_ratio{job="kgs"} < 0.1)
+            and kgs_keyspace_grows{job="kgs"} == 1
+          )
         for: 1h
         labels: {severity: info}
         annotations:
