@@ -156,6 +156,8 @@ func (m *Machine) execute(cmd *pb.Command) *pb.Result {
 		return m.codes.Change(op.ChangeCode)
 	case *pb.Command_RevokeTake:
 		return m.codes.RevokeTake(op.RevokeTake)
+	case *pb.Command_UpdateTake:
+		return m.codes.UpdateTake(op.UpdateTake)
 	case *pb.Command_CreateLink:
 		return m.links.Create(op.CreateLink)
 	case *pb.Command_UpdateLink:

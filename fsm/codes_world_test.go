@@ -72,6 +72,11 @@ func (w *world) codeCommand() *pb.Command {
 			changeCode(pb.ChangeCode_REDEEM, space, code, ""),
 			cmd(&pb.CreateToken{Id: w.tokenID(), Hash: make([]byte, 32), Role: pb.Role(1 + w.draw(3, "role")), Keyspace: space}),
 		}, "something else")
+	case 10, 11:
+		if w.model.State.Version >= 13 {
+			id := pick(w, slices.Sorted(maps.Keys(known.Takes)), "updated take") + uint64(w.draw(6, "no such take")/5)
+			return cmd(&pb.UpdateTake{Keyspace: space, Take: id, ExpiresAt: w.time(), Ttl: w.ttl()})
+		}
 	}
 	return changeCode(pb.ChangeCode_REDEEM, space, code, reference)
 }

@@ -108,6 +108,9 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	c := m.codesOf(s.Row.Name)
 	take.Id = max(c.LastTake+1, uint64(now)*1000)
 	c.LastTake, c.Takes[take.Id], r.Take = take.Id, take, take.Id
+	if m.since(13) {
+		r.ExpiresAt = take.ExpiresAt
+	}
 	for _, key := range issued {
 		c.Issued[key] = take.Id
 	}
@@ -193,6 +196,9 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 	}
 	change, r := &pb.CodeChange{Code: key, Take: take.Id, Label: take.Label}, c.Redemptions[key][op.Reference]
 	done := map[pb.ChangeCode_Action]bool{pb.ChangeCode_REDEEM: r != nil, pb.ChangeCode_UNDO: r.GetUndoneAt() != 0, pb.ChangeCode_REVOKE: c.Revoked[key]}
+	if m.since(13) {
+		done[pb.ChangeCode_REVOKE] = c.isRevoked(key)
+	}
 	switch why := c.Refusal(key, m.State.Clock); {
 	case op.Action == pb.ChangeCode_REVOKE:
 		if take.RevokedAt == 0 {
@@ -235,14 +241,9 @@ func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {
 	if op.As != "" && op.As != take.Owner {
 		return code(pb.Code_NOT_OWNER)
 	}
+	r := &pb.Result{Count: c.sizeOf(take), Replayed: m.since(13) && take.RevokedAt != 0}
 	if take.RevokedAt == 0 {
 		take.RevokedAt = max(m.time, 1)
-	}
-	r := &pb.Result{}
-	for _, id := range c.Issued {
-		if id == take.Id {
-			r.Count++
-		}
 	}
 	return r
 }
@@ -276,8 +277,15 @@ func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
 // add reports whether theirs had something new. It assumes that no code was issued by two takes.
 func (c *Codes) add(theirs *Codes) (isNew bool) {
 	for id, take := range theirs.Takes {
-		if own := c.Takes[id]; own == nil || own.RevokedAt == 0 && take.RevokedAt != 0 {
+		if c.Takes[id] == nil {
 			c.Takes[id], c.LastTake, isNew = proto.CloneOf(take), max(c.LastTake, id), true
+		}
+		own := c.Takes[id]
+		if own.RevokedAt == 0 && take.RevokedAt != 0 {
+			own.RevokedAt, isNew = take.RevokedAt, true
+		}
+		if own.UpdatedAt < take.UpdatedAt {
+			own.ExpiresAt, own.UpdatedAt, isNew = take.ExpiresAt, take.UpdatedAt, true
 		}
 	}
 	maps.Copy(c.Issued, theirs.Issued)

@@ -152,6 +152,8 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.changeCode(op.ChangeCode)
 	case *pb.Command_RevokeTake:
 		r = m.revokeTake(op.RevokeTake)
+	case *pb.Command_UpdateTake:
+		r = m.updateTake(op.UpdateTake)
 	case *pb.Command_Release:
 		r = m.release(op.Release)
 	case *pb.Command_ReturnKeys:
@@ -193,7 +195,7 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 func isForClient(c *pb.Command) bool {
 	switch c.Op.(type) {
 	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink, *pb.Command_DeleteVisits,
-		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_ReturnKeys,
+		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys,
 		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_CreateToken, *pb.Command_RevokeToken,
 		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup:
 		return true

@@ -141,6 +141,8 @@ const (
 	Tallies     = 13 // key spaces count what has become of their used positions
 	NamedFaults = 13 // the refusal of a new key space names the setting that differs, or the way out
 	TakeExpiry  = 13 // UpdateTake; the result of TakeCodes has the expiry
+
+	RevokeReplays = 13 // revoking a revoked take, or one of its codes, is a replay
 )
 
 // Of returns the version that a cluster uses.

@@ -12,7 +12,8 @@
 // # A code never becomes valid again by itself
 //
 // All changes are monotonic. A revocation is permanent. A reference goes from unknown to redeemed to undone, or directly
-// to undone. A code expires by the machine's clock, which only an admin can turn back.
+// to undone. A code expires by the machine's clock, which only an admin can turn back. Only an admin can change
+// the expiry of a take, too. Each such change has a later time than the one before, and the latest one counts.
 //
 // Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and adds what only the backup
 // knows ([Merger]). If log entries were lost, they may have redeemed codes. The key space is then suspended: it refuses

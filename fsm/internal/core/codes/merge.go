@@ -24,10 +24,30 @@ func PendingKey(now schema.Reader, key, value []byte) []byte {
 	if key[0] < takeRows || key[0] > redemptionRows { // counts and the index by time are derived from the other rows
 		return nil
 	}
-	if own, ok := now.Get(store.Codes, key); ok && (bytes.Equal(own, value) || isFinal(key, own) || !isFinal(key, value)) {
+	if own, ok := now.Get(store.Codes, key); ok && !isNewer(key, value, own) {
 		return nil
 	}
 	return append([]byte{pendingRows}, key...)
+}
+
+// isNewer reports whether a row of the backup has a change that the cluster's own row lacks.
+func isNewer(key, theirs, own []byte) bool {
+	if bytes.Equal(theirs, own) {
+		return false
+	}
+	if key[0] == takeRows && updatedAt(theirs) > updatedAt(own) {
+		return true
+	}
+	return isFinal(key, theirs) && !isFinal(key, own)
+}
+
+// updatedAt returns when the expiry in the row of a take was last changed, or 0.
+func updatedAt(value []byte) int64 {
+	take := &pb.Take{}
+	if proto.Unmarshal(value, take) != nil {
+		return 0
+	}
+	return take.UpdatedAt
 }
 
 // isFinal reports whether a row is revoked or undone.
@@ -118,7 +138,10 @@ func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
 	if own == nil {
 		own, isNew = m.ledger.addTake(space, theirs, theirs.Counts.GetIssued()), true
 	}
-	return theirs.RevokedAt != 0 && m.ledger.revokeTake(space, own, theirs.RevokedAt) || isNew
+
+	updated := m.ledger.setExpiry(space, own, theirs.ExpiresAt, theirs.UpdatedAt)
+	revoked := theirs.RevokedAt != 0 && m.ledger.revokeTake(space, own, theirs.RevokedAt)
+	return isNew || updated || revoked
 }
 
 func (m *Merger) mergeRedemption(c *issuedCode, reference string, theirs *pb.Redemption) (isNew bool) {

@@ -105,6 +105,9 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	// The id is based on the time in microseconds, so that it is not reused after a rollback of the log.
 	terms.Id = max(t.ledger.space(space, false).LastTake+1, uint64(t.now())*1000)
 	result.Take = t.ledger.addTake(space, terms, result.Count).Id
+	if t.tx.Uses(cmdset.TakeExpiry) {
+		result.ExpiresAt = terms.ExpiresAt
+	}
 	for _, g := range result.Grants {
 		t.ledger.addRun(codeID{space, last.ID, g.From}, &pb.CodeRun{To: g.From + g.Count, Take: result.Take})
 		t.ledger.runs.add(run{last.ID, keyspace.Run{From: g.From, To: g.From + g.Count}, result.Take, make([]uint64, (g.Count+63)/64)})
@@ -161,7 +164,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 // isDone reports whether an earlier command has made this change.
 func (t *Table) isDone(op *pb.ChangeCode, c *issuedCode) bool {
 	if op.Action == pb.ChangeCode_REVOKE {
-		return c.use.Revoked
+		return c.use.Revoked || c.take.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
 	}
 	r := t.ledger.redemption(c, op.Reference)
 	return r != nil && (op.Action == pb.ChangeCode_REDEEM || r.UndoneAt != 0)
@@ -220,8 +223,8 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	if op.As != "" && op.As != take.Owner {
 		return &pb.Result{Code: pb.Code_NOT_OWNER}
 	}
-	t.ledger.revokeTake(lengths[0].ID, take, t.now())
-	return &pb.Result{Count: take.Counts.GetIssued()}
+	isFirst := t.ledger.revokeTake(lengths[0].ID, take, t.now())
+	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: !isFirst && t.tx.Uses(cmdset.RevokeReplays)}
 }
 
 // SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log may be lost. It also
