@@ -9,6 +9,8 @@ export class Attempt {
   sent = false;
   /** The body of a successful response, or the reason why there is none. */
   result?: string | Error;
+  /** The response says that an earlier request made the change. */
+  replayed = false;
   readonly #abort = new AbortController();
 
   constructor(readonly at: number, readonly fields: readonly string[]) {}
@@ -22,7 +24,9 @@ export class Attempt {
         await fetch(`${base}/livez`, common).then((pong) => pong.text()).finally(() => clearTimeout(timer));
       }
       this.sent = true;
-      this.result = await read(await fetch(base + target, { ...request, ...common }), this.fields);
+      const response = await fetch(base + target, { ...request, ...common });
+      this.replayed = response.headers.get("Idempotent-Replay") === "true";
+      this.result = await read(response, this.fields);
     } catch (error) {
       const cause = error instanceof TypeError && error.cause ? error.cause : error; // fetch wraps the reason
       this.sent &&= !neverConnected(cause);

@@ -49,6 +49,8 @@ export class Call<T> {
   /** An attempt may have taken effect without a response that says so. */
   lostAnswer = false;
   #mayHave = false; // the same, or a line of a batch has an unknown outcome
+  /** After a success: an earlier request made the change. */
+  replayed = false;
   #key: string | undefined;
   #tries = 0;
   #first = 0; // the address that started the round
@@ -83,6 +85,7 @@ export class Call<T> {
             const value = this.request.decode(done.result);
             // A read does not undo the move of another call: even a node that is cut off answers some reads.
             if (!this.#reads || this.cluster.current === this.#seen) this.cluster.current = done.at;
+            this.replayed = done.replayed;
             return value;
           } catch (error) {
             this.#failed(done, error as Error);

@@ -1,11 +1,13 @@
 import { createHash, randomUUID } from "node:crypto";
 import { Batch } from "./batch.js";
 import { Call, type Cluster } from "./call.js";
-import type { Code, CodeQuery, CodeTerms, Label, Redemption, Take, Undone } from "./codes.js";
+import type { Code, CodeQuery, CodeTerms, Label, Redemption, Revoked, Take, Undone } from "./codes.js";
 import { FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
-import { encode, withVersion } from "./json.js";
+import { addExclusion, splitKeys, type Exclusion } from "./exclusion.js";
+import { encode, idText, withVersion } from "./json.js";
+import type { Keyspace, KeyState } from "./keyspaces.js";
 import { readOptions } from "./options.js";
-import type { BatchLink, Keys, Link, LinkChanges, LinkQuery, NewLink } from "./types.js";
+import type { BatchLink, Id, Keys, Link, LinkChanges, LinkQuery, NewLink } from "./types.js";
 
 export interface ClientOptions {
   token?: string;
@@ -98,6 +100,42 @@ export class Client {
     return returned;
   }
 
+  /**
+   * Makes sure that kgs never issues these keys, for example because another system has. It needs the role admin.
+   * In a redeemable key space, it also revokes those that kgs has issued. Texts that are no keys are only counted, so look at `invalid`.
+   * Each request has up to 10,000 keys and its own timeout. After an error, repeat the call.
+   */
+  async exclude(keys: Iterable<Id> | AsyncIterable<Id>, options: ReadOptions & KeyspaceOption = {}): Promise<Exclusion> {
+    const { keyspace, signal } = readOptions(options as ChangeOptions & KeyspaceOption, "keyspace", ...common);
+    const total: Exclusion = { keyspace: keyspace ?? "", new: 0, known: 0, invalid: 0, invalid_examples: [], maybe_issued: [] };
+    try {
+      for await (const part of splitKeys(keys)) {
+        addExclusion(total, await this.#change("POST", "/v1/keys/exclude", { keyspace, keys: part }, ["known"], { signal }));
+      }
+    } catch (error) {
+      if (error instanceof KgsError) error.excluded = total;
+      throw error;
+    }
+    return total;
+  }
+
+  /** Resolves to the state of a key. `"used"` is no proof that anybody has received it: it may wait in a buffer. */
+  async inspect(key: Id, options: ReadOptions & KeyspaceOption = {}): Promise<KeyState> {
+    const { keyspace, ...rest } = readOptions(options as ChangeOptions & KeyspaceOption, "keyspace", ...common);
+    const path = `/v1/keys/${segment(idText(key, "key"), "a key")}`;
+    return this.#read(withQuery(path, { keyspace: keyspace || undefined }), "state", rest);
+  }
+
+  /** Resolves to a key space with its counters. */
+  async keyspace(name = "default", options: ReadOptions = {}): Promise<Keyspace> {
+    return this.#read(keyspacePath(name), "alphabet", options);
+  }
+
+  /** Resolves to all key spaces with their counters. */
+  async keyspaces(options: ReadOptions = {}): Promise<Keyspace[]> {
+    return (await this.#read<{ keyspaces: Keyspace[] }>("/v1/keyspaces", "keyspaces", options)).keyspaces;
+  }
+
   /** Resolves to the state of a code. It reserves nothing: only `redeem` decides who gets a valid code. */
   async verify(code: string, options: ReadOptions & KeyspaceOption = {}): Promise<Code> {
     const { keyspace, signal } = readOptions(options as ChangeOptions & KeyspaceOption, "keyspace", ...common);
@@ -106,26 +144,31 @@ export class Client {
   }
 
   /**
-   * Uses a code once. A repeat with the same reference, such as an order id, gets the same success at any later time.
+   * Uses a code once. A repeat with the same reference, such as an order id, gets the same success at any later time, with `replayed`.
    * After an UnknownOutcomeError, repeat the call or call `undo`.
    */
-  async redeem(code: string, reference: string, options: ChangeOptions & KeyspaceOption = {}): Promise<Redemption> {
-    return this.#changeCode("redeem", { code, reference }, "uses_left", options);
+  async redeem(code: string, reference: Id, options: ChangeOptions & KeyspaceOption = {}): Promise<Redemption> {
+    return this.#changeCode("redeem", { code, reference: idText(reference, "reference") }, "uses_left", options);
   }
 
   /** Gives a code back the use that a reference has taken. From then on, that reference cannot redeem the code. */
-  async undo(code: string, reference: string, options: ChangeOptions & KeyspaceOption = {}): Promise<Undone> {
-    return this.#changeCode("undo", { code, reference }, "uses_left", options);
+  async undo(code: string, reference: Id, options: ChangeOptions & KeyspaceOption = {}): Promise<Undone> {
+    return this.#changeCode("undo", { code, reference: idText(reference, "reference") }, "uses_left", options);
   }
 
-  /** Makes a code invalid permanently. Its redemptions stay. */
-  async revokeCode(code: string, options: ChangeOptions & KeyspaceOption = {}): Promise<void> {
-    await this.#changeCode("revoke", { code }, "revoked", options);
+  /** Makes either a code or all codes of a take invalid permanently. Their redemptions stay. */
+  async revoke(which: { code: string } | { take: string }, options: ChangeOptions & KeyspaceOption = {}): Promise<Revoked> {
+    return this.#changeCode("revoke", readOptions(which as { code?: string; take?: string }, "code", "take"), "revoked", options);
   }
 
-  /** Revokes all codes of a take, and resolves to their number. */
+  /** Like `revoke` for a code. */
+  async revokeCode(code: string, options: ChangeOptions & KeyspaceOption = {}): Promise<Revoked> {
+    return this.revoke({ code }, options);
+  }
+
+  /** Like `revoke` for a take, but resolves only to the number of its codes. */
   async revokeTake(take: string, options: ChangeOptions & KeyspaceOption = {}): Promise<number> {
-    return (await this.#changeCode<{ revoked: number }>("revoke", { take }, "revoked", options)).revoked;
+    return (await this.revoke({ take }, options)).revoked;
   }
 
   /** Yields the takes of a redeemable key space, the oldest first. */
@@ -215,14 +258,20 @@ export class Client {
   }
 
   #change<T>(method: string, target: string, body: object | undefined, fields: string[], options: ChangeOptions): Promise<T> {
-    const { signal, idempotencyKey } = readOptions(options, ...common);
-    const decode = (text: string): T => JSON.parse(method === "DELETE" ? "null" : text);
-    return new Call(this.#cluster, { method, target, body: body && encode(body), signal, idempotencyKey: idempotencyKey || randomUUID(), fields, decode }).run();
+    return this.#newChange<T>(method, target, body, fields, options).run();
   }
 
-  #changeCode<T>(action: string, body: object, field: string, options: ChangeOptions & KeyspaceOption): Promise<T> {
+  #newChange<T>(method: string, target: string, body: object | undefined, fields: string[], options: ChangeOptions): Call<T> {
+    const { signal, idempotencyKey } = readOptions(options, ...common);
+    const decode = (text: string): T => JSON.parse(method === "DELETE" ? "null" : text);
+    return new Call(this.#cluster, { method, target, body: body && encode(body), signal, idempotencyKey: idempotencyKey || randomUUID(), fields, decode });
+  }
+
+  async #changeCode<T>(action: string, body: object, field: string, options: ChangeOptions & KeyspaceOption): Promise<T> {
     const { keyspace, ...rest } = readOptions(options, "keyspace", ...common);
-    return this.#change("POST", `/v1/codes/${action}`, { keyspace, ...body }, [field], rest);
+    const call = this.#newChange<T>("POST", `/v1/codes/${action}`, { keyspace, ...body }, [field], rest);
+    const change = await call.run();
+    return { ...change, replayed: call.replayed };
   }
 
   #target(path: string, parameters: object = {}): string {

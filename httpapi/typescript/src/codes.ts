@@ -40,6 +40,8 @@ export interface Redemption {
   uses_left: number;
   /** Only in lists. */
   undone_at?: string;
+  /** Only from `redeem`: the reference had redeemed the code already, perhaps by an attempt whose response was lost. */
+  replayed?: boolean;
 }
 
 export interface Undone {
@@ -48,6 +50,18 @@ export interface Undone {
   /** False if the reference never redeemed the code. */
   undone: boolean;
   uses_left: number;
+  /** The reference was undone already. */
+  replayed: boolean;
+}
+
+export interface Revoked {
+  /** Set if a single code was revoked. */
+  code?: string;
+  take: string;
+  /** The number of codes, including those that were revoked before. */
+  revoked: number;
+  /** The code or the take was revoked already. */
+  replayed: boolean;
 }
 
 export interface CodeCounts {

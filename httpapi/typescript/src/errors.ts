@@ -1,3 +1,4 @@
+import type { Exclusion } from "./exclusion.js";
 import type { Link } from "./types.js";
 
 /** The result for one link of a batch. */
@@ -13,6 +14,8 @@ export class KgsError extends Error {
   readonly retryAfter: number;
   /** How many keys `returnKeys` has returned despite the error. If the outcome is unknown, at least so many. */
   returned: number;
+  /** From `exclude`: the sum of the requests that have succeeded before the error. */
+  excluded?: Exclusion;
 
   constructor(message: string, cause?: unknown) {
     super(message, { cause });
@@ -25,7 +28,7 @@ export class KgsError extends Error {
   }
 }
 
-/** The call has had no effect, except for the keys counted in `returned`. */
+/** The call has had no effect, except for the keys counted in `returned` or `excluded`. */
 export class FailedError extends KgsError {}
 
 /** The change may or may not have taken effect. Repeat the call with `idempotencyKey` to find out. */

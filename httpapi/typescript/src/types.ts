@@ -1,5 +1,8 @@
 // The fields have the names of the HTTP API. The page /docs of a node explains each.
 
+/** An id from the caller's database, such as an order number. kgs gets it as a text. */
+export type Id = string | number | bigint;
+
 /** Keys that were issued to this caller only. */
 export interface Keys {
   keyspace: string;
@@ -10,6 +13,8 @@ export interface Keys {
   take?: string;
   /** Set if the key space now has so many codes that they can be guessed. Show it to whoever issues them. */
   warning?: string;
+  /** When the codes expire, in RFC 3339. Absent if they never do, and until the cluster is upgraded. */
+  expires_at?: string;
 }
 
 /** Redirects the visitors who meet all its conditions to `url`. */

@@ -10,6 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from time import monotonic
 from typing import Generic, TypeVar
+from uuid import UUID
 
 from ._errors import ForeignResponse, KgsError, Problem, verdict
 from ._node import Attempt, Node
@@ -29,6 +30,11 @@ MAX_HEDGED = 64 << 10
 
 def new_key() -> str:
     return secrets.token_hex(16)  # forked workers may seed the module random alike
+
+
+def key_or_new(given: str | UUID | None) -> str:
+    """Return the caller's idempotency key, or a random one."""
+    return str(given) if given else new_key()
 
 
 def in_background(work: Callable[[], None]) -> None:
@@ -76,6 +82,7 @@ class Call(Generic[T]):
             raise ValueError("an idempotency key must be printable ASCII")
         self.lost_answer = False  # an attempt may have taken effect without a response that says so
         self._may_have = False  # the same, or a line of a batch has an unknown outcome
+        self.replayed = False  # after a success: an earlier request made the change
         self._cluster = cluster
         self._request = request
         self._reads = request.reads or request.method == "GET"
@@ -110,6 +117,7 @@ class Call(Generic[T]):
                 # A read does not undo the move of another call: even a node that is cut off answers some reads.
                 if not self._reads or self._cluster.current == self._seen:
                     self._cluster.current = attempt.at
+                self.replayed = attempt.replayed
                 return value
         finally:
             self._cancel()

@@ -6,21 +6,38 @@ import math
 import re
 import ssl
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from datetime import datetime
+from dataclasses import replace
+from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote, urlencode
+from uuid import UUID
 
 from ._batch import Batch
-from ._call import Call, Cluster, Request, new_key
-from ._codes import Code, Label, Redemption, Take, Undone, decode_code, decode_label, decode_redemption, decode_take
+from ._call import Call, Cluster, Request, key_or_new
+from ._codes import (
+    Code,
+    Label,
+    Redemption,
+    Revoked,
+    Take,
+    Undone,
+    decode_code,
+    decode_label,
+    decode_redemption,
+    decode_take,
+)
 from ._errors import FailedError, KgsError, UnknownOutcomeError
+from ._exclusion import Exclusion, add_exclusion, decode_exclusion, split_keys
+from ._keyspaces import Keyspace, KeyState, decode_key_state, decode_keyspace
 from ._node import Node
 from ._types import BatchLink, Keys, Link, LinkChanges, LinkOptions, LinkQuery, build, decode_link
+from ._values import as_text, encode, id_text
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
 T = TypeVar("T")
+CodeChange = TypeVar("CodeChange", Redemption, Undone, Revoked)
 
 MAX_BATCH = 10_000
 SMALL_RETURN = 1 << 20  # bytes that all versions of kgs accept, and nginx by default
@@ -38,7 +55,7 @@ class Client:
         addresses: str | Iterable[str],
         *,
         token: str | None = None,
-        timeout: float = 15.0,
+        timeout: float | timedelta = 15.0,
         domain: str | None = None,
         tls: ssl.SSLContext | None = None,
     ) -> None:
@@ -48,6 +65,8 @@ class Client:
             raise ValueError("no address")
         if token and not re.fullmatch("[ -~]+", token):
             raise ValueError("the token contains a line break or another invalid character")
+        if isinstance(timeout, timedelta):
+            timeout = timeout.total_seconds()
         if not 0 < timeout < math.inf:
             raise ValueError(f"timeout {timeout}: want a positive number of seconds")
         self._cluster = Cluster(nodes, token, timeout)
@@ -71,11 +90,11 @@ class Client:
         count: int = 1,
         *,
         keyspace: str | None = None,
-        label: str | None = None,
+        label: str | UUID | None = None,
         uses: int | None = None,
-        expires_at: datetime | str | None = None,
-        ttl: str | None = None,
-        idempotency_key: str | None = None,
+        expires_at: date | str | None = None,
+        ttl: timedelta | str | None = None,
+        idempotency_key: str | UUID | None = None,
     ) -> Keys:
         """Take 1 to 100,000 keys.
 
@@ -85,16 +104,16 @@ class Client:
         terms = _given(label=label, uses=uses, expires_at=expires_at, ttl=ttl)
         buffered, key = not idempotency_key and not terms, None
         if not (buffered and self._ordinary.get(keyspace or "")):  # lost codes would be valid
-            key = idempotency_key or new_key()
-        body = _encode(_given(count=count, keyspace=keyspace or None, **terms))
+            key = key_or_new(idempotency_key)
+        body = encode(_given(count=count, keyspace=keyspace or None, **terms))
         taken = Call(self._cluster, Request("POST", "/v1/keys", ["receipt"], _keys, body, key, buffered=buffered)).run()
         self._ordinary[keyspace or ""] = not taken.take
         return taken
 
-    def return_keys(self, receipt: str, keys: Iterable[str], *, idempotency_key: str | None = None) -> int:
+    def return_keys(self, receipt: str, keys: Iterable[str], *, idempotency_key: str | UUID | None = None) -> int:
         """Return unused keys of one receipt, and report their number. If the request is too large, send parts."""
         keys = list(keys)
-        key = part_key = idempotency_key or new_key()
+        key = part_key = key_or_new(idempotency_key)
 
         def send(part: list[str]) -> int:
             body = {"receipt": receipt, "keys": part}
@@ -120,38 +139,89 @@ class Client:
             raise
         return returned
 
+    def exclude(self, keys: Iterable[str | int | UUID], *, keyspace: str | None = None) -> Exclusion:
+        """Make sure that kgs never issues these keys, for example because another system has. This needs an admin.
+
+        In a redeemable key space, it also revokes those that kgs has issued. Texts that are no keys are only counted,
+        so look at `invalid`. Each request has up to 10,000 keys and its own timeout. After an error, repeat the call.
+        """
+        total = Exclusion(keyspace or "")
+        for part in split_keys(keys):
+            body = _given(keyspace=keyspace or None, keys=part)
+            try:
+                add_exclusion(total, self._change("POST", "/v1/keys/exclude", body, None, ["known"], decode_exclusion))
+            except KgsError as error:
+                error.excluded = total
+                raise
+        return total
+
+    def inspect(self, key: str | int, *, keyspace: str | None = None) -> KeyState:
+        """Return the state of a key. "used" is no proof that anybody has received it: it may wait in a buffer."""
+        path = f"/v1/keys/{_segment(id_text(key, 'key'), 'a key')}"
+        return self._read(_with_query(path, {"keyspace": keyspace or None}), "state", decode_key_state)
+
+    def keyspace(self, name: str = "default") -> Keyspace:
+        """Return a key space with its counters."""
+        return self._read(_keyspace_path(name), "alphabet", decode_keyspace)
+
+    def keyspaces(self) -> list[Keyspace]:
+        """Return all key spaces with their counters."""
+        return self._read("/v1/keyspaces", "keyspaces", lambda data: [decode_keyspace(k) for k in data["keyspaces"]])
+
     def verify(self, code: str, *, keyspace: str | None = None) -> Code:
         """Return the state of a code. This reserves nothing: only redeem decides who gets a valid code."""
-        body = _encode(_given(keyspace=keyspace, code=code))
+        body = encode(_given(keyspace=keyspace, code=code))
         return Call(self._cluster, Request("POST", "/v1/codes/verify", ["uses_left"], _code, body, reads=True)).run()
 
     def redeem(
-        self, code: str, reference: str, *, keyspace: str | None = None, idempotency_key: str | None = None
+        self,
+        code: str,
+        reference: str | int | UUID,
+        *,
+        keyspace: str | None = None,
+        idempotency_key: str | UUID | None = None,
     ) -> Redemption:
         """Use a code once. After an UnknownOutcomeError, repeat the call or call undo.
 
-        A repeat with the same reference, such as an order id, gets the same success at any later time.
+        A repeat with the same reference, such as an order id, gets the same success at any later time, with `replayed`.
         """
-        body = _given(keyspace=keyspace, code=code, reference=reference)
-        return self._change_code("redeem", body, idempotency_key, decode_redemption)
+        body = _given(keyspace=keyspace, code=code, reference=id_text(reference, "reference"))
+        return self._change_code("redeem", body, idempotency_key, Redemption)
 
     def undo(
-        self, code: str, reference: str, *, keyspace: str | None = None, idempotency_key: str | None = None
+        self,
+        code: str,
+        reference: str | int | UUID,
+        *,
+        keyspace: str | None = None,
+        idempotency_key: str | UUID | None = None,
     ) -> Undone:
         """Give a code back the use that a reference has taken. From then on, that reference cannot redeem the code."""
-        body = _given(keyspace=keyspace, code=code, reference=reference)
-        return self._change_code("undo", body, idempotency_key, lambda data: build(Undone, data))
+        body = _given(keyspace=keyspace, code=code, reference=id_text(reference, "reference"))
+        return self._change_code("undo", body, idempotency_key, Undone)
 
-    def revoke_code(self, code: str, *, keyspace: str | None = None, idempotency_key: str | None = None) -> None:
-        """Make a code invalid permanently. Its redemptions stay."""
-        self._change_code("revoke", _given(keyspace=keyspace, code=code), idempotency_key, lambda _: None)
+    def revoke(
+        self,
+        *,
+        code: str | None = None,
+        take: str | None = None,
+        keyspace: str | None = None,
+        idempotency_key: str | UUID | None = None,
+    ) -> Revoked:
+        """Make either a code or all codes of a take invalid permanently. Their redemptions stay."""
+        return self._change_code("revoke", _given(keyspace=keyspace, code=code, take=take), idempotency_key, Revoked)
 
-    def revoke_take(self, take: str, *, keyspace: str | None = None, idempotency_key: str | None = None) -> int:
-        """Revoke all codes of a take, and report their number."""
-        body = _given(keyspace=keyspace, take=take)
-        return self._change_code("revoke", body, idempotency_key, lambda data: int(data["revoked"]))
+    def revoke_code(
+        self, code: str, *, keyspace: str | None = None, idempotency_key: str | UUID | None = None
+    ) -> Revoked:
+        """Like revoke for a code."""
+        return self.revoke(code=code, keyspace=keyspace, idempotency_key=idempotency_key)
 
-    def takes(self, *, keyspace: str, label: str | None = None, limit: int | None = None) -> Iterator[Take]:
+    def revoke_take(self, take: str, *, keyspace: str | None = None, idempotency_key: str | UUID | None = None) -> int:
+        """Like revoke for a take, but report only the number of its codes."""
+        return self.revoke(take=take, keyspace=keyspace, idempotency_key=idempotency_key).revoked
+
+    def takes(self, *, keyspace: str, label: str | UUID | None = None, limit: int | None = None) -> Iterator[Take]:
         """Yield the takes of a redeemable key space, the oldest first. `limit` is the size of a page."""
         return self._list(_keyspace_path(keyspace), "takes", decode_take, {"label": label, "limit": limit})
 
@@ -159,27 +229,33 @@ class Client:
         """Yield the counts of each label."""
         return self._list(_keyspace_path(keyspace), "labels", decode_label, {"limit": limit})
 
-    def redemptions(self, *, keyspace: str, label: str | None = None, limit: int | None = None) -> Iterator[Redemption]:
+    def redemptions(
+        self, *, keyspace: str, label: str | UUID | None = None, limit: int | None = None
+    ) -> Iterator[Redemption]:
         """Yield the redemptions, including those that were undone."""
         return self._list(_keyspace_path(keyspace), "redemptions", decode_redemption, {"label": label, "limit": limit})
 
-    def create_link(self, url: str, *, idempotency_key: str | None = None, **options: Unpack[LinkOptions]) -> Link:
+    def create_link(
+        self, url: str, *, idempotency_key: str | UUID | None = None, **options: Unpack[LinkOptions]
+    ) -> Link:
         """Store a link. Without `alias` or `key`, it gets a generated key."""
         return self._change(
             "POST", self._target("/v1/links"), {"url": url, **options}, idempotency_key, ["short_url"], _link
         )
 
-    def create_links(self, links: Iterable[BatchLink], *, idempotency_key: str | None = None) -> list[Link | KgsError]:
+    def create_links(
+        self, links: Iterable[BatchLink], *, idempotency_key: str | UUID | None = None
+    ) -> list[Link | KgsError]:
         """Store up to 10,000 links, and return a Link or a FailedError for each.
 
         If the outcome of any is unknown, this raises: send the same links again with the error's `idempotency_key`.
         """
-        lines = [_encode(link) + b"\n" for link in links]
+        lines = [encode(link) + b"\n" for link in links]
         if not lines:
             return []
         if len(lines) > MAX_BATCH:
             raise ValueError(f"{len(lines)} links: at most {MAX_BATCH} in a batch")
-        key = idempotency_key or new_key()
+        key = key_or_new(idempotency_key)
         batch = Batch(len(lines))
         target = self._target("/v1/links/batch")
         body, fields = b"".join(lines), ["short_url", "line"]
@@ -197,15 +273,19 @@ class Client:
                 raise error from result
         return results
 
-    def get_link(self, key: str) -> Link:
+    def get_link(self, key: str | UUID) -> Link:
         """Return a link, or fail with the code link_not_found."""
-        return Call(self._cluster, Request("GET", self._target(_link_path(key)), ["short_url"], _link)).run()
+        return self._read(self._target(_link_path(key)), "short_url", decode_link)
 
-    def update_link(self, key: str, *, idempotency_key: str | None = None, **changes: Unpack[LinkChanges]) -> Link:
+    def update_link(
+        self, key: str | UUID, *, idempotency_key: str | UUID | None = None, **changes: Unpack[LinkChanges]
+    ) -> Link:
         """Change the given fields of a link. "", [] and 0 clear a field."""
         return self._change("PATCH", self._target(_link_path(key)), changes, idempotency_key, ["short_url"], _link)
 
-    def delete_link(self, key: str, *, if_version: int | None = None, idempotency_key: str | None = None) -> None:
+    def delete_link(
+        self, key: str | UUID, *, if_version: int | None = None, idempotency_key: str | UUID | None = None
+    ) -> None:
         """Delete a link. Its key is never issued again."""
         target = self._target(_link_path(key), if_version=if_version)
         self._change("DELETE", target, None, idempotency_key, [], lambda _: None)
@@ -231,23 +311,33 @@ class Client:
             if not cursor:
                 return
 
+    def _read(self, target: str, field: str, decode: Callable[[dict[str, Any]], T]) -> T:
+        return Call(self._cluster, Request("GET", target, [field], lambda body: decode(json.loads(body)))).run()
+
     def _change_code(
-        self, action: str, body: Mapping[str, object], key: str | None, decode: Callable[[dict[str, Any]], T]
-    ) -> T:
+        self, action: str, body: Mapping[str, object], key: str | UUID | None, kind: type[CodeChange]
+    ) -> CodeChange:
+        def decode(response: bytes) -> CodeChange:
+            return build(kind, json.loads(response))
+
         fields = ["revoked" if action == "revoke" else "uses_left"]
-        return self._change("POST", f"/v1/codes/{action}", body, key, fields, lambda data: decode(json.loads(data)))
+        call = Call(
+            self._cluster, Request("POST", f"/v1/codes/{action}", fields, decode, encode(body), key_or_new(key))
+        )
+        change = call.run()
+        return replace(change, replayed=call.replayed)
 
     def _change(
         self,
         method: str,
         target: str,
         body: Mapping[str, object] | None,
-        key: str | None,
+        key: str | UUID | None,
         fields: list[str],
         decode: Callable[[bytes], T],
     ) -> T:
-        data = None if body is None else _encode(body)
-        return Call(self._cluster, Request(method, target, fields, decode, data, key or new_key())).run()
+        data = None if body is None else encode(body)
+        return Call(self._cluster, Request(method, target, fields, decode, data, key_or_new(key))).run()
 
     def _target(self, path: str, **parameters: object) -> str:
         return _with_query(path, {"domain": self._domain, **parameters})
@@ -258,12 +348,12 @@ def _given(**values: object) -> dict[str, object]:
 
 
 def _with_query(path: str, parameters: Mapping[str, object]) -> str:
-    query = {name: _time(v) if isinstance(v, datetime) else v for name, v in _given(**parameters).items()}
+    query = {name: as_text(v) if isinstance(v, date) else v for name, v in _given(**parameters).items()}
     return f"{path}?{urlencode(query, doseq=True)}" if query else path
 
 
-def _link_path(key: str) -> str:
-    return f"/v1/links/{_segment(key, 'a key')}"
+def _link_path(key: str | UUID) -> str:
+    return f"/v1/links/{_segment(id_text(key, 'key'), 'a key')}"
 
 
 def _keyspace_path(name: str) -> str:
@@ -276,21 +366,8 @@ def _segment(name: str, what: str) -> str:
     return quote(name, safe="")
 
 
-def _time(value: object) -> str:
-    if not isinstance(value, datetime):
-        raise TypeError(f"cannot send a value of type {type(value).__name__}")
-    if value.utcoffset() is None:
-        raise ValueError(f"the time {value} needs a time zone")
-    return value.isoformat()
-
-
-def _encode(body: Mapping[str, object]) -> bytes:
-    return json.dumps(body, default=_time, ensure_ascii=False, separators=(",", ":")).encode()
-
-
 def _keys(body: bytes) -> Keys:
-    data = json.loads(body)
-    return Keys(data["keyspace"], data["keys"], data["receipt"], data.get("take", ""), data.get("warning", ""))
+    return build(Keys, json.loads(body))
 
 
 def _link(body: bytes) -> Link:

@@ -41,6 +41,8 @@ class Redemption:
     uses_left: int  # right after this redemption
     label: str = ""
     undone_at: datetime | None = None  # only in lists
+    # From redeem: the reference had redeemed the code already, perhaps by an attempt whose response was lost.
+    replayed: bool = field(default=False, compare=False)
 
 
 @dataclass(frozen=True)
@@ -51,6 +53,17 @@ class Undone:
     reference: str
     undone: bool  # False if the reference never redeemed the code
     uses_left: int
+    replayed: bool = field(default=False, compare=False)  # the reference was undone already
+
+
+@dataclass(frozen=True)
+class Revoked:
+    """The result of Client.revoke."""
+
+    take: str
+    revoked: int  # codes, including those that were revoked before
+    code: str = ""  # if a single code was revoked
+    replayed: bool = field(default=False, compare=False)  # the code or the take was revoked already
 
 
 @dataclass(frozen=True)

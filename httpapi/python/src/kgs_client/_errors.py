@@ -1,6 +1,7 @@
 from collections.abc import Mapping
 from typing import Any
 
+from ._exclusion import Exclusion
 from ._types import Link
 
 
@@ -15,10 +16,12 @@ class KgsError(Exception):
     """How many seconds the node asks the client to wait, or 0."""
     returned: int = 0
     """How many keys have been returned despite the error. If the outcome is unknown, at least so many."""
+    excluded: Exclusion | None = None
+    """From exclude: the sum of the requests that have succeeded before the error."""
 
 
 class FailedError(KgsError):
-    """The call has had no effect, except for the keys counted in `returned`."""
+    """The call has had no effect, except for the keys counted in `returned` or `excluded`."""
 
 
 class UnknownOutcomeError(KgsError):

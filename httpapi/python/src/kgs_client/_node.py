@@ -78,6 +78,7 @@ class Attempt:
         self.at = at
         self.node = node
         self.sent = False  # the node may have received the request; final after cancel
+        self.replayed = False  # the response says that an earlier request made the change
         self._fields = fields
         self._lock = threading.Lock()
         self._canceled = False
@@ -95,6 +96,7 @@ class Attempt:
         if response.status // 100 == 2:
             # A gateway may drop the header, so a response without it counts if it looks like a node's.
             if "x-kgs-node" in got or (_has_any(data, self._fields) if self._fields else response.status == 204):
+                self.replayed = got.get("idempotent-replay") == "true"
                 return data
             what = "a web page" if kind.startswith("text/html") else "from another service"
             raise ForeignResponse(f"the response is {what}: check that the address leads to a kgs node")

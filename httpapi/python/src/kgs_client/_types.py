@@ -1,8 +1,9 @@
 """The fields have the names of the HTTP API. The page /docs of a node explains each."""
 
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import date, datetime, timedelta
 from typing import Any, Literal, TypedDict, TypeVar
+from uuid import UUID
 
 T = TypeVar("T")
 
@@ -16,6 +17,7 @@ class Keys:
     receipt: str
     take: str = ""  # the id of the take, in a redeemable key space
     warning: str = ""  # if the key space now has so many codes that they can be guessed
+    expires_at: datetime | None = None  # of codes; None if they never expire, and until the cluster is upgraded
 
 
 # A rule redirects the visitors who meet all its conditions. "from" cannot be a field of a class.
@@ -27,8 +29,8 @@ Rule = TypedDict(
         "languages": list[str],
         "countries": list[str],
         "query": list[str],
-        "from": datetime | str,
-        "before": datetime | str,
+        "from": date | str,
+        "before": date | str,
     },
     total=False,
 )
@@ -38,9 +40,9 @@ class LinkSettings(TypedDict, total=False):
     title: str
     tags: list[str]
     redirect: Literal[301, 302, 307, 308]
-    expires_at: datetime | str  # 30 days later, unless the cluster keeps it longer, the link is deleted
-    ttl: str  # instead of expires_at: a duration such as "24h"
-    not_before: datetime | str
+    expires_at: date | str  # 30 days later, unless the cluster keeps it longer, the link is deleted
+    ttl: timedelta | str  # instead of expires_at: a duration such as "24h"
+    not_before: date | str
     max_visits: int
     paused: bool  # a paused link does not redirect, but keeps its key and its statistics
     forward_query: bool
@@ -50,7 +52,7 @@ class LinkSettings(TypedDict, total=False):
 
 
 class LinkOptions(LinkSettings, total=False):
-    alias: str
+    alias: str | UUID
     key: str  # a key that was taken before
     receipt: str  # that of the key; some key spaces require it
     keyspace: str
@@ -65,7 +67,7 @@ class _Target(TypedDict):
 class BatchLink(_Target, LinkOptions, total=False):
     """A link for Client.create_links."""
 
-    idempotency_key: str  # creates the link once, even if it is sent again in another batch
+    idempotency_key: str | UUID  # creates the link once, even if it is sent again in another batch
     receipt_line: int  # instead of a long receipt: the number of an earlier link that has it, from 1
 
 
@@ -81,8 +83,8 @@ class LinkQuery(TypedDict, total=False):
     q: str
     owner: str
     state: Literal["active", "scheduled", "paused", "expired", "used_up"]
-    created_since: datetime | str
-    created_before: datetime | str
+    created_since: date | str
+    created_before: date | str
     order: Literal["key", "newest", "updated", "visits", "people"]
     limit: int  # the size of a page, up to 1,000; it does not limit the total
 
