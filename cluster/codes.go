@@ -67,3 +67,11 @@ func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempote
 func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *Idempotency) Outcome {
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_RevokeTake{RevokeTake: op}})
 }
+
+// UpdateTake changes when the codes of a take expire. It returns the new time in Unix milliseconds, or 0 for never.
+// Outcome.Count is the number of the codes.
+func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *Idempotency) (expiresAt int64, _ Outcome) {
+	cmd := &pb.Command{Idempotency: idem.command(), Op: &pb.Command_UpdateTake{UpdateTake: op}}
+	a := n.writes.Write(ctx, []*pb.Command{cmd})[0]
+	return a.Result.GetExpiresAt(), outcomeOf(a)
+}

@@ -47,6 +47,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 		Keyspace: cmp.Or(r.Keyspace, fsm.DefaultKeyspace), Length: len(grants[0].Keys) / int(grants[0].Count), Bytes: grants[0].Keys,
 		Receipt: n.keyRequests.Receipt(id, grants, r.Owner),
 		Index:   logged.GetIndex(), Replayed: logged.GetReplayed(), Take: logged.GetTake(),
+		ExpiresAt: logged.GetExpiresAt(),
 	}
 	for _, g := range grants[1:] {
 		keys.Bytes = append(keys.Bytes, g.Keys...)

@@ -74,6 +74,8 @@ type Keys struct {
 	Index    uint64 // as in Outcome
 	Replayed bool
 	Take     uint64 // the id of the take, in a redeemable key space
+	// ExpiresAt is when the codes expire, in Unix milliseconds. It is 0 if they never do, and before command set 13.
+	ExpiresAt int64
 }
 
 // Count is the number of keys.

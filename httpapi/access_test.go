@@ -33,6 +33,7 @@ var leastRoles = map[string]pb.Role{
 	"POST /v1/codes/undo":                 pb.Role_KEYS,
 	"POST /v1/codes/revoke":               pb.Role_KEYS,
 	"GET /v1/keyspaces/:name/takes":       pb.Role_READ,
+	"PATCH /v1/keyspaces/:name/takes/:id": pb.Role_ADMIN,
 	"GET /v1/keyspaces/:name/labels":      pb.Role_READ,
 	"GET /v1/keyspaces/:name/redemptions": pb.Role_KEYS,
 

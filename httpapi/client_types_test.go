@@ -27,6 +27,7 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{"visitreports.statsJSON", "client.LinkStats", nil},
 		{"keys.keyJSON", "client.KeyState", nil},
 		{"keys.rowPage", "client.KeyRowPage", nil},
+		{"codes.updatedTakeJSON", "client.UpdatedTake", nil},
 		{"members.statusJSON", "client.ClusterStatus", nil},
 		{"backup.restoredJSON", "client.Restored", nil},
 		{"backup.restoreJobJSON", "client.RestoreJob", nil},

@@ -21,6 +21,7 @@ type node interface {
 	replayMemory
 	stateReader
 	codeStore
+	takeUpdater
 	domainStore
 	linkLister
 	tagCounter
@@ -60,6 +61,7 @@ type (
 		Machine() *fsm.Machine
 	}
 	codeStore   interface{ codes.Store }
+	takeUpdater interface{ codes.TakeUpdater }
 	domainStore interface {
 		DomainSet() *fsm.DomainSet
 		Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
@@ -127,6 +129,7 @@ func adapt(s Service) node {
 		replayMemory
 		stateReader
 		codeStore
+		takeUpdater
 		domainStore
 		linkLister
 		tagCounter
@@ -141,7 +144,8 @@ func adapt(s Service) node {
 		webhookLeader
 	}{
 		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
-		part[stateReader](s, old), part[codeStore](s, old), part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old), part[retainer](s, old),
+		part[stateReader](s, old), part[codeStore](s, old), part[takeUpdater](s, old),
+		part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old), part[retainer](s, old),
 		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitReporter](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
 		part[webhookStore](s, old), part[webhookLeader](s, old),
 	}

@@ -80,6 +80,10 @@ func (legacyService) RevokeTake(context.Context, *pb.RevokeTake, *cluster.Idempo
 	return cluster.Outcome{Err: errNoCodes}
 }
 
+func (legacyService) UpdateTake(context.Context, *pb.UpdateTake, *cluster.Idempotency) (int64, cluster.Outcome) {
+	return 0, cluster.Outcome{Err: problem.UpgradePending.Errorf("this node cannot change the expiry of codes")}
+}
+
 func (s legacyService) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
 	return s.Authenticate(ctx, token)
 }

@@ -235,8 +235,9 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.Rotate",
 		"VerifyCode": "codes.decode", "UseCode": "codes.decode codes.decodeWithReference", "RevokeCodes": "codes.decode codes.Revoke",
 		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",
-		"NewSession": "signin.decodeCode",
-		"NewDomain":  "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",
+		"TakeChanges": "codes.decodeExpiry",
+		"NewSession":  "signin.decodeCode",
+		"NewDomain":   "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",
 		"NewShortUrl": "shlink.decodeNewShortURL shlink.editable", "ShortUrlChanges": "shlink.editable",
 		"NewRedirectRules": "shlink.decodeRedirectRules", "DomainRedirects": "shlink.SetRedirects", "TagNames": "shlink.RenameTag",
 	} {

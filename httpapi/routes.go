@@ -130,6 +130,7 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/keyspaces/:name/unused", read, closed, s.keys.UnusedRows, "limit", "cursor"),
 		route("GET /v1/keyspaces/:name/used", read, closed, s.keys.UsedRows, "limit", "cursor"),
 		route("GET /v1/keyspaces/:name/takes", read, closed, s.codes.Takes, "limit", "cursor", "label"),
+		route("PATCH /v1/keyspaces/:name/takes/:id", admin, closed, s.codes.UpdateTake),
 		route("GET /v1/keyspaces/:name/labels", read, closed, s.codes.Labels, "limit", "cursor"),
 		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, s.codes.Redemptions, "limit", "cursor", "label", "format"), // it shows codes
 

@@ -56,6 +56,8 @@ func changes() map[string]change {
 		"POST /v1/codes/undo":   {path: "/v1/codes/undo", body: `{"keyspace":"v","code":"c","reference":"r"}`, status: 200, replayed: true},
 		"POST /v1/codes/revoke": {path: "/v1/codes/revoke", body: `{"keyspace":"v","take":"1"}`, status: 200, replayed: true},
 
+		"PATCH /v1/keyspaces/:name/takes/:id": {path: "/v1/keyspaces/v/takes/1", body: `{"ttl":"1h"}`, status: 200, replayed: true},
+
 		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},

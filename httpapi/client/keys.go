@@ -18,7 +18,9 @@ type Keys struct {
 	Receipt  string   `json:"receipt"`           // for Return
 	Take     string   `json:"take,omitempty"`    // the id of the take, in a redeemable key space
 	Warning  string   `json:"warning,omitempty"` // set if the codes can be guessed
-	Meta     Meta     `json:"-"`
+	// ExpiresAt is when the codes expire. It is zero if they never do, and until the cluster uses command set 13.
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	Meta      Meta      `json:"-"`
 }
 
 // Take takes count keys, from 1 to 100,000, of a key space; "" is the default key space. If a response is

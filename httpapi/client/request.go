@@ -161,9 +161,11 @@ func (a *answer) decode(v any) error {
 
 // Meta contains the headers of the response to a mutation.
 type Meta struct {
-	Node     string // the node that responded
-	Index    uint64 // log index; 0: not in the log
-	Replayed bool   // the response to an earlier request with the same idempotency key
+	Node  string // the node that responded
+	Index uint64 // log index; 0: not in the log
+	// Replayed means that an earlier request made the change: one with the same idempotency key, or the same
+	// redemption, undo or revocation. That may be an attempt of this call whose response was lost.
+	Replayed bool
 }
 
 func (a *answer) meta() Meta {

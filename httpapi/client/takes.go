@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
+	"net/http"
 	"net/url"
 	"time"
 )
@@ -31,6 +33,39 @@ type Take struct {
 type Label struct {
 	Label string     `json:"label"`
 	Codes CodeCounts `json:"codes"`
+}
+
+// TakeChanges is the new expiry of a take. Set exactly one field.
+type TakeChanges struct {
+	ExpiresAt time.Time
+	TTL       time.Duration // from now on
+	NoExpiry  bool
+}
+
+// UpdatedTake is the result of UpdateTake.
+type UpdatedTake struct {
+	Take      string    `json:"take"`
+	Codes     int       `json:"codes"`               // including redeemed and revoked ones
+	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: never
+	Meta      Meta      `json:"-"`
+}
+
+// UpdateTake changes when the codes of a take expire. Expired codes become valid again, unless they are redeemed or
+// revoked. It needs the role admin. If the whole take was revoked, the error has CodeCodeRevoked.
+func (c *Client) UpdateTake(ctx context.Context, keyspace, take string, changes TakeChanges, opts ...Option) (u UpdatedTake, err error) {
+	expiry := termsJSON{ExpiresAt: changes.ExpiresAt, TTL: textDuration(changes.TTL)}
+	if changes.NoExpiry && expiry != (termsJSON{}) {
+		return u, errors.New("TakeChanges: NoExpiry excludes ExpiresAt and TTL")
+	}
+
+	var body any = expiry
+	if changes.NoExpiry {
+		body = map[string]string{"expires_at": ""}
+	}
+
+	path := "/v1/keyspaces/" + url.PathEscape(keyspace) + "/takes/" + url.PathEscape(take)
+	u.Meta, err = c.mutate(ctx, http.MethodPatch, path, body, opts, &u)
+	return u, err
 }
 
 // Takes returns the takes of a redeemable key space, the oldest first. Unless label is "", it returns only those with

@@ -62,3 +62,7 @@ func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *cluster.
 func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *cluster.Idempotency) cluster.Outcome {
 	return n.change(ctx, "RevokeTake", op, idem)
 }
+
+func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *cluster.Idempotency) (int64, cluster.Outcome) {
+	return op.ExpiresAt, n.change(ctx, "UpdateTake", op, idem)
+}

@@ -77,7 +77,7 @@ paths:
       responses:
         '201':
           description: The keys and their receipt.
-          headers: [X-Kgs-Receipt, X-Kgs-Take, X-Kgs-Warning]
+          headers: [X-Kgs-Receipt, X-Kgs-Take, X-Kgs-Expires-At, X-Kgs-Warning]
           content:
             application/json:
               schema: Keys
@@ -220,6 +220,26 @@ paths:
           content:
             application/json: {schema: TakePage, example: {takes: [{id: '1795554857000000', label: spring, uses: 1, created_at: "2026-11-24T21:14:17.000Z",
               codes: &codeCounts {issued: 1000, redeemed: 1, redemptions: 1, revoked: 0}}], next_cursor: null}}
+  /v1/keyspaces/{name}/takes/{id}:
+    patch:
+      tags: [codes]
+      operationId: updateTake
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Change when a batch of codes expires
+      description: |
+        The new time must be in the future. Codes that have expired become valid again, unless they are redeemed or revoked.
+        A batch that was revoked as a whole is refused with `code_revoked`.
+      parameters: [Name, TakeID, Idempotency-Key]
+      x-codes: [keyspace_not_found, not_redeemable, take_not_found, code_revoked, invalid_times, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: TakeChanges, example: {expires_at: "2099-01-31T12:00:00Z"}}
+      responses:
+        '200':
+          description: The new expiry.
+          content:
+            application/json: {schema: UpdatedTake, example: {take: '1795554857000000', codes: 1000, expires_at: "2099-01-31T12:00:00.000Z"}}
   /v1/keyspaces/{name}/labels:
     get:
       tags: [codes]
@@ -1867,6 +1887,7 @@ components:
     Key: {name: key, in: path, required: true, description: A key or an alias., schema: Key, example: go-doc}
     TakenKey: {name: key, in: path, required: true, schema: Key, example: 9KrSOU}
     Name: {name: name, in: path, required: true, description: The name of a key space., schema: {type: string}, example: default}
+    TakeID: {name: id, in: path, required: true, description: The id of a batch of codes., schema: {type: string}, example: '1795554857000000'}
     NodeID: {name: id, in: path, required: true, schema: NodeName, example: n4}
     TokenID: {name: id, in: path, required: true, schema: {type: string}, example: Id345678}
     WebhookID: {name: id, in: path, required: true, schema: {type: string}, example: wh_k3tq7mzp2a}
@@ -1968,9 +1989,10 @@ components:
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
     X-Kgs-Warning: {description: The `warning` of a batch of codes in a plain text response., schema: {type: string}}
+    X-Kgs-Expires-At: {description: When the codes of a plain text response expire., schema: {type: string}}
     X-Kgs-Take: {description: The id of a batch of codes in a plain text response., schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
-    Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key, or with this code and reference, made the change.', schema: {type: string, const: 'true'}}
+    Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key, or an earlier redemption, undo or revocation, made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}
     Retry-After: {description: The number of seconds to wait before a retry., schema: {type: integer}, example: 1}
     WWW-Authenticate: {required: true, schema: {type: string, const: Bearer}}
@@ -2037,6 +2059,7 @@ components:
         keys: {type: array, items: Key, minItems: 1, maxItems: 100000}
         receipt: {type: string, description: An opaque text that proves which keys were taken.}
         take: {type: string, description: 'The id of the batch of codes, in a redeemable key space.'}
+        expires_at: {$ref: '#/components/schemas/Time', description: 'When the codes expire. Absent if they never do, and until the cluster uses command set 13.'}
         warning: {type: string, description: 'Present if the key space has so many valid codes that they can be guessed.'}
     VerifyCode:
       type: object
@@ -2126,6 +2149,20 @@ components:
         expires_at: {$ref: '#/components/schemas/Time'}
         revoked_at: {$ref: '#/components/schemas/Time'}
         codes: {$ref: '#/components/schemas/CodeCounts'}
+    TakeChanges:
+      type: object
+      description: Has either `expires_at` or `ttl`.
+      additionalProperties: false
+      properties:
+        expires_at: {$ref: '#/components/schemas/OptionalTime'}
+        ttl: {$ref: '#/components/schemas/Duration', description: How long the codes are valid from now on.}
+    UpdatedTake:
+      type: object
+      required: [take, codes]
+      properties:
+        take: {type: string}
+        codes: {type: integer, description: 'The number of codes in the batch, including redeemed and revoked ones.'}
+        expires_at: {$ref: '#/components/schemas/Time', description: Absent if the codes never expire.}
     Label:
       type: object
       required: [label, codes]

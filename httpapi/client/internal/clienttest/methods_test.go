@@ -201,6 +201,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"RevokeTake": func(ctx context.Context, c *client.Client) error {
 		return second(c.RevokeTake(ctx, "v", "1"))
 	},
+	"UpdateTake": func(ctx context.Context, c *client.Client) error {
+		return second(c.UpdateTake(ctx, "v", "1", client.TakeChanges{NoExpiry: true}))
+	},
 	"Takes": func(ctx context.Context, c *client.Client) error {
 		return firstError(c.Takes(ctx, "v", ""))
 	},

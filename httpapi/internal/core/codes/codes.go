@@ -1,5 +1,5 @@
-// Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable key spaces. Package keys
-// issues them. Its only state is each client's budget of wrong guesses.
+// Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable key spaces, and that
+// change their expiry. Package keys issues them. Its only state is each client's budget of wrong guesses.
 //
 // Codes are bearer secrets, so they never appear in URLs or in errors.
 package codes
@@ -30,6 +30,7 @@ import (
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
 	Store
+	TakeUpdater
 	Machine() *fsm.Machine // may be nil
 }
 
@@ -244,9 +245,9 @@ func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 }
 
 func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest, take string) error {
-	id, err := strconv.ParseUint(take, 10, 64)
+	id, err := parseTake(take)
 	if err != nil {
-		return problem.TakeNotFound.Errorf("the id of a take is a number")
+		return err
 	}
 	idem, err := access.Idempotency(c, r.body)
 	if err != nil {

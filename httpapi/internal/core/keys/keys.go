@@ -117,6 +117,9 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		if keys.Take != 0 {
 			header["X-Kgs-Take"] = []string{strconv.FormatUint(keys.Take, 10)}
 		}
+		if keys.ExpiresAt != 0 {
+			header["X-Kgs-Expires-At"] = []string{strictjson.FormatTime(keys.ExpiresAt)}
+		}
 		if base64.RawURLEncoding.EncodedLen(len(keys.Receipt)) <= maxReceipt {
 			header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(keys.Receipt)}
 		}
@@ -175,6 +178,9 @@ func appendKeysJSON(dst []byte, keys cluster.Keys, guessable bool) []byte {
 	dst = base64.RawURLEncoding.AppendEncode(dst, keys.Receipt)
 	if keys.Take != 0 {
 		dst = strconv.AppendUint(append(dst, `","take":"`...), keys.Take, 10)
+	}
+	if keys.ExpiresAt != 0 {
+		dst = append(dst, `","expires_at":"`+strictjson.FormatTime(keys.ExpiresAt)...)
 	}
 	if guessable {
 		dst = append(dst, `","warning":"`+guessableWarning...)
