@@ -17,7 +17,8 @@ import (
 func newCodes() *cobra.Command {
 	f := &remote.Flags{}
 	group := f.Register(cli.NewGroup("codes", "Verify, redeem and revoke vouchers and invite codes",
-		newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
+		newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesUpdate(f),
+		newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
 	group.Long = `Verify, redeem and revoke the codes of a redeemable key space, such as vouchers.
 'kgs keyspace create --redeemable --restricted' creates such a key space, and
 'kgs keys take' issues codes.`
@@ -111,7 +112,8 @@ func newCodesRedeem(f *remote.Flags) *cobra.Command {
 		Use:   "redeem CODE --reference TEXT",
 		Short: "Use a code once",
 		Long: `Use a code once. The reference, such as an order id, names the redemption: a retry with
-the same one gets the same success at any later time, and takes no further use.`,
+the same one gets the same success at any later time, and takes no further use. Its
+output then has the row "replayed".`,
 		Example: `  kgs codes redeem 7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
 	}
 	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
@@ -119,14 +121,29 @@ the same one gets the same success at any later time, and takes no further use.`
 		if err != nil {
 			return err
 		}
-		return s.Out.Print(r, func(t *display.Table) {
+
+		shown := struct {
+			client.Redemption
+			replay
+		}{r, replay{r.Meta.Replayed}}
+		return s.Out.Print(shown, func(t *display.Table) {
 			t.Row("code", r.Code)
 			t.Row("reference", r.Reference)
 			t.Row("redeemed", display.Time(r.Time))
 			t.RowIf(r.Label != "", "label", r.Label)
 			t.Row("uses left", r.UsesLeft)
+			shown.addRow(t, "this reference had redeemed the code already")
 		})
 	})
+}
+
+// replay adds to the output of a change whether an earlier request had made it.
+type replay struct {
+	Replayed bool `json:"replayed,omitempty"`
+}
+
+func (r replay) addRow(t *display.Table, meaning string) {
+	t.RowIf(r.Replayed, "replayed", "yes: "+meaning)
 }
 
 func newCodesUndo(f *remote.Flags) *cobra.Command {
@@ -145,11 +162,17 @@ redeem the code, even if it never did. A retry has no further effect.`,
 		if !u.Undone {
 			fmt.Fprintf(s.Stderr, "warning: %q has not redeemed this code; 'kgs codes verify' shows the references\n", reference)
 		}
-		return s.Out.Print(u, func(t *display.Table) {
+
+		shown := struct {
+			client.Undone
+			replay
+		}{u, replay{u.Meta.Replayed}}
+		return s.Out.Print(shown, func(t *display.Table) {
 			t.Row("code", u.Code)
 			t.Row("reference", u.Reference)
 			t.Row("undone", u.Undone)
 			t.Row("uses left", u.UsesLeft)
+			shown.addRow(t, "this reference was undone already")
 		})
 	})
 }
@@ -199,10 +222,16 @@ Only its owner or an admin can revoke a batch.`,
 		if err != nil {
 			return adviseRepeat(err)
 		}
-		return s.Out.Print(r, func(t *display.Table) {
+
+		shown := struct {
+			client.Revoked
+			replay
+		}{r, replay{r.Meta.Replayed}}
+		return s.Out.Print(shown, func(t *display.Table) {
 			t.RowIf(r.Code != "", "code", r.Code)
 			t.Row("take", r.Take)
 			t.Row("revoked", display.Plural(int(r.Revoked), "code"))
+			shown.addRow(t, "it was revoked already")
 		})
 	})
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {

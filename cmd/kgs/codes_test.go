@@ -106,6 +106,28 @@ func TestCodes(t *testing.T) {
 	wantRun(t, ok, "codes redeem --reference 6 "+fresh)
 }
 
+func TestCodesShowReplays(t *testing.T) {
+	const in = " --keyspace gifts"
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
+	codes := strings.Fields(wantRun(t, cli.ExitOK, "keys take -n 2"+in))
+	_, listed, _ := strings.Cut(wantRun(t, cli.ExitOK, "codes takes"+in), "REVOKED ")
+
+	for _, line := range []string{
+		"codes redeem --reference 1 " + codes[0],
+		"codes undo --reference 1 " + codes[0],
+		"codes revoke " + codes[0],
+		"codes revoke --take " + strings.Fields(listed)[0],
+	} {
+		if first := wantRun(t, cli.ExitOK, line+in); strings.Contains(first, "replayed") {
+			t.Errorf("the first %q printed %q, want no replay", line, first)
+		}
+		wantRun(t, cli.ExitOK, line+in, "replayed yes")
+		wantRun(t, cli.ExitOK, line+in+" --json", `"replayed":true`)
+	}
+	wantRun(t, cli.ExitOK, "codes revoke "+codes[1]+in, "replayed yes") // with its batch
+}
+
 func TestCodesOfALimitedToken(t *testing.T) {
 	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
 		"GET /v1/tokens/self":            clitest.Answer(200, `{"auth":true,"role":"keys","keyspace":"gifts"}`),

@@ -32,8 +32,14 @@ func newKeysTake(f *remote.Flags) *cobra.Command {
 		Long: `Take keys that are never issued to anybody else, and print one per line. --format json
 also prints the receipt, which is needed to return keys.
 
+Two keys of the key space default can differ only in case. MySQL and SQL Server ignore case
+by default, so a unique column has even odds of a collision at 46,000 keys. Give the column
+a binary collation, such as utf8mb4_bin or Latin1_General_BIN2. Or use a key space with one
+case: 'kgs keyspace create orders --alphabet crockford32 --length 8 --standalone'.
+
 In a redeemable key space, this issues codes; see 'kgs help codes'. They can have a label,
-an expiry and a number of uses. They cannot be returned, only revoked.`,
+an expiry and a number of uses. They cannot be returned, only revoked. The time at which
+they expire is printed to stderr, and 'kgs codes update' changes it.`,
 		Example: `  kgs keys take
   kgs keys take -n 1000 >keys.txt
   kgs keys take -n 10 --format json >taken.json
@@ -44,7 +50,7 @@ an expiry and a number of uses. They cannot be returned, only revoked.`,
 	addKeyspaceFlag(f, cmd, &keyspace)
 	cmd.Flags().StringVar(&terms.Label, "label", "", "`LABEL` under which the codes are counted")
 	cmd.Flags().Uint64Var(&terms.Uses, "uses", 0, "how often each code can be redeemed (default once)")
-	cmd.Flags().DurationVar(&terms.TTL, "ttl", 0, "how long the codes are valid, such as 24h or 90d (default: no expiry)")
+	cmd.Flags().DurationVar(&terms.TTL, "ttl", 0, "how long the codes are valid, such as 30m (minutes), 24h or 90d (default: no expiry)")
 	cmd.Flags().Var((*timeFlag)(&terms.ExpiresAt), "expires-at", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	once.register(cmd)
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
@@ -52,6 +58,7 @@ an expiry and a number of uses. They cannot be returned, only revoked.`,
 		if err != nil {
 			return once.explain(err)
 		}
+		noteExpiry(s, keys, terms)
 		noteMidnight(s)
 		if keys.Warning != "" {
 			fmt.Fprintf(s.Stderr, "warning: %s\n", keys.Warning)

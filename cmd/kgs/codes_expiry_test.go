@@ -1,0 +1,74 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func TestExpiryOfABatch(t *testing.T) {
+	const in, ok = " --keyspace gifts", cli.ExitOK
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
+
+	got := kgs.Run(t, "", strings.Fields("keys take -n 2 --ttl 6h --json"+in)...)
+	var taken client.Keys
+	if err := json.Unmarshal([]byte(got.Stdout), &taken); err != nil || taken.ExpiresAt.IsZero() {
+		t.Fatalf("got %+v (%v), want codes with an expiry", got, err)
+	}
+	clitest.CheckOneLine(t, got.Stderr, "batch "+taken.Take, display.Time(taken.ExpiresAt), "in 6 hours")
+
+	update := "codes update --take " + taken.Take + in
+	verify := "codes verify --json " + taken.Keys[0] + in
+	wantRun(t, ok, update+" --ttl 180d", "codes 2", "in 180 days")
+	wantRun(t, ok, update+" --expires-at 2999-01-31", "expires 2999-01-3", "the start of that day")
+	wantRun(t, ok, verify, `"expires_at":"2999-01-31T00:00:00Z"`)
+	wantRun(t, ok, update+" --expires-at never", "expires never")
+	if state := wantRun(t, ok, verify); strings.Contains(state, "expires_at") {
+		t.Errorf("got %s, want no expiry", state)
+	}
+
+	wantRun(t, cli.ExitServer, update+" --expires-at 2001-01-01", "has passed", "revoke the batch")
+	wantRun(t, cli.ExitServer, "codes update --take 1 --ttl 1h"+in, "take_not_found", "kgs codes takes")
+	for line, advice := range map[string]string{
+		"codes update --ttl 1h" + in:            "set --take",
+		update:                                  "either --ttl or --expires-at",
+		update + " --ttl 1h --expires-at never": "either --ttl or --expires-at",
+		update + " --ttl 0s":                    "want more than 0",
+		update + " --expires-at 31.01.2999":     "or never",
+	} {
+		wantRun(t, cli.ExitLocal, line, advice)
+	}
+}
+
+func TestExpiryThatAnOlderNodeDoesNotReport(t *testing.T) {
+	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
+		"POST /v1/keys": clitest.Answer(201, `{"keyspace":"gifts","keys":["A"],"receipt":"r","take":"7"}`),
+	}))
+	wantRun(t, cli.ExitOK, "keys take --keyspace gifts --ttl 6h", "batch 7 expire at", "in 6 hours")
+	wantRun(t, cli.ExitOK, "keys take --keyspace gifts --expires-at 2999-01-15T12:00:00Z", "expire at 2999-01-1")
+}
+
+func TestDescribeExpiry(t *testing.T) {
+	now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+	for at, want := range map[time.Time]string{
+		{}:                                   "never",
+		now:                                  ", which has passed",
+		now.Add(time.Second):                 ", in 1 second",
+		now.Add(6*time.Minute - time.Second): ", in 6 minutes",
+		now.Add(90 * time.Minute):            ", in 90 minutes",
+		now.AddDate(0, 0, 1):                 ", in 24 hours",
+		now.AddDate(400, 0, 0):               ", in 146097 days",
+	} {
+		if got := describeExpiry(at, now); !strings.HasSuffix(got, want) {
+			t.Errorf("describeExpiry(%v) = %q, want it to end with %q", at, got, want)
+		}
+	}
+}
