@@ -21,7 +21,7 @@ import (
 func TestComplete(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{
 		"GET /v1/cluster":   clitest.Answer(200, clitest.Status),
-		"GET /v1/keyspaces": clitest.Answer(200, `{"keyspaces":[{"name":"default","size":100,"used":7},{"name":"vouchers","size":50,"used":0}]}`),
+		"GET /v1/keyspaces": clitest.Answer(200, `{"keyspaces":[{"name":"default","size":100,"issued":7,"left":93},{"name":"vouchers","size":50,"left":50,"blocked_words":1}]}`),
 		"GET /v1/tokens":    clitest.Answer(200, `{"tokens":[{"id":"abc","role":"read","name":"shop"},{"id":"def","role":"admin"}]}`),
 	})
 	refusing := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
@@ -31,9 +31,9 @@ func TestComplete(t *testing.T) {
 		"cluster remove ":               "n2\tfollower, healthy n1\tleader, healthy n3\tfollower, unhealthy " + none,
 		"cluster transfer-leader ":      "n2\tfollower, healthy n1\tleader, healthy n3\tfollower, unhealthy " + none,
 		"cluster transfer-leader n1 ":   none,
-		"keyspace stats ":               "default\t7 used of 100 vouchers\t0 used of 50 " + none,
-		"keys take --keyspace ":         "default\t7 used of 100 vouchers\t0 used of 50 " + none,
-		"keys inspect x --keyspace ":    "default\t7 used of 100 vouchers\t0 used of 50 " + none,
+		"keyspace stats ":               "default\t7 issued, 93 left vouchers\t0 issued, <=50 left " + none,
+		"keys take --keyspace ":         "default\t7 issued, 93 left vouchers\t0 issued, <=50 left " + none,
+		"keys inspect x --keyspace ":    "default\t7 issued, 93 left vouchers\t0 issued, <=50 left " + none,
 		"token revoke ":                 "abc\tread shop def\tadmin " + none,
 		"token create --role ":          "read\tread keys\ttake keys write\tcreate links admin\teverything " + none,
 		"links list --format ":          "table json " + none,

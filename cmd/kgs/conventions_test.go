@@ -15,7 +15,8 @@ func TestEmptyTargetIsRefused(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(_ http.ResponseWriter, r *http.Request) { t.Errorf("asked for %s", r.URL) }})
 	t.Setenv("KGS_ADDR", url)
 	for _, line := range []string{
-		"snapshot restore f --addr", "health --ca", "keys take --keyspace", "links get a --domain", "webhooks update w --domain",
+		"snapshot restore f --addr", "health --ca", "keys take --keyspace", "keys exclude f --keyspace", "keys exclude f --column",
+		"links get a --domain", "webhooks update w --domain",
 		"links create https://a.example/ --key", "links create https://a.example/ --keyspace", "snapshot list s3://b --s3-endpoint",
 		"cluster transfer-leader", "links delete a", "dev --nodes 0 --data-dir", "keyspace create v --alphabet base62 --length 8 --blocklist",
 	} {

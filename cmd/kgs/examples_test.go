@@ -43,7 +43,7 @@ var notRun = []string{
 	"kgs webhooks resume", "kgs webhooks rotate", "kgs webhooks discard-backlog", "kgs webhooks delete",
 	"kgs serve", "kgs dev", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs snapshot cancel", "kgs cluster transfer-leader", "kgs cluster recover",
 	"kgs codes verify", "kgs codes redeem", "kgs codes undo", "kgs codes revoke", "kgs codes update",
-	"kgs token revoke", "kgs links import", "kgs links watch", "kgs snapshot restore", "kgs bench keys", "kgs bench create", "kgs bench batch", "kgs bench redirect", "kgs bench mixed",
+	"kgs token revoke", "kgs keys exclude", "kgs links import", "kgs links watch", "kgs snapshot restore", "kgs bench keys", "kgs bench create", "kgs bench batch", "kgs bench redirect", "kgs bench mixed",
 }
 
 // exampleShell runs examples in a directory with their files, against a node.
@@ -71,6 +71,7 @@ func newExampleShell(t *testing.T) exampleShell {
 	}
 	for name, content := range map[string]string{
 		"mysql":    "#!/bin/sh\n",
+		"psql":     "#!/bin/sh\n",
 		"urls.txt": "https://go.dev/\nhttps://go.dev/doc/\n",
 		"kgs.yaml": "node-id: n1\ndata-dir: data\ninitial-cluster: n1=127.0.0.1:9080\n",
 	} {

@@ -62,6 +62,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs keys take":               {"", "POST /v1/keys"},
 	"kgs keys inspect":            {"abc", "GET /v1/keys/{key}"},
 	"kgs keys return":             {"--receipt r abc", "POST /v1/keys/return"},
+	"kgs keys exclude":            {"keys.txt", ""},
 	"kgs codes redeem":            {"c --reference r --keyspace v", "POST /v1/codes/redeem"},
 	"kgs codes undo":              {"c --reference r --keyspace v", "POST /v1/codes/undo"},
 	"kgs codes revoke":            {"c --keyspace v", "POST /v1/codes/revoke"},
@@ -104,6 +105,9 @@ func TestFormats(t *testing.T) {
 	t.Setenv("KGS_ADDR", url)
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("urls.txt", []byte("https://x/\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile("keys.txt", []byte("9KrSOU\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if got := kgs.Run(t, "", "snapshot", "save", "a.backup"); got.Code != cli.ExitOK {

@@ -17,8 +17,8 @@ import (
 
 func newKeys() *cobra.Command {
 	f := &remote.Flags{}
-	return f.Register(cli.NewGroup("keys", "Take, inspect and return keys",
-		newKeysTake(f), newKeysInspect(f), newKeysReturn(f)))
+	return f.Register(cli.NewGroup("keys", "Take, inspect, return and exclude keys",
+		newKeysTake(f), newKeysInspect(f), newKeysReturn(f), newKeysExclude(f)))
 }
 
 func newKeysTake(f *remote.Flags) *cobra.Command {

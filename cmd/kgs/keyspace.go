@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -27,32 +25,12 @@ func newKeyspace() *cobra.Command {
 		newKeyspaceList(f), newKeyspaceCreate(f), newKeyspaceUpdate(f), newKeyspaceStats(f)))
 }
 
-func newKeyspaceList(f *remote.Flags) *cobra.Command {
-	return &cobra.Command{
-		Use:   "list",
-		Short: "List key spaces",
-		Long: `List all key spaces with their size, their unused and used keys, and when all keys will
-be used at the current rate.`,
-		Example: `  kgs keyspace list`,
-		Args:    cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-			spaces, err := s.Keyspaces(ctx)
-			if err != nil {
-				return err
-			}
-			s.WarnLostRedemptions(spaces)
-			return s.Out.Print(map[string]any{"keyspaces": spaces}, func(t *display.Table) {
-				t.Head("NAME", "LENGTH", "SIZE", "UNUSED", "USED", "BUFFERED", "LOST", "KEYS/S", "EXHAUSTED")
-				for _, k := range spaces {
-					t.Row(k.Name, k.Length, k.Size, k.Unused, k.Used, k.Buffered, k.Lost, fmt.Sprintf("%.1f", k.Rate), exhaustion(k))
-				}
-			})
-		}),
-	}
-}
-
 func keyspaceRows(t *display.Table, k client.Keyspace) {
 	t.Row("name", k.Name)
+	definitionRows(t, k)
+}
+
+func definitionRows(t *display.Table, k client.Keyspace) {
 	t.Row("alphabet", k.Alphabet)
 	t.Row("length", k.Length)
 	t.RowIf(k.Prefix != "", "prefix", k.Prefix)
@@ -71,6 +49,7 @@ func keyspaceRows(t *display.Table, k client.Keyspace) {
 	case k.GrowthBlocked != "":
 		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
+	t.RowIf(k.Standalone, "standalone", "its keys get no links, and are unique only within it")
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
 	t.RowIf(k.Restricted, "restricted", "to admins, and tokens that are limited to it")
 	t.RowIf(k.Redeemable && !k.RedemptionsLost, "redeemable", "yes")
@@ -106,7 +85,11 @@ success it never saw. Afterwards redo those of your latest successful orders.`,
 	var changes client.KeyspaceChanges
 	cmd.Flags().BoolVar(&changes.AcceptLostRedemptions, "accept-lost-redemptions", false, "redeem codes again, although redemptions may have been lost")
 	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
-		return s.UpdateKeyspace(ctx, args[0], changes)
+		changed, err := s.UpdateKeyspace(ctx, args[0], changes)
+		if err == nil && *restricted {
+			warnIfNoTokens(ctx, s)
+		}
+		return changed, err
 	}))
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		changes.Grow = ifGiven(cmd.Flags(), "grow", grow)
@@ -121,6 +104,15 @@ success it never saw. Afterwards redo those of your latest successful orders.`,
 	return cmd
 }
 
+// warnIfNoTokens warns that --restricted has no effect, if the cluster requires no tokens.
+func warnIfNoTokens(ctx context.Context, s *remote.Session) {
+	self, err := s.Self(ctx)
+	if err == nil && !self.Auth { // an error must not hide that the change has succeeded
+		fmt.Fprintln(s.Stderr, "warning: --restricted has no effect while this cluster requires no tokens, because every caller is an admin; "+
+			"start the nodes with --auth on")
+	}
+}
+
 func newKeyspaceCreate(f *remote.Flags) *cobra.Command {
 	var k client.NewKeyspace
 	var blocklist string
@@ -129,9 +121,12 @@ func newKeyspaceCreate(f *remote.Flags) *cobra.Command {
 		Short: "Create a key space",
 		Long: `Create a key space. Its keys consist of the prefix, L characters of the alphabet and, with
 --check, a check character that detects nearly all typing errors (Luhn mod N). Keys have 3
-to 64 characters, and there must be at least a million. A definition that could produce
-keys of another key space is refused: choose another length or prefix. Creating a key
-space again with the same definition has no effect.
+to 64 characters, and there must be at least a million. Creating a key space again with the
+same definition has no effect.
+
+Any key can become a link, so a definition that could produce keys of another key space is
+refused. If the keys are not for links, such as order numbers or PINs, add --standalone.
+Then they can have any form, and are unique only within their key space.
 
 With --redeemable, the keys are codes such as vouchers; see 'kgs help codes'.
 
@@ -140,7 +135,8 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
   kgs keys take -n 5 --keyspace vouchers
-  kgs keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable --restricted`,
+  kgs keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable --restricted
+  kgs keyspace create pins --alphabet digits --length 6 --standalone`,
 		Args: cli.Args("NAME"),
 	}
 	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters and ranges")
@@ -152,6 +148,7 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
 	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
+	cmd.Flags().BoolVar(&k.Standalone, "standalone", false, "allow keys of any form, which never become links; this cannot be changed later")
 	cmd.Flags().BoolVar(&k.Restricted, "restricted", false, "admit only admins, and tokens that are limited to the key space")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
 	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
@@ -163,6 +160,9 @@ that look like a name or a range, write chars: before them.`,
 		if made.Redeemable && !made.Restricted {
 			fmt.Fprintf(s.Stderr, "note: every token and person with the role keys, write or editor can issue codes and undo redemptions; "+
 				"to prevent that, run 'kgs keyspace update %s --restricted'\n", made.Name)
+		}
+		if err == nil && k.Restricted {
+			warnIfNoTokens(ctx, s)
 		}
 		return made, err
 	}))
@@ -216,63 +216,11 @@ func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 	return words, nil
 }
 
-func newKeyspaceStats(f *remote.Flags) *cobra.Command {
-	return &cobra.Command{
-		Use:   "stats [NAME]",
-		Short: "Show how many keys of a key space are used (default: the key space \"default\")",
-		Long: `Show the definition of a key space and how many of its keys are in each state. Used keys
-have been leased, are the alias of a link, or are blocked. Returned keys become unused again
-after 25 hours. Buffered keys are in the leader's memory. Lost keys were in the memory of a
-leader that crashed, and are never issued.`,
-		Example:           `  kgs keyspace stats`,
-		Args:              cli.Args("[NAME]"),
-		ValidArgsFunction: f.CompleteFirst(completeKeyspaces),
-		RunE: f.Run(remote.Show(keyspaceStatsRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Keyspace, error) {
-			return s.Keyspace(ctx, cmp.Or(s.Cmd.Flags().Arg(0), "default"))
-		})),
-	}
-}
-
-func keyspaceStatsRows(t *display.Table, k client.Keyspace) {
-	keyspaceRows(t, k)
-	t.Row("generated", k.Generated)
-	t.Row("unused", k.Unused)
-	t.Row("used", k.Used)
-	t.Row("  returned", k.Returned)
-	t.Row("  buffered", k.Buffered)
-	t.Row("  lost", k.Lost)
-	t.Row("keys/s", fmt.Sprintf("%.1f", k.Rate))
-	t.Row("exhausted", exhaustion(k))
-	if c := k.Codes; c != nil {
-		t.Row("codes", c.Issued)
-		t.Row("  redeemed", c.Redeemed)
-		t.Row("  revoked", c.Revoked)
-		t.Row("redemptions", c.Redemptions)
-	}
-}
-
-// exhaustion describes when the last key will be used at the current rate. Times that exceed a time.Duration
-// (292 years) do not matter.
-func exhaustion(k client.Keyspace) string {
-	const day = 24 * time.Hour
-	if k.ExhaustedInSeconds == nil || *k.ExhaustedInSeconds > (100*365*day).Seconds() {
-		return "not in sight"
-	}
-	left := time.Duration(*k.ExhaustedInSeconds * float64(time.Second))
-	text := "in " + left.Round(time.Second).String()
-	if left >= 2*day {
-		text = fmt.Sprintf("in %d days", left/day)
-	}
-	if k.Grows {
-		text += ", then longer keys"
-	}
-	return text
-}
-
 func completeKeyspaces(ctx context.Context, s *remote.Session) (names []cobra.Completion, err error) {
 	spaces, err := s.Keyspaces(ctx)
 	for _, k := range spaces {
-		names = append(names, cobra.CompletionWithDesc(k.Name, fmt.Sprintf("%d used of %d", k.Used, k.Size)))
+		names = append(names, cobra.CompletionWithDesc(k.Name, fmt.Sprintf("%s issued, %s left",
+			bound(k.Issued, issuedDoubt(k)), bound(k.Left, leftDoubt(k)))))
 	}
 	return names, err
 }

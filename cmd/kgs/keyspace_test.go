@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -8,22 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
-	"github.com/kgs-cluster/kgs/httpapi/client"
 )
-
-func TestKeyspaceCommands(t *testing.T) {
-	space := `{"name":"default","alphabet":"ab","length":6,"size":64,"generated":20,"unused":10,"used":10,"returned":1,"buffered":2,"lost":3,"rate":1.26,"exhausted_in_seconds":90}`
-	url := clitest.API(t, map[string]http.HandlerFunc{
-		"GET /v1/keyspaces":         clitest.Answer(200, `{"keyspaces":[`+space+`]}`),
-		"GET /v1/keyspaces/default": clitest.Answer(200, space),
-	})
-	kgs.CheckOutput(t, url, []string{"keyspace", "list"},
-		"NAME     LENGTH  SIZE  UNUSED  USED  BUFFERED  LOST  KEYS/S  EXHAUSTED\n"+
-			"default  6       64    10      10    2         3     1.3     in 1m30s\n", `{"keyspaces":[`+space+"]}\n")
-	kgs.CheckOutput(t, url, []string{"keyspace", "stats"},
-		"name        default\nalphabet    ab\nlength      6\nsize        64\ngenerated   20\nunused      10\nused        10\n"+
-			"  returned  1\n  buffered  2\n  lost      3\nkeys/s      1.3\nexhausted   in 1m30s\n", space+"\n")
-}
 
 func TestKeyspaceCreate(t *testing.T) {
 	var body string
@@ -77,17 +63,37 @@ func TestKeyspaceUpdate(t *testing.T) {
 	}
 }
 
-func TestExhaustion(t *testing.T) {
-	for seconds, want := range map[float64]string{3600: "in 1h0m0s", 86400 * 10: "in 10 days", 1e300: "not in sight"} {
-		if got := exhaustion(client.Keyspace{ExhaustedInSeconds: &seconds}); got != want {
-			t.Errorf("%g s: %q", seconds, got)
+func TestKeyspaceCreateStandalone(t *testing.T) {
+	const create = "keyspace create pins --alphabet digits --length 6"
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitServer, create, "keyspaces_meet", "standalone")
+	wantRun(t, cli.ExitOK, create+" --standalone", "standalone its keys get no links")
+
+	t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{
+		"/": clitest.Answer(400, `{"status":400,"code":"invalid_request","title":"Invalid","detail":"unknown field \"standalone\""}`),
+	}))
+	wantRun(t, cli.ExitServer, create+" --standalone", "cannot create standalone key spaces: upgrade all nodes")
+}
+
+func TestRestrictedWithoutTokens(t *testing.T) {
+	const space = `{"name":"gifts","restricted":true}`
+	for _, auth := range []bool{false, true} {
+		url := clitest.API(t, map[string]http.HandlerFunc{
+			"POST /v1/keyspaces":        clitest.Answer(201, space),
+			"PATCH /v1/keyspaces/gifts": clitest.Answer(200, space),
+			"GET /v1/tokens/self":       clitest.Answer(200, fmt.Sprintf(`{"auth":%t,"role":"admin"}`, auth)),
+		})
+
+		for line, restricts := range map[string]bool{
+			"keyspace create gifts --alphabet digits --length 9 --restricted": true,
+			"keyspace create gifts --alphabet digits --length 9":              false,
+			"keyspace update gifts --restricted":                              true,
+			"keyspace update gifts --restricted=false":                        false,
+		} {
+			text := wantRun(t, cli.ExitOK, line+" --addr "+url)
+			if got, want := strings.Contains(text, "has no effect"), restricts && !auth; got != want {
+				t.Errorf("%s with auth %t: warns = %t, want %t: %s", line, auth, got, want, text)
+			}
 		}
-	}
-	soon := 5.0
-	if got := exhaustion(client.Keyspace{ExhaustedInSeconds: &soon, Grows: true}); got != "in 5s, then longer keys" {
-		t.Error(got)
-	}
-	if got := exhaustion(client.Keyspace{}); got != "not in sight" {
-		t.Error(got)
 	}
 }

@@ -21,7 +21,7 @@ func TestUsageErrors(t *testing.T) {
 		want string
 	}{
 		{"bogus", "bogus"},
-		{"keys", "name a command: take, inspect, return; see 'kgs help keys'"},
+		{"keys", "name a command: take, inspect, return, exclude; see 'kgs help keys'"},
 		{"keys take --bogus", "unknown flag: --bogus; see 'kgs help keys take'"},
 		{"keys take extra", `unexpected "extra"`},
 		{"keys take -n 0", "want 1 to 100000"},

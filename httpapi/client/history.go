@@ -32,8 +32,12 @@ type LinkHistory struct {
 	Generated bool `json:"generated,omitempty"`
 }
 
-// laterFields are the fields of links that older nodes lack, with what that means.
-var laterFields = map[string]string{"history": "This node cannot keep the history of a link", "paused": "This node cannot pause links"}
+// laterFields are the fields of requests that older nodes lack, with what that means.
+var laterFields = map[string]string{
+	"history":    "This node cannot keep the history of a link",
+	"paused":     "This node cannot pause links",
+	"standalone": "This node cannot create standalone key spaces",
+}
 
 // explainOldNode turns the refusal of a node that is too old to know a field into the one that the upgraded nodes
 // of its cluster give.

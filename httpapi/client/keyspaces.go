@@ -2,13 +2,15 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 )
 
 // Keyspace is the state of a key space. Counts are numbers of keys.
 //
-// Issued, Left, Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size.
+// Issued, Left, Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size. If a node is too old to send
+// Issued and Left, the client derives them, and all of Issued is uncertain.
 type Keyspace struct {
 	Name     string `json:"name"`
 	Alphabet string `json:"alphabet"`
@@ -58,6 +60,29 @@ type Keyspace struct {
 	Note string `json:"note,omitempty"`
 }
 
+// deriveCounts sets Issued and Left if the node was too old to send them. A newer node has only zeros in these counts
+// if all keys are lost or returned, and then this changes nothing.
+func (k *Keyspace) deriveCounts() {
+	if k.Size == 0 || k.Issued+k.Left+k.Burned+k.Excluded+k.BlockedKeys+k.Aliases > 0 {
+		return
+	}
+
+	// Buffered comes from the leader, and may be newer than Used.
+	gone := min(k.Used-min(k.Buffered, k.Used), k.Size)
+	k.Left = k.Size - gone
+	k.Issued = gone - min(k.Lost+k.Returned, gone)
+	k.IssuedUncertain = k.Issued
+	if k.Left == 0 {
+		k.ExhaustedInSeconds = new(0.0)
+	}
+}
+
+// withCounts returns the result of a request with deriveCounts applied.
+func withCounts(k Keyspace, err error) (Keyspace, error) {
+	k.deriveCounts()
+	return k, err
+}
+
 // Length is the state of the keys of one length.
 type Length struct {
 	Length int    `json:"length"`
@@ -71,12 +96,15 @@ func (c *Client) Keyspaces(ctx context.Context, opts ...Option) ([]Keyspace, err
 	list, err := read[struct {
 		Keyspaces []Keyspace `json:"keyspaces"`
 	}](ctx, c, "/v1/keyspaces", nil, opts)
+	for i := range list.Keyspaces {
+		list.Keyspaces[i].deriveCounts()
+	}
 	return list.Keyspaces, err
 }
 
 // Keyspace returns a key space.
 func (c *Client) Keyspace(ctx context.Context, name string, opts ...Option) (Keyspace, error) {
-	return read[Keyspace](ctx, c, "/v1/keyspaces/"+url.PathEscape(name), nil, opts)
+	return withCounts(read[Keyspace](ctx, c, "/v1/keyspaces/"+url.PathEscape(name), nil, opts))
 }
 
 // NewKeyspace describes a key space to create. Alphabet is a name such as base62, or characters and ranges such as
@@ -108,7 +136,11 @@ type NewKeyspace struct {
 // CreateKeyspace creates a key space, or returns the existing one if it is the same. The error has the code
 // CodeKeyspaceExists if a different key space has the name.
 func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Option) (Keyspace, error) {
-	return write[Keyspace](ctx, c, http.MethodPost, "/v1/keyspaces", k, opts)
+	created, err := write[Keyspace](ctx, c, http.MethodPost, "/v1/keyspaces", k, opts)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
+	return withCounts(created, err)
 }
 
 // KeyspaceChanges are changes to a key space; nil fields remain unchanged.
@@ -125,7 +157,7 @@ type KeyspaceChanges struct {
 
 // UpdateKeyspace changes a key space.
 func (c *Client) UpdateKeyspace(ctx context.Context, name string, changes KeyspaceChanges, opts ...Option) (Keyspace, error) {
-	return write[Keyspace](ctx, c, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts)
+	return withCounts(write[Keyspace](ctx, c, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts))
 }
 
 // KeyTable is one of the two key tables of a key space.

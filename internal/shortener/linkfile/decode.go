@@ -121,6 +121,9 @@ func CheckEncoding(r io.Reader) error {
 	return checkUTF8(text)
 }
 
+// bzip2Start includes the start of the first block, because a key can begin with BZh.
+var bzip2Start = regexp.MustCompile(`^BZh[1-9]1AY&SY`)
+
 // binaryFormat names the type of a binary file, or returns "". The signatures are from
 // https://en.wikipedia.org/wiki/List_of_file_signatures.
 func binaryFormat(start []byte) string {
@@ -130,7 +133,6 @@ func binaryFormat(start []byte) string {
 		{"%PDF-", "a PDF document"},
 		{"7z\xbc\xaf\x27\x1c", "a 7z archive"},
 		{"Rar!", "a RAR archive"},
-		{"BZh", "compressed with bzip2"},
 		{"\xfd7zXZ\x00", "compressed with xz"},
 		{"\x28\xb5\x2f\xfd", "compressed with zstd"},
 		{"{\\rtf", "an RTF document"},
@@ -140,6 +142,9 @@ func binaryFormat(start []byte) string {
 		if bytes.HasPrefix(start, []byte(f.magic)) {
 			return f.name
 		}
+	}
+	if bzip2Start.Match(start) {
+		return "compressed with bzip2"
 	}
 	if len(start) > 262 && string(start[257:262]) == "ustar" {
 		return "a tar archive"

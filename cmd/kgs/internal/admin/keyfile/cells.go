@@ -1,0 +1,61 @@
+package keyfile
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+// separators can be between the cells of a line. The last one is from tables that are drawn with box characters.
+const separators = "\t|;,│"
+
+// frame matches the lines that programs print around rows.
+var frame = regexp.MustCompile(`^(` + strings.Join([]string{
+	`[-+=|:,;\s\x{2500}-\x{257f}]+`,          // rules
+	`\(\d+ \pL[\pL ]*\)`,                     // psql and sqlcmd, in any language: (3 rows)
+	`\d+ rows? (in set|selected|returned).*`, // mysql and sqlplus
+	`Empty set.*`,                            // mysql
+	`sep=.?`,                                 // tells Excel the separator
+	"```\\w*",                                // Markdown
+}, "|") + `)$`)
+
+func isSeparator(c rune) bool { return strings.ContainsRune(separators, c) }
+
+// isBlank also covers invisible characters, such as a byte-order mark and the end-of-file mark of DOS.
+func isBlank(c rune) bool {
+	return unicode.IsSpace(c) || c == '\x1a' || c > unicode.MaxASCII && unicode.Is(unicode.Cf, c)
+}
+
+// isWrapping reports whether c can be around a value. No key contains such a character.
+func isWrapping(c rune) bool { return isBlank(c) || strings.ContainsRune(`"'“”„‘’`, c) }
+
+// unwrap returns the value of a cell, without blanks and quotes. Spreadsheets keep the zeros of '0123 and ="0123".
+func unwrap(cell string) string {
+	cell = strings.TrimFunc(cell, isWrapping)
+	if strings.HasPrefix(cell, `="`) {
+		return strings.TrimFunc(cell[1:], isWrapping)
+	}
+	return cell
+}
+
+// soleValue returns the value of a line, without the empty cells around it.
+func soleValue(text string) string {
+	return unwrap(strings.TrimFunc(text, func(c rune) bool { return isSeparator(c) || isWrapping(c) }))
+}
+
+// splitCells returns the values of a row. It does not join lines: a stray quote would then hide the keys that follow.
+func splitCells(text string, separator rune) []string {
+	var cells []string
+	start := 0
+	isQuoted := false
+	for i, c := range text {
+		switch {
+		case c == '"' && strings.HasPrefix(strings.TrimLeft(text[start:], " ="), `"`):
+			isQuoted = !isQuoted
+		case c == separator && !isQuoted:
+			cells = append(cells, unwrap(text[start:i]))
+			start = i + len(string(separator))
+		}
+	}
+	return append(cells, unwrap(text[start:]))
+}

@@ -1,0 +1,84 @@
+package keyfile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// maxHeaders limits the lines above the keys: a title, details of the export, and the name of the column.
+const maxHeaders = 10
+
+// usualName matches names of columns that can pass for a key, or for a damaged one.
+var usualName = regexp.MustCompile(`(?i)^(order|short|key|code|id|no|nr|number|voucher|coupon|ticket|serial|` +
+	`token|pin|slug|alias|value|column|invoice|reference|s|_)+$`)
+
+// looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026". O-12345 is not.
+func looksLikeName(text string) bool {
+	letters, digits := 0, 0
+	for _, c := range text {
+		if unicode.IsLetter(c) {
+			letters++
+		} else if unicode.IsDigit(c) {
+			digits++
+		}
+	}
+	return letters > 0 && digits <= 1 || letters > 2 && strings.Contains(text, " ")
+}
+
+// skipHeaders removes the headers from the sample, and notes each one.
+func (r *Reader) skipHeaders() {
+	count := r.countHeaders()
+	for _, header := range r.sample[:count] {
+		r.headers[header.text] = true
+		r.notes = append(r.notes, fmt.Sprintf("line %d is a header: %q", header.number, shorten(soleValue(header.text))))
+	}
+	r.sample = r.sample[count:]
+
+	if len(r.sample) == 0 {
+		return
+	}
+	first := r.sample[0]
+	text, _ := r.layout.keyOf(first.text)
+	if usualName.MatchString(text) && r.form.fits(text) {
+		r.notes = append(r.notes, fmt.Sprintf("line %d may be a header, but %q is a valid key, so it counts as one", first.number, text))
+	}
+}
+
+func (r *Reader) countHeaders() int {
+	top := r.sample[:min(len(r.sample), maxHeaders+1)]
+	count := slices.IndexFunc(top, func(l line) bool { return !r.isHeader(l) })
+	if count < 0 { // these are the contents of a wrong file
+		return min(len(top), 1)
+	}
+
+	// What follows the name of the column is data, even if it is a word such as NULL.
+	for i, l := range slices.Backward(top[:count]) {
+		name, _ := r.layout.keyOf(l.text)
+		if usualName.MatchString(name) {
+			return i + 1
+		}
+	}
+	return count
+}
+
+// isHeader reports whether a line at the start of the file is a header. In doubt it is not, so that it is reported.
+func (r *Reader) isHeader(l line) bool {
+	text, _ := r.layout.keyOf(l.text)
+	if r.form.fits(text) {
+		return false
+	}
+
+	cause := r.form.diagnose(text)
+	if cause == amongOthers { // a word of a title can pass for a key, but then it has no digits
+		return !slices.ContainsFunc(words(text), func(word string) bool { return r.form.fits(word) && !isWord(word) })
+	}
+	return usualName.MatchString(text) || looksLikeName(text) && cause == unknown
+}
+
+// plainWord matches a word as people write it.
+var plainWord = regexp.MustCompile(`^\pL\p{Ll}+$`)
+
+func isWord(text string) bool { return plainWord.MatchString(text) }

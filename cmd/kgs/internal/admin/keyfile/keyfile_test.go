@@ -1,0 +1,246 @@
+package keyfile
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+var (
+	pins    = client.Keyspace{Alphabet: "0123456789", Length: 6}
+	orders  = client.Keyspace{Alphabet: "0123456789", Length: 6, Prefix: "O-"}
+	letters = client.Keyspace{Alphabet: keyspace.Alphabets["uppercase"], Length: 6}
+	links   = client.Keyspace{Alphabet: keyspace.Base62, Length: 6, Grows: true}
+)
+
+// content is what a Reader finds in a file.
+type content struct {
+	entries      []Entry
+	notes, hints string
+}
+
+func (c content) texts() (texts []string) {
+	for _, entry := range c.entries {
+		texts = append(texts, entry.Text)
+	}
+	return texts
+}
+
+func read(file io.Reader, space client.Keyspace, column string) (c content, err error) {
+	r, err := Open(file, FormOf(space), column)
+	if err != nil {
+		return c, err
+	}
+
+	for {
+		entry, err := r.Next()
+		if err == io.EOF {
+			c.notes = strings.Join(r.Notes(), "\n")
+			c.hints = strings.Join(r.Hints(), "\n")
+			return c, nil
+		}
+		if err != nil {
+			return c, err
+		}
+		c.entries = append(c.entries, entry)
+	}
+}
+
+func mustRead(t *testing.T, file string, space client.Keyspace, column string) content {
+	t.Helper()
+	c, err := read(iotest.OneByteReader(strings.NewReader(file)), space, column)
+	if err != nil {
+		t.Fatalf("%q: %v", file, err)
+	}
+	return c
+}
+
+func gzipped(text string) string {
+	var file bytes.Buffer
+	w := gzip.NewWriter(&file)
+	io.WriteString(w, text)
+	w.Close()
+	return file.String()
+}
+
+func TestExportsGiveTheSameKeys(t *testing.T) {
+	wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String("pin\r\n001234\r\n567890\r\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for name, file := range map[string]string{
+		"plain":               "001234\n567890",
+		"mixed line ends":     "pin\n001234\r567890\r\n",
+		"UTF-16":              wide,
+		"gzip":                gzipped("001234\n567890\n"),
+		"blanks":              "\n \t001234\u00a0\n  \n\u200b567890 \n\x1a",
+		"quotes":              "\"pin\"\n\"001234\"\n\"\"\n'567890'\n",
+		"text cells":          "'001234\n=\"567890\"\n",
+		"quoted formulas":     "\"=\"\"001234\"\"\"\n\"=\"\"567890\"\"\"\n",
+		"trailing separators": "sep=;\npin;;\n001234;;\n;;\n\"567890\",\n",
+		"concatenated":        "\ufeffpin\n001234\n\ufeffpin\n567890\n",
+		"title":               "PINs of 2026\nExported on 2026-01-31\n\nPIN\n001234\n567890\n",
+		"Markdown":            "```csv\n001234\n567890\n```\n",
+		"psql":                "  pin   \n--------\n 001234\n 567890\n(2 rows)\n\n",
+		"psql in German":      "  pin   \n────────\n 001234\n 567890\n(2 Zeilen)\n",
+		"mysql":               "+--------+\n| pin    |\n+--------+\n| 001234 |\n| 567890 |\n+--------+\n2 rows in set (0.00 sec)\n",
+		"psql table":          " name | pin\n------+--------\n a, b | 001234\n      | 567890\n(2 rows)\n",
+		"mysql table":         "+---+--------+\n| n | pin    |\n+---+--------+\n| a | 001234 |\n| b | 567890 |\n+---+--------+\n",
+		"CSV":                 "name,pin,note\n\"Doe, \"\"J\"\"\",001234,\n5\" nail,=\"567890\",x\n",
+		"semicolons":          "Preis;PIN\n1,50 €;001234\n2,00 €;567890\n",
+		"tabs and no header":  "001234\ta, b\n567890\tc\n",
+		"table with a title":  "Our customers\n\nname,pin\na,001234\nb,567890\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := mustRead(t, file, pins, "")
+			if want := []string{"001234", "567890"}; !slices.Equal(got.texts(), want) || got.hints != "" {
+				t.Errorf("got %+v, want %q and no hints", got, want)
+			}
+		})
+	}
+}
+
+func TestNoKeyIsSkipped(t *testing.T) {
+	hyphens := client.Keyspace{Alphabet: keyspace.Base62 + "_-", Length: 6}
+	for _, tt := range []struct {
+		space client.Keyspace
+		first string
+	}{
+		{links, "number"},   // perhaps a header
+		{links, "BZh91A"},   // the start of a bzip2 file
+		{hyphens, "------"}, // a rule
+		{orders, "O-12345"}, // mistyped
+		{orders, "#123456"},
+		{letters, "qwertz"},
+		{pins, "1234"},
+	} {
+		got := mustRead(t, `"`+tt.first+"\"\n", tt.space, "")
+		plain := mustRead(t, tt.first+"\n", tt.space, "")
+		if want := []string{tt.first}; !slices.Equal(got.texts(), want) || !slices.Equal(plain.texts(), want) {
+			t.Errorf("got %+v with quotes and %+v without, want %q", got, plain, want)
+		}
+	}
+}
+
+func TestNotes(t *testing.T) {
+	for _, tt := range []struct {
+		space      client.Keyspace
+		file, want string
+	}{
+		{orders, "O-000001\n", ""},
+		{orders, "\norder_no\nNULL\nO-000001\n", `line 2 is a header: "order_no"`},
+		{letters, "coupon\nQWERTZ\n", `line 1 is a header: "coupon"`},
+		{links, "coupon\n9KrSOU\n", `line 1 may be a header, but "coupon" is a valid key, so it counts as one`},
+		{orders, "1,O-000001\n2,O-000002\n", `the keys are in column 2 ("O-000001"); the other columns are ignored`},
+	} {
+		if got := mustRead(t, tt.file, tt.space, "").notes; got != tt.want {
+			t.Errorf("%q: got %q, want %q", tt.file, got, tt.want)
+		}
+	}
+}
+
+func TestColumn(t *testing.T) {
+	for _, file := range []string{
+		"zip,PIN\n560001,001234\n",
+		"| zip    | PIN    |\n| 560001 | 001234 |\n",
+		"Title,\nzip,PIN\n560001,001234\n",
+	} {
+		for _, column := range []string{"pin", "2"} {
+			if got := mustRead(t, file, pins, column).texts(); !slices.Equal(got, []string{"001234"}) {
+				t.Errorf("column %s of %q: got %q, want 001234", column, file, got)
+			}
+		}
+	}
+}
+
+func TestFaults(t *testing.T) {
+	many := strings.Repeat("O-000001\n", sampleLines)
+	for file, want := range map[string]Entry{
+		"O-000001\r\n\r\nO\u2011000002\r\n": {3, "O\u2011000002", "it contains U+2011 '\u2011', which no key does"},
+		many + "O-000002\xa0\n":             {1001, "O-000002\xa0", "it is not UTF-8: save the file in this encoding"},
+		many + strings.Repeat("x", 70_000):  {1001, strings.Repeat("x", 64) + "...", "it is longer than any key"},
+		many + "O-000002,O-000003\n":        {1001, "O-000002,O-000003", ""},
+		"n,no\na,O-000001\nb,\n":            {3, "b,", `it has nothing in column 2 ("no")`},
+	} {
+		entries := mustRead(t, file, orders, "").entries
+		if got := entries[len(entries)-1]; got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestHints(t *testing.T) {
+	long := client.Keyspace{Alphabet: "0123456789", Length: 18}
+	for _, tt := range []struct {
+		space      client.Keyspace
+		file, want string
+	}{
+		{pins, "567890\n1234\n12\n", `2 lines like "1234" (line 2): too few digits`},
+		{pins, "1.2E+5\n", "formatted number"},
+		{pins, "\"567,890\"\n", "formatted number"},
+		{pins, "567890.0\n", "formatted number"},
+		{orders, "o-000001\n", "wrong case"},
+		{letters, "qwertz\n", "wrong case"},
+		{orders, "000001\n", "put O- before each"},
+		{orders, "name,no\na,000001\n", "put O- before each"},
+		{orders, "O-000001  paid\n", "among other text"},
+		{long, "123456789012345000\n223456789012345000\n323456789012345000\n", "rounded"},
+		{long, "123456789012345000\n223456789012345000\n323456789012345000\n423456789012345001\n", ""},
+		{orders, "O-000001\nNULL\n", ""},
+	} {
+		got := mustRead(t, tt.file, tt.space, "").hints
+		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
+			t.Errorf("%q: got the hints %q, want %q", tt.file, got, tt.want)
+		}
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	var numbers strings.Builder
+	for n := range 5000 {
+		fmt.Fprintf(&numbers, "%06d\n", n)
+	}
+	compressed := gzipped(numbers.String())
+
+	for _, tt := range []struct{ file, column, want string }{
+		{"zip,pin\n560001,001234\n", "", `columns 1 ("zip"), 2 ("pin") could all have keys`},
+		{"zip,pin\n560001,1234\n", "", "could all have keys"},
+		{"001234,567890,111111\n", "", "one key per line"},
+		{"a,b\nx,y\n", "", "none starts with keys"},
+		{"zip,pin\n560001,001234\n", "code", "want the name or the number"},
+		{"zip,pin\n560001,001234\n", "3", "want the name or the number"},
+		{"pin\n001234\n", "2", "only one column"},
+		{"PK\x03\x04xl/workbook.xml", "", "(.xlsx): save it as CSV"},
+		{"BZh91AY&SY", "", "bzip2"},
+		{"Auftr\xe4ge\n001234\n", "", "save the file as UTF-8"},
+		{compressed[:len(compressed)-100], "", "cut off"},
+		{strings.Repeat("001234 ", maxLineBytes), "", "line 1 has more than"},
+	} {
+		_, err := read(strings.NewReader(tt.file), pins, tt.column)
+		if err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%.40q: got the error %v, want %q", tt.file, err, tt.want)
+		}
+	}
+}
+
+// The start of a longer key can be another valid key.
+func TestLineThatWasCutOffIsNoKey(t *testing.T) {
+	failure := errors.New("broken")
+	file := strings.NewReader(strings.Repeat("9KrSOU\n", 2*sampleLines) + "ZDDlP5")
+	got, err := read(io.MultiReader(file, iotest.ErrReader(failure)), links, "")
+	if !errors.Is(err, failure) || slices.Contains(got.texts(), "ZDDlP5") {
+		t.Errorf("got %d keys and the error %v, want %v before the last key", len(got.entries), err, failure)
+	}
+}

@@ -1,0 +1,148 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// numberLines returns the lines 000000, 000001 and so on.
+func numberLines(count int) string {
+	var text strings.Builder
+	for n := range count {
+		fmt.Fprintf(&text, "%06d\n", n)
+	}
+	return text.String()
+}
+
+func TestExclude(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create pins --alphabet digits --length 6 --standalone")
+	file := clitest.WriteFile(t, "pin\n"+numberLines(client.MaxExclude+5)+"\n1234\n000001\n00000\u0660\n")
+	exclude := "keys exclude --keyspace pins " + file
+
+	wantRun(t, cli.ExitOK, exclude,
+		"keyspace pins new 10005 known 1 invalid 2 maybe issued 0", `line 1 is a header: "pin"`,
+		`2 invalid lines of 10008`, `line 10008: "1234": it has 4 characters`, "line 10010: ", "leading zeros")
+	wantRun(t, cli.ExitOK, exclude+" --json",
+		`{"maybe_issued":[],"keyspace":"pins","new":0,"known":10006,"invalid":2,"invalid_examples":[{"line":10008,"key":"1234",`)
+	wantRun(t, cli.ExitOK, "keyspace stats pins", "0 issued + 989995 left", "10005 excluded = 1000000")
+	wantRun(t, cli.ExitOK, "keys inspect 000001 --keyspace pins", "excluded true")
+
+	for content, want := range map[string]string{
+		"":              "the file has no keys",
+		"pin\n":         "the file has no keys",
+		"O-1\nO-2\nO-3": `no line is a key of the key space "pins"`,
+	} {
+		got := kgs.Run(t, content, "keys", "exclude", "-", "--keyspace", "pins")
+		if got.Code != cli.ExitLocal || got.Stdout != "" || !strings.Contains(got.Stderr, want) {
+			t.Errorf("%q: got %+v, want a failure with %q", content, got, want)
+		}
+	}
+	wantRun(t, cli.ExitOK, "keys exclude "+file, "without --keyspace", "keyspace default")
+	wantRun(t, cli.ExitLocal, exclude+" --csv --json", "either --csv or JSON")
+}
+
+func TestExcludeListsIssuedCodes(t *testing.T) {
+	t.Setenv("KGS_ADDR", oneNode(t))
+	wantRun(t, cli.ExitOK, "keyspace create gifts --alphabet crockford32 --length 12 --redeemable")
+	codes := kgs.Run(t, "", "keys", "take", "-n", "12", "--keyspace", "gifts").Stdout
+	exclude := func(format string) clitest.Result {
+		got := kgs.Run(t, codes, "keys", "exclude", "-", "--keyspace", "gifts", "--format", format)
+		clitest.CheckContains(t, got.Stderr, "12 of these codes; they are now revoked")
+		return got
+	}
+
+	clitest.CheckContains(t, exclude("table").Stdout, "these keys:\n"+codes+"\n", "maybe issued  12\n")
+	if got, want := exclude("csv").Stdout, "maybe_issued\n"+codes; got != want {
+		t.Errorf("got the CSV %q, want %q", got, want)
+	}
+
+	var result client.Exclusion
+	err := json.Unmarshal([]byte(exclude("json").Stdout), &result)
+	if err != nil || !slices.Equal(result.MaybeIssued, strings.Fields(codes)) {
+		t.Errorf("got %+v, %v; want the codes %q", result, err, codes)
+	}
+	wantRun(t, cli.ExitServer, "codes verify --keyspace gifts "+strings.Fields(codes)[0], "state revoked")
+}
+
+// serveExclusions serves a key space of six digits. It excludes the keys of a request unless intercept has answered it.
+func serveExclusions(t *testing.T, intercept func(w http.ResponseWriter, r *http.Request, firstKey string) bool) string {
+	return clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/keyspaces/default": clitest.Answer(200, `{"name":"default","alphabet":"0123456789","length":6}`),
+		"POST /v1/keys/exclude": func(w http.ResponseWriter, r *http.Request) {
+			var request struct{ Keys []string }
+			body, _ := io.ReadAll(r.Body)
+			if json.Unmarshal(body, &request) != nil || intercept(w, r, request.Keys[0]) {
+				return
+			}
+			clitest.Answer(200, fmt.Sprintf(`{"new":%d,"maybe_issued":[%q]}`, len(request.Keys), request.Keys[0]))(w, r)
+		},
+	})
+}
+
+func TestExcludeSaysHowFarItGot(t *testing.T) {
+	url := serveExclusions(t, func(w http.ResponseWriter, r *http.Request, firstKey string) bool {
+		if firstKey != "010000" {
+			return false
+		}
+		clitest.Answer(403, `{"status":403,"code":"forbidden","title":"No"}`)(w, r)
+		return true
+	})
+
+	got := kgs.Run(t, numberLines(4*client.MaxExclude), "keys", "exclude", "-", "--json", "--addr", url)
+	if got.Code != cli.ExitServer || !json.Valid([]byte(got.Stdout)) {
+		t.Errorf("got %+v, want a failure and complete JSON", got)
+	}
+	clitest.CheckContains(t, got.Stdout, `"maybe_issued":["000000"]`, `"new":10000,`)
+	clitest.CheckContains(t, got.Stderr, "forbidden", "up to line 10000 are excluded: run the command again")
+}
+
+func TestExcludeCanBeInterrupted(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	url := serveExclusions(t, func(_ http.ResponseWriter, r *http.Request, _ string) bool {
+		interrupt()
+		<-r.Context().Done()
+		return true
+	})
+
+	got := kgs.RunContext(ctx, numberLines(3*client.MaxExclude), "keys", "exclude", "-", "--addr", url)
+	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "interrupted") {
+		t.Errorf("got %+v, want an interruption", got)
+	}
+}
+
+func TestExcludeRetriesAfterALostAnswer(t *testing.T) {
+	var requests atomic.Int64
+	url := serveExclusions(t, func(w http.ResponseWriter, _ *http.Request, _ string) bool {
+		if requests.Add(1) > 1 {
+			return false
+		}
+		io.WriteString(w, "<html>")
+		return true
+	})
+
+	got := kgs.Run(t, numberLines(3), "keys", "exclude", "-", "--json", "--addr", url)
+	if got.Code != cli.ExitOK || !strings.Contains(got.Stdout, `"new":3,`) {
+		t.Errorf("got %+v, want 3 new keys", got)
+	}
+}
+
+func TestExcludeAtAnOldNode(t *testing.T) {
+	url := serveExclusions(t, func(w http.ResponseWriter, r *http.Request, _ string) bool {
+		clitest.Answer(405, `{"status":405,"code":"method_not_allowed","title":"Method not allowed"}`)(w, r)
+		return true
+	})
+	wantRun(t, cli.ExitServer, "keys exclude "+clitest.WriteFile(t, "000001")+" --addr "+url, "upgrade all nodes")
+}
