@@ -70,6 +70,13 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 	return o
 }
 
+// ExcludeKeys makes sure that up to fsm.MaxExclude keys are never issued from now on, and revokes those that are issued
+// codes. Texts that are no keys of the key space do not fail the call; the report counts them.
+func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, idem *Idempotency) (*pb.Excluded, Outcome) {
+	a := n.keyRequests.Exclude(ctx, space, keys, idem.command())
+	return a.Result.GetExcluded(), outcomeOf(a)
+}
+
 // Key returns the state of a key.
 func (n *Node) Key(ctx context.Context, l Level, space, key string) (fsm.KeyState, error) {
 	if err := n.catchUp(ctx, l); err != nil {

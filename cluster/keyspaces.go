@@ -20,7 +20,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idem
 		CreateKeyspace: &pb.CreateKeyspace{Floor: r.Floor, Keyspace: &pb.Keyspace{
 			Name: r.Name, Alphabet: r.Space.Alphabet, Length: uint32(r.Space.Length), Prefix: r.Space.Prefix,
 			Check: r.Space.Check, CaseInsensitive: r.Space.CaseInsensitive, Blocklist: r.Blocklist, Grow: r.Grow, PermutationKey: secret,
-			RequireReceipt: r.RequireReceipt, Redeemable: r.Redeemable, Restricted: r.Restricted,
+			RequireReceipt: r.RequireReceipt, Redeemable: r.Redeemable, Restricted: r.Restricted, Standalone: r.Standalone,
 		}}}})
 }
 
@@ -54,13 +54,14 @@ func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeys
 		}
 	}
 	return CreatedKeyspace{
-		Stats: keyrequests.Usage(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}), New: r.Count > 0,
+		Stats: keyrequests.Usage(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}, n.cfg.Now()), New: r.Count > 0,
 		Index: r.Index, Replayed: r.Replayed,
 	}, err
 }
 
 // Keyspaces returns the statistics of all key spaces.
 func (n *Node) Keyspaces(ctx context.Context, l Level) ([]KeyspaceStats, error) {
+	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
 	if err := n.catchUp(ctx, l); err != nil {
 		return nil, err
 	}
@@ -68,11 +69,12 @@ func (n *Node) Keyspaces(ctx context.Context, l Level) ([]KeyspaceStats, error) 
 	if err != nil {
 		return nil, err
 	}
-	return keyrequests.Usages(n.machine, rows, keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)), nil
+	return keyrequests.Usages(n.machine, rows, buffers, n.cfg.Now()), nil
 }
 
 // Keyspace returns the statistics of a key space. "" is the default one.
 func (n *Node) Keyspace(ctx context.Context, l Level, name string) (KeyspaceStats, error) {
+	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
 	if err := n.catchUp(ctx, l); err != nil {
 		return KeyspaceStats{}, err
 	}
@@ -80,5 +82,5 @@ func (n *Node) Keyspace(ctx context.Context, l Level, name string) (KeyspaceStat
 	if err != nil {
 		return KeyspaceStats{}, err
 	}
-	return keyrequests.Usage(n.machine, lengths, keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)[lengths[0].Name]), nil
+	return keyrequests.Usage(n.machine, lengths, buffers[lengths[0].Name], n.cfg.Now()), nil
 }

@@ -87,7 +87,13 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	if leading {
 		for space, b := range n.issuer.Buffers() {
 			stats := b.Stats()
-			s.Buffers = append(s.Buffers, &clusterpb.BufferStatus{Keyspace: space, Buffered: uint64(stats.Available), Rate: stats.Rate})
+			s.Buffers = append(s.Buffers, &clusterpb.BufferStatus{
+				Keyspace:  space,
+				Buffered:  uint64(stats.Available),
+				Rate:      stats.Rate,
+				Term:      stats.Term,
+				HandedOut: stats.HandedOut,
+			})
 		}
 	}
 	return s

@@ -129,6 +129,8 @@ type KeyspaceRequest struct {
 	Redeemable bool
 	// Restricted: the HTTP API admits only admins, and tokens that are limited to the key space.
 	Restricted bool
+	// Standalone: the keys may have any form, get no links, and are unique only within the key space.
+	Standalone bool
 }
 
 // KeyspaceChange changes the settings of a key space that are not nil.
@@ -149,8 +151,9 @@ type CreatedKeyspace struct {
 	Replayed bool
 }
 
-// KeyspaceStats describes a key space and its usage. Counts are in keys: Size is the whole key space, and Generated
-// is Unused plus Used. Returned, Buffered and Lost are parts of Used.
+// KeyspaceStats describes a key space and its usage. Counts are in keys: Issued, Left, Returned, Lost, Burned,
+// Excluded, BlockedKeys and Aliases add up to Size, and Exhausted is when Left reaches 0 at the Rate of the last week.
+// Generated is Unused plus Used, the sizes of the two key tables. Buffered keys are in both Left and Used.
 type KeyspaceStats = keyrequests.KeyspaceStats
 
 // LengthStats is the usage of one key length of a key space.

@@ -150,6 +150,10 @@ func (m *Machine) execute(cmd *pb.Command) *pb.Result {
 		return m.keys.Release(op.Release)
 	case *pb.Command_ReturnKeys:
 		return m.keys.Return(op.ReturnKeys)
+	case *pb.Command_ExcludeKeys:
+		result := m.keys.Exclude(op.ExcludeKeys)
+		m.codes.RevokeExcluded(op.ExcludeKeys, result.Excluded)
+		return result
 	case *pb.Command_TakeCodes:
 		return m.codes.Take(op.TakeCodes)
 	case *pb.Command_ChangeCode:

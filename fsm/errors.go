@@ -39,6 +39,7 @@ var (
 	ErrKeyspacesMeet       = errors.New("the key space overlaps with another one")
 	ErrInvalidKeyspace     = errors.New("invalid key space definition")
 	ErrTooManyKeyspaces    = errors.New("too many key spaces")
+	ErrStandalone          = errors.New("the keys of a standalone key space get no links")
 	ErrLastAdmin           = errors.New("the last admin token cannot be revoked; create another one first")
 	ErrLinkExpired         = errors.New("the link has expired")
 	ErrLinkNotYet          = errors.New("the link is not active yet")
@@ -104,6 +105,7 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_KEYSPACES_MEET:       ErrKeyspacesMeet,
 	pb.Code_INVALID_KEYSPACE:     ErrInvalidKeyspace,
 	pb.Code_TOO_MANY_KEYSPACES:   ErrTooManyKeyspaces,
+	pb.Code_STANDALONE:           ErrStandalone,
 	pb.Code_LINK_EXPIRED:         ErrLinkExpired,
 	pb.Code_LINK_NOT_YET:         ErrLinkNotYet,
 	pb.Code_LINK_PAUSED:          ErrLinkPaused,

@@ -28,6 +28,8 @@ const (
 	MaxLate = keytable.MaxLate
 	// MaxReturn is the maximum number of keys in one ReturnKeys command, see ReturnParts.
 	MaxReturn = keytable.MaxReturn
+	// MaxExclude is the maximum number of keys in one ExcludeKeys command.
+	MaxExclude = keytable.MaxExclude
 	// Quarantine is how long returned keys wait before they can be issued again.
 	Quarantine = keytable.Quarantine
 )
@@ -110,6 +112,53 @@ func (m *Machine) Respell(text string) string {
 	return m.keys.Published().Speller.Respell(text)
 }
 
+// RespellKey is Respell for a text that is meant as a key of one key space, which may be standalone. It also reads codes as
+// RespellCode does. If there is no such key space, it returns Respell(text).
+func (m *Machine) RespellKey(space, text string) string {
+	if m == nil {
+		return text
+	}
+
+	lengths := m.keys.Published().Lengths[space]
+	if lengths == nil {
+		return m.Respell(text)
+	}
+	if lengths[0].Redeemable {
+		if code, ok := m.RespellCode(space, text); ok {
+			return code
+		}
+		return text
+	}
+
+	in, meant := spacerow.Locate(lengths, text)
+	if meant != text && in.Perm.Space().Contains(meant) {
+		key, _ := in.Perm.Canonical(meant)
+		return key
+	}
+	return text
+}
+
+// KeyFault says why a text is no key of a key space. It returns "" if it cannot tell, or if m is nil.
+func (m *Machine) KeyFault(space, text string) string {
+	if m == nil {
+		return ""
+	}
+
+	lengths, err := m.publishedLengths(space)
+	if err != nil {
+		return ""
+	}
+	in, meant := spacerow.Locate(lengths, text)
+	return in.Perm.Fault(meant)
+}
+
+// HasLinks reports whether the keys of a key space can become links: it is neither redeemable nor standalone. It returns
+// true for an unknown key space.
+func (m *Machine) HasLinks(space string) bool {
+	lengths := m.keys.Published().Lengths[space]
+	return lengths == nil || !lengths[0].Redeemable && !lengths[0].Standalone
+}
+
 // KeyState is the state of a key. Row is nil unless the key is used.
 type KeyState struct {
 	Keyspace string
@@ -118,6 +167,7 @@ type KeyState struct {
 	Unused   bool
 	Row      *pb.Used
 	Link     bool // there is a link with this key
+	Excluded bool
 }
 
 // Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key space. It reads
@@ -144,6 +194,11 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 	}
 	rows := view.Cursor()
 	defer rows.Close()
+	nth := s.Perm.Space().Length - lengths[0].Perm.Space().Length
+	state.Excluded = keytable.IsExcluded(rows, lengths[0].ID, nth, pos)
+	if s.Standalone {
+		return state, rows.Err()
+	}
 	state.Link, err = keytable.HasLink(rows, s.ID, canonical, state.Row, m.DomainSet().Names())
 	return state, err
 }

@@ -271,6 +271,9 @@ func (m *Machine) upgradeTo(version uint32) {
 	if !m.tx.Uses(cmdset.LastChange) && version >= cmdset.LastChange {
 		m.tx.State.ChangeIndex, m.tx.State.ChangeTerm = m.tx.Last.Index, m.tx.Last.Term
 	}
+	if !m.tx.Uses(cmdset.Tallies) && version >= cmdset.Tallies {
+		m.keys.BeginTallies()
+	}
 	m.tx.State.Version = max(m.tx.State.Version, version)
 }
 

@@ -30,6 +30,8 @@ func Work(cmd *pb.Command) int {
 		return 1 + int(min(op.Lease.GetCount(), keytable.MaxLeaseRuns))/2
 	case *pb.Command_TakeCodes: // assumes a blocklist
 		return 2 + int(min(op.TakeCodes.GetCount(), MaxTake))/100
+	case *pb.Command_ExcludeKeys:
+		return 1 + len(op.ExcludeKeys.GetKeys())/10
 	case *pb.Command_Release:
 		if op.Release.GetTerm() != 0 { // each position needs a lookup of its link
 			var count uint64

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/core/codes"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 )
 
 // node is everything that the handlers ask of a *cluster.Node: Service, and the methods that came after the first
@@ -22,6 +23,7 @@ type node interface {
 	stateReader
 	codeStore
 	takeUpdater
+	excluder
 	domainStore
 	linkLister
 	tagCounter
@@ -62,6 +64,7 @@ type (
 	}
 	codeStore   interface{ codes.Store }
 	takeUpdater interface{ codes.TakeUpdater }
+	excluder    interface{ keys.Excluder }
 	domainStore interface {
 		DomainSet() *fsm.DomainSet
 		Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
@@ -130,6 +133,7 @@ func adapt(s Service) node {
 		stateReader
 		codeStore
 		takeUpdater
+		excluder
 		domainStore
 		linkLister
 		tagCounter
@@ -144,7 +148,7 @@ func adapt(s Service) node {
 		webhookLeader
 	}{
 		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
-		part[stateReader](s, old), part[codeStore](s, old), part[takeUpdater](s, old),
+		part[stateReader](s, old), part[codeStore](s, old), part[takeUpdater](s, old), part[excluder](s, old),
 		part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old), part[retainer](s, old),
 		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitReporter](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
 		part[webhookStore](s, old), part[webhookLeader](s, old),

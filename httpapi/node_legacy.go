@@ -84,6 +84,10 @@ func (legacyService) UpdateTake(context.Context, *pb.UpdateTake, *cluster.Idempo
 	return 0, cluster.Outcome{Err: problem.UpgradePending.Errorf("this node cannot change the expiry of codes")}
 }
 
+func (legacyService) ExcludeKeys(context.Context, string, []string, *cluster.Idempotency) (*pb.Excluded, cluster.Outcome) {
+	return nil, cluster.Outcome{Err: fmt.Errorf("%w: this node cannot exclude keys", cluster.ErrUpgrade)}
+}
+
 func (s legacyService) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
 	return s.Authenticate(ctx, token)
 }

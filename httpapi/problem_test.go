@@ -40,6 +40,7 @@ var nodeErrors = []struct {
 	{"fsm.ErrTakeNotFound", fsm.ErrTakeNotFound, 404, "take_not_found"},
 	{"fsm.ErrNotRedeemable", fsm.ErrNotRedeemable, 409, "not_redeemable"},
 	{"fsm.ErrRedeemable", fsm.ErrRedeemable, 409, "keyspace_redeemable"},
+	{"fsm.ErrStandalone", fsm.ErrStandalone, 409, "keyspace_standalone"},
 	{"cluster.ErrNoLeader", cluster.ErrNoLeader, 503, "no_leader"},
 	{"cluster.ErrNotLeader", cluster.ErrNotLeader, 503, "no_leader"},
 	{"cluster.ErrBusy", cluster.ErrBusy, 503, "busy"},

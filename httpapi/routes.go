@@ -80,6 +80,7 @@ func (s *Server) routes() []router.Route {
 		// The API of kgs.
 		route("POST /v1/keys", keyRole, neutral, s.keys.Take),
 		route("POST /v1/keys/return", keyRole, neutral, s.keys.Return),
+		route("POST /v1/keys/exclude", admin, closed, s.keys.Exclude),
 		route("GET /v1/keys/:key", read, closed, s.keys.Inspect, "keyspace"),
 
 		route("POST /v1/codes/verify", keyRole, closed, s.codes.Verify),

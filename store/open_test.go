@@ -233,7 +233,7 @@ func TestTableNames(t *testing.T) {
 		seen[table.String()] = true
 	}
 	if UnusedKeys.String() != "unused_keys" || UsedKeys.String() != "used_keys" || Meta != 12 || Staging != 13 || Tokens != 14 || LinkURLs != 15 || LinkExpiry != 16 || LinkVisits != 17 || Owners != 18 || LinkLists != 19 ||
-		Domains != 20 || VisitSums != 21 || Webhooks != 22 || SkippedKeys != 23 || VisitJournal != 24 || VisitArchive != 27 || HeldKeys != 28 {
+		Domains != 20 || VisitSums != 21 || Webhooks != 22 || SkippedKeys != 23 || VisitJournal != 24 || VisitArchive != 27 || HeldKeys != 28 || ExcludedKeys != 29 {
 		t.Error("table numbers have changed")
 	}
 	if got := (lastTable + 1).String(); got != "table(29)" {

@@ -35,9 +35,10 @@ const (
 	Codes
 	VisitArchive
 	HeldKeys
+	ExcludedKeys
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = HeldKeys
+	lastTable       = ExcludedKeys
 )
 
 var tableNames = [...]string{
@@ -70,6 +71,7 @@ var tableNames = [...]string{
 	Codes:             "codes",
 	VisitArchive:      "visit_archive",
 	HeldKeys:          "held_keys",
+	ExcludedKeys:      "excluded_keys",
 }
 
 func (t Table) String() string {

@@ -87,6 +87,7 @@ const (
 	CodeTakeNotFound       = "take_not_found"
 	CodeNotRedeemable      = "not_redeemable"
 	CodeKeyspaceRedeemable = "keyspace_redeemable"
+	CodeKeyspaceStandalone = "keyspace_standalone"
 
 	// Nothing happened, and the request may succeed later.
 	CodeTooManyRequests = "too_many_requests"

@@ -67,10 +67,11 @@ func decodeKeys(got *answer) (Keys, error) {
 type KeyState struct {
 	Key      string `json:"key"`
 	Keyspace string `json:"keyspace"`
-	State    string `json:"state"`   // unused, used or ungenerated
-	Purpose  string `json:"purpose"` // for used keys: lease, alias, blocked or returned
-	Lease    *Lease `json:"lease"`   // for used keys
-	Link     bool   `json:"link"`    // whether the key has a link now
+	State    string `json:"state"`              // unused, used or ungenerated
+	Purpose  string `json:"purpose"`            // for used keys: lease, alias, blocked or returned
+	Lease    *Lease `json:"lease"`              // for used keys
+	Link     bool   `json:"link"`               // whether the key has a link now
+	Excluded bool   `json:"excluded,omitempty"` // see Client.Exclude
 }
 
 // Lease is the lease that moved keys to used_keys.

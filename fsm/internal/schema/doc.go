@@ -13,6 +13,7 @@
 //	held_keys           id, first position                               pb.Used: a lease that a restore has blocked
 //	skipped_keys        id, first position                               end of the run
 //	used_keys           id, first position                               pb.Used
+//	excluded_keys       id of the first length, length (1), position     an Exclusion (1)
 //	quarantine          id, end of the quarantine (8), first position    end of the run
 //	codes               see package codes
 //	links               key                                              pb.Link

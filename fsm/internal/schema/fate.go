@@ -30,6 +30,8 @@ var fates = map[store.Table]Fate{
 	store.HeldKeys:    Derived, // the leases of the cluster, unless the backup is from another log
 	store.Quarantine:  Dropped, // returned keys are burned
 
+	store.ExcludedKeys: Merged, // those of both sides
+
 	store.Links:        Merged, // a link that only the cluster has leaves a tombstone
 	store.LinkTags:     Replaced,
 	store.LinkURLs:     Replaced,

@@ -65,8 +65,8 @@ paths:
       description: |
         No key is ever issued twice. Without a body, this returns one key of the key space `default`. With `Accept: text/plain`, the
         response has one key per line, and the receipt is in `X-Kgs-Receipt`. Each gap between the keys makes the receipt longer, and
-        many clients refuse long headers. A receipt of more than 12,000 characters is therefore left out, and the keys cannot be
-        returned. If the key space has blocked words, a text request for more than 10,000 keys is `not_acceptable`. Take many keys as JSON.
+        many clients refuse long headers. A receipt of more than 12,000 characters is therefore left out, with an `X-Kgs-Warning`, and
+        the keys cannot be returned. If the key space has blocked words, a text request for more than 10,000 keys is `not_acceptable`. Take many keys as JSON.
 
         The keys of a redeemable key space are codes. Send an `Idempotency-Key` for them: if the response is lost, they are issued anyway.
       parameters: [Idempotency-Key, PreferBuffered]
@@ -106,6 +106,31 @@ paths:
           description: The number of returned keys.
           content:
             application/json: {schema: Returned, example: {returned: 1}}
+  /v1/keys/exclude:
+    post:
+      tags: [keys]
+      operationId: excludeKeys
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Exclude keys that exist elsewhere
+      description: |
+        Once this has succeeded, kgs never issues the keys. It cannot be undone, and it is safe to repeat. Texts that cannot be keys of the
+        key space are counted, and do not fail the request. If the key space grows, longer keys stay excluded when their length is reached.
+
+        In a redeemable key space, an excluded code is not valid: one that kgs has issued is revoked.
+      parameters: [Idempotency-Key]
+      x-codes: [keyspace_not_found, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: ExcludeKeys, example: {keyspace: default, keys: [4hZt0B, W19rcE, '12345']}}
+      responses:
+        '200':
+          description: What has become of the keys.
+          content:
+            application/json:
+              schema: Exclusion
+              example: {keyspace: default, new: 2, known: 0, invalid: 1, maybe_issued: [],
+                invalid_examples: [{index: 2, key: '12345', reason: 'it has 5 characters, keys have 6'}]}
   /v1/keys/{key}:
     get:
       tags: [keys]
@@ -279,7 +304,7 @@ paths:
         The link gets a new key, the given `alias`, or the given `key`, which must have been taken before. When the response arrives,
         a majority of the nodes has stored the link.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, keyspace_redeemable, key_not_taken, key_bound, invalid_receipt, receipt_required, too_many_links, not_in_keyspace,
+      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, keyspace_redeemable, keyspace_standalone, key_not_taken, key_bound, invalid_receipt, receipt_required, too_many_links, not_in_keyspace,
         keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -746,15 +771,16 @@ paths:
           description: All key spaces.
           content:
             application/json: {schema: Keyspaces, example: {keyspaces: [&keyspace {name: default,
-              alphabet: 0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz, length: 6, size: 56800235584, generated: 10000000,
-              unused: 9989999, used: 10001, returned: 0, buffered: 9998, lost: 0, rate: 0, exhausted_in_seconds: null, grows: true}]}}
+              alphabet: 0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz, length: 6, size: 56800235584,
+              issued: 2, left: 56800235581, burned: 0, excluded: 0, blocked: 0, aliases: 1, generated: 10000000,
+              unused: 9989999, used: 10001, returned: 0, buffered: 9998, lost: 0, rate: 0.001, exhausted_in_seconds: null, grows: true}]}}
     post:
       tags: [key spaces]
       operationId: createKeyspace
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Create a key space
       description: |
-        A key space cannot be deleted, and only `grow`, `require_receipt`, `restricted` and `floor` can be changed. A definition that could produce keys of another key space is refused.
+        A key space cannot be deleted, and only `grow`, `require_receipt`, `restricted` and `floor` can be changed. A definition that could produce keys of another key space is refused, unless one of the two is `standalone`.
       parameters: [Idempotency-Key]
       x-codes: [invalid_keyspace, keyspace_exists, keyspaces_meet, too_many_keyspaces, idempotency_mismatch, too_many_records]
       requestBody:
@@ -766,7 +792,8 @@ paths:
           description: The key space was created.
           content:
             application/json: {schema: Keyspace, example: &vouchers {name: vouchers, alphabet: 0123456789ABCDEFGHJKMNPQRSTVWXYZ, length: 10, prefix: V-,
-              check: true, size: 1125899906842624, generated: 0, unused: 0, used: 0, returned: 0, buffered: 0, lost: 0, rate: 0, exhausted_in_seconds: null}}
+              check: true, size: 1125899906842624, issued: 0, left: 1125899906842624, burned: 0, excluded: 0, blocked: 0, aliases: 0,
+              generated: 0, unused: 0, used: 0, returned: 0, buffered: 0, lost: 0, rate: 0, exhausted_in_seconds: null}}
         '200':
           description: An identical key space already exists.
           content:
@@ -1988,7 +2015,7 @@ components:
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
-    X-Kgs-Warning: {description: The `warning` of a batch of codes in a plain text response., schema: {type: string}}
+    X-Kgs-Warning: {description: 'In a plain text response, the `warning` of a batch of codes, or that the receipt was left out.', schema: {type: string}}
     X-Kgs-Expires-At: {description: When the codes of a plain text response expire., schema: {type: string}}
     X-Kgs-Take: {description: The id of a batch of codes in a plain text response., schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
@@ -2195,6 +2222,31 @@ components:
         receipt: {type: string}
         keys: {type: array, items: {type: string}, minItems: 1, maxItems: 100000}
     Returned: {type: object, required: [returned], properties: {returned: {type: integer}}}
+    ExcludeKeys:
+      type: object
+      additionalProperties: false
+      required: [keys]
+      properties:
+        keyspace: {type: string, default: default}
+        keys: {type: array, items: {type: string}, minItems: 1, maxItems: 10000}
+    Exclusion:
+      type: object
+      description: '`new`, `known` and `invalid` add up to the number of keys in the request.'
+      required: [keyspace, new, known, invalid, invalid_examples, maybe_issued]
+      properties:
+        keyspace: {type: string}
+        new: {type: integer}
+        known: {type: integer, description: 'Keys that were excluded before, are named twice, or are in use as aliases.'}
+        invalid: {type: integer, description: Texts that cannot be keys of the key space.}
+        invalid_examples: {type: array, items: InvalidKey, description: The first ten invalid texts.}
+        maybe_issued: {type: array, items: {type: string}, description: 'The keys that kgs may have issued before they were excluded. A repeated request lists them again.'}
+    InvalidKey:
+      type: object
+      required: [index, key, reason]
+      properties:
+        index: {type: integer, description: 'The place in `keys`, from 0.'}
+        key: {type: string, description: The first 80 bytes of the text.}
+        reason: {type: string}
     KeyState:
       type: object
       required: [key, keyspace, state, link]
@@ -2205,6 +2257,7 @@ components:
         purpose: {$ref: '#/components/schemas/Purpose'}
         lease: {$ref: '#/components/schemas/Lease'}
         link: {type: boolean, description: Whether the key has a link.}
+        excluded: {type: boolean, description: Whether an admin has excluded the key.}
     Purpose: {type: string, enum: [lease, alias, blocked, returned], description: Why a key is used.}
     Lease:
       type: object
@@ -2793,6 +2846,7 @@ components:
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
         restricted: &restricted {type: boolean, description: 'Whether only admins, and tokens that are limited to the key space, can use it. Others still see its definition and totals.'}
         redeemable: {type: boolean, description: 'Whether the keys are codes, which are verified and redeemed. They get no links, and cannot be returned.'}
+        standalone: &standalone {type: boolean, description: 'Whether the keys get no links, and are unique only within this key space. They may then have any form, and keep no other key space from growing.'}
         floor: {type: integer, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
     KeyspaceChanges:
       type: object
@@ -2805,8 +2859,8 @@ components:
         floor: {type: integer, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
     Keyspace:
       type: object
-      description: A key space. The counts are numbers of keys.
-      required: [name, alphabet, length, size, generated, unused, used, returned, buffered, lost, rate, exhausted_in_seconds]
+      description: 'A key space. The counts are numbers of keys. `issued`, `left`, `returned`, `lost`, `burned`, `excluded`, `blocked` and `aliases` add up to `size`.'
+      required: [name, alphabet, length, size, issued, left, burned, excluded, blocked, aliases, generated, unused, used, returned, buffered, lost, rate, exhausted_in_seconds]
       properties:
         name: {type: string}
         alphabet: {type: string}
@@ -2818,16 +2872,24 @@ components:
         redeemable: {type: boolean}
         codes: {$ref: '#/components/schemas/CodeCounts'}
         redemptions_lost: *redemptionsLost
-        note: {type: string, description: Which words of the blocklist were skipped. Only in the response to a creation.}
+        standalone: *standalone
+        note: {type: string, description: 'Which words of the blocklist were skipped, and which key spaces this one keeps from growing. Only in the response to a creation.'}
         size: {type: integer}
+        issued: {type: integer, description: 'Keys that callers and links have received, and have not returned. Those of the last second before a leader crashed count as `lost`.'}
+        issued_uncertain: {type: integer, description: 'The part of `issued` that an earlier release has used. It may include burned and blocked keys, and aliases.'}
+        left: {type: integer, description: 'Keys that can still be issued without growing, including `buffered`. With blocked words, this is an upper bound.'}
+        burned: {type: integer, description: 'Keys that a restore, a recovery or a floor has made unusable.'}
+        excluded: {type: integer, description: 'Excluded keys that are not issued, lost or burned.'}
+        blocked: {type: integer, description: Keys that were passed over because they contain a blocked word.}
+        aliases: {type: integer, description: Keys that links have as their alias.}
         generated: {type: integer}
         unused: {type: integer}
         used: {type: integer}
         returned: {type: integer, description: 'Returned keys, which become unused again after 25 hours.'}
         buffered: {type: integer, description: Keys in the leader's memory.}
         lost: {type: integer, description: Keys that were in the memory of leaders that crashed. They are never issued.}
-        rate: {type: number, description: Keys issued per second.}
-        exhausted_in_seconds: {type: [number, 'null'], description: 'When all keys will be used at the current rate. Null if that is far off.'}
+        rate: {type: number, description: 'Keys that leave the key space per second, averaged over up to a week. Burned and excluded keys do not count.'}
+        exhausted_in_seconds: {type: [number, 'null'], description: 'When no key will be left at that rate. It is 0 if none is left, and null if that takes over 100 years.'}
         grows: {type: boolean, description: Whether the key space continues with longer keys.}
         growth_blocked: {type: string, description: 'Why the key space cannot continue with longer keys, although `grow` is set.'}
         require_receipt: *requireReceipt

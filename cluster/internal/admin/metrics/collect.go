@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"math"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -39,6 +40,7 @@ type keyspaceCollector struct {
 	machine *fsm.Machine
 	keys    *issuer.Issuer
 	leading func() bool
+	now     func() time.Time
 }
 
 var (
@@ -71,15 +73,15 @@ func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	leading := c.leading()
-	rows, err := c.machine.Keyspaces()
-	if err != nil {
-		return
-	}
 	buffers := map[string]keybuf.Stats{}
 	for space, b := range c.keys.Buffers() {
 		buffers[space] = b.Stats()
 	}
-	for _, stats := range keyrequests.Usages(c.machine, rows, buffers) {
+	rows, err := c.machine.Keyspaces()
+	if err != nil {
+		return
+	}
+	for _, stats := range keyrequests.Usages(c.machine, rows, buffers, c.now()) {
 		b := buffers[stats.Name]
 		keysUnused.send(ch, float64(stats.Unused), stats.Name)
 		keysUsed.send(ch, float64(stats.Used), stats.Name)

@@ -48,7 +48,7 @@ type Sources struct {
 func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	all := slices.Concat(s.gauges(), s.counters(), s.Proposer.Collectors())
 	all = append(all, s.Leadership.Collector(), s.Delays.Counts, s.Divergence,
-		keyspaceCollector{s.Dir.Machine, s.Issuer, s.Leadership.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client}, checkCollector{s.Health})
+		keyspaceCollector{s.Dir.Machine, s.Issuer, s.Leadership.Serves, s.Clock.Now}, storeCollector{s.Dir.DB}, peerCollector{s.Client}, checkCollector{s.Health})
 	registry.MustRegister(all...)
 	return func() {
 		for _, c := range all {

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // A request for more keys than the buffer may give gets a lease of its own. A proposed lease cannot be withdrawn,
@@ -33,7 +34,7 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 		ctx, cancel := context.WithCancel(traced)
 		defer cancel()
 		defer context.AfterFunc(running, cancel)()
-		lease, err := is.leaseDirect(ctx, term, space, uint64(count))
+		lease, err := is.leaseDirect(ctx, b, term, space, uint64(count))
 		if c.claim.Take() {
 			if c.err = err; err == nil {
 				c.grants = lease.keys
@@ -68,15 +69,17 @@ type directCall struct {
 // directLease is what was leased for one caller.
 type directLease struct {
 	keys         []keybuf.Grant
-	grants       []*pb.Grant // all leased positions, including those of blocked keys
+	grants       []*pb.Grant // all granted positions, including those that the encoder has left out
 	count, index uint64      // the number of those positions, and the log index of the last lease
 }
 
 // leaseDirect leases until it has count keys that are not blocked. After an error, it returns what it has leased so
 // far.
-func (is *Issuer) leaseDirect(ctx context.Context, term uint64, space string, count uint64) (lease directLease, _ error) {
+func (is *Issuer) leaseDirect(ctx context.Context, b *keybuf.Buffer, term uint64, space string, count uint64) (lease directLease, _ error) {
 	for left := count; left > 0; left = count - keybuf.CountKeys(lease.keys) {
-		result, err := is.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: left, LastLength: is.hasGrown(space)}, true)
+		// From version 13 on, LastLength also makes the log refuse the lease if it cannot grant all keys.
+		lastLength := is.hasGrown(space) || is.cfg.Machine.Version() >= cmdset.Exclusions
+		result, err := is.leaseKeys(ctx, b, &pb.Lease{Keyspace: space, Count: left, LastLength: lastLength}, true)
 		if errors.Is(err, fsm.ErrOutcomeUnknown) || err == nil && result.Term != term {
 			return lease, failure.ErrNotLeader
 		}

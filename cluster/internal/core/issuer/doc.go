@@ -19,6 +19,8 @@
 //     hands out those keys. At worst they stay used forever. The size of the buffers bounds this loss.
 //  5. A restore blocks keys that a lost history may have issued (fsm/internal/core/burn), and buffered keys may be among
 //     them. So the leader releases all buffers first, and leases again only after it has applied the restore.
+//  6. Leases do not grant excluded keys. Before the leader proposes an exclusion, it empties the buffer if that has one of
+//     the keys, and it leases none until the exclusion is in the log (WithoutKeys).
 //
 // All this assumes one log. A cluster that starts from a copy of its disks has lost the end of its log, and
 // would lease the same keys again. So each term skips a random number of keys, which makes it improbable that the

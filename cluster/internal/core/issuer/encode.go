@@ -12,7 +12,7 @@ func (is *Issuer) encoder(name string, space uint32, perm *keyspace.Permutation)
 	e := is.cached.Load()
 	if e == nil || e.Perm != perm || e.Space != space {
 		reserved := is.cfg.Reserved
-		if is.cfg.Machine.IsRedeemable(name) { // codes get no links, and the log has counted them all as issued
+		if !is.cfg.Machine.HasLinks(name) { // reserved words are paths, which only links can collide with
 			reserved = nil
 		}
 		e = new(keybuf.NewEncoder(space, perm, reserved, is.cfg.Machine.Blocklist(perm)))

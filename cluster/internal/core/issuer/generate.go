@@ -3,7 +3,6 @@ package issuer
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
@@ -11,42 +10,67 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Generate makes sure that a lease of count keys finds enough unused ones, unless other callers take them first.
-// If the key space has too few and cannot grow, the error is fsm.ErrKeyspaceExhausted.
-func (is *Issuer) Generate(ctx context.Context, space string, count uint64) error {
-	_, err := is.generateFor(ctx, space, count, true)
+// Demand is what a lease has asked for and not got.
+type Demand struct {
+	Keyspace string
+	Count    uint64
+	Unusable uint64 // free positions of the last length that the lease would pass over, as its refusal says
+}
+
+// usable returns how many unused keys of the last length the lease can get.
+func (d Demand) usable(last *pb.Keyspace) uint64 { return last.Unused - min(last.Unused, d.Unusable) }
+
+// Generate makes sure that a direct lease finds enough unused keys, unless other callers take them first. At the end of
+// the key space, that includes those in the buffer. If there are too few and the key space cannot grow, the error is
+// fsm.ErrKeyspaceExhausted.
+func (is *Issuer) Generate(ctx context.Context, d Demand) error {
+	_, err := is.generateFor(ctx, d, true)
 	if errors.Is(err, fsm.ErrOutcomeUnknown) { // the caller's lease had no effect
 		return noKeys(ctx)
 	}
-	return err
+	short, ok := errors.AsType[*shortage](err)
+	if !ok || is.cfg.Machine.IsRedeemable(d.Keyspace) {
+		return err
+	}
+
+	b, _, err := is.lockBuffer(ctx, SpaceName(d.Keyspace))
+	if err != nil {
+		return err
+	}
+	defer b.Leasing.Unlock()
+	return is.useLastKeys(ctx, b, d, short)
 }
 
-// generateFor generates keys until count keys of the newest length are unused, and returns the number of unused keys.
+// generateFor generates keys until the newest length meets the demand, and returns the number of its usable keys.
 // One Generate may create fewer keys than requested. When all keys are generated, the key space grows: immediately if
 // whole is set, otherwise after the last keys were leased. This may take many log entries. A transfer of leadership
 // waits for at most one of them.
-func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, whole bool) (unused uint64, err error) {
+func (is *Issuer) generateFor(ctx context.Context, d Demand, whole bool) (usable uint64, err error) {
 	for !is.cfg.Leadership.Paused() {
-		perm, id, err := is.cfg.Machine.Space(space)
+		perm, id, err := is.cfg.Machine.Space(d.Keyspace)
 		if err != nil {
 			return 0, err
 		}
-		generateErr := is.generate(ctx, space, max(count, fsm.GenerateAhead(perm.Size())))
+		generateErr := is.generate(ctx, d.Keyspace, max(d.Count+d.Unusable, fsm.GenerateAhead(perm.Size())))
 		if generateErr != nil && !errors.Is(generateErr, fsm.ErrKeyspaceExhausted) {
 			return 0, generateErr
 		}
-		row, err := is.cfg.Machine.Keyspace(space)
+
+		row, err := is.cfg.Machine.Keyspace(d.Keyspace)
 		if err != nil {
 			return 0, err
 		}
+		usable := d.usable(row)
 		exhausted := generateErr != nil && row.Id == id // otherwise another caller has added a length in the meantime
-		if row.Unused >= count || exhausted && row.Unused > 0 && !whole {
-			return row.Unused, nil
+		if usable >= d.Count || exhausted && usable > 0 && !whole {
+			return usable, nil
 		}
+
 		if exhausted {
 			if err := is.grow(ctx, row); err != nil {
-				return 0, exhaustedError(err, row.Unused, count)
+				return 0, shortageOf(err, usable, d.Count)
 			}
+			d.Unusable = 0
 		}
 	}
 	return 0, failure.ErrNotLeader
@@ -54,17 +78,6 @@ func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, w
 
 func (is *Issuer) generate(ctx context.Context, space string, count uint64) error {
 	_, err := is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: space, Count: count}}})
-	return err
-}
-
-// exhaustedError returns the error for an exhausted key space that could not grow.
-func exhaustedError(err error, left, wanted uint64) error {
-	switch {
-	case errors.Is(err, fsm.ErrKeyspaceExhausted): // the key space is not set to grow
-		return fmt.Errorf("%w: %d are left, %d were asked for", fsm.ErrKeyspaceExhausted, left, wanted)
-	case errors.Is(err, fsm.ErrKeyspacesMeet), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
-		return fmt.Errorf("%w: %d are left, %d were asked for: %v", fsm.ErrKeyspaceExhausted, left, wanted, err)
-	}
 	return err
 }
 

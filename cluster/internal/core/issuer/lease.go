@@ -75,7 +75,7 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	switch {
 	case count > 0:
 		supply := is.supply(space) // before the lease, so that a change during it is noticed
-		result, err = is.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: is.leasable(space, uint64(count)), HandedOut: handedOut, Sealed: is.sealsLease(space)}, false)
+		result, err = is.leaseKeys(ctx, b, &pb.Lease{Keyspace: space, Count: is.leasable(space, uint64(count)), HandedOut: handedOut, Sealed: is.sealsLease(space)}, false)
 		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
 			b.Exhaust(err, supply, time.Now())
 		}
@@ -145,7 +145,8 @@ func (is *Issuer) leasable(space string, count uint64) uint64 {
 // leaseKeys proposes a lease. If there are too few keys, it generates some and tries again. At
 // the end of the key space, a lease for the buffer gets the remaining keys. A lease for one
 // caller must be whole, because the caller could not use a part, and its keys would be lost.
-func (is *Issuer) leaseKeys(ctx context.Context, op *pb.Lease, whole bool) (*pb.Result, error) {
+// The caller holds the Leasing lock of b.
+func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, whole bool) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
 		op.Jump = is.Jump()
@@ -153,11 +154,16 @@ func (is *Issuer) leaseKeys(ctx context.Context, op *pb.Lease, whole bool) (*pb.
 		if !errors.Is(err, fsm.ErrNotEnoughUnused) {
 			return result, err
 		}
-		unused, err := is.generateFor(ctx, op.Keyspace, op.Count, whole)
+
+		d := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
+		usable, err := is.generateFor(ctx, d, whole)
+		if short, ok := errors.AsType[*shortage](err); ok && whole {
+			usable, err = op.Count, is.useLastKeys(ctx, b, d, short)
+		}
 		if err != nil {
 			return nil, err
 		}
-		op.Count = min(op.Count, unused)
+		op.Count = min(op.Count, usable)
 	}
 }
 

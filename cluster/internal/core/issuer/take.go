@@ -53,8 +53,10 @@ func (is *Issuer) Take(ctx context.Context, space string, count int, l *keybuf.L
 	switch {
 	case await.IsNoWait(ctx):
 		grants, err = popNoWait(b, count, l)
+		err = forCaller(err, b, count)
 	case count <= b.MaxTake():
 		grants, err = b.Take(ctx, nil, count, l)
+		err = forCaller(err, b, count)
 	default:
 		grants, err = is.takeDirect(ctx, b, space, count, l)
 	}

@@ -50,6 +50,7 @@ type Buffer struct {
 	incoming      []keyspace.Run // positions of a lease that are about to be added
 	incomingSpace uint32         // their key length, as in pb.Grant.Space
 	chunks        chunks
+	outgoing      chunks // see Surrender
 	drained       drained
 	left          *pb.Release        // content at the end of the term; see Leftover
 	lent          map[*Loan]struct{} // loans that may return keys
@@ -57,6 +58,7 @@ type Buffer struct {
 	available     int
 	unmet         int           // largest request that failed for lack of keys since keys last arrived
 	handedOut     uint64        // keys issued since the last report to the log
+	inTerm        termCount     // keys issued in the latest term
 	unconfirmed   uint64        // how many of handedOut may not have reached a client
 	reportDue     bool          // see ReportSoon
 	more          chan struct{} // closed when keys arrive or the buffer closes
@@ -71,7 +73,11 @@ type Buffer struct {
 	refillErr     error     // why refills fail; nil if they succeed or are not needed
 	exhausted     exhausted // set if they fail because the key space has no keys left
 	paused        bool      // a transfer or restore is in progress: nobody may wait for keys
+	resting       bool      // see Rest
 }
+
+// termCount is a number of keys that belongs to a term.
+type termCount struct{ term, keys uint64 }
 
 // New returns a closed buffer that holds between minKeys and maxKeys, depending on the demand.
 // The first request raises its target to initial, if that is more.
@@ -91,6 +97,7 @@ func (b *Buffer) Inherit(old *Buffer) *Buffer {
 		old.mu.Lock()
 		defer old.mu.Unlock()
 		b.known, b.leases, b.total, b.rate = old.known, old.leases, old.total, old.rate
+		b.inTerm = old.inTerm
 	}
 	return b
 }
@@ -106,6 +113,9 @@ func (b *Buffer) begin(term uint64, now time.Time) {
 	b.reset()
 	b.left = nil
 	b.term, b.measuredAt, b.taken, b.handedOut, b.unconfirmed = term, now, 0, 0, 0
+	if b.inTerm.term != term {
+		b.inTerm = termCount{term: term}
+	}
 }
 
 // Reopen continues the term after a failed transfer. A buffer that was not drained keeps its
@@ -194,6 +204,7 @@ func (b *Buffer) reset() {
 	b.term, b.incoming, b.chunks, b.available, b.unmet, b.refillErr = 0, nil, nil, 0, 0, nil
 	b.hot, b.burst = hotPermutation{}, 0
 	b.drained, b.exhausted, b.paused = drained{}, exhausted{}, false
+	b.outgoing, b.resting = nil, false
 	b.wake()
 }
 
@@ -216,11 +227,20 @@ type Stats struct {
 	Available, Target int
 	Rate              float64 // keys taken per second
 	Leases, Total     uint64  // leases added and keys handed out since the process started
+	Term, HandedOut   uint64  // the latest term, and the keys handed out in it
 }
 
 // Stats returns the current statistics.
 func (b *Buffer) Stats() Stats {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return Stats{b.available, b.target, b.rate, b.leases, b.total}
+	return Stats{
+		Available: b.available,
+		Target:    b.target,
+		Rate:      b.rate,
+		Leases:    b.leases,
+		Total:     b.total,
+		Term:      b.inTerm.term,
+		HandedOut: b.inTerm.keys,
+	}
 }

@@ -33,8 +33,8 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 	}
 }
 
-// Holds reports whether a key has not been handed out: it is in the buffer, on its way there, or
-// lent. The answer is valid for leases of this term up to the log index knownTo.
+// Holds reports whether a key has not been handed out: it is in the buffer, on its way there or back to the
+// log, or lent. The answer is valid for leases of this term up to the log index knownTo.
 func (b *Buffer) Holds(space uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -44,7 +44,7 @@ func (b *Buffer) Holds(space uint32, pos uint64) (held bool, knownTo uint64, err
 	if b.known.term == b.term {
 		knownTo = b.known.index
 	}
-	held = b.chunks.holds(space, pos)
+	held = b.chunks.holds(space, pos) || b.outgoing.holds(space, pos)
 	for _, run := range b.incoming {
 		held = held || b.incomingSpace == space && run.Contains(pos)
 	}

@@ -9,7 +9,7 @@ import "slices"
 //   - The key was in at most one log entry, and the outcome of that entry is known.
 //   - Nobody was told the key: a refusal does not contain it.
 //   - Until it returns, the buffer holds it. So a client that guesses the key cannot use it.
-//   - A buffer that was closed or drained in the meantime does not take it back.
+//   - A buffer that was closed or drained in the meantime, or has surrendered its keys, does not take it back.
 
 // Loan is a set of keys that were taken for new links and may return to the buffer.
 type Loan struct {
@@ -18,6 +18,7 @@ type Loan struct {
 	Unconfirmed int // number of links whose outcome is unknown; set it before Repay
 	buffer      *Buffer
 	count       int
+	final       bool // the buffer takes none of the keys back, see Surrender
 }
 
 // Active reports whether keys were taken for the loan.
@@ -50,6 +51,9 @@ func (b *Buffer) repay(l *Loan, back []Grant) {
 	b.onLoan -= l.count
 	if b.unmet > 0 {
 		b.requestRefill() // the loan may have prevented a lease
+	}
+	if l.final {
+		back = nil
 	}
 	left := 0
 	for _, g := range back {

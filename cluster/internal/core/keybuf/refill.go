@@ -52,7 +52,7 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 			missing = min(missing, b.max-b.available-b.onLoan)
 		}
 		count = max(count, missing)
-	} else if b.available > b.target/2 {
+	} else if b.available > b.target/2 || b.resting {
 		count, enough = 0, true
 	}
 	if count == 0 && b.exhausted.at.IsZero() {
@@ -165,6 +165,7 @@ func (b *Buffer) RecordDirect(term, keys uint64, grants []Grant, l *Loan) {
 		keys -= min(keys, uint64(l.count))
 	}
 	b.handedOut += keys
+	b.inTerm.keys += keys
 	b.requestRefill()
 }
 

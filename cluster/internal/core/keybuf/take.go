@@ -44,7 +44,7 @@ func (b *Buffer) Pop(dst []Grant, n int, l *Loan) (grants []Grant, more <-chan s
 			return dst, nil, ErrNotLeader
 		}
 		b.target = max(b.target, min(max(2*n, b.initial), b.max))
-		b.unmet = max(b.unmet, n)
+		b.unmet, b.resting = max(b.unmet, n), false
 		return dst, b.more, nil
 	}
 	return b.cut(dst, start, n, l), nil, nil
@@ -84,6 +84,7 @@ func (b *Buffer) cut(dst []Grant, start, n int, l *Loan) []Grant {
 // countHandedOut counts keys that will not return to the buffer.
 func (b *Buffer) countHandedOut(keys int) {
 	b.handedOut += uint64(keys)
+	b.inTerm.keys += uint64(keys)
 	b.taken += uint64(keys)
 	b.total += uint64(keys)
 }

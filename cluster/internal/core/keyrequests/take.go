@@ -1,5 +1,6 @@
 // Package keyrequests serves a client's requests for keys on the node that the client has reached: it takes keys,
-// signs their receipts, and returns keys. It holds no keys itself. They come from the leader's issuer, or from the log.
+// signs their receipts, and returns and excludes keys. It holds no keys itself. They come from the leader's issuer, or from
+// the log.
 //
 // Usage computes how much of a key space is used, and when it runs out.
 package keyrequests
@@ -63,7 +64,7 @@ func (h *Handler) Take(ctx context.Context, space string, count int) (grants []k
 // TakeOnce takes keys with an idempotency key. It leases them directly from the log, which records the
 // positions, so that a retry gets the same keys. The result is that of the last lease.
 func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) (grants []keybuf.Grant, r *pb.Result, err error) {
-	for n, left := 0, count; left > 0; n++ { // lease again if keys are missing, such as those with a blocked word
+	for n, left := 0, count; left > 0; n++ { // lease again if the lease has reached a limit, or had reserved words
 		lease := &pb.Lease{Keyspace: space, Count: left, Direct: true, Owner: owner}
 		var leased []keybuf.Grant
 		if leased, r, err = h.lease(ctx, space, &pb.Command{Idempotency: partKey(idem, n), Op: &pb.Command_Lease{Lease: lease}}); err != nil {

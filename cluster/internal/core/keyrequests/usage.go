@@ -71,7 +71,7 @@ type LengthStats struct {
 }
 
 // Usages returns the statistics of the key spaces with these rows, in the order of their first rows.
-func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats) []KeyspaceStats {
+func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats, now time.Time) []KeyspaceStats {
 	lengths := map[string][]*pb.Keyspace{}
 	for _, row := range rows {
 		lengths[row.Name] = append(lengths[row.Name], row)
@@ -79,19 +79,20 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 	stats := make([]KeyspaceStats, 0, len(lengths))
 	for _, row := range rows {
 		if all := lengths[row.Name]; all[0] == row {
-			stats = append(stats, Usage(m, all, buffers[row.Name]))
+			stats = append(stats, Usage(m, all, buffers[row.Name], now))
 		}
 	}
 	return stats
 }
 
-// Usage returns the statistics of the key space with these lengths.
-func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats {
+// Usage returns the statistics of the key space with these lengths. b describes the leader's buffer. Read it before the
+// rows, which then have all leases that it knows.
+func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time) KeyspaceStats {
 	row := lengths[len(lengths)-1]
 	s := KeyspaceStats{
 		Name: row.Name, Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
 		Restricted: row.Restricted, RequireReceipt: row.RequireReceipt, Blocked: len(row.Blocklist),
-		Buffered: uint64(b.Available), Rate: b.Rate,
+		Buffered: uint64(b.Available), Standalone: row.Standalone,
 	}
 	for _, row := range lengths {
 		length := LengthStats{Length: int(row.Length), Size: 1, Unused: row.Unused, Used: row.Used}
@@ -102,8 +103,6 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats
 		s.Size += length.Size
 		s.Unused += row.Unused
 		s.Used += row.Used
-		s.Returned += row.Returned
-		s.Lost += row.Lost
 		s.Regained += row.Regained
 	}
 	s.Generated = s.Unused + s.Used
@@ -115,10 +114,45 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats
 	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
 		s.GrowthBlocked = err.Error()
 	}
-	if seconds := float64(s.Size-s.Used) / b.Rate; b.Rate > 0 && seconds < maxForecast.Seconds() {
-		s.Exhausted = time.Duration(seconds * float64(time.Second))
-	}
+	s.setCounts(fsm.CountKeys(lengths, unreported(lengths[0], b), now.UnixMilli()))
 	return s
+}
+
+// unreported returns how many keys the leader has handed out that a row still counts as buffered. The leader reports
+// them once a second.
+func unreported(first *pb.Keyspace, b keybuf.Stats) uint64 {
+	if b.Term != first.BufferTerm {
+		return 0
+	}
+
+	sinceReport := b.HandedOut - min(b.HandedOut, first.Tally.GetHandedOut())
+	gone := first.Buffered - min(first.Buffered, uint64(b.Available)) // the tally lacks reports from before it began
+	return min(sinceReport, gone)
+}
+
+// setCounts sets the counts that add up to the size, and the forecast.
+func (s *KeyspaceStats) setCounts(c fsm.KeyCounts) {
+	if s.Codes != nil { // every version has counted its codes, also those that a restore has brought back
+		issuedOrBurned := c.Issued + c.Burned
+		c.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)
+		c.Burned, c.Uncertain = issuedOrBurned-c.Issued, 0
+	}
+
+	s.Issued, s.IssuedUncertain, s.Left = c.Issued, c.Uncertain, c.Left
+	s.Returned, s.Lost, s.Burned = c.Returned, c.Lost, c.Burned
+	s.Excluded, s.BlockedKeys, s.Aliases = c.Excluded, c.Blocked, c.Aliases
+	s.Rate, s.Exhausted = c.Rate, forecast(c.Left, c.Rate)
+}
+
+// forecast returns the value of KeyspaceStats.Exhausted.
+func forecast(left uint64, rate float64) time.Duration {
+	switch {
+	case left == 0:
+		return time.Nanosecond
+	case float64(left) >= rate*maxForecast.Seconds():
+		return 0
+	}
+	return max(time.Duration(float64(left)/rate*float64(time.Second)), time.Nanosecond)
 }
 
 // maxForecast limits how far ahead KeyspaceStats.Exhausted looks.
@@ -132,7 +166,7 @@ func LeaderBuffers(ctx context.Context, leader forward.Ref, poller *peers.Poller
 	m := poller.Ask(ctx, raft.Server{ID: raft.ServerID(leader.ID), Address: raft.ServerAddress(leader.Addr)})
 	buffers := map[string]keybuf.Stats{}
 	for _, b := range m.Status.GetBuffers() {
-		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Rate: b.Rate}
+		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Term: b.Term, HandedOut: b.HandedOut}
 	}
 	return buffers
 }

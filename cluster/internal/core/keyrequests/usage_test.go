@@ -10,13 +10,16 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
+const digits = "0123456789"
+
 func TestLengthsAddUp(t *testing.T) {
+	sinceZero := func() *pb.Tally { return &pb.Tally{Samples: []*pb.Sample{{}}} }
 	rows := []*pb.Keyspace{
-		{Name: "b", Alphabet: "0123456789", Length: 2, Used: 100, Lost: 3},
-		{Name: "a", Alphabet: "0123456789", Length: 12},
-		{Name: "b", Alphabet: "0123456789", Length: 3, Used: 200, Unused: 50, Lost: 4},
+		{Name: "b", Alphabet: digits, Length: 2, Used: 100, Lost: 7, Buffered: 20, Tally: sinceZero()},
+		{Name: "a", Alphabet: digits, Length: 12, Used: 28, Tally: sinceZero()},
+		{Name: "b", Alphabet: digits, Length: 3, Used: 200, Unused: 50},
 	}
-	all := Usages(parttest.NewLog(t).Machine, rows, map[string]keybuf.Stats{"a": {Rate: 1}, "b": {Available: 20, Rate: 10}})
+	all := Usages(parttest.NewLog(t).Machine, rows, map[string]keybuf.Stats{"b": {Available: 20}}, time.Unix(28, 0))
 	if len(all) != 2 || all[0].Name != "b" || all[1].Name != "a" {
 		t.Fatalf("%+v", all)
 	}
@@ -24,13 +27,34 @@ func TestLengthsAddUp(t *testing.T) {
 	if b.Length != 3 || b.Size != 1100 || b.Used != 300 || b.Generated != 350 || b.Lost != 7 || b.Buffered != 20 {
 		t.Errorf("%+v", b)
 	}
+	if b.Issued != 273 || b.Left != 820 {
+		t.Errorf("%d keys are issued and %d left, want 273 and 820", b.Issued, b.Left)
+	}
 	if want := []LengthStats{{2, 100, 0, 100}, {3, 1000, 50, 200}}; !slices.Equal(b.Lengths, want) {
 		t.Errorf("lengths %v, want %v", b.Lengths, want)
 	}
-	if b.Exhausted != 80*time.Second {
-		t.Errorf("800 keys last %s at 10 a second", b.Exhausted)
+	if b.Exhausted != 82*time.Second {
+		t.Errorf("820 keys last %s at 10 a second", b.Exhausted)
 	}
 	if all[1].Exhausted != 0 {
 		t.Errorf("a forecast of 30,000 years is %s", all[1].Exhausted)
+	}
+}
+
+func TestUnreportedKeys(t *testing.T) {
+	row := &pb.Keyspace{Buffered: 1000, BufferTerm: 5, Tally: &pb.Tally{HandedOut: 40}}
+	for name, c := range map[string]struct {
+		buffer keybuf.Stats
+		want   uint64
+	}{
+		"since the last report":        {keybuf.Stats{Term: 5, HandedOut: 43, Available: 997}, 3},
+		"a lease is on its way":        {keybuf.Stats{Term: 5, HandedOut: 43, Available: 97}, 3},
+		"the row has a later report":   {keybuf.Stats{Term: 5, HandedOut: 30, Available: 1010}, 0},
+		"the tally began in this term": {keybuf.Stats{Term: 5, HandedOut: 9000, Available: 997}, 3},
+		"another term":                 {keybuf.Stats{Term: 6, HandedOut: 43}, 0},
+	} {
+		if got := unreported(row, c.buffer); got != c.want {
+			t.Errorf("%s: %d keys are unreported, want %d", name, got, c.want)
+		}
 	}
 }

@@ -2,7 +2,6 @@ package writes
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
@@ -37,6 +36,9 @@ func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}
 	defer l.Issuer.Leave()
+	if len(commands) == 1 && commands[0].GetExcludeKeys() != nil {
+		return []propose.Answer{l.proposeExclusion(ctx, commands[0])}
+	}
 	answers := l.submit(ctx, commands, false)
 	for done := (retries{}); ; {
 		again, searching := l.selectRetries(ctx, commands, answers, &done)
@@ -119,10 +121,7 @@ func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result,
 		if await.IsNoWait(ctx) {
 			return false, failure.ErrWouldWait
 		}
-		err := l.Issuer.Generate(ctx, op.Keyspace, op.Count)
-		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
-			return false, nil
-		}
+		err := l.Issuer.Generate(ctx, issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: r.Count})
 		return err == nil, err
 	default:
 		return false, nil

@@ -48,7 +48,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 			p.addJump(i, l.Issuer.Jump())
 		case cmd.GetTakeCodes() != nil:
 			p.addCodeJump(i, l.Issuer.Jump())
-		case op == nil || op.Alias != "" || op.Keyspace != "" && l.Machine.IsRedeemable(op.Keyspace): // the log refuses links on codes
+		case op == nil || op.Alias != "" || op.Keyspace != "" && !l.Machine.HasLinks(op.Keyspace): // the log refuses such links
 			p.dropToken(i)
 		case op.TakenKey != "":
 			held, blocked, knownTo, err := l.Issuer.Holds(op.Keyspace, op.TakenKey)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -51,6 +52,8 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 		err = c.keyspace(key, value)
 	case store.UsedKeys:
 		err = c.usedKeys(key, value)
+	case store.ExcludedKeys:
+		err = c.excludedKey(key, value)
 	case store.Links:
 		err = c.link(key, value)
 	case store.Domains:
@@ -110,6 +113,7 @@ func (c *checker) follows(row *pb.Keyspace) bool {
 			next := spacerow.Space(last.row)
 			next.Length++
 			return last.row.HighWaterMark == last.size && spacerow.Space(row) == next && row.Redeemable == last.row.Redeemable &&
+				row.Standalone == last.row.Standalone &&
 				bytes.Equal(row.PermutationKey, spacerow.NextPermutationKey(last.row.PermutationKey))
 		}
 	}
@@ -140,6 +144,22 @@ func (c *checker) usedKeys(key, value []byte) error {
 	s.used += run.Len()
 	if run.To <= mark {
 		s.below += run.Len()
+	}
+	return nil
+}
+
+func (c *checker) excludedKey(key, value []byte) error {
+	mark := schema.ExcludedRow(value, true)
+	switch {
+	case c.header.Version < cmdset.Exclusions:
+		return fmt.Errorf("no table of version %d", c.header.Version)
+	case len(key) != len(schema.ExcludedKey(0, 0, 0)), mark != schema.NeverIssued && mark != schema.MaybeIssued:
+		return errors.New("a malformed row")
+	}
+
+	id, nth, _ := schema.SplitExcludedKey(key)
+	if s := c.space(id); s == nil || tally.Exclusions(s.row.Tally, nth) == nil {
+		return errors.New("its key space counts no such row")
 	}
 	return nil
 }

@@ -31,6 +31,7 @@ func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 		row.Unused, row.Used = 0, max(own.Unused+own.Used, backed.GetUnused()+backed.GetUsed())
 		row.FloorAliases = max(own.FloorAliases, burn.FloorAliases(backed))
 	}
+	raiseExclusions(row, backed)
 	row.NextBurned = max(own.NextBurned, backed.GetNextBurned())
 	row.Lost += row.Buffered
 	row.Buffered = 0
@@ -118,6 +119,7 @@ func (s *plannedSpace) count(used uint64) {
 
 // finishKeyspaces writes the rows of the key spaces.
 func (e *edit) finishKeyspaces(t store.Table) {
+	e.finishTallies()
 	for _, s := range e.spaces {
 		e.put(t, schema.SpaceKey(s.row.Id), s.row)
 	}

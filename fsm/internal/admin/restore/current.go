@@ -61,7 +61,7 @@ func (c current) step() bool { return !c.inBackground() || c.paced.step() }
 func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 	for _, row := range rows {
 		own := find(c.spaces, row.Id)
-		if own == nil || own.Name != row.Name || own.Redeemable != row.Redeemable || spacerow.Space(own) != spacerow.Space(row) || !bytes.Equal(own.PermutationKey, row.PermutationKey) {
+		if own == nil || own.Name != row.Name || own.Redeemable != row.Redeemable || own.Standalone != row.Standalone || spacerow.Space(own) != spacerow.Space(row) || !bytes.Equal(own.PermutationKey, row.PermutationKey) {
 			return false
 		}
 	}

@@ -27,6 +27,8 @@ type draft struct {
 	burned  map[uint32]*burnedSpace // by id
 	lost    uint64                  // links that exist now, but not after the restore
 	records uint64                  // idempotency records
+
+	excluded map[lengthID]uint64 // numbers of rows in excluded_keys
 }
 
 // putFunc writes a row of a new state.
@@ -41,7 +43,7 @@ type filler struct {
 
 // newDraft reads the rest of the backup, and merges the current state into it.
 func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
-	d := &draft{undone: p.selectUndone(), holds: p.keepsLeases(), burned: map[uint32]*burnedSpace{}}
+	d := &draft{undone: p.selectUndone(), holds: p.keepsLeases(), burned: map[uint32]*burnedSpace{}, excluded: map[lengthID]uint64{}}
 	d.rows, err = db.NewDraft(func(put putFunc) error {
 		f := &filler{d, p, put}
 		for _, t := range schema.Tables() {

@@ -118,6 +118,8 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 		p.refused = p.floors.RefuseIncomplete(header, p.now.state, false)
 	case !p.now.isPristine():
 		p.refused = refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but this cluster has issued keys of its own; form a new cluster for it", header.ClusterId)
+	case p.now.hasExclusions():
+		p.refused = refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, and would undo the exclusions of this cluster; form a new cluster for it, and exclude keys after the restore", header.ClusterId)
 	default:
 		rows := make([]*pb.Keyspace, len(backed))
 		for i, row := range backed {

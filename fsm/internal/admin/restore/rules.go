@@ -44,6 +44,7 @@ var ownRules = map[store.Table]rule{
 	store.UnusedKeys:        {finish: (*edit).finishSpared},
 	store.SkippedKeys:       {finish: (*edit).finishSpared},
 	store.HeldKeys:          {fill: (*filler).fillHeld}, // followUsed updates it too
+	store.ExcludedKeys:      {fill: (*filler).fillExcluded, follow: (*edit).followExcluded},
 	store.Links:             {fill: (*filler).copyBackup, follow: (*edit).followLink},
 	store.VisitJournal:      {fill: (*filler).copyBackup, finish: (*edit).finishJournal},
 	store.Owners:            {fill: (*filler).fillOwners},

@@ -182,7 +182,7 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, m Margin, jumps bool
 	} else if floor > before {
 		mark = max(mark, floor-before)
 	}
-	return mark, m
+	return aboveExclusions(mark, row, rows), m
 }
 
 // Cost is what the loss of a log costs a key space.

@@ -8,7 +8,7 @@
 // Leases and jumps step over aliases, so each alias lets them reach one position further. Floors, and the margin for a
 // lost log, therefore add the number of aliases above the high-water mark. All of these count, because they may be
 // clustered: imported links lie where their old keys were issued. The addition never exhausts a length that has more free
-// keys than the margin.
+// keys than the margin. Leases also pass over excluded keys, so the mark rises by their share.
 //
 // Package restore applies the marks to the restored state, and package keytable to the current one.
 package burn
@@ -119,6 +119,7 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 		Name: row.Name, Alphabet: row.Alphabet, Length: row.Length + 1, Prefix: row.Prefix, Check: row.Check,
 		PermutationKey: spacerow.NextPermutationKey(row.PermutationKey), Blocklist: row.Blocklist, Grow: row.Grow,
 		CaseInsensitive: row.CaseInsensitive, RequireReceipt: row.RequireReceipt, Redeemable: row.Redeemable, Restricted: row.Restricted,
+		Standalone: row.Standalone,
 	}
 	BeginAt(next, row.NextBurned)
 	next.ClaimFrom = spacerow.ClaimStart(next)

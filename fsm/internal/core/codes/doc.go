@@ -7,7 +7,7 @@
 //
 // A code is issued if its position lies in a run of a take, and it has no blocked word. Only Take writes runs, so
 // nothing that happens to used_keys, such as a floor or a restore, can issue a code or make one invalid. A code has no
-// row of its own until it is redeemed, undone or revoked.
+// row of its own until it is redeemed, undone or revoked. Excluding a code that is issued revokes it.
 //
 // # A code never becomes valid again by itself
 //

@@ -69,8 +69,7 @@ func (t *Table) EndEntry() {
 // clock was wrong.
 func (t *Table) now() int64 { return max(t.tx.Time, 1) }
 
-// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too few keys. If the keys run
-// out while Take replaces those with blocked words, the positions leased so far stay used.
+// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too few keys.
 func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -87,20 +86,9 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	if (op.Ttl != 0 || op.ExpiresAt != 0) && terms.ExpiresAt <= t.tx.State.Clock {
 		return &pb.Result{Code: pb.Code_LINK_TIMES}
 	}
-	result := &pb.Result{}
-	for result.Count < op.Count { // each round replaces the blocked keys of the last, about a tenth at most
-		leased := t.keys.LeaseCodes(op, op.Count-result.Count)
-		if leased.Code != pb.Code_OK {
-			return leased
-		}
-		if len(leased.Grants) == 0 { // another round would get none either
-			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
-			return leased
-		}
-		for _, g := range leased.Grants {
-			result.Count += countAllowed(last, g)
-		}
-		result.Grants = append(result.Grants, leased.Grants...)
+	result := t.lease(op, last)
+	if result.Code != pb.Code_OK || t.tx.Err() != nil {
+		return result
 	}
 	// The id is based on the time in microseconds, so that it is not reused after a rollback of the log.
 	terms.Id = max(t.ledger.space(space, false).LastTake+1, uint64(t.now())*1000)
@@ -111,6 +99,32 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	for _, g := range result.Grants {
 		t.ledger.addRun(codeID{space, last.ID, g.From}, &pb.CodeRun{To: g.From + g.Count, Take: result.Take})
 		t.ledger.runs.add(run{last.ID, keyspace.Run{From: g.From, To: g.From + g.Count}, result.Take, make([]uint64, (g.Count+63)/64)})
+	}
+	return result
+}
+
+// lease leases the positions for a take. One lease may get too few, because it reaches a limit. Before version 13, it also
+// grants keys with blocked words, which the next round replaces.
+func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) *pb.Result {
+	sifted := t.tx.Uses(cmdset.Exclusions)
+	result := &pb.Result{}
+	for result.Count < op.Count && t.tx.Err() == nil {
+		leased := t.keys.LeaseCodes(op, op.Count-result.Count)
+		if leased.Code != pb.Code_OK {
+			return leased
+		}
+		if len(leased.Grants) == 0 && !sifted { // another round would get none either
+			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
+		}
+
+		result.Grants = append(result.Grants, leased.Grants...)
+		if sifted {
+			result.Count += leased.Count
+			continue
+		}
+		for _, g := range leased.Grants {
+			result.Count += countAllowed(last, g)
+		}
 	}
 	return result
 }

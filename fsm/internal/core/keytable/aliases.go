@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -35,8 +36,14 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	for _, i := range t.index.Candidates(alias) {
 		s := t.spaces[i]
 		pos, ok := s.perm.Position(alias)
-		if !ok || s.row.Redeemable {
+		if !ok || !spacerow.HasLinks(s.row) {
 			continue
+		}
+		switch t.exclusionAt(s, pos) {
+		case schema.NeverIssued: // nobody has the key or will get it, even if a lease has passed over it
+			continue
+		case schema.MaybeIssued:
+			return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
 		}
 		_, used, taken := t.used(s).Find(pos)
 		if !taken && s.row.ClaimFrom != "" && s.row.CaseInsensitive && t.tx.Uses(cmdset.OneAliasPerKey) {
@@ -54,6 +61,7 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 		claims = append(claims, claim{s, pos})
 	}
 	for _, c := range claims {
+		t.sample(c.space)
 		t.claim(c.space, c.pos)
 	}
 	return nil
@@ -67,6 +75,7 @@ func (t *Tables) claim(s *space, pos uint64) {
 	}
 	t.expect(t.used(s).Insert(run, t.newUsed(pb.Purpose_ALIAS)), s, run, "free for an alias, and used too")
 	s.row.Used++
+	s.tally().Aliases++
 	s.dirty = true
 }
 
@@ -91,7 +100,7 @@ func (t *Tables) claimOncePerEntry(s *space) (done bool) {
 // the last one stopped. The keys are aliases, because key spaces do not overlap. After a restore, the search also finds
 // generated keys, but those are in used_keys already.
 func (t *Tables) claimExisting(s *space) {
-	if s.row.Redeemable {
+	if !spacerow.HasLinks(s.row) {
 		s.row.ClaimFrom, s.dirty = "", true
 		return
 	}
@@ -126,7 +135,7 @@ func (t *Tables) claimExisting(s *space) {
 		t.tx.Batch.Scan(store.Links, []byte(max(s.row.ClaimFrom, schema.DomainMark)), []byte(schema.BoundMark), visit)
 	}
 	for _, pos := range found {
-		if _, _, taken := t.used(s).Find(pos); !taken {
+		if _, _, taken := t.used(s).Find(pos); !taken && t.exclusionAt(s, pos) == schema.NotExcluded {
 			t.claim(s, pos)
 		}
 	}

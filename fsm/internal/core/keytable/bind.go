@@ -1,7 +1,10 @@
 package keytable
 
 import (
+	"cmp"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -13,7 +16,7 @@ import (
 // leased and never had a link. The caller must then create the link.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	if op.Alias == "" {
-		if refused := t.refuseRedeemable(op.Keyspace); refused != nil {
+		if refused := cmp.Or(t.refuseRedeemable(op.Keyspace), t.refuseStandalone(op.Keyspace)); refused != nil {
 			return "", refused
 		}
 	}
@@ -36,6 +39,14 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	return key, refused
 }
 
+// refuseStandalone returns a refusal if the key space is standalone.
+func (t *Tables) refuseStandalone(name string) *pb.Result {
+	if lengths := t.lengths[cmp.Or(name, spacerow.Default)]; lengths != nil && lengths[0].row.Standalone {
+		return refusal.New(pb.Code_STANDALONE, "%q", lengths[0].row.Name)
+	}
+	return nil
+}
+
 // bindTaken binds a key that the caller took before. It refuses one that cannot have been issued to the caller.
 func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	s, refused := t.lengthFor(op.Keyspace, key)
@@ -53,7 +64,7 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 		row, ok = t.leaseBeforeRestore(s, pos)
 		notIssued = false // a restore empties all buffers
 	}
-	if !ok || row.Purpose != pb.Purpose_LEASE || notIssued {
+	if !ok || row.Purpose != pb.Purpose_LEASE || notIssued || t.exclusionAt(s, pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 	if refused := t.checkReceipt(op, s, pos, row.Lease); refused != nil {

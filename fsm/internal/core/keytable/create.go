@@ -23,20 +23,17 @@ const (
 	MaxName = 64
 )
 
-// Create adds a key space. It refuses one that could share a key with another key space: all links
-// are in one table, so the key could be issued to two callers.
+// Create adds a key space, or returns the existing one if it is the same.
 func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	row, refused := t.newKeyspace(op.GetKeyspace())
 	if refused != nil {
 		return refused
 	}
 	if lengths := t.lengths[row.Name]; lengths != nil {
-		old, last := lengths[0].row, lengths[len(lengths)-1].row
-		if !slices.Equal(old.Blocklist, row.Blocklist) || spacerow.Space(old) != spacerow.Space(row) ||
-			row.Grow != nil && *row.Grow != spacerow.Grows(last) ||
-			row.RequireReceipt && !last.RequireReceipt || row.Restricted && !last.Restricted || row.Redeemable != old.Redeemable {
-			return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it is another one", row.Name)
+		if refused := t.refuseDifferent(lengths, row); refused != nil {
+			return refused
 		}
+		last := lengths[len(lengths)-1].row
 		if t.tx.Uses(cmdset.RaisedFloors) && op.Floor > 0 {
 			if refused := t.raiseFloor(lengths, op.Floor, spacerow.Grows(last)); refused != nil {
 				return refused
@@ -49,10 +46,8 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	if len(t.spaces) >= MaxSpaces {
 		return refusal.New(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxSpaces)
 	}
-	for _, s := range t.spaces {
-		if spacerow.Space(s.row).Meets(spacerow.Space(row)) {
-			return refusal.New(pb.Code_KEYSPACES_MEET, "a key of %q could be one of %q: choose another length or prefix", row.Name, s.row.Name)
-		}
+	if refused := t.refuseOverlap(row); refused != nil {
+		return refused
 	}
 	if t.tx.Uses(cmdset.Recoveries) {
 		if refused := t.continueLost(row, op.Floor); refused != nil {
@@ -64,6 +59,7 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
 	t.addSpace(s)
+	t.beginNewTallies()
 	t.blockBelow(s)
 	t.claimExisting(s)
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
@@ -73,7 +69,7 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 // same permutation, and burns the positions that the lost one may have issued.
 func (t *Tables) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.spaces) > 0 {
-		row.PermutationKey = permutationKey(t.spaces[0].row.PermutationKey, spacerow.Space(row))
+		row.PermutationKey = permutationKey(t.spaces[0].row.PermutationKey, row)
 	}
 	floor, refused := t.effectiveFloor(row, row, floor, spacerow.Grows(row))
 	if refused != nil {
@@ -102,11 +98,15 @@ func (t *Tables) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 // permutationKey derives the permutation key of a key space from that of the cluster's first one,
 // which every backup contains and every recovery keeps. Growing a shorter key space to this length
 // gives the same permutation key.
-func permutationKey(secret []byte, s keyspace.Space) []byte {
+func permutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
-	fmt.Fprintf(mac, "%s %s %t %t", s.Alphabet, s.Prefix, s.Check, s.CaseInsensitive)
+	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)
+	if row.Standalone { // another key space may have the same form, and must not issue the same sequence
+		fmt.Fprintf(mac, " %s", row.Name)
+	}
+
 	key := mac.Sum(nil)
-	for range s.Length {
+	for range row.Length {
 		key = spacerow.NextPermutationKey(key)
 	}
 	return key
@@ -125,6 +125,7 @@ func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 		Name: name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
 		PermutationKey: given.PermutationKey, Id: t.tx.State.NextKeyspace, CreatedAt: t.tx.State.Clock, Grow: given.Grow,
 		CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable, Restricted: given.Restricted,
+		Standalone: given.Standalone,
 	}
 	if err := spacerow.Space(row).Validate(); err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
@@ -157,5 +158,6 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 	}
 	t.tx.State.NextKeyspace += uint32(len(spaces))
 	t.setSpaces(spaces)
+	t.beginNewTallies()
 	return nil
 }

@@ -60,9 +60,7 @@ func (t *Tables) free(s *space, g *pb.Grant, allowed func(*pb.Used) bool) bool {
 	if ok {
 		t.expect(t.unused(s).Add(run), s, run, "leased, and unused too")
 		t.rewind(s, run)
-		s.row.Used -= g.Count
-		s.row.Unused += g.Count
-		s.dirty = true
+		t.countFreed(s, run)
 	}
 	return ok
 }

@@ -1,7 +1,8 @@
 // Package keytable moves keys between unused and used, so that no key is issued twice. Start reading at [Tables.Lease].
 //
-// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys and quarantine, and assigns the ids of
-// leases and key spaces. In the table links it only looks up keys, and marks those that are bound in other domains.
+// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys, excluded_keys and quarantine, and
+// assigns the ids of leases and key spaces. In the table links it only looks up keys, and marks those that are bound in
+// other domains.
 //
 // # States of a key
 //
@@ -20,7 +21,7 @@
 //   - The high-water mark of a length is its first position that has not been generated.
 //   - A lease moves a batch of positions to used_keys, and never expires. It fills the leader's buffer. A direct lease
 //     serves a single request instead.
-//   - A grant is one run of a lease.
+//   - A grant is a run of a lease whose keys may be issued.
 //   - To bind a key is to create its link.
 //   - An alias is a name that a user chose for a link. If it is also a key, claiming it marks its position as used.
 //   - To burn a position is to block it forever. A restore or recovery burns up to the high-water mark plus a margin,
@@ -36,7 +37,10 @@
 //     there, even if the key has not been generated yet.
 //   - A redeemable key space holds vouchers (package codes). They are never buffered, and aliases ignore them.
 //   - No string can be a key of two key spaces, because all links are in one table. A new key space that
-//     overlaps with another one is refused.
+//     overlaps with another one is refused. A standalone key space is exempt: its keys get no links, and aliases
+//     ignore it.
+//   - A lease passes over excluded keys and those with a blocked word: it moves them to used_keys, but does not grant
+//     them. An excluded key that was never issued can still become an alias.
 //   - A new key space claims the existing aliases that are among its keys. If there are many links, Generate
 //     continues the search, and generates nothing until it is complete. Until then, a case-insensitive key space
 //     also accepts no new alias, because an older one could differ only in case. A restore repeats the search,
@@ -51,8 +55,8 @@
 //   - A command does a limited amount of work: a Generate or Lease that would touch too many rows or
 //     positions moves fewer keys than requested.
 //   - The permutation key of a new key space is derived from that of the first key space and from the form
-//     of its keys. So if its creation is lost and repeated, the same keys are at the same positions. After a
-//     recovery, a new key space does not issue its first keys.
+//     of its keys, and from its name if it is standalone. So if its creation is lost and repeated, the same keys
+//     are at the same positions. After a recovery, a new key space does not issue its first keys.
 //   - A malformed command is refused, not treated as fatal, because it would stop every node for good. Key
 //     tables that contradict each other stop the machine (schema.ErrDamaged), because continuing could issue a key
 //     twice.

@@ -92,7 +92,7 @@ func (t *Tables) coverAliases(s *space, found []uint64) {
 		run := keyspace.Run{From: row.HighWaterMark, To: min(row.HighWaterMark+more, size)}
 		for _, gap := range t.used(s).Gaps(run) {
 			t.used(s).Insert(gap, t.newUsed(pb.Purpose_BLOCKED))
-			row.Used += gap.Len()
+			t.countBurned(s, gap)
 			more -= gap.Len()
 		}
 		row.HighWaterMark, row.LeasedTo = run.To, run.To
@@ -113,7 +113,7 @@ func (t *Tables) burnBelow(s *space, floor uint64) {
 	for _, run := range t.unused(s).TakeIn(below, math.MaxUint64, math.MaxInt) {
 		t.expect(t.used(s).Insert(run, blocked), s, run, "unused, and used too")
 		s.row.Unused -= run.Len()
-		s.row.Used += run.Len()
+		t.countBurned(s, run)
 	}
 	s.row.Floor, s.row.LeasedTo = floor, max(s.row.LeasedTo, floor)
 	s.dirty = true

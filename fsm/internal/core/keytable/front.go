@@ -23,9 +23,12 @@ type front struct {
 const maxFront = 4096
 
 // takeFront is the fast path of takeUnused for direct leases. ok is false unless the front has count positions left. The
-// run that it returns is known not to be in used_keys.
+// run that it returns is known to be neither in used_keys nor excluded.
 func (t *Tables) takeFront(s *space, op *pb.Lease, count uint64) (_ keyspace.Run, ok bool) {
 	if !op.Direct || count > maxFront || !t.tx.Uses(cmdset.SharedFront) {
+		return keyspace.Run{}, false
+	}
+	if s.blocklist != nil && t.sifts(s) {
 		return keyspace.Run{}, false
 	}
 	f := &t.front
@@ -44,6 +47,10 @@ func (t *Tables) openFront(s *space) {
 		run.To = run.From + min(run.Len(), maxFront)
 		last, _, _ := t.usedRows(s).Floor(run.To - 1)
 		t.expect(last.To <= run.From, s, run, "unused, and used too")
+		t.eachExcluded(s, run, func(pos uint64) bool {
+			run.To = pos
+			return false
+		})
 		t.front = front{s, s.row.Cursor, run.From, run}
 		return
 	}

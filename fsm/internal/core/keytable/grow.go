@@ -82,7 +82,8 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 // blockBelow marks the positions of a new key space below its high-water mark as used.
 func (t *Tables) blockBelow(s *space) {
 	if mark := s.row.HighWaterMark; mark > 0 {
-		t.used(s).Insert(keyspace.Run{To: mark}, t.newUsed(pb.Purpose_BLOCKED))
-		s.row.Used = mark
+		run := keyspace.Run{To: mark}
+		t.used(s).Insert(run, t.newUsed(pb.Purpose_BLOCKED))
+		t.countBurned(s, run)
 	}
 }

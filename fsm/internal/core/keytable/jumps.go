@@ -118,11 +118,7 @@ func (t *Tables) unskip(s *space, run keyspace.Run) []keyspace.Run {
 func joinRuns(runs []keyspace.Run) (joined []keyspace.Run) {
 	slices.SortFunc(runs, func(a, b keyspace.Run) int { return cmp.Compare(a.From, b.From) })
 	for _, run := range runs {
-		if n := len(joined); n > 0 && joined[n-1].To == run.From {
-			joined[n-1].To = run.To
-		} else {
-			joined = append(joined, run)
-		}
+		joined = appendRun(joined, run)
 	}
 	return joined
 }

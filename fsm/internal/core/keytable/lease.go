@@ -2,7 +2,6 @@ package keytable
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -76,13 +75,54 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	for _, s := range lengths {
 		t.endQuarantine(s)
 	}
-	s := lengths[len(lengths)-1]
+
 	count := min(op.Count, MaxLease)
-	if !op.Direct && !op.LastLength {
-		for _, older := range slices.Backward(lengths) {
-			if count <= older.row.Unused {
-				s = older
+	s := lengthToLease(lengths, op, count)
+	if refused := t.refuseLease(s, op, count); refused != nil {
+		return refused
+	}
+
+	t.sample(s)
+	updateSeal(s.row, op.Sealed)
+	t.jump(s, op.Jump)
+
+	row := t.newLease(op)
+	m := t.moveToUsed(s, op, count, row)
+	if t.tx.Uses(cmdset.Exclusions) {
+		t.expect(len(m.runs) > 0, s, keyspace.Run{To: s.row.HighWaterMark}, "all used, but counted otherwise")
+	}
+	t.recordMove(s, op.Direct, m)
+
+	result := grantsOf(s, row.Lease, m.granted)
+	t.accountBuffer(s.first, op.HandedOut)
+	if !op.Direct {
+		s.first.row.Buffered += result.Count
+	}
+	return result
+}
+
+// isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a part of them.
+func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
+
+// lengthToLease returns the length from which a lease takes its keys. A buffer uses up the shorter lengths first.
+func lengthToLease(lengths []*space, op *pb.Lease, count uint64) *space {
+	if !isForOneCaller(op) {
+		for _, s := range lengths {
+			if count <= s.row.Unused {
+				return s
 			}
+		}
+	}
+	return lengths[len(lengths)-1]
+}
+
+// refuseLease refuses a lease that would get too few keys. It decides before anything moves, so a refusal costs no key.
+func (t *Tables) refuseLease(s *space, op *pb.Lease, count uint64) *pb.Result {
+	if isForOneCaller(op) && t.sifts(s) {
+		if left := t.keysLeft(s, count); left < count {
+			refused := refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, left)
+			refused.Count = s.perm.Size() - s.row.Used - left
+			return refused
 		}
 	}
 	if count == 0 || count > s.row.Unused {
@@ -91,56 +131,75 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	if s.row.ClaimFrom != "" && t.tx.Uses(cmdset.Jumps) { // after a restore, Generate must first search the unused keys for aliases
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
 	}
-	if op.Sealed && spacerow.MaySeal(s.row) {
-		s.row.Seal = pb.Keyspace_SEALED
+	return nil
+}
+
+// updateSeal records whether a length may have issued keys after a lease.
+func updateSeal(row *pb.Keyspace, sealed bool) {
+	if sealed && spacerow.MaySeal(row) {
+		row.Seal = pb.Keyspace_SEALED
 	} else {
-		spacerow.EndSeal(s.row)
+		spacerow.EndSeal(row)
 	}
-	t.jump(s, op.Jump)
-	var id uint32 // grants name the first length as 0
-	if s != lengths[0] {
-		id = s.row.Id
-	}
+}
+
+// newLease returns the row of used_keys for a lease, with a new id.
+func (t *Tables) newLease(op *pb.Lease) *pb.Used {
 	row := t.newUsed(pb.Purpose_LEASE)
 	row.Lease, row.Direct = t.tx.State.NextLease, op.Direct
 	if op.Direct {
 		row.Owner = op.Owner
 	}
 	t.tx.State.NextLease++
-	result := &pb.Result{}
-	runs, skipped := t.moveToUsed(s, op, count, row)
-	for _, run := range skipped {
-		t.watch(s, op.Direct, run)
-	}
-	for _, run := range runs {
-		result.Grants = append(result.Grants, &pb.Grant{Lease: row.Lease, From: run.From, Count: run.Len(), Space: id})
-		result.Count += run.Len()
-		t.watch(s, op.Direct, keyspace.Run{From: max(run.From, s.row.LeasedTo), To: run.To})
-		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
-	}
-	t.accountBuffer(lengths[0], op.HandedOut)
-	if !op.Direct {
-		lengths[0].row.Buffered += result.Count
-	}
-	s.row.Unused -= result.Count
-	s.row.Used += result.Count
-	s.dirty = true
-	return result
+	return row
 }
 
-// moveToUsed moves up to count positions from unused_keys to used_keys, where row describes their lease. It returns the
-// moved runs, and separately those that a jump had skipped.
-func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) (runs, skipped []keyspace.Run) {
+// moveToUsed moves up to count keys from unused_keys to used_keys, where row describes their lease.
+func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) moved {
 	if run, ok := t.takeFront(s, op, count); ok {
-		skipped = t.advancePast(s, run)
+		runs, skipped := []keyspace.Run{run}, t.advancePast(s, run)
 		t.usedRows(s).Put(run, row)
-		return []keyspace.Run{run}, skipped
+		return moved{runs: runs, granted: runs, skipped: skipped}
 	}
-	runs, skipped = t.takeUnused(s, count)
+	if t.sifts(s) {
+		return t.moveSifted(s, count, row)
+	}
+
+	runs, skipped := t.takeUnused(s, count)
 	for _, run := range runs {
 		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
 	}
-	return runs, skipped
+	return moved{runs: runs, granted: runs, skipped: skipped}
+}
+
+// recordMove updates the counters of a length after a lease, and watches the runs that were never leased before.
+func (t *Tables) recordMove(s *space, direct bool, m moved) {
+	for _, run := range m.skipped {
+		t.watch(s, direct, run)
+	}
+	for _, run := range m.runs {
+		t.watch(s, direct, keyspace.Run{From: max(run.From, s.row.LeasedTo), To: run.To})
+		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
+	}
+
+	s.row.Unused -= m.positions()
+	s.row.Used += m.positions()
+	s.dirty = true
+}
+
+// grantsOf returns the result of a lease that grants these runs.
+func grantsOf(s *space, lease uint64, runs []keyspace.Run) *pb.Result {
+	var id uint32 // grants name the first length as 0
+	if s != s.first {
+		id = s.row.Id
+	}
+
+	result := &pb.Result{}
+	for _, run := range runs {
+		result.Grants = append(result.Grants, &pb.Grant{Lease: lease, From: run.From, Count: run.Len(), Space: id})
+		result.Count += run.Len()
+	}
+	return result
 }
 
 // accountBuffer subtracts handedOut from the count of keys in the leader's buffer. In a new term, it first counts what
@@ -150,7 +209,9 @@ func (t *Tables) accountBuffer(s *space, handedOut uint64) {
 	if s.row.BufferTerm != t.tx.Term {
 		s.row.Lost += s.row.Buffered
 		s.row.Buffered, s.row.BufferTerm = 0, t.tx.Term
+		s.tally().HandedOut = 0
 	}
+	s.tally().HandedOut += handedOut
 	s.row.Buffered -= min(handedOut, s.row.Buffered)
 }
 
@@ -166,6 +227,7 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 	if op.Term != 0 && t.tx.Uses(cmdset.LateRelease) {
 		return t.releaseLate(lengths, op)
 	}
+	t.sample(lengths[0])
 	result := &pb.Result{}
 	for _, g := range op.Grants {
 		s := grantSpace(lengths, g)

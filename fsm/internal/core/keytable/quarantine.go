@@ -140,9 +140,7 @@ func (t *Tables) endQuarantine(s *space) (more bool) {
 		})
 		t.expect(returned && t.unused(s).Add(run), s, run, "in quarantine, but not returned")
 		s.row.Returned -= run.Len()
-		s.row.Used -= run.Len()
-		s.row.Unused += run.Len()
-		s.dirty = true
+		t.countFreed(s, run)
 	}
 	t.moved += len(over)
 	return more
@@ -156,6 +154,7 @@ func (t *Tables) burnQuarantine(s *space, blocked *pb.Used) {
 		returned := t.used(s).Cut(run, func(u *pb.Used) bool { return u.Purpose == pb.Purpose_RETURNED })
 		t.expect(returned && t.used(s).Insert(run, blocked), s, run, "in quarantine, but not returned")
 	}
+	s.tally().Burned += s.row.Returned
 	s.row.Returned = 0
 }
 

@@ -37,15 +37,18 @@ func (t *Tables) Publish() {
 	}
 	var perms []*keyspace.Permutation
 	for _, s := range t.spaces {
-		perms = append(perms, s.perm)
+		if !s.row.Standalone { // its keys are only looked up by its name
+			perms = append(perms, s.perm)
+		}
 		row, length := s.row, s.length()
 		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
 		p.byID[row.Id], p.blocklists[s.perm] = length, s.blocklist
 		p.formats = append(p.formats, &pb.Keyspace{
 			Id: row.Id, Name: row.Name, Alphabet: row.Alphabet, Length: row.Length, Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
+			Standalone: row.Standalone,
 		})
 	}
-	p.Speller = spacerow.NewSpeller(perms, t.index)
+	p.Speller = spacerow.NewSpeller(perms, spacerow.NewIndex(perms))
 	t.readers = p
 	t.published.Store(p)
 }

@@ -54,7 +54,7 @@ func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 	t.unskip(s, keyspace.Run{To: mark})
 	for _, gap := range t.used(s).Gaps(keyspace.Run{To: mark}) {
 		t.used(s).Insert(gap, blocked)
-		s.row.Used += gap.Len()
+		t.countBurned(s, gap)
 	}
 	s.row.HighWaterMark, s.row.LeasedTo, s.row.Unused = mark, mark, 0
 	spacerow.EndSeal(s.row)

@@ -45,10 +45,20 @@ type space struct {
 	perm      *keyspace.Permutation
 	blocklist *keyspace.Blocklist
 	dirty     bool // the current entry changed row
+
+	first *space // the first length of the key space, which has the counts for all of them
+	nth   int    // the number of shorter lengths
 }
 
 func (s *space) length() spacerow.Length {
-	return spacerow.Length{ID: s.row.Id, Perm: s.perm, Blocklist: s.blocklist, Redeemable: s.row.Redeemable, Restricted: s.row.Restricted}
+	return spacerow.Length{
+		ID:         s.row.Id,
+		Perm:       s.perm,
+		Blocklist:  s.blocklist,
+		Redeemable: s.row.Redeemable,
+		Standalone: s.row.Standalone,
+		Restricted: s.row.Restricted,
+	}
 }
 
 // leaseRow is a row of used_keys in memory.
@@ -169,10 +179,14 @@ func (t *Tables) setSpaces(spaces []*space) {
 	perms := make([]*keyspace.Permutation, len(spaces))
 	var linkable []*keyspace.Permutation
 	for i, s := range spaces {
-		if perms[i] = s.perm; !s.row.Redeemable {
+		perms[i] = s.perm
+		if spacerow.HasLinks(s.row) {
 			linkable = append(linkable, s.perm)
 		}
-		t.lengths[s.row.Name] = append(t.lengths[s.row.Name], s)
+
+		lengths := append(t.lengths[s.row.Name], s)
+		t.lengths[s.row.Name] = lengths
+		s.first, s.nth = lengths[0], len(lengths)-1
 	}
 	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(linkable)
 }

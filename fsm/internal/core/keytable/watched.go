@@ -25,7 +25,7 @@ type watchedRun struct {
 // watch starts recording the links of a run that has just been leased for the first time. Replicas may watch
 // different runs: this affects only their speed.
 func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
-	if run.From >= run.To || run.Len() > maxWatchedRun {
+	if run.From >= run.To || run.Len() > maxWatchedRun || s.row.Standalone {
 		return
 	}
 	// A stream of small leases, such as those for idempotent requests, must not displace the runs of
@@ -69,6 +69,9 @@ func (t *Tables) bindPosition(s *space, pos uint64) {
 
 // isBound reports whether the key at a leased position has, or had, a link.
 func (t *Tables) isBound(s *space, pos uint64, key string) bool {
+	if s.row.Standalone { // a link with the same key has nothing to do with it
+		return false
+	}
 	if w := t.watching(s, pos); w != nil {
 		return w.has(pos)
 	}
@@ -77,6 +80,9 @@ func (t *Tables) isBound(s *space, pos uint64, key string) bool {
 
 // anyBound reports whether any key of a grant has, or had, a link.
 func (t *Tables) anyBound(s *space, g *pb.Grant) bool {
+	if s.row.Standalone {
+		return false
+	}
 	var keys []byte
 	length := s.perm.Space().KeyLength()
 	for i := range g.Count {

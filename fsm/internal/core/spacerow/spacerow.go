@@ -87,11 +87,35 @@ func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%q cannot grow: %v", last.Name, err)
 	}
 	for _, other := range all {
-		if Space(other).Meets(next) {
+		if !last.Standalone && !other.Standalone && Space(other).Meets(next) {
 			return refusal.New(pb.Code_KEYSPACES_MEET, "%q cannot grow to length %d: a key of it could be one of %q", last.Name, next.Length, other.Name)
 		}
 	}
 	return nil
+}
+
+// Overlap reports whether two key spaces cannot both exist, because a key could belong to both.
+func Overlap(a, b *pb.Keyspace) bool {
+	return !a.Standalone && !b.Standalone && Space(a).Meets(Space(b))
+}
+
+// HasLinks reports whether the keys of a key space can become links. Aliases ignore all other key spaces.
+func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone }
+
+// FuturePermutations returns the permutations of the lengths to which a key space is set to grow, shortest first. last is
+// the row of its last length.
+func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
+	form, secret := Space(last), last.PermutationKey
+	for Grows(last) {
+		form.Length++
+		secret = NextPermutationKey(secret)
+		perm, err := keyspace.NewPermutation(form, secret)
+		if err != nil { // there are no longer keys
+			break
+		}
+		perms = append(perms, perm)
+	}
+	return perms
 }
 
 // NextPermutationKey derives the permutation key of a length from that of the previous one.
@@ -120,6 +144,7 @@ type Length struct {
 	Perm       *keyspace.Permutation
 	Blocklist  *keyspace.Blocklist
 	Redeemable bool
+	Standalone bool
 	Restricted bool // only the value of the last length applies
 }
 

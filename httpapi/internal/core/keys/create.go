@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/labstack/echo/v4"
 
@@ -39,7 +40,18 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	if err == nil && parsed.Restricted && !created.Stats.Restricted { // a custom httpapi.Service may ignore the field
 		err = problem.InvalidKeyspace.Errorf("this node cannot restrict key spaces, so %s is open to all tokens", parsed.Name)
 	}
-	return respondKeyspace(c, created, note, err)
+	if err == nil && parsed.Standalone && !created.Stats.Standalone {
+		err = problem.InvalidKeyspace.Errorf("this node has no standalone key spaces, so %s is an ordinary one", parsed.Name)
+	}
+	if err != nil {
+		return respondKeyspace(c, created, "", err)
+	}
+
+	notes := h.growthNotes(ctx, created.Stats)
+	if note != "" {
+		notes = append([]string{note}, notes...)
+	}
+	return respondKeyspace(c, created, strings.Join(notes, "; "), nil)
 }
 
 func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err error) {
@@ -55,6 +67,7 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 		strictjson.Bool("require_receipt", &r.RequireReceipt),
 		strictjson.Bool("redeemable", &r.Redeemable),
 		strictjson.Bool("restricted", &r.Restricted),
+		strictjson.Bool("standalone", &r.Standalone),
 		strictjson.Number("floor", &r.Floor))
 	if err == nil && len(r.Name) > fsm.MaxKeyspaceName {
 		err = problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)

@@ -1,5 +1,5 @@
-// Package keys serves the routes that issue, return and inspect keys, and those that manage key spaces. Start reading at
-// [Handler.Take], which decodes a request and passes it to [cluster.Node.TakeKeys].
+// Package keys serves the routes that issue, return, exclude and inspect keys, and those that manage key spaces. Start
+// reading at [Handler.Take], which decodes a request and passes it to [cluster.Node.TakeKeys].
 package keys
 
 import (
@@ -29,6 +29,7 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
+	Excluder
 	Machine() *fsm.Machine // may be nil
 	ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
 	TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Keys, error)
@@ -57,6 +58,9 @@ const (
 	// maxReturnBody fits maxTake keys of the maximum length, each from a different lease.
 	maxReturnBody = 16 << 20
 )
+
+// longReceiptWarning replaces a receipt that is too long for its header, as in a key space with many excluded keys.
+const longReceiptWarning = "the receipt of these keys is too long for a header: to get one, take fewer keys or accept application/json"
 
 // Take is POST /v1/keys.
 func (h *Handler) Take(ctx context.Context, c echo.Context) error {
@@ -122,6 +126,8 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		}
 		if base64.RawURLEncoding.EncodedLen(len(keys.Receipt)) <= maxReceipt {
 			header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(keys.Receipt)}
+		} else if keys.Take == 0 { // codes need no receipt
+			header["X-Kgs-Warning"] = []string{longReceiptWarning}
 		}
 		buf.Write(appendEach(buf.AvailableBuffer(), keys, "\n"))
 		return respond.Bytes(c, http.StatusCreated, respond.TypeText, buf.Bytes())
@@ -268,7 +274,8 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
-	if _, err := h.Access.Keyspace(ctx, c, h.Node.Machine().KeyspaceOfReceipt(access.Bearer(c).Owner, receipt)); err != nil {
+	space := h.Node.Machine().KeyspaceOfReceipt(access.Bearer(c).Owner, receipt)
+	if _, err := h.Access.Keyspace(ctx, c, space); err != nil {
 		return err
 	}
 	idem, err := access.Idempotency(c, body)
@@ -276,7 +283,7 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	for i, typed := range keys {
-		keys[i] = h.Node.Machine().Respell(typed)
+		keys[i] = h.Node.Machine().RespellKey(space, typed)
 	}
 	outcome := h.Node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
 	if err = respond.MarkOutcome(c, outcome); err != nil && outcome.Count > 0 {
@@ -295,6 +302,7 @@ type keyJSON struct {
 	Purpose  string     `json:"purpose,omitempty"`
 	Lease    *leaseJSON `json:"lease,omitempty"`
 	Link     bool       `json:"link"`
+	Excluded bool       `json:"excluded,omitempty"`
 }
 
 // leaseJSON is the lease of a used key. The id is a string because it may exceed the integers that JavaScript
@@ -327,7 +335,7 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := keyJSON{Key: state.Key, Keyspace: cmp.Or(state.Keyspace, space, fsm.DefaultKeyspace), State: "ungenerated", Link: state.Link}
+	answer := keyJSON{Key: state.Key, Keyspace: cmp.Or(state.Keyspace, space, fsm.DefaultKeyspace), State: "ungenerated", Link: state.Link, Excluded: state.Excluded}
 	switch {
 	case state.Row != nil:
 		answer.State, answer.Purpose, answer.Lease = "used", purpose(state.Row), newLeaseJSON(state.Row)

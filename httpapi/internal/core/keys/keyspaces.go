@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/labstack/echo/v4"
 
@@ -26,7 +27,10 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 		Generated: k.Generated, Unused: k.Unused, Used: k.Used,
 		Returned: k.Returned, Buffered: k.Buffered, Lost: k.Lost, Rate: k.Rate,
 		Grows: k.Grows, GrowthBlocked: k.GrowthBlocked, RequireReceipt: k.RequireReceipt, Restricted: k.Restricted,
+		Standalone: k.Standalone,
 	}
+	j.Issued, j.IssuedUncertain, j.Left = k.Issued, k.IssuedUncertain, k.Left
+	j.Burned, j.Excluded, j.BlockedKeys, j.Aliases = k.Burned, k.Excluded, k.BlockedKeys, k.Aliases
 	if k.Codes != nil {
 		j.Redeemable, j.Codes, j.RedemptionsLost = true, new(CountsJSON(k.Codes.Counts)), k.Codes.RedemptionsLost
 	}
@@ -36,7 +40,7 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 		}
 	}
 	if k.Exhausted > 0 {
-		j.ExhaustedInSeconds = new(k.Exhausted.Seconds())
+		j.ExhaustedInSeconds = new(k.Exhausted.Truncate(time.Microsecond).Seconds())
 	}
 	return j
 }

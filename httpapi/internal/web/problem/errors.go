@@ -55,6 +55,7 @@ var errorTable = []errorRow{
 	{fsm.ErrTakeNotFound, TakeNotFound},
 	{fsm.ErrNotRedeemable, NotRedeemable},
 	{fsm.ErrRedeemable, KeyspaceRedeemable},
+	{fsm.ErrStandalone, KeyspaceStandalone},
 	{fsm.ErrInvalidReceipt, InvalidReceipt},
 	{fsm.ErrReceiptRequired, ReceiptRequired},
 	{fsm.ErrIdempotencyMismatch, IdempotencyMismatch},

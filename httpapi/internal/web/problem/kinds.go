@@ -96,6 +96,7 @@ var (
 	RedemptionsLost    = newKind(http.StatusConflict, "redemptions_lost", "Redemptions may have been lost")
 	NotRedeemable      = newKind(http.StatusConflict, "not_redeemable", "The key space was not created as redeemable")
 	KeyspaceRedeemable = newKind(http.StatusConflict, "keyspace_redeemable", "The key space is redeemable")
+	KeyspaceStandalone = newKind(http.StatusConflict, "keyspace_standalone", "The key space is standalone")
 	TooManyGuesses     = newKind(http.StatusTooManyRequests, "too_many_guesses", "Too many codes that were not issued")
 
 	BodyTooSlow          = newKind(http.StatusRequestTimeout, "body_too_slow", "The request body arrived too slowly")

@@ -1,0 +1,85 @@
+package issuer
+
+import (
+	"context"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// WithoutKeys calls propose while the buffer of a key space has none of the keys, and leases none. propose gets the term
+// in which that holds. Takes go on meanwhile, unless the buffer had one of the keys and is now empty.
+func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, propose func(term uint64)) error {
+	space = SpaceName(space)
+	if is.cfg.Machine.IsRedeemable(space) { // it has no buffer
+		term, err := is.cfg.Leadership.Leading()
+		if err == nil {
+			propose(term)
+		}
+		return err
+	}
+
+	b, term, err := is.lockBuffer(ctx, space)
+	if err != nil {
+		return err
+	}
+	defer b.Leasing.Unlock()
+
+	if is.holdsAny(b, space, keys) {
+		if err := is.giveBack(ctx, space, b); err != nil {
+			return err
+		}
+	}
+	propose(term)
+	return nil
+}
+
+// lockBuffer returns the open buffer of a key space with its Leasing lock held, and its term.
+func (is *Issuer) lockBuffer(ctx context.Context, space string) (_ *keybuf.Buffer, term uint64, _ error) {
+	b, err := is.bufferOf(space)
+	if err != nil {
+		return nil, 0, err
+	}
+	if b.Leasing.Lock(ctx) != nil {
+		return nil, 0, failure.ErrBusy
+	}
+
+	// The leader may have begun again during the wait, with another buffer.
+	term, err = is.cfg.Leadership.Leading()
+	if err != nil || is.cfg.Leadership.Paused() || is.buffersOf(term)[space] != b {
+		b.Leasing.Unlock()
+		return nil, 0, failure.ErrNotLeader
+	}
+	return b, term, nil
+}
+
+// holdsAny reports whether the buffer may still hand out one of the keys.
+func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
+	for _, text := range keys {
+		_, length, pos, ok, _ := is.cfg.Machine.Locate(space, is.cfg.Machine.RespellKey(space, text))
+		if !ok {
+			continue
+		}
+		if held, _, _ := b.Holds(length, pos); held {
+			return true
+		}
+	}
+	return false
+}
+
+// giveBack empties an open buffer, and returns its keys through the log. The caller holds Leasing.
+func (is *Issuer) giveBack(ctx context.Context, space string, b *keybuf.Buffer) error {
+	grants := b.Surrender()
+	if len(grants) == 0 {
+		return nil
+	}
+
+	release := &pb.Release{Keyspace: space, Grants: grants}
+	_, err := is.proposeInTerm(ctx, &pb.Command{Op: &pb.Command_Release{Release: release}}).Get()
+	b.EndSurrender(err != nil && !failure.MaybeDone(err))
+	if failure.MaybeDone(err) { // the caller's own command is not in the log
+		return noKeys(ctx)
+	}
+	return err
+}

@@ -1,0 +1,143 @@
+package restore
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// A restore keeps the exclusions of both the cluster and the backup. If both have a key, the cluster's row wins. A
+// cluster that adopts a backup has no exclusions, because their positions would be those of other permutations.
+
+// lengthID names a length as the rows of excluded_keys do.
+type lengthID struct {
+	first uint32
+	nth   int
+}
+
+// maxLengths is more than the number of lengths that a key space can have.
+const maxLengths = 64
+
+// countExclusion counts a new row of excluded_keys.
+func (d *draft) countExclusion(key []byte) {
+	first, nth, _ := schema.SplitExcludedKey(key)
+	d.excluded[lengthID{first, nth}]++
+}
+
+// fillExcluded writes the rows of both sides in ascending order.
+func (f *filler) fillExcluded(t store.Table) error {
+	put := func(t store.Table, key, value []byte) error {
+		f.countExclusion(key)
+		return f.put(t, key, value)
+	}
+
+	err := copyTable(f.now.rows, t, func(t store.Table, key, value []byte) error {
+		for f.row.table == t && bytes.Compare(f.row.key, key) < 0 {
+			if err := errors.Join(put(t, f.row.key, f.row.value), f.advance()); err != nil {
+				return err
+			}
+		}
+		if f.row.table == t && bytes.Equal(f.row.key, key) {
+			if err := f.advance(); err != nil {
+				return err
+			}
+		}
+		return put(t, key, value)
+	})
+	if err != nil {
+		return err
+	}
+	return f.eachBackupRow(t, func(key, value []byte) error { return put(t, key, value) })
+}
+
+// followExcluded adds a row. None is ever deleted.
+func (e *edit) followExcluded(t store.Table, key []byte) {
+	value, ok := e.now.rows.Get(t, key)
+	if !ok {
+		return
+	}
+	if _, had := e.rows.Put(t, key, value); !had {
+		e.countExclusion(key)
+	}
+}
+
+// hasExclusions reports whether this cluster has excluded any key.
+func (c current) hasExclusions() bool {
+	return slices.ContainsFunc(c.spaces, func(row *pb.Keyspace) bool { return len(row.Tally.GetExclusions()) > 0 })
+}
+
+// raiseExclusions makes the planned row of a key space count at least the exclusions that the backup has, so that the
+// margin covers them. finishTallies replaces the counts.
+func raiseExclusions(row, backed *pb.Keyspace) {
+	for nth, theirs := range backed.GetTally().GetExclusions() {
+		if own := tally.Exclusions(row.Tally, nth).GetRows(); row.Tally != nil && theirs.Rows > own {
+			tally.AddExclusions(row.Tally, nth, theirs.Rows-own, 0)
+		}
+	}
+}
+
+// finishTallies completes the tallies in the planned rows.
+func (e *edit) finishTallies() {
+	if !e.now.uses(cmdset.Tallies) {
+		return
+	}
+
+	planned := map[string][]*plannedSpace{}
+	for _, s := range e.spaces {
+		planned[s.row.Name] = append(planned[s.row.Name], s)
+	}
+	for name, lengths := range planned {
+		after := make([]*pb.Keyspace, len(lengths))
+		for i, s := range lengths {
+			after[i] = s.row
+		}
+		after[0].Tally = tally.AfterRestore(e.lengthsBefore(name), after, e.now.state.Clock)
+		e.recountExclusions(lengths)
+	}
+}
+
+// lengthsBefore returns the rows from which the restore has made those of a key space.
+func (e *edit) lengthsBefore(name string) []*pb.Keyspace {
+	isOther := func(row *pb.Keyspace) bool { return row.Name != name }
+	own := slices.DeleteFunc(slices.Clone(e.now.spaces), isOther)
+	if len(own) > 0 && !e.result.Adopted {
+		return own
+	}
+	return slices.DeleteFunc(slices.Clone(e.backup.Header.Keyspaces), isOther)
+}
+
+// recountExclusions counts the exclusions of a key space in its tally.
+func (e *edit) recountExclusions(lengths []*plannedSpace) {
+	first := lengths[0].row
+	for nth := range maxLengths {
+		id := lengthID{first.Id, nth}
+		rows := e.excluded[id]
+		if rows == 0 {
+			continue
+		}
+
+		ahead := rows
+		if nth < len(lengths) {
+			ahead -= e.countExcluded(id, keyspace.Run{To: lengths[nth].row.HighWaterMark})
+			for _, run := range lengths[nth].spared {
+				ahead += e.countExcluded(id, run)
+			}
+		}
+		tally.AddExclusions(first.Tally, nth, rows, ahead)
+	}
+}
+
+func (e *edit) countExcluded(id lengthID, run keyspace.Run) (n uint64) {
+	schema.ScanExcluded(e.rows.Scan, id.first, id.nth, run, func(uint64) bool {
+		n++
+		return true
+	})
+	return n
+}

@@ -1,0 +1,44 @@
+package burn
+
+import (
+	"math/bits"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// aboveExclusions raises a mark so that as many keys lie between it and the high-water mark as if none were excluded:
+// leases pass over excluded keys, and so get further. The permutation spreads these evenly. Adding all of them, as for
+// aliases, would burn all of a key space that is half excluded.
+func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
+	size := spacerow.Space(row).Size()
+	issuable := size - min(size, excludedIn(row, rows))
+	if issuable == size {
+		return mark
+	}
+
+	keys := mark - row.HighWaterMark
+	left := mulDiv(size-row.HighWaterMark, issuable, size)
+	if keys >= left {
+		return size + (keys - left)
+	}
+	return row.HighWaterMark + mulDiv(keys, size, issuable)
+}
+
+// excludedIn returns the number of excluded keys of a length. rows are those of all key spaces.
+func excludedIn(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
+	for _, first := range rows {
+		if first.Name == row.Name {
+			return tally.Exclusions(first.Tally, int(row.Length-first.Length)).GetRows()
+		}
+	}
+	return 0
+}
+
+// mulDiv returns a*b/c, which must fit in 64 bits.
+func mulDiv(a, b, c uint64) uint64 {
+	high, low := bits.Mul64(a, b)
+	quotient, _ := bits.Div64(high, low, c)
+	return quotient
+}
