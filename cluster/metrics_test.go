@@ -52,8 +52,8 @@ func TestKeyCountersOutliveLeadership(t *testing.T) {
 	if after := promtest.Sums(t, registry, "kgs_keys_handed_out_total")["default"]; after != before {
 		t.Errorf("from %v to %v", before, after)
 	}
-	if got := promtest.Sums(t, registry, "kgs_keys_exhaustion_seconds"); len(got) != 0 {
-		t.Errorf("a node that does not lead has a forecast: %v", got)
+	if got := promtest.Sums(t, registry, "kgs_keys_exhaustion_seconds"); len(got) != 1 {
+		t.Errorf("a node that does not lead has the forecasts %v, want that of default", got)
 	}
 }
 

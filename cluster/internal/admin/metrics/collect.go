@@ -44,16 +44,24 @@ type keyspaceCollector struct {
 }
 
 var (
+	keysSize     = describe("keys_size", prometheus.GaugeValue, "Keys of all lengths that the key space has reached.", "keyspace")
+	keysIssued   = describe("keys_issued", prometheus.GaugeValue, "Keys that callers and links have received, and have not returned.", "keyspace")
+	keysLeft     = describe("keys_left", prometheus.GaugeValue, "Keys that can still be issued without growing; an upper bound if the key space has blocked words.", "keyspace")
+	keysBurned   = describe("keys_burned", prometheus.GaugeValue, "Keys that restores, recoveries and floors have skipped.", "keyspace")
+	keysExcluded = describe("keys_excluded", prometheus.GaugeValue, "Excluded keys, without those that were issued, lost or burned.", "keyspace")
+	keysBlocked  = describe("keys_blocked", prometheus.GaugeValue, "Keys that were skipped because they contain a blocked word.", "keyspace")
+	keysAliases  = describe("keys_aliases", prometheus.GaugeValue, "Keys that links have claimed as aliases.", "keyspace")
+	keysFree     = describe("keys_free_ratio", prometheus.GaugeValue, "kgs_keys_left divided by kgs_keys_size: at 0 the key space is exhausted.", "keyspace")
+	exhaustion   = describe("keys_exhaustion_seconds", prometheus.GaugeValue, "Time until no key is left, at the average rate of up to a week; 0 if none is left, +Inf if more than 100 years.", "keyspace")
+
 	keysUnused   = describe("keys_unused", prometheus.GaugeValue, "Keys in unused_keys.", "keyspace")
 	keysUsed     = describe("keys_used", prometheus.GaugeValue, "Keys in used_keys.", "keyspace")
-	keysFree     = describe("keys_free_ratio", prometheus.GaugeValue, "Share of the key space that is not used: at 0 it is exhausted.", "keyspace")
 	keysLost     = describe("keys_lost_total", prometheus.CounterValue, "Upper bound of the keys left in the buffers of leaders that did not hand over; the same on every node.", "keyspace")
 	keysRegained = describe("keys_regained_total", prometheus.CounterValue, "Keys in kgs_keys_lost_total that were not lost: their leader was still running and returned them.", "keyspace")
 	keysBuffered = describe("keys_buffered", prometheus.GaugeValue, "Keys in this leader's buffer.", "keyspace")
 	bufferTarget = describe("buffer_target_keys", prometheus.GaugeValue, "Keys that the buffer aims to hold: some ten seconds of recent use.", "keyspace")
 	bufferLeases = describe("buffer_leases_total", prometheus.CounterValue, "Leases with which this process filled its buffer.", "keyspace")
 	handedOut    = describe("keys_handed_out_total", prometheus.CounterValue, "Keys that this process handed out from its buffer.", "keyspace")
-	exhaustion   = describe("keys_exhaustion_seconds", prometheus.GaugeValue, "On the leader, time until the keys of the current length run out at the recent rate; +Inf if more than 100 years.", "keyspace")
 	keyLength    = describe("keyspace_length", prometheus.GaugeValue, "Length of new keys, without prefix and check character.", "keyspace")
 	keysGrow     = describe("keyspace_grows", prometheus.GaugeValue, "1 if the key space continues with longer keys when it runs out.", "keyspace")
 
@@ -66,7 +74,8 @@ var (
 
 // Describe implements prometheus.Collector.
 func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) {
-	sendDescs(ch, keysUnused, keysUsed, keysFree, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, exhaustion, keyLength, keysGrow)
+	sendDescs(ch, keysSize, keysIssued, keysLeft, keysBurned, keysExcluded, keysBlocked, keysAliases, keysFree, exhaustion)
+	sendDescs(ch, keysUnused, keysUsed, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, keyLength, keysGrow)
 	sendDescs(ch, codesIssued, codesRedeemed, codesRevoked, redemptions, redemptionsLost)
 }
 
@@ -83,9 +92,9 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	for _, stats := range keyrequests.Usages(c.machine, rows, buffers, c.now()) {
 		b := buffers[stats.Name]
+		sendUsage(ch, stats)
 		keysUnused.send(ch, float64(stats.Unused), stats.Name)
 		keysUsed.send(ch, float64(stats.Used), stats.Name)
-		keysFree.send(ch, 1-float64(stats.Used)/float64(stats.Size), stats.Name)
 		keysLost.send(ch, float64(stats.Lost+stats.Regained), stats.Name) // a counter never falls
 		keysRegained.send(ch, float64(stats.Regained), stats.Name)
 		keyLength.send(ch, float64(stats.Length), stats.Name)
@@ -106,11 +115,31 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		keysBuffered.send(ch, float64(b.Available), stats.Name)
 		bufferTarget.send(ch, float64(b.Target), stats.Name)
-		left := math.Inf(1)
-		if stats.Exhausted > 0 {
-			left = stats.Exhausted.Seconds()
-		}
-		exhaustion.send(ch, left, stats.Name)
+	}
+}
+
+// sendUsage sends what has become of the keys of a key space, and how long the rest will last.
+func sendUsage(ch chan<- prometheus.Metric, stats keyrequests.KeyspaceStats) {
+	keysSize.send(ch, float64(stats.Size), stats.Name)
+	keysIssued.send(ch, float64(stats.Issued), stats.Name)
+	keysLeft.send(ch, float64(stats.Left), stats.Name)
+	keysBurned.send(ch, float64(stats.Burned), stats.Name)
+	keysExcluded.send(ch, float64(stats.Excluded), stats.Name)
+	keysBlocked.send(ch, float64(stats.BlockedKeys), stats.Name)
+	keysAliases.send(ch, float64(stats.Aliases), stats.Name)
+
+	keysFree.send(ch, float64(stats.Left)/float64(stats.Size), stats.Name)
+	exhaustion.send(ch, secondsLeft(stats), stats.Name)
+}
+
+func secondsLeft(stats keyrequests.KeyspaceStats) float64 {
+	switch {
+	case stats.Left == 0:
+		return 0
+	case stats.Exhausted == 0:
+		return math.Inf(1)
+	default:
+		return stats.Exhausted.Seconds()
 	}
 }
 
