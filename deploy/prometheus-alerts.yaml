@@ -135,9 +135,17 @@ groups:
             one grow: 'kgs keyspace update NAME --grow=true'. A recovery burns keys, so do not wait for the last ones.
 
       - alert: KgsKeysNearlyExhausted
+        # A large first take makes the forecast of a new key space far too short. So the forecast counts only after a
+        # day of use (the consumed keys divided by their rate), and not while it grows by over a tenth a day.
         expr: >-
           group by (job, keyspace) (
-            (kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400 or kgs_keys_free_ratio{job="kgs"} < 0.1)
+            (
+              kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400
+              unless (kgs_keys_size - kgs_keys_left - kgs_keys_burned - kgs_keys_excluded)
+                / (kgs_keys_left / kgs_keys_exhaustion_seconds) < 86400
+              unless kgs_keys_exhaustion_seconds > 1.1 * kgs_keys_exhaustion_seconds offset 1d
+              or kgs_keys_free_ratio{job="kgs"} < 0.1
+            )
             unless kgs_keyspace_grows{job="kgs"} == 1
           )
         for: 1h
@@ -150,9 +158,16 @@ groups:
             says if it cannot grow.
 
       - alert: KgsKeysGetLonger
+        # The same condition, for key spaces that grow.
         expr: >-
           group by (job, keyspace) (
-            (kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400 or kgs_keys_free_ratio{job="kgs"} < 0.1)
+            (
+              kgs_keys_exhaustion_seconds{job="kgs"} < 30 * 86400
+              unless (kgs_keys_size - kgs_keys_left - kgs_keys_burned - kgs_keys_excluded)
+                / (kgs_keys_left / kgs_keys_exhaustion_seconds) < 86400
+              unless kgs_keys_exhaustion_seconds > 1.1 * kgs_keys_exhaustion_seconds offset 1d
+              or kgs_keys_free_ratio{job="kgs"} < 0.1
+            )
             and kgs_keyspace_grows{job="kgs"} == 1
           )
         for: 1h

@@ -201,7 +201,7 @@ func TestAlertsWithoutKeys(t *testing.T) {
 		}
 	}
 	empty := scrapeWhen(t, c, serving)
-	wantAlerts(t, "exhausted", empty, empty, "KgsBufferEmpty")
+	wantAlerts(t, "exhausted", empty, empty, "KgsBufferEmpty", "KgsKeysLow")
 }
 
 func TestAlertsWithFullDisks(t *testing.T) {
@@ -229,6 +229,14 @@ func TestAlertsAndTheTimesOfScrapes(t *testing.T) {
 	t.Parallel()
 	needPromtool(t)
 	if out, err := exec.Command("promtool", "test", "rules", "testdata/alerts.yaml").CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestAlertsAboutKeysLeft(t *testing.T) {
+	t.Parallel()
+	needPromtool(t)
+	if out, err := exec.Command("promtool", "test", "rules", "testdata/key-alerts.yaml").CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
