@@ -18,9 +18,10 @@ func TestCodes(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/#vouchers")
 	p.shows("#code-space-facts", "Create one")
 	p.lists("#vouchers h2", "Key space")
+	p.shows("#new-codes .about-restricted", "has no effect")
 	p.accessible("no-vouchers")
 	p.enter("#new-codes [name=name]", "gifts")
-	p.shows("#code-space-facts", "with a check character, redeemable, restricted")
+	p.shows("#code-space-facts", "with a check character, redeemable, restricted (no effect without tokens)")
 	p.lists("#vouchers h2", "Key space|Issue codes|Check a code|Counts")
 	p.focused("#issue [name=count]")
 
@@ -33,6 +34,7 @@ func TestCodes(t *testing.T) {
 	p.fill("#issue [name=expires_at]", "2999-01-31T12:00")
 	p.click("#issue button")
 	codes := strings.Fields(p.text("#issued pre"))
+	p.shows("#issued .expiry", "Valid until 31 Jan 2999, 12:00")
 	p.shows("[data-key=labels] tbody", label+" 5 0 0 0")
 
 	p.enter("#check-code [name=code]", codes[0][1:])
@@ -84,6 +86,7 @@ func TestCodes(t *testing.T) {
 	p = open(t, 360, other.URL+"/ui/#vouchers")
 	p.signIn(admin, "admin")
 	p.lists("#health-text", "Codes blocked")
+	p.shows("#code-space-facts", "redeemable, restricted.")
 	p.enter("#check-code [name=code]", late)
 	p.shows("#code-state .badge", "Valid")
 	p.shows("[data-key=takes]", "Next")
@@ -138,6 +141,7 @@ func TestUnsavedCodesSurviveAReload(t *testing.T) {
 
 	p.enter("#issue [name=count]", "3")
 	p.shows("#issued li", "3 codes")
+	p.lists("#issued .expiry", "")
 	p.run(`navigator.clipboard.writeText = async () => {}; $("#issued li").scrollIntoView()`)
 	p.choose("#issued", "Copy codes")
 	p.part("keys")

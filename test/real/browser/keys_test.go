@@ -11,7 +11,7 @@ func TestKeys(t *testing.T) {
 	p.click("#take button")
 	first := p.text("#taken pre")
 	p.until(`$("#taken pre").getBoundingClientRect().bottom < innerHeight`)
-	p.shows(".space .of-used", "buffered")
+	p.shows(".answers", "Issued 5 ")
 
 	p.fill("#new-space [name=length]", "2")
 	p.shows("#space-size.warn", "choose another length")
@@ -34,24 +34,6 @@ func TestKeys(t *testing.T) {
 	p.confirm()
 	p.lists("#taken pre", first)
 	p.quiet()
-}
-
-// The header warns of a pace that lasts, not of one large request.
-func TestKeysRunOut(t *testing.T) {
-	t.Parallel()
-	p := open(t, 1280, single(t).URL+"/ui/#keys")
-	take := func() {
-		p.run(`fetch("../v1/keys", { method: "POST", body: new Blob(['{"keyspace":"codes","count":5000}']) })`)
-	}
-	// The rate fades within seconds. In so small a key space, the forecast stays below a day for almost half a minute.
-	evaluate[int](p, `fetch("../v1/keyspaces", { method: "POST", body: new Blob(['{"name":"codes","alphabet":"digits","length":6,"prefix":"c-"}']) }).then((r) => r.status)`)
-	take()
-	take()
-	p.until(`/exhausted in .* (hour|minute)s? at this rate/.test($("[data-key=codes] .forecast").textContent)`)
-	p.lists("#health-text", "Healthy")
-	p.run(`const now = performance.now.bind(performance); performance.now = () => now() + 120_000`)
-	take()
-	p.lists("#health-text", "Keys run out")
 }
 
 // There may be a thousand key spaces, and their figures change each second.

@@ -83,6 +83,13 @@ func TestScreenshots(t *testing.T) {
 	p.run(`location.hash = "#cluster"`)
 	p.shows("#cluster", "n3")
 	p.picture(filepath.Join(dir, "cluster.png"), 525)
+
+	p.run(inventedKeyspace)
+	p.streamKeyspaces(13)
+	p.run(`location.hash = "#keys";
+		send([space({ prefix: "O-", issued: 612480, left: 204105, excluded: 181915, lost: 1500, rate: 0.0162, exhausted_in_seconds: 126e5 })])`)
+	p.shows("#spaces", "204,105")
+	p.picture(filepath.Join(dir, "keys.png"), 610)
 }
 
 // picture saves a screenshot with few colors, which makes the file small.

@@ -6,7 +6,8 @@ import { updateCluster } from "./cluster.js";
 import { $ } from "./dom.js";
 import { showDomains } from "./domains.js";
 import { updateHealth } from "./health.js";
-import { showKeyspaces, updateKeyspaces } from "./keyspaces.js";
+import { forgetPace } from "./key-pace.js";
+import { showKeyspaces, updateKeyspaces, withCounts } from "./keyspaces.js";
 import { showLink } from "./link-details.js";
 import { showLinks } from "./links.js";
 import { start } from "./router.js";
@@ -31,12 +32,14 @@ watch({
       updateCluster(data, node);
       updateHealth({ cluster: data, node });
     } else if (name === "keyspaces") {
-      updateKeyspaces(data.keyspaces);
-      updateVouchers(data.keyspaces);
-      updateHealth({ keyspaces: data.keyspaces });
+      const keyspaces = data.keyspaces.map(withCounts);
+      updateKeyspaces(keyspaces);
+      updateVouchers(keyspaces);
+      updateHealth({ keyspaces });
     }
   },
   state(connection, error) {
+    forgetPace();
     if (connection !== "lost") learnSelf();
     updateHealth({ connection, error });
   },

@@ -19,7 +19,8 @@ onSubmit($("issue"), async (form) => {
   if (form.get("expires_at")) wanted.expires_at = new Date(form.get("expires_at"));
   $("issue").classList.add("unsaved");
   try {
-    show(await call("POST", "v1/keys", wanted));
+    const taken = await call("POST", "v1/keys", wanted);
+    show({ expires_at: wanted.expires_at?.toISOString(), ...taken }); // older nodes do not report the expiry
   } catch (error) {
     throw error.code === "invalid_times" ? mistake("expires_at", "choose a time in the future") : error;
   } finally {

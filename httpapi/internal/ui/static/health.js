@@ -2,7 +2,7 @@
 import { note, spare } from "./cluster.js";
 import { $, h, put, render } from "./dom.js";
 import { clock } from "./format.js";
-import { runsOut } from "./keyspaces.js";
+import { supply } from "./keyspace-card.js";
 import { refresh } from "./router.js";
 
 const known = { connection: "", error: null, cluster: null, node: "", keyspaces: [] };
@@ -24,6 +24,7 @@ export function updateHealth(news) {
   $("health").dataset.state = state;
   document.body.classList.toggle("no-geoip", Boolean(known.cluster?.no_geoip));
   put($("health-text"), text);
+  hideTooNew(known.cluster);
 
   const lost = known.connection === "lost";
   const back = lostAt && !lost;
@@ -35,9 +36,14 @@ export function updateHealth(news) {
   if (back || before !== noMajority() || couldPause !== canPause()) refresh();
 }
 
+// hideTooNew hides the elements that need a command set (data-commands) until the last node has it.
+function hideTooNew(cluster) {
+  for (const el of document.querySelectorAll("[data-commands]")) el.hidden = cluster?.commands < Number(el.dataset.commands);
+}
+
 // assess returns the most urgent finding. "bad" means that someone needs to act.
 function assess({ connection, cluster, keyspaces }) {
-  const scarce = keyspaces.filter(runsOut);
+  const supplies = keyspaces.map(supply);
   if (connection === "lost") return ["bad", "Reconnecting"];
   if (connection === "wait") return ["unknown", "Not signed in"];
   if (!cluster) return ["unknown", "Connecting"];
@@ -46,9 +52,10 @@ function assess({ connection, cluster, keyspaces }) {
   if (sick.length > 1) return ["bad", `${sick.length} nodes unhealthy`];
   if (sick.length) return ["bad", `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];
   if (keyspaces.some((k) => k.redemptions_lost)) return ["bad", "Codes blocked", "#vouchers"];
-  if (scarce.length) return ["bad", "Keys run out", "#keys"];
+  if (supplies.includes("bad")) return ["bad", "Keys run out", "#keys"];
   if (!cluster.leader) return ["tight", "Election"];
   if (cluster.nodes.some((n) => n.commands > cluster.commands)) return ["tight", "Upgrading"];
+  if (supplies.includes("tight")) return ["tight", "Keys run low", "#keys"];
   return ["good", "Healthy"];
 }
 

@@ -13,7 +13,7 @@ import { mayTake } from "./session.js";
 const controls = $("take").elements;
 let latest = [];
 
-const withNewest = createsKeyspaces($("new-space"), ({ name }) => {
+const withNewest = createsKeyspaces($("new-space"), $("new-space-note"), ({ name }) => {
   offerKeyspaces(latest, name);
   controls.count.focus();
 });

@@ -4,6 +4,7 @@ import { h, put } from "./dom.js";
 import { about } from "./format.js";
 import { onSubmit } from "./forms.js";
 import { toast } from "./notify.js";
+import { usesTokens } from "./session.js";
 
 const alphabets = [
   ["crockford32", 32, "no I L O U"], ["base58", 58, "no 0 O I l"], ["base62", 62, "0-9 A-Z a-z"], ["base36", 36, "0-9 a-z"],
@@ -29,25 +30,59 @@ function draw(form) {
   note.classList.toggle("warn", !fits);
   put(note, fits ? `${about(size)} keys of ${characters} characters. A key space cannot be changed or deleted.`
     : "A key space must have between a million and 9.2 quintillion keys: choose another length.");
+
+  form.querySelector(".about-standalone").hidden = !fields.standalone.checked;
+  if (fields.restricted) form.querySelector(".about-restricted").hidden = !fields.restricted.checked || usesTokens();
 }
 
-// createsKeyspaces makes a form create key spaces, and pass each to created. It returns a function that adds the newest
-// one to a list of key spaces, until the cluster's events have it.
-export function createsKeyspaces(form, created) {
+function request(data) {
+  return {
+    name: data.get("name").trim(),
+    alphabet: data.get("alphabet") === "own" ? data.get("characters") : data.get("alphabet"),
+    length: Number(data.get("length")),
+    prefix: data.get("prefix"),
+    check: data.has("check"),
+    case_insensitive: data.has("ignore-case"),
+    // Older nodes refuse these fields, even if they are false.
+    redeemable: data.has("redeemable") || undefined,
+    restricted: data.has("restricted") || undefined,
+    standalone: data.has("standalone") || undefined,
+  };
+}
+
+// overlap rewords the refusal keyspaces_meet, and points to the box that avoids it if the cluster offers that.
+function overlap(form, error) {
+  const other = /could be one of "([^"]+)"/.exec(error.message)?.[1] ?? "another key space";
+  const text = `A key of this form could also be a key of ${other}. Choose another length or prefix`;
+  if (form.elements.standalone.closest("label").hidden) return new Error(`${text}.`);
+
+  return Object.assign(new Error(`${text}, or check “Standalone” if these keys never become links.`), { field: "standalone" });
+}
+
+function showNote(notice, { name, note }) {
+  put(notice, `Created ${name}. Note: ${note}`);
+  notice.scrollIntoView({ block: "nearest" });
+}
+
+// createsKeyspaces makes a form create key spaces, and pass each to created. The node's note about one goes to notice.
+// It returns a function that adds the newest one to a list of key spaces, until the cluster's events have it.
+export function createsKeyspaces(form, notice, created) {
   form.elements.alphabet.append(...alphabets.map(([name, , what]) => h("option", { value: name }, `${name}: ${what}`)), h("option", { value: "own" }, "your own characters"));
   form.addEventListener("input", () => draw(form));
+  document.addEventListener("kgs-self", () => draw(form));
   draw(form);
   let awaited = null;
   onSubmit(form, async (data) => {
-    awaited = await call("POST", "v1/keyspaces", {
-      name: data.get("name").trim(), alphabet: data.get("alphabet") === "own" ? data.get("characters") : data.get("alphabet"), length: Number(data.get("length")),
-      prefix: data.get("prefix"), check: data.has("check"), case_insensitive: data.has("ignore-case"),
-      redeemable: data.has("redeemable") || undefined, restricted: data.has("restricted") || undefined, // older nodes refuse the fields
+    put(notice, "");
+    awaited = await call("POST", "v1/keyspaces", request(data)).catch((error) => {
+      throw error.code === "keyspaces_meet" ? overlap(form, error) : error;
     });
+
     form.reset();
     draw(form);
     toast(`Created ${awaited.name}: ${about(awaited.size)} keys`);
     created(awaited);
+    if (awaited.note) showNote(notice, awaited);
   });
   return (keyspaces) => {
     if (keyspaces.some((k) => k.name === awaited?.name)) awaited = null;

@@ -1,48 +1,31 @@
-// How full the key spaces are.
-import { $, arrange, h, render } from "./dom.js";
-import { about, count, percent, span } from "./format.js";
+// The list of key spaces.
+import { $, arrange, render } from "./dom.js";
+import { notePace, paceOf } from "./key-pace.js";
 import { offerKeyspaces } from "./keys.js";
-
-const figures = {
-  size: "keys in this key space",
-  generated: "issued or ready to be issued",
-  unused: "ready to be issued",
-  used: "issued, buffered, lost, taken by an alias, or burned",
-  buffered: "used, but still in the leader's memory and not issued",
-  lost: "used keys lost when a leader crashed",
-  rate: "issued per second",
-};
-
-const codeFigures = {
-  issued: "codes",
-  redeemed: "codes without a use left",
-  redemptions: "without those that were undone",
-  revoked: "codes",
-};
-
-const soon = 30 * 86400; // seconds
-
-// The forecast uses the rate of the last seconds, which one large request raises for up to a minute and a half.
-const lasting = 120_000; // ms
-const hurried = new Map(); // by name: since when a key space has been forecast to run out soon
-
-// runsOut must see each update of a key space.
-export function runsOut(k) {
-  if (!k.grows && (k.exhausted_in_seconds ?? Infinity) < soon) {
-    if (!hurried.has(k.name)) hurried.set(k.name, performance.now());
-    return k.used > 0.9 * k.size || performance.now() - hurried.get(k.name) >= lasting;
-  }
-  hurried.delete(k.name);
-  return !k.grows && k.used >= k.size;
-}
+import { card } from "./keyspace-card.js";
+import { usesTokens } from "./session.js";
 
 let latest = [];
 let drawn = new Map(); // by name: {text, el}
 
-// updateKeyspaces takes the cluster's latest event. There may be a thousand cards, so it draws none while they are hidden.
+// withCounts adds the counts that a node of an earlier release does not send. A proxy may choose one during an upgrade.
+export function withCounts(k) {
+  if ("left" in k) return k;
+
+  const issued = Math.max(0, k.used - k.buffered - k.returned - k.lost);
+  const left = k.size - k.used + k.buffered;
+  return { ...k, issued, issued_uncertain: issued, left, burned: 0, excluded: 0, blocked: 0, aliases: 0 };
+}
+
+// updateKeyspaces takes the cluster's latest event.
 export function updateKeyspaces(keyspaces) {
   latest = keyspaces;
-  keyspaces.forEach(runsOut);
+  notePace(keyspaces, redraw);
+  redraw();
+}
+
+// There may be a thousand cards, so redraw draws none while they are hidden.
+function redraw() {
   if (!$("keys").hidden) showKeyspaces();
 }
 
@@ -51,42 +34,20 @@ export function showKeyspaces() {
   offerKeyspaces(latest);
   const names = latest.map((k) => k.name);
   const before = drawn;
-  drawn = new Map(latest.map((k) => {
-    const text = JSON.stringify([k, runsOut(k)]);
-    const old = before.get(k.name);
-    if (old && old.text !== text) render(old.el, [...card(k).childNodes]);
-    return [k.name, { text, el: old?.el ?? card(k) }];
-  }));
+  drawn = new Map(latest.map((k) => [k.name, draw(k, before.get(k.name))]));
   for (const [name, { el }] of before) if (!drawn.has(name)) el.remove();
   if (names.join() === [...before.keys()].join()) return;
   arrange($("spaces"), names.map((name) => drawn.get(name).el));
 }
 
-function card(k) {
-  const share = (name) => k[name] > 0 && h("i", { className: name, style: `width: ${(100 * k[name]) / k.size}%` });
-  const { size, unused } = figures;
-  const [shown, values] = k.codes ? [{ ...codeFigures, size, unused, used: "issued or burned" }, { ...k, ...k.codes }] : [figures, k]; // codes are never buffered
-  return h("article", { className: "panel space", "data-key": k.name, ariaLabel: `Key space ${k.name}` },
-    h("header", {}, h("h2", {}, k.name), h("p", { className: "dim", title: k.alphabet }, shape(k))),
-    h("div", { className: "meter", ariaHidden: "true" }, share("used"), share("unused")),
-    h("p", { className: "forecast", "data-state": runsOut(k) ? "bad" : k.used > 0.9 * k.size ? "tight" : "good" }, forecast(k)),
-    h("dl", { className: "figures" }, Object.entries(shown).map(([name, help]) => h("div", {},
-      h("dt", { className: `of-${name}` }, name, h("small", {}, help)),
-      h("dd", { className: name === "lost" && k.lost > 0 && "warn" }, figure(values[name]))))));
-}
+// The forecast of an idle key space changes with each event, but rarely in a digit that the card shows.
+const steady = (name, value) => (["rate", "exhausted_in_seconds"].includes(name) ? value?.toPrecision(3) : value);
 
-export const shape = (k) => [
-  `${k.length} characters from an alphabet of ${k.alphabet.length}`,
-  k.prefix && `prefix ${k.prefix}`, k.check && "with a check character", k.case_insensitive && "ignoring case", k.redeemable && "redeemable", k.restricted && "restricted",
-].filter(Boolean).join(", ");
+function draw(k, old) {
+  const pace = paceOf(k.name);
+  const text = JSON.stringify([k, pace, usesTokens()], steady);
+  if (!old) return { text, el: card(k, pace, false) };
 
-function forecast(k) {
-  const seconds = k.exhausted_in_seconds;
-  const left = seconds === null ? "not running out" : `${k.grows ? "longer keys" : "exhausted"} in ${span(seconds)} at this rate`;
-  return `${percent(k.used, k.size)} of ${about(k.size)} used, ${left}`;
-}
-
-function figure(n) {
-  if (n >= 1e12) return about(n); // longer numbers do not fit
-  return count(n < 10 ? Number(n.toFixed(1)) : Math.round(n));
+  if (old.text !== text) render(old.el, [...card(k, pace, old.el.querySelector("details").open).childNodes]);
+  return { text, el: old.el };
 }

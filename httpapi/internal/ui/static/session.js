@@ -16,6 +16,9 @@ let shownTo; // the owner whose data the page holds
 
 export const locked = () => Boolean(self?.auth && !self.role);
 
+// usesTokens is true unless the node has said that it requires none.
+export const usesTokens = () => !self?.role || Boolean(self.auth);
+
 export const may = (role = "") => roles.indexOf(self?.role ?? "") >= roles.indexOf(role);
 
 // A token that is limited to a key space has no links, and one that is limited to a domain has no codes.

@@ -6,17 +6,17 @@ import { checkCodesOf, recheck } from "./codes.js";
 import { ask } from "./dialog.js";
 import { $, button, h, offer, put, render } from "./dom.js";
 import { disclosure } from "./forms.js";
+import { shape } from "./keyspace-card.js";
 import { createsKeyspaces } from "./keyspace-create.js";
-import { shape } from "./keyspaces.js";
 import { toast } from "./notify.js";
-import { checkoutSpace, may, mayTake, mayUse } from "./session.js";
+import { checkoutSpace, may, mayTake, mayUse, usesTokens } from "./session.js";
 
 const chooser = $("code-space");
 const revealForm = disclosure($("show-new-codes"));
 let latest = null; // all key spaces
 let listed = ""; // the key space and its counts when the lists were read
 
-const withNewest = createsKeyspaces($("new-codes"), ({ name }) => {
+const withNewest = createsKeyspaces($("new-codes"), $("new-codes-note"), ({ name }) => {
   revealForm(false);
   draw(name);
   $("issue").elements.count.focus();
@@ -54,7 +54,12 @@ function draw(chosen = chooser.value) {
   listed = text;
 }
 
-const describe = (k) => `${shape(k)}.${k.restricted ? "" : " Not restricted: every user and token with more than read access can issue these codes."}`;
+function describe(k) {
+  if (k.restricted) return `${shape(k)}.`;
+
+  const who = usesTokens() ? "every user and token with more than read access" : "everybody who reaches the cluster";
+  return `${shape(k)}. Not restricted: ${who} can issue these codes.`;
+}
 
 function explainNone(all) {
   if (all.length > 0) return "Vouchers are restricted to admins, and to tokens that are limited to their key space.";
