@@ -93,7 +93,7 @@ const share = (part, all) => (part < all && part > 0.999 * all ? "over 99.9 %" :
 function forecast(k) {
   const lasts = (value, help) => answer("lasts", "Time left", value, help);
   if (k.left === 0) return lasts("none", k.grows ? "the next keys are longer" : "the key space is empty");
-  if (!(k.rate > 0)) return lasts("no end in sight", "no keys were used in the last week");
+  if (!(k.rate > 0)) return lasts("no end in sight", "no recent use");
 
   const seconds = k.exhausted_in_seconds;
   const rate = isEarly(k) ? `a guess from only ${span(observed(k))} of use` : `at ${rounded(k.rate * day)} keys a day`;
@@ -114,16 +114,18 @@ function remarks({ codes, ...k }) {
     k.issued_uncertain > 0 && `Issued is an upper bound: ${plural(k.issued_uncertain, "key")} had been used before the cluster `
       + "began to count, and may include burned keys, blocked keys and aliases.",
     leftIsBound(k) && "Left is an upper bound: kgs finds the keys with blocked words only when it reaches them.",
-    k.growth_blocked && `It is set to grow, but cannot: ${k.growth_blocked}`,
+    k.growth_blocked && `It is set to grow, but cannot: ${obstacle(k.growth_blocked)}.`,
     codes && `Codes: ${count(codes.redeemed)} without a use left, ${count(codes.revoked)} revoked, ${plural(codes.redemptions, "redemption")}.`,
   ].filter(Boolean);
 }
+
+const obstacle = (reason) => reason.replace(/.*could be one of "([^"]+)".*/, "a longer key could also be a key of $1");
 
 // sum shows in one line how the keys add up.
 function sum(k) {
   const term = (text) => [h("span", {}, text), " "];
   const terms = Object.keys(parts)
-    .filter((name) => k[name] > 0)
+    .filter((name) => k[name] > 0 || name === "issued" || name === "left")
     .map((name, i) => term(`${i > 0 ? "+ " : ""}${exact(k[name])} ${name === "aliases" && k.aliases === 1 ? "alias" : name}`));
   return [terms, term(`= ${exact(k.size)} keys`)];
 }

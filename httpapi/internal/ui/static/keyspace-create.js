@@ -74,15 +74,16 @@ export function createsKeyspaces(form, notice, created) {
   let awaited = null;
   onSubmit(form, async (data) => {
     put(notice, "");
-    awaited = await call("POST", "v1/keyspaces", request(data)).catch((error) => {
+    const space = await call("POST", "v1/keyspaces", request(data)).catch((error) => {
       throw error.code === "keyspaces_meet" ? overlap(form, error) : error;
     });
 
+    awaited = space;
     form.reset();
     draw(form);
-    toast(`Created ${awaited.name}: ${about(awaited.size)} keys`);
-    created(awaited);
-    if (awaited.note) showNote(notice, awaited);
+    toast(`Created ${space.name}: ${about(space.size)} keys`);
+    created(space);
+    if (space.note) showNote(notice, space);
   });
   return (keyspaces) => {
     if (keyspaces.some((k) => k.name === awaited?.name)) awaited = null;
