@@ -89,6 +89,21 @@ func (s subject) codes(cases *group, front *proxy) {
 		}
 	})
 
+	cases.run("the caller sees a replay", func(t *testing.T) {
+		taken := s.issue(t, s.name+"-seen", 1, 1)
+		for _, op := range []string{"redeem", "undo", "revoke code", "revoke"} {
+			script := front.script(pass)
+			o := order{Op: op, Key: taken.Keys[0], Reference: "1", Take: taken.Take, Addrs: script.addrs}
+			// On a stalled machine, the first call may get the response to its own retry.
+			if first := s.want(t, o, ok, ""); first.Replayed && len(script.visits()) == 1 {
+				t.Errorf("the first %s is a replay, want none", op)
+			}
+			if !s.want(t, o, ok, "").Replayed {
+				t.Errorf("the second %s is no replay, want one", op)
+			}
+		}
+	})
+
 	cases.run("codes are revoked", func(t *testing.T) {
 		taken := s.issue(t, s.name+"-revoked", 2, 1)
 		s.want(t, order{Op: "revoke code", Key: taken.Keys[0], Addrs: lossy()}, ok, "")

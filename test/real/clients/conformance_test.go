@@ -34,17 +34,17 @@ func TestConformance(t *testing.T) {
 					in := install(t)
 					s.driver = startDriver(t, in.dir, in.command("driver")...)
 					cases.run("readme", func(t *testing.T) { in.runReadme(t, s.cluster) })
+					cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })
 						cases.run("exit", func(t *testing.T) { s.exit(t, in) })
-					} else {
-						cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
 					}
 				}
 				cases.run("manual", s.manual)
 				s.calls(&cases, front)
 				s.codes(&cases, front)
 				s.takes(&cases, front)
+				s.keyspaces(&cases, front)
 				s.origins(&cases, front)
 				s.faults(&cases, front)
 				cases.Wait()
@@ -74,9 +74,13 @@ func startCluster(t *testing.T) subject {
 		t.Fatal(err)
 	}
 	t.Cleanup(admin.Close)
-	space := client.NewKeyspace{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true, Restricted: true}
-	if _, err := admin.CreateKeyspace(t.Context(), space); err != nil {
-		t.Fatal(err)
+	for _, space := range []client.NewKeyspace{
+		{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true, Restricted: true},
+		{Name: orderNumbers, Alphabet: "digits", Length: 8, Standalone: true},
+	} {
+		if _, err := admin.CreateKeyspace(t.Context(), space); err != nil {
+			t.Fatal(err)
+		}
 	}
 	return subject{cluster: c, admin: admin, issued: new(sync.Map)}
 }

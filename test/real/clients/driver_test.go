@@ -32,7 +32,7 @@ type order struct {
 	Tag            string           `json:"tag"`
 
 	// For codes. Key is the code.
-	Keyspace  string    `json:"keyspace,omitempty"` // of a take or a pool
+	Keyspace  string    `json:"keyspace,omitempty"` // except for the calls that only codes have
 	Label     string    `json:"label"`
 	Uses      int       `json:"uses"`
 	TTL       string    `json:"ttl,omitempty"`
@@ -66,6 +66,13 @@ type result struct {
 	UsesLeft           int `json:"uses_left"`
 	Issued, Revoked    int
 	Expires, Undone    bool
+	Replayed           bool
+	ExpiresAt          time.Time `json:"expires_at"`
+
+	// Of key spaces.
+	Exclusion client.Exclusion
+	KeyState  client.KeyState `json:"key_state"`
+	Keyspaces []client.Keyspace
 }
 
 // driver runs an order. It is safe for concurrent use.

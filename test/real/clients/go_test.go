@@ -61,6 +61,15 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 		r.Returned, err = c.Return(ctx, o.Receipt, o.Keys, once)
 	case "pool":
 		return usePool(ctx, c, o)
+	case "exclude":
+		r.Exclusion, err = c.Exclude(ctx, o.Keyspace, o.Keys)
+	case "inspect":
+		r.KeyState, err = c.Inspect(ctx, o.Keyspace, o.Key)
+	case "keyspace":
+		space, err := c.Keyspace(ctx, o.Keyspace)
+		return result{Keyspaces: []client.Keyspace{space}}, err
+	case "keyspaces":
+		r.Keyspaces, err = c.Keyspaces(ctx)
 	case "create":
 		return oneLine(c.CreateLink(ctx, o.Links[0], once))
 	case "batch":
@@ -97,7 +106,7 @@ func useCodes(ctx context.Context, c *client.Client, o order) (r result, err err
 	case "issue":
 		ttl, _ := time.ParseDuration(o.TTL) // 0 without one
 		taken, err := c.Take(ctx, vouchers, o.Count, client.WithTerms(client.CodeTerms{Label: o.Label, Uses: uint64(o.Uses), TTL: ttl, ExpiresAt: o.ExpiresAt}))
-		return result{Keys: taken.Keys, Take: taken.Take}, err
+		return result{Keys: taken.Keys, Take: taken.Take, ExpiresAt: taken.ExpiresAt}, err
 	case "verify":
 		code, err := c.Verify(ctx, vouchers, o.Key)
 		r = result{State: code.State, Take: code.Take, Label: code.Label, UsesLeft: int(code.UsesLeft), Expires: code.ExpiresAt.After(time.Now())}
@@ -107,15 +116,16 @@ func useCodes(ctx context.Context, c *client.Client, o order) (r result, err err
 		return r, err
 	case "redeem":
 		redemption, err := c.Redeem(ctx, vouchers, o.Key, o.Reference, client.WithIdempotencyKey(o.IdempotencyKey))
-		return result{UsesLeft: int(redemption.UsesLeft)}, err
+		return result{UsesLeft: int(redemption.UsesLeft), Replayed: redemption.Meta.Replayed}, err
 	case "undo":
 		undone, err := c.Undo(ctx, vouchers, o.Key, o.Reference)
-		return result{Undone: undone.Undone, UsesLeft: int(undone.UsesLeft)}, err
+		return result{Undone: undone.Undone, UsesLeft: int(undone.UsesLeft), Replayed: undone.Meta.Replayed}, err
 	case "revoke code":
-		_, err = c.RevokeCode(ctx, vouchers, o.Key)
-	case "revoke take":
+		revoked, err := c.RevokeCode(ctx, vouchers, o.Key)
+		return result{Replayed: revoked.Meta.Replayed}, err
+	case "revoke take", "revoke":
 		revoked, err := c.RevokeTake(ctx, vouchers, o.Take)
-		return result{Revoked: int(revoked.Revoked)}, err
+		return result{Revoked: int(revoked.Revoked), Replayed: revoked.Meta.Replayed}, err
 	case "redemptions":
 		for redemption, failure := range c.Redemptions(ctx, vouchers, o.Label) {
 			if err = failure; redemption.UndoneAt.IsZero() {

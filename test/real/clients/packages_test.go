@@ -67,7 +67,7 @@ func packPython(t *testing.T) installation {
 	python := cmp.Or(os.Getenv("KGS_PYTHON"), "python3")
 	need(t, python, "-c", "import sys; sys.exit(sys.version_info < (3, 10))")
 	source := copyOf(t, "../../../httpapi/python", "pyproject.toml", "README.md", "src")
-	dir := copyOf(t, "testdata", "driver.py", "prefork.py", "exiting.py")
+	dir := copyOf(t, "testdata", "driver.py", "prefork.py", "exiting.py", "values.py")
 	built := false
 	t.Run("wheel", func(t *testing.T) {
 		need(t, python, "-c", "import flit_core, pip")
@@ -99,7 +99,7 @@ func (in installation) runReadme(t *testing.T, c *proc.Cluster) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	outputs := []string{`(?m)^\w{6}\nhttp://\S+/\w{6} \S+\nlink_not_found$`, `(?m)^redeemed\nvalid$`}
+	outputs := []string{`(?m)^\w{6}\nhttp://\S+/\w{6} \S+\nlink_not_found$`, `(?m)^1 invalid\nused\n\d+ issued, 9\d{7} left$`, `(?m)^redeemed\nvalid$`}
 	examples := regexp.MustCompile("(?s)```(js|python)\n(.*?)```").FindAllSubmatch(readme, -1)
 	if len(examples) != len(outputs) {
 		t.Fatalf("the README has %d examples, want %d", len(examples), len(outputs))

@@ -60,7 +60,11 @@ func (s subject) takes(cases *group, front *proxy) {
 	})
 
 	cases.run("codes expire at a given time", func(t *testing.T) {
-		taken := s.want(t, order{Op: "issue", Count: 1, Uses: 1, ExpiresAt: time.Now().AddDate(1, 0, 0)}, ok, "")
+		at := time.Now().AddDate(1, 0, 0).Truncate(time.Millisecond)
+		taken := s.want(t, order{Op: "issue", Count: 1, Uses: 1, ExpiresAt: at}, ok, "")
+		if !taken.ExpiresAt.Equal(at) {
+			t.Errorf("the take reports the expiry %v, want %v", taken.ExpiresAt, at)
+		}
 		if !s.wantState(t, taken.Keys[0], "valid").Expires {
 			t.Error("the code never expires")
 		}

@@ -4,12 +4,15 @@ import { Client, FailedError, Pool, UnknownOutcomeError } from "kgs-client";
 
 function verdict(error) {
   const { code, message, idempotencyKey: idempotency_key } = error;
-  if (error instanceof FailedError) return { outcome: "failed", code, message };
+  if (error instanceof FailedError) return { outcome: "failed", code, message, exclusion: error.excluded };
   if (error instanceof UnknownOutcomeError) return { outcome: "unknown", code, message, idempotency_key, lines: error.results?.map(line) };
   return { outcome: "crashed", message: error.stack };
 }
 
 const line = (result) => (result instanceof Error ? verdict(result) : { outcome: "ok", key: result.key, url: result.url, title: result.title });
+
+// In a result, code is that of an error.
+const withoutCode = (change) => ({ ...change, code: "" });
 
 const keyspace = "vouchers";
 
@@ -25,6 +28,10 @@ const operations = {
     if (failure) return { ...verdict(failure.reason), keys };
     return pool.close().then((returned) => ({ keys, returned }), (error) => ({ ...verdict(error), keys }));
   },
+  exclude: async (kgs, order) => ({ exclusion: await kgs.exclude(order.keys.values(), { keyspace: order.keyspace }) }),
+  inspect: async (kgs, order) => ({ key_state: await kgs.inspect(order.key, { keyspace: order.keyspace }) }),
+  keyspace: async (kgs, order) => ({ keyspaces: [await kgs.keyspace(order.keyspace)] }),
+  keyspaces: async (kgs) => ({ keyspaces: await kgs.keyspaces() }),
   create: async (kgs, order, options) => ({ lines: [line(await kgs.createLink(order.links[0], options))] }),
   batch: async (kgs, order, options) => ({ lines: (await kgs.createLinks(order.links, options)).map(line) }),
   get: async (kgs, order) => ({ lines: [line(await kgs.getLink(order.key))] }),
@@ -40,9 +47,10 @@ const operations = {
     const code = await kgs.verify(key, { keyspace });
     return { ...code, code: "", expires: Date.parse(code.expires_at) > Date.now(), references: code.redemptions.map((r) => r.reference) };
   },
-  redeem: async (kgs, { key, reference }, options) => ({ uses_left: (await kgs.redeem(key, reference, { ...options, keyspace })).uses_left }),
-  undo: (kgs, { key, reference }) => kgs.undo(key, reference, { keyspace }).then(({ undone, uses_left }) => ({ undone, uses_left })),
-  "revoke code": (kgs, { key }) => kgs.revokeCode(key, { keyspace }),
+  redeem: (kgs, { key, reference }, options) => kgs.redeem(key, reference, { ...options, keyspace }).then(withoutCode),
+  undo: (kgs, { key, reference }) => kgs.undo(key, reference, { keyspace }).then(withoutCode),
+  "revoke code": (kgs, { key }) => kgs.revokeCode(key, { keyspace }).then(withoutCode),
+  revoke: (kgs, { take }) => kgs.revoke({ take }, { keyspace }),
   "revoke take": (kgs, { take }) => kgs.revokeTake(take, { keyspace }).then((revoked) => ({ revoked })),
   async redemptions(kgs, { label }) {
     const references = [];

@@ -6,6 +6,7 @@ import sys
 import threading
 import traceback
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import asdict
 from datetime import datetime, timezone
 
 from kgs_client import Client, FailedError, KgsError, Pool, UnknownOutcomeError
@@ -13,7 +14,7 @@ from kgs_client import Client, FailedError, KgsError, Pool, UnknownOutcomeError
 
 def verdict(error):
     if isinstance(error, FailedError):
-        return {"outcome": "failed", "code": error.code, "message": str(error)}
+        return {"outcome": "failed", "code": error.code, "message": str(error), "exclusion": error.excluded}
     if isinstance(error, UnknownOutcomeError):
         known = {"idempotency_key": error.idempotency_key, **lines(error.results or [])}
         return {"outcome": "unknown", "code": error.code, "message": str(error), **known}
@@ -49,6 +50,14 @@ def run(kgs, order):
             return {"returned": kgs.return_keys(order["receipt"], order["keys"], **once)}
         case "pool":
             return use_pool(kgs, order)
+        case "exclude":
+            return {"exclusion": kgs.exclude(iter(order["keys"]), keyspace=order["keyspace"])}
+        case "inspect":
+            return {"key_state": kgs.inspect(order["key"], keyspace=order["keyspace"])}
+        case "keyspace":
+            return {"keyspaces": [kgs.keyspace(order["keyspace"])]}
+        case "keyspaces":
+            return {"keyspaces": kgs.keyspaces()}
         case "create":
             return lines([kgs.create_link(**order["links"][0], **once)])
         case "batch":
@@ -77,12 +86,15 @@ def use_codes(kgs, order, keyspace):
             known = {name: getattr(got, name) for name in ("state", "take", "label", "uses_left")}
             return {**known, "expires": expires, "references": [r.reference for r in got.redemptions]}
         case "redeem":
-            return {"uses_left": kgs.redeem(code, reference, keyspace=keyspace, idempotency_key=order.get("idempotency_key")).uses_left}
+            got = kgs.redeem(code, reference, keyspace=keyspace, idempotency_key=order.get("idempotency_key"))
+            return {"uses_left": got.uses_left, "replayed": got.replayed}
         case "undo":
             got = kgs.undo(code, reference, keyspace=keyspace)
-            return {"undone": got.undone, "uses_left": got.uses_left}
+            return {"undone": got.undone, "uses_left": got.uses_left, "replayed": got.replayed}
         case "revoke code":
-            kgs.revoke_code(code, keyspace=keyspace)
+            return {"replayed": kgs.revoke_code(code, keyspace=keyspace).replayed}
+        case "revoke":
+            return vars(kgs.revoke(take=order["take"], keyspace=keyspace))
         case "revoke take":
             return {"revoked": kgs.revoke_take(order["take"], keyspace=keyspace)}
         case "redemptions":
@@ -99,13 +111,17 @@ def connect(addrs, token, timeout_ms):
     return Client(addrs, token=token, timeout=timeout_ms / 1000, domain="")  # as in Link.domain
 
 
+def plain(value: object) -> object:
+    return value.isoformat().replace("+00:00", "Z") if isinstance(value, datetime) else asdict(value)
+
+
 def serve(kgs, order):
     try:
         result = run(kgs, order)
     except Exception as error:
         result = verdict(error)
     with output:
-        print(json.dumps({"id": order["id"], "outcome": "ok", **result}), flush=True)
+        print(json.dumps({"id": order["id"], "outcome": "ok", **result}, default=plain), flush=True)
 
 
 output = threading.Lock()
