@@ -36,7 +36,11 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 	if err != nil {
 		return err
 	}
-	return refusalError(restore.RefuseEarly(h, burn.Floors(floors), state, m.Applied()))
+	spaces, err := m.Keyspaces()
+	if err != nil {
+		return err
+	}
+	return refusalError(restore.RefuseEarly(h, burn.Floors(floors), state, spaces, m.Applied()))
 }
 
 // RestoreJob is a restore that is Running or has ended. A running job is Preparing once all its Parts are Staged.

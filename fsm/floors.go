@@ -73,7 +73,8 @@ func (f Floors) Fit(rows []*pb.Keyspace) error {
 	return refusalError(burn.Floors(f).RefuseTooHigh(rows, Version))
 }
 
-// FloorCost is what the loss of a log costs a key space: the keys of its last length that are Burned and Left.
+// FloorCost is what a restore or a recovery costs a key space: the keys of its last length that are Burned and Left. If
+// none are left, it either Ends, or GrowsTo a length that has GrownLeft keys.
 type FloorCost = burn.Cost
 
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these floors. rows are

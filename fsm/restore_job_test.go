@@ -153,7 +153,9 @@ func TestPreparationDoesNotChangeTheResult(t *testing.T) {
 func TestPreparedAdoption(t *testing.T) {
 	file := inhabited(t).backup()
 	for _, released := range []bool{true, false} {
-		d := elsewhere(t)
+		init := testInit()
+		init.ClusterId, init.Keyspaces[0].PermutationKey = "present", bytes.Repeat([]byte{9}, 32)
+		d := formed(t, Version, init)
 		disk := d.watchDisk()
 		d.ok(generate(digits, 100))
 		leased := d.ok(lease(digits, 10))

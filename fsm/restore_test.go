@@ -248,9 +248,9 @@ func TestRestoreRefusesAnotherCluster(t *testing.T) {
 		want   string
 	}{
 		"no floor":           {otherID, func(*driver) {}, 0, "name a floor"},
-		"a link":             {otherID, func(d *driver) { d.ok(alias("mine")) }, 5000, "issued keys of its own"},
-		"a tombstone":        {otherID, func(d *driver) { d.ok(alias("mine")); d.ok(deleteLink("mine")) }, 5000, "issued keys of its own"},
-		"a lease":            {otherKeys, func(d *driver) { d.ok(generate(digits, 9)); d.ok(lease(digits, 1)) }, 5000, "issued keys of its own"},
+		"a link":             {otherKeys, func(d *driver) { d.ok(alias("mine")) }, 5000, "no longer empty"},
+		"a tombstone":        {otherKeys, func(d *driver) { d.ok(alias("mine")); d.ok(deleteLink("mine")) }, 5000, "no longer empty"},
+		"a lease":            {otherKeys, func(d *driver) { d.ok(generate(digits, 9)); d.ok(lease(digits, 1)) }, 5000, "no longer empty"},
 		"other secrets only": {func(i *pb.InitCluster) { otherKeys(i); i.ClusterId = "test" }, func(*driver) {}, 0, "name a floor"},
 		"a floor at the end": {otherID, func(*driver) {}, 1_000_000, "leaves nothing"},
 	} {
@@ -289,9 +289,6 @@ func TestRestoreAdoptsKeySpaces(t *testing.T) {
 	equal(t, d.urlOf(other.key(digits, 0)), other.urlOf(other.key(digits, 0)))
 	d.ok(generate(digits, 10))
 	equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(30_001))
-	if r := d.restore(file, 40_000); r.Code != pb.Code_RESTORE_REFUSED {
-		t.Errorf("a second restore: %v", r)
-	}
 	check(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(d.backup()))), Floors{}))
 	if d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{}) == nil {
 		t.Error("the other cluster's backup was restored without a floor")

@@ -134,6 +134,14 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	}
 	spaces, above, adopts := slices.Clone(m.Spaces), margin{restoreMargin, marginShare, false}, !m.hasSpaces(b)
 	ahead := !adopts && m.isAhead(b.header)
+	merges := adopts && m.since(13) && !m.pristine() && m.continues(b)
+	if merges {
+		adopts, ahead = false, true
+		for _, s := range b.Spaces[min(len(spaces), len(b.Spaces)):] {
+			s.Row.ClaimFrom = claimStart(s.Row)
+			spaces = append(spaces, s)
+		}
+	}
 	if ahead {
 		if !eachHasFloor(b.Spaces, op) {
 			return code(pb.Code_RESTORE_REFUSED)
@@ -151,16 +159,20 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			return code(pb.Code_RESTORE_REFUSED)
 		}
 	}
-	told := &pb.Restored{Adopted: adopts}
+	told := &pb.Restored{Adopted: adopts || b.header.ClusterId != m.State.ClusterId}
 	nextID := max(m.State.NextKeyspace, b.header.NextKeyspace)
 	var next []*Space
 	for i := 0; i < len(spaces); i++ {
 		s := spaces[i]
 		theirs := b.spaceOf(uint64(s.Row.Id))
+		var from, fromNext uint64 // where the other side of a merge was in this length and in the next
+		if merges {
+			from, fromNext = b.reached(s, spaces)
+		}
 		if theirs == nil {
 			theirs = newSpace(&pb.Keyspace{ClaimFrom: "all"}, s.Perm)
 		}
-		if !adopts { // the restore may still be refused, so work on a copy
+		if !adopts && s != theirs { // the restore may still be refused, so work on a copy
 			own := *s
 			s = &own
 			s.Row = proto.CloneOf(s.Row)
@@ -169,6 +181,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		}
 		s.Row.FloorAliases = max(s.Row.FloorAliases, theirs.Row.FloorAliases, m.aliasesAhead(theirs.Row))
 		size, known := s.Perm.Size(), max(s.Row.HighWaterMark, theirs.Row.HighWaterMark)
+		reached := size
 		mark, g, auto := known, above, op.AutoFloor && !named(s, op.Floors)
 		if auto {
 			g = margin{autoMargin, widened(true), op.Jumps}
@@ -178,7 +191,11 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			if adopts || ahead || auto {
 				mark = max(s.Row.HighWaterMark+m.aliasesAhead(s.Row), theirs.Row.HighWaterMark+m.aliasesAhead(theirs.Row))
 			}
-			mark = max(mark+g.of(size), s.mark(lengths, floorOf(s, op.Floor, op.Floors), op.Jumps))
+			if merges {
+				mark = from + m.aliasesAhead(theirs.Row)
+			}
+			reached = max(mark+g.of(size), s.mark(lengths, floorOf(s, op.Floor, op.Floors), op.Jumps))
+			mark = max(reached, known)
 			grown, _ := nextOf(s, spaces)
 			grows := mark >= size && op.Grow && grown != nil
 			if m.since(3) && named(s, op.Floors) {
@@ -193,6 +210,11 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 				m.begin(grown, s.Row.NextBurned)
 				nextID++
 				spaces = append(spaces, grown)
+			} else if merges {
+				own := s.Row.NextBurned
+				s.Row.NextBurned = fromNext
+				s.burnNext(reached, g)
+				s.Row.NextBurned = max(s.Row.NextBurned, own)
 			} else if m.since(3) {
 				s.burnNext(mark, g)
 			}
@@ -205,6 +227,11 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		trusted := !adopts && !ahead && !auto && floorOf(s, op.Floor, op.Floors) == 0 && theirs.Row.LeasedTo <= s.Row.LeasedTo
 		if m.Job() != nil && op.Jumps && trusted && (burnt.Row.ClaimFrom == "" || (&Model{Spaces: spaces}).Space(s.Row.Name) == s) {
 			burnt.spare(s, theirs)
+		}
+		if m.Job() != nil && op.Jumps && merges && s != theirs && (&Model{Spaces: spaces}).Space(s.Row.Name) == s {
+			above := *s
+			above.skipped = slices.DeleteFunc(slices.Clone(s.skipped), func(pos uint64) bool { return pos < reached })
+			burnt.spare(&above, theirs)
 		}
 		next = append(next, burnt)
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
@@ -230,8 +257,12 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			}
 		}
 		m.dropUndone(b, adopts, ahead)
+		lostBefore := losses(m.State.Recoveries).Count
 		if adopts || ahead {
 			m.noteRecovery(b.header.Recoveries, op.Jumps, op.AutoFloor)
+		}
+		if merges {
+			losses(m.State.Recoveries).Count = max(lostBefore, losses(b.header.Recoveries).Count+1)
 		}
 		m.State.IdempotencyRecords = uint64(len(m.Records))
 		if m.State.Version >= 2 {
@@ -270,12 +301,40 @@ func (m *Model) hasSpaces(b *backup) bool {
 	}
 	for _, theirs := range b.Spaces {
 		ours := m.spaceOf(uint64(theirs.Row.Id))
-		if ours == nil || ours.Row.Name != theirs.Row.Name || ours.Row.Redeemable != theirs.Row.Redeemable || described(ours.Row) != described(theirs.Row) ||
-			string(ours.Row.PermutationKey) != string(theirs.Row.PermutationKey) {
+		if ours == nil || !sameKeys(ours.Row, theirs.Row) {
 			return false
 		}
 	}
 	return true
+}
+
+func sameKeys(a, b *pb.Keyspace) bool {
+	return a.Id == b.Id && a.Name == b.Name && a.Redeemable == b.Redeemable && described(a) == described(b) &&
+		bytes.Equal(a.PermutationKey, b.PermutationKey)
+}
+
+// continues reports whether the key spaces of one side are the first ones of the other side.
+func (m *Model) continues(b *backup) bool {
+	shared := min(len(m.Spaces), len(b.Spaces))
+	return shared > 0 && slices.EqualFunc(m.Spaces[:shared], b.Spaces[:shared], func(ours, theirs *Space) bool {
+		return sameKeys(ours.Row, theirs.Row) && slices.Equal(ours.Row.Blocklist, theirs.Row.Blocklist)
+	})
+}
+
+// reached returns how many positions of a length, and of the one after it, the backup has generated or burned.
+func (b *backup) reached(s *Space, spaces []*Space) (here, next uint64) {
+	for _, length := range (&Model{Spaces: spaces}).Lengths(s.Row.Name) {
+		if theirs := b.spaceOf(uint64(length.Row.Id)); theirs != nil {
+			here, next = theirs.Row.HighWaterMark, theirs.Row.NextBurned
+		} else {
+			here = min(next, length.Perm.Size())
+			next -= here
+		}
+		if length == s {
+			break
+		}
+	}
+	return here, next
 }
 
 func (m *Model) pristine() bool {

@@ -145,5 +145,10 @@ const (
 	RevokeReplays = 13 // revoking a revoked take, or one of its codes, is a replay
 )
 
+// The changes of version 13 to restores.
+const (
+	RelatedBackups = 13 // a cluster merges another cluster's backup if it already has the key spaces of that cluster
+)
+
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -19,6 +19,9 @@ type plannedSpace struct {
 	backed uint64         // number of positions that are used in the backup
 	spares bool           // its skipped keys may stay unused
 	spared []keyspace.Run // those that do
+
+	// reached is the position below which another history may have issued keys. It is only set for a related backup.
+	reached uint64
 }
 
 // continueSpace returns the new row of a key space of this cluster, with the higher of the two high-water marks.
@@ -59,9 +62,12 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 	for i := 0; i < len(rows) && p.refused == nil; i++ {
 		row := rows[i]
 		size, known, mark := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
+		reached := size
 		if before, last := spacerow.Offset(row, rows); last {
 			var m burn.Margin
-			mark, m = p.floors.Mark(row, rows, above, p.jumps, cmdset.Of(p.now.state))
+			base := p.marginBase(row, rows)
+			reached, m = p.floors.Mark(base, rows, above, p.jumps, cmdset.Of(p.now.state))
+			mark = max(reached, known)
 			_, named := p.floors.Of(row.Name)
 			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {
 				p.refused = p.floors.RefuseUnreachable(row, rows)
@@ -71,10 +77,14 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 				p.refused = p.floors.RefuseExhausting(row.Name, before+size)
 			}
 			if !grown && p.now.uses(cmdset.Recoveries) {
-				burn.SpillOver(row, mark, m)
+				burn.SpillOver(base, reached, m)
+				row.NextBurned = max(row.NextBurned, base.NextBurned)
 			}
 		}
-		p.addSpace(row, min(mark, size), known, size)
+		s := p.addSpace(row, min(mark, size), known, size)
+		if p.related { // otherwise each backup that an admin tries would cost the last leader's jump
+			s.spares, s.reached = p.now.job != nil && p.jumps && reached < known, reached
+		}
 	}
 }
 
@@ -94,7 +104,7 @@ func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 }
 
 // addSpace adds a key space that is burned up to mark.
-func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) {
+func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) *plannedSpace {
 	row.HighWaterMark = mark
 	row.Unused, row.Used, row.Returned, row.LeasedTo = 0, 0, 0, mark
 	row.Skipped, row.JumpTerm = 0, 0
@@ -103,8 +113,10 @@ func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) {
 	if p.grow {
 		report.Length = row.Length
 	}
-	p.spaces = append(p.spaces, &plannedSpace{row: row, report: report})
+	s := &plannedSpace{row: row, report: report}
+	p.spaces = append(p.spaces, s)
 	p.result.Keyspaces = append(p.result.Keyspaces, report)
+	return s
 }
 
 // count completes the row and the report. used is the number of positions in the draft's used_keys, which still

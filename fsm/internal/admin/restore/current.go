@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
@@ -71,12 +72,15 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 // isPristine reports whether this cluster has never issued a key or created a link. The leader returns the keys
 // in its buffer just before it proposes a restore, so in the background only links count.
 func (c current) isPristine() bool {
-	for _, row := range c.spaces {
-		if row.Used > 0 && row.Seal != pb.Keyspace_SEALED && !c.inBackground() {
-			return false
-		}
+	if c.hasUsedKeys() && !c.inBackground() {
+		return false
 	}
 	links := false
 	c.rows.Scan(store.Links, nil, nil, func(_, _ []byte) bool { links = true; return false })
 	return !links
+}
+
+// hasUsedKeys reports whether a key may have been issued, burned or claimed.
+func (c current) hasUsedKeys() bool {
+	return slices.ContainsFunc(c.spaces, func(row *pb.Keyspace) bool { return row.Used > 0 && row.Seal != pb.Keyspace_SEALED })
 }

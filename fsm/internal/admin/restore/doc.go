@@ -51,4 +51,9 @@
 // that have none of their own. The restore is refused if that floor would exhaust one of them,
 // because lowering it for that one would be a guess. The same rules apply to a backup of this cluster that is
 // ahead of its log, see package lostlog.
+//
+// A cluster that has adopted one backup has the permutations of all others of that cluster. So it can merge such a
+// related backup at any time, with floors as before. It keeps its key spaces, codes and high-water marks, and adds the key
+// spaces and lengths that only the backup has. The margin then lies above the backup's high-water mark alone. The restore
+// is refused if each side has added a key space or a length that the other lacks.
 package restore

@@ -107,7 +107,7 @@ func (e *edit) finishTallies() {
 func (e *edit) lengthsBefore(name string) []*pb.Keyspace {
 	isOther := func(row *pb.Keyspace) bool { return row.Name != name }
 	own := slices.DeleteFunc(slices.Clone(e.now.spaces), isOther)
-	if len(own) > 0 && !e.result.Adopted {
+	if len(own) > 0 && !e.replacesSpaces() {
 		return own
 	}
 	return slices.DeleteFunc(slices.Clone(e.backup.Header.Keyspaces), isOther)

@@ -27,6 +27,7 @@ type plan struct {
 
 	refused      *pb.Result      // if it is set, the fields below are incomplete
 	ahead        bool            // the backup contains entries that this cluster's log does not have
+	related      bool            // it is ahead, and of another cluster or with more key spaces; see mergeRelated
 	spaces       []*plannedSpace // ordered by id
 	nextKeyspace uint32          // id of the next new key space
 	result       *pb.Restored    // the draft adds the counts
@@ -114,10 +115,12 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 		if name := p.floors.Unknown(rows); name != "" {
 			p.refused = burn.RefuseUnknown(name)
 		}
+	case p.now.mustMerge(backed):
+		p.mergeRelated(backed)
 	case p.floors.Missing(backed) != nil || p.floors.Unknown(backed) != "":
 		p.refused = p.floors.RefuseIncomplete(header, p.now.state, false)
 	case !p.now.isPristine():
-		p.refused = refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but this cluster has issued keys of its own; form a new cluster for it", header.ClusterId)
+		p.refused = p.now.refuseUnrelated(header)
 	case p.now.hasExclusions():
 		p.refused = refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, and would undo the exclusions of this cluster; form a new cluster for it, and exclude keys after the restore", header.ClusterId)
 	default:
@@ -127,6 +130,18 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 		}
 		p.setMarks(rows, burn.AdoptedMargin(p.grow).WithJumps(p.jumps))
 	}
+}
+
+// replacesSpaces reports whether the key spaces of the backup take the place of this cluster's.
+func (p *plan) replacesSpaces() bool { return p.result.Adopted && !p.related }
+
+// refuseUnrelated refuses a backup with other permutations than those of a cluster that is not pristine.
+func (c current) refuseUnrelated(h *pb.BackupHeader) *pb.Result {
+	reason := "this cluster has issued keys of its own"
+	if c.uses(cmdset.RelatedBackups) {
+		reason = "this cluster's key spaces have other secrets, and it is no longer empty: it has had links, keys or a restore"
+	}
+	return refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but %s; form a new cluster for it", h.ClusterId, reason)
 }
 
 func find(rows []*pb.Keyspace, id uint32) *pb.Keyspace {
@@ -139,11 +154,14 @@ func find(rows []*pb.Keyspace, id uint32) *pb.Keyspace {
 }
 
 // RefuseEarly checks the header of a backup against the state at a log index. It returns a refusal if a restore would
-// certainly be refused.
-func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState, index uint64) *pb.Result {
+// certainly be refused. spaces are the cluster's key spaces.
+func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState, spaces []*pb.Keyspace, index uint64) *pb.Result {
 	version := cmdset.Of(state)
 	if h.Version > version {
 		return refuseTooNew(h, version)
+	}
+	if version >= cmdset.RelatedBackups {
+		floors = withoutOwnFloors(floors, spaces, h.Keyspaces)
 	}
 	ahead := h.ClusterId == state.ClusterId && version >= cmdset.Recoveries && lostlog.IsAhead(h, state, index)
 	if h.ClusterId != state.ClusterId || ahead {

@@ -44,7 +44,7 @@ func (u *undone) has(key []byte, record *pb.IdempotencyRecord) (bool, error) {
 
 // selectUndone returns the selection of the records to drop.
 func (p *plan) selectUndone() undone {
-	u := undone{adopted: p.result.Adopted, after: math.MaxUint64, first: math.MaxInt64, domains: map[string]bool{}, doubtful: map[string]bool{}}
+	u := undone{adopted: p.replacesSpaces(), after: math.MaxUint64, first: math.MaxInt64, domains: map[string]bool{}, doubtful: map[string]bool{}}
 	if p.now.uses(cmdset.Recoveries) {
 		u.after = lostlog.SharedUntil(p.now.state, p.backup.Header)
 	}

@@ -110,7 +110,9 @@ func (e *edit) finishMeta(t store.Table) {
 	state.Links, state.DomainLinks = h.Links, h.DomainLinks
 	state.ExpiredKept = retention.Restored(state, h)
 	state.IdempotencyRecords = e.records
-	if (e.result.Adopted || e.ahead) && e.now.uses(cmdset.Recoveries) {
+	if e.related {
+		lostlog.RecordOther(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)
+	} else if (e.result.Adopted || e.ahead) && e.now.uses(cmdset.Recoveries) {
 		lostlog.Record(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)
 	}
 	if e.now.uses(cmdset.LazyURLIndex) {

@@ -13,7 +13,8 @@ import (
 )
 
 // A restore job of this cluster's own backup spares the keys that jumps have skipped: this log shows that nobody
-// ever had them. The draft blocks them like all others, and the entry that completes the job frees them.
+// ever had them. The draft blocks them like all others, and the entry that completes the job frees them. For a
+// related backup, it spares those that lie above the margin.
 
 // maxSpared limits the runs that one restore frees, because writes wait meanwhile. Aliases split the skipped
 // positions into runs. Further ones are burned.
@@ -31,20 +32,20 @@ func (e *edit) findSpared() {
 	for i, s := range e.spaces {
 		older := slices.ContainsFunc(e.spaces[i+1:], func(next *plannedSpace) bool { return next.row.Name == s.row.Name })
 		if s.spared = nil; s.spares && (!older || s.row.ClaimFrom == "") { // only the last length looks for aliases
-			s.spared = e.sparedOf(s.row.Id, room)
+			s.spared = e.sparedOf(s.row.Id, s.reached, room)
 			room -= len(s.spared)
 		}
 	}
 }
 
-// sparedOf returns the first runs of positions that are skipped and unused. It returns none if the backup has
-// used one of them, which then is of another history.
-func (e *edit) sparedOf(id uint32, most int) (spared []keyspace.Run) {
+// sparedOf returns the first runs of positions that are skipped, unused and not below from. It returns none if the
+// backup has used one of them, which then is of another history.
+func (e *edit) sparedOf(id uint32, from uint64, most int) (spared []keyspace.Run) {
 	e.now.rows.Scan(store.SkippedKeys, schema.SpaceKey(id), schema.SpaceKey(id+1), func(key, value []byte) bool {
 		rest, _, _ := schema.UnusedRow(key, value, true)
 		keep := func(to uint64) {
-			if rest.From < to && len(spared) < most {
-				spared = append(spared, keyspace.Run{From: rest.From, To: to})
+			if start := max(rest.From, from); start < to && len(spared) < most {
+				spared = append(spared, keyspace.Run{From: start, To: to})
 			}
 		}
 		e.now.rows.Scan(store.UsedKeys, schema.PositionKey(id, rest.From), schema.PositionKey(id, rest.To), func(key, value []byte) bool {

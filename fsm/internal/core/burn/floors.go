@@ -184,24 +184,3 @@ func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, m Margin, jumps bool
 	}
 	return aboveExclusions(mark, row, rows), m
 }
-
-// Cost is what the loss of a log costs a key space.
-type Cost struct {
-	Keyspace     string
-	Burned, Left uint64 // numbers of keys in its last length
-}
-
-// Costs estimates what a recovery, or the restore of another cluster's backup, burns with these floors. rows are
-// the key spaces of the survivor or of the backup.
-func (f Floors) Costs(rows []*pb.Keyspace) (costs []Cost) {
-	rows = WithFloorAliases(rows...)
-	for _, row := range rows {
-		if _, last := spacerow.Offset(row, rows); last {
-			size := spacerow.Space(row).Size()
-			mark, _ := f.Mark(row, rows, AdoptedMargin(true).WithJumps(true), true, cmdset.Newest)
-			mark = min(mark, size)
-			costs = append(costs, Cost{row.Name, mark - row.HighWaterMark + row.Unused, size - mark})
-		}
-	}
-	return costs
-}

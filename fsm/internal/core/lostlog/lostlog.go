@@ -28,6 +28,14 @@ func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, a
 	state.Recoveries = append(state.Recoveries, r)
 }
 
+// RecordOther is Record for a cluster that has lost nothing itself, but merges a backup of another log. Only the end of that
+// log counts as lost, so several backups of one cluster count once.
+func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
+	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
+	Record(tx, state, backup, jumps, autoFloor)
+	Losses(state.Recoveries).Count = count
+}
+
 // Losses sums up the breaks of a log.
 func Losses(all []*pb.Recovery) *pb.Losses {
 	if n := len(all); n > 0 && all[n-1].Losses != nil {

@@ -1,0 +1,65 @@
+package fsm
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/restore"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// RestoreEstimate is what a restore would do. It has the Costs for each key space. LostLog says that the backup is of
+// another cluster, or has log entries that this one has lost.
+type RestoreEstimate = restore.Estimate
+
+// EstimateRestore returns what the restore of a backup would do with these floors. now is the header of a current backup
+// of the cluster. An error means that the cluster would refuse the restore.
+func (f Floors) EstimateRestore(now, backup *pb.BackupHeader) (RestoreEstimate, error) {
+	estimate, refused := restore.NewEstimate(now, backup, burn.Floors(f))
+	return estimate, refusalError(refused)
+}
+
+// KeyspacesAfter returns the key spaces as they will be once the entries are applied. It changes nothing. The entries must
+// follow the applied ones, and it ignores those from a restore on. The caller must not call Apply meanwhile.
+func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspace, err error) {
+	trial, err := New(m.db)
+	if err != nil {
+		return nil, err
+	}
+	trial.tx.Batch = m.db.NewBatch() // it is never committed
+	defer trial.tx.Batch.Close()
+
+	for e := range entries {
+		if mayRestore(e) { // a restore would replace the state on disk
+			break
+		}
+		if _, err := trial.applyEntry(e); err != nil {
+			return nil, fmt.Errorf("log entry %d: %w", e.Index, err)
+		}
+	}
+
+	trial.tx.Batch.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
+		row := &pb.Keyspace{}
+		err = proto.Unmarshal(value, row)
+		rows = append(rows, row)
+		return err == nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return rows, trial.tx.Batch.Err()
+}
+
+// mayRestore reports whether an entry completes a restore, or cannot be decoded.
+func mayRestore(e LogEntry) bool {
+	var entry pb.Entry
+	if err := proto.Unmarshal(e.Data, &entry); err != nil {
+		return true
+	}
+	return slices.ContainsFunc(entry.Commands, func(c *pb.Command) bool { return c.GetRestoreBackup() != nil })
+}

@@ -1,0 +1,155 @@
+package fsm
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/jump"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// nearlyUsedUp returns a cluster whose only key space has a million keys, of which left are neither issued nor generated.
+func nearlyUsedUp(t *testing.T, grows bool, left uint64) *jumpWorld {
+	w := newCluster(t, "old", Version, 1)
+	w.both(mayGrow(digits, grows))
+	w.both(cmd(&pb.UpdateKeyspace{Keyspace: digits, Floor: 999_000 - left}))
+	w.both(generate(digits, 1000))
+	w.both(cmd(&pb.Lease{Keyspace: digits, Count: 1000, Direct: true}))
+	return w
+}
+
+func TestCostsSayWhatEndsOrGrows(t *testing.T) {
+	for _, tt := range []struct {
+		grows bool
+		left  uint64
+		want  FloorCost
+	}{
+		{false, 150_001, FloorCost{Burned: 150_000, Left: 1}},
+		{false, 150_000, FloorCost{Burned: 150_000, Ends: true}},
+		{false, 0, FloorCost{}},
+		{true, 100, FloorCost{Burned: 100, GrowsTo: 7, GrownLeft: 8_500_000}},
+	} {
+		tt.want.Keyspace = digits
+		w := nearlyUsedUp(t, tt.grows, tt.left)
+		equal(t, Floors{}.Costs(must(w.m.Keyspaces()))[0], tt.want)
+
+		other := newCluster(t, "new", Version, 1)
+		estimate := must(Floors{Auto: true}.EstimateRestore(headerOfBackup(other.backup()), headerOfBackup(w.backup())))
+		equal(t, estimate.Costs[0], tt.want)
+		equal(t, estimate.LostLog, true)
+
+		told := w.ok(recoverJumps()).Restored.Keyspaces
+		equal(t, told[len(told)-1].Left, tt.want.Left+tt.want.GrownLeft)
+	}
+}
+
+// The margin for the cluster's own backup is much smaller, and lies above the cluster's mark.
+func TestEstimateForTheOwnBackup(t *testing.T) {
+	file := newCluster(t, "old", Version, 1).backup()
+	for left, want := range map[uint64]FloorCost{
+		50_000: {Keyspace: digits, Burned: 10_000, Left: 40_000},
+		10_000: {Keyspace: digits, Burned: 10_000, Ends: true},
+	} {
+		w := nearlyUsedUp(t, false, left)
+		estimate := must(Floors{}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(file)))
+		equal(t, estimate.Costs[0], want)
+		equal(t, estimate.LostLog, false)
+		equal(t, w.tryBackup(file, Floors{}, nil).Restored.Keyspaces[0].Left, want.Left)
+	}
+}
+
+func TestEstimateCountsSparedKeys(t *testing.T) {
+	w := nearlyUsedUp(t, false, 20_000)
+	w.both(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true, Jump: 15_000}))
+	w.both(generate(digits, 1))
+	w.both(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true, Jump: 15_000}))
+
+	file := w.backup()
+	cost := must(Floors{}.EstimateRestore(headerOfBackup(file), headerOfBackup(file))).Costs[0]
+	equal(t, cost.Ends, false)
+	equal(t, cost.Left, w.tryBackup(file, Floors{}, nil).Restored.Keyspaces[0].Left)
+}
+
+func TestEstimateKnowsALostLog(t *testing.T) {
+	lost, w := nearlyUsedUp(t, false, 100_000), newCluster(t, "old", Version, 1)
+	w.both(mayGrow(digits, false))
+	estimate := must(Floors{Others: 1}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(lost.backup())))
+	equal(t, estimate.LostLog, true)
+	equal(t, estimate.Costs[0].Ends, true)
+}
+
+func TestKeyspacesAfterChangesNothing(t *testing.T) {
+	d := newDriver(t)
+	restore := cmd(d.stage(d.backup()))
+	before := d.digest()
+
+	entries := []LogEntry{d.entry(generate(digits, 500)), d.entry(createKeyspace(vouchers)), d.entry(restore)}
+	rows := must(d.m.KeyspacesAfter(slices.Values(entries)))
+	equal(t, rows[0].HighWaterMark, uint64(500))
+	equal(t, rows[len(rows)-1].Name, vouchers.Name)
+	equal(t, d.digest(), before)
+	equal(t, d.keyspace(digits).HighWaterMark, uint64(0))
+}
+
+// burnedPercent returns the share of a key space that an event burns. Before it, the leader has issued a key. If
+// unlucky is set, leaders have skipped all that they can, and have generated as many keys as they do at a time.
+func burnedPercent(t *testing.T, space keyspace.Space, unlucky bool, event func(*jumper) *pb.Result) float64 {
+	init := onlyDigits("c")
+	init.Keyspaces[0].Alphabet, init.Keyspaces[0].Length = space.Alphabet, uint32(space.Length)
+	j := &jumper{driver: formed(t, Version, init)}
+	size := space.Size()
+
+	j.ok(generate(digits, 1))
+	if unlucky {
+		j.jump = jump.Range(size) - size/1000 - 10 // nearly the longest distance
+		j.take(digits, 1)
+		j.jump = 1 // the shortest one fills the ring
+	}
+	j.take(digits, 1)
+	if row := j.keyspace(digits); unlucky && row.HighWaterMark == row.LeasedTo {
+		j.ok(generate(digits, GenerateAhead(size)))
+	}
+
+	used := j.keyspace(digits).Used
+	equal(t, event(j).Code, pb.Code_OK)
+	return 100 * float64(j.keyspace(digits).Used-used) / float64(size)
+}
+
+func TestDocumentedSharesOfBurnedKeys(t *testing.T) {
+	large := keyspace.Space{Alphabet: keyspace.Base62, Length: 6}
+	small := keyspace.Space{Alphabet: "0123456789", Length: 6}
+	largestSmall := keyspace.Space{Alphabet: "0123456789", Length: 8}
+	span := func(space keyspace.Space, decimals int, event func(*jumper) *pb.Result) string {
+		return fmt.Sprintf("%.*f to %.*f %%", decimals, burnedPercent(t, space, false, event), decimals, burnedPercent(t, space, true, event))
+	}
+	wantIn := func(path, text string) {
+		t.Helper()
+		if words := strings.Fields(string(must(os.ReadFile(path)))); !strings.Contains(strings.Join(words, " "), text) {
+			t.Errorf("%s does not say %q", path, text)
+		}
+	}
+
+	restore := func(j *jumper) *pb.Result { return j.restoreJob(j.backup(), &pb.BeginRestore{}) }
+	recovery := func(j *jumper) *pb.Result { return j.do(recoverJumps()) }
+	autoRestore := func(j *jumper) *pb.Result { return j.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true}) }
+	autoRecovery := func(j *jumper) *pb.Result {
+		c := recoverJumps()
+		c.GetRecoverCluster().AutoFloor = true
+		return j.do(c)
+	}
+
+	const page, help = "../docs/backup.md", "../docs/reference/commands.md"
+	wantIn(page, fmt.Sprintf("own backup | up to %.2f %% | up to %.0f %% |", burnedPercent(t, large, true, restore), burnedPercent(t, small, true, restore)))
+	for _, space := range []keyspace.Space{small, largestSmall} {
+		wantIn(page, fmt.Sprintf("| Recovery | %s | %s |", span(large, 1, recovery), span(space, 0, recovery)))
+		for _, event := range []func(*jumper) *pb.Result{autoRecovery, autoRestore} {
+			wantIn(page, fmt.Sprintf("`--floor auto` | %s | %s |", span(large, 1, event), span(space, 0, event)))
+		}
+	}
+	wantIn(help, fmt.Sprintf("that is %s of a small key space, and %s of default", span(small, 0, recovery), span(large, 1, recovery)))
+	wantIn(help, fmt.Sprintf("It burns up to %.0f %% of a small key space", burnedPercent(t, small, true, autoRestore)))
+}

@@ -1,0 +1,88 @@
+package restore
+
+import (
+	"encoding/binary"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/admin/backup"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Estimate is what a restore would do.
+type Estimate struct {
+	Costs   []burn.Cost
+	LostLog bool // the backup's log is not this cluster's, so the changes that followed the backup are unknown
+}
+
+// NewEstimate plans a restore job from two headers: now describes the cluster, and h the backup. It returns a refusal
+// if the restore would be refused. The restore can still be refused for reasons that the headers do not show.
+func NewEstimate(now, h *pb.BackupHeader, floors burn.Floors) (Estimate, *pb.Result) {
+	state := &pb.ClusterState{
+		ClusterId:    now.ClusterId,
+		Version:      now.Version,
+		NextLease:    now.NextLease,
+		NextKeyspace: now.NextKeyspace,
+		Recoveries:   now.Recoveries,
+	}
+	p := &plan{
+		now: current{
+			rows:   noRows{},
+			state:  state,
+			spaces: withStandInSecrets(now.Keyspaces),
+			index:  now.Index,
+			job:    &pb.RestoreJob{},
+		},
+		backup: &backup.Reader{Header: h},
+		floors: floors,
+		grow:   true,
+		jumps:  true,
+		result: &pb.Restored{},
+	}
+	p.decide(withStandInSecrets(h.Keyspaces))
+	if p.refused != nil {
+		return Estimate{}, p.refused
+	}
+	return Estimate{Costs: p.costs(), LostLog: p.result.Adopted || p.ahead}, nil
+}
+
+// costs compares the key spaces before the restore with the planned ones.
+func (p *plan) costs() []burn.Cost {
+	var before, after []*pb.Keyspace
+	for _, s := range p.spaces {
+		known := find(p.now.spaces, s.row.Id)
+		if known == nil || p.replacesSpaces() {
+			known = find(p.backup.Header.Keyspaces, s.row.Id)
+		}
+		if known != nil {
+			before = append(before, known)
+		}
+
+		row := proto.CloneOf(s.row)
+		if s.spares && known != nil {
+			row.Unused = min(known.Skipped, known.Unused, known.LeasedTo-min(s.reached, known.LeasedTo))
+		}
+		after = append(after, row)
+	}
+	return burn.Compare(before, after)
+}
+
+// withStandInSecrets returns copies of the rows of a header, which has no secrets. All secrets derive from that of the
+// first key space, and the millisecond of its creation identifies it well enough for an estimate.
+func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
+	copies := make([]*pb.Keyspace, len(rows))
+	for i, row := range rows {
+		copies[i] = proto.CloneOf(row)
+		copies[i].PermutationKey = binary.BigEndian.AppendUint64(nil, uint64(rows[0].CreatedAt))
+	}
+	return copies
+}
+
+// noRows is a state with empty tables.
+type noRows struct{}
+
+func (noRows) Get(store.Table, []byte) ([]byte, bool)                   { return nil, false }
+func (noRows) Scan(store.Table, []byte, []byte, func(_, _ []byte) bool) {}
+func (noRows) Err() error                                               { return nil }

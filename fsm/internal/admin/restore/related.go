@@ -1,0 +1,111 @@
+package restore
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// A backup is related to this cluster if both have the same first key space, with the same secret. That is so for all
+// backups of a lost cluster, once a new one has adopted one of them. The positions of both sides then mean the same keys,
+// so the restore merges them like a backup that is ahead of the log.
+
+// mustMerge reports whether a backup with these key spaces is related, and adopting it would forget something.
+func (c current) mustMerge(backed []*pb.Keyspace) bool {
+	isRelated := len(backed) > 0 && c.hasSpaces(backed[:1])
+	return c.uses(cmdset.RelatedBackups) && isRelated && (c.hasUsedKeys() || c.hasExclusions() || !c.isPristine())
+}
+
+// mergeRelated is the part of decide for a related backup.
+func (p *plan) mergeRelated(backed []*pb.Keyspace) {
+	header, own := p.backup.Header, p.now.spaces
+	p.ahead, p.related = true, true
+	p.result.Adopted = header.ClusterId != p.now.state.ClusterId
+
+	if p.refused = p.now.refuseDiverged(backed); p.refused != nil {
+		return
+	}
+	needed := withoutOwnFloors(p.floors, own, backed)
+	if needed.Missing(backed) != nil {
+		p.refused = needed.RefuseIncomplete(header, p.now.state, !p.result.Adopted)
+		return
+	}
+	if name := needed.Unknown(backed); name != "" {
+		p.refused = burn.RefuseUnknown(name)
+		return
+	}
+
+	var rows []*pb.Keyspace
+	for _, row := range own {
+		rows = append(rows, p.continueSpace(row, find(backed, row.Id)))
+	}
+	for _, theirs := range backed[min(len(own), len(backed)):] {
+		row := p.adoptSpace(theirs)
+		row.ClaimFrom = spacerow.ClaimStart(row) // this cluster's aliases may be keys of it
+		rows = append(rows, row)
+	}
+	p.setMarks(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
+}
+
+// refuseDiverged refuses a related backup unless the key spaces of one side continue those of the other. Rows of
+// keys and codes name their key space by its id, so an id cannot stand for two.
+func (c current) refuseDiverged(backed []*pb.Keyspace) *pb.Result {
+	for i := range min(len(backed), len(c.spaces)) {
+		own, theirs := c.spaces[i], backed[i]
+
+		// The blocked words decide which positions of a take are codes.
+		if own.Id == theirs.Id && c.hasSpaces(backed[i:i+1]) && slices.Equal(own.Blocklist, theirs.Blocklist) {
+			continue
+		}
+		return refusal.New(pb.Code_RESTORE_REFUSED,
+			"its key space %q of length %d and this cluster's %q of length %d were added independently, and cannot be merged; "+
+				"restore it into a new cluster, with a floor above the keys that this one has issued",
+			theirs.Name, theirs.Length, own.Name, own.Length)
+	}
+	return nil
+}
+
+// withoutOwnFloors returns the floors without those of key spaces that only this cluster has.
+func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floors {
+	floors.Named = slices.DeleteFunc(slices.Clone(floors.Named), func(f *pb.Floor) bool {
+		isNamed := func(row *pb.Keyspace) bool { return row.Name == f.Keyspace }
+		return slices.ContainsFunc(own, isNamed) && !slices.ContainsFunc(backed, isNamed)
+	})
+	return floors
+}
+
+// marginBase returns the row above whose high-water mark the margin of a length lies. For a related backup, that is the
+// length as the backup has it: the margin covers what the other side has issued since, and this cluster's log covers the
+// rest. So the margins of several backups overlap, and do not add up.
+func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
+	if !p.related {
+		return row
+	}
+	backed := p.backup.Header.Keyspaces
+	if theirs := find(backed, row.Id); theirs != nil {
+		return proto.CloneOf(theirs)
+	}
+
+	// The other side may have added this length later, after positions that it had burned in advance.
+	var reached uint64
+	for _, theirs := range backed {
+		if theirs.Name == row.Name {
+			before, _ := spacerow.Offset(theirs, backed)
+			reached = before + theirs.HighWaterMark + theirs.NextBurned
+		}
+	}
+	before, _ := spacerow.Offset(row, rows)
+	reached -= min(reached, before)
+
+	base := proto.CloneOf(row)
+	base.HighWaterMark = min(reached, spacerow.Space(row).Size())
+	base.NextBurned = reached - base.HighWaterMark
+	base.Unused, base.Used = 0, 0
+	return base
+}
