@@ -144,7 +144,7 @@ func (s *Server) routes() []router.Route {
 		route("PUT /v1/cluster/clock", admin, closed, s.members.SetClock),
 		route("GET /v1/cluster/retention", read, neutral, s.links.Retention),
 		route("PUT /v1/cluster/retention", admin, closed, s.links.SetRetention),
-		route("GET /v1/cluster/snapshot", admin, closed, s.backup.Save),
+		route("GET /v1/cluster/snapshot", admin, closed, s.backup.Save, "only"),
 		route("PUT /v1/cluster/snapshot", admin, closed, s.backup.Restore, "floor"),
 		route("GET /v1/cluster/restores", admin, closed, s.backup.ListJobs),
 		route("GET /v1/cluster/restores/:id", admin, closed, s.backup.GetJob),

@@ -46,7 +46,8 @@ highest term, then the highest index.
   - Scheduled backups get new names, and the earlier ones are never deleted.
   - No key is issued twice. All keys that the lost nodes may have issued are burned: all
     unused keys, the 5 % of the key space that new leaders may have skipped, and 10
-    million more, or 10 % of a smaller key space. If the survivor was away for so long
+    million more, or 10 % of a smaller key space. Together, that is 15 to 21 % of a small
+    key space, and 5.0 to 10.0 % of default. If the survivor was away for so long
     that the others may have issued more, set --floor auto for a billion, or a position.
     Keys taken before can still be bound to links, but not returned.
   - The lost nodes are removed. If a majority of them starts again, it runs as a second
@@ -299,6 +300,7 @@ func (v survivorView) table(t *display.Table) {
 		t.Row(m.ID, voter, m.HTTP, m.Cluster, m.State)
 	}
 	t.Line("")
+	backup.RecoveryWarnings(t, v.Costs)
 	if v.Damage != nil {
 		v.repairText(t)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 )
@@ -14,10 +15,13 @@ import (
 
 // Backup writes a backup of the cluster to w. It tries the next node if one fails before the first byte.
 // It returns nil only if the backup ends with its checksum. After an error, the data written to w is unusable.
-func (c *Client) Backup(ctx context.Context, w io.Writer) error {
+func (c *Client) Backup(ctx context.Context, w io.Writer) error { return c.download(ctx, nil, w) }
+
+// download writes a backup or its header to w. Both end with the checksum of all that precedes it.
+func (c *Client) download(ctx context.Context, query url.Values, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	asked := c.ask(ctx, &call{method: http.MethodGet, path: snapshotPath, alone: true, stream: true, hold: batchTimeout})
+	asked := c.ask(ctx, &call{method: http.MethodGet, path: snapshotPath, query: query, alone: true, stream: true, hold: batchTimeout})
 	for {
 		got, err := asked.answer()
 		if err != nil {
@@ -41,6 +45,30 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 }
 
 const snapshotPath = "/v1/cluster/snapshot"
+
+// maxBackupHeader is a little more than the largest header that a node writes, in bytes.
+const maxBackupHeader = 65 << 20
+
+// BackupHeader returns the header that a backup of the cluster would start with. It describes the log and the key spaces,
+// without their secrets.
+func (c *Client) BackupHeader(ctx context.Context) ([]byte, error) {
+	var header headerBuffer
+	if err := c.download(ctx, url.Values{"only": {"header"}}, &header); err != nil {
+		return nil, err
+	}
+	return header, nil
+}
+
+// headerBuffer keeps a whole backup out of memory, in case a proxy has dropped the query.
+type headerBuffer []byte
+
+func (b *headerBuffer) Write(p []byte) (int, error) {
+	if len(*b)+len(p) > maxBackupHeader {
+		return 0, errors.New("the answer is longer than a header")
+	}
+	*b = append(*b, p...)
+	return len(p), nil
+}
 
 // Restored is the result of a restore.
 type Restored struct {

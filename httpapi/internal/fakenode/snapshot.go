@@ -24,7 +24,9 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 
 // Backup returns a file that starts and ends like a backup. It has an empty header.
 func Backup(rows string) string {
-	file := "kgsbackp\x00\x00\x00\x01\x00\x00\x00\x00" + rows
+	const head = "kgsbackp\x00\x00\x00\x01\x00\x00\x00\x00"
+	headSum := sha256.Sum256([]byte(head))
+	file := head + string(headSum[:]) + rows
 	sum := sha256.Sum256([]byte(file))
 	return file + string(sum[:])
 }

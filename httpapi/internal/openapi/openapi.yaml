@@ -1035,6 +1035,7 @@ paths:
       description: |
         The file contains the secrets of the key spaces: protect it like a private key. If a backup fails midway, the node breaks the
         connection. A proxy may hide that, so check each download with `kgs snapshot verify`.
+      parameters: [Only]
       responses:
         '200':
           description: The backup.
@@ -1957,6 +1958,7 @@ components:
     Prefer: {name: Prefer, in: header, description: 'With `respond-async`, the response is the job and does not wait for its end.', schema: {type: string}, example: respond-async}
     PreferBuffered: {name: Prefer, in: header, description: 'With `buffered`, the `Idempotency-Key` only applies to codes. Ordinary keys then come from the memory of the leader, which is faster, and a repeat gets other keys.', schema: {type: string}, example: buffered}
     RestoreID: {name: id, in: path, required: true, description: The id of the restore job., schema: {type: string}, example: 5f0c2a9be1d47308}
+    Only: {name: only, in: query, description: 'Sends only the header, which `kgs snapshot inspect` can read. It has no secrets, and is no backup.', schema: {type: string, enum: [header]}}
     Floor:
       name: floor
       in: query

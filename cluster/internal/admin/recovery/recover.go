@@ -130,5 +130,5 @@ func (s *Stopped) FloorCosts(floors fsm.Floors) []fsm.FloorCost {
 	if !s.burns(floors) {
 		return nil
 	}
-	return floors.Costs(s.spaces)
+	return floors.Costs(s.latestSpaces())
 }

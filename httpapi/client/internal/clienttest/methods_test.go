@@ -61,8 +61,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"CreateToken": func(ctx context.Context, c *client.Client) error {
 		return second(c.CreateToken(ctx, client.NewToken{Role: "read"}))
 	},
-	"RevokeToken": func(ctx context.Context, c *client.Client) error { return c.RevokeToken(ctx, fakenode.TokenID) },
-	"Backup":      func(ctx context.Context, c *client.Client) error { return c.Backup(ctx, io.Discard) },
+	"RevokeToken":  func(ctx context.Context, c *client.Client) error { return c.RevokeToken(ctx, fakenode.TokenID) },
+	"Backup":       func(ctx context.Context, c *client.Client) error { return c.Backup(ctx, io.Discard) },
+	"BackupHeader": func(ctx context.Context, c *client.Client) error { return second(c.BackupHeader(ctx)) },
 	"Restore": func(ctx context.Context, c *client.Client) error {
 		return second(c.Restore(ctx, strings.NewReader("x"), 1, 0))
 	},

@@ -45,8 +45,17 @@ type Handler struct {
 // backup is.
 const maxStall = time.Minute
 
-// Save is GET /v1/cluster/snapshot: a backup. The request's deadline only applies to its first byte.
+// Save is GET /v1/cluster/snapshot: a backup, or its header. The request's deadline only applies to its first byte.
 func (h *Handler) Save(ctx context.Context, c echo.Context) error {
+	write := h.Node.Backup
+	switch only := c.QueryParam("only"); only {
+	case "":
+	case "header":
+		write = h.writeHeader
+	default:
+		return problem.Invalidf("only is %.40q; want header", only)
+	}
+
 	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return err
@@ -57,7 +66,7 @@ func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 		w.begin()
 		return nil
 	}
-	err = h.Node.Backup(ctx, w)
+	err = write(ctx, w)
 	w.deadline.Within(maxStall) // for what net/http has buffered
 	if !c.Response().Committed {
 		return err

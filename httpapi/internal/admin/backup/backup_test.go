@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -20,7 +21,23 @@ func serve(t *testing.T, node *fakenode.Node) *apitest.API {
 	api := apitest.New(t, node)
 	h := &Handler{Node: node, Access: api.Access, Snapshots: limits.NewSlots(1, "backups"), Log: hclog.NewNullLogger()}
 	api.Handle("PUT /v1/cluster/snapshot", h.Restore)
+	api.Handle("GET /v1/cluster/snapshot", h.Save)
 	return api
+}
+
+func TestOnlyTheHeaderOfABackup(t *testing.T) {
+	file, err := os.ReadFile("../../../../fsm/testdata/v1.backup")
+	if err != nil {
+		t.Fatal(err)
+	}
+	api := serve(t, &fakenode.Node{File: file})
+	api.Send("GET", snapshotPath+"?only=rows", "").WantProblem(400, "invalid_request", "want header")
+
+	got := api.Send("GET", snapshotPath+"?only=header", "").Body
+	header, err := cluster.InspectBackup(got)
+	if err != nil || header.Index != 11 || got.Len() != 0 {
+		t.Errorf("got %v, %v and %d more bytes, want only the header of log index 11", header, err, got.Len())
+	}
 }
 
 func TestRestoreRefusals(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 var errNotConfirmed = errors.New("nothing was restored")
 
 // confirmRestore says what a restore discards, and returns an error unless the user agrees.
-func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, info fileInfo) error {
+func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, info fileInfo, warnings []string) error {
 	asking, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	status, err := s.ClusterStatus(asking)
@@ -32,10 +32,12 @@ func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, inf
 			break
 		}
 	}
-	fmt.Fprintf(s.Stderr, `A restore discards all links, changes and visits that are not in the backup, and brings back
+	fmt.Fprint(s.Stderr, `A restore discards all links, changes and visits that are not in the backup, and brings back
 links that were deleted since. Keys that were taken but not used become invalid.
 To keep the current links, run 'kgs snapshot save' first.
-Restore cluster %s? [y/N] `, status.ClusterID)
+`)
+	printWarnings(s.Stderr, warnings)
+	fmt.Fprintf(s.Stderr, "Restore cluster %s? [y/N] ", status.ClusterID)
 	if !cli.ReadYes(ctx, s.Cmd.InOrStdin()) {
 		return cli.Local(errNotConfirmed)
 	}

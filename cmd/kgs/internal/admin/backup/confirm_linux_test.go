@@ -35,6 +35,18 @@ func TestRestoreAsks(t *testing.T) {
 	}
 }
 
+func TestRestoreWarnsBeforeItAsks(t *testing.T) {
+	s := clitest.NewTerminal(t, 200)
+	s.Type("no\n")
+	args := []string{"snapshot", "restore", goldenBackup, "--floor", "auto", "--addr", smallCluster(t, false)}
+	kgs.RunIO(t.Context(), args, s.TTY, s.TTY, s.TTY)
+
+	before, _, asked := strings.Cut(s.Close(), "[y/N]")
+	if !asked || !strings.Contains(before, endsOrders) {
+		t.Errorf("got %q, want %q and then the question", before, endsOrders)
+	}
+}
+
 // A terminal is neither sent a backup nor asked for one.
 func TestDashOnATerminal(t *testing.T) {
 	url := clitest.API(t, nil)

@@ -29,6 +29,8 @@ type fileInfo struct {
 	Links     uint64         `json:"links"`
 	Keyspaces []keyspaceInfo `json:"keyspaces"`
 	Costs     []FloorCost    `json:"costs,omitempty"` // only with --floor
+
+	header *cluster.BackupHeader
 }
 
 type keyspaceInfo struct {
@@ -43,6 +45,7 @@ func newFileInfo(h *cluster.BackupHeader) fileInfo {
 	info := fileInfo{
 		ClusterID: h.ClusterId, Index: h.Index, Term: h.Term,
 		Time: time.UnixMilli(h.Time).UTC(), Links: h.Links, Keyspaces: []keyspaceInfo{},
+		header: h,
 	}
 	for _, k := range h.Keyspaces {
 		info.Keyspaces = append(info.Keyspaces, keyspaceInfo{k.Name, k.Length, k.HighWaterMark, k.Used})
@@ -62,6 +65,7 @@ func printInfo(s *remote.Session, info fileInfo) error {
 			t.Row("key space", fmt.Sprintf("%s: length %d, %d keys used, generated up to position %d", k.Name, k.Length, k.Used, k.HighWaterMark))
 		}
 		CostRows(t, info.Costs)
+		warningLines(t, costWarnings("restore", info.Costs))
 	})
 }
 

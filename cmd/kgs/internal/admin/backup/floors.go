@@ -24,6 +24,10 @@ type FloorCost struct {
 	Keyspace string `json:"keyspace"`
 	Burned   uint64 `json:"burned"`
 	Left     uint64 `json:"left"`
+
+	Ends      bool   `json:"ends,omitempty"`
+	GrowsTo   uint32 `json:"grows_to_length,omitempty"`
+	GrownLeft uint64 `json:"left_after_growth,omitempty"`
 }
 
 // FloorCosts converts costs for output.

@@ -82,7 +82,7 @@ func showRestore(ctx context.Context, s *remote.Session, id string, wait bool) e
 
 func printRestoreJob(s *remote.Session, job client.RestoreJob) error {
 	if job.Result != nil {
-		warnRestored(s, *job.Result)
+		printWarnings(s.Stderr, job.Result.Warnings)
 	}
 	return s.Out.Print(job, func(t *display.Table) {
 		if job.ID != "" {

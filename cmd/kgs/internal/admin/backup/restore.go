@@ -31,20 +31,23 @@ standard input. Anything but a file is first copied to TMPDIR.
   - Keys are not restored. All keys issued so far are burned and never issued again.
     Taken keys can still get their first link, unless the backup is from a lost log.
   - Redeemable codes stay valid, and keep their redemptions.
+  - Keys that the cluster or the backup has excluded stay excluded.
   - Members, tokens and settings of the cluster do not change.
 
-On a terminal, the command says what it will discard and asks first. It does not ask with
---yes or --format json, or if its input or output is redirected.
+On a terminal, the command says what it will discard, and which key spaces it will end or
+make grow. Then it asks. It does not ask with --yes or --format json, or if its input or
+output is redirected.
 
 The cluster keeps serving while it prepares the restore, and discards those changes too.
 Ctrl-C and --timeout cancel the restore. With --detach, it continues without the command,
 and 'kgs snapshot status' shows its outcome.
 
-A backup of another cluster can only be restored into a new one. It needs --floor, because
-the backup does not show how many keys the other cluster issued afterwards. So does a
-backup that includes log entries which this cluster lost in a recovery. --floor auto is
-safe unless more than a billion keys were issued, or more than a tenth of a smaller key
-space. 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
+A backup of another cluster can be restored into a new one, and into one that has restored
+a backup of that cluster before. It needs --floor, because the backup does not show how
+many keys the other cluster issued afterwards. So does a backup that includes log entries
+which this cluster lost in a recovery. --floor auto is safe unless more than a billion
+keys were issued, or more than a tenth of a smaller key space. It burns up to 21 % of a
+small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		Example: `  kgs snapshot restore kgs.backup
   kgs snapshot restore other.backup --floor auto
   kgs snapshot restore other.backup --floor 120000000 --floor vouchers=400000`,
@@ -70,15 +73,19 @@ space. 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		if err != nil {
 			return cli.Local(err)
 		}
+		lookup, stopLookup := context.WithTimeout(ctx, f.Timeout)
+		defer stopLookup()
+		warnings := restoreWarnings(lookup, s, info.header, floors.Floors)
 		if !yes && s.Interactive() {
-			if err := confirmRestore(ctx, s, &f.Flags, info); err != nil {
+			if err := confirmRestore(ctx, s, &f.Flags, info, warnings); err != nil {
 				return err
 			}
+			warnings = nil
 		}
 		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 		defer cancel()
 		idempotencyKey = cmp.Or(idempotencyKey, rand.Text())
-		err = restore(ctx, s, from.file, from.size, floors.Floors, idempotencyKey, detach)
+		err = restore(ctx, s, from.file, from.size, floors.Floors, idempotencyKey, detach, warnings)
 		if errors.Is(err, client.ErrOutcomeUnknown) {
 			return fmt.Errorf("%w; it is safe to run it again with --idempotency-key %s: the restore takes effect only once", err, idempotencyKey)
 		}
@@ -87,8 +94,9 @@ space. 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 	return cmd
 }
 
-// restore sends the backup, and prints the result of the restore, or its job if detach is set.
-func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, floors cluster.Floors, idempotencyKey string, detach bool) error {
+// restore sends the backup, and prints the result of the restore, or its job if detach is set. It prints the
+// warnings once the cluster has accepted the backup.
+func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, floors cluster.Floors, idempotencyKey string, detach bool, warnings []string) error {
 	sent := progressFile{file, display.NewProgress(s.Stderr, size)}
 	shown := &restoreProgress{w: s.Stderr, bar: sent.bar}
 	opts := []client.Option{client.WithIdempotencyKey(idempotencyKey), client.WithRestoreProgress(shown.show)}
@@ -103,6 +111,7 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 		if shown.bar.Clear(); err != nil {
 			return err
 		}
+		printWarnings(s.Stderr, warnings)
 		return printRestoreJob(s, job)
 	}
 	done, err := s.Restore(ctx, sent, size, floors.Others, opts...)
@@ -113,7 +122,10 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	case err != nil:
 		return err
 	}
-	warnRestored(s, done)
+	if !done.Meta.Replayed { // otherwise they are about a second restore, which has not happened
+		printWarnings(s.Stderr, warnings)
+	}
+	printWarnings(s.Stderr, done.Warnings)
 	spaces, _ := s.Keyspaces(ctx) // the restore has succeeded, even if this fails
 	s.WarnLostRedemptions(spaces)
 	return s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })
@@ -129,12 +141,6 @@ func (f progressFile) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
 	f.bar.Set(off+int64(n), "sending")
 	return n, err
-}
-
-func warnRestored(s *remote.Session, done client.Restored) {
-	for _, warning := range done.Warnings {
-		fmt.Fprintf(s.Stderr, "warning: %s\n", warning)
-	}
 }
 
 func restoredRows(t *display.Table, done client.Restored) {

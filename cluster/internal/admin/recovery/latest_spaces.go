@@ -1,0 +1,31 @@
+package recovery
+
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// latestSpaces returns the key spaces as a recovery will find them. After a crash, the state on disk may lack many leases
+// that the log has. If a damaged log cannot be applied, the state's key spaces are the best estimate.
+func (s *Stopped) latestSpaces() []*pb.Keyspace {
+	d := s.dir
+	entries := func(yield func(fsm.LogEntry) bool) {
+		for index := d.DB.Applied().Index + 1; index <= s.logEnd; index++ {
+			var entry raft.Log
+			if err := d.Logs.GetLog(index, &entry); err != nil {
+				return
+			}
+			if entry.Type == raft.LogCommand && !yield(fsm.LogEntry{Index: index, Term: entry.Term, Data: entry.Data}) {
+				return
+			}
+		}
+	}
+
+	rows, err := d.Machine.KeyspacesAfter(entries)
+	if err != nil || len(rows) == 0 {
+		return s.spaces
+	}
+	return rows
+}

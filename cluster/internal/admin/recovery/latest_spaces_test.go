@@ -1,0 +1,36 @@
+package recovery
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// After a crash, only the log shows how far a key space has come.
+func TestCostsIncludeEntriesThatTheStateLacks(t *testing.T) {
+	t.Parallel()
+	cfg := stoppedMember(t, "n1", "n2")
+	orders := &pb.Keyspace{Name: "orders", PermutationKey: make([]byte, 32), Alphabet: "0123456789", Length: 6}
+	data, err := proto.Marshal(&pb.Entry{Version: 1, Commands: []*pb.Command{
+		{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: orders}}},
+		{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: orders.Name, Count: 900_000}}},
+	}})
+	must(t, err)
+	s := open(t, cfg)
+	err = s.dir.Logs.StoreLogs([]*raft.Log{{Index: lastIndex + 1, Term: lastTerm, Type: raft.LogCommand, Data: data}})
+	must(t, errors.Join(err, s.Close()))
+
+	s = open(t, cfg)
+	want := fsm.FloorCost{Keyspace: orders.Name, Burned: 1_000_000, Ends: true}
+	if costs := s.FloorCosts(fsm.Floors{}); len(costs) != 2 || costs[1] != want {
+		t.Errorf("got %+v, want %+v as the second cost", costs, want)
+	}
+	if applied := s.dir.DB.Applied().Index; applied != 0 {
+		t.Errorf("the state is at index %d, want it unchanged at 0", applied)
+	}
+}

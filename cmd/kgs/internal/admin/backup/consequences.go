@@ -1,0 +1,80 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+)
+
+// RecoveryWarnings adds lines about what a recovery with these costs does to keys. A repair without costs loses nothing.
+func RecoveryWarnings(t *display.Table, costs []FloorCost) {
+	if len(costs) == 0 {
+		return
+	}
+	warningLines(t, costWarnings("recovery", costs))
+	t.Line("warning: recent exclusions may be lost; repeat 'kgs keys exclude' before clients take keys")
+	t.Line("")
+}
+
+func warningLines(t *display.Table, warnings []string) {
+	for _, warning := range warnings {
+		t.Line("warning: %s", warning)
+	}
+}
+
+// costWarnings says in words which key spaces an action, such as "restore", ends or makes grow.
+func costWarnings(action string, costs []FloorCost) (warnings []string) {
+	for _, c := range costs {
+		switch {
+		case c.Ends:
+			warnings = append(warnings, fmt.Sprintf("this %s ends key space %q: it burns all keys that are left, and the key space cannot grow",
+				action, c.Keyspace))
+		case c.GrowsTo != 0:
+			warnings = append(warnings, fmt.Sprintf("this %s uses up the current length of key space %q: it continues with about %d keys of length %d",
+				action, c.Keyspace, c.GrownLeft, c.GrowsTo))
+		}
+	}
+	return warnings
+}
+
+// restoreWarnings returns what the admin should know about the keys after the restore of a backup. It returns none for a
+// restore that the cluster will refuse, because the refusal says what matters.
+func restoreWarnings(ctx context.Context, s *remote.Session, backup *cluster.BackupHeader, floors cluster.Floors) []string {
+	now, err := currentHeader(ctx, s)
+	if err != nil {
+		return []string{"cannot estimate whether this restore ends a key space: " + display.OneLine(err)}
+	}
+	estimate, err := floors.EstimateRestore(now, backup)
+	if err != nil {
+		return nil
+	}
+
+	warnings := costWarnings("restore", FloorCosts(estimate.Costs))
+	if estimate.LostLog {
+		warnings = append(warnings, "exclusions made after the backup may be lost; repeat 'kgs keys exclude' before clients take keys")
+	}
+	return warnings
+}
+
+// currentHeader returns the header that a backup of the cluster would have now.
+func currentHeader(ctx context.Context, s *remote.Session) (*cluster.BackupHeader, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+
+	header, err := s.BackupHeader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return cluster.InspectBackup(bytes.NewReader(header))
+}
+
+func printWarnings(w io.Writer, warnings []string) {
+	for _, warning := range warnings {
+		fmt.Fprintf(w, "warning: %s\n", warning)
+	}
+}

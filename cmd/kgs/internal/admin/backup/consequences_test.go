@@ -1,0 +1,82 @@
+package backup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"net/http"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const endsOrders = `warning: this restore ends key space "orders"`
+
+// serveHeader returns the address of a cluster that accepts any restore. change turns the header of the golden backup into
+// that of the cluster.
+func serveHeader(t *testing.T, change func(*cluster.BackupHeader)) string {
+	t.Helper()
+	file := golden(t)
+	header, err := cluster.InspectBackup(bytes.NewReader(file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	header.Version = fsm.Version
+	change(header)
+	encoded, err := proto.Marshal(header)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	head := binary.BigEndian.AppendUint32(file[:12], uint32(len(encoded)))
+	head = append(head, encoded...)
+	sum := sha256.Sum256(head)
+	return clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster":          clitest.Answer(200, clitest.Status),
+		"GET /v1/cluster/snapshot": clitest.Answer(200, string(head)+string(sum[:])),
+		"PUT /v1/cluster/snapshot": clitest.Answer(200, `{"index":15}`),
+	})
+}
+
+// smallCluster is the cluster of the golden backup, with a key space that has 5 % of its keys left.
+func smallCluster(t *testing.T, grows bool) string {
+	return serveHeader(t, func(h *cluster.BackupHeader) {
+		h.NextKeyspace++
+		h.Keyspaces = append(h.Keyspaces, &pb.Keyspace{
+			Id:            h.NextKeyspace - 1,
+			Name:          "orders",
+			Alphabet:      "0123456789",
+			Length:        6,
+			Prefix:        "o-",
+			Grow:          &grows,
+			HighWaterMark: 950_000,
+			Used:          950_000,
+		})
+	})
+}
+
+func TestRestoreWarns(t *testing.T) {
+	another := serveHeader(t, func(h *cluster.BackupHeader) { h.ClusterId = "another" })
+	old := clitest.API(t, map[string]http.HandlerFunc{"PUT /v1/cluster/snapshot": clitest.Answer(200, `{"index":15}`)})
+	for _, tt := range []struct{ addr, flags, want string }{
+		{smallCluster(t, false), "--yes", ""},
+		{smallCluster(t, false), "--yes --floor auto", endsOrders},
+		{smallCluster(t, false), "--detach --floor auto", endsOrders},
+		{smallCluster(t, true), "--yes --floor auto", `"orders": it continues with about 8500000 keys of length 7`},
+		{another, "--yes --floor auto", "repeat 'kgs keys exclude'"},
+		{old, "--yes", "cannot estimate"},
+	} {
+		args := append([]string{"snapshot", "restore", goldenBackup, "--addr", tt.addr}, strings.Fields(tt.flags)...)
+		got := kgs.Run(t, "", args...)
+		if got.Code != cli.ExitOK || !strings.Contains(got.Stderr, tt.want) || tt.want == "" && got.Stderr != "" {
+			t.Errorf("%s: got %+v, want the warning %q", tt.flags, got, tt.want)
+		}
+	}
+}
