@@ -130,8 +130,9 @@ func newKeysInspect(f *remote.Flags) *cobra.Command {
 		Use:   "inspect KEY",
 		Short: "Show the state of a key",
 		Long: `Show whether a key is unused, used or not generated yet. For a used key, this includes
-its purpose and lease. KEY can be any key of the key space. This is no proof that anybody
-has received the key; 'kgs codes verify' gives that in a redeemable key space.`,
+its purpose and lease. An excluded key says so. KEY can be any key of the key space.
+This is no proof that anybody has received the key; 'kgs codes verify' gives that in a
+redeemable key space.`,
 		Example: `  kgs keys inspect golang
   kgs keys inspect V-J86XAG3X2GH --keyspace vouchers`,
 		Args: cli.Args("KEY"),
@@ -149,6 +150,7 @@ func keyRows(t *display.Table, state client.KeyState) {
 	t.Row("state", state.State)
 	t.Row("purpose", state.Purpose)
 	t.Row("link", state.Link)
+	t.RowIf(state.Excluded, "excluded", "yes: kgs does not issue it")
 	if l := state.Lease; l != nil {
 		t.Row("lease", fmt.Sprintf("%s of %s, term %d, index %d, %s", l.ID, l.Node, l.Term, l.Index, display.Time(l.Time)))
 	}

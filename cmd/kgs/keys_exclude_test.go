@@ -37,7 +37,7 @@ func TestExclude(t *testing.T) {
 	wantRun(t, cli.ExitOK, exclude+" --json",
 		`{"maybe_issued":[],"keyspace":"pins","new":0,"known":10006,"invalid":2,"invalid_examples":[{"line":10008,"key":"1234",`)
 	wantRun(t, cli.ExitOK, "keyspace stats pins", "0 issued + 989995 left", "10005 excluded = 1000000")
-	wantRun(t, cli.ExitOK, "keys inspect 000001 --keyspace pins", "excluded true")
+	wantRun(t, cli.ExitOK, "keys inspect 000001 --keyspace pins", "excluded yes")
 
 	for content, want := range map[string]string{
 		"":              "the file has no keys",

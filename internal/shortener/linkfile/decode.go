@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/internal/textfile"
@@ -35,6 +36,9 @@ func Decode(r io.Reader) (*bufio.Reader, error) {
 		start, _ = raw.Peek(headSize)
 	}
 	if name := binaryFormat(start); name != "" {
+		if strings.HasPrefix(name, "compressed") || strings.HasSuffix(name, "archive") {
+			return nil, fmt.Errorf("the file is %s: unpack it first", name)
+		}
 		return nil, fmt.Errorf("the file is %s: save it as CSV or as text", name)
 	}
 	text := bufio.NewReaderSize(textfile.UTF8(raw), bufferSize)

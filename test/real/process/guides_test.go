@@ -27,7 +27,16 @@ func TestReadme(t *testing.T) {
 
 func TestGuideKeys(t *testing.T) {
 	t.Parallel()
-	guide{page: "docs/guides/keys.md", varies: []string{`O-[0-9A-Z]{8}\b`, `"receipt":"[^"]+"`}}.run(t)
+	guide{
+		page: "docs/guides/keys.md",
+		varies: []string{
+			`(?m)^[3-9]\d{5}$`, `"[3-9]\d{5}"`, // keys that are not excluded
+			`"receipt":"[^"]+"`,
+			`\d+ \w+ at \d+ keys a day`,
+			// The pool fetches keys in advance, and a busy machine can make it repeat a request.
+			`(?m)^issued +\d{4,5}$`, `(?m)^left +6\d{5}$`, `\d+ issued \+ 6\d{5} left.* \+ 300000 excluded`,
+		},
+	}.run(t)
 }
 
 func TestGuideVouchers(t *testing.T) {

@@ -223,7 +223,7 @@ func TestRefusals(t *testing.T) {
 		{"zip,pin\n560001,001234\n", "3", "want the name or the number"},
 		{"pin\n001234\n", "2", "only one column"},
 		{"PK\x03\x04xl/workbook.xml", "", "(.xlsx): save it as CSV"},
-		{"BZh91AY&SY", "", "bzip2"},
+		{"BZh91AY&SY", "", "bzip2: unpack it"},
 		{"Auftr\xe4ge\n001234\n", "", "save the file as UTF-8"},
 		{compressed[:len(compressed)-100], "", "cut off"},
 		{strings.Repeat("001234 ", maxLineBytes), "", "line 1 has more than"},
