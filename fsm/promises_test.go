@@ -24,6 +24,7 @@ import (
 //	        or is lost by a restore that says so
 //	domains a key that was leased has one link in the whole cluster, and is no alias in any
 //	        domain; a domain exists as long as it has links
+//	exclude no lease grants a key after its exclusion, which names every key that somebody has
 //	counts  the counters are what the answers add up to
 type promises struct {
 	d      *driver
@@ -38,6 +39,8 @@ type promises struct {
 	linked  map[string]string // the same by key, without the domain
 	aliases []string
 	claimed map[uint32]*claims
+
+	excluded map[nameOfKey]bool
 
 	backups   map[[32]byte]map[string]*pb.Link
 	staged    map[string][]byte
@@ -66,7 +69,7 @@ type claims struct {
 func newPromises(d *driver) *promises {
 	return &promises{d: d, keys: map[nameOfKey]*holder{}, held: map[string]int{}, lied: map[string]bool{},
 		links: map[string]*pb.Link{}, names: map[string]string{}, linked: map[string]string{}, claimed: map[uint32]*claims{},
-		backups: map[[32]byte]map[string]*pb.Link{}, staged: map[string][]byte{}}
+		backups: map[[32]byte]map[string]*pb.Link{}, staged: map[string][]byte{}, excluded: map[nameOfKey]bool{}}
 }
 
 // backup takes one, and notes which links are in it.
@@ -117,6 +120,8 @@ func (p *promises) judge(index uint64, c *pb.Command, r *pb.Result) string {
 		return p.leased(op.Lease, r)
 	case *pb.Command_TakeCodes:
 		return p.leased(&pb.Lease{Keyspace: op.TakeCodes.Keyspace, Direct: true}, r)
+	case *pb.Command_ExcludeKeys:
+		return p.excludedKeys(op.ExcludeKeys, r.Excluded)
 	case *pb.Command_Release:
 		return p.released(op.Release, r)
 	case *pb.Command_ReturnKeys:
@@ -169,7 +174,10 @@ func (p *promises) leased(op *pb.Lease, r *pb.Result) string {
 			if was := p.keys[at]; was != nil && (was.burned || !was.gone) {
 				return fmt.Sprintf("%s was issued before: %+v", key, *was)
 			}
-			if of, linked := p.linked[key]; linked && (of == "" || of == space) && !p.lied[key] && !p.d.m.IsRedeemable(space) {
+			if p.excluded[at] {
+				return fmt.Sprintf("%s is excluded", key)
+			}
+			if of, linked := p.linked[key]; linked && (of == "" || of == space) && !p.lied[key] && p.d.m.HasLinks(space) {
 				return fmt.Sprintf("%s names a link, or did", key)
 			}
 			p.keys[at] = &holder{lease: g.Lease, term: r.Term, direct: op.Direct}
@@ -186,6 +194,7 @@ func (p *promises) released(op *pb.Release, r *pb.Result) string {
 	for _, key := range p.d.keysOf(space, r) {
 		h := p.keys[nameOfKey{space, key}]
 		_, linked := p.linked[key]
+		linked = linked && p.d.m.HasLinks(space)
 		switch {
 		case h == nil || h.gone || h.direct:
 			return fmt.Sprintf("%s is in no buffer: %+v", key, h)
@@ -227,7 +236,7 @@ func (p *promises) returned(op *pb.ReturnKeys, r *pb.Result) string {
 		}
 		h := p.keys[nameOfKey{s.row.Name, key}]
 		lease, ok := proven[key]
-		if _, linked := p.linked[key]; !ok || linked || h == nil || h.gone || h.burned || h.lease != lease {
+		if _, linked := p.linked[key]; !ok || linked && !s.row.Standalone || h == nil || h.gone || h.burned || h.lease != lease {
 			if !op.Partly {
 				return fmt.Sprintf("%s is not the caller's to return: %+v, linked %t", key, h, linked)
 			}
@@ -261,7 +270,7 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 	}
 	if op.Alias != "" {
 		for at, h := range p.keys {
-			if at.key == key && !h.gone && !p.d.m.IsRedeemable(at.space) {
+			if at.key == key && !h.gone && p.d.m.HasLinks(at.space) {
 				return fmt.Sprintf("the alias is a key that somebody has: %v %+v", at, *h)
 			}
 		}
@@ -362,7 +371,8 @@ func (p *promises) compare() string {
 			want += p.claims(s)
 			got += int(s.row.Used - s.row.Returned)
 		}
-		if got != want {
+		tally := byName[name][0].row.Tally
+		if got -= int(tally.GetExcluded() + tally.GetBlocked()); got != want {
 			return fmt.Sprintf("%d keys of %s count as used, %d are", got, name, want)
 		}
 	}
@@ -379,7 +389,7 @@ func (p *promises) claims(s length) int {
 		c.seen = map[uint64]bool{}
 	}
 	for _, key := range p.aliases[c.of:] {
-		if pos, ok := s.perm.Position(key); ok && pos >= c.above && !c.seen[pos] && !s.row.Redeemable {
+		if pos, ok := s.perm.Position(key); ok && pos >= c.above && !c.seen[pos] && p.isClaimed(s, key) {
 			c.seen[pos] = true
 			c.count++
 		}

@@ -41,6 +41,7 @@ func (d *driver) touchEveryTable(round uint64) {
 		putCertificateClient(name, "ca"),
 		buildSums(),
 		createKeyspace(gifts),
+		d.exclusionOf(digits, d.key(digits, 900_000+round)),
 		takeCodes(gifts.Name, 1, 1),
 		cmd(&pb.CreateLink{Alias: name, Ttl: 60 * minute, Link: &pb.Link{Url: name, Tags: []string{name}, Owner: name}}),
 		visitsOfLinks(visitsAt(d.now, 1, ""), name),

@@ -165,6 +165,9 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 11 && w.chance(10, "of codes") {
 		draw = w.codeCommand
 	}
+	if w.model.State.Version >= 13 && w.chance(10, "of exclusions") {
+		draw = w.exclusionCommand
+	}
 	c := w.withCampaigns(draw())
 	w.addHistory(c.GetCreateLink())
 	w.addPeople(c)

@@ -24,6 +24,9 @@ func Diff(got, want *Model) error {
 			return err
 		}
 	}
+	if !maps.Equal(got.excluded, want.excluded) {
+		return fmt.Errorf("excluded keys %v, want %v", got.excluded, want.excluded)
+	}
 	if err := diffRows("link", got.Links, want.Links); err != nil {
 		return err
 	}

@@ -189,6 +189,7 @@ func (m *Model) burnOneMore(s *Space) {
 		if s.Used(pos) == nil {
 			m.newRow(s, pb.Purpose_BLOCKED)
 			s.set(pos)
+			m.tallyOf(s).Burned++
 			return
 		}
 	}
@@ -225,6 +226,7 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 
 // block blocks the positions in quarantine, and the unused ones below mark.
 func (m *Model) block(s *Space, mark uint64) {
+	before := kept([]*Space{s})
 	m.newRow(s, pb.Purpose_BLOCKED)
 	for _, run := range s.returned {
 		for pos := run.from; pos < run.to; pos++ {
@@ -234,6 +236,7 @@ func (m *Model) block(s *Space, mark uint64) {
 	s.returned, s.Row.Returned = nil, 0
 	s.setUnused(mark)
 	s.unskip(0, mark)
+	m.tallyOf(s).Burned += s.Row.Used - before
 }
 
 // spare frees the positions in burnt that are skipped and unused in own, unless the backup has used one of them.

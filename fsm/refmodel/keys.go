@@ -58,6 +58,9 @@ func (s *Space) usedBelow(mark uint64) uint64 { return s.rowOf.count(0, mark) }
 // Unused reports whether the position is generated and not used.
 func (s *Space) Unused(pos uint64) bool { return pos < s.Row.HighWaterMark && s.rowOf.get(pos) == 0 }
 
+// hasLinks reports whether the keys can become links. Aliases ignore all other key spaces.
+func (s *Space) hasLinks() bool { return !s.Row.Redeemable && !s.Row.Standalone }
+
 // Space returns the last length of a key space; "" is the default one.
 func (m *Model) Space(name string) *Space {
 	all := m.Lengths(name)
@@ -189,9 +192,15 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 			s = length
 		}
 	}
+	if last := all[len(all)-1]; (op.Direct || op.LastLength) && m.sifts(last) {
+		if left := m.keysLeft(last, count); left < count {
+			return &pb.Result{Code: pb.Code_NOT_ENOUGH_UNUSED, Count: last.Perm.Size() - last.Row.Used - left}
+		}
+	}
 	if count == 0 || s == nil || s.Row.ClaimFrom != "" {
 		return code(pb.Code_NOT_ENOUGH_UNUSED)
 	}
+	m.sample(s)
 	if !op.Sealed {
 		s.unseal()
 	} else if s.Row.Seal == pb.Keyspace_NO_SEAL && s.Row.Used == 0 {
@@ -205,7 +214,13 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	}
 	m.State.NextLease++
 	r := &pb.Result{}
-	for _, pos := range s.take(count) {
+	var granted []uint64
+	if m.sifts(s) {
+		granted = slices.Sorted(slices.Values(m.takeSifted(s, count)))
+	} else {
+		granted = s.take(count)
+	}
+	for _, pos := range granted {
 		if n := len(r.Grants); n > 0 && r.Grants[n-1].From+r.Grants[n-1].Count == pos {
 			r.Grants[n-1].Count++
 		} else {
@@ -233,10 +248,12 @@ func (s *Space) unseal() {
 
 // handedOut removes n keys from the buffer of this term. The keys in the buffer of another term are lost.
 func (s *Space) handedOut(term, n uint64) {
+	t := cmp.Or(s.Row.Tally, &pb.Tally{})
 	if term != s.Row.BufferTerm {
 		s.Row.Lost += s.Row.Buffered
-		s.Row.BufferTerm, s.Row.Buffered = term, 0
+		s.Row.BufferTerm, s.Row.Buffered, t.HandedOut = term, 0, 0
 	}
+	t.HandedOut += n
 	s.Row.Buffered -= min(n, s.Row.Buffered)
 }
 
@@ -255,6 +272,8 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 	}
 	if late {
 		term, limit = op.Term, maxLate
+	} else {
+		m.sample(all[0])
 	}
 	for _, g := range op.Grants {
 		s := all[0]
@@ -273,7 +292,7 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 			u := s.Used(pos)
 			mine = u != nil && u.Purpose == pb.Purpose_LEASE && u.Lease == g.Lease && u.Term == term && !u.Direct
 			if mine && late {
-				mine = !m.hadLink(string(s.Perm.AppendKey(nil, pos))) &&
+				mine = (s.Row.Standalone || !m.hadLink(string(s.Perm.AppendKey(nil, pos)))) &&
 					!slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= u.Index })
 			}
 		}
@@ -315,7 +334,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	positions := map[uint64]bool{}
 	for _, key := range op.Keys {
 		pos, ok := s.Perm.Position(key)
-		may := ok && pos >= s.Row.Floor && !m.hadLink(m.folded(key)) && grantedTo(grants, pos, s.Used(pos))
+		may := ok && pos >= s.Row.Floor && (s.Row.Standalone || !m.hadLink(m.folded(key))) && grantedTo(grants, pos, s.Used(pos))
 		if may && m.since(6) {
 			may = !slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= s.Used(pos).Index })
 		}

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -47,7 +45,7 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
 	row := &pb.Keyspace{Name: name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-		PermutationKey: given.PermutationKey, Id: m.State.NextKeyspace, CreatedAt: m.State.Clock, Grow: given.Grow, CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable, Restricted: given.Restricted}
+		PermutationKey: given.PermutationKey, Id: m.State.NextKeyspace, CreatedAt: m.State.Clock, Grow: given.Grow, CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable, Restricted: given.Restricted, Standalone: given.Standalone}
 	words, err := keyspace.CleanBlocklist(described(row), given.Blocklist)
 	if described(row).Validate() != nil || err != nil {
 		return code(pb.Code_INVALID_KEYSPACE)
@@ -55,7 +53,7 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	row.Blocklist = words
 	if all := m.Lengths(name); len(all) > 0 {
 		old, last := all[0].Row, m.Space(name).Row
-		if described(old) != described(row) || !slices.Equal(old.Blocklist, words) || row.Grow != nil && row.GetGrow() != mayGrow(last) || row.RequireReceipt && !last.RequireReceipt || row.Restricted && !last.Restricted || row.Redeemable != old.Redeemable {
+		if described(old) != described(row) || !slices.Equal(old.Blocklist, words) || row.Grow != nil && row.GetGrow() != mayGrow(last) || row.RequireReceipt && !last.RequireReceipt || row.Restricted && !last.Restricted || row.Redeemable != old.Redeemable || row.Standalone != old.Standalone {
 			return code(pb.Code_KEYSPACE_EXISTS)
 		}
 		mark := last.HighWaterMark + last.NextBurned
@@ -69,18 +67,18 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		} else if op.Floor > mark {
 			return code(pb.Code_KEYSPACE_EXISTS)
 		}
-		return &pb.Result{Keyspace: told(last)}
+		return &pb.Result{Keyspace: m.told(last)}
 	}
 	if len(m.Spaces) >= maxKeyspaces {
 		return code(pb.Code_TOO_MANY_KEYSPACES)
 	}
 	for _, s := range m.Spaces {
-		if meet(patterns(s.Row), patterns(row)) {
+		if meet(s.Row, row) {
 			return code(pb.Code_KEYSPACES_MEET)
 		}
 	}
 	if m.since(3) && len(m.Spaces) > 0 {
-		row.PermutationKey = permutationKey(m.Spaces[0], described(row))
+		row.PermutationKey = permutationKey(m.Spaces[0], row)
 	}
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
 	if err != nil || m.since(3) && op.Floor >= perm.Size() && (!mayGrow(row) || beyondAll(op.Floor, []*Space{newSpace(row, perm)}, m.Spaces)) {
@@ -106,8 +104,11 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	}
 	m.Spaces = append(m.Spaces, s)
 	m.State.NextKeyspace++
+	if m.since(13) {
+		row.Tally = &pb.Tally{Since: m.State.Clock, Burned: row.Used}
+	}
 	m.claim(s)
-	return &pb.Result{Keyspace: told(row), Count: 1}
+	return &pb.Result{Keyspace: m.told(row), Count: 1}
 }
 
 func mayGrow(row *pb.Keyspace) bool {
@@ -120,7 +121,7 @@ func (m *Model) growKeyspace(op *pb.GrowKeyspace) *pb.Result {
 	case s == nil:
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	case s.Row.Length != op.FromLength:
-		return &pb.Result{Keyspace: told(s.Row)}
+		return &pb.Result{Keyspace: m.told(s.Row)}
 	case s.Row.HighWaterMark != s.Perm.Size():
 		return code(pb.Code_INVALID)
 	}
@@ -132,8 +133,9 @@ func (m *Model) growKeyspace(op *pb.GrowKeyspace) *pb.Result {
 	m.begin(next, s.Row.NextBurned)
 	m.State.NextKeyspace++
 	m.Spaces = append(m.Spaces, next)
+	m.tallyOf(next).Burned += next.Row.Used
 	m.claim(next)
-	return &pb.Result{Keyspace: told(next.Row), Count: 1}
+	return &pb.Result{Keyspace: m.told(next.Row), Count: 1}
 }
 
 // nextOf returns the next length of a key space, without id and time, or the reason why there is none.
@@ -144,13 +146,13 @@ func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 	mac := hmac.New(sha256.New, s.Row.PermutationKey)
 	mac.Write([]byte("one character more"))
 	row := &pb.Keyspace{Name: s.Row.Name, Alphabet: s.Row.Alphabet, Length: s.Row.Length + 1, Prefix: s.Row.Prefix, Check: s.Row.Check,
-		Blocklist: s.Row.Blocklist, Grow: s.Row.Grow, CaseInsensitive: s.Row.CaseInsensitive, RequireReceipt: s.Row.RequireReceipt, Redeemable: s.Row.Redeemable, Restricted: s.Row.Restricted, PermutationKey: mac.Sum(nil)}
+		Blocklist: s.Row.Blocklist, Grow: s.Row.Grow, CaseInsensitive: s.Row.CaseInsensitive, RequireReceipt: s.Row.RequireReceipt, Redeemable: s.Row.Redeemable, Restricted: s.Row.Restricted, Standalone: s.Row.Standalone, PermutationKey: mac.Sum(nil)}
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
 	if err != nil {
 		return nil, pb.Code_INVALID_KEYSPACE
 	}
 	for _, other := range all {
-		if meet(patterns(other.Row), patterns(row)) {
+		if meet(other.Row, row) {
 			return nil, pb.Code_KEYSPACES_MEET
 		}
 	}
@@ -179,20 +181,14 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 		c := m.codesOf(s.Row.Name)
 		c.Suspended, c.unconfirmed = false, between{}
 	}
-	return &pb.Result{Keyspace: told(s.Row)}
-}
-
-func told(row *pb.Keyspace) *pb.Keyspace {
-	row = proto.CloneOf(row)
-	row.PermutationKey = nil
-	return row
+	return &pb.Result{Keyspace: m.told(s.Row)}
 }
 
 // folded returns the canonical form of a key or a link's ID, under which links are stored.
 func (m *Model) folded(id string) string {
 	domain, key := splitID(id)
 	for _, s := range m.Spaces {
-		if _, ok := s.Perm.Position(key); ok && s.Row.CaseInsensitive && !s.Row.Redeemable {
+		if _, ok := s.Perm.Position(key); ok && s.Row.CaseInsensitive && s.hasLinks() {
 			if strings.ToLower(s.Row.Prefix+s.Row.Alphabet) == s.Row.Prefix+s.Row.Alphabet {
 				return linkID(domain, strings.ToLower(key))
 			}
@@ -227,8 +223,8 @@ func patterns(row *pb.Keyspace) []string {
 	return places
 }
 
-func meet(a, b []string) bool {
-	return slices.EqualFunc(a, b, func(a, b string) bool { return strings.ContainsAny(a, b) })
+func meet(a, b *pb.Keyspace) bool {
+	return !a.Standalone && !b.Standalone && slices.EqualFunc(patterns(a), patterns(b), func(a, b string) bool { return strings.ContainsAny(a, b) })
 }
 
 func claimStart(row *pb.Keyspace) string {
@@ -240,7 +236,7 @@ func claimStart(row *pb.Keyspace) string {
 
 // claim searches the next links, and marks those that are keys of the space as used.
 func (m *Model) claim(s *Space) {
-	if s.Row.ClaimFrom == "" || s.Row.Redeemable {
+	if s.Row.ClaimFrom == "" || !s.hasLinks() {
 		s.Row.ClaimFrom = ""
 		return
 	}
@@ -266,8 +262,9 @@ func (m *Model) claim(s *Space) {
 					burned++
 				}
 			}
-			if s.Used(pos) == nil {
+			if excluded, _ := m.exclusion(s, pos); s.Used(pos) == nil && !excluded {
 				s.set(pos)
+				m.tallyOf(s).Aliases++
 			}
 		}
 	}

@@ -45,6 +45,8 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 		refusal = m.checkAlias(op.Domain, op.Alias, key)
 	case m.isRedeemable(op.Keyspace):
 		refusal = pb.Code_REDEEMABLE
+	case m.Space(op.Keyspace) != nil && m.Space(op.Keyspace).Row.Standalone:
+		refusal = pb.Code_STANDALONE
 	case op.TakenKey != "":
 		key, refusal = m.folded(op.TakenKey), m.checkTaken(op)
 	case op.FindIfExists && op.Generated == nil:
@@ -58,10 +60,12 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	binds := op.Alias == ""
 	for _, s := range m.Spaces {
 		pos, ok := s.Perm.Position(key)
-		ok = ok && !s.Row.Redeemable
-		if ok && op.Alias != "" && s.Used(pos) == nil {
+		ok = ok && s.hasLinks()
+		if ok && op.Alias != "" && s.Used(pos) == nil && !m.isWithheld(s, pos) {
+			m.sample(s)
 			m.newRow(s, pb.Purpose_ALIAS)
 			s.set(pos)
+			m.tallyOf(s).Aliases++
 		}
 		binds = binds || ok && s.Row.CaseInsensitive
 	}
@@ -221,7 +225,10 @@ func (m *Model) checkAlias(domain, written, key string) pb.Code {
 	}
 	for _, s := range m.Spaces {
 		pos, ok := s.Perm.Position(key)
-		ok = ok && !s.Row.Redeemable
+		ok = ok && s.hasLinks() && !m.isWithheld(s, pos)
+		if _, issued := m.exclusion(s, pos); ok && issued {
+			return pb.Code_ALIAS_TAKEN
+		}
 		if ok && s.Used(pos) == nil && s.Row.CaseInsensitive && m.State.Version >= 3 && s.Row.ClaimFrom != "" {
 			if m.claimed != m.index {
 				m.claimed = m.index
@@ -247,7 +254,7 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 	switch {
 	case !ok:
 		return pb.Code_NOT_IN_KEYSPACE
-	case s.taken(pos) == nil || s.taken(pos).Purpose != pb.Purpose_LEASE:
+	case s.taken(pos) == nil || s.taken(pos).Purpose != pb.Purpose_LEASE || m.isWithheld(s, pos):
 		return pb.Code_KEY_NOT_TAKEN
 	}
 	switch u := s.taken(pos); {
@@ -281,7 +288,7 @@ func (m *Model) checkGenerated(space string, g *pb.GeneratedKey) pb.Code {
 		return pb.Code_INVALID
 	}
 	u := s.Used(g.GetPosition())
-	if u == nil || u.Purpose != pb.Purpose_LEASE || u.Lease != g.GetLease() || m.hadLink(g.GetKey()) {
+	if u == nil || u.Purpose != pb.Purpose_LEASE || u.Lease != g.GetLease() || m.hadLink(g.GetKey()) || m.isWithheld(s, g.GetPosition()) {
 		return pb.Code_GENERATED_KEY_BOUND
 	}
 	return pb.Code_OK

@@ -36,6 +36,8 @@ type Model struct {
 
 	Certificates map[string]proto.Message // all rows of that table
 
+	excluded exclusions
+
 	journal []journalRow // of visits, oldest first
 	batches []batchID    // latest first
 
@@ -62,7 +64,7 @@ func New() *Model {
 		State: &pb.ClusterState{NextLease: 1, NextKeyspace: 1},
 		Links: map[string]*pb.Link{}, Visits: map[string]*pb.Visits{}, Nodes: map[string]*pb.Node{}, Tokens: map[string]*pb.Token{},
 		Sessions: map[uint64]*Session{}, Records: map[string]*Record{}, Domains: map[string]*pb.Domain{},
-		Certificates: map[string]proto.Message{},
+		Certificates: map[string]proto.Message{}, excluded: exclusions{},
 	}
 }
 
@@ -86,6 +88,7 @@ func (m *Model) Apply(index, term uint64, e *pb.Entry) []*pb.Result {
 	m.State.IdempotencyRecords = uint64(len(m.Records))
 	if m.restored != nil {
 		m.restored()
+		m.countExclusions()
 		m.restored = nil
 	}
 	return results
@@ -146,6 +149,8 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		if r = code(pb.Code_REDEEMABLE); !m.isRedeemable(op.Lease.Keyspace) {
 			r = m.lease(op.Lease)
 		}
+	case *pb.Command_ExcludeKeys:
+		r = m.excludeKeys(op.ExcludeKeys)
 	case *pb.Command_TakeCodes:
 		r = m.takeCodes(op.TakeCodes)
 	case *pb.Command_ChangeCode:
@@ -185,6 +190,9 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 	default:
 		return nil
 	}
+	if len(m.excluded) > 0 && movesKeys(c) {
+		m.countExclusions()
+	}
 	r.Index, r.Term = m.index, m.term
 	if m.since(12) && r.Code == pb.Code_OK && isForClient(c) {
 		m.State.ChangeIndex, m.State.ChangeTerm = m.index, m.term
@@ -195,7 +203,7 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 func isForClient(c *pb.Command) bool {
 	switch c.Op.(type) {
 	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink, *pb.Command_DeleteVisits,
-		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys,
+		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_UpdateTake, *pb.Command_ReturnKeys, *pb.Command_ExcludeKeys,
 		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_CreateToken, *pb.Command_RevokeToken,
 		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup:
 		return true
@@ -223,6 +231,9 @@ func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
 		spaces = append(spaces, newSpace(row, perm))
 	}
 	m.Spaces = spaces
+	if m.since(13) {
+		m.beginTallies()
+	}
 	m.State.ClusterId, m.State.ReceiptSecret = op.ClusterId, op.ReceiptSecret
 	m.State.NextKeyspace += uint32(len(spaces))
 	return code(pb.Code_OK)
@@ -253,6 +264,9 @@ func (m *Model) use(version uint32) {
 	}
 	if version >= 7 && !m.since(7) {
 		m.estimateReissued()
+	}
+	if version >= 13 {
+		m.beginTallies()
 	}
 	m.State.Version = max(m.State.Version, version)
 }

@@ -137,9 +137,12 @@ func (m *Model) lost(s keyspace.Space) uint64 {
 	return all.Count * each.of(s.Size())
 }
 
-func permutationKey(first *Space, s keyspace.Space) []byte {
+func permutationKey(first *Space, s *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, first.Row.PermutationKey)
 	mac.Write([]byte(fmt.Sprint(s.Alphabet, " ", s.Prefix, " ", s.Check, " ", s.CaseInsensitive)))
+	if s.Standalone {
+		mac.Write([]byte(" " + s.Name))
+	}
 	for range s.Length {
 		mac = hmac.New(sha256.New, mac.Sum(nil))
 		mac.Write([]byte("one character more"))

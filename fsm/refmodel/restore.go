@@ -86,7 +86,7 @@ func readBackup(file []byte) *backup {
 	}
 	b.State.Links = b.header.Links
 	l := loader{b.Model, tables}
-	if l.spaces() != nil || l.used() != nil || l.codes() != nil || l.links() != nil || l.visits() != nil || l.timelines() != nil || l.visitJournal() != nil || l.domains() != nil {
+	if l.spaces() != nil || l.used() != nil || l.exclusions() != nil || l.codes() != nil || l.links() != nil || l.visits() != nil || l.timelines() != nil || l.visitJournal() != nil || l.domains() != nil {
 		return nil
 	}
 	return b
@@ -193,8 +193,11 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			}
 			if merges {
 				mark = from + m.aliasesAhead(theirs.Row)
+			} else {
+				from = known
 			}
 			reached = max(mark+g.of(size), s.mark(lengths, floorOf(s, op.Floor, op.Floors), op.Jumps))
+			reached = aboveExclusions(reached, from, size, max(m.excluded.count(s), b.excluded.count(s)))
 			mark = max(reached, known)
 			grown, _ := nextOf(s, spaces)
 			grows := mark >= size && op.Grow && grown != nil
@@ -241,6 +244,8 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	links, lost := m.mergeLinks(b)
 	told.Links, told.LinksLost = b.header.Links, lost
 	m.restored = func() {
+		m.tallyRestore(next, b, adopts)
+		m.excluded = m.mergeExclusions(b)
 		m.Spaces, m.Links, m.Visits, m.State.Links = next, links, b.Visits, b.header.Links
 		m.restoreJournal(b)
 		m.restoreCodes(b, adopts, ahead)
@@ -309,7 +314,7 @@ func (m *Model) hasSpaces(b *backup) bool {
 }
 
 func sameKeys(a, b *pb.Keyspace) bool {
-	return a.Id == b.Id && a.Name == b.Name && a.Redeemable == b.Redeemable && described(a) == described(b) &&
+	return a.Id == b.Id && a.Name == b.Name && a.Redeemable == b.Redeemable && a.Standalone == b.Standalone && described(a) == described(b) &&
 		bytes.Equal(a.PermutationKey, b.PermutationKey)
 }
 
@@ -343,7 +348,7 @@ func (m *Model) pristine() bool {
 			return false
 		}
 	}
-	return len(m.Links) == 0
+	return len(m.Links) == 0 && len(m.excluded) == 0
 }
 
 // burn returns the key space with all unused positions below mark burned.

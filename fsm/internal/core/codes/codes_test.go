@@ -23,7 +23,7 @@ func (s *space) Redeemable() []uint32 { return []uint32{s.length.ID} }
 
 func (s *space) LeaseCodes(_ *pb.TakeCodes, count uint64) *pb.Result {
 	s.next += count
-	return &pb.Result{Grants: []*pb.Grant{{From: s.next - count, Count: count}}}
+	return &pb.Result{Grants: []*pb.Grant{{From: s.next - count, Count: count}}, Count: count}
 }
 
 type driver struct {

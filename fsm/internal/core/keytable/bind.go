@@ -111,7 +111,7 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	}
 	row := t.usedAt(s, key.GetPosition())
 	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
-		t.isBound(s, key.GetPosition(), key.GetKey()) {
+		t.isBound(s, key.GetPosition(), key.GetKey()) || t.exclusionAt(s, key.GetPosition()) == schema.NeverIssued {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
 	}
 	t.bind(s, key.GetPosition(), key.GetKey())

@@ -1,0 +1,68 @@
+package keybuf
+
+import (
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+)
+
+// filled returns an open buffer with the first 100 positions.
+func filled(t *testing.T) *Buffer {
+	perm, err := keyspace.NewPermutation(keyspace.Space{Alphabet: "0123456789", Length: 6}, make([]byte, 32))
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := New(NewEncoder(0, perm, nil, nil), 0, 100, 100)
+	b.Open(1, time.Time{})
+	b.Add(1, b.Encoder, 1, keyspace.Run{To: 100})
+	return b
+}
+
+func TestSurrenderedKeysAreHeldUntilTheirRelease(t *testing.T) {
+	for _, takeBack := range []bool{false, true} {
+		b := filled(t)
+		b.Surrender()
+		if held, _, _ := b.Holds(0, 50); !held {
+			t.Error("a key that is on its way back to the log counts as handed out")
+		}
+		if grants, more, err := b.Pop(nil, 1, nil); more == nil {
+			t.Errorf("Pop = %v, %v, want it to wait", grants, err)
+		}
+
+		b.EndSurrender(takeBack)
+		held, _, _ := b.Holds(0, 50)
+		if has := b.Stats().Available == 100; held != takeBack || has != takeBack {
+			t.Errorf("the buffer holds a key: %t, and has all: %t; want %t", held, has, takeBack)
+		}
+	}
+}
+
+// The key of a refused link may have been excluded while it was lent.
+func TestALoanDoesNotReturnAfterASurrender(t *testing.T) {
+	b := filled(t)
+	loan := &Loan{}
+	grants, _, _ := b.Pop(nil, 5, loan)
+	b.Surrender()
+	b.EndSurrender(false)
+
+	loan.Repay(grants)
+	if got := b.Stats().Available; got != 0 {
+		t.Errorf("the buffer has %d keys, want none", got)
+	}
+}
+
+func TestARestingBufferLeasesOnlyForACaller(t *testing.T) {
+	b := filled(t)
+	b.Rest()
+	b.Surrender()
+	b.EndSurrender(false)
+	if count, _ := b.NextRefill(time.Time{}); count != 0 {
+		t.Errorf("it leases %d keys for nobody, want none", count)
+	}
+
+	b.Pop(nil, 1, nil)
+	if count, _ := b.NextRefill(time.Time{}); count == 0 {
+		t.Error("it leases no keys for a caller that waits")
+	}
+}
