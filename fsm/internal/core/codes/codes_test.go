@@ -21,9 +21,9 @@ func (s *space) CodeLengths(string) ([]spacerow.Length, *pb.Result) {
 }
 func (s *space) Redeemable() []uint32 { return []uint32{s.length.ID} }
 
-func (s *space) LeaseCodes(_ *pb.TakeCodes, count uint64) *pb.Result {
+func (s *space) LeaseCodes(_ *pb.TakeCodes, count uint64) (*pb.Result, []keyspace.Run) {
 	s.next += count
-	return &pb.Result{Grants: []*pb.Grant{{From: s.next - count, Count: count}}, Count: count}
+	return &pb.Result{Grants: []*pb.Grant{{From: s.next - count, Count: count}}, Count: count}, []keyspace.Run{{From: s.next - count, To: s.next}}
 }
 
 type driver struct {

@@ -25,8 +25,9 @@ const (
 type Keys interface {
 	// CodeLengths returns the lengths of a redeemable key space, or a refusal.
 	CodeLengths(name string) ([]spacerow.Length, *pb.Result)
-	// LeaseCodes leases up to count positions of the last length.
-	LeaseCodes(op *pb.TakeCodes, count uint64) *pb.Result
+	// LeaseCodes leases up to count positions of the last length. spans are the grants together with the leased positions
+	// that have a blocked word, so they are far fewer runs.
+	LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run)
 	// Redeemable returns the ids of the first lengths of all redeemable key spaces.
 	Redeemable() []uint32
 }
@@ -86,7 +87,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	if (op.Ttl != 0 || op.ExpiresAt != 0) && terms.ExpiresAt <= t.tx.State.Clock {
 		return &pb.Result{Code: pb.Code_LINK_TIMES}
 	}
-	result := t.lease(op, last)
+	result, spans := t.lease(op, last)
 	if result.Code != pb.Code_OK || t.tx.Err() != nil {
 		return result
 	}
@@ -96,28 +97,29 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	if t.tx.Uses(cmdset.TakeExpiry) {
 		result.ExpiresAt = terms.ExpiresAt
 	}
-	for _, g := range result.Grants {
-		t.ledger.addRun(codeID{space, last.ID, g.From}, &pb.CodeRun{To: g.From + g.Count, Take: result.Take})
-		t.ledger.runs.add(run{last.ID, keyspace.Run{From: g.From, To: g.From + g.Count}, result.Take, make([]uint64, (g.Count+63)/64)})
+	for _, span := range spans {
+		t.ledger.addRun(codeID{space, last.ID, span.From}, &pb.CodeRun{To: span.To, Take: result.Take})
+		t.ledger.runs.add(run{last.ID, span, result.Take, make([]uint64, (span.Len()+63)/64)})
 	}
 	return result
 }
 
 // lease leases the positions for a take. One lease may get too few, because it reaches a limit. Before version 13, it also
 // grants keys with blocked words, which the next round replaces.
-func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) *pb.Result {
+func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result, spans []keyspace.Run) {
 	sifted := t.tx.Uses(cmdset.Exclusions)
-	result := &pb.Result{}
+	result = &pb.Result{}
 	for result.Count < op.Count && t.tx.Err() == nil {
-		leased := t.keys.LeaseCodes(op, op.Count-result.Count)
+		leased, more := t.keys.LeaseCodes(op, op.Count-result.Count)
 		if leased.Code != pb.Code_OK {
-			return leased
+			return leased, nil
 		}
 		if len(leased.Grants) == 0 && !sifted { // another round would get none either
 			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
 		}
 
 		result.Grants = append(result.Grants, leased.Grants...)
+		spans = append(spans, more...)
 		if sifted {
 			result.Count += leased.Count
 			continue
@@ -126,7 +128,7 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) *pb.Result {
 			result.Count += countAllowed(last, g)
 		}
 	}
-	return result
+	return result, spans
 }
 
 // countAllowed returns how many keys of a grant have no blocked word.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -68,10 +69,11 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	if refused = cmp.Or(refused, t.refuseRedeemable(op.Keyspace)); refused != nil {
 		return refused
 	}
-	return t.lease(lengths, op)
+	result, _ := t.lease(lengths, op)
+	return result
 }
 
-func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
+func (t *Tables) lease(lengths []*space, op *pb.Lease) (*pb.Result, moved) {
 	for _, s := range lengths {
 		t.endQuarantine(s)
 	}
@@ -79,7 +81,7 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	count := min(op.Count, MaxLease)
 	s := lengthToLease(lengths, op, count)
 	if refused := t.refuseLease(s, op, count); refused != nil {
-		return refused
+		return refused, moved{}
 	}
 
 	t.sample(s)
@@ -98,7 +100,7 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	if !op.Direct {
 		s.first.row.Buffered += result.Count
 	}
-	return result
+	return result, m
 }
 
 // isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a part of them.
@@ -154,12 +156,20 @@ func (t *Tables) newLease(op *pb.Lease) *pb.Used {
 	return row
 }
 
+// moved is what a lease has moved to used_keys. All runs are in ascending order.
+type moved struct {
+	runs    []keyspace.Run
+	spans   []keyspace.Run // the parts of runs that are not excluded
+	granted []keyspace.Run // the parts of spans without a blocked word
+	skipped []keyspace.Run // the parts of runs that a jump had skipped
+}
+
 // moveToUsed moves up to count keys from unused_keys to used_keys, where row describes their lease.
 func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) moved {
 	if run, ok := t.takeFront(s, op, count); ok {
 		runs, skipped := []keyspace.Run{run}, t.advancePast(s, run)
 		t.usedRows(s).Put(run, row)
-		return moved{runs: runs, granted: runs, skipped: skipped}
+		return moved{runs: runs, spans: runs, granted: runs, skipped: skipped}
 	}
 	if t.sifts(s) {
 		return t.moveSifted(s, count, row)
@@ -169,7 +179,7 @@ func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) 
 	for _, run := range runs {
 		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
 	}
-	return moved{runs: runs, granted: runs, skipped: skipped}
+	return moved{runs: runs, spans: runs, granted: runs, skipped: skipped}
 }
 
 // recordMove updates the counters of a length after a lease, and watches the runs that were never leased before.
@@ -182,8 +192,9 @@ func (t *Tables) recordMove(s *space, direct bool, m moved) {
 		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
 	}
 
-	s.row.Unused -= m.positions()
-	s.row.Used += m.positions()
+	positions := schema.CountPositions(m.runs)
+	s.row.Unused -= positions
+	s.row.Used += positions
 	s.dirty = true
 }
 

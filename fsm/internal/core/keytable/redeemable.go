@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -31,13 +32,14 @@ func (t *Tables) CodeLengths(name string) ([]spacerow.Length, *pb.Result) {
 func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.spaces)) }
 
 // LeaseCodes leases up to count positions for a batch of codes, and generates them first if necessary. The key space must
-// exist.
-func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) *pb.Result {
+// exist. spans are the grants together with the leased positions that have a blocked word.
+func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	lengths, _ := t.lengthsOf(op.Keyspace)
 	if s := lengths[len(lengths)-1]; s.row.Unused < count || s.row.ClaimFrom != "" {
 		t.Generate(&pb.Generate{Keyspace: op.Keyspace, Count: max(count, GenerateAhead(s.perm.Size()))})
 	}
-	return t.lease(lengths, &pb.Lease{Count: count, Direct: true, Owner: op.Owner, Jump: op.Jump})
+	result, m := t.lease(lengths, &pb.Lease{Count: count, Direct: true, Owner: op.Owner, Jump: op.Jump})
+	return result, m.spans
 }
 
 // refuseRedeemable returns a refusal if the key space is redeemable.

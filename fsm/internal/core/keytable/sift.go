@@ -1,7 +1,6 @@
 package keytable
 
 import (
-	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -39,7 +38,7 @@ func (t *Tables) moveSifted(s *space, count uint64, row *pb.Used) (m moved) {
 		m.runs = appendRun(m.runs, run)
 	}
 
-	m.runs, m.granted = joinRuns(m.runs), joinRuns(sieve.granted)
+	m.runs, m.granted, m.spans = joinRuns(m.runs), joinRuns(sieve.granted), joinRuns(sieve.spans)
 	for _, run := range m.runs {
 		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
 	}
@@ -98,7 +97,7 @@ type sieve struct {
 	missing  uint64 // positions that it has yet to grant
 	patience uint64 // positions that it may pass over in all
 
-	granted           []keyspace.Run
+	granted, spans    []keyspace.Run // as in moved
 	excluded, blocked uint64 // positions that it has passed over
 	keys              []byte // scratch
 }
@@ -134,6 +133,7 @@ func (v *sieve) siftWords(run keyspace.Run) (end uint64) {
 		for keys := v.keys; len(keys) > 0 && !v.isDone(); keys = keys[size:] {
 			if v.space.blocklist.Blocks(keys[:size]) {
 				v.blocked++
+				v.spans = appendRun(v.spans, keyspace.Run{From: end, To: end + 1})
 			} else {
 				v.grant(end, 1)
 			}
@@ -144,7 +144,8 @@ func (v *sieve) siftWords(run keyspace.Run) (end uint64) {
 }
 
 func (v *sieve) grant(from, count uint64) {
-	v.granted = appendRun(v.granted, keyspace.Run{From: from, To: from + count})
+	run := keyspace.Run{From: from, To: from + count}
+	v.granted, v.spans = appendRun(v.granted, run), appendRun(v.spans, run)
 	v.missing -= count
 }
 
@@ -156,12 +157,3 @@ func appendRun(runs []keyspace.Run, run keyspace.Run) []keyspace.Run {
 	}
 	return append(runs, run)
 }
-
-// moved is what a lease has moved to used_keys. All runs are in ascending order.
-type moved struct {
-	runs    []keyspace.Run
-	granted []keyspace.Run // the parts of runs that may be issued
-	skipped []keyspace.Run // the parts of runs that a jump had skipped
-}
-
-func (m moved) positions() uint64 { return schema.CountPositions(m.runs) }
