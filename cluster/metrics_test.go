@@ -66,7 +66,7 @@ func TestEntriesAreMeasured(t *testing.T) {
 	if before < 1 || promtest.Sums(t, registry, "kgs_entry_duration_seconds")[""] == 0 {
 		t.Fatalf("%v commands", before)
 	}
-	if err := n.issuer.Generate(t.Context(), "default", 1); err != nil {
+	if err := n.issuer.Generate(t.Context(), issuer.Demand{Keyspace: "default", Count: 1}); err != nil {
 		t.Fatal(err)
 	}
 	if after := promtest.Sums(t, registry, "kgs_entry_commands")[""]; after < before+1 {

@@ -17,7 +17,7 @@ func TestTwoCallersGrowAKeySpaceOnce(t *testing.T) {
 		c.Must(&pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
 			Name: space, Prefix: "s-", Alphabet: "0123456789", Length: 6, Grow: new(true), PermutationKey: make([]byte, keyspace.CipherKeySize),
 		}}}})
-		if err := n.Generate(t.Context(), space, size); err != nil {
+		if err := n.Generate(t.Context(), Demand{Keyspace: space, Count: size}); err != nil {
 			t.Fatal(err)
 		}
 		c.Intercept(func(_ *pb.Command, apply func() []propose.Answer) []propose.Answer {

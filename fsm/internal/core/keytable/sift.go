@@ -98,8 +98,8 @@ type sieve struct {
 	patience uint64 // positions that it may pass over in all
 
 	granted, spans    []keyspace.Run // as in moved
-	excluded, blocked uint64 // positions that it has passed over
-	keys              []byte // scratch
+	excluded, blocked uint64         // positions that it has passed over
+	keys              []byte         // scratch
 }
 
 func (v *sieve) isDone() bool { return v.missing == 0 || v.excluded+v.blocked >= v.patience }
