@@ -21,8 +21,8 @@ var (
 		Blocklist:      []string{"000", "111", "123"},
 		PermutationKey: bytes.Repeat([]byte{12}, 32),
 	}
-	tickets = &pb.Keyspace{
-		Name:           "tickets",
+	serials = &pb.Keyspace{
+		Name:           "serials",
 		Alphabet:       "0123456789",
 		Length:         7,
 		Standalone:     true,
@@ -32,7 +32,7 @@ var (
 
 // exclusionCommand returns an exclusion, or a command for a standalone key space.
 func (w *world) exclusionCommand() *pb.Command {
-	row := pick(w, []*pb.Keyspace{pins, tickets}, "standalone key space")
+	row := pick(w, []*pb.Keyspace{pins, serials}, "standalone key space")
 	s := w.model.Space(row.Name)
 	switch kind := w.draw(10, "kind of exclusion"); {
 	case kind < 6:

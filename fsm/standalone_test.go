@@ -21,7 +21,7 @@ func TestStandaloneKeySpacesOfOneFormDiffer(t *testing.T) {
 	d := newDriver(t)
 	first := map[string][]string{}
 	for _, name := range []string{"spring", "fall"} {
-		d.ok(createKeyspace(renamed(tickets, name)))
+		d.ok(createKeyspace(renamed(serials, name)))
 		d.ok(generate(name, 10))
 		first[name] = d.keysOf(name, d.ok(direct(name, 10)))
 	}
@@ -31,14 +31,14 @@ func TestStandaloneKeySpacesOfOneFormDiffer(t *testing.T) {
 
 	// If its creation is lost and repeated, the floor must burn the same keys.
 	again := newDriver(t)
-	again.ok(createKeyspace(renamed(tickets, "fall")))
+	again.ok(createKeyspace(renamed(serials, "fall")))
 	equal(t, again.key("fall", 0), first["fall"][0])
 }
 
 func TestAStandaloneKeySpaceIsInNobodysWay(t *testing.T) {
 	d := usedUp(t, 0)
 	d.ok(createKeyspace(pins))
-	d.ok(createKeyspace(tickets))
+	d.ok(createKeyspace(serials))
 	check(t, d.m.Growth(d.keyspace(digits)))
 	d.ok(grow(digits, 6))
 
@@ -49,19 +49,19 @@ func TestAStandaloneKeySpaceIsInNobodysWay(t *testing.T) {
 
 func TestStandaloneKeysAndLinksIgnoreEachOther(t *testing.T) {
 	d := newDriver(t)
-	d.ok(createKeyspace(tickets))
-	before, after := d.key(tickets.Name, 0), d.key(tickets.Name, 1)
+	d.ok(createKeyspace(serials))
+	before, after := d.key(serials.Name, 0), d.key(serials.Name, 1)
 	d.ok(alias(before))
-	d.ok(generate(tickets.Name, 10))
-	leased := d.ok(direct(tickets.Name, 3))
+	d.ok(generate(serials.Name, 10))
+	leased := d.ok(direct(serials.Name, 3))
 	equal(t, positionsOf(leased), "[0 1 2]")
 
 	d.ok(alias(after))
-	d.refused(pb.Code_STANDALONE, taken(tickets.Name, d.key(tickets.Name, 2)))
-	d.refused(pb.Code_STANDALONE, d.generated(tickets.Name, leased.Grants[0].Lease, 2))
-	equal(t, must(d.m.Key(tickets.Name, after)).Link, false)
+	d.refused(pb.Code_STANDALONE, taken(serials.Name, d.key(serials.Name, 2)))
+	d.refused(pb.Code_STANDALONE, d.generated(serials.Name, leased.Grants[0].Lease, 2))
+	equal(t, must(d.m.Key(serials.Name, after)).Link, false)
 
-	all := returnKeys(d.receiptOf(tickets.Name, leased), d.keysOf(tickets.Name, leased)...)
+	all := returnKeys(d.receiptOf(serials.Name, leased), d.keysOf(serials.Name, leased)...)
 	parts := must(d.m.ReturnParts(all.GetReturnKeys()))
 	equal(t, d.ok(cmd(parts[0])).Count, uint64(3))
 }
@@ -81,7 +81,7 @@ func TestAStandaloneKeySpaceChangesNoSpelling(t *testing.T) {
 
 func TestARefusedKeySpaceSaysWhatToChange(t *testing.T) {
 	d := newDriver(t)
-	d.ok(createKeyspace(tickets))
+	d.ok(createKeyspace(serials))
 	for want, change := range map[string]func(*pb.Keyspace){
 		"length 7, not 8":                        func(k *pb.Keyspace) { k.Length = 8 },
 		`alphabet "0123456789", not "012345678"`: func(k *pb.Keyspace) { k.Alphabet = "012345678" },
@@ -93,7 +93,7 @@ func TestARefusedKeySpaceSaysWhatToChange(t *testing.T) {
 		"restricted false, not true":             func(k *pb.Keyspace) { k.Restricted = true },
 		"--standalone":                           func(k *pb.Keyspace) { k.Name, k.Length, k.Standalone = "other", 6, false },
 	} {
-		row := proto.CloneOf(tickets)
+		row := proto.CloneOf(serials)
 		change(row)
 		if r := d.do(createKeyspace(row)); r.Code == pb.Code_OK || !strings.Contains(r.Detail, want) {
 			t.Errorf("the answer is %v, want a refusal with %q", r, want)

@@ -30,6 +30,7 @@ func TestGrowth(t *testing.T) {
 		{"clients", (*growth).overClients},
 		{"fill", (*growth).overFill},
 		{"aliases", (*growth).overAliases},
+		{"exclusions", (*growth).overExclusions},
 	} {
 		if o.only.MatchString(part.name) {
 			t.Run(part.name, func(t *testing.T) {

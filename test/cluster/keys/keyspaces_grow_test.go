@@ -220,7 +220,7 @@ func TestAKeySpaceThatCannotGrow(t *testing.T) {
 		if s := update(false); s.Grows || s.GrowthBlocked != "" {
 			t.Errorf("%+v", s)
 		}
-		for range 9 {
+		for range 10 {
 			harness.MustTake(t, n, 100_000)
 		}
 		if _, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: 100_000}); !errors.Is(err, fsm.ErrKeyspaceExhausted) {

@@ -26,7 +26,7 @@ func TestTwoCallersGrowAKeySpaceOnce(t *testing.T) {
 			c.Must(GrowCommand(c.Keyspace(space)))
 			return exhausted
 		})
-		if err := n.Generate(t.Context(), space, size+1); err != nil {
+		if err := n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}); err != nil {
 			t.Fatal(err)
 		}
 		if row := c.Keyspace(space); row.Length != 7 || row.Unused <= size {
@@ -44,7 +44,7 @@ func TestATakenKeyGetsALinkAfterItsBufferWasReplaced(t *testing.T) {
 			Name: space, Prefix: "s-", Alphabet: "0123456789", Length: 6, Grow: new(true), PermutationKey: make([]byte, keyspace.CipherKeySize),
 		}}}})
 		grants, err := n.Take(t.Context(), space, 1, nil)
-		if err := errors.Join(err, n.Generate(t.Context(), space, size+1), n.release()); err != nil {
+		if err := errors.Join(err, n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}), n.release()); err != nil {
 			t.Fatal(err)
 		}
 		n.end()
