@@ -59,7 +59,12 @@ func read(file io.Reader, space client.Keyspace, column string) (c content, err 
 
 func mustRead(t *testing.T, file string, space client.Keyspace, column string) content {
 	t.Helper()
-	c, err := read(iotest.OneByteReader(strings.NewReader(file)), space, column)
+	var r io.Reader = strings.NewReader(file)
+	if len(file) < 1000 { // splits \r\n and characters, but is slow
+		r = iotest.OneByteReader(r)
+	}
+
+	c, err := read(r, space, column)
 	if err != nil {
 		t.Fatalf("%q: %v", file, err)
 	}
@@ -226,7 +231,7 @@ func TestRefusals(t *testing.T) {
 		{"BZh91AY&SY", "", "bzip2: unpack it"},
 		{"Auftr\xe4ge\n001234\n", "", "save the file as UTF-8"},
 		{compressed[:len(compressed)-100], "", "cut off"},
-		{strings.Repeat("001234 ", maxLineBytes), "", "line 1 has more than"},
+		{strings.Repeat("001234 ", maxLineBytes/6), "", "line 1 has more than"},
 	} {
 		_, err := read(strings.NewReader(tt.file), pins, tt.column)
 		if err == nil || !strings.Contains(err.Error(), tt.want) {
