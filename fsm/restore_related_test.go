@@ -11,8 +11,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // tickets is a small key space that grows.
@@ -88,7 +90,8 @@ func (w *jumpWorld) tryBackup(file []byte, floors Floors, meanwhile func()) *pb.
 				left = told.Left
 			}
 		}
-		if got := cost.Left + cost.GrownLeft; max(got, left)-min(got, left) > skipped[cost.Keyspace] {
+		excluded := uint64(w.count(store.ExcludedKeys)) // only the estimate subtracts them
+		if got := cost.Left + cost.GrownLeft; max(got, left)-min(got, left) > skipped[cost.Keyspace]+excluded {
 			w.t.Fatalf("the estimate is %+v, but %d keys are left", cost, left)
 		}
 	}
@@ -283,4 +286,30 @@ func TestOwnBackupWithAKeyspaceThatWasLost(t *testing.T) {
 	w.wantRefusal(file, Floors{}, "this cluster has lost")
 	equal(t, w.mustRestore(file).Adopted, false)
 	noneAgain(t, issued, w.issueSome(tickets.Name, 500))
+}
+
+func TestAFurtherBackupKeepsExclusionsAndIssuedKeys(t *testing.T) {
+	old := newCluster(t, "old", Version, 1)
+	exclude := func(w *jumpWorld, space string, pos uint64) {
+		op := &pb.ExcludeKeys{Keyspace: space, Keys: []string{w.key(space, pos)}, Term: w.term}
+		equal(t, w.both(cmd(op)).Code, pb.Code_OK)
+	}
+	exclude(old, digits, 900_000)
+	monday := old.backup()
+	old.both(createKeyspace(tickets))
+	exclude(old, digits, 900_001)
+	exclude(old, tickets.Name, 900_000)
+	tuesday := old.backup()
+
+	w := newCluster(t, "new", Version, 1)
+	w.mustRestore(monday)
+	exclude(w, digits, 900_002)
+	w.issueSome(digits, 25)
+	for _, file := range [][]byte{tuesday, monday} {
+		w.mustRestore(file)
+		counts := tally.Count(must(w.m.Lengths(digits)), 0, w.now)
+		equal(t, counts.Issued, uint64(25))
+		equal(t, counts.Excluded, uint64(3))
+		equal(t, tally.Count(must(w.m.Lengths(tickets.Name)), 0, w.now).Excluded, uint64(1))
+	}
 }

@@ -47,9 +47,25 @@ func (b *backupEnd) Write(p []byte) (int, error) {
 // check returns an error unless the backup is whole.
 func (b *backupEnd) check() error {
 	// The header is also followed by the SHA-256 of all earlier bytes, so a backup must be longer than that.
-	if len(b.start) < backupStart || b.size <= int64(backupStart)+int64(binary.BigEndian.Uint32(b.start[backupStart-4:]))+sha256.Size ||
-		!bytes.Equal(b.tail, b.sum.Sum(nil)) {
+	if !b.endsWithSum() || b.size <= b.headerEnd() {
 		return fmt.Errorf("the backup is incomplete or damaged: its %d bytes do not end with their checksum; try again", b.size)
 	}
 	return nil
+}
+
+// checkHeader returns an error unless the data is a whole header, and no more.
+func (b *backupEnd) checkHeader() error {
+	if !b.endsWithSum() || b.size != b.headerEnd() {
+		return fmt.Errorf("the response of %d bytes is not the header of a backup; try again", b.size)
+	}
+	return nil
+}
+
+func (b *backupEnd) endsWithSum() bool {
+	return len(b.start) == backupStart && bytes.Equal(b.tail, b.sum.Sum(nil))
+}
+
+// headerEnd returns the offset after the header's checksum. It needs the whole start.
+func (b *backupEnd) headerEnd() int64 {
+	return int64(backupStart) + int64(binary.BigEndian.Uint32(b.start[backupStart-4:])) + sha256.Size
 }

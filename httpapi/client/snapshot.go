@@ -15,10 +15,12 @@ import (
 
 // Backup writes a backup of the cluster to w. It tries the next node if one fails before the first byte.
 // It returns nil only if the backup ends with its checksum. After an error, the data written to w is unusable.
-func (c *Client) Backup(ctx context.Context, w io.Writer) error { return c.download(ctx, nil, w) }
+func (c *Client) Backup(ctx context.Context, w io.Writer) error {
+	return c.download(ctx, nil, w, (*backupEnd).check)
+}
 
-// download writes a backup or its header to w. Both end with the checksum of all that precedes it.
-func (c *Client) download(ctx context.Context, query url.Values, w io.Writer) error {
+// download writes a backup or its header to w. check says whether it is complete.
+func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, check func(*backupEnd) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	asked := c.ask(ctx, &call{method: http.MethodGet, path: snapshotPath, query: query, alone: true, stream: true, hold: batchTimeout})
@@ -32,7 +34,7 @@ func (c *Client) download(ctx context.Context, query url.Values, w io.Writer) er
 		got.response.Body.Close()
 		switch {
 		case got.err == nil:
-			return end.check()
+			return check(end)
 		case !errors.Is(got.err, errNoBackup):
 			return fmt.Errorf("the backup is incomplete: %w", got.err)
 		case end.size > 0: // w is no longer empty
@@ -53,7 +55,7 @@ const maxBackupHeader = 65 << 20
 // without their secrets.
 func (c *Client) BackupHeader(ctx context.Context) ([]byte, error) {
 	var header headerBuffer
-	if err := c.download(ctx, url.Values{"only": {"header"}}, &header); err != nil {
+	if err := c.download(ctx, url.Values{"only": {"header"}}, &header, (*backupEnd).checkHeader); err != nil {
 		return nil, err
 	}
 	return header, nil
