@@ -121,7 +121,7 @@ BENCH := cd test/bench && KGS_BENCH_ROUNDS='$(ROUNDS)' KGS_BENCH_SECONDS='$(SECO
 bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECONDS=2; some rows: ONLY=REGEXP; another file: URLS=FILE
 	export KGS_BENCH=1; $(BENCH) -run TestTable
 
-bench-growth: ## curves over links, nodes, clients, used keys, aliases; up to LINKS (1000000) links, some curves: ONLY=REGEXP
+bench-growth: ## curves over links, nodes, clients, used keys, aliases, exclusions; up to LINKS (1000000) links, some curves: ONLY=REGEXP
 	export KGS_BENCH_GROWTH=1; $(BENCH) -run TestGrowth
 
 bench-aged: ## the tables of docs/scale.md: LINKS (1000000) links with DAYS (365) days of visits; some rows: ONLY=REGEXP

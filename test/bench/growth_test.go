@@ -39,7 +39,7 @@ func TestGrowth(t *testing.T) {
 			result.save(t, "growth") // the results so far
 		}
 	}
-	if len(result.Curves) == 0 {
+	if len(result.Curves)+len(result.Rows) == 0 {
 		t.Fatalf("ONLY=%s: no such curve", o.only)
 	}
 	result.print(os.Stdout)
