@@ -217,8 +217,19 @@ func TestExclusionsMoveIntoAnotherCluster(t *testing.T) {
 	fresh.restored(file, 1)
 	equal(t, must(fresh.m.Key(digits, key)).Excluded, true)
 
-	// The restore would give its positions other keys.
-	used := elsewhere(t)
+	// A cluster that shares the secrets of the backup keeps its own exclusions too.
+	related := elsewhere(t)
+	own := related.key(digits, 800_000)
+	related.ok(related.exclusionOf(digits, own))
+	related.restored(file, 1)
+	equal(t, must(related.m.Key(digits, own)).Excluded, true)
+	equal(t, must(related.m.Key(digits, key)).Excluded, true)
+
+	// With other secrets, the restore would give its positions other keys.
+	init := testInit()
+	init.ClusterId = "unrelated"
+	init.Keyspaces[0].PermutationKey = testSecret
+	used := formed(t, Version, init)
 	used.ok(used.exclusionOf(digits, used.key(digits, 1)))
 	equal(t, used.restore(file, 1).Code, pb.Code_RESTORE_REFUSED)
 }
