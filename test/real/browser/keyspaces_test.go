@@ -193,8 +193,8 @@ func TestStandaloneKeyspaces(t *testing.T) {
 
 	create("orders", "7")
 	p.shows("#new-space-note", "default")
-	p.shoot("note")
 	p.shows(".space[data-key=default]", "set to grow, but cannot: a longer key could also be a key of orders.")
+	p.until(`((box) => box.top > -1 && box.bottom < innerHeight)($("#new-space-note").getBoundingClientRect())`)
 
 	// Nothing offers standalone until the last node knows it.
 	p.streamKeyspaces(12)

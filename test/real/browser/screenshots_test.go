@@ -11,6 +11,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -69,7 +70,8 @@ func TestScreenshots(t *testing.T) {
 
 	kgs("keyspace create gifts --redeemable --restricted --prefix G- --alphabet crockford32 --length 12 --check")
 	kgs("keys take -n 250 --keyspace gifts --label newsletter")
-	codes := strings.Fields(kgs("keys take -n 1000 --keyspace gifts --label spring --ttl 90d"))
+	taken := kgs("keys take -n 1000 --keyspace gifts --label spring --ttl 90d") // with a note about the expiry
+	codes := regexp.MustCompile(`G-\w+`).FindAllString(taken, -1)
 	for i, code := range codes[:3] {
 		kgs(fmt.Sprintf("codes redeem %s --keyspace gifts --reference order-%d", code, 1001+i))
 	}
@@ -89,7 +91,7 @@ func TestScreenshots(t *testing.T) {
 	p.run(`location.hash = "#keys";
 		send([space({ prefix: "O-", issued: 612480, left: 204105, excluded: 181915, lost: 1500, rate: 0.0162, exhausted_in_seconds: 126e5 })])`)
 	p.shows("#spaces", "204,105")
-	p.picture(filepath.Join(dir, "keys.png"), 610)
+	p.picture(filepath.Join(dir, "keys.png"), 598)
 }
 
 // picture saves a screenshot with few colors, which makes the file small.

@@ -204,6 +204,29 @@ func TestAlertsWithoutKeys(t *testing.T) {
 	wantAlerts(t, "exhausted", empty, empty, "KgsBufferEmpty", "KgsKeysLow")
 }
 
+// The alerts about keys take the lowest value of all nodes, so followers must count as the leader does.
+func TestEveryNodeReportsKeysLeft(t *testing.T) {
+	c := proc.Start(t, 3)
+	admin := environment{"KGS_ADDR=" + strings.Join(c.URLs(), ",")}
+	admin.kgs(t, "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-")
+	admin.kgs(t, "keys", "take", "--keyspace", "pins", "-n", "7")
+
+	for _, n := range c.Nodes {
+		proc.Until(t, time.Minute, func() (bool, string) {
+			s := scrape(t, n)
+			issued := s.sum("kgs_keys_issued", "pins")
+			left := s.sum("kgs_keys_left", "pins")
+			lost := s.sum("kgs_keys_lost_total", "pins") - s.sum("kgs_keys_regained_total", "pins")
+			seconds := s.sum("kgs_keys_exhaustion_seconds", "pins")
+
+			// On a busy machine, a retry can take keys too.
+			ok := issued >= 7 && issued < 100 && issued+left+lost == 1e6 && seconds > 0 && !math.IsInf(seconds, 1)
+			return ok, fmt.Sprintf("%s reports %v issued, %v lost and %v left for %v s, want 7 of a million and a forecast",
+				n.ID, issued, lost, left, seconds)
+		})
+	}
+}
+
 func TestAlertsWithFullDisks(t *testing.T) {
 	needPromtool(t)
 	c := startOnSmallDisks(t)

@@ -59,8 +59,12 @@ function overlap(form, error) {
   return Object.assign(new Error(`${text}, or check “Standalone” if these keys never become links.`), { field: "standalone" });
 }
 
-function showNote(notice, { name, note }) {
-  put(notice, `Created ${name}. Note: ${note}`);
+// report confirms a new key space. A note needs more time to read than a toast gives.
+function report({ name, size, note }, notice) {
+  const text = `Created ${name}: ${about(size)} keys`;
+  if (!note) return toast(text);
+
+  put(notice, `${text}. Note: ${note}.`);
   notice.scrollIntoView({ block: "nearest" });
 }
 
@@ -81,9 +85,8 @@ export function createsKeyspaces(form, notice, created) {
     awaited = space;
     form.reset();
     draw(form);
-    toast(`Created ${space.name}: ${about(space.size)} keys`);
     created(space);
-    if (space.note) showNote(notice, space);
+    report(space, notice);
   });
   return (keyspaces) => {
     if (keyspaces.some((k) => k.name === awaited?.name)) awaited = null;
