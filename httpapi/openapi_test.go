@@ -236,6 +236,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"VerifyCode": "codes.decode", "UseCode": "codes.decode codes.decodeWithReference", "RevokeCodes": "codes.decode codes.Revoke",
 		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",
 		"TakeChanges": "codes.decodeExpiry",
+		"ExcludeKeys": "keys.Exclude",
 		"NewSession":  "signin.decodeCode",
 		"NewDomain":   "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",
 		"NewShortUrl": "shlink.decodeNewShortURL shlink.editable", "ShortUrlChanges": "shlink.editable",

@@ -59,6 +59,7 @@ func changes() map[string]change {
 		"PATCH /v1/keyspaces/:name/takes/:id": {path: "/v1/keyspaces/v/takes/1", body: `{"ttl":"1h"}`, status: 200, replayed: true},
 
 		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
+		"POST /v1/keys/exclude":              {path: "/v1/keys/exclude", body: `{"keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},
 		"POST /v1/links/batch":               {path: "/v1/links/batch", body: strings.Repeat(`{"url":"https://a.example/`+strings.Repeat("p", 1900)+`"}`+"\n", batchLines), status: 200, replayed: true},

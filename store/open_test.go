@@ -236,7 +236,7 @@ func TestTableNames(t *testing.T) {
 		Domains != 20 || VisitSums != 21 || Webhooks != 22 || SkippedKeys != 23 || VisitJournal != 24 || VisitArchive != 27 || HeldKeys != 28 || ExcludedKeys != 29 {
 		t.Error("table numbers have changed")
 	}
-	if got := (lastTable + 1).String(); got != "table(29)" {
+	if got := (lastTable + 1).String(); got != "table(30)" {
 		t.Error(got)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Receipt is the default receipt of taken keys.
@@ -43,6 +44,13 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 		return refused(err, 9)
 	}
 	return n.once(idem, func() cluster.Outcome { return cluster.Outcome{Count: len(keys), Index: 9} })
+}
+
+func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, idem *cluster.Idempotency) (*pb.Excluded, cluster.Outcome) {
+	if err := n.enter(ctx, "ExcludeKeys", space, keys, idem); err != nil {
+		return nil, refused(err, 9)
+	}
+	return &pb.Excluded{Added: uint64(len(keys))}, n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 9} })
 }
 
 func (n *Node) Key(ctx context.Context, l cluster.Level, space, key string) (fsm.KeyState, error) {

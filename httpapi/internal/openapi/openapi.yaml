@@ -2229,7 +2229,7 @@ components:
       additionalProperties: false
       required: [keys]
       properties:
-        keyspace: {type: string, default: default}
+        keyspace: {type: string, description: 'The default is `default`.'}
         keys: {type: array, items: {type: string}, minItems: 1, maxItems: 10000}
     Exclusion:
       type: object
