@@ -34,6 +34,7 @@ var leastRoles = map[string]pb.Role{
 	"POST /v1/codes/revoke":               pb.Role_KEYS,
 	"GET /v1/keyspaces/:name/takes":       pb.Role_READ,
 	"PATCH /v1/keyspaces/:name/takes/:id": pb.Role_ADMIN,
+	"POST /v1/keys/exclude":               pb.Role_ADMIN,
 	"GET /v1/keyspaces/:name/labels":      pb.Role_READ,
 	"GET /v1/keyspaces/:name/redemptions": pb.Role_KEYS,
 

@@ -147,9 +147,11 @@ func TestInspectKey(t *testing.T) {
 }
 
 func TestKeyspaces(t *testing.T) {
-	node := &fakenode.Node{Spaces: []cluster.KeyspaceStats{{Name: "default", Alphabet: "01", Length: 6, Size: 64, Generated: 3, Unused: 1, Used: 2, Rate: 1.5, Exhausted: 90e9}}}
+	node := &fakenode.Node{Spaces: []cluster.KeyspaceStats{{Name: "default", Alphabet: "01", Length: 6, Size: 64, Generated: 3, Unused: 1, Used: 2, Rate: 1.5, Exhausted: 90e9,
+		Issued: 2, Left: 44, Burned: 3, Excluded: 4, BlockedKeys: 5, Aliases: 6}}}
 	s := newServer(t, node)
-	want := `{"name":"default","alphabet":"01","length":6,"size":64,"generated":3,"unused":1,"used":2,"returned":0,"buffered":0,"lost":0,"rate":1.5,"exhausted_in_seconds":90}`
+	want := `{"name":"default","alphabet":"01","length":6,"size":64,"issued":2,"left":44,"burned":3,"excluded":4,"blocked":5,"aliases":6,` +
+		`"generated":3,"unused":1,"used":2,"returned":0,"buffered":0,"lost":0,"rate":1.5,"exhausted_in_seconds":90}`
 	send(t, s, "GET", "/v1/keyspaces", "").wantStatus(200).wantBody(`{"keyspaces":[` + want + "]}\n")
 	send(t, s, "GET", "/v1/keyspaces/default", "").wantStatus(200).wantBody(want + "\n")
 	send(t, s, "GET", "/v1/keyspaces/nope", "").wantProblem(404, "keyspace_not_found")
@@ -186,7 +188,8 @@ func TestCreateKeyspace(t *testing.T) {
 	body := `{"name":"vouchers","alphabet":"crockford32","length":10,"prefix":"V-","check":true,"blocklist":["Fab"],"grow":true}`
 	e := send(t, s, "POST", "/v1/keyspaces", body, "Idempotency-Key: k").wantStatus(201)
 	e.wantBody(`{"name":"vouchers","alphabet":"0123456789ABCDEFGHJKMNPQRSTVWXYZ","length":10,"prefix":"V-","check":true,"blocked_words":1,` +
-		`"size":1125899906842624,"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null}` + "\n")
+		`"size":1125899906842624,"issued":0,"left":0,"burned":0,"excluded":0,"blocked":0,"aliases":0,` +
+		`"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null}` + "\n")
 	if e.Header().Get("X-Kgs-Index") != "9" {
 		t.Errorf("headers %v", e.Header())
 	}
@@ -212,7 +215,8 @@ func TestCreateCaseInsensitiveKeyspace(t *testing.T) {
 	body := `{"name":"codes","alphabet":"lowercase","length":5,"case_insensitive":true}`
 	send(t, s, "POST", "/v1/keyspaces", body).wantStatus(201).
 		wantBody(`{"name":"codes","alphabet":"abcdefghijklmnopqrstuvwxyz","length":5,"case_insensitive":true,` +
-			`"size":11881376,"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null}` + "\n")
+			`"size":11881376,"issued":0,"left":0,"burned":0,"excluded":0,"blocked":0,"aliases":0,` +
+			`"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null}` + "\n")
 	want := keyspace.Space{Alphabet: keyspace.Alphabets["lowercase"], Length: 5, CaseInsensitive: true}
 	if got := node.Asked()[0].(fakenode.Call).Args[0].(cluster.KeyspaceRequest).Space; got != want {
 		t.Errorf("asked for %+v", got)

@@ -18,7 +18,7 @@ import (
 func TestLongInputsStopEarly(t *testing.T) {
 	long := strings.Repeat("a", 2*request.MaxValue)
 	list := strings.Split(long, "")
-	listed := fmt.Sprint(list) // only a return takes so many
+	listed := fmt.Sprint(list) // only returns and exclusions take so many
 	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"go-doc": {Url: "https://a.example/"}}}
 	s := serverWith(t, Config{Service: fakenode.WithDomains{Node: node}})
 	for i, o := range operations(t) {
@@ -33,7 +33,8 @@ func TestLongInputsStopEarly(t *testing.T) {
 			}
 			w := sendRequest(t, s, r)
 			seen := fmt.Sprint(node.Asked(), w.Header(), w.Body)
-			if w.Code == 500 || strings.Contains(seen, long) || strings.Contains(seen, listed) && o.path != "/v1/keys/return" {
+			takesLists := o.path == "/v1/keys/return" || o.path == "/v1/keys/exclude"
+			if w.Code == 500 || strings.Contains(seen, long) || strings.Contains(seen, listed) && !takesLists {
 				t.Errorf("%s %s with a long %s: status %d, %.200s", o.method, o.path, what, w.Code, seen)
 			}
 		}

@@ -139,6 +139,9 @@ func (c change) try(t *testing.T, method, header string) {
 		if call == "Webhooks" && method == http.MethodPatch { // a new URL is compared with the old one
 			return
 		}
+		if call == "Keyspaces" && c.path == "/v1/keyspaces" { // a new key space may stop the growth of others
+			return
+		}
 		asked++
 		if deadline, bounded := ctx.Deadline(); bounded && time.Until(deadline) < defaultTimeout {
 			t.Errorf("%s has %s left", call, time.Until(deadline))

@@ -53,11 +53,23 @@ func (h *Handler) Exclude(ctx context.Context, c echo.Context) error {
 		return err
 	}
 
-	report, outcome := h.Node.ExcludeKeys(ctx, space, keys, idem)
+	report, outcome := h.Node.ExcludeKeys(ctx, space, withoutLongTexts(keys), idem)
 	if err := respond.MarkOutcome(c, outcome); err != nil {
 		return err
 	}
 	return respond.JSON(c, http.StatusOK, h.newExclusionJSON(space, keys, report))
+}
+
+// withoutLongTexts returns a copy in which long texts are empty. They still count as invalid, so that one stray
+// line does not stop the exclusion of a file.
+func withoutLongTexts(keys []string) []string {
+	short := make([]string, len(keys))
+	for i, text := range keys {
+		if len(text) <= request.MaxValue {
+			short[i] = text
+		}
+	}
+	return short
 }
 
 // maxShownKey is the number of bytes that a response shows of an invalid key.
