@@ -5,7 +5,7 @@ import type { Code, CodeQuery, CodeTerms, Label, Redemption, Revoked, Take, Undo
 import { FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
 import { addExclusion, splitKeys, type Exclusion } from "./exclusion.js";
 import { encode, idText, withVersion } from "./json.js";
-import type { Keyspace, KeyState } from "./keyspaces.js";
+import { withCounts, type Keyspace, type KeyState } from "./keyspaces.js";
 import { readOptions } from "./options.js";
 import type { BatchLink, Id, Keys, Link, LinkChanges, LinkQuery, NewLink } from "./types.js";
 
@@ -128,12 +128,12 @@ export class Client {
 
   /** Resolves to a key space with its counters. */
   async keyspace(name = "default", options: ReadOptions = {}): Promise<Keyspace> {
-    return this.#read(keyspacePath(name), "alphabet", options);
+    return withCounts(await this.#read(keyspacePath(name), "alphabet", options));
   }
 
   /** Resolves to all key spaces with their counters. */
   async keyspaces(options: ReadOptions = {}): Promise<Keyspace[]> {
-    return (await this.#read<{ keyspaces: Keyspace[] }>("/v1/keyspaces", "keyspaces", options)).keyspaces;
+    return (await this.#read<{ keyspaces: Keyspace[] }>("/v1/keyspaces", "keyspaces", options)).keyspaces.map(withCounts);
   }
 
   /** Resolves to the state of a code. It reserves nothing: only `redeem` decides who gets a valid code. */

@@ -3,7 +3,8 @@ import type { CodeCounts } from "./codes.js";
 
 /**
  * A key space and its counters. `issued`, `left`, `returned`, `lost`, `burned`, `excluded`, `blocked` and `aliases` add up to `size`.
- * A counter is absent if the node is too old to report it. Numbers above 2^53 are rounded.
+ * If a node is too old to send `issued` and `left`, the client derives them, and all of `issued` is uncertain.
+ * Numbers above 2^53 are rounded.
  */
 export interface Keyspace {
   name: string;
@@ -13,11 +14,11 @@ export interface Keyspace {
   size: number;
 
   /** Keys that callers and links have received, and have not returned. */
-  issued?: number;
+  issued: number;
   /** The part of `issued` that was used before the cluster began to count. */
   issued_uncertain?: number;
   /** Keys that can still be issued, including `buffered`. It is an upper bound if there are blocked words. */
-  left?: number;
+  left: number;
   /** Keys that leave the key space per second, averaged over up to a week. */
   rate: number;
   /** When the key space runs out at that rate. Null if that takes more than 100 years. */
@@ -26,12 +27,12 @@ export interface Keyspace {
   returned: number;
   lost: number;
   /** By restores, recoveries and floors. */
-  burned?: number;
+  burned: number;
   /** Without those that were issued, lost or burned. */
-  excluded?: number;
+  excluded: number;
   /** Keys that were found to contain a blocked word. */
-  blocked?: number;
-  aliases?: number;
+  blocked: number;
+  aliases: number;
   buffered: number;
   generated: number;
   unused: number;
@@ -56,6 +57,15 @@ export interface Keyspace {
   redemptions_lost?: boolean;
 }
 
+/** Adds the counters that an older node does not send. */
+export function withCounts(space: Keyspace): Keyspace {
+  if (space.left !== undefined) return space;
+
+  const used = Math.max(space.used - space.buffered, 0); // buffered comes from the leader, and may be newer than used
+  const issued = Math.max(used - space.lost - space.returned, 0);
+  return { ...space, issued, issued_uncertain: issued, left: Math.max(space.size - used, 0), burned: 0, excluded: 0, blocked: 0, aliases: 0 };
+}
+
 /** The keys of one length. */
 export interface Length {
   length: number;
@@ -74,6 +84,8 @@ export interface KeyState {
   /** Why it is used, such as `"lease"` or `"alias"`. */
   purpose?: string;
   lease?: Lease;
+  /** See `exclude`. */
+  excluded?: boolean;
 }
 
 /** The lease that has made a key used. */

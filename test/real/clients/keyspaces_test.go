@@ -94,6 +94,16 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		}
 	})
 
+	cases.run("the counters of an older node are derived", func(t *testing.T) {
+		older := func(w http.ResponseWriter, _ *http.Request, _ func() response) {
+			fmt.Fprint(w, `{"name":"old","alphabet":"01","length":10,"size":1024,"used":100,"buffered":10,"lost":20,"returned":5}`)
+		}
+		k := s.want(t, order{Op: "keyspace", Keyspace: "old", Addrs: front.script(older).addrs}, ok, "").Keyspaces[0]
+		if k.Issued != 65 || k.IssuedUncertain != 65 || k.Left != 934 {
+			t.Errorf("got %+v, want 65 issued keys, all uncertain, and 934 left", k)
+		}
+	})
+
 	cases.run("keys are inspected and counted", func(t *testing.T) {
 		space := s.standalone(t, "counted")
 		s.want(t, order{Op: "exclude", Keyspace: space, Keys: []string{"000001", "000002"}}, ok, "")
@@ -102,6 +112,9 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		state := s.want(t, order{Op: "inspect", Keyspace: space, Key: key}, ok, "").KeyState
 		if want, err := s.admin.Inspect(t.Context(), space, key); err != nil || want.Lease == nil || !reflect.DeepEqual(state, want) {
 			t.Errorf("got %+v with %+v, want %+v with %+v (%v)", state, state.Lease, want, want.Lease, err)
+		}
+		if got := s.want(t, order{Op: "inspect", Keyspace: space, Key: "000001"}, ok, "").KeyState; !got.Excluded {
+			t.Errorf("got %+v, want an excluded key", got)
 		}
 		s.want(t, order{Op: "inspect", Keyspace: space, Key: "1?#"}, failed, "not_in_keyspace")
 

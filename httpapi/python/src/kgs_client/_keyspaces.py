@@ -22,8 +22,8 @@ class Length:
 class Keyspace:
     """A key space and its counters.
 
-    issued, left, returned, lost, burned, excluded, blocked and aliases add up to size. A counter is None if the node
-    is too old to report it.
+    issued, left, returned, lost, burned, excluded, blocked and aliases add up to size. If a node is too old to send
+    issued and left, the client derives them, and all of issued is uncertain.
     """
 
     name: str
@@ -31,18 +31,18 @@ class Keyspace:
     length: int  # without prefix and check character
     size: int
 
-    issued: int | None = None  # received by callers and links, and not returned
+    issued: int = 0  # received by callers and links, and not returned
     issued_uncertain: int = 0  # the part of issued that was used before the cluster began to count
-    left: int | None = None  # including buffered; an upper bound if there are blocked words
+    left: int = 0  # including buffered; an upper bound if there are blocked words
     rate: float = 0  # keys that leave the key space per second, averaged over up to a week
     exhausted_in_seconds: float | None = None  # at that rate; None: not within 100 years
 
     returned: int = 0
     lost: int = 0
-    burned: int | None = None  # by restores, recoveries and floors
-    excluded: int | None = None  # without those that were issued, lost or burned
-    blocked: int | None = None  # found to contain a blocked word
-    aliases: int | None = None
+    burned: int = 0  # by restores, recoveries and floors
+    excluded: int = 0  # without those that were issued, lost or burned
+    blocked: int = 0  # found to contain a blocked word
+    aliases: int = 0
     buffered: int = 0
     generated: int = 0
     unused: int = 0
@@ -84,9 +84,19 @@ class KeyState:
     link: bool  # whether the key has a link now
     purpose: str = ""  # why it is used, such as "lease" or "alias"
     lease: Lease | None = None
+    excluded: bool = False  # see Client.exclude
+
+
+def _derive_counts(data: dict[str, Any]) -> dict[str, int]:
+    used = max(data["used"] - data["buffered"], 0)  # buffered comes from the leader, and may be newer than used
+    issued = max(used - data["lost"] - data["returned"], 0)
+    return {"issued": issued, "issued_uncertain": issued, "left": max(data["size"] - used, 0)}
 
 
 def decode_keyspace(data: dict[str, Any]) -> Keyspace:
+    if "left" not in data:
+        data = data | _derive_counts(data)
+
     lengths = [build(Length, length) for length in data.get("lengths") or []]
     codes = build(CodeCounts, data["codes"]) if data.get("codes") else None
     return build(Keyspace, data, lengths=lengths, codes=codes)
