@@ -19,9 +19,8 @@ import (
 
 const endsOrders = `warning: this restore ends key space "orders"`
 
-// serveHeader returns the address of a cluster that accepts any restore. change turns the header of the golden backup into
-// that of the cluster.
-func serveHeader(t *testing.T, change func(*cluster.BackupHeader)) string {
+// headerAnswer serves the header of the golden backup after a change.
+func headerAnswer(t *testing.T, change func(*cluster.BackupHeader)) http.HandlerFunc {
 	t.Helper()
 	file := golden(t)
 	header, err := cluster.InspectBackup(bytes.NewReader(file))
@@ -38,9 +37,14 @@ func serveHeader(t *testing.T, change func(*cluster.BackupHeader)) string {
 	head := binary.BigEndian.AppendUint32(file[:12], uint32(len(encoded)))
 	head = append(head, encoded...)
 	sum := sha256.Sum256(head)
+	return clitest.Answer(200, string(head)+string(sum[:]))
+}
+
+// serveHeader returns the address of a cluster that has such a header, and accepts any restore.
+func serveHeader(t *testing.T, change func(*cluster.BackupHeader)) string {
 	return clitest.API(t, map[string]http.HandlerFunc{
 		"GET /v1/cluster":          clitest.Answer(200, clitest.Status),
-		"GET /v1/cluster/snapshot": clitest.Answer(200, string(head)+string(sum[:])),
+		"GET /v1/cluster/snapshot": headerAnswer(t, change),
 		"PUT /v1/cluster/snapshot": clitest.Answer(200, `{"index":15}`),
 	})
 }
