@@ -269,6 +269,9 @@ func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
 	for name, theirs := range b.Codes {
 		lost = m.codesOf(name).add(theirs) || lost
 	}
+	if ahead {
+		m.revokeExcluded()
+	}
 	if lost {
 		m.suspendCodes(between{})
 	}

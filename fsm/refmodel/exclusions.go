@@ -222,6 +222,22 @@ func (m *Model) mergeExclusions(b *backup) exclusions {
 	return all
 }
 
+// revokeExcluded revokes every issued code that is excluded.
+func (m *Model) revokeExcluded() {
+	for _, s := range m.Spaces {
+		c := m.Codes[s.Row.Name]
+		if c == nil {
+			continue
+		}
+		for key := range c.Issued {
+			pos, ok := s.Perm.Position(key)
+			if excluded, _ := m.exclusion(s, pos); ok && excluded && !c.isRevoked(key) {
+				c.Revoked[key] = true
+			}
+		}
+	}
+}
+
 func (l *loader) exclusions() error {
 	return each(l.rows, store.ExcludedKeys, nil, func(key, value []byte) error {
 		first, pos, err := l.run(key)

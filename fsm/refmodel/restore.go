@@ -181,6 +181,9 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		}
 		s.Row.FloorAliases = max(s.Row.FloorAliases, theirs.Row.FloorAliases, m.aliasesAhead(theirs.Row))
 		size, known := s.Perm.Size(), max(s.Row.HighWaterMark, theirs.Row.HighWaterMark)
+		if merges && s == theirs && m.Space(s.Row.Name) != nil {
+			known = max(known, s.inherit((&Model{Spaces: spaces[:i]}).Space(s.Row.Name)))
+		}
 		reached := size
 		mark, g, auto := known, above, op.AutoFloor && !named(s, op.Floors)
 		if auto {
@@ -326,11 +329,19 @@ func (m *Model) continues(b *backup) bool {
 	})
 }
 
+// inherit gives a length of the backup the settings of the one before it. It returns how many of its positions that one
+// has burned in advance.
+func (s *Space) inherit(previous *Space) (burned uint64) {
+	s.Row.Grow, s.Row.Restricted, s.Row.RequireReceipt = previous.Row.Grow, previous.Row.Restricted, previous.Row.RequireReceipt
+	s.Row.NextBurned = max(s.Row.NextBurned, minus(previous.Row.NextBurned, s.Perm.Size()))
+	return min(previous.Row.NextBurned, s.Perm.Size())
+}
+
 // reached returns how many positions of a length, and of the one after it, the backup has generated or burned.
 func (b *backup) reached(s *Space, spaces []*Space) (here, next uint64) {
 	for _, length := range (&Model{Spaces: spaces}).Lengths(s.Row.Name) {
-		if theirs := b.spaceOf(uint64(length.Row.Id)); theirs != nil {
-			here, next = theirs.Row.HighWaterMark, theirs.Row.NextBurned
+		if at := slices.IndexFunc(b.header.Keyspaces, func(row *pb.Keyspace) bool { return row.Id == length.Row.Id }); at >= 0 {
+			here, next = b.header.Keyspaces[at].HighWaterMark, b.header.Keyspaces[at].NextBurned
 		} else {
 			here = min(next, length.Perm.Size())
 			next -= here

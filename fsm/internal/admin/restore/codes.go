@@ -36,5 +36,10 @@ func (e *edit) finishCodes(store.Table) {
 	for i, s := range e.spaces {
 		rows[i] = s.row
 	}
-	e.note(codes.NewMerger(e.rows).Finish(spacerow.Redeemable(rows), e.result.Adopted || e.ahead))
+
+	merger := codes.NewMerger(e.rows)
+	e.note(merger.Finish(spacerow.Redeemable(rows), e.result.Adopted || e.ahead))
+	if e.ahead {
+		e.note(merger.RevokeExcluded(rows))
+	}
 }

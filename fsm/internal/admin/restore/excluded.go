@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/tally"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -126,12 +127,37 @@ func (e *edit) recountExclusions(lengths []*plannedSpace) {
 		ahead := rows
 		if nth < len(lengths) {
 			ahead -= e.countExcluded(id, keyspace.Run{To: lengths[nth].row.HighWaterMark})
+			ahead -= e.countClaimed(id, lengths[nth].row, ahead)
 			for _, run := range lengths[nth].spared {
 				ahead += e.countExcluded(id, run)
 			}
 		}
 		tally.AddExclusions(first.Tally, nth, rows, ahead)
 	}
+}
+
+// countClaimed returns how many of the excluded positions above the high-water mark are used, because one side of a merge
+// has claimed them for aliases. Writes wait meanwhile, so it scans the table that has fewer rows there.
+func (e *edit) countClaimed(id lengthID, row *pb.Keyspace, excluded uint64) (n uint64) {
+	count := func(t store.Table, key []byte) bool {
+		if _, ok := e.rows.Get(t, key); ok {
+			n++
+		}
+		return e.ok()
+	}
+
+	above := keyspace.Run{From: row.HighWaterMark, To: spacerow.Space(row).Size()}
+	if excluded < spacerow.ClaimedAhead(row) {
+		schema.ScanExcluded(e.rows.Scan, id.first, id.nth, above, func(pos uint64) bool {
+			return count(store.UsedKeys, schema.PositionKey(row.Id, pos))
+		})
+		return n
+	}
+
+	e.rows.Scan(store.UsedKeys, schema.PositionKey(row.Id, above.From), schema.SpaceKey(row.Id+1), func(key, value []byte) bool {
+		return count(store.ExcludedKeys, schema.ExcludedKey(id.first, id.nth, e.runOf(key, value).From))
+	})
+	return n
 }
 
 func (e *edit) countExcluded(id lengthID, run keyspace.Run) (n uint64) {

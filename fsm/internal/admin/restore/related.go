@@ -48,9 +48,32 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	for _, theirs := range backed[min(len(own), len(backed)):] {
 		row := p.adoptSpace(theirs)
 		row.ClaimFrom = spacerow.ClaimStart(row) // this cluster's aliases may be keys of it
+		if lastLength(own, row.Name) != nil {
+			continueLength(row, lastLength(rows, row.Name))
+		}
 		rows = append(rows, row)
 	}
 	p.setMarks(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
+}
+
+// continueLength gives a length that only the backup has what it would have inherited if this cluster had grown: the
+// settings, and the positions that earlier floors have burned in advance.
+func continueLength(row, previous *pb.Keyspace) {
+	row.Grow, row.Restricted, row.RequireReceipt = previous.Grow, previous.Restricted, previous.RequireReceipt
+
+	burned := min(previous.NextBurned, spacerow.Space(row).Size())
+	row.HighWaterMark = max(row.HighWaterMark, burned)
+	row.NextBurned = max(row.NextBurned, previous.NextBurned-burned)
+}
+
+// lastLength returns the row of a key space's last length, or nil.
+func lastLength(rows []*pb.Keyspace, name string) *pb.Keyspace {
+	for _, row := range slices.Backward(rows) {
+		if row.Name == name {
+			return row
+		}
+	}
+	return nil
 }
 
 // refuseDiverged refuses a related backup unless the key spaces of one side continue those of the other. Rows of

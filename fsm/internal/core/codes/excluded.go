@@ -1,6 +1,13 @@
 package codes
 
-import "github.com/kgs-cluster/kgs/fsm/pb"
+import (
+	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
 
 // RevokeExcluded revokes the issued codes among the keys of an ExcludeKeys, given its result. The others need nothing:
 // no later take has their positions.
@@ -19,4 +26,39 @@ func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 			t.ledger.revoke(c)
 		}
 	}
+}
+
+// RevokeExcluded revokes the codes that one side of the merge has issued and the other has excluded. It follows Finish.
+// rows are those of all key spaces.
+func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
+	for _, row := range rows {
+		if row.Redeemable {
+			first := slices.IndexFunc(rows, func(other *pb.Keyspace) bool { return other.Name == row.Name })
+			m.revokeExcludedOf(rows[first], row)
+		}
+	}
+	m.ledger.flush()
+	return m.ledger.err
+}
+
+// revokeExcludedOf is RevokeExcluded for one length. first is the row of the key space's first length.
+func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
+	perm, err := spacerow.Permutation(row)
+	if err != nil {
+		m.ledger.fail(err)
+		return
+	}
+	blocklist := keyspace.NewBlocklist(row.Blocklist)
+
+	nth, generated := int(row.Length-first.Length), keyspace.Run{To: row.HighWaterMark}
+	schema.ScanExcluded(m.draft.Scan, first.Id, nth, generated, func(pos uint64) bool {
+		c := m.ledger.code(codeID{first.Id, row.Id, pos})
+		if c != nil && !blocklist.Blocks(perm.AppendKey(nil, pos)) {
+			m.ledger.revoke(c)
+		}
+		if len(m.ledger.open) >= maxOpenRows {
+			m.ledger.flush()
+		}
+		return m.ledger.err == nil
+	})
 }
