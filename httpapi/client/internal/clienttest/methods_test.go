@@ -202,6 +202,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"RevokeTake": func(ctx context.Context, c *client.Client) error {
 		return second(c.RevokeTake(ctx, "v", "1"))
 	},
+	"Exclude": func(ctx context.Context, c *client.Client) error {
+		return second(c.Exclude(ctx, "v", []string{"k"}))
+	},
 	"UpdateTake": func(ctx context.Context, c *client.Client) error {
 		return second(c.UpdateTake(ctx, "v", "1", client.TakeChanges{NoExpiry: true}))
 	},
