@@ -303,8 +303,11 @@ func TestRestoreOfAnotherClustersBackup(t *testing.T) {
 			t.Errorf("retry of the restore: %+v, %v", again, err)
 		}
 		request.Owner = "another admin"
-		if _, err := harness.Restore(harness.Patient(t), c.Node(leader), file, request); !errors.Is(err, fsm.ErrRestoreRefused) {
-			t.Errorf("restore after this cluster has issued keys: %v", err)
+		if again, err := harness.Restore(harness.Patient(t), c.Node(leader), file, request); err != nil || again.Replayed {
+			t.Fatalf("got %+v, %v after this cluster has issued keys, want a second restore", again, err)
+		}
+		for _, id := range c.Up() {
+			keys.Add(id+", after the second restore", harness.List(harness.MustTake(t, c.Node(id), 1000))...)
 		}
 		c.WaitEqual(t)
 	})
