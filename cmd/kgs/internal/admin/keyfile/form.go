@@ -13,6 +13,8 @@ import (
 type Form struct {
 	space   keyspace.Space // with the shortest length
 	longest int            // length, as in Space
+
+	redeemable bool
 }
 
 // FormOf returns the form of a key space's keys, including the lengths that it has had or may grow to.
@@ -25,7 +27,8 @@ func FormOf(k client.Keyspace) Form {
 			Check:           k.Check,
 			CaseInsensitive: k.AnyCase,
 		},
-		longest: k.Length,
+		longest:    k.Length,
+		redeemable: k.Redeemable,
 	}
 	if len(k.Lengths) > 0 {
 		f.space.Length = k.Lengths[0].Length
@@ -73,6 +76,8 @@ func (f Form) diagnose(text string) cause {
 	prefix := f.space.Prefix
 	missing := f.space.KeyLength() - len(text)
 	switch {
+	case f.redeemable && f.mayForgive(text) && !formattedNumber.MatchString(text): // 12345.0 is not 123450
+		return unknown
 	case f.fits(strings.ToUpper(text)), f.fits(strings.ToLower(text)), f.fitsWithPrefixInOtherCase(text):
 		return wrongCase
 	case prefix != "" && f.fits(prefix+text):

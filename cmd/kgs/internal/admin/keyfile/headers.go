@@ -15,6 +15,9 @@ const maxHeaders = 10
 var usualName = regexp.MustCompile(`(?i)^(order|short|key|code|id|no|nr|number|voucher|coupon|ticket|serial|` +
 	`token|pin|slug|alias|value|column|invoice|reference|s|_)+$`)
 
+// styledName matches gift_code and "Gift code". People do not write a key so.
+var styledName = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
+
 // looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026". O-12345 is not.
 func looksLikeName(text string) bool {
 	letters, digits := 0, 0
@@ -69,6 +72,9 @@ func (r *Reader) isHeader(l line) bool {
 	text, _ := r.layout.keyOf(l.text)
 	if r.form.fits(text) {
 		return false
+	}
+	if r.form.mayForgive(text) {
+		return usualName.MatchString(text) || styledName.MatchString(text)
 	}
 
 	cause := r.form.diagnose(text)

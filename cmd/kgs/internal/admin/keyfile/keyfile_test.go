@@ -22,6 +22,8 @@ var (
 	orders  = client.Keyspace{Alphabet: "0123456789", Length: 6, Prefix: "O-"}
 	letters = client.Keyspace{Alphabet: keyspace.Alphabets["uppercase"], Length: 6}
 	links   = client.Keyspace{Alphabet: keyspace.Base62, Length: 6, Grows: true}
+	tickets = client.Keyspace{Alphabet: keyspace.Alphabets["crockford32"], Length: 8}
+	gifts   = client.Keyspace{Alphabet: keyspace.Alphabets["crockford32"], Length: 8, Prefix: "G-", Redeemable: true}
 )
 
 // content is what a Reader finds in a file.
@@ -139,6 +141,41 @@ func TestNoKeyIsSkipped(t *testing.T) {
 	}
 }
 
+// The cluster reads these spellings as keys, although they look like words.
+func TestForgivenSpellingsAreKeys(t *testing.T) {
+	for _, tt := range []struct {
+		space     client.Keyspace
+		file, key string
+	}{
+		{tickets, "ABCD-EFGH\n", "ABCD-EFGH"},
+		{tickets, "ABCDEFGO\n", "ABCDEFGO"},
+		{tickets, "short_key\nABCD-EFG2\n", "ABCD-EFG2"},
+		{tickets, "gift_code\nABCD-EFG2\n", "ABCD-EFG2"},
+		{tickets, "Gift code\nABCD-EFG2\n", "ABCD-EFG2"},
+		{gifts, "G ABCD 2345\n", "G ABCD 2345"},
+		{gifts, "g-abcd2345\n", "g-abcd2345"},
+		{gifts, "code\ngabcd.efgh\n", "gabcd.efgh"},
+		{gifts, "name,code\nAnn,G-ABCD-2345\n", "G-ABCD-2345"},
+	} {
+		got := mustRead(t, tt.file, tt.space, "")
+		if !slices.Equal(got.texts(), []string{tt.key}) || got.hints != "" {
+			t.Errorf("%q: got %+v, want %q and no hints", tt.file, got, tt.key)
+		}
+	}
+}
+
+func TestColumnWithForgivenSpellings(t *testing.T) {
+	_, err := read(strings.NewReader("customer,ticket\n10000001,ABCD-2345\n"), tickets, "")
+	if err == nil || !strings.Contains(err.Error(), "could all have keys") {
+		t.Errorf("got the error %v, want one that asks for the column", err)
+	}
+
+	got := mustRead(t, "Bo Li,ABCD2345\nAnn Baker,ABCD2346\nCy Young,ABCD2347\n", tickets, "").texts()
+	if want := []string{"ABCD2345", "ABCD2346", "ABCD2347"}; !slices.Equal(got, want) {
+		t.Errorf("next to a name with the letters of a key: got %q, want %q", got, want)
+	}
+}
+
 func TestNotes(t *testing.T) {
 	for _, tt := range []struct {
 		space      client.Keyspace
@@ -173,11 +210,12 @@ func TestColumn(t *testing.T) {
 func TestFaults(t *testing.T) {
 	many := strings.Repeat("O-000001\n", sampleLines)
 	for file, want := range map[string]Entry{
-		"O-000001\r\n\r\nO\u2011000002\r\n": {3, "O\u2011000002", "it contains U+2011 '\u2011', which no key does"},
-		many + "O-000002\xa0\n":             {1001, "O-000002\xa0", "it is not UTF-8: save the file in this encoding"},
-		many + strings.Repeat("x", 70_000):  {1001, strings.Repeat("x", 64) + "...", "it is longer than any key"},
-		many + "O-000002,O-000003\n":        {1001, "O-000002,O-000003", ""},
-		"n,no\na,O-000001\nb,\n":            {3, "b,", `it has nothing in column 2 ("no")`},
+		"O-000001\r\n\r\nO\u2011000002\r\n":   {3, "O\u2011000002", "it contains U+2011 '\u2011', which no key does"},
+		many + "O-000002\xa0\n":               {1001, "O-000002\xa0", "it is not UTF-8: save the file in this encoding"},
+		many + strings.Repeat("x", 70_000):    {1001, strings.Repeat("x", 64) + "...", "it is longer than any key"},
+		many + "O-000002,O-000003\n":          {1001, "O-000002,O-000003", ""},
+		"n,no\na,O-000001\nb,O-000002\n\"c\n": {4, `"c`, `it has nothing in column 2 ("no"); if cells have line breaks, export only that column`},
+		"n,no\na,O-000001\nb,\n":              {3, "b,", `it has nothing in column 2 ("no")`},
 	} {
 		entries := mustRead(t, file, orders, "").entries
 		if got := entries[len(entries)-1]; got != want {
@@ -198,6 +236,8 @@ func TestHints(t *testing.T) {
 		{pins, "567890.0\n", "formatted number"},
 		{orders, "o-000001\n", "wrong case"},
 		{letters, "qwertz\n", "wrong case"},
+		{tickets, "abcd2345\n", "wrong case"},
+		{client.Keyspace{Alphabet: "0123456789", Length: 6, Redeemable: true}, "12345.0\n", "formatted number"},
 		{orders, "000001\n", "put O- before each"},
 		{orders, "name,no\na,000001\n", "put O- before each"},
 		{orders, "O-000001  paid\n", "among other text"},

@@ -24,7 +24,11 @@ func (l layout) keyOf(text string) (key, fault string) {
 
 	cells := splitCells(text, l.separator)
 	if l.column >= len(cells) || cells[l.column] == "" {
-		return strings.TrimFunc(text, isBlank), "it has nothing in column " + l.name
+		fault = "it has nothing in column " + l.name
+		if strings.Count(text, `"`)%2 == 1 {
+			fault += "; if cells have line breaks, export only that column"
+		}
+		return strings.TrimFunc(text, isBlank), fault
 	}
 	return cells[l.column], ""
 }
@@ -131,15 +135,21 @@ func (t table) hasContent(column int) bool {
 
 // hasKeys reports whether a column has keys, even damaged ones. A name in the first row does not count.
 func (t table) hasKeys(column int, form Form) bool {
+	filled, forgiven := 0, 0
 	for i, row := range t.rows {
-		if column >= len(row) || i == 0 && len(t.rows) > 1 && looksLikeName(row[column]) {
+		if column >= len(row) || row[column] == "" || i == 0 && len(t.rows) > 1 && looksLikeName(row[column]) {
 			continue
 		}
 		if form.resembles(row[column]) {
 			return true
 		}
+
+		filled++
+		if form.mayForgive(row[column]) {
+			forgiven++
+		}
 	}
-	return false
+	return 2*forgiven > filled // a few names and addresses have the letters of a key too
 }
 
 // choose returns the layout for a column's name or number.
