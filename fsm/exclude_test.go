@@ -117,6 +117,17 @@ func TestExcludedKeysAndLinks(t *testing.T) {
 	d.ok(alias(ahead))
 }
 
+// The leader may have chosen a key for a new link just before the exclusion, and propose the link after it.
+func TestANewLinkGetsNoKeyThatWasExcludedMeanwhile(t *testing.T) {
+	d := newDriver(t)
+	d.ok(generate(wide, 100))
+	id := d.ok(lease(wide, 2)).Grants[0].Lease
+	d.ok(d.exclusionOf(wide, d.key(wide, 0)))
+
+	d.refused(pb.Code_GENERATED_KEY_BOUND, d.generated(wide, id, 0))
+	d.ok(d.generated(wide, id, 1))
+}
+
 func TestALongerKeyStaysExcluded(t *testing.T) {
 	d := usedUp(t, 0)
 	longer := string(spacerow.FuturePermutations(d.keyspace(digits))[0].AppendKey(nil, 1))

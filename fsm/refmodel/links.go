@@ -288,7 +288,8 @@ func (m *Model) checkGenerated(space string, g *pb.GeneratedKey) pb.Code {
 		return pb.Code_INVALID
 	}
 	u := s.Used(g.GetPosition())
-	if u == nil || u.Purpose != pb.Purpose_LEASE || u.Lease != g.GetLease() || m.hadLink(g.GetKey()) || m.isWithheld(s, g.GetPosition()) {
+	excluded, _ := m.exclusion(s, g.GetPosition())
+	if u == nil || u.Purpose != pb.Purpose_LEASE || u.Lease != g.GetLease() || m.hadLink(g.GetKey()) || excluded {
 		return pb.Code_GENERATED_KEY_BOUND
 	}
 	return pb.Code_OK

@@ -100,7 +100,7 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *p
 }
 
 // bindGenerated binds a key from the leader's buffer. It refuses one that is not, or no longer, part of the lease
-// that the leader named.
+// that the leader named, and one that was excluded since.
 func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	s, refused := t.lengthFor(space, key.GetKey())
 	if refused != nil {
@@ -111,7 +111,7 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	}
 	row := t.usedAt(s, key.GetPosition())
 	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
-		t.isBound(s, key.GetPosition(), key.GetKey()) || t.exclusionAt(s, key.GetPosition()) == schema.NeverIssued {
+		t.isBound(s, key.GetPosition(), key.GetKey()) || t.exclusionAt(s, key.GetPosition()) != schema.NotExcluded {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
 	}
 	t.bind(s, key.GetPosition(), key.GetKey())
