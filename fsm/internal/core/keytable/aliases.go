@@ -35,8 +35,11 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	var claims []claim
 	for _, i := range t.index.Candidates(alias) {
 		s := t.spaces[i]
+		if !spacerow.HasLinks(s.row) { // first, because many standalone key spaces can have the same form
+			continue
+		}
 		pos, ok := s.perm.Position(alias)
-		if !ok || !spacerow.HasLinks(s.row) {
+		if !ok {
 			continue
 		}
 		switch t.exclusionAt(s, pos) {

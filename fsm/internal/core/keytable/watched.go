@@ -48,7 +48,7 @@ func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
 func (t *Tables) bind(in *space, pos uint64, key string) {
 	t.bindPosition(in, pos)
 	for _, i := range t.index.Candidates(key) {
-		if s := t.spaces[i]; s != in {
+		if s := t.spaces[i]; s != in && !s.row.Standalone {
 			if other, ok := s.perm.Position(key); ok {
 				t.bindPosition(s, other)
 			}
