@@ -119,3 +119,18 @@ func TestAMergeRevokesNoKeyWithABlockedWord(t *testing.T) {
 	w.mustRestore(old.backup())
 	equal(t, must(must(w.m.Codes(coupons.Name)).Space()).Counts.GetRevoked(), uint64(200))
 }
+
+// The admin compares the reported position with how far the lost cluster got, so no key may come from below it.
+func TestAFurtherBackupReportsItsFirstNewKey(t *testing.T) {
+	file := newCluster(t, "old", Version, 1).backup()
+	w := newCluster(t, "new", Version, 1)
+	w.mustRestore(file)
+	w.issueSome(digits, 10)
+
+	told := w.mustRestore(file).Keyspaces[0]
+	if w.keyspace(digits).Skipped == 0 {
+		t.Fatal("the restore has spared no keys, want those that the leader has skipped")
+	}
+	equal(t, w.state(digits, w.key(digits, told.HighWaterMark-1)), "BLOCKED")
+	equal(t, w.state(digits, w.key(digits, told.HighWaterMark)), "unused")
+}

@@ -240,8 +240,12 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			burnt.spare(&above, theirs)
 		}
 		next = append(next, burnt)
+		firstNew := mark
+		if merges && len(burnt.skipped) > 0 {
+			firstNew = slices.Min(burnt.skipped)
+		}
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
-			Name: s.Row.Name, Burned: burnt.Row.Used - theirs.Row.Used, HighWaterMark: mark, Margin: mark - known, Left: size - mark + burnt.Row.Skipped, Length: lengthTold(s, op.Grow),
+			Name: s.Row.Name, Burned: burnt.Row.Used - theirs.Row.Used, HighWaterMark: firstNew, Margin: mark - known, Left: size - mark + burnt.Row.Skipped, Length: lengthTold(s, op.Grow),
 		})
 	}
 	links, lost := m.mergeLinks(b)

@@ -127,6 +127,12 @@ func (s *plannedSpace) count(used uint64) {
 	s.row.Used = used - s.row.Unused
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
+
+	// The admin compares the reported mark with how far the other history got, so no new key may lie below it.
+	s.report.HighWaterMark = s.row.HighWaterMark
+	if s.reached > 0 && len(s.spared) > 0 {
+		s.report.HighWaterMark = s.spared[0].From
+	}
 }
 
 // finishKeyspaces writes the rows of the key spaces.
