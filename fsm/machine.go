@@ -170,3 +170,6 @@ func (m *Machine) Restore(stream io.Reader) error {
 
 // Applied returns the index of the last entry that readers can see.
 func (m *Machine) Applied() uint64 { return m.applied.Load() }
+
+// AppliedTerm returns the term of the last entry that the machine has applied.
+func (m *Machine) AppliedTerm() uint64 { return m.db.Applied().Term }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
@@ -114,8 +115,22 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time
 	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
 		s.GrowthBlocked = err.Error()
 	}
+	lengths = withoutOldBuffer(lengths, m.AppliedTerm())
 	s.setCounts(fsm.CountKeys(lengths, unreported(lengths[0], b), now.UnixMilli()))
 	return s
+}
+
+// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does so only at the next lease,
+// which may be days away. Until then the keys would count as left, even those that callers have received.
+func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
+	if lengths[0].Buffered == 0 || lengths[0].BufferTerm >= term {
+		return lengths
+	}
+
+	first := proto.CloneOf(lengths[0])
+	first.Lost += first.Buffered
+	first.Buffered = 0
+	return append([]*pb.Keyspace{first}, lengths[1:]...)
 }
 
 // unreported returns how many keys the leader has handed out that a row still counts as buffered. The leader reports

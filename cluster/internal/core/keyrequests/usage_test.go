@@ -15,7 +15,7 @@ const digits = "0123456789"
 func TestLengthsAddUp(t *testing.T) {
 	sinceZero := func() *pb.Tally { return &pb.Tally{Samples: []*pb.Sample{{}}} }
 	rows := []*pb.Keyspace{
-		{Name: "b", Alphabet: digits, Length: 2, Used: 100, Lost: 7, Buffered: 20, Tally: sinceZero()},
+		{Name: "b", Alphabet: digits, Length: 2, Used: 100, Lost: 7, Buffered: 20, BufferTerm: 1, Tally: sinceZero()},
 		{Name: "a", Alphabet: digits, Length: 12, Used: 28, Tally: sinceZero()},
 		{Name: "b", Alphabet: digits, Length: 3, Used: 200, Unused: 50},
 	}
@@ -38,6 +38,21 @@ func TestLengthsAddUp(t *testing.T) {
 	}
 	if all[1].Exhausted != 0 {
 		t.Errorf("a forecast of 30,000 years is %s", all[1].Exhausted)
+	}
+}
+
+// A new leader opens the buffer of a key space only at its first request.
+func TestP14_AnOldBufferCountsAsLost(t *testing.T) {
+	log := parttest.NewLog(t)
+	log.SetTerm(2)
+	log.Must(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 1}}})
+
+	for term, want := range map[uint64][3]uint64{1: {10, 900, 90}, 2: {10, 990, 0}} {
+		row := &pb.Keyspace{Name: "a", Alphabet: digits, Length: 3, Used: 100, Buffered: 90, BufferTerm: term}
+		s := Usage(log.Machine, []*pb.Keyspace{row}, keybuf.Stats{}, time.Unix(28, 0))
+		if got := [3]uint64{s.Issued, s.Left, s.Lost}; got != want {
+			t.Errorf("a buffer of term %d: issued, left and lost are %v, want %v", term, got, want)
+		}
 	}
 }
 
