@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"time"
@@ -9,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/oracle"
 )
 
-// books account for each key of one key space (P7). In the default key space, requests of unknown
+// books account for each key of one key space (P7, P14). In the default key space, requests of unknown
 // outcome excuse thousands of keys. This one has a single user, who takes keys only between faults.
 type books struct {
 	given, doubtful int    // keys that the user has received, and that it may have been sent
@@ -46,6 +47,45 @@ func (b *books) check(w *world) {
 	}
 	w.counts.checked("conservation", 1)
 	b.last = now
+	b.checkCounters(w, in)
+}
+
+// checkCounters compares what each node says with the keys that the user has (P14). The leader has not yet reported the
+// newest of them to the log.
+func (b *books) checkCounters(w *world, in office) {
+	for _, p := range w.alive() {
+		c := oracle.Counters{Node: p.member.id}
+		a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces/" + booked, Timeout: patience})
+		if a.Status != http.StatusOK || a.Decode(&c) != nil || w.office() != in {
+			return
+		}
+
+		if why := cmp.Or(c.SumFault(), c.IssuedFault(uint64(b.given), uint64(b.doubtful))); why != "" {
+			w.violate("counters", "%s: %+v", why, c)
+		}
+		w.counts.checked("counters", 1)
+	}
+}
+
+// readCounters asks each node for the counters of all key spaces, which must add up. The accounts of package oracle
+// judge the rest.
+func (w *world) readCounters() {
+	for _, p := range w.alive() {
+		var list struct{ Keyspaces []oracle.Counters }
+		a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces", Timeout: patience})
+		if a.Decode(&list) != nil || len(list.Keyspaces) == 0 {
+			w.violate("counters", "%s lists no key spaces: %d %.200s", p.name, a.Status, a.Body)
+		}
+
+		for _, c := range list.Keyspaces {
+			c.Node = p.member.id
+			if why := c.SumFault(); why != "" {
+				w.violate("counters", "%s: %+v", why, c)
+			}
+			w.ended.counters = append(w.ended.counters, c)
+		}
+		w.counts.checked("counters", len(list.Keyspaces))
+	}
 }
 
 // take reports whether the user got a key.

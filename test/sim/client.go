@@ -190,7 +190,12 @@ func (c *client) giveBack() {
 		other, _ := c.takenKey()
 		keys = append([]string{other}, keys[1:]...)
 	}
-	c.do(oracle.Op{Kind: oracle.Return, Receipt: take.GotReceipt, Keys: keys, Idempotency: c.idempotency(3)})
+
+	op := oracle.Op{Kind: oracle.Return, Receipt: take.GotReceipt, Keys: keys, Idempotency: c.idempotency(3)}
+	if take.Standalone {
+		op.Keyspace, op.Standalone = take.Keyspace, true
+	}
+	c.do(op)
 }
 
 // retry sends the pending request again; another body under its key must be
@@ -222,12 +227,14 @@ func (c *client) timeout() time.Duration {
 const patience = 5 * time.Second
 
 // do sends a request, records what came of it, and remembers what to go on with.
-func (c *client) do(op oracle.Op) {
+func (c *client) do(op oracle.Op) oracle.Op {
 	op.Client = c.id
-	if op, sent := c.w.ask(c.home, op, "", c.timeout()); sent {
+	op, sent := c.w.ask(c.home, op, "", c.timeout())
+	if sent {
 		c.remember(op)
 		c.look(op)
 	}
+	return op
 }
 
 // look sometimes reads a link as soon as its change is acknowledged: the client itself, or somebody

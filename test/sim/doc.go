@@ -11,10 +11,11 @@
 //	              single goroutines may stand still
 //
 // A world holds the nodes and their processes. Clients work through the HTTP front ends, with the requests of
-// package wire. So do readers that go from node to node, and bearers of revoked tokens. In some profiles,
-// other users do everything else (see also packages domains and shop), and days go by in one step. A nemesis injects one
-// fault after the other; its schedule comes from the seed alone. The judges and package oracle get everything
-// that a client saw, everything that was committed, and what the nodes hold in the end.
+// package wire. So do readers that go from node to node, bearers of revoked tokens, a user of standalone key spaces, and
+// an admin who excludes keys. In some profiles, other users do everything else (see also packages domains and shop), and
+// days go by in one step. A nemesis injects one fault after the other; its schedule comes from the seed alone. The
+// judges and package oracle get everything that a client saw, everything that was committed, and what the nodes hold
+// in the end.
 //
 // Packages mistakes and rollbacks have worlds of their own, for admins' mistakes and for disks that are set back.
 //

@@ -127,6 +127,7 @@ func (w *world) judge() {
 	}
 	w.judgeMembers()
 	time.Sleep(reportsWithin)
+	w.readCounters()
 	w.judgeStates()
 	w.judgeClock()
 	w.judgeLogs()

@@ -84,6 +84,10 @@ func (w *world) judgeHistory() *oracle.History {
 // not known, and the life's own part with what the log knows of requests of unknown outcome.
 func (w *world) judgeLife(l life, history *oracle.History) (known, witnessed *oracle.History) {
 	rules := w.rules()
+	if l.until == nil {
+		rules.Counters = w.ended.counters
+	}
+
 	var replayed *oracle.Replayed
 	if l.index > 0 {
 		replayed = w.replay(l)
@@ -109,6 +113,7 @@ func (w *world) judgeLife(l life, history *oracle.History) (known, witnessed *or
 		see     func(*oracle.History, oracle.Rules) []oracle.Violation
 	}{
 		{"distinct keys", history, oracle.DistinctKeys},
+		{"distinct keys", history, oracle.DistinctSequences},
 		{"idempotent", history, oracle.Idempotent},
 		{"linearizable", witnessed, oracle.Linearizable},
 		{"local reads", history, oracle.LocalReads},

@@ -64,6 +64,7 @@ func (w *world) live() {
 	working.Go(func() { w.intruder.run(stop) })
 	watching := &watcher{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 5))}
 	working.Go(func() { watching.run(stop) })
+	w.inviteToKeys(&working, stop)
 	if w.plan.profile.users {
 		w.invite(&working, stop)
 	}

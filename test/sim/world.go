@@ -61,9 +61,10 @@ type world struct {
 
 	// ended is the state that all nodes came to.
 	ended struct {
-		index  uint64
-		digest [32]byte
-		seen   seen
+		index    uint64
+		digest   [32]byte
+		seen     seen
+		counters []oracle.Counters
 	}
 }
 

@@ -32,6 +32,8 @@ func Encode(op oracle.Op, timeout time.Duration) (r Request) {
 		r.Method, r.Path = http.MethodDelete, "/v1/links/"+op.Key
 	case oracle.Return:
 		r.Method, r.Path, r.Body = http.MethodPost, "/v1/keys/return", Object("receipt", op.Receipt, "keys", op.Keys)
+	case oracle.Exclude:
+		r.Method, r.Path, r.Body = http.MethodPost, "/v1/keys/exclude", Object("keyspace", space(op), "keys", op.Keys)
 	case oracle.Redirect:
 		r.Method, r.Path = http.MethodGet, "/"+op.Key
 	}
@@ -105,6 +107,7 @@ func Decode(op *oracle.Op, a Answer) {
 	var body struct {
 		Key, URL, Receipt string
 		Keys              []string
+		MaybeIssued       []string `json:"maybe_issued"`
 	}
 	if op.Kind == oracle.Redirect {
 		op.GotURL = a.Header.Get("Location")
@@ -118,6 +121,8 @@ func Decode(op *oracle.Op, a Answer) {
 	switch op.Kind {
 	case oracle.Take:
 		op.GotKeys, op.GotReceipt = body.Keys, body.Receipt
+	case oracle.Exclude:
+		op.GotKeys = body.MaybeIssued
 	case oracle.Create, oracle.Get, oracle.Update:
 		op.GotKey, op.GotURL = body.Key, body.URL
 	}

@@ -20,6 +20,8 @@ func Unfounded(op oracle.Op, on Occasion) string {
 		return "a success that cannot be read"
 	case op.Outcome == oracle.OK && op.URL != "" && op.GotURL != op.URL:
 		return "another URL than was asked for"
+	case op.Outcome == oracle.OK && op.Kind == oracle.Create && op.Standalone:
+		return "a link with a key of a standalone key space"
 	case op.Status/100 == 4 && !slices.Contains(grounds(op, on), op.Code):
 		return "a refusal for which the request gives no reason"
 	}
@@ -37,6 +39,7 @@ func grounds(op oracle.Op, on Occasion) (codes []string) {
 	allow(on.Token, "unauthorized", "forbidden", "not_owner", "too_many_links")
 	allow(op.Idempotency != "", "idempotency_mismatch")
 	allow(op.Keyspace != "", "keyspace_not_found")
+	allow(op.Kind == oracle.Create && op.Standalone, "keyspace_standalone")
 	allow(op.Key != "", "link_not_found")
 	allow(op.Alias != "", "alias_taken")
 	allow(op.TakenKey != "", "key_not_taken", "key_bound")

@@ -8,6 +8,7 @@ import (
 
 func TestUnfoundedAnswers(t *testing.T) {
 	create, update := oracle.Op{Kind: oracle.Create, URL: "u"}, oracle.Op{Kind: oracle.Update, Key: "k", URL: "u"}
+	standalone := oracle.Op{Kind: oracle.Create, URL: "u", Keyspace: "pins", Standalone: true}
 	for _, c := range []struct {
 		op           oracle.Op
 		status       int
@@ -24,6 +25,9 @@ func TestUnfoundedAnswers(t *testing.T) {
 		{create, 400, `{"code":"invalid_url"}`, true, false},
 		{create, 401, `{"code":"unauthorized"}`, true, true},
 		{create, 401, `{"code":"unauthorized"}`, false, false},
+		{standalone, 409, `{"code":"keyspace_standalone"}`, false, true},
+		{standalone, 201, `{"key":"k","url":"u"}`, false, false},
+		{create, 409, `{"code":"keyspace_standalone"}`, false, false},
 		{create, 503, `{"code":"no_leader"}`, false, true},
 	} {
 		Decode(&c.op, Answer{Heard: true, Status: c.status, Body: []byte(c.body)})

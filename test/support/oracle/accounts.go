@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/fsm/refmodel"
 )
 
 // move is a lease, or a release, in the log.
@@ -71,79 +71,157 @@ type position struct {
 	at    uint64
 }
 
-// accounts sees that each key of the default key space that was ever leased went to a
-// caller, or counts as lost or as in the leader's buffer. Keys that were leased for one
-// caller are in no buffer: if the answer is lost on its way, the front end asks again. So it
-// does for keys of the buffer, and counts them (rules.Unanswered).
+// accounts judges the account of each key space that the history has in full.
 func (m *matching) accounts(h *History, rules Rules) {
-	lengths := m.Model.Lengths("")
-	if len(lengths) == 0 || m.first != 0 || len(lengths[0].Row.Blocklist) > 0 {
-		return // blocked keys are leased, too, and nobody gets them
+	if m.first != 0 {
+		return
 	}
-	leased := stillLeased(m.moves, math.MaxUint64)
-	given := map[position]bool{}
-	give := func(key string) {
-		if space, of, pos := locate(lengths, key); space != nil && !given[position{of, pos}] {
-			given[position{of, pos}] = true
-			if x := leased.with(position{of, pos}); x != nil {
-				x.left--
-			}
-		}
+
+	all := requests(h.Ops(), rules)
+	for _, name := range slices.Sorted(maps.Keys(m.moves)) {
+		a := m.newAccount(name, all)
+		m.conservation(a, rules)
+		m.counters(a, h, rules)
 	}
-	unsure := map[string]bool{}  // signatures of requests that were not answered once
-	var doubtful, largest uint64 // keys of those who may have been given some
-	var recovered uint64         // the index of the last recovery
-	for _, tries := range requests(h.Ops(), rules) {
+}
+
+// account says where the keys of a key space went.
+type account struct {
+	name    string
+	lengths []*refmodel.Space
+	leased  holdings
+	given   map[position]bool
+	unsure  map[string]bool // signatures of requests that were not answered once
+	largest uint64          // the most keys that a Take has asked for
+
+	// Numbers of keys. All but the first are reasons why nobody is known to have received a key.
+	left       uint64 // leased, and given to nobody
+	doubtful   uint64 // requested by callers who may have been given them
+	unanswered uint64 // leased for one caller, whose answer was lost
+	unused     uint64 // perhaps lent for a link during an exclusion; if the log refuses such a key, it stays used
+	forgotten  uint64 // leased in this log, and given in one that a recovery has lost
+}
+
+func (m *matching) newAccount(name string, all [][]*Op) *account {
+	a := &account{
+		name:    name,
+		lengths: m.Model.Lengths(name),
+		leased:  stillLeased(m.moves[name], math.MaxUint64),
+		given:   map[position]bool{},
+		unsure:  map[string]bool{},
+	}
+
+	var recovered uint64 // the index of the last recovery
+	var exclusions, links []*Op
+	for _, tries := range all {
 		op := bestOf(tries)
-		if op.Kind != Take && op.Kind != Recover || op.space() != fsm.DefaultKeyspace {
-			continue
-		}
 		if op.Kind == Recover {
 			recovered = max(recovered, op.Index)
 		}
-		largest = max(largest, uint64(op.Count))
-		if op.Outcome == Unknown {
-			doubtful += uint64(op.Count)
-		}
-		if op.Idempotency != "" && slices.ContainsFunc(tries, func(op *Op) bool { return op.Outcome == Unknown }) {
-			unsure[op.signature()] = true
-		}
-		for _, key := range op.GotKeys {
-			give(key)
+
+		switch {
+		case op.space() != name:
+		case op.Kind == Take, op.Kind == Recover:
+			a.take(op, tries)
+		case op.Kind == Exclude:
+			exclusions = append(exclusions, tries...)
+		case op.generated() && !op.Standalone:
+			links = append(links, tries...)
 		}
 	}
+	a.unused = countOverlaps(links, exclusions)
+
 	for _, x := range m.executed {
-		if op := x.command.GetCreateLink(); op != nil {
-			give(x.result.Key)
+		if x.command.GetCreateLink() != nil && !a.lengths[0].Row.Standalone {
+			a.give(x.result.Key)
 		}
 	}
-	var left, unanswered uint64
-	for _, x := range leased {
+	for _, x := range a.leased {
 		// If only the survivor of a recovery had the lease, the lost nodes may have given some of its keys to others.
-		reissued := x.lease.index < recovered && unsure[x.lease.asked]
+		reissued := x.lease.index < recovered && a.unsure[x.lease.asked]
 		if x.lease.direct && (x.left == x.to-x.from || reissued) {
-			unanswered += x.left
+			a.unanswered += x.left
 		}
-		left += x.left
+		a.left += x.left
 	}
-	if row := lengths[0].Row; left > row.Lost+row.Buffered+doubtful+unanswered+rules.Unanswered {
-		m.report("%d keys were leased and went to nobody; %d count as lost, %d as in the buffer, %d were for callers whose answer was lost, %d may be with callers who were not answered, and %d were requested by nodes that got no answer",
-			left, row.Lost, row.Buffered, unanswered, doubtful, rules.Unanswered)
+	return a
+}
+
+// countOverlaps returns the number of pairs of requests that were under way at the same time.
+func countOverlaps(some, others []*Op) (n uint64) {
+	for _, op := range some {
+		for _, other := range others {
+			if op.overlaps(other) {
+				n++
+			}
+		}
 	}
-	if issued := leased.markIssued(rules.Issued, given); issued > doubtful+rules.Unanswered {
-		m.report("leaders handed out %d keys that reached nobody; %d may be with callers who were not answered, and %d were requested by nodes that got no answer",
-			issued, doubtful, rules.Unanswered)
+	return n
+}
+
+// take enters a Take, or the keys that a recovery has lost. op is the try that says most.
+func (a *account) take(op *Op, tries []*Op) {
+	a.largest = max(a.largest, uint64(op.Count))
+	if op.Outcome == Unknown {
+		a.doubtful += uint64(op.Count)
+	}
+	if op.Idempotency != "" && slices.ContainsFunc(tries, func(op *Op) bool { return op.Outcome == Unknown }) {
+		a.unsure[op.signature()] = true
+	}
+
+	for _, key := range op.GotKeys {
+		if a.give(key) && op.Kind == Recover {
+			a.forgotten++
+		}
+	}
+}
+
+// give notes that somebody has a key. It reports whether the key is leased, and was not given before.
+func (a *account) give(key string) bool {
+	space, of, pos := locate(a.lengths, key)
+	p := position{of, pos}
+	if space == nil || a.given[p] {
+		return false
+	}
+
+	a.given[p] = true
+	x := a.leased.with(p)
+	if x != nil {
+		x.left--
+	}
+	return x != nil
+}
+
+// conservation sees that each key that a lease has granted went to a caller, or counts as lost or as in the leader's
+// buffer (P7). Leases do not grant excluded and blocked keys. Keys that were leased for one caller are in no buffer: if
+// the answer is lost on its way, the front end asks again. So it does for keys of the buffer, and counts them
+// (rules.Unanswered).
+func (m *matching) conservation(a *account, rules Rules) {
+	row := a.lengths[0].Row
+	if a.left > row.Lost+row.Buffered+a.doubtful+a.unanswered+a.unused+rules.Unanswered {
+		m.report("%s: %d keys were leased and went to nobody; %d count as lost, %d as in the buffer, %d were for callers whose answer was lost, %d may be with callers who were not answered, %d were lent during exclusions, and %d were requested by nodes that got no answer",
+			a.name, a.left, row.Lost, row.Buffered, a.unanswered, a.doubtful, a.unused, rules.Unanswered)
+	}
+
+	if issued := a.markIssued(rules.Issued); issued > a.doubtful+rules.Unanswered {
+		m.report("%s: leaders handed out %d keys that reached nobody; %d may be with callers who were not answered, and %d were requested by nodes that got no answer",
+			a.name, issued, a.doubtful, rules.Unanswered)
 	}
 	if rules.Buffer > 0 {
-		m.terms(leased, unsure, rules.Buffer, largest)
+		m.terms(a, rules.Buffer)
 	}
 }
 
 // markIssued notes which of the keys that nobody was given have left their leader, and returns their number.
-func (h holdings) markIssued(issued []*pb.Grant, given map[position]bool) (all uint64) {
-	for _, g := range issued {
+func (a *account) markIssued(issued []Handout) (all uint64) {
+	for _, out := range issued {
+		if out.Keyspace != a.name {
+			continue
+		}
+
+		g := out.Keys
 		for p := (position{g.Space, g.From}); p.at < g.From+g.Count; p.at++ {
-			if x := h.with(p); x != nil && x.lease.grants[0].Lease == g.Lease && !given[p] {
+			if x := a.leased.with(p); x != nil && x.lease.grants[0].Lease == g.Lease && !a.given[p] {
 				x.issued++
 				all++
 			}
@@ -154,16 +232,16 @@ func (h holdings) markIssued(issued []*pb.Grant, given map[position]bool) (all u
 
 // terms sees that no term lost more than its leader's buffer can hold, and its last lease, which may have been on
 // its way to a large Take (P7). Only keys that are known to have left that leader do not count.
-func (m *matching) terms(leased holdings, unsure map[string]bool, buffer, largest uint64) {
+func (m *matching) terms(a *account, buffer uint64) {
 	last := map[uint64]uint64{} // the index of each term's last lease
-	for _, x := range m.moves {
+	for _, x := range m.moves[a.name] {
 		if !x.released && !x.direct {
 			last[x.term] = x.index
 		}
 	}
 	lost, inFlight := map[uint64]uint64{}, map[uint64]uint64{}
-	for _, x := range leased {
-		if !unsure[x.lease.asked] {
+	for _, x := range a.leased {
+		if !a.unsure[x.lease.asked] {
 			lost[x.lease.term] += x.left - x.issued
 		}
 		if !x.lease.direct && x.lease.index == last[x.lease.term] && x.left-x.issued == x.to-x.from {
@@ -171,8 +249,8 @@ func (m *matching) terms(leased holdings, unsure map[string]bool, buffer, larges
 		}
 	}
 	for _, term := range slices.Sorted(maps.Keys(lost)) {
-		if most := buffer + min(inFlight[term], largest); lost[term] > most {
-			m.report("in term %d %d keys were leased and never handed out; a leader may lose %d", term, lost[term], most)
+		if most := buffer + min(inFlight[term], a.largest); lost[term] > most {
+			m.report("%s: in term %d %d keys were leased and never handed out; a leader may lose %d", a.name, term, lost[term], most)
 		}
 	}
 }

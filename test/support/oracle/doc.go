@@ -4,7 +4,7 @@
 //
 // A history alone is enough for
 //
-//	DistinctKeys   no key or alias is given twice (P1, P4)
+//	DistinctKeys   no key or alias is given twice (P1, P4); see also DistinctSequences
 //	Idempotent     one Idempotency-Key, one effect, one answer (P5)
 //	Linearizable   one order explains all answers about a name (P6, P10)
 //	LocalReads     what local reads and redirects promise (P6)
@@ -18,6 +18,7 @@
 //
 // With the committed log there is more. Replay gives it to the reference model and
 // to a fresh machine, which must agree (P8). Replayed.Check compares it with the
-// history, and Replayed.Resolve settles in the history what clients could not know,
-// so that Linearizable has less to search. Conserved counts the keys of a machine.
+// history, also as to exclusions (P1) and counters (P14). Replayed.Resolve settles
+// in the history what clients could not know, so that Linearizable has less to search.
+// Conserved counts the keys of a machine.
 package oracle

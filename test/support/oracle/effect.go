@@ -25,11 +25,34 @@ func (o *Op) span() (from, to int64) {
 	return int64(o.Call), int64(o.Return)
 }
 
+// overlaps reports whether two requests were under way at the same time.
+func (o *Op) overlaps(other *Op) bool {
+	from, to := o.span()
+	otherFrom, otherTo := other.span()
+	return from <= otherTo && otherFrom <= to
+}
+
 // generated: the link's key is the cluster's choice.
 func (o *Op) generated() bool { return o.Kind == Create && o.Alias == "" && o.TakenKey == "" }
 
-// names are the keys that the request is about, as far as they are known.
+// names are the names of links that the request is about, as far as they are known.
 func (o *Op) names() []string {
+	if o.Standalone {
+		return nil
+	}
+	return o.keys()
+}
+
+// received are the keys that the cluster has chosen for the caller.
+func (o *Op) received() []string {
+	if o.Outcome == OK && (o.Kind == Take || o.Kind == Recover || o.generated()) {
+		return o.keys()
+	}
+	return nil
+}
+
+// keys are the keys or the alias that the request takes, returns or uses, as far as they are known.
+func (o *Op) keys() []string {
 	name := o.Key
 	switch {
 	case o.Kind == Take, o.Kind == Recover:
@@ -191,8 +214,8 @@ func (o *Op) String() string {
 		asked = fmt.Sprintf("%s%s -> %s", o.Alias, o.TakenKey, o.URL)
 	case Update:
 		asked = fmt.Sprintf("%s -> %s", o.Key, o.URL)
-	case Return:
-		asked = fmt.Sprint(few(o.Keys))
+	case Return, Exclude:
+		asked = fmt.Sprint(few(o.Keys), o.Keyspace)
 	default:
 		asked = o.Key + o.File
 	}

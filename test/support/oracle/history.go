@@ -62,10 +62,20 @@ type Rules struct {
 	Buffer uint64
 	// Unanswered is how many keys nodes have requested from leaders without getting the answer.
 	Unanswered uint64
-	// Issued are the keys of the default key space that leaders have handed out, see cluster.Config.Issued.
-	Issued []*pb.Grant
+	// Issued are the keys that leaders have handed out from their buffers.
+	Issued []Handout
+	// Counters are what the nodes say of their key spaces, once all is quiet at the end of the log.
+	Counters []Counters
 	// Budget is for the search of an order of one key's requests; 0: a minute.
 	Budget time.Duration
+}
+
+// Handout is one call of cluster.Config.Issued.
+type Handout struct {
+	Keyspace string
+	Node     string
+	Term     uint64 // on the node's disk at that moment
+	Keys     *pb.Grant
 }
 
 func (r Rules) isKey(s string) bool {

@@ -104,7 +104,7 @@ func partitions(h *History, r Rules) map[string][]porcupine.Operation {
 	for _, e := range all {
 		if e.Kind == Restore || e.Kind == Backup && e.Outcome == OK {
 			backups = append(backups, e)
-		} else if e.Kind == Recover {
+		} else if e.Kind == Recover && !e.Standalone {
 			recoveries = append(recoveries, e)
 		} else if e.counts() {
 			for _, key := range e.names() {

@@ -29,7 +29,9 @@ func signature(c *pb.Command) string {
 		o.Kind, o.Receipt, o.Keys = Return, base64.RawURLEncoding.EncodeToString(op.ReturnKeys.Receipt), op.ReturnKeys.Keys
 	case *pb.Command_RestoreBackup:
 		o.Kind = Restore
-	case *pb.Command_Lease:
+	case *pb.Command_ExcludeKeys:
+		o.Kind, o.Keyspace, o.Keys = Exclude, op.ExcludeKeys.Keyspace, op.ExcludeKeys.Keys
+	case *pb.Command_Lease, *pb.Command_TakeCodes:
 		if o.Idempotency == "" {
 			return "" // into a buffer, or straight out of the log
 		}
@@ -51,6 +53,10 @@ func (o *Op) signature() string {
 		link := *o // a node replaces a long receipt with one for the link's key
 		link.Receipt = fmt.Sprint(o.Receipt != "")
 		return link.body() + o.Idempotency
+	case Return:
+		return fmt.Sprintf("return %q with %s under %s", o.Keys, o.Receipt, o.Idempotency) // the receipt names the key space
+	case Exclude:
+		return fmt.Sprintf("exclude %q from %s under %s", o.Keys, o.space(), o.Idempotency)
 	}
 	return o.body() + o.Idempotency
 }

@@ -20,9 +20,10 @@ const (
 	Backup               // GET /v1/cluster/snapshot
 	Restore              // PUT /v1/cluster/snapshot
 	Recover              // not a request: what Replayed.Survived puts where a survivor went on
+	Exclude              // POST /v1/keys/exclude
 )
 
-var kinds = [...]string{"take", "create", "get", "update", "delete", "return", "redirect", "backup", "restore", "recovery"}
+var kinds = [...]string{"take", "create", "get", "update", "delete", "return", "redirect", "backup", "restore", "recovery", "exclude"}
 
 func (k Kind) String() string { return kinds[k] }
 
@@ -71,19 +72,20 @@ type Op struct {
 	// What was asked.
 	Idempotency string   // Idempotency-Key, "" without; of a line of a batch: with "#" and its number from 1
 	Count       int      // Take
-	Keyspace    string   // Take, Create; "" is the default one
+	Keyspace    string   // Take, Create, Exclude, and Return if Standalone; "" is the default one
+	Standalone  bool     // the key space is, so its keys are no names of links
 	Alias       string   // Create; "" with TakenKey or for a generated key
 	TakenKey    string   // Create under a key taken before
 	URL         string   // Create, Update
 	Limits      string   // Create, Update: what else the body has; the link may end by itself
 	Key         string   // Get, Update, Delete, Redirect
 	Receipt     string   // Return, Create of a taken key
-	Keys        []string // Return
+	Keys        []string // Return, Exclude
 	Level       string   // Get; "" is linearizable
 	File        string   // Backup, Restore: a name for the backup
 
 	// What was answered.
-	GotKeys    []string // Take; Recover: those that were given, and are not in the log
+	GotKeys    []string // Take; Exclude: maybe_issued; Recover: those that were given, and are not in the log
 	GotReceipt string   // Take
 	GotKey     string   // Create
 	GotURL     string   // Create, Get, Update, Redirect

@@ -3,6 +3,9 @@ package oracle
 import (
 	"slices"
 	"time"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/refmodel"
 )
 
 // Recovery is the moment at which a cluster that had lost its majority went on with one
@@ -29,12 +32,19 @@ func (r Recovery) Before(h *History) *History {
 // Survived is the history for the log that a recovery went on with, which r has replayed.
 // Of the requests before, it has the changes that are in that log, and no reads. A change
 // that is not may have been made again: it counts as unknown. Its keys are given all the same.
+// It follows only the default key space and standalone ones.
 func (r *Replayed) Survived(h *History, at Recovery) *History {
-	s := &survival{History: &History{}, shared: at.Shared, executed: map[string][]executed{}, taken: map[loggedTake]bool{}}
-	s.held = stillLeased(r.moves, at.Last)
-	s.locate = func(key string) (uint32, uint64, bool) {
-		space, of, pos := locate(r.Model.Lengths(""), key)
-		return of, pos, space != nil
+	s := &survival{
+		History:  &History{},
+		model:    r.Model,
+		shared:   at.Shared,
+		executed: map[string][]executed{},
+		held:     map[string]holdings{},
+		lost:     map[string][]string{fsm.DefaultKeyspace: nil},
+		taken:    map[loggedTake]bool{},
+	}
+	for name, moves := range r.moves {
+		s.held[name] = stillLeased(moves, at.Last)
 	}
 	for _, x := range r.executed {
 		if x.index <= at.Last {
@@ -49,19 +59,26 @@ func (r *Replayed) Survived(h *History, at Recovery) *History {
 			s.take(op)
 		}
 	}
-	slices.Sort(s.lost)
-	s.Record(Op{Kind: Recover, GotKeys: slices.Compact(s.lost), Index: at.Index, Call: at.At, Return: at.At, Began: at.Began, Ended: at.Ended})
+
+	for name, lost := range s.lost {
+		slices.Sort(lost)
+		op := Op{Kind: Recover, GotKeys: slices.Compact(lost), Index: at.Index, Call: at.At, Return: at.At, Began: at.Began, Ended: at.Ended}
+		if name != fsm.DefaultKeyspace {
+			op.Keyspace, op.Standalone = name, true
+		}
+		s.Record(op)
+	}
 	return s.History
 }
 
 // survival sorts the requests from before a recovery.
 type survival struct {
 	*History
+	model    *refmodel.Model
 	shared   uint64
 	executed map[string][]executed
-	held     holdings
-	locate   func(key string) (space uint32, pos uint64, ok bool)
-	lost     []string // keys that were given, and of which the log does not know
+	held     map[string]holdings // by key space
+	lost     map[string][]string // by key space: keys that were given, and of which the log does not know
 	taken    map[loggedTake]bool
 }
 
@@ -86,7 +103,7 @@ func (s *survival) take(op Op) {
 			return
 		}
 	case op.generated() && op.Outcome == OK:
-		s.lost = append(s.lost, op.GotKey)
+		s.lost[op.space()] = append(s.lost[op.space()], op.GotKey)
 	}
 	op.Outcome, op.Code, op.Status, op.Replayed, op.Index, op.UpTo = Unknown, "", 0, false, 0, 0
 	op.GotKeys, op.GotReceipt, op.GotKey, op.GotURL = nil, "", "", ""
@@ -97,12 +114,13 @@ func (s *survival) take(op Op) {
 // bound to links.
 func (s *survival) keys(op Op) {
 	var kept []string
+	name, lengths := op.space(), s.model.Lengths(op.Keyspace)
 	for _, key := range op.GotKeys {
-		space, pos, ok := s.locate(key)
-		if at := s.held.at(space, pos); ok && at < len(s.held) && s.held[at].space == space && s.held[at].from <= pos {
+		space, of, pos := locate(lengths, key)
+		if space != nil && s.held[name].with(position{of, pos}) != nil {
 			kept = append(kept, key)
 		} else {
-			s.lost = append(s.lost, key)
+			s.lost[name] = append(s.lost[name], key)
 		}
 	}
 	// The record has no Idempotency-Key, so that of a replay would look like a second Take.

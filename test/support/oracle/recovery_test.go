@@ -76,7 +76,8 @@ func TestAccountsOfALeaseThatOnlyTheSurvivorHad(t *testing.T) {
 	l.add(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 2}}})
 	l.add(lease()) // 7
 	state := mustReplay(t, l)
-	next := state.moves[len(state.moves)-1].grants[0].From
+	moves := state.moves[fsm.DefaultKeyspace]
+	next := moves[len(moves)-1].grants[0].From
 	for given, want := range map[int]string{2: "", 1: "went to nobody"} { // the lease after the recovery is not excused
 		retry := under("k", index(7, take(60, 61, "retry", []string{l.key(next), l.key(next + 1)}[:given]...)))
 		retry.Count = 2

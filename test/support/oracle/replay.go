@@ -25,7 +25,9 @@ type Replayed struct {
 	executed []executed             // in the order of the log
 	placed   map[[3]uint64]bool     // index, session and number of those with a request id
 	leases   map[string][]*pb.Grant // by key space
-	moves    []move                 // of keys of the default key space into used_keys, and back
+	moves    map[string][]move      // into used_keys and back, of the key spaces that a history must have in full
+	leaders  map[uint64]string      // by term
+	term     uint64                 // of the last entry
 	left     map[string]uint64      // at least so many keys of each key space could be leased at any time
 	texts    refmodel.Texts
 }
@@ -56,7 +58,14 @@ func Replay(entries []fsm.LogEntry, from io.Reader) (*Replayed, []Violation) {
 }
 
 func newReplayed() *Replayed {
-	return &Replayed{Model: refmodel.New(), placed: map[[3]uint64]bool{}, leases: map[string][]*pb.Grant{}, left: map[string]uint64{}}
+	return &Replayed{
+		Model:   refmodel.New(),
+		placed:  map[[3]uint64]bool{},
+		leases:  map[string][]*pb.Grant{},
+		moves:   map[string][]move{},
+		leaders: map[uint64]string{},
+		left:    map[string]uint64{},
+	}
 }
 
 func replay(entries []fsm.LogEntry, from io.Reader) (_ *Replayed, err error) {
@@ -122,6 +131,7 @@ func (r *Replayed) apply(machine *fsm.Machine, entries []fsm.LogEntry) error {
 		if err := proto.Unmarshal(entry.Data, e); err != nil {
 			return fmt.Errorf("log index %d: %w", entry.Index, err)
 		}
+		r.term, r.leaders[entry.Term] = entry.Term, e.Node
 		for j, want := range r.Model.Apply(entry.Index, entry.Term, e) {
 			if !sameAnswer(got[i][j], want) {
 				return fmt.Errorf("log index %d, command %d: %v: answered %v, want %v", entry.Index, j, e.Commands[j], got[i][j], want)
@@ -138,14 +148,18 @@ func (r *Replayed) apply(machine *fsm.Machine, entries []fsm.LogEntry) error {
 
 // count notes how many keys are left. None ends that may grow.
 func (r *Replayed) count() {
-	left := map[string]uint64{}
+	left, excluded := map[string]uint64{}, map[string]uint64{}
 	for _, s := range r.Model.Spaces { // the last length of each is the last one here
 		name := s.Row.Name
+		for _, exclusions := range s.Row.Tally.GetExclusions() {
+			excluded[name] += exclusions.Ahead
+		}
 		if left[name] += s.Perm.Size() - s.Row.Used; s.Row.GetGrow() || s.Row.Grow == nil && name == fsm.DefaultKeyspace {
 			left[name] = math.MaxUint64
 		}
 	}
 	for name, n := range left {
+		n -= min(n, excluded[name])
 		if before, known := r.left[name]; !known || n < before {
 			r.left[name] = n
 		}
@@ -173,17 +187,38 @@ func (r *Replayed) note(index uint64, c *pb.Command, result *pb.Result) {
 		}
 		r.placed[place] = true
 	}
-	if op := c.GetLease(); op != nil {
-		name := cmp.Or(op.Keyspace, fsm.DefaultKeyspace)
-		r.leases[name] = append(r.leases[name], result.Grants...)
-	}
-	if op := c.GetLease(); op != nil && r.Model.Space(op.Keyspace) == r.Model.Space("") {
-		r.moves = append(r.moves, move{index: index, term: result.Term, direct: op.Direct, asked: signature(c), grants: result.Grants})
-	}
-	if op := c.GetRelease(); op != nil && r.Model.Space(op.Keyspace) == r.Model.Space("") {
-		r.moves = append(r.moves, move{index: index, released: true, grants: result.Grants})
-	}
+	r.noteMove(index, c, result)
 	if signature(c) != "" {
 		r.executed = append(r.executed, executed{index, c, result})
 	}
+}
+
+// noteMove keeps a command that has leased or released keys.
+func (r *Replayed) noteMove(index uint64, c *pb.Command, result *pb.Result) {
+	x := move{index: index, term: result.Term, grants: result.Grants}
+	var name string
+	switch op := c.Op.(type) {
+	case *pb.Command_Lease:
+		name, x.direct, x.asked = op.Lease.Keyspace, op.Lease.Direct, signature(c)
+	case *pb.Command_TakeCodes:
+		name, x.direct, x.asked = op.TakeCodes.Keyspace, true, signature(c)
+	case *pb.Command_Release:
+		name, x.released = op.Release.Keyspace, true
+	default:
+		return
+	}
+
+	name = cmp.Or(name, fsm.DefaultKeyspace)
+	if !x.released {
+		r.leases[name] = append(r.leases[name], x.grants...)
+	}
+	if r.isFollowed(name) {
+		r.moves[name] = append(r.moves[name], x)
+	}
+}
+
+// isFollowed reports whether a history must have all requests for keys of a key space. It may leave out those for others.
+func (r *Replayed) isFollowed(name string) bool {
+	s := r.Model.Space(name)
+	return s != nil && (name == fsm.DefaultKeyspace || s.Row.Standalone)
 }

@@ -23,6 +23,8 @@ import (
 type raftLog struct {
 	entries []fsm.LogEntry
 	perm    *keyspace.Permutation
+	term    uint64 // of the next entry
+	leader  string
 }
 
 var secret = bytes.Repeat([]byte{7}, 32)
@@ -31,7 +33,7 @@ func newLog() *raftLog { return newLogOf(keyspace.Base62) }
 
 // newLogOf is newLog with keys of six of the characters.
 func newLogOf(alphabet string) *raftLog {
-	l := &raftLog{}
+	l := &raftLog{term: 2, leader: "n1"}
 	space := &pb.Keyspace{Name: "default", Alphabet: alphabet, Length: 6, PermutationKey: bytes.Repeat([]byte{3}, 32)}
 	l.perm, _ = keyspace.NewPermutation(keyspace.Space{Alphabet: space.Alphabet, Length: 6}, space.PermutationKey)
 	l.add(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "test", ReceiptSecret: secret, Keyspaces: []*pb.Keyspace{space}}}})
@@ -42,7 +44,7 @@ func newLogOf(alphabet string) *raftLog {
 
 // add appends an entry and returns its index.
 func (l *raftLog) add(commands ...*pb.Command) uint64 {
-	return l.addEntry(&pb.Entry{Version: fsm.Version, Time: 1_000_000, Node: "n1", Commands: commands})
+	return l.addEntry(&pb.Entry{Version: fsm.Version, Time: 1_000_000, Node: l.leader, Commands: commands})
 }
 
 func (l *raftLog) addEntry(e *pb.Entry) uint64 {
@@ -51,7 +53,7 @@ func (l *raftLog) addEntry(e *pb.Entry) uint64 {
 		panic(err)
 	}
 	index := uint64(len(l.entries) + 1)
-	l.entries = append(l.entries, fsm.LogEntry{Index: index, Term: 2, Data: data})
+	l.entries = append(l.entries, fsm.LogEntry{Index: index, Term: l.term, Data: data})
 	return index
 }
 

@@ -14,12 +14,14 @@ import (
 // the same key and URL, at its index; what is there was asked for, by one request,
 // and was not answered as refused; every key that a client saw was leased, and is
 // still used unless it was returned (P2, P10); nobody was told that no keys are left
-// while there were some; no key is missing (P7); the order of the log agrees with the times of the requests.
+// while there were some; no key is missing (P7); no excluded key is issued (P1); the counters are true
+// (P14); the order of the log agrees with the times of the requests.
 func (r *Replayed) Check(h *History, rules Rules) []Violation {
 	m := r.match(h, rules)
 	m.takes(h)
 	m.exhausted(h)
 	m.accounts(h, rules)
+	m.exclusions(h, rules)
 	m.order(h, rules)
 	return m.found
 }
