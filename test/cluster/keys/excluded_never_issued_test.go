@@ -143,3 +143,27 @@ func TestP5_AReplayKeepsAKeyThatWasExcludedSince(t *testing.T) {
 		wantSameKeys(t, "the replay", take(), first)
 	})
 }
+
+// Exclusions split a buffer into thousands of runs, and the key of a refused link joins none of them.
+func TestP14_RefusedLinksUseNoKeyAmongExclusions(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c, all := lastOrders(t, cluster.KeyspaceRequest{}, 8000)
+		n := c.Node(c.WaitLeader())
+		_, excluded := everySecond(all)
+		mustExclude(t, n, excluded)
+		harness.MustTakeOf(t, n, "orders", 1000)
+		check.AwaitTrue(t, "a full buffer", func() bool { return statsOfOrders(t, n).Buffered > 1500 })
+
+		for range 20 {
+			expired := &pb.CreateLink{Keyspace: "orders", Link: &pb.Link{Url: "http://example.com/", ExpiresAt: 1}}
+			if o := harness.Create(harness.Patient(t), n, expired, nil); !errors.Is(o.Err, fsm.ErrLinkTimes) {
+				t.Fatalf("a link that has expired: %v, want %v", o.Err, fsm.ErrLinkTimes)
+			}
+		}
+
+		if s := statsOfOrders(t, n); s.Issued != 1000 || s.Left != 3000 {
+			t.Errorf("%d keys are issued and %d left, want 1000 and 3000", s.Issued, s.Left)
+		}
+	})
+}

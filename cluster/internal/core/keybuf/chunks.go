@@ -57,14 +57,17 @@ func (cs chunks) lengthWith(n int) (start, most int) {
 	return -1, most
 }
 
-// searchPerKey is how many more chunks findConsecutive may look at for each key of the request.
-const searchPerKey = 16
+// findConsecutive may look at searchChunks chunks, and at searchPerKey more for each key of the request.
+const (
+	searchChunks = 1000
+	searchPerKey = 16
+)
 
 // findConsecutive returns the index of a chunk that begins n consecutive keys of the same length. It searches from
 // start, and returns start if it finds none. Consecutive keys make a short receipt, because it lists each run.
 func (cs chunks) findConsecutive(start, n int) int {
 	first, count := start, 0
-	for i := start; i < min(len(cs), start+maxRestoredChunks+searchPerKey*n) && cs[i].Space == cs[start].Space; i++ {
+	for i := start; i < min(len(cs), start+searchChunks+searchPerKey*n) && cs[i].Space == cs[start].Space; i++ {
 		if i > start && !cs[i-1].precedes(&cs[i]) {
 			first, count = i, 0
 		}
@@ -94,8 +97,11 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	maxRestoredChunks = 1000 // with this many chunks, restore adds no more, and the keys stay used
-	maxJoinedKeys     = 1000 // restore joins chunks up to this many keys
+	// With maxRestoredChunks chunks, restore adds no more, because that would move them all. The keys stay used then.
+	// Exclusions can make a chunk of each key, so the limit is above the 10,000 keys that a small key space buffers.
+	maxRestoredChunks = 1 << 14
+	// restore joins chunks up to maxJoinedKeys keys.
+	maxJoinedKeys = 1000
 )
 
 // restore adds keys that were lent, and joins them to an adjacent chunk if it can. It reports whether there was room.
