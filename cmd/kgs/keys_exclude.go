@@ -239,9 +239,6 @@ func (r *excludeRun) send(ctx context.Context, keys []string) (client.Exclusion,
 
 	for {
 		result, err := r.session.Exclude(ctx, r.keyspace, keys)
-		if client.HasCode(err, client.CodeMethodNotAllowed) { // it takes the path for that of the key "exclude"
-			return result, errors.New("this node cannot exclude keys: upgrade all nodes first")
-		}
 		if !isTransient(err) || !interrupt.Sleep(ctx, excludeRetryPause) {
 			return result, err
 		}

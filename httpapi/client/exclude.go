@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 )
@@ -33,7 +34,8 @@ type InvalidKey struct {
 }
 
 // Exclude makes sure that kgs never issues these keys, for example because another system has issued them. In a
-// redeemable key space, it also revokes those that kgs has issued. It needs the role admin.
+// redeemable key space, it also revokes those that kgs has issued. It needs the role admin. Until all nodes are
+// upgraded, the error has CodeUpgradePending.
 //
 // Exclude sends MaxExclude keys at a time. After an error, the result covers the requests that have succeeded, and it is
 // safe to repeat the whole call.
@@ -46,6 +48,10 @@ func (c *Client) Exclude(ctx context.Context, keyspace string, keys []string) (E
 		}{keyspace, keys[from:min(from+MaxExclude, len(keys))]}
 
 		part, err := write[Exclusion](ctx, c, http.MethodPost, "/v1/keys/exclude", request, nil)
+		if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == CodeMethodNotAllowed {
+			// An old node takes the path for that of the key "exclude".
+			refusal.needUpgrade("This node cannot exclude keys")
+		}
 		if err != nil && from > 0 {
 			err = fmt.Errorf("after the first %d keys: %w", from, err)
 		}

@@ -44,8 +44,13 @@ var laterFields = map[string]string{
 func (e *Error) explainOldNode() {
 	for field, title := range laterFields {
 		if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "`+field+`"`) {
-			e.Status, e.Code = http.StatusConflict, CodeUpgradePending
-			e.Title, e.Detail = title, "upgrade all nodes first"
+			e.needUpgrade(title)
 		}
 	}
+}
+
+// needUpgrade makes the error say that the node is too old for the request.
+func (e *Error) needUpgrade(title string) {
+	e.Status, e.Code = http.StatusConflict, CodeUpgradePending
+	e.Title, e.Detail = title, "upgrade all nodes first"
 }
