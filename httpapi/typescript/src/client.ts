@@ -2,7 +2,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { Batch } from "./batch.js";
 import { Call, type Cluster } from "./call.js";
 import type { Code, CodeQuery, CodeTerms, Label, Redemption, Revoked, Take, Undone } from "./codes.js";
-import { FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
+import { explainOldNode, FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
 import { addExclusion, splitKeys, type Exclusion } from "./exclusion.js";
 import { encode, idText, withVersion } from "./json.js";
 import { withCounts, type Keyspace, type KeyState } from "./keyspaces.js";
@@ -112,7 +112,8 @@ export class Client {
       for await (const part of splitKeys(keys)) {
         addExclusion(total, await this.#change("POST", "/v1/keys/exclude", { keyspace, keys: part }, ["known"], { signal }));
       }
-    } catch (error) {
+    } catch (caught) {
+      const error = explainOldNode(caught);
       if (error instanceof KgsError) error.excluded = total;
       throw error;
     }

@@ -86,3 +86,11 @@ export class Problem extends Error {
     this.lasting = !this.unclear && !this.limited && status !== 503;
   }
 }
+
+/** Corrects the error of an exclusion at an old node, which takes the path for that of the key "exclude". */
+export function explainOldNode(error: unknown): unknown {
+  if (!(error instanceof FailedError) || error.code !== "method_not_allowed") return error;
+
+  const problem = new Problem({ status: 409, code: "upgrade_pending", title: "This node cannot exclude keys", detail: "upgrade all nodes first" });
+  return new FailedError(problem.message, problem);
+}

@@ -94,6 +94,21 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		}
 	})
 
+	cases.run("an older node cannot exclude keys", func(t *testing.T) {
+		older := func(w http.ResponseWriter, _ *http.Request, _ func() response) {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusMethodNotAllowed)
+			fmt.Fprint(w, `{"status":405,"code":"method_not_allowed","title":"Method not allowed"}`)
+		}
+		exclude := order{
+			Op:       "exclude",
+			Keyspace: "old",
+			Keys:     []string{"123456"},
+			Addrs:    front.script(older).addrs,
+		}
+		s.want(t, exclude, failed, "upgrade_pending")
+	})
+
 	cases.run("the counters of an older node are derived", func(t *testing.T) {
 		older := func(w http.ResponseWriter, _ *http.Request, _ func() response) {
 			fmt.Fprint(w, `{"name":"old","alphabet":"01","length":10,"size":1024,"used":100,"buffered":10,"lost":20,"returned":5}`)

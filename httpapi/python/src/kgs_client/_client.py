@@ -26,7 +26,7 @@ from ._codes import (
     decode_redemption,
     decode_take,
 )
-from ._errors import FailedError, KgsError, UnknownOutcomeError
+from ._errors import FailedError, KgsError, UnknownOutcomeError, explain_old_node
 from ._exclusion import Exclusion, add_exclusion, decode_exclusion, split_keys
 from ._keyspaces import Keyspace, KeyState, decode_key_state, decode_keyspace
 from ._node import Node
@@ -152,6 +152,7 @@ class Client:
                 add_exclusion(total, self._change("POST", "/v1/keys/exclude", body, None, ["known"], decode_exclusion))
             except KgsError as error:
                 error.excluded = total
+                explain_old_node(error)
                 raise
         return total
 

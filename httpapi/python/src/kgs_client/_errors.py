@@ -71,3 +71,10 @@ def verdict(unknown: bool, message: str, cause: BaseException | None, idempotenc
         error.retry_after, error.returned = cause.retry_after, cause.returned
     error.__cause__ = cause
     return error
+
+
+def explain_old_node(error: KgsError) -> None:
+    """Correct the error of an exclusion at an old node, which takes the path for that of the key "exclude"."""
+    if isinstance(error, FailedError) and error.code == "method_not_allowed":
+        error.code, error.status = "upgrade_pending", 409
+        error.args = (f"{error.code}: This node cannot exclude keys: upgrade all nodes first",)
