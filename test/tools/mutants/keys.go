@@ -20,7 +20,7 @@ var keys = []bug{
 	{name: "issued-keys-lag", words: "keys count as left until the leader reports them to the log",
 		edits:   []edit{{"cluster/internal/core/keyrequests/usage.go", "	return min(sinceReport, gone)\n", "	return min(sinceReport, gone, 0)\n"}},
 		profile: "graceful"},
-	{name: "old-buffer-is-left", words: "the buffer of a dead leader counts as left until the next lease",
+	{name: "old-buffer-is-left", words: "the buffer of a dead leader counts as left just after the election",
 		edits: []edit{{"cluster/internal/core/keyrequests/usage.go", "	lengths = withoutOldBuffer(lengths, m.AppliedTerm())\n", ""}},
 		pkg:   "./cluster/internal/core/keyrequests", run: "TestP14_AnOldBuffer", profile: "kills"},
 }

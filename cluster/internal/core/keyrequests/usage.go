@@ -120,8 +120,8 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time
 	return s
 }
 
-// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does so only at the next lease,
-// which may be days away. Until then the keys would count as left, even those that callers have received.
+// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does so a second or more
+// after the election (Issuer.CountLost). Until then the keys would count as left, even those that callers have received.
 func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if lengths[0].Buffered == 0 || lengths[0].BufferTerm >= term {
 		return lengths

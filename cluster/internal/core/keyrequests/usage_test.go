@@ -41,7 +41,7 @@ func TestLengthsAddUp(t *testing.T) {
 	}
 }
 
-// A new leader opens the buffer of a key space only at its first request.
+// A new leader takes a moment until it has the log count the old buffer.
 func TestP14_AnOldBufferCountsAsLost(t *testing.T) {
 	log := parttest.NewLog(t)
 	log.SetTerm(2)
