@@ -26,7 +26,8 @@ func (g *growth) overExclusions() {
 	excluded := g.exclude(excluding, count)
 	var peak float64
 	for _, pid := range pidsOf(excluding) {
-		peak = max(peak, g.resident(pid, "VmHWM:"))
+		program := g.resident(pid, "RssFile:") // the budget does not cover it
+		peak = max(peak, g.resident(pid, "VmHWM:")-program)
 	}
 	settle(pidsOf(excluding)...)
 
@@ -56,7 +57,7 @@ func (g *growth) overExclusions() {
 	memory := Row{
 		ID:        "exclusions-memory",
 		What:      "peak memory of a node while loading " + what,
-		Kgs:       "resident",
+		Kgs:       "without its program file",
 		KgsFigure: peak,
 		Unit:      "MB",
 		Rounds:    1,

@@ -105,10 +105,8 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 		incoming[i] = keyspace.Run{From: g.From, To: g.From + g.Count}
 	}
 	b.RecordLease(term, result.Index, keys.Space, incoming)
-	for _, g := range result.Grants {
-		if !b.Add(term, keys, g.Lease, keyspace.Run{From: g.From, To: g.From + g.Count}) {
-			return true, failure.ErrNotLeader
-		}
+	if len(incoming) > 0 && !b.Add(term, keys, result.Grants[0].Lease, incoming...) {
+		return true, failure.ErrNotLeader
 	}
 	return true, nil
 }

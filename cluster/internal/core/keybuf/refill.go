@@ -88,22 +88,31 @@ func (b *Buffer) requestRefill() { pace.Wake(b.Low) }
 
 // Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
 // false if the term of the lease has ended: then the remaining keys are abandoned.
-func (b *Buffer) Add(term uint64, enc Encoder, lease uint64, run keyspace.Run) bool {
+func (b *Buffer) Add(term uint64, enc Encoder, lease uint64, runs ...keyspace.Run) bool {
 	step := uint64(ChunkKeys)
 	if fast := b.fastest(enc.Perm); fast != enc.Perm {
 		enc.Perm, step = fast, keyspace.PrecomputedBatch
 	}
-	for _, part := range enc.unblocked(run) {
-		for from, n := part.From, uint64(0); from < part.To; from += n {
-			if n = min(step, part.To-from); from == run.From && part.Len() > ChunkKeys {
-				n = firstChunkKeys
-			}
-			keys := enc.Perm.AppendKeys(make([]byte, 0, int(n)*enc.Perm.Space().KeyLength()), from, n)
-			for part := range enc.allowed(Grant{enc.Space, lease, from, n, keys}) {
-				for part.Count > 0 {
-					if !b.push(term, part.Split(min(ChunkKeys, part.Count))) {
-						return false
-					}
+
+	var rest []keyspace.Run
+	var total uint64
+	for _, run := range runs {
+		rest = append(rest, enc.unblocked(run)...)
+		total += run.Len()
+	}
+
+	size := step
+	if total > ChunkKeys {
+		size = firstChunkKeys
+	}
+	for ; len(rest) > 0; size = step {
+		var batch []keyspace.Run
+		batch, rest = cutBatch(rest, size)
+
+		for g := range enc.encodeBatch(lease, batch) {
+			for g.Count > 0 {
+				if !b.push(term, g.Split(min(ChunkKeys, g.Count))) {
+					return false
 				}
 			}
 		}

@@ -1,0 +1,56 @@
+package keybuf
+
+import (
+	"iter"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+)
+
+// Excluded keys cut a lease into short runs, but a permutation is fastest for many consecutive positions. So runs that
+// lie close together are encoded as one batch, and the keys between them are dropped.
+
+// cutBatch divides runs into a batch that spans at most size positions, and the rest. It changes the runs in place.
+// No gap in a batch is longer than the run before it, so the gaps at most double the work.
+func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
+	end := runs[0].From + size
+
+	for len(runs) > 0 && runs[0].From < end {
+		run := runs[0]
+		if n := len(batch); n > 0 && !isCloseAfter(batch[n-1], run) {
+			break
+		}
+
+		if run.To > end {
+			run.To = end
+			runs[0].From = end
+		} else {
+			runs = runs[1:]
+		}
+		batch = append(batch, run)
+	}
+	return batch, runs
+}
+
+func isCloseAfter(before, run keyspace.Run) bool {
+	return before.To <= run.From && run.From-before.To <= before.Len()
+}
+
+// encodeBatch returns the keys of a batch that may be issued.
+func (e Encoder) encodeBatch(lease uint64, batch []keyspace.Run) iter.Seq[Grant] {
+	return func(yield func(Grant) bool) {
+		span := keyspace.Run{From: batch[0].From, To: batch[len(batch)-1].To}
+		length := uint64(e.Perm.Space().KeyLength())
+		keys := e.Perm.AppendKeys(make([]byte, 0, span.Len()*length), span.From, span.Len())
+
+		for _, run := range batch {
+			from := (run.From - span.From) * length
+			to := from + run.Len()*length
+
+			for g := range e.allowed(Grant{e.Space, lease, run.From, run.Len(), keys[from:to:to]}) {
+				if !yield(g) {
+					return
+				}
+			}
+		}
+	}
+}
