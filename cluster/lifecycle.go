@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -95,7 +96,8 @@ func (l lifecycleNode) End(why error) {
 		return
 	}
 	if verdict, ok := why.(*identity.Refusal); ok {
-		why = &RefusedError{Addr: verdict.By, Reason: verdict.Text, ByPeer: true, Err: verdict}
+		text := strings.ReplaceAll(verdict.Text, "--data-dir DIR", "--data-dir "+n.dir.Path()) // ready to be pasted
+		why = &RefusedError{Addr: verdict.By, Reason: text, ByPeer: true, Err: verdict}
 	}
 	n.mux.DropRaft()
 	n.dir.Fail(why)

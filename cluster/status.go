@@ -50,6 +50,7 @@ func (n *Node) nodeStatus(m peers.Member, problem error, leader string) NodeStat
 		return ns
 	}
 	ns.Applied, ns.Version, ns.Commands = m.Status.Applied, m.Status.Version, peers.Commands(m.Status)
+	ns.OtherSide = m.Status.OtherSide
 	ns.LastContact = time.Duration(m.Status.LastContactMs) * time.Millisecond
 	if m.Status.Clock != 0 { // older builds do not report it
 		halfway := m.Asked.Add(m.Answered.Sub(m.Asked) / 2)
@@ -82,6 +83,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading,
 		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(), UptimeMs: max(time.Since(n.started).Milliseconds(), 1),
+		OtherSide: n.lifecycle.OtherSide(),
 	}
 	n.health.Report(s)
 	if leading {

@@ -194,6 +194,8 @@ type NodeStatus struct {
 	Commands    uint32 // newest version of the command set that it knows, see fsm.Version
 	// ClockAhead is how far its clock is ahead of Status.Clock.Nodes; 0 if unknown.
 	ClockAhead time.Duration
+	// OtherSide is a running node from which a recovery has parted this one, as "ID at HOST:PORT"; "" if it knows none.
+	OtherSide string
 }
 
 // Clock compares the replicated time (Cluster), by which links and tokens expire, with the nodes' time (Nodes).

@@ -33,7 +33,7 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
             Start it again; its log says why it ended. Until then, a cluster of three cannot lose another node. If its disk is
-            gone: 'kgs cluster remove ID', start it with an empty data directory and --join, then 'kgs cluster readmit ID'.
+            gone, run 'kgs cluster replace ID', and start it with an empty data directory and --join.
 
       - alert: KgsNodeNotReady
         expr: kgs_ready{job="kgs"} == 0
@@ -55,7 +55,18 @@ groups:
           summary: "{{ $labels.peer_id }} found that its state differs from the leader's and stopped"
           description: >-
             Its log says whether it or the leader is damaged. Copy that node's data directory and log, which are needed to
-            find the cause. Run 'kgs cluster remove ID', start it with an empty data directory and --join, then 'kgs cluster readmit ID'.
+            find the cause. Then run 'kgs cluster rejoin --data-dir DIR' on its machine, and start it.
+
+      - alert: KgsOtherSide
+        # A side that stops by itself is gone within seconds.
+        expr: max by (job) (kgs_other_side{job="kgs"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A recovery has split the cluster, and both sides run
+          description: >-
+            Each side lacks the other's links, and can redeem the same codes. 'kgs cluster status' names the other side.
+            Stop the nodes of one side, and let them rejoin: 'kgs help cluster rejoin'.
 
       - alert: KgsLagging
         # Nodes are scraped at different times. So each is compared with what the others had a whole interval earlier.

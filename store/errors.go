@@ -36,7 +36,7 @@ var (
 	ErrMisuse = errors.New("store: misuse")
 )
 
-const adviceCorrupt = "if the cluster has other members, start this node once with --wipe-and-rejoin; " +
+const adviceCorrupt = "if the cluster has other members, run `kgs cluster rejoin --data-dir DIR`; " +
 	"if it is the only member, run `kgs cluster recover`"
 
 func corrupt(dir string, cause error) error {

@@ -51,12 +51,15 @@ type Hello struct {
 	// The id of the node that the dialer means; empty: any.
 	Wanted string `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
 	// Builds before command set 12 send none of these.
-	Ancestors     []*Lineage        `protobuf:"bytes,18,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
-	ChangeIndex   *uint64           `protobuf:"varint,19,opt,name=change_index,json=changeIndex,proto3,oneof" json:"change_index,omitempty"`
-	ChangeTerm    uint64            `protobuf:"varint,20,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
-	Lost          map[string]string `protobuf:"bytes,21,rep,name=lost,proto3" json:"lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Ancestors   []*Lineage        `protobuf:"bytes,18,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
+	ChangeIndex *uint64           `protobuf:"varint,19,opt,name=change_index,json=changeIndex,proto3,oneof" json:"change_index,omitempty"`
+	ChangeTerm  uint64            `protobuf:"varint,20,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
+	Lost        map[string]string `protobuf:"bytes,21,rep,name=lost,proto3" json:"lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Builds before command set 13 send neither of these.
+	AppliedChangeIndex *uint64 `protobuf:"varint,22,opt,name=applied_change_index,json=appliedChangeIndex,proto3,oneof" json:"applied_change_index,omitempty"`
+	AppliedChangeTerm  uint64  `protobuf:"varint,23,opt,name=applied_change_term,json=appliedChangeTerm,proto3" json:"applied_change_term,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
@@ -236,16 +239,31 @@ func (x *Hello) GetLost() map[string]string {
 	return nil
 }
 
+func (x *Hello) GetAppliedChangeIndex() uint64 {
+	if x != nil && x.AppliedChangeIndex != nil {
+		return *x.AppliedChangeIndex
+	}
+	return 0
+}
+
+func (x *Hello) GetAppliedChangeTerm() uint64 {
+	if x != nil {
+		return x.AppliedChangeTerm
+	}
+	return 0
+}
+
 // Lineage is an identity.Lineage.
 type Lineage struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
-	Id            uint64                 `protobuf:"fixed64,2,opt,name=id,proto3" json:"id,omitempty"`
-	FromIndex     uint64                 `protobuf:"varint,3,opt,name=from_index,json=fromIndex,proto3" json:"from_index,omitempty"`
-	FromTerm      uint64                 `protobuf:"varint,4,opt,name=from_term,json=fromTerm,proto3" json:"from_term,omitempty"`
-	Untried       bool                   `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
-	Branch        uint64                 `protobuf:"fixed64,6,opt,name=branch,proto3" json:"branch,omitempty"`
-	Chosen        uint64                 `protobuf:"varint,7,opt,name=chosen,proto3" json:"chosen,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Count     uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Id        uint64                 `protobuf:"fixed64,2,opt,name=id,proto3" json:"id,omitempty"`
+	FromIndex uint64                 `protobuf:"varint,3,opt,name=from_index,json=fromIndex,proto3" json:"from_index,omitempty"`
+	FromTerm  uint64                 `protobuf:"varint,4,opt,name=from_term,json=fromTerm,proto3" json:"from_term,omitempty"`
+	Untried   bool                   `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
+	// identity.Lineage.Drill.
+	Branch        uint64 `protobuf:"fixed64,6,opt,name=branch,proto3" json:"branch,omitempty"`
+	Chosen        uint64 `protobuf:"varint,7,opt,name=chosen,proto3" json:"chosen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -527,7 +545,7 @@ var File_cluster_pb_handshake_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xd2\x06\n" +
+	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xd2\a\n" +
 	"\x05Hello\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -554,7 +572,9 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\fchange_index\x18\x13 \x01(\x04H\x00R\vchangeIndex\x88\x01\x01\x12\x1f\n" +
 	"\vchange_term\x18\x14 \x01(\x04R\n" +
 	"changeTerm\x123\n" +
-	"\x04lost\x18\x15 \x03(\v2\x1f.kgs.cluster.v1.Hello.LostEntryR\x04lost\x1a8\n" +
+	"\x04lost\x18\x15 \x03(\v2\x1f.kgs.cluster.v1.Hello.LostEntryR\x04lost\x125\n" +
+	"\x14applied_change_index\x18\x16 \x01(\x04H\x01R\x12appliedChangeIndex\x88\x01\x01\x12.\n" +
+	"\x13applied_change_term\x18\x17 \x01(\x04R\x11appliedChangeTerm\x1a8\n" +
 	"\n" +
 	"MovedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -562,7 +582,8 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\tLostEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0f\n" +
-	"\r_change_index\"\xb5\x01\n" +
+	"\r_change_indexB\x17\n" +
+	"\x15_applied_change_index\"\xb5\x01\n" +
 	"\aLineage\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x06R\x02id\x12\x1d\n" +

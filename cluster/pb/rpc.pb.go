@@ -759,6 +759,8 @@ type StatusResponse struct {
 	// How long a write to its log takes.
 	WriteMs  *int64 `protobuf:"varint,23,opt,name=write_ms,json=writeMs,proto3,oneof" json:"write_ms,omitempty"`
 	UptimeMs int64  `protobuf:"varint,24,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
+	// A running node from which a recovery has parted this one, as "ID at HOST:PORT".
+	OtherSide string `protobuf:"bytes,25,opt,name=other_side,json=otherSide,proto3" json:"other_side,omitempty"`
 	// Unset if the node knows of no running restore job.
 	Restore       *RestoreStatus `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -961,6 +963,13 @@ func (x *StatusResponse) GetUptimeMs() int64 {
 		return x.UptimeMs
 	}
 	return 0
+}
+
+func (x *StatusResponse) GetOtherSide() string {
+	if x != nil {
+		return x.OtherSide
+	}
+	return ""
 }
 
 func (x *StatusResponse) GetRestore() *RestoreStatus {
@@ -1499,7 +1508,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tlast_term\x18\x02 \x01(\x04R\blastTerm\x12\x19\n" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\"\x0f\n" +
-	"\rStatusRequest\"\x8a\x06\n" +
+	"\rStatusRequest\"\xa9\x06\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -1527,7 +1536,9 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\vcannot_call\x18\x16 \x03(\tR\n" +
 	"cannotCall\x12\x1e\n" +
 	"\bwrite_ms\x18\x17 \x01(\x03H\x00R\awriteMs\x88\x01\x01\x12\x1b\n" +
-	"\tuptime_ms\x18\x18 \x01(\x03R\buptimeMs\x127\n" +
+	"\tuptime_ms\x18\x18 \x01(\x03R\buptimeMs\x12\x1d\n" +
+	"\n" +
+	"other_side\x18\x19 \x01(\tR\totherSide\x127\n" +
 	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
 	"\t_write_ms\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +

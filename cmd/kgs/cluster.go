@@ -15,8 +15,8 @@ import (
 func newCluster() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("cluster", "Show the state of the cluster, and manage its members",
-		status.NewCommand(f), newClusterJoin(f), newClusterRemove(f), newClusterReadmit(f), newClusterTransfer(f), status.NewClockCommand(f),
-		newClusterRetention(f), newClusterRecover(f)))
+		status.NewCommand(f), newClusterJoin(f), newClusterRemove(f), newClusterReplace(f), newClusterReadmit(f), newClusterTransfer(f),
+		status.NewClockCommand(f), newClusterRetention(f), newClusterRejoin(f), newClusterRecover(f)))
 }
 
 // newStatus is 'kgs cluster status' under the name that other programs use.
@@ -56,28 +56,68 @@ func newClusterRemove(f *remote.Flags) *cobra.Command {
 majority. --force removes the node anyway; writes and further removals then wait until
 enough of the other nodes are back. The last voter cannot be removed.
 
-If the cluster requires tokens, the node can only join again after 'kgs cluster readmit'.`,
+If the cluster requires tokens, its id stays locked out. For a node that is to return, use
+'kgs cluster replace' instead.`,
 		Example:           `  kgs cluster remove n3`,
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			err := s.Remove(ctx, args[0], force)
-			return s.Confirm(err, "%s is no longer a member, and its process exits.\nTo bring it back, start it once with --wipe-and-rejoin.\n"+
-				"If its data directory is empty, start it with --join instead; --initial-cluster could form a second cluster.\n"+
-				"If the cluster requires tokens, it also needs 'kgs cluster readmit %s'.", args[0], args[0])
+			return s.Confirm(err, "%s is no longer a member, and its process exits.\n"+
+				"To bring it back, run 'kgs cluster replace %[1]s'. Do not just start it empty: --initial-cluster could form a second cluster.", args[0])
 		}),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if no healthy majority remains")
 	return cmd
 }
 
+func newClusterReplace(f *remote.Flags) *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{
+		Use:   "replace ID",
+		Short: "Let a node that has lost its data join again",
+		Long: `Remove the member ID, and let a new node with that id join. Use it when a node has lost
+its data directory or its machine, or was removed. Then start the node with an empty data
+directory and --join. Its usual --initial-cluster works too, if that lists other members.
+
+This is refused if the remaining healthy nodes would not be a majority; --force overrides
+that. A node that still has its data directory needs only 'kgs cluster rejoin'.`,
+		Example:           `  kgs cluster replace n3`,
+		Args:              cli.Args("ID"),
+		ValidArgsFunction: f.CompleteFirst(completeNodes),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+			err := replaceNode(ctx, s, args[0], force)
+			return s.Confirm(err, "%s may join as a new member.\n"+
+				"Start it with an empty data directory and --join; an --initial-cluster that lists only itself would form a second cluster.\n"+
+				"If it still has its old data directory, run 'kgs cluster rejoin --data-dir DIR' there first.", args[0])
+		}),
+	}
+	cmd.Flags().BoolVar(&force, "force", false, "remove the old member even if no healthy majority remains")
+	return cmd
+}
+
+// replaceNode removes a member and readmits its id. It can be repeated after a failure in between.
+func replaceNode(ctx context.Context, s *remote.Session, id string, force bool) error {
+	removal := s.Remove(ctx, id, force)
+	if removal != nil && !client.HasCode(removal, client.CodeNodeNotFound) {
+		return removal
+	}
+
+	// Only this call tells a removed node from one that never was a member.
+	err := s.Readmit(ctx, id)
+	isNeedless := client.HasCode(err, client.CodeNodeNotFound) || client.HasCode(err, client.CodeUpgradePending)
+	if isNeedless { // the member had never registered, or the cluster cannot lock ids out yet
+		return removal
+	}
+	return err
+}
+
 func newClusterReadmit(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "readmit ID",
 		Short: "Let a removed node join again",
-		Long: `Let a node join again after 'kgs cluster remove'. This is only needed if the
-cluster requires tokens. Use it before or after you start the node with an empty data
-directory and --join. 'kgs cluster join' also readmits the node.`,
+		Long: `Let a node join again after 'kgs cluster remove'. This is only needed if the cluster
+requires tokens. 'kgs cluster replace' and 'kgs cluster join' also readmit the node.`,
 		Example: `  kgs cluster readmit n3`,
 		Args:    cli.Args("ID"),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {

@@ -9,19 +9,16 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/backup"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -37,7 +34,7 @@ survivors and run this on each of their machines. Without --yes, it only shows t
 of the node. Then run it with --yes on the survivor with the newest last entry: the
 highest term, then the highest index.
 
-  - That node is then the whole cluster. Start it as before.
+  - That node is then the whole cluster. The command prints the remaining steps.
   - Changes that only the lost nodes had are lost. New links are gone and their aliases
     are free again; deleted links and revoked tokens are back.
   - Webhooks are paused until 'kgs webhooks resume', in case this node is a copy.
@@ -50,14 +47,17 @@ highest term, then the highest index.
     key space, and 5.0 to 10.0 % of default. If the survivor was away for so long
     that the others may have issued more, set --floor auto for a billion, or a position.
     Keys taken before can still be bound to links, but not returned.
-  - The lost nodes are removed. If a majority of them starts again, it runs as a second
-    cluster until it reaches this node. Then one side stops, and says how to choose.
-    To add a lost node again, start it once with --wipe-and-rejoin. That gives up the
-    changes of which it has the only copy.
+  - The lost nodes are removed. 'kgs cluster rejoin' brings one back.
+
+If a majority of the lost nodes starts again, the cluster has two sides. A recovery wins if
+it has a floor, or if an admin has chosen it. Otherwise the side that has written more since
+the split wins, and an unused recovery gives way to the old cluster. The other side stops and
+keeps its data. To choose it after all, run this with --yes --force on its newest node.
 
 If a majority of the nodes can be started again, start them instead. Then nothing is lost.
 
 To practice on a copy of a data directory, add --copy. It becomes a separate cluster.
+So does any directory whose original still runs.
 
 If all disks were rolled back to a snapshot, even that of a single node, run this with
 --floor auto --yes before any node starts.
@@ -69,7 +69,9 @@ says so, and burns keys as above. A damaged survivor is repaired too.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs    # with TLS: --ca ca.crt, too
   kgs cluster recover --data-dir /var/lib/kgs --yes`,
 		Args: cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error { return cli.Local(r.run(ctx, s)) }),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+			return cli.Local(inDataDir(s, r.dataDir, func(cfg cluster.Config) error { return r.run(ctx, s, cfg) }))
+		}),
 	}
 	cmd.Flags().StringVar(&r.dataDir, "data-dir", "", "data `DIR` of the survivor")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "recover; without it, nothing is changed")
@@ -96,6 +98,7 @@ type survivorView struct {
 	Recovered bool               `json:"recovered"`
 	Costs     []backup.FloorCost `json:"costs"`
 	Damage    *damageView        `json:"damage,omitempty"`
+	Steps     []string           `json:"next_steps,omitempty"`
 	copy      string             // the new cluster id
 }
 
@@ -116,39 +119,27 @@ type memberView struct {
 	absent  bool // nothing listens there; otherwise the majority may not be lost
 }
 
-func (r *recovery) run(ctx context.Context, s *remote.Session) (err error) {
-	if err := nodedir.CheckSystem(); err != nil {
-		return err
-	}
-	if r.dataDir == "" {
-		return cli.UsageError(s.Cmd, "set the survivor's data directory with --data-dir")
-	}
-	if _, err := os.Stat(r.dataDir); err != nil {
-		return err
-	}
-	if err := nodedir.MakePrivate(r.dataDir); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, nodedir.RestoreOwner(r.dataDir)) }()
-	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: s.Stderr})
-	stopped, err := cluster.OpenStopped(cluster.Config{DataDir: r.dataDir, Logger: log})
+func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Config) error {
+	stopped, err := cluster.OpenStopped(cfg)
 	if err != nil {
 		return err
 	}
 	defer stopped.Close()
 	within := max(remote.ProbeTimeout, r.TimeoutOr(s.Cmd, remote.ProbeTimeout)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.HTTPClient(), stopped.Survivor(), within)
+	isCopy := r.copy || stopped.IsCopy()
 	if ctx.Err() != nil { // the members were not really asked
 		return errors.New("interrupted; nothing was changed")
 	}
-	if r.copy {
+	if isCopy {
 		view.copy = stopped.DeclareCopy()
 	}
+	r.warn(s, view)
 	view.Costs = append([]backup.FloorCost{}, backup.FloorCosts(stopped.FloorCosts(r.floors.Floors))...)
 	if !r.yes {
 		return s.Out.Print(view, view.table)
 	}
-	if err := view.checkMajorityLost(); err != nil && !r.force && !r.copy {
+	if err := view.checkMajorityLost(); err != nil && !r.force && !isCopy {
 		return err
 	}
 	if err := stopped.Recover(r.floors.Floors); err != nil {
@@ -159,6 +150,7 @@ func (r *recovery) run(ctx context.Context, s *remote.Session) (err error) {
 		return err
 	}
 	view.Recovered, view.Cluster = true, cmp.Or(view.copy, view.Cluster)
+	view.Steps = view.remainingSteps(stopped.Survivor())
 	return s.Out.Print(view, view.table)
 }
 
@@ -168,9 +160,9 @@ func (v survivorView) checkMajorityLost() (err error) {
 	switch {
 	case v.Damage == nil:
 	case v.Damage.Nameless:
-		instead = "start this node with an empty data directory and --join"
+		instead = "run 'kgs cluster replace ID', and start this node with an empty data directory"
 	default:
-		instead = "start this node once with --wipe-and-rejoin"
+		instead = "run 'kgs cluster rejoin' on this directory"
 		ifMajority = " If there is one, " + instead + "."
 	}
 	for _, m := range v.Members {
@@ -304,20 +296,11 @@ func (v survivorView) table(t *display.Table) {
 	if v.Damage != nil {
 		v.repairText(t)
 	}
-	if len(v.Members) == 1 && v.Damage != nil {
-		return
-	}
-	if v.Recovered && v.copy != "" {
-		t.Line("%s is now a separate cluster. Start it with addresses of its own. Any webhooks are paused.", v.Node)
-		return
-	}
 	if v.Recovered {
-		t.Line("%s is now the whole cluster. Start it as before.", v.Node)
-		if len(v.Members) > 1 {
-			t.Line("Empty the data directories of the other nodes, then start them with --join.")
-			t.Line("A directory with a newer last entry than this one may have the only copy of acknowledged changes.")
-		}
-		t.Line("Any webhooks are paused: see 'kgs webhooks list'.")
+		v.stepsText(t)
+		return
+	}
+	if len(v.Members) == 1 && v.Damage != nil {
 		return
 	}
 	t.Line("Nothing was changed. If a majority is permanently lost, run this on every survivor. Then")
@@ -338,13 +321,8 @@ func (v survivorView) repairText(t *display.Table) {
 	}
 	switch {
 	case !alone && !v.Recovered:
-		t.Line("If the other members still have a majority, start this node once with --wipe-and-rejoin instead.")
-	case !alone:
+		t.Line("If the other members still have a majority, run 'kgs cluster rejoin' on this directory instead.")
 	case !v.Recovered:
 		t.Line("Nothing was changed. Run this with --yes to repair %s.", v.Node)
-	case burns:
-		t.Line("%s is repaired. Start it as before. Any webhooks are paused: see 'kgs webhooks list'.", v.Node)
-	default:
-		t.Line("%s is repaired. Start it as before.", v.Node)
 	}
 }

@@ -46,6 +46,8 @@ type Node struct {
 	Version       string `json:"version,omitempty"`
 	Commands      uint32 `json:"commands,omitempty"`       // newest command set that the node supports
 	ClockAheadMS  int64  `json:"clock_ahead_ms,omitempty"` // compared with Clock.Nodes
+	// OtherSide is a running node from which a recovery has parted this one, as "ID at HOST:PORT".
+	OtherSide string `json:"other_side,omitempty"`
 }
 
 // ClusterStatus returns the state of the cluster.

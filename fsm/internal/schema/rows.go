@@ -37,7 +37,7 @@ func TagKey(tag, key string) []byte {
 
 // ErrDamaged means that this replica's tables contradict each other.
 var ErrDamaged = errors.New("the key tables of this node are damaged (if the cluster has other members, " +
-	"remove this node and join it again with a new data directory; if it is the only member, keep this directory, " +
+	"run `kgs cluster rejoin --data-dir DIR`; if it is the only member, keep this directory, " +
 	"and restore a backup into a new one with `kgs snapshot restore`)")
 
 // Row is a key with its value.

@@ -2973,6 +2973,7 @@ components:
         version: {type: string}
         commands: {type: integer, description: The newest version of the log's command set that the node supports.}
         clock_ahead_ms: {type: integer, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
+        other_side: {type: string, description: 'A running node from which a recovery has parted this one, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
     NewNode:
       type: object
       additionalProperties: false

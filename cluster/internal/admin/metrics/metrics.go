@@ -39,6 +39,7 @@ type Sources struct {
 	Clock      *clocks.Clock
 	Health     *health.Monitor
 	Delays     *health.Delays
+	Lifecycle  interface{ OtherSide() string }
 
 	Divergence prometheus.Collector
 }
@@ -79,6 +80,9 @@ func (s Sources) gauges() []prometheus.Collector {
 	})
 	gauge("diverged", "1 once this node's state differs from the leader's: the node stops.", func() float64 {
 		return oneIf(errors.Is(s.Dir.Fault(), fsm.ErrDiverged))
+	})
+	gauge("other_side", "1 while this node meets a running node from which a recovery has parted it.", func() float64 {
+		return oneIf(s.Lifecycle.OtherSide() != "")
 	})
 	gauge("commands_waiting", "Commands that wait for the next log entry.", func() float64 {
 		return float64(s.Proposer.Queued())

@@ -21,7 +21,7 @@ import (
 // have. A crash leaves both entries or none.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member and has lost no entry, it
-// does nothing else, unless there is a floor.
+// does nothing else, unless there is a floor. With a floor, the node wins against every node that it leaves behind.
 func (s *Stopped) Recover(floors fsm.Floors) error {
 	d := s.dir
 	self := raft.Server{ID: raft.ServerID(s.node)}
@@ -47,6 +47,12 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 			return err
 		}
 	}
+	if err := d.ID.WithdrawRejoin(); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+	if s.copy == "" && isClone(d.ID) {
+		s.DeclareCopy()
+	}
 	if !s.burns(floors) {
 		if !s.damage.files {
 			return nil
@@ -56,14 +62,14 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	row := &pb.Node{Id: s.node, DiskId: d.ID.Name().Disk, Cluster: string(self.Address), Http: s.http[s.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
 		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named,
-		AutoFloor: floors.Auto, Jumps: s.jumps, ClusterId: s.copy}}}
+		AutoFloor: floors.Auto, Jumps: s.settings.Jumps, ClusterId: s.copy}}}
 	if err := d.Replay(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
 	committed, chain := d.Machine.Position()
 	command, err := proto.Marshal(&pb.Entry{
 		CheckIndex: committed, CheckChain: chain,
-		Version: max(d.Machine.Version(), fsm.Needs(recovery)), Time: s.now().UnixMilli(), Node: s.node,
+		Version: max(d.Machine.Version(), fsm.Needs(recovery)), Time: s.settings.Now().UnixMilli(), Node: s.node,
 		Commands: []*pb.Command{recovery},
 	})
 	if err != nil {
@@ -85,7 +91,7 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err := d.Logs.StoreLogs(entries); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	if err := d.ID.Recover(identity.Recovery{From: s.last, Address: string(self.Address), Lost: lost, Cluster: s.copy}); err != nil {
+	if err := d.ID.Recover(identity.Recovery{From: s.last, Floor: floors.String() != "", Lost: lost, Cluster: s.copy}); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if s.damage != nil {
@@ -112,13 +118,6 @@ func (s *Stopped) wasJoining() bool {
 	d := s.dir
 	return d.ID != nil && d.ID.Followed() &&
 		(s.members.Servers[0].Suffrage != raft.Voter || !identity.NewRoster(d.DB, d.Machine, d.Logs).Supports(d.ID, true, s.logEnd))
-}
-
-// DeclareCopy makes Recover give the node a new cluster id, which it returns. The copy and its original then
-// refuse each other like any two clusters.
-func (s *Stopped) DeclareCopy() (cluster string) {
-	s.copy = identity.RandomID()
-	return s.copy
 }
 
 // termLeap takes the survivor to terms that the lost nodes will not reach. Otherwise their logs

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -62,48 +64,82 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 		return nil, err
 	}
 	defer id.Close()
-	m.Join = lifecycle.Entrances(id, m.Initial, m.Join)
+
+	request := identity.RejoinRequest(m.Dir.Files, m.Dir.Path)
+	m.Join = lifecycle.Entrances(id, m.Initial, slices.AppendSeq(slices.Clone(m.Join), maps.Values(id.Lost())))
+
+	err = rejoin(ctx, m, id, request != "")
+	switch {
+	case err == nil:
+		return m.Join, nil
+	case request != "":
+		return nil, fmt.Errorf("%w; to start this node with the data that it has, delete %s", err, request)
+	}
+	return nil, err
+}
+
+// rejoin does the work of Rejoin. Unless an admin has requested it for this directory, it refuses an intact member:
+// a setting may have been meant for another node.
+func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) error {
 	damage, err := examine(ctx, m, id)
 	switch {
 	case err != nil:
-		return nil, err
+		return err
 	case len(m.Join) == 0:
-		return nil, fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --yes", failure.ErrRefused, m.Dir.Node)
+		return errOnlyMember(m.Dir.Node)
 	case damage == nil && id.Name().Replaces != "": // an earlier call has done it
-		return m.Join, nil
+		return id.WithdrawRejoin()
+	case damage == nil && requested:
+		damage, err = awaitCluster(ctx, m, id.Card())
+		if err != nil {
+			return err
+		}
 	case damage == nil:
-		if damage = findRemoval(m, id.Card()); damage == nil {
-			return nil, fmt.Errorf("%w: %s is not damaged, and no member says that it was removed; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
+		damage, _ = findRemoval(m, id.Card())
+		if damage == nil {
+			return fmt.Errorf("%w: %s is not damaged, and no member says that it was removed; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
 		}
 	}
+
 	next, err := id.Successor()
 	if err != nil {
-		return nil, fmt.Errorf("data directory: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
+
 	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
 	floors, err := issuedApart(ctx, m, id, damage)
 	if isObstacle(err) {
-		return nil, err
+		return err
 	} else if err != nil {
 		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster; raise the floors with kgs keyspace update", "reason", err)
 	}
-	if err := askToReplace(ctx, m, id.Name(), next, floors); err != nil {
-		return nil, err
+	if err := askToReplace(ctx, m, id, next, floors); err != nil {
+		return err
 	}
+
 	aside, err := id.Replace(next, m.Now())
 	if err != nil {
-		return nil, fmt.Errorf("data directory: %w", err)
+		return fmt.Errorf("data directory: %w", err)
 	}
 	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready, unless it has the only copy of changes that the cluster lacks", "kept", aside)
-	return m.Join, nil
+	return nil
+}
+
+func errOnlyMember(node string) error {
+	return fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --yes", failure.ErrRefused, node)
+}
+
+func errNotTakenBack(why error) error {
+	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of intact nodes is left, stop all nodes and run kgs cluster recover on them", why)
 }
 
 // examine returns why the directory cannot be a member, or nil. It reads all of it, and returns err if it cannot
 // do so for a reason other than damage.
 func examine(ctx context.Context, m Member, id *identity.File) (damage, err error) {
-	if verdict := id.Verdict(); verdict != nil && verdict.Reason == identity.Twin {
-		return nil, fmt.Errorf("%w: %w", failure.ErrRefused, verdict) // it would replace its original
-	} else if verdict != nil {
+	if err := refuseClone(id); err != nil {
+		return nil, err
+	}
+	if verdict := id.Verdict(); verdict != nil {
 		return verdict, nil
 	}
 	d, closeDir := m.dir(ctx, id)
@@ -197,24 +233,59 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 }
 
 // findRemoval returns a member's word that the directory was removed, or nil. A node that was off has not heard of it.
-func findRemoval(m Member, own identity.Card) error {
+// Without one, it returns the card of a member that serves, if there is any.
+func findRemoval(m Member, own identity.Card) (removal error, serving *identity.Card) {
 	port := m.port(identity.Card{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
+
 	for _, addr := range m.Join {
 		met, _ := port.Greet(addr, peers.DialTimeout)
 		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
 			if !met.Peer.Lineage.Same(own.Lineage) {
 				r.Reason = identity.OtherLineage
-				return r.WithCaution()
+				return r.WithCaution(), nil
 			}
-			return r
+			return r, nil
+		}
+
+		isOldBuild := met.Peer.Process == 0 // it does not say whether it serves
+		if met.Ours == nil && met.Peer.ClusterID != "" && (met.Peer.Serves || isOldBuild) {
+			serving = &met.Peer
 		}
 	}
-	return nil
+	return nil, serving
+}
+
+// awaitCluster returns why an intact directory is replaced. It waits for a member that can tell, because the keys of a
+// directory from another side must be burned, and all nodes may be starting at once.
+func awaitCluster(ctx context.Context, m Member, own identity.Card) (reason, err error) {
+	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
+	defer cancel()
+
+	m.Dir.Log.Info("looking for the cluster that this node is to rejoin", "addresses", m.Join)
+	for ; ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
+		switch removal, serving := findRemoval(m, own); {
+		case removal != nil:
+			return removal, nil
+		case serving == nil:
+		case serving.Lineage.Same(own.Lineage):
+			return errors.New("an admin has requested it"), nil
+		default:
+			return &identity.Refusal{Reason: identity.OtherLineage, Text: "a recovery has parted it from " + serving.NodeID}, nil
+		}
+	}
+	return nil, errNotTakenBack(fmt.Errorf("none with a leader answers at %s", strings.Join(m.Join, ", ")))
 }
 
 // askToReplace asks the cluster to replace the member with the old disk by one with the next.
-func askToReplace(ctx context.Context, m Member, old, next identity.Name, floors []*pb.Floor) (err error) {
+func askToReplace(ctx context.Context, m Member, id *identity.File, next identity.Name, floors []*pb.Floor) (err error) {
+	old := id.Name()
+	occupied := identity.Superseded(old.Node, old.Cluster, true) // why another disk is the member
+	if verdict := id.Verdict(); verdict != nil && verdict.Cluster != "" {
+		old.Cluster = verdict.Cluster
+		occupied = verdict
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
@@ -232,7 +303,7 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name, floors
 				second, answer = askOnce(ctx, m, addr, self, request)
 				barred = second == identity.Barred
 				if first == identity.Occupied && second == first && time.Since(began) > removalSpreads {
-					return fmt.Errorf("%w: %w", failure.ErrRefused, identity.Superseded(old.Node, old.Cluster, true))
+					return fmt.Errorf("%w: %w", failure.ErrRefused, occupied)
 				}
 			}
 			if answer == nil {
@@ -249,7 +320,7 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name, floors
 	if barred {
 		return fmt.Errorf("no member of the cluster takes this node back: %w", identity.Bar(old.Node))
 	}
-	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of sound nodes is left, stop all nodes and run kgs cluster recover on them", cmp.Or(err, ctx.Err()))
+	return errNotTakenBack(cmp.Or(err, ctx.Err()))
 }
 
 // askOnce asks one member, and shows it the card. If the member refuses the card, askOnce says why.

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
@@ -25,21 +26,28 @@ import (
 // alone after a majority of the nodes was lost for good, or after its own log was. Package cluster has an alias
 // for it, so every exported method is public API.
 type Stopped struct {
-	dir     *datadir.Dir
-	node    string // its id
-	now     func() time.Time
-	jumps   bool
-	copy    string // see DeclareCopy
-	stop    context.CancelFunc
-	closed  sync.Once
-	members raft.Configuration
-	http    map[string]string // HTTP addresses by node
-	spaces  []*pb.Keyspace    // in the state, or created in later log entries
-	term    uint64            // the latest term in which the node has entries or has voted
-	last    raftlog.Position
-	logEnd  uint64 // last index of the snapshot and the log; the state may be ahead of it
+	dir      *datadir.Dir
+	node     string // its id
+	settings Settings
+	copy     string // see DeclareCopy
+	stop     context.CancelFunc
+	closed   sync.Once
+	members  raft.Configuration
+	http     map[string]string // HTTP addresses by node
+	spaces   []*pb.Keyspace    // in the state, or created in later log entries
+	webhooks bool              // likewise, there is one
+	term     uint64            // the latest term in which the node has entries or has voted
+	last     raftlog.Position
+	logEnd   uint64 // last index of the snapshot and the log; the state may be ahead of it
 
 	damage *damaged // nil if the directory is intact
+}
+
+// Settings is what Stopped needs besides the directory.
+type Settings struct {
+	Now     func() time.Time
+	Jumps   bool       // the cluster's leases jump
+	Network mux.Dialer // only IsCopy uses it
 }
 
 // Survivor describes such a directory. Among the survivors of a lost majority, the newest has the
@@ -49,6 +57,9 @@ type Survivor struct {
 	LastTerm, LastIndex uint64
 	Members             []SurvivorMember
 	Damage              *Damage // nil if the directory is intact
+
+	Redeemable  []string // the key spaces in which a recovery suspends redeeming
+	HasWebhooks bool     // a recovery pauses them
 }
 
 // SurvivorMember is a member of the cluster according to the directory.
@@ -58,13 +69,12 @@ type SurvivorMember struct {
 }
 
 // Open opens and locks a data directory. It changes nothing, except that it completes what a crash has interrupted.
-// jumps says whether the cluster's leases jump.
-func Open(dir datadir.Config, now func() time.Time, jumps bool) (*Stopped, error) {
+func Open(dir datadir.Config, settings Settings) (*Stopped, error) {
 	id, nameErr := identity.Read(dir.Files, dir.Path)
 	dir.Node = id.Node
 	dir.Fatal = func(error) {} // the call that fails reports it
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Stopped{dir: datadir.New(ctx, dir), node: id.Node, now: now, jumps: jumps, stop: stop, http: map[string]string{}}
+	s := &Stopped{dir: datadir.New(ctx, dir), node: id.Node, settings: settings, stop: stop, http: map[string]string{}}
 	if err := s.open(nameErr); err != nil {
 		return nil, s.dir.Pinned.Explain(errors.Join(err, s.Close()))
 	}
@@ -123,6 +133,8 @@ func (s *Stopped) readEntries() error {
 		s.http[row.Id] = row.Http
 	}
 	s.addSpaces(spaces...)
+	hooks, _ := d.Machine.Webhooks()
+	s.webhooks = len(hooks) > 0
 	for index := s.last.Index + 1; index <= end; index++ {
 		var entry raft.Log
 		if err := d.Logs.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
@@ -166,6 +178,7 @@ func (s *Stopped) readCommands(data []byte) error {
 			s.addSpaces(space)
 		}
 		s.addSpaces(c.GetInitCluster().GetKeyspaces()...)
+		s.webhooks = s.webhooks || c.GetPutWebhook() != nil
 	}
 	return nil
 }
@@ -182,7 +195,12 @@ func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
 
 // Survivor describes the directory.
 func (s *Stopped) Survivor() Survivor {
-	found := Survivor{Node: s.node, LastTerm: s.last.Term, LastIndex: s.last.Index}
+	found := Survivor{Node: s.node, LastTerm: s.last.Term, LastIndex: s.last.Index, HasWebhooks: s.webhooks}
+	for _, space := range s.spaces {
+		if space.Redeemable && !slices.Contains(found.Redeemable, space.Name) {
+			found.Redeemable = append(found.Redeemable, space.Name)
+		}
+	}
 	if s.damage != nil {
 		found.Damage = new(s.damage.Damage)
 	}

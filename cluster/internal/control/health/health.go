@@ -74,10 +74,9 @@ type Router interface {
 	Current() forward.Ref
 }
 
-// Lifecycle knows why the node has not joined, or why its cluster may be a mistake; see lifecycle.Loop.
+// Lifecycle knows why the node has not joined; see lifecycle.Loop.
 type Lifecycle interface {
 	Outside() string
-	Disputed() string
 }
 
 // Monitor judges one node. It is safe for concurrent use.
@@ -165,9 +164,6 @@ func (m *Monitor) checkJoined() Check {
 	c := Check{Name: "cluster", OK: m.Machine.ClusterID() != "", Detail: "not formed, or not joined yet"}
 	if reason := m.Lifecycle.Outside(); reason != "" {
 		c.Detail = "not joined yet: " + reason
-	}
-	if reason := m.Lifecycle.Disputed(); reason != "" {
-		c.OK, c.Detail, c.Starting = false, reason, true
 	}
 	return c
 }

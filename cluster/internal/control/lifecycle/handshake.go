@@ -14,26 +14,38 @@ func (l *Loop) card(f Facts) identity.Card {
 	if l.File.Verdict() != nil { // nobody may yield to it
 		return identity.Card{ClusterID: c.ClusterID, NodeID: c.NodeID, DiskID: c.DiskID, Process: l.process, Damaged: true}
 	}
-	c.MemberAt, c.MemberTerm, c.Changed = at.Index, at.Term, l.Roster.Changed()
-	c.Process, c.Stored, c.Committed, c.Serves = l.process, f.Stored, f.Committed, f.HasLeader && f.CaughtUp
-	c.Lineage.Untried = c.Lineage.Untried || c.Lineage.Count > 0 && !c.Serves // so that older builds with a leader go on
+	c.MemberAt, c.MemberTerm = at.Index, at.Term
+	c.Changed, c.Applied = l.Roster.Changed()
+	c.Process, c.Stored, c.Committed, c.Serves = l.process, f.Stored, f.Committed, f.HasLeader && f.Current
+	c.Lineage.Untried = c.Lineage.Count > 0 && c.Lineage.Chosen == 0 && !isInUse(c)
 	c.Address, c.Moved = l.Address, l.addresses.detoursFor(f.Members)
 	return c
 }
 
+// isInUse reports whether a recovered node serves and has changes. Builds before command set 12 that have a leader
+// stop for every recovery that is not Untried, so only such a one, or a chosen one, may say that it is not.
+func isInUse(c identity.Card) bool { return c.Serves && c.Applied.Index > c.Lineage.From.Index }
+
 // Judge returns why this node refuses the peer of a meeting, or nil.
 func (l *Loop) Judge(m identity.Meeting) *identity.Refusal {
+	f := l.Node.Facts()
+	self := l.card(f) // a verdict can arrive at any time, so only this card says whether there is one
+
 	row, err := l.Roster.Row(m.Peer.NodeID)
-	if l.File.Verdict() != nil {
+	if self.Damaged {
 		err = errEnded // what it knows may be of a past that never was
 	}
 	if err != nil {
 		return &identity.Refusal{Reason: identity.Unjudged, Text: err.Error()}
 	}
-	f := l.Node.Facts()
-	return identity.Judge(l.card(f), identity.Knowledge{
-		Row: row, Mark: l.File.Mark(m.Peer), Address: l.knownAddresses(f)[m.Peer.NodeID],
-		Alone: f.Alone, Current: f.Current, Leads: f.Leads, Upgraded: f.Upgraded,
+
+	return identity.Judge(self, identity.Knowledge{
+		Row:      row,
+		Mark:     l.File.Mark(m.Peer),
+		Address:  l.knownAddresses(f)[m.Peer.NodeID],
+		Current:  f.Current,
+		Leads:    f.Leads,
+		Upgraded: f.Upgraded,
 	}, m)
 }
 
@@ -50,10 +62,7 @@ func (l *Loop) knownAddresses(f Facts) map[string]string {
 func (l *Loop) Met(m identity.Meeting) error {
 	f := l.Node.Facts()
 	self := l.card(f)
-	if verdict := identity.Concede(self, f.Members, m); verdict != nil {
-		if verdict.Winner != nil && l.isDrill(f, *verdict.Winner) {
-			return nil
-		}
+	if verdict := l.concede(self, f, m); verdict != nil {
 		l.File.Condemn(verdict, m.Peer)
 		l.Nudge()
 		return nil // one side has refused already
@@ -61,7 +70,7 @@ func (l *Loop) Met(m identity.Meeting) error {
 	if self.Damaged || m.Peer.Damaged {
 		return nil
 	}
-	l.noteRival(f, m)
+	l.noteOtherSide(self, f, m)
 	if l.isExpected(self, m) {
 		defer l.Nudge()
 		return l.File.Expected(m.Peer)
@@ -84,16 +93,21 @@ func (l *Loop) Met(m identity.Meeting) error {
 	return l.awaitAdmission(nil)
 }
 
+// concede returns the verdict against this node that a meeting proves, or nil.
+func (l *Loop) concede(self identity.Card, f Facts, m identity.Meeting) *identity.Refusal {
+	if l.hasFoundedAgain(self, f, m) {
+		return identity.Refounded(self, m.Peer)
+	}
+	return identity.Concede(self, f.Members, m)
+}
+
 // learn notes what a node of this cluster has shown. What a caller says is only a reason to greet it.
 func (l *Loop) learn(self identity.Card, f Facts, m identity.Meeting) {
 	peer, known := m.Peer, l.knownAddresses(f)
 	switch {
 	case peer.NodeID == l.id:
-		if m.Found() && peer.DiskID == self.DiskID && l.File.Drill(peer) {
-			l.Log.Warn("the original of this recovered node still runs; the two clusters ignore each other", "address", m.Dialed)
-		}
 	case peer.Process == 0: // an older build shows too little
-	case peer.HasLog() && peer.Lineage.Branch != self.Lineage.Branch:
+	case m.Ours != nil && m.Ours.Reason == identity.OtherCluster: // a drill of an older build has this cluster's id
 	case m.Found() && m.Agreed() && f.Members[peer.NodeID] != "":
 		l.addresses.hear(peer, known)
 		if l.File.Witness(peer, m.Dialed) {
@@ -104,7 +118,7 @@ func (l *Loop) learn(self identity.Card, f Facts, m identity.Meeting) {
 		if called && m.Agreed() && f.Members[peer.NodeID] != "" && !l.File.Knows(peer) {
 			l.greetNow()
 		}
-		if moved || called && peer.HasLog() && !peer.Lineage.Same(self.Lineage) {
+		if moved || called && self.IsOtherSide(peer) {
 			l.Hurry()
 		}
 	}

@@ -66,7 +66,9 @@ type Facts struct {
 	HasLeader         bool
 	CaughtUp          bool // at some time since its start
 
-	Alone, Current, Leads, Upgraded bool // as in identity.Knowledge
+	Alone bool // it is the only voter
+
+	Current, Leads, Upgraded bool // as in identity.Knowledge
 }
 
 // Loop moves one node through its states.
@@ -88,8 +90,8 @@ type Loop struct {
 	joined    atomic.Bool
 	asking    chan struct{} // holds a value during a request to join
 
-	defersUntil atomic.Pointer[time.Time] // see deferToRival
-	disputed    atomic.Pointer[report]    // see Disputed
+	defersUntil atomic.Pointer[time.Time] // see deferToOtherSide
+	otherSide   atomic.Pointer[sighting]  // the latest one
 
 	// Only the loop uses these.
 	state    State
@@ -141,6 +143,7 @@ func (l *Loop) loop(ctx context.Context) error {
 		}
 		l.probe(ctx, f)
 		l.admit()
+		l.reportOtherSide()
 		l.save(slowly)
 		timer.Reset(l.pause(f))
 		select {
@@ -274,7 +277,8 @@ func (l *Loop) MayLead(ctx context.Context) bool {
 	if l.awaitAdmission(ctx.Done()) != nil {
 		return false
 	}
-	if l.deferToRival(ctx); ctx.Err() != nil || l.awaitAdmission(nil) != nil {
+	l.deferToOtherSide(ctx)
+	if ctx.Err() != nil || l.awaitAdmission(nil) != nil {
 		return false
 	}
 	if err := l.File.Tried(); err != nil {

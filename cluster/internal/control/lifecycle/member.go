@@ -14,24 +14,18 @@ import (
 // addMembers adds the contacts of a member. It is one of them itself: if another process answers at its
 // configured address, it is a clone.
 func (l *Loop) addMembers(f Facts, add func(id, addr string, counts bool) *contact) {
-	checked, missing := false, false
+	missing := false
 	for id, addr := range f.Members {
-		if c := add(id, addr, id != l.id); id == l.id {
-			checked = c.answered()
-		} else if c.answered() && !c.accepted() {
+		c := add(id, addr, id != l.id)
+		if id != l.id && c.answered() && !c.accepted() {
 			missing = true
 		}
-	}
-	if origin := l.origin(f); origin != "" { // the original of a drill may come within reach late
-		checked = add(l.id, origin, false).answered() && checked
 	}
 	for id, addr := range l.File.Lost() {
 		if f.Members[id] != "" { // the id has joined again elsewhere; a lost node at this address will call back
 			id = ""
 		}
-		if checked { // a drill would have been recognized by now
-			add(id, addr, false)
-		}
+		add(id, addr, false)
 	}
 	if missing || len(f.Members) != 1 && !f.HasLeader { // a member that has moved may not know where the others are now
 		for _, addr := range l.Join {

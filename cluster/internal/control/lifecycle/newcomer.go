@@ -47,8 +47,8 @@ func (l *Loop) stepNew() error {
 			l.enter(Joining)
 			return l.File.Adopt(c.status.ClusterId)
 		case c.status.Applied > 0:
-			mistake = fmt.Errorf("%s at %s already belongs to cluster %s, but this data directory is empty: no second cluster is formed; remove this node from that cluster, then start it with --join",
-				id, addr, c.status.ClusterId)
+			mistake = fmt.Errorf("%s at %s already belongs to cluster %s, but this data directory is empty: no second cluster is formed; run kgs cluster replace %s, then start it with --join",
+				id, addr, c.status.ClusterId, l.id)
 		case c.status.HasState || c.status.ClusterId != "" && c.status.ClusterId != l.File.Name().Cluster:
 			missing = fmt.Errorf("%s at %s belongs to cluster %s, which has no leader yet", id, addr, c.status.ClusterId)
 		case c.status.InitialCluster != l.InitialList:
@@ -94,6 +94,15 @@ func (l *Loop) isExpected(self identity.Card, m identity.Meeting) bool {
 	listed, known := l.Initial[m.Peer.NodeID]
 	return !self.HasLog() && len(l.Initial) > 0 && m.Dialed == "" && m.Wanted == l.id && m.Peer.Address != "" &&
 		m.Theirs != nil && m.Theirs.Reason == identity.Occupied && (!known || listed == m.Peer.Address)
+}
+
+// hasFoundedAgain reports whether another cluster has called this node as a member after it has founded one by
+// itself. It has then started without its data, and before anybody could call it.
+func (l *Loop) hasFoundedAgain(self identity.Card, f Facts, m identity.Meeting) bool {
+	isLoneFounder := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0
+	isCalled := m.Dialed == "" && m.Wanted == l.id && m.Peer.HasLog()
+	isOtherCluster := m.Ours != nil && m.Ours.Reason == identity.OtherCluster && m.Peer.ClusterID != self.ClusterID
+	return isLoneFounder && isCalled && isOtherCluster
 }
 
 // entrances returns the addresses of the nodes that can add this one to the cluster.

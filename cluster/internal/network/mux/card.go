@@ -19,6 +19,7 @@ func helloOf(c Identity, wanted string) *pb.Hello {
 		ClusterId: c.ClusterID, NodeId: c.NodeID, DiskId: c.DiskID, MemberAt: c.MemberAt, MemberTerm: c.MemberTerm,
 		Process: c.Process, Incarnations: c.Incarnations, Stored: c.Stored, Committed: c.Committed, HasLeader: c.Serves,
 		Damaged: c.Damaged, Address: c.Address, Moved: c.Moved, Wanted: wanted, ChangeIndex: &c.Changed.Index, ChangeTerm: c.Changed.Term,
+		AppliedChangeIndex: &c.Applied.Index, AppliedChangeTerm: c.Applied.Term,
 	}
 	if c.Lineage.Count > 0 {
 		h.Lineage = encodeLineage(c.Lineage)
@@ -38,6 +39,7 @@ func identityOf(h *pb.Hello) Identity {
 		Process: h.GetProcess(), Incarnations: h.GetIncarnations(), Stored: h.GetStored(), Committed: h.GetCommitted(), Serves: h.GetHasLeader(),
 		Damaged: h.GetDamaged(), Address: h.GetAddress(), Moved: h.GetMoved(), Lost: h.GetLost(),
 		Lineage: decodeLineage(h.GetLineage()), Changed: raftlog.Position{Index: h.GetChangeIndex(), Term: h.GetChangeTerm()},
+		Applied: raftlog.Position{Index: h.GetAppliedChangeIndex(), Term: h.GetAppliedChangeTerm()},
 	}
 	for _, l := range h.GetAncestors() {
 		c.Ancestors = append(c.Ancestors, decodeLineage(l))
@@ -45,17 +47,20 @@ func identityOf(h *pb.Hello) Identity {
 	if c.Process != 0 && h.ChangeIndex == nil && !c.Lineage.Untried { // a build before command set 12
 		c.Changed = identity.UnknownChange
 	}
+	if h.AppliedChangeIndex == nil { // a build before command set 13
+		c.Applied = c.Changed
+	}
 	return c
 }
 
 func encodeLineage(l identity.Lineage) *pb.Lineage {
-	return &pb.Lineage{Count: l.Count, Id: l.ID, FromIndex: l.From.Index, FromTerm: l.From.Term, Chosen: l.Chosen, Untried: l.Untried, Branch: l.Branch}
+	return &pb.Lineage{Count: l.Count, Id: l.ID, FromIndex: l.From.Index, FromTerm: l.From.Term, Chosen: l.Chosen, Untried: l.Untried, Branch: l.Drill}
 }
 
 func decodeLineage(l *pb.Lineage) identity.Lineage {
 	return identity.Lineage{
 		Count: l.GetCount(), ID: l.GetId(), From: raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
-		Chosen: l.GetChosen(), Untried: l.GetUntried(), Branch: l.GetBranch(),
+		Chosen: l.GetChosen(), Untried: l.GetUntried(), Drill: l.GetBranch(),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cluster/pb"
@@ -148,6 +149,30 @@ func (m *Mux) checkCertificate(conn net.Conn, peer Identity) error {
 	default:
 		return fmt.Errorf("it claims to be %s, but has the certificate of %s: give each node its own", peer.NodeID, id)
 	}
+}
+
+// CertifiedID returns the node id in the certificate that is shown at addr, or "". It is for callers that have no
+// certificates, and verifies nothing: the result must grant no right.
+func CertifiedID(network Dialer, addr string, timeout time.Duration) (id string) {
+	conn, err := network.Dial(addr, timeout)
+	if err != nil {
+		return ""
+	}
+	defer conn.Close()
+
+	if conn.SetDeadline(time.Now().Add(timeout)) != nil {
+		return ""
+	}
+	config := &tls.Config{
+		MinVersion:         tls.VersionTLS13,
+		InsecureSkipVerify: true,
+		VerifyConnection: func(s tls.ConnectionState) error {
+			id = certs.NodeID(s.PeerCertificates[0])
+			return errUnverified
+		},
+	}
+	_ = tls.Client(conn, config).Handshake() // it always fails
+	return id
 }
 
 // isTLS reports whether the first bytes of a connection are those of a TLS handshake.

@@ -20,9 +20,10 @@ type Card struct {
 	Lineage      Lineage
 	Ancestors    []Lineage        // the latest recoveries before it, oldest first
 	Changed      raftlog.Position // its last entry with a change for a client; see fsm.IsChange
+	Applied      raftlog.Position // the last such entry that it has applied, which a majority therefore has
 	Stored       uint64           // the end of its log
 	Committed    uint64           // up to here, it knows that its log is committed
-	Serves       bool             // it has a leader, and has caught up since its start
+	Serves       bool             // it has caught up, and leads or has just heard from its leader
 	Damaged      bool             // its log counts for nothing: it is ending, or asks to be replaced
 
 	Address string            // that it advertises

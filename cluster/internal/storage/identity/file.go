@@ -46,7 +46,6 @@ type history struct {
 	Peers        map[string]peer   `json:"peers,omitempty"`
 	Lost         map[string]string `json:"lost,omitempty"` // addresses of the members that a recovery has left behind
 	LostAt       time.Time         `json:"lost_at,omitzero"`
-	Origin       string            `json:"origin,omitempty"` // this node's address among them
 	Verdict      *Refusal          `json:"verdict,omitempty"`
 }
 
@@ -96,7 +95,7 @@ func Lock(files vfs.FS, dir string) (io.Closer, error) {
 }
 
 // ErrNameless: a data directory has data, but no readable name.
-var ErrNameless = errors.New("the only member of a cluster is repaired by kgs cluster recover --yes; any other node must be removed from its cluster and started with a new data directory")
+var ErrNameless = errors.New("the only member of a cluster is repaired by kgs cluster recover --yes; for any other node, run kgs cluster replace ID, and start it with an empty data directory")
 
 var errDamaged = errors.New("damaged")
 

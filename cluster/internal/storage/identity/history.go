@@ -128,7 +128,14 @@ func (f *File) Condemn(verdict *Refusal, by Card) {
 		if h.Verdict != nil {
 			return false
 		}
-		h.Verdict = &Refusal{Reason: verdict.Reason, Text: verdict.Text, By: by.Address, Winner: verdict.Winner, Changed: verdict.Changed}
+		h.Verdict = &Refusal{
+			Reason:  verdict.Reason,
+			Text:    verdict.Text,
+			By:      by.Address,
+			Winner:  verdict.Winner,
+			Changed: verdict.Changed,
+			Cluster: verdict.Cluster,
+		}
 		if by.NodeID != h.Node && by.Address != "" {
 			h.put(by.NodeID, peer{Addr: by.Address}) // it can take this node back
 		}

@@ -11,7 +11,7 @@ import (
 // Recovery describes how a node becomes the only member.
 type Recovery struct {
 	From    raftlog.Position  // its last entry
-	Address string            // that it has had as a member
+	Floor   bool              // clients have keys that its log lacks
 	Lost    map[string]string // the addresses of the other members
 	Cluster string            // if set, the node is a copy, and this is the id of its own cluster
 }
@@ -21,22 +21,21 @@ func (f *File) Recover(r Recovery) error {
 	id, now, rounds := rand.Uint64(), time.Now(), f.RecoveryRounds()
 	return f.update(func(h *history) error {
 		if len(r.Lost) > 0 { // an only member keeps looking for those of its last recovery
-			h.Lost, h.LostAt, h.Origin = r.Lost, now, r.Address
+			h.Lost, h.LostAt = r.Lost, now
 		}
 		for range rounds {
 			if h.Lineage.Count > 0 {
 				h.Ancestors = append(slices.Clone(h.Ancestors[max(len(h.Ancestors)+1-maxAncestors, 0):]), h.Lineage)
 			}
-			h.Lineage = Lineage{Count: h.Lineage.Count + 1, ID: id, From: r.From, Untried: true, Chosen: h.Lineage.Chosen, Branch: h.Lineage.Branch}
+			h.Lineage = Lineage{Count: h.Lineage.Count + 1, ID: id, From: r.From, Untried: true, Chosen: h.Lineage.Chosen, Drill: h.Lineage.Drill}
 		}
 		switch {
 		case r.Cluster != "":
 			h.Cluster, h.Lost = r.Cluster, nil
-		case h.Verdict == nil:
-		case h.Verdict.Reason == Twin:
-			h.drill()
-		case h.Verdict.Winner != nil:
+		case h.Verdict != nil && h.Verdict.Winner != nil:
 			h.Lineage.Chosen = h.Verdict.Winner.Chosen + 1
+		case r.Floor:
+			h.Lineage.Chosen++
 		}
 		h.Peers, h.Verdict = nil, nil
 		return nil
@@ -65,34 +64,10 @@ func (f *File) Tried() error {
 	return nil
 }
 
-// Drill is told of a process with this node's disk at this node's former address. If this node was recovered and
-// that one was not, this node is the copy. Drill reports whether that is news.
-func (f *File) Drill(twin Card) bool {
-	return f.note(func(h *history) bool {
-		return (h.Lineage.Untried || h.Lineage.Count > twin.Lineage.Count) && h.drill()
-	})
-}
-
-func (h *history) drill() (news bool) {
-	news = h.Lineage.Branch != h.Lineage.ID
-	h.Lineage.Branch, h.Lost = h.Lineage.ID, nil
-	return news
-}
-
-// Lost returns the addresses of the members that a recovery has left behind, by id. A drill has none. The caller
+// Lost returns the addresses of the members that a recovery has left behind, by id. A copy has none. The caller
 // must not change the map.
 func (f *File) Lost() map[string]string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.now.Lost
-}
-
-// Origin returns the address that this node had among the lost members, or "" if there are none.
-func (f *File) Origin() string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if len(f.now.Lost) == 0 {
-		return ""
-	}
-	return f.now.Origin
 }

@@ -35,22 +35,24 @@ const (
 
 // Refusal is one node's reason not to talk to another one. Its text tells an admin what to do.
 type Refusal struct {
-	Reason    Reason   `json:"reason"`
-	Text      string   `json:"text"`
-	By        string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
-	Winner    *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
-	Changed   bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
-	Heir      bool     `json:"-"`                 // with OtherLineage: the peer is no mere copy
-	Outranked bool     `json:"-"`                 // with OtherLineage: by the peer
-	Sure      bool     `json:"-"`                 // the judge would say the same if it had caught up
-	Mark      Mark     `json:"-"`                 // with OldCopy: what the node lacks
+	Reason  Reason   `json:"reason"`
+	Text    string   `json:"text"`
+	By      string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
+	Winner  *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
+	Changed bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
+	Cluster string   `json:"cluster,omitempty"` // of a verdict with OtherCluster: the one that expects this node
+	Defers  bool     `json:"-"`                 // with OtherLineage: the judge will yield if the peer's side elects a leader
+	Sure    bool     `json:"-"`                 // the judge would say the same if it had caught up
+	Mark    Mark     `json:"-"`                 // with OldCopy: what the node lacks
 }
 
 func (r *Refusal) Error() string { return r.Text }
 
 // WithCaution returns a copy of a verdict that warns against wiping a node that may have served apart.
 func (r Refusal) WithCaution() *Refusal {
-	r.Text += onlyCopy
+	if !strings.Contains(r.Text, "only copy") { // a verdict may have been stored by an older build
+		r.Text += onlyCopy
+	}
 	return &r
 }
 
@@ -77,13 +79,25 @@ func refuse(reason Reason, sure bool, format string, args ...any) *Refusal {
 }
 
 // Bar returns the refusal of a barred node.
-func Bar(id string) *Refusal { return refuse(Barred, false, "kgs cluster readmit %s", id) }
+func Bar(id string) *Refusal { return refuse(Barred, false, "kgs cluster replace %s", id) }
 
 // Superseded returns the refusal of a removed directory whose id has joined again. Such a directory has no more right
 // than an empty one to displace that member, so an admin must decide.
 func Superseded(id, cluster string, sure bool) *Refusal {
-	return refuse(Removed, sure, "%s was removed from cluster %s, and has joined again with another data directory; use that one, or if it is lost, run kgs cluster remove %[1]s, and with tokens also kgs cluster readmit %[1]s; then %[3]s",
+	return refuse(Removed, sure, "%s was removed from cluster %s, and has joined again with another data directory; use that one, or if it is lost, run kgs cluster replace %[1]s; then %[3]s",
 		id, cluster, rejoin)
+}
+
+// Refounded returns the verdict against a first node that has founded a cluster although the caller's expects it.
+// A recovery lifts it, because the caller may be a forgotten node of a former cluster.
+func Refounded(self, caller Card) *Refusal {
+	verdict := refuse(OtherCluster, true, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
+		"and has the only copy of the changes that it has accepted. Start it with its right data directory. "+
+		"If that is lost, run kgs cluster replace %[3]s; then %[6]s. "+
+		"If %[1]s is a leftover, stop it, and run kgs cluster recover --data-dir DIR --yes here",
+		caller.NodeID, caller.Address, self.NodeID, caller.ClusterID, self.ClusterID, rejoin)
+	verdict.Cluster = caller.ClusterID
+	return verdict
 }
 
 // Parse returns the refusal that an older build has sent as a mere text. It is never a verdict, because older

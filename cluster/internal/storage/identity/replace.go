@@ -19,8 +19,47 @@ import (
 //  2. The caller asks the cluster to replace the member. Until it has, nothing else changes.
 //  3. Replace adds the subdirectory to planFile, moves the data there, and renames planFile to NameFile. After a
 //     crash in between, Open completes this.
+//
+// An admin can request all this for the node's next start. The request is in planFile, so step 3 ends it.
 
 const planFile = "rejoin.json"
+
+// plan is the content of planFile before step 3.
+type plan struct {
+	Name
+	Requested bool `json:"requested,omitempty"`
+}
+
+// RequestRejoin records that the directory is to be replaced.
+func (f *File) RequestRejoin() error {
+	next, err := f.Successor()
+	if err != nil {
+		return err
+	}
+	return f.write(planFile, plan{Name: next, Requested: true})
+}
+
+// RejoinRequest returns the path of the file with a directory's request, or "" if there is none.
+func RejoinRequest(files vfs.FS, dir string) string {
+	planned, err := readJSON[plan](files, dir, planFile)
+	if err != nil || !planned.Requested {
+		return ""
+	}
+	return filepath.Join(dir, planFile)
+}
+
+// WithdrawRejoin undoes RequestRejoin.
+func (f *File) WithdrawRejoin() error {
+	path := RejoinRequest(f.fs, f.dir)
+	if path == "" {
+		return nil
+	}
+
+	if err := f.fs.Remove(path); err != nil {
+		return err
+	}
+	return disk.SyncDir(f.fs, f.dir)
+}
 
 // data are the directories in which a node keeps its data.
 var data = []string{"raft", "snapshots", "state"}

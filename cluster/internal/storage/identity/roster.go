@@ -100,22 +100,28 @@ func (r *Roster) Supports(f *File, joins bool, lastIndex uint64) bool {
 	return lastIndex >= r.db.Applied().Index
 }
 
-// Changed returns the last entry with a change for a client. In doubt, it returns a later one.
-func (r *Roster) Changed() raftlog.Position {
+// Changed returns the last entry with a change for a client, in the log and in the state. In doubt, the former is a
+// later entry and the latter an earlier one.
+func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	applied := r.db.Applied()
-	unread := r.follow(r.log, applied.Index)
-	switch state, err := r.machine.State(); {
-	case err != nil || unread != nil:
-		return UnknownChange
-	case r.changed.Index > max(applied.Index, state.ChangeIndex):
-		return r.changed
-	case cmdset.Of(state) < cmdset.LastChange:
-		return raftlog.Position{Index: applied.Index, Term: applied.Term}
-	default:
-		return raftlog.Position{Index: state.ChangeIndex, Term: state.ChangeTerm}
+
+	end := r.db.Applied()
+	unread := r.follow(r.log, end.Index)
+	state, err := r.machine.State()
+	if err != nil || unread != nil {
+		return UnknownChange, raftlog.Position{}
 	}
+
+	applied = raftlog.Position{Index: state.ChangeIndex, Term: state.ChangeTerm}
+	if cmdset.Of(state) < cmdset.LastChange { // such a state does not record it, so every entry counts
+		applied = raftlog.Position{Index: end.Index, Term: end.Term}
+	}
+
+	if r.changed.Index > max(end.Index, applied.Index) {
+		return r.changed, applied
+	}
+	return applied, applied
 }
 
 func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Row {

@@ -39,17 +39,16 @@ type Knowledge struct {
 	Mark    Mark   // of the peer's disk
 	Address string // of the id in the configuration, or in that before a recovery
 
-	Alone    bool // this node is the only voter
 	Current  bool // this node has caught up, and has just heard from the leader or leads
 	Leads    bool
 	Upgraded bool // every member shows a whole card
 }
 
 // rejoin is the repair of a data directory that cannot be a member again.
-const rejoin = "start it once with --wipe-and-rejoin"
+const rejoin = "run kgs cluster rejoin --data-dir DIR, and start it again"
 
 // onlyCopy follows that advice if the node may have served apart from its cluster.
-const onlyCopy = "; if it has accepted changes apart from the cluster, it may have their only copy, which kgs cluster recover --yes --copy keeps"
+const onlyCopy = "; if it has accepted changes apart from the cluster, it may have their only copy, which that sets aside"
 
 // Judge returns why a node refuses the peer of a meeting, or nil if it accepts it.
 func Judge(self Card, k Knowledge, m Meeting) *Refusal {
@@ -58,7 +57,9 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 		answers = peer
 	}
 	switch {
-	case self.ClusterID != "" && peer.ClusterID != "" && self.ClusterID != peer.ClusterID:
+	case self.ClusterID == peer.ClusterID && self.isOtherCluster(peer):
+		return refuse(OtherCluster, true, "a recovery drill has made separate clusters of %s and %s", self.NodeID, peer.NodeID)
+	case self.isOtherCluster(peer):
 		return refuse(OtherCluster, true, "%s belongs to cluster %s, but %s to %s; give each node its own data directory, and the addresses of its own cluster",
 			peer.NodeID, peer.ClusterID, self.NodeID, self.ClusterID)
 	case m.Wanted != "" && m.Wanted != answers.NodeID:
@@ -69,7 +70,7 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 		return refuse(Namesake, false, "two nodes have the id %s", self.NodeID)
 	case peer.NodeID == self.NodeID:
 		return refuse(Twin, false, "two processes run on copies of the data directory of %s", self.NodeID)
-	case self.HasLog() && peer.HasLog() && !self.Lineage.Same(peer.Lineage):
+	case self.IsOtherSide(peer):
 		return judgeLineage(self, k, m)
 	}
 	if refusal := judgeDisk(self, k, m); refusal != nil {
@@ -77,11 +78,19 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	}
 	// An older build shows no incarnations. It may be a member until all are upgraded.
 	if !peer.Damaged && (peer.Process != 0 || k.Upgraded) && peer.lacks(k.Mark) {
-		refusal := refuse(OldCopy, true, "%s has an old copy of its data directory, which lacks its later votes and log entries; %s", peer.NodeID, rejoin)
-		refusal.Mark = k.Mark
-		return refusal
+		return oldCopy(peer.NodeID, k.Mark)
 	}
 	return nil
+}
+
+// oldCopy returns the refusal of a node that lacks what is in the mark. One witness is enough to prove that, even
+// against a majority that was rolled back together and has served since.
+func oldCopy(id string, mark Mark) *Refusal {
+	refusal := refuse(OldCopy, true, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
+		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --floor auto keeps. "+
+		"Otherwise %s", id, rejoin)
+	refusal.Mark = mark
+	return refusal
 }
 
 // judgeDisk compares the peer's disk with the row of its id.
@@ -95,17 +104,17 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	case !row.Removed && peer.MemberAt > 0 && !knowsMore:
 		return Superseded(peer.NodeID, self.ClusterID, row.Applied)
 	case row.Disk == peer.DiskID, peer.MemberAt > 0 && !knowsMore:
-		readmit := ""
+		replace := ""
 		if row.Barred {
-			readmit = "run kgs cluster readmit " + peer.NodeID + ", and "
+			replace = "run kgs cluster replace " + peer.NodeID + "; then "
 		}
-		return refuse(Removed, row.Applied, "%s was removed from cluster %s; to bring it back, %s%s", peer.NodeID, self.ClusterID, readmit, rejoin)
+		return refuse(Removed, row.Applied, "%s was removed from cluster %s; to bring it back, %s%s", peer.NodeID, self.ClusterID, replace, rejoin)
 	case row.Barred && (k.Leads || !knowsMore): // a stolen node may claim anything
 		return Bar(peer.NodeID)
 	case knowsMore && !k.Current: // otherwise the leader will soon tell
 		return nil
 	case !row.Removed:
-		return refuse(Occupied, k.Current && !knowsMore, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster remove %s",
+		return refuse(Occupied, k.Current && !knowsMore, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster replace %s",
 			peer.NodeID, self.ClusterID, peer.NodeID)
 	case m.Raft:
 		return refuse(NotJoined, false, "%s has not joined again since its removal", peer.NodeID)
@@ -121,9 +130,9 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	case ours.Reason == Twin && m.Found() && !m.Peer.Damaged && len(members) != 1:
 		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
 			self.NodeID, m.Dialed)
-	case ours.Reason == LeftBehind,
-		ours.Heir && theirs.Reason == OtherLineage && theirs.Sure && m.Peer.isInUse(self) && len(members) == 1:
+	case ours.Reason == LeftBehind && self.yieldsTo(m.Peer): // it may have written more during the handshake
 		return yield(self, m.Peer)
+	case m.Peer.Damaged: // what it knows may be of a past that never was
 	case ours.Reason == Removed || ours.Reason == Barred || ours.Reason == OldCopy: // it has no say
 	case m.Dialed == "" && members[m.Peer.NodeID] != "" && members[m.Peer.NodeID] != m.Peer.Address:
 		// It may be a clone. If the member has moved, this node will find it and hear the same.
@@ -133,7 +142,7 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 		// An only member that really knew more would know the caller, and refuse it as removed.
 		return Superseded(self.NodeID, self.ClusterID, true)
 	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date
-		return theirs
+		return oldCopy(self.NodeID, theirs.Mark)
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ import (
 var ErrCorrupt = errors.New("the raft log of this node is damaged" + Advice)
 
 // Advice ends the message about damage to raft's files.
-const Advice = " (if the cluster has other members, start this node once with --wipe-and-rejoin; " +
+const Advice = " (if the cluster has other members, run `kgs cluster rejoin --data-dir DIR`; " +
 	"if it is the only member, run `kgs cluster recover --data-dir DIR --yes`)"
 
 const (

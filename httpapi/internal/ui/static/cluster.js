@@ -90,8 +90,9 @@ function card(n, leader, newest, now) {
   c.lead.hidden = state !== "well" || n.role === "nonvoter" || !leader;
   put(c.role, n.role);
   put(c.state, { down: "down", sick: "unhealthy", leader: "healthy", well: "healthy" }[state]);
-  put(c.problem, n.problem ?? "");
-  c.problem.hidden = !n.problem;
+  const split = n.other_side && `Another side of this cluster runs on ${n.other_side} since a recovery. Stop one side, and let its nodes rejoin.`;
+  put(c.problem, [split, n.problem].filter(Boolean).join(" "));
+  c.problem.hidden = !split && !n.problem;
   if (answered) {
     Object.assign(c, { applied: n.applied_index, seen: now });
     put(c.index, count(n.applied_index));

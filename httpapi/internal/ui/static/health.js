@@ -48,6 +48,7 @@ function assess({ connection, cluster, keyspaces }) {
   if (connection === "wait") return ["unknown", "Not signed in"];
   if (!cluster) return ["unknown", "Connecting"];
   const sick = cluster.nodes.filter((n) => !n.healthy);
+  if (cluster.nodes.some((n) => n.other_side)) return ["bad", "Cluster is split"];
   if (noMajority()) return ["bad", "No majority"];
   if (sick.length > 1) return ["bad", `${sick.length} nodes unhealthy`];
   if (sick.length) return ["bad", `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];

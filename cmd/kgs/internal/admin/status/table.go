@@ -27,7 +27,7 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	for _, n := range nodes {
 		newestKnown = max(newestKnown, n.Commands)
 	}
-	var remarks []string
+	remarks := otherSides(nodes)
 	for _, n := range nodes {
 		healthy, applied, lag, contact := display.Cell{Text: "no", Style: display.Bad}, "", "", ""
 		if n.Healthy {
@@ -83,6 +83,19 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	for _, remark := range remarks {
 		t.Row(display.Cell{Text: remark, Style: display.Warning})
 	}
+}
+
+// otherSides returns a remark for each node of another side that the members have met.
+func otherSides(nodes []client.Node) (remarks []string) {
+	const remark = "another side of this cluster runs on %s since a recovery: stop one side, and see 'kgs help cluster rejoin'"
+	for _, n := range nodes {
+		if n.OtherSide != "" {
+			remarks = append(remarks, fmt.Sprintf(remark, n.OtherSide))
+		}
+	}
+
+	slices.Sort(remarks)
+	return slices.Compact(remarks)
 }
 
 func byID(nodes []client.Node) []client.Node {

@@ -63,7 +63,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.initialCluster, "initial-cluster", "", "all nodes of a new cluster, as n1=`HOST:PORT,...`; the same on each node, and ignored once the node has data")
 	flags.StringSliceVar(&f.join, "join", nil, "`HOST:PORT,...` of members of a running cluster to join")
 	flags.BoolVar(&f.nonVoter, "non-voter", false, "with --join: stay a read replica without a vote")
-	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "if the data directory is damaged, old or removed: have the cluster replace this node, and move the data to DIR/damaged-TIME; refused if it is intact")
+	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "like 'kgs cluster rejoin' before this start, but refused if the data directory is intact")
 	flags.IntVar(&f.bufferMin, "buffer-min", 10_000, "minimum number of keys that a leader buffers")
 	flags.IntVar(&f.bufferMax, "buffer-max", 0, "maximum number of keys that a leader buffers (default 1000000)")
 	f.memory.register(flags)

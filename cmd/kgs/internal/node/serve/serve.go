@@ -141,7 +141,7 @@ func (p *process) run(ctx context.Context) (err error) {
 	}
 	defer endTraces()
 	p.config.Tracer = tracer
-	if p.flags.wipeAndRejoin {
+	if p.flags.wipeAndRejoin || cluster.RejoinRequested(p.config) {
 		if p.config, err = cluster.Rejoin(p.running, p.config); err != nil {
 			return err
 		}

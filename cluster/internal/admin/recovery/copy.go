@@ -1,0 +1,54 @@
+package recovery
+
+import (
+	"slices"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// DeclareCopy makes Recover give the node a new cluster id, which it returns. The copy and its original then
+// refuse each other like any two clusters.
+func (s *Stopped) DeclareCopy() (cluster string) {
+	s.copy = identity.RandomID()
+	return s.copy
+}
+
+// IsCopy reports whether the directory's original runs at the node's address, or did when the node last started.
+// With TLS, it can only see that the node there has a certificate for the same id.
+func (s *Stopped) IsCopy() bool {
+	id := s.dir.ID
+	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })
+	if id == nil || at < 0 {
+		return false
+	}
+	if isClone(id) {
+		return true
+	}
+
+	// The card names no member, so that no build draws conclusions from it.
+	visitor := Member{Dir: datadir.Config{Log: hclog.NewNullLogger()}, Network: s.settings.Network}
+	port := visitor.port(identity.Card{NodeID: "(recover)", Damaged: true}, nil)
+	defer port.Close()
+
+	addr := string(s.members.Servers[at].Address)
+	met, _ := port.Greet(addr, peers.DialTimeout)
+	if met.Peer.NodeID == "" && met.Theirs != nil { // it demands TLS
+		return mux.CertifiedID(s.settings.Network, addr, peers.DialTimeout) == s.node
+	}
+	return met.Peer.DiskID == id.Name().Disk
+}
+
+// isClone reports whether the node has stopped because it has met its original.
+func isClone(id *identity.File) bool {
+	if id == nil {
+		return false
+	}
+	verdict := id.Verdict()
+	return verdict != nil && verdict.Reason == identity.Twin
+}

@@ -1,0 +1,63 @@
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+)
+
+// RequestRejoin marks the directory of a stopped node, so that its next start calls Rejoin. It returns the node's id.
+// It asks no other node, because only the start has the node's addresses and certificates.
+func RequestRejoin(dir datadir.Config) (node string, err error) {
+	name, err := identity.Read(dir.Files, dir.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", fmt.Errorf("no node has used %s; if the node has lost its data, run kgs cluster replace ID", dir.Path)
+	}
+	if err != nil {
+		return "", err
+	}
+
+	if hasNoPeers(dir) {
+		return "", errOnlyMember(name.Node)
+	}
+
+	id, err := identity.Open(dir.Files, dir.Path, name.Node)
+	if err != nil {
+		return "", err
+	}
+	defer id.Close()
+
+	if err := refuseClone(id); err != nil {
+		return "", err
+	}
+	if err := id.RequestRejoin(); err != nil {
+		return "", fmt.Errorf("data directory: %w", err)
+	}
+	return name.Node, nil
+}
+
+// hasNoPeers reports whether the directory is that of an only member which knows of no other node. One that is too
+// damaged to tell may have peers in its settings.
+func hasNoPeers(dir datadir.Config) bool {
+	s, err := Open(dir, Settings{Now: time.Now})
+	if err != nil {
+		return false
+	}
+	defer s.Close()
+
+	id := s.dir.ID
+	return id != nil && len(s.members.Servers) == 1 && len(id.Addresses()) == 0 && len(id.Lost()) == 0 && !s.wasJoining()
+}
+
+// refuseClone returns an error for a directory that would replace its original.
+func refuseClone(id *identity.File) error {
+	if isClone(id) {
+		return fmt.Errorf("%w: %w", failure.ErrRefused, id.Verdict())
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+)
+
+// warn tells the admin of consequences that the flags do not name.
+func (r *recovery) warn(s *remote.Session, v survivorView) {
+	switch {
+	case v.copy != "" && !r.copy:
+		fmt.Fprintf(s.Stderr, "warning: %s runs with another data directory, so this one is a copy, as with --copy\n", v.Node)
+	case v.copy == "" && r.floors.Floors.String() != "":
+		fmt.Fprintf(s.Stderr, "warning: with a floor, %s wins against all other nodes of its cluster: they stop, even if they have newer changes\n", v.Node)
+	}
+}
+
+// remainingSteps returns what an admin has to do after the recovery or the repair of this directory.
+func (v survivorView) remainingSteps(found cluster.Survivor) []string {
+	steps := []string{fmt.Sprintf("Start %s as before.", v.Node)}
+	if len(v.Costs) == 0 { // only files were repaired
+		return steps
+	}
+
+	if v.copy != "" {
+		steps[0] = fmt.Sprintf("Start %s with addresses of its own. Do not use its keys: its original issues the same ones.", v.Node)
+	} else {
+		steps = append(steps, v.stepsForOthers()...)
+	}
+
+	for _, name := range found.Redeemable {
+		steps = append(steps, fmt.Sprintf("No code of %s is redeemed until you run 'kgs keyspace update %[1]s --accept-lost-redemptions'.", name))
+	}
+	if v.copy != "" {
+		return steps
+	}
+
+	if found.HasWebhooks {
+		steps = append(steps, "Webhooks are paused. Run 'kgs webhooks resume ID' for each one in 'kgs webhooks list'.")
+	}
+	return append(steps, "Take a backup: 'kgs snapshot save FILE'.")
+}
+
+// stepsForOthers returns how the other members come back.
+func (v survivorView) stepsForOthers() []string {
+	var others []string
+	address := ""
+	for _, m := range v.Members {
+		if m.ID == v.Node {
+			address = m.Cluster
+		} else {
+			others = append(others, m.ID)
+		}
+	}
+	if len(others) == 0 {
+		return nil
+	}
+
+	return []string{fmt.Sprintf("On %s, run 'kgs cluster rejoin --data-dir DIR', and start the node as before. "+
+		"Start one that has lost its data with --join %s.", strings.Join(others, " and "), address)}
+}
+
+// stepsText ends the output of a recovery or a repair.
+func (v survivorView) stepsText(t *display.Table) {
+	switch {
+	case v.copy != "":
+		t.Line("%s is now a separate cluster. Any webhooks are paused. Next:", v.Node)
+	case len(v.Members) == 1 && v.Damage != nil:
+		t.Line("%s is repaired. Next:", v.Node)
+	default:
+		t.Line("%s is now the whole cluster. Next:", v.Node)
+	}
+
+	for i, step := range v.Steps {
+		t.Line("  %d. %s", i+1, step)
+	}
+}

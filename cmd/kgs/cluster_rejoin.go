@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+)
+
+func newClusterRejoin(f *remote.Flags) *cobra.Command {
+	var dataDir string
+	cmd := &cobra.Command{
+		Use:   "rejoin --data-dir DIR",
+		Short: "Let a stopped node get its data from the cluster again, on the machine of that node",
+		Long: `Repair a node whose data is damaged or old, or that a recovery has left behind. Stop the
+node, run this, and start it with its usual settings. The cluster then replaces it with an
+empty member of the same id, which copies the data from the others.
+
+The old data moves to DIR/damaged-TIME, but only once a majority has accepted the node.
+Until then, deleting DIR/rejoin.json takes this command back.
+
+If a recovery has split the cluster, run this on each node of the side that you give up.
+The other side then burns the keys that this one has issued. To save this side's links:
+
+  1. Let its nodes rejoin first. Otherwise the other side can issue their keys again.
+  2. Move damaged-TIME elsewhere, and run 'kgs cluster recover --copy --yes' on it.
+  3. Start that copy with addresses of its own, export its links, and import them.
+
+To keep a side that has stopped, and give up the other, see 'kgs help cluster recover'.`,
+		Example: `  kgs cluster rejoin --data-dir /var/lib/kgs`,
+		Args:    cli.Args(),
+		RunE: f.Run(func(_ context.Context, s *remote.Session, _ []string) error {
+			return cli.Local(inDataDir(s, dataDir, func(cfg cluster.Config) error {
+				node, err := cluster.RequestRejoin(cfg)
+				return s.Confirm(err, "Start %s with its usual settings. It then rejoins its cluster, and keeps its old data in damaged-TIME.", node)
+			}))
+		}),
+	}
+	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `DIR` of the stopped node")
+	return cmd
+}
+
+// inDataDir lets a command work on the directory of a stopped node, and leaves all files to the node's user.
+func inDataDir(s *remote.Session, dataDir string, work func(cluster.Config) error) error {
+	if err := nodedir.CheckSystem(); err != nil {
+		return err
+	}
+	if dataDir == "" {
+		return cli.UsageError(s.Cmd, "set the node's data directory with --data-dir")
+	}
+	if _, err := os.Stat(dataDir); err != nil {
+		return err
+	}
+	if err := nodedir.MakePrivate(dataDir); err != nil {
+		return err
+	}
+
+	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: s.Stderr})
+	err := work(cluster.Config{DataDir: dataDir, Logger: log})
+	return errors.Join(err, nodedir.RestoreOwner(dataDir))
+}
