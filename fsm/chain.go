@@ -17,7 +17,7 @@ func (m *Machine) compareChains(entry *pb.Entry) error {
 	if chain == entry.CheckChain {
 		return nil
 	}
-	return fmt.Errorf("%w: at index %d its hash is %016x, that of the leader %s is %016x; if other nodes stop with the same hash as this one, the leader is damaged, otherwise this node is: remove the damaged node, empty its data directory and join it again",
+	return fmt.Errorf("%w: at index %d its hash is %016x, that of the leader %s is %016x; if other nodes stop with the same hash as this one, the leader is damaged, otherwise this node is: run kgs cluster rejoin --data-dir DIR on the damaged node",
 		ErrDiverged, entry.CheckIndex, chain, entry.Node, entry.CheckChain)
 }
 

@@ -80,6 +80,7 @@ var mistakes = []mistake{
 	{"a replacement", 1, (*admin).replacement},
 	{"a recovery by the book", 3, (*admin).recoveryByTheBook},
 	{"a hasty recovery", 3, (*admin).hastyRecovery},
+	{"two busy sides", 3, (*admin).twoSides},
 }
 
 const (

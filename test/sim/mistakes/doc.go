@@ -16,6 +16,7 @@
 //	one cluster     nothing is acknowledged by another cluster, or without a majority of sound voters
 //	sound members   no process of a sound member ends
 //	stale nodes     an old copy, a clone or a node that was given up ends, and again at each start
+//	one side        of two sides, one goes on; the other ends, or all nodes that run say that there are two
 //	progress        a sound majority writes
 //	repair          the documented steps make the cluster whole
 //

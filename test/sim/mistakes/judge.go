@@ -29,6 +29,7 @@ type books struct {
 type link struct {
 	url   string
 	index uint64
+	by    *machine
 }
 
 func (w *world) violateLocked(oracle, format string, args ...any) {
@@ -76,7 +77,7 @@ func (w *world) createLink(p *process, node *cluster.Node) error {
 	defer w.mu.Unlock()
 	if p.alive.Err() == nil {
 		w.issued(p, node, o.Key)
-		w.books.links[o.Key] = link{url, o.Index}
+		w.books.links[o.Key] = link{url, o.Index, p.machine}
 		w.result.Links++
 	}
 	return p.alive.Err()

@@ -40,7 +40,7 @@ const (
 	sound   standing = "sound"   // a member with all its data: it must not end
 	waiting standing = "waiting" // no member yet: it may end, and must not count for a majority
 	damaged standing = "damaged" // it lacks files: it may end, or do without them
-	rival   standing = "rival"   // one of several recovered nodes: all but one must end
+	rival   standing = "rival"   // on one of two sides: it may end, but one side must go on
 	stale   standing = "stale"   // it must end, and again at each start
 	apart   standing = "apart"   // another cluster, which clients do not use: it must not end
 )

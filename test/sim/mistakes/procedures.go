@@ -116,7 +116,7 @@ func (a *admin) recoveryByTheBook() {
 	a.joinInterrupted(lost...)
 }
 
-// hastyRecovery: a member is recovered, and then the others turn out to be intact, and serve on. When the recovered
+// hastyRecovery: a member is recovered, and then the others turn out to be intact, and write more. When the recovered
 // node returns, it must stop. If it has served too, the admin may choose either side.
 func (a *admin) hastyRecovery() {
 	clear(a.shelf)
@@ -139,6 +139,9 @@ func (a *admin) hastyRecovery() {
 	a.judgeMajority()
 	a.interrupt()
 	a.awaitReady(others...)
+	if served {
+		a.outwrite(others[0], m)
+	}
 	if !served && a.oneIn(2) { // the power fails, and all return together
 		a.letLearn()
 		a.kill(others...)

@@ -9,11 +9,27 @@ import (
 )
 
 // recover does what `kgs cluster recover --yes` does on a stopped machine.
-func (a *admin) recover(m *machine) {
+func (a *admin) recover(m *machine) { a.recoverWith(m, cluster.Floors{}, false) }
+
+// recoverWith is recover with --floor and --copy.
+func (a *admin) recoverWith(m *machine, floors cluster.Floors, isCopy bool) {
 	a.note("%s is recovered", m)
-	stopped, err := cluster.OpenStopped(cluster.Config{NodeID: m.id(), DataDir: dataDir, Disk: m.disk, CacheBytes: cacheBytes, Logger: m.cfg.Logger})
+	port := a.portOf(m)
+	defer port.Kill()
+
+	stopped, err := cluster.OpenStopped(cluster.Config{
+		NodeID:     m.id(),
+		DataDir:    dataDir,
+		Disk:       m.disk,
+		Network:    port,
+		CacheBytes: cacheBytes,
+		Logger:     m.cfg.Logger,
+	})
 	if err == nil {
-		err = errors.Join(stopped.Recover(cluster.Floors{}), stopped.Close())
+		if isCopy || stopped.IsCopy() {
+			stopped.DeclareCopy()
+		}
+		err = errors.Join(stopped.Recover(floors), stopped.Close())
 	}
 	if err != nil {
 		a.fail("repair", "%s cannot be recovered: %v", m, err)
@@ -45,6 +61,7 @@ func (a *admin) recoveries() {
 	}
 	back := a.some(0, lost)
 	a.kill(back...)
+	a.outwrite(a.members[0], back...)
 	a.stands(stale, back...)
 	for _, m := range back {
 		if a.start(m); a.oneIn(3) {
@@ -114,13 +131,15 @@ func (a *admin) bringBack(m *machine) {
 	a.awaitWhole()
 }
 
-// drill: the admin practices a recovery on a copy, while its original runs. It may be out of reach at first.
+// drill: the admin practices a recovery on a copy, while its original runs. If that is out of reach at first,
+// the admin must say that it is a copy.
 func (a *admin) drill() {
 	original := a.pick(a.voters())
 	m := a.twin(original, a.copyOf(original))
-	a.recover(m)
+	isCutOff := a.oneIn(2)
+	a.cutOff(m, isCutOff)
+	a.recoverWith(m, cluster.Floors{}, isCutOff)
 	a.stands(apart, m)
-	a.cutOff(m, a.oneIn(2))
 	a.start(m)
 	a.awaitReady(m)
 	a.cutOff(m, false)

@@ -103,7 +103,7 @@ func (a *admin) empty(m *machine) {
 	})
 }
 
-// rejoin does what `kgs serve --wipe-and-rejoin` does.
+// rejoin does what `kgs cluster rejoin` and the next start do, or else `kgs serve --wipe-and-rejoin`.
 func (a *admin) rejoin(m *machine) {
 	a.wipe(m)
 	a.start(m)
@@ -113,11 +113,22 @@ func (a *admin) rejoin(m *machine) {
 func (a *admin) wipe(m *machine) {
 	a.joinsOthers(m)
 	a.note("%s is wiped and rejoins", m)
+	if a.oneIn(2) {
+		a.requestRejoin(m)
+	}
 	var err error
 	if !awaitEach(time.Second, repairedWithin, func() bool { err = a.tryRejoin(m); return err == nil }) {
 		a.fail("repair", "%s cannot rejoin: %v", m, err)
 	}
 	a.locked(func() { clear(m.disk.knows) })
+}
+
+// requestRejoin does what `kgs cluster rejoin` does on a stopped machine.
+func (a *admin) requestRejoin(m *machine) {
+	_, err := cluster.RequestRejoin(cluster.Config{DataDir: dataDir, Disk: m.disk, CacheBytes: cacheBytes})
+	if err != nil {
+		a.fail("repair", "%s cannot be prepared to rejoin: %v", m, err)
+	}
 }
 
 func (a *admin) tryRejoin(m *machine) error {
@@ -132,7 +143,7 @@ func (a *admin) tryRejoin(m *machine) error {
 // member by itself.
 func (a *admin) removeSuccessor(m *machine) {
 	a.joinsOthers(m)
-	if err := a.tryRejoin(m); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "kgs cluster remove "+m.id()) {
+	if err := a.tryRejoin(m); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "kgs cluster replace "+m.id()) {
 		a.fail("repair", "%s rejoins with the disk of a former member: %v", m, err)
 	}
 	a.remove(m)

@@ -84,7 +84,7 @@ func TestALostLogReplacesNoState(t *testing.T) {
 	applyLog(t, s)
 	must(t, errors.Join(s.Close(), os.RemoveAll(filepath.Join(cfg.Path, "raft"))))
 	spoil(t, cfg, "state/*/*.sst")
-	if _, err := Open(cfg, time.Now, false); !errors.Is(err, repair.ErrStateLost) {
+	if _, err := Open(cfg, Settings{Now: time.Now}); !errors.Is(err, repair.ErrStateLost) {
 		t.Error(err)
 	}
 }

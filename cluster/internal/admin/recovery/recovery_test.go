@@ -69,7 +69,7 @@ func must(t *testing.T, err error) {
 
 func open(t *testing.T, cfg datadir.Config) *Stopped {
 	t.Helper()
-	s, err := Open(cfg, time.Now, false)
+	s, err := Open(cfg, Settings{Now: time.Now})
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
 	return s

@@ -108,6 +108,11 @@ func checkCall(a, b *node) (fault string) {
 	out, in := handshake(a, b, ids[b.id], true)
 	verdict := a.concede(out)
 	switch {
+	case a.card().isOtherCluster(b.card()):
+		if out.Ours == nil || in.Ours == nil || verdict != nil || b.concede(in) != nil {
+			return "another cluster is accepted, or ends a node"
+		}
+		return ""
 	case a.id == b.id:
 		twins := a != b && a.disk == b.disk && len(a.members()) != 1
 		if out.Ours == nil || in.Ours == nil || b.concede(in) != nil || (verdict != nil) != twins {
@@ -120,21 +125,21 @@ func checkCall(a, b *node) (fault string) {
 		switch ends, endsToo := verdict != nil, b.concede(back) != nil; {
 		case out.Ours == nil || in.Ours == nil:
 			return "another lineage is accepted"
-		case b.concede(in) != nil && (len(b.members()) > 1 || b.rows[a.id].disk != 0):
-			return "a caller of another lineage is believed by a node that could call back"
+		case b.concede(in) != nil:
+			return "a caller of another lineage is believed"
 		case ends && b.addr != a.rows[b.id].addr && a.seen[b.id].disk == b.disk && uint64(a.seen[b.id].entries) > theirs.From.Index:
 			return "a node yields to a recovered old copy that runs elsewhere"
-		case ours.Branch != theirs.Branch && ends:
-			return "a drill ends a node"
 		case ends && endsToo:
 			return "both lineages yield"
-		case ours.Branch == theirs.Branch && !ends && !endsToo && a.members()[ids[b.id]] == label(b.addr) && b.hasLeader && b.card().outranks(a.card()):
-			return "a node goes on although it has found a better lineage at a member's address"
-		case ours.Branch == theirs.Branch && a.card().outranks(b.card()) == b.card().outranks(a.card()):
-			return "not exactly one lineage is the better one"
-		case ends && !b.hasLeader:
-			return "a node yields to a side that cannot serve"
-		case ends && a.original && b.original && a.hasMoreThan(b) && b.changed <= int(theirs.From.Index) && theirs.Count == 1 && ours.Count == 0:
+		case !ends && !endsToo && a.hasLeader && b.hasLeader && a.members()[ids[b.id]] == label(b.addr) && b.members()[ids[a.id]] == label(a.addr):
+			return "two sides go on, although each has found the other at a member's address"
+		case !ends && ours.Chosen < theirs.Chosen && a.members()[ids[b.id]] == label(b.addr):
+			return "a node goes on although it has found a chosen side at a member's address"
+		case ends && ours.Chosen > theirs.Chosen:
+			return "a chosen side yields"
+		case ends && !b.hasLeader && theirs.Count < ours.Count && theirs.Chosen == ours.Chosen:
+			return "a recovery yields to an earlier side that cannot serve"
+		case ends && a.original && b.original && a.hasMoreThan(b) && b.changed <= int(theirs.From.Index) && theirs.Count == 1 && ours.Count == 0 && theirs.Chosen == 0:
 			return "a side with changes yields to a recovery that has none"
 		case ends && a.original && b.original && a.hasMoreThan(b) && !verdict.Changed && a.changed > int(max(ours.From.Index, theirs.From.Index)):
 			return "a node does not say that it has changes"

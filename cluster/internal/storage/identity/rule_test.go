@@ -24,9 +24,6 @@ func TestJudge(t *testing.T) {
 		K = Knowledge
 		M = Meeting
 	)
-	rival := func(k *K, m *M) {
-		m.Peer.Lineage.ID, m.Peer.Serves, k.Row.Removed, k.Row.Address = 9, true, true, m.Peer.Address
-	}
 	for _, c := range []struct {
 		name   string
 		change func(k *K, m *M) // of a call by the sound member b
@@ -39,16 +36,16 @@ func TestJudge(t *testing.T) {
 		{"itself", func(k *K, m *M) { m.Peer = member("a") }, Itself, false, ""},
 		{"a call for another node", func(k *K, m *M) { m.Wanted = "c" }, WrongNode, false, "a answers"},
 		{"a call for any node", func(k *K, m *M) { m.Wanted = "" }, "", false, ""},
-		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "remove b"},
+		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "replace b"},
 		{"an unlisted id", func(k *K, m *M) { k.Row, m.Peer = Row{}, newcomer }, "", false, ""},
 		{"removed", func(k *K, m *M) { k.Row.Removed = true }, Removed, true, rejoin},
 		{"removed, uncommitted", func(k *K, m *M) { k.Row.Removed, k.Row.Applied = true, false }, Removed, false, ""},
-		{"removed and barred", func(k *K, m *M) { k.Row.Removed, k.Row.Barred = true, true }, Removed, true, "readmit b"},
-		{"a new disk", func(k *K, m *M) { m.Peer = newcomer }, Occupied, false, "remove b"},
+		{"removed and barred", func(k *K, m *M) { k.Row.Removed, k.Row.Barred = true, true }, Removed, true, "replace b"},
+		{"a new disk", func(k *K, m *M) { m.Peer = newcomer }, Occupied, false, "replace b"},
 		{"a new disk, for sure", func(k *K, m *M) { m.Peer, k.Current = newcomer, true }, Occupied, true, ""},
 		{"a new disk asks to join", func(k *K, m *M) { m.Peer, k.Row.Removed = newcomer, true }, "", false, ""},
 		{"a new disk speaks raft", func(k *K, m *M) { m.Peer, k.Row.Removed, m.Raft = newcomer, true, true }, NotJoined, false, ""},
-		{"a barred id", func(k *K, m *M) { m.Peer, k.Row.Removed, k.Row.Barred = newcomer, true, true }, Barred, false, "readmit b"},
+		{"a barred id", func(k *K, m *M) { m.Peer, k.Row.Removed, k.Row.Barred = newcomer, true, true }, Barred, false, "replace b"},
 		{"a barred id may be readmitted by now", func(k *K, m *M) { k.Row.Disk, k.Row.Barred, m.Peer.MemberAt = "old", true, 11 }, "", false, ""},
 		{"the leader would know that", func(k *K, m *M) { k.Row.Disk, k.Row.Barred, m.Peer.MemberAt, k.Leads = "old", true, 11, true }, Barred, false, ""},
 		{"a later term replaces uncommitted entries", func(k *K, m *M) { k.Row.Disk, k.Row.Applied, m.Peer.MemberAt, m.Peer.MemberTerm = "old", false, 9, 3 }, "", false, ""},
@@ -61,9 +58,6 @@ func TestJudge(t *testing.T) {
 		{"an older build of another lineage", func(k *K, m *M) { m.Peer.Process, m.Peer.Stored, m.Peer.Lineage = 0, 0, Lineage{} }, OtherLineage, true, "by a recovery"},
 		{"a later lineage, whose state lags", func(k *K, m *M) { m.Peer.Lineage.Count, m.Peer.MemberAt = 2, 0 }, OtherLineage, false, ""},
 		{"a later lineage", func(k *K, m *M) { m.Peer.Lineage.Count++ }, OtherLineage, false, "parted"},
-		{"a removed node that serves", func(k *K, m *M) { rival(k, m) }, LeftBehind, false, ""},
-		{"a copy of it elsewhere", func(k *K, m *M) { rival(k, m); m.Peer.Address = "staging" }, OtherLineage, false, ""},
-		{"a stolen one", func(k *K, m *M) { rival(k, m); k.Row.Barred = true }, OtherLineage, false, ""},
 	} {
 		self, m := member("a"), M{Peer: member("b"), Wanted: "a"}
 		self.Lineage = Lineage{Count: 1, ID: 7}
@@ -97,6 +91,7 @@ func TestConcede(t *testing.T) {
 		{"removed, uncommitted", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: Removed}}, false},
 		{"removed, says a removed node", Meeting{Peer: member("b"), Ours: removed, Theirs: removed}, false},
 		{"removed, says a barred node", Meeting{Peer: member("b"), Ours: Bar("b"), Theirs: removed}, false},
+		{"removed, says a node that has ended", Meeting{Peer: Card{NodeID: "b", Damaged: true}, Dialed: "at b", Theirs: removed}, false},
 		{"an old copy", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 11}}}, true},
 		{"its card was out of date", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 10}}}, false},
 		{"a twin where any node may answer", Meeting{Peer: self, Dialed: "seed", Ours: &Refusal{Reason: Twin}}, false},

@@ -130,6 +130,7 @@ func (n *node) card() Card {
 	c := n.file().Card()
 	c.Process, c.Address, c.Serves = uint64(n.addr), label(n.addr), n.hasLeader
 	c.Changed = raftlog.Position{Index: uint64(n.changed), Term: uint64(n.changedIn)}
+	c.Applied = c.Changed
 	c.Stored, c.Committed = n.end().Index, n.end().Index
 	if n.rows[n.id].disk == n.disk {
 		c.MemberAt, c.MemberTerm = n.end().Index, n.end().Term
@@ -141,7 +142,7 @@ func (n *node) judge(peer *node, m Meeting) *Refusal {
 	r := n.rows[peer.id]
 	return Judge(n.card(), Knowledge{
 		Row:  Row{Listed: r.disk != 0, Disk: label(r.disk), Removed: r.removed, At: n.end(), Applied: true},
-		Mark: n.file().Mark(m.Peer), Address: n.members()[m.Peer.NodeID], Alone: len(n.members()) == 1, Current: n.hasLeader, Upgraded: true,
+		Mark: n.file().Mark(m.Peer), Address: n.members()[m.Peer.NodeID], Current: n.hasLeader, Upgraded: true,
 	}, m)
 }
 
@@ -169,9 +170,6 @@ func (w *world) meet(a, b *node, id int, raft bool) bool {
 	out, in := handshake(a, b, ids[id], raft)
 	a.conclude(out)
 	b.conclude(in)
-	if a != b && out.Found() && a.id == b.id && a.disk == b.disk {
-		a.edit(func(f *File) { f.Drill(out.Peer) })
-	}
 	if !out.Agreed() {
 		return false
 	}
@@ -308,17 +306,18 @@ func (w *world) copy() {
 	w.backup = unique.Make(backup)
 }
 
-func (w *world) recover(n *node) {
+func (w *world) recover(n *node, floor bool) {
 	if n.addr == 0 || !n.isMember() || len(n.members()) == 1 && n.file().Verdict() == nil {
 		return
 	}
 	n.edit(func(f *File) {
 		f.fs = vfs.NewMem()
-		must(f.Recover(Recovery{From: n.end()}))
-		drill := f.now.Lineage.Branch == f.now.Lineage.ID
-		if f.now.Lineage.ID = uint64(w.draw()); drill {
-			f.now.Lineage.Branch = f.now.Lineage.ID
+		r := Recovery{From: n.end(), Floor: floor}
+		if verdict := f.Verdict(); verdict != nil && verdict.Reason == Twin {
+			r.Cluster = "copy " + label(w.draw())
 		}
+		must(f.Recover(r))
+		f.now.Lineage.ID = uint64(w.draw())
 	})
 	for id := range n.rows {
 		n.rows[id].removed = id != n.id
@@ -370,7 +369,8 @@ func steps(members int) []step {
 		add("%s greets", (*world).greet)
 		add("stop %s", func(_ *world, n *node) { n.restart(); n.stopped = true })
 		add("restart %s", func(_ *world, n *node) { n.restart() })
-		add("recover %s", (*world).recover)
+		add("recover %s", func(w *world, n *node) { w.recover(n, false) })
+		add("recover %s with a floor", func(w *world, n *node) { w.recover(n, true) })
 		for j := range min(i, members) {
 			add("swap "+ids[j]+" and %s", func(w *world, n *node) {
 				other := &w.nodes[j]

@@ -1,0 +1,68 @@
+package lifecycle
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// withRoster gives the node an empty state and log, so that it can make its card.
+func (n *fakeNode) withRoster() {
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	n.t.Cleanup(func() { db.Close() })
+
+	machine, err := fsm.New(db)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	n.Roster = identity.NewRoster(db, machine, raft.NewInmemStore())
+}
+
+// condemnedNode gets a verdict from another handshake while it is asked for its facts.
+type condemnedNode struct{ *fakeNode }
+
+func (n condemnedNode) Facts() Facts {
+	n.File.Condemn(&identity.Refusal{Reason: identity.OtherLineage}, identity.Card{})
+	return n.fakeNode.Facts()
+}
+
+// The card of a condemned node has no lineage. If it judged with that, it would tell the winning side that the
+// recovery has removed it.
+func TestAVerdictDuringAHandshakeEndsTheJudging(t *testing.T) {
+	withMember(t, func(n *fakeNode) {
+		n.withRoster()
+		n.Node = condemnedNode{n}
+
+		got := n.Judge(identity.Meeting{Peer: identity.Card{ClusterID: "c", NodeID: "n2", Process: 2, Stored: 5}})
+		if got == nil || got.Reason != identity.Unjudged {
+			n.t.Errorf("Judge = %#v, want the reason %s", got, identity.Unjudged)
+		}
+	})
+}
+
+// Builds before command set 12 stop for any recovery that does not call itself untried.
+func TestOnlyAChosenRecoveryStopsOldBuildsBeforeItIsUsed(t *testing.T) {
+	for _, floor := range []bool{false, true} {
+		withMember(t, func(n *fakeNode) {
+			n.withRoster()
+			n.facts.HasLeader = true
+			n.facts.Current = true
+			if err := errors.Join(n.File.Recover(identity.Recovery{Floor: floor}), n.File.Tried()); err != nil {
+				n.t.Fatal(err)
+			}
+
+			if got := n.Card().Lineage.Untried; got == floor {
+				n.t.Errorf("with a floor: %t; Untried = %t, want %t", floor, got, !floor)
+			}
+		})
+	}
+}
