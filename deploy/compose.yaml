@@ -8,11 +8,9 @@
 #   export KGS_TOKEN_FILE=deploy/tls/admin.token KGS_CA=deploy/tls/ca.crt
 # prometheus.yaml shows how to scrape the nodes.
 #
-# If n2 has lost its data, or refuses to start with it, replace it. Keep this order: a
-# removed node cannot join again before it is readmitted, however often it restarts.
-#   kgs cluster remove n2 &&
-#   docker compose -f deploy/compose.yaml rm -sf n2 && docker volume rm -f kgs_n2 &&
-#   kgs cluster readmit n2 &&
+# If n2 has lost its data, or refuses to start with it, replace it:
+#   docker compose -f deploy/compose.yaml stop n2 && kgs cluster replace n2 &&
+#   docker compose -f deploy/compose.yaml rm -f n2 && docker volume rm -f kgs_n2 &&
 #   docker compose -f deploy/compose.yaml up -d n2
 name: kgs
 

@@ -11,11 +11,11 @@
 # prometheus-kubernetes.yaml scrapes the pods. Do not change replicas here: for five nodes,
 # use the Helm chart.
 #
-# If kgs-1 has lost its data, or refuses to start with it, replace it. Keep this order, and let
-# kubectl wait until the volume is gone: once the node is readmitted, it joins with the one it has.
+# If kgs-1 has lost its data, or refuses to start with it, replace it. A pod cannot be stopped, so
+# the removal keeps it out until kubectl has waited for its old volume to go:
 #   kgs cluster remove kgs-1 &&
 #   kubectl delete -n NAMESPACE --ignore-not-found pvc/data-kgs-1 pod/kgs-1 &&
-#   kgs cluster readmit kgs-1
+#   kgs cluster replace kgs-1
 #
 # The objects below are generated from the chart in deploy/chart.
 ---

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/backup"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
@@ -96,11 +98,37 @@ func TestARecoveredCopyHasANewClusterID(t *testing.T) {
 	}
 }
 
+func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
+	dir := t.TempDir()
+	node := kgs.Serve(t, clitest.ServeArgs(t, dir))
+	node.AwaitNewestCommands()
+	create := strings.Fields("keyspace create gifts --redeemable --alphabet crockford32 --length 12 --addr " + node.URL)
+	if got := kgs.Run(t, "", create...); got.Code != cli.ExitOK {
+		t.Fatalf("no key space: %+v", got)
+	}
+	node.Stop()
+
+	got := kgs.Run(t, "", "cluster", "recover", "--data-dir", dir, "--floor", "auto", "--yes")
+	clitest.CheckContains(t, got.Stderr, "warning: with a floor")
+	clitest.CheckContains(t, got.Stdout, "1. Start", "2. No code of gifts", "gifts --accept-lost-redemptions", "3. Take a backup")
+}
+
+func TestRemainingStepsNameTheOtherMembers(t *testing.T) {
+	view := survivorView{
+		Node:    "n2",
+		Members: []memberView{{ID: "n1"}, {ID: "n2", Cluster: "h2:9080"}, {ID: "n3"}},
+		Costs:   make([]backup.FloorCost, 1),
+	}
+
+	steps := strings.Join(view.remainingSteps(cluster.Survivor{HasWebhooks: true}), "\n")
+	clitest.CheckContains(t, steps, "n1 and n3", "kgs cluster rejoin", "--join h2:9080", "kgs webhooks resume")
+}
+
 // A damaged node cannot simply be started, so the refusal names what works.
 func TestRecoverAdvisesADamagedMember(t *testing.T) {
 	for _, member := range []memberView{{ID: "n2", ready: true}, {ID: "n2"}} {
 		err := survivorView{Members: []memberView{member}, Damage: &damageView{}}.checkMajorityLost()
-		if err == nil || !strings.Contains(err.Error(), "--wipe-and-rejoin") {
+		if err == nil || !strings.Contains(err.Error(), "kgs cluster rejoin") {
 			t.Errorf("%+v: %v", member, err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
@@ -39,6 +40,39 @@ func TestMembershipCommands(t *testing.T) {
 		}
 		if strings.HasPrefix(args, "remove") && !strings.Contains(run.Stderr, "--initial-cluster") {
 			t.Errorf("%s does not warn of a second cluster: %s", args, run.Stderr)
+		}
+	}
+}
+
+func TestReplace(t *testing.T) {
+	done := clitest.Answer(204, "")
+	unknown := clitest.Answer(404, `{"status":404,"code":"node_not_found","detail":"no such node"}`)
+	refused := clitest.Answer(409, `{"status":409,"code":"refused","detail":"no healthy majority"}`)
+
+	for name, c := range map[string]struct {
+		remove, readmit http.HandlerFunc
+		code            int
+		readmitted      bool
+	}{
+		"a member":                      {done, done, cli.ExitOK, true},
+		"a removed node":                {unknown, done, cli.ExitOK, true},
+		"a member that has never run":   {done, unknown, cli.ExitOK, true},
+		"a mistyped id":                 {unknown, unknown, cli.ExitServer, true},
+		"a member that is still needed": {refused, done, cli.ExitServer, false},
+		"a failed readmission":          {done, refused, cli.ExitServer, true},
+	} {
+		var readmitted atomic.Bool
+		url := clitest.API(t, map[string]http.HandlerFunc{
+			"DELETE /v1/cluster/nodes/n3": c.remove,
+			"POST /v1/cluster/nodes/n3/readmit": func(w http.ResponseWriter, r *http.Request) {
+				readmitted.Store(true)
+				c.readmit(w, r)
+			},
+		})
+
+		got := kgs.Run(t, "", "cluster", "replace", "n3", "--addr", url)
+		if got.Code != c.code || readmitted.Load() != c.readmitted {
+			t.Errorf("%s: %+v, readmitted: %t; want exit code %d and %t", name, got, readmitted.Load(), c.code, c.readmitted)
 		}
 	}
 }

@@ -116,6 +116,10 @@ func (n *nemesis) returns(name string, m *member) {
 		n.w.start(other)
 		return
 	case 1:
+		if err := n.outwrite(m); err != nil {
+			n.w.violate("liveness", "the recovered cluster does not overtake %s: %v", m.id, err)
+			return
+		}
 		n.w.note("%s: %s comes back with its data", name, m.id)
 		n.w.mu.Lock()
 		m.gone, m.standing = false, foreign
@@ -130,6 +134,30 @@ func (n *nemesis) returns(name string, m *member) {
 	n.w.note("%s: %s joins with an empty disk", name, m.id)
 	n.joinEmpty(m)
 }
+
+// outwrite writes until the recovered cluster has more entries than a lost node, which only then must yield.
+func (n *nemesis) outwrite(lost *member) error {
+	stopped, err := openStopped(lost)
+	if err != nil {
+		return err
+	}
+	last := stopped.Survivor().LastIndex
+	if err := stopped.Close(); err != nil {
+		return err
+	}
+
+	for deadline := time.Now().Add(outwrittenWithin); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		leader := n.w.leader()
+		isAhead := leader != nil && leader.node.Machine().Applied() > last
+		if n.w.write(backWithin) == "" && isAhead {
+			return nil
+		}
+	}
+	return fmt.Errorf("no change after index %d within %s", last, outwrittenWithin)
+}
+
+// outwrittenWithin is much longer than the survivor can have missed entries.
+const outwrittenWithin = time.Minute
 
 // refusedWithin is how long a node may run that is no member any more.
 const refusedWithin = 15 * time.Second

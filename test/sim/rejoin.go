@@ -9,7 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/sim/disk"
 )
 
-// rejoin: the disk of a node is damaged, and the node starts with --wipe-and-rejoin,
+// rejoin: the disk of a node is damaged, and the node rejoins,
 // while others die. It may be killed in the middle of it, and tries again.
 var rejoin = &fault{name: "a damaged node is wiped and rejoins", alone: true, run: func(n *nemesis, name string) {
 	members := n.w.running()

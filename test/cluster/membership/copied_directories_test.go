@@ -76,7 +76,7 @@ func TestACopyOfARunningNodeStaysRefused(t *testing.T) {
 		c.Kill("n1")
 		c.Heal()
 		c.RunWith(old)
-		c.WaitFatal(t, "n3", "--wipe-and-rejoin")
+		c.WaitFatal(t, "n3", "kgs cluster rejoin")
 		time.Sleep(2 * time.Second)
 		if leader := c.Leader(); leader != "" {
 			t.Errorf("%s leads", leader)
@@ -161,6 +161,72 @@ func TestACloneEndsAndItsOriginalStays(t *testing.T) {
 	})
 }
 
+// isCopy asks whether a directory is a copy, on a machine that can reach the cluster.
+func isCopy(t *testing.T, c *harness.Cluster, dir string) bool {
+	t.Helper()
+	stopped, err := cluster.OpenStopped(cluster.Config{DataDir: dir, Network: c.Net.Node("admin")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stopped.Close()
+	return stopped.IsCopy()
+}
+
+func TestADirectoryIsACopyOnlyWhileItsOriginalRuns(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		c.WaitRegistered(t)
+		dir := copyOfDir(t, c.Dir("n3"))
+		if !isCopy(t, c, dir) {
+			t.Error("beside its original, it is no copy")
+		}
+
+		c.Stop("n3")
+		if isCopy(t, c, dir) {
+			t.Error("it is a copy although nothing runs at its address")
+		}
+
+		c.Wipe("n3")
+		c.Run("n3")
+		if isCopy(t, c, dir) {
+			t.Error("it is a copy of an empty node")
+		}
+	})
+}
+
+// Only a replica knows that the voters were rolled back. They have served since.
+func TestRolledBackVotersWarnBeforeTheyAdviseToRejoin(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		voters := c.Up()
+		c.RunJoining("n4", func(cfg *cluster.Config) { cfg.NonVoter = true })
+		c.WaitReady(t)
+		copies := map[string]string{}
+		for _, id := range voters {
+			c.Stop(id)
+			copies[id] = copyOfDir(t, c.Dir(id))
+		}
+		runSide(c, voters)
+		c.CheckWrites(t)
+		time.Sleep(5 * time.Second)
+		stopAll(c)
+
+		for _, id := range voters {
+			c.RunWith(onDir(c, id, copies[id]))
+		}
+		c.CheckWrites(t)
+		c.Restart("n4")
+		for _, id := range voters {
+			before, _, _ := strings.Cut(c.WaitFatal(t, id, "kgs cluster rejoin").Error(), "kgs cluster rejoin")
+			if !strings.Contains(before, "only copy") {
+				t.Errorf("%s advises to rejoin after %q, want a warning about the only copy", id, before)
+			}
+		}
+	})
+}
+
 // An admin practices a recovery on a copy, within reach of the cluster.
 func TestARecoveryDrillEndsNobody(t *testing.T) {
 	t.Parallel()
@@ -168,9 +234,9 @@ func TestARecoveryDrillEndsNobody(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		dir := copyOfDir(t, c.Dir("n3"))
-		harness.Recover(t, onDir(c, "n3", dir))
+		recoverWith(t, onDir(c, "n3", dir), cluster.Floors{}, isCopy(t, c, dir))
 		drill, _, ended := onAnotherHost(t, c, "n3", dir)
-		harness.MustCreate(t, drill, harness.LinkTo("http://example.com/"))
+		writeMore(t, drill)
 		c.Stop("n3")
 		time.Sleep(5 * time.Second)
 		c.CheckWrites(t)
@@ -232,7 +298,7 @@ func TestAVoidRecoveryEndsNobody(t *testing.T) {
 		c.CheckWrites(t)
 		harness.Recover(t, c.Config("n3"))
 		c.Run("n3")
-		c.WaitFatal(t, "n3", "goes on without it")
+		c.WaitFatal(t, "n3", "a recovery has split")
 		c.Stop("n1")
 		time.Sleep(3 * time.Second)
 		c.Restart("n1")

@@ -126,7 +126,7 @@ func TestAnEmptiedFounderWaitsForItsRemoval(t *testing.T) {
 		c.Wipe("n1")
 		delete(disks, "n1")
 		n1 := c.Run("n1")
-		c.WaitFatal(t, "n1", "kgs cluster remove n1")
+		c.WaitFatal(t, "n1", "kgs cluster replace n1")
 		if id := n1.Machine().ClusterID(); id != "" {
 			t.Errorf("n1 has formed cluster %s", id)
 		}

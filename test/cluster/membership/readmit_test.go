@@ -68,7 +68,7 @@ func TestARemovedNodeWaitsToBeReadmitted(t *testing.T) {
 					if role, _ := c.Role(t, gone); role != harness.Absent || c.Fatal(gone) != nil {
 						t.Fatalf("%s is %s; %v", gone, role, c.Fatal(gone))
 					}
-					todo := "kgs cluster readmit " + gone
+					todo := "kgs cluster replace " + gone
 					if check := clusterCheck(n); !strings.Contains(check, todo) {
 						t.Errorf("its status says %q", check)
 					}
@@ -181,7 +181,7 @@ func TestARemovalKeepsOutANodeThatIsJoining(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
-		if role, _ := c.Role(t, gone); role != harness.Absent || !strings.Contains(clusterCheck(n), "readmit "+gone) {
+		if role, _ := c.Role(t, gone); role != harness.Absent || !strings.Contains(clusterCheck(n), "replace "+gone) {
 			t.Errorf("%s is %s, its status says %q", gone, role, clusterCheck(n))
 		}
 	})
@@ -221,7 +221,7 @@ func TestARemovedInitialNodeWaitsToBeReadmitted(t *testing.T) {
 				c := withBarred(t, id)
 				n := c.Run(id)
 				time.Sleep(15 * time.Second)
-				if check := clusterCheck(n); c.Fatal(id) != nil || !strings.Contains(check, "readmit "+id) {
+				if check := clusterCheck(n); c.Fatal(id) != nil || !strings.Contains(check, "replace "+id) {
 					t.Fatalf("status %q, fatal error %v", check, c.Fatal(id))
 				}
 				if err := c.Node("n2").Readmit(harness.Patient(t), id); err != nil {

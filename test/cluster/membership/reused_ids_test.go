@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -94,36 +93,4 @@ func joinPartly(t *testing.T, c *harness.Cluster, id string) {
 	n := c.RunJoining(id, func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr("n3")} })
 	check.AwaitTrue(t, "the first entries", func() bool { return n.Machine().Applied() > 0 })
 	c.Net.CutBoth(id, "n3")
-}
-
-// The founder of a grown cluster boots first, without its volume.
-func TestAFounderThatAnotherClusterExpectsIsNotReady(t *testing.T) {
-	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 1, nil)
-		others := []string{"n2", "n3"}
-		for _, id := range others {
-			c.RunJoining(id, nil)
-			c.WaitRole(t, id, harness.Voter)
-		}
-		for _, id := range c.Up() {
-			c.Stop(id)
-		}
-		lone := c.RunWith(onDir(c, "n1", t.TempDir()))
-		c.WaitReady(t)
-		for _, id := range others {
-			c.Restart(id)
-		}
-		for range 20 {
-			time.Sleep(time.Second)
-			if said := clusterCheck(lone); harness.IsReady(lone) || !strings.Contains(said, "--join") {
-				t.Fatalf("n1 is ready, or says: %s", said)
-			}
-		}
-		noneHasEnded(t, c)
-		for _, id := range others { // they may be what is left of a former cluster
-			c.Stop(id)
-		}
-		c.WaitReady(t)
-	})
 }

@@ -1,6 +1,9 @@
 package membership
 
 import (
+	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,6 +36,46 @@ func runSide(c *harness.Cluster, ids []string) *cluster.Node {
 		c.Run(id)
 	}
 	return c.Node(ids[0])
+}
+
+// writeMore creates more links than a side writes in any of these tests by starting and serving briefly.
+func writeMore(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	for range 30 {
+		harness.MustCreate(t, n, harness.LinkTo("http://example.com/"))
+	}
+}
+
+// recoverWith recovers a stopped node with a floor, or as a copy.
+func recoverWith(t *testing.T, cfg cluster.Config, floors cluster.Floors, isCopy bool) {
+	t.Helper()
+	stopped, err := cluster.OpenStopped(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if isCopy {
+		stopped.DeclareCopy()
+	}
+	if err := errors.Join(stopped.Recover(floors), stopped.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// rejoinAsUsual does what 'kgs cluster rejoin' and the next start do.
+func rejoinAsUsual(t *testing.T, c *harness.Cluster, cfg cluster.Config) {
+	t.Helper()
+	c.Net.Up(cfg.NodeID)
+	if _, err := cluster.RequestRejoin(cfg); err != nil {
+		t.Fatal(err)
+	}
+
+	joining, err := cluster.Rejoin(harness.Patient(t), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.RunWith(joining)
+	c.WaitRole(t, cfg.NodeID, harness.Voter)
 }
 
 // Even one key from the buffer counts, and even against a side that already leads.
@@ -79,7 +122,7 @@ func TestAnUnusedRecoveryDefersToAMajorityThatStartsWithIt(t *testing.T) {
 	})
 }
 
-// A lost node with later changes returns alone. It stops nobody, and yields once the survivor has served.
+// A lost node with later changes returns alone. It stops nobody, and yields once the survivor has written more.
 func TestAMinorityStopsNobody(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
@@ -91,12 +134,12 @@ func TestAMinorityStopsNobody(t *testing.T) {
 		survivor := c.Run("n3")
 		time.Sleep(5 * time.Second)
 		noneHasEnded(t, c)
-		harness.MustCreate(t, survivor, harness.LinkTo("http://example.com/"))
+		writeMore(t, survivor)
 		c.WaitFatal(t, "n1", "has the only copy")
 	})
 }
 
-// Both sides have served. The one that starts later stops, and the admin chooses it after all.
+// Both sides have served. The one that has written less stops, and the admin chooses it after all.
 func TestAnAdminChoosesTheSideThatHasStopped(t *testing.T) {
 	t.Parallel()
 	for name, sides := range map[string]struct{ chosen, other []string }{"the survivor": {recovered, majority}, "the majority": {majority, recovered}} {
@@ -108,6 +151,7 @@ func TestAnAdminChoosesTheSideThatHasStopped(t *testing.T) {
 				made := map[string]string{harness.MustCreate(t, runSide(c, sides.chosen), harness.LinkTo(url)): url}
 				stopAll(c)
 				issued.Add("the other side", harness.List(harness.MustTake(t, runSide(c, sides.other), 1000))...)
+				writeMore(t, c.Node(sides.other[0]))
 				time.Sleep(2 * time.Second)
 				runSide(c, sides.chosen)
 				for _, id := range sides.chosen {
@@ -131,19 +175,24 @@ func TestAnAdminChoosesTheSideThatHasStopped(t *testing.T) {
 // The next recovery of the side that goes on would land on the keys of the first one.
 func TestTheKeysOfAnAbandonedSideAreBurned(t *testing.T) {
 	t.Parallel()
-	for name, removed := range map[string]bool{"it has yielded": false, "it was removed while off": true} {
-		t.Run(name, func(t *testing.T) {
+	for _, how := range []string{"it has yielded", "it was removed while off", "an admin has stopped it"} {
+		t.Run(how, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				c, issued := split(t), harness.NewKeyring(t)
 				issued.Add("n3", harness.List(harness.MustTake(t, c.Run("n3"), 100))...)
 				stopAll(c)
-				runSide(c, majority)
-				if c.CheckWrites(t); removed {
-					c.Remove(t, "n3")
-				} else {
+				writeMore(t, runSide(c, majority))
+				switch how {
+				case "it has yielded":
 					c.Run("n3")
 					c.WaitFatal(t, "n3", "has the only copy")
 					c.Stop("n3")
+				case "it was removed while off":
+					c.Remove(t, "n3")
+				default:
+					if _, err := cluster.RequestRejoin(c.Config("n3")); err != nil {
+						t.Fatal(err)
+					}
 				}
 				if _, err := cluster.Rejoin(harness.Patient(t), c.Config("n3")); err != nil {
 					t.Fatal(err)
@@ -178,13 +227,12 @@ func TestASideThatHasGrownYields(t *testing.T) {
 	})
 }
 
-// Both serve when they meet, and the original is down. The node at another address may be a drill, so it stops.
-func TestASideInUseDoesNotYieldToAnotherAddress(t *testing.T) {
+// Both serve when they meet, and the survivor has moved.
+func TestASideAtAnotherAddressYields(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		c := split(t)
-		runSide(c, majority)
-		c.CheckWrites(t)
+		writeMore(t, runSide(c, majority))
 		c.Isolate("other")
 		drill, _, ended := onAnotherHost(t, c, "n3", c.Dir("n3"))
 		harness.MustCreate(t, drill, harness.LinkTo("http://example.com/"))
@@ -195,24 +243,75 @@ func TestASideInUseDoesNotYieldToAnotherAddress(t *testing.T) {
 	})
 }
 
-// A drill serves clients before it can reach the idle production. Later its original stops.
-func TestADrillThatBeginsOutOfReachEndsNobody(t *testing.T) {
+// After a power cut, the lost nodes boot first. They have one link of their own.
+func TestTheOrderOfBootingDoesNotDecide(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := split(t)
+		writeMore(t, c.Run("n3"))
+		c.Kill("n3")
+		harness.MustCreate(t, runSide(c, majority), harness.LinkTo("http://example.com/"))
+
+		c.Run("n3")
+		for _, id := range majority {
+			c.WaitFatal(t, id, "kgs cluster rejoin --data-dir "+c.Dir(id))
+			c.Stop(id)
+		}
+		c.CheckWrites(t)
+	})
+}
+
+func TestARecoveryWithAFloorWins(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
-		c.TransferTo(t, "n1")
-		time.Sleep(3 * time.Second)
-		dir := copyOfDir(t, c.Dir("n3"))
-		harness.Recover(t, onDir(c, "n3", dir))
-		c.Isolate("other")
-		drill, _, _ := onAnotherHost(t, c, "n3", dir)
-		harness.MustCreate(t, drill, harness.LinkTo("http://example.com/"))
-		time.Sleep(5 * time.Second)
-		c.Heal()
-		time.Sleep(3 * time.Second)
+		c.WaitRegistered(t)
 		c.Stop("n3")
-		time.Sleep(3 * time.Second)
+		writeMore(t, c.Node("n1"))
+
+		recoverWith(t, c.Config("n3"), cluster.Floors{Auto: true}, false)
+		c.Run("n3")
+		for _, id := range majority {
+			c.WaitFatal(t, id, "floor")
+			c.Stop(id)
+		}
+
+		for _, id := range majority {
+			rejoinAsUsual(t, c, c.Config(id))
+		}
+		c.CheckWrites(t)
+	})
+}
+
+// The lost nodes know only the survivor, which is down. Its side has written more, so that does not stop either.
+func TestSidesThatBothGoOnSaySo(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := split(t)
+		writeMore(t, c.Run("n3"))
+		for _, id := range []string{"n4", "n5"} {
+			c.RunJoining(id, nil)
+			c.WaitRole(t, id, harness.Voter)
+		}
+		c.Stop("n3")
+		reports := func(id string, others ...string) bool {
+			status, err := c.Node(id).Status(harness.Patient(t))
+			at := slices.IndexFunc(status.Nodes, func(n cluster.NodeStatus) bool { return n.ID == id })
+			other, _, _ := strings.Cut(status.Nodes[at].OtherSide, " at ")
+			return err == nil && slices.Contains(others, other)
+		}
+
+		runSide(c, majority)
+		check.AwaitTrue(t, "all nodes name the other side", func() bool {
+			return reports("n1", "n4", "n5") && reports("n2", "n4", "n5") && reports("n4", majority...) && reports("n5", majority...)
+		})
 		noneHasEnded(t, c)
+
+		c.Run("n3")
+		for _, id := range majority {
+			c.WaitFatal(t, id, "a recovery has split")
+		}
+		check.AwaitTrue(t, "the warning ends", func() bool { return reports("n4", "") })
 	})
 }
 

@@ -147,9 +147,9 @@ func TestRecoveryOfAStateAheadOfItsLog(t *testing.T) {
 	})
 }
 
-// The survivor had missed many entries. Lost nodes that return with longer logs are still refused, and the
-// survivor does not follow them.
-func TestLostNodesWithLongerLogsAreRefused(t *testing.T) {
+// The survivor had missed many entries. A lost node that returns with a longer log is still refused, and the
+// survivor does not follow it.
+func TestALostNodeWithALongerLogIsRefused(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
@@ -175,11 +175,7 @@ func TestLostNodesWithLongerLogsAreRefused(t *testing.T) {
 		c.Restart(survivor)
 		c.WaitLeader()
 		key := harness.MustCreate(t, c.Node(survivor), harness.LinkTo("http://example.com/since"))
-		for _, id := range all {
-			if id != survivor {
-				c.Restart(id)
-			}
-		}
+		c.Restart(leader)
 		<-time.After(time.Minute)
 		if err := c.Fatal(survivor); err != nil {
 			t.Errorf("the survivor has failed: %v", err)

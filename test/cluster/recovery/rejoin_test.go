@@ -207,12 +207,12 @@ func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
 		c.WaitEqual(t)
 		c.Stop(victim)
 
-		advice := "run kgs cluster remove " + victim + ", and with tokens also kgs cluster readmit " + victim + "; then start it once with --wipe-and-rejoin"
+		advice := "run kgs cluster replace " + victim + "; then run kgs cluster rejoin --data-dir "
 		c.Run(victim)
 		c.WaitFatal(t, victim, advice)
 		c.Stop(victim)
 		c.Net.Up(victim)
-		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) || !strings.HasSuffix(err.Error(), advice) {
+		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), advice) {
 			t.Fatalf("without the removal: %v", err)
 		}
 		c.Remove(t, victim)

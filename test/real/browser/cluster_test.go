@@ -62,3 +62,24 @@ func TestCluster(t *testing.T) {
 	p.shows("#verdict", "can lose 1 more node")
 	p.until(`!$("#banner") && $("#health[data-state=good]")`)
 }
+
+// A lost node returns to a recovery that has no changes, so neither stops.
+func TestClusterWithTwoSides(t *testing.T) {
+	t.Parallel()
+	findBrowser(t)
+	c := proc.Start(t, 2)
+	survivor := c.Nodes[0]
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	command(t, survivor, "", "cluster", "recover", "--data-dir", survivor.Dir, "--yes")
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+	survivor.WaitReady(30 * time.Second)
+
+	p := open(t, 360, survivor.URL+"/")
+	p.shows("#health[data-state=bad]", "Cluster is split")
+	p.click("#health")
+	p.shows(".node .problem", "Another side of this cluster runs on n2 at ")
+}

@@ -171,6 +171,29 @@ func TestAlerts(t *testing.T) {
 	wantAlerts(t, "all nodes down", nil, scrape(t, c.Nodes...), "KgsDown", "KgsNodeDown")
 }
 
+// A lost node returns to a recovery that has no changes, so neither stops.
+func TestAlertsOfTwoSides(t *testing.T) {
+	t.Parallel()
+	c := proc.Start(t, 2)
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	kgs(t, "cluster", "recover", "--data-dir", c.Nodes[0].Dir, "--yes")
+	for _, n := range c.Nodes {
+		n.Start()
+	}
+
+	split := scrapeWhen(t, c, func(s samples) bool { return s.sum("kgs_other_side", "") == 2 && s.sum("kgs_ready", "") == 1 })
+	for _, n := range c.Nodes {
+		proc.Until(t, time.Minute, func() (bool, string) {
+			return strings.Contains(n.Output.String(), "another side of this cluster runs"), n.ID + " logs no warning"
+		})
+	}
+
+	needPromtool(t)
+	wantAlerts(t, "two sides", split, split, "KgsOtherSide", "KgsNodeNotReady")
+}
+
 // A node that is cut off reports an old state of the webhooks.
 func TestWebhookAlertsIgnoreCutOffNode(t *testing.T) {
 	t.Parallel()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -14,7 +15,7 @@ import (
 )
 
 // TestRecoverALostMajority kills all nodes, loses two and recovers the cluster with the third, as documented.
-// Then a lost node returns, first with its data and then without.
+// Then a lost node returns, first with its data and then without. The other one rejoins.
 func TestRecoverALostMajority(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, 3)
@@ -51,7 +52,9 @@ func TestRecoverALostMajority(t *testing.T) {
 	if said := recoverWith(0); !strings.Contains(said, "Nothing was changed") {
 		t.Errorf("without confirmation: %s", said)
 	}
-	recoverWith(0, "--yes")
+	if said := recoverWith(0, "--yes"); !strings.Contains(said, "On n1 and n2, run 'kgs cluster rejoin") {
+		t.Errorf("the remaining steps lack the other nodes: %s", said)
+	}
 	survivor.Start()
 	survivor.WaitReady(30 * time.Second)
 	use(survivor.URL)
@@ -64,13 +67,36 @@ func TestRecoverALostMajority(t *testing.T) {
 	if err := os.RemoveAll(back.Dir); err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range lost {
-		c.Forget(n)
-	}
+	c.Forget(back)
+	kgs(t, "cluster", "rejoin", "--data-dir", lost[1].Dir)
+	lost[1].Start()
+	lost[1].WaitReady(30 * time.Second)
 	joined := c.Join(back.ID)
 	joined.WaitReady(30 * time.Second)
 	use(joined.URL)
 	checkLinks(t, c, &links)
+}
+
+// Scripts for drills may lack --copy. With TLS, the command has no certificate with which it could greet the original.
+func TestRecoverFindsTheOriginalOfACopy(t *testing.T) {
+	t.Parallel()
+	c := proc.Layout{Nodes: 2, TLS: true}.Start(t)
+	original := c.Nodes[1]
+	original.Stop()
+	dir := filepath.Join(t.TempDir(), "copy")
+	if err := os.CopyFS(dir, os.DirFS(original.Dir)); err != nil {
+		t.Fatal(err)
+	}
+
+	if said := kgs(t, "cluster", "recover", "--data-dir", dir); strings.Contains(said, "is a copy") {
+		t.Errorf("while the original is down: %s", said)
+	}
+
+	original.Start()
+	original.WaitReady(30 * time.Second)
+	if said := kgs(t, "cluster", "recover", "--data-dir", dir, "--yes", "--force"); !strings.Contains(said, "separate cluster") {
+		t.Errorf("while the original runs: %s", said)
+	}
 }
 
 // A recovery with sudo leaves no files that the node's user cannot open.

@@ -104,6 +104,25 @@ func TestWipeAndRejoin(t *testing.T) {
 	}
 }
 
+// The node keeps its settings, with TLS and tokens, and its supervisor restarts it whenever it ends.
+func TestRejoinUnderSupervisor(t *testing.T) {
+	t.Parallel()
+	s := supervise(t)
+	n := s.Nodes[1]
+
+	s.stop(n)
+	spoil(t, n.Dir+"/raft/log/*.wal")
+	s.run(n, "kgs cluster rejoin --data-dir /var/lib/kgs/node")
+	s.stopped[n] = false
+	s.awaitWhole()
+
+	n.Kill()
+	s.awaitWhole()
+	if kept, _ := filepath.Glob(n.Dir + "/damaged-*"); len(kept) != 1 {
+		t.Errorf("after two starts, the directory has %v, want one folder with old data", kept)
+	}
+}
+
 // namesIn returns the names of the files in a data directory, except for the ballast, which comes and goes.
 func namesIn(t *testing.T, dir string) (names []string) {
 	t.Helper()

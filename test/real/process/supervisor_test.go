@@ -88,7 +88,7 @@ func (s *supervisor) settle(mayJoin bool) {
 	for _, n := range s.Nodes {
 		for n.Running() && !n.Ready() && time.Now().Before(deadline) {
 			log := n.Output.String()
-			if !mayJoin && strings.Contains(log[max(strings.LastIndex(log, restarted), 0):], "kgs cluster readmit") {
+			if !mayJoin && strings.Contains(log[max(strings.LastIndex(log, restarted), 0):], "kgs cluster replace") {
 				break
 			}
 			time.Sleep(50 * time.Millisecond)
@@ -165,7 +165,7 @@ func (s *supervisor) run(n *proc.Node, commands string) {
 		default:
 			s.shell(n, strings.Replace(command, "kubectl exec kgs-0 -- /kgs", "KGS_TOKEN= kgs", 1))
 		}
-		s.settle(strings.Contains(command, "readmit"))
+		s.settle(strings.Contains(command, "replace"))
 	}
 }
 

@@ -74,11 +74,9 @@ func testReplace(g *guest) {
 	g.checkCluster()
 }
 
-func testWipeAndRejoin(g *guest) {
+func testRejoin(g *guest) {
 	g.damage()
-	g.write("/etc/kgs/kgs.env", "KGS_LOG_LEVEL=info") // without a newline
-	g.run(procedure(g.t, "kgs.service", "once with --wipe-and-rejoin"))
-	g.expect("cat /etc/kgs/kgs.env", "^KGS_LOG_LEVEL=info$")
+	g.run(procedure(g.t, "kgs.service", "let it rejoin"))
 	g.awaitReady(2)
 	g.checkCluster()
 	g.run("ls -d /var/lib/kgs/damaged-*; systemctl restart kgs")

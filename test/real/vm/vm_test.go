@@ -60,7 +60,7 @@ func testCluster(g *guest) {
 	g.startCluster()
 	g.runInTurn([]subtest{
 		{"power-cut", testPowerCut},
-		{"wipe-and-rejoin", testWipeAndRejoin},
+		{"rejoin", testRejoin},
 		{"replace", testReplace},
 		{"lost-majority", testLostMajority},
 	})

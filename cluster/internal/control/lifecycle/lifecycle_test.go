@@ -306,6 +306,23 @@ func TestARecoveredNodeAwaitsEveryGreeting(t *testing.T) {
 	})
 }
 
+// A joiner has received the whole state, but of the log only a snapshot's members, which include the lost nodes.
+func TestAJoinerKeepsLookingForTheLostNodes(t *testing.T) {
+	withMember(t, func(n *fakeNode) {
+		lineage := identity.Lineage{Count: 1, From: raftlog.Position{Index: 8, Term: 1}}
+		if err := n.File.Follow(identity.Card{ClusterID: "c", Lineage: lineage, Lost: map[string]string{"n2": "n2:1"}}); err != nil {
+			n.t.Fatal(err)
+		}
+		n.facts.CaughtUp = true
+
+		n.start()
+		n.expectAfter(long)
+		if lost := n.File.Lost(); len(lost) != 1 {
+			n.t.Errorf("it looks for %v, want n2", lost)
+		}
+	})
+}
+
 func TestAMemberIsDialedWhereItWasFound(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		n.set(fakePeer{down: true}, "n2:1")

@@ -83,7 +83,8 @@ func (l *Loop) moves(f Facts) bool {
 
 // stepMember keeps the file in step with the members.
 func (l *Loop) stepMember(f Facts) {
-	if !f.CaughtUp {
+	// The state of a joiner can be ahead of its log, whose members may still be those from before a recovery.
+	if !f.CaughtUp || f.Stored <= l.File.Card().Lineage.From.Index {
 		return
 	}
 	l.File.Retain(f.Members)

@@ -59,6 +59,17 @@ n4: gone
 `, answer+"\n")
 }
 
+func TestStatusNamesTheOtherSideOnce(t *testing.T) {
+	const node = `{"id":"%s","role":"follower","healthy":true,"other_side":"n1 at h1:2"}`
+	answer := fmt.Sprintf(`{"cluster_id":"c1","nodes":[`+node+","+node+"]}", "n4", "n5")
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, answer)})
+
+	got := kgs.Run(t, "", "cluster", "status", "--addr", url).Stdout
+	if strings.Count(got, "another side of this cluster runs on n1 at h1:2") != 1 {
+		t.Errorf("want one remark about n1, got:\n%s", got)
+	}
+}
+
 // A wrong clock of a node or of the cluster causes a remark, and can be shown and set.
 func TestClockCommand(t *testing.T) {
 	answer := func(cluster string, ahead int) string {
