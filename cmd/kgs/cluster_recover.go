@@ -53,6 +53,7 @@ If a majority of the lost nodes starts again, the cluster has two sides. A recov
 it has a floor, or if an admin has chosen it. Otherwise the side that has written more since
 the split wins, and an unused recovery gives way to the old cluster. The other side stops and
 keeps its data. To choose it after all, run this with --yes --force on its newest node.
+To keep the links of both sides, see 'kgs help cluster rejoin'.
 
 If a majority of the nodes can be started again, start them instead. Then nothing is lost.
 

@@ -121,7 +121,8 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready, unless it has the only copy of changes that the cluster lacks", "kept", aside)
+	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready, unless it has the only copy of changes that the cluster lacks; "+
+		"to export those, run kgs cluster recover --copy on it", "kept", aside)
 	return nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
@@ -22,7 +21,7 @@ func RequestRejoin(dir datadir.Config) (node string, err error) {
 		return "", err
 	}
 
-	if hasNoPeers(dir) {
+	if !remembersPeers(dir, name.Node) && isOnlyMember(dir) {
 		return "", errOnlyMember(name.Node)
 	}
 
@@ -41,17 +40,26 @@ func RequestRejoin(dir datadir.Config) (node string, err error) {
 	return name.Node, nil
 }
 
-// hasNoPeers reports whether the directory is that of an only member which knows of no other node. One that is too
-// damaged to tell may have peers in its settings.
-func hasNoPeers(dir datadir.Config) bool {
-	s, err := Open(dir, Settings{Now: time.Now})
+// remembersPeers reports whether the node has met a member, or has lost one in a recovery.
+func remembersPeers(dir datadir.Config, node string) bool {
+	id, err := identity.Open(dir.Files, dir.Path, node)
+	if err != nil {
+		return false
+	}
+	defer id.Close()
+
+	return len(id.Addresses()) > 0 || len(id.Lost()) > 0
+}
+
+// isOnlyMember reports whether the log lists no other member. It is false if the log is too damaged to tell.
+func isOnlyMember(dir datadir.Config) bool {
+	s, err := Open(dir, Settings{})
 	if err != nil {
 		return false
 	}
 	defer s.Close()
 
-	id := s.dir.ID
-	return id != nil && len(s.members.Servers) == 1 && len(id.Addresses()) == 0 && len(id.Lost()) == 0 && !s.wasJoining()
+	return len(s.members.Servers) == 1 && !s.wasJoining()
 }
 
 // refuseClone returns an error for a directory that would replace its original.

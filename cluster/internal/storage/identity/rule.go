@@ -48,7 +48,7 @@ type Knowledge struct {
 const rejoin = "run kgs cluster rejoin --data-dir DIR, and start it again"
 
 // onlyCopy follows that advice if the node may have served apart from its cluster.
-const onlyCopy = "; if it has accepted changes apart from the cluster, it may have their only copy, which that sets aside"
+const onlyCopy = "; if it has accepted changes apart from the cluster, it may have their only copy, so keep its old data"
 
 // Judge returns why a node refuses the peer of a meeting, or nil if it accepts it.
 func Judge(self Card, k Knowledge, m Meeting) *Refusal {
