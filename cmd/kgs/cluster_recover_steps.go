@@ -60,8 +60,11 @@ func (v survivorView) stepsForOthers() []string {
 		return nil
 	}
 
-	return []string{fmt.Sprintf("On %s, run 'kgs cluster rejoin --data-dir DIR', and start the node as before. "+
-		"Start one that has lost its data with --join %s.", strings.Join(others, " and "), address)}
+	return []string{
+		fmt.Sprintf("On %s, run 'kgs cluster rejoin --data-dir DIR', and start the node as before. That sets aside any newer changes.",
+			strings.Join(others, " and ")),
+		fmt.Sprintf("Start each node that has lost its data with an empty directory and --join %s.", address),
+	}
 }
 
 // stepsText ends the output of a recovery or a repair.
