@@ -71,3 +71,19 @@ func TestAnAdminKeepsASecondFounder(t *testing.T) {
 		noneHasEnded(t, c)
 	})
 }
+
+// A copy calls the address of its original, to see whether it is a clone.
+func TestACopyDoesNotStopTheOnlyNodeOfItsOriginal(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		c.CheckWrites(t)
+		dir := copyOfDir(t, c.Dir("n1"))
+		recoverWith(t, onDir(c, "n1", dir), cluster.Floors{}, true)
+
+		copied, _, _ := onAnotherHost(t, c, "n1", dir)
+		harness.MustCreate(t, copied, harness.LinkTo("http://example.com/"))
+		time.Sleep(5 * time.Second)
+		noneHasEnded(t, c)
+	})
+}

@@ -97,10 +97,11 @@ func (l *Loop) isExpected(self identity.Card, m identity.Meeting) bool {
 }
 
 // hasFoundedAgain reports whether another cluster has called this node as a member after it has founded one by
-// itself. It has then started without its data, and before anybody could call it.
+// itself. It has then started without its data, and before anybody could call it. A caller with this node's
+// id is a copy that looks at its former address.
 func (l *Loop) hasFoundedAgain(self identity.Card, f Facts, m identity.Meeting) bool {
 	isLoneFounder := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0
-	isCalled := m.Dialed == "" && m.Wanted == l.id && m.Peer.HasLog()
+	isCalled := m.Dialed == "" && m.Wanted == l.id && m.Peer.NodeID != l.id && m.Peer.HasLog()
 	isOtherCluster := m.Ours != nil && m.Ours.Reason == identity.OtherCluster && m.Peer.ClusterID != self.ClusterID
 	return isLoneFounder && isCalled && isOtherCluster
 }
