@@ -98,9 +98,10 @@ func isInPlace(k Knowledge, m Meeting) bool {
 // yield returns the verdict of a node against itself in favor of another side.
 func yield(self, to Card) *Refusal {
 	at := fork(self, to)
+	isChosen := to.Lineage.Chosen > self.Lineage.Chosen
 
 	winner := fmt.Sprintf("The side of %s goes on", to.NodeID)
-	if to.Lineage.Chosen > self.Lineage.Chosen {
+	if isChosen {
 		winner += " by an admin's floor or choice"
 	}
 
@@ -109,9 +110,12 @@ func yield(self, to Card) *Refusal {
 	verdict.Winner = &to.Lineage
 	verdict.Changed = written(at, self.Changed) > 0
 
-	if verdict.Changed {
+	switch {
+	case verdict.Changed:
 		verdict.Text += ", of which its side has the only copy. To set them aside, " + rejoin
-	} else {
+	case isChosen: // if that side has served after a rollback, the logs part earlier than the cards show
+		verdict.Text += ", but may have the only copy of earlier ones if that side was rolled back. To set its data aside, " + rejoin
+	default:
 		verdict.Text += ", so " + rejoin
 	}
 	return verdict

@@ -186,6 +186,15 @@ func TestAStoppedSideSaysWhatBothHold(t *testing.T) {
 	}
 }
 
+// The survivor was rolled back and has served since, so the two logs part before its last entry.
+func TestANodeThatAFloorStopsMayHaveEarlierChanges(t *testing.T) {
+	text := dial(side("a", unrecovered, at(2, 8)), side("b", chosen, at(2, 10))).Text
+
+	if before, _, _ := strings.Cut(text, rejoin); !strings.Contains(before, "only copy") {
+		t.Errorf("%q advises to rejoin, want a warning about the only copy first", text)
+	}
+}
+
 // A build before command set 13 has marked this directory as a drill, and has left it the id of its cluster.
 func TestAnOldDrillStaysASeparateCluster(t *testing.T) {
 	files := vfs.NewMem()
