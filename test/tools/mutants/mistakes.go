@@ -22,7 +22,7 @@ var unguarded = []bug{
 		edits:   []edit{{"cluster/internal/control/lifecycle/member.go", "range l.File.Lost() {", "range map[string]string{} {"}},
 		profile: sim.Mistakes},
 	{name: "recovery-always-wins", words: "a recovery that has served nobody stops a majority that has",
-		edits:   []edit{{"cluster/internal/storage/identity/sides.go", "	case isLater && change == UnknownChange:", "	case c.Lineage.Count != peer.Lineage.Count:\n		return !isLater\n	case isLater && change == UnknownChange:"}},
+		edits:   []edit{{"cluster/internal/storage/identity/sides.go", "	case isLater && peer.OldRule:", "	case c.Lineage.Count != peer.Lineage.Count:\n		return !isLater\n	case isLater && peer.OldRule:"}},
 		profile: sim.Mistakes},
 	{name: "both-sides-stop", words: "two sides that have written about equally much stop for each other",
 		edits:   []edit{{"cluster/internal/storage/identity/sides.go", "	return ours < theirs\n", "	return ours < theirs+20 && theirs > 0\n"}},

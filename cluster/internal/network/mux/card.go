@@ -49,6 +49,7 @@ func identityOf(h *pb.Hello) Identity {
 	}
 	if h.AppliedChangeIndex == nil { // a build before command set 13
 		c.Applied = c.Changed
+		c.OldRule = c.Process != 0 // still older ones have no rule
 	}
 	return c
 }

@@ -50,7 +50,7 @@ func (c Card) losesTo(peer Card, change raftlog.Position) bool {
 	isLater := c.Lineage.after(peer.Lineage)
 
 	switch {
-	case isLater && change == UnknownChange: // such an old build stops for any recovery that is in use
+	case isLater && peer.OldRule: // it stops for any recovery that is in use
 		return ours == 0
 	case ours == theirs:
 		return isLater
@@ -59,9 +59,11 @@ func (c Card) losesTo(peer Card, change raftlog.Position) bool {
 }
 
 // yieldsTo reports whether the node must stop for a member that is on another side. An earlier side must have a
-// leader: single lost nodes with newer entries than the survivor's are what every recovery expects.
+// leader: single lost nodes with newer entries than the survivor's are what every recovery expects. So must an old
+// build, which would otherwise stop for this node at the same time.
 func (c Card) yieldsTo(peer Card) bool {
-	return c.losesTo(peer, peer.Applied) && (peer.Serves || peer.Lineage.after(c.Lineage))
+	needsNoLeader := peer.Lineage.after(c.Lineage) && !peer.OldRule
+	return c.losesTo(peer, peer.Applied) && (peer.Serves || needsNoLeader)
 }
 
 // judgeLineage returns the refusal of a peer on another side.

@@ -78,6 +78,25 @@ func TestOnlyAnEarlierSideNeedsALeaderToWin(t *testing.T) {
 	}
 }
 
+// Builds before command set 13 stop for a later side that has changes, and for any side that serves while they do not.
+func TestANodeDoesNotStopForAnOldBuildThatStopsForIt(t *testing.T) {
+	lost := side("a", unrecovered, at(3, 900))
+	lost.OldRule = true
+	if got := dial(side("b", recovered, at(100, 20)), lost); got != nil {
+		t.Errorf("a recovery in use stops for old lost nodes: %v", got)
+	}
+	if dial(side("b", recovered, at(2, 10)), lost) == nil {
+		t.Error("an unused recovery goes on")
+	}
+
+	survivor := side("b", recovered, at(100, 900))
+	survivor.OldRule = true
+	survivor.Serves = false
+	if got := dial(side("a", unrecovered, at(3, 20)), survivor); got != nil {
+		t.Errorf("a lost node stops for an old survivor without a leader: %v", got)
+	}
+}
+
 // A moment is a node's last change in its log and in its state, and whether it reports a leader.
 type moment struct {
 	stored, applied uint64
