@@ -33,7 +33,7 @@ func (f *File) Recover(r Recovery) error {
 		case r.Cluster != "":
 			h.Cluster, h.Lost = r.Cluster, nil
 		case h.Verdict != nil && h.Verdict.Winner != nil:
-			h.Lineage.Chosen = h.Verdict.Winner.Chosen + 1
+			h.Lineage.Chosen = max(h.Lineage.Chosen, h.Verdict.Winner.Chosen) + 1
 		case r.Floor:
 			h.Lineage.Chosen++
 		}
