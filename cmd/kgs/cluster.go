@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -72,7 +73,7 @@ If the cluster requires tokens, its id stays locked out. For a node that is to r
 }
 
 func newClusterReplace(f *remote.Flags) *cobra.Command {
-	var force bool
+	r := &replacement{}
 	cmd := &cobra.Command{
 		Use:   "replace ID",
 		Short: "Let a node that has lost its data join again",
@@ -86,19 +87,28 @@ that. A node that still has its data directory needs only 'kgs cluster rejoin'.`
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			err := replaceNode(ctx, s, args[0], force)
+			err := r.run(ctx, s, args[0])
 			return s.Confirm(err, "%s may join as a new member.\n"+
 				"Start it with an empty data directory and --join; an --initial-cluster that lists only itself would form a second cluster.\n"+
 				"If it still has its old data directory, run 'kgs cluster rejoin --data-dir DIR' there first.", args[0])
 		}),
 	}
-	cmd.Flags().BoolVar(&force, "force", false, "remove the old member even if no healthy majority remains")
+	cmd.Flags().BoolVar(&r.force, "force", false, "remove the old member even if no healthy majority remains")
 	return cmd
 }
 
-// replaceNode removes a member and readmits its id. It can be repeated after a failure in between.
-func replaceNode(ctx context.Context, s *remote.Session, id string, force bool) error {
-	removal := s.Remove(ctx, id, force)
+type replacement struct {
+	force   bool
+	removed bool // by an earlier attempt, so a member with the id is already the new one
+}
+
+// run removes a member and readmits its id. It can be repeated after a failure in between.
+func (r *replacement) run(ctx context.Context, s *remote.Session, id string) error {
+	var removal error
+	if !r.removed {
+		removal = s.Remove(ctx, id, r.force)
+		r.removed = removal == nil
+	}
 	if removal != nil && !client.HasCode(removal, client.CodeNodeNotFound) {
 		return removal
 	}
@@ -106,8 +116,11 @@ func replaceNode(ctx context.Context, s *remote.Session, id string, force bool) 
 	// Only this call tells a removed node from one that never was a member.
 	err := s.Readmit(ctx, id)
 	isNeedless := client.HasCode(err, client.CodeNodeNotFound) || client.HasCode(err, client.CodeUpgradePending)
-	if isNeedless { // the member had never registered, or the cluster cannot lock ids out yet
+	switch {
+	case isNeedless: // the member had never registered, or the cluster cannot lock ids out yet
 		return removal
+	case err != nil && r.removed: // the removed node may be the one that was asked
+		return fmt.Errorf("%s is removed, but may still be locked out, so repeat this at another node before you start it: %w", id, err)
 	}
 	return err
 }

@@ -44,6 +44,27 @@ func TestMembershipCommands(t *testing.T) {
 	}
 }
 
+// The node that the command talks to may be the one that it removes. After a failure, a new member may have joined.
+func TestReplaceSaysThatItHasRemovedAndDoesSoOnce(t *testing.T) {
+	var removals, readmissions atomic.Int32
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"DELETE /v1/cluster/nodes/n3": func(w http.ResponseWriter, r *http.Request) {
+			removals.Add(1)
+			clitest.Answer(204, "")(w, r)
+		},
+		"POST /v1/cluster/nodes/n3/readmit": func(w http.ResponseWriter, r *http.Request) {
+			readmissions.Add(1)
+			clitest.Answer(503, `{"status":503,"code":"no_leader","detail":"no leader"}`)(w, r)
+		},
+	})
+
+	got := kgs.Run(t, "", "cluster", "replace", "n3", "--addr", url, "--timeout", "3s")
+	clitest.CheckContains(t, got.Stderr, "n3 is removed", "repeat this")
+	if removals.Load() != 1 {
+		t.Errorf("%d removals for %d readmissions, want 1", removals.Load(), readmissions.Load())
+	}
+}
+
 func TestReplace(t *testing.T) {
 	done := clitest.Answer(204, "")
 	unknown := clitest.Answer(404, `{"status":404,"code":"node_not_found","detail":"no such node"}`)
