@@ -131,7 +131,8 @@ func errOnlyMember(node string) error {
 }
 
 func errNotTakenBack(why error) error {
-	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of intact nodes is left, stop all nodes and run kgs cluster recover on them", why)
+	return fmt.Errorf("no member of the cluster takes this node back: %w; if the cluster runs elsewhere, name a member with --join; "+
+		"if no majority of intact nodes is left, stop all nodes and run kgs cluster recover on them", why)
 }
 
 // examine returns why the directory cannot be a member, or nil. It reads all of it, and returns err if it cannot

@@ -15,7 +15,7 @@ import (
 func RequestRejoin(dir datadir.Config) (node string, err error) {
 	name, err := identity.Read(dir.Files, dir.Path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("no node has used %s; if the node has lost its data, run kgs cluster replace ID", dir.Path)
+		return "", fmt.Errorf("no node has used %s; check the path and its volume, or if the node has lost its data, run kgs cluster replace ID", dir.Path)
 	}
 	if err != nil {
 		return "", err
