@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -29,7 +30,7 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	if v.copy != "" {
 		steps[0] = fmt.Sprintf("Start %s with addresses of its own. Do not use its keys: its original issues the same ones.", v.Node)
 	} else {
-		steps = append(steps, v.stepsForOthers()...)
+		steps = append(steps, v.stepsForOthers(found.Lost)...)
 	}
 
 	for _, name := range found.Redeemable {
@@ -45,8 +46,9 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	return append(steps, "Take a backup: 'kgs snapshot save FILE'.")
 }
 
-// stepsForOthers returns how the other members come back.
-func (v survivorView) stepsForOthers() []string {
+// stepsForOthers returns how the other nodes come back. lost also has those of earlier recoveries, which may run as
+// another side, and need not know this node's address.
+func (v survivorView) stepsForOthers(lost []string) (steps []string) {
 	var others []string
 	address := ""
 	for _, m := range v.Members {
@@ -56,15 +58,20 @@ func (v survivorView) stepsForOthers() []string {
 			others = append(others, m.ID)
 		}
 	}
-	if len(others) == 0 {
+	earlier := slices.DeleteFunc(slices.Clone(lost), func(id string) bool { return slices.Contains(others, id) })
+
+	const rejoin = "On %s, run 'kgs cluster rejoin --data-dir DIR', and start the node %s. That sets aside any newer changes."
+	if len(others) > 0 {
+		steps = append(steps, fmt.Sprintf(rejoin, strings.Join(others, " and "), "as before"))
+	}
+	if len(earlier) > 0 {
+		steps = append(steps, fmt.Sprintf(rejoin, strings.Join(earlier, " and "), "with --join "+address))
+	}
+	if len(steps) == 0 {
 		return nil
 	}
 
-	return []string{
-		fmt.Sprintf("On %s, run 'kgs cluster rejoin --data-dir DIR', and start the node as before. That sets aside any newer changes.",
-			strings.Join(others, " and ")),
-		fmt.Sprintf("Start each node that has lost its data with an empty directory and --join %s.", address),
-	}
+	return append(steps, fmt.Sprintf("Start each node that has lost its data with an empty directory and --join %s.", address))
 }
 
 // stepsText ends the output of a recovery or a repair.

@@ -124,6 +124,19 @@ func TestRemainingStepsNameTheOtherMembers(t *testing.T) {
 	clitest.CheckContains(t, steps, "n1 and n3", "kgs cluster rejoin", "--join h2:9080", "kgs webhooks resume")
 }
 
+// An admin chooses a survivor that has yielded. Its log no longer lists the nodes that run.
+func TestRemainingStepsNameTheNodesOfAnEarlierRecovery(t *testing.T) {
+	view := survivorView{
+		Node:    "n4",
+		Members: []memberView{{ID: "n4", Cluster: "h4:9080"}, {ID: "n5"}},
+		Costs:   make([]backup.FloorCost, 1),
+	}
+
+	steps := view.remainingSteps(cluster.Survivor{Lost: []string{"n1", "n2", "n5"}})
+	clitest.CheckContains(t, steps[1], "On n5, ", "as before")
+	clitest.CheckContains(t, steps[2], "On n1 and n2, ", "kgs cluster rejoin", "--join h4:9080")
+}
+
 // A damaged node cannot simply be started, so the refusal names what works.
 func TestRecoverAdvisesADamagedMember(t *testing.T) {
 	for _, member := range []memberView{{ID: "n2", ready: true}, {ID: "n2"}} {

@@ -227,6 +227,38 @@ func TestASideThatHasGrownYields(t *testing.T) {
 	})
 }
 
+// The old nodes do not know the chosen node, so it must still call them after its own recovery.
+func TestAChosenNodeRemembersTheSideThatItYieldedTo(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := split(t)
+		c.Run("n3")
+		for _, id := range []string{"n4", "n5"} {
+			c.RunJoining(id, nil)
+			c.WaitRole(t, id, harness.Voter)
+		}
+		grown := c.Up()
+		runSide(c, majority)
+		for _, id := range grown {
+			c.WaitFatal(t, id, "no change since")
+			c.Stop(id)
+		}
+
+		want := []string{"n1", "n2", "n3", "n5"}
+		if got := harness.Recover(t, c.Config("n4")).Lost; !slices.Equal(got, want) {
+			t.Errorf("lost nodes = %v, want %v", got, want)
+		}
+		time.Sleep(time.Minute) // until n1 has forgotten the earlier meetings
+		c.RunJoining("n4", func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr("n3")} })
+		check.AwaitTrue(t, "n1 names the other side", func() bool {
+			status, err := c.Node("n1").Status(harness.Patient(t))
+			return err == nil && slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool {
+				return strings.HasPrefix(n.OtherSide, "n4 at ")
+			})
+		})
+	})
+}
+
 // Both serve when they meet, and the survivor has moved.
 func TestASideAtAnotherAddressYields(t *testing.T) {
 	t.Parallel()

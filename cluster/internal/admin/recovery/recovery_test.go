@@ -96,6 +96,7 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 
 	s = open(t, cfg)
 	want.LastTerm, want.LastIndex, want.Members = lastTerm+termLeap, lastIndex+2, want.Members[:1]
+	want.Lost = []string{"n2"}
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
 		t.Errorf("after: %+v", got)
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -60,6 +61,7 @@ type Survivor struct {
 
 	Redeemable  []string // the key spaces in which a recovery suspends redeeming
 	HasWebhooks bool     // a recovery pauses them
+	Lost        []string // the nodes that a recovery has left behind, and that are no members again
 }
 
 // SurvivorMember is a member of the cluster according to the directory.
@@ -214,7 +216,14 @@ func (s *Stopped) Survivor() Survivor {
 			ID: string(server.ID), Cluster: string(server.Address), HTTP: s.http[string(server.ID)], Voter: server.Suffrage == raft.Voter,
 		})
 	}
+	if s.dir.ID != nil {
+		found.Lost = slices.DeleteFunc(slices.Sorted(maps.Keys(s.dir.ID.Lost())), s.isMember)
+	}
 	return found
+}
+
+func (s *Stopped) isMember(id string) bool {
+	return slices.ContainsFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == id })
 }
 
 // Close unlocks the directory. Further calls do nothing.

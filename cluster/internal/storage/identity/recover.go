@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -20,8 +21,11 @@ type Recovery struct {
 func (f *File) Recover(r Recovery) error {
 	id, now, rounds := rand.Uint64(), time.Now(), f.RecoveryRounds()
 	return f.update(func(h *history) error {
-		if len(r.Lost) > 0 { // an only member keeps looking for those of its last recovery
-			h.Lost, h.LostAt = r.Lost, now
+		if len(r.Lost) > 0 { // those of an earlier recovery may still run, and not know this node
+			lost := map[string]string{}
+			maps.Copy(lost, h.Lost)
+			maps.Copy(lost, r.Lost)
+			h.Lost, h.LostAt = lost, now
 		}
 		for range rounds {
 			if h.Lineage.Count > 0 {
