@@ -95,7 +95,7 @@ func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) er
 			return err
 		}
 	case damage == nil:
-		damage, _ = findRemoval(m, id.Card())
+		_, damage = findRemoval(m, id.Card())
 		if damage == nil {
 			return fmt.Errorf("%w: %s is not damaged, and no member says that it was removed; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
 		}
@@ -236,7 +236,7 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 
 // findRemoval returns a member's word that the directory was removed, or nil. A node that was off has not heard of it.
 // Without one, it returns the card of a member that serves, if there is any.
-func findRemoval(m Member, own identity.Card) (removal error, serving *identity.Card) {
+func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal error) {
 	port := m.port(identity.Card{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
 
@@ -245,9 +245,9 @@ func findRemoval(m Member, own identity.Card) (removal error, serving *identity.
 		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
 			if !met.Peer.Lineage.Same(own.Lineage) {
 				r.Reason = identity.OtherLineage
-				return r.WithCaution(), nil
+				return nil, r.WithCaution()
 			}
-			return r, nil
+			return nil, r
 		}
 
 		isOldBuild := met.Peer.Process == 0 // it does not say whether it serves
@@ -255,7 +255,7 @@ func findRemoval(m Member, own identity.Card) (removal error, serving *identity.
 			serving = &met.Peer
 		}
 	}
-	return nil, serving
+	return serving, nil
 }
 
 // awaitCluster returns why an intact directory is replaced. It waits for a member that can tell, because the keys of a
@@ -266,7 +266,7 @@ func awaitCluster(ctx context.Context, m Member, own identity.Card) (reason, err
 
 	m.Dir.Log.Info("looking for the cluster that this node is to rejoin", "addresses", m.Join)
 	for ; ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
-		switch removal, serving := findRemoval(m, own); {
+		switch serving, removal := findRemoval(m, own); {
 		case removal != nil:
 			return removal, nil
 		case serving == nil:
