@@ -30,6 +30,8 @@ type Replayed struct {
 	term     uint64                 // of the last entry
 	left     map[string]uint64      // at least so many keys of each key space could be leased at any time
 	texts    refmodel.Texts
+
+	earlyAliases map[string]bool // created before the cluster began to count aliases
 }
 
 // executed is a command of a client that took effect: no retry, no refusal.
@@ -188,6 +190,7 @@ func (r *Replayed) note(index uint64, c *pb.Command, result *pb.Result) {
 		r.placed[place] = true
 	}
 	r.noteMove(index, c, result)
+	r.noteEarlyAlias(c)
 	if signature(c) != "" {
 		r.executed = append(r.executed, executed{index, c, result})
 	}
