@@ -60,7 +60,7 @@ type Config struct {
 	Reserved []string
 
 	Heartbeat time.Duration // a follower that hears nothing for this long starts an election; default DefaultHeartbeat
-	Election  time.Duration // how long a candidate waits for votes; default DefaultHeartbeat, or the heartbeat if that is longer
+	Election  time.Duration // how long a candidate waits for votes at first; default DefaultHeartbeat, or the heartbeat if that is longer
 
 	// RemoveDeadAfter is how long a member may be unreachable before the leader removes it, provided that
 	// three voters and a healthy majority remain. Use the same value on all nodes: at least a minute, or 0 for

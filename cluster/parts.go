@@ -83,6 +83,7 @@ func (n *Node) startTasks() {
 	}
 	n.spawn(n.router.Run)
 	n.spawn(n.failover.Run)
+	n.spawn(n.failover.TuneElections)
 	n.spawn(n.transfers.ResignWhenSick)
 	n.spawn(n.links.Run)
 	n.spawn(func(ctx context.Context) { n.health.Run(ctx, n.log) })

@@ -69,7 +69,7 @@ func (n *Node) startRaft() error {
 		return n.roster.Supports(n.dir.ID, len(n.cfg.Join) > 0, last)
 	}})
 	log, started := n.transport.HideSoleVote(log, last)
-	n.raft, err = newRaft(c, timed, log, n.dir.Stable, n.dir.Snapshots, n.delays.Transport(n.transport))
+	n.raft, err = newRaft(c, timed, log, n.transport.Stable(n.dir.Stable), n.dir.Snapshots, n.delays.Transport(n.transport))
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}

@@ -51,6 +51,9 @@ func (n *Node) nodeStatus(m peers.Member, problem error, leader string) NodeStat
 	}
 	ns.Applied, ns.Version, ns.Commands = m.Status.Applied, m.Status.Version, peers.Commands(m.Status)
 	ns.OtherSide = m.Status.OtherSide
+	if m.Status.SlowDisk {
+		ns.SlowWrite = m.WriteTime()
+	}
 	ns.LastContact = time.Duration(m.Status.LastContactMs) * time.Millisecond
 	if m.Status.Clock != 0 { // older builds do not report it
 		halfway := m.Asked.Add(m.Answered.Sub(m.Asked) / 2)

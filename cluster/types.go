@@ -196,6 +196,8 @@ type NodeStatus struct {
 	ClockAhead time.Duration
 	// OtherSide is a running node from which a recovery has parted this one, as "ID at HOST:PORT"; "" if it knows none.
 	OtherSide string
+	// SlowWrite is how long its latest write to the log took if its disk is slow, and 0 otherwise.
+	SlowWrite time.Duration
 }
 
 // Clock compares the replicated time (Cluster), by which links and tokens expire, with the nodes' time (Nodes).

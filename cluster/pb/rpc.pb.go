@@ -620,9 +620,11 @@ type GoneResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Gone  bool                   `protobuf:"varint,1,opt,name=gone,proto3" json:"gone,omitempty"`
 	// The node's own last log entry, and whether it may lead.
-	LastTerm      uint64 `protobuf:"varint,2,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
-	LastLog       uint64 `protobuf:"varint,3,opt,name=last_log,json=lastLog,proto3" json:"last_log,omitempty"`
-	Fit           bool   `protobuf:"varint,4,opt,name=fit,proto3" json:"fit,omitempty"`
+	LastTerm uint64 `protobuf:"varint,2,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	LastLog  uint64 `protobuf:"varint,3,opt,name=last_log,json=lastLog,proto3" json:"last_log,omitempty"`
+	Fit      bool   `protobuf:"varint,4,opt,name=fit,proto3" json:"fit,omitempty"`
+	// Its disk is slow, so it should lead only if its log is the longest.
+	SlowDisk      bool `protobuf:"varint,5,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -681,6 +683,13 @@ func (x *GoneResponse) GetLastLog() uint64 {
 func (x *GoneResponse) GetFit() bool {
 	if x != nil {
 		return x.Fit
+	}
+	return false
+}
+
+func (x *GoneResponse) GetSlowDisk() bool {
+	if x != nil {
+		return x.SlowDisk
 	}
 	return false
 }
@@ -756,11 +765,13 @@ type StatusResponse struct {
 	Stall string `protobuf:"bytes,21,opt,name=stall,proto3" json:"stall,omitempty"`
 	// The voters that do not answer its calls.
 	CannotCall []string `protobuf:"bytes,22,rep,name=cannot_call,json=cannotCall,proto3" json:"cannot_call,omitempty"`
-	// How long a write to its log takes.
+	// How long the latest write to its log took.
 	WriteMs  *int64 `protobuf:"varint,23,opt,name=write_ms,json=writeMs,proto3,oneof" json:"write_ms,omitempty"`
 	UptimeMs int64  `protobuf:"varint,24,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
 	// A running node from which a recovery has parted this one, as "ID at HOST:PORT".
 	OtherSide string `protobuf:"bytes,25,opt,name=other_side,json=otherSide,proto3" json:"other_side,omitempty"`
+	// Its latest writes to the log were slow.
+	SlowDisk bool `protobuf:"varint,26,opt,name=slow_disk,json=slowDisk,proto3" json:"slow_disk,omitempty"`
 	// Unset if the node knows of no running restore job.
 	Restore       *RestoreStatus `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -970,6 +981,13 @@ func (x *StatusResponse) GetOtherSide() string {
 		return x.OtherSide
 	}
 	return ""
+}
+
+func (x *StatusResponse) GetSlowDisk() bool {
+	if x != nil {
+		return x.SlowDisk
+	}
+	return false
 }
 
 func (x *StatusResponse) GetRestore() *RestoreStatus {
@@ -1502,13 +1520,14 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\x11ReadIndexResponse\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\"%\n" +
 	"\vGoneRequest\x12\x16\n" +
-	"\x06leader\x18\x01 \x01(\tR\x06leader\"l\n" +
+	"\x06leader\x18\x01 \x01(\tR\x06leader\"\x89\x01\n" +
 	"\fGoneResponse\x12\x12\n" +
 	"\x04gone\x18\x01 \x01(\bR\x04gone\x12\x1b\n" +
 	"\tlast_term\x18\x02 \x01(\x04R\blastTerm\x12\x19\n" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
-	"\x03fit\x18\x04 \x01(\bR\x03fit\"\x0f\n" +
-	"\rStatusRequest\"\xa9\x06\n" +
+	"\x03fit\x18\x04 \x01(\bR\x03fit\x12\x1b\n" +
+	"\tslow_disk\x18\x05 \x01(\bR\bslowDisk\"\x0f\n" +
+	"\rStatusRequest\"\xc6\x06\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -1538,7 +1557,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\bwrite_ms\x18\x17 \x01(\x03H\x00R\awriteMs\x88\x01\x01\x12\x1b\n" +
 	"\tuptime_ms\x18\x18 \x01(\x03R\buptimeMs\x12\x1d\n" +
 	"\n" +
-	"other_side\x18\x19 \x01(\tR\totherSide\x127\n" +
+	"other_side\x18\x19 \x01(\tR\totherSide\x12\x1b\n" +
+	"\tslow_disk\x18\x1a \x01(\bR\bslowDisk\x127\n" +
 	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
 	"\t_write_ms\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +

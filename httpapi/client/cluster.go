@@ -48,6 +48,8 @@ type Node struct {
 	ClockAheadMS  int64  `json:"clock_ahead_ms,omitempty"` // compared with Clock.Nodes
 	// OtherSide is a running node from which a recovery has parted this one, as "ID at HOST:PORT".
 	OtherSide string `json:"other_side,omitempty"`
+	// SlowWriteMS is how long its latest write to the log took if its disk is slow, and 0 otherwise.
+	SlowWriteMS int64 `json:"slow_write_ms,omitempty"`
 }
 
 // ClusterStatus returns the state of the cluster.

@@ -2974,6 +2974,7 @@ components:
         commands: {type: integer, description: The newest version of the log's command set that the node supports.}
         clock_ahead_ms: {type: integer, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
         other_side: {type: string, description: 'A running node from which a recovery has parted this one, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
+        slow_write_ms: {type: integer, description: How long the node's latest write to its log took. Only present while its disk is slow.}
     NewNode:
       type: object
       additionalProperties: false

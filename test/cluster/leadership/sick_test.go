@@ -48,6 +48,7 @@ func cure(c *harness.Cluster, disks harness.MemDisks) {
 	c.Heal()
 	for _, d := range disks {
 		d.Slow(0)
+		d.SlowBallots(0)
 	}
 	time.Sleep(15 * time.Second)
 }
@@ -78,7 +79,8 @@ func TestP13_NobodyCountsOnASickFollower(t *testing.T) {
 				sick, sound := c.Followers(leader.ID())[0], c.Followers(leader.ID())[1]
 				strike(c, disks, sick, leader.ID())
 				keepWriting(t, leader, 8*time.Second)
-				if found := problems(t, c.Node(sound)); len(found) != 1 || !strings.Contains(found[sick], cause) || harness.IsReady(c.Node(sick)) {
+				mustBeUnready := cause != "disk too slow" // a slow node still serves
+				if found := problems(t, c.Node(sound)); len(found) != 1 || !strings.Contains(found[sick], cause) || mustBeUnready && harness.IsReady(c.Node(sick)) {
 					t.Errorf("%s is sick; the status says %v, and the node %+v", sick, found, c.Node(sick).Ready())
 				}
 				if err := leader.Transfer(harness.Patient(t), sick); !errors.Is(err, cluster.ErrRefused) {
@@ -87,7 +89,10 @@ func TestP13_NobodyCountsOnASickFollower(t *testing.T) {
 				if err := leader.Remove(harness.Patient(t), sound, false); !errors.Is(err, cluster.ErrRefused) {
 					t.Errorf("the removal of the sound follower: %v", err)
 				}
-				if cure(c, disks); len(problems(t, leader)) > 0 || c.Leader() != leader.ID() {
+
+				cure(c, disks)
+				keepWriting(t, leader, time.Second) // only a write shows that a disk has recovered
+				if len(problems(t, leader)) > 0 || c.Leader() != leader.ID() {
 					t.Errorf("after the cure, %s leads: %v", c.Leader(), problems(t, leader))
 				}
 			})

@@ -17,7 +17,8 @@ type MemDisk struct {
 	FS  vfs.FS
 	Log *raft.InmemStore
 
-	slow atomic.Int64
+	slow        atomic.Int64
+	slowBallots atomic.Int64
 
 	mu   sync.Mutex
 	free chan struct{} // closed while writes to the log are not blocked
@@ -40,6 +41,9 @@ func (d *MemDisk) Hang() (release func()) {
 
 // Slow makes each write to the log take this long.
 func (d *MemDisk) Slow(each time.Duration) { d.slow.Store(int64(each)) }
+
+// SlowBallots makes each write of a term or a vote take this much longer than other writes.
+func (d *MemDisk) SlowBallots(extra time.Duration) { d.slowBallots.Store(int64(extra)) }
 
 func (d *MemDisk) wait() {
 	time.Sleep(time.Duration(d.slow.Load()))
@@ -77,6 +81,12 @@ func (l *memLog) StoreLogs(entries []*raft.Log) error {
 }
 
 func (l *memLog) SetUint64(key []byte, value uint64) error { // raft stores terms and votes here
+	if stored, _ := l.GetUint64(key); stored == value && value != 0 {
+		return nil // like the product's log
+	}
+	if string(key) != "Committed" {
+		time.Sleep(time.Duration(l.disk.slowBallots.Load()))
+	}
 	l.disk.wait()
 	return l.InmemStore.SetUint64(key, value)
 }

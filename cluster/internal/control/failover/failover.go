@@ -7,7 +7,9 @@
 //
 // A follower with either kind of evidence asks the other voters. It starts an election only if a majority of all voters
 // finds the leader gone, so a firewall between two nodes cannot depose a healthy leader. The voter with the longest
-// log goes first. The others follow in turn if it does not win.
+// log goes first, and of equal ones a slow disk goes last. The others follow in turn if it does not win.
+//
+// The package also gives elections the time that slow disks need.
 package failover
 
 import (
@@ -52,9 +54,10 @@ type Transport interface {
 	ElectNow(ctx context.Context, term uint64) bool
 }
 
-// Health knows whether another node should be elected if possible; see health.Monitor.
+// Health judges this node and the voters' disks. Package health documents the methods.
 type Health interface {
 	AvoidsLeadership() bool
+	SlowestWrite() time.Duration
 }
 
 // Config is what a Detector needs of its node.
@@ -148,6 +151,13 @@ type survivor struct {
 	answer *clusterpb.GoneResponse
 }
 
+func (s survivor) diskRank() int {
+	if s.answer.SlowDisk {
+		return 1
+	}
+	return 0
+}
+
 // campaign waits for this node's turn and starts an election, if a majority finds the leader gone. It
 // reports whether it started one.
 func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
@@ -209,8 +219,9 @@ func (d *Detector) stand(ctx context.Context, leader forward.Ref, turn int, foun
 
 // awaitTurn gives the voters before this one time to win. It returns the current term, and whether there is still no successor.
 func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (term uint64, vacant bool) {
-	// A vote may need a new connection. Each side stores the term and the vote, with two syncs each.
-	delay := d.wait(turnDelay, 4) + min(8*d.cfg.Writes.Last(), 2*d.cfg.Heartbeat)
+	syncs := min(electionSyncs*d.cfg.Writes.Speed().Write, 2*d.cfg.Raft.ReloadableConfig().ElectionTimeout)
+	delay := d.wait(turnDelay, 4) + syncs // a vote may need a new connection
+
 	term, end := gone.Term, time.Now().Add(time.Duration(turn)*delay)
 	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
 		if now := d.cfg.Raft.CurrentTerm(); now != term { // another node is a candidate, but may fail
@@ -251,8 +262,14 @@ func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Du
 func (d *Detector) turnAmong(agree []survivor) (turn int, fit bool) {
 	agree = slices.DeleteFunc(agree, func(s survivor) bool { return !s.answer.Fit })
 	slices.SortFunc(agree, func(a, b survivor) int {
-		return cmp.Or(cmp.Compare(b.answer.LastTerm, a.answer.LastTerm), cmp.Compare(b.answer.LastLog, a.answer.LastLog), cmp.Compare(a.id, b.id))
+		return cmp.Or(
+			cmp.Compare(b.answer.LastTerm, a.answer.LastTerm),
+			cmp.Compare(b.answer.LastLog, a.answer.LastLog),
+			cmp.Compare(a.diskRank(), b.diskRank()),
+			cmp.Compare(a.id, b.id),
+		)
 	})
+
 	turn = slices.IndexFunc(agree, func(s survivor) bool { return s.id == d.cfg.Node })
 	return turn, turn >= 0
 }
@@ -266,7 +283,13 @@ func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneRespons
 	if gone && d.term == leader.Term && time.Since(d.at) < evidenceAge {
 		return d.said
 	}
-	answer := &clusterpb.GoneResponse{Gone: gone, LastLog: d.cfg.Raft.LastIndex(), Fit: !d.cfg.Health.AvoidsLeadership()}
+
+	answer := &clusterpb.GoneResponse{
+		Gone:     gone,
+		LastLog:  d.cfg.Raft.LastIndex(),
+		Fit:      !d.cfg.Health.AvoidsLeadership(),
+		SlowDisk: d.cfg.Writes.Speed().IsSlow(),
+	}
 	var last raft.Log
 	if err := d.cfg.Logs.GetLog(answer.LastLog, &last); err == nil {
 		answer.LastTerm = last.Term

@@ -41,6 +41,8 @@ func (t transport) ElectNow(ctx context.Context, _ uint64) bool { return t.elect
 
 func (s scene) AvoidsLeadership() bool { return s.avoids }
 
+func (s scene) SlowestWrite() time.Duration { return 0 }
+
 func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detector {
 	r := parttest.NewRaft(t, nil)
 	r.Follow("leader")
@@ -183,5 +185,21 @@ func TestAVoterStandsAgainIfAnEarlierCandidateFails(t *testing.T) {
 				t.Errorf("winner %q: %d tries, want %d", winner, tries, want)
 			}
 		})
+	}
+}
+
+func TestASlowDiskGoesLastAmongEqualLogs(t *testing.T) {
+	d := New(Config{Node: "a"})
+	for _, c := range []struct {
+		ownLog uint64
+		want   int
+	}{{7, 1}, {8, 0}} {
+		turn, fit := d.turnAmong([]survivor{
+			{"a", &clusterpb.GoneResponse{Fit: true, LastLog: c.ownLog, SlowDisk: true}},
+			{"b", &clusterpb.GoneResponse{Fit: true, LastLog: 7}},
+		})
+		if turn != c.want || !fit {
+			t.Errorf("with %d entries against 7: turn %d, fit %t; want turn %d", c.ownLog, turn, fit, c.want)
+		}
 	}
 }

@@ -67,6 +67,7 @@ type Network interface {
 	Broken() map[string]error
 	Uncallable() bool
 	LeftOut() bool
+	SlowestWrite() time.Duration
 }
 
 // Router knows who leads; see forward.Router.
@@ -136,12 +137,31 @@ func (m *Monitor) Leaderless() bool {
 // Lag returns how many committed entries are not applied.
 func (m *Monitor) Lag() int64 { return int64(m.Raft.CommitIndex()) - int64(m.Raft.AppliedIndex()) }
 
+// checkDisk does not fail for a slow disk: the node still serves, and all others may be as slow.
 func (m *Monitor) checkDisk() Check {
 	if full, _ := m.Disk.Fullness(); full != "" {
 		return Check{Name: "disk", Detail: "full on " + full}
 	}
-	slow := m.Writes.slowerThan(m.Heartbeat * 2 / 3) // a vote takes two writes, and must arrive before the election ends
-	return Check{Name: "disk", OK: slow == "", Detail: slow}
+
+	check := Check{Name: "disk", OK: true}
+	if speed := m.Writes.Speed(); speed.IsSlow() {
+		check.Remark = "slow: " + describeWrite(speed)
+	}
+	return check
+}
+
+func describeWrite(speed Speed) string {
+	return fmt.Sprintf("its latest write to the log took %s", speed.Write.Round(10*time.Millisecond))
+}
+
+// SlowestWrite returns the latest write of the slowest disk that an election may have to wait for,
+// or 0 if no disk is slow.
+func (m *Monitor) SlowestWrite() time.Duration {
+	slowest := m.Links.SlowestWrite()
+	if own := m.Writes.Speed(); own.IsSlow() {
+		return max(slowest, own.Write)
+	}
+	return slowest
 }
 
 func (m *Monitor) checkCommits() Check {
@@ -189,7 +209,7 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 
 // Problem says why the node cannot continue, or why its log hangs; "" if neither is so.
 func (m *Monitor) Problem() string {
-	if err := cmp.Or(m.Dir.Fault(), m.Dir.Stall(), m.Writes.stall(m.Heartbeat*5/2)); err != nil {
+	if err := cmp.Or(m.Dir.Fault(), m.Dir.Stall()); err != nil {
 		return err.Error()
 	}
 	return ""
@@ -227,7 +247,14 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 		s.Fault = "it is being stopped"
 	}
 	s.DiskFull, _ = m.Disk.Fullness()
-	s.WriteMs, s.CannotCall = new(m.Writes.recently().Milliseconds()), slices.Sorted(maps.Keys(m.Links.Broken()))
+	s.CannotCall = slices.Sorted(maps.Keys(m.Links.Broken()))
+
+	speed := m.Writes.Speed()
+	s.WriteMs = new(speed.Write.Milliseconds())
+	s.SlowDisk = speed.IsSlow()
+	if speed.IsSlow() && speed.Write > tooSlow {
+		s.Stall = "disk too slow: " + describeWrite(speed)
+	}
 }
 
 // AvoidsLeadership reports whether another node should be elected if possible. A node that is not fit

@@ -30,14 +30,15 @@ func (f facts) Silence() time.Duration     { return f.silence }
 func (f facts) CaughtUp() bool             { return !f.behind }
 func (f facts) EverCaughtUp() bool         { return true }
 
-func (f facts) LastIndex() uint64        { return uint64(f.lag) }
-func (f facts) CommitIndex() uint64      { return uint64(f.lag) }
-func (f facts) AppliedIndex() uint64     { return 0 }
-func (f facts) Broken() map[string]error { return f.broken }
-func (f facts) Uncallable() bool         { return false }
-func (f facts) LeftOut() bool            { return false }
-func (f facts) Current() forward.Ref     { return forward.Ref{ID: f.leader} }
-func (f facts) Outside() string          { return "" }
+func (f facts) LastIndex() uint64           { return uint64(f.lag) }
+func (f facts) CommitIndex() uint64         { return uint64(f.lag) }
+func (f facts) AppliedIndex() uint64        { return 0 }
+func (f facts) Broken() map[string]error    { return f.broken }
+func (f facts) Uncallable() bool            { return false }
+func (f facts) LeftOut() bool               { return false }
+func (f facts) Current() forward.Ref        { return forward.Ref{ID: f.leader} }
+func (f facts) SlowestWrite() time.Duration { return 0 }
+func (f facts) Outside() string             { return "" }
 
 func TestVerdicts(t *testing.T) {
 	const long = 4 * time.Second // three heartbeats and a second

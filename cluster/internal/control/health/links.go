@@ -133,6 +133,21 @@ func (l *Links) Uncallable() bool {
 	return count > (len(l.links)+1)/2
 }
 
+// SlowestWrite returns the latest write of the slowest voter that the cluster counts on, or 0 if
+// none has a slow disk.
+func (l *Links) SlowestWrite() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	var slowest time.Duration
+	for _, to := range l.links {
+		if to.Status.GetSlowDisk() && to.WriteTime() <= tooSlow {
+			slowest = max(slowest, to.WriteTime())
+		}
+	}
+	return slowest
+}
+
 // LeftOut reports whether the cluster may be working without this node: a voter has a leader, or refuses it.
 func (l *Links) LeftOut() bool {
 	l.mu.Lock()

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -20,76 +19,46 @@ func (l sleepyLog) StoreLogs([]*raft.Log) error {
 	return nil
 }
 
-func TestWhichDisksAreTooSlow(t *testing.T) {
+// timedLog returns a log whose writes have taken so many milliseconds.
+func timedLog(ms ...time.Duration) *TimedLog {
+	l := &TimedLog{}
+	for _, took := range ms {
+		l.LogStore = sleepyLog{took: took * time.Millisecond}
+		l.StoreLogs(nil)
+	}
+	return l
+}
+
+func TestADiskIsSlowWhileItsLatestWritesAre(t *testing.T) {
 	for name, c := range map[string]struct {
-		ms   []time.Duration
-		slow bool
+		done           []time.Duration // all in milliseconds
+		running        time.Duration
+		write, slowFor time.Duration
 	}{
-		"busy":               {slices.Repeat([]time.Duration{400}, 20), false},
-		"one stall":          {[]time.Duration{1, 3000}, false},
-		"slow":               {[]time.Duration{700, 700, 700}, true},
-		"quick now and then": {[]time.Duration{1500, 20, 900, 100}, true},
-		"recovered":          {append([]time.Duration{2000, 2000}, make([]time.Duration, recentWrites)...), false},
+		"no write yet":             {},
+		"busy":                     {done: []time.Duration{249, 249, 249}, write: 249},
+		"one stall":                {done: []time.Duration{1, 3500}, write: 3500},
+		"one stall in progress":    {done: []time.Duration{1}, running: 3500, write: 3500},
+		"a write after the stall":  {done: []time.Duration{3500}, running: 100, write: 3500},
+		"two stalls apart":         {done: []time.Duration{1500, 1, 1500}, write: 1500},
+		"slow":                     {done: []time.Duration{1, 400, 300, 250}, write: 250, slowFor: 950},
+		"the second is not over":   {done: []time.Duration{2000}, running: 300, write: 2000, slowFor: 2300},
+		"the third has just begun": {done: []time.Duration{400, 400}, running: 1, write: 400, slowFor: 800},
+		"recovered":                {done: []time.Duration{1100, 1100, 1}, write: 1},
 	} {
 		check.Bubble(t, func(t *testing.T) {
-			var l TimedLog
-			for _, ms := range c.ms {
-				l.LogStore = sleepyLog{took: ms * time.Millisecond}
-				l.StoreLogs(nil)
+			l := timedLog(c.done...)
+			if c.running > 0 {
+				l.LogStore = sleepyLog{took: 4 * time.Second}
+				go l.StoreLogs(nil)
+				defer time.Sleep(4 * time.Second)
+				time.Sleep(c.running * time.Millisecond)
 			}
-			if got := l.slowerThan(600 * time.Millisecond); (got != "") != c.slow {
-				t.Errorf("%s: %q", name, got)
-			}
-			if time.Sleep(slowCounts + 1); l.slowerThan(0) != "" {
-				t.Errorf("%s: still slow, although nobody writes", name)
+
+			want := Speed{Write: c.write * time.Millisecond, SlowFor: c.slowFor * time.Millisecond}
+			if got := l.Speed(); got != want {
+				t.Errorf("%s: Speed = %+v, want %+v", name, got, want)
 			}
 		})
 	}
-}
-
-// In a quiet cluster, the recent writes may be hours apart.
-func TestSlowWritesBeforeARecoveryDoNotCountAgain(t *testing.T) {
-	for name, c := range map[string]struct {
-		ms   [][]time.Duration // the writes of each hour
-		slow bool
-	}{
-		"two stalls":        {[][]time.Duration{{1500}, {1}, {1500}}, false},
-		"quick at once":     {[][]time.Duration{{1500, 1, 1}, {1500}}, false},
-		"busy after a cure": {[][]time.Duration{{1000}, {1000}, {1000}, {1}, {1}, {260}}, false},
-		"always slow":       {[][]time.Duration{{1000}, {1000}, {1000}}, true},
-	} {
-		check.Bubble(t, func(t *testing.T) {
-			var l TimedLog
-			for _, burst := range c.ms {
-				time.Sleep(time.Hour)
-				for _, ms := range burst {
-					l.LogStore = sleepyLog{took: ms * time.Millisecond}
-					l.StoreLogs(nil)
-				}
-			}
-			_, slowFor := l.Speed()
-			if got := l.slowerThan(600 * time.Millisecond); (got != "") != c.slow || (slowFor >= hiccup) != c.slow {
-				t.Errorf("%s: %q, slow for %s", name, got, slowFor)
-			}
-		})
-	}
-}
-
-// A sick leader stays for as long as its followers report a slow spell.
-func TestAQuickWriteEndsAnOldSlowSpell(t *testing.T) {
-	check.Bubble(t, func(t *testing.T) {
-		var l TimedLog
-		write := func(took time.Duration) {
-			l.LogStore = sleepyLog{took: took}
-			l.StoreLogs(nil)
-		}
-		write(2 * time.Second)
-		write(time.Millisecond)
-		if time.Sleep(slowCounts + time.Second); l.recently() != 2*time.Second {
-			t.Errorf("without a new write: %s", l.recently())
-		}
-		if write(time.Millisecond); l.recently() != time.Millisecond {
-			t.Errorf("after a quick write: %s", l.recently())
-		}
-	})
 }

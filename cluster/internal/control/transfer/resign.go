@@ -15,9 +15,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// A sick leader keeps sending heartbeats, so nobody replaces it. It cannot transfer leadership either: that needs its
-// log and raft's main loop, which may be what hangs. So it stops its heartbeats, and the others elect a leader. Like
-// any deposed leader, it then returns its keys through the new one.
+// A sick leader keeps sending heartbeats, so nobody replaces it. It cannot use raft's transfer either: that needs its
+// log and raft's main loop, which may be what hangs. So it stops its heartbeats, and asks a voter to start an election.
+// Like any deposed leader, it then returns its keys through the new one.
 
 const (
 	// A leader may be stuck for the longer of these two, and slow for half as long.
@@ -28,44 +28,118 @@ const (
 	muchFaster = 10 // how many times as fast as the leader's disk those of its successors must be
 )
 
+// symptoms is what ResignWhenSick remembers of a term.
+type symptoms struct {
+	term    uint64
+	unstuck time.Time // when the leader was last not stuck
+	outrun  bool      // at the last poll, its disk was slow and the others were much faster
+}
+
 // ResignWhenSick ends each term in which other voters would lead much better than this node. It returns when ctx ends.
 func (m *Mover) ResignWhenSick(ctx context.Context) {
 	patience := max(resignAfter, resignHeartbeats*m.cfg.Raft.ReloadableConfig().HeartbeatTimeout)
-	var seen uint64       // the last term in which this node led
-	var healthy time.Time // when it was last not stuck
-	var retry time.Time   // of a transfer
+	var seen symptoms
+	var nextTransfer time.Time
+
 	for range pace.Ticks(ctx, resignPoll) {
 		term := m.cfg.Raft.CurrentTerm()
 		if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
 			continue
 		}
-		if term != seen || !m.isStuck(term) {
-			seen, healthy = term, time.Now()
+		if term != seen.term {
+			seen = symptoms{term: term, unstuck: time.Now()}
 		}
-		_, slowFor := m.cfg.Health.Writes.Speed()
-		switch { // asking the voters takes time, so each symptom is checked again
-		case time.Since(healthy) >= patience && canReplace(m.cfg.Node, m.voters(ctx)) && m.isStuck(term):
-			m.resign(term, leadership.Stuck)
-		case slowFor >= patience/2 && m.othersAreFaster(ctx):
-			if hurry := m.hurry.Swap(nil); hurry != nil { // that transfer resigns, in favour of its successor
-				(*hurry)(errTooSlow)
-			} else {
-				m.resign(term, leadership.SlowDisk)
-			}
-		case m.cfg.Health.CommitStall() >= patience && m.othersSuffice(m.voters(ctx), hasLog(m.cfg.Raft.CommitIndex())) && m.cfg.Health.CommitStall() >= patience:
-			m.resign(term, leadership.Undelivered)
-		case m.cfg.Health.Links.Uncallable() && time.Now().After(retry):
+
+		why, voters := m.diagnose(ctx, &seen, patience)
+		switch {
+		case why != nil:
+			// Without a successor, or if this fails, the followers notice the silence.
+			_ = m.resign(ctx, term, why, m.longestLog(voters))
+		case m.cfg.Health.Links.Uncallable() && time.Now().After(nextTransfer):
 			m.leaveUncallable(ctx, term)
-			retry = time.Now().Add(patience)
+			nextTransfer = time.Now().Add(patience)
 		}
 	}
 }
 
-func (m *Mover) resign(term uint64, why *leadership.Reason) {
-	if m.cfg.Leadership.IsElected(term) {
-		m.cfg.Transport.Mute(term)
-		m.cfg.Leadership.Resign(term, why)
+// diagnose returns why the leader should resign and the voters that could replace it, or nil.
+func (m *Mover) diagnose(ctx context.Context, seen *symptoms, patience time.Duration) (*leadership.Reason, []peers.Member) {
+	if !m.isStuck(seen.term) {
+		seen.unstuck = time.Now()
 	}
+	wasOutrun := seen.outrun
+	seen.outrun = false
+
+	isSlow := m.cfg.Health.Writes.Speed().IsSlow()
+	if !isSlow && time.Since(seen.unstuck) < patience && m.cfg.Health.CommitStall() < patience {
+		return nil, nil
+	}
+
+	// Asking the voters takes time, so each symptom is checked afterwards.
+	voters := m.voters(ctx)
+	speed := m.cfg.Health.Writes.Speed()
+	seen.outrun = speed.IsSlow() && m.areFaster(voters)
+	overdue := patience + 3*slowestWrite(voters) // a new leader needs that many writes before it serves
+
+	switch {
+	case time.Since(seen.unstuck) >= overdue && m.isStuck(seen.term) && canReplace(m.cfg.Node, voters):
+		return leadership.Stuck, voters
+	case seen.outrun && wasOutrun && speed.SlowFor >= patience/2: // disks that share a slow spell do not recover at the same instant
+		return leadership.SlowDisk, voters
+	case m.cfg.Health.CommitStall() >= overdue && m.othersSuffice(voters, m.hasLog):
+		return leadership.Undelivered, voters
+	}
+	return nil, nil
+}
+
+// resign ends the term without waiting for this node's disk, and returns nil once the successor leads.
+func (m *Mover) resign(ctx context.Context, term uint64, why *leadership.Reason, successor raft.Server) error {
+	if !m.cfg.Leadership.IsElected(term) || !m.cfg.Transport.Mute(term) {
+		return fsm.ErrOutcomeUnknown
+	}
+	m.cfg.Leadership.Resign(term, why)
+
+	if successor.ID == "" || m.cfg.Transport.HandOver(successor) != nil {
+		return fsm.ErrOutcomeUnknown
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, resignAfter)
+	defer cancel()
+	for ; ctx.Err() == nil; await.Sleep(ctx, successorPoll) {
+		status := m.cfg.Peers.Ask(ctx, successor).Status // this node's raft learns it late
+		if status.GetLeading() && status.GetTerm() > term {
+			return nil
+		}
+	}
+	return fsm.ErrOutcomeUnknown
+}
+
+// longestLog returns the voter that is most likely to win an election: no voter with a longer log
+// would vote for another one.
+func (m *Mover) longestLog(voters []peers.Member) raft.Server {
+	var best *peers.Member
+	for _, v := range voters {
+		if !m.isAble(v) || slices.ContainsFunc(voters, m.isAbleButCutFrom(v)) {
+			continue
+		}
+		if best == nil || v.Status.LastLog > best.Status.LastLog || v.Status.LastLog == best.Status.LastLog && best.Status.SlowDisk {
+			best = &v
+		}
+	}
+
+	if best == nil {
+		return raft.Server{}
+	}
+	return best.Server
+}
+
+func (m *Mover) isAbleButCutFrom(v peers.Member) func(peers.Member) bool {
+	return func(other peers.Member) bool { return m.isAble(other) && other.IsCutFrom(v) }
+}
+
+// isAble reports whether a voter other than this node could lead.
+func (m *Mover) isAble(v peers.Member) bool {
+	return string(v.ID) != m.cfg.Node && v.Fault() == nil && !m.cfg.Transport.SendsSnapshot(v.ID)
 }
 
 func (m *Mover) isStuck(term uint64) bool {
@@ -75,6 +149,17 @@ func (m *Mover) isStuck(term uint64) bool {
 func (m *Mover) voters(ctx context.Context) []peers.Member {
 	voters, _ := m.cfg.Peers.Poll(ctx, peers.IsVoter) // none if the node is stopping
 	return voters
+}
+
+// slowestWrite returns the longest time that a voter without a fault has taken for its latest write.
+func slowestWrite(voters []peers.Member) time.Duration {
+	var slowest time.Duration
+	for _, v := range voters {
+		if v.Fault() == nil {
+			slowest = max(slowest, v.WriteTime())
+		}
+	}
+	return slowest
 }
 
 // canReplace reports whether another leader would do better than a stuck one. That takes healthy voters that have
@@ -87,6 +172,7 @@ func canReplace(leader string, voters []peers.Member) bool {
 			applied = v.Status.Applied
 		}
 	}
+
 	fit := 0
 	for _, v := range voters {
 		if string(v.ID) != leader && v.Fault() == nil && v.Status.Applied >= applied {
@@ -101,30 +187,31 @@ func canReplace(leader string, voters []peers.Member) bool {
 func (m *Mover) othersSuffice(voters []peers.Member, fit func(peers.Member) bool) bool {
 	var able []peers.Member
 	for _, v := range voters {
-		if string(v.ID) != m.cfg.Node && v.Fault() == nil && fit(v) && !m.cfg.Transport.SendsSnapshot(v.ID) && !slices.ContainsFunc(able, v.IsCutFrom) {
+		if m.isAble(v) && fit(v) && !slices.ContainsFunc(able, v.IsCutFrom) {
 			able = append(able, v)
 		}
 	}
 	return len(able) > len(voters)/2
 }
 
-// hasLog selects the voters that lack no more of the log than may have been in flight, and do not wait for their disks.
-func hasLog(index uint64) func(peers.Member) bool {
-	return func(v peers.Member) bool {
-		return v.Status.LastLog+2*pace.MaxOverlap >= index && v.Status.GetWriteMs() < health.SlowWrite.Milliseconds()
-	}
+// hasLog reports whether a voter lacks no more of the log than may have been in flight.
+func (m *Mover) hasLog(v peers.Member) bool {
+	return v.Status.LastLog+2*pace.MaxOverlap >= m.cfg.Raft.CommitIndex()
 }
 
-// othersAreFaster reports whether this node's disk is slow, and a majority would be much faster without it.
-func (m *Mover) othersAreFaster(ctx context.Context) bool {
-	if own, _ := m.cfg.Health.Writes.Speed(); own < health.SlowWrite {
-		return false
-	}
-	level, voters := hasLog(m.cfg.Raft.CommitIndex()), m.voters(ctx)
-	own, _ := m.cfg.Health.Writes.Speed()
+// areFaster reports whether this node's latest write is slow, and a majority would be much faster without it.
+func (m *Mover) areFaster(voters []peers.Member) bool {
+	own := m.cfg.Health.Writes.Speed().Write
+
 	return own >= health.SlowWrite && m.othersSuffice(voters, func(v peers.Member) bool {
-		return level(v) && v.Status.WriteMs != nil && muchFaster*v.Status.GetWriteMs() <= own.Milliseconds() // older builds do not say
+		known := v.Status.WriteMs != nil // older builds do not say
+		return known && m.hasLog(v) && v.WriteTime() < health.SlowWrite && muchFaster*v.WriteTime() <= own
 	})
+}
+
+// othersAreFaster is areFaster, but asks the voters only if necessary.
+func (m *Mover) othersAreFaster(ctx context.Context) bool {
+	return m.cfg.Health.Writes.Speed().Write >= health.SlowWrite && m.areFaster(m.voters(ctx))
 }
 
 // leaveUncallable transfers leadership because the followers cannot forward requests. The log still works, and the
@@ -134,6 +221,7 @@ func (m *Mover) leaveUncallable(ctx context.Context, term uint64) {
 		return
 	}
 	m.cfg.Log.Error("the other voters cannot call this leader, so it hands over; check the firewall and --cluster-advertise")
+
 	to, err := m.successor(ctx, "", sick)
 	if err == nil {
 		err = m.move(ctx, term, to)
@@ -141,20 +229,4 @@ func (m *Mover) leaveUncallable(ctx context.Context, term uint64) {
 	if err != nil {
 		m.cfg.Log.Warn("the leadership transfer failed", "reason", err)
 	}
-}
-
-// resignFor is a transfer that does not wait for this node's disk.
-func (m *Mover) resignFor(ctx context.Context, term uint64, to raft.Server) error {
-	ctx, cancel := context.WithTimeout(ctx, resignAfter)
-	defer cancel()
-	m.resign(term, leadership.SlowDisk)
-	if m.cfg.Transport.HandOver(to) != nil {
-		return fsm.ErrOutcomeUnknown
-	}
-	for ; ctx.Err() == nil; await.Sleep(ctx, successorPoll) {
-		if s := m.cfg.Peers.Ask(ctx, to).Status; s.GetLeading() && s.GetTerm() > term { // this node's raft learns it late
-			return nil
-		}
-	}
-	return fsm.ErrOutcomeUnknown
 }

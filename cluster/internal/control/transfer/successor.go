@@ -35,8 +35,7 @@ const (
 	successorPoll = 50 * time.Millisecond
 )
 
-// successor returns the target of a transfer: the voter named by to or, if to is "", the one with the
-// longest log.
+// successor returns the target of a transfer: the voter named by to or, if to is "", the best one.
 func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Server, error) {
 	if leader := m.cfg.Router.Current(); leader.ID == m.cfg.Node { // stop probing when leadership ends
 		bound, cancel := leader.Bind(ctx)
@@ -97,7 +96,7 @@ type candidate struct {
 	obstacle error // why no transfer to it may begin, even if it is healthy
 }
 
-// choose returns the healthy candidate with the longest log.
+// choose returns the best healthy candidate.
 func choose(found []candidate, why occasion) (raft.Server, error) {
 	var best, sound, full *candidate
 	var reasons []string
@@ -107,14 +106,14 @@ func choose(found []candidate, why occasion) (raft.Server, error) {
 		case c.obstacle != nil:
 			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.obstacle))
 		case c.Problem() == nil:
-			best = longer(best, c)
+			best = better(best, c)
 		default:
 			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.Problem()))
 			if c.Fault() == nil && why != planned {
-				sound = longer(sound, c)
+				sound = better(sound, c)
 			}
 			if c.Status.DiskFull != "" && why == leaving {
-				full = longer(full, c)
+				full = better(full, c)
 			}
 		}
 	}
@@ -124,11 +123,20 @@ func choose(found []candidate, why occasion) (raft.Server, error) {
 	return best.Server, nil
 }
 
-func longer(a, b *candidate) *candidate {
-	if a != nil && a.Status.LastLog >= b.Status.LastLog {
+// better prefers a disk that is not slow, and then the longer log. a may be nil.
+func better(a, b *candidate) *candidate {
+	switch {
+	case a == nil:
+		return b
+	case a.Status.SlowDisk != b.Status.SlowDisk:
+		if a.Status.SlowDisk {
+			return b
+		}
 		return a
+	case a.Status.LastLog < b.Status.LastLog:
+		return b
 	}
-	return b
+	return a
 }
 
 // transferAgain is the wait after a failed transfer before the next one to the same node. Raft must have

@@ -21,6 +21,8 @@ func TestChooseSuccessor(t *testing.T) {
 	hung, full, fuller := says("hung", 99, "the disk hangs", ""), says("full", 50, "disk full", "1 MB free"), says("fuller", 40, "disk full", "1 MB free")
 	stalled := says("stalled", 9, "", "")
 	stalled.Status.Stall = "its state is old"
+	slow := says("slow", 9, "", "")
+	slow.Status.SlowDisk = true
 	for name, c := range map[string]struct {
 		found []candidate
 		why   occasion
@@ -28,6 +30,8 @@ func TestChooseSuccessor(t *testing.T) {
 	}{
 		"the longest log":           {[]candidate{says("a", 5, "", ""), says("b", 7, "", ""), says("c", 6, "", "")}, planned, "b"},
 		"of those that are well":    {[]candidate{away, hung, full, says("a", 5, "", "")}, leaving, "a"},
+		"a slow disk ranks last":    {[]candidate{slow, says("a", 5, "", ""), slow}, planned, "a"},
+		"but it may lead":           {[]candidate{away, slow}, planned, "slow"},
 		"a full disk is a fault":    {[]candidate{away, hung, full}, planned, ""},
 		"but better than no leader": {[]candidate{away, hung, full, fuller}, leaving, "full"},
 		"no progress":               {[]candidate{away, stalled}, planned, ""},

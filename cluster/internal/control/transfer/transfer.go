@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -57,8 +56,7 @@ type Config struct {
 // Mover moves leadership from this node to another one. It is safe for concurrent use.
 type Mover struct {
 	cfg             Config
-	failedTransfers sync.Map                                // by raft.ServerID, the time at which a transfer to it last failed
-	hurry           atomic.Pointer[context.CancelCauseFunc] // ends the wait of a transfer for its keys
+	failedTransfers sync.Map // by raft.ServerID, the time at which a transfer to it last failed
 }
 
 // New returns the mover of a node.
@@ -126,7 +124,7 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 		return err
 	}
 	if slow {
-		return m.resignFor(ctx, term, to)
+		return m.resign(ctx, term, leadership.SlowDisk, to)
 	}
 	if err = m.transferInRaft(ctx, to); err == nil {
 		m.cfg.Leadership.AwaitEnd(term)
@@ -140,16 +138,22 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 }
 
 // returnKeys returns the buffered keys of the term, unless the disk is so slow that the node should resign instead. From
-// then on, the node issues no keys until Resume or a new term.
+// then on, the node issues no keys until Resume or a new term. One slow write suffices here, since leadership moves anyway.
 func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
 	waiting, hurry := context.WithCancelCause(ctx)
 	defer hurry(nil)
-	m.hurry.Store(&hurry)
-	defer m.hurry.CompareAndSwap(&hurry, nil)
+	overdue := time.AfterFunc(resignAfter/2, func() {
+		if m.othersAreFaster(waiting) {
+			hurry(errTooSlow)
+		}
+	})
+	defer overdue.Stop()
+
 	err := m.cfg.Issuer.Quiesce(waiting, term) // first, so that the release does not queue behind slow writes
 	if m.othersAreFaster(ctx) {
 		return true, nil
 	}
+
 	if err == nil && waiting.Err() == nil {
 		err = m.cfg.Issuer.Release(waiting, term, false)
 	}

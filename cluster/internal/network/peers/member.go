@@ -44,6 +44,11 @@ func (m Member) Fault() error {
 	return m.Err
 }
 
+// WriteTime returns how long the member's latest write to its log took, or 0 if it does not say.
+func (m Member) WriteTime() time.Duration {
+	return time.Duration(m.Status.GetWriteMs()) * time.Millisecond
+}
+
 // A Filter selects members.
 type Filter func(raft.Server) bool
 

@@ -152,5 +152,5 @@ func (t *Transport) storing(entries []*raft.Log) {
 func (t *Transport) Wait() { t.calls.Wait() }
 
 // Mute stops all appends and heartbeats of the term. The followers then elect a leader, and raft steps down
-// when its lease expires.
-func (t *Transport) Mute(term uint64) { t.muted.Store(term) }
+// when its lease expires. Mute reports whether it is the first call for the term.
+func (t *Transport) Mute(term uint64) bool { return t.muted.Swap(term) != term }

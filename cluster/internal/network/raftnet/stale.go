@@ -40,11 +40,6 @@ func (l patientLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.
 	return &dialedConn{Conn: conn}, nil
 }
 
-// RequestVote implements raft.Transport.
-func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return skipStale(func() error { return t.NetworkTransport.RequestVote(id, memberAddress(id, target), args, resp) })
-}
-
 // TimeoutNow implements raft.Transport.
 func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
 	return skipStale(func() error { return t.NetworkTransport.TimeoutNow(id, memberAddress(id, target), args, resp) })

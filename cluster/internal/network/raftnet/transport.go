@@ -45,7 +45,7 @@ type Transport struct {
 	RoundTrips pace.RoundTrips
 
 	raft       atomic.Pointer[raft.Raft] // nil until Attach
-	writing    atomic.Bool               // raft is storing entries
+	writing    atomic.Bool               // raft is storing entries, a term or a vote
 	heard      atomic.Pointer[time.Time] // see answerWhileWriting
 	handedOver atomic.Bool               // see HandedOver
 	muted      atomic.Uint64             // a term; see Mute

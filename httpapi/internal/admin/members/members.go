@@ -80,7 +80,7 @@ func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
 		answer.Nodes = append(answer.Nodes, client.Node{
 			ID: n.ID, Role: string(n.Role), HTTP: n.HTTP, Cluster: n.Cluster, Healthy: n.Healthy, Problem: n.Problem,
 			AppliedIndex: n.Applied, LastContactMS: n.LastContact.Milliseconds(), Version: n.Version, Commands: n.Commands,
-			ClockAheadMS: n.ClockAhead.Milliseconds(), OtherSide: n.OtherSide,
+			ClockAheadMS: n.ClockAhead.Milliseconds(), OtherSide: n.OtherSide, SlowWriteMS: n.SlowWrite.Milliseconds(),
 		})
 	}
 	if c := status.Clock; !c.Cluster.IsZero() {

@@ -20,7 +20,7 @@ export function updateCluster(status, node) {
   const now = performance.now();
   const nodes = status.nodes.toSorted((a, b) => a.id.localeCompare(b.id, "en", { numeric: true }));
   headline(status, nodes);
-  put($("verdict"), tolerance(nodes));
+  put($("verdict"), tolerance(nodes, status.leader));
   $("verdict").dataset.state = spare(nodes) < 0 ? "bad" : spare(nodes) === 0 ? "tight" : "good";
   const newest = newestApplied(status, nodes);
   const mixed = new Set(nodes.map((n) => n.version).filter(Boolean)).size > 1;
@@ -54,19 +54,27 @@ function headline(status, nodes) {
 }
 
 // tolerance says how many nodes can fail before writes stop.
-function tolerance(nodes) {
+function tolerance(nodes, leader) {
   const voters = nodes.filter((n) => n.role !== "nonvoter");
   const sick = voters.filter((n) => !n.healthy).map((n) => n.id);
   const healthy = voters.length - sick.length;
   const left = spare(nodes);
   const more = left === 1 ? "1 more node" : `${left} more nodes`;
   const unhealthy = `${sick.join(" and ")} ${sick.length > 1 ? "are" : "is"} unhealthy`;
+  if (left < 0 && isLed(nodes, leader)) return `no node can be lost: ${healthy} of ${voters.length} voters are healthy (${unhealthy})`;
   if (left < 0) return `no majority: ${healthy} of ${voters.length} voters are healthy, writes wait (${unhealthy})`;
   if (left === 0 && sick.length > 0) return `${unhealthy}, so one more failure stops all writes`;
   if (voters.length === 1) return "one failure stops all writes: there is only one voter; add nodes to have 3 or 5";
   if (left === 0) return `one failure stops all writes: all ${voters.length} voters are needed; add nodes to have 3 or 5`;
   if (sick.length > 0) return `can lose ${more}; ${unhealthy}`;
   return `can lose ${more}`;
+}
+
+// isLed reports whether the leader and most voters answer. They may commit even if they are unhealthy.
+export function isLed(nodes, leader) {
+  const voters = nodes.filter((n) => n.role !== "nonvoter");
+  const answering = voters.filter((n) => n.healthy || n.applied_index > 0);
+  return answering.length > voters.length / 2 && answering.some((n) => n.id === leader);
 }
 
 // spare returns how many voters can fail before the majority is lost.
@@ -91,8 +99,9 @@ function card(n, leader, newest, now) {
   put(c.role, n.role);
   put(c.state, { down: "down", sick: "unhealthy", leader: "healthy", well: "healthy" }[state]);
   const split = n.other_side && `Another side of this cluster runs on ${n.other_side} since a recovery. Stop one side, and let its nodes rejoin.`;
-  put(c.problem, [split, n.problem].filter(Boolean).join(" "));
-  c.problem.hidden = !split && !n.problem;
+  const slow = n.healthy && n.slow_write_ms && `Slow disk: its latest write to the log took ${count(n.slow_write_ms)} ms.`;
+  put(c.problem, [split, slow, n.problem].filter(Boolean).join(" "));
+  c.problem.hidden = !split && !slow && !n.problem;
   if (answered) {
     Object.assign(c, { applied: n.applied_index, seen: now });
     put(c.index, count(n.applied_index));

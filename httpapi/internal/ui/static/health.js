@@ -1,5 +1,5 @@
 // The health indicator in the header, and the banner about a lost connection.
-import { note, spare } from "./cluster.js";
+import { isLed, note, spare } from "./cluster.js";
 import { $, h, put, render } from "./dom.js";
 import { clock } from "./format.js";
 import { supply } from "./keyspace-card.js";
@@ -8,7 +8,7 @@ import { refresh } from "./router.js";
 const known = { connection: "", error: null, cluster: null, node: "", keyspaces: [] };
 let lostAt = null;
 
-const noMajority = () => Boolean(known.cluster) && spare(known.cluster.nodes) < 0;
+const noMajority = () => Boolean(known.cluster) && spare(known.cluster.nodes) < 0 && !isLed(known.cluster.nodes, known.cluster.leader);
 
 // readLevel returns the query parameters for a read. Without a majority, the node can still show its own state.
 export const readLevel = () => (noMajority() ? { consistency: "local" } : {});

@@ -116,7 +116,7 @@ func TestClockCommand(t *testing.T) {
 
 func TestTolerance(t *testing.T) {
 	for _, tt := range []struct {
-		nodes string // V/v: healthy/unhealthy voter, N/n: healthy/unhealthy non-voter
+		nodes string // V/v: healthy/silent voter, u: unhealthy voter that answers, N/n: healthy/silent non-voter; the first leads
 		want  string
 	}{
 		{"VVV", "can lose 1 more node"},
@@ -125,6 +125,9 @@ func TestTolerance(t *testing.T) {
 		{"VvV", "n1 and n3 cannot be lost: n2 is unhealthy, so one more failure stops all writes"},
 		{"VvVvV", "n1 and n3 and n5 cannot be lost: n2 and n4 are unhealthy, so one more failure stops all writes"},
 		{"Vvv", "no majority: 1 of 3 voters are healthy, writes wait (n2 and n3 are unhealthy)"},
+		{"Vuv", "no node can be lost: 1 of 3 voters are healthy (n2 and n3 are unhealthy)"},
+		{"uuu", "no node can be lost: 0 of 3 voters are healthy (n1 and n2 and n3 are unhealthy)"},
+		{"vuu", "no majority: 0 of 3 voters are healthy, writes wait (n1 and n2 and n3 are unhealthy)"},
 		{"V", "no node can be lost: there is only one voter; add nodes to have 3 or 5"},
 		{"VV", "no node can be lost: all 2 voters are needed; add nodes to have 3 or 5"},
 		{"VVVn", "can lose 1 more node"},
@@ -137,9 +140,12 @@ func TestTolerance(t *testing.T) {
 			if c == 'N' || c == 'n' {
 				n.Role = "nonvoter"
 			}
+			if c == 'u' {
+				n.AppliedIndex = 7
+			}
 			nodes = append(nodes, n)
 		}
-		if got := tolerance(nodes); got != tt.want {
+		if got := tolerance(nodes, "n1"); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.nodes, got, tt.want)
 		}
 	}

@@ -33,7 +33,7 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 		if n.Healthy {
 			healthy = display.Cell{Text: "yes", Style: display.Good}
 		}
-		if n.Healthy || n.AppliedIndex > 0 { // it has answered
+		if hasAnswered(n) {
 			applied = fmt.Sprint(n.AppliedIndex)
 			if n.ID != status.Leader {
 				behind, heard := newest-min(newest, n.AppliedIndex), time.Duration(n.LastContactMS)*time.Millisecond
@@ -48,6 +48,10 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 		}
 		if n.Problem != "" {
 			remarks = append(remarks, fmt.Sprintf("%s: %s", n.ID, n.Problem))
+		}
+		if n.Healthy && n.SlowWriteMS > 0 {
+			took := time.Duration(n.SlowWriteMS) * time.Millisecond
+			remarks = append(remarks, fmt.Sprintf("%s has a slow disk: its latest write to the log took %s", n.ID, took))
 		}
 		if n.Healthy && n.Commands < newestKnown {
 			remarks = append(remarks, fmt.Sprintf("%s needs an upgrade: it supports command set %d, another node %d; the cluster uses %d", n.ID, n.Commands, newestKnown, status.Commands))
@@ -69,11 +73,11 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 		remarks = append(remarks, fmt.Sprintf("the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'", aheadOf(ahead, "the nodes'")))
 	}
 	t.Line("")
-	verdict := display.Cell{Text: tolerance(nodes), Style: display.Good}
+	verdict := display.Cell{Text: tolerance(nodes, status.Leader), Style: display.Good}
 	switch _, _, spare := splitVoters(nodes); {
 	case spare < 0:
 		verdict.Style = display.Bad
-		if status.Leader == "" { // otherwise a majority runs, and the remarks say what it lacks
+		if status.Leader == "" && !majorityAnswers(nodes) { // otherwise a majority runs, and the remarks say what it lacks
 			remarks = append(remarks, remote.AdviceNoMajority)
 		}
 	case spare == 0:
@@ -147,16 +151,37 @@ func splitVoters(nodes []client.Node) (well, sick []string, spare int) {
 	return well, sick, len(well) - ((len(well)+len(sick))/2 + 1)
 }
 
+func hasAnswered(n client.Node) bool { return n.Healthy || n.AppliedIndex > 0 }
+
+// majorityAnswers reports whether most voters run, healthy or not.
+func majorityAnswers(nodes []client.Node) bool {
+	voters, answering := 0, 0
+	for _, n := range nodes {
+		if n.Role == "nonvoter" {
+			continue
+		}
+		voters++
+		if hasAnswered(n) {
+			answering++
+		}
+	}
+	return answering > voters/2
+}
+
 // tolerance describes how many nodes can fail before the majority that writes need is lost. Only voters
 // count.
-func tolerance(nodes []client.Node) string {
+func tolerance(nodes []client.Node, leader string) string {
 	well, sick, spare := splitVoters(nodes)
 	healthy, voters := len(well), len(well)+len(sick)
 	unhealthy := strings.Join(sick, " and ") + " is unhealthy"
 	if len(sick) > 1 {
 		unhealthy = strings.Join(sick, " and ") + " are unhealthy"
 	}
+
+	isLed := slices.ContainsFunc(nodes, func(n client.Node) bool { return n.ID == leader && hasAnswered(n) })
 	switch {
+	case spare < 0 && isLed && majorityAnswers(nodes): // unhealthy voters may still commit
+		return fmt.Sprintf("no node can be lost: %d of %d voters are healthy (%s)", healthy, voters, unhealthy)
 	case spare < 0:
 		return fmt.Sprintf("no majority: %d of %d voters are healthy, writes wait (%s)", healthy, voters, unhealthy)
 	case spare == 0 && len(sick) > 0:
