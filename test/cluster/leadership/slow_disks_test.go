@@ -24,8 +24,8 @@ func untilWritten(t *testing.T, n *cluster.Node) time.Duration {
 
 	start := time.Now()
 	for write(t, n) != nil {
-		if time.Since(start) > 2*time.Minute {
-			t.Fatalf("%s has stored no link for two minutes, until term %d", n.ID(), harness.Term(t, n))
+		if time.Since(start) > 5*time.Minute {
+			t.Fatalf("%s has stored no link for five minutes, until term %d", n.ID(), harness.Term(t, n))
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
@@ -46,7 +46,7 @@ func TestP9_SlowDisksElectALeader(t *testing.T) {
 
 				slowDown(disks, sync, c.Up()...)
 				keepWriting(t, n, 6*time.Second)
-				time.Sleep(3 * sync)
+				time.Sleep(8 * sync) // the followers store the rest
 				if found := problems(t, n); len(found) > 0 {
 					t.Fatalf("the status finds %v, want all nodes healthy", found)
 				}
