@@ -45,9 +45,9 @@ type Submitter interface {
 	SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
 }
 
-// Network knows how far away the other members are. Package raftnet documents the method.
+// Network knows how far away a majority is. Package raftnet documents the method.
 type Network interface {
-	Distances() (majority, farthest time.Duration)
+	Distance() time.Duration
 }
 
 // Config is what a Proposer needs of its node.
@@ -93,19 +93,16 @@ func New(ctx context.Context, cfg Config) *Proposer {
 	return p
 }
 
-// gap returns how soon an entry may follow one that is not committed yet. A member that lags gets 64 entries per round
-// trip. To let it catch up, fewer new entries must be proposed in a round trip to the farthest member.
+// gap returns how soon an entry may follow one that is not committed yet.
 func (p *Proposer) gap() time.Duration {
-	majority, farthest := p.cfg.Network.Distances()
-	return pace.Gap(majority, max(time.Duration(p.work.Load()), farthest/pace.MaxOverlap))
+	return pace.Gap(p.cfg.Network.Distance(), time.Duration(p.work.Load()))
 }
 
 // observe records how long an entry took until it was applied.
 func (p *Proposer) observe(took time.Duration) {
 	p.took.Observe(took.Seconds())
 	if p.cfg.Network != nil {
-		majority, _ := p.cfg.Network.Distances()
-		p.work.Store(int64(pace.Work(time.Duration(p.work.Load()), took, majority)))
+		p.work.Store(int64(pace.Work(time.Duration(p.work.Load()), took, p.cfg.Network.Distance())))
 	}
 }
 

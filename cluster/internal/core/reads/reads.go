@@ -61,10 +61,7 @@ type Reader struct {
 // New returns the reader of a node that closes with ctx. age is the initial value of Age.
 func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 	r := &Reader{ctx: ctx, cfg: cfg}
-	r.rounds.Gap = func() time.Duration {
-		majority, _ := cfg.Transport.Distances()
-		return pace.Gap(majority, 0)
-	}
+	r.rounds.Gap = func() time.Duration { return pace.Gap(cfg.Transport.Distance(), 0) }
 	r.fresh.start = cfg.Started
 	r.fresh.currentAt.Store(-int64(age))
 	return r

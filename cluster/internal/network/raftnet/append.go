@@ -12,7 +12,7 @@ import (
 var errDeposed = errors.New("this node no longer leads in the term of the entries")
 
 // AppendEntries sends a heartbeat, or the entries that the peer's pipeline has not sent yet. When it returns, args
-// contains only the entries that the answer is about.
+// contains the entries that the answer is about, which may be fewer or more than raft has put there.
 //
 // It only sends entries if this node still leads in the term of the request. Raft reads the
 // entries from the log after their predecessor, and may do so long after this node was deposed.
@@ -26,6 +26,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if len(args.Entries) == 0 {
 		return t.appendEmpty(id, target, args, resp)
 	}
+	t.extend(id, args) // it reads the log too, so the check of the term must follow it
 	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}

@@ -37,6 +37,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.appended.Store(&h.Appended)
 	t.follower.Store(&h.Follower)
 	t.commit.Store(new(n.commitOfTerm))
+	t.entry.Store(new(n.entry))
 	t.unreachable.wanted.Store(new(n.replicatesTo))
 	t.votersID.Store(new(n.votersID))
 	t.receiver.Store(&receiver{snaps: snaps, applied: r.AppliedIndex, log: logger})
@@ -67,6 +68,16 @@ func (n node) commitOfTerm(term uint64) uint64 {
 	return 0
 }
 
+// entry returns an entry that raft has stored, or nil if it cannot be read. Raft finds out why
+// when it needs the entry itself.
+func (n node) entry(index uint64) *raft.Log {
+	var e raft.Log
+	if index > n.raft.LastIndex() || n.logs.GetLog(index, &e) != nil {
+		return nil
+	}
+	return &e
+}
+
 // replicatesTo reports whether this node leads in the term and the peer is a member.
 func (n node) replicatesTo(id raft.ServerID, term uint64) bool {
 	return n.leads(term) && slices.ContainsFunc(n.servers(), func(s raft.Server) bool { return s.ID == id })
@@ -83,30 +94,30 @@ func (t *Transport) BeginRound() (round uint64) {
 	return round
 }
 
-// Distances returns the round trip in which this leader hears from a majority of the voters, and the one to the
-// farthest member. Members that do not answer are left out.
-func (t *Transport) Distances() (majority, farthest time.Duration) {
+// Distance returns the round trip in which this leader hears from a majority of the voters, or 0
+// if no majority answers.
+func (t *Transport) Distance() time.Duration {
 	r := t.raft.Load()
 	if r == nil {
-		return 0, 0
+		return 0
 	}
+
 	voters, answering := 0, make([]time.Duration, 0, 8)
 	for _, s := range r.GetConfiguration().Configuration().Servers {
-		if s.Suffrage == raft.Voter {
-			voters++
-		}
-		if t.IsAway(s.ID, r.CurrentTerm()) {
+		if s.Suffrage != raft.Voter {
 			continue
 		}
-		roundTrip := t.RoundTrips.To(s.ID) // 0 for this node
-		if farthest = max(farthest, roundTrip); s.Suffrage == raft.Voter {
-			answering = append(answering, roundTrip)
+		voters++
+		if !t.IsAway(s.ID, r.CurrentTerm()) {
+			answering = append(answering, t.RoundTrips.To(s.ID)) // 0 for this node
 		}
 	}
-	if slices.Sort(answering); len(answering) <= voters/2 {
-		return 0, farthest
+	if len(answering) <= voters/2 {
+		return 0
 	}
-	return answering[voters/2], farthest
+
+	slices.Sort(answering)
+	return answering[voters/2]
 }
 
 // AwaitRound returns true once a majority of the voters has confirmed the round in the term, and

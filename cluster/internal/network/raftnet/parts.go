@@ -15,11 +15,52 @@ const (
 	partsTime = 1 * time.Second // no part starts later, so that raft learns about the earlier ones
 )
 
+// raftBatch is the most entries that raft puts into an append. That is too few for a distant peer:
+// at 150 ms, it would get 430 a second. Raft's own limit cannot be raised, because it would then
+// read as many large entries at once.
+//
+// So a pipeline starts with raftBatch entries per append, and allows twice as many as the peer has
+// accepted within partsTime. Appends soon fill a part, except on a link that is too narrow for one.
+const raftBatch = 64
+
+// entryOverhead stands for what an entry costs besides its data, in memory and in the time to apply it.
+const entryOverhead = 512
+
+// sizeOf returns how many bytes an entry counts for.
+func sizeOf(e *raft.Log) int { return len(e.Data) + entryOverhead }
+
+// extend adds the next entries of the log to a full request of raft, up to one part. Raft reads
+// from the request how far the peer has come, so it continues after them.
+func (t *Transport) extend(id raft.ServerID, args *raft.AppendEntriesRequest) {
+	read := t.entry.Load()
+	if read == nil || len(args.Entries) < raftBatch {
+		return
+	}
+
+	bytes := 0
+	for _, e := range args.Entries {
+		bytes += sizeOf(e)
+	}
+
+	batch := t.pipelines.batchAfter(id, args.Term, args.PrevLogEntry)
+	for len(args.Entries) < batch && bytes < partBytes {
+		next := (*read)(args.PrevLogEntry + uint64(len(args.Entries)) + 1)
+		if next == nil {
+			return
+		}
+
+		bytes += sizeOf(next)
+		if bytes <= partBytes {
+			args.Entries = append(args.Entries, next)
+		}
+	}
+}
+
 // firstPart returns how many of the entries to send in the first part.
 func firstPart(entries []*raft.Log) int {
 	bytes := 0
 	for i, e := range entries {
-		if bytes += len(e.Data); bytes > partBytes && i > 0 {
+		if bytes += sizeOf(e); bytes > partBytes && i > 0 {
 			return i
 		}
 	}

@@ -60,7 +60,7 @@ func TestPipelineSendsOnePart(t *testing.T) {
 	withPipeline(t, 0, func(r *pipeRig) {
 		large := commands(3, 6, 7, 8)
 		for _, e := range large {
-			e.Data = make([]byte, partBytes/2)
+			e.Data = make([]byte, partBytes/2-entryOverhead)
 		}
 		r.storing(large)
 		r.receive(accepts, 6, 7)

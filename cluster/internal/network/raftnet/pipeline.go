@@ -25,11 +25,9 @@ import (
 // entry has the same index and term: raft steps down after a failed write, and no node leads twice in a term. A
 // follower that accepts an append has the leader's log up to its end, whatever became of earlier appends.
 
-// Limits of the newest entries that are kept for pipelines. Raft itself serves a peer that lags more.
-const (
-	tailEntries = 256
-	tailBytes   = 2 * partBytes
-)
+// tailBytes bounds the newest entries that are kept for pipelines. A peer that lags more is served
+// from the log; see extend.
+const tailBytes = 2 * partBytes
 
 // maxCalls bounds the appends in a pipeline: a window with entries, two without, and raft's own.
 const maxCalls = 4 * pace.MaxOverlap
@@ -41,7 +39,7 @@ type pipelines struct {
 	mu     sync.Mutex
 	peers  map[raft.ServerID]*pipeline // nil once closed
 	tail   []*raft.Log                 // consecutive entries of one term, without member lists
-	weight int                         // bytes in tail
+	weight int                         // the sum of sizeOf in tail
 }
 
 // pipeline is a connection that carries the appends of one term to one peer, in order. It ends at its first error.
@@ -59,6 +57,7 @@ type pipeline struct {
 	calls    []*appendCall // not answered yet, oldest first
 	loaded   int           // those of calls that have entries
 	work     time.Duration // see pace.Work
+	batch    int           // the most entries in the next append; see raftBatch
 
 	sent    raftlog.Position // where the peer's log ends if it accepts all calls
 	acked   uint64           // up to where it has accepted the leader's log
@@ -100,20 +99,34 @@ func (ps *pipelines) keep(e *raft.Log) {
 	if n := len(ps.tail); n > 0 && (ps.tail[n-1].Index+1 != e.Index || ps.tail[n-1].Term != e.Term) {
 		ps.tail, ps.weight = nil, 0
 	}
-	ps.tail, ps.weight = append(ps.tail, e), ps.weight+len(e.Data)
-	for len(ps.tail) > tailEntries || ps.weight > tailBytes && len(ps.tail) > 1 {
-		ps.weight -= len(ps.tail[0].Data)
+	ps.tail, ps.weight = append(ps.tail, e), ps.weight+sizeOf(e)
+	for ps.weight > tailBytes && len(ps.tail) > 1 {
+		ps.weight -= sizeOf(ps.tail[0])
 		ps.tail[0], ps.tail = nil, ps.tail[1:]
 	}
 }
 
-// after returns the entries of the term that follow an index, if the tail and the log still have them.
-func (ps *pipelines) after(term, index uint64) []*raft.Log {
+// after returns up to most entries of the term that follow an index, if the tail and the log still have them.
+func (ps *pipelines) after(term, index uint64, most int) []*raft.Log {
 	if len(ps.tail) == 0 || ps.tail[0].Term != term || index+1 < ps.tail[0].Index || index < ps.t.retention.compacted.Load() {
 		return nil
 	}
 	rest := ps.tail[min(index+1-ps.tail[0].Index, uint64(len(ps.tail))):]
+	rest = rest[:min(len(rest), most)]
 	return slices.Clone(rest[:firstPart(rest)])
+}
+
+// batchAfter returns how many entries an append of raft after the index should have. It returns 0
+// if that append needs no more entries, because the pipeline is new or has sent the next one.
+func (ps *pipelines) batchAfter(id raft.ServerID, term, index uint64) int {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+
+	p := ps.peers[id]
+	if p == nil || p.term != term || p.err != nil || p.sent.Index > index {
+		return 0
+	}
+	return p.batch
 }
 
 // windows returns how many appends with entries, and how many without, may be in flight. The peer syncs its log for
@@ -138,7 +151,7 @@ func (ps *pipelines) advance(p *pipeline) {
 	loaded, empty := ps.windows(p)
 	var entries []*raft.Log
 	if p.loaded == 0 || p.loaded < loaded && !ps.isLate(p, p.calls[0]) {
-		entries = ps.after(p.term, p.sent.Index)
+		entries = ps.after(p.term, p.sent.Index, p.batch)
 	}
 	awaited := p.confirm || p.told < p.wants && p.wants <= p.sent.Index
 	if len(entries) == 0 && (!awaited || len(p.calls)-p.loaded >= empty) {
@@ -186,6 +199,9 @@ func (ps *pipelines) answer(p *pipeline) {
 	} else if p.acked = max(p.acked, c.last.Index); p.acked > p.sent.Index {
 		p.sent = c.last
 	}
+	if !p.refused && time.Since(c.queued) < partsTime {
+		p.batch = max(p.batch, 2*len(c.request.Entries))
+	}
 	if !p.refused && p.loaded > 2 && p.merged <= c.last.Index && ps.isLate(p, c) {
 		ps.merge(p, c.last)
 	}
@@ -201,7 +217,7 @@ func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
 // merge sends the entries in flight again, as one append. A peer whose disk has turned slow then syncs once instead of
 // once for each call, and answers the calls from its log.
 func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
-	entries := slices.DeleteFunc(ps.after(p.term, acked.Index), func(e *raft.Log) bool { return e.Index > p.sent.Index })
+	entries := ps.after(p.term, acked.Index, int(p.sent.Index-acked.Index))
 	if p.merged = p.sent.Index; len(entries) > 0 {
 		request := &raft.AppendEntriesRequest{RPCHeader: p.header, Term: p.term, PrevLogEntry: acked.Index, PrevLogTerm: acked.Term, Entries: entries}
 		ps.t.calls.Go(func() { _ = ps.t.appendAside(p.id, p.target, request, &raft.AppendEntriesResponse{}) })

@@ -31,7 +31,15 @@ type appendCall struct {
 // open starts a pipeline for the term of an append. The caller holds mu.
 func (ps *pipelines) open(id raft.ServerID, target raft.ServerAddress, first *raft.AppendEntriesRequest) *pipeline {
 	ctx, end := context.WithCancelCause(context.Background())
-	p := &pipeline{id: id, target: target, header: first.RPCHeader, term: first.Term, queue: make(chan *appendCall, maxCalls), end: end}
+	p := &pipeline{
+		id:     id,
+		target: target,
+		header: first.RPCHeader,
+		term:   first.Term,
+		queue:  make(chan *appendCall, maxCalls),
+		end:    end,
+		batch:  raftBatch,
+	}
 	p.answered.L = &ps.mu
 	ps.t.calls.Go(func() {
 		ps.run(ctx, p)

@@ -130,11 +130,11 @@ func TestPipelineToANearPeerCombinesEntries(t *testing.T) {
 
 func TestPipelineIsBounded(t *testing.T) {
 	withPipeline(t, time.Second, func(r *pipeRig) {
-		for index := range uint64(1000) {
+		for index := range uint64(10_000) {
 			r.storing(commands(3, 6+index))
 			r.pipelines.confirm([]raft.Server{{ID: "peer"}})
 		}
-		if n := r.inFlight(); n <= pace.MaxOverlap || n >= maxCalls || len(r.pipelines.tail) > tailEntries {
+		if n := r.inFlight(); n <= pace.MaxOverlap || n >= maxCalls || len(r.pipelines.tail) > tailBytes/entryOverhead {
 			r.t.Errorf("%d appends in flight, %d entries kept", n, len(r.pipelines.tail))
 		}
 	})

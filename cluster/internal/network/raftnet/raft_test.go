@@ -117,6 +117,7 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	if !c.bare {
 		wrapped.leads.Store(new(node{raft: n.raft}.leads))
 		wrapped.commit.Store(new(node{raft: n.raft}.commitOfTerm))
+		wrapped.entry.Store(new(node{raft: n.raft, logs: log}.entry))
 	}
 	return n
 }

@@ -2,9 +2,9 @@
 // pipelines entries to followers while the leader writes them, and sends snapshots without slowing down clients.
 //
 // Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per heartbeat. Large
-// appends are split, entries for an unreachable peer wait until it is back, and the log that the receiver of a
-// snapshot needs next is retained. The transport also knows whether a majority still follows this leader, which
-// linearizable reads rely on.
+// appends are split and small ones extended, entries for an unreachable peer wait until it is back, and the log that
+// the receiver of a snapshot needs next is retained. The transport also knows whether a majority still follows this
+// leader, which linearizable reads rely on.
 package raftnet
 
 import (
@@ -69,6 +69,7 @@ type Transport struct {
 	votersID         atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
 	electorate       atomic.Pointer[Electorate]
 	commit           atomic.Pointer[func(term uint64) uint64] // see commitIn
+	entry            atomic.Pointer[func(index uint64) *raft.Log]
 
 	snapshotting chan struct{} // holds a value while raft takes or installs a snapshot; see exclusive.go
 
