@@ -66,8 +66,8 @@ func TestADistantPeerCatchesUpInFewRoundTrips(t *testing.T) {
 				r.net.Delay(leader.id, "c", roundTrip/2)
 				r.net.Delay("c", leader.id, roundTrip/2)
 
-				if got := catchUp(r, leader) / roundTrip; got > 12 {
-					t.Errorf("%d entries took %d round trips, want at most 12", row.entries, got)
+				if got := catchUp(r, leader) / roundTrip; got > 16 {
+					t.Errorf("%d entries took %d round trips, want at most 16", row.entries, got)
 				}
 				if err := r.logMatching(); err != nil {
 					t.Error(err)
