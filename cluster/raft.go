@@ -79,7 +79,7 @@ func (n *Node) startRaft() error {
 	n.client = peers.NewClient(n.mux, failure.Decode)
 	n.router = forward.NewRouter(n.ctx, forward.Config{
 		Node: n.cfg.NodeID, Raft: n.raft, Lease: c.LeaderLeaseTimeout, Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
-		RoundTrips: &n.transport.RoundTrips,
+		RoundTrips: &n.transport.RoundTrips, KeyspaceOfNew: n.machine.KeyspaceOfNew,
 	})
 	n.peers = peers.NewPoller(peers.Config{
 		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,

@@ -44,6 +44,15 @@ type DomainSet = domains.Set
 // DomainSet returns the current domains without taking a lock, or nil if there are none.
 func (m *Machine) DomainSet() *DomainSet { return m.domains.Published() }
 
+// KeyspaceOfNew returns the key space of a new link: the one that the command names, or else, for a generated key, the
+// one that the link's domain names. "" is the default key space. op may be nil.
+func (m *Machine) KeyspaceOfNew(op *pb.CreateLink) string {
+	if op == nil || op.Keyspace != "" || op.Alias != "" || op.TakenKey != "" {
+		return op.GetKeyspace()
+	}
+	return m.DomainSet().Get(cmp.Or(op.Domain, DefaultDomain)).GetKeyspace()
+}
+
 // Domains returns the default domain and then the others by name, with their numbers of links.
 func (m *Machine) Domains() ([]*pb.Domain, error) { return domains.List(m.db) }
 

@@ -101,6 +101,65 @@ func TestDomainRefusals(t *testing.T) {
 	}
 }
 
+func nameKeyspace(domain, space string) *pb.Command {
+	return cmd(&pb.PutDomain{Name: domain, Keyspace: &space})
+}
+
+func TestADomainNamesOnlyAKeySpaceWithLinks(t *testing.T) {
+	d := driverWithDomains(t)
+	d.apply(createKeyspace(serials), createKeyspace(gifts))
+	for _, domain := range []string{DefaultDomain, oneDomain} {
+		equal(t, d.ok(nameKeyspace(domain, digits)).Domain.Keyspace, digits)
+		d.refused(pb.Code_KEYSPACE_NOT_FOUND, nameKeyspace(domain, "nope"))
+		d.refused(pb.Code_STANDALONE, nameKeyspace(domain, serials.Name))
+		d.refused(pb.Code_REDEEMABLE, nameKeyspace(domain, gifts.Name))
+		d.refused(pb.Code_INVALID, nameKeyspace(domain, longName))
+	}
+	d.refused(pb.Code_KEYSPACE_NOT_FOUND, cmd(&pb.PutDomain{Name: "b.example", Create: true, Keyspace: new("nope")}))
+}
+
+func TestKeyspaceOfNew(t *testing.T) {
+	d := driverWithDomains(t)
+	d.apply(nameKeyspace(DefaultDomain, hex), nameKeyspace(oneDomain, digits))
+	for op, want := range map[*pb.CreateLink]string{
+		nil:                                     "",
+		{}:                                      hex,
+		{Domain: oneDomain}:                     digits,
+		{Domain: otherDomain}:                   "",
+		{Domain: oneDomain, Keyspace: wide}:     wide,
+		{Domain: oneDomain, Alias: "a"}:         "",
+		{Domain: oneDomain, TakenKey: "123456"}: "",
+	} {
+		if got := d.m.KeyspaceOfNew(op); got != want {
+			t.Errorf("KeyspaceOfNew(%v) = %q, want %q", op, got, want)
+		}
+	}
+}
+
+// A client that knows only the targets must not reset the other settings, and a restore brings back those of its backup.
+func TestSettingsOfADomainLast(t *testing.T) {
+	for _, domain := range []string{DefaultDomain, oneDomain} {
+		d := driverWithDomains(t)
+		settings := func() string {
+			row := d.m.DomainSet().Get(domain)
+			return fmt.Sprintf("%v %q", row.GetTryLowerCase(), row.GetKeyspace())
+		}
+		d.ok(cmd(&pb.PutDomain{Name: domain, TryLowerCase: new(true), Keyspace: new(digits)}))
+		d.ok(cmd(&pb.PutDomain{Name: domain, RootUrl: new("https://b.example/")}))
+		d.reopen()
+		equal(t, settings(), fmt.Sprintf("true %q", digits))
+
+		file := d.backup()
+		for _, asJob := range []bool{false, true} {
+			d.restoreAround(file, asJob, func() {
+				d.ok(cmd(&pb.PutDomain{Name: domain, TryLowerCase: new(false), Keyspace: new("")}))
+				equal(t, settings(), `false ""`)
+			})
+			equal(t, settings(), fmt.Sprintf("true %q", digits))
+		}
+	}
+}
+
 func TestRestoreDomains(t *testing.T) {
 	for _, asJob := range []bool{false, true} {
 		d := driverWithDomains(t)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // domain returns the name of a domain that may exist. One name starts with another one.
@@ -26,8 +27,20 @@ func (w *world) domainCommand() *pb.Command {
 		return cmd(&pb.DeleteDomain{Name: name})
 	}
 	targets := []*string{nil, nil, proto.String(""), proto.String("https://a.example/")}
-	return cmd(&pb.PutDomain{Name: name, Create: !w.chance(4, "update"),
-		RootUrl: pick(w, targets, "root"), UnknownKeyUrl: pick(w, targets, "unknown key"), UnknownPathUrl: pick(w, targets, "unknown path")})
+	put := &pb.PutDomain{
+		Name:           name,
+		Create:         !w.chance(4, "update"),
+		RootUrl:        pick(w, targets, "root"),
+		UnknownKeyUrl:  pick(w, targets, "unknown key"),
+		UnknownPathUrl: pick(w, targets, "unknown path"),
+	}
+	if w.model.State.Version >= cmdset.DomainSettings {
+		put.TryLowerCase = pick(w, []*bool{nil, new(true), new(false)}, "lower case")
+		if w.chance(2, "names a key space") {
+			put.Keyspace = new(pick(w, []string{w.space(), digits, gifts.Name, pins.Name, serials.Name}, "key space of the domain"))
+		}
+	}
+	return cmd(put)
 }
 
 // amongDomains returns a random command for a cluster that knows domains.

@@ -100,7 +100,11 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_DeleteVisits:
 		return cmdset.VisitDetails
 	case *pb.Command_PutDomain:
-		return max(cmdset.Domains, needs(cmdset.PausedLinks, op.PutDomain.ExpiredUrl != nil || op.PutDomain.PausedUrl != nil))
+		put := op.PutDomain
+		return max(
+			cmdset.Domains,
+			needs(cmdset.PausedLinks, put.ExpiredUrl != nil || put.PausedUrl != nil),
+			needs(cmdset.DomainSettings, put.TryLowerCase != nil || put.Keyspace != nil))
 	case *pb.Command_DeleteDomain:
 		return cmdset.Domains
 	case *pb.Command_PutWebhook:

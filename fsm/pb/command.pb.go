@@ -1990,7 +1990,8 @@ type CreateLink struct {
 	Alias     string        `protobuf:"bytes,1,opt,name=alias,proto3" json:"alias,omitempty"`
 	TakenKey  string        `protobuf:"bytes,2,opt,name=taken_key,json=takenKey,proto3" json:"taken_key,omitempty"`
 	Generated *GeneratedKey `protobuf:"bytes,3,opt,name=generated,proto3" json:"generated,omitempty"`
-	// Key space of the generated or taken key; "" is the default key space.
+	// Key space of the generated or taken key; "" is the default key space. The leader fills in that of the domain
+	// before it adds a generated key.
 	Keyspace string `protobuf:"bytes,4,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	Link     *Link  `protobuf:"bytes,5,opt,name=link,proto3" json:"link,omitempty"`
 	// Used with taken_key: the log index of the last lease of this term that had reached the leader's buffer
@@ -2822,6 +2823,8 @@ type PutDomain struct {
 	UnknownPathUrl *string `protobuf:"bytes,5,opt,name=unknown_path_url,json=unknownPathUrl,proto3,oneof" json:"unknown_path_url,omitempty"`
 	ExpiredUrl     *string `protobuf:"bytes,160,opt,name=expired_url,json=expiredUrl,proto3,oneof" json:"expired_url,omitempty"`
 	PausedUrl      *string `protobuf:"bytes,161,opt,name=paused_url,json=pausedUrl,proto3,oneof" json:"paused_url,omitempty"`
+	TryLowerCase   *bool   `protobuf:"varint,170,opt,name=try_lower_case,json=tryLowerCase,proto3,oneof" json:"try_lower_case,omitempty"`
+	Keyspace       *string `protobuf:"bytes,171,opt,name=keyspace,proto3,oneof" json:"keyspace,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2901,6 +2904,20 @@ func (x *PutDomain) GetExpiredUrl() string {
 func (x *PutDomain) GetPausedUrl() string {
 	if x != nil && x.PausedUrl != nil {
 		return *x.PausedUrl
+	}
+	return ""
+}
+
+func (x *PutDomain) GetTryLowerCase() bool {
+	if x != nil && x.TryLowerCase != nil {
+		return *x.TryLowerCase
+	}
+	return false
+}
+
+func (x *PutDomain) GetKeyspace() string {
+	if x != nil && x.Keyspace != nil {
+		return *x.Keyspace
 	}
 	return ""
 }
@@ -4865,7 +4882,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\v_if_version\"\"\n" +
 	"\n" +
 	"BuildIndex\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\rR\x05index\"\xd4\x02\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\"\xc2\x03\n" +
 	"\tPutDomain\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06create\x18\x02 \x01(\bR\x06create\x12\x1e\n" +
@@ -4875,12 +4892,16 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vexpired_url\x18\xa0\x01 \x01(\tH\x03R\n" +
 	"expiredUrl\x88\x01\x01\x12#\n" +
 	"\n" +
-	"paused_url\x18\xa1\x01 \x01(\tH\x04R\tpausedUrl\x88\x01\x01B\v\n" +
+	"paused_url\x18\xa1\x01 \x01(\tH\x04R\tpausedUrl\x88\x01\x01\x12*\n" +
+	"\x0etry_lower_case\x18\xaa\x01 \x01(\bH\x05R\ftryLowerCase\x88\x01\x01\x12 \n" +
+	"\bkeyspace\x18\xab\x01 \x01(\tH\x06R\bkeyspace\x88\x01\x01B\v\n" +
 	"\t_root_urlB\x12\n" +
 	"\x10_unknown_key_urlB\x13\n" +
 	"\x11_unknown_path_urlB\x0e\n" +
 	"\f_expired_urlB\r\n" +
-	"\v_paused_url\"\"\n" +
+	"\v_paused_urlB\x11\n" +
+	"\x0f_try_lower_caseB\v\n" +
+	"\t_keyspace\"\"\n" +
 	"\fDeleteDomain\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"a\n" +
 	"\vStageBackup\x12\x18\n" +

@@ -1207,6 +1207,11 @@ type Domain struct {
 	// The same for links that have expired or are used up, and for paused links.
 	ExpiredUrl string `protobuf:"bytes,160,opt,name=expired_url,json=expiredUrl,proto3" json:"expired_url,omitempty"`
 	PausedUrl  string `protobuf:"bytes,161,opt,name=paused_url,json=pausedUrl,proto3" json:"paused_url,omitempty"`
+	// Visitors of a key that has never had a link get the alias with the same letters in lower case.
+	TryLowerCase bool `protobuf:"varint,170,opt,name=try_lower_case,json=tryLowerCase,proto3" json:"try_lower_case,omitempty"`
+	// Key space of the generated keys of new links that name none; "" is the default key space. After a restore, it
+	// may be missing or have no links.
+	Keyspace string `protobuf:"bytes,171,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	// Number of links. It is not stored for the default domain.
 	Links         uint64 `protobuf:"varint,6,opt,name=links,proto3" json:"links,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1288,6 +1293,20 @@ func (x *Domain) GetExpiredUrl() string {
 func (x *Domain) GetPausedUrl() string {
 	if x != nil {
 		return x.PausedUrl
+	}
+	return ""
+}
+
+func (x *Domain) GetTryLowerCase() bool {
+	if x != nil {
+		return x.TryLowerCase
+	}
+	return false
+}
+
+func (x *Domain) GetKeyspace() string {
+	if x != nil {
+		return x.Keyspace
 	}
 	return ""
 }
@@ -2770,7 +2789,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\tcountries\x18\x04 \x03(\tR\tcountries\x12\x14\n" +
 	"\x05query\x18\x05 \x03(\tR\x05query\x12\x12\n" +
 	"\x04from\x18\x06 \x01(\x03R\x04from\x12\x16\n" +
-	"\x06before\x18\a \x01(\x03R\x06before\"\x80\x02\n" +
+	"\x06before\x18\a \x01(\x03R\x06before\"\xc4\x02\n" +
 	"\x06Domain\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -2781,7 +2800,9 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\vexpired_url\x18\xa0\x01 \x01(\tR\n" +
 	"expiredUrl\x12\x1e\n" +
 	"\n" +
-	"paused_url\x18\xa1\x01 \x01(\tR\tpausedUrl\x12\x14\n" +
+	"paused_url\x18\xa1\x01 \x01(\tR\tpausedUrl\x12%\n" +
+	"\x0etry_lower_case\x18\xaa\x01 \x01(\bR\ftryLowerCase\x12\x1b\n" +
+	"\bkeyspace\x18\xab\x01 \x01(\tR\bkeyspace\x12\x14\n" +
 	"\x05links\x18\x06 \x01(\x04R\x05links\"R\n" +
 	"\n" +
 	"IndexBuild\x12\x1a\n" +

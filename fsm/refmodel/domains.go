@@ -14,10 +14,11 @@ import (
 )
 
 const (
-	defaultDomain = "default"
-	maxDomains    = 1000 // besides the default one
-	maxDomainName = 253
-	maxDomainURL  = 2048
+	defaultDomain  = "default"
+	maxDomains     = 1000 // besides the default one
+	maxDomainName  = 253
+	maxDomainURL   = 2048
+	maxDomainSpace = 64
 	// bound starts the keys of Model.Links that only record that a key has had a link in an added domain.
 	bound = "~~"
 )
@@ -55,8 +56,11 @@ func (m *Model) putDomain(op *pb.PutDomain) *pb.Result {
 	row.UnknownPathUrl = *cmp.Or(op.UnknownPathUrl, &row.UnknownPathUrl)
 	row.ExpiredUrl = *cmp.Or(op.ExpiredUrl, &row.ExpiredUrl)
 	row.PausedUrl = *cmp.Or(op.PausedUrl, &row.PausedUrl)
+	row.TryLowerCase = *cmp.Or(op.TryLowerCase, &row.TryLowerCase)
+	row.Keyspace = *cmp.Or(op.Keyspace, &row.Keyspace)
+	space := op.GetKeyspace()
 	switch {
-	case !m.since(6), !domainName.MatchString(op.Name + "."), len(op.Name) > maxDomainName,
+	case !m.since(6), !domainName.MatchString(op.Name + "."), len(op.Name) > maxDomainName, len(space) > maxDomainSpace,
 		max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl), len(row.ExpiredUrl), len(row.PausedUrl)) > maxDomainURL:
 		return code(pb.Code_INVALID)
 	case !op.Create && !m.hasDomain(op.Name):
@@ -65,6 +69,13 @@ func (m *Model) putDomain(op *pb.PutDomain) *pb.Result {
 		return code(pb.Code_DOMAIN_EXISTS)
 	case op.Create && added(m.Domains) >= maxDomains:
 		return code(pb.Code_TOO_MANY_DOMAINS)
+	case space == "":
+	case m.Space(space) == nil:
+		return code(pb.Code_KEYSPACE_NOT_FOUND)
+	case m.isRedeemable(space):
+		return code(pb.Code_REDEEMABLE)
+	case m.Space(space).Row.Standalone:
+		return code(pb.Code_STANDALONE)
 	}
 	m.Domains[op.Name] = row
 	told := proto.CloneOf(row)

@@ -145,6 +145,11 @@ const (
 	RevokeReplays = 13 // revoking a revoked take, or one of its codes, is a replay
 )
 
+// The changes of version 13 to the shortener.
+const (
+	DomainSettings = 13 // a domain can try aliases in lower case, and name the key space of its new links
+)
+
 // The changes of version 13 to restores.
 const (
 	RelatedBackups = 13 // a cluster merges another cluster's backup if it already has the key spaces of that cluster

@@ -60,6 +60,9 @@ func DomainOf(id string) string {
 // MaxDomainName is the maximum length of a domain's name in bytes, as in the DNS.
 const MaxDomainName = 253
 
+// MaxKeyspaceName is the maximum length of a key space's name in bytes.
+const MaxKeyspaceName = 64
+
 const maxDomainURL = 2048 // bytes
 
 // IsDomainName reports whether a name has the stored form. Front ends convert other spellings, because that
@@ -76,5 +79,6 @@ func IsDomainName(name string) bool {
 
 // IsValidDomain reports whether a row of domains is within the limits.
 func IsValidDomain(row *pb.Domain) bool {
-	return IsDomainName(row.Name) && max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl), len(row.ExpiredUrl), len(row.PausedUrl)) <= maxDomainURL
+	longest := max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl), len(row.ExpiredUrl), len(row.PausedUrl))
+	return IsDomainName(row.Name) && longest <= maxDomainURL && len(row.Keyspace) <= MaxKeyspaceName
 }

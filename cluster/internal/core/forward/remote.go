@@ -120,7 +120,7 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 	later := map[string][]int{} // indexes of commands, by key space
 	for i, a := range answers {
 		if a.Err == failure.ErrWouldWait {
-			space := spaceOf(commands[i])
+			space := r.router.cfg.spaceOf(commands[i])
 			later[space] = append(later[space], i)
 		}
 	}
@@ -144,12 +144,15 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 }
 
 // spaceOf returns the key space whose keys the command needs.
-func spaceOf(cmd *pb.Command) string {
+func (c Config) spaceOf(cmd *pb.Command) string {
 	if op := cmd.GetLease(); op != nil {
 		return op.Keyspace
 	}
 	if op := cmd.GetTakeCodes(); op != nil {
 		return op.Keyspace
+	}
+	if c.KeyspaceOfNew != nil {
+		return c.KeyspaceOfNew(cmd.GetCreateLink())
 	}
 	return cmd.GetCreateLink().GetKeyspace()
 }

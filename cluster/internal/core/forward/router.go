@@ -19,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Config is what a Router needs of its node.
@@ -30,6 +31,9 @@ type Config struct {
 	Client     *rpc.Client
 	RoundTrips *pace.RoundTrips // may be nil
 	Tracer     trace.Tracer     // may be nil
+
+	// KeyspaceOfNew returns the key space in which a new link will probably wait for its key. It may be nil.
+	KeyspaceOfNew func(*pb.CreateLink) string
 }
 
 // Router tracks who leads, and takes requests there. It is safe for concurrent use.

@@ -100,7 +100,7 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 }
 
 func TestATakeOfCodesWaitsWithItsOwnKeySpace(t *testing.T) {
-	if got := spaceOf(&pb.Command{Op: &pb.Command_TakeCodes{TakeCodes: &pb.TakeCodes{Keyspace: "gifts"}}}); got != "gifts" {
+	if got := (Config{}).spaceOf(&pb.Command{Op: &pb.Command_TakeCodes{TakeCodes: &pb.TakeCodes{Keyspace: "gifts"}}}); got != "gifts" {
 		t.Errorf("it waits with the key space %q", got)
 	}
 }

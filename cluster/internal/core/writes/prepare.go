@@ -23,6 +23,7 @@ const maxCommandBytes = 8 << 20
 // prepare checks the commands and adds the keys. A link that may already exist gets no key, because it probably needs
 // none. If it turns out not to exist, it gets a key on the retry, for which again is set.
 func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool) *prepared {
+	commands = l.nameKeyspaces(commands)
 	p := &prepared{original: commands, commands: commands}
 	var keyless []int
 	for i, cmd := range commands {
@@ -82,6 +83,22 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 		keyless = keyless[count:]
 	}
 	return p
+}
+
+// nameKeyspaces returns the commands, with a copy of each new link that gets the key space of its domain. The leader
+// decides that, because a front end may not have applied the last change of the domain yet.
+func (l *Leader) nameKeyspaces(commands []*pb.Command) []*pb.Command {
+	named := prepared{original: commands, commands: commands}
+	for i, cmd := range commands {
+		op := cmd.GetCreateLink()
+		if space := l.Machine.KeyspaceOfNew(op); space != op.GetKeyspace() {
+			link := &keyedLink{}
+			link.copyFrom(cmd)
+			link.create.Keyspace, link.command.Token = space, cmd.Token
+			named.replace(i, &link.command)
+		}
+	}
+	return named.commands
 }
 
 // mayExist reports whether there may be a link with this URL. It ignores errors of the store, which

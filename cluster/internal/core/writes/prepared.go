@@ -39,6 +39,16 @@ type keyedLink struct {
 	key     pb.GeneratedKey
 }
 
+// copyFrom copies a command that creates a link, except for its key and its token.
+func (l *keyedLink) copyFrom(from *pb.Command) {
+	op := from.GetCreateLink()
+	l.create.Keyspace, l.create.Link, l.create.Ttl, l.create.FindIfExists = op.Keyspace, op.Link, op.Ttl, op.FindIfExists
+	l.create.Domain, l.create.History = op.Domain, op.History
+	l.create.MaxLinks, l.create.Receipt = op.MaxLinks, op.Receipt
+	l.op.CreateLink = &l.create
+	l.command.Request, l.command.Idempotency, l.command.Op = from.Request, from.Idempotency, &l.op
+}
+
 // replace replaces a command by a copy.
 func (p *prepared) replace(i int, cmd *pb.Command) {
 	if &p.commands[0] == &p.original[0] {
@@ -49,13 +59,7 @@ func (p *prepared) replace(i int, cmd *pb.Command) {
 
 // addKey replaces a command by a copy with the key in l.create.
 func (p *prepared) addKey(i int, l *keyedLink) {
-	from := p.original[i]
-	op := from.GetCreateLink()
-	l.create.Keyspace, l.create.Link, l.create.Ttl, l.create.FindIfExists = op.Keyspace, op.Link, op.Ttl, op.FindIfExists
-	l.create.Domain, l.create.History = op.Domain, op.History
-	l.create.MaxLinks, l.create.Receipt = op.MaxLinks, op.Receipt
-	l.op.CreateLink = &l.create
-	l.command.Request, l.command.Idempotency, l.command.Op = from.Request, from.Idempotency, &l.op
+	l.copyFrom(p.original[i])
 	p.replace(i, &l.command)
 	p.bytes += keyBytes
 }

@@ -39,6 +39,11 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	return key, refused
 }
 
+// NeedForLinks returns a refusal unless name is "" or the name of a key space whose keys can get links.
+func (t *Tables) NeedForLinks(name string) *pb.Result {
+	return cmp.Or(t.Need(name), t.refuseRedeemable(name), t.refuseStandalone(name))
+}
+
 // refuseStandalone returns a refusal if the key space is standalone.
 func (t *Tables) refuseStandalone(name string) *pb.Result {
 	if lengths := t.lengths[cmp.Or(name, spacerow.Default)]; lengths != nil && lengths[0].row.Standalone {

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -20,7 +21,7 @@ const (
 	// MaxSpaces limits the number of key spaces: every node keeps their permutations in memory.
 	MaxSpaces = 1000
 	// MaxName is the maximum length of a key space's name, in characters of A-Z a-z 0-9 _ -.
-	MaxName = 64
+	MaxName = schema.MaxKeyspaceName
 )
 
 // Create adds a key space, or returns the existing one if it is the same.

@@ -23,13 +23,16 @@ const Max = 1000
 // Table is the table domains in memory. Any goroutine may call Published, and only the applying one the other methods.
 type Table struct {
 	tx        *txn.Txn
+	needSpace func(name string) *pb.Result
 	rows      map[string]*pb.Domain // by name
 	dirty     map[string]bool       // the current entry changed their number of links
 	published atomic.Pointer[Set]
 }
 
-// New returns a Table that has yet to be loaded.
-func New(tx *txn.Txn) *Table { return &Table{tx: tx} }
+// New returns a Table that has yet to be loaded. needSpace refuses a key space from which links cannot get their keys.
+func New(tx *txn.Txn, needSpace func(name string) *pb.Result) *Table {
+	return &Table{tx: tx, needSpace: needSpace}
+}
 
 // Load reads the table.
 func (t *Table) Load(db *store.DB) error {
@@ -67,6 +70,9 @@ func (t *Table) Put(op *pb.PutDomain) *pb.Result {
 	schema.Patch(&row.UnknownPathUrl, op.UnknownPathUrl)
 	schema.Patch(&row.ExpiredUrl, op.ExpiredUrl)
 	schema.Patch(&row.PausedUrl, op.PausedUrl)
+	schema.Patch(&row.TryLowerCase, op.TryLowerCase)
+	schema.Patch(&row.Keyspace, op.Keyspace)
+
 	switch missing := t.Need(op.Name); {
 	case !schema.IsValidDomain(row) || !t.tx.Uses(cmdset.Domains):
 		return refusal.New(pb.Code_INVALID, "domain %.80q", op.Name)
@@ -76,7 +82,12 @@ func (t *Table) Put(op *pb.PutDomain) *pb.Result {
 		return refusal.New(pb.Code_DOMAIN_EXISTS, "%s", op.Name)
 	case op.Create && t.count() >= Max:
 		return refusal.New(pb.Code_TOO_MANY_DOMAINS, "the limit is %d; delete unused ones", Max)
-	case op.Create:
+	}
+	if refused := t.needSpace(op.GetKeyspace()); refused != nil {
+		return refused
+	}
+
+	if op.Create {
 		row.CreatedAt = t.tx.State.Clock
 	}
 	t.tx.Put(store.Domains, []byte(row.Name), row)

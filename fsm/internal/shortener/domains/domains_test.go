@@ -20,7 +20,7 @@ type driver struct {
 
 func newDriver(t *testing.T) driver {
 	d := driver{Log: txntest.New(t)}
-	d.table = New(&d.Tx)
+	d.table = New(&d.Tx, func(string) *pb.Result { return nil })
 	d.Check(d.table.Load(d.DB))
 	return d
 }

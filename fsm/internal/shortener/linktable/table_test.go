@@ -29,7 +29,8 @@ type driver struct {
 func newDriver(t *testing.T) driver {
 	d := driver{Log: txntest.New(t)}
 	tx := &d.Tx
-	p := Parts{Keys: keytable.New(tx), Domains: domains.New(tx), Visits: visittable.New(tx), Journal: visittable.NewJournal(tx),
+	keys := keytable.New(tx)
+	p := Parts{Keys: keys, Domains: domains.New(tx, keys.NeedForLinks), Visits: visittable.New(tx), Journal: visittable.NewJournal(tx),
 		Changes: changelog.New(1<<10, 1), Cache: &linkcache.Cache{}}
 	p.Webhooks, p.Indexes = webhooks.New(tx, p.Domains.Need), lists.NewIndexes(tx, p.Visits)
 	d.table = New(tx, p)
