@@ -138,7 +138,7 @@ func printChanges(s *remote.Session) func(view) error {
 var numbers = regexp.MustCompile(`[0-9]+`)
 
 // fingerprint is equal for views that look the same to users: it ignores the progress of the log and of the
-// clocks, and the time since the last contact.
+// clocks, the time since the last contact, and how slow a slow disk is.
 func (v view) fingerprint() string {
 	if v.err != nil {
 		return "unreached"
@@ -152,6 +152,7 @@ func (v view) fingerprint() string {
 		lags, deaf := n.Healthy && newest-min(newest, n.AppliedIndex) > maxLag, n.Healthy && n.LastContactMS > maxSilence.Milliseconds() && n.ID != s.Leader
 		wrongClock := (time.Duration(n.ClockAheadMS) * time.Millisecond).Abs() > maxClockOffset
 		n.AppliedIndex, n.LastContactMS, n.ClockAheadMS = 0, 0, 0
+		n.SlowWriteMS = min(n.SlowWriteMS, 1)
 		n.Problem = numbers.ReplaceAllString(n.Problem, "")
 		if lags {
 			n.AppliedIndex = 1

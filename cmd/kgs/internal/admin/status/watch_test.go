@@ -52,6 +52,21 @@ func TestWatchAndClocks(t *testing.T) {
 	}
 }
 
+// No two writes take the same time. Only a disk that becomes slow, or recovers, is a change.
+func TestWatchAndSlowDisks(t *testing.T) {
+	with := func(writeMS int64) string {
+		nodes := []client.Node{{Healthy: true, SlowWriteMS: writeMS}}
+		return view{status: client.ClusterStatus{Nodes: nodes}}.fingerprint()
+	}
+
+	if got, want := with(361), with(352); got != want {
+		t.Errorf("after another slow write the fingerprint is %s, want %s", got, want)
+	}
+	if got := with(352); got == with(0) {
+		t.Errorf("a slow and a quick disk both have the fingerprint %s, want a change", got)
+	}
+}
+
 // TestWatchUnreachable: unreachable nodes and errors do not end the command. An insufficient token does.
 func TestWatchUnreachable(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
