@@ -2,6 +2,7 @@ package leadership
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -150,6 +151,72 @@ func TestP13_SharedStallsMakeNoNodeUnready(t *testing.T) {
 		status := c.Status(t)
 		if slices.ContainsFunc(status.Nodes, isSlow) || len(problems(t, leader)) > 0 || status.Term != term {
 			t.Errorf("after one quick write the status is %+v, want healthy nodes in term %d", status, term)
+		}
+	})
+}
+
+// Raft's main loop waits for the disk, so the old leader does not know yet that it was replaced.
+func TestAReplacedLeaderThatResignsCausesNoElection(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c, disks := startApart(t, 0, 0)
+		defer cure(c, disks)
+		old := c.WaitLeader()
+
+		disks[old].Slow(300 * time.Millisecond)
+		untilWritten(t, c.Node(old))
+		time.Sleep(300 * time.Millisecond)
+		disks[old].Slow(4900 * time.Millisecond)
+		go write(t, c.Node(old))
+		time.Sleep(100 * time.Millisecond)
+
+		c.Isolate(old)
+		time.Sleep(1500 * time.Millisecond)
+		next := c.Node(c.WaitLeaderOther(old))
+		term := harness.Term(t, next)
+
+		c.Heal()
+		time.Sleep(10 * time.Second)
+		if got := harness.Term(t, next); got != term {
+			t.Errorf("term %d follows term %d, want %s to stay", got, term, next.ID())
+		}
+	})
+}
+
+// The leader has committed nothing for a while, but another one would have done no better.
+func TestAHangOfAllFollowersCausesNoElection(t *testing.T) {
+	forEach(t, []time.Duration{6000, 9000}, func(t *testing.T, hang time.Duration) {
+		c, disks := startApart(t, 0, 0)
+		leader, term := c.Node(c.WaitLeader()), c.Status(t).Term
+
+		for _, id := range c.Followers(leader.ID()) {
+			time.AfterFunc(hang, disks[id].Hang())
+		}
+		keepWriting(t, leader, hang)
+		time.Sleep(10 * time.Second)
+		untilWritten(t, leader)
+
+		if got := harness.Term(t, leader); got != term {
+			t.Errorf("term %d follows term %d, want no election", got, term)
+		}
+	})
+}
+
+// A node that is cut off gets no write that could show that its disk has recovered.
+func TestP13_ASlowDiskHidesNoOtherProblem(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		c, disks := startApart(t, 0, 0)
+		defer cure(c, disks)
+		leader := c.WaitLeader()
+		sick := c.Followers(leader)[0]
+
+		disks[sick].Slow(1100 * time.Millisecond)
+		keepWriting(t, c.Node(leader), 3*time.Second)
+		c.Isolate(sick)
+		time.Sleep(10 * time.Second)
+
+		got := problems(t, c.Node(sick))[sick]
+		if !strings.Contains(got, "disk too slow") || !strings.Contains(got, "no leader is known") {
+			t.Errorf("the problem is %q, want the slow disk and the missing leader", got)
 		}
 	})
 }

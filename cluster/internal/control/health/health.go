@@ -253,7 +253,11 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	s.WriteMs = new(speed.Write.Milliseconds())
 	s.SlowDisk = speed.IsSlow()
 	if speed.IsSlow() && speed.Write > tooSlow {
-		s.Stall = "disk too slow: " + describeWrite(speed)
+		stall := "disk too slow: " + describeWrite(speed)
+		if s.Stall != "" { // it may have another cause, and the disk may have recovered long ago
+			stall += "; " + s.Stall
+		}
+		s.Stall = stall
 	}
 }
 

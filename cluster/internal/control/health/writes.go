@@ -48,11 +48,16 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	l.last = time.Since(l.began)
+	took := time.Since(l.began)
 	l.began = time.Time{}
-	if l.last >= SlowWrite {
-		l.slowRun += l.last
-	} else {
+
+	// A log that hangs refuses further writes at once, which does not make its disk quick.
+	switch {
+	case took >= SlowWrite:
+		l.last = took
+		l.slowRun += took
+	case err == nil:
+		l.last = took
 		l.slowRun = 0
 	}
 

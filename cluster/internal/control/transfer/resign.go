@@ -52,6 +52,9 @@ func (m *Mover) ResignWhenSick(ctx context.Context) {
 
 		why, voters := m.diagnose(ctx, &seen, patience)
 		switch {
+		case why != nil && knowLaterTerm(voters, term):
+			// Raft has not noticed that it was replaced. Another election would depose the new leader.
+			_ = m.resign(ctx, term, why, raft.Server{})
 		case why != nil:
 			// Without a successor, or if this fails, the followers notice the silence.
 			_ = m.resign(ctx, term, why, m.longestLog(voters))
@@ -112,6 +115,10 @@ func (m *Mover) resign(ctx context.Context, term uint64, why *leadership.Reason,
 		}
 	}
 	return fsm.ErrOutcomeUnknown
+}
+
+func knowLaterTerm(voters []peers.Member, term uint64) bool {
+	return slices.ContainsFunc(voters, func(v peers.Member) bool { return v.Status.GetTerm() > term })
 }
 
 // longestLog returns the voter that is most likely to win an election: no voter with a longer log
