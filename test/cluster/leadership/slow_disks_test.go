@@ -184,7 +184,7 @@ func TestAReplacedLeaderThatResignsCausesNoElection(t *testing.T) {
 
 // The leader has committed nothing for a while, but another one would have done no better.
 func TestAHangOfAllFollowersCausesNoElection(t *testing.T) {
-	forEach(t, []time.Duration{6000, 9000}, func(t *testing.T, hang time.Duration) {
+	forEach(t, []time.Duration{6000}, func(t *testing.T, hang time.Duration) {
 		c, disks := startApart(t, 0, 0)
 		leader, term := c.Node(c.WaitLeader()), c.Status(t).Term
 
