@@ -182,25 +182,6 @@ func TestAReplacedLeaderThatResignsCausesNoElection(t *testing.T) {
 	})
 }
 
-// The leader has committed nothing for a while, but another one would have done no better.
-func TestAHangOfAllFollowersCausesNoElection(t *testing.T) {
-	forEach(t, []time.Duration{6000}, func(t *testing.T, hang time.Duration) {
-		c, disks := startApart(t, 0, 0)
-		leader, term := c.Node(c.WaitLeader()), c.Status(t).Term
-
-		for _, id := range c.Followers(leader.ID()) {
-			time.AfterFunc(hang, disks[id].Hang())
-		}
-		keepWriting(t, leader, hang)
-		time.Sleep(10 * time.Second)
-		untilWritten(t, leader)
-
-		if got := harness.Term(t, leader); got != term {
-			t.Errorf("term %d follows term %d, want no election", got, term)
-		}
-	})
-}
-
 // A node that is cut off gets no write that could show that its disk has recovered.
 func TestP13_ASlowDiskHidesNoOtherProblem(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -61,4 +62,22 @@ func TestADiskIsSlowWhileItsLatestWritesAre(t *testing.T) {
 			}
 		})
 	}
+}
+
+type refusingLog struct{ raft.LogStore }
+
+func (refusingLog) StoreLogs([]*raft.Log) error { return errors.New("the disk hangs") }
+
+// Otherwise the leader would blame itself for the commits that a hang of its followers has delayed.
+func TestARefusedWriteDoesNotMakeADiskQuick(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		l := timedLog(5000)
+		l.LogStore = refusingLog{}
+		l.StoreLogs(nil)
+
+		want := Speed{Write: 5 * time.Second}
+		if got := l.Speed(); got != want {
+			t.Errorf("Speed = %+v, want %+v", got, want)
+		}
+	})
 }
