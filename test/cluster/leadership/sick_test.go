@@ -91,7 +91,6 @@ func TestP13_NobodyCountsOnASickFollower(t *testing.T) {
 				}
 
 				cure(c, disks)
-				keepWriting(t, leader, time.Second) // only a write shows that a disk has recovered
 				if len(problems(t, leader)) > 0 || c.Leader() != leader.ID() {
 					t.Errorf("after the cure, %s leads: %v", c.Leader(), problems(t, leader))
 				}

@@ -146,6 +146,11 @@ func TestP13_SharedStallsMakeNoNodeUnready(t *testing.T) {
 		}
 
 		slowDown(disks, 0, c.Up()...)
+		time.Sleep(5 * time.Second)
+		if found := problems(t, leader); len(found) > 0 {
+			t.Errorf("the status of the idle cluster finds %v, want all nodes healthy", found)
+		}
+
 		untilWritten(t, leader)
 		time.Sleep(100 * time.Millisecond)
 		status := c.Status(t)

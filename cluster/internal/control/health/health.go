@@ -252,9 +252,11 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	speed := m.Writes.Speed()
 	s.WriteMs = new(speed.Write.Milliseconds())
 	s.SlowDisk = speed.IsSlow()
-	if speed.IsSlow() && speed.Write > tooSlow {
+
+	// An idle disk cannot show that it has recovered, so old writes must not keep the node unhealthy.
+	if speed.IsSlow() && speed.Write > tooSlow && m.Writes.wroteWithin(patience(m.Heartbeat)) {
 		stall := "disk too slow: " + describeWrite(speed)
-		if s.Stall != "" { // it may have another cause, and the disk may have recovered long ago
+		if s.Stall != "" { // it may have another cause
 			stall += "; " + s.Stall
 		}
 		s.Stall = stall

@@ -33,6 +33,7 @@ type TimedLog struct {
 
 	mu      sync.Mutex
 	began   time.Time     // of the write in progress, or zero
+	ended   time.Time     // of the last write
 	last    time.Duration // how long the last write took
 	slowRun time.Duration // the sum of the slow writes since the last quick one
 }
@@ -50,6 +51,7 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 
 	took := time.Since(l.began)
 	l.began = time.Time{}
+	l.ended = time.Now()
 
 	// A log that hangs refuses further writes at once, which does not make its disk quick.
 	switch {
@@ -84,4 +86,12 @@ func (l *TimedLog) Speed() Speed {
 	}
 
 	return speed
+}
+
+// wroteWithin reports whether a write is in progress, or has ended within the given time.
+func (l *TimedLog) wroteWithin(limit time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	return !l.began.IsZero() || time.Since(l.ended) < limit
 }
