@@ -91,10 +91,30 @@ func (w writes) ownBefore(read *effect) *effect {
 // currentSince: the URL that was read may have been the link's after own. Only a restore ends a deletion.
 func (p *past) currentSince(own, read *effect) bool {
 	for _, e := range p.links[read.Key] {
-		between := func(r *effect) bool { return !own.later(r) && !r.later(e) && r.from <= read.to }
+		between := func(r *effect) bool { return !r.later(e) && p.revives(r, own, read) }
 		if e.Kind != Delete && e.URL == read.GotURL && e.from <= read.to && !own.later(e) && (own.Kind != Delete || slices.ContainsFunc(p.restores, between)) {
 			return true
 		}
 	}
 	return false
+}
+
+// revives reports whether a restore may have ended a deletion before the read. Its backup must lack the
+// deletion. It must also hold the link, or else somebody must have created the link again.
+func (p *past) revives(restore, deletion, read *effect) bool {
+	if deletion.later(restore) || restore.from > read.to {
+		return false
+	}
+	if backup := p.backups[restore.File]; backup != nil && deletion.before(backup) {
+		return false
+	}
+
+	for url := range p.held(read.Key, restore, p.restores) {
+		if url != "" {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.links[read.Key], func(e *effect) bool {
+		return e.Kind == Create && !deletion.later(e) && !restore.later(e) && e.from <= read.to
+	})
 }

@@ -51,6 +51,36 @@ func TestLocalReads(t *testing.T) {
 	})
 }
 
+// In each history, client 0 deletes x and is then redirected to v through the same node.
+func TestOnlySomeRestoresEndADeletion(t *testing.T) {
+	created, deleted := alias(10, 11, "x", "u"), remove(30, 31, "x")
+	lostUpdate := at("n2", 1, unknown(update(20, 21, "x", "v")))
+	createdAgain := at("n2", 1, alias(70, 71, "x", "v"))
+	read := redirect(90, 91, "x", "v")
+
+	judge(t, LocalReads, []judgement{
+		{"the backup has the link", "", []Op{
+			created, backup(12, 13, "f"), lostUpdate, deleted, restore(50, 51, "f"), read}},
+		{"the backup may have the link", "", []Op{
+			created, lostUpdate, backup(29, 32, "f"), deleted, restore(50, 51, "f"), read}},
+		{"the backup has the deletion", "own change", []Op{
+			created, lostUpdate, deleted, backup(40, 41, "f"), restore(50, 51, "f"), read}},
+		{"the backup has the deletion, and the creation had no answer", "own change", []Op{
+			unknown(alias(10, 11, "x", "v")), deleted, backup(40, 41, "f"), restore(50, 51, "f"), read}},
+		{"the backup is older than the link", "own change", []Op{
+			backup(0, 1, "f"), created, lostUpdate, deleted, restore(50, 51, "f"), read}},
+		{"the backup is older than the link, and the restore had no answer", "own change", []Op{
+			backup(0, 1, "f"), unknown(restore(2, 3, "f")), created, lostUpdate, deleted, read}},
+		{"the backup is older than the link, which is created again", "", []Op{
+			backup(0, 1, "f"), created, deleted, restore(50, 51, "f"), createdAgain, read}},
+		{"the link that is created again is updated", "", []Op{
+			backup(0, 1, "f"), created, lostUpdate, deleted, restore(50, 51, "f"), alias(70, 71, "x", "w"), read}},
+		{"a later backup has what an earlier restore brought back", "", []Op{
+			created, backup(12, 13, "f"), deleted, restore(40, 41, "f"), backup(50, 51, "g"), restore(60, 61, "g"),
+			at("n2", 1, update(70, 71, "x", "v")), read}},
+	})
+}
+
 func TestSweep(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3"}
 	x, b, v := alias(0, 9, "x", "u"), backup(10, 10, "f"), update(11, 12, "x", "v")
