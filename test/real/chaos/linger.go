@@ -9,7 +9,11 @@ import (
 // linger is how long a node keeps idle connections open after SIGTERM, at least.
 const linger = time.Second
 
-// hangUp is the error of a plain write whose connection ended before the response began.
+// crossingWithin is how soon a request fails that crosses the close of its connection, even on a busy machine. A node
+// that takes longer to hang up has had the request.
+const crossingWithin = linger / 2
+
+// hangUp is the error of a plain write on a connection that had been idle, and ended before the response began.
 type hangUp struct {
 	error
 	url string
@@ -27,8 +31,12 @@ type shutdown struct {
 // way to prevent that, so the manual tells clients to retry, which plain writes do not.
 func (s shutdown) explains(t trouble) bool {
 	var h hangUp
-	return errors.As(t.err, &h) && strings.HasPrefix(h.url, s.url+"/") &&
-		t.began.After(s.began) && t.began.Before(s.ended) && t.ended.Sub(s.began) >= linger
+	if !errors.As(t.err, &h) || !strings.HasPrefix(h.url, s.url+"/") {
+		return false
+	}
+
+	sentMeanwhile := t.began.After(s.began) && t.began.Before(s.ended)
+	return sentMeanwhile && t.ended.Sub(s.began) >= linger && t.ended.Sub(t.began) <= crossingWithin
 }
 
 func (l *load) noteShutdown(s shutdown) {

@@ -8,7 +8,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -50,6 +52,11 @@ func isRefused(err error) bool {
 }
 
 func plainRequest(ctx context.Context, method, url, body string, header ...string) (plainAnswer, error) {
+	var reused atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn: func(conn httptrace.GotConnInfo) { reused.Store(conn.Reused) },
+	})
+
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return plainAnswer{}, err
@@ -70,7 +77,7 @@ func plainRequest(ctx context.Context, method, url, body string, header ...strin
 	if method == http.MethodGet || errors.As(err, &dial) && dial.Op == "dial" {
 		return plainAnswer{}, fmt.Errorf("%w: %w", client.ErrUnreachable, err)
 	}
-	if response == nil && !errors.Is(err, context.DeadlineExceeded) {
+	if response == nil && reused.Load() && !errors.Is(err, context.DeadlineExceeded) {
 		err = hangUp{err, url}
 	}
 	return plainAnswer{}, fmt.Errorf("%w: %w", client.ErrOutcomeUnknown, err)
