@@ -21,6 +21,7 @@ func TestAgainstModel(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(evenly(t))
+		w.thorough = w.chance(2, "thorough")
 		play(t, w, times(10+w.draw(70, "entries")))
 	})
 }

@@ -20,6 +20,7 @@ type jumpWorld struct {
 	model   *refmodel.Model
 	backups [][]byte
 	last    *pb.Result // a lease of digits
+	fields  fieldSet   // of all commands so far; may be nil
 }
 
 // newJumpWorld returns a cluster that uses the newest command set.
@@ -33,6 +34,10 @@ func newJumpWorld(t *testing.T) *jumpWorld {
 
 func (w *jumpWorld) both(c *pb.Command) *pb.Result {
 	w.t.Helper()
+	if w.fields != nil {
+		w.fields.add(c.ProtoReflect())
+	}
+
 	got := w.do(c)
 	e := &pb.Entry{Version: Version, Time: w.now, Node: w.node, Commands: []*pb.Command{proto.CloneOf(c)}}
 	expectAnswer(w.t, c, got, w.model.Apply(w.index, w.term, e)[0])
@@ -75,12 +80,39 @@ func (w *jumpWorld) step() {
 	case n < 195:
 		w.both(cmd(&pb.CreateKeyspace{Keyspace: vouchers, Floor: w.oneOf(0, 0, 5000, 980_000)}))
 	case n < 196:
-		w.both(cmd(&pb.UpdateKeyspace{Keyspace: space, Floor: w.oneOf(2000, 30_000, 900_000)}))
+		w.raiseFloor(space)
 	case n < 199 && len(w.backups) > 0:
-		w.restoreAny()
+		w.restoreAny(w.random.IntN(10) == 0)
 	case n == 199 && w.random.IntN(2) == 0:
-		w.both(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Jumps: true, AutoFloor: w.random.IntN(2) == 0}))
+		w.recoverCluster(w.random.IntN(2) == 0)
 	}
+}
+
+func (w *jumpWorld) raiseFloor(space string) {
+	w.both(cmd(&pb.UpdateKeyspace{Keyspace: space, Floor: w.oneOf(2000, 30_000, 900_000)}))
+}
+
+func (w *jumpWorld) recoverCluster(autoFloor bool) {
+	w.both(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Jumps: true, AutoFloor: autoFloor}))
+}
+
+// tour takes each kind of step, also those that are too rare for a short log. Between them, leaders issue codes.
+func (w *jumpWorld) tour() {
+	w.both(createKeyspace(coupons))
+	w.backups = append(w.backups, w.backup())
+
+	for _, rare := range []func(){
+		func() { w.raiseFloor(digits) },
+		func() { w.restoreAny(true) },
+		func() { w.recoverCluster(true) },
+	} {
+		for range 10 {
+			w.step()
+			w.both(cmd(&pb.TakeCodes{Keyspace: coupons.Name, Count: w.oneOf(1, 20), Jump: w.jump}))
+		}
+		rare()
+	}
+	check(w.t, refmodel.Diff(must(refmodel.Load(w.m.db)), w.model))
 }
 
 // restoreOwn restores a backup without a floor.
@@ -93,10 +125,10 @@ func (w *jumpWorld) restoreOwn(file []byte) {
 	equal(w.t, w.both(c).Code, pb.Code_OK)
 }
 
-func (w *jumpWorld) restoreAny() {
+func (w *jumpWorld) restoreAny(autoFloor bool) {
 	file, id := w.backups[w.random.IntN(len(w.backups))], fmt.Sprint(w.index)
 	w.both(cmd(&pb.BeginRestore{Restore: id, Size: uint64(len(file)), PartSize: uint32(len(file)), Jumps: true,
-		Floor: w.oneOf(0, 0, 0, 0, 0, 100_000), AutoFloor: w.random.IntN(10) == 0}))
+		Floor: w.oneOf(0, 0, 0, 0, 0, 100_000), AutoFloor: autoFloor}))
 	w.both(cmd(&pb.StageBackup{Restore: id, Data: file, Job: true}))
 	if w.random.IntN(2) == 0 {
 		w.prepare()

@@ -31,6 +31,7 @@ func (w *world) backupCommand() *pb.Command {
 		w.beginRestore()
 		if b.job = w.model.State.Version >= 5 && !w.chance(4, "without a job"); b.job {
 			c := cmd(&pb.BeginRestore{Restore: b.op.Restore, Size: b.op.Parts, PartSize: 1, Floor: b.op.Floor, Floors: b.op.Floors, Attended: w.chance(2, "attended")})
+			c = w.withRareFields(c)
 			if w.chance(4, "idempotent") {
 				c = idempotent(c, fmt.Sprint("k", w.draw(12, "key")))
 			}
@@ -38,7 +39,7 @@ func (w *world) backupCommand() *pb.Command {
 		}
 	}
 	if b.job && w.chance(20, "abort") {
-		return cmd(&pb.AbortRestore{Restore: b.op.Restore, Failure: pb.RestoreJob_Failure(w.draw(3, "failure"))})
+		return cmd(&pb.AbortRestore{Restore: b.op.Restore, Failure: pb.RestoreJob_Failure(w.draw(3, "failure")), Detail: "why"})
 	}
 	at := b.next
 	if w.chance(8, "out of place") {

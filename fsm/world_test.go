@@ -31,6 +31,7 @@ type world struct {
 	grown       bool     // key spaces are used up and grow
 	issuing     bool     // most commands generate keys or lease them, and a recovery has no floor
 	linking     bool     // the newest version is used from the start, and most commands are about few keys
+	thorough    bool     // commands also have the fields that seldom matter, see withRareFields
 	replicated  bool     // replicas apply the log too, and need the state after each entry
 	recovery    int      // number of entries until the cluster is recovered; 0 if it is not
 }
@@ -104,7 +105,7 @@ func (w *world) next() (e *pb.Entry, want []*pb.Result) {
 			op.Floor, op.Floors = pick(w, []uint64{0, 20_000, 2_000_000}, "floor"), w.floors()
 			op.Grow, op.Version = w.chance(2, "grow"), uint32(w.draw(2, "newest"))*Version
 		}
-		e.Commands = append(e.Commands, cmd(op))
+		e.Commands = append(e.Commands, w.withRareFields(cmd(op)))
 	} else if w.chance(40, "upgrade") {
 		e.Version = uint32(w.between(uint64(e.Version), Version, "entry version"))
 		e.Commands = append(e.Commands, cmd(&pb.RaiseVersion{Version: uint32(w.draw(Version+2, "version"))}))
@@ -168,7 +169,10 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 13 && w.chance(10, "of exclusions") {
 		draw = w.exclusionCommand
 	}
-	c := w.withCampaigns(draw())
+	if w.thorough && w.chance(6, "rare") {
+		draw = w.rareCommand
+	}
+	c := w.withRareFields(w.withCampaigns(draw()))
 	w.addHistory(c.GetCreateLink())
 	w.addPeople(c)
 	if w.chance(5, "idempotent") {
