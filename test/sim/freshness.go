@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -71,7 +72,64 @@ func (p *process) isBehind() bool {
 		slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Name == "caught-up" && !c.OK })
 }
 
-// isLeaderless reports whether the node has stopped waiting for a leader.
-func (p *process) isLeaderless() bool {
-	return slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Leaderless })
+const (
+	// cutOffAfter is how long a node waits for a leader before it answers visitors from its own state. The manual
+	// says three heartbeat timeouts and a second. One of them is left out, because the simulation only takes samples.
+	cutOffAfter = 2*heartbeat + time.Second
+	contactEach = heartbeat / 4 // between two samples
+)
+
+// contact is what the simulation has seen of a process and its leaders. It does not ask the node's own checks,
+// because it judges them.
+type contact struct {
+	mu      sync.Mutex
+	last    time.Time // when the process last followed a leader, or started
+	resumed time.Time // when it was last seen to follow one again after it was cut off
+}
+
+// note records that the process follows a leader now.
+func (c *contact) note() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if time.Since(c.last) >= cutOffAfter {
+		c.resumed = time.Now()
+	}
+	c.last = time.Now()
+}
+
+// isCutOff reports whether the process has been without a leader for long enough to stop waiting for one. If that
+// has just ended, the process may not have noticed yet.
+func (c *contact) isCutOff() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	return time.Since(c.last) >= cutOffAfter || time.Since(c.resumed) < readyWithin
+}
+
+// watchContacts keeps the contacts of all processes up to date until stop is closed.
+func (w *world) watchContacts(stop <-chan struct{}) {
+	for {
+		for _, leader := range w.leaders() {
+			for _, p := range w.alive() {
+				if w.follows(p, leader) {
+					p.contact.note()
+				}
+			}
+		}
+
+		select {
+		case <-stop:
+			return
+		case <-time.After(contactEach):
+		}
+	}
+}
+
+// follows reports whether nothing separates a process from a leader, and its disk shows that it has heard from it.
+func (w *world) follows(p, leader *process) bool {
+	if w.net.IsCut(p.member.id, leader.member.id) {
+		return false
+	}
+	return p.disk.Log.Term() == leader.disk.Log.Term() && !leader.disk.IsAhead(p.disk)
 }

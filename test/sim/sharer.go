@@ -185,9 +185,9 @@ func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (
 	behind := p.node.Machine().Applied() < link.extended
 	link.asked++
 	s.links.mu.Unlock()
-	sent, alone := time.Now(), behind && p.isLeaderless()
+	sent := time.Now()
 	a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: "/" + link.key, Header: header, Timeout: patience})
-	stale := alone || behind && a.Heard && (p.isLeaderless() || time.Since(sent) >= patience)
+	stale := behind && (p.contact.isCutOff() || time.Since(sent) >= patience)
 	s.w.counts.checked("limits", 1)
 	s.links.mu.Lock()
 	defer s.links.mu.Unlock()
@@ -318,6 +318,7 @@ func (l *sharedLinks) judge(w *world) {
 func (w *world) share(working *sync.WaitGroup, stop <-chan struct{}) {
 	links := &sharedLinks{}
 	w.judges = slices.Insert(w.judges, 0, links.judge)
+	working.Go(func() { w.watchContacts(stop) })
 	for i := range 3 {
 		s := &sharer{w: w, id: w.plan.clients + 20 + i, random: rand.New(rand.NewPCG(w.plan.seed, uint64(400+i))), links: links}
 		working.Go(func() { s.run(stop) })

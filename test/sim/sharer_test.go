@@ -16,6 +16,10 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 		w := newWorld(newPlan(0, 0), logger)
 		defer w.close()
 		w.form()
+		stop := make(chan struct{})
+		defer close(stop)
+		go w.watchContacts(stop)
+
 		s := &sharer{w: w, random: rand.New(rand.NewPCG(1, 1)), links: &sharedLinks{}}
 		leader, follower := w.leader(), (&nemesis{w: w, random: s.random}).follower()
 		made, a := s.ask(leader, oracle.Op{Kind: oracle.Create, URL: "https://shared.example/", Limits: `{"ttl":"2s"}`})
@@ -41,7 +45,18 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 		if s.extend(leader, link); !link.expires.After(made.Expires) {
 			t.Fatal("the link is not extended")
 		}
+		expectCutOff := func(when string, want bool) {
+			t.Helper()
+			if got := follower.contact.isCutOff(); got != want {
+				t.Errorf("%s: isCutOff = %t, want %t", when, got, want)
+			}
+		}
+
+		// By now raft has forgotten the leader, but a visitor must still wait for the next one.
+		time.Sleep(4 * heartbeat)
+		expectCutOff("just cut off", false)
 		visit("just cut off", link, 0)
+		expectCutOff("cut off for long", true)
 		visit("cut off for long", link, 0)
 		visit("cut off, but not behind", &sharedLink{key: made.Key, expires: tomorrow}, 1)
 		m := follower.member
@@ -54,6 +69,7 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 
 		w.heal()
 		time.Sleep(10 * time.Second)
+		expectCutOff("after the cut", false)
 		if a := w.send(follower, wire.Request{Method: http.MethodGet, Path: "/" + made.Key, Timeout: patience}); a.Status != http.StatusFound {
 			t.Errorf("after the cut: %d %s", a.Status, a.Body)
 		}

@@ -120,6 +120,7 @@ type process struct {
 	running  atomic.Int64 // requests under way
 	reading  gate         // raft, from its log
 	applying gate
+	contact  contact
 
 	// Set once, before up is closed.
 	node *cluster.Node
@@ -207,6 +208,7 @@ func (w *world) start(m *member) {
 	}
 	p := &process{name: fmt.Sprintf("%s (disk %d)", m.id, m.disks), member: m, host: w.net.Node(m.id), disk: m.disk, dead: make(chan struct{}), up: make(chan struct{})}
 	m.process, p.started = p, time.Now()
+	p.contact.last = p.started
 	p.disk.Faults.OnLogWrite(func(kind disk.WriteKind, next *disk.Fate) bool { return w.spring(p, kind, next) })
 	w.takenDown.Go(func() { w.run(p) })
 }

@@ -11,6 +11,20 @@ func (n *Net) CutBoth(a, b string) {
 	n.Cut(b, a)
 }
 
+// IsCut reports whether a cut or a closed port separates two nodes, in either direction.
+func (n *Net) IsCut(a, b string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+
+	for _, way := range []*link{n.link(a, b), n.link(b, a)} {
+		cut, _, _ := way.state()
+		if cut || way.drops(true, 0) {
+			return true
+		}
+	}
+	return false
+}
+
 // Heal undoes Cut in one direction.
 func (n *Net) Heal(from, to string) { n.change(from, to, func(l *link) { l.cut = false }) }
 
