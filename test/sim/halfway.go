@@ -38,6 +38,58 @@ var (
 	})
 )
 
+// A throttled volume takes 300 to 400 ms for a sync, and the default heartbeat timeout is 900 ms.
+const (
+	throttledLeast = heartbeat * 3 / 9
+	throttledMost  = heartbeat * 4 / 9
+)
+
+// throttledDisks makes all disks slow at once. Then the leader fails, and the others must replace it while their disks
+// are still slow (P9).
+var throttledDisks = &fault{name: "all disks are slow, and the leader fails", alone: true, run: func(n *nemesis, name string) {
+	if !n.whole() {
+		return
+	}
+
+	n.w.note("%s: syncs take %s to %s", name, throttledLeast, throttledMost)
+	for _, p := range n.w.alive() {
+		p.disk.Faults.Throttle(throttledLeast, throttledMost)
+	}
+	time.Sleep(n.between(0, 3*time.Second))
+
+	old := n.leader()
+	if n.random.IntN(2) == 0 {
+		n.killNow(name, keepUnsynced, old.member)
+	} else {
+		n.w.note("%s: %s freezes", name, old.member.id)
+		n.links([]*process{old}, n.w.alive(), n.w.net.CutBoth)
+	}
+	n.w.judgeSuccession(old)
+
+	n.w.heal()
+	n.whole()
+}}
+
+// judgeSuccession expects another leader than old, and then a write.
+func (w *world) judgeSuccession(old *process) {
+	began, term := w.now(), old.disk.Log.Term()
+	succeeded := func() bool {
+		return slices.ContainsFunc(w.leaders(), func(p *process) bool { return p != old })
+	}
+	w.counts.checked("liveness", 2)
+
+	if !await(backWithin, succeeded) {
+		w.violate("liveness", "all disks are slow, and %s has no successor after %s and %d terms",
+			old.member.id, backWithin, w.office().term-term)
+		return
+	}
+	w.note("%s has a successor after %s and %d terms", old.member.id, w.now()-began, w.office().term-term)
+
+	if why := w.write(backWithin); why != "" {
+		w.violate("liveness", "all disks are slow, and no write within %s of the election: %s", backWithin, why)
+	}
+}
+
 // halfway returns a fault that hits one node of a healthy cluster, or its links to one or all others. Then an admin
 // trusts the status.
 func halfway(name string, strike func(n *nemesis, p *process, others []*process)) *fault {

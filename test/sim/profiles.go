@@ -21,7 +21,7 @@ var profiles = []profile{
 	{name: "long lives", domains: true, webhook: true, overlap: true, users: true, faults: []weighted{{ages, 8}, {killLeader, 16}, {killMajority, 2}, {powerLossAll, 2}, {isolateLeader, 2}, {stopLeader, 2}, {transfer, 2}, {snapshotNow, 2}}},
 	{name: "writes", badStart: true, busy: true, sizes: []int{3, 4, 4}, faults: []weighted{{trapMembers, 8}, {trapEntries, 2}, {trapTerm, 2}, {trapVote, 2}, {trapTruncation, 2}, {cutInstall, 4}, {renewUnnoticed, 1}}},
 	{name: "one failure at a time", busy: true, faults: []weighted{{absence, 4}, {vanishing, 6}, {stuckLeader, 1}, {crashLoop, 1}, {slowReturn, 1}}},
-	{name: "half failures", sizes: []int{3, 3, 5}, faults: []weighted{{crawlingDisk, 3}, {oneWayCut, 3}, {closedPort, 3}, {farAway, 1}}},
+	{name: "half failures", sizes: []int{3, 3, 5}, faults: []weighted{{crawlingDisk, 3}, {oneWayCut, 3}, {closedPort, 3}, {farAway, 1}, {throttledDisks, 4}}},
 	{name: "distance", apart: true, overlap: true, faults: []weighted{{apart, 2}, {killLeader, 8}, {killFollower, 2}, {powerLoss, 3}, {powerLossAll, 1}, {isolateLeader, 2}, {deafLeader, 2}, {muteLeader, 2},
 		{flapping, 2}, {poorLinks, 2}, {resets, 4}, {slowDisk, 3}, {failingDisk, 4}, {frozen, 2}, {snapshotNow, 3}, {transfer, 3}, {addNode, 1}, {removeNode, 1}}},
 }

@@ -17,6 +17,7 @@ type Faults struct {
 	mu      sync.Mutex
 	random  *rand.Rand
 	sync    time.Duration               // a sync takes up to this
+	least   time.Duration               // and at least this; see Throttle
 	fails   float64                     // chance that a write of the log fails
 	broken  bool                        // writes of the state's files fail
 	stalled chan struct{}               // not nil: writes hang until it is closed
@@ -54,7 +55,13 @@ func (f *Faults) Harmed() bool {
 }
 
 // SlowSyncs makes each sync of the log take a random time up to most.
-func (f *Faults) SlowSyncs(most time.Duration) { f.set(func(f *Faults) { f.sync = most }) }
+func (f *Faults) SlowSyncs(most time.Duration) { f.Throttle(0, most) }
+
+// Throttle is SlowSyncs for a disk that is never quick. Unless least is 0, a term or a vote also takes as
+// many syncs as on a real disk.
+func (f *Faults) Throttle(least, most time.Duration) {
+	f.set(func(f *Faults) { f.least, f.sync = least, most })
+}
 
 // FailLog makes writes of the log fail with the given chance.
 func (f *Faults) FailLog(chance float64) { f.set(func(f *Faults) { f.fails = chance }) }
@@ -87,7 +94,7 @@ func (f *Faults) Heal() {
 		if f.stalled != nil {
 			close(f.stalled)
 		}
-		f.stalled, f.fails, f.broken, f.sync = nil, 0, false, soundSync
+		f.stalled, f.fails, f.broken, f.least, f.sync = nil, 0, false, 0, soundSync
 	})
 }
 
@@ -110,7 +117,11 @@ func (f *Faults) wait() {
 // draw decides the fate of one write of the log.
 func (f *Faults) draw(kind WriteKind) Fate {
 	f.mu.Lock()
-	next := Fate{Took: time.Duration(f.random.Int64N(int64(f.sync) + 1)), written: float64(f.random.IntN(3)) / 2}
+	next := Fate{
+		Took:      f.least + time.Duration(f.random.Int64N(int64(f.sync-f.least)+1)),
+		written:   float64(f.random.IntN(3)) / 2,
+		throttled: f.least > 0,
+	}
 	fails := f.random.Float64() < f.fails
 	if fails && f.random.IntN(10) == 0 { // seldom, because it ends the process
 		next.SyncErr = ErrInjected

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"time"
@@ -99,21 +100,39 @@ func (l *observedLog) DeleteRange(from, to uint64) error {
 }
 
 func (l *observedLog) Set(key, value []byte) error {
-	return l.set(string(key), func() error { return l.Log.Set(key, value) })
+	changes := func() bool { return l.differs(key, value) }
+	return l.set(string(key), changes, func() error { return l.Log.Set(key, value) })
 }
 
 func (l *observedLog) SetUint64(key []byte, value uint64) error {
-	return l.set(string(key), func() error { return l.Log.SetUint64(key, value) })
+	changes := func() bool {
+		stored, err := l.GetUint64(key)
+		return err != nil || stored != value
+	}
+	return l.set(string(key), changes, func() error { return l.Log.SetUint64(key, value) })
 }
 
 // SetAll passes on what the node uses to store a vote in one write.
 func (l *observedLog) SetAll(values map[string][]byte) error {
-	return l.set(candidateKey, func() error {
+	changes := func() bool {
+		for key, value := range values {
+			if l.differs([]byte(key), value) {
+				return true
+			}
+		}
+		return false
+	}
+	return l.set(candidateKey, changes, func() error {
 		return l.Log.(interface{ SetAll(map[string][]byte) error }).SetAll(values)
 	})
 }
 
-func (l *observedLog) set(key string, do func() error) error {
+func (l *observedLog) differs(key, value []byte) bool {
+	stored, err := l.Get(key)
+	return err != nil || !bytes.Equal(stored, value)
+}
+
+func (l *observedLog) set(key string, changes func() bool, do func() error) error {
 	kind := NoteWrite
 	switch key {
 	case termKey:
@@ -121,7 +140,23 @@ func (l *observedLog) set(key string, do func() error) error {
 	case voteTermKey, candidateKey:
 		kind = VoteWrite
 	}
-	return l.write(kind, do, func() { l.disk.Log.vote(ballotOf(l.Log)) })
+
+	timed := func() error {
+		if l.fate.throttled && kind != NoteWrite {
+			l.fate.Took *= ballotSyncs(changes())
+		}
+		return do()
+	}
+	return l.write(kind, timed, func() { l.disk.Log.vote(ballotOf(l.Log)) })
+}
+
+// ballotSyncs is how many syncs a term or a vote takes on a real disk. There bbolt keeps them, which cannot run on a
+// simulated one. The number decides whether slow disks finish an election in time.
+func ballotSyncs(changes bool) time.Duration {
+	if changes {
+		return 2
+	}
+	return 0
 }
 
 func (l *observedLog) Close() error {
@@ -132,12 +167,13 @@ func (l *observedLog) Close() error {
 
 // Fate is what happens to the system calls of one write of the log.
 type Fate struct {
-	Took     time.Duration // by the sync
-	WriteErr error
-	written  float64 // share of the data that is in the file in spite of writeErr
-	SyncErr  error
-	During   func() // runs between write and sync
-	After    func() // runs before raft learns the result
+	Took      time.Duration // by the sync
+	throttled bool          // see Faults.Throttle
+	WriteErr  error
+	written   float64 // share of the data that is in the file in spite of writeErr
+	SyncErr   error
+	During    func() // runs between write and sync
+	After     func() // runs before raft learns the result
 }
 
 // logFS opens files that meet the fate of the current write.
