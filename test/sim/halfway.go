@@ -22,8 +22,9 @@ var (
 		n.w.note("%s: by %s or more", name, least)
 		n.links(n.w.alive(), n.w.alive(), func(a, b string) { n.w.net.Delay(a, b, n.between(least, 2*least)) })
 	}}
+	// crawlingDisk is too slow in every write, because the status judges a disk by its latest ones.
 	crawlingDisk = halfway("a disk takes seconds", func(n *nemesis, p *process, _ []*process) {
-		p.disk.Faults.SlowSyncs(n.between(1200*time.Millisecond, 2*time.Second))
+		p.disk.Faults.Throttle(1100*time.Millisecond, n.between(1200*time.Millisecond, 1600*time.Millisecond))
 		n.struck = true
 	})
 	oneWayCut = halfway("a cut in one direction", func(n *nemesis, p *process, others []*process) {
@@ -70,7 +71,8 @@ var throttledDisks = &fault{name: "all disks are slow, and the leader fails", al
 	n.whole()
 }}
 
-// judgeSuccession expects another leader than old, and then a write.
+// judgeSuccession expects another leader than old, and then a write. It leaves time for several split
+// votes, each of which doubles the next election timeout.
 func (w *world) judgeSuccession(old *process) {
 	began, term := w.now(), old.disk.Log.Term()
 	succeeded := func() bool {
@@ -78,15 +80,15 @@ func (w *world) judgeSuccession(old *process) {
 	}
 	w.counts.checked("liveness", 2)
 
-	if !await(backWithin, succeeded) {
+	if !await(levelWithin, succeeded) {
 		w.violate("liveness", "all disks are slow, and %s has no successor after %s and %d terms",
-			old.member.id, backWithin, w.office().term-term)
+			old.member.id, levelWithin, w.office().term-term)
 		return
 	}
 	w.note("%s has a successor after %s and %d terms", old.member.id, w.now()-began, w.office().term-term)
 
-	if why := w.write(backWithin); why != "" {
-		w.violate("liveness", "all disks are slow, and no write within %s of the election: %s", backWithin, why)
+	if why := w.write(levelWithin); why != "" {
+		w.violate("liveness", "all disks are slow, and no write within %s of the election: %s", levelWithin, why)
 	}
 }
 
