@@ -1,7 +1,12 @@
 package browser
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,6 +29,7 @@ func TestDocs(t *testing.T) {
 			p.until(`document.querySelector("#codes")`)
 			p.fits()
 			p.shoot("docs-" + theme)
+			runExamples(p)
 			evaluate[int](p, `location.hash = "takeKeys", 0`)
 			p.until(`document.querySelector("#takeKeys .try")`)
 			p.shoot("docs-operation-" + theme)
@@ -46,4 +52,41 @@ func TestDocs(t *testing.T) {
 			p.quiet()
 		})
 	}
+}
+
+// runExamples pastes the commands at the top of the page into a shell. The node must send the fields that the page shows.
+func runExamples(p *page) {
+	p.t.Helper()
+	p.lists("main > section:first-of-type h2", "Shorten a URL|Take two unique keys")
+	if _, err := exec.LookPath("curl"); err != nil {
+		p.t.Log("not running the examples: curl is not installed")
+		return
+	}
+
+	commands := evaluate[[]string](p, `$$(".example code").map((el) => el.textContent)`)
+	samples := evaluate[[]string](p, `$$(".example .sample").map((el) => el.textContent.replace(", …", ""))`)
+	for i, command := range commands {
+		shell := exec.CommandContext(p.t.Context(), "sh", "-c", command)
+		shell.Env = append(os.Environ(), "no_proxy=*")
+		response, err := shell.Output()
+		if err != nil {
+			p.t.Fatalf("%s: %v", command, err)
+		}
+
+		got := fieldNames(p.t, string(response))
+		for _, name := range fieldNames(p.t, samples[i]) {
+			if !slices.Contains(got, name) {
+				p.t.Errorf("%s printed %s, want the field %s", command, response, name)
+			}
+		}
+	}
+}
+
+func fieldNames(t *testing.T, object string) []string {
+	t.Helper()
+	var fields map[string]any
+	if err := json.Unmarshal([]byte(object), &fields); err != nil {
+		t.Fatalf("%s: %v", object, err)
+	}
+	return slices.Collect(maps.Keys(fields))
 }

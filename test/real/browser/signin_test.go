@@ -61,7 +61,7 @@ func TestPeopleSignIn(t *testing.T) {
 	idp.signIn(desk, bob)
 	desk.until(`location.href === "` + home + "#links/" + key + `"`)
 	desk.shoot("editor")
-	desk.lists(".top nav a", "Links|Visits|Tags|Keys|Vouchers|Cluster|API")
+	desk.offers("Links|Visits|Tags|Keys|Vouchers|Cluster|API")
 	desk.click(`[aria-label="Change the owner"]`)
 	desk.enter("dialog [name=owner]", "shop")
 	desk.shows("#link-facts", "Owner shop")

@@ -21,13 +21,13 @@ func TestRoles(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/")
 	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Redirect rules|Pause|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
-		{"admin", "Domains|Keys|Vouchers|Cluster|Webhooks|Tokens|", "create take new-space new-codes", change, change},
+		{"admin", "Keys|Vouchers|Cluster|Domains|Webhooks|Tokens|", "create take new-space new-codes", change, change},
 		{"write", "Keys|Vouchers|Cluster|", "create take", change, look},
 		{"keys", "Keys|Vouchers|Cluster|", "take", look, look},
 		{"read", "Keys|Vouchers|Cluster|", "", look, look},
 	} {
 		p.signIn(tokens[tt.role], tt.role)
-		p.lists(".top nav a", "Links|Visits|Tags|"+tt.nav+"API")
+		p.offers("Links|Visits|Tags|"+tt.nav+"API")
 		p.part("keys")
 		p.until(`$(".space")`)
 		p.part("links")
@@ -58,7 +58,7 @@ func TestLimitedTokens(t *testing.T) {
 	}
 	p := open(t, 360, node.URL+"/ui/#links/sale")
 	p.signIn(limited("--keyspace", "gifts"), "keys")
-	p.lists(".top nav a", "Keys|Vouchers|Cluster|API")
+	p.offers("Keys|Vouchers|Cluster|API")
 	p.lists("#health-text, .space h2", "Healthy|gifts")
 	p.part("vouchers")
 	p.enter("#issue [name=label]", "spring")
@@ -72,7 +72,7 @@ func TestLimitedTokens(t *testing.T) {
 	p.signOut()
 
 	p.signIn(limited("--keyspace", "gifts", "--checkout"), "keys")
-	p.lists(".top nav a", "Vouchers|Cluster|API")
+	p.offers("Vouchers|Cluster|API")
 	p.part("vouchers")
 	p.lists("#health-text, #vouchers h2", "Healthy|Key space|Check a code")
 	p.enter("#check-code [name=code]", code)
@@ -86,7 +86,7 @@ func TestLimitedTokens(t *testing.T) {
 
 	p.signIn(limited("--domain", "default"), "keys")
 	p.part("keys")
-	p.lists(".top nav a", "Links|Visits|Tags|Keys|Cluster|API")
+	p.offers("Links|Visits|Tags|Keys|Cluster|API")
 	p.until(`$("#take [name=keyspace]").textContent === "default"`)
 	p.shoot("domain-token")
 	p.quiet("status of 401", "403 (Forbidden) "+node.URL+"/v1/cluster/watch", "403 (Forbidden) "+node.URL+"/v1/keyspaces?", "status of 503")

@@ -169,9 +169,24 @@ func (p *page) enter(selector, value string) {
 func (p *page) part(name string) {
 	p.t.Helper()
 	p.until(`$("main > section")`)
-	p.run(fmt.Sprintf(`$('nav a[href="#%s"]').focus()`, name))
+
+	tab := fmt.Sprintf(`$('nav a[href="#%s"]')`, name)
+	if evaluate[bool](p, "!"+tab) {
+		p.run(`$("#administration").focus()`)
+		p.press(kb.Enter)
+		p.focused("#cluster *")
+	}
+
+	p.run(tab + ".focus()")
 	p.press(kb.Enter)
 	p.focused("#" + name + " *")
+}
+
+// offers waits until the page has these tabs, including those that Administration opens.
+func (p *page) offers(tabs string) {
+	p.t.Helper()
+	p.until(fmt.Sprintf(`[...document.querySelectorAll(":is(.top nav, .subtabs) a:not([hidden], #administration)")]
+		.map((a) => a.textContent).join("|") === %q`, tabs))
 }
 
 func (p *page) signIn(token, role string) {

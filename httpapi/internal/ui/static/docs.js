@@ -86,6 +86,48 @@ const quote = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replace
 
 const compact = (json) => { try { return JSON.stringify(JSON.parse(json)); } catch { return json; } };
 
+const copyable = (command) => h("div", { className: "curl" }, command,
+  h("button", { type: "button", className: "small", onclick: () => copy(command.textContent, "the command") }, "Copy"));
+
+// example shows a first request to this node, with the most useful fields of its response.
+function example({ title, path, body, response, operationId }) {
+  const curl = h("code");
+  function show() {
+    const lines = [
+      `curl ${quote(base + path)}`,
+      $("token").value && `-H "Authorization: Bearer $KGS_TOKEN"`,
+      "-H 'Content-Type: application/json'",
+      `-d ${quote(JSON.stringify(body))}`,
+    ];
+    curl.textContent = lines.filter(Boolean).join(" \\\n  ");
+  }
+  $("token").addEventListener("input", show);
+  show();
+
+  const fields = Object.entries(response).map(([name, value]) => `"${name}": ${JSON.stringify(value)}`);
+  return h("div", { className: "panel example" },
+    h("div", { className: "bar-line" }, h("h2", { className: "what" }, title), h("a", { href: `#${operationId}` }, "All options")),
+    copyable(curl),
+    h("pre", { className: "sample" }, `{${fields.join(", ")}, …}`));
+}
+
+const examples = [
+  {
+    title: "Shorten a URL",
+    path: "/v1/links",
+    body: { url: "https://go.dev/doc/" },
+    response: { key: "4fTq9X", short_url: `${base}/4fTq9X`, url: "https://go.dev/doc/" },
+    operationId: "createLink",
+  },
+  {
+    title: "Take two unique keys",
+    path: "/v1/keys",
+    body: { count: 2 },
+    response: { keyspace: "default", keys: ["9KrSOU", "ZDDlP5"] },
+    operationId: "takeKeys",
+  },
+];
+
 // tryIt returns a form for a request, with the equivalent curl command and the response.
 function tryIt(path, method, op, params) {
   const inputs = params.map((p) => {
@@ -137,7 +179,7 @@ function tryIt(path, method, op, params) {
   const form = h("form", { className: "try" },
     inputs.length > 0 && h("div", { className: "row" }, ...inputs.map((i) => i.label)),
     body && h("label", { className: "field" }, "Body", body),
-    h("div", { className: "curl" }, curl, h("button", { type: "button", className: "small", onclick: () => copy(curl.textContent, "the command") }, "Copy")),
+    copyable(curl),
     !file && !stream && !download && h("button", { className: "primary" }, "Send"), out);
   form.addEventListener("input", show);
   $("token").addEventListener("input", show);
@@ -182,7 +224,13 @@ async function main() {
   const response = await fetch("openapi.json");
   if (!response.ok) throw new Error(`openapi.json: ${response.status}`);
   api = await response.json();
-  $("main").append(h("section", {}, h("header", { className: "title" }, h("h1", {}, "API"), h("p", { className: "verdict plain" }, `${api.info.summary} Version ${api.info.version}.`)), prose(api.info.description, "intro")));
+  $("main").append(
+    h("section", { id: "examples" },
+      h("header", { className: "title" }, h("h1", {}, "API"), h("span", { className: "dim" }, `Version ${api.info.version}`)),
+      examples.map(example),
+      prose("If the cluster requires a token, enter it at the top of this page, and set `KGS_TOKEN` in your shell.", "dim")),
+    h("section", { className: "group", id: "conventions" }, h("h2", {}, "conventions"), prose(api.info.description, "intro")));
+  $("contents").append(...["examples", "conventions"].map((id) => h("a", { className: "head", href: `#${id}` }, id)));
   for (const tag of api.tags) {
     const ops = Object.entries(api.paths).flatMap(([path, item]) => methods.filter((m) => item[m]?.tags.includes(tag.name)).map((m) => [path, m, item[m]]));
     const id = tag.name.replace(" ", "-");

@@ -12,8 +12,8 @@ export const copyLink = (link) => copy(link.short_url, bare(link.short_url));
 export function obstacle(link) {
   if (Date.parse(link.expires_at) <= Date.now()) return "Expired";
   if (link.paused) return "Paused";
-  if (link.visits >= link.max_visits) return "Used up";
   if (Date.parse(link.not_before) > Date.now()) return "Scheduled";
+  if (link.visits >= link.max_visits) return "Used up";
   return "";
 }
 

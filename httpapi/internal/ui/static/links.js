@@ -116,7 +116,7 @@ function draw() {
   render($("link-list"), links.map((link) => row(link, { isNew: idOf(link) === idOf(pinned[0] ?? {}), selected: selection.has(link), busiest, time, on })));
   put($("time-column"), time === "updated_at" ? "Changed" : "Created");
   const withBots = page.links.some((link) => link.people_visits === undefined && link.total_visits !== undefined);
-  put($("visits-column"), withBots ? "With bots" : "People");
+  put($("visits-column"), withBots ? "With bots" : "Visits");
   $("visits-column").title = `Visits of all time, ${withBots ? "with" : "without"} bots`;
   $("link-table").hidden = !links.length;
   $("link-table").ariaBusy = String(status === "loading");

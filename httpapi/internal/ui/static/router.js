@@ -42,18 +42,21 @@ export function refresh() {
     $(id).hidden = false;
     if (before) enter(current);
   }
-  for (const a of tabs()) a.ariaCurrent = a.hash === `#${tab}` ? "page" : null;
-  if (before?.id !== id) revealTab();
+  markTab(tab);
   document.title = `${key || $(`${id}-title`).textContent} · kgs`;
   views[id]?.({ key, params, signal: current.abort.signal });
 }
 
-const tabs = () => [...document.querySelectorAll(".top nav a:not([hidden])")];
+// tabs returns the links to the views that the token allows: those for daily work, then those for administration.
+const tabs = () => [...document.querySelectorAll(":is(.top nav, .subtabs) a:not([hidden], #administration)")];
 
-// revealTab centers the current tab where the tabs scroll.
-function revealTab() {
-  const a = tabs().find((tab) => tab.ariaCurrent);
-  if (a) a.parentElement.scrollLeft = a.offsetLeft - (a.parentElement.clientWidth - a.offsetWidth) / 2;
+// markTab highlights a tab. The tabs for administration appear only while one of them is open.
+function markTab(name) {
+  for (const a of tabs()) a.ariaCurrent = a.hash === `#${name}` ? "page" : null;
+
+  const inAdministration = Boolean($("subtabs").querySelector("[aria-current]:not([hidden])"));
+  $("subtabs").hidden = !inAdministration;
+  $("administration").ariaCurrent = inAdministration ? "true" : null;
 }
 
 function route() {

@@ -67,7 +67,7 @@ function drawDetails({ details, all_time: totals }, ever) {
     refresh();
   }
   render($("tops-range"), totals.visits > totals.bots && [
-    h("span", {}, allTime ? "People, all time" : `People, ${days} (whole days in UTC)${missing}`),
+    h("span", {}, allTime ? "Visits without bots, all time" : `Visits without bots, ${days} (whole days in UTC)${missing}`),
     button({ className: "plain small", onclick: toggle }, allTime ? "Show this range" : "Show all time")]);
   render($("tops"), top("Countries", countries, country),
     top("Referrers", referrers, named, 6, inexact && "counts can be too low"),
