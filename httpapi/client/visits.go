@@ -57,7 +57,7 @@ type VisitReport struct {
 	Details     VisitDetails `json:"details,omitzero"`
 }
 
-// VisitDetails describe the people who came on the days in UTC that overlap with a range. Each list has the most
+// VisitDetails describe the visits without bots on the days in UTC that overlap with a range. Each list has the most
 // frequent name first, and is empty or adds up to Visits.
 type VisitDetails struct {
 	Since     time.Time     `json:"since"`

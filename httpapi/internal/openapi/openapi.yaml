@@ -2429,7 +2429,7 @@ components:
         visits: {type: integer, description: 'The visits that count towards `max_visits`: those made while the link had a limit. Only for links with `max_visits`.'}
         visits_left: {type: integer, description: How often the link can still be followed. Only for links with `max_visits`.}
         total_visits: {type: integer, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
-        people_visits: {type: integer, description: 'All visits without those of bots. Only in a list with `include=people`.'}
+        people_visits: {type: integer, description: 'All visits without those of bots; not a count of unique visitors. Only in a list with `include=people`.'}
         version: {type: integer, description: Each edit adds 1. Absent if it is 0.}
         owner: {type: string, description: 'At first the creator. Only tokens of this owner, editors and admins can change the link.'}
         created_by: {type: string, description: 'The name of the token that created the link, or its id if it has no name.'}
@@ -2595,7 +2595,7 @@ components:
         details: {$ref: '#/components/schemas/VisitDetails'}
     VisitDetails:
       type: object
-      description: The people who came on the days in UTC that overlap with the range. Each list has the most frequent name first, and is empty or adds up to `visits`.
+      description: The visits without bots on the days in UTC that overlap with the range. Each list has the most frequent name first, and is empty or adds up to `visits`.
       required: [since, before, visits, countries, referrers, browsers, systems]
       properties:
         since: *visitsSince

@@ -104,11 +104,10 @@ function example({ title, path, body, response, operationId }) {
   $("token").addEventListener("input", show);
   show();
 
-  const fields = Object.entries(response).map(([name, value]) => `"${name}": ${JSON.stringify(value)}`);
   return h("div", { className: "panel example" },
     h("div", { className: "bar-line" }, h("h2", { className: "what" }, title), h("a", { href: `#${operationId}` }, "All options")),
     copyable(curl),
-    h("pre", { className: "sample" }, `{${fields.join(", ")}, …}`));
+    h("pre", { className: "sample" }, JSON.stringify(response).replace(/}$/, ", …}")));
 }
 
 const examples = [
