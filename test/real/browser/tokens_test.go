@@ -27,7 +27,7 @@ func TestRoles(t *testing.T) {
 		{"read", "Keys|Vouchers|Cluster|", "", look, look},
 	} {
 		p.signIn(tokens[tt.role], tt.role)
-		p.offers("Links|Visits|Tags|"+tt.nav+"API")
+		p.offers("Links|Visits|Tags|" + tt.nav + "API")
 		p.part("keys")
 		p.until(`$(".space")`)
 		p.part("links")
