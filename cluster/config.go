@@ -89,7 +89,8 @@ type Config struct {
 	AdminToken func(text, file string)
 
 	// Fatal is called once when the node cannot go on: its state may no longer
-	// be trusted, or its disk hangs. The process should exit. Default: log only.
+	// be trusted, its disk hangs, or it was removed. The process should exit. Until then, one
+	// check of Ready is Failed, so that load balancers drop the node. Default: log only.
 	Fatal func(error)
 
 	// Leave is called when this node is about to be removed from the cluster: the

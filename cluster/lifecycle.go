@@ -25,7 +25,7 @@ type lifecycleNode struct{ n *Node }
 func (n *Node) newLifecycle() *lifecycle.Loop {
 	return lifecycle.NewLoop(lifecycle.Config{
 		File: n.dir.ID, Roster: n.roster, Node: lifecycleNode{n},
-		Greet:   func(target string) (identity.Meeting, error) { return n.mux.Greet(target, peers.DialTimeout) },
+		Greet:   func(target string) (identity.Meeting, error) { return n.mux.Greet(target, n.mux.DialTimeout()) },
 		Address: n.cfg.ClusterAdvertise, Initial: n.cfg.InitialCluster, InitialList: n.cfg.initialCluster(), Join: n.cfg.Join,
 		Heartbeat: n.cfg.Heartbeat, Log: n.log,
 	})
@@ -96,8 +96,12 @@ func (l lifecycleNode) End(why error) {
 		return
 	}
 	if verdict, ok := why.(*identity.Refusal); ok {
-		text := strings.ReplaceAll(verdict.Text, "--data-dir DIR", "--data-dir "+n.dir.Path()) // ready to be pasted
-		why = &RefusedError{Addr: verdict.By, Reason: text, ByPeer: true, Err: verdict}
+		text := strings.ReplaceAll(verdict.Plain(), "--data-dir DIR", "--data-dir "+n.dir.Path()) // ready to be pasted
+		refused := &RefusedError{Addr: verdict.By, Reason: text, ByPeer: true, Err: verdict}
+		why = refused
+		if verdict.Reason == identity.Removed {
+			why = removedError{refusal: refused, mayHaveDied: n.cfg.RemoveDeadAfter > 0}
+		}
 	}
 	n.mux.DropRaft()
 	n.dir.Fail(why)
@@ -105,6 +109,22 @@ func (l lifecycleNode) End(why error) {
 		n.leadership.Restart(term) // which lifecycle.MayLead now prevents
 	}
 }
+
+// removedError is the refusal from which a node has learned of its removal.
+type removedError struct {
+	refusal     *RefusedError
+	mayHaveDied bool // the leader also removes dead nodes, and the refusal does not tell which it was
+}
+
+func (e removedError) Error() string {
+	by := "by an admin"
+	if e.mayHaveDied {
+		by += ", or after --remove-dead-after"
+	}
+	return fmt.Sprintf("this node was removed %s: %s", by, e.refusal.Reason)
+}
+
+func (e removedError) Unwrap() error { return e.refusal }
 
 // fromMembers wraps the handlers so that the leader rejects peers that were removed after their handshake.
 // Followers skip the check: their state may be old, and they change nothing without the leader.

@@ -85,7 +85,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 // been created through another node, or by a restore.
 func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *pb.Link, err error) {
 	if l == Local {
-		if err := n.progress.AwaitStart(ctx); err != nil {
+		if err := n.awaitLocal(ctx); err != nil {
 			return key, nil, err
 		}
 		at, link, err = n.machine.Find(key)

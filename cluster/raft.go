@@ -89,7 +89,15 @@ func (n *Node) startRaft() error {
 		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Peers: n.peers,
 		Leadership: n.leadership, Router: n.router, Progress: n.progress,
 	}, n.clock.StateAge(n.machine))
-	n.links = &health.Links{Self: c.LocalID, Heartbeat: n.cfg.Heartbeat, Peers: n.peers, Client: n.client, Router: n.router, Transport: n.transport}
+	n.links = &health.Links{
+		Self:      c.LocalID,
+		Heartbeat: n.cfg.Heartbeat,
+		Peers:     n.peers,
+		Client:    n.client,
+		Router:    n.router,
+		Transport: n.transport,
+		Log:       n.log,
+	}
 	n.health = &health.Monitor{
 		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
 		Applies: timed, Reads: n.reads, Progress: n.progress, Lifecycle: n.lifecycle, Stopping: n.stopping.Load,

@@ -2,15 +2,27 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"github.com/kgs-cluster/kgs/fsm"
 )
 
 // catchUp waits until this node's state is as fresh as the level requires.
 func (n *Node) catchUp(ctx context.Context, l Level) error {
 	if l == Local {
-		return n.progress.AwaitStart(ctx)
+		return n.awaitLocal(ctx)
 	}
 	return n.reads.CatchUp(ctx)
+}
+
+// awaitLocal waits until this node may answer from its own state. A node that the cluster has removed or
+// refused never may: it gets no more changes, and a program that embeds it can run for months.
+func (n *Node) awaitLocal(ctx context.Context) error {
+	if errors.Is(n.dir.Fault(), fsm.ErrNodeConflict) {
+		return ErrStopped
+	}
+	return n.progress.AwaitStart(ctx)
 }
 
 // Age returns how far this node's state may lag: it has every change that was acknowledged more than age ago.

@@ -18,7 +18,7 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 	}
 	join, err := recovery.Rejoin(ctx, recovery.Member{
 		Dir: cfg.dataDir(), Initial: cfg.InitialCluster, Join: cfg.Join, HTTP: cfg.HTTPAdvertise, Address: cfg.ClusterAdvertise,
-		NonVoter: cfg.NonVoter, Network: cfg.Network, TLS: cfg.TLS, Now: cfg.Now,
+		NonVoter: cfg.NonVoter, Network: cfg.Network, TLS: cfg.TLS, Heartbeat: cfg.Heartbeat, Now: cfg.Now,
 	})
 	if err == nil {
 		cfg.InitialCluster, cfg.Join = nil, join

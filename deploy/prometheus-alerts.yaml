@@ -276,7 +276,8 @@ groups:
             (raft_replication_heartbeat_seconds). A larger --heartbeat and --election tolerate longer delays.
 
       - alert: KgsPeerCallsFail
-        expr: sum by (job, instance, peer) (rate(kgs_rpc_failures_total{job="kgs"}[5m])) > 1
+        # A follower calls a silent voter only every second or two.
+        expr: sum by (job, instance, peer) (rate(kgs_rpc_failures_total{job="kgs"}[5m])) > 0.2
         for: 10m
         labels: {severity: warning}
         annotations:

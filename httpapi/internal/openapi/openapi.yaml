@@ -1631,8 +1631,8 @@ paths:
       operationId: redirectsReady
       summary: Check that the node can redirect
       description: |
-        For load balancers. It fails only while the node is starting or stopping. Without a leader, or with a full disk, the node
-        still redirects, although `/readyz` fails.
+        For load balancers. It fails only while the node is starting or stopping, and once it was removed or cannot go on.
+        Without a leader, or with a full disk, the node still redirects, although `/readyz` fails.
       responses: &canRedirect
         '200':
           description: The node can redirect.

@@ -47,7 +47,7 @@ var assorted = []bug{
 	{name: "no-read-index", words: "the leader proves that it leads, and does not say up to where a reader must see",
 		edits: []edit{{"cluster/internal/core/reads/index.go", "	return index, nil\n}\n\n// lastCommand ", "	return min(index, 0), nil\n}\n\n// lastCommand "}}},
 	{name: "follower-reads-alone", words: "a follower answers linearizable reads from its own state",
-		edits: []edit{{"cluster/reads.go", "	if l == Local {\n		return n.progress", "	if l == Local || !n.leadership.Serves() {\n		return n.progress"}}},
+		edits: []edit{{"cluster/reads.go", "	if l == Local {\n		return n.awaitLocal", "	if l == Local || !n.leadership.Serves() {\n		return n.awaitLocal"}}},
 	{name: "local-miss-is-final", words: "a redirect answers 404 without the linearizable look",
 		edits: []edit{{"cluster/links.go", "		if !errors.Is(err, fsm.ErrLinkNotFound) {\n			return at, link, err\n		}\n", "		return at, link, err\n"}}},
 	{name: "own-writes-not-awaited", words: "a front end acknowledges before its own replica has applied",

@@ -7,7 +7,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
@@ -37,9 +36,9 @@ func (s *Stopped) IsCopy() bool {
 	defer port.Close()
 
 	addr := string(s.members.Servers[at].Address)
-	met, _ := port.Greet(addr, peers.DialTimeout)
+	met, _ := port.Greet(addr, port.DialTimeout())
 	if met.Peer.NodeID == "" && met.Theirs != nil { // it demands TLS
-		return mux.CertifiedID(s.settings.Network, addr, peers.DialTimeout) == s.node
+		return mux.CertifiedID(s.settings.Network, addr, port.DialTimeout()) == s.node
 	}
 	return met.Peer.DiskID == id.Name().Disk
 }

@@ -50,6 +50,7 @@ type Member struct {
 	NonVoter      bool
 	Network       mux.Dialer
 	TLS           mux.Credentials
+	Heartbeat     time.Duration // see mux.Config
 	Now           func() time.Time
 }
 
@@ -241,7 +242,7 @@ func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal e
 	defer port.Close()
 
 	for _, addr := range m.Join {
-		met, _ := port.Greet(addr, peers.DialTimeout)
+		met, _ := port.Greet(addr, port.DialTimeout())
 		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
 			if !met.Peer.Lineage.Same(own.Lineage) {
 				r.Reason = identity.OtherLineage
@@ -332,7 +333,7 @@ func askOnce(ctx context.Context, m Member, addr string, self identity.Card, req
 	defer port.Close()
 	client := peers.NewClient(port, failure.Decode)
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	ctx, cancel := context.WithTimeout(ctx, port.DialTimeout()+peers.AskTimeout)
 	defer cancel()
 	err = peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
 	if refusal := theirs.Load(); refusal != nil && (refusal.Sure || refusal.Reason == identity.Barred) {
@@ -346,7 +347,7 @@ func (m Member) port(self identity.Card, met func(identity.Meeting) error) *mux.
 	return mux.New(mux.Config{
 		Listener: noListener{}, Network: m.Network, Advertise: m.Address, Self: func() mux.Identity { return self },
 		Check: func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
-		Met:   met, TLS: m.TLS, Logger: m.Dir.Log.Named("wire"),
+		Met:   met, TLS: m.TLS, Heartbeat: m.Heartbeat, Logger: m.Dir.Log.Named("wire"),
 	})
 }
 

@@ -35,6 +35,7 @@ type Check struct {
 
 	Starting   bool // not OK because this node still waits to catch up with its cluster after its start
 	Leaderless bool // not OK for longer than an election takes: it is no use waiting for a leader
+	Failed     bool // not OK until a restart: the node cannot go on, and has called Config.Fatal
 }
 
 // Dir is the data directory. Package datadir documents the methods.
@@ -110,7 +111,7 @@ func (m *Monitor) Ready() []Check {
 	problem, wrongClock, leader := m.Problem(), m.Clock.Fault(), m.Router.Current().ID
 	age, leading := m.Reads.Age()
 	checks := []Check{
-		{Name: "node", OK: problem == "", Detail: problem},
+		{Name: "node", OK: problem == "", Detail: problem, Failed: m.Dir.Fault() != nil},
 		m.checkDisk(),
 		{Name: "clock", OK: wrongClock == "", Detail: wrongClock, Remark: m.Clock.Remark(m.Machine)},
 		m.checkJoined(),

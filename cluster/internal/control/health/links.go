@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
@@ -32,6 +33,7 @@ type Links struct {
 	Client    *rpc.Client
 	Router    *forward.Router
 	Transport *raftnet.Transport
+	Log       hclog.Logger
 
 	mu    sync.Mutex
 	links map[raft.ServerID]*link
@@ -44,6 +46,7 @@ type link struct {
 	since   time.Time // when the first of those began
 	term    uint64    // the last one in which the voter led
 	calling bool
+	logged  bool // the log says that it is broken
 }
 
 // Run calls the voters until ctx ends.
@@ -94,7 +97,16 @@ func (l *Links) call(ctx context.Context, s raft.Server, to *link, leader forwar
 		if to.missed++; to.missed == 1 {
 			to.since = m.Asked
 		}
+		if !to.logged && ctx.Err() == nil && l.isBroken(to) {
+			to.logged = true
+			l.Log.Warn("cannot call a voter; if it runs, check the network and the firewalls", "node", s.ID, "reason", m.Err)
+		}
 		return
+	}
+
+	if to.logged {
+		to.logged = false
+		l.Log.Info("a voter answers again", "node", s.ID)
 	}
 	to.missed = 0
 	l.Transport.RoundTrips.Observe(s.ID, m.Answered.Sub(m.Asked))
@@ -112,12 +124,21 @@ func (l *Links) Broken() map[string]error {
 		if string(id) == leader.ID && to.term != leader.Term {
 			continue // it has just been elected, and Run is about to reset its count
 		}
-		// On a busy link, these calls time out behind others that succeed.
-		if limit := patience(l.Heartbeat); to.missed >= brokenAfter && time.Since(to.since) >= limit && !l.Client.HeardWithin(peers.Target(to.Server), limit) {
+		if l.isBroken(to) {
 			broken[string(id)] = to.Err
 		}
 	}
 	return broken
+}
+
+// isBroken reports whether a voter has been silent for too long. The caller holds mu.
+func (l *Links) isBroken(to *link) bool {
+	limit := patience(l.Heartbeat)
+	if to.missed < brokenAfter || time.Since(to.since) < limit {
+		return false
+	}
+	// On a busy link, these calls time out behind others that succeed.
+	return !l.Client.HeardWithin(peers.Target(to.Server), limit)
 }
 
 // Uncallable reports whether a majority of the voters says that it cannot call this one.

@@ -34,7 +34,7 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %s has not answered yet", failure.ErrBusy, r.Cluster)
 	case err != nil:
-		return fmt.Errorf("%w: %s at %s does not answer (%v); %s", failure.ErrRefused, r.Id, r.Cluster, err, fix)
+		return fmt.Errorf("%w: %s at %s does not answer (%s); %s", failure.ErrRefused, r.Id, r.Cluster, peers.Cause(err), fix)
 	case r.Listens && (status.Node != r.Id || status.Disk != r.Disk):
 		return fmt.Errorf("%w: %s says that it is at %s, but another node (%s) answers there; %s", failure.ErrRefused, r.Id, r.Cluster, status.Node, fix)
 	case status.Node != r.Id:

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -40,7 +39,7 @@ func readmission(id string) *pb.Command {
 
 // isBarredAt reports whether the barred node with this id answers at addr.
 func (m *Manager) isBarredAt(id, addr string) bool {
-	met, _ := m.cfg.Mux.Greet(mux.At(id, addr), peers.DialTimeout)
+	met, _ := m.cfg.Mux.Greet(mux.At(id, addr), m.cfg.Mux.DialTimeout())
 	return met.Ours != nil && met.Ours.Reason == identity.Barred
 }
 

@@ -72,7 +72,7 @@ func TestAHangingNodeDoesNotKeepAnotherFromVoting(t *testing.T) {
 		l.Set("n2", parttest.Node{Hangs: true})
 		parttest.Go(t, l.m.Promote)
 		for range 100 {
-			time.Sleep(peers.DialTimeout / 7)
+			time.Sleep(peers.StatusTimeout / 7)
 			l.Advance(promoteLag / 4)
 		}
 		l.want("n1 (n2) n3")

@@ -85,6 +85,7 @@ func (r *Reader) Run(ctx context.Context, caughtUp func()) {
 	timer := time.AfterFunc(time.Until(r.cfg.Started.Add(startTimeout)), p.endWait)
 	defer timer.Stop()
 	for ctx.Err() == nil {
+		asked := time.Now()
 		try, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 		err := r.CatchUp(try)
 		cancel()
@@ -92,6 +93,7 @@ func (r *Reader) Run(ctx context.Context, caughtUp func()) {
 			await.Sleep(ctx, catchUpRetry)
 			continue
 		}
+		r.fresh.advance(asked) // until now, the age may have been a guess, or unknown
 		p.caughtUp.Store(true)
 		p.ever.Store(true)
 		caughtUp()

@@ -116,9 +116,9 @@ func (m *Mux) conclude(conn net.Conn, addr string, met identity.Meeting) error {
 
 func refusedError(addr string, met identity.Meeting) *RefusedError {
 	if r := met.Theirs; r != nil {
-		return &RefusedError{Addr: addr, Reason: r.Text, ByPeer: true, Unsure: !r.Sure, Alien: r.Reason == identity.OtherCluster}
+		return &RefusedError{Addr: addr, Reason: r.Plain(), ByPeer: true, Unsure: !r.Sure, Alien: r.Reason == identity.OtherCluster}
 	}
-	return &RefusedError{Addr: addr, Reason: reasonOf(met.Ours), Err: met.Ours}
+	return &RefusedError{Addr: addr, Reason: met.Ours.Plain(), Err: met.Ours}
 }
 
 // answerHandshake is the acceptor's side of the handshake. conn has a deadline, which is

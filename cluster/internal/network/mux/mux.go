@@ -70,6 +70,8 @@ type Config struct {
 	Ended  func(peer Identity)
 	TLS    Credentials // nil: no TLS
 	Logger hclog.Logger
+
+	Heartbeat time.Duration // raft's heartbeat timeout; see DialTimeout. It may be 0.
 }
 
 // Mux is the single port of a node. It accepts and opens the connections of raft and of internal
@@ -241,6 +243,12 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 	if m.warned.Allow(peer.NodeID + "\x00" + refused.Reason) {
 		m.cfg.Logger.Warn("connection refused", "remote", remote, "node", peer.NodeID, "by_peer", refused.ByPeer, "reason", refused.Reason)
 	}
+}
+
+// DialTimeout returns how long a connection and its handshake may take. It follows the heartbeat
+// timeout, which admins raise for slow machines and networks, as far as the other side waits.
+func (m *Mux) DialTimeout() time.Duration {
+	return min(max(m.cfg.Heartbeat, time.Second), handshakeTimeout)
 }
 
 // Dial connects to a target (see At) and performs the handshake within timeout. If either side

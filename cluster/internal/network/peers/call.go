@@ -29,8 +29,9 @@ const (
 	MethodDiverged
 )
 
-// DialTimeout limits a connection to another node with its handshake, and a request for its status.
-const DialTimeout = time.Second
+// StatusTimeout limits a request for a node's status. It is short, because transfers and the cluster's
+// status wait for silent members. A dial that takes longer goes on, and serves the next request.
+const StatusTimeout = time.Second
 
 // AskTimeout limits one question to another node.
 const AskTimeout = 2 * time.Second
@@ -41,7 +42,7 @@ var ErrUnencodable = errors.New("a message that protobuf cannot encode")
 // NewClient returns a client that dials through the cluster port. decode turns a handler's answer into its error.
 func NewClient(port *mux.Mux, decode func([]byte) error) *rpc.Client {
 	return rpc.NewClient(func(_ context.Context, target string) (net.Conn, error) {
-		conn, _, err := port.Dial(mux.RPC, target, DialTimeout)
+		conn, _, err := port.Dial(mux.RPC, target, port.DialTimeout())
 		return conn, err
 	}, decode)
 }

@@ -38,7 +38,7 @@ func (p *Poller) Servers(selected Filter) ([]raft.Server, error) {
 
 // StatusAt asks the node at a target, which need not be a member.
 func (p *Poller) StatusAt(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, StatusTimeout)
 	defer cancel()
 	status := &clusterpb.StatusResponse{}
 	if err := Call(ctx, p.cfg.Client, target, MethodStatus, &clusterpb.StatusRequest{}, status); err != nil {
@@ -55,6 +55,7 @@ func (p *Poller) Ask(ctx context.Context, s raft.Server) Member {
 	} else {
 		p.cfg.Client.ResetBackoff(Target(s)) // it may be back
 		m.Status, m.Err = p.StatusAt(ctx, Target(s))
+		m.Err = explain(s, m.Err)
 	}
 	if m.Answered = time.Now(); m.Err == nil {
 		m.Unreplicated = p.cfg.Unreplicated(s.ID)
@@ -63,7 +64,7 @@ func (p *Poller) Ask(ctx context.Context, s raft.Server) Member {
 }
 
 // Poll asks the selected members concurrently, and returns them in raft's order. It waits for the slowest, so the
-// other answers may be up to DialTimeout old.
+// other answers may be up to StatusTimeout old.
 func (p *Poller) Poll(ctx context.Context, selected Filter) ([]Member, error) {
 	servers, err := p.Servers(selected)
 	return p.AskAll(ctx, servers), err

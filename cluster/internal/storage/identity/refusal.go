@@ -48,6 +48,15 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Text }
 
+// Plain returns the text for an admin. A removal is an ordinary event, so it is not called a
+// conflict. Text must still do that, because the first builds tell refusals apart by their beginning.
+func (r *Refusal) Plain() string {
+	if r.Reason != Removed {
+		return r.Text
+	}
+	return strings.TrimPrefix(r.Text, fsm.ErrNodeConflict.Error()+": ")
+}
+
 // WithCaution returns a copy of a verdict that warns against wiping a node that may have served apart.
 func (r Refusal) WithCaution() *Refusal {
 	if !strings.Contains(r.Text, "only copy") { // a verdict may have been stored by an older build

@@ -69,12 +69,14 @@ func (h *Handler) Leaderless() bool {
 // RedirectsReady is GET /readyz/redirects, for load balancers. Unlike readyz, it succeeds on a node without a
 // leader or with a full disk, because such a node still redirects. If readyz decided, a load balancer would drop
 // all nodes at once. A node that has never caught up since its start fails, so that a rolling update does not go
-// on to the next node, unless it finds that the cluster has no majority.
+// on to the next node, unless it finds that the cluster has no majority. A node that cannot go on fails too, because
+// a program that embeds it may keep running.
 func (h *Handler) RedirectsReady(_ context.Context, c echo.Context) error {
+	checks := h.Node.Ready()
 	switch {
-	case h.Drain.Begun():
+	case h.Drain.Begun(), slices.ContainsFunc(checks, func(check cluster.Check) bool { return check.Failed }):
 		return respond.Bytes(c, http.StatusServiceUnavailable, respond.TypeText, []byte("stopping"))
-	case slices.ContainsFunc(h.Node.Ready(), func(check cluster.Check) bool { return check.Starting }):
+	case slices.ContainsFunc(checks, func(check cluster.Check) bool { return check.Starting }):
 		return respond.Bytes(c, http.StatusServiceUnavailable, respond.TypeText, []byte("starting"))
 	}
 	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("ok"))

@@ -32,7 +32,7 @@ func TestHealth(t *testing.T) {
 	api.Send("GET", "/readyz?verbose", "").WantStatus(200).WantBody("[+]clock ok\n[!]clock look\nok")
 }
 
-// A load balancer drops a node only while it is starting or stopping.
+// A load balancer drops a node only while it is starting or stopping, or if it cannot go on.
 func TestRedirectsReady(t *testing.T) {
 	node := &fakenode.Node{Checks: []cluster.Check{{Name: "caught-up", Starting: true}}}
 	drain := conns.NewDrain()
@@ -41,6 +41,9 @@ func TestRedirectsReady(t *testing.T) {
 	node.Checks = []cluster.Check{{Name: "leader", Detail: "no leader is known"}, {Name: "disk", Detail: "full"}, {Name: "caught-up"}}
 	api.Send("GET", "/readyz", "").WantStatus(503)
 	api.Send("GET", "/readyz/redirects", "").WantStatus(200).WantBody("ok")
+	node.Checks = []cluster.Check{{Name: "node", Failed: true}}
+	api.Send("GET", "/readyz/redirects", "").WantStatus(503).WantBody("stopping")
+	node.Checks = nil
 	drain.Begin()
 	api.Send("GET", "/readyz/redirects", "").WantStatus(503).WantBody("stopping")
 }
