@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	scheme     = regexp.MustCompile(`(?i)\bh..ps?:/`)
+	scheme     = regexp.MustCompile(`(?i)(://|\bh..ps?:/)/*[^/\s.…)"',;|]`)
 	hostName   = regexp.MustCompile(`^\s*[\w-]+(\.[\w-]+)+(/\S*)?\s*$`)
 	startsURL  = regexp.MustCompile(`(?i)^["'<(\[\s]*(https?://|www\.)`)
 	coordinate = regexp.MustCompile(`@-?\d+\.\d+,-?\d`)
@@ -20,7 +20,9 @@ var (
 	urlRest = regexp.MustCompile(`(?i)%[0-9a-f]{2}|[?&][^=&]+=|\.(html?|php|aspx?|jsp)\b|/.*\.\w{2,4}$`)
 )
 
-func hasURL(text []byte) bool { return bytes.Contains(text, []byte("://")) || scheme.Match(text) }
+// hasURL reports whether a text contains a URL, perhaps with a mistyped scheme. A scheme alone, as
+// in "Address (with https://)", is none.
+func hasURL(text []byte) bool { return bytes.Contains(text, []byte(":/")) && scheme.Match(text) }
 
 // hasCells reports whether the lines are table rows, with any separator.
 func hasCells(lines [][]byte) bool {

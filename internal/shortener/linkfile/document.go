@@ -21,6 +21,8 @@ type document struct {
 	d       *json.Decoder
 	open    []level // the file, and the lists and objects around the current token
 	ready   []Row   // to return first
+	begun   bool
+	members []member // those left of a codeMap
 
 	rows   int
 	advice error // for a file without rows
@@ -92,6 +94,16 @@ func (m *mapping) openJSON(l *lineReader, start []byte) source {
 }
 
 func (d *document) next() (row Row, err error) {
+	if !d.begun {
+		d.begun = true
+		if err := d.readCodeMap(); err != nil {
+			return row, err
+		}
+	}
+	if len(d.members) > 0 {
+		return d.nextMember(), nil
+	}
+
 	for len(d.ready) == 0 {
 		if err := d.step(); err == io.EOF && len(d.open) == 1 {
 			return row, d.end()
@@ -141,7 +153,7 @@ func (d *document) step() error {
 		case hasList(o):
 			unread = nil
 		default:
-			row.Fault = o.noURLError()
+			row.Fault = d.objects.noURLError(o)
 		}
 		if err == nil {
 			said = d.objects.m.surroundingsOf(o)

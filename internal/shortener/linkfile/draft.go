@@ -38,7 +38,9 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	m.bind(c)
 	d := draft{m: m, c: c, cells: cells}
 	d.link.ForwardQuery = c.product.forwards
-	if row.Fault = d.fill(); row.Fault != nil {
+	row.Fault = d.fill()
+	m.anyCode = m.anyCode || !d.codes.isEmpty()
+	if row.Fault != nil {
 		return
 	}
 	for _, text := range d.notes {

@@ -12,9 +12,6 @@ import (
 // commas are the characters that can separate cells.
 const commas = ",;\t|"
 
-// titleLines is the number of lines in which to look for the header row. Only titleURLs of those above it may have URLs.
-const titleLines, titleURLs = 30, 5
-
 // preview contains the lines at the start of a text, without blank ones.
 type preview struct {
 	lines [][]byte
@@ -38,19 +35,22 @@ func (p preview) from(n int) preview { return preview{p.lines[n:], p.at[n:]} }
 // records returns the table rows from a line on. A quoted cell can span several lines.
 func (p preview) records(from int, comma byte) (records [][]byte) {
 	for i := from; i < len(p.lines); i++ {
-		quotes, last := quoting{comma: comma}, i
-		isOpen := quotes.feed(p.lines[i])
-		for isOpen && last+1 < len(p.lines) {
-			last++
-			isOpen = quotes.feed(p.lines[last])
-		}
-		if isOpen { // a stray quote: the line is a row of its own
-			last = i
-		}
+		last := p.recordEnd(i, comma)
 		records = append(records, bytes.Join(p.lines[i:last+1], []byte("\n")))
 		i = last
 	}
 	return records
+}
+
+// recordEnd returns the last line of the row that starts in a line.
+func (p preview) recordEnd(first int, comma byte) int {
+	quotes := quoting{comma: comma}
+	for last := first; last < len(p.lines); last++ {
+		if !quotes.feed(p.lines[last]) {
+			return last
+		}
+	}
+	return first // a stray quote: the line is a row of its own
 }
 
 // openText reads a text as a table if it is one, and otherwise as a list of URLs.
@@ -62,17 +62,25 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	if sep, found := bytes.CutPrefix(p.lines[0], []byte("sep=")); found && len(sep) == 1 && len(p.lines) > 1 { // written by Excel
 		p, try = p.from(1), string(sep)
 	}
-	title := m.titleWithURL(p, try)
-	t, skip, err := m.findTable(p.from(title), try)
+
+	header, above := m.findHeader(p, try)
+	first := 0
+	if header != nil {
+		first = header.first
+	}
+	t, skip, err := m.findTable(p, try, header)
+	if header != nil && header.layout == t {
+		if err := m.checkSkipped(p, l.line, header, above); err != nil {
+			return nil, err
+		}
+	}
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", l.line+p.at[title]+1, err)
+		return nil, fmt.Errorf("line %d: %w", l.line+p.at[first]+1, err)
 	}
 	if t == nil {
 		return m.openList(l, p)
 	}
-	if title > 0 {
-		m.note(fmt.Sprintf("line %d is the header row; the URLs above it are not imported", l.line+skip))
-	}
+
 	for range skip {
 		l.nextLine()
 	}
@@ -86,78 +94,41 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
 }
 
-// titleWithURL returns the number of lines above the header row if they contain a URL, and otherwise 0. Once lines look like
-// a table, unknown names need an empty line above them, because they may be a row that lacks its URL.
-func (m *mapping) titleWithURL(p preview, try string) (lines int) {
-	widest, widestText, quotes := 0, 0, 0 // of the lines so far, and of those without a URL
-	urls, inTable := 0, false
-	for i, own := range p.lines[:min(len(p.lines), titleLines)] {
-		inCell := quotes%2 == 1
-		if quotes += bytes.Count(own, []byte(`"`)); inCell {
-			continue
-		}
-		line, last := p.joined(i)
-		width, comma := widthOf(unquoted(line), try)
-		inTable = inTable && width > 0 && p.at[i] == p.at[i-1]+1
-		if hasURL(line) {
-			urls, inTable = urls+1, width > 1 && widestText > 1
-		} else if urls <= titleURLs {
-			above, below := p.lines[:i], p.lines[last+1:]
-			t := m.headerOf(unquoted(line), try)
-			isKnown := t != nil && (len(t.used) > 1 || width > widestText && (width > 1 || !slices.ContainsFunc(above, startsURL.Match)))
-			isHeader := isKnown || !inTable && width > max(widest, 1) && isTable(below, comma)
-			if isHeader && urls > 0 && slices.ContainsFunc(below, hasURL) {
-				lines = i
-			}
-			if widestText = max(widestText, width); t != nil && width > 1 {
-				break
-			}
-		}
-		widest = max(widest, width)
-	}
-	return lines
-}
-
-// widthOf returns the most cells that a separator gives a line, without empty ones and labels such as "Website:".
-func widthOf(line []byte, try string) (width int, comma byte) {
-	for _, c := range []byte(try) {
-		cells, _ := (&dialect{comma: c}).split(line)
-		cells = slices.DeleteFunc(cells, func(cell string) bool { return cell == "" || strings.HasSuffix(cell, ":") })
-		if len(cells) > width {
-			width, comma = len(cells), c
-		}
-	}
-	return width, comma
-}
-
 // findTable returns the layout of a table and the number of lines before its first row. It returns a nil
-// layout for a list of URLs, and an error if the text is a table that cannot be read.
-func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err error) {
-	t, at := m.findHeader(p, try)
-	isNarrow := t != nil && t.isNarrow(p.records(at+1, t.comma))
-	if t != nil && !isNarrow {
-		if name := t.duplicate(); name != "" {
-			return nil, 0, fmt.Errorf("duplicate column %q", name)
+// layout for a list of URLs, and an error if the text is a table that cannot be read. header may be nil.
+func (m *mapping) findTable(p preview, try string, header *candidate) (t *layout, skip int, err error) {
+	var rows [][]byte
+	if header != nil {
+		rows = p.records(header.last+1, header.comma)
+		if header.wrapped {
+			for i, row := range rows {
+				rows[i] = unquoted(row)
+			}
 		}
-		rows := p.records(at+1, t.comma)
-		isOther := func(row []byte) bool { return bytes.IndexByte(row, t.comma) < 0 && t.hasOtherComma(row) }
-		if len(rows) > 0 && !slices.ContainsFunc(rows, func(row []byte) bool { return !isOther(row) }) {
-			return nil, 0, t.otherCommaError()
-		}
-		return t, p.at[at] + 1, t.columnError(t.checkURLs(rows))
 	}
+
+	namesURL := header != nil && header.has(fieldURL)
+	isNarrow := namesURL && header.isNarrow(rows)
+	if namesURL && !isNarrow {
+		return header.layout, p.at[header.last] + 1, m.checkTable(header.layout, rows)
+	}
+
 	if first := slices.IndexFunc(p.lines, hasURL); first == 0 || first > 0 && bytes.Count(p.lines[first-1], []byte(`"`))%2 == 0 {
 		if t := m.headless(p.lines[first], try, first > 0); t != nil {
 			return t, p.at[first], nil
 		}
 	}
-	switch m.Format {
-	case "":
-		t, skip, err = m.guessTable(p, try)
-	case "jsonl":
+
+	switch {
+	case m.Format == "jsonl":
 		err = errors.New("this is not JSON: leave out --from jsonl")
-	default:
+	case m.Format != "":
 		err = fmt.Errorf("the header row is missing: want %s; or is the file not in the format --from %s?", wanted[m.Format], m.Format)
+	case header != nil && !namesURL && header.heads(rows):
+		return header.layout, p.at[header.last] + 1, m.findURLs(header.layout, rows)
+	default:
+		t, err = m.guessTable(p, try)
+		skip = p.at[0]
 	}
 	if isNarrow && err != nil {
 		err = errNarrowHeader
@@ -165,34 +136,50 @@ func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err err
 	return t, skip, err
 }
 
-// findHeader returns the line above the first URL that has the most known columns, or nil if none has any. A
-// line with fewer known columns can be a title, such as Links.
-func (m *mapping) findHeader(p preview, try string) (best *layout, at int) {
-	known := 0
-	for i, line := range p.lines[:min(len(p.lines), titleLines)] {
-		if hasURL(line) {
-			break
-		}
-		line, last := p.joined(i)
-		row := unquoted(line)
-		if t := m.headerOf(row, try); t != nil && len(t.used) > known {
-			best, at, known = t, last, len(t.used)
-			t.wrapped = len(row) < len(line) && len(t.names) > 1
-		}
+// heads reports whether a row without a name for the URLs is the header of a table, and not a
+// sentence above a list.
+func (c *candidate) heads(rows [][]byte) bool {
+	links := slices.DeleteFunc(slices.Clone(rows), func(row []byte) bool { return !hasURL(row) })
+	if len(links) == 0 || c.width < 2 {
+		return false
 	}
-	return best, at
+
+	if c.known > 1 || c.comma == '\t' || isTable(links, c.comma) { // no sentence has tabs
+		return true
+	}
+
+	// Each row has the separator, and something suggests that it is no part of the URL.
+	isSingle := func(row []byte) bool { return bytes.IndexByte(row, c.comma) < 0 }
+	mayHaveCells := func(row []byte) bool { return cellsIn(string(row), c.comma) > 0 }
+	return !slices.ContainsFunc(links, isSingle) &&
+		(slices.Contains(c.means, true) || slices.ContainsFunc(links, mayHaveCells))
 }
 
-// joined returns a possible header row as one line, and the number of its last line. Spreadsheets keep the line breaks
-// in names, within quotes.
-func (p preview) joined(first int) (line []byte, last int) {
-	quotes := 0
-	for last = first; last < min(len(p.lines), first+titleLines) && !hasURL(p.lines[last]); last++ {
-		if quotes += bytes.Count(p.lines[last], []byte(`"`)); quotes%2 == 0 {
-			return bytes.Join(p.lines[first:last+1], []byte(" ")), last
-		}
+// checkTable refuses a table whose header does not fit its rows.
+func (m *mapping) checkTable(t *layout, rows [][]byte) error {
+	if name := t.duplicate(); name != "" {
+		return fmt.Errorf("duplicate column %q", name)
 	}
-	return p.lines[first], first
+
+	fits := func(row []byte) bool { return bytes.IndexByte(row, t.comma) >= 0 || !t.hasOtherComma(row) }
+	if len(rows) > 0 && !slices.ContainsFunc(rows, fits) {
+		return t.otherCommaError()
+	}
+
+	cells := t.splitAll(rows)
+	return m.columnError(t.columns, cells, t.checkURLs(cells))
+}
+
+// splitAll returns the cells of rows, without the reasons of rejected ones. Malformed rows have none.
+func (t *layout) splitAll(rows [][]byte) (all [][]string) {
+	for _, row := range rows {
+		if t.reasons {
+			row = row[fieldEnd(row, t.comma):]
+		}
+		cells, _ := t.split(row)
+		all = append(all, slices.Clone(cells))
+	}
+	return all
 }
 
 // isNarrow reports whether only one column has a name although the rows have more cells after it. Then the
@@ -214,29 +201,6 @@ func (t *layout) isNarrow(rows [][]byte) bool {
 
 // wanted has the columns that the header row of a format needs, for an error message.
 var wanted = map[string]string{"csv": "url", "shlink": "longUrl and shortCode", "yourls": "keyword and url", "bitly": "Link and Destination URL"}
-
-// headerOf reads a line as a header row, with the separator that gives the most known columns. It returns nil
-// if no column is known.
-func (m *mapping) headerOf(line []byte, try string) (best *layout) {
-	known := 0
-	for _, comma := range []byte(try) {
-		t := layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(line)}
-		names, err := t.split(line)
-		if err != nil {
-			continue
-		}
-		names = slices.Clone(names)
-		if len(names) > 1 && normal(names[0]) == reasonColumn {
-			names, t.reasons = names[1:], true
-			t.headerRow = t.headerRow[fieldEnd(line, comma):]
-		}
-		var ok bool
-		if t.columns, ok = m.columnsOf(names, m.Format, false); ok && len(t.used) > known {
-			best, known = &t, len(t.used)
-		}
-	}
-	return best
-}
 
 // commonFields may occur twice in a table that is not an export of kgs.
 var commonFields = []string{fieldRules, fieldDomain, fieldHash}
@@ -319,15 +283,16 @@ var (
 	errNarrowHeader = errors.New("the rows have more columns than the header: name them, as in url,title; or, if each line is one URL, remove the header and use --from urls")
 )
 
-// guessTable distinguishes a table without known columns from a list of URLs, for which it returns nil.
-func (m *mapping) guessTable(p preview, try string) (*layout, int, error) {
+// guessTable distinguishes a table without a header row from a list of URLs, for which it returns nil.
+func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 	first := slices.IndexFunc(p.lines, hasURL)
 	if first < 0 {
 		if slices.ContainsFunc(p.lines, hostName.Match) {
-			return nil, 0, nil
+			return nil, nil
 		}
-		return nil, 0, errors.New("the file has no links: want a list of URLs, CSV with a header row, or JSON")
+		return nil, errors.New("the file has no links: want a list of URLs, CSV with a header row, or JSON")
 	}
+
 	rows := make([][]byte, 0, len(p.lines))
 	for _, line := range p.lines[first:] {
 		if row := unquoted(line); len(row) < len(line) {
@@ -335,26 +300,24 @@ func (m *mapping) guessTable(p preview, try string) (*layout, int, error) {
 		}
 	}
 	if len(rows) == len(p.lines)-first && hasCells(rows) {
-		return nil, 0, errNoHeader
+		return nil, errNoHeader
 	}
+
 	var comma byte
-	cells := 0
+	most := 0
 	for _, c := range []byte(try) {
 		d := dialect{comma: c}
-		if names, err := d.split(p.lines[max(first-1, 0)]); err == nil && len(names) > cells && isTable(p.lines[first:], c) {
-			comma, cells = c, len(names)
+		if cells, err := d.split(p.lines[max(first-1, 0)]); err == nil && len(cells) > most && isTable(p.lines[first:], c) {
+			comma, most = c, len(cells)
 		}
 	}
-	switch {
-	case comma == 0:
-		return nil, 0, nil
-	case first > 0:
-		return m.namedByContent(p, first, comma)
+	if comma == 0 {
+		return nil, nil
 	}
 	if t := m.withTitles(p.lines, comma); t != nil {
-		return t, p.at[0], nil
+		return t, nil
 	}
-	return nil, 0, errNoHeader
+	return nil, errNoHeader
 }
 
 // withTitles returns the layout of a table that contains only URLs and titles. It returns nil if the titles

@@ -5,6 +5,9 @@
 // whole file, or returns an error that says what the file looks like. In doubt it refuses the file, so that a
 // table row is never imported as a URL.
 //
+// In a table it finds the header row first, and then the column with the URLs. These guesses are few on purpose:
+// the user sees their result before the import, and corrects it with Options.Map.
+//
 // Every value in a file is imported, or is harmless and its column listed once, or stops its row. Tables and JSON
 // objects take the same way: Fields and products map the names of columns to fields, a draft reads the cells of these
 // columns, and judge looks at all others, for a second target and for the names in risks.
@@ -91,6 +94,7 @@ type File struct {
 	source
 	m     *mapping
 	rows  int
+	links int        // rows without a fault
 	sheet *sheetText // nil unless the file is a workbook
 }
 
@@ -122,6 +126,7 @@ func (f *File) Next() (row Row, err error) {
 		m.more = nil
 		return row, err
 	}
+	f.links++
 	if m.tidyLink(&row.Link) {
 		m.count(row.Line, fmt.Sprintf("the title is shortened to %d characters", maxTitle))
 	}
@@ -151,6 +156,23 @@ func (f *File) HasNames() bool { return len(f.m.missing) == 0 }
 // DropsCodes reports whether a row so far has lost its short code: for lack of Options.KeepCodes, or because no
 // column is known to have it.
 func (f *File) DropsCodes() bool { return f.m.lostCodes }
+
+var errNoCodes = errors.New("no column is known to have short codes: " +
+	"if one has them, use --map COLUMN=code; for new keys, leave out --keep-codes")
+
+// CheckCodes returns a *ColumnError if Options.KeepCodes has kept no code of the rows so far, although
+// the file has other columns than that of the URLs. The caller should ask before it creates a link.
+func (f *File) CheckCodes() error {
+	m := f.m
+	if !m.KeepCodes || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {
+		return nil
+	}
+	return &ColumnError{error: errNoCodes, Field: fieldCode, Columns: f.Columns()}
+}
+
+// IsGuessed reports whether the rows so far have columns whose meaning no known product defines. Then
+// the user should see them before the import.
+func (f *File) IsGuessed() bool { return f.m.guessed }
 
 // Format returns the product that wrote the file, or else csv, jsonl or urls. For JSON it is known after the first row.
 func (f *File) Format() string {

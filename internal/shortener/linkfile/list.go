@@ -1,6 +1,7 @@
 package linkfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"regexp"
@@ -18,7 +19,8 @@ type urlList struct {
 func (m *mapping) openList(l *lineReader, p preview) (source, error) {
 	urls := 0
 	for i, line := range p.lines {
-		if i < titleLines && isJSON(line) {
+		// Indented JSON has only a bracket in its first line.
+		if i < titleLines && isJSON(bytes.Join(p.lines[i:min(i+2, len(p.lines))], nil)) {
 			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", l.line+p.at[i]+1)
 		}
 		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) || hostName.MatchString(target) {

@@ -20,6 +20,9 @@ type mapping struct {
 	last      *columns         // those of the last row
 	risks     map[string]*risk // a cache of riskOf
 	sawCodes  bool             // some row had a column with keys or short codes
+	anyCode   bool             // some row had a value in such a column
+	guessed   bool             // see File.IsGuessed
+	isRejects bool             // the file has rejected rows
 	lostCodes bool             // see File.DropsCodes
 	firstHost string           // of the short URLs
 	more      []Row            // further links of the last row
@@ -124,7 +127,10 @@ func (m *mapping) checkColumns() error {
 
 // excuseNames is for a file of rejected rows, which is imported with the options of the original file, but may have
 // fewer members.
-func (m *mapping) excuseNames() { clear(m.missing) }
+func (m *mapping) excuseNames() {
+	clear(m.missing)
+	m.isRejects = true
+}
 
 const (
 	noteNewKeys   = "the links get new keys; use --keep-codes to keep their short codes"
@@ -143,6 +149,7 @@ func (m *mapping) bind(c *columns) {
 			m.tallyOf(c, i)
 		}
 	}
+	m.guessed = m.guessed || c.product == generic && !c.export && !c.verbatim
 	m.sawCodes = m.sawCodes || c.hasCodes() || c.has(fieldKey) || c.has(fieldAlias) && !c.flagAlias
 	if !m.KeepCodes && !c.exact && c.hasCodes() {
 		m.note(noteNewKeys)

@@ -105,20 +105,32 @@ func (s *objects) convert(o object, row *Row) {
 		row.Fault = errNotUTF8
 	case !o.hasURL():
 		s.m.bind(o.columns)
-		row.Fault = o.noURLError()
+		row.Fault = s.noURLError(o)
 	default:
 		s.m.convert(o.columns, o.cells, row)
 	}
 }
 
+// maxChoices is the most members with URLs that the object of one link plausibly has.
+const maxChoices = 5
+
+var errCodeMap = fmt.Errorf("%w: if the names in this object are short codes, remove all that is around it", errNoColumn)
+
 // noURLError returns the fault of an object without a member for the URL.
-func (o object) noURLError() error {
+func (s *objects) noURLError(o object) error {
+	var names []string
 	for i, cell := range o.cells {
 		if o.fields[i] == "" && !o.about[i].ignored && startsURL.MatchString(cell) && !asides.MatchString(wordsOf(o.names[i])) {
-			return o.columnError(noColumnError(o.label(i)))
+			names = append(names, o.label(i))
+		}
+		if len(names) > maxChoices { // to map one of them would drop the others
+			return errCodeMap
 		}
 	}
-	return errNoURL
+	if len(names) == 0 {
+		return errNoURL
+	}
+	return s.m.columnError(o.columns, [][]string{o.cells}, noColumnError(names...))
 }
 
 // parts returns the names and values of the members of an object, or the elements of a list. text must be valid JSON.

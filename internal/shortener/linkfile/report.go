@@ -69,7 +69,7 @@ func (m *mapping) tallyOf(c *columns, column int) *tally {
 	t := m.byName[name+"="+field]
 	if t == nil {
 		t = &tally{Column: Column{Name: name, Field: field, Use: Imported}, listed: about.derived}
-		t.secret = field == fieldPassword || field == fieldHash || field == fieldLocked || m.riskOf(name) == riskPassword
+		t.secret = m.isSecret(name, field)
 		if field == "" {
 			t.Use = Ignored
 		} else if t.listed = true; !m.takes(c, field) {
@@ -83,6 +83,11 @@ func (m *mapping) tallyOf(c *columns, column int) *tally {
 	}
 	about.tally = t
 	return t
+}
+
+// isSecret reports whether the values of a column must not be shown.
+func (m *mapping) isSecret(name, field string) bool {
+	return field == fieldPassword || field == fieldHash || field == fieldLocked || m.riskOf(name) == riskPassword
 }
 
 // takes reports whether the options let a field become part of the links.

@@ -55,6 +55,11 @@ func (s *codes) set(c *columns, field, cell string) {
 	}
 }
 
+// isEmpty reports whether the row tells no short code.
+func (s *codes) isEmpty() bool {
+	return s.key == "" && s.alias == "" && s.code == "" && s.short == "" && len(s.custom) == 0
+}
+
 // isFlagAlias reports whether a word for yes or no in the column alias says whether the key is an alias, as in an
 // export of kgs. Such a file may have lost some of its columns.
 func (c *columns) isFlagAlias(word string) bool {

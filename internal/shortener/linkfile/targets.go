@@ -41,33 +41,81 @@ func (c *columns) isSettled() bool { return c.about[c.column(fieldURL)].chosen }
 
 // checkURLs refuses a table if another column could have the targets. For the files of products, and for rows after
 // the preview, judge refuses single rows instead.
-func (t *layout) checkURLs(rows [][]byte) error {
-	other, has := "", false
-	for _, row := range rows {
-		if t.reasons {
-			row = row[fieldEnd(row, t.comma):]
-		}
-		cells, _ := t.split(row)
+func (t *layout) checkURLs(rows [][]string) error {
+	hasRival, hasTargets := false, false
+	for _, cells := range rows {
 		target := t.cell(cells, fieldURL)
-		has = has || hasURL([]byte(target)) || hostName.MatchString(target) && !digits.MatchString(letters(target)) // Long may be a longitude
+		isHost := hostName.MatchString(target) && !digits.MatchString(letters(target)) // Long may be a longitude
+		hasTargets = hasTargets || hasURL([]byte(target)) || isHost
+
 		at, short := t.column(fieldShort), t.cell(cells, fieldShort)
 		if at >= 0 && isVague(t.label(at)) && !t.about[at].chosen && target != "" && (isSamePage(short, target) || strings.Contains(short, "=")) {
 			t.fields[at], t.used = "", slices.DeleteFunc(t.used, func(i int) bool { return i == at }) // no short URL after all
 		}
-		for i := 0; i < min(len(cells), len(t.names)) && other == ""; i++ {
-			if t.isRival(i, strings.Trim(cells[i], spaces), target) {
-				other = t.label(i)
-			}
+		for i := 0; i < min(len(cells), len(t.names)) && !hasRival; i++ {
+			hasRival = t.isRival(i, strings.Trim(cells[i], spaces), target)
 		}
 	}
-	switch name := t.label(t.column(fieldURL)); {
-	case other == "" || t.reasons || t.product != generic || t.exact || t.isSettled(): // Open has accepted the original of rejected rows
+	if !hasRival || t.reasons || t.product != generic || t.exact || t.isSettled() { // Open has accepted the original of rejected rows
 		return nil
-	case !has:
-		return fmt.Errorf("%q contains no URLs, but %q does: use %s", name, other, mapFlag(other, fieldURL))
-	default:
-		return fmt.Errorf("both %q and %q contain URLs: name the one with the targets: use %s or %s", name, other, mapFlag(name, fieldURL), mapFlag(other, fieldURL))
 	}
+
+	name, others := t.label(t.column(fieldURL)), t.otherURLs(rows)
+	if !hasTargets {
+		verb := "do"
+		if len(others) == 1 {
+			verb = "does"
+		}
+		return fmt.Errorf("%q contains no URLs, but %s %s: use %s", name, quoteNames(others), verb, urlFlags(others))
+	}
+
+	all := slices.Insert(others, 0, name)
+	subject := quoteNames(all)
+	if len(all) == 2 {
+		subject = "both " + subject
+	}
+	return fmt.Errorf("%s contain URLs: name the one with the targets: use %s", subject, urlFlags(all))
+}
+
+// otherURLs returns the names of the columns that the user can choose instead of the one with the
+// field url. That includes pictures and notes, which alone would not raise the question.
+func (c *columns) otherURLs(rows [][]string) (names []string) {
+	for i, field := range c.fields {
+		isFree := field == "" || field == fieldCode || field == fieldShort && isVague(c.label(i))
+		if !isFree || c.about[i].chosen || c.about[i].ignored || len(names) == maxListed {
+			continue
+		}
+
+		hasAddress := func(cells []string) bool { return i < len(cells) && isAddress(strings.Trim(cells[i], spaces)) }
+		if slices.ContainsFunc(rows, hasAddress) {
+			names = append(names, c.label(i))
+		}
+	}
+	return names
+}
+
+// quoteNames returns names for a sentence: "a", "b" and "c".
+func quoteNames(names []string) string {
+	var text strings.Builder
+	for i, name := range names {
+		switch {
+		case i > 0 && i == len(names)-1:
+			text.WriteString(" and ")
+		case i > 0:
+			text.WriteString(", ")
+		}
+		fmt.Fprintf(&text, "%q", clip(name))
+	}
+	return text.String()
+}
+
+// urlFlags returns the advice to take the targets from one of some columns.
+func urlFlags(names []string) string {
+	var flags []string
+	for _, name := range names {
+		flags = append(flags, mapFlag(name, fieldURL))
+	}
+	return strings.Join(flags, " or ")
 }
 
 // isRival reports whether a cell could be meant instead of the target of its row.
@@ -89,34 +137,25 @@ func isVague(name string) bool {
 
 var errNoColumn = errors.New("no known column contains the URLs")
 
-// noColumnError returns errNoColumn with the advice to map a column.
-func noColumnError(name string) error {
-	return fmt.Errorf("%w: name it, as in %s", errNoColumn, mapFlag(name, fieldURL))
+// noColumnError returns errNoColumn with the advice to map one of some columns.
+func noColumnError(names ...string) error {
+	return fmt.Errorf("%w: name it, as in %s", errNoColumn, urlFlags(names))
 }
 
-// namedByContent reads a table whose header has no known name for the URLs. It takes the first column that has some.
-func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int, error) {
-	t := layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(p.lines[first-1])}
-	names, err := t.split(p.lines[first-1])
-	if err != nil || len(names) < 2 {
-		return nil, 0, errNoHeader
-	}
-	names = slices.Clone(names)
-	t.columns, _ = m.columnsOf(names, "", false)
+// findURLs gives the field url to a column of a table whose header has no known name for it. It
+// takes the first column that has URLs, and checkTable objects if there are others.
+func (m *mapping) findURLs(t *layout, rows [][]byte) error {
+	all := t.splitAll(rows)
 	at, fault := -1, errNoHeader // if no row with a URL can be parsed
-	for _, row := range p.records(first, comma) {
-		cells, _ := t.split(row)
+	for _, cells := range all {
 		for i, cell := range cells {
-			isURL := hasURL([]byte(cell))
 			switch {
-			case i < len(names) && names[i] == "" && strings.Trim(cell, spaces) != "" && (i > 0 || isURL):
-				return nil, 0, errNoHeader // the line above is a title, not a header row
-			case isURL && i >= len(names):
-				return nil, 0, t.columnError(noColumnError("COLUMN"))
-			case !isURL:
+			case !hasURL([]byte(cell)):
+			case i >= len(t.names), !isAddress(strings.Trim(cell, spaces)):
+				fault = noColumnError("COLUMN")
 			case t.fields[i] == fieldShort || t.fields[i] == fieldCustom:
-				fault = fmt.Errorf("the file has short URLs (%s), but not their targets", names[i])
-			case t.about[i].ignored || t.about[i].chosen || asides.MatchString(wordsOf(names[i])):
+				fault = fmt.Errorf("the file has short URLs (%s), but not their targets", t.names[i])
+			case t.about[i].ignored || t.about[i].chosen || asides.MatchString(wordsOf(t.names[i])):
 				fault = noColumnError("COLUMN")
 			case at < 0 || t.fields[at] != "" && t.fields[i] == "": // a title may be a URL too
 				at = i
@@ -124,37 +163,53 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 		}
 	}
 	if at < 0 {
-		return nil, 0, t.columnError(fault)
+		return m.columnError(t.columns, all, fault)
 	}
+	if strings.Trim(t.names[at], spaces) == "" { // the header may be a title
+		return m.columnError(t.columns, all, noColumnError(t.label(at)))
+	}
+
 	t.use(at, fieldURL)
 	t.about[at].added = false
-	m.note(fmt.Sprintf("the URLs are those of the column %q", names[at]))
-	names = slices.Clone(names)
+	m.note(fmt.Sprintf("the URLs are those of the column %q", t.label(at)))
+
+	names := slices.Clone(t.names)
 	names[at] = fieldURL // a file of rejected rows may not contain URLs that identify the column
-	t.headerRow = bytes.TrimSuffix(csvLine(comma, names...), []byte("\n"))
-	return &t, p.at[first-1] + 1, t.columnError(t.checkURLs(p.records(first, comma)))
+	t.headerRow = bytes.TrimSuffix(csvLine(t.comma, names...), []byte("\n"))
+	return m.columnError(t.columns, all, t.checkURLs(all))
 }
 
-// ColumnError says that the column with the URLs is not known. Options.Map can name one of Columns.
+// ColumnError says that no column is known to have a field that the import needs. Options.Map can
+// name one of Columns.
 type ColumnError struct {
 	error
-	Columns []Column // without examples
+	Field   string // "url" or "code"
+	Columns []Column
 }
 
 func (e *ColumnError) Unwrap() error { return e.error }
 
-// columnError adds the columns to an error, unless that is nil.
-func (c *columns) columnError(err error) error {
+// columnError adds the columns to an error about the one with the URLs, unless the error is nil.
+// rows give the examples.
+func (m *mapping) columnError(c *columns, rows [][]string, err error) error {
 	if err == nil {
 		return nil
 	}
-	e := &ColumnError{error: err}
+
+	e := &ColumnError{error: err, Field: fieldURL}
 	for i, field := range c.fields[:min(len(c.fields), maxTallies)] {
-		column := Column{Name: c.label(i), Field: field, Use: Imported}
+		t := tally{secret: m.isSecret(c.label(i), field)}
+		t.Column = Column{Name: c.label(i), Field: field, Use: Imported}
 		if field == "" || field == fieldURL { // the user has yet to choose that one
-			column.Field, column.Use = "", Ignored
+			t.Field, t.Use = "", Ignored
 		}
-		e.Columns = append(e.Columns, column)
+
+		for _, cells := range rows {
+			if i < len(cells) {
+				t.offerExample(strings.Trim(cells[i], spaces))
+			}
+		}
+		e.Columns = append(e.Columns, t.Column)
 	}
 	return e
 }

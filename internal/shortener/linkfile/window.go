@@ -76,3 +76,15 @@ func (w *window) nextObject() (text []byte, line, depth int) {
 	}
 	return nil, line, n.deepest
 }
+
+// endsAfter reports whether only white space follows the text that nextObject has just returned.
+func (w *window) endsAfter(object []byte) bool {
+	end := cap(w.text) - cap(object) + len(object)
+	for len(bytes.TrimLeft(w.text[end:], blanks)) == 0 {
+		end = len(w.text)
+		if !w.fill() {
+			return w.err == io.EOF
+		}
+	}
+	return false
+}

@@ -1,0 +1,271 @@
+package linkfile
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// titleLines is the number of lines in which to look for the header row, without empty ones.
+// Only titleURLs of those above it may have URLs.
+const titleLines, titleURLs = 30, 5
+
+// maxNameWords tells the name of a column from a hint that mentions a password or an expiry.
+const maxNameWords = 3
+
+// candidate is a row at the start of a table, read as if it were the header.
+type candidate struct {
+	*layout
+	first, last int // its lines in the preview
+
+	width  int // see widthOf
+	covers int // its width in the columns that the rows with URLs fill
+
+	known   int    // names of fields
+	means   []bool // by column: the name is that of a field or of a risk
+	isNamed bool   // by the user, or by kgs in a file of rejected rows
+
+	hasURL     bool // it may be a link, so it is no header
+	belowBlank bool
+}
+
+// rank orders candidates. Each member counts only if those before it are equal.
+type rank struct {
+	known   int // 0 for a single name, because a title or a cell can be "Links"
+	covers  int
+	meaning int // 1 if any name means something
+	width   int
+}
+
+func (r rank) exceeds(other rank) bool {
+	return cmp.Or(r.known-other.known, r.covers-other.covers, r.meaning-other.meaning, r.width-other.width) > 0
+}
+
+func (c *candidate) rank() rank {
+	r := rank{covers: c.covers, width: c.width}
+	if c.isNamed {
+		r.known = MaxLine + c.known // more than a row has cells
+	} else if c.known > 1 {
+		r.known = c.known
+	}
+	if slices.Contains(c.means, true) {
+		r.meaning = 1
+	}
+	return r
+}
+
+// findHeader returns the header row, or nil: the row with the most known names, or else the first
+// one that is as wide as the table. Which column has the URLs is a later question, so that a row
+// without a URL does not become the header by standing above the first URL.
+//
+// above are the rows that the import skips.
+func (m *mapping) findHeader(p preview, try string) (header *candidate, above []*candidate) {
+	filled := filledColumns(p, try)
+
+	var seen []*candidate
+	var best rank    // of all rows so far
+	urls := 0        // rows with one
+	inTable := false // such a row has followed the header
+	for next := 0; next < len(p.lines) && len(seen) < titleLines && urls <= titleURLs; {
+		c := m.candidateAt(p, next, try, filled)
+		next = c.last + 1
+		if c.layout == nil {
+			continue
+		}
+		c.belowBlank = len(seen) > 0 && p.at[c.first] > p.at[seen[len(seen)-1].last]+1
+
+		r := c.rank()
+		switch {
+		case c.hasURL && header != nil && header.isSure():
+			return header, above
+		case c.hasURL:
+			urls++
+			inTable = header != nil && header.width > 1
+			r = rank{covers: c.covers, width: c.width}
+			if c.width == 1 && startsURL.Match(c.headerRow) { // "Links" below it is a heading in a list
+				r.meaning = 1
+			}
+		case urls > 0 && !slices.ContainsFunc(p.lines[next:], hasURL):
+			return header, above
+		case inTable && !c.isNamed && (c.known < 2 || !c.has(fieldURL)): // its words may be values
+			r = rank{covers: c.covers}
+		}
+
+		if r.exceeds(best) {
+			best = r
+			if !c.hasURL {
+				header, above, inTable = c, slices.Clip(seen), false
+			}
+		}
+		seen = append(seen, c)
+	}
+	return header, above
+}
+
+// isSure reports whether the names alone show that a row is a header.
+func (c *candidate) isSure() bool {
+	return c.isNamed || c.known > 1 || c.covers > 1 && c.has(fieldURL)
+}
+
+// rivalAmong returns a skipped row that could be the header too, and would give more: links above c,
+// or the meaning of a column that c leaves open. It returns nil if there is none.
+func (c *candidate) rivalAmong(above []*candidate) *candidate {
+	if c.isNamed || c.product != generic || c.export {
+		return nil
+	}
+
+	for at, other := range above {
+		isAsWide := other.covers >= c.covers
+		mayBeHeader := isAsWide || other.covers > 1 && other.known >= c.known && !c.belowBlank
+		if other.width < 2 || !mayBeHeader {
+			continue
+		}
+
+		if isAsWide && !other.hasURL && anyHasURL(above[at:]) {
+			return other
+		}
+		for i, means := range other.means {
+			if means && (i >= len(c.means) || !c.means[i]) {
+				return other
+			}
+		}
+	}
+	return nil
+}
+
+func anyHasURL(rows []*candidate) bool {
+	return slices.ContainsFunc(rows, func(c *candidate) bool { return c.hasURL })
+}
+
+// checkSkipped refuses a table whose header is in doubt, and says if skipped rows have content.
+// offset is the number of lines before the preview.
+func (m *mapping) checkSkipped(p preview, offset int, header *candidate, above []*candidate) error {
+	lineOf := func(c *candidate) int { return offset + p.at[c.first] + 1 }
+	if rival := header.rivalAmong(above); rival != nil {
+		return fmt.Errorf("line %d or line %d could be the header row: remove the other one",
+			lineOf(rival), lineOf(header))
+	}
+
+	switch {
+	case anyHasURL(above):
+		m.note(fmt.Sprintf("line %d is the header row; the URLs above it are not imported", lineOf(header)))
+	case slices.ContainsFunc(above, func(c *candidate) bool { return c.width > 1 }):
+		m.note(fmt.Sprintf("line %d is the header row; the lines above it are skipped", lineOf(header)))
+	}
+	return nil
+}
+
+// candidateAt reads the row that starts in a line, with the separator that ranks it highest. The
+// result has no layout if the row is empty or malformed.
+func (m *mapping) candidateAt(p preview, first int, try string, filled map[byte]map[int]bool) *candidate {
+	last := first
+	for _, comma := range []byte(try) {
+		last = max(last, p.recordEnd(first, comma))
+	}
+
+	// Spreadsheets keep the line breaks in names, within quotes.
+	line := bytes.Join(p.lines[first:last+1], []byte(" "))
+	best := &candidate{first: first, last: last}
+	if len(bytes.Trim(line, try+`"`+spaces)) == 0 {
+		return best
+	}
+
+	row := unquoted(line)
+	for _, comma := range []byte(try) {
+		t := m.headerOf(row, comma)
+		if t == nil {
+			continue
+		}
+		t.wrapped = len(row) < len(line) && len(t.names) > 1
+
+		c := &candidate{layout: t, first: first, last: last}
+		c.width, c.covers = widthOf(t.names, nil), widthOf(t.names, filled[comma])
+		m.readNames(c)
+		if best.layout == nil || c.rank().exceeds(best.rank()) {
+			best = c
+		}
+	}
+
+	// Among known names, one may mention a URL.
+	best.hasURL = hasURL(row) && (best.known < 2 || slices.ContainsFunc(best.names, startsURL.MatchString))
+	return best
+}
+
+// readNames finds the names that mean something to kgs.
+func (m *mapping) readNames(c *candidate) {
+	c.isNamed = c.reasons && c.has(fieldURL)
+	c.means = make([]bool, len(c.names))
+	for i, name := range c.names {
+		word := strings.ToLower(strings.Trim(name, spaces))
+		switch {
+		case word == "" || hasURL([]byte(word)):
+		case c.about[i].chosen || c.about[i].ignored:
+			c.isNamed, c.means[i] = true, true
+			c.known++
+		case liveWords[word] || deadWords[word]: // "active" is more often a value than a name
+		case c.fields[i] != "":
+			c.means[i] = true
+			c.known++
+		case len(strings.Fields(word)) <= maxNameWords:
+			c.means[i] = m.riskOf(name) != nil
+		}
+	}
+}
+
+// headerOf reads a row as a header. It returns nil if the row is malformed.
+func (m *mapping) headerOf(row []byte, comma byte) *layout {
+	t := &layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(row)}
+	names, err := t.split(row)
+	if err != nil {
+		return nil
+	}
+
+	names = slices.Clone(names)
+	if len(names) > 1 && normal(names[0]) == reasonColumn {
+		names, t.reasons = names[1:], true
+		t.headerRow = t.headerRow[fieldEnd(row, comma):]
+	}
+	t.columns, _ = m.columnsOf(names, m.Format, false)
+	return t
+}
+
+// filledColumns returns for each separator the columns in which a row with a URL has a value.
+func filledColumns(p preview, try string) map[byte]map[int]bool {
+	filled := map[byte]map[int]bool{}
+	for _, comma := range []byte(try) {
+		filled[comma] = map[int]bool{}
+		d := dialect{comma: comma}
+		for _, row := range p.records(0, comma) {
+			if !hasURL(row) {
+				continue
+			}
+
+			cells, _ := d.split(unquoted(row))
+			for i, cell := range cells {
+				if strings.Trim(cell, spaces) != "" {
+					filled[comma][i] = true
+				}
+			}
+		}
+	}
+	return filled
+}
+
+// widthOf returns the number of cells in some columns, or in all if none is given. It leaves out
+// empty cells and labels such as "Website:". The first column of a table counts even if its cell
+// is empty, because a column of row numbers has no name.
+func widthOf(cells []string, columns map[int]bool) (width int) {
+	counts := func(column int) bool { return len(columns) == 0 || columns[column] }
+	for i, cell := range cells {
+		cell = strings.Trim(cell, spaces)
+		if counts(i) && cell != "" && !strings.HasSuffix(cell, ":") {
+			width++
+		}
+	}
+	if width > 1 && counts(0) && strings.Trim(cells[0], spaces) == "" {
+		width++
+	}
+	return width
+}
