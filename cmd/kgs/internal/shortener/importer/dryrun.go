@@ -88,10 +88,7 @@ func (p preview) show(t *display.Table) {
 	t.Line("format: %s", p.Format)
 	if len(p.Columns) > 0 {
 		t.Line("")
-		t.Head("COLUMN", "FIELD", "USE", "EXAMPLE")
-	}
-	for _, c := range p.Columns {
-		t.Row(c.Name, c.Field, string(c.Use), display.Free(c.Example))
+		showColumns(t, p.Columns)
 	}
 	if len(p.First) > 0 {
 		t.Line("")
@@ -100,5 +97,12 @@ func (p preview) show(t *display.Table) {
 		var link strings.Builder
 		cli.WriteJSON(&link, row.Link) // a Builder returns no errors
 		t.Line("line %d: %s", row.Line, display.Printable(strings.TrimSpace(link.String())))
+	}
+}
+
+func showColumns(t *display.Table, columns []previewColumn) {
+	t.Head("COLUMN", "FIELD", "USE", "EXAMPLE")
+	for _, c := range columns {
+		t.Row(c.Name, c.Field, string(c.Use), display.Free(c.Example))
 	}
 }

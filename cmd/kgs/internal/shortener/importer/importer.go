@@ -44,6 +44,7 @@ type options struct {
 	reserved []string // words that cannot be aliases
 
 	codesChosen bool // the user has said whether to keep short codes
+	yes         bool // ask nothing
 }
 
 // NewCommand returns 'kgs links import'. reserved are the words that nodes refuse as aliases.
@@ -64,6 +65,11 @@ start of the file. If that is ambiguous, nothing is imported: set --from.
 
 Exports of Dub, Kutt, Polr, Rebrandly, Short.io, tiny.cc and TinyURL are detected, too.
 
+JSON can also be one object of short codes and URLs: {"jobs": "https://...", ...}.
+
+For other tables, this first prints to stderr how it reads the columns, and the first three
+links. On a terminal, it then asks whether to go on, unless you add --yes.
+
 Unknown columns are listed and ignored. If several columns could have the targets, name one
 with --map THEIRS=url. A column that plainly names an expiry, a start, a password, a visit
 limit, a short domain or a disabled link stops its rows. Say what it is with
@@ -73,7 +79,8 @@ OURS is one of:
 
 ` + fieldList() + `
 Links from 'kgs links export' keep their keys. Links of other services keep their short
-codes with --keep-codes; a row with several codes gets a link for each. Rows whose code is
+codes with --keep-codes; a row with several codes gets a link for each. If no column is known
+to have codes, nothing is imported: name it with --map THEIRS=code. Rows whose code is
 already in use, or cannot be a key, are refused. Disabled links are paused. An editor's import
 keeps creation dates, owners and visits; for others, a visit limit shrinks by its used part.
 Links from Shlink forward query parameters, unless the file says otherwise.
@@ -112,6 +119,7 @@ that in 24 hours are refused.`,
 	flags.StringArrayVar(&o.Ignore, "ignore", nil, "import the rows without this `COLUMN`; can be repeated")
 	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs the role editor (default: the owners in FILE, or you)")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and all notes, and create nothing")
+	flags.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
 	flags.StringVar(&o.salt, "idempotency-key", "", "continue the interrupted import with --anew that printed this `KEY`")
@@ -141,6 +149,7 @@ that in 24 hours are refused.`,
 			o.salt = rand.Text()
 		}
 		o.codesChosen = flags.Changed("keep-codes")
+		o.yes = o.yes || args[0] == "-" // an answer would be read as a row
 		f.Timeout = o.timeout
 		if f.Domain != client.AllDomains {
 			o.Domain = f.Domain
@@ -192,15 +201,14 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 		if err := precheck(file, o.Options); err != nil {
 			return cli.Local(err)
 		}
-		if err := offerCodes(ctx, s, file, &o); err != nil {
-			return cli.Local(err)
-		}
 	}
+
 	unreachable := askCluster(ctx, s, &o)
-	counted := &countingReader{r: in}
-	source, err := linkfile.Open(counted, o.Options)
+	input := &rereader{r: in, isFile: size >= 0}
+	first, err := look(ctx, s, input, o)
 	switch {
 	case err != nil:
+		showChoices(s, err)
 		return cli.Local(err)
 	case unreachable != nil && !o.dryRun:
 		return unreachable
@@ -209,6 +217,23 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	case o.Owner != "" && !o.KeepHistory:
 		return errors.New("--owner needs an editor or admin token, and nodes that are all upgraded")
 	}
+
+	if !o.dryRun {
+		if err := first.confirm(ctx, s, &o); err != nil {
+			return cli.Local(err)
+		}
+	}
+
+	in, err = input.all()
+	if err != nil {
+		return cli.Local(err)
+	}
+	counted := &countingReader{r: in}
+	source, err := linkfile.Open(counted, o.Options)
+	if err != nil {
+		return cli.Local(err)
+	}
+
 	report := newReporter(s, size, o)
 	if o.rejects != "" {
 		if report.rejects, err = createRejects(o.rejects, source); err != nil {
@@ -218,7 +243,9 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	if o.dryRun {
 		return errors.Join(dryRun(ctx, s, source, report), cli.Local(report.rejects.close()))
 	}
-	printNotes(s, source.Notes())
+	if notes := source.Notes(); !first.asks { // the question came with them
+		printNotes(s, notes)
+	}
 	im := &importer{
 		api: s.Client, timeout: o.timeout, keys: linkfile.NewRowKeys(o.salt, o.commands), began: o.Now,
 		waiting: func(err error) { report.reportRetry(err, o.timeout) },

@@ -92,9 +92,10 @@ func TestImportRejects(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newLinkAPI(t, healthy)
 			file, dir := clitest.WriteFile(t, tt.file), t.TempDir()
+			keepCodes := fmt.Sprint("--keep-codes=", name == "yourls" || name == "bitly JSON")
 			imports := func(file, rejects string) (clitest.Result, string) {
 				rejects = filepath.Join(dir, rejects)
-				got := kgs.Run(t, "", "links", "import", file, "--from", tt.from, "--keep-codes", "--rejects", rejects, "--addr", s.url)
+				got := kgs.Run(t, "", "links", "import", file, "--from", tt.from, keepCodes, "--rejects", rejects, "--addr", s.url)
 				text, _ := os.ReadFile(rejects)
 				return got, string(text)
 			}
