@@ -138,6 +138,21 @@ func TestUnknownColumnOfURLs(t *testing.T) {
 	}
 }
 
+func TestUnknownColumnOfCodes(t *testing.T) {
+	s := newServer(t, &fakenode.Node{})
+	const file = "Source,Destination\n/jobs,https://a.example/\n"
+	for options, want := range map[string]string{
+		`{"keep_codes":true}`:                         `"missing":"code","rows":[` + "\n]",
+		`{"keep_codes":true,"map":{"Source":"code"}}`: `"alias":"jobs"`,
+		`{}`: `"guessed":true`,
+	} {
+		got := sendFile(t, s, "rows", file, options).wantStatus(200).Body.String()
+		if !strings.Contains(got, want) {
+			t.Errorf("with %s: got %s, want %s", options, got, want)
+		}
+	}
+}
+
 // An import keeps the history exactly if the command would.
 func TestImportOfHistory(t *testing.T) {
 	const file = "url,owner\nhttps://a.example/,ann\n"
@@ -156,7 +171,7 @@ func TestImportOfHistory(t *testing.T) {
 func TestRejectsHaveNoFormulas(t *testing.T) {
 	s := newServer(t, &fakenode.Node{})
 	for _, file := range []string{
-		"url,title,tags\nhttps://a.example/,=1+1,\"@a,b\"\n",
+		"url,title,tags,slug\nhttps://a.example/,=1+1,\"@a,b\",a\n",
 		"longUrl;shortCode;title;tags\nhttps://a.example/;-a;'=1;+b\n", // Shlink adds no marks
 		"=1+1\nhttps://a.example/\n",
 	} {

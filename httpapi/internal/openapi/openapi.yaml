@@ -2358,7 +2358,9 @@ components:
         columns: {type: array, items: ImportColumn}
         fields: {type: array, items: ImportField, description: What `map` can make of a column.}
         notes: {type: array, items: {type: string}, description: What is not imported or was changed. For people.}
-        fault: {type: string, description: 'Set if the column with the URLs is not known. There are no rows until `map` names it.'}
+        guessed: {type: boolean, description: 'No known product defines the columns, so a person should check them before the import.'}
+        fault: {type: string, description: 'Set if the column with the URLs is not known, or with `keep_codes` that with the short codes. There are no rows until `map` names it.'}
+        missing: {type: string, enum: [url, code], description: 'With `fault`: the field that needs a column.'}
         rows: {type: array, items: ImportRow}
     ImportColumn:
       type: object

@@ -89,6 +89,35 @@ func importLikeTheCommand(p *page, node *proc.Node) {
 	p.shows("dialog .report", "Imported 1 link.")
 }
 
+// A sheet whose codes kgs does not find gets new keys only after the page has said so.
+func TestImportOfUnknownColumns(t *testing.T) {
+	t.Parallel()
+	for _, width := range []int64{360, 1100} {
+		p := open(t, width, single(t).URL+"/ui/")
+		p.preview("Source,Landing page,Valid until,Password\n/teaser,TBD,,\n" +
+			"/spring,https://go.dev/spring,2099-03-14,sesame\n/jobs,https://go.dev/jobs,,\n")
+		p.shows(".import-notes", "The links get new keys")
+		p.shows(".import-question", "Does the preview look right?")
+		p.until(`!$("[name=keep_codes]").checked`)
+		p.shoot("import-guessed")
+
+		p.fill("[data-column=Source]", "code")
+		p.shows(".import-links", "/spring go.dev/spring")
+		p.until(`$("[name=keep_codes]").checked`)
+
+		// Whoever asks for the codes gets no links without them.
+		p.fill("[data-column=Source]", "")
+		p.until(`!$("[name=keep_codes]").checked`)
+		p.click("[name=keep_codes]")
+		p.shows("dialog .fault", "No column is known to have short codes")
+
+		p.fill("[data-column=Source]", "code")
+		p.shows(".import-links", "/jobs go.dev/jobs")
+		p.click("dialog .primary")
+		p.shows("dialog .report", "Imported 2 links. Rejected 1 row.")
+	}
+}
+
 func TestImportDialog(t *testing.T) {
 	t.Parallel()
 	node := single(t)

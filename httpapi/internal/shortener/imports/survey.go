@@ -15,7 +15,9 @@ type summary struct {
 	Columns []columnJSON `json:"columns"`
 	Fields  []fieldJSON  `json:"fields"`
 	Notes   []string     `json:"notes"`
-	Fault   string       `json:"fault,omitempty"` // why there are no rows until the options name the column with the URLs
+	Guessed bool         `json:"guessed,omitempty"` // no known product defines the columns
+	Fault   string       `json:"fault,omitempty"`   // why there are no rows until the options name a column
+	Missing string       `json:"missing,omitempty"` // the field of that column
 
 	rows int
 }
@@ -37,7 +39,7 @@ func (u *upload) survey(ctx context.Context) (*summary, error) {
 	s := &summary{Columns: []columnJSON{}, Notes: []string{}}
 	columns, err := s.read(ctx, u)
 	if undecided, ok := errors.AsType[*linkfile.ColumnError](err); ok && ctx.Err() == nil {
-		columns, s.Fault = undecided.Columns, err.Error()
+		columns, s.Fault, s.Missing = undecided.Columns, err.Error(), undecided.Field
 	} else if err != nil {
 		return nil, refusal(ctx, err)
 	}
@@ -80,5 +82,9 @@ func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error
 		err = first // no line of JSON had a URL
 	}
 	s.Format, s.Notes = f.Format(), append(s.Notes, f.Notes()...)
+	s.Guessed = f.IsGuessed()
+	if err == nil {
+		err = f.CheckCodes()
+	}
 	return columns, err
 }

@@ -22,6 +22,8 @@ const fieldLabels = {
 
 export const fieldLabel = (name) => fieldLabels[name] ?? capital(name.replace("utm_", "UTM ").replaceAll("_", " "));
 
+export const noCodes = `the links get new keys; if a column has their short codes, import it as ${fieldLabels.code}`;
+
 // A flag's argument is quoted for a shell if it needs that.
 const word = String.raw`('(?:[^']|'\\'')*'|[^\s,;]*[^\s,;:])`;
 const unquoted = (text) => text.replace(/^'(.*)'$/s, "$1").replaceAll(String.raw`'\''`, "'");
@@ -44,5 +46,6 @@ export const inPageWords = (text) => sentence(text
   .replace(new RegExp(`use --map ${word} or --ignore ${word}`, "g"), (all, pair) => `import ${mapped(pair)}, or ignore it`)
   .replace(new RegExp(`(use |as in |say so with |with )?--map ${word}`, "g"), (all, verb, pair) => `${verb === "as in " ? "such as " : verb ? "import " : ""}${mapped(pair)}`)
   .replace(new RegExp(`(?:use )?--ignore ${word}`, "g"), (all, column) => `ignore “${unquoted(column)}”`)
+  .replace("leave out --keep-codes", "turn off --keep-codes")
   .replace(/(?:the format )?--from (\w+)/g, (flag, name) => `the format “${formats[name] ?? name}”`)
   .replace(/(?<=^|\s)--([a-z-]+)/g, choice));

@@ -8,7 +8,7 @@ import { fault } from "./forms.js";
 import { load, readRejects, readRows } from "./import-file.js";
 import * as show from "./import-preview.js";
 import { reasonOf, Run, salt } from "./import-run.js";
-import { choiceLabels, formats, inPageWords, origin } from "./import-words.js";
+import { choiceLabels, formats, inPageWords, noCodes, origin } from "./import-words.js";
 import { download } from "./save.js";
 import { may } from "./session.js";
 
@@ -16,7 +16,7 @@ import { may } from "./session.js";
 export function importLinks(done) {
   const view = new ImportView();
   ask({ title: "Import links", body: view.el, action: "Import", work: (dialog) => view.start(dialog, done) });
-  view.el.closest("dialog").addEventListener("close", () => view.abandon());
+  view.attach(view.el.closest("dialog"));
 }
 
 const check = (name, checked) => h("label", { className: "check" }, h("input", { type: "checkbox", name, checked }), choiceLabels[name]);
@@ -36,6 +36,7 @@ function choices() {
 class ImportView {
   #input = h("input", { type: "file", name: "file" });
   #choices = choices();
+  #keepCodes = this.#choices.querySelector("[name=keep_codes]");
   #status = h("p", { className: "import-status", role: "status" });
   #columns = h("div", { className: "stack" });
   #controls = h("fieldset", { className: "stack" },
@@ -43,10 +44,12 @@ class ImportView {
       h("small", {}, "CSV, Excel, JSON or one URL per line, such as an export of kgs or of another shortener.")),
     this.#choices, this.#status, this.#columns);
   #rows = h("div", { className: "stack" });
+  #question = h("p", { className: "import-question" }); // beside the button that answers it
   el = h("div", { className: "import stack" }, this.#controls, this.#rows);
 
   #file = null; // a promise of its content
   #corrections = new Map(); // by column: a field, or "" to ignore it
+  #codesChosen = false; // by the user; until then, the box is checked if the file has codes
   #read = null; // the last answer that arrived, with the file and the options that it is for
   #current = false; // #read is for the choices as they are now
   #stop = new AbortController(); // of the request for #read
@@ -57,12 +60,16 @@ class ImportView {
     this.#controls.onchange = ({ target }) => {
       if (target === this.#input) return this.#choose();
       if (target.name === "format") this.#corrections.clear(); // the columns may be others
+      if (target === this.#keepCodes) this.#codesChosen = true;
       if ("column" in target.dataset) this.#corrections.set(target.dataset.column, target.value);
       this.#refresh();
     };
   }
 
-  abandon() { this.#stop.abort(); }
+  attach(dialog) {
+    dialog.querySelector("footer").prepend(this.#question);
+    dialog.addEventListener("close", () => this.#stop.abort());
+  }
 
   #choose() {
     const [file] = this.#input.files;
@@ -91,17 +98,33 @@ class ImportView {
   async #refresh() {
     this.#stop.abort();
     const { signal } = (this.#stop = new AbortController());
-    const options = this.#options();
     this.#current = false;
+    put(this.#question, "");
     this.#fault(null);
     put(this.#status, this.#file ? "Reading the file…" : "");
     this.el.ariaBusy = String(Boolean(this.#file));
     if (!this.#file) return;
-    const read = await this.#file.then(async (file) => ({ file, options, ...await readRows(file, options, signal) })).catch((error) => ({ error }));
+    const read = await this.#file.then((file) => this.#readFile(file, signal)).catch((error) => ({ error }));
     if (signal.aborted) return;
     this.el.ariaBusy = "false";
+    const isFirst = !this.#read;
+    if (!read.error) this.#keepCodes.checked = read.options.keep_codes;
     if (!read.error) [this.#read, this.#current] = [read, !read.fault];
     this.#preview(read.error ?? (read.fault && new Error(read.fault)));
+    if (isFirst && read.guessed) this.#status.scrollIntoView(); // the question is about what follows
+  }
+
+  // #readFile tries to keep short codes unless the user has chosen. Most sheets have none, and that is no fault.
+  async #readFile(file, signal) {
+    const readWith = async (options) => ({ file, options, ...await readRows(file, options, signal) });
+    const options = this.#options();
+    if (this.#codesChosen) return readWith(options);
+
+    const read = await readWith({ ...options, keep_codes: true });
+    if (read.missing !== "code") return read;
+
+    const plain = await readWith({ ...options, keep_codes: false });
+    return { ...plain, notes: [noCodes, ...plain.notes.filter((note) => !note.includes("--keep-codes"))] };
   }
 
   #fault(error) { fault(this.el.closest("form"), error && new Error(inPageWords(error.message))); }
@@ -126,6 +149,7 @@ class ImportView {
     const rejected = read.rows.length - ready.length;
     put(this.#status, `The file${origin(read.format)} has ${plural(read.rows.length, "row")}${rejected ? `, of which ${count(rejected)} will be rejected` : ""}.`);
     render(this.#rows, show.firstLinks(ready), this.#rejections("Will be rejected", expected));
+    if (read.guessed && ready.length > 0) put(this.#question, "kgs has guessed what the columns mean. Does the preview look right?");
   }
 
   // #rejections shows the rows that the parser refuses, and those in reasons.
@@ -147,6 +171,7 @@ class ImportView {
       if (this.#read.rows.every((row) => !row.link)) throw new Error("No row can be imported.");
       this.#run = new Run(this.#read.rows);
       this.#controls.hidden = true;
+      put(this.#question, "");
     }
     const run = this.#run;
     const progress = () => {
