@@ -20,11 +20,8 @@ import (
 // Scheme starts every location in a bucket.
 const Scheme = "s3://"
 
-const (
-	// partSize is the memory that an upload needs. S3 allows 10,000 parts, so files can have 78 GiB.
-	partSize = 8 << 20
-	attempts = 4 // per request
-)
+// partSize is the memory that an upload needs. S3 allows 10,000 parts, so files can have 78 GiB.
+const partSize = 8 << 20
 
 // stallTimeout is how long a connection may transfer nothing. Tests shorten it.
 var stallTimeout = 2 * time.Minute
@@ -37,7 +34,8 @@ type Config struct {
 	SessionToken         string // only for temporary keys
 }
 
-// Dir is the set of objects directly below a prefix. Its methods may be called concurrently.
+// Dir is the set of objects directly below a prefix. Its methods may be called concurrently. The client library sends
+// each request up to ten times if the service is busy or the connection fails.
 type Dir struct {
 	client         *minio.Client
 	bucket, prefix string
@@ -66,8 +64,10 @@ func Open(location string, c Config) (*Dir, error) {
 		return stallConn{conn, timeout}, nil
 	}
 	client, err := minio.New(c.Endpoint.Host, &minio.Options{
-		Creds:  credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
-		Secure: secure, Region: c.Region, Transport: transport, MaxRetries: attempts,
+		Creds:     credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
+		Secure:    secure,
+		Region:    c.Region,
+		Transport: transport,
 	})
 	if err != nil {
 		return nil, err
@@ -133,7 +133,13 @@ func (d *Dir) Touch(ctx context.Context, name string) error {
 
 // Remove deletes a file if it exists.
 func (d *Dir) Remove(ctx context.Context, name string) error {
-	return d.explain(name, d.client.RemoveObject(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{}))
+	err := d.client.RemoveObject(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{})
+
+	// Amazon reports success for a missing object, but not every service does.
+	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		return nil
+	}
+	return d.explain(name, err)
 }
 
 // Upload is a file that is being written. It becomes visible only if Close is called.
@@ -181,6 +187,7 @@ var advice = map[string]string{
 	"SignatureDoesNotMatch":        "check AWS_SECRET_ACCESS_KEY",
 	"AuthorizationHeaderMalformed": "check the region",
 	"AccessDenied":                 "the access key must be allowed to list, read, write and delete objects there",
+	"SlowDown":                     "the service is overloaded; try again later",
 	"RequestTimeTooSkewed":         "correct the clock of this machine",
 }
 

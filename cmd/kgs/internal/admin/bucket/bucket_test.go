@@ -2,12 +2,17 @@ package bucket
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/minio/minio-go/v7"
 )
 
 // test/real/process tests this package against a real server. This one stops in the middle of each response.
@@ -51,6 +56,108 @@ func TestEmptyFileHasALength(t *testing.T) {
 	defer server.Close()
 	if err := open(t, server.URL).Touch(t.Context(), "a"); err != nil {
 		t.Error(err)
+	}
+}
+
+// busyService refuses each distinct request some times before it answers.
+func busyService(t *testing.T, refusals int) string {
+	unit := minio.DefaultRetryUnit
+	minio.DefaultRetryUnit = time.Microsecond
+	t.Cleanup(func() { minio.DefaultRetryUnit = unit })
+
+	var mu sync.Mutex
+	attempts := map[string]int{}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		mu.Lock()
+		defer mu.Unlock()
+
+		request := r.Method + " " + r.RequestURI
+		attempts[request]++
+		if attempts[request] <= refusals {
+			refuse(w, http.StatusServiceUnavailable, "SlowDown")
+			return
+		}
+
+		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+		switch query := r.URL.Query(); {
+		case r.Method == http.MethodDelete:
+			w.WriteHeader(http.StatusNoContent)
+		case query.Has("list-type"):
+			io.WriteString(w, "<ListBucketResult></ListBucketResult>")
+		case query.Has("uploads"):
+			io.WriteString(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+		case r.Method == http.MethodPost:
+			io.WriteString(w, "<CompleteMultipartUploadResult><Bucket>backups</Bucket></CompleteMultipartUploadResult>")
+		}
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func refuse(w http.ResponseWriter, status int, code string) {
+	w.WriteHeader(status)
+	if code != "" {
+		fmt.Fprintf(w, "<Error><Code>%s</Code><Message>refused</Message></Error>", code)
+	}
+}
+
+func TestRequestsOutlastABusyService(t *testing.T) {
+	d := open(t, busyService(t, 9))
+
+	upload := d.Create(t.Context(), "a")
+	if _, err := io.WriteString(upload, "content"); err != nil {
+		t.Errorf("Write = %v, want nil", err)
+	}
+	if err := upload.Close(); err != nil {
+		t.Errorf("Close = %v, want nil", err)
+	}
+
+	if err := d.Touch(t.Context(), "b"); err != nil {
+		t.Errorf("Touch = %v, want nil", err)
+	}
+	if _, err := d.List(t.Context()); err != nil {
+		t.Errorf("List = %v, want nil", err)
+	}
+	if err := d.Remove(t.Context(), "b"); err != nil {
+		t.Errorf("Remove = %v, want nil", err)
+	}
+
+	body, _, err := d.Get(t.Context(), "a")
+	if err != nil {
+		t.Fatalf("Get = %v, want nil", err)
+	}
+	body.Close()
+}
+
+func TestRetriesEnd(t *testing.T) {
+	err := open(t, busyService(t, 10)).Create(t.Context(), "a").Close()
+	if err == nil || !strings.Contains(err.Error(), "try again later") {
+		t.Errorf("Close = %v, want the advice to try again later", err)
+	}
+}
+
+func TestRemoveAcceptsAMissingFile(t *testing.T) {
+	for _, c := range []struct {
+		status int
+		code   string
+		fails  bool
+	}{
+		{http.StatusNoContent, "", false},
+		{http.StatusNotFound, "NoSuchKey", false},
+		{http.StatusNotFound, "", false},
+		{http.StatusNotFound, "NoSuchBucket", true},
+		{http.StatusForbidden, "AccessDenied", true},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			refuse(w, c.status, c.code)
+		}))
+		err := open(t, server.URL).Remove(t.Context(), "a")
+		server.Close()
+
+		if (err != nil) != c.fails {
+			t.Errorf("after %d %s: Remove = %v, want a failure: %t", c.status, c.code, err, c.fails)
+		}
 	}
 }
 
