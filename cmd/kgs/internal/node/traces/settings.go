@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
@@ -49,6 +50,7 @@ type collector struct {
 	timeout time.Duration // of one request; 0: none
 	tls     *tls.Config
 
+	batching []sdktrace.BatchSpanProcessorOption
 	warnings []string
 }
 
@@ -77,9 +79,12 @@ func findCollector(flag string) (c collector, err error) {
 	if !strings.HasPrefix(endpoint.name, tracesPrefix) {
 		to = to.JoinPath("v1/traces")
 	}
-	c.url, c.headers, c.timeout = to.String(), c.readHeaders(), c.readTimeout()
+	c.url, c.headers = to.String(), c.readHeaders()
+	c.timeout = c.milliseconds(option("TIMEOUT"), 0, int(defaultTimeout.Milliseconds()))
 	c.gzip = c.choice(option("COMPRESSION"), "gzip", "none") == "gzip"
 	c.choice(option("PROTOCOL"), "http/protobuf")
+	c.batching = c.readBatching()
+	c.checkAttributes()
 	return c, nil
 }
 
@@ -126,16 +131,47 @@ func (c *collector) readHeaders() http.Header {
 	return header
 }
 
-func (c *collector) readTimeout() time.Duration {
-	v := option("TIMEOUT")
-	ms, err := strconv.ParseUint(v.value, 10, 31)
-	if err == nil {
-		return time.Duration(ms) * time.Millisecond
+// checkAttributes warns of the attributes that the SDK leaves out. An empty one is no mistake: "a=b,$MORE" yields it.
+func (c *collector) checkAttributes() {
+	v := lookup("OTEL_RESOURCE_ATTRIBUTES")
+	for i, pair := range strings.Split(v.value, ",") {
+		name, _, ok := strings.Cut(pair, "=")
+		isValid := ok && strings.TrimSpace(name) != ""
+		if !isValid && strings.TrimSpace(pair) != "" {
+			c.warnf("attribute %d of %s is ignored: want NAME=VALUE, with %%2C for a comma", i+1, v.name)
+		}
+	}
+}
+
+// readBatching reads OTEL_BSP_... in place of the SDK, which panics at a negative size and spins without a delay.
+func (c *collector) readBatching() []sdktrace.BatchSpanProcessorOption {
+	queue := c.number(lookup("OTEL_BSP_MAX_QUEUE_SIZE"), "spans", 1, sdktrace.DefaultMaxQueueSize)
+	batch := c.number(lookup("OTEL_BSP_MAX_EXPORT_BATCH_SIZE"), "spans", 1, sdktrace.DefaultMaxExportBatchSize)
+	delay := c.milliseconds(lookup("OTEL_BSP_SCHEDULE_DELAY"), 1, sdktrace.DefaultScheduleDelay)
+	timeout := c.milliseconds(lookup("OTEL_BSP_EXPORT_TIMEOUT"), 0, sdktrace.DefaultExportTimeout)
+
+	return []sdktrace.BatchSpanProcessorOption{
+		sdktrace.WithMaxQueueSize(queue),
+		sdktrace.WithMaxExportBatchSize(min(batch, queue)),
+		sdktrace.WithBatchTimeout(delay),
+		sdktrace.WithExportTimeout(timeout),
+	}
+}
+
+func (c *collector) milliseconds(v variable, least, fallback int) time.Duration {
+	return time.Duration(c.number(v, "milliseconds", least, fallback)) * time.Millisecond
+}
+
+// number returns the value of v, or fallback if it is unset or invalid.
+func (c *collector) number(v variable, unit string, least, fallback int) int {
+	n, err := strconv.ParseInt(v.value, 10, 32)
+	if err == nil && int(n) >= least {
+		return int(n)
 	}
 	if v.value != "" {
-		c.warnf("%s %q is ignored: want a number of milliseconds", v.name, v.value)
+		c.warnf("%s %q is ignored: want a number of %s, at least %d", v.name, v.value, unit, least)
 	}
-	return defaultTimeout
+	return fallback
 }
 
 // loadTLS reads the certificates for a collector with HTTPS.

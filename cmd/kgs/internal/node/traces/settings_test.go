@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 )
@@ -63,6 +64,95 @@ func TestSettings(t *testing.T) {
 		}
 		if err != nil || strings.TrimSpace(got) != c.want || (warnings == "") != (c.warning == "") || !strings.Contains(warnings, c.warning) || strings.Contains(warnings, "secret") {
 			t.Errorf("%q %s: %s, %v, warnings %q", c.flag, c.env, got, err, warnings)
+		}
+	}
+}
+
+// startAndTrace sends one span to a collector. It returns the attributes of the node that arrive, and the log.
+func startAndTrace(t *testing.T) (attributes map[string]string, log string) {
+	received := make(chan *tracepb.TracesData, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		data := &tracepb.TracesData{}
+		if err := proto.Unmarshal(body, data); err != nil {
+			t.Error(err)
+		}
+		received <- data
+	}))
+	defer server.Close()
+
+	f := &Flags{endpoint: server.URL}
+	if err := f.CheckFiles(); err != nil {
+		t.Fatalf("CheckFiles = %v, want nil", err)
+	}
+	var output strings.Builder
+	tracer, end, err := f.Start(t.Context(), "n1", "v1", hclog.New(&hclog.LoggerOptions{Output: &output}))
+	if err != nil {
+		t.Fatalf("Start = %v, want nil", err)
+	}
+	defer end()
+	log = output.String()
+
+	_, span := tracer.Start(t.Context(), "request")
+	span.End()
+	attributes = map[string]string{}
+	select {
+	case data := <-received:
+		for _, a := range data.ResourceSpans[0].Resource.Attributes {
+			attributes[a.Key] = a.Value.GetStringValue()
+		}
+	case <-time.After(time.Minute):
+		t.Fatal("the collector received nothing, want a span")
+	}
+	return attributes, log
+}
+
+func TestFlawedVariablesDoNotStopTheStart(t *testing.T) {
+	for _, c := range []struct{ env, warning string }{
+		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,", ""},
+		{"OTEL_RESOURCE_ATTRIBUTES=,rack=1, ,zone=a", ""},
+		{"OTEL_RESOURCE_ATTRIBUTES=rack,zone=a", "attribute 1 of OTEL_RESOURCE_ATTRIBUTES"},
+		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,=1", "attribute 2 of OTEL_RESOURCE_ATTRIBUTES"},
+		{"OTEL_RESOURCE_ATTRIBUTES=zone=a,share=5%", "invalid URL escape"},
+		{"OTEL_BSP_MAX_QUEUE_SIZE=-1", "OTEL_BSP_MAX_QUEUE_SIZE"},
+		{"OTEL_BSP_MAX_EXPORT_BATCH_SIZE=-1", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE"},
+		{"OTEL_BSP_EXPORT_TIMEOUT=30s", "OTEL_BSP_EXPORT_TIMEOUT"},
+	} {
+		t.Run(c.env, func(t *testing.T) {
+			setEnv(t, "OTEL_BSP_SCHEDULE_DELAY=10", "OTEL_RESOURCE_ATTRIBUTES=zone=a", c.env)
+			attributes, log := startAndTrace(t)
+
+			if attributes["zone"] != "a" || attributes["service.instance.id"] != "n1" {
+				t.Errorf("got the attributes %v, want the zone a and the instance n1", attributes)
+			}
+			if (log == "") != (c.warning == "") || !strings.Contains(log, c.warning) {
+				t.Errorf("got the log %q, want %q", log, c.warning)
+			}
+		})
+	}
+}
+
+func TestBatching(t *testing.T) {
+	const defaults = "queue 2048, batch 512, delay 5s, timeout 30s"
+	for env, want := range map[string]string{
+		"":                                  defaults,
+		"OTEL_BSP_SCHEDULE_DELAY=0":         defaults,
+		"OTEL_BSP_MAX_QUEUE_SIZE=0":         defaults,
+		"OTEL_BSP_MAX_QUEUE_SIZE=100":       "queue 100, batch 100, delay 5s, timeout 30s",
+		"OTEL_BSP_MAX_EXPORT_BATCH_SIZE=10": "queue 2048, batch 10, delay 5s, timeout 30s",
+		"OTEL_BSP_SCHEDULE_DELAY=200":       "queue 2048, batch 512, delay 200ms, timeout 30s",
+		"OTEL_BSP_EXPORT_TIMEOUT=0":         "queue 2048, batch 512, delay 5s, timeout 0s",
+	} {
+		setEnv(t, strings.Fields(env)...)
+		var o sdktrace.BatchSpanProcessorOptions
+		for _, set := range new(collector).readBatching() {
+			set(&o)
+		}
+
+		got := fmt.Sprintf("queue %d, batch %d, delay %v, timeout %v",
+			o.MaxQueueSize, o.MaxExportBatchSize, o.BatchTimeout, o.ExportTimeout)
+		if got != want {
+			t.Errorf("%s: got %s, want %s", env, got, want)
 		}
 	}
 }

@@ -1,13 +1,13 @@
 // Package traces sends a node's spans to an OpenTelemetry collector, by OTLP over HTTP.
 //
-// The SDK creates the batches and reads its own environment variables (OTEL_TRACES_SAMPLER, OTEL_BSP_...,
-// OTEL_SERVICE_NAME). Its HTTP exporter links gRPC, which would be a third of this binary, so this package has its own.
+// The SDK creates the batches and reads some environment variables itself (OTEL_TRACES_SAMPLER, OTEL_SERVICE_NAME,
+// OTEL_RESOURCE_ATTRIBUTES). Its HTTP exporter links gRPC, which would be a third of this binary, so this package has
+// its own.
 package traces
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -37,25 +37,24 @@ func (f *Flags) Check() error {
 	return err
 }
 
-// CheckFiles checks the rest of what Start needs if there is a collector: certificates and OTEL_RESOURCE_ATTRIBUTES.
+// CheckFiles checks the rest of what Start needs if there is a collector: its certificates.
 func (f *Flags) CheckFiles() error {
-	_, _, err := f.open("", "")
+	_, err := f.open()
 	return err
 }
 
-func (f *Flags) open(nodeID, version string) (collector, *resource.Resource, error) {
+func (f *Flags) open() (collector, error) {
 	to, err := findCollector(f.endpoint)
 	if err != nil || to.url == "" {
-		return to, nil, err
+		return to, err
 	}
-	about, err := newResource(nodeID, version)
-	err = errors.Join(err, to.loadTLS())
-	return to, about, err
+	err = to.loadTLS()
+	return to, err
 }
 
 // Start returns a tracer, or nil without a collector. end sends the remaining spans.
 func (f *Flags) Start(ctx context.Context, nodeID, version string, log hclog.Logger) (tracer trace.Tracer, end func(), err error) {
-	to, about, err := f.open(nodeID, version)
+	to, err := f.open()
 	for _, warning := range to.warnings {
 		log.Warn(warning)
 	}
@@ -66,9 +65,18 @@ func (f *Flags) Start(ctx context.Context, nodeID, version string, log hclog.Log
 	if err != nil {
 		return nil, nil, err
 	}
+
 	// By default, the SDK prints its complaints, such as one about OTEL_TRACES_SAMPLER, outside the format of the log.
-	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { log.Warn("the SDK reports an error", "error", err) }))
-	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter), sdktrace.WithResource(about))
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
+		if !errors.Is(err, resource.ErrPartialResource) { // checkAttributes has a better warning
+			log.Warn("the SDK reports an error", "error", err)
+		}
+	}))
+
+	provider := sdktrace.NewTracerProvider(
+		sdktrace.WithBatcher(exporter, to.batching...),
+		sdktrace.WithResource(newResource(nodeID, version)),
+	)
 	return provider.Tracer("kgs"), func() {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 		defer cancel()
@@ -76,13 +84,16 @@ func (f *Flags) Start(ctx context.Context, nodeID, version string, log hclog.Log
 	}, nil
 }
 
-// newResource describes this node in its traces, with the attributes from OTEL_RESOURCE_ATTRIBUTES.
-func newResource(nodeID, version string) (*resource.Resource, error) {
-	about, err := resource.New(context.Background(), resource.WithAttributes(
-		attribute.String("service.name", "kgs"), attribute.String("service.instance.id", nodeID), attribute.String("service.version", version),
-	), resource.WithFromEnv())
+// newResource describes this node in its traces, with the valid attributes from OTEL_RESOURCE_ATTRIBUTES.
+func newResource(nodeID, version string) *resource.Resource {
+	defaults := resource.WithAttributes(
+		attribute.String("service.name", "kgs"),
+		attribute.String("service.instance.id", nodeID),
+		attribute.String("service.version", version),
+	)
+	about, err := resource.New(context.Background(), defaults, resource.WithFromEnv())
 	if err != nil {
-		return nil, fmt.Errorf("traces: %w", err)
+		otel.Handle(err)
 	}
-	return about, nil
+	return about
 }
