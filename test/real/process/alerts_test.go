@@ -171,6 +171,22 @@ func TestAlerts(t *testing.T) {
 	wantAlerts(t, "all nodes down", nil, scrape(t, c.Nodes...), "KgsDown", "KgsNodeDown")
 }
 
+// Shlink's web client asks for features that kgs leaves out.
+func TestUnsupportedFeaturesCauseNoAlert(t *testing.T) {
+	t.Parallel()
+	needPromtool(t)
+	c := proc.Start(t, 1)
+	before := scrapeWhen(t, c, serving)
+
+	for _, path := range []string{"/rest/v3/mercure-info", "/rest/v3/tags/a/visits"} {
+		if status, body := answer(t, "GET", c.Nodes[0].URL+path, ""); status != 501 {
+			t.Fatalf("GET %s = %d %s, want 501", path, status, body)
+		}
+	}
+
+	wantAlerts(t, "after answers with 501", before, scrapeWhen(t, c, serving))
+}
+
 // A lost node returns to a recovery that has no changes, so neither stops.
 func TestAlertsOfTwoSides(t *testing.T) {
 	t.Parallel()

@@ -37,7 +37,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 	limited := counters("kgs_http_rate_limited_total", "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), --guess-limit (codes), wrong passwords of a link (guesses), or open streams per client (streams).", "limit")
 	m := &Set{
 		page:     promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
-		requests: counters("kgs_http_requests_total", "Answered requests, by status class.", labels...),
+		requests: counters("kgs_http_requests_total", "Answered requests, by status class. The status 501 has the class 501, not 5xx, because it is no failure.", labels...),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "kgs_http_request_duration_seconds", Help: "Time from the request's headers to the end of the response.",
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
@@ -82,7 +82,22 @@ func counters(name, help string, labels ...string) *prometheus.CounterVec {
 type Route struct {
 	all           *Set
 	method, route string
-	classes       [6]atomic.Pointer[classMetrics] // 1xx to 5xx; 0 for other codes
+	classes       [len(classNames)]atomic.Pointer[classMetrics]
+}
+
+// classNames are the values of the label class.
+var classNames = [...]string{"0xx", "1xx", "2xx", "3xx", "4xx", "5xx", "501"}
+
+// classOf returns an index of classNames. A healthy node answers 501 when a client asks for a feature that kgs leaves
+// out, so alerts on 5xx must not count it.
+func classOf(status int) int {
+	switch {
+	case status == http.StatusNotImplemented:
+		return len(classNames) - 1
+	case status < 100 || status > 599:
+		return 0
+	}
+	return status / 100
 }
 
 type classMetrics struct {
@@ -97,13 +112,10 @@ func (m *Set) ForRoute(method, route string) *Route {
 
 // Observe counts a response.
 func (r *Route) Observe(status int, elapsed time.Duration) {
-	class := status / 100
-	if class < 1 || class > 5 {
-		class = 0
-	}
+	class := classOf(status)
 	m := r.classes[class].Load()
 	if m == nil {
-		name := string('0'+rune(class)) + "xx"
+		name := classNames[class]
 		m = &classMetrics{
 			r.all.requests.WithLabelValues(r.method, r.route, name),
 			r.all.latency.WithLabelValues(r.method, r.route, name),

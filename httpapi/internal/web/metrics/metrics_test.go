@@ -15,14 +15,15 @@ func TestObserve(t *testing.T) {
 		t.Fatal(err)
 	}
 	route := m.ForRoute("GET", "/:key")
-	for _, status := range []int{200, 299, 599, 600, 99, -100} {
+	for _, status := range []int{200, 299, 500, 501, 599, 600, 99, -100} {
 		route.Observe(status, time.Second)
 	}
 	w := httptest.NewRecorder()
 	m.page.ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	for _, line := range []string{
 		`kgs_http_requests_total{class="2xx",method="GET",route="/:key"} 2`,
-		`kgs_http_requests_total{class="5xx",method="GET",route="/:key"} 1`,
+		`kgs_http_requests_total{class="5xx",method="GET",route="/:key"} 2`,
+		`kgs_http_requests_total{class="501",method="GET",route="/:key"} 1`,
 		`kgs_http_request_duration_seconds_sum{class="0xx",method="GET",route="/:key"} 3`,
 		`kgs_http_rate_limited_total{limit="codes"} 0`, // alerts need it before the first refusal
 	} {
