@@ -5,6 +5,7 @@ package parttest
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,6 +27,8 @@ type Log struct {
 	mu        sync.Mutex
 	term      uint64
 	intercept Interceptor
+
+	submissions atomic.Uint64
 }
 
 // An Interceptor answers a call whose first command is cmd. It may apply the call, and may block.
@@ -88,6 +91,8 @@ func (l *Log) Submit(_ context.Context, commands []*pb.Command, _ int) []propose
 	if len(commands) == 0 {
 		return nil
 	}
+	l.submissions.Add(1)
+
 	l.mu.Lock()
 	intercept := l.intercept
 	l.mu.Unlock()
@@ -96,6 +101,9 @@ func (l *Log) Submit(_ context.Context, commands []*pb.Command, _ int) []propose
 	}
 	return intercept(commands[0], func() []propose.Answer { return l.append(commands) })
 }
+
+// Submissions is propose.Proposer.Submissions. It counts the calls of Must too.
+func (l *Log) Submissions() uint64 { return l.submissions.Load() }
 
 // SubmitOwn is propose.Proposer.SubmitOwn.
 func (l *Log) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
@@ -123,6 +131,7 @@ func (l *Log) FailNext(err error) {
 // Must applies the commands as one entry, which is not intercepted. It ends the test if one is refused.
 func (l *Log) Must(commands ...*pb.Command) (last *pb.Result) {
 	l.t.Helper()
+	l.submissions.Add(1)
 	for _, a := range l.append(commands) {
 		var err error
 		if last, err = a.Get(); err != nil {

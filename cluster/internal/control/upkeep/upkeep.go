@@ -1,7 +1,8 @@
 // Package upkeep runs the background work of a node.
 //
 // The leader's Tasks are too large for one log entry. Each proposes one small command at a time, and normally leaves
-// half of the time or more to other writes. The state machine records their progress, so the next leader continues them.
+// half of the time or more to other writes, if there are any. The state machine records their progress, so the next
+// leader continues them.
 //
 // Every node also limits the size of its log (TuneLog), and records the visits that it saved at its last stop
 // (VisitFiles).
@@ -14,7 +15,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
-	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -22,7 +22,7 @@ import (
 // Tasks are the leader's background tasks. Each runs until its context ends.
 type Tasks struct {
 	Leadership leadership.State
-	Proposer   propose.Submitter
+	Proposer   Proposer
 	Machine    *fsm.Machine
 	Now        func() time.Time
 }
@@ -60,6 +60,7 @@ func (t *Tasks) claimAll(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
+	share := newShare(t.Proposer)
 	for _, row := range rows {
 		for {
 			last, err := t.Machine.Keyspace(row.Name)
@@ -71,7 +72,7 @@ func (t *Tasks) claimAll(ctx context.Context) bool {
 			if _, err := t.Proposer.SubmitOwn(ctx, claim); err != nil || t.Leadership.Paused() {
 				return false
 			}
-			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
+			share.yield(ctx, start)
 		}
 	}
 	return true
@@ -93,6 +94,7 @@ func (t *Tasks) BuildIndexes(ctx context.Context) {
 
 // buildAll reports whether all indexes are complete.
 func (t *Tasks) buildAll(ctx context.Context) bool {
+	share := newShare(t.Proposer)
 	for ctx.Err() == nil && !t.Leadership.Paused() {
 		indexes, err := t.Machine.IncompleteIndexes()
 		if err != nil || len(indexes) == 0 {
@@ -102,7 +104,7 @@ func (t *Tasks) buildAll(ctx context.Context) bool {
 		if _, err := t.Proposer.SubmitOwn(ctx, IndexCommand(indexes[0])); err != nil {
 			return false
 		}
-		await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
+		share.yield(ctx, start)
 	}
 	return false
 }
@@ -112,6 +114,7 @@ const sweepRetry = time.Second
 
 // SweepWebhooks ends the periods in which webhooks count visits, and deletes discarded events.
 func (t *Tasks) SweepWebhooks(ctx context.Context) {
+	share := newShare(t.Proposer)
 	for ctx.Err() == nil {
 		hooks, changed := t.Machine.Webhooks()
 		soonest := fsm.MaxWebhookInterval
@@ -125,7 +128,7 @@ func (t *Tasks) SweepWebhooks(ctx context.Context) {
 				await.Sleep(ctx, sweepRetry)
 				break
 			}
-			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
+			share.yield(ctx, start)
 		}
 		select {
 		case <-changed:

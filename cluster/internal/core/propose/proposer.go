@@ -69,6 +69,8 @@ type Proposer struct {
 	timer   await.SharedTimer
 	work    atomic.Int64 // an entry's latency without the network; see pace.Work
 
+	submissions atomic.Uint64
+
 	commands, took prometheus.Histogram // the size and the latency of each entry
 }
 
@@ -114,6 +116,9 @@ func (p *Proposer) Collectors() []prometheus.Collector {
 // Queued returns how many calls wait for the next log entry.
 func (p *Proposer) Queued() int { return p.batcher.Queued() }
 
+// Submissions returns how often Submit and SubmitOwn have been called with commands, including calls that still wait.
+func (p *Proposer) Submissions() uint64 { return p.submissions.Load() }
+
 // SubmitOwn proposes commands of the leader itself in one log entry, and returns the result of the first. The commands
 // need no request ids, because they are never retried.
 func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
@@ -129,6 +134,8 @@ func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int
 	if len(commands) == 0 {
 		return nil
 	}
+	p.submissions.Add(1)
+
 	entries := min(1+(bytes-1)/MaxEntryBytes, len(commands))
 	if entries == 1 {
 		return p.enqueue(ctx, commands, bytes).Wait(ctx, &p.timer)
