@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -96,6 +98,9 @@ func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 
 // advance adds the next links to indexes that have come equally far.
 func (ix *Indexes) advance(indexes []startedIndex) {
+	needsVisits := slices.ContainsFunc(indexes, startedIndex.ordersByVisits)
+	scanner := visitScanner{tx: ix.tx}
+
 	left, next, links := BuildStep, "", uint64(0)
 	ix.tx.Batch.Scan(store.Links, []byte(indexes[0].build.From), nil, func(key, value []byte) bool {
 		if left <= 0 {
@@ -104,10 +109,18 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 		}
 		left--
 		link := &pb.Link{}
-		if ok := ix.tx.Decode(value, link); !ok || link.DeletedAt != 0 {
-			return ok
+		if err := codec.DecodeLink(value, link); err != nil {
+			ix.tx.Fail(err)
+			return false
 		}
-		l := newListed(string(key), link, ix.visits(string(key), indexes))
+		if link.DeletedAt != 0 {
+			return true
+		}
+
+		l := newListed(string(key), link, visittable.Count{})
+		if needsVisits {
+			l.visits = scanner.visits(l.key)
+		}
 		for _, x := range indexes {
 			if left -= ix.addRows(x.index, &l); x.index == visitSums {
 				left -= ix.sums.MoveSums(l.key, nil, link)
@@ -116,11 +129,25 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 		links++
 		return true
 	})
+
 	for _, x := range indexes {
 		x.build.From, x.build.Complete, x.build.Links = next, next == "", x.build.Links+links
 		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
 	}
 	ix.tx.Unpublished = ix.tx.Unpublished || next == ""
+
+	if slices.ContainsFunc(indexes, startedIndex.countsTags) {
+		ix.cacheCounts(next != "")
+	}
+}
+
+// cacheCounts starts or ends the caching of tag counts. After a build, its memory would buy little.
+func (ix *Indexes) cacheCounts(isBuilding bool) {
+	if !isBuilding {
+		ix.counts = nil
+	} else if ix.counts == nil {
+		ix.counts = countCache{}
+	}
 }
 
 // drop deletes the next rows of a replaced index. It does nothing while lists may still need the index.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
@@ -102,7 +102,7 @@ func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error
 		}
 	}
 	link = &pb.Link{}
-	if err := proto.Unmarshal(row, link); err != nil || !l.accepts(link) {
+	if err := codec.DecodeLink(row, link); err != nil || !l.accepts(link) {
 		return nil, false, err
 	}
 	return link, false, nil

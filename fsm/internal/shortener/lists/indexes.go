@@ -23,6 +23,7 @@ type Indexes struct {
 	sums        *visittable.Ledger  // of the table visit_sums, which Indexes builds and updates like one of its own
 	started     []startedIndex      // ordered by id
 	tagChanges  map[string]int64    // what the current entry adds to rows of tagCounts
+	counts      countCache          // of rows of tagCounts, while these are being built
 	linksByTags [maxTags + 1]uint64 // a copy of these counts
 	row         []byte              // scratch
 	published   atomic.Pointer[published]
@@ -45,6 +46,10 @@ type startedIndex struct {
 
 func (x startedIndex) covers(key string) bool { return x.build.Complete || key < x.build.From }
 
+func (x startedIndex) ordersByVisits() bool { return x.order().hasVisits() }
+
+func (x startedIndex) countsTags() bool { return x.scope() == tagCounts }
+
 func readStarted(db *store.DB) (started []startedIndex, err error) {
 	err = schema.EachRow(db, store.LinkLists, []byte{0, 0}, []byte{1}, func(key, value []byte) error {
 		x := startedIndex{index(key[1]), &pb.IndexBuild{}}
@@ -57,6 +62,7 @@ func readStarted(db *store.DB) (started []startedIndex, err error) {
 // Load reads which indexes exist, and how far they are built.
 func (ix *Indexes) Load(db *store.DB) (err error) {
 	ix.tagChanges = map[string]int64{}
+	ix.counts = nil
 	for tags := range ix.linksByTags {
 		value, _, err := db.Get(store.LinkLists, append([]byte(linksByTagsPrefix), byte(tags)))
 		if err != nil {
@@ -83,8 +89,8 @@ func (ix *Indexes) Publish() {
 }
 
 // visits returns the visits of a link if an index needs them.
-func (ix *Indexes) visits(key string, indexes []startedIndex) visittable.Count {
-	if !slices.ContainsFunc(indexes, func(x startedIndex) bool { return x.order().hasVisits() }) {
+func (ix *Indexes) visits(key string) visittable.Count {
+	if !slices.ContainsFunc(ix.started, startedIndex.ordersByVisits) {
 		return visittable.Count{}
 	}
 	row, _ := ix.tx.Batch.Get(store.LinkVisits, []byte(key))
@@ -102,7 +108,7 @@ func (ix *Indexes) Update(key string, old, link *pb.Link) {
 		if ix.isSummed(key) {
 			ix.sums.MoveSums(key, old, link)
 		}
-		before.visits = ix.visits(key, ix.started)
+		before.visits = ix.visits(key)
 		after.visits = before.visits
 	}
 	for _, x := range ix.started {
@@ -182,9 +188,9 @@ func (ix *Indexes) WriteTagCounts() {
 }
 
 func (ix *Indexes) changeCount(row string, change int64) {
-	value, _ := ix.tx.Batch.Get(store.LinkLists, []byte(row))
-	before, _ := binary.Uvarint(value)
+	before := ix.counts.get(ix.tx.Batch, row)
 	count := before + uint64(change)
+	ix.counts.set(row, count)
 	if count == 0 {
 		ix.tx.Batch.Delete(store.LinkLists, []byte(row))
 	} else {

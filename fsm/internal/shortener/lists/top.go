@@ -63,10 +63,15 @@ func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool,
 		if r.most < r.least {
 			return false
 		}
-		if stopped = r.isStopped(); !stopped && !r.seen[string(key)] {
+		stopped = r.isStopped()
+		if stopped {
+			return false
+		}
+
+		if visittable.MayReach(row, r.least) && !r.seen[string(key)] {
 			failed = l.offerRow(r, key, row)
 		}
-		return !stopped && failed == nil
+		return failed == nil
 	})
 	return stopped, cmp.Or(err, failed)
 }

@@ -68,6 +68,19 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 	return LinkCount{report.Periods[0], own.total, report.Approximate}, err
 }
 
+// MayReach reports false if a row of link_visits certainly has fewer than least visits of all time. It looks only at
+// the first field, which is the total in every row that has one, and so rules out most links at almost no cost.
+func MayReach(row []byte, least uint64) bool {
+	const visitsField = 1
+	number, kind, n := protowire.ConsumeTag(row)
+	if number != visitsField || kind != protowire.VarintType {
+		return true
+	}
+
+	total, size := protowire.ConsumeVarint(row[n:])
+	return size < 0 || total >= least
+}
+
 // skimmed is what the days of a row tell about a range.
 type skimmed struct {
 	total     Count
