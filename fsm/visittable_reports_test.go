@@ -319,6 +319,14 @@ func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 	d.poke(store.LinkVisits, []byte("steady"), []byte{0xff})
 	top := must(d.m.VisitedLinks(VisitedQuery{Range: d.periods(d.now/oneDay*oneDay, oneDay, 1), Top: true, Limit: 9, Tag: "x"}))
 	equal(t, len(top.Links), 2)
+
+	// The search reads no link that gets no place, and no more than the total of a row with too few visits. So it misses
+	// this damage.
+	d.poke(store.LinkVisits, []byte("steady"), nil)
+	d.poke(store.Links, []byte("old-1"), []byte{0xff})
+	d.poke(store.LinkVisits, []byte("quiet"), []byte{1 << 3, 1, 0xff})
+	leading := must(d.m.VisitedLinks(VisitedQuery{Range: d.periods(d.now/oneDay*oneDay, oneDay, 1), Top: true, Limit: 1}))
+	equal(t, leading.Links[0].Key, "crawled")
 }
 
 // Folds of 512 links, of which each has one of 20 tags. A busy link has had visits in each hour of 400 days.

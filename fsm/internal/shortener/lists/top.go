@@ -7,7 +7,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/visittable"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -29,31 +28,46 @@ type ranking struct {
 // algorithm). If that takes too many links, as after an import or a mailing, it scans the table of visits.
 func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter) (VisitsPage, error) {
 	r := &ranking{VisitsQuery: q, counter: counter, seen: map[string]bool{}, least: 1}
-	var failed error
-	next, err := l.search(s, "", maxRanked, func(key []byte, link *pb.Link) bool {
-		if len(r.seen) > 0 && (r.most < r.least || r.isStopped()) {
-			return false
-		}
-		if link == nil {
-			return true
-		}
-		row, _, err := l.Get(store.LinkVisits, key)
-		found := VisitedLink{KeyedLink: KeyedLink{string(key), link}}
-		found.LinkCount, failed = counter.CountRow(found.Key, row, r.least)
-		r.offer(found)
-		r.seen[found.Key], r.most, failed = true, found.AllTime.Visits, cmp.Or(err, failed)
-		return failed == nil
-	})
-	if err = cmp.Or(err, failed); err != nil || next == "" {
+	if decided, err := l.offerMostVisited(r, s); decided || err != nil {
 		return VisitsPage{Links: r.top}, err
 	}
-	r.most = ^binary.BigEndian.Uint64([]byte(next)) // the search may have passed links of other domains
+
 	for _, ids := range idRanges(l.Domain) {
 		if stopped, err := l.scanVisits(r, s.name, ids); stopped || err != nil {
 			return VisitsPage{Links: r.top, Unranked: r.most}, err
 		}
 	}
 	return VisitsPage{Links: r.top}, nil
+}
+
+// offerMostVisited offers the first links of a list by visits, and reports whether no other link can have a place.
+// The list has their totals, so only a link that gets a place needs to be read.
+func (l *listing) offerMostVisited(r *ranking, s source) (decided bool, err error) {
+	prefix := string(s.index.appendPrefix(nil, l.Domain, s.name))
+	decided = true
+
+	var failed error
+	err = l.Scan(store.LinkLists, []byte(prefix), []byte(prefix+rank(0)), func(indexed, _ []byte) bool {
+		position := indexed[len(prefix):]
+		total, key := ^binary.BigEndian.Uint64(position), position[rankSize:]
+		if total < r.least {
+			return false
+		}
+		if len(r.seen) == maxRanked || len(r.seen) > 0 && r.isStopped() {
+			decided = false
+			return false
+		}
+		r.seen[string(key)] = true
+		r.most = total
+
+		var row []byte
+		row, _, failed = l.Get(store.LinkVisits, key)
+		if failed == nil {
+			failed = l.offerRow(r, key, row)
+		}
+		return failed == nil
+	})
+	return decided, cmp.Or(err, failed)
 }
 
 // scanVisits offers the links in a range of IDs that the ranking has not seen, as long as one can have a place.
