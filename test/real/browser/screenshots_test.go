@@ -61,12 +61,12 @@ func TestScreenshots(t *testing.T) {
 
 	p := open(t, 1100, node.URL+"/ui/#links")
 	p.shows("#links", "18,704")
-	p.picture(filepath.Join(dir, "links.png"), 566)
+	p.picture(filepath.Join(dir, "links.png"), 538)
 
 	p.intercept(inventedVisits)
 	p.run(`location.hash = "#visits"`)
 	p.shows("#tops", "Germany")
-	p.picture(filepath.Join(dir, "visits.png"), 604)
+	p.picture(filepath.Join(dir, "visits.png"), 588)
 
 	kgs("keyspace create gifts --redeemable --restricted --prefix G- --alphabet crockford32 --length 12 --check")
 	kgs("keys take -n 250 --keyspace gifts --label newsletter")
@@ -84,14 +84,14 @@ func TestScreenshots(t *testing.T) {
 
 	p.run(`location.hash = "#cluster"`)
 	p.shows("#cluster", "n3")
-	p.picture(filepath.Join(dir, "cluster.png"), 540)
+	p.picture(filepath.Join(dir, "cluster.png"), 526)
 
 	p.run(inventedKeyspace)
 	p.streamKeyspaces(13)
 	p.run(`location.hash = "#keys";
 		send([space({ prefix: "O-", issued: 612480, left: 204105, excluded: 181915, lost: 1500, rate: 0.0162, exhausted_in_seconds: 126e5 })])`)
 	p.shows("#spaces", "204,105")
-	p.picture(filepath.Join(dir, "keys.png"), 566)
+	p.picture(filepath.Join(dir, "keys.png"), 550)
 }
 
 // picture saves a screenshot with few colors, which makes the file small.
