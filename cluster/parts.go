@@ -50,7 +50,7 @@ func (n *Node) assemble() {
 		Raft: n.raft, Logs: n.dir.Logs, Writes: n.health.Writes, Log: n.log, DB: n.dir.DB,
 		Health: n.health, Heartbeat: n.cfg.Heartbeat, Transport: n.transport, RoundTrips: &n.transport.RoundTrips,
 	})
-	n.upkeep = &upkeep.Tasks{Leadership: n.leadership, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
+	n.upkeep = &upkeep.Tasks{Leadership: n.leadership, Proposer: n.proposer, Members: n.peers, Machine: n.machine, Now: n.cfg.Now}
 	n.members = membership.New(n.ctx, membership.Config{
 		Self: n.cfg.NodeID, Address: n.cfg.ClusterAdvertise, Raft: n.raft, Futures: n.futures, Machine: n.machine,
 		Peers: n.peers, Client: n.client, Log: n.log, Audit: n.cfg.AuditLogger,

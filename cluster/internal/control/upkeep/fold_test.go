@@ -48,7 +48,7 @@ func TestFoldsSpeedUpBeforeVisitsAreTwoMinutesOld(t *testing.T) {
 		log := parttest.NewLog(t)
 		visit := &pb.VisitGroup{Keys: []string{"a"}, Counts: []uint64{1}, Latest: []uint32{0}}
 		log.Must(&pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{Source: 1, Number: 1, Links: []*pb.VisitGroup{visit}}}})
-		tasks := Tasks{Leadership: parttest.LeaderIn(1), Proposer: log, Machine: log.Machine, Now: time.Now}
+		tasks := Tasks{Members: members{}, Leadership: parttest.LeaderIn(1), Proposer: log, Machine: log.Machine, Now: time.Now}
 		log.Intercept(func(cmd *pb.Command, _ func() []propose.Answer) []propose.Answer {
 			links[time.Since(start).Truncate(time.Second)] += cmd.GetFoldVisits().GetLinks()
 			time.Sleep(100 * time.Millisecond)

@@ -22,9 +22,9 @@ type share struct {
 
 func newShare(p Proposer) *share { return &share{proposer: p, seen: p.Submissions()} }
 
-// yield ends a step that has submitted one command. If anybody else has written since the step before, it pauses for
+// yield ends a step that has made one submission. If anybody else has written since the step before, it pauses for
 // as long as this step took, which leaves them half of the time. Otherwise the task goes on at once.
-func (s *share) yield(ctx context.Context, began time.Time) {
+func (s *share) yield(ctx context.Context, began time.Time) (paused bool) {
 	submissions := s.proposer.Submissions()
 	isAlone := submissions == s.seen+1
 	s.seen = submissions
@@ -32,4 +32,5 @@ func (s *share) yield(ctx context.Context, began time.Time) {
 	if !isAlone {
 		await.Sleep(ctx, time.Since(began))
 	}
+	return !isAlone
 }

@@ -10,11 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-const stepTime = 100 * time.Millisecond
+// stepTime is so long that each entry has one step.
+const stepTime = longEntry
 
-// pausesOfBuild builds an index in steps of stepTime, and returns the pause after each step but the last. It calls
-// during in each step, with its number.
-func (l *leader) pausesOfBuild(t *testing.T, during func(step int)) (pauses []time.Duration) {
+// pausesOfBuild builds an index in entries that take so long, and returns the pause after each but the last. It calls
+// during in each entry, with its number.
+func (l *leader) pausesOfBuild(t *testing.T, each time.Duration, during func(step int)) (pauses []time.Duration) {
 	t.Helper()
 	var links []*pb.Command
 	for i := range 1500 {
@@ -33,7 +34,7 @@ func (l *leader) pausesOfBuild(t *testing.T, during func(step int)) (pauses []ti
 		}
 
 		during(len(pauses))
-		time.Sleep(stepTime)
+		time.Sleep(each)
 		ended = time.Now()
 		return apply()
 	})
@@ -58,7 +59,7 @@ func TestABuildPausesOnlyForOtherWriters(t *testing.T) {
 		},
 		"a link in each step": {
 			write: func(l *leader, step int) { l.Must(createLink(fmt.Sprint("a-", step))) },
-			want:  "[100ms 100ms 100ms 100ms]",
+			want:  "[200ms 200ms 200ms 200ms]",
 		},
 		"keys in one step": {
 			write: func(l *leader, step int) {
@@ -66,7 +67,7 @@ func TestABuildPausesOnlyForOtherWriters(t *testing.T) {
 					l.Must(generate)
 				}
 			},
-			want: "[0s 100ms 0s 0s]",
+			want: "[0s 200ms 0s 0s]",
 		},
 		"a further write in the pause": {
 			write: func(l *leader, step int) {
@@ -75,11 +76,11 @@ func TestABuildPausesOnlyForOtherWriters(t *testing.T) {
 					time.AfterFunc(stepTime*3/2, func() { l.Must(generate) })
 				}
 			},
-			want: "[100ms 100ms 0s 0s]",
+			want: "[200ms 200ms 0s 0s]",
 		},
 	} {
 		withLeader(t, func(t *testing.T, l *leader) {
-			pauses := l.pausesOfBuild(t, func(step int) { c.write(l, step) })
+			pauses := l.pausesOfBuild(t, stepTime, func(step int) { c.write(l, step) })
 			if got := fmt.Sprint(pauses); got != c.want {
 				t.Errorf("%s: got the pauses %s, want %s", name, got, c.want)
 			}

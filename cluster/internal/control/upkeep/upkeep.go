@@ -1,6 +1,6 @@
 // Package upkeep runs the background work of a node.
 //
-// The leader's Tasks are too large for one log entry. Each proposes one small command at a time, and normally leaves
+// The leader's Tasks are too large for one log entry. Each proposes one short step at a time, and normally leaves
 // half of the time or more to other writes, if there are any. The state machine records their progress, so the next
 // leader continues them.
 //
@@ -23,6 +23,7 @@ import (
 type Tasks struct {
 	Leadership leadership.State
 	Proposer   Proposer
+	Members    Members
 	Machine    *fsm.Machine
 	Now        func() time.Time
 }
@@ -76,37 +77,6 @@ func (t *Tasks) claimAll(ctx context.Context) bool {
 		}
 	}
 	return true
-}
-
-// indexTick is how often the leader checks for new indexes.
-const indexTick = 100 * time.Millisecond
-
-// IndexCommand returns the command that begins or continues the build of an index.
-func IndexCommand(index uint32) *pb.Command {
-	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
-}
-
-// BuildIndexes builds the indexes that an upgrade or a restore has left missing and those that reads have started,
-// under this leader or an earlier one. Then it drops those that an upgrade has replaced.
-func (t *Tasks) BuildIndexes(ctx context.Context) {
-	t.afterChanges(ctx, indexTick, t.buildAll)
-}
-
-// buildAll reports whether all indexes are complete.
-func (t *Tasks) buildAll(ctx context.Context) bool {
-	share := newShare(t.Proposer)
-	for ctx.Err() == nil && !t.Leadership.Paused() {
-		indexes, err := t.Machine.IncompleteIndexes()
-		if err != nil || len(indexes) == 0 {
-			return err == nil
-		}
-		start := time.Now()
-		if _, err := t.Proposer.SubmitOwn(ctx, IndexCommand(indexes[0])); err != nil {
-			return false
-		}
-		share.yield(ctx, start)
-	}
-	return false
 }
 
 // sweepRetry is the pause after a SweepWebhook that failed.

@@ -26,7 +26,7 @@ type leader struct {
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
 		l := &leader{Log: parttest.NewLog(t)}
-		l.tasks = &Tasks{Leadership: parttest.LeaderIn(1), Proposer: l.Log, Machine: l.Machine, Now: time.Now}
+		l.tasks = &Tasks{Members: members{}, Leadership: parttest.LeaderIn(1), Proposer: l.Log, Machine: l.Machine, Now: time.Now}
 		test(t, l)
 	})
 }
