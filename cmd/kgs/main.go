@@ -57,6 +57,27 @@ const (
 	partMore    = "more"
 )
 
+// guesses holds what users type for a command, because the web page, the manual or other programs use these words.
+var guesses = map[string][]string{
+	"links":            {"url", "urls", "alias", "aliases", "redirect", "redirects"},
+	"links create":     {"shorten", "links shorten"},
+	"links list":       {"search", "links search", "links find"},
+	"links pause":      {"links disable"},
+	"links resume":     {"links enable", "links unpause"},
+	"visits":           {"clicks", "analytics", "statistics", "links visits"},
+	"keys take":        {"generate", "keys generate", "keys create", "codes create", "codes generate", "codes issue"},
+	"codes":            {"voucher", "vouchers", "coupon", "coupons", "invite", "invites"},
+	"codes verify":     {"codes check"},
+	"cluster status":   {"node", "nodes", "members", "cluster list", "cluster nodes", "cluster members"},
+	"cluster join":     {"cluster add"},
+	"token":            {"login", "auth", "user", "users"},
+	"snapshot":         {"backup", "backups"},
+	"snapshot save":    {"dump", "cluster backup", "snapshot backup", "snapshot create"},
+	"snapshot restore": {"cluster restore"},
+	"serve":            {"run", "start", "server"},
+	"tls":              {"cert", "certs", "certificates"},
+}
+
 // newRoot returns the tree of all commands.
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
@@ -88,6 +109,9 @@ First steps:
 			member.GroupID = part.id
 			root.AddCommand(member)
 		}
+	}
+	for path, words := range guesses {
+		cli.Suggest(root, path, words...)
 	}
 	cli.Setup(root)
 	root.SetHelpCommandGroupID(partMore)

@@ -53,6 +53,33 @@ func TestUsageErrors(t *testing.T) {
 	}
 }
 
+func TestGuessesLeadToCommands(t *testing.T) {
+	for _, tt := range []struct{ args, want string }{
+		{"backup", `no command "backup": did you mean 'kgs snapshot'?; see 'kgs help snapshot'`},
+		{"backup save file --addr localhost:1", "did you mean 'kgs snapshot'?"},
+		{"backup --help", "did you mean 'kgs snapshot'?"},
+		{"help backup", "did you mean 'kgs snapshot'?"},
+		{"Voucher", "did you mean 'kgs codes'?"},
+		{"codes create -n 5", "did you mean 'kgs keys take'?"},
+		{"cluster backup", "did you mean 'kgs snapshot save'?"},
+		{"restore", "did you mean 'kgs snapshot restore'?"},
+		{"take", "did you mean 'kgs keys take'?"},
+		{"pause", "did you mean 'kgs links pause' or 'kgs webhooks pause'?; see 'kgs help'"},
+		{"links add https://go.dev/ --alias go", "did you mean 'kgs links create'?"},
+		{"token rm", "did you mean 'kgs token revoke'?"},
+		{"tokens", "did you mean 'kgs token'?"},
+		{"keyspace delete", "want one of list, create"},
+	} {
+		t.Run(tt.args, func(t *testing.T) {
+			got := kgs.Run(t, "", strings.Fields(tt.args)...)
+			if got.Code != cli.ExitLocal || got.Stdout != "" {
+				t.Errorf("got %+v, want a usage error", got)
+			}
+			clitest.CheckOneLine(t, got.Stderr, tt.want)
+		})
+	}
+}
+
 func TestHelpIsData(t *testing.T) {
 	for _, args := range []string{"", "help", "--help", "help keys take", "links import --help", "help serve"} {
 		got := kgs.Run(t, "", strings.Fields(args)...)

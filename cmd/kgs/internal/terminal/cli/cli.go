@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -40,7 +41,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	root.SetUsageFunc(func(cmd *cobra.Command) error { return printUsage(cmd, display.TerminalOf(stdout)) })
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, err := execute(ctx, root, args)
 	if err == nil {
 		return nil
 	}
@@ -50,6 +51,21 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	}
 	fmt.Fprintf(stderr, "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), text)
 	return err
+}
+
+// execute reports an unknown command before cobra reads the flags. Otherwise 'kgs backup --addr URL' would be an
+// unknown flag, and 'kgs backup --help' would print the help of kgs.
+func execute(ctx context.Context, root *cobra.Command, args []string) (*cobra.Command, error) {
+	root.InitDefaultHelpCmd()
+	cmd, left, _ := root.Find(args)
+	if cmd.HasSubCommands() && len(left) > 0 {
+		isFlag := strings.HasPrefix(left[0], "-")
+		isCompletion := strings.HasPrefix(left[0], cobra.ShellCompRequestCmd) // cobra adds that command later
+		if !isFlag && !isCompletion {
+			return cmd, unknownCommandError(cmd, left[0])
+		}
+	}
+	return root.ExecuteContextC(ctx)
 }
 
 // ExitCode returns the exit code for the result of Run.

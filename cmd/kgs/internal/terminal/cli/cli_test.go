@@ -30,7 +30,7 @@ var kgs = clitest.With(func() *cobra.Command {
 func TestUsageErrors(t *testing.T) {
 	for line, want := range map[string]string{
 		"keys":                        "kgs keys: name a command: get, list; see 'kgs help keys'",
-		"keys lisst":                  `no command "lisst": did you mean list?`,
+		"keys lisst":                  `no command "lisst": did you mean 'kgs keys list'?`,
 		"keys bogus":                  `no command "bogus": want one of get, list`,
 		"help bogus":                  `no command "bogus"`,
 		"help keys get more":          `it has no command "more"`,

@@ -96,18 +96,6 @@ func commandNames(cmd *cobra.Command) (names []string) {
 	return names
 }
 
-// unknownCommandError returns an error that suggests similar commands or lists all.
-func unknownCommandError(cmd *cobra.Command, name string) error {
-	if !cmd.HasSubCommands() {
-		return UsageError(cmd, "it has no command %q", name)
-	}
-	cmd.SuggestionsMinimumDistance = 2
-	if like := cmd.SuggestionsFor(name); len(like) > 0 {
-		return UsageError(cmd, "no command %q: did you mean %s?", name, strings.Join(like, " or "))
-	}
-	return UsageError(cmd, "no command %q: want one of %s", name, strings.Join(commandNames(cmd), ", "))
-}
-
 // CompleteFlag sets the completion of a flag.
 func CompleteFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
 	if err := cmd.RegisterFlagCompletionFunc(name, complete); err != nil {
