@@ -40,5 +40,5 @@
 // address responds, it is ErrUnreachable together with the error of each address. If a mutation may or may not
 // have taken effect, the error includes ErrOutcomeUnknown, and IdempotencyKey tells how to repeat it. If a call
 // runs out of time, it includes the error of the context. A call that has taken effect in part returns that part
-// together with the error.
+// together with the error. If a request went through a proxy and no node answered, the error includes a *ProxyError.
 package client

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,6 +16,44 @@ var (
 	errProxyPage = errors.New("the response is a web page: check that the address leads to a kgs node")
 	errForeign   = errors.New("the response is from another service: check that the address leads to a kgs node")
 )
+
+// ProxyError means that a request went to a proxy, such as the one in HTTP_PROXY, and that no node answered it.
+// The fault may be the proxy's.
+type ProxyError struct {
+	Proxy *url.URL // only its scheme and host
+	Node  *url.URL // only its scheme and host
+	Err   error
+}
+
+func (e *ProxyError) Error() string { return fmt.Sprintf("through the proxy %s: %v", e.Proxy, e.Err) }
+
+func (e *ProxyError) Unwrap() error { return e.Err }
+
+// withProxy wraps err in a ProxyError if requests to the node go through a proxy, unless the node has sent err.
+func (n *node) withProxy(err error) error {
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.fromNode() {
+		return err
+	}
+
+	transport := n.http.Load().Transport.(*connections).transport()
+	if transport == nil || transport.Proxy == nil {
+		return err
+	}
+	request, invalid := http.NewRequest(http.MethodGet, n.addr, nil)
+	if invalid != nil {
+		return err
+	}
+	proxy, _ := transport.Proxy(request) // if this fails, err says so
+	if proxy == nil {
+		return err
+	}
+
+	return &ProxyError{
+		Proxy: &url.URL{Scheme: proxy.Scheme, Host: proxy.Host},
+		Node:  &url.URL{Scheme: request.URL.Scheme, Host: request.URL.Host},
+		Err:   err,
+	}
+}
 
 // checkOrigin returns an error if no node has sent a successful response. A gateway may drop X-Kgs-Node, so a
 // response without it counts if it looks like a node's.

@@ -195,6 +195,7 @@ func (c *Client) moveOn(at int) (next uint32, moved bool) {
 // recordFailure records the result of a failed attempt. If it returns an error, the call has ended.
 func (a *asking) recordFailure(t *try) error {
 	t.cancel(t.err)
+	t.err = t.node.withProxy(t.err)
 	if a.errs[t.at] == nil || a.ctx.Err() == nil { // a timeout says less than an earlier error
 		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.name, t.err)
 	}

@@ -103,7 +103,7 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 		} else if isFinal(err) {
 			return err
 		}
-		errs[at] = fmt.Errorf("%s: %w", c.nodes[at].name, err)
+		errs[at] = fmt.Errorf("%s: %w", c.nodes[at].name, c.nodes[at].withProxy(err))
 		fails++
 		late := fails >= maxRounds*len(c.nodes)
 		switch {

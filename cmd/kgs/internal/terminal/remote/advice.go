@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"regexp"
 	"strings"
 
@@ -65,17 +66,32 @@ func Explain(err error) error {
 	if refusal, ok := errors.AsType[*client.Error](err); ok && advice[refusal.Code] != "" {
 		return fmt.Errorf("%w; %s", err, advice[refusal.Code])
 	}
-	if !errors.Is(err, client.ErrUnreachable) {
+	proxied, isProxied := errors.AsType[*client.ProxyError](err)
+	if !errors.Is(err, client.ErrUnreachable) && !isProxied {
 		return err
 	}
+
 	said := Reason(err)
 	switch {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Errorf("%s; set the cluster's CA with --ca or KGS_CA, and use a host name from the certificate in --addr", said)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%s; this node does not use TLS: write its address with http://", said)
+	case isProxied:
+		return fmt.Errorf("%s; check the proxy in %s, or add %s to NO_PROXY to connect directly",
+			said, proxyVariable(proxied.Node.Scheme), proxied.Node.Hostname())
 	}
 	return fmt.Errorf("%s; is a node running there? Set other addresses with --addr or KGS_ADDR", said)
+}
+
+// proxyVariable returns the environment variable from which net/http takes the proxy for a scheme.
+func proxyVariable(scheme string) string {
+	lower := scheme + "_proxy"
+	upper := strings.ToUpper(lower)
+	if os.Getenv(upper) == "" && os.Getenv(lower) != "" {
+		return lower
+	}
+	return upper
 }
 
 // explainNoLeader adds advice to the error no_leader. It asks /readyz, which answers in every state.
