@@ -249,6 +249,9 @@ func linkRows(t *display.Table, link client.Link) {
 	}
 	t.RowIf(link.HasPassword, "password", "required")
 	t.RowIf(link.Version != 0, "version", link.Version)
+
+	state := stateCell(link)
+	t.RowIf(state.Text != client.LinkActive, "state", state)
 }
 
 // ifGiven returns the value of a flag if it is on the command line, otherwise nil.

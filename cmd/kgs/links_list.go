@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,7 +30,9 @@ func newLinksList(f *remote.Flags) *cobra.Command {
 		Short: "List and search links",
 		Long: `List the links that match all filters. Without --order, the table shows the newest first,
 and JSON is ordered by key. After a restore or an upgrade, the other orders take a while
-with millions of links. Without --domain, the table shows all domains, and JSON only one.`,
+with millions of links. Without --domain, the table shows all domains, and JSON only one.
+
+Only links in the state active redirect. The others are scheduled, paused, expired or used_up.`,
 		Example: `  kgs links list --tag go
   kgs links list --order people --state active --limit 10
   kgs links list --search "doc go" --total
@@ -130,16 +133,18 @@ func collectForOutput(ctx context.Context, s *remote.Session, query client.LinkQ
 func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error {
 	err := s.Out.Print(page, func(t *display.Table) {
 		if withVisits {
-			t.Head("KEY", "VISITS", "URL", "CREATED", "TAGS", "TITLE")
+			t.Head("KEY", "VISITS", "URL", "CREATED", "TAGS", "TITLE", "STATE")
 		} else {
-			t.Head("KEY", "URL", "CREATED", "TAGS", "TITLE")
+			t.Head("KEY", "URL", "CREATED", "TAGS", "TITLE", "STATE")
 		}
 		for _, link := range page.Links {
 			cells := []any{link.Name()}
 			if visits := cmp.Or(link.PeopleVisits, link.TotalVisits); withVisits && visits != nil {
 				cells = append(cells, *visits)
 			}
-			t.Row(append(cells, display.Free(link.URL), display.Time(link.CreatedAt), display.Free(strings.Join(link.Tags, ",")), display.Free(link.Title))...)
+			tags := strings.Join(link.Tags, ",")
+			cells = append(cells, display.Free(link.URL), display.Time(link.CreatedAt), display.Free(tags), display.Free(link.Title))
+			t.Row(append(cells, stateCell(link))...) // last, because scripts read the other columns by position
 		}
 	})
 	if err != nil || s.Out.JSON {
@@ -152,15 +157,6 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 	default:
 		fmt.Fprintln(s.Stderr, "visits of all time, with bots; --order people leaves them out")
 	}
-	var paused []string
-	for _, link := range page.Links {
-		if link.Paused {
-			paused = append(paused, link.Name())
-		}
-	}
-	if len(paused) > 0 {
-		fmt.Fprintf(s.Stderr, "paused: %s\n", strings.Join(paused, ", "))
-	}
 	if page.Total != nil {
 		about := "about "
 		if page.TotalExact {
@@ -172,6 +168,30 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 		fmt.Fprintf(s.Stderr, "there may be more: --cursor %s\n", page.NextCursor)
 	}
 	return nil
+}
+
+// stateOf returns the value of --state that selects a link. If several apply, it chooses like the node.
+func stateOf(link client.Link, now time.Time) string {
+	switch {
+	case !link.ExpiresAt.IsZero() && !now.Before(link.ExpiresAt):
+		return client.LinkExpired
+	case link.Paused:
+		return client.LinkPaused
+	case now.Before(link.NotBefore):
+		return client.LinkScheduled
+	case link.MaxVisits != 0 && link.Visits >= link.MaxVisits:
+		return client.LinkUsedUp
+	}
+	return client.LinkActive
+}
+
+// stateCell returns the current state of a link, highlighted if the link does not redirect.
+func stateCell(link client.Link) display.Cell {
+	cell := display.Cell{Text: stateOf(link, time.Now())}
+	if cell.Text != client.LinkActive {
+		cell.Style = display.Warning
+	}
+	return cell
 }
 
 // maxPage is the maximum page size of the API.

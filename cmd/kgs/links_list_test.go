@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestListsTagsAndBulkUpdates(t *testing.T) {
@@ -46,6 +48,57 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 	}
 	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") || strings.Contains(got.Stdout, "version") || strings.Contains(got.Stdout, "visits_left") {
 		t.Errorf("earlier builds cannot import %+v", got)
+	}
+}
+
+// The table shows for each link the state by which the node finds it, after the columns of earlier releases.
+func TestListShowsStates(t *testing.T) {
+	url := oneNode(t)
+	t.Setenv("KGS_ADDR", url)
+	run := func(args string) string {
+		t.Helper()
+		got := kgs.Run(t, "", strings.Fields(args)...)
+		if got.Code != cli.ExitOK {
+			t.Fatalf("%s: %+v", args, got)
+		}
+		return got.Stdout
+	}
+
+	links := []struct{ key, flags, state string }{
+		{"open", "--ttl 24h --max-visits 2", "active"},
+		{"soon", "--not-before 2999-01-01", "scheduled"},
+		{"halted", "", "paused"},
+		{"halted-soon", "--not-before 2999-01-01", "paused"},
+		{"over", "--ttl 1ms", "expired"},
+		{"halted-over", "", "expired"},
+		{"once", "--max-visits 1", "used_up"},
+		{"once-soon", "--max-visits 1", "scheduled"},
+	}
+	for _, link := range links {
+		run("links create https://example.com/ --title T --alias " + link.key + " " + link.flags)
+	}
+	for _, key := range []string{"open", "once", "once-soon"} {
+		request := httptest.NewRequest("GET", url+"/"+key, nil)
+		request.Header.Set("User-Agent", "curl/8")
+		response, err := http.DefaultTransport.RoundTrip(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		response.Body.Close()
+	}
+	run("links pause halted halted-soon halted-over")
+	run("links update halted-over --ttl 1ms")
+	run("links update once-soon --not-before 2999-01-01")
+
+	for _, link := range links {
+		want := regexp.MustCompile(`(?m)\AKEY +URL +CREATED +TAGS +TITLE +STATE\n(.*\n)*` + link.key + ` +https:.* T +` + link.state + `$`)
+		check.Until(t, check.Patience, func() (bool, string) {
+			got := run("links list --state " + link.state)
+			return want.MatchString(got), fmt.Sprintf("got\n%s\nwant %s in the state %s", got, link.key, link.state)
+		})
+	}
+	if got := run("links get over"); !regexp.MustCompile(`\nstate +expired\n$`).MatchString(got) {
+		t.Errorf("links get printed\n%s\nwant the state expired", got)
 	}
 }
 
