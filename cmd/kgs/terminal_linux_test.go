@@ -35,8 +35,8 @@ func TestTerminal(t *testing.T) {
 	if !strings.Contains(list, "\x1b[1mKEY\x1b[0m") {
 		t.Errorf("no bold head: %q", list)
 	}
-	if want := "KEY     URL                    CREATED              TAGS  TITLE\n" +
-		"golang  https://example.org/…  2026-01-02 03:04:05  -     日本日本日本日本日本…\n"; colours.ReplaceAllString(list, "") != strings.ReplaceAll(want, "2026-01-02 03:04:05", display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))) {
+	if want := "KEY     URL                CREATED              TAGS  TITLE              STATE\n" +
+		"golang  https://example.…  2026-01-02 03:04:05  -     日本日本日本日本…  active\n"; colours.ReplaceAllString(list, "") != strings.ReplaceAll(want, "2026-01-02 03:04:05", display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))) {
 		t.Errorf("it shows\n%swant\n%s", list, want)
 	}
 	if text := at(600, "links", "list"); !strings.Contains(text, long) {
