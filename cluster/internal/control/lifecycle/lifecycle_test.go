@@ -229,6 +229,17 @@ func TestAnEmptyInitialNodeJoinsItsClusterOnce(t *testing.T) {
 	})
 }
 
+// A StatefulSet that grows starts its new pods with a longer list, and restarts no other pod before they are ready.
+func TestANewNodeJoinsAClusterWithAnotherList(t *testing.T) {
+	for _, id := range []string{"n1", "n3"} {
+		withNode(t, id, func(n *fakeNode) {
+			n.set(fakePeer{cluster: "c", list: " as it was"}, "n2:1")
+			n.start()
+			n.expectAfter(long, "join, moves false")
+		})
+	}
+}
+
 func TestAnUnwelcomeNodeEnds(t *testing.T) {
 	withNode(t, "n1", func(n *fakeNode) {
 		n.Initial, n.Config.Join = nil, []string{"n2:1"}

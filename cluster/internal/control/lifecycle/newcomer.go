@@ -18,7 +18,8 @@ import (
 // A node that has lost its disk looks like a new one, and starts with the settings that it has always had. So the
 // first initial node, by id, forms a cluster only if all others are new and have the same list, and if no
 // existing cluster has called it for one heartbeat timeout. The others wait for the first leader. If the cluster
-// exists, an initial node joins it. All members refuse it until an admin has removed its old disk.
+// exists, an initial node joins it, even with another list: the members keep theirs until they restart. If the node
+// was a member, they refuse it until an admin has removed its old disk.
 
 func (l *Loop) askAsNew(ctx context.Context, id, addr string) answer {
 	a := l.greet(id, addr)
@@ -43,12 +44,9 @@ func (l *Loop) stepNew() error {
 		case c.err != nil || c.failed != nil:
 			missing = fmt.Errorf("%s at %s: %w", id, addr, errors.Join(c.err, c.failed))
 			l.noteOutside(c)
-		case c.status.Applied > 0 && c.status.ClusterId != "" && c.status.InitialCluster == l.InitialList:
+		case c.status.Applied > 0 && c.status.ClusterId != "":
 			l.enter(Joining)
 			return l.File.Adopt(c.status.ClusterId)
-		case c.status.Applied > 0:
-			mistake = fmt.Errorf("%s at %s already belongs to cluster %s, but this data directory is empty: no second cluster is formed; run kgs cluster replace %s, then start it with --join",
-				id, addr, c.status.ClusterId, l.id)
 		case c.status.HasState || c.status.ClusterId != "" && c.status.ClusterId != l.File.Name().Cluster:
 			missing = fmt.Errorf("%s at %s belongs to cluster %s, which has no leader yet", id, addr, c.status.ClusterId)
 		case c.status.InitialCluster != l.InitialList:
