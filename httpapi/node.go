@@ -36,6 +36,7 @@ type node interface {
 	restoreJobs
 	webhookStore
 	webhookLeader
+	voterLister
 }
 
 var _ node = (*cluster.Node)(nil)
@@ -116,6 +117,9 @@ type (
 		AwaitLeading(ctx context.Context) (context.Context, error)
 		RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error
 	}
+	voterLister interface {
+		Voters() []string
+	}
 )
 
 // adapt returns s as a node. The parts that s lacks come from legacyService.
@@ -146,12 +150,13 @@ func adapt(s Service) node {
 		restoreJobs
 		webhookStore
 		webhookLeader
+		voterLister
 	}{
 		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
 		part[stateReader](s, old), part[codeStore](s, old), part[takeUpdater](s, old), part[excluder](s, old),
 		part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old), part[retainer](s, old),
 		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitReporter](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
-		part[webhookStore](s, old), part[webhookLeader](s, old),
+		part[webhookStore](s, old), part[webhookLeader](s, old), part[voterLister](s, old),
 	}
 }
 

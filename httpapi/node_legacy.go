@@ -94,6 +94,8 @@ func (s legacyService) AuthenticateChange(ctx context.Context, token string) (fs
 
 func (legacyService) Remembers(string) bool { return false }
 
+func (legacyService) Voters() []string { return nil }
+
 func (legacyService) Machine() *fsm.Machine { return nil }
 
 func (legacyService) DomainSet() *fsm.DomainSet { return nil }

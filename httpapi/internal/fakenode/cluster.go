@@ -36,6 +36,8 @@ func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (cluste
 
 func (n *Node) Ready() []cluster.Check { return n.Checks }
 
+func (n *Node) Voters() []string { return n.VoterIDs }
+
 func (n *Node) Now() time.Time { return time.Now() }
 
 func (n *Node) Age() (time.Duration, bool) { return 42 * time.Millisecond, n.Leading }

@@ -28,6 +28,7 @@ type Node struct {
 	Spaces     []cluster.KeyspaceStats
 	Stat       cluster.Status
 	Checks     []cluster.Check
+	VoterIDs   []string
 	Leading    bool
 	Roles      map[string]pb.Role // roles of the valid tokens by their text, which is also their owner
 	MaxLinks   uint64             // of all tokens

@@ -1615,6 +1615,7 @@ paths:
       tags: [health]
       operationId: readyz
       summary: Check that the node can serve requests
+      x-headers: [X-Kgs-Voters]
       parameters: [Verbose]
       responses:
         '200':
@@ -2014,6 +2015,7 @@ components:
 
   headers:
     X-Kgs-Node: {description: The answering node., required: true, schema: NodeName, example: n1}
+    X-Kgs-Voters: {description: 'The ids of the voters that the node knows, separated by commas.', schema: {type: string}, example: 'n1,n2,n3'}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/labstack/echo/v4"
 
@@ -17,6 +18,7 @@ import (
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
 	Ready() []cluster.Check
+	Voters() []string
 }
 
 // Handler serves the health checks. All fields must be set. It is safe for concurrent use.
@@ -30,8 +32,13 @@ func Live(_ context.Context, c echo.Context) error {
 	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("ok"))
 }
 
-// Ready is GET /readyz: whether this node can serve requests. ?verbose lists the checks.
+// Ready is GET /readyz: whether this node can serve requests. ?verbose lists the checks. A header names the
+// voters, so that a deployment tool without a token can tell whether it may restart a node.
 func (h *Handler) Ready(_ context.Context, c echo.Context) error {
+	if voters := h.Node.Voters(); len(voters) > 0 {
+		c.Response().Header().Set("X-Kgs-Voters", strings.Join(voters, ","))
+	}
+
 	checks := h.Checks()
 	status, summary := http.StatusOK, "ok"
 	var verbose []byte

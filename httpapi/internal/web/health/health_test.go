@@ -32,6 +32,12 @@ func TestHealth(t *testing.T) {
 	api.Send("GET", "/readyz?verbose", "").WantStatus(200).WantBody("[+]clock ok\n[!]clock look\nok")
 }
 
+func TestReadyNamesTheVoters(t *testing.T) {
+	node := &fakenode.Node{VoterIDs: []string{"n1", "n2"}, Checks: []cluster.Check{{Name: "leader"}}}
+	api := serve(t, node, conns.NewDrain())
+	api.Send("GET", "/readyz", "").WantStatus(503).WantHeader("X-Kgs-Voters", "n1,n2")
+}
+
 // A load balancer drops a node only while it is starting or stopping, or if it cannot go on.
 func TestRedirectsReady(t *testing.T) {
 	node := &fakenode.Node{Checks: []cluster.Check{{Name: "caught-up", Starting: true}}}
