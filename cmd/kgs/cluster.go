@@ -16,7 +16,7 @@ import (
 func newCluster() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("cluster", "Show the state of the cluster, and manage its members",
-		status.NewCommand(f), newClusterJoin(f), newClusterRemove(f), newClusterReplace(f), newClusterReadmit(f), newClusterTransfer(f),
+		status.NewCommand(f), status.NewCheckCommand(f), newClusterJoin(f), newClusterRemove(f), newClusterReplace(f), newClusterReadmit(f), newClusterTransfer(f),
 		status.NewClockCommand(f), newClusterRetention(f), newClusterRejoin(f), newClusterRecover(f)))
 }
 
@@ -89,7 +89,7 @@ that. A node that still has its data directory needs only 'kgs cluster rejoin'.`
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			err := r.run(ctx, s, args[0])
 			return s.Confirm(err, "%s may join as a new member.\n"+
-				"Start it with an empty data directory and --join; an --initial-cluster that lists only itself would form a second cluster.\n"+
+				"Start it with an empty data directory, and with --join or an --initial-cluster that lists other members. A list of only itself would form a second cluster.\n"+
 				"If it still has its old data directory, run 'kgs cluster rejoin --data-dir DIR' there first.", args[0])
 		}),
 	}
@@ -135,7 +135,7 @@ requires tokens. 'kgs cluster replace' and 'kgs cluster join' also readmit the n
 		Args:    cli.Args("ID"),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			err := s.Readmit(ctx, args[0])
-			return s.Confirm(err, "%s may join again; if it does not run yet, start it with an empty data directory and --join", args[0])
+			return s.Confirm(err, "%s may join again; if it does not run yet, start it with an empty data directory, and with --join or an --initial-cluster that lists other members", args[0])
 		}),
 	}
 }

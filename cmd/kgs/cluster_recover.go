@@ -77,6 +77,7 @@ says so, and burns keys as above. A damaged survivor is repaired too.`,
 	cmd.Flags().StringVar(&r.dataDir, "data-dir", "", "data `DIR` of the survivor")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "recover; without it, nothing is changed")
 	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers")
+	cmd.Flags().StringVar(&r.knownHost, "known-host", "", "`NAME` that resolves only where the members' names do; if it resolves, members without an address count as stopped, as in Kubernetes and Compose")
 	cmd.Flags().BoolVar(&r.copy, "copy", false, "the directory is a copy: give it a new cluster id, so that it cannot disturb its original")
 	r.floors.Register(cmd)
 	return cmd
@@ -85,6 +86,7 @@ says so, and burns keys as above. A damaged survivor is repaired too.`,
 type recovery struct {
 	*remote.Flags
 	dataDir          string
+	knownHost        string
 	yes, force, copy bool
 	floors           backup.FloorsFlag
 }
@@ -118,6 +120,7 @@ type memberView struct {
 	State   string `json:"state"` // "this node", "ready", or why it is not known to be ready
 	ready   bool
 	absent  bool // nothing listens there; otherwise the majority may not be lost
+	unnamed bool // its host name does not resolve
 }
 
 func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Config) error {
@@ -128,6 +131,11 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	defer stopped.Close()
 	within := max(remote.ProbeTimeout, r.TimeoutOr(s.Cmd, remote.ProbeTimeout)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.HTTPClient(), stopped.Survivor(), within)
+	if r.knownHost != "" {
+		if err := view.trustResolver(ctx, r.knownHost); err != nil {
+			return err
+		}
+	}
 	isCopy := r.copy || stopped.IsCopy()
 	if ctx.Err() != nil { // the members were not really asked
 		return errors.New("interrupted; nothing was changed")
@@ -155,6 +163,26 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	return s.Out.Print(view, view.table)
 }
 
+// trustResolver counts the members whose names do not resolve as stopped. Kubernetes and Compose drop the name of a
+// stopped container, but a resolver that is down or in another network would know no member either. So it must know a host.
+func (v survivorView) trustResolver(ctx context.Context, knownHost string) error {
+	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+	defer cancel()
+	if _, err := net.DefaultResolver.LookupHost(ctx, knownHost); err != nil {
+		return fmt.Errorf("--known-host: %w; so the members cannot be asked from here", err)
+	}
+
+	for i := range v.Members {
+		if m := &v.Members[i]; m.unnamed {
+			m.absent, m.State = true, "stopped: its name does not resolve"
+		}
+	}
+	return nil
+}
+
+// resolveTimeout lets a resolver repeat a lost query.
+const resolveTimeout = 15 * time.Second
+
 // checkMajorityLost returns an error if the majority may not be lost.
 func (v survivorView) checkMajorityLost() (err error) {
 	instead, ifMajority := "start this node", ""
@@ -170,9 +198,15 @@ func (v survivorView) checkMajorityLost() (err error) {
 		if m.ready {
 			return fmt.Errorf("%s at %s is ready, so the cluster has a majority without this node: %s, or add --force if that is another cluster, or --copy for a drill", m.ID, m.HTTP, instead)
 		}
-		if !m.absent && err == nil {
-			err = fmt.Errorf("%s %s; there may be a majority without this node.%s If there is none, add --force", m.ID, m.State, ifMajority)
+		if m.absent || err != nil {
+			continue
 		}
+
+		flag := "--force"
+		if m.unnamed {
+			flag = "--force, or --known-host where stopped containers lose their names"
+		}
+		err = fmt.Errorf("%s %s; there may be a majority without this node.%s If there is none, add %s", m.ID, m.State, ifMajority, flag)
 	}
 	return err
 }
@@ -200,7 +234,7 @@ func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Surviv
 // accepts connections at its addresses may be the running member: its certificate may be unverifiable, it may
 // be suspended, or its HTTP port may be closed to this machine.
 func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Duration) {
-	var notReady error
+	var notReady, unresolved error
 	if m.HTTP != "" {
 		if notReady = remote.CheckReady(ctx, web, m.HTTP, within); notReady == nil {
 			m.ready, m.State = true, "ready"
@@ -210,6 +244,8 @@ func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Du
 		case err == nil:
 			m.State = "answers, " + describeAnswer(notReady)
 			return
+		case isUnresolved(err): // the cluster address may have another host
+			unresolved = err
 		case !isAbsent(err):
 			m.State = "cannot be asked: " + display.OneLine(err)
 			return
@@ -220,8 +256,9 @@ func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Du
 	switch err := connect(ctx, m.Cluster, within); {
 	case err == nil:
 		m.State = "answers at its cluster address " + m.Cluster + ": stop it, and compare its last entry"
-	case !isAbsent(err):
-		m.State = "cannot be asked: " + display.OneLine(err)
+	case !isAbsent(err) || unresolved != nil:
+		m.unnamed = isAbsent(err) || isUnresolved(err)
+		m.State = "cannot be asked: " + display.OneLine(cmp.Or(unresolved, err))
 	default:
 		if m.absent = true; m.State == "" {
 			m.State = "no answer: " + display.OneLine(err)
@@ -264,7 +301,7 @@ func hostOf(addr string) string {
 // isAbsent reports whether an error of connect means that no host or process is there. Other errors mean
 // that connect could not find out, for example without a network or if the host name cannot be resolved.
 func isAbsent(err error) bool {
-	if errors.As(err, new(*net.DNSError)) {
+	if isUnresolved(err) {
 		return false
 	}
 	for _, sign := range []error{syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.EHOSTDOWN} {
@@ -275,6 +312,8 @@ func isAbsent(err error) bool {
 	failure, ok := errors.AsType[net.Error](err)
 	return ok && failure.Timeout()
 }
+
+func isUnresolved(err error) bool { return errors.As(err, new(*net.DNSError)) }
 
 func (v survivorView) table(t *display.Table) {
 	t.Row("node", fmt.Sprintf("%s of cluster %s", v.Node, v.Cluster))

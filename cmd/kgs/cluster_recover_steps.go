@@ -71,7 +71,8 @@ func (v survivorView) stepsForOthers(lost []string) (steps []string) {
 		return nil
 	}
 
-	return append(steps, fmt.Sprintf("Start each node that has lost its data with an empty directory and --join %s.", address))
+	const replace = "Start each node that has lost its data with an empty directory. Unless its --initial-cluster lists %s, it needs --join %s."
+	return append(steps, fmt.Sprintf(replace, v.Node, address))
 }
 
 // stepsText ends the output of a recovery or a repair.

@@ -69,6 +69,38 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 	}
 }
 
+// Kubernetes and Compose drop the names of stopped containers. No name here causes a query to the DNS.
+func TestAKnownHostLetsUnresolvedMembersCountAsStopped(t *testing.T) {
+	const unknown = "n2..invalid"
+	running := strings.TrimPrefix(clitest.API(t, nil), "http://")
+	for name, c := range map[string]struct {
+		knownHost, cluster string
+		want               string // expected refusal; "": none
+	}{
+		"stopped":                         {"127.0.0.1", unknown + ":9080", ""},
+		"stopped, with two hosts":         {"127.0.0.1", ports.Reserve(t), ""},
+		"it answers at its other host":    {"127.0.0.1", running, "cluster address"},
+		"the resolver knows no name":      {unknown, unknown + ":9080", "--known-host: lookup"},
+		"without a known host":            {"", unknown + ":9080", "or --known-host"},
+		"without one, and with two hosts": {"", ports.Reserve(t), "or --known-host"},
+	} {
+		members := []cluster.SurvivorMember{{ID: "n1"}, {ID: "n2", HTTP: "https://" + unknown + ":8080", Cluster: c.cluster}}
+		web := &http.Client{Transport: &http.Transport{}}
+		view := newSurvivorView(t.Context(), web, cluster.Survivor{Node: "n1", Members: members}, check.Patience)
+
+		var err error
+		if c.knownHost != "" {
+			err = view.trustResolver(t.Context(), c.knownHost)
+		}
+		if err == nil {
+			err = view.checkMajorityLost()
+		}
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: refusal %v, want %q", name, err, c.want)
+		}
+	}
+}
+
 // Ctrl-C ends the check of the members, which must not count as their silence.
 func TestInterruptedRecoveryChangesNothing(t *testing.T) {
 	dir := t.TempDir()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
@@ -19,7 +20,7 @@ import (
 func newToken() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("token", "Manage the tokens of clients",
-		newTokenCreate(f), newTokenList(f), newTokenRevoke(f)))
+		newTokenCreate(f), newTokenList(f), newTokenRevoke(f), newTokenRecover(f)))
 }
 
 func newTokenCreate(f *remote.Flags) *cobra.Command {
@@ -71,6 +72,34 @@ func createdTokenRows(t *display.Table, made client.Token) {
 	t.RowIf(made.Domain != "", "domain", made.Domain)
 	t.RowIf(made.Keyspace != "", "keyspace", made.Keyspace)
 	t.RowIf(made.Checkout, "checkout", "can only verify, redeem and undo")
+}
+
+func newTokenRecover(f *remote.Flags) *cobra.Command {
+	var dataDir string
+	cmd := &cobra.Command{
+		Use:   "recover --data-dir DIR",
+		Short: "Get a new admin token without having one, on the machine of a running node",
+		Long: `Ask the node that runs in DIR for a new admin token, and print it. This needs no token,
+but the right to write to DIR. The cluster must have a leader. The node also stores the
+token in DIR/admin.token. Earlier tokens stay valid.`,
+		Example: `  kgs token recover --data-dir /var/lib/kgs`,
+		Args:    cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+			if dataDir == "" {
+				return cli.Local(cli.UsageError(s.Cmd, "set the node's data directory with --data-dir"))
+			}
+
+			ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+			defer cancel()
+			token, err := nodedir.RequestAdminToken(ctx, dataDir)
+			if err != nil {
+				return cli.Local(err)
+			}
+			return s.Out.Print(map[string]any{"token": token}, func(t *display.Table) { t.Line("%s", token) })
+		}),
+	}
+	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `DIR` of the node")
+	return cmd
 }
 
 func newTokenList(f *remote.Flags) *cobra.Command {

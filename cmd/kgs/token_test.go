@@ -1,8 +1,12 @@
 package main
 
 import (
+	"errors"
 	"io"
+	"io/fs"
 	"net/http"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +54,34 @@ func TestTokenCommands(t *testing.T) {
 			t.Errorf("%s: %+v", args, got)
 		}
 		clitest.CheckOneLine(t, got.Stderr, want)
+	}
+}
+
+func TestTokenRecover(t *testing.T) {
+	dir := t.TempDir()
+	args := []string{"token", "recover", "--data-dir", dir, "--timeout"}
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "1m")...).Stderr, "no node has used")
+
+	node := kgs.Start(t, clitest.ServeArgs(t, dir, "--auth", "on"))
+	node.AwaitReady()
+	var tokens []string
+	for range 2 {
+		got := kgs.Run(t, "", append(args, "1m")...)
+		token := strings.TrimSuffix(got.Stdout, "\n")
+		if got.Code != cli.ExitOK || slices.Contains(tokens, token) {
+			t.Fatalf("got %+v, want another token than %q", got, tokens)
+		}
+		tokens = append(tokens, token)
+
+		if list := kgs.Run(t, "", "token", "list", "--addr", node.URL, "--token", token); list.Code != cli.ExitOK {
+			t.Errorf("the token is not an admin's: %+v", list)
+		}
+	}
+
+	node.Stop()
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms")...).Stderr, "has created no token")
+	if _, err := os.Stat(dir + "/admin.token.request"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the request is left for the next start: %v", err)
 	}
 }
 

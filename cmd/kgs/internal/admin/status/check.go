@@ -1,0 +1,183 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
+)
+
+const (
+	checkProbeTimeout = 5 * time.Second
+	checkPause        = time.Second
+)
+
+// errDeletesVoters is the refusal that waiting does not change.
+var errDeletesVoters = errors.New("the update would delete voters")
+
+// NewCheckCommand returns 'kgs cluster check'.
+func NewCheckCommand(f *remote.Flags) *cobra.Command {
+	var plan rollout
+	var advice string
+	cmd := &cobra.Command{
+		Use:   "check --addr URL,...",
+		Short: "Check that the nodes can restart one at a time; if not, print why and exit with code 2",
+		Long: `Check that a majority of the voters stays ready if any one of them stops. Run this before
+a rolling update, as the Helm chart does. It needs no token, but the addresses of all voters.
+It waits until --timeout for nodes that are not ready.
+
+It also succeeds if none of the host names exists, as before the first deployment.`,
+		Example: `  kgs cluster check --addr 10.0.0.1:8080,10.0.0.2:8080,10.0.0.3:8080`,
+		Args:    cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+			ready, err := plan.await(ctx, f)
+			if err != nil && advice != "" {
+				return fmt.Errorf("%w. %s", err, advice)
+			}
+			if err != nil {
+				return err
+			}
+
+			summary := "the nodes can restart one at a time"
+			if len(ready) == 0 {
+				summary = "no node exists"
+			}
+			return s.Out.Print(map[string]any{"ready": ready}, func(t *display.Table) { t.Line("%s", summary) })
+		}),
+	}
+	cmd.Flags().StringSliceVar(&plan.keep, "keep", nil, "`ID,...` of the nodes that run after the update; fail if there are other voters")
+	cmd.Flags().StringVar(&plan.first, "first", "", "`ID` of a node that need not be ready, because the update restarts it first and waits for it")
+	cmd.Flags().StringVar(&advice, "advice", "", "`TEXT` to print after the reason for a failure")
+	return cmd
+}
+
+// rollout is an update that restarts one node at a time.
+type rollout struct {
+	keep  []string
+	first string
+}
+
+// readiness is what an address has answered to /readyz.
+type readiness struct {
+	addr   string
+	node   string   // "" if no node has answered
+	voters []string // nodes of earlier releases name none
+	err    error    // nil if the node is ready
+}
+
+// await returns the ready voters once the update may begin, or at the timeout why it may not.
+func (r rollout) await(ctx context.Context, f *remote.Flags) (ready []string, err error) {
+	deadline := time.Now().Add(f.Timeout)
+	for {
+		ready, err = r.judge(askAll(ctx, f.HTTPClient(), f.Addrs))
+		if err == nil || errors.Is(err, errDeletesVoters) || time.Until(deadline) < checkPause || !interrupt.Sleep(ctx, checkPause) {
+			return ready, err
+		}
+	}
+}
+
+func askAll(ctx context.Context, web *http.Client, addrs []string) []readiness {
+	answers := make([]readiness, len(addrs))
+	var asked sync.WaitGroup
+	for i, addr := range addrs {
+		asked.Go(func() {
+			header, err := remote.ProbeHeader(ctx, web, addr, "/readyz", checkProbeTimeout)
+			if err == nil && header.Get("X-Kgs-Node") == "" {
+				err = errors.New("it does not answer like a kgs node")
+			}
+			answers[i] = readiness{
+				addr:   settings.WithoutPassword(addr),
+				node:   header.Get("X-Kgs-Node"),
+				voters: settings.SplitList(header.Get("X-Kgs-Voters")),
+				err:    err,
+			}
+		})
+	}
+	asked.Wait()
+	return answers
+}
+
+// judge returns the ready voters, or why the update must not begin.
+func (r rollout) judge(answers []readiness) (ready []string, err error) {
+	ready = []string{}
+	if !slices.ContainsFunc(answers, readiness.exists) {
+		return ready, nil
+	}
+
+	voters := r.votersIn(answers)
+	var dropped, down []string
+	for _, id := range voters {
+		if len(r.keep) > 0 && !slices.Contains(r.keep, id) {
+			dropped = append(dropped, id)
+		}
+
+		if slices.ContainsFunc(answers, func(a readiness) bool { return a.node == id && a.err == nil }) {
+			ready = append(ready, id)
+		} else if id != r.first {
+			down = append(down, id)
+		}
+	}
+
+	majority := len(voters)/2 + 1
+	switch {
+	case len(dropped) > 0:
+		return nil, fmt.Errorf("%w (%s): keep them, or first run 'kgs cluster remove ID' for each", errDeletesVoters, strings.Join(dropped, ", "))
+	case len(ready) == 0:
+		return nil, noneReady(answers)
+	case len(voters)-len(down) > majority:
+		return ready, nil
+	case len(down) == 0:
+		return nil, fmt.Errorf("no node can be lost, because the only voters are %s", strings.Join(voters, " and "))
+	}
+	return nil, fmt.Errorf("no node can be lost while these voters are not ready: %s", strings.Join(down, ", "))
+}
+
+// noneReady names the first failure, because all nodes may fail for one reason, such as a wrong CA.
+func noneReady(answers []readiness) error {
+	for _, a := range answers {
+		if a.err != nil && a.exists() {
+			return fmt.Errorf("no voter is ready: %s: %s", a.addr, display.OneLine(a.err))
+		}
+	}
+	return errors.New("no voter is ready at these addresses")
+}
+
+// votersIn returns the voters that the ready nodes name. The others may not have heard of a removal. If none is
+// named, it assumes that all nodes vote that answer or are to run.
+func (r rollout) votersIn(answers []readiness) []string {
+	var voters []string
+	assumed := slices.Clone(r.keep)
+	for _, a := range answers {
+		if a.err == nil {
+			voters = append(voters, a.voters...)
+		}
+		if a.node != "" {
+			assumed = append(assumed, a.node)
+		}
+	}
+
+	if len(voters) == 0 {
+		voters = assumed
+	}
+	slices.Sort(voters)
+	return slices.Compact(voters)
+}
+
+// exists reports whether the address may have a node. Kubernetes gives only running pods a name.
+func (a readiness) exists() bool {
+	lookup, ok := errors.AsType[*net.DNSError](a.err)
+	return !ok || !lookup.IsNotFound
+}

@@ -1,0 +1,84 @@
+package status
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
+	"github.com/kgs-cluster/kgs/test/support/ports"
+)
+
+// fakeNodes returns the addresses of n1, n2 and so on. Each has one letter: it is ready, waiting, stopped, or has no name.
+func fakeNodes(t *testing.T, states, voters string) string {
+	var addrs []string
+	for i, state := range states {
+		readyz := func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-Kgs-Node", fmt.Sprint("n", i+1))
+			if state == 'w' {
+				w.Header().Set("X-Kgs-Voters", "n1,n2,n3,n4,n5") // outdated
+				w.WriteHeader(http.StatusServiceUnavailable)
+			} else if voters != "" {
+				w.Header().Set("X-Kgs-Voters", voters)
+			}
+		}
+
+		switch state {
+		case 's':
+			addrs = append(addrs, ports.Reserve(t))
+		case '-':
+			addrs = append(addrs, "pod..invalid:8080") // fails without a query to the DNS
+		default:
+			addrs = append(addrs, clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": readyz}))
+		}
+	}
+	return strings.Join(addrs, ",")
+}
+
+func TestCheck(t *testing.T) {
+	program := clitest.With(func() *cobra.Command {
+		f := &remote.Flags{}
+		return f.Register(NewCheckCommand(f))
+	})
+
+	const three, five = "n1,n2,n3", "n1,n2,n3,n4,n5"
+	for _, c := range []struct {
+		name, states, voters, flags string
+		refusal                     string
+	}{
+		{"all are ready", "rrr--", three, "--keep " + three, ""},
+		{"one is stopped", "srr--", three, "--advice Wait.", "not ready: n1. Wait."},
+		{"one has no name", "r-r--", three, "", "not ready: n2"},
+		{"one waits", "rrw--", three, "", "not ready: n3"},
+		{"the stopped one restarts first", "rrs--", three, "--first n3", ""},
+		{"another one restarts first", "rsr--", three, "--first n3", "not ready: n2"},
+		{"one of five is stopped", "rrrrs", five, "", ""},
+		{"two of five are stopped", "rrr--", five, "", "not ready: n4, n5"},
+		{"a ready node does not vote", "srrr-", three, "", "not ready: n1"},
+		{"two voters", "rr", "n1,n2", "", "only voters are n1 and n2"},
+		{"growing", "rrr--", three, "--keep " + five, ""},
+		{"shrinking", "rrrrs", five, "--keep " + three, "delete voters (n4, n5)"},
+		{"shrinking after the removals", "rrrws", three, "--keep " + three, ""},
+		{"before the first deployment", "-----", "", "--keep " + three, ""},
+		{"all are stopped", "-ss--", "", "--keep " + three, "no voter is ready: http://127."},
+		{"an earlier release", "rrr--", "", "--keep " + three, ""},
+		{"an earlier release, one stopped", "rsr--", "", "--keep " + three, "not ready: n2"},
+		{"an earlier release, shrinking", "rrrrr", "", "--keep " + three, "delete voters"},
+	} {
+		args := append([]string{"check", "--timeout", "1ms", "--addr", fakeNodes(t, c.states, c.voters)}, strings.Fields(c.flags)...)
+		got := program.Run(t, "", args...)
+
+		want := cli.ExitServer
+		if c.refusal == "" {
+			want = cli.ExitOK
+		}
+		if got.Code != want || !strings.Contains(got.Stderr, c.refusal) {
+			t.Errorf("%s: got %+v, want code %d and %q", c.name, got, want, c.refusal)
+		}
+	}
+}
