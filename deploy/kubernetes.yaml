@@ -1,21 +1,7 @@
-# A cluster of three pods, kgs-0 to kgs-2, in one namespace (Kubernetes 1.30 or
-# later, for the preStop sleep), with TLS and tokens. Put the version of the image
-# and your storage class in, then
-#   kgs tls init --dir tls --nodes kgs-0,kgs-1,kgs-2 --hosts 'kgs,kgs.NAMESPACE.svc,kgs-0.kgs-nodes,kgs-1.kgs-nodes,kgs-2.kgs-nodes'
-#   mv tls/ca.key SOMEWHERE_SAFE
-#   kubectl create secret generic -n NAMESPACE kgs-tls --from-file=tls
-#   kubectl apply -n NAMESPACE -f deploy/kubernetes.yaml
-# One pod, here kgs-0, logs "admin token stored in". The image has neither cat nor tar, so
-# use that token to create your own:
-#   kubectl exec -n NAMESPACE kgs-0 -- /kgs token create --role admin --name ops --ca /etc/kgs/tls/ca.crt --token-file /var/lib/kgs/node/admin.token
-# prometheus-kubernetes.yaml scrapes the pods. Do not change replicas here: for five nodes,
-# use the Helm chart.
-#
-# If kgs-1 has lost its data, or refuses to start with it, replace it. A pod cannot be stopped, so
-# the removal keeps it out until kubectl has waited for its old volume to go:
-#   kgs cluster remove kgs-1 &&
-#   kubectl delete -n NAMESPACE --ignore-not-found pvc/data-kgs-1 pod/kgs-1 &&
-#   kgs cluster replace kgs-1
+# A cluster of three pods, kgs-0 to kgs-2, with TLS and tokens, for Kubernetes 1.30 or later.
+# The commands to install and repair it are in
+# https://github.com/kgs-cluster/kgs/blob/main/docs/guides/kubernetes.md#without-helm
+# Do not change replicas here: for five nodes, use the Helm chart.
 #
 # The objects below are generated from the chart in deploy/chart.
 ---
@@ -45,6 +31,17 @@ spec:
   maxUnavailable: 1 # three nodes keep their majority, and five can still lose one
   selector:
     matchLabels: {app: kgs}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: kgs-nodes
+  labels: {app: kgs}
+data:
+  initial-cluster: kgs-0=kgs-0.kgs-nodes:9080,kgs-1=kgs-1.kgs-nodes:9080,kgs-2=kgs-2.kgs-nodes:9080
+  # The pod that runs a command on the volume of a stopped node.
+  offline: |
+    {"metadata":{"annotations":{},"labels":{}},"spec":{"automountServiceAccountToken":false,"containers":[{"env":[{"name":"KGS_CA","value":"/etc/kgs/tls/ca.crt"}],"image":"ghcr.io/kgs-cluster/kgs:latest","imagePullPolicy":"IfNotPresent","name":"offline","resources":{"limits":{"memory":"1Gi"},"requests":{"cpu":"500m","memory":"1Gi"}},"securityContext":{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true},"volumeMounts":[{"mountPath":"/var/lib/kgs","name":"data"},{"mountPath":"/etc/kgs/tls","name":"ca","readOnly":true}]}],"enableServiceLinks":false,"securityContext":{"fsGroup":65532,"fsGroupChangePolicy":"OnRootMismatch","runAsGroup":65532,"runAsNonRoot":true,"runAsUser":65532,"seccompProfile":{"type":"RuntimeDefault"}},"volumes":[{"name":"data","persistentVolumeClaim":{"claimName":"data-THE_NODE"}},{"name":"ca","secret":{"items":[{"key":"ca.crt","path":"ca.crt"}],"secretName":"kgs-tls"}}]}}
 ---
 apiVersion: v1
 kind: Service
@@ -82,20 +79,22 @@ spec:
   podManagementPolicy: Parallel # no node is ready before a majority runs
   selector:
     matchLabels: {app: kgs}
-  template:
+  template: # the same for three and five nodes, so that growing and shrinking restart no pod
     metadata:
-      labels: {app: kgs}
+      labels:
+        app: kgs
     spec:
       terminationGracePeriodSeconds: 60 # 5 s below, 10 s for running requests, 20 s to close
       enableServiceLinks: false # else the Service puts KGS_... into the environment
       automountServiceAccountToken: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -112,6 +111,12 @@ spec:
         - name: kgs
           image: "ghcr.io/kgs-cluster/kgs:latest"
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
           args:
             - serve
             - --node-id=$(POD_NAME)
@@ -119,7 +124,7 @@ spec:
             - --http-addr=0.0.0.0:8080
             - --http-advertise=https://$(POD_NAME).kgs-nodes:8080
             - --cluster-addr=0.0.0.0:9080
-            - --initial-cluster=kgs-0=kgs-0.kgs-nodes:9080,kgs-1=kgs-1.kgs-nodes:9080,kgs-2=kgs-2.kgs-nodes:9080
+            - --initial-cluster=$(INITIAL_CLUSTER)
             - --tls-cert=/etc/kgs/tls/$(POD_NAME).crt
             - --tls-key=/etc/kgs/tls/$(POD_NAME).key
             - --tls-ca=/etc/kgs/tls/ca.crt
@@ -128,6 +133,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: INITIAL_CLUSTER
+              valueFrom: {configMapKeyRef: {name: kgs-nodes, key: initial-cluster}}
           ports:
             - {name: http, containerPort: 8080}
             - {name: cluster, containerPort: 9080}
@@ -161,26 +168,32 @@ spec:
             requests:
               cpu: 500m
               memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kgs}
             - {name: tls, mountPath: /etc/kgs/tls, readOnly: true}
       volumes:
         - name: tls
-          secret:
-            secretName: "kgs-tls"
+          projected:
             defaultMode: 0440 # fsGroup reads it
-            items: # never ca.key, even if the Secret has it
-              - {key: ca.crt, path: ca.crt}
-              - {key: kgs-0.crt, path: kgs-0.crt}
-              - {key: kgs-0.key, path: kgs-0.key}
-              - {key: kgs-1.crt, path: kgs-1.crt}
-              - {key: kgs-1.key, path: kgs-1.key}
-              - {key: kgs-2.crt, path: kgs-2.crt}
-              - {key: kgs-2.key, path: kgs-2.key}
+            sources: # never ca.key, even if the Secret has it
+              - secret:
+                  name: "kgs-tls"
+                  items:
+                    - {key: ca.crt, path: ca.crt}
+                    - {key: kgs-0.crt, path: kgs-0.crt}
+                    - {key: kgs-0.key, path: kgs-0.key}
+                    - {key: kgs-1.crt, path: kgs-1.crt}
+                    - {key: kgs-1.key, path: kgs-1.key}
+                    - {key: kgs-2.crt, path: kgs-2.crt}
+                    - {key: kgs-2.key, path: kgs-2.key}
+              - secret:
+                  name: "kgs-tls"
+                  optional: true
+                  items:
+                    - {key: kgs-3.crt, path: kgs-3.crt}
+                    - {key: kgs-3.key, path: kgs-3.key}
+                    - {key: kgs-4.crt, path: kgs-4.crt}
+                    - {key: kgs-4.key, path: kgs-4.key}
   volumeClaimTemplates:
     - metadata:
         name: data

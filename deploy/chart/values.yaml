@@ -1,6 +1,13 @@
 # 3 nodes survive the loss of one, and 5 the loss of two.
 replicas: 3
 
+# true stops all pods and keeps their volumes, for a recovery. 'kubectl scale' would make later upgrades conflict.
+stopped: false
+
+# Before an upgrade or a rollback, a pod checks that a node can be lost, and that no voter is deleted.
+# To skip that once, use Helm's --no-hooks.
+checks: true
+
 image:
   repository: ghcr.io/kgs-cluster/kgs
   tag: "" # the version of the chart
@@ -45,6 +52,15 @@ service:
   # If no majority comes back after a restart, true lets clients reach the remaining nodes.
   publishNotReadyAddresses: false
 
+# The controller must talk HTTPS to the Service. Also set base-url and trusted-proxies in settings.
+ingress:
+  enabled: false
+  className: "" # the default class
+  hosts: [] # such as s.example
+  tlsSecret: "" # the certificate for these hosts
+  annotations:
+    nginx.ingress.kubernetes.io/backend-protocol: HTTPS
+
 # Only the nodes may connect to the cluster port.
 networkPolicy: true
 
@@ -56,6 +72,28 @@ resources:
 # Each node needs a machine of its own. For a trial on fewer machines, set this to false.
 separateMachines: true
 nodeSelector: {}
+nodeAffinity: {}
+topologySpreadConstraints: []
 tolerations: []
 priorityClassName: ""
 podAnnotations: {}
+podLabels: {}
+
+# kgs does not call the Kubernetes API, so its pods get no token.
+serviceAccount:
+  create: false
+  name: "" # kgs if the chart creates it, otherwise the namespace's default
+  annotations: {}
+
+# kgs runs as any user. OpenShift assigns the user and the groups, so set those three to null there.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}

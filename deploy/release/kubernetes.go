@@ -21,7 +21,6 @@ func (r *release) writeKubernetes() error {
 		r.copyInto(chart, map[string]string{"LICENSE": "LICENSE"}),
 		r.copyInto(t, map[string]string{objects: "deploy/" + objects}),
 		t.stamp(objects, regexp.QuoteMeta(imageName+":latest"), imageName+":"+r.version.imageTag()),
-		t.stamp(objects, "deploy/"+objects, objects),
 	)
 	if err != nil {
 		return err

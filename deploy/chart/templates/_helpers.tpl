@@ -25,6 +25,10 @@
 {{- get (.Values.settings | default dict) "acme-email" | default "" -}}
 {{- end -}}
 
+{{- define "kgs.guide" -}}
+{{ .Chart.Home }}/blob/main/docs/guides/kubernetes.md
+{{- end -}}
+
 {{- define "kgs.image" -}}
 {{- with .Values.image }}{{ .repository }}:{{ .tag | default $.Chart.AppVersion | replace "+" "_" }}{{ with .digest }}@{{ . }}{{ end }}{{ end -}}
 {{- end -}}
@@ -42,22 +46,50 @@
 
 {{/* The settings as arguments. */}}
 {{- define "kgs.settings" -}}
-{{- $own := list "node-id" "data-dir" "http-addr" "http-advertise" "cluster-addr" "cluster-advertise" "initial-cluster" "join" "tls-cert" "tls-key" "tls-ca" "https-addr" "redirect-addr" -}}
 {{- range $flag, $value := .Values.settings -}}
-{{- if has $flag $own -}}
-{{- fail (printf "remove settings.%s: the chart decides the names, addresses, directories and certificates of the nodes" $flag) -}}
-{{- end -}}
 {{- if not (kindIs "invalid" $value) }}
 - {{ printf "--%s=%s" $flag (include "kgs.value" $value) | toJson }}
 {{- end -}}
 {{- end -}}
 {{- end -}}
 
-{{/* Deleted pods would still count as voters, and the next restart would cost the majority. */}}
-{{- define "kgs.refuseToShrink" -}}
-{{- $name := include "kgs.name" . -}}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "spec" "replicas" 0 | int -}}
-{{- if gt $running (int .Values.replicas) -}}
-{{- fail (printf "%s has %d nodes: set replicas to that, or shrink it first with 'kgs cluster remove %s-4', 'kgs cluster remove %s-3' and 'kubectl scale -n %s statefulset %s --replicas 3'" $name $running $name $name .Release.Namespace $name) -}}
+{{- define "kgs.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ .name | default (ternary (include "kgs.name" $) "" .create) }}{{ end -}}
 {{- end -}}
+
+{{/* The fields that the specs of all pods share: those of the nodes, of the checks, and of offline commands. */}}
+{{- define "kgs.podSpec" -}}
+enableServiceLinks: false # else the Service puts KGS_... into the environment
+automountServiceAccountToken: false
+securityContext: {{- toYaml (.Values.podSecurityContext | default dict) | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* The fields that all containers share. */}}
+{{- define "kgs.container" -}}
+image: {{ include "kgs.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext: {{- toYaml (.Values.securityContext | default dict) | nindent 2 }}
+{{- end -}}
+
+{{/* A volume with only the certificate of the CA. */}}
+{{- define "kgs.caVolume" -}}
+name: ca
+secret:
+  secretName: {{ include "kgs.tlsSecret" . | quote }}
+  items: [{key: ca.crt, path: ca.crt}]
 {{- end -}}

@@ -1,4 +1,5 @@
 {{- $name := include "kgs.name" . -}}
+{{- include "kgs.refuseMistakes" . -}}
 {{- include "kgs.refuseToShrink" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -7,43 +8,31 @@ metadata:
   labels: {app: {{ $name }}}
 spec:
   serviceName: {{ $name }}-nodes
-  replicas: {{ .Values.replicas }}
+  replicas: {{ if .Values.stopped }}0{{ else }}{{ .Values.replicas }}{{ end }}
   podManagementPolicy: Parallel # no node is ready before a majority runs
   selector:
     matchLabels: {app: {{ $name }}}
-  template:
+  template: # the same for three and five nodes, so that growing and shrinking restart no pod
     metadata:
-      labels: {app: {{ $name }}}
+      labels:
+        app: {{ $name }}
+        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
       terminationGracePeriodSeconds: 60 # 5 s below, 10 s for running requests, 20 s to close
-      enableServiceLinks: false # else the Service puts KGS_... into the environment
-      automountServiceAccountToken: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
+      {{- include "kgs.podSpec" . | nindent 6 }}
+      {{- with include "kgs.serviceAccount" . }}
+      serviceAccountName: {{ quote . }}
       {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ quote . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{- toYaml . | nindent 8 }}
       {{- end }}
       affinity:
+        {{- with .Values.nodeAffinity }}
+        nodeAffinity: {{- toYaml . | nindent 10 }}
+        {{- end }}
         podAntiAffinity:
           {{- if .Values.separateMachines }}
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -59,8 +48,7 @@ spec:
                   matchLabels: {app: {{ $name }}}
       containers:
         - name: kgs
-          image: {{ include "kgs.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "kgs.container" . | nindent 10 }}
           args:
             - serve
             - --node-id=$(POD_NAME)
@@ -68,7 +56,7 @@ spec:
             - --http-addr=0.0.0.0:8080
             - --http-advertise=https://$(POD_NAME).{{ $name }}-nodes:8080
             - --cluster-addr=0.0.0.0:9080
-            - --initial-cluster={{ include "kgs.initialCluster" . }}
+            - --initial-cluster=$(INITIAL_CLUSTER)
             - --tls-cert=/etc/kgs/tls/$(POD_NAME).crt
             - --tls-key=/etc/kgs/tls/$(POD_NAME).key
             - --tls-ca=/etc/kgs/tls/ca.crt
@@ -85,6 +73,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: INITIAL_CLUSTER
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-nodes, key: initial-cluster}}
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- with .Values.envSecrets }}
           envFrom:
@@ -124,10 +114,6 @@ spec:
             preStop:
               sleep: {seconds: 5} # until no more requests come; SIGTERM then hands leadership and keys over
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kgs}
             - {name: tls, mountPath: /etc/kgs/tls, readOnly: true}
@@ -137,15 +123,25 @@ spec:
             {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: tls
-          secret:
-            secretName: {{ include "kgs.tlsSecret" . | quote }}
+          projected:
             defaultMode: 0440 # fsGroup reads it
-            items: # never ca.key, even if the Secret has it
-              - {key: ca.crt, path: ca.crt}
-              {{- range include "kgs.nodes" . | splitList "," }}
-              - {key: {{ . }}.crt, path: {{ . }}.crt}
-              - {key: {{ . }}.key, path: {{ . }}.key}
-              {{- end }}
+            sources: # never ca.key, even if the Secret has it
+              - secret:
+                  name: {{ include "kgs.tlsSecret" . | quote }}
+                  items:
+                    - {key: ca.crt, path: ca.crt}
+                    {{- range $i := until 3 }}
+                    - {key: {{ $name }}-{{ $i }}.crt, path: {{ $name }}-{{ $i }}.crt}
+                    - {key: {{ $name }}-{{ $i }}.key, path: {{ $name }}-{{ $i }}.key}
+                    {{- end }}
+              - secret:
+                  name: {{ include "kgs.tlsSecret" . | quote }}
+                  optional: true
+                  items:
+                    {{- range $i := list 3 4 }}
+                    - {key: {{ $name }}-{{ $i }}.crt, path: {{ $name }}-{{ $i }}.crt}
+                    - {key: {{ $name }}-{{ $i }}.key, path: {{ $name }}-{{ $i }}.key}
+                    {{- end }}
         {{- with .Values.tls.httpSecret }}
         - name: http-tls
           secret: {secretName: {{ quote . }}, defaultMode: 0440}

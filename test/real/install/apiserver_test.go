@@ -58,6 +58,7 @@ func startAPIServer(t *testing.T) *apiServer {
 		"--cert-dir", dir, "--tls-cert-file", dir + "/api.crt", "--tls-private-key-file", dir + "/api.key",
 		"--service-account-issuer", a.url, "--service-account-key-file", dir + "/api.crt", "--service-account-signing-key-file", dir + "/api.key",
 		"--token-auth-file", write(t, dir+"/tokens", a.token+",admin,admin,system:masters\n"), "--anonymous-auth=false",
+		"--disable-admission-plugins", "ServiceAccount,Priority", // no controller creates what pods refer to
 		"--watch-cache=false", "--enable-priority-and-fairness=false", "--request-timeout", patience.String()} // the first two save CPU time
 	a.run(args)
 	a.kubeconfig = write(t, dir+"/kubeconfig", fmt.Sprintf(`
@@ -149,6 +150,7 @@ func (a *apiServer) create(namespace, objects string) {
 	a.addNamespace(namespace)
 	collections := map[any]string{
 		"Service": "services", "NetworkPolicy": "networkpolicies", "PodDisruptionBudget": "poddisruptionbudgets", "StatefulSet": "statefulsets",
+		"ConfigMap": "configmaps", "Ingress": "ingresses", "Pod": "pods", "ServiceAccount": "serviceaccounts",
 	}
 	for documents := yaml.NewDecoder(strings.NewReader(objects)); ; {
 		var object map[string]any
@@ -163,4 +165,12 @@ func (a *apiServer) create(namespace, objects string) {
 		}
 		must(a.t, a.call(http.MethodPost, group+"/namespaces/"+namespace+"/"+collections[object["kind"]]+"?fieldValidation=Strict", object, nil))
 	}
+}
+
+// configMap returns the entries of a ConfigMap.
+func (a *apiServer) configMap(namespace, name string) map[string]string {
+	a.t.Helper()
+	var object struct{ Data map[string]string }
+	must(a.t, a.call(http.MethodGet, "/api/v1/namespaces/"+namespace+"/configmaps/"+name, nil, &object))
+	return object.Data
 }

@@ -6,10 +6,13 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/kgs-cluster/kgs/test/support/ports"
 	"github.com/kgs-cluster/kgs/test/support/proc"
@@ -48,7 +51,7 @@ func TestKubernetesYAMLIsCurrent(t *testing.T) {
 	need(t, "helm")
 	have := read(t, plainObjects)
 	comment, _, _ := strings.Cut(have, "---\n")
-	want := comment + render(t, chart)
+	want := comment + render(t, chart, "--no-hooks")
 	if os.Getenv("KGS_UPDATE") != "" {
 		write(t, plainObjects, want)
 	} else if have != want {
@@ -60,10 +63,17 @@ func TestChartRefusesMistakes(t *testing.T) {
 	t.Parallel()
 	need(t, "helm")
 	for args, want := range map[string]string{
-		"kgs --set replicas=4":          "replicas",
-		"kgs --set replicaCount=5":      "replicaCount",
-		"kgs --set settings.node-id=n1": "remove settings.node-id",
-		"1st":                           "begin the release name with a letter",
+		"kgs --set replicas=4":                      "replicas",
+		"kgs --set replicaCount=5":                  "replicaCount",
+		"kgs --set settings.node-id=n1":             "remove settings.node-id",
+		"kgs --set settings.wipe-and-rejoin=true":   "kgs cluster remove kgs-1 && kubectl delete",
+		"kgs --set env[0].name=KGS_WIPE_AND_REJOIN": "remove KGS_WIPE_AND_REJOIN from env",
+		"kgs --set podLabels.app=links":             "remove podLabels.app",
+		"kgs --set ingress.enabled=true":            "set ingress.hosts",
+		"kgs --set checks=null":                     "--reset-then-reuse-values",
+		"kgs --set ingress.enabled=true,ingress.hosts={s.example},settings.acme-email=a@s.example": "remove settings.acme-email",
+
+		"1st": "begin the release name with a letter",
 	} {
 		line := slices.Concat([]string{"template"}, strings.Fields(args), []string{chart, "--kube-version", oldestKubernetes})
 		_, err := attempt(t, helmEnv(t), "helm", line...)
@@ -90,7 +100,24 @@ nodeSelector: {disk: ssd}
 tolerations: [{key: kgs, operator: Exists}]
 priorityClassName: high
 podAnnotations: {example.org/a: b}
+podLabels: {team: links}
+nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions: [{key: disk, operator: Exists}]}]}}
+topologySpreadConstraints: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {app: kgs}}}]
+serviceAccount: {create: true, name: links, annotations: {example.org/a: b}}
+ingress: {enabled: true, className: nginx, hosts: [s.example, "*.s.example"], tlsSecret: public}
+podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
+securityContext: {runAsNonRoot: true}
 `
+
+// OpenShift refuses a pod that names its user.
+func TestChartCanLeaveTheUserOpen(t *testing.T) {
+	t.Parallel()
+	need(t, "helm")
+	objects := render(t, chart, "--values", write(t, t.TempDir()+"/all.yaml", allValues))
+	if strings.Contains(objects, "65532") || !strings.Contains(objects, "RuntimeDefault") {
+		t.Errorf("want no user, but the other defaults:\n%s", objects)
+	}
+}
 
 const clusterValues = `
 settings:
@@ -104,18 +131,20 @@ env: [{name: KGS_MEMORY_MIB, value: "256"}]
 `
 
 // TestChart gives the objects to a real API server. Then it installs the chart as its notes say, runs real nodes,
-// and grows the cluster from three to five as docs/releases.md says.
+// and grows the cluster from three to five without a restart. test/real/vm has a real kubelet.
 func TestChart(t *testing.T) {
 	t.Parallel()
 	need(t, "helm")
 	api, dir := startAPIServer(t), t.TempDir()
 	api.create("plain", read(t, plainObjects))
 	api.create("all", render(t, chart, "--values", write(t, dir+"/all.yaml", allValues)))
+	createOfflinePod(t, api, "all", "kgs", "offline")
 
 	api.addNamespace("shop")
 	values := write(t, dir+"/values.yaml", clusterValues)
 	helm := func(args ...string) (string, error) {
 		line := []string{"upgrade", "--install", "links", chart, "--kubeconfig", api.kubeconfig, "--namespace", "shop", "--values", values}
+		line = append(line, "--no-hooks") // no kubelet would run them
 		return attempt(t, helmEnv(t), "helm", append(line, args...)...)
 	}
 	notes, err := helm()
@@ -145,7 +174,8 @@ func TestChart(t *testing.T) {
 		t.Error(err)
 	}
 
-	token := createToken(t, k, pods, noted(t, notes, "kubectl exec -n shop links-kgs-0 -- /kgs "))
+	token, err := k.exec(pods[0], noted(t, notes, "kubectl exec -n shop links-kgs-0 -- /kgs ")...)
+	must(t, err)
 	kgs := func(p *pod, args ...string) (string, error) {
 		return k.exec(p, append(args, "--ca", "/etc/kgs/tls/ca.crt", "--token", token)...)
 	}
@@ -156,20 +186,66 @@ func TestChart(t *testing.T) {
 
 	files := certify("--dir", "tls", "--nodes", "links-kgs-3,links-kgs-4,public")
 	k.secrets["links-kgs-tls"], k.secrets["public"] = files, map[string]string{"tls.crt": files["public.crt"], "tls.key": files["public.key"]}
-	noCA := "https://" + ports.Reserve(t)
-	_, err = helm("--set", "replicas=5,tls.httpSecret=public,settings.acme-email=admin@s.example,settings.acme-directory="+noCA)
+	template := k.statefulSet().Spec.Template
+	_, err = helm("--set", "replicas=5")
 	must(t, err)
+	if grown := k.statefulSet().Spec.Template; !reflect.DeepEqual(grown, template) {
+		t.Errorf("growing restarts the pods: their template is %+v, and was %+v", grown, template)
+	}
+
 	pods = append(pods, k.startPod(3), k.startPod(4))
-	pods[2].stop()
-	pods[2] = k.startPod(2)
 	for _, p := range pods {
 		p.awaitProbes(web)
 	}
 	awaitVoters(t, 5, pods[4], kgs)
+	checkHooks(t, k, pods[4])
+
+	noCA := "https://" + ports.Reserve(t)
+	_, err = helm("--set", "replicas=5,tls.httpSecret=public,settings.acme-email=admin@s.example,settings.acme-directory="+noCA)
+	must(t, err)
+	pods[4].stop()
+	pods[4] = k.startPod(4)
+	pods[4].awaitProbes(web)
 	checkPublicPorts(t, k, web, pods[4])
 
+	last := createOfflinePod(t, api, "shop", "links-kgs", "links-kgs-4")
+	last["status"] = map[string]any{"conditions": []any{map[string]any{"type": "Ready", "status": "True"}}}
+	must(t, api.call(http.MethodPut, "/api/v1/namespaces/shop/pods/links-kgs-4/status", last, nil))
 	if _, err := helm(); err == nil || !strings.Contains(err.Error(), "kgs cluster remove links-kgs-4") {
 		t.Errorf("going back to three nodes: %v", err)
+	}
+}
+
+// createOfflinePod creates a pod from the ConfigMap of a release, and returns it.
+func createOfflinePod(t *testing.T, api *apiServer, namespace, release, name string) (object map[string]any) {
+	t.Helper()
+	text := strings.ReplaceAll(api.configMap(namespace, release+"-nodes")["offline"], "THE_NODE", release+"-0")
+	must(t, json.Unmarshal([]byte(text), &object))
+
+	object["metadata"] = map[string]any{"name": name}
+	must(t, api.call(http.MethodPost, "/api/v1/namespaces/"+namespace+"/pods?fieldValidation=Strict", object, &object))
+	return object
+}
+
+// checkHooks runs the commands of the hooks beside one of five nodes. They must refuse a revision with three.
+func checkHooks(t *testing.T, k *kubelet, p *pod) {
+	t.Helper()
+	for replicas, refusal := range map[string]string{"5": "", "3": "would delete voters (links-kgs-3, links-kgs-4)"} {
+		hooks := run(t, helmEnv(t), "helm", "template", "links", chart, "--kube-version", oldestKubernetes,
+			"--show-only", "templates/checks.yaml", "--set", "replicas="+replicas)
+
+		documents := yaml.NewDecoder(strings.NewReader(hooks))
+		for range 2 {
+			var hook struct {
+				Spec struct{ Containers []struct{ Args []string } }
+			}
+			must(t, documents.Decode(&hook))
+
+			_, err := k.exec(p, hook.Spec.Containers[0].Args...)
+			if (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
+				t.Errorf("a revision with %s nodes: got %v, want the refusal %q", replicas, err, refusal)
+			}
+		}
 	}
 }
 
@@ -193,24 +269,6 @@ func readFiles(t *testing.T, dir string) map[string]string {
 		files[entry.Name()] = read(t, filepath.Join(dir, entry.Name()))
 	}
 	return files
-}
-
-// createToken runs the command of the notes in the pod that has logged the first token, and returns the new one.
-func createToken(t *testing.T, k *kubelet, pods []*pod, command []string) (token string) {
-	t.Helper()
-	proc.Until(t, patience, func() (bool, string) {
-		state := "no pod has logged a token"
-		for _, p := range pods {
-			if strings.Contains(p.log.String(), "admin token stored in") {
-				out, err := k.exec(p, command...)
-				if token, state = regexp.MustCompile(`kgs_\S+`).FindString(out), fmt.Sprint(err); err == nil {
-					return true, ""
-				}
-			}
-		}
-		return false, state
-	})
-	return token
 }
 
 // awaitVoters waits until the cluster consists of n voters.

@@ -23,10 +23,10 @@ type statefulSet struct {
 			Spec struct {
 				Containers []podContainer
 				Volumes    []struct {
-					Name   string
-					Secret struct {
-						SecretName string
-						Items      []struct{ Key, Path string }
+					Name      string
+					Secret    secretSource
+					Projected struct {
+						Sources []struct{ Secret secretSource }
 					}
 				}
 			}
@@ -34,11 +34,21 @@ type statefulSet struct {
 	}
 }
 
+// secretSource is a Secret in a volume. Only one of its names is set.
+type secretSource struct {
+	Name, SecretName string
+	Optional         bool
+	Items            []struct{ Key, Path string }
+}
+
 type podContainer struct {
 	Args []string
 	Env  []struct {
 		Name, Value string
-		ValueFrom   struct{ FieldRef struct{ FieldPath string } }
+		ValueFrom   struct {
+			FieldRef        struct{ FieldPath string }
+			ConfigMapKeyRef struct{ Name, Key string }
+		}
 	}
 	EnvFrom []struct{ SecretRef struct{ Name string } }
 	Ports   []struct {
@@ -156,20 +166,33 @@ func (k *kubelet) move(p *pod, arg string) string {
 func (k *kubelet) mount(set statefulSet, name, dir string) {
 	k.t.Helper()
 	for _, volume := range set.Spec.Template.Spec.Volumes {
-		if volume.Name != name || volume.Secret.SecretName == "" {
+		if volume.Name != name {
 			continue
 		}
-		files := k.secret(volume.Secret.SecretName)
-		for _, item := range volume.Secret.Items {
-			if files[item.Key] == "" {
-				k.t.Fatalf("the Secret %s lacks %s", volume.Secret.SecretName, item.Key)
-			}
-			write(k.t, dir+"/"+item.Path, files[item.Key])
+		if volume.Secret.SecretName != "" {
+			k.project(volume.Secret, dir)
 		}
-		if len(volume.Secret.Items) == 0 {
-			for key, text := range files {
-				write(k.t, dir+"/"+key, text)
-			}
+		for _, source := range volume.Projected.Sources {
+			k.project(source.Secret, dir)
+		}
+	}
+}
+
+func (k *kubelet) project(source secretSource, dir string) {
+	k.t.Helper()
+	name := source.Name + source.SecretName
+	files := k.secret(name)
+	for _, item := range source.Items {
+		if text := files[item.Key]; text != "" {
+			write(k.t, dir+"/"+item.Path, text)
+		} else if !source.Optional {
+			k.t.Fatalf("the Secret %s lacks %s", name, item.Key)
+		}
+	}
+
+	if len(source.Items) == 0 {
+		for key, text := range files {
+			write(k.t, dir+"/"+key, text)
 		}
 	}
 }
@@ -192,6 +215,9 @@ func (k *kubelet) environment(pod string, c podContainer) map[string]string {
 		env[variable.Name] = expand(variable.Value, env)
 		if variable.ValueFrom.FieldRef.FieldPath == "metadata.name" {
 			env[variable.Name] = pod
+		}
+		if from := variable.ValueFrom.ConfigMapKeyRef; from.Name != "" {
+			env[variable.Name] = k.api.configMap(k.namespace, from.Name)[from.Key]
 		}
 	}
 	return env

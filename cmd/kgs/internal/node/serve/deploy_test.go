@@ -158,6 +158,7 @@ func TestCompose(t *testing.T) {
 type kubeObject struct {
 	Kind     string
 	Metadata struct{ Name string }
+	Data     map[string]string
 	Spec     struct {
 		ServiceName         string `yaml:"serviceName"`
 		PodManagementPolicy string `yaml:"podManagementPolicy"`
@@ -200,9 +201,10 @@ func TestKubernetes(t *testing.T) {
 	}
 	for i := range set.Replicas {
 		pod := "kgs-" + string(rune('0'+i))
+		variables := strings.NewReplacer("$(POD_NAME)", pod, "$(INITIAL_CLUSTER)", objects["ConfigMap/kgs-nodes"].Data["initial-cluster"])
 		var args []string
 		for _, arg := range container.Args {
-			args = append(args, strings.ReplaceAll(arg, "$(POD_NAME)", pod))
+			args = append(args, variables.Replace(arg))
 		}
 		env := map[string]string{}
 		for _, pair := range container.Env {
