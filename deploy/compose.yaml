@@ -12,6 +12,15 @@
 #   docker compose -f deploy/compose.yaml stop n2 && kgs cluster replace n2 &&
 #   docker compose -f deploy/compose.yaml rm -f n2 && docker volume rm -f kgs_n2 &&
 #   docker compose -f deploy/compose.yaml up -d n2
+#
+# If a majority is lost for good, read 'kgs help cluster recover'. Stop all nodes, and look at each
+# survivor, here n1. --known-host lets the stopped nodes, which have no names, count as stopped:
+#   docker compose -f deploy/compose.yaml stop &&
+#   docker compose -f deploy/compose.yaml run --rm --use-aliases n1 cluster recover --data-dir /var/lib/kgs --known-host n1
+# Recover the one with the newest last entry, and delete the data of the others, which then join it:
+#   docker compose -f deploy/compose.yaml run --rm --use-aliases n1 cluster recover --data-dir /var/lib/kgs --known-host n1 --yes &&
+#   docker compose -f deploy/compose.yaml rm -f n2 n3 && docker volume rm -f kgs_n2 kgs_n3 &&
+#   docker compose -f deploy/compose.yaml up -d
 name: kgs
 
 x-node: &node

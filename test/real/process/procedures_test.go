@@ -14,9 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
-// A new block of commands in these files needs a test: here for Kubernetes, and in test/real/vm for the others.
+// A new block of commands in these files needs a test in test/real/vm.
 func TestAllProceduresRun(t *testing.T) {
-	for file, tested := range map[string]int{"compose.yaml": 3, "kubernetes.yaml": 3, "kgs.service": 5} {
+	for file, tested := range map[string]int{"compose.yaml": 5, "kubernetes.yaml": 0, "kgs.service": 5} {
 		if found := commandBlock.FindAllString(deployed(t, file), -1); len(found) != tested {
 			t.Errorf("%s has %d blocks of commands, and %d are tested: %q", file, len(found), tested, found)
 		}
@@ -25,8 +25,12 @@ func TestAllProceduresRun(t *testing.T) {
 
 // A refusal stops the admin before anything is deleted.
 func TestReplacementsStopAtARefusal(t *testing.T) {
-	for _, file := range []string{"compose.yaml", "kubernetes.yaml", "kgs.service"} {
-		if commands := procedure(t, file, "has lost its data"); strings.Count(commands, "\n") != strings.Count(commands, "&&\n") {
+	for file, commands := range map[string]string{
+		"compose.yaml":         procedure(t, "compose.yaml", "has lost its data"),
+		"kgs.service":          procedure(t, "kgs.service", "has lost its data"),
+		"the Kubernetes guide": podReplacement(t),
+	} {
+		if strings.Count(commands, "\n") != strings.Count(commands, "&&\n") {
 			t.Errorf("%s goes on after a command has failed:\n%s", file, commands)
 		}
 	}
@@ -35,16 +39,13 @@ func TestReplacementsStopAtARefusal(t *testing.T) {
 // The pod comes back whether its volume is empty or damaged.
 func TestReplaceUnderSupervisor(t *testing.T) {
 	t.Parallel()
-	const file = "kubernetes.yaml"
 	s := supervise(t)
-	s.run(s.tokenHolder(), procedure(t, file, "with TLS and tokens"))
-	s.run(s.tokenHolder(), procedure(t, file, "admin token stored in"))
 	n := s.Nodes[1]
 	for _, lose := range []func(){func() { s.empty(n) }, func() { spoil(t, n.Dir+"/raft/log/*.wal") }} {
 		n.Kill()
 		lose()
 		s.settle(false)
-		s.run(n, procedure(t, file, "has lost its data"))
+		s.run(n, podReplacement(t))
 		s.awaitWhole()
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // supervisor stands in for Kubernetes. It runs a cluster with TLS and tokens, restarts each node
-// that ends, and carries out the commands in the comments of kubernetes.yaml. The admin is slow: after each command, every
+// that ends, and carries out commands of docs/guides/kubernetes.md. The admin is slow: after each command, every
 // node gets as far as it can.
 type supervisor struct {
 	*proc.Cluster
@@ -45,16 +45,6 @@ func (s *supervisor) must(err error) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-}
-
-// tokenHolder returns the node that has stored the first admin token, or nil.
-func (s *supervisor) tokenHolder() *proc.Node {
-	for _, n := range s.Nodes {
-		if _, err := os.Stat(n.Dir + "/admin.token"); err == nil {
-			return n
-		}
-	}
-	return nil
 }
 
 // restart starts the nodes that have ended, and returns them.
@@ -138,6 +128,17 @@ func procedure(t *testing.T, file, phrase string) string {
 	return strings.TrimSpace(strings.ReplaceAll(commands, "#   ", ""))
 }
 
+// podReplacement returns the commands of the Kubernetes guide that give kgs-1 a new volume.
+func podReplacement(t *testing.T) string {
+	t.Helper()
+	page := deployed(t, "../docs/guides/kubernetes.md")
+	match := regexp.MustCompile("(?s)## One pod is damaged.*?```sh\n(.*?)\n```").FindStringSubmatch(page)
+	if match == nil {
+		t.Fatal("the guide has no commands for a damaged pod")
+	}
+	return match[1]
+}
+
 var commandBlock = regexp.MustCompile(`(?m)(^#   .*\n)+`)
 
 func deployed(t *testing.T, file string) string {
@@ -152,7 +153,6 @@ func deployed(t *testing.T, file string) string {
 // run carries out commands that are about a node.
 func (s *supervisor) run(n *proc.Node, commands string) {
 	s.t.Helper()
-	commands = strings.ReplaceAll(commands, " -n NAMESPACE", "")
 	for _, command := range regexp.MustCompile(`\s*(&&\s*|\n)`).Split(commands, -1) {
 		s.t.Log(command)
 		switch command {
@@ -160,10 +160,8 @@ func (s *supervisor) run(n *proc.Node, commands string) {
 			s.stop(n)
 			s.empty(n)
 			s.stopped[n] = false
-		case "kubectl create secret generic kgs-tls --from-file=tls", "kubectl apply -f deploy/kubernetes.yaml":
-			// The cluster runs already. The tests of 'kgs serve' check the settings in the manifest.
 		default:
-			s.shell(n, strings.Replace(command, "kubectl exec kgs-0 -- /kgs", "KGS_TOKEN= kgs", 1))
+			s.shell(n, command)
 		}
 		s.settle(strings.Contains(command, "replace"))
 	}
@@ -172,7 +170,7 @@ func (s *supervisor) run(n *proc.Node, commands string) {
 // shell runs a command with the paths of a node.
 func (s *supervisor) shell(n *proc.Node, command string) {
 	s.t.Helper()
-	command = strings.NewReplacer("kgs-1", n.ID, "/var/lib/kgs/node", n.Dir, "/etc/kgs/tls", s.CertDir()).Replace(command)
+	command = strings.NewReplacer("kgs-1", n.ID, "/var/lib/kgs/node", n.Dir).Replace(command)
 	insist(s.t, func() (string, error) {
 		return tryIn(s.t, s.Dir, command, "KGS_ADDR="+strings.Join(s.URLs(), ","), "KGS_TOKEN="+s.Token, "KGS_CA="+s.CA())
 	})
