@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := github.com/kgs-cluster/kgs/test/real/
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-real test-vm lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-real test-vm test-kube lint lint-clients vulncheck api-check race microbench bench bench-growth bench-aged bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / { print gap substr($$0, 5); gap = "\n" } /^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -65,6 +65,9 @@ test-real: build ## the tests on real processes: kill -9, full disks, upgrades, 
 
 test-vm: ## the package, the image, Compose and power cuts in QEMU; some: ONLY=cluster/replace
 	KGS_VM=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestVM/$(subst |,|TestVM/,$(value ONLY))'
+
+test-kube: ## docs/guides/kubernetes.md under a real kubelet in QEMU; some steps: ONLY='replace|recover'
+	KGS_KUBE=1 go test -vet=off -count=1 -v -timeout 0 ./test/real/vm -run 'TestKube/$(value ONLY)'
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }

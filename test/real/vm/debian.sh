@@ -6,6 +6,7 @@ set -euo pipefail
 packages=(
 	linux-image-cloud-amd64 tiny-initramfs systemd-sysv dbus kmod iproute2 procps curl ca-certificates sudo
 	docker.io docker-cli docker-compose
+	containernetworking-plugins busybox-static # for Kubernetes, whose containerd comes with Docker
 )
 mmdebstrap --variant=apt --include="${packages[*]}" trixie root.tar
 

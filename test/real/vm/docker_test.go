@@ -82,6 +82,24 @@ func testCompose(g *guest) {
 	g.awaitReady(2)
 	g.checkCluster()
 
+	testComposeLostMajority(g)
+
 	g.run(compose + "down && " + compose + "up -d") // new containers, old volumes
+	g.checkCluster()
+}
+
+func testComposeLostMajority(g *guest) {
+	if g.awaitVoters(3).Leader != "n1" { // as the leader, the survivor has all links
+		g.run("kgs cluster transfer-leader n1 --timeout 1m")
+	}
+
+	// The check still works: n2 runs, although n3 has no name.
+	look := procedure(g.t, "compose.yaml", "is lost for good")
+	_, recovery, _ := strings.Cut(look, "&&\n")
+	g.run(compose + "stop n3 n1")
+	g.expectFailure(recovery+" --yes", "n2 answers")
+
+	g.expect(look, `n2 .* stopped`)
+	g.run(procedure(g.t, "compose.yaml", "the newest last entry"))
 	g.checkCluster()
 }

@@ -21,6 +21,7 @@ const released = "122c7a1"
 //go:embed debian.sh
 var debianScript string
 
+// checkTools fails unless this machine can build and run a guest.
 func checkTools(t *testing.T) {
 	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin") // for mkfs.ext4
 	tools := [][2]string{
@@ -38,9 +39,6 @@ func checkTools(t *testing.T) {
 	}
 	if programs != nil {
 		t.Fatalf("cannot find %s; on Debian, run: sudo apt install %s", strings.Join(programs, ", "), strings.Join(packages, " "))
-	}
-	if exec.Command("git", "cat-file", "-e", released).Run() != nil {
-		t.Fatalf("the upgrade needs commit %s: use a git clone, and run 'git fetch --unshallow' if it is shallow", released)
 	}
 }
 
@@ -81,6 +79,10 @@ func debian(t *testing.T) string {
 
 // packFiles writes files.tar into dir. It has the package and the image of this tree, and the released package.
 func packFiles(t *testing.T, dir string) {
+	if exec.Command("git", "cat-file", "-e", released).Run() != nil {
+		t.Fatalf("the upgrade needs commit %s: use a git clone, and run 'git fetch --unshallow' if it is shallow", released)
+	}
+
 	root, err := filepath.Abs(repository)
 	must(t, err)
 	old := cached(t, released, `
@@ -89,10 +91,20 @@ func packFiles(t *testing.T, dir string) {
 		make -C source package GOARCH=amd64 VERSION="$2" PACKAGES=bin/packages
 		mv source/bin/packages/kgs_*.deb released.deb
 		rm -rf source`, root, released)
+
+	makeRelease(t, dir)
+	onHost(t, dir, `
+		mv kgs_*.deb kgs.deb
+		tar -cf files.tar kgs.deb image.tar image.txt -C "$1" released.deb`, old)
+}
+
+// makeRelease writes a release of this tree into dir. Its image is image.tar.
+func makeRelease(t *testing.T, dir string) {
+	root, err := filepath.Abs(repository)
+	must(t, err)
+
 	t.Log("make release")
 	onHost(t, dir, `
 		make -C "$1" release PLATFORMS=linux/amd64 RELEASE="$PWD"
-		mv kgs_*.deb kgs.deb
-		mv kgs_*_image_amd64.tar image.tar
-		tar -cf files.tar kgs.deb image.tar image.txt -C "$2" released.deb`, root, old)
+		mv kgs_*_image_amd64.tar image.tar`, root)
 }

@@ -152,8 +152,9 @@ func (g *guest) checkCluster() {
 	if lost := g.lostLinks(); len(lost) > 0 {
 		g.t.Fatalf("%d acknowledged links are lost or changed: %v", len(lost), lost)
 	}
-	must(g.t, g.ledger.use(g.t.Context(), g.api))
-	if repeated := g.ledger.repeated; len(repeated) > 0 {
+	_, err := g.ledger.use(g.t.Context(), g.api)
+	must(g.t, err)
+	if _, repeated := g.ledger.copy(); len(repeated) > 0 {
 		g.t.Fatalf("%d keys were issued twice, such as %s", len(repeated), repeated[0])
 	}
 }

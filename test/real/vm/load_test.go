@@ -5,6 +5,8 @@ package vm
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -26,18 +28,18 @@ type ledger struct {
 }
 
 // use takes keys and creates a link.
-func (l *ledger) use(ctx context.Context, api *client.Client) error {
+func (l *ledger) use(ctx context.Context, api *client.Client) (client.Link, error) {
 	url := fmt.Sprint("https://example.org/", l.rounds.Add(1))
 	taken, err := api.Take(ctx, "", keysPerTake)
 	if err != nil {
-		return err
+		return client.Link{}, err
 	}
 	l.record("", taken.Keys...)
 	link, err := api.CreateLink(ctx, client.NewLink{URL: url})
 	if err == nil {
 		l.record(url, link.Key)
 	}
-	return err
+	return link, err
 }
 
 func (l *ledger) record(url string, keys ...string) {
@@ -51,20 +53,28 @@ func (l *ledger) record(url string, keys ...string) {
 	}
 }
 
-// lostLinks returns the keys of the acknowledged links that are missing or have another URL. No load may run.
+// copy returns what is recorded so far.
+func (l *ledger) copy() (urls map[string]string, repeated []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.urls), slices.Clone(l.repeated)
+}
+
+// lostLinks returns the keys of the acknowledged links that are missing or have another URL.
 func (g *guest) lostLinks() (lost []string) {
 	g.t.Helper()
+	issued, _ := g.ledger.copy()
 	stored := map[string]string{}
 	for link, err := range g.api.Links(g.t.Context(), client.LinkQuery{Limit: 1000}) {
 		must(g.t, err)
 		stored[link.Key] = link.URL
 	}
-	for key, url := range g.ledger.urls {
+	for key, url := range issued {
 		if url != "" && stored[key] != url {
 			lost = append(lost, key)
 		}
 	}
-	g.t.Logf("%d keys issued, %d links stored, %d lost", len(g.ledger.urls), len(stored), len(lost))
+	g.t.Logf("%d keys issued, %d links stored, %d lost", len(issued), len(stored), len(lost))
 	return lost
 }
 
@@ -78,7 +88,7 @@ func (g *guest) underLoad(action func()) {
 	for range loadClients {
 		clients.Go(func() {
 			for ctx.Err() == nil {
-				if err := g.ledger.use(ctx, g.api); err != nil && ctx.Err() == nil {
+				if _, err := g.ledger.use(ctx, g.api); err != nil && ctx.Err() == nil {
 					g.t.Errorf("a client failed: %v", err)
 					return
 				}

@@ -21,43 +21,60 @@ const firstRelay = 7000
 // faster turns off features of the kernel that only slow the emulator down.
 const faster = "mitigations=off norandmaps init_on_alloc=0 cryptomgr.notests lsm=capability audit=0 nowatchdog"
 
-// machine is QEMU with a disk. The guest can reach nothing outside it.
+// machine is QEMU with a disk.
 type machine struct {
-	dir    string
-	addrs  []string // on this machine's loopback, one for each node
+	dir     string
+	memory  string
+	network string   // the argument of -nic
+	address string   // of the guest in that network
+	addrs   []string // on this machine's loopback, one for each node
+
 	qemu   *exec.Cmd
 	input  *os.File // of the guest's shell
 	output *os.File
 	reader *bufio.Reader // of output
 }
 
+// newMachine boots a guest that can reach nothing outside.
 func newMachine(t *testing.T) *machine {
-	m := &machine{dir: t.TempDir(), addrs: []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)}}
-	onHost(t, m.dir, `ln -s "$1/kernel" . && qemu-img create -f qcow2 -F raw -b "$1/disk" disk`, debian(t))
+	m := &machine{
+		dir:     t.TempDir(),
+		memory:  "2G",
+		network: "user,restrict=on,ipv6=off",
+		address: "10.0.2.15/24", // where QEMU expects its guest
+		addrs:   []string{ports.Reserve(t), ports.Reserve(t), ports.Reserve(t)},
+	}
+	for i, addr := range m.addrs {
+		m.network += fmt.Sprintf(",hostfwd=tcp:%s-:%d", addr, firstRelay+i)
+	}
+
 	packFiles(t, m.dir)
+	m.start(t, "systemd docker.io docker-compose")
+	return m
+}
+
+// start boots from a new disk, and unpacks files.tar of m.dir. It logs the versions of some packages.
+func (m *machine) start(t *testing.T, packages string) {
+	onHost(t, m.dir, `ln -s "$1/kernel" . && qemu-img create -f qcow2 -F raw -b "$1/disk" disk`, debian(t))
 	t.Cleanup(m.cutPower)
 	m.boot(t)
-	versions, err := m.shell("tar -xf /dev/vda; uname -r; dpkg-query -W systemd docker.io docker-compose")
+
+	versions, err := m.shell("tar -xf /dev/vda; uname -r; dpkg-query -W " + packages)
 	must(t, err)
 	t.Log(versions)
-	return m
 }
 
 func (m *machine) boot(t *testing.T) {
 	t.Helper()
-	network := "user,model=virtio-net-pci,restrict=on,ipv6=off"
-	for i, addr := range m.addrs {
-		network += fmt.Sprintf(",hostfwd=tcp:%s-:%d", addr, firstRelay+i)
-	}
 	// With -icount, the guest's clock counts instructions. So it sees a processor of ordinary speed, however slow the
 	// emulator is, and nodes can run with their default timeouts.
-	qemu := exec.Command("qemu-system-x86_64", "-icount", "shift=1", "-cpu", "qemu64,+rdrand", "-m", "2G",
+	qemu := exec.Command("qemu-system-x86_64", "-icount", "shift=1", "-cpu", "qemu64,+rdrand", "-m", m.memory,
 		"-nodefaults", "-display", "none", "-no-reboot",
 		"-kernel", "kernel", "-serial", "file:console",
 		"-append", "root=/dev/nvme0n1 rootwait rw console=ttyS0 quiet panic=-1 systemd.unit=shell.service "+faster,
 		"-drive", "file=disk,format=qcow2,if=none,id=disk", "-device", "nvme,drive=disk,serial=disk",
 		"-drive", "file=files.tar,format=raw,if=virtio,readonly=on",
-		"-nic", network,
+		"-nic", m.network+",model=virtio-net-pci",
 		"-device", "virtio-serial", "-chardev", "stdio,id=shell", "-device", "virtserialport,chardev=shell,name=shell")
 	stdin, input, err := os.Pipe()
 	must(t, err)
@@ -77,7 +94,7 @@ func (m *machine) boot(t *testing.T) {
 		console, _ := os.ReadFile(m.dir + "/console")
 		t.Fatalf("the guest did not boot: %v\n%s%s", err, &stderr, console)
 	}
-	_, err = m.shell("ip address add 10.0.2.15/24 dev eth0; ip link set eth0 up") // where QEMU expects its guest
+	_, err = m.shell("ip address add " + m.address + " dev eth0; ip link set eth0 up")
 	must(t, err)
 }
 

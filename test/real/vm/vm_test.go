@@ -1,7 +1,8 @@
 //go:build linux
 
 // Package vm runs what a release ships in a virtual machine: the package under systemd, the image under Docker, and
-// Compose. It also cuts the machine's power. Only make test-vm runs it.
+// Compose. It also cuts the machine's power. Only make test-vm runs that, and only make test-kube runs the chart under a
+// kubelet in the same machine.
 package vm
 
 import (

@@ -1,0 +1,251 @@
+//go:build linux
+
+package vm
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+// kube is the guest as a Kubernetes node. The admin and the client are outside.
+type kube struct{ *guest }
+
+// oneSmallMachine is added to the guide's values.
+const oneSmallMachine = `
+separateMachines: false
+resources: {requests: {cpu: 100m}}
+`
+
+// TestKube follows docs/guides/kubernetes.md. After the installation, each step can run alone.
+func TestKube(t *testing.T) {
+	dir := os.Getenv(kubeDirVariable)
+	if dir == "" && os.Getenv("KGS_KUBE") == "" {
+		t.Skip("make test-kube runs this test")
+	}
+	if dir == "" {
+		runIsolated(t)
+		return
+	}
+
+	m := startKubernetes(t, dir, "registry.example.com/kgs:build-1", "registry.example.com/kgs:build-2")
+	k := &kube{&guest{machine: m, t: t, ledger: &ledger{urls: map[string]string{}}}}
+	defer k.explainFailure()
+	k.install()
+
+	for _, step := range []struct {
+		name string
+		run  func(*kube)
+	}{
+		{"token", testLostToken},
+		{"backup", testBackup},
+		{"refusals", testFailedUpgrades},
+		{"replace", testDamagedPod},
+		{"recover", testLostVolumes},
+		{"upgrade", testRollingUpgrade},
+		{"evict", testEviction},
+		{"reinstall", testReinstall},
+		{"resize", testResize}, // last, because it leaves five nodes
+	} {
+		passed := t.Run(step.name, func(t *testing.T) {
+			child := *k.guest
+			child.t = t
+			step.run(&kube{&child})
+		})
+		if !passed {
+			return
+		}
+	}
+}
+
+func (k *kube) explainFailure() {
+	if !k.t.Failed() {
+		return
+	}
+
+	out, _ := k.tryAsAdmin(`
+		set +e
+		kubectl get pods,pvc -o wide
+		kubectl events | tail -n 30
+		kubectl logs -l app=kgs --prefix --tail 30`)
+	k.t.Log(out)
+	k.t.Log(k.shell("tail -n 20 /var/log/{containerd,kubelet,kube-proxy}.log"))
+	pauseOnRequest(k.t, k.dir)
+}
+
+func (k *kube) install() {
+	values := blocksOf(k.t, "yaml")["Install"][0] + oneSmallMachine
+	must(k.t, os.WriteFile(k.dir+"/values.yaml", []byte(values), 0o600))
+
+	k.admin("kubectl version; helm version --short")
+	k.setClock()
+	k.follow("Install", 1)
+	k.follow("Prepare your shell", 1)
+	k.check(3)
+}
+
+// setClock lets the guest accept new certificates. Its clock falls behind while it computes.
+func (k *kube) setClock() {
+	k.run(fmt.Sprintf("date --set @%d", time.Now().Unix()))
+}
+
+// check waits until so many pods are ready voters. No link may be lost, and no key may have been issued twice.
+func (k *kube) check(pods int) {
+	k.t.Helper()
+	k.awaitOutput("kubectl get pods -l app=kgs --no-headers", fmt.Sprintf(`^(kgs-\d +1/1 +Running .*\n?){%d}$`, pods))
+	k.api, _ = k.newClient()
+	k.nodes = make([]string, pods)
+	k.checkCluster()
+}
+
+// containers identifies the running processes of some pods.
+func (k *kube) containers(pods string) string {
+	k.t.Helper()
+	return k.admin("kubectl get pods " + pods + " -o 'jsonpath={..containerStatuses[0].containerID}'")
+}
+
+// withoutRestarts calls action, which must leave some pods alone.
+func (k *kube) withoutRestarts(pods string, action func()) {
+	k.t.Helper()
+	before := k.containers(pods)
+	action()
+	if after := k.containers(pods); after != before || before == "" {
+		k.t.Errorf("the containers of %s are %s, want %s", pods, after, before)
+	}
+}
+
+func testLostToken(k *kube) {
+	lost := k.admin("cat admin.token; rm admin.token")
+	k.follow("A lost admin token", 1)
+	k.admin("kgs token revoke " + lost)
+	k.refused("kgs token list --token "+lost, "unauthorized")
+	k.check(3)
+}
+
+// No load runs, because a restore drops the links that are newer than the backup.
+func testBackup(k *kube) {
+	k.admin("kgs links create https://go.dev/ --alias golang --timeout 1m")
+	k.follow("Back up and restore", 1)
+	k.admin("kgs links delete golang")
+	k.refused("kgs links get golang", "golang")
+
+	k.follow("Back up and restore", 2)
+	k.admin("kgs links get golang")
+	k.check(3)
+}
+
+// A wrong setting stops kgs-2. A rollback repairs that, and so does an upgrade, but only if the admin insists.
+func testFailedUpgrades(k *kube) {
+	breakLastPod := func() {
+		k.admin("upgrade --wait=hookOnly --set settings.base-url=ftp://s.example.com")
+		k.awaitOutput("kubectl logs kgs-2", "--base-url")
+	}
+
+	k.planned(func() {
+		k.withoutRestarts("kgs-0 kgs-1", func() {
+			breakLastPod()
+			k.follow("Upgrade", 2)
+			k.check(3)
+
+			breakLastPod()
+			k.refused("upgrade --set settings.base-url=https://s.example.com", "no node can be lost")
+			k.follow("Refusals", 1)
+		})
+	})
+	k.check(3)
+}
+
+func testDamagedPod(k *kube) {
+	volume := k.admin(`kubectl get pv $(kubectl get pvc data-kgs-1 -o 'jsonpath={.spec.volumeName}') -o 'jsonpath={.spec.local.path}'`)
+	k.unplanned(func() {
+		k.run("shred --iterations 1 --size 64K " + volume + "/node/raft/log/*.wal")
+		k.admin("kubectl delete pod kgs-1")
+		k.awaitOutput("kubectl logs kgs-1", "kgs cluster rejoin")
+	})
+
+	k.planned(func() {
+		k.withoutRestarts("kgs-0 kgs-2", func() {
+			k.refused("upgrade --set settings.wipe-and-rejoin=true", "kgs cluster remove kgs-1")
+			k.refused("upgrade --set podLabels.team=links", "not ready: kgs-1")
+			k.follow("One pod is damaged", 1)
+			k.awaitVoters(3)
+		})
+	})
+	k.check(3)
+}
+
+func testLostVolumes(k *kube) {
+	k.api, _ = k.newClient()
+	if k.awaitVoters(3).Leader != "kgs-0" { // as the leader, the survivor has all links
+		k.admin("kgs cluster transfer-leader kgs-0 --timeout 1m")
+	}
+
+	failures := k.unplanned(func() {
+		k.admin("kubectl delete pvc/data-kgs-1 pvc/data-kgs-2 pod/kgs-1 pod/kgs-2")
+		k.follow("A majority is lost", 1)
+		k.follow("A majority is lost", 2)
+	})
+	if len(failures) == 0 {
+		k.t.Error("the client has noticed no outage, so it would miss one in a planned step too")
+	}
+	k.check(3)
+}
+
+func testRollingUpgrade(k *kube) {
+	k.planned(func() { k.follow("Upgrade", 1) })
+	if images := k.admin("kubectl get pods -l app=kgs -o 'jsonpath={.items[*].spec.containers[0].image}'"); strings.Count(images, "build-2") != 3 {
+		k.t.Errorf("the pods run %s, want build-2 three times", images)
+	}
+	k.check(3)
+}
+
+// 'kubectl drain' evicts pods in this way.
+func testEviction(k *kube) {
+	evict := func(pod string) string {
+		const eviction = `{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": %q}}`
+		return fmt.Sprintf("kubectl create --raw /api/v1/namespaces/kgs/pods/%s/eviction -f - <<<'"+eviction+"'", pod, pod)
+	}
+
+	k.api, _ = k.newClient()
+	leader, other := k.awaitVoters(3).Leader, "kgs-0"
+	if leader == other {
+		other = "kgs-1"
+	}
+
+	k.planned(func() {
+		k.admin(evict(leader))
+		k.refused(evict(other), "disruption budget")
+		k.check(3)
+	})
+}
+
+func testReinstall(k *kube) {
+	k.follow("Uninstall", 1)
+	k.admin("kubectl wait pods -l app=kgs --for delete --timeout 10m")
+	k.admin("helm install kgs bin/release/kgs-[0-9]*.tgz --values values.yaml --wait --timeout 15m")
+	k.check(3)
+}
+
+func testResize(k *kube) {
+	k.setClock()
+	k.planned(func() {
+		k.withoutRestarts("kgs-0 kgs-1 kgs-2", func() {
+			k.follow("Grow to five", 1)
+			k.check(5)
+
+			k.withoutRestarts("kgs-3 kgs-4", func() {
+				k.refused("upgrade --no-hooks --set replicas=3", "kgs cluster remove kgs-4")
+				k.refused("helm rollback kgs --timeout 15m", "would delete voters (kgs-3, kgs-4)")
+				k.follow("Refusals", 2)
+			})
+
+			k.follow("Shrink to three", 1)
+			k.check(3)
+
+			k.follow("Shrink to three", 2)
+			k.check(5)
+		})
+	})
+}
