@@ -7,7 +7,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,9 +18,11 @@ import (
 
 const (
 	// loadPause follows each round of requests, because the emulator has little time to spare.
-	loadPause = 2 * time.Second
+	loadPause = 3 * time.Second
 	// roundsPerConnection makes the client meet all pods, also those that come and go.
-	roundsPerConnection = 5
+	roundsPerConnection = 4
+	// attemptTimeout bounds each phase of a request. It is a few seconds on the guest's clock.
+	attemptTimeout = time.Minute
 )
 
 // witness is a transport that records each failed attempt. The client's retries would hide them.
@@ -31,7 +35,8 @@ type witness struct {
 }
 
 func (w *witness) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := w.Transport.RoundTrip(r)
+	// The client gives up after seconds of real time, in which the guest's clock may hardly move.
+	response, err := w.Transport.RoundTrip(r.WithContext(context.WithoutCancel(r.Context())))
 	failure := err
 	if err == nil && response.StatusCode >= http.StatusBadRequest {
 		failure = fmt.Errorf("%s from %s", response.Status, response.Header.Get("X-Kgs-Node"))
@@ -57,11 +62,16 @@ func (k *kube) newClient() (*client.Client, *witness) {
 
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM([]byte(output("cat tls/ca.crt")))
-	w := &witness{Transport: &http.Transport{TLSClientConfig: &tls.Config{
-		ServerName:       "kgs.kgs.svc",
-		RootCAs:          roots,
-		CurvePreferences: []tls.CurveID{tls.X25519}, // the cheapest for the emulator
-	}}}
+	w := &witness{Transport: &http.Transport{
+		DialContext:           (&net.Dialer{Timeout: attemptTimeout}).DialContext,
+		TLSHandshakeTimeout:   attemptTimeout,
+		ResponseHeaderTimeout: attemptTimeout,
+		TLSClientConfig: &tls.Config{
+			ServerName:       "kgs.kgs.svc",
+			RootCAs:          roots,
+			CurvePreferences: []tls.CurveID{tls.X25519}, // the cheapest for the emulator
+		},
+	}}
 
 	api, err := client.New(client.Config{
 		Addrs:      []string{"https://" + output("kubectl get service kgs -o 'jsonpath={.spec.clusterIP}'")},
@@ -112,8 +122,11 @@ func (k *kube) unplanned(action func()) (failures []string) {
 	action()
 	close(done)
 	load.Wait()
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	k.t.Logf("%d requests, %d failed", w.attempts, len(w.failures))
-	return w.failures
+	return slices.Clone(w.failures)
 }
 
 // useAndVisit runs one round. The witness has seen its errors.

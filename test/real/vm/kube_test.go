@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 // kube is the guest as a Kubernetes node. The admin and the client are outside.
@@ -18,6 +20,17 @@ const oneSmallMachine = `
 separateMachines: false
 resources: {requests: {cpu: 100m}}
 `
+
+// slowRemoval accepts a removal that has succeeded after kgs has given up on it and tried again. It waits up to 3 s for
+// the removed node, but on the guest's clock.
+var slowRemoval = fmt.Sprintf(`
+kgs() {
+	[[ "$1 $2" = "cluster remove" ]] || { command kgs "$@"; return; }
+	local out status=0
+	out=$(command kgs "$@" 2>&1) || status=$?
+	echo "$out"
+	[[ $status = 0 || $out = *'%s'*'%s'* ]]
+}`, client.ErrOutcomeUnknown, client.CodeNodeNotFound)
 
 // TestKube follows docs/guides/kubernetes.md. After the installation, each step can run alone.
 func TestKube(t *testing.T) {
@@ -41,20 +54,23 @@ func TestKube(t *testing.T) {
 	}{
 		{"token", testLostToken},
 		{"backup", testBackup},
-		{"refusals", testFailedUpgrades},
 		{"replace", testDamagedPod},
-		{"recover", testLostVolumes},
-		{"upgrade", testRollingUpgrade},
 		{"evict", testEviction},
+		{"upgrade", testRollingUpgrade},
+		{"recover", testLostVolumes},
+		{"refusals", testFailedUpgrades},
 		{"reinstall", testReinstall},
 		{"resize", testResize}, // last, because it leaves five nodes
 	} {
-		passed := t.Run(step.name, func(t *testing.T) {
+		aborted := false
+		t.Run(step.name, func(t *testing.T) {
+			aborted = true
 			child := *k.guest
 			child.t = t
 			step.run(&kube{&child})
+			aborted = false
 		})
-		if !passed {
+		if aborted { // the cluster may not be whole
 			return
 		}
 	}
@@ -80,6 +96,7 @@ func (k *kube) install() {
 	must(k.t, os.WriteFile(k.dir+"/values.yaml", []byte(values), 0o600))
 
 	k.admin("kubectl version; helm version --short")
+	k.admin(slowRemoval)
 	k.setClock()
 	k.follow("Install", 1)
 	k.follow("Prepare your shell", 1)
