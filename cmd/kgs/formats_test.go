@@ -94,9 +94,12 @@ var printing = map[string]struct{ args, route string }{
 	"kgs version":                 {"", ""},
 }
 
-// elsewhere are commands with tests of their own: two run until they are stopped, one needs a stopped node, and the
-// others need codes.
-var elsewhere = []string{"kgs dev", "kgs links watch", "kgs cluster recover", "kgs codes verify", "kgs codes takes", "kgs codes labels", "kgs codes redemptions"}
+// elsewhere are commands with tests of their own: two run until they are stopped, and the others need a
+// data directory, three nodes or codes.
+var elsewhere = []string{
+	"kgs dev", "kgs links watch", "kgs cluster recover", "kgs token recover", "kgs cluster check",
+	"kgs codes verify", "kgs codes takes", "kgs codes labels", "kgs codes redemptions",
+}
 
 // TestFormats: every command that prints data has --format and can print JSON. If the API returns the same
 // data, the JSON is complete.

@@ -78,6 +78,8 @@ func TestTokenRecover(t *testing.T) {
 		}
 	}
 
+	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "1m", "--json")...).Stdout, `{"token":"kgs_`)
+
 	node.Stop()
 	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms")...).Stderr, "has created no token")
 	if _, err := os.Stat(dir + "/admin.token.request"); !errors.Is(err, fs.ErrNotExist) {

@@ -81,4 +81,9 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s: got %+v, want code %d and %q", c.name, got, want, c.refusal)
 		}
 	}
+
+	got := program.Run(t, "", "check", "--json", "--addr", fakeNodes(t, "rrrrs", five))
+	if want := `{"ready":["n1","n2","n3","n4"]}` + "\n"; got.Stdout != want {
+		t.Errorf("got %+v, want %s", got, want)
+	}
 }
