@@ -65,9 +65,9 @@ func TestKube(t *testing.T) {
 		aborted := false
 		t.Run(step.name, func(t *testing.T) {
 			aborted = true
-			child := *k.guest
-			child.t = t
-			step.run(&kube{&child})
+			child := &kube{&guest{machine: m, t: t, ledger: k.ledger}}
+			child.api, _ = child.newClient() // an earlier step may have changed the token or the Service
+			step.run(child)
 			aborted = false
 		})
 		if aborted { // the cluster may not be whole
@@ -194,7 +194,6 @@ func testDamagedPod(k *kube) {
 }
 
 func testLostVolumes(k *kube) {
-	k.api, _ = k.newClient()
 	if k.awaitVoters(3).Leader != "kgs-0" { // as the leader, the survivor has all links
 		k.admin("kgs cluster transfer-leader kgs-0 --timeout 1m")
 	}
@@ -225,7 +224,6 @@ func testEviction(k *kube) {
 		return fmt.Sprintf("kubectl create --raw /api/v1/namespaces/kgs/pods/%s/eviction -f - <<<'"+eviction+"'", pod, pod)
 	}
 
-	k.api, _ = k.newClient()
 	leader, other := k.awaitVoters(3).Leader, "kgs-0"
 	if leader == other {
 		other = "kgs-1"
