@@ -1,5 +1,6 @@
 # Alert rules for Prometheus. They expect the job "kgs" with one instance per node, as in
 # prometheus.yaml, and a scrape interval of at most a minute. docs/reference/metrics.md describes the metrics.
+# Each alert links to its entry in docs/troubleshooting.md, which says what to do.
 groups:
   - name: kgs
     rules:
@@ -9,6 +10,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsnoleader
           summary: The cluster has no leader; redirects work, but all changes wait or fail
           description: >-
             A majority of the voters must run and reach one another on the cluster port. Start what is down, then
@@ -20,19 +22,21 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsdown
           summary: No node of kgs answers Prometheus
           description: >-
             If links still redirect, only the scrape fails: Prometheus' page of targets says why. Otherwise start
-            the nodes; the log of each says why it ended.
+            the nodes; the log of each says why it exited.
 
       - alert: KgsNodeDown
         expr: up{job="kgs"} == 0
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsnodedown
           summary: "{{ $labels.instance }} does not answer"
           description: >-
-            Start it again; its log says why it ended. Until then, a cluster of three cannot lose another node. If its disk is
+            Start it again; its log says why it exited. Until then, a cluster of three cannot lose another node. If its disk is
             gone, run 'kgs cluster replace ID', and start it with an empty data directory and --join.
 
       - alert: KgsNodeNotReady
@@ -40,6 +44,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsnodenotready
           summary: "{{ $labels.instance }} is running but not ready"
           description: GET /readyz?verbose on it says what it lacks.
 
@@ -52,10 +57,11 @@ groups:
           ) == 1
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsdiverged
           summary: "{{ $labels.peer_id }} found that its state differs from the leader's and stopped"
           description: >-
-            Its log says whether it or the leader is damaged. Copy that node's data directory and log, which are needed to
-            find the cause. Then run 'kgs cluster rejoin --data-dir DIR' on its machine, and start it.
+            Copy that node's data directory and log, which are needed to find the cause. If no other node has stopped, run
+            'kgs cluster rejoin --data-dir DIR' on its machine, and start it. Otherwise the leader may be the damaged one.
 
       - alert: KgsOtherSide
         # A side that stops by itself is gone within seconds.
@@ -63,6 +69,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsotherside
           summary: A recovery has split the cluster, and both sides run
           description: >-
             Each side lacks the other's links, and can redeem the same codes. 'kgs cluster status' names the other side.
@@ -76,6 +83,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgslagging
           summary: "{{ $labels.instance }} is at least {{ $value }} log entries behind"
           description: >-
             It catches up by itself after a start or an outage. If the lag does not shrink, compare its disk
@@ -86,6 +94,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsdisklow
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on its disk"
           description: Make the volume larger, or find what else fills it. Below kgs_disk_reserve_bytes the node cannot lead.
 
@@ -94,6 +103,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsdiskfull
           summary: The disk of {{ $labels.instance }} is full
           description: >-
             Free space now: if the disks of a majority are full, all changes fail. The node resumes once there is
@@ -104,6 +114,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgslogstalled
           summary: The disk of {{ $labels.instance }} hangs or fails
           description: Look at the kernel's log and the volume. The node cannot lead until its writes succeed again; replace the disk if they do not.
 
@@ -112,6 +123,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgslogslow
           summary: A write to the log of {{ $labels.instance }} takes {{ $value | humanizeDuration }}
           description: Each change waits for it. Find what else uses the disk, or give the data directory a faster one.
 
@@ -120,6 +132,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsclockwrong
           summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} from that of most nodes
           description: Correct it, preferably with NTP. Beyond a minute the node is not ready and cannot lead.
 
@@ -128,6 +141,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsclusterclockahead
           summary: The replicated clock is {{ $value | humanizeDuration }} ahead of the nodes'
           description: >-
             Links expire by it, and are deleted 30 days later. Correct the nodes' clocks, then run
@@ -140,6 +154,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgskeyslow
           summary: The key space {{ $labels.keyspace }} has {{ $value | humanizePercentage }} of its keys left
           description: >-
             'kgs keyspace stats NAME' shows how long they will last. Plan for a key space with longer keys, or let this
@@ -162,6 +177,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgskeysnearlyexhausted
           summary: The key space {{ $labels.keyspace }} is running out of keys
           description: >-
             At kgs_keys_free_ratio 0 no more keys are handed out. Have callers return what they do not use, move them to a
@@ -184,6 +200,7 @@ groups:
         for: 1h
         labels: {severity: info}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgskeysgetlonger
           summary: Keys of {{ $labels.keyspace }} will soon be one character longer
           description: >-
             When all keys are used the key space continues with longer ones. Make sure that the programs that store or
@@ -194,9 +211,10 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsredemptionslost
           summary: No code of {{ $labels.keyspace }} can be redeemed
           description: >-
-            A recovery or a restore may have lost redemptions. See docs/vouchers.md, and then run
+            A recovery or a restore may have lost redemptions. Compare them with your shop's orders, and then run
             kgs keyspace update NAME --accept-lost-redemptions.
 
       - alert: KgsBufferEmpty
@@ -209,6 +227,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsbufferempty
           summary: The leader {{ $labels.instance }} has no keys of {{ $labels.keyspace }} ready
           description: Its log says why no keys are leased; a full disk and an exhausted key space are the usual reasons.
 
@@ -216,6 +235,7 @@ groups:
         expr: max by (job, keyspace) (delta((kgs_keys_lost_total{job="kgs"} - kgs_keys_regained_total{job="kgs"})[1h:1m])) > 0
         labels: {severity: info}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgskeyslost
           summary: Up to {{ $value | humanize }} keys of {{ $labels.keyspace }} were lost with a leader's memory
           description: >-
             A leader crashed, or lost leadership while it was running: see kgs_leadership_lost_total. No key is issued twice.
@@ -226,6 +246,7 @@ groups:
         for: 1h # the metric is 0 until the first backup is complete
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsbackupold
           summary: The newest backup is older than two days
           description: >-
             For clusters that run with --backup-dir; adapt it to your --backup-interval. The log line
@@ -235,6 +256,7 @@ groups:
         expr: increase(kgs_backup_failures_total{job="kgs"}[1h]) > 2.5 # three attempts, ten minutes apart
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsbackupsfail
           summary: "{{ $labels.instance }} cannot write its backups, or delete old ones"
           description: Its log says why, under the name backup. A full disk and missing rights in a bucket are the usual reasons.
 
@@ -242,6 +264,7 @@ groups:
         expr: kgs_tls_certificate_expiry_seconds{job="kgs"} - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgscertificateends
           summary: "The certificate of {{ $labels.instance }} ({{ $labels.port }}) expires in {{ $value | humanizeDuration }}"
           description: >-
             Put new files in place of the old ones: a node reads them within ten seconds, or at SIGHUP. Under systemd,
@@ -252,6 +275,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgscertificateorderfails
           summary: "The cluster cannot get a certificate for {{ $labels.name }}: {{ $labels.cause }}"
           description: >-
             `kgs domains list` shows the answer of the CA. Usually the name's DNS record is wrong, or ports 80 and 443 are
@@ -262,6 +286,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgscertificateexpired
           summary: "The certificate of {{ $labels.name }} has expired"
           description: Browsers refuse its links. `kgs domains list` shows why the renewal fails. Renewals also need a leader.
 
@@ -269,6 +294,7 @@ groups:
         expr: max by (job) (increase(kgs_leader_changes_total{job="kgs"}[1h])) > 5 or sum by (job) (increase(kgs_leadership_lost_total{job="kgs"}[1h])) > 5
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsleaderchanges
           summary: "{{ $value | humanize }} changes of leadership in an hour"
           description: >-
             kgs_leadership_lost_total and kgs_delays_total show the reasons.
@@ -281,6 +307,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgspeercallsfail
           summary: "{{ $labels.instance }} cannot reach {{ $labels.peer }}"
           description: Check that {{ $labels.peer }} runs and that its cluster port can be reached from {{ $labels.instance }}.
 
@@ -291,6 +318,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgserrors
           summary: "{{ $value | humanizePercentage }} of all requests fail"
           description: kgs_http_problems_total says with which code; 'internal' is logged with its cause.
 
@@ -298,6 +326,7 @@ groups:
         expr: increase(kgs_visits_lost_total{job="kgs"}[15m]) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgsvisitslost
           summary: "{{ $labels.instance }} has not counted some visits"
           description: The cluster took no writes for longer than the node could keep them in memory. The node's log has the cause.
 
@@ -307,6 +336,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgswebhookbehind
           summary: "Webhook {{ $labels.webhook }} is {{ $value | humanizeDuration }} behind"
           description: >-
             'kgs webhooks get' shows whether it is paused or fails, and why. If the receiver is only slow,
@@ -317,5 +347,6 @@ groups:
         expr: delta(max by (job, webhook) (kgs_webhook_dropped_events_total{job="kgs"})[15m:1m]) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: https://github.com/kgs-cluster/kgs/blob/main/docs/troubleshooting.md#kgswebhookdropsevents
           summary: "Webhook {{ $labels.webhook }} has lost events"
           description: Its backlog is full, an admin discarded it, or the receiver answers 413. Repair the receiver, which is told of the gap, or delete the webhook.
