@@ -47,7 +47,7 @@ func Cause(err error) string {
 	switch {
 	case mux.IsTLSMismatch(err):
 		return err.Error()
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, rpc.ErrSilent):
 		return "timed out"
 	case errors.Is(err, io.EOF):
 		return "connection closed"

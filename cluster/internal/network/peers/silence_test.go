@@ -21,6 +21,7 @@ func TestAFailedCallIsExplained(t *testing.T) {
 	for cause, want := range map[error]string{
 		fmt.Errorf("handshake with b:1: %w", timeout): "b:1 does not answer (timed out)",
 		context.DeadlineExceeded:                      "b:1 does not answer (timed out)",
+		rpc.ErrSilent:                                 "b:1 does not answer (timed out)",
 		io.EOF:                                        "b:1 does not answer (connection closed)",
 		closedPort:                                    "b:1 does not answer (connection refused)",
 		unknownHost:                                   "b:1 does not answer (lookup b: no such host)",

@@ -15,6 +15,9 @@ import (
 // that, the connection is considered half-open and closed.
 const maxSilence = 3 * time.Second
 
+// ErrSilent is why the other calls on such a connection fail.
+var ErrSilent = fmt.Errorf("the peer has been silent for %s", maxSilence)
+
 // clientConn is the client side of a connection.
 type clientConn struct {
 	conn   net.Conn
@@ -120,7 +123,7 @@ func (c *clientConn) begin(call *pendingCall) bool {
 func (c *clientConn) suspect(cause error) {
 	asked := c.asked.Load()
 	if asked != 0 && errors.Is(cause, context.DeadlineExceeded) && time.Since(time.Unix(0, asked)) >= maxSilence {
-		c.fail(fmt.Errorf("the peer has been silent for %s", maxSilence))
+		c.fail(ErrSilent)
 	}
 }
 
