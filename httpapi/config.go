@@ -207,6 +207,10 @@ const (
 	MaxRate = 1_000_000
 )
 
-// Reserved are the words that cannot be aliases, in lower case and sorted. A node should not issue them as
-// keys either; see cluster.Config.Reserved.
-var Reserved = paths.Reserved()
+// ReservedAliases are the words that cannot be aliases in any case: the routes of the server, and well-known files.
+// They are in lower case and sorted.
+var ReservedAliases = paths.Reserved()
+
+// Reserved are the words that a node should not issue as keys; see cluster.Config.Reserved. They are ReservedAliases
+// and words such as "login", in lower case and sorted.
+var Reserved = paths.NotIssued()

@@ -159,7 +159,7 @@ func isOwn(raw, host string) bool {
 
 // An alias is accepted if and only if the API allows it. It then resolves under exactly these characters.
 func FuzzAlias(f *testing.F) {
-	for _, seed := range []string{"abc", "A-_9", "1", "a.b", "a.", "livez", "LiveZ", "v1", "robots.txt", "", "a b", "é12", "abc\x00", "..", "a/b", strings.Repeat("x", 64), strings.Repeat("x", 65), "\xff\xff\xff"} {
+	for _, seed := range []string{"abc", "A-_9", "1", "a.b", "a.", "help", "livez", "LiveZ", "v1", "robots.txt", "", "a b", "é12", "abc\x00", "..", "a/b", strings.Repeat("x", 64), strings.Repeat("x", 65), "\xff\xff\xff"} {
 		f.Add(seed)
 	}
 	valid := regexp.MustCompile(`^[A-Za-z0-9_-]([A-Za-z0-9_.-]{0,62}[A-Za-z0-9_-])?$`)
@@ -168,7 +168,7 @@ func FuzzAlias(f *testing.F) {
 		s := newServer(t, node)
 		e := send(t, s, "POST", "/v1/links", `{"url":"https://a.example/","alias":`+quoted(alias)+`}`)
 		alias = strings.ToValidUTF8(alias, "\ufffd") // like json.Marshal
-		word := slices.Contains(Reserved, strings.ToLower(alias))
+		word := slices.Contains(ReservedAliases, strings.ToLower(alias))
 		if !valid.MatchString(alias) || word {
 			e.wantProblem(400, "invalid_alias")
 			wantUnasked(t, node)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +22,7 @@ func newDomains() *cobra.Command {
 
 func newDomainsAdd(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
-	return addTargetFlags(&targets, &cobra.Command{
+	return addSettingFlags(f, &targets, &cobra.Command{
 		Use:   "add DOMAIN",
 		Short: "Add a domain",
 		Long: `Add a domain. Its host then serves only its own links, and no longer those of the default
@@ -38,16 +39,19 @@ certificate for it; otherwise add it to your own.`,
 
 func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
-	return addTargetFlags(&targets, &cobra.Command{
-		Use:               "update DOMAIN",
-		Short:             "Change where a domain sends visitors who reach no link",
-		Long:              `Change the given targets of a domain, which may be "default". "" removes a target.`,
-		Example:           `  kgs domains update default --unknown-key-url https://example.com/not-found`,
+	return addSettingFlags(f, &targets, &cobra.Command{
+		Use:   "update DOMAIN",
+		Short: "Change a domain's key space, and where its visitors go who reach no link",
+		Long: `Change the given settings of a domain, which may be "default". "" removes a target or the
+key space, and --try-lower-case=false turns that setting off.`,
+		Example: `  kgs domains update default --unknown-key-url https://example.com/not-found
+  kgs domains update default --try-lower-case
+  kgs domains update go.example.com --keyspace readable`,
 		Args:              cli.Args("DOMAIN"),
 		ValidArgsFunction: f.CompleteFirst(completeDomains),
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if targets == (client.DomainTargets{}) {
-				return cli.UsageError(cmd, "nothing to change: give at least one of --root-url, --unknown-key-url, --unknown-path-url, --expired-url and --paused-url")
+				return cli.UsageError(cmd, "nothing to change: give at least one of --root-url, --unknown-key-url, --unknown-path-url, --expired-url, --paused-url, --try-lower-case and --keyspace")
 			}
 			return nil
 		},
@@ -57,7 +61,7 @@ func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 	})
 }
 
-func addTargetFlags(targets *client.DomainTargets, cmd *cobra.Command) *cobra.Command {
+func addSettingFlags(f *remote.Flags, targets *client.DomainTargets, cmd *cobra.Command) *cobra.Command {
 	add := func(into **string, name, visitors string) {
 		cmd.Flags().Func(name, "`URL` for visitors of "+visitors, func(text string) error {
 			*into = &text
@@ -69,6 +73,20 @@ func addTargetFlags(targets *client.DomainTargets, cmd *cobra.Command) *cobra.Co
 	add(&targets.UnknownPathURL, "unknown-path-url", "any other path")
 	add(&targets.ExpiredURL, "expired-url", "a link that has expired or is used up")
 	add(&targets.PausedURL, "paused-url", "a paused link")
+
+	cmd.Flags().BoolFunc("try-lower-case", "lead /Menu to the alias menu, unless Menu has or had a link", func(text string) error {
+		on, err := strconv.ParseBool(text)
+		if err != nil {
+			return errors.New("want true or false")
+		}
+		targets.TryLowerCase = &on
+		return nil
+	})
+	cmd.Flags().Func("keyspace", "`NAME` of the key space from which new links get their keys", func(name string) error {
+		targets.Keyspace = &name
+		return nil
+	})
+	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 	return cmd
 }
 
@@ -103,10 +121,20 @@ certificate.`,
 func domainRow(t *display.Table, d client.Domain) { domainTable(t, []client.Domain{d}) }
 
 func domainTable(t *display.Table, domains []client.Domain) {
-	t.Head(append([]string{"DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED"}, certificateHeadings(domains)...)...)
+	headings := []string{"DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED"}
+	certified := certificateHeadings(domains)
+	t.Head(slices.Concat(headings, certified, []string{"KEYSPACE", "LOWER CASE"})...)
+
 	for _, d := range domains {
 		row := []any{d.Name, d.Links, display.Free(d.RootURL), display.Free(d.UnknownKeyURL), display.Free(d.UnknownPathURL), display.Free(d.ExpiredURL), display.Free(d.PausedURL)}
-		t.Row(append(row, certificateCells(d.Certificate)...)...)
+		if certified != nil {
+			row = append(row, certificateCells(d.Certificate)...)
+		}
+		lowerCase := ""
+		if d.TryLowerCase {
+			lowerCase = "tried"
+		}
+		t.Row(append(row, d.Keyspace, lowerCase)...)
 	}
 	explainCertificates(t, domains)
 }

@@ -28,7 +28,7 @@ Correct the cause first, because the CA limits failures. 'kgs domains list' show
 	}
 }
 
-// certificateHeadings returns the last columns of a table of domains. A cluster without ACME has none.
+// certificateHeadings returns the columns for the certificates of domains. A cluster without ACME has none.
 func certificateHeadings(domains []client.Domain) []string {
 	if slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Certificate != nil }) {
 		return []string{"CERTIFICATE", "[EXPIRES]"}
@@ -38,7 +38,7 @@ func certificateHeadings(domains []client.Domain) []string {
 
 func certificateCells(c *client.Certificate) []any {
 	if c == nil {
-		return nil
+		return []any{"", ""}
 	}
 	return []any{c.State, display.Time(c.ExpiresAt)}
 }

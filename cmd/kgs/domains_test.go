@@ -65,3 +65,39 @@ func TestDomains(t *testing.T) {
 	do("", "domains delete go.example", "deleted")
 	do("", "links get abc", "first.example")
 }
+
+func TestEverydayAliases(t *testing.T) {
+	addr := oneNode(t)
+	do := func(stdin, line string, wants ...string) {
+		t.Helper()
+		got := kgs.Run(t, stdin, append(strings.Fields(line), "--addr", addr)...)
+		said := strings.Join(strings.Fields(got.Stdout+got.Stderr), " ")
+		for _, want := range wants {
+			if !strings.Contains(said, want) {
+				t.Fatalf("%s says %q, want %q", line, said, want)
+			}
+		}
+	}
+
+	const file = "shortCode,longUrl\nhelp,https://a.example/\ndocs,https://b.example/\nHealth,https://c.example/\n"
+	const first = `line 3: invalid_alias: Invalid alias: "docs" is reserved`
+	const all = "2 short codes are reserved words: docs (line 3), Health (line 4)"
+	do(file, "links import - --keep-codes --dry-run", first, all, "would import 1, refuse 2")
+	do(file, "links import - --dry-run", "would import 3, refuse 0")
+	do(file, "links import - --keep-codes", first, all, "imported 1, refused 2")
+
+	do("", "keyspace create readable --alphabet base58 --length 5 --prefix r-", "readable")
+	do("", "domains update default --keyspace readable --try-lower-case", "KEYSPACE LOWER CASE", "readable tried")
+	do("", "domains add go.example --keyspace readable", "readable -")
+	do("", "domains update default --root-url https://a.example/", "readable tried")
+	do("", "links create https://d.example/", "/r-")
+	do("https://e.example/", "links import - --domain go.example", "go.example/r-")
+	if got, err := clitest.NewClient(t, addr).Resolve(t.Context(), "HELP"); got != "https://a.example/" {
+		t.Errorf("HELP leads to %q, %v; want the target of help", got, err)
+	}
+
+	do("", "domains update default --try-lower-case=false", "readable -")
+	do("", "domains update default --try-lower-case=maybe", "want true or false")
+	do("", "domains update default --keyspace nope", "keyspace_not_found")
+	do("", "domains update default --keyspace=", "https://a.example/ - - - - - -")
+}

@@ -24,7 +24,7 @@ func newLinks() *cobra.Command {
 	return registerInDomain(f, cli.NewGroup("links", "Create, show, change, delete, import and export short links",
 		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksPause(f), newLinksResume(f),
 		newLinksRetarget(f), newLinksList(f), newLinksDelete(f),
-		importer.NewCommand(f, httpapi.Reserved), newLinksExport(f), newLinksWatch(f)))
+		importer.NewCommand(f, httpapi.ReservedAliases), newLinksExport(f), newLinksWatch(f)))
 }
 
 func newLinksCreate(f *remote.Flags) *cobra.Command {
@@ -60,7 +60,7 @@ the nodes has the link on disk.` + expiryHelp + rulesHelp,
 	flags.StringVar(&link.Alias, "alias", "", "the key to use instead of a generated one")
 	flags.StringVar(&link.Key, "key", "", "a `KEY` that you took with 'kgs keys take'")
 	flags.StringVar(&link.Receipt, "receipt", "", "the `RECEIPT` that came with the key; some key spaces require it")
-	flags.StringVar(&link.Keyspace, "keyspace", "", "key space of the new or taken key (default: the key space \"default\")")
+	flags.StringVar(&link.Keyspace, "keyspace", "", "key space of the new or taken key (default: for a new key, that of the domain; otherwise \"default\")")
 	flags.StringVar(&link.Title, "title", "", "title of the link")
 	flags.StringArrayVar(&link.Tags, "tag", nil, "a tag; can be repeated")
 	flags.IntVar(&link.Redirect, "redirect", 0, "redirect status: 301, 302, 307 or 308 (default 302)")

@@ -87,6 +87,8 @@ type Domain struct {
 	UnknownPathURL string `json:"unknown_path_url,omitempty"`
 	ExpiredURL     string `json:"expired_url,omitempty"`
 	PausedURL      string `json:"paused_url,omitempty"`
+	TryLowerCase   bool   `json:"try_lower_case,omitempty"`
+	Keyspace       string `json:"keyspace,omitempty"`
 
 	Certificate *Certificate `json:"certificate,omitempty"` // nil unless the cluster gets certificates from an ACME CA
 	// FormerHosts has the certificates for the hosts of former base URLs, which serve the default domain until
@@ -94,14 +96,19 @@ type Domain struct {
 	FormerHosts *[]Certificate `json:"former_hosts,omitempty"`
 }
 
-// DomainTargets say where a domain sends visitors who reach no link. nil fields remain unchanged, and "" brings
-// back the page of kgs.
+// DomainTargets are the settings of a domain. nil fields remain unchanged.
 type DomainTargets struct {
+	// Where the domain sends visitors who reach no link. "" brings back the page of kgs.
 	RootURL        *string `json:"root_url,omitempty"`         // for "/"
 	UnknownKeyURL  *string `json:"unknown_key_url,omitempty"`  // for a key without a link
 	UnknownPathURL *string `json:"unknown_path_url,omitempty"` // for any other path
 	ExpiredURL     *string `json:"expired_url,omitempty"`      // for a link that has expired or is used up
 	PausedURL      *string `json:"paused_url,omitempty"`       // for a paused link
+
+	// TryLowerCase sends visitors of a key that has never had a link to the alias in lower case: /Menu leads to "menu".
+	TryLowerCase *bool `json:"try_lower_case,omitempty"`
+	// Keyspace is the key space of new links that name none; "" is the default one. It cannot be standalone or redeemable.
+	Keyspace *string `json:"keyspace,omitempty"`
 }
 
 // Domains returns the domains that the token may use: the default domain, then the others by name.
@@ -125,7 +132,7 @@ func (c *Client) AddDomain(ctx context.Context, name string, targets DomainTarge
 	}{name, targets}, opts)
 }
 
-// UpdateDomain changes the targets of a domain, which may be DefaultDomain.
+// UpdateDomain changes the settings of a domain, which may be DefaultDomain.
 func (c *Client) UpdateDomain(ctx context.Context, name string, targets DomainTargets, opts ...Option) (Domain, error) {
 	return write[Domain](ctx, c, http.MethodPatch, domainPath(name), targets, opts)
 }

@@ -34,9 +34,11 @@ type LinkHistory struct {
 
 // laterFields are the fields of requests that older nodes lack, with what that means.
 var laterFields = map[string]string{
-	"history":    "This node cannot keep the history of a link",
-	"paused":     "This node cannot pause links",
-	"standalone": "This node cannot create standalone key spaces",
+	"history":        "This node cannot keep the history of a link",
+	"paused":         "This node cannot pause links",
+	"standalone":     "This node cannot create standalone key spaces",
+	"try_lower_case": "This node cannot try aliases in lower case",
+	"keyspace":       "This node cannot take a key space in this request",
 }
 
 // explainOldNode turns the refusal of a node that is too old to know a field into the one that the upgraded nodes

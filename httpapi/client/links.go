@@ -19,7 +19,7 @@ type NewLink struct {
 	Domain   string   `json:"domain,omitempty"` // default: that of the client, see InDomain
 	Alias    string   `json:"alias,omitempty"`
 	Key      string   `json:"key,omitempty"`      // a key taken before
-	Keyspace string   `json:"keyspace,omitempty"` // of the generated or taken key
+	Keyspace string   `json:"keyspace,omitempty"` // of the generated or taken key; a generated one defaults to that of the domain
 	Receipt  string   `json:"receipt,omitempty"`  // the receipt for Key; some key spaces require it
 	Redirect int      `json:"redirect,omitempty"` // 301, 302, 307 or 308; default: 302
 	Tags     []string `json:"tags,omitempty"`

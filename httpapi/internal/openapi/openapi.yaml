@@ -598,7 +598,7 @@ paths:
       summary: Add a domain
       description: Its host then serves only its own links. There can be 1,000 domains besides the default one.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, domain_exists, too_many_domains, idempotency_mismatch, too_many_records]
+      x-codes: [invalid_url, domain_exists, too_many_domains, keyspace_not_found, keyspace_redeemable, keyspace_standalone, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -620,9 +620,10 @@ paths:
       tags: [domains]
       operationId: updateDomain
       x-headers: [X-Kgs-Index, Idempotent-Replay]
-      summary: Change where a domain sends visitors who reach no link
+      summary: Change a domain
+      description: Fields that are absent stay as they are. The name `default` stands for the default domain.
       parameters: [HostName, Idempotency-Key]
-      x-codes: [invalid_url, domain_not_found, idempotency_mismatch, too_many_records]
+      x-codes: [invalid_url, domain_not_found, keyspace_not_found, keyspace_redeemable, keyspace_standalone, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -1664,7 +1665,7 @@ paths:
       summary: Follow a link
       description: |
         The node answers from its own state, even without a leader. It asks the leader before it returns 404. If no key matches exactly,
-        characters that other programs attach to a link, such as a full stop, are ignored.
+        characters that other programs attach to a link, such as a full stop, are ignored. A domain with `try_lower_case` then also tries the alias in lower case.
         The host of the request selects the domain. If that has an `unknown_key_url`, a 302 to it replaces `link_not_found`.
         Likewise, `expired_url` replaces `link_expired` and `link_used_up`, and `paused_url` replaces `link_paused`.
 
@@ -2279,10 +2280,10 @@ components:
       required: [url]
       properties:
         url: &url {type: string, maxLength: 2048, description: 'An http or https URL without user info, spaces or control characters. It cannot point to this service. It is stored unchanged.'}
-        alias: {type: string, pattern: '^[0-9A-Za-z_-]([0-9A-Za-z_.-]{0,62}[0-9A-Za-z_-])?$', description: 'A key of your choice. Some names are reserved.'}
+        alias: {type: string, pattern: '^[0-9A-Za-z_-]([0-9A-Za-z_.-]{0,62}[0-9A-Za-z_-])?$', description: 'A key of your choice. These words are reserved in any case: `ads.txt`, `apple-touch-icon-precomposed.png`, `apple-touch-icon.png`, `docs`, `favicon.ico`, `health`, `healthz`, `index.html`, `livez`, `metrics`, `openapi.json`, `readyz`, `rest`, `robots.txt`, `sitemap.xml`, `ui`, `v1`.'}
         domain: {type: string, description: 'The domain of the link. It takes precedence over the parameter `domain`.'}
         key: {type: string, description: 'A key that was taken before. Not with `alias`.'}
-        keyspace: {type: string, description: 'By default, the key space `default`.'}
+        keyspace: {type: string, description: 'The key space of `key`, or of the generated key. By default, a generated key comes from the `keyspace` of the domain, and otherwise this is `default`.'}
         receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and a wrong one is always refused.'}
         redirect: &redirectStatus {type: integer, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
         title: &title {type: string, maxLength: 512}
@@ -2664,7 +2665,7 @@ components:
         maxVisits: *maxVisits
         crawlable: {type: boolean, description: Ignored. kgs lets robots follow all links.}
         forwardQuery: {type: boolean, description: 'True by default, unlike in `POST /v1/links`.'}
-        customSlug: {type: string, pattern: '^[0-9A-Za-z_ /.-]{0,64}$', description: 'A short code of your choice. Spaces and slashes become hyphens. Some names are reserved.'}
+        customSlug: {type: string, pattern: '^[0-9A-Za-z_ /.-]{0,64}$', description: 'A short code of your choice. Spaces and slashes become hyphens. It cannot be a word that is reserved for the `alias` of a new link.'}
         pathPrefix: {type: string, description: 'A prefix for `customSlug`. It cannot be used alone.'}
         findIfExists: {type: boolean}
         domain: {type: string, description: 'A domain that an admin has added.'}
@@ -2803,11 +2804,14 @@ components:
         unknown_path_url: &unknownPathURL {type: string, maxLength: 2048, description: The target for all other paths. Empty for none.}
         expired_url: &expiredURL {type: string, maxLength: 2048, description: The target for links that have expired or are used up. Empty for none.}
         paused_url: &pausedURL {type: string, maxLength: 2048, description: The target for paused links. Empty for none.}
+        try_lower_case: &tryLowerCase {type: boolean, description: 'Visitors of a key that has never had a link get the alias in lower case, so `/Menu` leads to `menu`. Absent means false.'}
+        keyspace: &domainKeyspace {type: string, maxLength: 64, description: 'The key space of new links that name none, even if it is restricted. It cannot be standalone or redeemable. Empty for `default`.'}
     DomainChanges:
       type: object
       additionalProperties: false
       minProperties: 1
-      properties: {root_url: *rootURL, unknown_key_url: *unknownKeyURL, unknown_path_url: *unknownPathURL, expired_url: *expiredURL, paused_url: *pausedURL}
+      properties: {root_url: *rootURL, unknown_key_url: *unknownKeyURL, unknown_path_url: *unknownPathURL, expired_url: *expiredURL, paused_url: *pausedURL,
+        try_lower_case: *tryLowerCase, keyspace: *domainKeyspace}
     LinkDomain:
       type: object
       required: [name, base_url, links]
@@ -2821,6 +2825,8 @@ components:
         unknown_path_url: *unknownPathURL
         expired_url: *expiredURL
         paused_url: *pausedURL
+        try_lower_case: *tryLowerCase
+        keyspace: *domainKeyspace
         certificate: {$ref: '#/components/schemas/Certificate'}
         former_hosts: {type: array, items: Certificate, description: 'In the default domain, the certificates for the hosts of former base URLs.'}
     Certificate:

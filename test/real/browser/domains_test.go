@@ -83,3 +83,35 @@ func TestImportIntoDomains(t *testing.T) {
 	p.fill("#visit-domain", "shop.example")
 	p.lists("#visit-title", "Links of shop.example")
 }
+
+func TestKeysOfTheDefaultDomain(t *testing.T) {
+	t.Parallel()
+	node := single(t)
+	command(t, node, "", "keyspace", "create", "readable", "--alphabet", "base58", "--length", "5", "--prefix", "r-")
+	command(t, node, "", "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--standalone")
+	p := open(t, 1280, node.URL+"/ui/#domains")
+	edit := func() {
+		p.click(`#domain-list [data-key="default"] button`)
+		p.choose("#menu", "Edit")
+		p.until(`$("dialog [name=keyspace]").length > 1`)
+	}
+
+	edit()
+	p.lists("dialog [name=keyspace] option", "default|readable")
+	p.fill("dialog [name=keyspace]", "readable")
+	p.click("dialog [name=try_lower_case]")
+	p.accessible("domain-keys")
+	p.confirm()
+	p.lists("#domain-list .dim", "New links get keys of readable|Tries aliases in lower case")
+
+	p.part("links")
+	p.enter("#create [name=url]", "example.com/careers")
+	p.shows("#link-list .short b", "/r-")
+
+	p.part("domains")
+	edit()
+	p.fill("dialog [name=keyspace]", "default")
+	p.confirm()
+	p.lists("#domain-list .dim", "Tries aliases in lower case")
+	p.quiet(indexBuilding(node, "/v1/links?"))
+}

@@ -7,12 +7,15 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/labstack/echo/v4"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
@@ -49,14 +52,29 @@ type domainJSON struct {
 	Expired     string `json:"expired_url,omitempty"`
 	Paused      string `json:"paused_url,omitempty"`
 
+	TryLowerCase bool   `json:"try_lower_case,omitempty"`
+	Keyspace     string `json:"keyspace,omitempty"`
+
 	Certificate *certificateJSON   `json:"certificate,omitempty"`
 	FormerHosts []*certificateJSON `json:"former_hosts,omitempty"`
 }
 
 func (h *Handler) newDomainJSON(r *http.Request, row *pb.Domain) domainJSON {
-	return domainJSON{Name: row.Name, BaseURL: h.Site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
-		Expired: row.ExpiredUrl, Paused: row.PausedUrl, Certificate: h.certificateOf(row.Name), FormerHosts: h.formerHosts(row.Name),
-		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl, CreatedAt: strictjson.OptionalTime(row.CreatedAt)}
+	return domainJSON{
+		Name:         row.Name,
+		BaseURL:      h.Site.ShortURL(r, fsm.LinkID(row.Name, "")),
+		Links:        row.Links,
+		CreatedAt:    strictjson.OptionalTime(row.CreatedAt),
+		Root:         row.RootUrl,
+		UnknownKey:   row.UnknownKeyUrl,
+		UnknownPath:  row.UnknownPathUrl,
+		Expired:      row.ExpiredUrl,
+		Paused:       row.PausedUrl,
+		TryLowerCase: row.TryLowerCase,
+		Keyspace:     row.Keyspace,
+		Certificate:  h.certificateOf(row.Name),
+		FormerHosts:  h.formerHosts(row.Name),
+	}
 }
 
 // List is GET /v1/domains.
@@ -106,12 +124,20 @@ func (h *Handler) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDo
 		strictjson.Custom("expired_url", &put.ExpiredUrl, WantTarget),
 		strictjson.Custom("paused_url", &put.PausedUrl, WantTarget),
 	}
-	if err = cmp.Or(err, strictjson.Decode(body, strictjson.NullIsWrong, append(more, targets...)...)); err != nil {
+	settings := []strictjson.Field{
+		strictjson.Bool("try_lower_case", &put.TryLowerCase),
+		strictjson.Custom("keyspace", &put.Keyspace, `the name of a key space, or "" for the default one`),
+	}
+	if err = cmp.Or(err, strictjson.Decode(body, strictjson.NullIsWrong, slices.Concat(more, targets, settings)...)); err != nil {
 		return err
 	}
-	if !put.Create && cmp.Or(put.RootUrl, put.UnknownKeyUrl, put.UnknownPathUrl, put.ExpiredUrl, put.PausedUrl) == nil {
-		return problem.Invalidf("nothing to change: give at least one of root_url, unknown_key_url, unknown_path_url, expired_url and paused_url")
+	if proto.Equal(put, &pb.PutDomain{Name: put.Name}) {
+		return problem.Invalidf("nothing to change: give at least one of root_url, unknown_key_url, unknown_path_url, expired_url, paused_url, try_lower_case and keyspace")
 	}
+	if err := keys.CheckSpaceName(put.GetKeyspace()); err != nil {
+		return err
+	}
+
 	row, err := h.Put(ctx, c, put, targets, idem)
 	if err != nil {
 		return err

@@ -28,6 +28,9 @@ func TestInvalidDomains(t *testing.T) {
 	for body, detail := range map[string]string{`{}`: "nothing to change", `{"root_url":null}`: `"" for none`, `{"name":"c.example"}`: "unknown field"} {
 		api.Send("PATCH", "/v1/domains/b.example", body).WantProblem(400, "invalid_request", detail)
 	}
+	api.Send("PATCH", "/v1/domains/default", `{"try_lower_case":"yes"}`).WantProblem(400, "invalid_request", "true or false")
+	api.Send("PATCH", "/v1/domains/default", `{"keyspace":null}`).WantProblem(400, "invalid_request", `"" for the default one`)
+	api.Send("PATCH", "/v1/domains/default", `{"keyspace":"`+strings.Repeat("x", 65)+`"}`).WantProblem(404, "keyspace_not_found")
 	api.Send("POST", "/v1/domains/go.example.com/certificate/retry", "").WantProblem(501, "not_supported", "--acme-email")
 	api.WantUnasked()
 }

@@ -1,16 +1,20 @@
 package links
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
 // createLinks is Node.CreateLinks for people: it reads taken keys as they were typed, and says why an alias without a
-// link is refused. The log does neither, because its effects and texts are replicated.
+// link, or a key space that the client did not name, is refused. The log does none of that, because its effects and texts are replicated.
 func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequest) []cluster.Outcome {
 	m := h.Node.Machine()
 	for _, r := range requests {
@@ -24,6 +28,7 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 	}
 	for i, o := range outcomes {
 		if !errors.Is(o.Err, fsm.ErrAliasTaken) {
+			outcomes[i].Err = explainKeyspace(m, requests[i].Create, o.Err)
 			continue
 		}
 		if m.Applied() < o.Index && h.catchUp(ctx) != nil {
@@ -54,4 +59,21 @@ func explainAlias(m *fsm.Machine, id string, refusal error) error {
 		return refusal
 	}
 	return errors.Join(problem.AliasTaken.Errorf("%s %s", fsm.LinkName(id), why).Titled("The alias is not available"), refusal)
+}
+
+// keyspaceFaults are the refusals that another key space would avoid.
+var keyspaceFaults = []error{fsm.ErrKeyspaceExhausted, fsm.ErrKeyspaceNotFound, fsm.ErrStandalone, fsm.ErrRedeemable}
+
+// explainKeyspace adds to the refusal of a key space that the link's domain has chosen it. It returns other errors, and nil,
+// as they are.
+func explainKeyspace(m *fsm.Machine, create *pb.CreateLink, err error) error {
+	if err == nil || m.KeyspaceOfNew(create) == create.Keyspace {
+		return err
+	}
+	if !slices.ContainsFunc(keyspaceFaults, func(fault error) bool { return errors.Is(err, fault) }) {
+		return err
+	}
+
+	domain := cmp.Or(create.Domain, fsm.DefaultDomain)
+	return fmt.Errorf("%w; the domain %s takes its keys from there, until an admin runs 'kgs domains update %[2]s --keyspace NAME'", err, domain)
 }

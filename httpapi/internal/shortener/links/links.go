@@ -101,7 +101,7 @@ func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Li
 	return j
 }
 
-// Find returns the link whose key is in the path. Unlike a change, it also reads the key as a redirect does.
+// Find returns the link whose key is in the path. Unlike a change, it forgives the typing errors that a key space allows.
 func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *pb.Link, err error) {
 	level, err := request.ParseLevel(c.Request())
 	if err != nil {

@@ -1,10 +1,12 @@
 package redirect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +32,7 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 			return key, nil, err
 		}
 	}
+	typed := key
 	at, link, err = h.visitedLink(ctx, c, key)
 	if neverExisted(err) {
 		if bare := paths.BareKey(strings.TrimRight(key, "_-")); bare != key && paths.IsKey(bare) {
@@ -41,6 +44,9 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 		if meant := h.node.Machine().Respell(key); meant != key {
 			at, link, err = h.visitedLink(ctx, c, meant)
 		}
+	}
+	if neverExisted(err) {
+		at, link, err = h.tryLowerCase(at, err, typed, key)
 	}
 	h.markAge(c.Response().Header())
 	if err == nil && linkjson.IsLimited(link) {
@@ -57,6 +63,25 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 
 func neverExisted(err error) bool {
 	return err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted)
+}
+
+// tryLowerCase finds the first of these keys that is an alias in lower case, if the domain of the ID missed asks for
+// that. Otherwise it returns missed and miss. This node has just caught up to confirm the miss, so its own state decides.
+func (h *Handler) tryLowerCase(missed string, miss error, keys ...string) (at string, link *pb.Link, err error) {
+	domain, _ := fsm.SplitID(missed)
+	m := h.node.Machine()
+	if m == nil || !m.DomainSet().Get(cmp.Or(domain, fsm.DefaultDomain)).GetTryLowerCase() {
+		return missed, nil, miss
+	}
+
+	for _, key := range slices.Compact(keys) {
+		at, link, err = m.Find(fsm.LinkID(domain, strings.ToLower(key)))
+		isGenerated := err == nil && !link.Alias // its other spellings are other keys, and would make it easier to guess
+		if !neverExisted(err) && !isGenerated {
+			return at, link, err
+		}
+	}
+	return missed, nil, miss
 }
 
 // checkLimits returns the link if it currently redirects. If its visits are limited and isVisit is true, the log

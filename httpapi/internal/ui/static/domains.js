@@ -1,12 +1,12 @@
-// Domains: list, add, change their targets, delete.
-import { call } from "./api.js";
+// Domains: list, add, change their settings, delete.
+import { call, get } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, h, icon, neighbor, put, render } from "./dom.js";
 import { certificateBadge, certificateNote, retryAction, watchCertificates } from "./domain-certificate.js";
 import { hostOf, learnDomains } from "./domain-names.js";
 import { bare, plural } from "./format.js";
 import { fault } from "./forms.js";
-import { readLevel } from "./health.js";
+import { canSetDomainKeys, readLevel } from "./health.js";
 import { webAddress } from "./link-fields.js";
 import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
@@ -49,6 +49,8 @@ function item(domain, most) {
     h("span", { className: "amount", style: `--share: ${domain.links / most}` }, plural(domain.links, "link")),
     button({ className: "plain", ariaLabel: `Actions for ${hostOf(domain)}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions) }, icon("more")),
     certificateNote(domain),
+    domain.keyspace && h("p", { className: "dim" }, "New links get keys of ", h("bdi", {}, domain.keyspace)),
+    domain.try_lower_case && h("p", { className: "dim" }, "Tries aliases in lower case"),
     set.map((name) => h("p", { className: "dim", title: domain[name] }, `${labels[name]} → `, h("bdi", {}, bare(domain[name])))));
 }
 
@@ -57,13 +59,40 @@ const field = (name, value, placeholder, help) => h("label", { className: "field
 
 const targetFields = (domain) => Object.entries(targets).map(([name, help]) => field(name, domain[name], "Optional", help));
 
+// keyspaceField offers the current key space at once, and the others that can have links when they are known.
+function keyspaceField(current = "default") {
+  const select = h("select", { name: "keyspace", "data-before": current }, h("option", {}, current));
+  const help = h("small", {}, "Where new links get their keys. You can add one under Keys.");
+  get("v1/keyspaces?consistency=local").then(({ keyspaces }) => {
+    const others = keyspaces.filter(({ name, standalone, redeemable }) => name !== current && !standalone && !redeemable);
+    select.append(...others.map(({ name }) => h("option", {}, name)));
+  }, (error) => put(help, `The other key spaces could not be read: ${error.message}`));
+  return h("label", { className: "field" }, labels.keyspace, select, help);
+}
+
+const lowerCaseField = (on) => h("label", { className: "check" },
+  h("input", { name: "try_lower_case", type: "checkbox", defaultChecked: on }), `${labels.try_lower_case}, so /Menu finds /menu`);
+
+const settingFields = (domain) => [
+  ...targetFields(domain),
+  ...(canSetDomainKeys() ? [keyspaceField(domain.keyspace), lowerCaseField(domain.try_lower_case)] : []),
+];
+
+// editedValue returns the value of a control for the API, or undefined if it is unchanged.
+function editedValue(control) {
+  if (control.type === "checkbox") return control.checked === control.defaultChecked ? undefined : control.checked;
+  if (control.value === (control.dataset.before ?? control.defaultValue)) return undefined;
+  if (control.name === "keyspace") return control.value === "default" ? "" : control.value;
+  return webAddress(control.value.trim());
+}
+
 // changes returns only the edited fields, so that a concurrent edit of another one survives.
-const changes = (fields) => Object.fromEntries(fields.map(({ control }) => control)
-  .filter((input) => input.value !== input.defaultValue).map((input) => [input.name, webAddress(input.value.trim())]));
+const changes = (fields) => Object.fromEntries(fields.map(({ control }) => [control.name, editedValue(control)])
+  .filter(([, value]) => value !== undefined));
 
 function add() {
   const host = field("domain", "", "go.example.com", "Point its DNS record at the cluster. It will serve only its own links.");
-  const fields = targetFields({});
+  const fields = settingFields({});
   ask({
     title: "Add a domain",
     body: [host, fields],
@@ -78,7 +107,7 @@ function add() {
 }
 
 function edit(domain) {
-  const fields = targetFields(domain);
+  const fields = settingFields(domain);
   ask({
     title: `Edit ${hostOf(domain)}`,
     body: fields,

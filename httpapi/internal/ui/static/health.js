@@ -16,6 +16,9 @@ export const readLevel = () => (noMajority() ? { consistency: "local" } : {});
 // canPause is false until the last node has the command set with pauses.
 export const canPause = () => !(known.cluster?.commands < 11);
 
+// canSetDomainKeys is false until the last node knows the key space of a domain, and its aliases in lower case.
+export const canSetDomainKeys = () => !(known.cluster?.commands < 13);
+
 export function updateHealth(news) {
   const [before, couldPause] = [noMajority(), canPause()];
   Object.assign(known, news);

@@ -8,6 +8,7 @@ export const labels = {
   receiver: "Receiver URL", events: "Events", batch_size: "Events per request", visits_interval: "Send visit counts every", headers: "Header",
   paused: "Paused", keep_expired: "Days", from_url: "Old beginning", to_url: "New beginning", expired_url: "Expired links", paused_url: "Paused links",
   domain: "Domain", root_url: "Home page", unknown_key_url: "Unknown links", unknown_path_url: "Other addresses",
+  try_lower_case: "Try aliases in lower case",
 };
 
 // mistake returns an error about a field of a form.

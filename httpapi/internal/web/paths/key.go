@@ -34,23 +34,28 @@ func IsKey(key string) bool {
 	return !dots || !IsReserved(key) // such as apple-touch-icon.png, which browsers often request
 }
 
-// reserved are first path segments that this service uses, or that people and programs expect it to use. They
-// are in lower case; aliases must not match them in any case.
-var reserved = map[string]bool{
-	"account": true, "admin": true, "api": true, "assets": true, "auth": true,
-	"cluster": true, "debug": true, "docs": true, "favicon": true, "health": true,
-	"healthz": true, "help": true, "keys": true, "keyspaces": true, "kgs": true,
-	"links": true, "livez": true, "login": true, "logout": true, "metrics": true,
-	"openapi": true, "pprof": true, "preview": true, "public": true, "readyz": true,
-	"rest": true, "robots": true, "signup": true, "static": true, "status": true, "token": true,
-	"tokens": true, "ui": true, "v1": true, "version": true,
-
-	"ads.txt": true, "apple-touch-icon-precomposed.png": true, "apple-touch-icon.png": true, "favicon.ico": true,
-	"index.html": true, "openapi.json": true, "robots.txt": true, "sitemap.xml": true,
-}
+// reserved are the words that aliases must not match in any case: the first segments of this service's paths, and files
+// that browsers and crawlers request from every host. They are in lower case.
+var reserved = func() map[string]bool {
+	words := maps.Clone(apiSegments)
+	for _, file := range []string{"ads.txt", "apple-touch-icon-precomposed.png", "apple-touch-icon.png", "index.html", "sitemap.xml"} {
+		words[file] = true
+	}
+	return words
+}()
 
 // IsReserved reports whether a word is reserved, in any case.
 func IsReserved(word string) bool { return len(word) <= MaxKey && reserved[strings.ToLower(word)] }
 
 // Reserved returns the reserved words in lower case and sorted.
 func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }
+
+// everyday words can be aliases, but are not issued as keys, because visitors would take them for pages of the site. Every
+// release must skip the same words: a node computes the keys for a retried request again, from their positions.
+var everyday = []string{
+	"account", "admin", "api", "assets", "auth", "cluster", "debug", "favicon", "help", "keys", "keyspaces", "kgs", "links",
+	"login", "logout", "openapi", "pprof", "preview", "public", "robots", "signup", "static", "status", "token", "tokens", "version",
+}
+
+// NotIssued returns the words that no key space issues, in lower case and sorted.
+func NotIssued() []string { return slices.Sorted(slices.Values(slices.Concat(Reserved(), everyday))) }

@@ -47,6 +47,7 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 		if err == io.EOF {
 			break
 		}
+		row.Fault = r.predictFault(row)
 		if err = errors.Join(err, context.Cause(ctx)); err == nil && row.Fault != nil {
 			err = r.reportRefusal(row, row.Fault)
 		}
@@ -65,6 +66,7 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 		return err
 	}
 	printNotes(s, p.Notes)
+	r.printReserved()
 	fmt.Fprintf(s.Stderr, "dry run, nothing was created: would import %d, refuse %d; the cluster may refuse more, such as aliases in use and invalid URLs\n", p.Links, p.Refused)
 	if p.Refused > 0 {
 		return fmt.Errorf("%s would be refused", display.Plural(p.Refused, "row"))

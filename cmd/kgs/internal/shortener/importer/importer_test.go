@@ -323,8 +323,8 @@ func TestImportReservedWords(t *testing.T) {
 		refusals += fmt.Sprintf(`{"status":400,"code":"invalid_alias","title":"Invalid alias","detail":"it is reserved","line":%d}`+"\n", i+1)
 	}
 	url := clitest.API(t, map[string]http.HandlerFunc{"POST /v1/links/batch": clitest.Answer(200, refusals), "GET /v1/cluster": clitest.Answer(200, `{}`)})
-	got := kgs.Run(t, "keyword,url\nadmin,http://a/\napi,http://b/\nLogin,http://c/\n", "links", "import", "-", "--keep-codes", "--addr", url)
-	if strings.Count(got.Stderr, "invalid_alias") != 1 || !strings.Contains(got.Stderr, "3 short codes are reserved words: admin (line 2), api (line 3), Login (line 4)") {
+	got := kgs.Run(t, "keyword,url\ndocs,http://a/\nv1,http://b/\nHealth,http://c/\n", "links", "import", "-", "--keep-codes", "--addr", url)
+	if strings.Count(got.Stderr, "invalid_alias") != 1 || !strings.Contains(got.Stderr, "3 short codes are reserved words: docs (line 2), v1 (line 3), Health (line 4)") {
 		t.Errorf("%+v", got)
 	}
 }

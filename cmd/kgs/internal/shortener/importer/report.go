@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -184,7 +182,7 @@ const maxShown = 20
 
 func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	r.refused++
-	isReserved := client.HasCode(fault, "invalid_alias") && slices.Contains(r.reservedWords, strings.ToLower(row.Link.Alias))
+	isReserved := client.HasCode(fault, "invalid_alias") && r.isReserved(row.Link.Alias)
 	if isReserved {
 		r.reserved = append(r.reserved, fmt.Sprintf("%s (line %d)", row.Link.Alias, row.Line))
 	}
@@ -224,9 +222,7 @@ func (r *reporter) printSummary() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.bar.Clear()
-	if len(r.reserved) > 1 {
-		fmt.Fprintf(r.notes, "%d short codes are reserved words: %s\n", len(r.reserved), strings.Join(r.reserved, ", "))
-	}
+	r.printReserved()
 	took := time.Since(r.began)
 	fmt.Fprintf(r.notes, "imported %d, refused %d, %.1f s, %.0f links/s\n",
 		r.imported, r.refused, took.Seconds(), float64(r.imported)/took.Seconds())
