@@ -1,10 +1,15 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
 // leadsTo returns the status with which a visitor is answered, and the target if there is one.
@@ -86,7 +91,7 @@ func TestADomainNamesTheKeySpaceOfItsLinks(t *testing.T) {
 			n.send("POST", "/v1/links/batch?domain="+domain, link).wantText(`"key":"own-`)
 			n.send("POST", "/rest/v3/short-urls", `{"longUrl":"https://a.example/","domain":"`+domain+`"}`).wantText(`"shortCode":"own-`)
 
-			taken := n.send("POST", "/v1/keys", `{"count":1}`).wantStatus(200).Body.String()
+			taken := n.send("POST", "/v1/keys", `{"count":1}`).wantStatus(201).Body.String()
 			_, key, _ := strings.Cut(taken, `"keys":["`)
 			for target, body := range map[string]string{
 				"/v1/links?domain=" + other:        link,
@@ -111,13 +116,28 @@ func TestTheKeySpaceOfADomainIsRefused(t *testing.T) {
 	})
 }
 
+// useUp takes all keys that a key space has left.
+func (n *listedNode) useUp(space string) {
+	for count := 10_000; count > 0; {
+		_, err := n.TakeKeys(n.t.Context(), cluster.TakeRequest{Keyspace: space, Count: count})
+		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
+			count /= 2
+		} else if err != nil {
+			n.t.Fatal(err)
+		}
+	}
+}
+
 func TestTheKeySpaceOfADomainIsExhausted(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		const target, link = "/v1/links?domain=go.example", `{"url":"https://a.example/"}`
-		n.send("POST", "/v1/keyspaces", `{"name":"few","alphabet":"digits","length":3,"prefix":"f-"}`).wantStatus(201)
+		few := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "f-"}
+		if _, err := n.CreateKeyspace(t.Context(), cluster.KeyspaceRequest{Name: "few", Space: few, Floor: 960_000}, nil); err != nil {
+			t.Fatal(err)
+		}
 		n.send("PATCH", "/v1/domains/go.example", `{"keyspace":"few"}`).wantStatus(200)
 		first := send(t, n.s, "POST", target, link, "Idempotency-Key: k").wantText(`"key":"f-`).Body.String()
-		n.send("POST", "/v1/keys", `{"keyspace":"few","count":999}`).wantStatus(200)
+		n.useUp("few")
 
 		n.send("POST", target, link).wantProblem(507, "keyspace_exhausted", "few", "'kgs domains update go.example --keyspace NAME'")
 		n.send("POST", target, `{"url":"https://a.example/","alias":"menu"}`).wantStatus(201)

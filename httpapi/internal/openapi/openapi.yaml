@@ -1387,7 +1387,8 @@ paths:
         `GET /rest/v3/short-urls/shorten?apiKey=TOKEN&longUrl=URL` does the same. With `format=txt`, it returns only the short URL. The token
         is then in the logs of every proxy on the way.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, idempotency_mismatch, too_many_records]
+      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, too_many_links, keyspace_exhausted, keyspace_not_found, keyspace_redeemable, keyspace_standalone,
+        idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:

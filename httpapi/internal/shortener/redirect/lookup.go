@@ -76,7 +76,9 @@ func (h *Handler) tryLowerCase(missed string, miss error, keys ...string) (at st
 
 	for _, key := range slices.Compact(keys) {
 		at, link, err = m.Find(fsm.LinkID(domain, strings.ToLower(key)))
-		isGenerated := err == nil && !link.Alias // its other spellings are other keys, and would make it easier to guess
+
+		// Other spellings of a generated key are other keys, and would make it easier to guess.
+		isGenerated := err == nil && (!link.Alias || link.WasGenerated)
 		if !neverExisted(err) && !isGenerated {
 			return at, link, err
 		}
