@@ -42,8 +42,8 @@ func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 	return addSettingFlags(f, &targets, &cobra.Command{
 		Use:   "update DOMAIN",
 		Short: "Change a domain's key space, and where its visitors go who reach no link",
-		Long: `Change the given settings of a domain, which may be "default". "" removes a target or the
-key space, and --try-lower-case=false turns that setting off.`,
+		Long: `Change the given settings of a domain, which may be "default". "" removes a target.
+--keyspace default and --try-lower-case=false undo the other two settings.`,
 		Example: `  kgs domains update default --unknown-key-url https://example.com/not-found
   kgs domains update default --try-lower-case
   kgs domains update go.example.com --keyspace readable`,
@@ -82,12 +82,26 @@ func addSettingFlags(f *remote.Flags, targets *client.DomainTargets, cmd *cobra.
 		targets.TryLowerCase = &on
 		return nil
 	})
-	cmd.Flags().Func("keyspace", "`NAME` of the key space from which new links get their keys", func(name string) error {
-		targets.Keyspace = &name
-		return nil
-	})
+	cmd.Flags().Var(keyspaceValue{targets}, "keyspace", "`NAME` of the key space from which new links get their keys")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 	return cmd
+}
+
+// keyspaceValue is the value of a domain's --keyspace. Unlike that of a Func, it can be read, which cli.RefuseEmpty needs.
+type keyspaceValue struct{ of *client.DomainTargets }
+
+func (keyspaceValue) Type() string { return "NAME" }
+
+func (k keyspaceValue) String() string {
+	if k.of.Keyspace == nil {
+		return ""
+	}
+	return *k.of.Keyspace
+}
+
+func (k keyspaceValue) Set(name string) error {
+	k.of.Keyspace = &name
+	return nil
 }
 
 func newDomainsList(f *remote.Flags) *cobra.Command {

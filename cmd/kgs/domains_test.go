@@ -1,6 +1,7 @@
 package main
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -99,5 +100,18 @@ func TestEverydayAliases(t *testing.T) {
 	do("", "domains update default --try-lower-case=false", "readable -")
 	do("", "domains update default --try-lower-case=maybe", "want true or false")
 	do("", "domains update default --keyspace nope", "keyspace_not_found")
-	do("", "domains update default --keyspace=", "https://a.example/ - - - - - -")
+	do("", "domains update default --keyspace=", "is empty")
+	do("", "domains update default --keyspace default", "https://a.example/ - - - - - -")
+}
+
+func TestDomainSettingsAtAnOldNode(t *testing.T) {
+	for field, line := range map[string]string{
+		"try_lower_case": "domains update default --try-lower-case",
+		"keyspace":       "domains add go.example --keyspace readable",
+	} {
+		refusal := `{"status":400,"code":"invalid_request","detail":"unknown field \"` + field + `\""}`
+		url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(400, refusal)})
+		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...)
+		clitest.CheckOneLine(t, got.Stderr, "upgrade_pending", "upgrade all nodes first")
+	}
 }

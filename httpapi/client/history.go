@@ -38,7 +38,7 @@ var laterFields = map[string]string{
 	"paused":         "This node cannot pause links",
 	"standalone":     "This node cannot create standalone key spaces",
 	"try_lower_case": "This node cannot try aliases in lower case",
-	"keyspace":       "This node cannot take a key space in this request",
+	"keyspace":       "This node cannot give a domain a key space",
 }
 
 // explainOldNode turns the refusal of a node that is too old to know a field into the one that the upgraded nodes

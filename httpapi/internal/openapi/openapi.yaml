@@ -2806,7 +2806,7 @@ components:
         expired_url: &expiredURL {type: string, maxLength: 2048, description: The target for links that have expired or are used up. Empty for none.}
         paused_url: &pausedURL {type: string, maxLength: 2048, description: The target for paused links. Empty for none.}
         try_lower_case: &tryLowerCase {type: boolean, description: 'Visitors of a key that has never had a link get the alias in lower case, so `/Menu` leads to `menu`. Absent means false.'}
-        keyspace: &domainKeyspace {type: string, maxLength: 64, description: 'The key space of new links that name none, even if it is restricted. It cannot be standalone or redeemable. Empty for `default`.'}
+        keyspace: &domainKeyspace {type: string, maxLength: 64, description: 'The key space of new links that name none, even if it is restricted. It cannot be standalone or redeemable. Empty means `default`, which responses leave out.'}
     DomainChanges:
       type: object
       additionalProperties: false

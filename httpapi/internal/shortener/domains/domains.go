@@ -137,6 +137,9 @@ func (h *Handler) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDo
 	if err := keys.CheckSpaceName(put.GetKeyspace()); err != nil {
 		return err
 	}
+	if put.GetKeyspace() == fsm.DefaultKeyspace { // so that the setting has one form
+		put.Keyspace = new("")
+	}
 
 	row, err := h.Put(ctx, c, put, targets, idem)
 	if err != nil {

@@ -82,8 +82,7 @@ const settingFields = (domain) => [
 function editedValue(control) {
   if (control.type === "checkbox") return control.checked === control.defaultChecked ? undefined : control.checked;
   if (control.value === (control.dataset.before ?? control.defaultValue)) return undefined;
-  if (control.name === "keyspace") return control.value === "default" ? "" : control.value;
-  return webAddress(control.value.trim());
+  return control.name === "keyspace" ? control.value : webAddress(control.value.trim());
 }
 
 // changes returns only the edited fields, so that a concurrent edit of another one survives.
