@@ -46,6 +46,7 @@ func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 --keyspace default and --try-lower-case=false undo the other two settings.`,
 		Example: `  kgs domains update default --unknown-key-url https://example.com/not-found
   kgs domains update default --try-lower-case
+  kgs keyspace create readable --alphabet base58 --length 7
   kgs domains update go.example.com --keyspace readable`,
 		Args:              cli.Args("DOMAIN"),
 		ValidArgsFunction: f.CompleteFirst(completeDomains),
