@@ -75,5 +75,6 @@ func explainKeyspace(m *fsm.Machine, create *pb.CreateLink, err error) error {
 	}
 
 	domain := cmp.Or(create.Domain, fsm.DefaultDomain)
-	return fmt.Errorf("%w; the domain %s takes its keys from there, until an admin runs 'kgs domains update %[2]s --keyspace NAME'", err, domain)
+	return fmt.Errorf("%w; the domain %s uses the key space %s until an admin runs 'kgs domains update %[2]s --keyspace NAME'",
+		err, domain, m.KeyspaceOfNew(create))
 }
