@@ -97,7 +97,7 @@ func TestKeysOfTheDefaultDomain(t *testing.T) {
 	}
 
 	edit()
-	p.lists("dialog [name=keyspace] option", "default|readable")
+	p.until(`Array.from($("dialog [name=keyspace]").options, (option) => option.value).join() === "default,readable"`)
 	p.fill("dialog [name=keyspace]", "readable")
 	p.click("dialog [name=try_lower_case]")
 	p.accessible("domain-keys")
