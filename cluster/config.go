@@ -23,7 +23,7 @@ import (
 
 // Config is what a node needs to know. Fields without "required" have a default.
 type Config struct {
-	NodeID  string // required: unique in the cluster, never reused for another data directory
+	NodeID  string // required: unique in the cluster; an empty directory can reuse it once the old member is replaced
 	DataDir string // required: not shared with another node
 
 	ClusterAddr      string // host:port to listen on for raft and internal RPC; default 127.0.0.1:9080
@@ -71,8 +71,8 @@ type Config struct {
 	SnapshotThreshold uint64        // number of new log entries that trigger a snapshot; the default depends on their size
 	TrailingLogs      uint64        // log entries retained after a snapshot, for followers that lag; default: likewise
 
-	Version  string // shown in the status
-	Logger   hclog.Logger
+	Version  string                // shown in the status
+	Logger   hclog.Logger          // nil: the node logs nothing
 	Registry prometheus.Registerer // metrics go here; nil: nowhere
 	Network  Network               // default TCP
 	TLS      Credentials           // of the cluster port, for this node and all others; nil: no TLS
@@ -90,7 +90,7 @@ type Config struct {
 
 	// Fatal is called once when the node cannot go on: its state may no longer
 	// be trusted, its disk hangs, or it was removed. The process should exit. Until then, one
-	// check of Ready is Failed, so that load balancers drop the node. Default: log only.
+	// check of Ready is Failed, so that load balancers drop the node. Default: an error to Logger.
 	Fatal func(error)
 
 	// Leave is called when this node is about to be removed from the cluster: the

@@ -52,7 +52,7 @@
 //   - A front end waits until its own replica has applied a write before it acknowledges it. If
 //     that does not happen before the deadline, the outcome is reported as unknown, although
 //     the write succeeded: otherwise the client might not see its own write.
-//   - The process of a removed node exits, and says why.
+//   - A removed node calls Config.Fatal with the reason. In kgs serve, that ends the process.
 //   - If a token id is unknown on this node, the node catches up and looks again: the token may
 //     have been created through another node. A revoked token cannot change anything from then
 //     on, because the leader checks it. It can still read on a node that has not applied the

@@ -156,9 +156,13 @@ func TestTheDocsShowTheRealShop(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(page), "```python\n"+string(source)+"```\n") {
-		t.Error("docs/vouchers.md does not show docs/examples/shop/shop.py as it is")
+
+	_, shown, _ := strings.Cut(string(page), "```python\n")
+	shown, _, _ = strings.Cut(shown, "```")
+	if !strings.HasPrefix(shown, "def checkout(") || !strings.Contains(string(source), shown+"\n\n") {
+		t.Errorf("docs/vouchers.md shows this, want the function checkout of shop.py:\n%s", shown)
 	}
+
 	links := regexp.MustCompile(`\(examples/shop/([\w.]+)\)`).FindAllSubmatch(page, -1)
 	if len(links) != 3 {
 		t.Errorf("docs/vouchers.md links to %d shops, want 3", len(links))

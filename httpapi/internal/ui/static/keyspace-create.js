@@ -28,7 +28,7 @@ function draw(form) {
   const characters = fields.prefix.value.length + fields.length.valueAsNumber + fields.check.checked;
   const note = form.querySelector(".size");
   note.classList.toggle("warn", !fits);
-  put(note, fits ? `${about(size)} keys of ${characters} characters. A key space cannot be changed or deleted.`
+  put(note, fits ? `${about(size)} keys of ${characters} characters. You cannot change their format later, or delete the key space.`
     : "A key space must have between a million and 9.2 quintillion keys: choose another length.");
 
   form.querySelector(".about-standalone").hidden = !fields.standalone.checked;

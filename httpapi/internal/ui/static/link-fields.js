@@ -23,7 +23,7 @@ const kinds = {
   not_before: (name) => time(name, "Your time zone. Empty: now"),
   expires_at: (name) => time(name, ["Your time zone. Empty: never. ", retentionNote()]),
   max_visits: (name) => input(name, { type: "number", min: 1, max: 1e9, placeholder: "No limit" },
-    { help: "Only visits made with a limit count", read: Number, invalid: "enter a whole number from 1 to a billion, or leave it empty for no limit" }),
+    { help: "Visits before you set a limit do not count", read: Number, invalid: "enter a whole number from 1 to a billion, or leave it empty for no limit" }),
   tags(name) {
     const tags = new TagInput(name, labels[name]);
     return { el: tags.el, get: () => tags.value, set: (value) => tags.reset(value) };
