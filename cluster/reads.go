@@ -19,7 +19,9 @@ func (n *Node) catchUp(ctx context.Context, l Level) error {
 // awaitLocal waits until this node may answer from its own state. A node that the cluster has removed or
 // refused never may: it gets no more changes, and a program that embeds it can run for months.
 func (n *Node) awaitLocal(ctx context.Context) error {
-	if errors.Is(n.dir.Fault(), fsm.ErrNodeConflict) {
+	fault := n.dir.Fault()
+	_, isRefused := errors.AsType[*RefusedError](fault)
+	if isRefused || errors.Is(fault, fsm.ErrNodeConflict) {
 		return ErrStopped
 	}
 	return n.progress.AwaitStart(ctx)

@@ -156,6 +156,7 @@ func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
 		stray.Network = named{stray.Network, &names{at: map[string]string{harness.Addr("b2"): harness.Addr("a1")}}}
 		b.RunWith(stray)
 		b.WaitFatal(t, "b1", "another cluster")
+		wantNoLocalReads(t, b.Node("b1"))
 
 		err := a.Node("a1").Join(harness.Patient(t), cluster.JoinRequest{ID: "b1", Cluster: harness.Addr("b1")})
 		if !errors.Is(err, cluster.ErrRefused) {

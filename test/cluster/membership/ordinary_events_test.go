@@ -49,6 +49,14 @@ func TestARemovedNodeThatKeepsRunningServesNoLinks(t *testing.T) {
 	})
 }
 
+// wantNoLocalReads checks that a node which was refused does not answer from its own state.
+func wantNoLocalReads(t *testing.T, n *cluster.Node) {
+	t.Helper()
+	if _, err := n.Keyspaces(t.Context(), cluster.Local); !errors.Is(err, cluster.ErrStopped) {
+		t.Errorf("Keyspaces of %s = %v, want ErrStopped", n.ID(), err)
+	}
+}
+
 // Appends tell a node its age only from the second one on.
 func TestANodeThatHasCaughtUpKnowsItsAge(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {

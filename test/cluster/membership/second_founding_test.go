@@ -30,6 +30,7 @@ func foundAgain(t *testing.T) (*harness.Cluster, cluster.Config) {
 		c.Restart(id)
 	}
 	c.WaitFatal(t, "n1", "has founded cluster")
+	wantNoLocalReads(t, c.Node("n1"))
 	c.Stop("n1")
 	return c, second
 }
