@@ -80,7 +80,7 @@ func (m *mapping) findCodeMap(text []byte, line, depth int) (*codeMap, error) {
 	case len(inner) > 1 && len(inner) >= own.links:
 		return nil, fmt.Errorf("line %d: the file has several objects of short codes and URLs (%s): "+
 			"join them, or save each in a file of its own", line, joinNames(innerNames))
-	case own.links > 1 || isSingle:
+	case own.links > 2, own.links == 2 && !wrapsLink, isSingle:
 		return own, nil
 	}
 	return nil, nil

@@ -27,6 +27,7 @@ func TestObjectOfCodes(t *testing.T) {
 		`{"next":@b,"previous":@b,"results":[{"url":@a,"slug":"a"}]}`:   a,
 		`{"x":{"y":[{"url":@a,"slug":"a"}]},"z":{"next":@b,"last":@b}}`: a,
 		`{"data":{"url":@a,"slug":"a"},"meta":{"next":@b,"last":@b}}`:   a,
+		`{"data":{"url":@a,"slug":"a"},"meta":{"self":@b}}`:             a,
 		`{"data":[],"links":{"first":@a,"last":@b}}`:                    "",
 	} {
 		if got := readAll(t, urls.Replace(file), Options{KeepCodes: true}); got != want {

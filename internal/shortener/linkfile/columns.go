@@ -144,6 +144,11 @@ func (c *columns) has(field string) bool { return c.column(field) >= 0 }
 // hasCodes reports whether a column has short codes that are only kept on request.
 func (c *columns) hasCodes() bool { return c.has(fieldCode) || c.has(fieldShort) || c.has(fieldCustom) }
 
+// namesCodes reports whether a column is for keys or short codes of any kind.
+func (c *columns) namesCodes() bool {
+	return c.hasCodes() || c.has(fieldKey) || c.has(fieldAlias) && !c.flagAlias
+}
+
 // label returns the name of a column, or its number if it has none.
 func (c *columns) label(column int) string {
 	if name := strings.Trim(c.names[column], spaces); name != "" {

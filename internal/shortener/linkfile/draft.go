@@ -39,7 +39,7 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	d := draft{m: m, c: c, cells: cells}
 	d.link.ForwardQuery = c.product.forwards
 	row.Fault = d.fill()
-	m.anyCode = m.anyCode || !d.codes.isEmpty()
+	m.anyCode = m.anyCode || !d.codes.isEmpty() || c.namesCodes() && !c.ruleCode
 	if row.Fault != nil {
 		return
 	}

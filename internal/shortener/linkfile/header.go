@@ -12,9 +12,6 @@ import (
 // Only titleURLs of those above it may have URLs.
 const titleLines, titleURLs = 30, 5
 
-// maxNameWords tells the name of a column from a hint that mentions a password or an expiry.
-const maxNameWords = 3
-
 // candidate is a row at the start of a table, read as if it were the header.
 type candidate struct {
 	*layout
@@ -35,9 +32,15 @@ type candidate struct {
 type rank struct {
 	known   int // 0 for a single name, because a title or a cell can be "Links"
 	covers  int
-	meaning int // 1 if any name means something
+	meaning int
 	width   int
 }
+
+// The values of rank.meaning, unless no name means anything.
+const (
+	meansSomething = 1 + iota
+	meansURL
+)
 
 func (r rank) exceeds(other rank) bool {
 	return cmp.Or(r.known-other.known, r.covers-other.covers, r.meaning-other.meaning, r.width-other.width) > 0
@@ -50,8 +53,10 @@ func (c *candidate) rank() rank {
 	} else if c.known > 1 {
 		r.known = c.known
 	}
-	if slices.Contains(c.means, true) {
-		r.meaning = 1
+	if c.has(fieldURL) {
+		r.meaning = meansURL
+	} else if slices.Contains(c.means, true) {
+		r.meaning = meansSomething
 	}
 	return r
 }
@@ -85,7 +90,7 @@ func (m *mapping) findHeader(p preview, try string) (header *candidate, above []
 			inTable = header != nil && header.width > 1
 			r = rank{covers: c.covers, width: c.width}
 			if c.width == 1 && startsURL.Match(c.headerRow) { // "Links" below it is a heading in a list
-				r.meaning = 1
+				r.meaning = meansURL
 			}
 		case urls > 0 && !slices.ContainsFunc(p.lines[next:], hasURL):
 			return header, above
@@ -109,9 +114,9 @@ func (c *candidate) isSure() bool {
 	return c.isNamed || c.known > 1 || c.covers > 1 && c.has(fieldURL)
 }
 
-// rivalAmong returns a skipped row that could be the header too, and would give more: links above c,
+// rivalOf returns a skipped row that could be the header too, and would give more: links above c,
 // or the meaning of a column that c leaves open. It returns nil if there is none.
-func (c *candidate) rivalAmong(above []*candidate) *candidate {
+func (m *mapping) rivalOf(c *candidate, above []*candidate) *candidate {
 	if c.isNamed || c.product != generic || c.export {
 		return nil
 	}
@@ -126,8 +131,12 @@ func (c *candidate) rivalAmong(above []*candidate) *candidate {
 		if isAsWide && !other.hasURL && anyHasURL(above[at:]) {
 			return other
 		}
+
+		// A narrow row above a name for the URLs is a title, so only a lost restriction is a reason to ask.
+		isTitle := !isAsWide && c.has(fieldURL)
 		for i, means := range other.means {
-			if means && (i >= len(c.means) || !c.means[i]) {
+			isOpen := i >= len(c.means) || !c.means[i] || c.fields[i] == "" && other.fields[i] != ""
+			if means && isOpen && (!isTitle || m.riskOf(other.names[i]) != nil) {
 				return other
 			}
 		}
@@ -143,7 +152,7 @@ func anyHasURL(rows []*candidate) bool {
 // offset is the number of lines before the preview.
 func (m *mapping) checkSkipped(p preview, offset int, header *candidate, above []*candidate) error {
 	lineOf := func(c *candidate) int { return offset + p.at[c.first] + 1 }
-	if rival := header.rivalAmong(above); rival != nil {
+	if rival := m.rivalOf(header, above); rival != nil {
 		return fmt.Errorf("line %d or line %d could be the header row: remove the other one",
 			lineOf(rival), lineOf(header))
 	}
@@ -208,7 +217,7 @@ func (m *mapping) readNames(c *candidate) {
 		case c.fields[i] != "":
 			c.means[i] = true
 			c.known++
-		case len(strings.Fields(word)) <= maxNameWords:
+		default:
 			c.means[i] = m.riskOf(name) != nil
 		}
 	}
@@ -254,16 +263,24 @@ func filledColumns(p preview, try string) map[byte]map[int]bool {
 }
 
 // widthOf returns the number of cells in some columns, or in all if none is given. It leaves out
-// empty cells and labels such as "Website:". The first column of a table counts even if its cell
-// is empty, because a column of row numbers has no name.
+// empty cells, and labels such as "Website:" before their values. The first column of a table counts
+// even if its cell is empty, because a column of row numbers has no name.
 func widthOf(cells []string, columns map[int]bool) (width int) {
 	counts := func(column int) bool { return len(columns) == 0 || columns[column] }
-	for i, cell := range cells {
+	beforeValue := false
+	for i, cell := range slices.Backward(cells) {
 		cell = strings.Trim(cell, spaces)
-		if counts(i) && cell != "" && !strings.HasSuffix(cell, ":") {
+		if cell == "" {
+			continue
+		}
+
+		hasColon := strings.HasSuffix(cell, ":")
+		if counts(i) && !(hasColon && beforeValue) {
 			width++
 		}
+		beforeValue = !hasColon
 	}
+
 	if width > 1 && counts(0) && strings.Trim(cells[0], spaces) == "" {
 		width++
 	}

@@ -55,6 +55,11 @@ func TestHeaderIsFoundBeforeTheURLs(t *testing.T) {
 		"few URLs":           {"Was,Ziel\nx,https://a.test/\n" + strings.Repeat("y,TBD\n", 40), bare},
 		"a second table":     {"Name,Page,Who,Slug\nA,https://a.test/,,\n\nName,URL,Tags,Slug\n,,,\n", titled},
 		"a URL in a hint":    {"Name,Page\nsee the list at https://b.test/ first,\nA,https://a.test/\n", titled},
+		"names with colons":  {"Title,Was:,Page:\nB,x,TBD\nA,y,https://a.test/\n", titled},
+		"only colons":        {"Was:,Page:\nx,https://a.test/\n", bare},
+		"a named title":      {"Title,Spring,\nWas,URL,Who\nx,https://a.test/,Bo\n", bare},
+		"a title as wide":    {"Owner,Bo\n\nURL,Was\nhttps://a.test/,x\n", bare},
+		"a title, expiry":    {"Links that expire\nURL\nhttps://a.test/\n", bare},
 		"a repeated title":   {"Name,Page\nA,https://a.test/\nName,Page\nA,https://a.test/\n", titled + titled},
 	} {
 		got, err := linksOf(c.file, Options{})
@@ -64,9 +69,26 @@ func TestHeaderIsFoundBeforeTheURLs(t *testing.T) {
 	}
 }
 
+// The rows or the whole file may be refused, but no link may lose or gain a property.
+func TestUnclearHeaderGivesNoWrongLink(t *testing.T) {
+	for _, file := range []string{
+		"Was:,Page:,Password:\nx,TBD,y\nz,https://a.test/,sesame\n",
+		"Was,Page,Password for the page\nTitle,TBD,none\nx,https://a.test/,sesame\n",
+		"Free text,Paste it,Optional\nWas,Page,Link expires after this day\nx,https://a.test/,2031-01-01\n",
+		"Page,Valid until,\nlink,date,ask Bo\nhttps://a.test/,2031-01-01,done\n",
+		"Owner,Bo\n\nWas,URL\nx,https://a.test/\n",
+	} {
+		got, _ := linksOf(file, Options{KeepHistory: true})
+		if got != "" {
+			t.Errorf("%q: got %s, want a refusal", file, got)
+		}
+	}
+}
+
 func TestHeaderInDoubtIsRefused(t *testing.T) {
 	for _, file := range []string{
 		"Campaign,Page,Valid until\nname,link,date\nA,https://a.test/,2031-01-01\n",
+		"Page,Valid until\nlink,last day\nhttps://a.test/,2031-01-01\n",
 		"Page,Valid until,\nTBD,2031-01-01,ask Bo\nhttps://a.test/,2031-01-01,done\n",
 	} {
 		const want = "line 1 or line 2 could be the header row"
@@ -106,9 +128,12 @@ func TestCodesThatAreNotFound(t *testing.T) {
 	for file, want := range map[string]bool{
 		"Source,Destination\n/a,https://a.test/\n":       true,
 		"from,to,code\n/a,https://a.test/,301\n":         true,
-		"name,url,slug\na,https://a.test/,\n":            true,
+		"name,url\na,https://a.test/\n":                  true,
 		`[{"from":"/a","url":"https://a.test/"}]`:        true,
 		"url,slug\nhttps://a.test/,\nhttps://b.test/,b":  false,
+		"name,url,slug\na,https://a.test/,\n":            false,
+		"from,to,code\n/a,https://a.test/,a\n":           false,
+		`{"url":"https://a.test/","title":"A"}`:          false,
 		"url\nhttps://a.test/\n":                         false,
 		"https://a.test/\n":                              false,
 		"reason,url,slug\nline 2: no,https://a.test/,\n": false,

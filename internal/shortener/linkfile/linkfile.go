@@ -160,11 +160,12 @@ func (f *File) DropsCodes() bool { return f.m.lostCodes }
 var errNoCodes = errors.New("no column is known to have short codes: " +
 	"if one has them, use --map COLUMN=code; for new keys, leave out --keep-codes")
 
-// CheckCodes returns a *ColumnError if Options.KeepCodes has kept no code of the rows so far, although
-// the file has other columns than that of the URLs. The caller should ask before it creates a link.
+// CheckCodes returns a *ColumnError if Options.KeepCodes has found no column of codes in the rows so
+// far, although another column could have them. The caller should ask before it creates a link.
+// An empty column of codes is no fault: a script's file may have no codes on some days.
 func (f *File) CheckCodes() error {
 	m := f.m
-	if !m.KeepCodes || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {
+	if !m.KeepCodes || !m.guessed || m.anyCode || m.isRejects || f.links == 0 || len(m.tallies) < 2 {
 		return nil
 	}
 	return &ColumnError{error: errNoCodes, Field: fieldCode, Columns: f.Columns()}

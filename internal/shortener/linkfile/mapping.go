@@ -20,7 +20,7 @@ type mapping struct {
 	last      *columns         // those of the last row
 	risks     map[string]*risk // a cache of riskOf
 	sawCodes  bool             // some row had a column with keys or short codes
-	anyCode   bool             // some row had a value in such a column
+	anyCode   bool             // the same, but a column that may have statuses counts only with a code
 	guessed   bool             // see File.IsGuessed
 	isRejects bool             // the file has rejected rows
 	lostCodes bool             // see File.DropsCodes
@@ -150,7 +150,7 @@ func (m *mapping) bind(c *columns) {
 		}
 	}
 	m.guessed = m.guessed || c.product == generic && !c.export && !c.verbatim
-	m.sawCodes = m.sawCodes || c.hasCodes() || c.has(fieldKey) || c.has(fieldAlias) && !c.flagAlias
+	m.sawCodes = m.sawCodes || c.namesCodes()
 	if !m.KeepCodes && !c.exact && c.hasCodes() {
 		m.note(noteNewKeys)
 	}

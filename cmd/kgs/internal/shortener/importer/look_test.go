@@ -49,7 +49,7 @@ func TestKeepCodesNeedsAColumn(t *testing.T) {
 }
 
 func TestCodesFarDownInAFileCount(t *testing.T) {
-	file := "url,slug\n" + strings.Repeat("http://a/,\n", batchLines+1) + "http://b/,last\n"
+	file := strings.Repeat(`{"url":"http://a/","note":"x"}`+"\n", batchLines+1) + `{"url":"http://b/","slug":"last"}`
 	got := kgs.Run(t, "", "links", "import", clitest.WriteFile(t, file), "--keep-codes", "--addr", newLinkAPI(t, healthy).url)
 	if got.Code != cli.ExitOK || !strings.HasSuffix(got.Stdout, "last\thttp://b/\n") {
 		t.Errorf("got exit code %d, want the last link with its code: %s", got.Code, got.Stderr)
