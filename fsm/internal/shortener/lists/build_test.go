@@ -99,6 +99,30 @@ func TestCachedCountsFollowChangesAndEndWithTheBuild(t *testing.T) {
 	txntest.Equal(t, len(b.indexes.counts), 0)
 }
 
+// A replica that has restarted has no cache. Its writes must be the same, or the hash chains would differ.
+func TestTheCacheDoesNotChangeTheWrites(t *testing.T) {
+	link := &pb.Link{Url: "u", Tags: []string{"a", "b"}}
+	running, restarting := newBuilder(t), newBuilder(t)
+
+	// The count of the tag "b" appears, vanishes and returns.
+	changes := [][2]*pb.Link{{nil, link}, {link, nil}, {nil, link}, {link, nil}}
+	for entry, steps := range []int{1, 1, 0, 16} {
+		restarting.Check(restarting.indexes.Load(restarting.DB))
+		for _, b := range []builder{running, restarting} {
+			b.Apply(func() {
+				for range steps {
+					b.indexes.Build(&pb.BuildIndex{Index: uint32(newest)})
+				}
+				b.indexes.Update("added", changes[entry][0], changes[entry][1])
+				b.indexes.WriteTagCounts()
+			})
+		}
+		txntest.Equal(t, running.DB.Applied(), restarting.DB.Applied())
+	}
+
+	txntest.Equal(t, running.count(), builtLinks)
+}
+
 func TestAFullCountCacheStillFollowsChanges(t *testing.T) {
 	cache := countCache{}
 	for i := range maxCachedCounts + 10 {
