@@ -63,7 +63,10 @@ func (f *Flags) explain(cmd *cobra.Command, err error) error {
 
 // Explain adds advice to an error.
 func Explain(err error) error {
-	if refusal, ok := errors.AsType[*client.Error](err); ok && advice[refusal.Code] != "" {
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code != "" {
+		if advice[refusal.Code] == "" {
+			return err // a node has answered, so the proxy is not at fault
+		}
 		return fmt.Errorf("%w; %s", err, advice[refusal.Code])
 	}
 	proxied, isProxied := errors.AsType[*client.ProxyError](err)

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -66,6 +67,21 @@ func TestExplainDoesNotBlameAWorkingProxy(t *testing.T) {
 	got := explainThrough(t, proxy, "http://node.example:8080")
 	if !strings.Contains(got, "link_not_found") || strings.Contains(got, "proxy") {
 		t.Errorf("got %q, want only the node's refusal", got)
+	}
+}
+
+// One node is down and the other refuses. Its answer shows that the proxy works.
+func TestExplainDoesNotBlameTheProxyIfAnyNodeAnswers(t *testing.T) {
+	down := &client.ProxyError{
+		Proxy: &url.URL{Scheme: "http", Host: "127.0.0.1:1"},
+		Node:  &url.URL{Scheme: "http", Host: "node.example:8080"},
+		Err:   &client.Error{Status: http.StatusBadGateway},
+	}
+	refusal := &client.Error{Status: http.StatusServiceUnavailable, Code: client.CodeStopped}
+
+	got := Explain(errors.Join(refusal, down)).Error()
+	if strings.Contains(got, "check the proxy") {
+		t.Errorf("got %q, want no advice about the proxy", got)
 	}
 }
 
