@@ -132,7 +132,7 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	within := max(remote.ProbeTimeout, r.TimeoutOr(s.Cmd, remote.ProbeTimeout)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.HTTPClient(), stopped.Survivor(), within)
 	if r.knownHost != "" {
-		if err := view.trustResolver(ctx, r.knownHost); err != nil {
+		if err := view.trustResolver(ctx, r.HTTPClient(), r.knownHost, within); err != nil {
 			return err
 		}
 	}
@@ -165,18 +165,30 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 
 // trustResolver counts the members whose names do not resolve as stopped. Kubernetes and Compose drop the name of a
 // stopped container, but a resolver that is down or in another network would know no member either. So it must know a host.
-func (v survivorView) trustResolver(ctx context.Context, knownHost string) error {
-	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
+func (v survivorView) trustResolver(ctx context.Context, web *http.Client, knownHost string, within time.Duration) error {
+	lookup, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
-	if _, err := net.DefaultResolver.LookupHost(ctx, knownHost); err != nil {
+	if _, err := net.DefaultResolver.LookupHost(lookup, knownHost); err != nil {
 		return fmt.Errorf("--known-host: %w; so the members cannot be asked from here", err)
 	}
 
+	// The resolver may be slow, or have only just come back. So the members get another lookup, with as much time.
+	var asked sync.WaitGroup
 	for i := range v.Members {
-		if m := &v.Members[i]; m.unnamed {
-			m.absent, m.State = true, "stopped: its name does not resolve"
+		m := &v.Members[i]
+		if !m.unnamed {
+			continue
 		}
+
+		m.unnamed, m.State = false, ""
+		asked.Go(func() {
+			m.probe(ctx, web, max(within, resolveTimeout))
+			if m.unnamed {
+				m.absent, m.State = true, "stopped: its name does not resolve"
+			}
+		})
 	}
+	asked.Wait()
 	return nil
 }
 
@@ -271,6 +283,8 @@ func describeAnswer(notReady error) string {
 	switch {
 	case errors.As(notReady, new(*tls.CertificateVerificationError)):
 		return "but its certificate cannot be verified: set the cluster's CA with --ca"
+	case errors.Is(notReady, context.DeadlineExceeded): // without --ca, a busy machine first has to load its own CAs
+		return "but not in time: with TLS, set the cluster's CA with --ca; otherwise raise --timeout"
 	case errors.As(notReady, new(*url.Error)):
 		return "but not like a kgs node: " + remote.Reason(notReady)
 	}

@@ -46,7 +46,8 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 		"not ready":                  {unready, nobody, "stop it"},
 		"a certificate of nobody":    {secure.URL, nobody, "--ca"},
 		"not the protocol":           {strings.Replace(ready, "http:", "https:", 1), nobody, "--force"},
-		"says nothing":               {"http://" + silent.Addr().String(), nobody, "--force"},
+		"says nothing":               {"http://" + silent.Addr().String(), nobody, "--timeout"},
+		"says nothing, with TLS":     {"https://" + silent.Addr().String(), nobody, "--ca"},
 		"not with HTTP from here":    {"http://" + nobody, silent.Addr().String(), "cluster address"},
 		"its HTTP port is not known": {"", silent.Addr().String(), "cluster address"},
 		"an address of nothing":      {"http://" + nobody, "127.0.0.1", "cannot be asked"},
@@ -55,7 +56,7 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			web := &http.Client{}
-			if name == "says nothing" { // all others answer at once, or as soon as a busy machine lets them
+			if strings.HasPrefix(name, "says nothing") { // all others answer at once, or as soon as a busy machine lets them
 				web.Timeout = 50 * time.Millisecond
 			}
 			view := newSurvivorView(t.Context(), web, cluster.Survivor{Node: "n1", Members: []cluster.SurvivorMember{
@@ -90,7 +91,7 @@ func TestAKnownHostLetsUnresolvedMembersCountAsStopped(t *testing.T) {
 
 		var err error
 		if c.knownHost != "" {
-			err = view.trustResolver(t.Context(), c.knownHost)
+			err = view.trustResolver(t.Context(), web, c.knownHost, check.Patience)
 		}
 		if err == nil {
 			err = view.checkMajorityLost()
@@ -98,6 +99,19 @@ func TestAKnownHostLetsUnresolvedMembersCountAsStopped(t *testing.T) {
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: refusal %v, want %q", name, err, c.want)
 		}
+	}
+}
+
+// The resolver may have been on a lost machine too, and come back after the members were asked.
+func TestAKnownHostDoesNotExcuseAnEarlierFailureOfTheResolver(t *testing.T) {
+	ready := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(200, "ok")})
+	view := survivorView{Members: []memberView{{ID: "n2", HTTP: ready, unnamed: true}}}
+	if err := view.trustResolver(t.Context(), &http.Client{}, "127.0.0.1", check.Patience); err != nil {
+		t.Fatal(err)
+	}
+
+	if err := view.checkMajorityLost(); err == nil || !strings.Contains(err.Error(), "is ready") {
+		t.Errorf("refusal %v, want one because n2 is ready", err)
 	}
 }
 
