@@ -84,19 +84,20 @@ but the right to write to DIR. The cluster must have a leader. The node also sto
 token in DIR/admin.token. Earlier tokens stay valid.`,
 		Example: `  kgs token recover --data-dir /var/lib/kgs`,
 		Args:    cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+		// f.Run would fail if KGS_TOKEN_FILE names the file that is lost.
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if dataDir == "" {
-				return cli.Local(cli.UsageError(s.Cmd, "set the node's data directory with --data-dir"))
+				return cli.UsageError(cmd, "set the node's data directory with --data-dir")
 			}
 
-			ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+			ctx, cancel := context.WithTimeout(cmd.Context(), f.Timeout)
 			defer cancel()
 			token, err := nodedir.RequestAdminToken(ctx, dataDir)
 			if err != nil {
-				return cli.Local(err)
+				return err
 			}
-			return s.Out.Print(map[string]any{"token": token}, func(t *display.Table) { t.Line("%s", token) })
-		}),
+			return f.Format.Output(cmd).Print(map[string]any{"token": token}, func(t *display.Table) { t.Line("%s", token) })
+		},
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `DIR` of the node")
 	return cmd

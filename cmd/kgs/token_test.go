@@ -64,6 +64,7 @@ func TestTokenRecover(t *testing.T) {
 
 	node := kgs.Start(t, clitest.ServeArgs(t, dir, "--auth", "on"))
 	node.AwaitReady()
+	t.Setenv("KGS_TOKEN_FILE", dir+"/lost.token")
 	var tokens []string
 	for range 2 {
 		got := kgs.Run(t, "", append(args, "1m")...)
