@@ -156,7 +156,7 @@ func noneReady(answers []readiness) error {
 }
 
 // votersIn returns the voters that the ready nodes name. The others may not have heard of a removal. If none is
-// named, it assumes that all nodes vote that answer or are to run.
+// named, it assumes that all nodes vote that answer or are to run. Without --keep, an address stands for a silent one.
 func (r rollout) votersIn(answers []readiness) []string {
 	var voters []string
 	assumed := slices.Clone(r.keep)
@@ -166,6 +166,8 @@ func (r rollout) votersIn(answers []readiness) []string {
 		}
 		if a.node != "" {
 			assumed = append(assumed, a.node)
+		} else if len(r.keep) == 0 {
+			assumed = append(assumed, a.addr)
 		}
 	}
 

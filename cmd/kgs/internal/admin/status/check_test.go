@@ -68,6 +68,8 @@ func TestCheck(t *testing.T) {
 		{"all are stopped", "-ss--", "", "--keep " + three, "no voter is ready: http://127."},
 		{"an earlier release", "rrr--", "", "--keep " + three, ""},
 		{"an earlier release, one stopped", "rsr--", "", "--keep " + three, "not ready: n2"},
+		{"an earlier release, one of five stopped", "rrrrs", "", "", ""},
+		{"an earlier release, two of five stopped", "rrrs-", "", "", "no node can be lost"},
 		{"an earlier release, shrinking", "rrrrr", "", "--keep " + three, "delete voters"},
 	} {
 		args := append([]string{"check", "--timeout", "1ms", "--addr", fakeNodes(t, c.states, c.voters)}, strings.Fields(c.flags)...)
