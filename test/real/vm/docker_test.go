@@ -97,7 +97,7 @@ func testComposeLostMajority(g *guest) {
 	look := procedure(g.t, "compose.yaml", "is lost for good")
 	_, recovery, _ := strings.Cut(look, "&&\n")
 	g.run(compose + "stop n3 n1")
-	g.expectFailure(recovery+" --yes", "n2 answers")
+	g.expectFailure(recovery+" --yes", `n2 (answers|at \S+ is ready)`)
 
 	g.expect(look, `n2 .* stopped`)
 	g.run(procedure(g.t, "compose.yaml", "the newest last entry"))
