@@ -105,7 +105,7 @@ func TestImportOfUnknownColumns(t *testing.T) {
 		p.shows(".import-links", "/spring go.dev/spring")
 		p.until(`$("[name=keep_codes]").checked`)
 
-		// Whoever asks for the codes gets no links without them.
+		// A caller that asks for the codes gets no links without them.
 		p.fill("[data-column=Source]", "")
 		p.until(`!$("[name=keep_codes]").checked`)
 		p.click("[name=keep_codes]")
