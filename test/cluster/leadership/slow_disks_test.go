@@ -52,6 +52,10 @@ func TestP9_SlowDisksElectALeader(t *testing.T) {
 					t.Fatalf("the status finds %v, want all nodes healthy", found)
 				}
 
+				// Split votes cost terms by chance. With a shorter log, the other follower is no rival.
+				c.Net.CutBoth(leader, c.Followers(leader)[1])
+				untilWritten(t, n)
+
 				strike(c, leader)
 				untilWritten(t, n)
 				if got := harness.Term(t, n); got > term+2 {
