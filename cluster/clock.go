@@ -42,7 +42,9 @@ func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockS
 
 func (n *Node) watchClock(ctx context.Context) {
 	n.clock.Run(ctx, clocks.Cluster{
-		Peers: n.peers, Log: n.log, Machine: n.machine,
+		Peers:   n.peers,
+		Log:     n.log,
+		Machine: n.machine,
 		StepDown: func(ctx context.Context) (stuck bool) {
 			if !n.leadership.Serves() {
 				return false

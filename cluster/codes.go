@@ -36,7 +36,10 @@ func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeStat
 		return fsm.CodeState{}, err
 	}
 	state, err := codes.Verify(code)
-	if expires := state.Take.GetExpiresAt(); err != nil || state.Refusal != pb.Code_OK || expires == 0 || expires > n.cfg.Now().UnixMilli() {
+	if expires := state.Take.GetExpiresAt(); err != nil ||
+		state.Refusal != pb.Code_OK ||
+		expires == 0 ||
+		expires > n.cfg.Now().UnixMilli() {
 		return state, err
 	}
 	noChange := &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: space}}}

@@ -10,7 +10,9 @@ import (
 
 func validConfig() Config {
 	return Config{
-		NodeID: "n1", DataDir: "data", ClusterAddr: "127.0.0.1:1",
+		NodeID:         "n1",
+		DataDir:        "data",
+		ClusterAddr:    "127.0.0.1:1",
 		InitialCluster: map[string]string{"n1": "127.0.0.1:1"},
 	}
 }
@@ -23,15 +25,23 @@ func TestConfigValidate(t *testing.T) {
 	}{
 		{"defaults", func(*Config) {}, nil},
 		{"join", func(c *Config) { c.InitialCluster, c.Join = nil, []string{"n9:1"} }, nil},
-		{"join as a non-voter", func(c *Config) { c.InitialCluster, c.Join, c.NonVoter = nil, []string{"n9:1"}, true }, nil},
+		{"join as a non-voter", func(c *Config) {
+			c.InitialCluster = nil
+			c.Join = []string{"n9:1"}
+			c.NonVoter = true
+		}, nil},
 		{"no id", func(c *Config) { c.NodeID = "" }, []string{"node id", "initial cluster"}},
 		{"odd id", func(c *Config) {
 			c.NodeID = "a/b"
 			c.InitialCluster = map[string]string{"a/b": "127.0.0.1:1"}
 		}, []string{`node id "a/b"`}},
 		{"no directory", func(c *Config) { c.DataDir = "" }, []string{"data directory"}},
-		{"no port", func(c *Config) { c.ClusterAddr, c.ClusterAdvertise = "127.0.0.1:", "127.0.0.1:1" }, []string{"cluster address", "no port"}},
-		{"address without port", func(c *Config) { c.ClusterAddr, c.ClusterAdvertise = "n1", "127.0.0.1:1" }, []string{"HOST:PORT"}},
+		{"no port", func(c *Config) {
+			c.ClusterAddr, c.ClusterAdvertise = "127.0.0.1:", "127.0.0.1:1"
+		}, []string{"cluster address", "no port"}},
+		{"address without port", func(c *Config) {
+			c.ClusterAddr, c.ClusterAdvertise = "n1", "127.0.0.1:1"
+		}, []string{"HOST:PORT"}},
 		{"advertises what nobody can dial", func(c *Config) {
 			c.ClusterAddr = "0.0.0.0:1"
 			c.InitialCluster = map[string]string{"n1": "0.0.0.0:1"}
@@ -43,17 +53,23 @@ func TestConfigValidate(t *testing.T) {
 		{"initial cluster and join", func(c *Config) { c.Join = []string{"n9:1"} }, []string{"both"}},
 		{"neither", func(c *Config) { c.InitialCluster = nil }, []string{"neither"}},
 		{"not in the initial cluster", func(c *Config) { c.NodeID = "n2" }, []string{`"n2" is not in the initial cluster (n1=127.0.0.1:1)`}},
-		{"another address there", func(c *Config) { c.ClusterAdvertise = "127.0.0.1:2" }, []string{"advertises 127.0.0.1:2"}},
+		{"another address there", func(c *Config) {
+			c.ClusterAdvertise = "127.0.0.1:2"
+		}, []string{"advertises 127.0.0.1:2"}},
 		{"a first node as a non-voter", func(c *Config) { c.NonVoter = true }, []string{"non-voter"}},
 		{"negative buffer", func(c *Config) { c.BufferMin = -1 }, []string{"buffer of -1"}},
 		{"buffer bounds crossed", func(c *Config) { c.BufferMin, c.BufferMax = 10, 9 }, []string{"buffer of 10 to 9"}},
 		{"heartbeat too short", func(c *Config) { c.Heartbeat = time.Millisecond }, []string{"heartbeat 1ms"}},
 		{"election too long", func(c *Config) { c.Election = time.Hour }, []string{"election 1h"}},
-		{"election below heartbeat", func(c *Config) { c.Heartbeat, c.Election = time.Second, 500*time.Millisecond }, []string{"shorter"}},
+		{"election below heartbeat", func(c *Config) {
+			c.Heartbeat, c.Election = time.Second, 500*time.Millisecond
+		}, []string{"shorter"}},
 		{"no time to restart", func(c *Config) { c.RemoveDeadAfter = 59 * time.Second }, []string{"59s", "1m"}},
 		{"dead before it stops", func(c *Config) { c.RemoveDeadAfter = -time.Minute }, []string{"-1m"}},
 		{"dead after a minute", func(c *Config) { c.RemoveDeadAfter = time.Minute }, nil},
-		{"a small key space", func(c *Config) { c.Keyspace = keyspace.Space{Alphabet: "0123456789", Length: 5} }, []string{"key space"}},
+		{"a small key space", func(c *Config) {
+			c.Keyspace = keyspace.Space{Alphabet: "0123456789", Length: 5}
+		}, []string{"key space"}},
 		{"all faults at once", func(c *Config) { *c = Config{NodeID: "/", Heartbeat: 1, ClusterAddr: "x"} },
 			[]string{"node id", "data directory", "cluster address", "neither", "heartbeat"}},
 	} {

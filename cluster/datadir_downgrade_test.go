@@ -25,8 +25,12 @@ func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var fatal atomic.Pointer[error]
 		cfg := Config{
-			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-			Network: memnet.New().Node("n1"), Fatal: func(err error) { fatal.Store(&err) },
+			NodeID:         "n1",
+			DataDir:        t.TempDir(),
+			ClusterAddr:    "n1:1",
+			InitialCluster: map[string]string{"n1": "n1:1"},
+			Network:        memnet.New().Node("n1"),
+			Fatal:          func(err error) { fatal.Store(&err) },
 		}
 		newer, err := proto.Marshal(&pb.Entry{Version: fsm.Version + 1})
 		if err != nil {
@@ -49,7 +53,8 @@ func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
 			}
 			check.AwaitTrue(t, life, func() bool { return fatal.Load() != nil })
 			said := *fatal.Swap(nil)
-			if !errors.Is(said, fsm.ErrUnknownCommand) || !strings.Contains(said.Error(), fmt.Sprintf("version %d, this program knows %d", fsm.Version+1, fsm.Version)) {
+			if !errors.Is(said, fsm.ErrUnknownCommand) ||
+				!strings.Contains(said.Error(), fmt.Sprintf("version %d, this program knows %d", fsm.Version+1, fsm.Version)) {
 				t.Errorf("%s: %v", life, said)
 			}
 			if at != 0 && n.machine.Applied() != at {

@@ -19,8 +19,12 @@ func TestPeersFileIsRefused(t *testing.T) {
 		if err := os.WriteFile(path, []byte("[]"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		n, err := Open(Config{NodeID: "n1", DataDir: strings.TrimSuffix(path, "/"+file), Network: memnet.New().Node("n1"),
-			InitialCluster: map[string]string{"n1": "127.0.0.1:9080"}})
+		n, err := Open(Config{
+			NodeID:         "n1",
+			DataDir:        strings.TrimSuffix(path, "/"+file),
+			Network:        memnet.New().Node("n1"),
+			InitialCluster: map[string]string{"n1": "127.0.0.1:9080"},
+		})
 		if err == nil {
 			n.Close()
 		}

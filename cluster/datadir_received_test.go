@@ -32,7 +32,10 @@ func TestALostEndOfTheLogIsNoticedAfterAReceivedSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		var cfg cluster.Config
-		applied := write(c.RunJoining("n2", func(joining *cluster.Config) { joining.NonVoter = true; cfg = *joining }))
+		applied := write(c.RunJoining("n2", func(joining *cluster.Config) {
+			joining.NonVoter = true
+			cfg = *joining
+		}))
 		c.Stop("n2")
 		log, err := raftlog.OpenFile(filepath.Join(c.Dir("n2"), "raft"))
 		if err != nil {
@@ -90,8 +93,11 @@ func TestANodeThatStopsDuringARestoreStartsAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg, restoring := c.Config(id), make(chan struct{})
-		begin := sync.OnceFunc(func() { close(restoring) })                 // the leader may send the snapshot again
-		cfg.SlowRestores(func() { begin(); <-time.After(9 * time.Second) }) // longer than Close waits for the leader
+		begin := sync.OnceFunc(func() { close(restoring) }) // the leader may send the snapshot again
+		cfg.SlowRestores(func() {
+			begin()
+			<-time.After(9 * time.Second)
+		}) // longer than Close waits for the leader
 		c.RunWith(cfg)
 		select {
 		case <-restoring:

@@ -37,8 +37,13 @@ func (osDisk) OpenLog(dir string) (Log, error) { return raftlog.OpenFile(dir) }
 // dataDir returns the settings of the data directory.
 func (c Config) dataDir() datadir.Config {
 	dir := datadir.Config{
-		Path: c.DataDir, Node: c.NodeID, CacheBytes: c.CacheBytes, LinkCacheBytes: c.LinkCacheBytes,
-		Files: c.Disk.Files(), Log: c.Logger, Fatal: c.Fatal,
+		Path:           c.DataDir,
+		Node:           c.NodeID,
+		CacheBytes:     c.CacheBytes,
+		LinkCacheBytes: c.LinkCacheBytes,
+		Files:          c.Disk.Files(),
+		Log:            c.Logger,
+		Fatal:          c.Fatal,
 	}
 	if _, ok := c.Disk.(osDisk); !ok {
 		dir.OpenLog = func(path string) (raftlog.Log, error) { return c.Disk.OpenLog(path) }

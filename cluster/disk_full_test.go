@@ -48,7 +48,9 @@ func TestALeaseThatCannotBeReturnedHoldsNobodyUp(t *testing.T) {
 		disk := &fillableDisk{FS: vfs.Default}
 		var slow atomic.Bool
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
-			cfg.Disk, cfg.BufferMin, cfg.BufferMax = disk, 100, 2000
+			cfg.Disk = disk
+			cfg.BufferMin = 100
+			cfg.BufferMax = 2000
 			cfg.SlowApplies(func() {
 				for slow.Load() {
 					time.Sleep(100 * time.Millisecond)

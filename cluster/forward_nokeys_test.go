@@ -75,7 +75,8 @@ func TestKeysForThePatient(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), patience)
 				defer cancel()
 				linked := linkedIn(ctx, through, "new")
-				if patience > 3*time.Second && linked != nil || patience < 3*time.Second && !errors.Is(linked, cluster.ErrBusy) {
+				if patience > 3*time.Second && linked != nil ||
+					patience < 3*time.Second && !errors.Is(linked, cluster.ErrBusy) {
 					t.Errorf("a link within %s: %v", patience, linked)
 				}
 			})
@@ -83,7 +84,8 @@ func TestKeysForThePatient(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), patience)
 				defer cancel()
 				_, taken := through.TakeKeys(ctx, cluster.TakeRequest{Keyspace: "new", Count: 1})
-				if patience > 3*time.Second && taken != nil || patience < 3*time.Second && !errors.Is(taken, cluster.ErrBusy) {
+				if patience > 3*time.Second && taken != nil ||
+					patience < 3*time.Second && !errors.Is(taken, cluster.ErrBusy) {
 					t.Errorf("a key within %s: %v", patience, taken)
 				}
 			})

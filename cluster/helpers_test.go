@@ -15,9 +15,14 @@ func alone(t testing.TB) *Node {
 	t.Helper()
 	const addr = "n1:1"
 	return openAlone(t, Config{
-		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: map[string]string{"n1": addr},
-		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: memnet.New().Node("n1"),
-		Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 10}, // a fuzzer takes 100 million keys at a time
+		NodeID:         "n1",
+		DataDir:        t.TempDir(),
+		ClusterAddr:    addr,
+		InitialCluster: map[string]string{"n1": addr},
+		Heartbeat:      50 * time.Millisecond,
+		Election:       50 * time.Millisecond,
+		Network:        memnet.New().Node("n1"),
+		Keyspace:       keyspace.Space{Alphabet: keyspace.Base62, Length: 10}, // a fuzzer takes 100 million keys at a time
 	})
 }
 

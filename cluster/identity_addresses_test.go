@@ -127,8 +127,12 @@ func TestAReusedHostBelongsToItsNewCluster(t *testing.T) {
 		start := func(id string) {
 			net.Up(hosts[id])
 			n, err := cluster.Open(cluster.Config{
-				NodeID: id, DataDir: filepath.Join(dir, id), ClusterAddr: initial[id], InitialCluster: initial, Network: net.Node(hosts[id]),
-				Fatal: func(err error) { t.Errorf("%s gives up: %v", id, err) },
+				NodeID:         id,
+				DataDir:        filepath.Join(dir, id),
+				ClusterAddr:    initial[id],
+				InitialCluster: initial,
+				Network:        net.Node(hosts[id]),
+				Fatal:          func(err error) { t.Errorf("%s gives up: %v", id, err) },
 			})
 			if err != nil {
 				t.Fatal(err)

@@ -21,7 +21,13 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 		initial := map[string]string{"n1": "n1:1", "n2": "n2:1", "n3": "n3:1", "n4": "n4:1"}
 		network, nodes := memnet.New(), map[string]*Node{}
 		for id, addr := range initial {
-			n, err := Open(Config{NodeID: id, DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: initial, Network: network.Node(id)})
+			n, err := Open(Config{
+				NodeID:         id,
+				DataDir:        t.TempDir(),
+				ClusterAddr:    addr,
+				InitialCluster: initial,
+				Network:        network.Node(id),
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -45,7 +51,11 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			cmd := tokens.Create(fsm.NewToken(), &pb.CreateToken{Role: pb.Role_ADMIN})
 			propose = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodPropose, &clusterpb.ProposeRequest{Commands: []*pb.Command{cmd}}, &clusterpb.ProposeResponse{})
 			take = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodTake, &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 3}}}, &clusterpb.TakeResponse{})
-			join = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodJoin, &clusterpb.JoinRequest{Id: "n5", Disk: "d", Cluster: "n5:1"}, &clusterpb.JoinResponse{})
+			join = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodJoin, &clusterpb.JoinRequest{
+				Id:      "n5",
+				Disk:    "d",
+				Cluster: "n5:1",
+			}, &clusterpb.JoinResponse{})
 			return propose, take, join
 		}
 		for _, to := range []string{leader, next} { // both have a connection now
@@ -74,7 +84,8 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			}
 		}
 		<-time.After(10 * time.Second)
-		if fault := nodes[gone].dir.Fault(); fault == nil || !errors.Is(fault, fsm.ErrNodeConflict) && !errors.As(fault, new(*RefusedError)) {
+		if fault := nodes[gone].dir.Fault(); fault == nil ||
+			!errors.Is(fault, fsm.ErrNodeConflict) && !errors.As(fault, new(*RefusedError)) {
 			t.Errorf("%s was removed and knows only %v", gone, fault)
 		}
 	})

@@ -43,15 +43,23 @@ func TestAUsedUpKeySpaceRests(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		warnings := &lines{}
 		n, err := Open(Config{
-			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-			Network: memnet.New().Node("n1"), Logger: hclog.New(&hclog.LoggerOptions{Output: warnings, Level: hclog.Warn}),
+			NodeID:         "n1",
+			DataDir:        t.TempDir(),
+			ClusterAddr:    "n1:1",
+			InitialCluster: map[string]string{"n1": "n1:1"},
+			Network:        memnet.New().Node("n1"),
+			Logger:         hclog.New(&hclog.LoggerOptions{Output: warnings, Level: hclog.Warn}),
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer n.Close()
 		space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
-		if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space, Floor: 960_000}, nil); err != nil {
+		if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{
+			Name:  "vouchers",
+			Space: space,
+			Floor: 960_000,
+		}, nil); err != nil {
 			t.Fatal(err)
 		}
 		for range 4 {
@@ -94,15 +102,25 @@ func TestTheLastKeysMakeLinks(t *testing.T) {
 		t.Run(fmt.Sprint(wanted), func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				n, err := Open(Config{
-					NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-					Network: memnet.New().Node("n1"), BufferMax: 1000, BufferMin: 100,
+					NodeID:         "n1",
+					DataDir:        t.TempDir(),
+					ClusterAddr:    "n1:1",
+					InitialCluster: map[string]string{"n1": "n1:1"},
+					Network:        memnet.New().Node("n1"),
+					BufferMax:      1000,
+					BufferMin:      100,
 				})
 				if err != nil {
 					t.Fatal(err)
 				}
 				defer n.Close()
 				space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
-				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space, Grow: new(bool), Floor: 990_000}, nil); err != nil {
+				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{
+					Name:  "vouchers",
+					Space: space,
+					Grow:  new(bool),
+					Floor: 990_000,
+				}, nil); err != nil {
 					t.Fatal(err)
 				}
 				for _, count := range []int{2500, 2500, 2500, 2495} {
@@ -141,7 +159,12 @@ func TestTheLastKeysThroughAFollower(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		defer cancel()
 		space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
-		if _, err := n.CreateKeyspace(ctx, KeyspaceRequest{Name: "vouchers", Space: space, Grow: new(bool), Floor: 999_000}, nil); err != nil {
+		if _, err := n.CreateKeyspace(ctx, KeyspaceRequest{
+			Name:  "vouchers",
+			Space: space,
+			Grow:  new(bool),
+			Floor: 999_000,
+		}, nil); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := n.TakeKeys(ctx, TakeRequest{Keyspace: "vouchers", Count: 1000 - left}); err != nil {

@@ -54,9 +54,14 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				var ahead atomic.Int64
 				n, err := Open(Config{
-					NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-					Network: memnet.New().Node("n1"), BufferMax: 2000, BufferMin: 100,
-					Now: func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
+					NodeID:         "n1",
+					DataDir:        t.TempDir(),
+					ClusterAddr:    "n1:1",
+					InitialCluster: map[string]string{"n1": "n1:1"},
+					Network:        memnet.New().Node("n1"),
+					BufferMax:      2000,
+					BufferMin:      100,
+					Now:            func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) },
 				})
 				if err != nil {
 					t.Fatal(err)
@@ -64,7 +69,11 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 				defer n.Close()
 				space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
 				const scattered = 6000
-				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space, Floor: 1_000_000 - 2*scattered}, nil); err != nil {
+				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{
+					Name:  "vouchers",
+					Space: space,
+					Floor: 1_000_000 - 2*scattered,
+				}, nil); err != nil {
 					t.Fatal(err)
 				}
 				for range 4 {

@@ -76,9 +76,16 @@ func TestARefusedGuessIsRemembered(t *testing.T) {
 func TestTakenKeyOfALeaseOnItsWay(t *testing.T) {
 	const addr = "n1:1"
 	n, err := Open(Config{
-		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: map[string]string{"n1": addr},
-		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: memnet.New().Node("n1"),
-		Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 6}, BufferMin: 1_000_000, BufferMax: 1_000_000,
+		NodeID:         "n1",
+		DataDir:        t.TempDir(),
+		ClusterAddr:    addr,
+		InitialCluster: map[string]string{"n1": addr},
+		Heartbeat:      50 * time.Millisecond,
+		Election:       50 * time.Millisecond,
+		Network:        memnet.New().Node("n1"),
+		Keyspace:       keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
+		BufferMin:      1_000_000,
+		BufferMax:      1_000_000,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -44,8 +44,11 @@ func TestReturnManyKeys(t *testing.T) {
 	}
 	check.Bubble(t, func(t *testing.T) {
 		n, err := Open(Config{
-			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-			Network: memnet.New().Node("n1"),
+			NodeID:         "n1",
+			DataDir:        t.TempDir(),
+			ClusterAddr:    "n1:1",
+			InitialCluster: map[string]string{"n1": "n1:1"},
+			Network:        memnet.New().Node("n1"),
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -105,8 +108,11 @@ func TestReturnManyKeysAndGiveUp(t *testing.T) {
 		defer giveUp()
 		var untilGivingUp atomic.Int32 // log entries
 		cfg := Config{
-			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-			Network: memnet.New().Node("n1"),
+			NodeID:         "n1",
+			DataDir:        t.TempDir(),
+			ClusterAddr:    "n1:1",
+			InitialCluster: map[string]string{"n1": "n1:1"},
+			Network:        memnet.New().Node("n1"),
 		}
 		cfg.SlowApplies(func() {
 			if untilGivingUp.Add(-1) == 0 {
@@ -140,8 +146,11 @@ func TestReturnManyKeysWhileOneIsBound(t *testing.T) {
 	}
 	check.Bubble(t, func(t *testing.T) {
 		n, err := Open(Config{
-			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-			Network: memnet.New().Node("n1"),
+			NodeID:         "n1",
+			DataDir:        t.TempDir(),
+			ClusterAddr:    "n1:1",
+			InitialCluster: map[string]string{"n1": "n1:1"},
+			Network:        memnet.New().Node("n1"),
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -163,7 +172,11 @@ func TestReturnManyKeysWhileOneIsBound(t *testing.T) {
 		switch linked := <-bound; {
 		case errors.Is(linked, fsm.ErrKeyNotTaken) && o.Err == nil:
 			t.Log("it was returned first")
-		case linked != nil || o.Count != len(keys)-1 || !errors.Is(o.Err, fsm.ErrNotReturnable) || !strings.Contains(o.Err.Error(), last) || !strings.Contains(o.Err.Error(), "the other 19999 keys were returned"):
+		case linked != nil ||
+			o.Count != len(keys)-1 ||
+			!errors.Is(o.Err, fsm.ErrNotReturnable) ||
+			!strings.Contains(o.Err.Error(), last) ||
+			!strings.Contains(o.Err.Error(), "the other 19999 keys were returned"):
 			t.Errorf("the link: %v; the keys: %v", linked, o.Err)
 		}
 	})

@@ -29,8 +29,13 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	switch {
 	case r.Terms != CodeTerms{} || n.machine.IsRedeemable(r.Keyspace):
 		grants, logged, err = n.keyRequests.TakeCodes(ctx, &pb.TakeCodes{
-			Keyspace: r.Keyspace, Count: uint64(r.Count), Owner: r.Owner,
-			Label: r.Terms.Label, Uses: r.Terms.Uses, ExpiresAt: r.Terms.ExpiresAt, Ttl: r.Terms.TTL.Milliseconds(),
+			Keyspace:  r.Keyspace,
+			Count:     uint64(r.Count),
+			Owner:     r.Owner,
+			Label:     r.Terms.Label,
+			Uses:      r.Terms.Uses,
+			ExpiresAt: r.Terms.ExpiresAt,
+			Ttl:       r.Terms.TTL.Milliseconds(),
 		}, r.Idempotency.command())
 	case r.Idempotency != nil && !r.Buffered:
 		grants, logged, err = n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.command())
@@ -44,9 +49,13 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 		return Keys{}, err
 	}
 	keys := Keys{
-		Keyspace: cmp.Or(r.Keyspace, fsm.DefaultKeyspace), Length: len(grants[0].Keys) / int(grants[0].Count), Bytes: grants[0].Keys,
-		Receipt: n.keyRequests.Receipt(id, grants, r.Owner),
-		Index:   logged.GetIndex(), Replayed: logged.GetReplayed(), Take: logged.GetTake(),
+		Keyspace:  cmp.Or(r.Keyspace, fsm.DefaultKeyspace),
+		Length:    len(grants[0].Keys) / int(grants[0].Count),
+		Bytes:     grants[0].Keys,
+		Receipt:   n.keyRequests.Receipt(id, grants, r.Owner),
+		Index:     logged.GetIndex(),
+		Replayed:  logged.GetReplayed(),
+		Take:      logged.GetTake(),
 		ExpiresAt: logged.GetExpiresAt(),
 	}
 	for _, g := range grants[1:] {
@@ -63,7 +72,13 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 // says so. Count is then set despite the error; if the outcome is unknown, it is a lower bound.
 func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *Idempotency) Outcome {
 	r := n.keyRequests.Return(ctx, &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}, idem.command())
-	o := Outcome{Err: r.Err, Count: r.Count, Index: r.Last.GetIndex(), Replayed: r.Last.GetReplayed(), Key: r.Last.GetKey()}
+	o := Outcome{
+		Err:      r.Err,
+		Count:    r.Count,
+		Index:    r.Last.GetIndex(),
+		Replayed: r.Last.GetReplayed(),
+		Key:      r.Last.GetKey(),
+	}
 	if as != "" && errors.Is(o.Err, fsm.ErrInvalidReceipt) { // added here, because the state machine's texts are replicated
 		o.Err = fmt.Errorf("%w, or the keys were taken by an owner other than %q", o.Err, as)
 	}

@@ -18,9 +18,19 @@ func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idem
 	rand.Read(secret)
 	return n.changeKeyspace(ctx, &pb.Command{Idempotency: idem.command(), Op: &pb.Command_CreateKeyspace{
 		CreateKeyspace: &pb.CreateKeyspace{Floor: r.Floor, Keyspace: &pb.Keyspace{
-			Name: r.Name, Alphabet: r.Space.Alphabet, Length: uint32(r.Space.Length), Prefix: r.Space.Prefix,
-			Check: r.Space.Check, CaseInsensitive: r.Space.CaseInsensitive, Blocklist: r.Blocklist, Grow: r.Grow, PermutationKey: secret,
-			RequireReceipt: r.RequireReceipt, Redeemable: r.Redeemable, Restricted: r.Restricted, Standalone: r.Standalone,
+			Name:            r.Name,
+			Alphabet:        r.Space.Alphabet,
+			Length:          uint32(r.Space.Length),
+			Prefix:          r.Space.Prefix,
+			Check:           r.Space.Check,
+			CaseInsensitive: r.Space.CaseInsensitive,
+			Blocklist:       r.Blocklist,
+			Grow:            r.Grow,
+			PermutationKey:  secret,
+			RequireReceipt:  r.RequireReceipt,
+			Redeemable:      r.Redeemable,
+			Restricted:      r.Restricted,
+			Standalone:      r.Standalone,
 		}}}})
 }
 
@@ -32,8 +42,14 @@ func (n *Node) UpdateKeyspace(ctx context.Context, name string, grow *bool, idem
 // ChangeKeyspace changes the settings of a key space that can change.
 func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idempotency) (CreatedKeyspace, error) {
 	return n.changeKeyspace(ctx, &pb.Command{Idempotency: idem.command(), Op: &pb.Command_UpdateKeyspace{
-		UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: c.Name, Grow: c.Grow, RequireReceipt: c.RequireReceipt, Floor: c.Floor,
-			AcceptLostRedemptions: c.AcceptLostRedemptions, Restricted: c.Restricted}}})
+		UpdateKeyspace: &pb.UpdateKeyspace{
+			Keyspace:              c.Name,
+			Grow:                  c.Grow,
+			RequireReceipt:        c.RequireReceipt,
+			Floor:                 c.Floor,
+			AcceptLostRedemptions: c.AcceptLostRedemptions,
+			Restricted:            c.Restricted,
+		}}})
 }
 
 // changeKeyspace applies cmd and returns the key space. The statistics of its newest length are from the
@@ -54,8 +70,10 @@ func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeys
 		}
 	}
 	return CreatedKeyspace{
-		Stats: keyrequests.Usage(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}, n.cfg.Now()), New: r.Count > 0,
-		Index: r.Index, Replayed: r.Replayed,
+		Stats:    keyrequests.Usage(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}, n.cfg.Now()),
+		New:      r.Count > 0,
+		Index:    r.Index,
+		Replayed: r.Replayed,
 	}, err
 }
 

@@ -22,7 +22,12 @@ func (n *Node) leaderWork() leadership.Work {
 				n.issuer.Prefill()
 			},
 			tokens.Rule{
-				Required: n.cfg.AdminToken != nil, Machine: n.machine, Peers: n.peers, Proposer: n.proposer, Log: n.log, Audit: n.cfg.AuditLogger,
+				Required: n.cfg.AdminToken != nil,
+				Machine:  n.machine,
+				Peers:    n.peers,
+				Proposer: n.proposer,
+				Log:      n.log,
+				Audit:    n.cfg.AuditLogger,
 			}.Run,
 			n.issuer.CountLost,
 			n.upkeep.ClaimAliases,
@@ -50,8 +55,15 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	n.clock.Verify(ctx, n.peers)
 	n.issuer.DrawJump(term, n.transport.HandedOver())
 	return membership.Founder{
-		ID: n.dir.ID, Keyspace: n.cfg.Keyspace, Machine: n.machine, Peers: n.peers, Log: n.log,
-		Proposer: n.proposer, Leadership: n.leadership, Transfers: n.transfers, Upgrader: n.upgrades,
+		ID:         n.dir.ID,
+		Keyspace:   n.cfg.Keyspace,
+		Machine:    n.machine,
+		Peers:      n.peers,
+		Log:        n.log,
+		Proposer:   n.proposer,
+		Leadership: n.leadership,
+		Transfers:  n.transfers,
+		Upgrader:   n.upgrades,
 	}.Form(ctx, term)
 }
 

@@ -14,7 +14,9 @@ import (
 // entries at once: that they were away is no news of this term.
 func TestWhoLeadsAgainSendsAtOnce(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Heartbeat, cfg.Election = 3*time.Second, 3*time.Second })
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			cfg.Heartbeat, cfg.Election = 3*time.Second, 3*time.Second
+		})
 		first := c.WaitLeader()
 		<-time.After(5 * time.Second)
 		c.Isolate(first)

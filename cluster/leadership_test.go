@@ -25,8 +25,12 @@ func TestTheFirstEntryKnowsTheMembers(t *testing.T) {
 		nodes := map[string]*Node{}
 		for id, addr := range initial {
 			n, err := Open(Config{
-				NodeID: id, DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: initial,
-				HTTPAdvertise: "http://" + id, Network: net.Node(id),
+				NodeID:         id,
+				DataDir:        t.TempDir(),
+				ClusterAddr:    addr,
+				InitialCluster: initial,
+				HTTPAdvertise:  "http://" + id,
+				Network:        net.Node(id),
 			})
 			if err != nil {
 				t.Fatal(err)

@@ -24,18 +24,29 @@ type lifecycleNode struct{ n *Node }
 // newLifecycle returns the node's loop, which does nothing before Run.
 func (n *Node) newLifecycle() *lifecycle.Loop {
 	return lifecycle.NewLoop(lifecycle.Config{
-		File: n.dir.ID, Roster: n.roster, Node: lifecycleNode{n},
-		Greet:   func(target string) (identity.Meeting, error) { return n.mux.Greet(target, n.mux.DialTimeout()) },
-		Address: n.cfg.ClusterAdvertise, Initial: n.cfg.InitialCluster, InitialList: n.cfg.initialCluster(), Join: n.cfg.Join,
-		Heartbeat: n.cfg.Heartbeat, Log: n.log,
+		File:        n.dir.ID,
+		Roster:      n.roster,
+		Node:        lifecycleNode{n},
+		Greet:       func(target string) (identity.Meeting, error) { return n.mux.Greet(target, n.mux.DialTimeout()) },
+		Address:     n.cfg.ClusterAdvertise,
+		Initial:     n.cfg.InitialCluster,
+		InitialList: n.cfg.initialCluster(),
+		Join:        n.cfg.Join,
+		Heartbeat:   n.cfg.Heartbeat,
+		Log:         n.log,
 	})
 }
 
 func (l lifecycleNode) Facts() lifecycle.Facts {
 	n := l.n
 	f := lifecycle.Facts{
-		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.router.Current().ID != "", CaughtUp: n.progress.EverCaughtUp(),
-		Current: n.progress.CaughtUp() && n.reads.InContact(), Leads: n.leadership.Serves(), Upgraded: n.machine.Version() >= cmdset.IdentityCards,
+		Members:   map[string]string{},
+		Stored:    n.raft.LastIndex(),
+		HasLeader: n.router.Current().ID != "",
+		CaughtUp:  n.progress.EverCaughtUp(),
+		Current:   n.progress.CaughtUp() && n.reads.InContact(),
+		Leads:     n.leadership.Serves(),
+		Upgraded:  n.machine.Version() >= cmdset.IdentityCards,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID
@@ -58,8 +69,13 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
-		Id: n.cfg.NodeID, Disk: n.dir.ID.Name().Disk, Http: n.cfg.HTTPAdvertise, Cluster: n.cfg.ClusterAdvertise,
-		NonVoter: n.cfg.NonVoter && !moves, Commands: n.cfg.commands, Listens: true,
+		Id:       n.cfg.NodeID,
+		Disk:     n.dir.ID.Name().Disk,
+		Http:     n.cfg.HTTPAdvertise,
+		Cluster:  n.cfg.ClusterAdvertise,
+		NonVoter: n.cfg.NonVoter && !moves,
+		Commands: n.cfg.commands,
+		Listens:  true,
 	}
 	if target == "" {
 		return "", n.members.Join(ctx, request)

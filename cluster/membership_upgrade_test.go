@@ -40,7 +40,9 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 				if err := c.Node(id).Propose(t.Context(), newer); !errors.Is(err, cluster.ErrUpgrade) {
 					t.Errorf("%s: through %s: %v", when, id, err)
 				}
-				if s, err := c.Node(id).Keyspace(t.Context(), cluster.Linearizable, ""); err != nil || s.Grows || !strings.Contains(s.GrowthBlocked, "upgraded") {
+				if s, err := c.Node(id).Keyspace(t.Context(), cluster.Linearizable, ""); err != nil ||
+					s.Grows ||
+					!strings.Contains(s.GrowthBlocked, "upgraded") {
 					t.Errorf("%s: %s says of the key space %+v, %v", when, id, s, err)
 				}
 			}
@@ -71,7 +73,8 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 		}
 		c.RunJoining("n4", nil)
 		check.AwaitTrue(t, "n4 is refused", func() bool { return c.Fatal("n4") != nil })
-		if said := c.Fatal("n4"); !errors.Is(said, cluster.ErrUpgrade) || !strings.Contains(said.Error(), "upgrade n4 first") {
+		if said := c.Fatal("n4"); !errors.Is(said, cluster.ErrUpgrade) ||
+			!strings.Contains(said.Error(), "upgrade n4 first") {
 			t.Errorf("n4: %v", said)
 		}
 	})

@@ -18,8 +18,20 @@ func BridgeRaftMetrics(registry prometheus.Registerer) error { return raftmetric
 
 func (n *Node) metricSources() metrics.Sources {
 	return metrics.Sources{
-		Dir: n.dir, Raft: n.raft, Client: n.client, Peers: n.peers, Router: n.router, Leadership: n.leadership, Issuer: n.issuer, Proposer: n.proposer,
-		Reads: n.reads, Members: n.members, Clock: n.clock, Health: n.health, Delays: n.delays, Divergence: n.divergence,
-		Lifecycle: n.lifecycle,
+		Dir:        n.dir,
+		Raft:       n.raft,
+		Client:     n.client,
+		Peers:      n.peers,
+		Router:     n.router,
+		Leadership: n.leadership,
+		Issuer:     n.issuer,
+		Proposer:   n.proposer,
+		Reads:      n.reads,
+		Members:    n.members,
+		Clock:      n.clock,
+		Health:     n.health,
+		Delays:     n.delays,
+		Divergence: n.divergence,
+		Lifecycle:  n.lifecycle,
 	}
 }

@@ -15,7 +15,13 @@ import (
 // TestMetricsOfTwoOpens: a process may open its node again, with one registry.
 func TestMetricsOfTwoOpens(t *testing.T) {
 	registry := prometheus.NewRegistry()
-	cfg := Config{NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"}, Registry: registry}
+	cfg := Config{
+		NodeID:         "n1",
+		DataDir:        t.TempDir(),
+		ClusterAddr:    "n1:1",
+		InitialCluster: map[string]string{"n1": "n1:1"},
+		Registry:       registry,
+	}
 	for range 2 {
 		cfg.Network = memnet.New().Node("n1")
 		n, err := Open(cfg)

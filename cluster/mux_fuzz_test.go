@@ -87,7 +87,11 @@ func (target *wireTarget) conversations(t testing.TB) (all [][]byte) {
 	header := raft.RPCHeader{ProtocolVersion: 3, ID: []byte("n"), Addr: []byte("n:1")}
 	for _, what := range []func(*raftnet.Transport){
 		func(tr *raftnet.Transport) {
-			tr.AppendEntries("a", "a", &raft.AppendEntriesRequest{RPCHeader: header, Term: 7, Entries: []*raft.Log{{Index: 1, Term: 1, Data: []byte("x")}}}, &raft.AppendEntriesResponse{})
+			tr.AppendEntries("a", "a", &raft.AppendEntriesRequest{
+				RPCHeader: header,
+				Term:      7,
+				Entries:   []*raft.Log{{Index: 1, Term: 1, Data: []byte("x")}},
+			}, &raft.AppendEntriesResponse{})
 		},
 		func(tr *raftnet.Transport) {
 			tr.RequestVote("a", "a", &raft.RequestVoteRequest{RPCHeader: header, Term: 7}, &raft.RequestVoteResponse{})

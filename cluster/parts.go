@@ -22,57 +22,165 @@ import (
 // The order matters: a part that gets a field of n before it is set keeps the nil pointer.
 func (n *Node) assemble() {
 	n.disks = health.NewDisks(health.DisksConfig{
-		Self: n.cfg.NodeID, Disk: n.dir.Disk, Peers: n.peers, Raft: n.raft, Log: n.log, Transfer: n.transferToAny,
+		Self:     n.cfg.NodeID,
+		Disk:     n.dir.Disk,
+		Peers:    n.peers,
+		Raft:     n.raft,
+		Log:      n.log,
+		Transfer: n.transferToAny,
 	})
 	n.proposer = propose.New(n.ctx, propose.Config{
-		Node: n.cfg.NodeID, Raft: n.raft, Futures: n.futures, Machine: n.machine,
-		Time: n.clock.EntryTime, Admit: n.disks.Admit, Network: n.transport, Tracer: n.cfg.Tracer,
+		Node:    n.cfg.NodeID,
+		Raft:    n.raft,
+		Futures: n.futures,
+		Machine: n.machine,
+		Time:    n.clock.EntryTime,
+		Admit:   n.disks.Admit,
+		Network: n.transport,
+		Tracer:  n.cfg.Tracer,
 	})
 	n.issuer = issuer.New(issuer.Config{
-		Leadership: n.leadership, Proposer: n.proposer, Machine: n.machine, Disk: n.dir.Disk, Log: n.log,
-		Spawn: n.spawn, Stopping: n.stopping.Load, Commands: n.cfg.commands,
-		BufferMin: n.cfg.BufferMin, BufferMax: n.cfg.BufferMax, Reserved: n.cfg.Reserved, NoJumps: n.cfg.NoJumps, Issued: n.cfg.Issued,
+		Leadership: n.leadership,
+		Proposer:   n.proposer,
+		Machine:    n.machine,
+		Disk:       n.dir.Disk,
+		Log:        n.log,
+		Spawn:      n.spawn,
+		Stopping:   n.stopping.Load,
+		Commands:   n.cfg.commands,
+		BufferMin:  n.cfg.BufferMin,
+		BufferMax:  n.cfg.BufferMax,
+		Reserved:   n.cfg.Reserved,
+		NoJumps:    n.cfg.NoJumps,
+		Issued:     n.cfg.Issued,
 	})
-	n.writes = writes.NewWriter(writes.Config{Router: n.router, Machine: n.machine, Disk: n.dir.Disk, Reads: n.reads, Now: n.cfg.Now})
+	n.writes = writes.NewWriter(writes.Config{
+		Router:  n.router,
+		Machine: n.machine,
+		Disk:    n.dir.Disk,
+		Reads:   n.reads,
+		Now:     n.cfg.Now,
+	})
 	n.keyRequests = &keyrequests.Handler{
-		Machine: n.machine, Issuer: n.issuer, Router: n.router, Writes: n.writes, Reads: n.reads, Spawn: n.spawn,
+		Machine: n.machine,
+		Issuer:  n.issuer,
+		Router:  n.router,
+		Writes:  n.writes,
+		Reads:   n.reads,
+		Spawn:   n.spawn,
 	}
 	n.keptVisits = upkeep.VisitFiles{FS: n.dir.Files(), Dir: n.dir.Path(), Disk: n.dir.Disk, Log: n.log}
 	n.leaderWrites = &writes.Leader{
-		Node: n.cfg.NodeID, Leadership: n.leadership, Issuer: n.issuer, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now,
+		Node:       n.cfg.NodeID,
+		Leadership: n.leadership,
+		Issuer:     n.issuer,
+		Proposer:   n.proposer,
+		Machine:    n.machine,
+		Now:        n.cfg.Now,
 	}
 	n.transfers = transfer.New(transfer.Config{
-		Node: n.cfg.NodeID, Leadership: n.leadership, Issuer: n.issuer, Router: n.router, Peers: n.peers,
-		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Health: n.health, Log: n.log, Spawn: n.spawn,
+		Node:       n.cfg.NodeID,
+		Leadership: n.leadership,
+		Issuer:     n.issuer,
+		Router:     n.router,
+		Peers:      n.peers,
+		Raft:       n.raft,
+		Futures:    n.futures,
+		Transport:  n.transport,
+		Disk:       n.dir.Disk,
+		Health:     n.health,
+		Log:        n.log,
+		Spawn:      n.spawn,
 	})
 	n.failover = failover.New(failover.Config{
-		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.router, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
-		Raft: n.raft, Logs: n.dir.Logs, Writes: n.health.Writes, Log: n.log, DB: n.dir.DB,
-		Health: n.health, Heartbeat: n.cfg.Heartbeat, Transport: n.transport, RoundTrips: &n.transport.RoundTrips,
+		Node:        n.cfg.NodeID,
+		Disconnects: n.disconnects,
+		Router:      n.router,
+		Peers:       n.peers,
+		Client:      n.client,
+		Dial:        n.cfg.Network.Dial,
+		Raft:        n.raft,
+		Logs:        n.dir.Logs,
+		Writes:      n.health.Writes,
+		Log:         n.log,
+		DB:          n.dir.DB,
+		Health:      n.health,
+		Heartbeat:   n.cfg.Heartbeat,
+		Transport:   n.transport,
+		RoundTrips:  &n.transport.RoundTrips,
 	})
-	n.upkeep = &upkeep.Tasks{Leadership: n.leadership, Proposer: n.proposer, Members: n.peers, Machine: n.machine, Now: n.cfg.Now}
+	n.upkeep = &upkeep.Tasks{
+		Leadership: n.leadership,
+		Proposer:   n.proposer,
+		Members:    n.peers,
+		Machine:    n.machine,
+		Now:        n.cfg.Now,
+	}
 	n.members = membership.New(n.ctx, membership.Config{
-		Self: n.cfg.NodeID, Address: n.cfg.ClusterAdvertise, Raft: n.raft, Futures: n.futures, Machine: n.machine,
-		Peers: n.peers, Client: n.client, Log: n.log, Audit: n.cfg.AuditLogger,
-		Leadership: n.leadership, Proposer: n.proposer, Transfers: n.transfers, Disks: n.disks,
-		OwnStatus: n.ownStatus, Lifecycle: n.lifecycle, Mux: n.mux,
+		Self:       n.cfg.NodeID,
+		Address:    n.cfg.ClusterAdvertise,
+		Raft:       n.raft,
+		Futures:    n.futures,
+		Machine:    n.machine,
+		Peers:      n.peers,
+		Client:     n.client,
+		Log:        n.log,
+		Audit:      n.cfg.AuditLogger,
+		Leadership: n.leadership,
+		Proposer:   n.proposer,
+		Transfers:  n.transfers,
+		Disks:      n.disks,
+		OwnStatus:  n.ownStatus,
+		Lifecycle:  n.lifecycle,
+		Mux:        n.mux,
 	})
 	n.tokens = &tokens.Checker{
-		Setting: n.cfg.AdminToken != nil, IsNew: n.lifecycle.Card().MemberAt == 0, Machine: n.machine, Disk: n.dir.Disk,
-		Reads: n.reads, Progress: n.progress, Now: n.cfg.Now, Lifecycle: n.lifecycle,
+		Setting:   n.cfg.AdminToken != nil,
+		IsNew:     n.lifecycle.Card().MemberAt == 0,
+		Machine:   n.machine,
+		Disk:      n.dir.Disk,
+		Reads:     n.reads,
+		Progress:  n.progress,
+		Now:       n.cfg.Now,
+		Lifecycle: n.lifecycle,
 	}
-	n.changes = &membership.Client{Local: n.members, Router: n.router, Reads: n.reads, Writes: n.writes, CheckToken: n.tokens.Recheck}
+	n.changes = &membership.Client{
+		Local:      n.members,
+		Router:     n.router,
+		Reads:      n.reads,
+		Writes:     n.writes,
+		CheckToken: n.tokens.Recheck,
+	}
 	n.departure = membership.NewDeparture(n.cfg.NodeID, n.router, n.cfg.Leave, n.log)
 	n.divergence = health.NewDivergence(health.DivergenceConfig{
-		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Peers: n.peers, Machine: n.machine, Log: n.log,
+		Self:    raft.ServerID(n.cfg.NodeID),
+		Client:  n.client,
+		Peers:   n.peers,
+		Machine: n.machine,
+		Log:     n.log,
 	})
 	n.upgrades = membership.NewUpgrader(membership.UpgraderConfig{
-		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Proposer: n.proposer, Raft: n.raft, Futures: n.futures,
+		Commands: n.cfg.commands,
+		Machine:  n.machine,
+		Peers:    n.peers,
+		Log:      n.log,
+		Proposer: n.proposer,
+		Raft:     n.raft,
+		Futures:  n.futures,
 	})
 	n.restores = restore.New(n.ctx, restore.Config{
-		Self: n.cfg.NodeID, Dir: n.dir, Machine: n.machine, Peers: n.peers, Log: n.log,
-		Reads: n.reads, Writes: n.writes, Issuer: n.issuer,
-		Leadership: n.leadership, Proposer: n.proposer, Disks: n.disks, LeaderWrites: n.leaderWrites,
+		Self:         n.cfg.NodeID,
+		Dir:          n.dir,
+		Machine:      n.machine,
+		Peers:        n.peers,
+		Log:          n.log,
+		Reads:        n.reads,
+		Writes:       n.writes,
+		Issuer:       n.issuer,
+		Leadership:   n.leadership,
+		Proposer:     n.proposer,
+		Disks:        n.disks,
+		LeaderWrites: n.leaderWrites,
 	})
 }
 
@@ -95,12 +203,25 @@ func (n *Node) startTasks() {
 	n.spawn(func(ctx context.Context) { n.reads.Run(ctx, n.lifecycle.Nudge) })
 	n.spawn(n.dir.NoteCommitted)
 	n.spawn(membership.Registrar{
-		ID: n.dir.ID, HTTP: n.cfg.HTTPAdvertise, Address: n.cfg.ClusterAdvertise, NonVoter: n.cfg.NonVoter, Machine: n.machine,
-		Reads: n.reads, Writes: n.writes, Fail: n.dir.Fail,
+		ID:       n.dir.ID,
+		HTTP:     n.cfg.HTTPAdvertise,
+		Address:  n.cfg.ClusterAdvertise,
+		NonVoter: n.cfg.NonVoter,
+		Machine:  n.machine,
+		Reads:    n.reads,
+		Writes:   n.writes,
+		Fail:     n.dir.Fail,
 	}.Register)
 	n.spawn(tokens.Admin{
-		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Checker: n.tokens, Show: n.cfg.AdminToken,
-		Leadership: n.leadership, Proposer: n.proposer, Writes: n.writes,
+		Dir:        n.dir,
+		Log:        n.log,
+		Audit:      n.cfg.AuditLogger,
+		Now:        n.cfg.Now,
+		Checker:    n.tokens,
+		Show:       n.cfg.AdminToken,
+		Leadership: n.leadership,
+		Proposer:   n.proposer,
+		Writes:     n.writes,
 	}.Run)
 	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })
 	n.spawn(n.restores.Stage)

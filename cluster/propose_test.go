@@ -20,8 +20,11 @@ import (
 func TestLongCommandsFillAnEntry(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		n, err := Open(Config{
-			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-			Network: memnet.New().Node("n1"),
+			NodeID:         "n1",
+			DataDir:        t.TempDir(),
+			ClusterAddr:    "n1:1",
+			InitialCluster: map[string]string{"n1": "n1:1"},
+			Network:        memnet.New().Node("n1"),
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -92,7 +95,10 @@ func TestLeaderAnswersAtOnceIfAsked(t *testing.T) {
 			if i == 0 {
 				request := &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Keyspace: space, Count: 1000}, {Count: 1}}, AtOnce: atOnce}
 				a, err := n.forwardServer().Take(ctx, mux.Identity{NodeID: "n2"}, request)
-				if err != nil || a.Answers[0].Later != atOnce || len(a.Answers[0].Keys) > 0 == atOnce || len(a.Answers[1].Keys) == 0 {
+				if err != nil ||
+					a.Answers[0].Later != atOnce ||
+					len(a.Answers[0].Keys) > 0 == atOnce ||
+					len(a.Answers[1].Keys) == 0 {
 					t.Errorf("keys of %s: %v, %v", name, a, err)
 				}
 				continue

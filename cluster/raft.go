@@ -78,16 +78,35 @@ func (n *Node) startRaft() error {
 	n.dir.Attach(n.raft, n.voteName())
 	n.client = peers.NewClient(n.mux, failure.Decode)
 	n.router = forward.NewRouter(n.ctx, forward.Config{
-		Node: n.cfg.NodeID, Raft: n.raft, Lease: c.LeaderLeaseTimeout, Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
-		RoundTrips: &n.transport.RoundTrips, KeyspaceOfNew: n.machine.KeyspaceOfNew,
+		Node:          n.cfg.NodeID,
+		Raft:          n.raft,
+		Lease:         c.LeaderLeaseTimeout,
+		Local:         localLeader{n},
+		Client:        n.client,
+		Tracer:        n.cfg.Tracer,
+		RoundTrips:    &n.transport.RoundTrips,
+		KeyspaceOfNew: n.machine.KeyspaceOfNew,
 	})
 	n.peers = peers.NewPoller(peers.Config{
-		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,
+		Self:         raft.ServerID(n.cfg.NodeID),
+		Client:       n.client,
+		Servers:      n.servers,
+		OwnStatus:    n.ownStatus,
+		Unreplicated: n.unreplicated,
 	})
 	n.reads = reads.New(n.ctx, reads.Config{
-		Node: n.cfg.NodeID, Started: n.started, Heartbeat: n.cfg.Heartbeat,
-		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Peers: n.peers,
-		Leadership: n.leadership, Router: n.router, Progress: n.progress,
+		Node:       n.cfg.NodeID,
+		Started:    n.started,
+		Heartbeat:  n.cfg.Heartbeat,
+		Machine:    n.machine,
+		Raft:       n.raft,
+		Futures:    n.futures,
+		Logs:       n.dir.Logs,
+		Transport:  n.transport,
+		Peers:      n.peers,
+		Leadership: n.leadership,
+		Router:     n.router,
+		Progress:   n.progress,
 	}, n.clock.StateAge(n.machine))
 	n.links = &health.Links{
 		Self:      c.LocalID,
@@ -99,12 +118,27 @@ func (n *Node) startRaft() error {
 		Log:       n.log,
 	}
 	n.health = &health.Monitor{
-		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
-		Applies: timed, Reads: n.reads, Progress: n.progress, Lifecycle: n.lifecycle, Stopping: n.stopping.Load,
-		Writes: writes, Raft: n.raft, Links: n.links, Router: n.router,
+		Node:      n.cfg.NodeID,
+		Heartbeat: n.cfg.Heartbeat,
+		Dir:       n.dir,
+		Disk:      n.dir.Disk,
+		Machine:   n.machine,
+		Clock:     n.clock,
+		Applies:   timed,
+		Reads:     n.reads,
+		Progress:  n.progress,
+		Lifecycle: n.lifecycle,
+		Stopping:  n.stopping.Load,
+		Writes:    writes,
+		Raft:      n.raft,
+		Links:     n.links,
+		Router:    n.router,
 	}
 	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
-		AvoidsLeadership: n.health.AvoidsLeadership, KnowsCommitted: n.leadership.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.lifecycle.Follower,
+		AvoidsLeadership: n.health.AvoidsLeadership,
+		KnowsCommitted:   n.leadership.ServesIn,
+		Appended:         n.reads.ObserveAppend,
+		Follower:         n.lifecycle.Follower,
 	})
 	return nil
 }

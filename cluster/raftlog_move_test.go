@@ -23,8 +23,12 @@ func releasedDir(t *testing.T, commit string) Config {
 	defer archive.Close()
 	const addr = "127.0.0.1:21011"
 	cfg := Config{
-		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: map[string]string{"n1": addr},
-		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond,
+		NodeID:         "n1",
+		DataDir:        t.TempDir(),
+		ClusterAddr:    addr,
+		InitialCluster: map[string]string{"n1": addr},
+		Heartbeat:      50 * time.Millisecond,
+		Election:       50 * time.Millisecond,
 	}
 	if err := os.CopyFS(cfg.DataDir, archive); err != nil {
 		t.Fatal(err)

@@ -277,9 +277,13 @@ func TestTheAgeAtAStartWithAClockThatIsBehind(t *testing.T) {
 // A replica's age depends on the answers of voters, which are rare if their heartbeat timeout is long.
 func TestAReplicaWithAShorterHeartbeatStaysCurrent(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.Heartbeat, cfg.Election = 10*time.Second, 10*time.Second })
+		c := harness.Start(t, 1, func(cfg *cluster.Config) {
+			cfg.Heartbeat, cfg.Election = 10*time.Second, 10*time.Second
+		})
 		voter := c.RunJoining("n2", nil)
-		replica := c.RunJoining("n3", func(cfg *cluster.Config) { cfg.NonVoter, cfg.Heartbeat = true, harness.Heartbeat })
+		replica := c.RunJoining("n3", func(cfg *cluster.Config) {
+			cfg.NonVoter, cfg.Heartbeat = true, harness.Heartbeat
+		})
 		for _, n := range []*cluster.Node{voter, replica} {
 			check.AwaitTrue(t, "readiness", func() bool {
 				return !slices.ContainsFunc(n.Ready(), func(c cluster.Check) bool { return !c.OK })

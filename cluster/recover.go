@@ -17,8 +17,16 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 		return cfg, err
 	}
 	join, err := recovery.Rejoin(ctx, recovery.Member{
-		Dir: cfg.dataDir(), Initial: cfg.InitialCluster, Join: cfg.Join, HTTP: cfg.HTTPAdvertise, Address: cfg.ClusterAdvertise,
-		NonVoter: cfg.NonVoter, Network: cfg.Network, TLS: cfg.TLS, Heartbeat: cfg.Heartbeat, Now: cfg.Now,
+		Dir:       cfg.dataDir(),
+		Initial:   cfg.InitialCluster,
+		Join:      cfg.Join,
+		HTTP:      cfg.HTTPAdvertise,
+		Address:   cfg.ClusterAdvertise,
+		NonVoter:  cfg.NonVoter,
+		Network:   cfg.Network,
+		TLS:       cfg.TLS,
+		Heartbeat: cfg.Heartbeat,
+		Now:       cfg.Now,
 	})
 	if err == nil {
 		cfg.InitialCluster, cfg.Join = nil, join

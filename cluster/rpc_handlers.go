@@ -61,5 +61,11 @@ func handle[Q any, QM interface {
 }
 
 func (n *Node) forwardServer() *forward.Server {
-	return &forward.Server{Leader: localLeader{n}, Issuer: n.issuer, Transport: n.transport, Log: n.log, Tracer: n.cfg.Tracer}
+	return &forward.Server{
+		Leader:    localLeader{n},
+		Issuer:    n.issuer,
+		Transport: n.transport,
+		Log:       n.log,
+		Tracer:    n.cfg.Tracer,
+	}
 }

@@ -105,8 +105,12 @@ func TestCommandsThatWouldStopTheClusterAreRefused(t *testing.T) {
 		{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{Node: &pb.Node{Id: "n2"}}}},
 		{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Link: good}}},
 	})
-	if !errors.Is(answers[0].Err, ErrRefused) || !errors.Is(answers[1].Err, ErrRefused) || answers[2].Result.GetKey() != "good" ||
-		!errors.Is(answers[3].Err, ErrRefused) || !errors.Is(answers[4].Err, ErrRefused) || answers[5].Result.GetKey() == "" {
+	if !errors.Is(answers[0].Err, ErrRefused) ||
+		!errors.Is(answers[1].Err, ErrRefused) ||
+		answers[2].Result.GetKey() != "good" ||
+		!errors.Is(answers[3].Err, ErrRefused) ||
+		!errors.Is(answers[4].Err, ErrRefused) ||
+		answers[5].Result.GetKey() == "" {
 		t.Errorf("answers %v", answers)
 	}
 	if fault := n.health.Problem(); fault != "" {

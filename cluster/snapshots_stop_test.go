@@ -13,7 +13,13 @@ import (
 // for the task that has asked for one, so that task must not wait for raft.
 func TestASnapshotDoesNotHoldUpAStop(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		cfg := Config{NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"}, Network: memnet.New().Node("n1")}
+		cfg := Config{
+			NodeID:         "n1",
+			DataDir:        t.TempDir(),
+			ClusterAddr:    "n1:1",
+			InitialCluster: map[string]string{"n1": "n1:1"},
+			Network:        memnet.New().Node("n1"),
+		}
 		stuck := make(chan struct{})
 		cfg.SlowApplies(func() { <-stuck })
 		n, err := Open(cfg)

@@ -18,7 +18,12 @@ func (n *Node) Ready() []Check { return n.health.Ready() }
 // Status asks every member and says who leads, who lags and who is away.
 func (n *Node) Status(ctx context.Context) (Status, error) {
 	leader := n.router.Current()
-	status := Status{ClusterID: n.machine.ClusterID(), Leader: leader.ID, Term: n.raft.CurrentTerm(), Commands: n.machine.Version()}
+	status := Status{
+		ClusterID: n.machine.ClusterID(),
+		Leader:    leader.ID,
+		Term:      n.raft.CurrentTerm(),
+		Commands:  n.machine.Version(),
+	}
 	status.Applied, status.Chain = n.machine.Position()
 	status.Clock = n.clock.Times(n.machine)
 	members, err := n.peers.Poll(ctx, peers.All)
@@ -79,14 +84,25 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	self := n.dir.ID.Card()
 	_, leading := n.Age()
 	s := &clusterpb.StatusResponse{
-		Node: self.NodeID, Disk: self.DiskID, ClusterId: self.ClusterID,
-		HasState: n.raft.LastIndex() > 0, InitialCluster: n.cfg.initialCluster(),
-		Leader: n.router.Current().ID, Term: n.raft.CurrentTerm(),
-		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
-		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
-		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading,
-		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(), UptimeMs: max(time.Since(n.started).Milliseconds(), 1),
-		OtherSide: n.lifecycle.OtherSide(),
+		Node:           self.NodeID,
+		Disk:           self.DiskID,
+		ClusterId:      self.ClusterID,
+		HasState:       n.raft.LastIndex() > 0,
+		InitialCluster: n.cfg.initialCluster(),
+		Leader:         n.router.Current().ID,
+		Term:           n.raft.CurrentTerm(),
+		Applied:        n.machine.Applied(),
+		LastLog:        n.raft.LastIndex(),
+		Http:           n.cfg.HTTPAdvertise,
+		LastContactMs:  n.reads.Silence().Milliseconds(),
+		Version:        n.cfg.Version,
+		Commands:       n.cfg.commands,
+		RequiresTokens: n.cfg.AdminToken != nil,
+		Leading:        leading,
+		Clock:          n.clock.Own().UnixMilli(),
+		Restore:        n.restores.Status(),
+		UptimeMs:       max(time.Since(n.started).Milliseconds(), 1),
+		OtherSide:      n.lifecycle.OtherSide(),
 	}
 	n.health.Report(s)
 	if leading {
@@ -107,7 +123,10 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 // servers returns the members.
 func (n *Node) servers() ([]raft.Server, error) {
 	var f raft.ConfigurationFuture
-	err := n.futures.Await(func() raft.Future { f = n.raft.GetConfiguration(); return f })
+	err := n.futures.Await(func() raft.Future {
+		f = n.raft.GetConfiguration()
+		return f
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -36,7 +36,14 @@ func WithToken(ctx context.Context, token string) context.Context {
 // another token, and revoke this one if Tokens lists it.
 func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
 	text := fsm.NewToken()
-	op := &pb.CreateToken{Role: r.Role, Name: r.Name, Ttl: r.TTL.Milliseconds(), MaxLinks: r.MaxLinks, Domain: r.Domain, Keyspace: r.Keyspace}
+	op := &pb.CreateToken{
+		Role:     r.Role,
+		Name:     r.Name,
+		Ttl:      r.TTL.Milliseconds(),
+		MaxLinks: r.MaxLinks,
+		Domain:   r.Domain,
+		Keyspace: r.Keyspace,
+	}
 	op.Person, op.Checkout = r.Person, r.Checkout
 	created, err := n.writes.WriteOne(ctx, tokens.Create(text, op))
 	if err != nil {

@@ -24,7 +24,12 @@ func TestPeopleDuringAnUpgrade(t *testing.T) {
 				t.Errorf("an edit: %+v", o)
 			}
 		}
-		_, session := n.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_READ, Name: "ann", Person: "Ann", TTL: time.Hour})
+		_, session := n.CreateToken(ctx, cluster.TokenRequest{
+			Role:   pb.Role_READ,
+			Name:   "ann",
+			Person: "Ann",
+			TTL:    time.Hour,
+		})
 		_, editor := n.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_EDITOR})
 		for i, err := range []error{session, editor, n.UpdateLink(ctx, &pb.UpdateLink{Key: "abc", Owner: new("bob")}, nil).Err} {
 			if !errors.Is(err, cluster.ErrUpgrade) {

@@ -78,7 +78,10 @@ func TestALeaderStopsDuringALease(t *testing.T) {
 		go func() { first <- linkedIn(t.Context(), through, "new") }()
 		<-time.After(100 * time.Millisecond)
 		stopped := make(chan struct{})
-		go func() { defer close(stopped); c.Stop(leader) }()
+		go func() {
+			defer close(stopped)
+			c.Stop(leader)
+		}()
 		<-time.After(10 * time.Millisecond)
 		begin := time.Now()
 		if err := linked(t.Context(), through); err != nil || time.Since(begin) > 3*time.Second {

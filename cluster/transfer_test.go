@@ -30,8 +30,12 @@ func TestAStuckTransferEndsTheNode(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				var fatal atomic.Pointer[error]
 				n, err := Open(Config{
-					NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-					Network: memnet.New().Node("n1"), Fatal: func(err error) { fatal.Store(&err) },
+					NodeID:         "n1",
+					DataDir:        t.TempDir(),
+					ClusterAddr:    "n1:1",
+					InitialCluster: map[string]string{"n1": "n1:1"},
+					Network:        memnet.New().Node("n1"),
+					Fatal:          func(err error) { fatal.Store(&err) },
 				})
 				if err != nil {
 					t.Fatal(err)
@@ -43,7 +47,10 @@ func TestAStuckTransferEndsTheNode(t *testing.T) {
 				setTransferInProgress(n.raft, true)
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan struct{})
-				go func() { defer close(done); again(n, ctx) }()
+				go func() {
+					defer close(done)
+					again(n, ctx)
+				}()
 				<-time.After(leadership.StuckAfter / 2)
 				if fatal.Load() != nil {
 					t.Errorf("a transfer may still be under way, and the node says %v", *fatal.Load())

@@ -37,7 +37,11 @@ func createTagged(t *testing.T, n *cluster.Node, links int, tags ...string) {
 	t.Helper()
 	requests := make([]cluster.CreateRequest, links)
 	for i := range requests {
-		requests[i].Create = &pb.CreateLink{Alias: fmt.Sprint("link-", i), Link: &pb.Link{Url: "https://a.example/", Owner: "ann", Tags: tags}}
+		requests[i].Create = &pb.CreateLink{Alias: fmt.Sprint("link-", i), Link: &pb.Link{
+			Url:   "https://a.example/",
+			Owner: "ann",
+			Tags:  tags,
+		}}
 	}
 	for _, o := range n.CreateLinks(t.Context(), requests) {
 		if o.Err != nil {
@@ -64,7 +68,8 @@ func TestIndexBuildSurvivesTheLeader(t *testing.T) {
 			left, err := node.Machine().IncompleteIndexes()
 			return err == nil && len(left) == 0
 		}
-		if delay.Store(0); complete() {
+		delay.Store(0)
+		if complete() {
 			t.Fatal("the leader died after the build")
 		}
 		wantResponse(t, node, "DELETE /v1/links/link-0", "204")
@@ -89,11 +94,16 @@ func (n interruptedChanger) ChangeLinks(ctx context.Context, changes []cluster.L
 // The leader dies with a batch that it has not answered. Each link is still edited exactly once.
 func TestTagRenameSurvivesTheLeader(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) }) })
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) })
+		})
 		leader, batches, killed := c.WaitLeader(), 0, make(chan struct{})
 		node := interruptedChanger{c.Node(c.Followers(leader)[0]), func() {
 			if batches++; batches == 2 {
-				time.AfterFunc(50*time.Millisecond, func() { c.Kill(leader); close(killed) })
+				time.AfterFunc(50*time.Millisecond, func() {
+					c.Kill(leader)
+					close(killed)
+				})
 			}
 		}}
 		createTagged(t, node.Node, 300, "old") // more than one page of 256

@@ -66,11 +66,15 @@ func (m mailing) visitAll(id string) (stop func()) {
 	serving.Go(func() { _ = server.Serve(ctx, &unreachable{closed: make(chan struct{})}) })
 	for i := range mailedLinks() {
 		w := httptest.NewRecorder()
-		if server.ServeHTTP(w, httptest.NewRequest("GET", fmt.Sprint("/reader-", i), nil)); w.Code != http.StatusFound {
+		server.ServeHTTP(w, httptest.NewRequest("GET", fmt.Sprint("/reader-", i), nil))
+		if w.Code != http.StatusFound {
 			m.t.Fatal(w.Code, w.Body)
 		}
 	}
-	stop = func() { cancel(); serving.Wait() }
+	stop = func() {
+		cancel()
+		serving.Wait()
+	}
 	m.t.Cleanup(stop)
 	return stop
 }
@@ -81,9 +85,15 @@ type unreachable struct {
 	closed chan struct{}
 }
 
-func (u *unreachable) Accept() (net.Conn, error) { <-u.closed; return nil, net.ErrClosed }
-func (u *unreachable) Close() error              { u.once.Do(func() { close(u.closed) }); return nil }
-func (u *unreachable) Addr() net.Addr            { return &net.TCPAddr{} }
+func (u *unreachable) Accept() (net.Conn, error) {
+	<-u.closed
+	return nil, net.ErrClosed
+}
+func (u *unreachable) Close() error {
+	u.once.Do(func() { close(u.closed) })
+	return nil
+}
+func (u *unreachable) Addr() net.Addr { return &net.TCPAddr{} }
 
 // wantEach waits until each link has a number of visits in its tag's sum, and checks that no more follow.
 func (m mailing) wantEach(visits uint64) {
@@ -132,7 +142,9 @@ func TestP12_AGracefulStopLosesNoVisit(t *testing.T) {
 
 // The leader dies two seconds after its own visits. A follower is cut off before it learns that its visits were written.
 func TestP12_ACrashLosesNoOlderVisitAndNoneCountsTwice(t *testing.T) {
-	withMailing(t, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) }) }, func(m mailing) {
+	withMailing(t, func(cfg *cluster.Config) {
+		cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) })
+	}, func(m mailing) {
 		m.WaitNewestCommands(m.t)
 		leader := m.WaitLeader()
 		m.visitAll(leader)

@@ -15,9 +15,19 @@ import (
 func addVisit(t *testing.T, n *cluster.Node) {
 	t.Helper()
 	hour := uint32(time.Now().Unix() / 3600)
-	v := &pb.Visits{Visits: 1, Days: []uint32{hour / 24}, Counts: []uint64{1}, Hours: []uint32{hour}, HourCounts: []uint64{1}}
+	v := &pb.Visits{
+		Visits:     1,
+		Days:       []uint32{hour / 24},
+		Counts:     []uint64{1},
+		Hours:      []uint32{hour},
+		HourCounts: []uint64{1},
+	}
 	fsm.AddCountry(v, fsm.CountryOf("DE"), 1)
-	if err := n.AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{{Key: "link-0", Visits: v}}, Misses: 1, Missed: []*pb.LinkVisits{{Visits: v}}}); err != nil {
+	if err := n.AddVisits(t.Context(), &pb.AddVisits{
+		Links:  []*pb.LinkVisits{{Key: "link-0", Visits: v}},
+		Misses: 1,
+		Missed: []*pb.LinkVisits{{Visits: v}},
+	}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -25,7 +35,9 @@ func addVisit(t *testing.T, n *cluster.Node) {
 // The leader dies with visits that it has not answered. Each is counted once.
 func TestVisitSumsSurviveTheLeader(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) }) })
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) })
+		})
 		leader, killed := c.WaitLeader(), make(chan struct{})
 		node := c.Node(c.Followers(leader)[0])
 		createTagged(t, node, 1, "t")
@@ -34,7 +46,10 @@ func TestVisitSumsSurviveTheLeader(t *testing.T) {
 			return err == nil
 		})
 		addVisit(t, node)
-		time.AfterFunc(50*time.Millisecond, func() { c.Kill(leader); close(killed) })
+		time.AfterFunc(50*time.Millisecond, func() {
+			c.Kill(leader)
+			close(killed)
+		})
 		addVisit(t, node)
 		<-killed
 		c.Restart(leader)

@@ -37,8 +37,13 @@ func outcomeOf(a propose.Answer) Outcome {
 	}
 	r := a.Result
 	return Outcome{
-		Err: fsm.ResultError(r), Index: r.Index, Replayed: r.Replayed,
-		Key: r.Key, Link: r.Link, Count: int(r.Count), Found: r.Found,
+		Err:      fsm.ResultError(r),
+		Index:    r.Index,
+		Replayed: r.Replayed,
+		Key:      r.Key,
+		Link:     r.Link,
+		Count:    int(r.Count),
+		Found:    r.Found,
 	}
 }
 

@@ -25,7 +25,8 @@ func TestBatchDuringAnUpgrade(t *testing.T) {
 				batch = append(batch, cluster.CreateRequest{Create: &pb.CreateLink{Alias: alias, Link: &pb.Link{Url: "http://example.com/"}}})
 			}
 			for i, o := range c.Node(id).CreateLinks(t.Context(), batch) {
-				if waits := i%2 == 1; waits != errors.Is(o.Err, cluster.ErrUpgrade) || !waits && (o.Err != nil || i == 0 && o.Key != "abc-"+id) {
+				if waits := i%2 == 1; waits != errors.Is(o.Err, cluster.ErrUpgrade) ||
+					!waits && (o.Err != nil || i == 0 && o.Key != "abc-"+id) {
 					t.Errorf("%s: link %d: %q, %v", id, i, o.Key, o.Err)
 				}
 			}

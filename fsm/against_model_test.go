@@ -28,7 +28,10 @@ func TestAgainstModel(t *testing.T) {
 
 // times returns a function that returns true n times.
 func times(n int) func() bool {
-	return func() bool { n--; return n >= 0 }
+	return func() bool {
+		n--
+		return n >= 0
+	}
 }
 
 // play lets a machine apply the world's entries one by one while more returns true, and

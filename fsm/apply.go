@@ -69,8 +69,14 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		return nil, err
 	}
 	m.tx.Entry = txn.Entry{
-		Index: e.Index, Term: e.Term, Last: m.tx.Batch.Applied(), Committed: entry.CheckIndex,
-		Time: entry.Time, Version: entry.Version, Node: entry.Node, Alone: len(entry.Commands) == 1,
+		Index:     e.Index,
+		Term:      e.Term,
+		Last:      m.tx.Batch.Applied(),
+		Committed: entry.CheckIndex,
+		Time:      entry.Time,
+		Version:   entry.Version,
+		Node:      entry.Node,
+		Alone:     len(entry.Commands) == 1,
 	}
 	m.keys.StartEntry()
 	m.codes.StartEntry()

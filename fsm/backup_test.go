@@ -51,8 +51,15 @@ func TestBackup(t *testing.T) {
 	check(t, err)
 	at, state := d.m.db.Applied(), must(d.m.State())
 	want := &pb.BackupHeader{
-		ClusterId: "test", Index: at.Index, Term: at.Term, Time: backupTime, Clock: state.Clock,
-		NextLease: state.NextLease, NextKeyspace: state.NextKeyspace, Links: 5, Version: Version,
+		ClusterId:    "test",
+		Index:        at.Index,
+		Term:         at.Term,
+		Time:         backupTime,
+		Clock:        state.Clock,
+		NextLease:    state.NextLease,
+		NextKeyspace: state.NextKeyspace,
+		Links:        5,
+		Version:      Version,
 	}
 	for _, row := range must(d.m.Keyspaces()) {
 		row.PermutationKey = nil
@@ -65,7 +72,8 @@ func TestBackup(t *testing.T) {
 		t.Error("SHA-256 is not the file's last bytes")
 	}
 	header, err := InspectBackup(bytes.NewReader(file[:len(file)/2]))
-	if check(t, err); !proto.Equal(header, want) {
+	check(t, err)
+	if !proto.Equal(header, want) {
 		t.Errorf("inspected: %v", header)
 	}
 	for _, secret := range [][]byte{testSecret} {
@@ -97,7 +105,8 @@ func TestDamagedBackup(t *testing.T) {
 		bad("cut", i, file[:i])
 	}
 	bad("byte added", len(file), append(bytes.Clone(file), 0))
-	if _, err := VerifyBackup(io.MultiReader(bytes.NewReader(file[:100]), iotest.ErrReader(io.ErrClosedPipe))); !errors.Is(err, io.ErrClosedPipe) || errors.Is(err, ErrBackup) {
+	if _, err := VerifyBackup(io.MultiReader(bytes.NewReader(file[:100]), iotest.ErrReader(io.ErrClosedPipe))); !errors.Is(err, io.ErrClosedPipe) ||
+		errors.Is(err, ErrBackup) {
 		t.Errorf("an error of the reader was returned as %v", err)
 	}
 }
@@ -115,30 +124,32 @@ func TestContradictoryBackup(t *testing.T) {
 		table      store.Table
 		key, value []byte
 	}{
-		"a link of no kind":                 {store.Links, []byte("x"), []byte{0xff}},
-		"a link without a key":              {store.Links, nil, nil},
-		"a link that the header lacks":      {store.Links, []byte("x"), nil},
-		"a used row of no kind":             {store.UsedKeys, schema.PositionKey(1, 600), []byte{0xff}},
-		"a used row with a short key":       {store.UsedKeys, []byte{0, 0, 0, 1}, used(7)},
-		"a used row of no key space":        {store.UsedKeys, schema.PositionKey(9, 600), used(601)},
-		"an empty used row":                 {store.UsedKeys, schema.PositionKey(1, 600), used(600)},
-		"overlapping used rows":             {store.UsedKeys, schema.PositionKey(1, 50), used(120)},
-		"used beyond the key space":         {store.UsedKeys, schema.PositionKey(1, 999_999), used(1_000_001)},
-		"used in bulk above the mark":       {store.UsedKeys, schema.PositionKey(1, 999), used(1002)},
-		"used, and unused too":              {store.UsedKeys, schema.PositionKey(1, 600), used(601)},
-		"an expiry with a short key":        {store.LinkExpiry, []byte{1}, nil},
-		"an expiry without its link":        {store.LinkExpiry, schema.TimeKey(1, []byte("x")), nil},
-		"visits of no kind":                 {store.LinkVisits, []byte("x"), []byte{0xff}},
-		"visits of days without counts":     {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
-		"visits of days in disorder":        {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{2, 1}, Counts: []uint64{1, 1}}))},
-		"a past of days without counts":     {store.VisitArchive, []byte("x\xfe"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
-		"a timeline that is cut off":        {store.VisitArchive, []byte("x\xff\x00\x00\x00\x00"), []byte{1, 9}},
-		"a journal without its visits":      {store.VisitJournal, []byte{0}, must(proto.Marshal(&pb.VisitJournal{Next: 1, Visits: 1}))},
-		"a key space of no kind":            {store.Keyspaces, schema.SpaceKey(1), []byte{0xff}},
-		"a key space out of place":          {store.Keyspaces, schema.SpaceKey(3), space(func(row *pb.Keyspace) {})},
-		"a key space from the future":       {store.Keyspaces, schema.SpaceKey(8), space(func(row *pb.Keyspace) { row.Id = 8 })},
-		"a key space that is none":          {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) { row.Length = 1 })},
-		"a key space beyond its end":        {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) { row.HighWaterMark = 1_000_001 })},
+		"a link of no kind":             {store.Links, []byte("x"), []byte{0xff}},
+		"a link without a key":          {store.Links, nil, nil},
+		"a link that the header lacks":  {store.Links, []byte("x"), nil},
+		"a used row of no kind":         {store.UsedKeys, schema.PositionKey(1, 600), []byte{0xff}},
+		"a used row with a short key":   {store.UsedKeys, []byte{0, 0, 0, 1}, used(7)},
+		"a used row of no key space":    {store.UsedKeys, schema.PositionKey(9, 600), used(601)},
+		"an empty used row":             {store.UsedKeys, schema.PositionKey(1, 600), used(600)},
+		"overlapping used rows":         {store.UsedKeys, schema.PositionKey(1, 50), used(120)},
+		"used beyond the key space":     {store.UsedKeys, schema.PositionKey(1, 999_999), used(1_000_001)},
+		"used in bulk above the mark":   {store.UsedKeys, schema.PositionKey(1, 999), used(1002)},
+		"used, and unused too":          {store.UsedKeys, schema.PositionKey(1, 600), used(601)},
+		"an expiry with a short key":    {store.LinkExpiry, []byte{1}, nil},
+		"an expiry without its link":    {store.LinkExpiry, schema.TimeKey(1, []byte("x")), nil},
+		"visits of no kind":             {store.LinkVisits, []byte("x"), []byte{0xff}},
+		"visits of days without counts": {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
+		"visits of days in disorder":    {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{2, 1}, Counts: []uint64{1, 1}}))},
+		"a past of days without counts": {store.VisitArchive, []byte("x\xfe"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
+		"a timeline that is cut off":    {store.VisitArchive, []byte("x\xff\x00\x00\x00\x00"), []byte{1, 9}},
+		"a journal without its visits":  {store.VisitJournal, []byte{0}, must(proto.Marshal(&pb.VisitJournal{Next: 1, Visits: 1}))},
+		"a key space of no kind":        {store.Keyspaces, schema.SpaceKey(1), []byte{0xff}},
+		"a key space out of place":      {store.Keyspaces, schema.SpaceKey(3), space(func(row *pb.Keyspace) {})},
+		"a key space from the future":   {store.Keyspaces, schema.SpaceKey(8), space(func(row *pb.Keyspace) { row.Id = 8 })},
+		"a key space that is none":      {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) { row.Length = 1 })},
+		"a key space beyond its end": {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) {
+			row.HighWaterMark = 1_000_001
+		})},
 		"a key space without its used keys": {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) {})},
 	} {
 		d := inhabited(t)

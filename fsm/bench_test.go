@@ -100,7 +100,11 @@ func BenchmarkApplyLease(b *testing.B) {
 				if i%2 == 0 {
 					return lease(wide, n)
 				}
-				return cmd(&pb.Release{Keyspace: wide, Grants: []*pb.Grant{{Lease: uint64(i/2 + 2), From: 50_000_000, Count: n}}})
+				return cmd(&pb.Release{Keyspace: wide, Grants: []*pb.Grant{{
+					Lease: uint64(i/2 + 2),
+					From:  50_000_000,
+					Count: n,
+				}}})
 			})
 		})
 	}

@@ -40,8 +40,12 @@ func TestMarginsAndFloorsCoverAliases(t *testing.T) {
 		burn func(j *jumper) uint64 // returns the new mark; 10,000 positions are generated, and aliases follow
 		want uint64                 // without aliases
 	}{
-		"automatic floor":  {func(j *jumper) uint64 { return mark(elsewhere(j, &pb.BeginRestore{AutoFloor: true})) }, 160_000},
-		"floor of restore": {func(j *jumper) uint64 { return mark(elsewhere(j, &pb.BeginRestore{Floor: 300_000})) }, 350_000},
+		"automatic floor": {func(j *jumper) uint64 {
+			return mark(elsewhere(j, &pb.BeginRestore{AutoFloor: true}))
+		}, 160_000},
+		"floor of restore": {func(j *jumper) uint64 {
+			return mark(elsewhere(j, &pb.BeginRestore{Floor: 300_000}))
+		}, 350_000},
 		"own backup": {func(j *jumper) uint64 {
 			j.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true})
 			return mark(j)
@@ -59,15 +63,24 @@ func TestMarginsAndFloorsCoverAliases(t *testing.T) {
 			setBack.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true})
 			return mark(setBack)
 		}, 160_000},
-		"raised floor": {func(j *jumper) uint64 { j.ok(floor(20_000)); return mark(j) }, 20_000},
+		"raised floor": {func(j *jumper) uint64 {
+			j.ok(floor(20_000))
+			return mark(j)
+		}, 20_000},
 		"floor raised again after a restore": {func(j *jumper) uint64 {
 			j.ok(floor(20_000))
 			j.restoreJob(earlier(j).backup(), &pb.BeginRestore{})
 			j.ok(floor(100_000))
 			return mark(j)
 		}, 100_000},
-		"recovery":          {func(j *jumper) uint64 { j.ok(recovery(j, 0)); return mark(j) }, 160_000},
-		"floor of recovery": {func(j *jumper) uint64 { j.ok(recovery(j, 300_000)); return mark(j) }, 350_000},
+		"recovery": {func(j *jumper) uint64 {
+			j.ok(recovery(j, 0))
+			return mark(j)
+		}, 160_000},
+		"floor of recovery": {func(j *jumper) uint64 {
+			j.ok(recovery(j, 300_000))
+			return mark(j)
+		}, 350_000},
 		"floor in the next length": {func(j *jumper) uint64 {
 			j.ok(recovery(j, 4_000_000))
 			return mark(j)
@@ -138,7 +151,9 @@ func TestMarginsAndFloorsCoverAliases(t *testing.T) {
 
 func TestCostsCoverAliases(t *testing.T) {
 	row := testInit().Keyspaces[0]
-	row.HighWaterMark, row.Unused, row.Used = 10_000, 10_000, 200_000
+	row.HighWaterMark = 10_000
+	row.Unused = 10_000
+	row.Used = 200_000
 	rows := []*pb.Keyspace{row}
 	equal(t, Floors{Auto: true}.Costs(rows)[0].Left, uint64(640_000))
 	equal(t, Floors{Others: 300_000}.Costs(rows)[0].Left, uint64(450_000))
@@ -147,7 +162,14 @@ func TestCostsCoverAliases(t *testing.T) {
 }
 
 // numbers has a million keys, and grows.
-var numbers = &pb.Keyspace{Name: "numbers", Alphabet: "0123456789", Length: 6, Prefix: "n-", PermutationKey: vouchers.PermutationKey, Grow: new(true)}
+var numbers = &pb.Keyspace{
+	Name:           "numbers",
+	Alphabet:       "0123456789",
+	Length:         6,
+	Prefix:         "n-",
+	PermutationKey: vouchers.PermutationKey,
+	Grow:           new(true),
+}
 
 // A backup that lacks a key space makes it search all links again, also those whose keys it has generated.
 func TestRepeatedSearchForAliases(t *testing.T) {
@@ -161,7 +183,12 @@ func TestRepeatedSearchForAliases(t *testing.T) {
 			w.both(createKeyspace(numbers))
 			w.both(alias(w.key(numbers.Name, 5000)))
 			w.both(generate(numbers.Name, 2000))
-			for _, key := range w.keysOf(numbers.Name, w.both(cmd(&pb.Lease{Keyspace: numbers.Name, Count: 20, Direct: true, Jump: c.jump}))) {
+			for _, key := range w.keysOf(numbers.Name, w.both(cmd(&pb.Lease{
+				Keyspace: numbers.Name,
+				Count:    20,
+				Direct:   true,
+				Jump:     c.jump,
+			}))) {
 				equal(t, w.both(taken(numbers.Name, key)).Code, pb.Code_OK)
 			}
 			w.restoreOwn(before)

@@ -69,8 +69,11 @@ func TestFloorsOfKeyspaces(t *testing.T) {
 func TestFloorsOfRecovery(t *testing.T) {
 	d := newDriver(t)
 	d.ok(generate(digits, 100))
-	op := &pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Floor: 3_000_000,
-		Floors: []*pb.Floor{{Keyspace: digits, Position: 200_000}, {Keyspace: "nope", Position: 7}}}
+	op := &pb.RecoverCluster{
+		Node:   &pb.Node{Id: "n1"},
+		Floor:  3_000_000,
+		Floors: []*pb.Floor{{Keyspace: digits, Position: 200_000}, {Keyspace: "nope", Position: 7}},
+	}
 	told := d.ok(cmd(op)).Restored
 	for i, mark := range []uint64{200_000, 3_000_000, burn.AdoptedKeys} {
 		equal(t, told.Keyspaces[i].HighWaterMark, mark)

@@ -37,12 +37,20 @@ func (w *world) certificateCommand() *pb.Command {
 	case kind == 1:
 		return cmd(&pb.ChangeCertificates{Change: &pb.ChangeCertificates_Retry{Retry: name}})
 	case kind == 2 || lock.GetHolder() == 0:
-		return lockCertificates(holder, &pb.LockCertificates{Node: name, Revision: lock.GetRevision() + uint64(w.draw(4, "revision")/3),
-			Release: w.chance(4, "release"), RestedAt: int64(w.draw(3, "rested"))})
+		return lockCertificates(holder, &pb.LockCertificates{
+			Node:     name,
+			Revision: lock.GetRevision() + uint64(w.draw(4, "revision")/3),
+			Release:  w.chance(4, "release"),
+			RestedAt: int64(w.draw(3, "rested")),
+		})
 	case kind == 3:
 		return putCertificateFile(holder, name, directory)
 	}
-	return putCertificate(holder, &pb.Certificate{Name: name, Directory: directory, Failure: pick(w, []*pb.CertificateFailure{nil, {Count: 1}}, "failure")})
+	return putCertificate(holder, &pb.Certificate{
+		Name:      name,
+		Directory: directory,
+		Failure:   pick(w, []*pb.CertificateFailure{nil, {Count: 1}}, "failure"),
+	})
 }
 
 func TestCertificatesAreInNoBackup(t *testing.T) {

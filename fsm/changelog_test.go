@@ -130,7 +130,10 @@ func TestChangesAreTheTable(t *testing.T) {
 			w.recovery = 1 + w.draw(60, "recovery")
 		}
 		d, other := emptyDriver(t), emptyDriver(t)
-		defer func() { d.close(); other.close() }()
+		defer func() {
+			d.close()
+			other.close()
+		}()
 		w.backups.take = d.backup
 		f := &follower{t: t, stops: true}
 		f.again(d.m)
@@ -205,13 +208,19 @@ func TestNoChangeOfLinks(t *testing.T) {
 		cmd(&pb.CreateLink{FindIfExists: true, Link: &pb.Link{Url: "https://example.com/twice"}}),
 		cmd(&pb.AddVisits{Links: []*pb.LinkVisits{{Key: "twice", Visits: &pb.Visits{Visits: 3}}}}), generate(digits, 10))
 	changes, more, err := watch.Next()
-	if check(t, err); more == nil {
+	check(t, err)
+	if more == nil {
 		t.Errorf("changes: %v", changes)
 	}
 	d.apply(cmd(&pb.VisitLink{Key: "limited"}), cmd(&pb.VisitLink{Key: "limited"})) // the second is refused
 	changes, _, err = watch.Next()
 	check(t, err)
-	equalChanges(t, changes, []Change{{ID: Through(d.index), Kind: LinkChanged, Key: "limited", Link: d.link("limited")}})
+	equalChanges(t, changes, []Change{{
+		ID:   Through(d.index),
+		Kind: LinkChanged,
+		Key:  "limited",
+		Link: d.link("limited"),
+	}})
 }
 
 // The first entry after an expired link is due deletes it.
@@ -223,7 +232,8 @@ func TestTheBurialOfALinkIsAChange(t *testing.T) {
 	d.now += 2 * minute
 	d.apply()
 	_, more, err := watch.Next()
-	if check(t, err); more == nil {
+	check(t, err)
+	if more == nil {
 		t.Error("the expiry of the link was reported as a change")
 	}
 	d.now += ExpiredKept.Milliseconds()

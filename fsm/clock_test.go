@@ -270,7 +270,11 @@ func TestSetClockInParts(t *testing.T) {
 		cmds := make([]*pb.Command, 1000)
 		for j := range cmds {
 			keys = append(keys, fmt.Sprintf("link-%d-%d", i, j))
-			cmds[j] = idempotent(cmd(&pb.CreateLink{Alias: keys[len(keys)-1], Link: &pb.Link{Url: "https://a.example"}, Ttl: hour}), keys[len(keys)-1])
+			cmds[j] = idempotent(cmd(&pb.CreateLink{
+				Alias: keys[len(keys)-1],
+				Link:  &pb.Link{Url: "https://a.example"},
+				Ttl:   hour,
+			}), keys[len(keys)-1])
 		}
 		d.apply(cmds...)
 	}

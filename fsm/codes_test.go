@@ -54,7 +54,9 @@ func (d *driver) twin(t testing.TB) *driver {
 	other := emptyDriver(t)
 	t.Cleanup(other.close)
 	check(t, other.m.Restore(bytes.NewReader(d.stream())))
-	other.index, other.term, other.now = d.index, d.term, d.now
+	other.index = d.index
+	other.term = d.term
+	other.now = d.now
 	return other
 }
 

@@ -16,10 +16,26 @@ import (
 
 // The redeemable key spaces of the tests. A twentieth of the coupons have a blocked word.
 var (
-	gifts = &pb.Keyspace{Name: "gifts", Alphabet: keyspace.Alphabets["crockford32"], Length: 4, Prefix: "G-", Check: true,
-		CaseInsensitive: true, Redeemable: true, PermutationKey: bytes.Repeat([]byte{10}, 32)}
-	coupons = &pb.Keyspace{Name: "coupons", Alphabet: "0123456789", Length: 6, Prefix: "xx", Grow: new(true), Redeemable: true,
-		Blocklist: strings.Fields("000 111 222 333 444 555 666 777 888 999 123 456 789"), PermutationKey: bytes.Repeat([]byte{11}, 32)}
+	gifts = &pb.Keyspace{
+		Name:            "gifts",
+		Alphabet:        keyspace.Alphabets["crockford32"],
+		Length:          4,
+		Prefix:          "G-",
+		Check:           true,
+		CaseInsensitive: true,
+		Redeemable:      true,
+		PermutationKey:  bytes.Repeat([]byte{10}, 32),
+	}
+	coupons = &pb.Keyspace{
+		Name:           "coupons",
+		Alphabet:       "0123456789",
+		Length:         6,
+		Prefix:         "xx",
+		Grow:           new(true),
+		Redeemable:     true,
+		Blocklist:      strings.Fields("000 111 222 333 444 555 666 777 888 999 123 456 789"),
+		PermutationKey: bytes.Repeat([]byte{11}, 32),
+	}
 )
 
 func takeCodes(space string, count, uses uint64) *pb.Command {
@@ -46,8 +62,15 @@ func (w *world) codeCommand() *pb.Command {
 	}
 	known := w.model.Codes[row.Name]
 	if known == nil || len(known.Takes) == 0 || w.chance(8, "take") {
-		return cmd(&pb.TakeCodes{Keyspace: space, Count: uint64(w.draw(30, "codes")), Owner: w.owner(), Uses: uint64(w.draw(4, "uses")),
-			Label: pick(w, []string{"", "spring", "fall"}, "label"), ExpiresAt: w.time(), Ttl: w.ttl()})
+		return cmd(&pb.TakeCodes{
+			Keyspace:  space,
+			Count:     uint64(w.draw(30, "codes")),
+			Owner:     w.owner(),
+			Uses:      uint64(w.draw(4, "uses")),
+			Label:     pick(w, []string{"", "spring", "fall"}, "label"),
+			ExpiresAt: w.time(),
+			Ttl:       w.ttl(),
+		})
 	}
 	code, reference := w.code(s, known), fmt.Sprint("order ", w.draw(4, "reference"))
 	switch w.draw(24, "change of a code") {
@@ -62,7 +85,13 @@ func (w *world) codeCommand() *pb.Command {
 		if w.model.State.Version >= 12 && w.chance(3, "rights") {
 			return pick(w, []*pb.Command{
 				cmd(&pb.UpdateKeyspace{Keyspace: space, Restricted: new(w.chance(2, "restricted"))}),
-				cmd(&pb.CreateToken{Id: w.tokenID(), Hash: make([]byte, 32), Role: pb.Role(1 + w.draw(2, "role")), Keyspace: space, Checkout: true}),
+				cmd(&pb.CreateToken{
+					Id:       w.tokenID(),
+					Hash:     make([]byte, 32),
+					Role:     pb.Role(1 + w.draw(2, "role")),
+					Keyspace: space,
+					Checkout: true,
+				}),
 			}, "restriction")
 		}
 		return acceptLoss(space)
@@ -70,7 +99,12 @@ func (w *world) codeCommand() *pb.Command {
 		return pick(w, []*pb.Command{
 			lease(space, 3), generate(space, 10), alias(code), taken(space, code), changeCode(3, space, code, reference),
 			changeCode(pb.ChangeCode_REDEEM, space, code, ""),
-			cmd(&pb.CreateToken{Id: w.tokenID(), Hash: make([]byte, 32), Role: pb.Role(1 + w.draw(3, "role")), Keyspace: space}),
+			cmd(&pb.CreateToken{
+				Id:       w.tokenID(),
+				Hash:     make([]byte, 32),
+				Role:     pb.Role(1 + w.draw(3, "role")),
+				Keyspace: space,
+			}),
 		}, "something else")
 	case 10, 11:
 		if w.model.State.Version >= 13 {

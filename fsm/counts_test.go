@@ -49,7 +49,13 @@ func TestP14_OldDataMakesIssuedAnUpperBound(t *testing.T) {
 
 	other := elsewhere(t)
 	other.restored(file, 1)
-	equal(t, other.counts(digits), KeyCounts{Issued: 510, Uncertain: 510, Left: size - 11_500, Lost: 100, Burned: 10_890})
+	equal(t, other.counts(digits), KeyCounts{
+		Issued:    510,
+		Uncertain: 510,
+		Left:      size - 11_500,
+		Lost:      100,
+		Burned:    10_890,
+	})
 }
 
 func TestP14_TheRateIsThatOfTheLastWeek(t *testing.T) {

@@ -88,7 +88,10 @@ func TestFullIdempotencyRecords(t *testing.T) {
 	d.ok(generate(digits, 100))
 	d.ok(alias("phishing"))
 	keys := 0
-	under := func(c *pb.Command) *pb.Command { keys++; return idempotent(c, fmt.Sprint(keys)) }
+	under := func(c *pb.Command) *pb.Command {
+		keys++
+		return idempotent(c, fmt.Sprint(keys))
+	}
 	renamed := cmd(&pb.UpdateLink{Key: "phishing", Title: proto.String("x")})
 
 	d.m.tx.State.IdempotencyRecords = maxCreations

@@ -259,11 +259,27 @@ func TestSmallDomainBesideALargeOne(t *testing.T) {
 
 func randomDomainCommand(random *rand.Rand) *pb.Command {
 	domain, key := []string{"", oneDomain, otherDomain}[random.IntN(3)], fmt.Sprint(100_000+random.IntN(25))
-	link := &pb.Link{Url: "https://b.example/", Owner: []string{"", "ann"}[random.IntN(2)], Tags: []string{fmt.Sprint("t", random.IntN(2))}}
+	link := &pb.Link{
+		Url:   "https://b.example/",
+		Owner: []string{"", "ann"}[random.IntN(2)],
+		Tags:  []string{fmt.Sprint("t", random.IntN(2))},
+	}
 	id := LinkID(domain, key)
 	return []*pb.Command{addDomain(domain), deleteDomain(domain), cmd(&pb.PutDomain{Name: schema.DomainOf(id), RootUrl: &key}),
-		cmd(&pb.CreateLink{Domain: domain, Alias: key, Link: link}), cmd(&pb.CreateLink{Domain: domain, FindIfExists: true, Link: link}),
-		deleteLink(id), cmd(&pb.UpdateLink{Key: id, SetTags: true, Tags: link.Tags}), addVisits(id, &pb.Visits{Visits: 2}),
+		cmd(&pb.CreateLink{
+			Domain: domain,
+			Alias:  key,
+			Link:   link,
+		}), cmd(&pb.CreateLink{
+			Domain:       domain,
+			FindIfExists: true,
+			Link:         link,
+		}),
+		deleteLink(id), cmd(&pb.UpdateLink{
+			Key:     id,
+			SetTags: true,
+			Tags:    link.Tags,
+		}), addVisits(id, &pb.Visits{Visits: 2}),
 		buildIndex(listIndex(16*random.IntN(8) + random.IntN(4)))}[random.IntN(9)]
 }
 
@@ -293,10 +309,17 @@ func TestRandomLogWithDomains(t *testing.T) {
 	for _, domain := range []string{"", DefaultDomain, oneDomain, otherDomain} {
 		for _, f := range []LinkFilter{{}, {Owner: "ann"}, {Tags: []string{"t0"}}} {
 			f.Domain = domain
-			want := slices.DeleteFunc(slices.Sorted(maps.Keys(links)), func(id string) bool { return !f.Matches(id, links[id]) })
+			want := slices.DeleteFunc(slices.Sorted(maps.Keys(links)), func(id string) bool {
+				return !f.Matches(id, links[id])
+			})
 			for order := range ByVisits + 1 {
 				var got []string
-				for q, more := (ListQuery{LinkFilter: f, Order: order, Limit: 3, WithTotal: true}), true; more; more = q.After != "" {
+				for q, more := (ListQuery{
+					LinkFilter: f,
+					Order:      order,
+					Limit:      3,
+					WithTotal:  true,
+				}), true; more; more = q.After != "" {
 					page := d.listed(q)
 					equal(t, int(page.Total), len(want))
 					for _, l := range page.Links {

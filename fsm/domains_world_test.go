@@ -102,7 +102,11 @@ func (w *world) linkCommand() *pb.Command {
 	if s = w.model.Space(g.space); s == nil {
 		return w.operation()
 	}
-	op := &pb.CreateLink{Domain: w.domain(), Keyspace: g.space, Link: &pb.Link{Url: "https://a.example", Tags: w.tags()}}
+	op := &pb.CreateLink{
+		Domain:   w.domain(),
+		Keyspace: g.space,
+		Link:     &pb.Link{Url: "https://a.example", Tags: w.tags()},
+	}
 	key := w.written(s.Row, g.From)
 	switch w.draw(8, "use") {
 	case 0, 1:

@@ -249,7 +249,11 @@ func TestExclusionsMoveIntoAnotherCluster(t *testing.T) {
 func TestP1_ARecoveryCoversPassedExclusions(t *testing.T) {
 	d := newDriver(t)
 	d.exclude(digits, 0, 500_000, isOdd)
-	d.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Floors: []*pb.Floor{{Keyspace: digits, Position: 150_000}}}))
+	d.ok(cmd(&pb.RecoverCluster{
+		Node:   &pb.Node{Id: "n1"},
+		Grow:   true,
+		Floors: []*pb.Floor{{Keyspace: digits, Position: 150_000}},
+	}))
 	equal(t, d.keyspace(digits).HighWaterMark, uint64(200_000)) // a quarter of all keys is excluded
 	equal(t, d.counts(digits), KeyCounts{Left: 650_000, Burned: 200_000, Excluded: 150_000})
 }

@@ -89,7 +89,10 @@ func (p *promises) excludedKeys(op *pb.ExcludeKeys, report *pb.Excluded) string 
 		seen[state.Key] = true
 
 		at := nameOfKey{space, state.Key}
-		if h := p.keys[at]; h != nil && !h.gone && !slices.Contains(report.MaybeIssued, uint32(i)) && !p.hasBlockedWord(at) {
+		if h := p.keys[at]; h != nil &&
+			!h.gone &&
+			!slices.Contains(report.MaybeIssued, uint32(i)) &&
+			!p.hasBlockedWord(at) {
 			return fmt.Sprintf("somebody has %s: %+v", text, *h)
 		}
 		if _, linked := p.linked[state.Key]; !linked || !p.d.m.HasLinks(space) {
@@ -123,7 +126,9 @@ func TestExclusionsAgainstModel(t *testing.T) {
 			}
 			return random.IntN(n)
 		})
-		w.linking, w.issuing, w.recovery = true, seed%2 == 0, 70
+		w.linking = true
+		w.issuing = seed%2 == 0
+		w.recovery = 70
 		if seed < 2 { // restores are slow in the model
 			w.backups = &backups{}
 		}

@@ -34,7 +34,9 @@ func (f *Floors) Set(text string) error {
 		number = text
 	}
 	pos, err := strconv.ParseUint(number, 10, 64)
-	switch at, twice := slices.BinarySearchFunc(f.Named, name, func(n *pb.Floor, name string) int { return cmp.Compare(n.Keyspace, name) }); {
+	switch at, twice := slices.BinarySearchFunc(f.Named, name, func(n *pb.Floor, name string) int {
+		return cmp.Compare(n.Keyspace, name)
+	}); {
 	case err != nil || pos == 0 || named && name == "":
 		return fmt.Errorf("floor %.100q: want auto, a position above 0, or NAME=POSITION for one key space", text)
 	case !named && (f.Others != 0 || f.Auto), named && twice:

@@ -237,7 +237,9 @@ func writeDrawn(g *goldenLog) {
 		}
 		return random.IntN(n)
 	})
-	w.linking, w.backups, w.recovery = true, &backups{}, 250
+	w.linking = true
+	w.backups = &backups{}
+	w.recovery = 250
 	before := uint64(1)
 	for _, e := range playOn(newPromises(g.driver), w, times(450)).entries {
 		g.file = append(binary.BigEndian.AppendUint32(g.file, uint32(e.Term-before)<<24|uint32(len(e.Data))), e.Data...)
@@ -264,10 +266,18 @@ func writeVisits(g *goldenLog) {
 // writeFirst writes every kind of command that changed rows in the first release.
 func writeFirst(g *goldenLog) {
 	g.apply(cmd(testInit()))
-	g.apply(createKeyspace(vouchers), generate(digits, 1000), cmd(&pb.PutNode{Node: &pb.Node{Id: "n1", DiskId: "disk1", Cluster: "n1:1"}}))
+	g.apply(createKeyspace(vouchers), generate(digits, 1000), cmd(&pb.PutNode{Node: &pb.Node{
+		Id:      "n1",
+		DiskId:  "disk1",
+		Cluster: "n1:1",
+	}}))
 	leased := g.apply(lease(digits, 10))[0]
 	g.apply(generate(vouchers.Name, 50), lease(vouchers.Name, 5),
-		idempotent(cmd(&pb.CreateLink{Alias: "golang", Link: &pb.Link{Url: "https://go.dev/", Tags: []string{"t"}, Title: "Go"}}), "k"),
+		idempotent(cmd(&pb.CreateLink{Alias: "golang", Link: &pb.Link{
+			Url:   "https://go.dev/",
+			Tags:  []string{"t"},
+			Title: "Go",
+		}}), "k"),
 		createToken("AAAAAAAA", pb.Role_WRITE, minute))
 	g.apply(request(alias("passing"), 1, 1, 0), returnKeys(g.receiptOf(digits, leased), g.keysOf(digits, leased)[:2]...))
 	g.apply(deleteLink("passing"), revokeToken("AAAAAAAA"), cmd(&pb.RemoveNode{Id: "n1"}))
@@ -279,8 +289,20 @@ func writeGrowth(g *goldenLog) {
 	g.apply(alias("1234567"), alias("12345678"), generate(digits, 1_000_000), lease(digits, 999_990), mayGrow(hex, true))
 	g.apply(request(grow(digits, 6), 1, 1, 0), grow(digits, 6), generate(digits, 1000))
 	leased := g.apply(lease(digits, 8), lease(digits, 20), cmd(&pb.Lease{Keyspace: digits, Count: 2, Direct: true}))[1]
-	g.apply(cmd(&pb.Release{Keyspace: digits, Grants: leased.Grants, HandedOut: 3}), cmd(&pb.Lease{Keyspace: digits, Count: 1, LastLength: true}))
-	g.apply(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Floors: []*pb.Floor{{Keyspace: digits, Position: 11_000_005}, {Keyspace: hex, Position: 20}}}))
+	g.apply(cmd(&pb.Release{
+		Keyspace:  digits,
+		Grants:    leased.Grants,
+		HandedOut: 3,
+	}), cmd(&pb.Lease{
+		Keyspace:   digits,
+		Count:      1,
+		LastLength: true,
+	}))
+	g.apply(cmd(&pb.RecoverCluster{
+		Node:   &pb.Node{Id: "n1"},
+		Grow:   true,
+		Floors: []*pb.Floor{{Keyspace: digits, Position: 11_000_005}, {Keyspace: hex, Position: 20}},
+	}))
 	g.apply(generate(digits, 10), lease(digits, 5))
 }
 

@@ -26,12 +26,31 @@ const (
 
 // Key spaces that the tests create later.
 var (
-	sevenDigits = &pb.Keyspace{Name: "d7", Alphabet: "0123456789", Length: 7, PermutationKey: bytes.Repeat([]byte{4}, 32)}
-	vouchers    = &pb.Keyspace{Name: "vouchers", Alphabet: keyspace.Alphabets["crockford32"], Length: 4, Prefix: "V-", Check: true,
-		PermutationKey: bytes.Repeat([]byte{6}, 32), Blocklist: []string{"foo", "bar"}}
+	sevenDigits = &pb.Keyspace{
+		Name:           "d7",
+		Alphabet:       "0123456789",
+		Length:         7,
+		PermutationKey: bytes.Repeat([]byte{4}, 32),
+	}
+	vouchers = &pb.Keyspace{
+		Name:           "vouchers",
+		Alphabet:       keyspace.Alphabets["crockford32"],
+		Length:         4,
+		Prefix:         "V-",
+		Check:          true,
+		PermutationKey: bytes.Repeat([]byte{6}, 32),
+		Blocklist:      []string{"foo", "bar"},
+	}
 	// case-insensitive
-	anyCase = &pb.Keyspace{Name: "codes", Alphabet: keyspace.Alphabets["lowercase"], Length: 5, Prefix: "c-", Check: true,
-		CaseInsensitive: true, PermutationKey: bytes.Repeat([]byte{9}, 32)}
+	anyCase = &pb.Keyspace{
+		Name:            "codes",
+		Alphabet:        keyspace.Alphabets["lowercase"],
+		Length:          5,
+		Prefix:          "c-",
+		Check:           true,
+		CaseInsensitive: true,
+		PermutationKey:  bytes.Repeat([]byte{9}, 32),
+	}
 )
 
 func permutationOf(row *pb.Keyspace) *keyspace.Permutation {
@@ -47,11 +66,15 @@ const minute = int64(60_000)
 var testSecret = bytes.Repeat([]byte{7}, 32)
 
 func testInit() *pb.InitCluster {
-	return &pb.InitCluster{ClusterId: "test", ReceiptSecret: testSecret, Keyspaces: []*pb.Keyspace{
-		{Name: digits, Alphabet: "0123456789", Length: 6, PermutationKey: bytes.Repeat([]byte{1}, 32)},
-		{Name: hex, Alphabet: "0123456789ABCDEF", Length: 6, PermutationKey: bytes.Repeat([]byte{2}, 32)},
-		{Name: wide, Alphabet: keyspace.Base62, Length: 6, PermutationKey: bytes.Repeat([]byte{3}, 32)},
-	}}
+	return &pb.InitCluster{
+		ClusterId:     "test",
+		ReceiptSecret: testSecret,
+		Keyspaces: []*pb.Keyspace{
+			{Name: digits, Alphabet: "0123456789", Length: 6, PermutationKey: bytes.Repeat([]byte{1}, 32)},
+			{Name: hex, Alphabet: "0123456789ABCDEF", Length: 6, PermutationKey: bytes.Repeat([]byte{2}, 32)},
+			{Name: wide, Alphabet: keyspace.Base62, Length: 6, PermutationKey: bytes.Repeat([]byte{3}, 32)},
+		},
+	}
 }
 
 // tester contains the methods that testing.T, testing.B and rapid.T share.
@@ -250,7 +273,10 @@ func (d *driver) rows(t store.Table, space string) []KeyRow {
 // count returns the number of rows of any table.
 func (d *driver) count(t store.Table) (n int) {
 	d.t.Helper()
-	check(d.t, d.m.db.Scan(t, nil, nil, func(_, _ []byte) bool { n++; return true }))
+	check(d.t, d.m.db.Scan(t, nil, nil, func(_, _ []byte) bool {
+		n++
+		return true
+	}))
 	return n
 }
 
@@ -334,8 +360,12 @@ func alias(key string) *pb.Command {
 }
 
 func taken(space, key string) *pb.Command {
-	return cmd(&pb.CreateLink{TakenKey: key, Keyspace: space, Link: &pb.Link{Url: "https://example.com/" + key},
-		BufferedTo: math.MaxUint64})
+	return cmd(&pb.CreateLink{
+		TakenKey:   key,
+		Keyspace:   space,
+		Link:       &pb.Link{Url: "https://example.com/" + key},
+		BufferedTo: math.MaxUint64,
+	})
 }
 
 // generated returns a command that creates a link with the key at a position of a lease.
@@ -343,7 +373,8 @@ func (d *driver) generated(space string, leaseID, pos uint64) *pb.Command {
 	d.t.Helper()
 	return cmd(&pb.CreateLink{
 		Generated: &pb.GeneratedKey{Key: d.key(space, pos), Position: pos, Lease: leaseID},
-		Keyspace:  space, Link: &pb.Link{Url: "https://example.com/generated"},
+		Keyspace:  space,
+		Link:      &pb.Link{Url: "https://example.com/generated"},
 	})
 }
 

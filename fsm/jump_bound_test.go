@@ -52,7 +52,10 @@ func (b *buffered) issue(count uint64) {
 	for count > 0 && len(b.buffer) > 0 {
 		g := proto.CloneOf(b.buffer[0])
 		n := min(count, g.Count)
-		g.From, g.Count, count, b.spent = g.From+n, g.Count-n, count-n, b.spent+n
+		g.From = g.From + n
+		g.Count = g.Count - n
+		count = count - n
+		b.spent = b.spent + n
 		if b.buffer[0] = g; g.Count == 0 {
 			b.buffer = b.buffer[1:]
 		}

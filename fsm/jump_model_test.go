@@ -61,7 +61,9 @@ func (w *jumpWorld) step() {
 		}
 		c := cmd(&pb.Lease{Keyspace: space, Count: w.oneOf(1, 1, 20, 20, 20, 700, 15_000), Jump: w.jump})
 		r := w.both(c)
-		if r.Code == pb.Code_NOT_ENOUGH_UNUSED && w.both(generate(space, 15_000)).Code == pb.Code_KEYSPACE_EXHAUSTED && n < 20 {
+		if r.Code == pb.Code_NOT_ENOUGH_UNUSED &&
+			w.both(generate(space, 15_000)).Code == pb.Code_KEYSPACE_EXHAUSTED &&
+			n < 20 {
 			w.both(grow(space, 6))
 		}
 		if r.Code == pb.Code_OK && space == digits {
@@ -127,8 +129,14 @@ func (w *jumpWorld) restoreOwn(file []byte) {
 
 func (w *jumpWorld) restoreAny(autoFloor bool) {
 	file, id := w.backups[w.random.IntN(len(w.backups))], fmt.Sprint(w.index)
-	w.both(cmd(&pb.BeginRestore{Restore: id, Size: uint64(len(file)), PartSize: uint32(len(file)), Jumps: true,
-		Floor: w.oneOf(0, 0, 0, 0, 0, 100_000), AutoFloor: autoFloor}))
+	w.both(cmd(&pb.BeginRestore{
+		Restore:   id,
+		Size:      uint64(len(file)),
+		PartSize:  uint32(len(file)),
+		Jumps:     true,
+		Floor:     w.oneOf(0, 0, 0, 0, 0, 100_000),
+		AutoFloor: autoFloor,
+	}))
 	w.both(cmd(&pb.StageBackup{Restore: id, Data: file, Job: true}))
 	if w.random.IntN(2) == 0 {
 		w.prepare()
@@ -177,7 +185,11 @@ func TestJumpOverManyRunsAgainstModel(t *testing.T) {
 			for w.keyspace(hex).Returned > 0 {
 				w.both(generate(hex, 0))
 			}
-			w.both(cmd(&pb.Release{Keyspace: hex, Grants: w.both(cmd(&pb.Lease{Keyspace: hex, Count: 1, Jump: w.jump})).Grants}))
+			w.both(cmd(&pb.Release{Keyspace: hex, Grants: w.both(cmd(&pb.Lease{
+				Keyspace: hex,
+				Count:    1,
+				Jump:     w.jump,
+			})).Grants}))
 			w.elect()
 			// A walk would end at most a thousandth of the key space further on.
 			first := w.both(cmd(&pb.Lease{Keyspace: hex, Count: 1, Jump: w.jump})).Grants[0].From

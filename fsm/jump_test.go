@@ -221,7 +221,13 @@ func TestRecoveriesLimitNewKeyspaces(t *testing.T) {
 		recoveries int
 	}{{8, false, 7}, {10, true, 7}, {12, false, 20}} {
 		create := func(name string) *pb.Command {
-			return createKeyspace(&pb.Keyspace{Name: name, Prefix: name, Alphabet: "0123456789", Length: c.length, PermutationKey: vouchers.PermutationKey})
+			return createKeyspace(&pb.Keyspace{
+				Name:           name,
+				Prefix:         name,
+				Alphabet:       "0123456789",
+				Length:         c.length,
+				PermutationKey: vouchers.PermutationKey,
+			})
 		}
 		j, recovery := newJumper(t, "c", 15), recoverJumps()
 		recovery.GetRecoverCluster().AutoFloor = c.auto
@@ -278,7 +284,13 @@ func TestFloorThatJumpsPushToTheEnd(t *testing.T) {
 	check(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: tooHigh}}}.Fit(rows))
 
 	j.ok(recoverJumps())
-	fixed := &pb.Keyspace{Name: "fixed", Alphabet: "0123456789", Length: 6, Prefix: "F", PermutationKey: vouchers.PermutationKey}
+	fixed := &pb.Keyspace{
+		Name:           "fixed",
+		Alphabet:       "0123456789",
+		Length:         6,
+		Prefix:         "F",
+		PermutationKey: vouchers.PermutationKey,
+	}
 	j.refused(pb.Code_INVALID_KEYSPACE, cmd(&pb.CreateKeyspace{Keyspace: fixed, Floor: tooHigh}))
 	j.ok(cmd(&pb.CreateKeyspace{Keyspace: fixed, Floor: tooHigh - 1}))
 	j.refused(pb.Code_INVALID_KEYSPACE, cmd(&pb.UpdateKeyspace{Floor: tooHigh}))

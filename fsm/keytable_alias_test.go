@@ -13,10 +13,14 @@ func TestAliasClaimsItsKey(t *testing.T) {
 		want  pb.Code
 		inHex string // state of the key in the key space hex afterwards; "" if it is not a key of hex
 	}{
-		"unused":                {func(d *driver) string { return d.key(digits, 40) }, pb.Code_OK, "ALIAS"},
-		"ungenerated":           {func(d *driver) string { return d.key(digits, 5000) }, pb.Code_OK, "ALIAS"},
-		"leased":                {func(d *driver) string { return d.key(digits, 3) }, pb.Code_ALIAS_TAKEN, "ungenerated"},
-		"leased in another":     {func(d *driver) string { return d.digitsIn(hex, 0, 3000) }, pb.Code_ALIAS_TAKEN, "LEASE"},
+		"unused":      {func(d *driver) string { return d.key(digits, 40) }, pb.Code_OK, "ALIAS"},
+		"ungenerated": {func(d *driver) string { return d.key(digits, 5000) }, pb.Code_OK, "ALIAS"},
+		"leased": {func(d *driver) string {
+			return d.key(digits, 3)
+		}, pb.Code_ALIAS_TAKEN, "ungenerated"},
+		"leased in another": {func(d *driver) string {
+			return d.digitsIn(hex, 0, 3000)
+		}, pb.Code_ALIAS_TAKEN, "LEASE"},
 		"unused in another":     {func(d *driver) string { return d.digitsIn(hex, 3000, 6000) }, pb.Code_OK, "ALIAS"},
 		"of one space only":     {func(d *driver) string { return "ABCDEF" }, pb.Code_OK, "ALIAS"},
 		"longer than the keys":  {func(d *driver) string { return "0000000" }, pb.Code_OK, ""},

@@ -73,9 +73,14 @@ func TestADeposedLeaderGivesNothingElseBack(t *testing.T) {
 		"returned": {Version, func(d *driver, g *pb.Grant) {
 			d.ok(returnKeys(d.receiptOf(digits, &pb.Result{Grants: []*pb.Grant{g}}), d.key(digits, 7)))
 		}},
-		"restored":           {Version, func(d *driver, g *pb.Grant) { equal(d.t, d.restore(d.backup(), 0).Code, pb.Code_OK) }},
-		"recovered":          {Version, func(d *driver, g *pb.Grant) { d.ok(recoverWith()) }}, // any of this may have happened in the lost part of the log
-		"another term":       {Version, func(d *driver, g *pb.Grant) { g.Lease = d.ok(lease(digits, 10)).Grants[0].Lease; g.From = 10 }},
+		"restored": {Version, func(d *driver, g *pb.Grant) {
+			equal(d.t, d.restore(d.backup(), 0).Code, pb.Code_OK)
+		}},
+		"recovered": {Version, func(d *driver, g *pb.Grant) { d.ok(recoverWith()) }}, // any of this may have happened in the lost part of the log
+		"another term": {Version, func(d *driver, g *pb.Grant) {
+			g.Lease = d.ok(lease(digits, 10)).Grants[0].Lease
+			g.From = 10
+		}},
 		"beyond the space":   {Version, func(d *driver, g *pb.Grant) { g.From = size - 5 }},
 		"far beyond":         {Version, func(d *driver, g *pb.Grant) { g.From = 1 << 63 }},
 		"too many at a time": {Version, func(d *driver, g *pb.Grant) { g.Count = MaxLate + 1 }},

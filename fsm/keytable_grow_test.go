@@ -33,7 +33,11 @@ func TestGrow(t *testing.T) {
 
 	made := d.ok(grow(digits, 6))
 	equal(t, made.Count, uint64(1))
-	if row := made.Keyspace; row.Length != 7 || row.Id != 4 || row.Name != digits || row.PermutationKey != nil || row.CreatedAt != d.now {
+	if row := made.Keyspace; row.Length != 7 ||
+		row.Id != 4 ||
+		row.Name != digits ||
+		row.PermutationKey != nil ||
+		row.CreatedAt != d.now {
 		t.Fatalf("the result is %v", row)
 	}
 	again := d.ok(grow(digits, 6)) // from a leader that did not know about the growth
@@ -66,9 +70,21 @@ func TestGrow(t *testing.T) {
 		g := r.Grants[0]
 		perm, _, err := d.m.GrantSpace(digits, g.Space)
 		check(t, err)
-		d.ok(cmd(&pb.CreateLink{Keyspace: digits, Link: &pb.Link{Url: "https://a.example"},
-			Generated: &pb.GeneratedKey{Key: string(perm.AppendKey(nil, g.From+1)), Position: g.From + 1, Lease: g.Lease}}))
-		released := d.ok(cmd(&pb.Release{Keyspace: digits, Grants: []*pb.Grant{{Lease: g.Lease, From: g.From + 2, Count: 2, Space: g.Space}}}))
+		d.ok(cmd(&pb.CreateLink{
+			Keyspace: digits,
+			Link:     &pb.Link{Url: "https://a.example"},
+			Generated: &pb.GeneratedKey{
+				Key:      string(perm.AppendKey(nil, g.From+1)),
+				Position: g.From + 1,
+				Lease:    g.Lease,
+			},
+		}))
+		released := d.ok(cmd(&pb.Release{Keyspace: digits, Grants: []*pb.Grant{{
+			Lease: g.Lease,
+			From:  g.From + 2,
+			Count: 2,
+			Space: g.Space,
+		}}}))
 		equal(t, released.Count, uint64(2))
 		equal(t, d.state(digits, keys[2]), "unused")
 		d.ok(returnKeys(d.receiptOf(digits, r), keys[5], keys[6]))
@@ -80,8 +96,18 @@ func TestGrow(t *testing.T) {
 	equal(t, len(d.ok(lease(digits, 6)).Grants), 3) // these released and returned keys belong to the first length
 	equal(t, len(d.keysOf(digits, d.ok(lease(digits, 2)))[0]), 6)
 	equal(t, len(d.keysOf(digits, d.ok(lease(digits, 1)))[0]), 7)
-	d.refused(pb.Code_KEYSPACE_EXISTS, createKeyspace(&pb.Keyspace{Name: digits, Alphabet: "0123456789", Length: 7, PermutationKey: testSecret}))
-	same := d.ok(createKeyspace(&pb.Keyspace{Name: digits, Alphabet: "0123456789", Length: 6, PermutationKey: testSecret}))
+	d.refused(pb.Code_KEYSPACE_EXISTS, createKeyspace(&pb.Keyspace{
+		Name:           digits,
+		Alphabet:       "0123456789",
+		Length:         7,
+		PermutationKey: testSecret,
+	}))
+	same := d.ok(createKeyspace(&pb.Keyspace{
+		Name:           digits,
+		Alphabet:       "0123456789",
+		Length:         6,
+		PermutationKey: testSecret,
+	}))
 	equal(t, same.Keyspace.Length, uint32(7))
 	d.checkCounters(digits)
 }
@@ -151,7 +177,10 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 	}
 	survivor := usedUp(t, 0)
 	told := survivor.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true})).Restored
-	if last := told.Keyspaces[3]; last.Name != digits || last.Length != 7 || last.HighWaterMark != size || last.Burned != size {
+	if last := told.Keyspaces[3]; last.Name != digits ||
+		last.Length != 7 ||
+		last.HighWaterMark != size ||
+		last.Burned != size {
 		t.Errorf("the recovery reported %v", told)
 	}
 	takes("a recovery", survivor)
@@ -215,7 +244,9 @@ func TestGrowthAgainstModel(t *testing.T) {
 		}
 		play(t, w, times(100))
 		for _, s := range w.model.Spaces {
-			if s.Row.Id > 3 && slices.Contains([]string{digits, hex, "d7"}, s.Row.Name) && s != w.model.Lengths(s.Row.Name)[0] {
+			if s.Row.Id > 3 &&
+				slices.Contains([]string{digits, hex, "d7"}, s.Row.Name) &&
+				s != w.model.Lengths(s.Row.Name)[0] {
 				grown++
 			}
 		}

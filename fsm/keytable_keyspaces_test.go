@@ -20,7 +20,10 @@ func TestCreateKeyspace(t *testing.T) {
 	d := newDriver(t)
 	made := d.ok(createKeyspace(vouchers))
 	equal(t, made.Count, uint64(1))
-	if row := made.Keyspace; row.Id != 4 || row.CreatedAt != d.now || row.PermutationKey != nil || strings.Join(row.Blocklist, " ") != "bar foo" {
+	if row := made.Keyspace; row.Id != 4 ||
+		row.CreatedAt != d.now ||
+		row.PermutationKey != nil ||
+		strings.Join(row.Blocklist, " ") != "bar foo" {
 		t.Fatalf("the answer is %v", row)
 	}
 	same := proto.CloneOf(vouchers) // the same definition from a node that has drawn another secret
@@ -63,17 +66,21 @@ func TestCreateKeyspaceRefuses(t *testing.T) {
 		want pb.Code
 		edit func(row *pb.Keyspace)
 	}{
-		"another of the name":    {pb.Code_KEYSPACE_EXISTS, func(row *pb.Keyspace) { row.Name = "vouchers" }},
-		"the name default":       {pb.Code_KEYSPACE_EXISTS, func(row *pb.Keyspace) { row.Name = DefaultKeyspace }},
-		"no name":                {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Name = "" }},
-		"a name for a path":      {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Name = "a/b" }},
-		"a long name":            {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Name = strings.Repeat("a", 65) }},
+		"another of the name": {pb.Code_KEYSPACE_EXISTS, func(row *pb.Keyspace) { row.Name = "vouchers" }},
+		"the name default":    {pb.Code_KEYSPACE_EXISTS, func(row *pb.Keyspace) { row.Name = DefaultKeyspace }},
+		"no name":             {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Name = "" }},
+		"a name for a path":   {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Name = "a/b" }},
+		"a long name": {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) {
+			row.Name = strings.Repeat("a", 65)
+		}},
 		"too small":              {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Length = 5 }},
 		"too large":              {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Length = 19 }},
 		"a length beyond an int": {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Length = 1<<32 - 1 }},
 		"a short word":           {pb.Code_INVALID_KEYSPACE, func(row *pb.Keyspace) { row.Blocklist = []string{"ab"} }},
 		"keys of default":        {pb.Code_KEYSPACES_MEET, func(row *pb.Keyspace) { row.Length = 6 }},
-		"keys of wide":           {pb.Code_KEYSPACES_MEET, func(row *pb.Keyspace) { row.Alphabet, row.Length = "GHIJKLMNOPQRSTUV", 6 }},
+		"keys of wide": {pb.Code_KEYSPACES_MEET, func(row *pb.Keyspace) {
+			row.Alphabet, row.Length = "GHIJKLMNOPQRSTUV", 6
+		}},
 		"keys of vouchers": {pb.Code_KEYSPACES_MEET, func(row *pb.Keyspace) {
 			row.Alphabet, row.Length = keyspace.Base62+"-", 7
 		}},
@@ -91,7 +98,13 @@ func TestCreateKeyspaceRefuses(t *testing.T) {
 func TestTooManyKeyspaces(t *testing.T) {
 	d := newDriver(t)
 	next := func(i int) *pb.Command {
-		return createKeyspace(&pb.Keyspace{Name: fmt.Sprint("s", i), Alphabet: "0123456789", Length: 6, Prefix: fmt.Sprintf("p%04d", i), PermutationKey: testSecret})
+		return createKeyspace(&pb.Keyspace{
+			Name:           fmt.Sprint("s", i),
+			Alphabet:       "0123456789",
+			Length:         6,
+			Prefix:         fmt.Sprintf("p%04d", i),
+			PermutationKey: testSecret,
+		})
 	}
 	var all []*pb.Command
 	for i := range MaxKeyspaces - 3 {
@@ -134,7 +147,8 @@ func TestAliasesBeforeTheirKeyspace(t *testing.T) {
 			early = append(early, fresh)
 			d.reopen()
 			for tries := 0; d.keyspace("d7").Unused < 2000; tries++ {
-				if d.ok(generate("d7", 2400)); tries == 3 {
+				d.ok(generate("d7", 2400))
+				if tries == 3 {
 					t.Fatalf("no keys are generated: %v", d.keyspace("d7"))
 				}
 			}
@@ -199,11 +213,12 @@ func TestKeyspacesNeverShareKeys(t *testing.T) {
 		secret := bytes.Repeat([]byte{8}, 32)
 		drawn := func() *pb.Keyspace {
 			return &pb.Keyspace{
-				Name: fmt.Sprint("s", len(names)), PermutationKey: secret,
-				Alphabet: rapid.SampledFrom([]string{"0123456789", "9876543210abcdef", "abcdefghijklmnop"}).Draw(t, "alphabet"),
-				Length:   rapid.Uint32Range(5, 8).Draw(t, "length"),
-				Prefix:   rapid.SampledFrom([]string{"", "", "1", "a", "12"}).Draw(t, "prefix"),
-				Check:    rapid.Bool().Draw(t, "check"),
+				Name:           fmt.Sprint("s", len(names)),
+				PermutationKey: secret,
+				Alphabet:       rapid.SampledFrom([]string{"0123456789", "9876543210abcdef", "abcdefghijklmnop"}).Draw(t, "alphabet"),
+				Length:         rapid.Uint32Range(5, 8).Draw(t, "length"),
+				Prefix:         rapid.SampledFrom([]string{"", "", "1", "a", "12"}).Draw(t, "prefix"),
+				Check:          rapid.Bool().Draw(t, "check"),
 
 				CaseInsensitive: rapid.Bool().Draw(t, "either case"),
 			}

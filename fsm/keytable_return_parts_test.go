@@ -22,7 +22,9 @@ func TestReturnInParts(t *testing.T) {
 	op := &pb.ReturnKeys{As: "ann", Keys: d.keysOf(digits, &all)}
 	receipt := must(OpenReceipt(testSecret, d.receiptOf(digits, &all)))
 	op.Receipt = receipt.SealFor("ann", nil, testSecret)
-	rand.New(rand.NewPCG(1, 1)).Shuffle(len(op.Keys), func(i, j int) { op.Keys[i], op.Keys[j] = op.Keys[j], op.Keys[i] })
+	rand.New(rand.NewPCG(1, 1)).Shuffle(len(op.Keys), func(i, j int) {
+		op.Keys[i], op.Keys[j] = op.Keys[j], op.Keys[i]
+	})
 
 	parts := must(d.m.ReturnParts(op))
 	equal(t, len(parts), 5000/MaxReturn)
@@ -51,7 +53,11 @@ func TestReturnInParts(t *testing.T) {
 // Measures the time to check the largest request.
 func BenchmarkReturnParts(b *testing.B) {
 	d, id := benchDriver(b)
-	op := &pb.ReturnKeys{Receipt: Receipt{Space: 3, Grants: []Grant{{Lease: id, From: 0, Count: 200_000}}}.Seal(nil, testSecret)}
+	op := &pb.ReturnKeys{Receipt: Receipt{Space: 3, Grants: []Grant{{
+		Lease: id,
+		From:  0,
+		Count: 200_000,
+	}}}.Seal(nil, testSecret)}
 	for pos := range uint64(100_000) {
 		op.Keys = append(op.Keys, d.key(wide, 2*pos))
 	}

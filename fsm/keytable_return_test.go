@@ -25,9 +25,21 @@ func TestReturnNeedsTheKeysOwnReceipt(t *testing.T) {
 	d.ok(d.generated(digits, mine.Grants[0].Lease, mine.Grants[0].From+2))
 	d.ok(returnKeys(receipt, keys[3]))
 
-	forged := Receipt{Space: 1, Grants: []Grant{{Lease: mine.Grants[0].Lease, From: mine.Grants[0].From, Count: 10}}}.Seal(nil, []byte("guess"))
-	otherSpace := Receipt{Space: 2, Grants: []Grant{{Lease: mine.Grants[0].Lease, From: mine.Grants[0].From, Count: 10}}}.Seal(nil, testSecret)
-	noSpace := Receipt{Space: 9, Grants: []Grant{{Lease: mine.Grants[0].Lease, From: mine.Grants[0].From, Count: 10}}}.Seal(nil, testSecret)
+	forged := Receipt{Space: 1, Grants: []Grant{{
+		Lease: mine.Grants[0].Lease,
+		From:  mine.Grants[0].From,
+		Count: 10,
+	}}}.Seal(nil, []byte("guess"))
+	otherSpace := Receipt{Space: 2, Grants: []Grant{{
+		Lease: mine.Grants[0].Lease,
+		From:  mine.Grants[0].From,
+		Count: 10,
+	}}}.Seal(nil, testSecret)
+	noSpace := Receipt{Space: 9, Grants: []Grant{{
+		Lease: mine.Grants[0].Lease,
+		From:  mine.Grants[0].From,
+		Count: 10,
+	}}}.Seal(nil, testSecret)
 	for name, c := range map[string]struct {
 		code    pb.Code
 		receipt []byte

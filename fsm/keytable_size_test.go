@@ -11,7 +11,10 @@ import (
 func (d *driver) bytesOf(tables ...store.Table) (n int) {
 	d.t.Helper()
 	for _, table := range tables {
-		check(d.t, d.m.db.Scan(table, nil, nil, func(k, v []byte) bool { n += len(k) + len(v); return true }))
+		check(d.t, d.m.db.Scan(table, nil, nil, func(k, v []byte) bool {
+			n += len(k) + len(v)
+			return true
+		}))
 	}
 	return n
 }

@@ -226,7 +226,11 @@ func TestLostKeysAreCounted(t *testing.T) {
 	d.term++ // the leader has crashed
 	g := d.ok(lease(digits, 20)).Grants
 	buffered(20, 70)
-	d.ok(cmd(&pb.Release{Keyspace: digits, Grants: []*pb.Grant{{Lease: g[0].Lease, From: g[0].From + 5, Count: 15}}, HandedOut: 5}))
+	d.ok(cmd(&pb.Release{
+		Keyspace:  digits,
+		Grants:    []*pb.Grant{{Lease: g[0].Lease, From: g[0].From + 5, Count: 15}},
+		HandedOut: 5,
+	}))
 	buffered(0, 70)
 	d.term++ // a leader that released its buffer loses nothing
 	d.ok(lease(digits, 20))

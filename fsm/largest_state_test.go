@@ -47,7 +47,11 @@ func openLarge(b *testing.B, dir string, links int) *large {
 	if dir == "" {
 		dir = b.TempDir()
 	}
-	l := &large{driver: &driver{t: b, term: 1, now: 1_000_000 * minute, node: "n1"}, links: uint64(links), did: map[string]bool{}}
+	l := &large{
+		driver: &driver{t: b, term: 1, now: 1_000_000 * minute, node: "n1"},
+		links:  uint64(links),
+		did:    map[string]bool{},
+	}
 	l.held = 4 * l.scattered()
 	made := filepath.Join(dir, fmt.Sprint("links-", links))
 	if _, err := os.Stat(made); err != nil {
@@ -58,7 +62,10 @@ func openLarge(b *testing.B, dir string, links int) *large {
 		check(b, os.Rename(made+".new", made))
 	}
 	work := must(os.MkdirTemp(dir, "work-"))
-	b.Cleanup(func() { l.close(); os.RemoveAll(work) })
+	b.Cleanup(func() {
+		l.close()
+		os.RemoveAll(work)
+	})
 	check(b, copyStore(made, work))
 	l.openDir(work)
 	l.index = l.m.Applied()
@@ -129,7 +136,9 @@ func (l *large) fill() {
 			check(l.t, put(store.Quarantine, binary.BigEndian.AppendUint64(schema.PositionKey(hexID, uint64(l.now)), pos), binary.BigEndian.AppendUint64(nil, pos+1)))
 		}
 		state := proto.CloneOf(l.m.tx.State)
-		state.Links, state.UrlsIndexed, state.NextLease = l.links, true, heldLease+l.links/leaseSize+1
+		state.Links = l.links
+		state.UrlsIndexed = true
+		state.NextLease = heldLease + l.links/leaseSize + 1
 		check(l.t, put(store.Meta, schema.StateKey, must(schema.Marshal(state))))
 		const urlHash = 8 // the rows are those of version 2, without a fingerprint
 		urls := make([][urlHash + len(linkKey{})]byte, len(keys))
@@ -174,7 +183,11 @@ func (l *large) fillKeys(put putRow) {
 		used     *pb.Used // nil for unused positions
 	}
 	var runs []run
-	returned, leased := &pb.Used{Purpose: pb.Purpose_RETURNED, Time: l.now}, &pb.Used{Purpose: pb.Purpose_LEASE, Lease: heldLease, Direct: true}
+	returned, leased := &pb.Used{Purpose: pb.Purpose_RETURNED, Time: l.now}, &pb.Used{
+		Purpose: pb.Purpose_LEASE,
+		Lease:   heldLease,
+		Direct:  true,
+	}
 	for pos := uint64(0); pos < l.held; pos += 2 {
 		one := run{hexID, pos, pos + 1, nil}
 		if pos >= l.held/2 {
@@ -220,7 +233,10 @@ func (l *large) fillKeys(put putRow) {
 }
 
 // next returns a new number.
-func (l *large) next() uint64 { l.serial++; return l.serial }
+func (l *large) next() uint64 {
+	l.serial++
+	return l.serial
+}
 
 func (l *large) once(what string, do func()) {
 	if !l.did[what] {
@@ -257,12 +273,20 @@ func (l *large) taggedLinks() func() string {
 	for part := range slices.Chunk(keys, entryWork/4) {
 		var cmds []*pb.Command
 		for _, key := range part {
-			cmds = append(cmds, cmd(&pb.UpdateLink{Key: key, SetTags: true, Tags: manyTags("tag"), MaxVisits: proto.Uint64(9)}))
+			cmds = append(cmds, cmd(&pb.UpdateLink{
+				Key:       key,
+				SetTags:   true,
+				Tags:      manyTags("tag"),
+				MaxVisits: proto.Uint64(9),
+			}))
 		}
 		l.apply(cmds...)
 	}
 	next := -1
-	return func() string { next++; return keys[next] }
+	return func() string {
+		next++
+		return keys[next]
+	}
 }
 
 // visitMuch fills the visit rows of links to their limits.
@@ -301,8 +325,14 @@ func (l *large) endQuarantine() {
 // newSpace returns a new key space, which has to search all links for aliases.
 func (l *large) newSpace() *pb.Keyspace {
 	n := l.next()
-	row := &pb.Keyspace{Name: fmt.Sprint("space", n), Alphabet: "0123456789", Length: 6, Prefix: fmt.Sprintf("s%d-", n),
-		CaseInsensitive: true, PermutationKey: testSecret}
+	row := &pb.Keyspace{
+		Name:            fmt.Sprint("space", n),
+		Alphabet:        "0123456789",
+		Length:          6,
+		Prefix:          fmt.Sprintf("s%d-", n),
+		CaseInsensitive: true,
+		PermutationKey:  testSecret,
+	}
 	for i := range keyspace.MaxBlocklist {
 		row.Blocklist = append(row.Blocklist, fmt.Sprint("word", i))
 	}

@@ -59,8 +59,13 @@ func BenchmarkLargestEntries(b *testing.B) {
 		apply(l.entries())
 	}
 	apply(l.lastEntries())
-	median := func(name string) time.Duration { slices.Sort(took[name]); return took[name][len(took[name])/2] }
-	for _, name := range slices.SortedFunc(maps.Keys(took), func(a, b string) int { return cmp.Compare(median(b), median(a)) }) {
+	median := func(name string) time.Duration {
+		slices.Sort(took[name])
+		return took[name][len(took[name])/2]
+	}
+	for _, name := range slices.SortedFunc(maps.Keys(took), func(a, b string) int {
+		return cmp.Compare(median(b), median(a))
+	}) {
 		fmt.Printf("%9.1f ms, at most %.1f: %s\n", median(name).Seconds()*1000, slices.Max(took[name]).Seconds()*1000, name)
 	}
 }
@@ -134,12 +139,22 @@ func (l *large) entries() []largestEntry {
 		}},
 		{"create_link, the first to ask for a URL", func() []*pb.Command {
 			l.m.tx.State.IndexUrlsFrom = l.someLink()
-			return one(cmd(&pb.CreateLink{FindIfExists: true, Keyspace: wide, Link: &pb.Link{Url: "https://example.com/"}}))
+			return one(cmd(&pb.CreateLink{
+				FindIfExists: true,
+				Keyspace:     wide,
+				Link:         &pb.Link{Url: "https://example.com/"},
+			}))
 		}},
 		{"update_link with 16 tags", func() []*pb.Command {
 			keys := l.taggedLinks()
 			return full(func() *pb.Command {
-				return l.send(cmd(&pb.UpdateLink{Key: keys(), Url: &long, SetTags: true, Tags: manyTags("new"), ExpiresAt: proto.Int64(l.now + 60*minute)}))
+				return l.send(cmd(&pb.UpdateLink{
+					Key:       keys(),
+					Url:       &long,
+					SetTags:   true,
+					Tags:      manyTags("new"),
+					ExpiresAt: proto.Int64(l.now + 60*minute),
+				}))
 			})
 		}},
 		{"delete_link with 16 tags", func() []*pb.Command {
@@ -156,14 +171,21 @@ func (l *large) entries() []largestEntry {
 				op := &pb.AddVisits{}
 				for _, key := range l.visited {
 					op.Links = append(op.Links, &pb.LinkVisits{Key: key, Visits: &pb.Visits{
-						Visits: 1, Days: []uint32{1000}, Counts: []uint64{1}, Referrers: map[string]uint64{"a.example": 1}}})
+						Visits:    1,
+						Days:      []uint32{1000},
+						Counts:    []uint64{1},
+						Referrers: map[string]uint64{"a.example": 1},
+					}})
 				}
 				return cmd(op)
 			})
 		}},
 		{"generate around 1024 aliases", func() []*pb.Command {
 			mark := l.keyspace(hex).HighWaterMark
-			l.apply(full(func() *pb.Command { mark += 2; return alias(l.key(hex, mark-1)) })...)
+			l.apply(full(func() *pb.Command {
+				mark += 2
+				return alias(l.key(hex, mark-1))
+			})...)
 			return one(generate(hex, 2*entryWork))
 		}},
 		{"return_keys, every other one of 100000", func() []*pb.Command {
@@ -176,7 +198,9 @@ func (l *large) entries() []largestEntry {
 		}},
 		{"lease scattered keys, many times", func() []*pb.Command {
 			l.endQuarantine()
-			return full(func() *pb.Command { return l.send(cmd(&pb.Lease{Keyspace: hex, Count: 1, Direct: true, Owner: "ann"})) })
+			return full(func() *pb.Command {
+				return l.send(cmd(&pb.Lease{Keyspace: hex, Count: 1, Direct: true, Owner: "ann"}))
+			})
 		}},
 		{"lease 100000 scattered keys", func() []*pb.Command {
 			l.endQuarantine()
@@ -198,7 +222,9 @@ func (l *large) entries() []largestEntry {
 			check(l.t, l.m.keys.Load(l.m.db))
 			return commands
 		}},
-		{"create_keyspace", func() []*pb.Command { return full(func() *pb.Command { return createKeyspace(l.newSpace()) }) }},
+		{"create_keyspace", func() []*pb.Command {
+			return full(func() *pb.Command { return createKeyspace(l.newSpace()) })
+		}},
 		{"grow_keyspace", func() []*pb.Command {
 			row := l.newSpace()
 			row.CaseInsensitive = false // otherwise it would first search all links for aliases
@@ -207,7 +233,9 @@ func (l *large) entries() []largestEntry {
 			l.ok(mayGrow(row.Name, true))
 			return one(grow(row.Name, row.Length))
 		}},
-		{"update_keyspace", func() []*pb.Command { return full(func() *pb.Command { return l.send(mayGrow(wide, true)) }) }},
+		{"update_keyspace", func() []*pb.Command {
+			return full(func() *pb.Command { return l.send(mayGrow(wide, true)) })
+		}},
 		{"create_token beside 8000", func() []*pb.Command {
 			l.haveTokens(8000)
 			return full(l.newToken)
@@ -232,7 +260,11 @@ func (l *large) entries() []largestEntry {
 			l.now += 365 * 24 * 60 * minute
 			for range 4 {
 				l.apply(full(func() *pb.Command { // SetClock starts with the lowest keys
-					return cmd(&pb.CreateLink{Alias: fmt.Sprint("-", l.next()), Link: &pb.Link{Url: long}, Ttl: 60 * minute})
+					return cmd(&pb.CreateLink{
+						Alias: fmt.Sprint("-", l.next()),
+						Link:  &pb.Link{Url: long},
+						Ttl:   60 * minute,
+					})
 				})...)
 			}
 			l.now = now
@@ -251,7 +283,9 @@ func (l *large) entries() []largestEntry {
 // lastEntries change the state too much to be measured before the others.
 func (l *large) lastEntries() []largestEntry {
 	return []largestEntry{
-		{"recover_cluster", func() []*pb.Command { return one(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true})) }},
+		{"recover_cluster", func() []*pb.Command {
+			return one(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true}))
+		}},
 		{"restore_backup", func() []*pb.Command {
 			op := &pb.RestoreBackup{Restore: "last", Term: l.term, Grow: true}
 			for file := bytes.NewBuffer(l.backup()); file.Len() > 0; op.Parts++ {

@@ -43,7 +43,11 @@ func TestHistoryInListsAndSums(t *testing.T) {
 		keys = append(keys, fmt.Sprint("k", i))
 		if i >= 200 {
 			d.ok(imported(keys[i], &pb.Link{Owner: "ann", Tags: []string{"t1", "moved"}},
-				&pb.LinkHistory{CreatedAt: start + 4 - i%7, UpdatedAt: i % 2 * (start + 8), TotalVisits: uint64(i % 3 * 200)}))
+				&pb.LinkHistory{
+					CreatedAt:   start + 4 - i%7,
+					UpdatedAt:   i % 2 * (start + 8),
+					TotalVisits: uint64(i % 3 * 200),
+				}))
 		}
 	}
 	equal(t, must(d.m.SumVisits("", "moved")).String(), (&pb.Visits{Visits: 6000}).String())

@@ -80,7 +80,11 @@ func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
 	d := newDriver(t)
 	d.findURL("none") // creates the URL index
 	for i := range 30 {
-		d.ok(cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: &pb.Link{Url: "u", Tags: []string{"x"}}, Ttl: int64(i + 1)}))
+		d.ok(cmd(&pb.CreateLink{
+			Alias: fmt.Sprint("k", i),
+			Link:  &pb.Link{Url: "u", Tags: []string{"x"}},
+			Ttl:   int64(i + 1),
+		}))
 	}
 	d.ok(cmd(&pb.CreateLink{Alias: "stays", Link: &pb.Link{Url: "u", Tags: []string{"x"}}}))
 	d.ok(cmd(&pb.CreateLink{Alias: "longer", Link: &pb.Link{Url: "u"}, Ttl: 1}))
@@ -124,7 +128,11 @@ func TestASweepPassesNoDeletedRows(t *testing.T) {
 	d := newDriver(t)
 	var commands []*pb.Command
 	for i := range 200 {
-		commands = append(commands, cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: &pb.Link{Url: "u"}, Ttl: minute}))
+		commands = append(commands, cmd(&pb.CreateLink{
+			Alias: fmt.Sprint("k", i),
+			Link:  &pb.Link{Url: "u"},
+			Ttl:   minute,
+		}))
 	}
 	d.apply(commands...)
 	d.ok(cmd(&pb.CreateLink{Alias: "later", Link: &pb.Link{Url: "u"}, Ttl: ExpiredKept.Milliseconds()}))

@@ -58,7 +58,11 @@ func TestAReceiptIsItsOwners(t *testing.T) {
 	equal(t, row.Owner, "ann")
 	receipt := Receipt{Space: 1, Grants: []Grant{{Lease: g.Lease, From: g.From, Count: g.Count}}}
 	back := func(pos uint64, as, of string) *pb.Command {
-		return cmd(&pb.ReturnKeys{Receipt: receipt.SealFor(of, nil, testSecret), Keys: []string{d.key(digits, g.From+pos)}, As: as})
+		return cmd(&pb.ReturnKeys{
+			Receipt: receipt.SealFor(of, nil, testSecret),
+			Keys:    []string{d.key(digits, g.From+pos)},
+			As:      as,
+		})
 	}
 	d.refused(pb.Code_INVALID_RECEIPT, back(0, "bob", "ann"))
 	d.refused(pb.Code_INVALID_RECEIPT, back(0, "", "ann"))

@@ -16,7 +16,13 @@ func (w *world) rules() []*pb.Rule {
 		return nil
 	}
 	a := &pb.Rule{Url: "https://a.example", Device: "ios", From: 1}
-	b := &pb.Rule{Url: "https://b.example", Languages: []string{"de"}, Countries: []string{"AT"}, Query: []string{"a=b"}, Before: 2}
+	b := &pb.Rule{
+		Url:       "https://b.example",
+		Languages: []string{"de"},
+		Countries: []string{"AT"},
+		Query:     []string{"a=b"},
+		Before:    2,
+	}
 	return pick(w, [][]*pb.Rule{{a}, {a, b}, {b, a}}, "rules")
 }
 
@@ -41,9 +47,14 @@ func (w *world) changeRulesAndPassword(op *pb.UpdateLink) {
 
 func TestRulesAreBounded(t *testing.T) {
 	d := driverOf(t, 6)
-	largest := &pb.Link{Url: strings.Repeat("u", 2048), Title: strings.Repeat("😀", 512), Owner: strings.Repeat("😀", 128),
-		Tags: slices.Repeat([]string{strings.Repeat("😀", 64)}, 16), PasswordHash: strings.Repeat("h", linktable.MaxPasswordHash),
-		Rules: slices.Repeat([]*pb.Rule{{Url: strings.Repeat("u", MaxRuleBytes/MaxRules-3)}}, MaxRules)}
+	largest := &pb.Link{
+		Url:          strings.Repeat("u", 2048),
+		Title:        strings.Repeat("😀", 512),
+		Owner:        strings.Repeat("😀", 128),
+		Tags:         slices.Repeat([]string{strings.Repeat("😀", 64)}, 16),
+		PasswordHash: strings.Repeat("h", linktable.MaxPasswordHash),
+		Rules:        slices.Repeat([]*pb.Rule{{Url: strings.Repeat("u", MaxRuleBytes/MaxRules-3)}}, MaxRules),
+	}
 	d.ok(cmd(&pb.CreateLink{Alias: "largest", Link: largest}))
 	size := proto.Size(d.link("largest"))
 	if cached, _, _ := d.m.cache.Get("largest", &pb.Link{}); !cached || size > changeChunkSize {
@@ -74,7 +85,11 @@ func TestOnlyUnlockedVisitsCount(t *testing.T) {
 
 func TestBackupKeepsRulesAndPassword(t *testing.T) {
 	d := driverOf(t, 6)
-	d.ok(cmd(&pb.CreateLink{Alias: "locked", Link: &pb.Link{Url: "https://a.example", PasswordHash: "hash", Rules: []*pb.Rule{{Device: "ios"}}}}))
+	d.ok(cmd(&pb.CreateLink{Alias: "locked", Link: &pb.Link{
+		Url:          "https://a.example",
+		PasswordHash: "hash",
+		Rules:        []*pb.Rule{{Device: "ios"}},
+	}}))
 	want, file := d.link("locked"), d.backup()
 	d.ok(cmd(&pb.UpdateLink{Key: "locked", SetRules: true, PasswordHash: new("")}))
 	equal(t, d.restore(file, 0).Code, pb.Code_OK)

@@ -15,8 +15,11 @@ import (
 func TestForwardQuery(t *testing.T) {
 	d := newDriver(t)
 	create := func(forward bool) *pb.Result {
-		return d.ok(cmd(&pb.CreateLink{Alias: fmt.Sprint("forwards-", forward, d.index), FindIfExists: true,
-			Link: &pb.Link{Url: "https://a.example", ForwardQuery: forward}}))
+		return d.ok(cmd(&pb.CreateLink{
+			Alias:        fmt.Sprint("forwards-", forward, d.index),
+			FindIfExists: true,
+			Link:         &pb.Link{Url: "https://a.example", ForwardQuery: forward},
+		}))
 	}
 	plain, forwards := create(false), create(true)
 	if plain.Found || forwards.Found || plain.Link.ForwardQuery || !forwards.Link.ForwardQuery {
@@ -55,8 +58,16 @@ func (d *driver) tagged(tag string) string {
 
 func TestCreateLinkStoresWhatItWasGiven(t *testing.T) {
 	d := newDriver(t)
-	given := &pb.Link{Url: "https://example.com/ü?a=b#c", Title: "T", Tags: []string{"x", "y"}, Redirect: 301,
-		CreatedAt: 5, UpdatedAt: 6, DeletedAt: 7, Alias: false}
+	given := &pb.Link{
+		Url:       "https://example.com/ü?a=b#c",
+		Title:     "T",
+		Tags:      []string{"x", "y"},
+		Redirect:  301,
+		CreatedAt: 5,
+		UpdatedAt: 6,
+		DeletedAt: 7,
+		Alias:     false,
+	}
 	r := d.ok(cmd(&pb.CreateLink{Alias: "my-alias", Link: given}))
 	want := &pb.Link{Url: given.Url, Title: "T", Tags: given.Tags, Redirect: 301, CreatedAt: d.now, Alias: true}
 	equal(t, r.Key, "my-alias")
@@ -100,7 +111,11 @@ func TestCreateLinkWithGeneratedKey(t *testing.T) {
 	d.t = t
 	// P4 depends on this: the string must be the key at the position.
 	for _, key := range []string{"", "a", "ABCDEF", d.key(digits, 9)} {
-		d.refused(pb.Code_INVALID, cmd(&pb.CreateLink{Link: &pb.Link{}, Generated: &pb.GeneratedKey{Key: key, Position: 8, Lease: id}}))
+		d.refused(pb.Code_INVALID, cmd(&pb.CreateLink{Link: &pb.Link{}, Generated: &pb.GeneratedKey{
+			Key:      key,
+			Position: 8,
+			Lease:    id,
+		}}))
 	}
 	d.refused(pb.Code_INVALID, cmd(&pb.CreateLink{Link: &pb.Link{}}))
 }
@@ -210,8 +225,12 @@ func TestUpdateLink(t *testing.T) {
 		"url":         {func(op *pb.UpdateLink) { op.Url = proto.String("u2") }, func(l *pb.Link) { l.Url = "u2" }},
 		"empty title": {func(op *pb.UpdateLink) { op.Title = proto.String("") }, func(l *pb.Link) { l.Title = "" }},
 		"redirect":    {func(op *pb.UpdateLink) { op.Redirect = proto.Uint32(0) }, func(l *pb.Link) { l.Redirect = 0 }},
-		"tags":        {func(op *pb.UpdateLink) { op.SetTags, op.Tags = true, []string{"y", "z"} }, func(l *pb.Link) { l.Tags = []string{"y", "z"} }},
-		"tags unset":  {func(op *pb.UpdateLink) { op.Tags = []string{"w"} }, func(*pb.Link) {}},
+		"tags": {func(op *pb.UpdateLink) {
+			op.SetTags, op.Tags = true, []string{"y", "z"}
+		}, func(l *pb.Link) {
+			l.Tags = []string{"y", "z"}
+		}},
+		"tags unset": {func(op *pb.UpdateLink) { op.Tags = []string{"w"} }, func(*pb.Link) {}},
 	} {
 		d.now += 1000
 		c.want(want)

@@ -20,7 +20,11 @@ type LinkQuery struct {
 
 // Links returns a page and the key after which the next page starts, or "" on the last page.
 func (m *Machine) Links(q LinkQuery) (page []KeyedLink, next string, err error) {
-	query := ListQuery{LinkFilter: LinkFilter{Texts: []string{q.Text}, Domain: q.Domain}, After: q.After, Limit: q.Limit}
+	query := ListQuery{
+		LinkFilter: LinkFilter{Texts: []string{q.Text}, Domain: q.Domain},
+		After:      q.After,
+		Limit:      q.Limit,
+	}
 	if q.Tag != "" {
 		query.Tags = []string{q.Tag}
 	}

@@ -35,7 +35,11 @@ func (d *driver) listed(q ListQuery) List {
 func (d *driver) createListed(from, to int) {
 	var entry []*pb.Command
 	for i := from; i < to; i++ {
-		link := &pb.Link{Url: fmt.Sprint("https://a.example/p", i%4), Owner: []string{"", "ann", "anna"}[i%3], Tags: []string{"all", fmt.Sprint("t", i%5)}}
+		link := &pb.Link{
+			Url:   fmt.Sprint("https://a.example/p", i%4),
+			Owner: []string{"", "ann", "anna"}[i%3],
+			Tags:  []string{"all", fmt.Sprint("t", i%5)},
+		}
 		if entry = append(entry, cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: link})); len(entry) == 20 || i == to-1 {
 			d.now++
 			d.apply(entry...)
@@ -69,7 +73,11 @@ func TestListsInEveryOrder(t *testing.T) {
 		for round := range 2 { // with new indexes, then with maintained ones
 			d.compareLists(start, "")
 			d.createListed(200, 240)
-			d.ok(inDomain(oneDomain, cmd(&pb.CreateLink{Alias: fmt.Sprint("k1", round), Link: &pb.Link{Url: "u", Owner: "ann", Tags: []string{"t1"}}})))
+			d.ok(inDomain(oneDomain, cmd(&pb.CreateLink{Alias: fmt.Sprint("k1", round), Link: &pb.Link{
+				Url:   "u",
+				Owner: "ann",
+				Tags:  []string{"t1"},
+			}})))
 			d.churn(random, 240)
 			d.compareLists(start, DefaultDomain)
 		}
@@ -140,7 +148,12 @@ func TestIndexesAreBuiltInSteps(t *testing.T) {
 	equal(t, len(list.Links) == 0 && list.Next != "", true)
 	list = d.listed(ListQuery{Order: ByNewest, Limit: 9, LinkFilter: LinkFilter{CreatedBefore: start + 2}})
 	equal(t, len(list.Links), 9) // the oldest links, without a search through the others
-	list = d.listed(ListQuery{Order: ByNewest, Limit: 9, WithTotal: true, LinkFilter: LinkFilter{Texts: []string{"/p1"}}})
+	list = d.listed(ListQuery{
+		Order:      ByNewest,
+		Limit:      9,
+		WithTotal:  true,
+		LinkFilter: LinkFilter{Texts: []string{"/p1"}},
+	})
 	if list.Exact || list.Total < 1400 || list.Total > 1550 {
 		t.Errorf("a quarter of the links: %d, exact: %v", list.Total, list.Exact)
 	}
@@ -192,7 +205,11 @@ func TestSetClockMovesLinksInLists(t *testing.T) {
 func TestWorkIncludesIndexes(t *testing.T) {
 	d := driverOf(t, 8)
 	commands := []*pb.Command{
-		cmd(&pb.CreateLink{Alias: "abc", Link: &pb.Link{Url: "https://a.example/", Owner: "ann", Tags: manyTags("old")}}),
+		cmd(&pb.CreateLink{Alias: "abc", Link: &pb.Link{
+			Url:   "https://a.example/",
+			Owner: "ann",
+			Tags:  manyTags("old"),
+		}}),
 		cmd(&pb.UpdateLink{Key: "abc", SetTags: true, Tags: manyTags("new")}),
 		cmd(&pb.UpdateLink{Key: "abc", Title: proto.String("edited")}),
 		addVisits("abc", &pb.Visits{Visits: 1}),

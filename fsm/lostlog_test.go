@@ -143,7 +143,13 @@ func TestFloorBeyondTheNextLength(t *testing.T) {
 // The creation of a key space was lost and is repeated. The keys are at the same positions, and the
 // first ones are not issued.
 func TestKeyspaceThatWasLost(t *testing.T) {
-	coupons := &pb.Keyspace{Name: "coupons", Alphabet: "0123456789", Length: 6, Prefix: "C-", PermutationKey: bytes.Repeat([]byte{1}, 32)}
+	coupons := &pb.Keyspace{
+		Name:           "coupons",
+		Alphabet:       "0123456789",
+		Length:         6,
+		Prefix:         "C-",
+		PermutationKey: bytes.Repeat([]byte{1}, 32),
+	}
 	lost := newDriver(t)
 	file := lost.backup()
 	lost.ok(createKeyspace(coupons))
@@ -172,7 +178,13 @@ func TestKeyspaceThatWasLost(t *testing.T) {
 }
 
 func TestKeyspaceThatWasLostInALaterRecovery(t *testing.T) {
-	create := createKeyspace(&pb.Keyspace{Name: "coupons", Alphabet: "0123456789", Length: 6, Prefix: "C-", PermutationKey: bytes.Repeat([]byte{1}, 32)})
+	create := createKeyspace(&pb.Keyspace{
+		Name:           "coupons",
+		Alphabet:       "0123456789",
+		Length:         6,
+		Prefix:         "C-",
+		PermutationKey: bytes.Repeat([]byte{1}, 32),
+	})
 	after := func(recoveries int) *driver {
 		d := newDriver(t)
 		for range recoveries {
@@ -190,7 +202,14 @@ func TestKeyspaceThatWasLostInALaterRecovery(t *testing.T) {
 // A lost key space had grown. It can be created again in its original or in its latest form. The keys of each
 // length are at the same positions.
 func TestGrownKeyspaceThatWasLost(t *testing.T) {
-	row := &pb.Keyspace{Name: "coupons", Alphabet: "0123456789", Length: 6, Prefix: "C-", PermutationKey: bytes.Repeat([]byte{1}, 32), Grow: new(true)}
+	row := &pb.Keyspace{
+		Name:           "coupons",
+		Alphabet:       "0123456789",
+		Length:         6,
+		Prefix:         "C-",
+		PermutationKey: bytes.Repeat([]byte{1}, 32),
+		Grow:           new(true),
+	}
 	lost := newDriver(t)
 	lost.ok(createKeyspace(row))
 	lost.ok(generate("coupons", size))
@@ -329,8 +348,14 @@ func TestBackupOfLongBlocklists(t *testing.T) {
 			words[i] = fmt.Sprintf("word-%08d", i*7919)
 		}
 		for i := range 80 {
-			d.ok(createKeyspace(&pb.Keyspace{Name: fmt.Sprint("t", i), Alphabet: "abcdefghijklmnopqrstuvwxyz0123456789-", Length: 8,
-				Prefix: fmt.Sprintf("%02d", i), PermutationKey: bytes.Repeat([]byte{byte(i)}, 32), Blocklist: words}))
+			d.ok(createKeyspace(&pb.Keyspace{
+				Name:           fmt.Sprint("t", i),
+				Alphabet:       "abcdefghijklmnopqrstuvwxyz0123456789-",
+				Length:         8,
+				Prefix:         fmt.Sprintf("%02d", i),
+				PermutationKey: bytes.Repeat([]byte{byte(i)}, 32),
+				Blocklist:      words,
+			}))
 		}
 		file := d.backup()
 		_, err := VerifyBackup(bytes.NewReader(file))
@@ -343,8 +368,14 @@ func TestBackupOfLongBlocklists(t *testing.T) {
 // recoverAfter recovers a node that knows its log to be committed up to this position.
 func (d *driver) recoverAfter(committed, chain uint64) {
 	d.index++
-	_, err := d.m.Apply([]LogEntry{encodeEntry(d.index, d.term, &pb.Entry{Version: Version, Time: d.now, Node: d.node,
-		CheckIndex: committed, CheckChain: chain, Commands: []*pb.Command{recoverWith()}})})
+	_, err := d.m.Apply([]LogEntry{encodeEntry(d.index, d.term, &pb.Entry{
+		Version:    Version,
+		Time:       d.now,
+		Node:       d.node,
+		CheckIndex: committed,
+		CheckChain: chain,
+		Commands:   []*pb.Command{recoverWith()},
+	})})
 	check(d.t, err)
 }
 

@@ -90,8 +90,14 @@ func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 	m.journal = visittable.NewJournal(&m.tx)
 	m.indexes = lists.NewIndexes(&m.tx, m.visits)
 	m.links = linktable.New(&m.tx, linktable.Parts{
-		Keys: m.keys, Domains: m.domains, Webhooks: m.webhooks, Visits: m.visits, Journal: m.journal, Indexes: m.indexes,
-		Changes: m.changes, Cache: &m.cache,
+		Keys:     m.keys,
+		Domains:  m.domains,
+		Webhooks: m.webhooks,
+		Visits:   m.visits,
+		Journal:  m.journal,
+		Indexes:  m.indexes,
+		Changes:  m.changes,
+		Cache:    &m.cache,
 	})
 	m.restorer = restore.New(db, &m.tx, m.webhooks.AnnounceRestore)
 	if err := m.load(); err != nil {

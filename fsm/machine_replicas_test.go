@@ -43,7 +43,8 @@ func (r *replica) take(n, had int) {
 	for i, got := range results {
 		for j := range got {
 			want := r.h.results[from+i][j]
-			if recalled := from+i < r.next; recalled && (got[j].Code == pb.Code_OUTCOME_UNKNOWN || slices.Contains(transientCodes, want.Code) || got[j].Index > r.h.entries[from+i].Index) {
+			if recalled := from+i < r.next; recalled &&
+				(got[j].Code == pb.Code_OUTCOME_UNKNOWN || slices.Contains(transientCodes, want.Code) || got[j].Index > r.h.entries[from+i].Index) {
 				continue // the result has been deleted or was never stored, or it belongs to a later copy of the request
 			}
 			if !proto.Equal(got[j], want) {

@@ -47,7 +47,9 @@ func TestMachineStops(t *testing.T) {
 			check(d.t, proto.Unmarshal(op, newer))
 			return d.entry(generate(digits, 5), newer, generate(digits, 5))
 		}, ErrUnknownCommand},
-		"no protobuf": {func(d *driver) LogEntry { return LogEntry{Index: d.index + 1, Term: 1, Data: []byte("junk")} }, nil},
+		"no protobuf": {func(d *driver) LogEntry {
+			return LogEntry{Index: d.index + 1, Term: 1, Data: []byte("junk")}
+		}, nil},
 		"diverged": {func(d *driver) LogEntry {
 			index, chain := d.m.Position()
 			d.index++
@@ -174,7 +176,11 @@ func TestChainIsComparedWhereItIsKnown(t *testing.T) {
 	index, chain := stopped.m.Position()
 	d.index++
 	stopped.index = d.index
-	stopped.expectStop(ErrDiverged, encodeEntry(d.index, 1, &pb.Entry{Version: Version, CheckIndex: index, CheckChain: chain + 1}))
+	stopped.expectStop(ErrDiverged, encodeEntry(d.index, 1, &pb.Entry{
+		Version:    Version,
+		CheckIndex: index,
+		CheckChain: chain + 1,
+	}))
 }
 
 // Restoring a snapshot repairs a stopped machine. Nothing of its old state remains.
@@ -194,7 +200,11 @@ func TestRestoreAfterStop(t *testing.T) {
 		x.ok(alias("b"))
 		x.ok(request(alias("c"), 6, 1, 1)) // the session that only the old state contained
 		x.index++
-		_, err := x.m.Apply([]LogEntry{encodeEntry(x.index, 1, &pb.Entry{Version: Version, CheckIndex: early, CheckChain: earlyChain})})
+		_, err := x.m.Apply([]LogEntry{encodeEntry(x.index, 1, &pb.Entry{
+			Version:    Version,
+			CheckIndex: early,
+			CheckChain: earlyChain,
+		})})
 		check(t, err)
 	}
 	if d.digest() != healthy.digest() || d.m.db.Applied() != healthy.m.db.Applied() {

@@ -46,7 +46,9 @@ func TestInitClusterTakesNoCountersFromTheProposer(t *testing.T) {
 	d := emptyDriver(t)
 	defer d.close()
 	op := testInit()
-	op.Keyspaces[0].HighWaterMark, op.Keyspaces[0].Unused, op.Keyspaces[0].Used = 9, 5, 2
+	op.Keyspaces[0].HighWaterMark = 9
+	op.Keyspaces[0].Unused = 5
+	op.Keyspaces[0].Used = 2
 	d.ok(cmd(op))
 	d.checkCounters(digits)
 	equal(t, d.keyspace(digits).HighWaterMark, uint64(0))

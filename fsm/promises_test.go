@@ -67,9 +67,19 @@ type claims struct {
 }
 
 func newPromises(d *driver) *promises {
-	return &promises{d: d, keys: map[nameOfKey]*holder{}, held: map[string]int{}, lied: map[string]bool{},
-		links: map[string]*pb.Link{}, names: map[string]string{}, linked: map[string]string{}, claimed: map[uint32]*claims{},
-		backups: map[[32]byte]map[string]*pb.Link{}, staged: map[string][]byte{}, excluded: map[nameOfKey]bool{}}
+	return &promises{
+		d:        d,
+		keys:     map[nameOfKey]*holder{},
+		held:     map[string]int{},
+		lied:     map[string]bool{},
+		links:    map[string]*pb.Link{},
+		names:    map[string]string{},
+		linked:   map[string]string{},
+		claimed:  map[uint32]*claims{},
+		backups:  map[[32]byte]map[string]*pb.Link{},
+		staged:   map[string][]byte{},
+		excluded: map[nameOfKey]bool{},
+	}
 }
 
 // backup takes one, and notes which links are in it.
@@ -177,7 +187,10 @@ func (p *promises) leased(op *pb.Lease, r *pb.Result) string {
 			if p.excluded[at] {
 				return fmt.Sprintf("%s is excluded", key)
 			}
-			if of, linked := p.linked[key]; linked && (of == "" || of == space) && !p.lied[key] && p.d.m.HasLinks(space) {
+			if of, linked := p.linked[key]; linked &&
+				(of == "" || of == space) &&
+				!p.lied[key] &&
+				p.d.m.HasLinks(space) {
 				return fmt.Sprintf("%s names a link, or did", key)
 			}
 			p.keys[at] = &holder{lease: g.Lease, term: r.Term, direct: op.Direct}
@@ -236,7 +249,12 @@ func (p *promises) returned(op *pb.ReturnKeys, r *pb.Result) string {
 		}
 		h := p.keys[nameOfKey{s.row.Name, key}]
 		lease, ok := proven[key]
-		if _, linked := p.linked[key]; !ok || linked && !s.row.Standalone || h == nil || h.gone || h.burned || h.lease != lease {
+		if _, linked := p.linked[key]; !ok ||
+			linked && !s.row.Standalone ||
+			h == nil ||
+			h.gone ||
+			h.burned ||
+			h.lease != lease {
 			if !op.Partly {
 				return fmt.Sprintf("%s is not the caller's to return: %+v, linked %t", key, h, linked)
 			}

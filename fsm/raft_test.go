@@ -54,9 +54,15 @@ type fakeSink struct {
 	closed, cancelled bool
 }
 
-func (s *fakeSink) ID() string    { return "" }
-func (s *fakeSink) Close() error  { s.closed = true; return nil }
-func (s *fakeSink) Cancel() error { s.cancelled = true; return nil }
+func (s *fakeSink) ID() string { return "" }
+func (s *fakeSink) Close() error {
+	s.closed = true
+	return nil
+}
+func (s *fakeSink) Cancel() error {
+	s.cancelled = true
+	return nil
+}
 
 // The state must be on disk before the snapshot becomes visible. If that fails, the snapshot is cancelled.
 func TestRaftSnapshotFlushesFirst(t *testing.T) {

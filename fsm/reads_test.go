@@ -33,7 +33,10 @@ func TestLinksInPages(t *testing.T) {
 	d := newDriver(t)
 	for i := range 10 {
 		d.ok(cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: &pb.Link{
-			Url: fmt.Sprint("https://example.com/", i), Title: fmt.Sprintf("Title %c", 'A'+i), Tags: []string{"all", fmt.Sprint("odd", i%2)}}}))
+			Url:   fmt.Sprint("https://example.com/", i),
+			Title: fmt.Sprintf("Title %c", 'A'+i),
+			Tags:  []string{"all", fmt.Sprint("odd", i%2)},
+		}}))
 	}
 	d.ok(deleteLink("k4"))
 	d.ok(deleteLink("k9"))

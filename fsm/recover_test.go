@@ -62,7 +62,11 @@ func TestRecoveryIssuesNoLostKey(t *testing.T) {
 func TestKeysFromBeforeARecoveryAreNotReturned(t *testing.T) {
 	d := newDriver(t)
 	give := func(g *pb.Grant) *pb.Command {
-		receipt := Receipt{Space: 1, Grants: []Grant{{Lease: g.Lease, From: g.From, Count: g.Count}}}.Seal(nil, d.m.ReceiptSecret())
+		receipt := Receipt{Space: 1, Grants: []Grant{{
+			Lease: g.Lease,
+			From:  g.From,
+			Count: g.Count,
+		}}}.Seal(nil, d.m.ReceiptSecret())
 		return cmd(&pb.ReturnKeys{Receipt: receipt, Keys: []string{d.key(digits, g.From)}})
 	}
 	d.ok(generate(digits, 100))
@@ -89,7 +93,11 @@ func TestRecover(t *testing.T) {
 	d.ok(cmd(&pb.CreateLink{Alias: ahead, Link: &pb.Link{Url: "https://b.example"}}))
 
 	leased := d.ok(lease(digits, 10)).Grants[0]
-	receipt := Receipt{Space: 1, Grants: []Grant{{Lease: leased.Lease, From: leased.From, Count: leased.Count}}}.Seal(nil, testSecret)
+	receipt := Receipt{Space: 1, Grants: []Grant{{
+		Lease: leased.Lease,
+		From:  leased.From,
+		Count: leased.Count,
+	}}}.Seal(nil, testSecret)
 	give := cmd(&pb.ReturnKeys{Receipt: receipt, Keys: []string{d.key(digits, leased.From)}})
 	d.refused(pb.Code_INVALID, cmd(&pb.RecoverCluster{}))
 	survivor := &pb.Node{Id: "n3", DiskId: "disk of n3"} // its row is missing

@@ -40,7 +40,9 @@ func TestRefmodelSeesDamage(t *testing.T) {
 					b.Delete(table, key)
 					b.Put(table, append(append([]byte(nil), key[:len(key)-1]...), key[len(key)-1]+1), value)
 				},
-				"changed": func(d *driver, b *store.Batch, key, value []byte) { b.Put(table, key, changed(d, table, value)) },
+				"changed": func(d *driver, b *store.Batch, key, value []byte) {
+					b.Put(table, key, changed(d, table, value))
+				},
 			}
 			for name, damage := range damages {
 				if name == "changed" && (table == store.LinkTags || table == store.IdempotencyExpiry) { // these rows have no values

@@ -45,7 +45,11 @@ func TestRefusalsAreShort(t *testing.T) {
 	receipt := d.receiptOf(digits, d.ok(lease(digits, 10)))
 	for _, long := range []string{strings.Repeat("a", 1<<20), strings.Repeat("ö", 1<<19), strings.Repeat("x🫨", 1<<17), strings.Repeat("\x00\"", 1<<18)} {
 		for _, c := range []*pb.Command{generate(long, 1), deleteLink(long), taken(digits, long), returnKeys(receipt, long),
-			cmd(&pb.RemoveNode{Id: long}), revokeToken(long), createKeyspace(&pb.Keyspace{Name: "x", Alphabet: long, Prefix: long})} {
+			cmd(&pb.RemoveNode{Id: long}), revokeToken(long), createKeyspace(&pb.Keyspace{
+				Name:     "x",
+				Alphabet: long,
+				Prefix:   long,
+			})} {
 			r := d.do(c)
 			if r.Code == pb.Code_OK || len(r.Detail) > refusal.MaxDetail || !utf8.ValidString(r.Detail) {
 				t.Errorf("%T: %v, a text of %d bytes: %.100q", c.Op, r.Code, len(r.Detail), r.Detail)

@@ -62,7 +62,8 @@ func (w *watchedDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, er
 		return nil, syscall.ENOSPC
 	}
 	if strings.HasSuffix(name, "load/000001.sst") {
-		if w.built.Add(1); w.building != nil {
+		w.built.Add(1)
+		if w.building != nil {
 			w.building()
 		}
 	}
@@ -73,7 +74,10 @@ func (w *watchedDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, er
 func (d *driver) watchDisk() *watchedDisk {
 	d.close()
 	disk, o := &watchedDisk{FS: d.fs}, d.options
-	o.FS, o.AwaitRoom = disk, func(error) bool { disk.full.Store(false); return true }
+	o.FS, o.AwaitRoom = disk, func(error) bool {
+		disk.full.Store(false)
+		return true
+	}
 	d.m = must(New(must(store.Open(o))))
 	return disk
 }
@@ -91,7 +95,8 @@ func TestPreparationDoesNotChangeTheResult(t *testing.T) {
 	}
 	earlyThen := func(event func(*driver, *watchedDisk)) when {
 		return func(d *driver, disk *watchedDisk, step int) {
-			if at(0)(d, disk, step); step == last {
+			at(0)(d, disk, step)
+			if step == last {
 				event(d, disk)
 			}
 		}
@@ -105,7 +110,10 @@ func TestPreparationDoesNotChangeTheResult(t *testing.T) {
 	}{
 		{"never", at(), 1}, {"early", at(0), 0}, {"late", at(last), 0}, {"twice", at(1, 2), 0}, {"always", at(0, 1, 2, last), 0},
 		{"before a snapshot", earlyThen(snapshot), 1},
-		{"around a snapshot", earlyThen(func(d *driver, disk *watchedDisk) { snapshot(d, disk); d.prepare() }), 0},
+		{"around a snapshot", earlyThen(func(d *driver, disk *watchedDisk) {
+			snapshot(d, disk)
+			d.prepare()
+		}), 0},
 		{"before a full disk", earlyThen(func(_ *driver, disk *watchedDisk) { disk.full.Store(true) }), 1},
 		{"stopped", earlyThen(func(d *driver, _ *watchedDisk) {
 			_, err := d.m.PrepareRestore(func(int) error { return syscall.EINTR })

@@ -46,7 +46,12 @@ func TestALengthOfAFurtherBackupKeepsTheSettings(t *testing.T) {
 	monday, tuesday := beforeAndAfterGrowth(t, true)
 	w := newCluster(t, "new", Version, 1)
 	w.mustRestore(monday)
-	w.both(cmd(&pb.UpdateKeyspace{Keyspace: tickets.Name, Restricted: new(true), RequireReceipt: new(true), Grow: new(false)}))
+	w.both(cmd(&pb.UpdateKeyspace{
+		Keyspace:       tickets.Name,
+		Restricted:     new(true),
+		RequireReceipt: new(true),
+		Grow:           new(false),
+	}))
 	w.mustRestore(tuesday)
 
 	row := w.keyspace(tickets.Name)

@@ -18,7 +18,14 @@ import (
 )
 
 // tickets is a small key space that grows.
-var tickets = &pb.Keyspace{Name: "tickets", Alphabet: "0123456789", Length: 6, Prefix: "T-", Grow: new(true), PermutationKey: testSecret}
+var tickets = &pb.Keyspace{
+	Name:           "tickets",
+	Alphabet:       "0123456789",
+	Length:         6,
+	Prefix:         "T-",
+	Grow:           new(true),
+	PermutationKey: testSecret,
+}
 
 // newCluster returns a cluster with secrets of its own, whose commands also go to the model.
 func newCluster(t *testing.T, id string, version uint32, seed uint64) *jumpWorld {

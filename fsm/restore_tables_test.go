@@ -43,7 +43,11 @@ func (d *driver) touchEveryTable(round uint64) {
 		createKeyspace(gifts),
 		d.exclusionOf(digits, d.key(digits, 900_000+round)),
 		takeCodes(gifts.Name, 1, 1),
-		cmd(&pb.CreateLink{Alias: name, Ttl: 60 * minute, Link: &pb.Link{Url: name, Tags: []string{name}, Owner: name}}),
+		cmd(&pb.CreateLink{
+			Alias: name,
+			Ttl:   60 * minute,
+			Link:  &pb.Link{Url: name, Tags: []string{name}, Owner: name},
+		}),
 		visitsOfLinks(visitsAt(d.now, 1, ""), name),
 		directly(2*round, pastDays(d.now, 30, name)...),
 		record(2*round+1, groupAt(d.now, 1, name)),

@@ -45,7 +45,9 @@ func (d *driver) restored(file []byte, floor uint64) *pb.Restored {
 	for i, row := range must(d.m.Keyspaces()) {
 		d.checkCounters(row.Name)
 		told := r.Restored.Keyspaces[i]
-		if told.Name != row.Name || told.HighWaterMark != row.HighWaterMark || told.Left != spacerow.Space(row).Size()-row.HighWaterMark {
+		if told.Name != row.Name ||
+			told.HighWaterMark != row.HighWaterMark ||
+			told.Left != spacerow.Space(row).Size()-row.HighWaterMark {
 			d.t.Fatalf("the result is %v for the row %v", told, row)
 		}
 	}
@@ -247,17 +249,27 @@ func TestRestoreRefusesAnotherCluster(t *testing.T) {
 		floor  uint64
 		want   string
 	}{
-		"no floor":           {otherID, func(*driver) {}, 0, "name a floor"},
-		"a link":             {otherKeys, func(d *driver) { d.ok(alias("mine")) }, 5000, "no longer empty"},
-		"a tombstone":        {otherKeys, func(d *driver) { d.ok(alias("mine")); d.ok(deleteLink("mine")) }, 5000, "no longer empty"},
-		"a lease":            {otherKeys, func(d *driver) { d.ok(generate(digits, 9)); d.ok(lease(digits, 1)) }, 5000, "no longer empty"},
-		"other secrets only": {func(i *pb.InitCluster) { otherKeys(i); i.ClusterId = "test" }, func(*driver) {}, 0, "name a floor"},
+		"no floor": {otherID, func(*driver) {}, 0, "name a floor"},
+		"a link":   {otherKeys, func(d *driver) { d.ok(alias("mine")) }, 5000, "no longer empty"},
+		"a tombstone": {otherKeys, func(d *driver) {
+			d.ok(alias("mine"))
+			d.ok(deleteLink("mine"))
+		}, 5000, "no longer empty"},
+		"a lease": {otherKeys, func(d *driver) {
+			d.ok(generate(digits, 9))
+			d.ok(lease(digits, 1))
+		}, 5000, "no longer empty"},
+		"other secrets only": {func(i *pb.InitCluster) {
+			otherKeys(i)
+			i.ClusterId = "test"
+		}, func(*driver) {}, 0, "name a floor"},
 		"a floor at the end": {otherID, func(*driver) {}, 1_000_000, "leaves nothing"},
 	} {
 		d := foreign(test.change)
 		test.lived(d)
 		links, mark := d.count(store.Links), d.keyspace(digits).HighWaterMark
-		if r := d.restore(file, test.floor); r.Code != pb.Code_RESTORE_REFUSED || !strings.Contains(r.Detail, test.want) {
+		if r := d.restore(file, test.floor); r.Code != pb.Code_RESTORE_REFUSED ||
+			!strings.Contains(r.Detail, test.want) {
 			t.Errorf("%s: %v", what, r)
 		}
 		equal(t, d.count(store.Staging), 0)
@@ -269,8 +281,12 @@ func TestRestoreRefusesAnotherCluster(t *testing.T) {
 func TestRestoreAdoptsKeySpaces(t *testing.T) {
 	other := inhabited(t)
 	file := other.backup()
-	d := formed(t, Version, &pb.InitCluster{ClusterId: "present", ReceiptSecret: bytes.Repeat([]byte{8}, 32), Keyspaces: []*pb.Keyspace{
-		{Name: digits, Alphabet: "ab", Length: 20, PermutationKey: bytes.Repeat([]byte{9}, 32)}}})
+	d := formed(t, Version, &pb.InitCluster{
+		ClusterId:     "present",
+		ReceiptSecret: bytes.Repeat([]byte{8}, 32),
+		Keyspaces: []*pb.Keyspace{
+			{Name: digits, Alphabet: "ab", Length: 20, PermutationKey: bytes.Repeat([]byte{9}, 32)}},
+	})
 	d.ok(generate(digits, 1000))
 	leased := d.ok(lease(digits, 100))
 	d.ok(cmd(&pb.Release{Keyspace: digits, Grants: leased.Grants}))

@@ -30,7 +30,14 @@ func (w *world) backupCommand() *pb.Command {
 	if b.op == nil || w.chance(12, "a new restore") {
 		w.beginRestore()
 		if b.job = w.model.State.Version >= 5 && !w.chance(4, "without a job"); b.job {
-			c := cmd(&pb.BeginRestore{Restore: b.op.Restore, Size: b.op.Parts, PartSize: 1, Floor: b.op.Floor, Floors: b.op.Floors, Attended: w.chance(2, "attended")})
+			c := cmd(&pb.BeginRestore{
+				Restore:  b.op.Restore,
+				Size:     b.op.Parts,
+				PartSize: 1,
+				Floor:    b.op.Floor,
+				Floors:   b.op.Floors,
+				Attended: w.chance(2, "attended"),
+			})
 			c = w.withRareFields(c)
 			if w.chance(4, "idempotent") {
 				c = idempotent(c, fmt.Sprint("k", w.draw(12, "key")))
@@ -39,7 +46,11 @@ func (w *world) backupCommand() *pb.Command {
 		}
 	}
 	if b.job && w.chance(20, "abort") {
-		return cmd(&pb.AbortRestore{Restore: b.op.Restore, Failure: pb.RestoreJob_Failure(w.draw(3, "failure")), Detail: "why"})
+		return cmd(&pb.AbortRestore{
+			Restore: b.op.Restore,
+			Failure: pb.RestoreJob_Failure(w.draw(3, "failure")),
+			Detail:  "why",
+		})
 	}
 	at := b.next
 	if w.chance(8, "out of place") {
@@ -50,7 +61,12 @@ func (w *world) backupCommand() *pb.Command {
 		if at == b.next {
 			b.next++
 		}
-		return w.send(front, cmd(&pb.StageBackup{Restore: b.op.Restore, Part: uint64(at), Data: b.parts[at], Job: b.job}))
+		return w.send(front, cmd(&pb.StageBackup{
+			Restore: b.op.Restore,
+			Part:    uint64(at),
+			Data:    b.parts[at],
+			Job:     b.job,
+		}))
 	}
 	op := proto.CloneOf(b.op)
 	if op.Term = w.term; w.chance(6, "another term") {
@@ -78,5 +94,11 @@ func (w *world) beginRestore() {
 		b.parts, file = append(b.parts, file[:len(file)/(n+1)]), file[len(file)/(n+1):]
 	}
 	b.parts = append(b.parts, file)
-	b.op = &pb.RestoreBackup{Restore: fmt.Sprint("r", w.index), Parts: uint64(len(b.parts)), Floor: uint64(w.draw(3, "floor") * 2000), Floors: floors, Grow: w.chance(2, "grow")}
+	b.op = &pb.RestoreBackup{
+		Restore: fmt.Sprint("r", w.index),
+		Parts:   uint64(len(b.parts)),
+		Floor:   uint64(w.draw(3, "floor") * 2000),
+		Floors:  floors,
+		Grow:    w.chance(2, "grow"),
+	}
 }

@@ -136,8 +136,15 @@ func TestAliasesOfBeforeACaseInsensitiveKeyspace(t *testing.T) {
 // link in another spelling.
 func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 	t.Parallel()
-	row := &pb.Keyspace{Name: "loose", Alphabet: "ABCDEFGHIJ", Length: 6, Prefix: "X", CaseInsensitive: true, Grow: proto.Bool(true),
-		PermutationKey: bytes.Repeat([]byte{9}, 32)}
+	row := &pb.Keyspace{
+		Name:            "loose",
+		Alphabet:        "ABCDEFGHIJ",
+		Length:          6,
+		Prefix:          "X",
+		CaseInsensitive: true,
+		Grow:            proto.Bool(true),
+		PermutationKey:  bytes.Repeat([]byte{9}, 32),
+	}
 	links := manyLinks(t, 2*claimStep) // the words come after them, in the third step
 	for name, c := range map[string]struct {
 		length int // of the words
@@ -172,7 +179,12 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 			equal(t, d.ok(find).Found, true)
 			model := must(refmodel.Load(d.m.db))
 			apply := func(cmds ...*pb.Command) []*pb.Result {
-				want := model.Apply(d.index+1, d.term, &pb.Entry{Version: Version, Time: d.now, Node: d.node, Commands: cmds})
+				want := model.Apply(d.index+1, d.term, &pb.Entry{
+					Version:  Version,
+					Time:     d.now,
+					Node:     d.node,
+					Commands: cmds,
+				})
 				got := d.apply(cmds...)
 				for i, c := range cmds {
 					expectAnswer(t, c, got[i], want[i])
@@ -235,7 +247,11 @@ func TestCaseInsensitivityStays(t *testing.T) {
 	equal(t, last.restore(file, 500).Code, pb.Code_OK)
 	equal(t, last.keyspace("codes").CaseInsensitive, true)
 	last.ok(createKeyspace(small)) // exists with this definition
-	last.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Floors: []*pb.Floor{{Keyspace: "codes", Position: size + 5}}}))
+	last.ok(cmd(&pb.RecoverCluster{
+		Node:   &pb.Node{Id: "n1"},
+		Grow:   true,
+		Floors: []*pb.Floor{{Keyspace: "codes", Position: size + 5}},
+	}))
 	equal(t, last.keyspace("codes").Length, uint32(6))
 	equal(t, last.key("codes", 3), longer)
 	key := last.key("codes", size)

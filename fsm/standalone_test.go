@@ -68,7 +68,12 @@ func TestStandaloneKeysAndLinksIgnoreEachOther(t *testing.T) {
 
 func TestAStandaloneKeySpaceChangesNoSpelling(t *testing.T) {
 	d := newDriver(t)
-	form := &pb.Keyspace{Alphabet: keyspace.Alphabets["crockford32"], Length: 8, CaseInsensitive: true, Standalone: true}
+	form := &pb.Keyspace{
+		Alphabet:        keyspace.Alphabets["crockford32"],
+		Length:          8,
+		CaseInsensitive: true,
+		Standalone:      true,
+	}
 	d.ok(createKeyspace(renamed(form, "tickets")))
 	equal(t, d.ok(alias("abcd0123")).Key, "abcd0123")
 	equal(t, d.m.Respell("ABCD-O123"), "ABCD-O123")
@@ -91,7 +96,11 @@ func TestARefusedKeySpaceSaysWhatToChange(t *testing.T) {
 		"standalone true, not false":             func(k *pb.Keyspace) { k.Standalone = false },
 		"redeemable false, not true":             func(k *pb.Keyspace) { k.Redeemable = true },
 		"restricted false, not true":             func(k *pb.Keyspace) { k.Restricted = true },
-		"--standalone":                           func(k *pb.Keyspace) { k.Name, k.Length, k.Standalone = "other", 6, false },
+		"--standalone": func(k *pb.Keyspace) {
+			k.Name = "other"
+			k.Length = 6
+			k.Standalone = false
+		},
 	} {
 		row := proto.CloneOf(serials)
 		change(row)

@@ -37,7 +37,12 @@ func TestTokenText(t *testing.T) {
 	for range 100 {
 		text := NewToken()
 		id, hash, ok := ParseToken(text)
-		if !ok || seen[id] || text[:4] != "kgs_" || text[4:12] != id || text[12] != '_' || hash != sha256.Sum256([]byte(text[13:])) {
+		if !ok ||
+			seen[id] ||
+			text[:4] != "kgs_" ||
+			text[4:12] != id ||
+			text[12] != '_' ||
+			hash != sha256.Sum256([]byte(text[13:])) {
 			t.Fatalf("%s: id %q, %v", text, id, ok)
 		}
 		seen[id] = true

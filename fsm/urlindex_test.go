@@ -142,7 +142,11 @@ func TestURLsOfVersion2StayIndexed(t *testing.T) {
 	d.findURL("none")
 	all := make([]*pb.Command, 2*indexStep)
 	for i := range all {
-		all[i] = cmd(&pb.CreateLink{Alias: fmt.Sprintf("l%05d", i), Link: &pb.Link{Url: "u", Owner: "ann", MaxVisits: 1}})
+		all[i] = cmd(&pb.CreateLink{Alias: fmt.Sprintf("l%05d", i), Link: &pb.Link{
+			Url:       "u",
+			Owner:     "ann",
+			MaxVisits: 1,
+		}})
 	}
 	d.apply(all...)
 	d.ok(cmd(&pb.CreateLink{Alias: "z", Link: &pb.Link{Url: "u"}}))

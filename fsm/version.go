@@ -148,7 +148,9 @@ func Needs(cmd *pb.Command) uint32 {
 			keyspacesNeed(header.GetKeyspaces()),
 			needs(cmdset.Domains, header.GetDomainLinks() != 0),
 			needs(cmdset.Jumps, op.BeginRestore.Jumps || op.BeginRestore.AutoFloor),
-			needs(cmdset.CountedLosses, slices.ContainsFunc(header.GetRecoveries(), func(r *pb.Recovery) bool { return r.Losses != nil })),
+			needs(cmdset.CountedLosses, slices.ContainsFunc(header.GetRecoveries(), func(r *pb.Recovery) bool {
+				return r.Losses != nil
+			})),
 			needs(cmdset.KeptLinks, header.GetExpiredKept() != 0))
 	case *pb.Command_AbortRestore:
 		return cmdset.RestoreJobs

@@ -20,7 +20,10 @@ func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 	op.Missed = nil
 	for _, l := range op.Links {
 		if v := l.Visits; v != nil {
-			v.Hours, v.HourCounts, v.Countries, v.CountryCounts = nil, nil, nil, nil
+			v.Hours = nil
+			v.HourCounts = nil
+			v.Countries = nil
+			v.CountryCounts = nil
 		}
 	}
 	return op

@@ -123,7 +123,11 @@ func TestReportsAreTheSameAfterTheUpgrade(t *testing.T) {
 			all = append(all, report)
 		}
 		for _, top := range []bool{false, true} {
-			for _, l := range must(d.m.VisitedLinks(VisitedQuery{Range: d.periods(start, 5*oneDay, 1), Top: top, Limit: 3})).Links {
+			for _, l := range must(d.m.VisitedLinks(VisitedQuery{
+				Range: d.periods(start, 5*oneDay, 1),
+				Top:   top,
+				Limit: 3,
+			})).Links {
 				all = append(all, l.Key, l.LinkCount)
 			}
 		}

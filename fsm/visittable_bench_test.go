@@ -14,8 +14,14 @@ func BenchmarkAddVisits(b *testing.B) {
 	d := driverOf(b, 5)
 	d.options.CacheBytes, d.options.MemTableBytes = 0, 0
 	d.reopen()
-	visits := &pb.Visits{Visits: 1, Days: []uint32{694}, Counts: []uint64{1},
-		Referrers: map[string]uint64{"a.example": 1}, Browsers: map[string]uint64{"Firefox": 1}, Systems: map[string]uint64{"Linux": 1}}
+	visits := &pb.Visits{
+		Visits:    1,
+		Days:      []uint32{694},
+		Counts:    []uint64{1},
+		Referrers: map[string]uint64{"a.example": 1},
+		Browsers:  map[string]uint64{"Firefox": 1},
+		Systems:   map[string]uint64{"Linux": 1},
+	}
 	for i := 0; i < links; {
 		var entry []*pb.Command
 		op := &pb.AddVisits{}
@@ -43,7 +49,10 @@ func BenchmarkAddVisits(b *testing.B) {
 	}
 	b.Run("version 5", run)
 	d.ok(raise(6))
-	visits.Hours, visits.HourCounts, visits.Countries, visits.CountryCounts = []uint32{16_666}, []uint64{1}, []uint32{1}, []uint64{1}
+	visits.Hours = []uint32{16_666}
+	visits.HourCounts = []uint64{1}
+	visits.Countries = []uint32{1}
+	visits.CountryCounts = []uint64{1}
 	b.Run("version 6", run)
 	for d.ok(buildSums()); len(must(d.m.IncompleteIndexes())) > 0; {
 		d.ok(buildSums())

@@ -18,8 +18,14 @@ import (
 func groupAt(now int64, count uint64, keys ...string) *pb.VisitGroup {
 	quarter := VisitQuarter.Milliseconds()
 	return &pb.VisitGroup{
-		Quarter: uint32(now / quarter), Country: uint32(CountryOf("DE")), Referrer: "a.example", Browser: "Firefox", System: "Linux",
-		Keys: keys, Counts: slices.Repeat([]uint64{count}, len(keys)), Latest: slices.Repeat([]uint32{uint32(now % quarter)}, len(keys)),
+		Quarter:  uint32(now / quarter),
+		Country:  uint32(CountryOf("DE")),
+		Referrer: "a.example",
+		Browser:  "Firefox",
+		System:   "Linux",
+		Keys:     keys,
+		Counts:   slices.Repeat([]uint64{count}, len(keys)),
+		Latest:   slices.Repeat([]uint32{uint32(now % quarter)}, len(keys)),
 	}
 }
 
@@ -33,7 +39,11 @@ func (w *world) journalCommand() *pb.Command {
 	if w.chance(3, "fold") {
 		return fold(pick(w, []uint32{0, 1, 1, 2, 3, 500, 5000}, "links"))
 	}
-	op := &pb.RecordVisits{Source: uint64(w.draw(3, "source")), Number: w.index + 4 - uint64(w.draw(5, "repeated")), Direct: w.chance(5, "direct")}
+	op := &pb.RecordVisits{
+		Source: uint64(w.draw(3, "source")),
+		Number: w.index + 4 - uint64(w.draw(5, "repeated")),
+		Direct: w.chance(5, "direct"),
+	}
 	for range w.draw(4, "groups") {
 		g := groupAt(w.now-int64(w.draw(3, "age"))*50*minute, uint64(w.draw(30, "visits")), w.key(), w.key(), w.key())
 		g.Bot, g.Country = w.chance(3, "bot"), uint32(w.draw(3, "country"))
@@ -95,8 +105,12 @@ func TestVisitsInTheJournal(t *testing.T) {
 			d.reopen()
 			d.apply(record(2, groupAt(d.now, 10, "a", "b")), record(1, groupAt(d.now, 1, "a", "b")))
 		}, waiting, folded},
-		{"go with their link", func(d *driver) { d.ok(deleteLink("a")) }, "a 0, b 11, all 21, x 0, y 1", "a 0, b 11, all 11, x 0, y 11"},
-		{"follow a new tag", func(d *driver) { d.ok(retagged("a", "y")) }, "a 11, b 11, all 22, x 0, y 2", "a 11, b 11, all 22, x 0, y 22"},
+		{"go with their link", func(d *driver) {
+			d.ok(deleteLink("a"))
+		}, "a 0, b 11, all 21, x 0, y 1", "a 0, b 11, all 11, x 0, y 11"},
+		{"follow a new tag", func(d *driver) {
+			d.ok(retagged("a", "y"))
+		}, "a 11, b 11, all 22, x 0, y 2", "a 11, b 11, all 22, x 0, y 22"},
 		{"are deleted, but not later ones", func(d *driver) {
 			equal(t, d.ok(cmd(&pb.DeleteVisits{Key: "a"})).Count, uint64(11))
 			d.ok(record(3, groupAt(d.now, 5, "a")))

@@ -55,7 +55,8 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 		want, names, people := make([]VisitCount, len(q.Edges)-1), map[string]uint64{}, uint64(0)
 		got := must(d.m.ReportVisits(q))
 		for key, groups := range seen {
-			if link := must(d.m.Link(key)); q.Link != "" && key != q.Link || q.Tag != "" && !slices.Contains(link.Tags, q.Tag) {
+			if link := must(d.m.Link(key)); q.Link != "" && key != q.Link ||
+				q.Tag != "" && !slices.Contains(link.Tags, q.Tag) {
 				continue
 			}
 			for _, g := range groups {
@@ -157,7 +158,12 @@ func TestReportsHaveTheJournal(t *testing.T) {
 	d := journaled(t)
 	bot := groupAt(d.now, 3, "a")
 	bot.Bot = true
-	d.ok(cmd(&pb.RecordVisits{Source: 7, Number: 3, Links: []*pb.VisitGroup{bot}, Missed: pastDays(d.now+oneDay, 40, "")}))
+	d.ok(cmd(&pb.RecordVisits{
+		Source: 7,
+		Number: 3,
+		Links:  []*pb.VisitGroup{bot},
+		Missed: pastDays(d.now+oneDay, 40, ""),
+	}))
 	span := d.periods(d.now/900_000*900_000, 900_000, 1)
 	span.WithoutBots = true
 	for range 2 {
@@ -286,12 +292,21 @@ func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 	d, abroad := newDriver(t), LinkID(oneDomain, "abroad")
 	create := []*pb.Command{addDomain(oneDomain), inDomain(oneDomain, alias("abroad")), alias("new"), alias("steady"), alias("crawled"), retagged("new", "x")}
 	for i := range 10_001 {
-		create = append(create, cmd(&pb.CreateLink{Alias: fmt.Sprint("old-", i), Link: &pb.Link{Url: "u", Tags: []string{"x"}}, History: &pb.LinkHistory{TotalVisits: 100}}))
+		create = append(create, cmd(&pb.CreateLink{
+			Alias:   fmt.Sprint("old-", i),
+			Link:    &pb.Link{Url: "u", Tags: []string{"x"}},
+			History: &pb.LinkHistory{TotalVisits: 100},
+		}))
 	}
 	bots := groupAt(d.now, 50, "crawled")
 	bots.Bot = true
-	d.apply(append(create, cmd(&pb.RecordVisits{Source: 7, Number: 1, Direct: true, Missed: []*pb.VisitGroup{groupAt(d.now, 99, "")},
-		Links: append(pastDays(d.now, 60, "steady"), bots, groupAt(d.now, 5, "new"), groupAt(d.now, 7, abroad), groupAt(d.now, 3, "old-7"))}))...)
+	d.apply(append(create, cmd(&pb.RecordVisits{
+		Source: 7,
+		Number: 1,
+		Direct: true,
+		Missed: []*pb.VisitGroup{groupAt(d.now, 99, "")},
+		Links:  append(pastDays(d.now, 60, "steady"), bots, groupAt(d.now, 5, "new"), groupAt(d.now, 7, abroad), groupAt(d.now, 3, "old-7")),
+	}))...)
 	d.ok(buildIndex(perDomain | 0x0b))
 	stopped := make(chan struct{})
 	close(stopped)
@@ -317,7 +332,12 @@ func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 	}
 	d.apply(create...)
 	d.poke(store.LinkVisits, []byte("steady"), []byte{0xff})
-	top := must(d.m.VisitedLinks(VisitedQuery{Range: d.periods(d.now/oneDay*oneDay, oneDay, 1), Top: true, Limit: 9, Tag: "x"}))
+	top := must(d.m.VisitedLinks(VisitedQuery{
+		Range: d.periods(d.now/oneDay*oneDay, oneDay, 1),
+		Top:   true,
+		Limit: 9,
+		Tag:   "x",
+	}))
 	equal(t, len(top.Links), 2)
 
 	// The search reads no link that gets no place, and no more than the total of a row with too few visits. So it misses
@@ -325,7 +345,11 @@ func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 	d.poke(store.LinkVisits, []byte("steady"), nil)
 	d.poke(store.Links, []byte("old-1"), []byte{0xff})
 	d.poke(store.LinkVisits, []byte("quiet"), []byte{1 << 3, 1, 0xff})
-	leading := must(d.m.VisitedLinks(VisitedQuery{Range: d.periods(d.now/oneDay*oneDay, oneDay, 1), Top: true, Limit: 1}))
+	leading := must(d.m.VisitedLinks(VisitedQuery{
+		Range: d.periods(d.now/oneDay*oneDay, oneDay, 1),
+		Top:   true,
+		Limit: 1,
+	}))
 	equal(t, leading.Links[0].Key, "crawled")
 }
 

@@ -16,7 +16,14 @@ import (
 
 func visitsAt(now int64, count uint64, country string) *pb.Visits {
 	hour := uint32(now / (60 * minute))
-	v := &pb.Visits{Visits: count + 1, Bots: 1, Days: []uint32{hour / 24}, Counts: []uint64{count + 1}, Hours: []uint32{hour}, HourCounts: []uint64{count + 1}}
+	v := &pb.Visits{
+		Visits:     count + 1,
+		Bots:       1,
+		Days:       []uint32{hour / 24},
+		Counts:     []uint64{count + 1},
+		Hours:      []uint32{hour},
+		HourCounts: []uint64{count + 1},
+	}
 	AddCountry(v, CountryOf(country), count)
 	return v
 }
@@ -228,7 +235,11 @@ func TestSweepingSummedLinksIsSpreadOverEntries(t *testing.T) {
 	var create []*pb.Command
 	for i := range links {
 		keys = append(keys, fmt.Sprint("link-", i))
-		create = append(create, cmd(&pb.CreateLink{Alias: keys[i], Link: &pb.Link{Url: "u", Tags: manyTags("tag")}, Ttl: int64(1 + i/7)}))
+		create = append(create, cmd(&pb.CreateLink{
+			Alias: keys[i],
+			Link:  &pb.Link{Url: "u", Tags: manyTags("tag")},
+			Ttl:   int64(1 + i/7),
+		}))
 	}
 	apply(append(create, buildSums(), visitsOfLinks(visitsAt(d.now, 1, "DE"), keys...))...)
 	d.now += ExpiredKept.Milliseconds() + minute

@@ -17,14 +17,33 @@ func addVisits(key string, v *pb.Visits) *pb.Command {
 func TestVisitsAddUp(t *testing.T) {
 	d := newDriver(t)
 	d.ok(alias("a"))
-	d.ok(addVisits("a", &pb.Visits{Visits: 3, Bots: 1, Last: 20, Days: []uint32{7}, Counts: []uint64{3},
-		Referrers: map[string]uint64{"x.example": 2}}))
-	d.ok(addVisits("a", &pb.Visits{Visits: 4, Last: 10, Days: []uint32{6, 7}, Counts: []uint64{1, 3},
-		Referrers: map[string]uint64{"x.example": 1, "y.example": 1}, Browsers: map[string]uint64{"Firefox": 4}}))
+	d.ok(addVisits("a", &pb.Visits{
+		Visits:    3,
+		Bots:      1,
+		Last:      20,
+		Days:      []uint32{7},
+		Counts:    []uint64{3},
+		Referrers: map[string]uint64{"x.example": 2},
+	}))
+	d.ok(addVisits("a", &pb.Visits{
+		Visits:    4,
+		Last:      10,
+		Days:      []uint32{6, 7},
+		Counts:    []uint64{1, 3},
+		Referrers: map[string]uint64{"x.example": 1, "y.example": 1},
+		Browsers:  map[string]uint64{"Firefox": 4},
+	}))
 	_, got, err := d.m.Visits("a")
 	check(t, err)
-	want := &pb.Visits{Visits: 7, Bots: 1, Last: 20, Days: []uint32{6, 7}, Counts: []uint64{1, 6},
-		Referrers: map[string]uint64{"x.example": 3, "y.example": 1}, Browsers: map[string]uint64{"Firefox": 4}}
+	want := &pb.Visits{
+		Visits:    7,
+		Bots:      1,
+		Last:      20,
+		Days:      []uint32{6, 7},
+		Counts:    []uint64{1, 6},
+		Referrers: map[string]uint64{"x.example": 3, "y.example": 1},
+		Browsers:  map[string]uint64{"Firefox": 4},
+	}
 	if !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

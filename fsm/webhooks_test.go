@@ -17,7 +17,13 @@ import (
 const allEvents = math.MaxUint32
 
 func addWebhook(id string, types uint32) *pb.Command {
-	return cmd(&pb.PutWebhook{Id: id, Create: true, Url: new("https://receiver.example/"), Types: &types, Secret: []byte("first")})
+	return cmd(&pb.PutWebhook{
+		Id:     id,
+		Create: true,
+		Url:    new("https://receiver.example/"),
+		Types:  &types,
+		Secret: []byte("first"),
+	})
 }
 
 func visitedOnce(key string) *pb.Command {
@@ -191,11 +197,20 @@ func TestSetClockCorrectsWebhooks(t *testing.T) {
 	now := d.now
 	d.now += 365 * 24 * 60 * minute
 	d.apply(addWebhook("w", allEvents), alias("a"), alias("b"), alias("c"), cmd(&pb.RecordDelivery{Id: "w", Head: 1}),
-		cmd(&pb.RecordDelivery{Id: "w", Revision: 1, Error: "down"}), cmd(&pb.PutWebhook{Id: "w", Secret: []byte("second"), Overlap: minute}))
+		cmd(&pb.RecordDelivery{
+			Id:       "w",
+			Revision: 1,
+			Error:    "down",
+		}), cmd(&pb.PutWebhook{
+			Id:      "w",
+			Secret:  []byte("second"),
+			Overlap: minute,
+		}))
 	d.now = now
 	d.ok(setClock(now, ""))
 	d.reopen()
-	if h := d.hook("w"); max(h.CreatedAt, h.Oldest, h.DeliveredAt, h.ErrorAt) != now || h.OldSecretUntil != now+MaxWebhookOverlap.Milliseconds() {
+	if h := d.hook("w"); max(h.CreatedAt, h.Oldest, h.DeliveredAt, h.ErrorAt) != now ||
+		h.OldSecretUntil != now+MaxWebhookOverlap.Milliseconds() {
 		t.Errorf("at %d: %v", now, h)
 	}
 	d.ok(cmd(&pb.RecordDelivery{Id: "w", Head: 2}))

@@ -43,8 +43,14 @@ func (w *world) operation() *pb.Command {
 	case 3, 4, 5:
 		return w.generateOrGrow()
 	case 6, 7, 8, 9, 10:
-		return cmd(&pb.Lease{Keyspace: w.space(), Count: uint64(w.draw(40, "lease")), LastLength: w.chance(6, "last length"),
-			Direct: w.chance(3, "direct"), Owner: w.owner(), HandedOut: uint64(w.draw(30, "handed out"))})
+		return cmd(&pb.Lease{
+			Keyspace:   w.space(),
+			Count:      uint64(w.draw(40, "lease")),
+			LastLength: w.chance(6, "last length"),
+			Direct:     w.chance(3, "direct"),
+			Owner:      w.owner(),
+			HandedOut:  uint64(w.draw(30, "handed out")),
+		})
 	case 11, 12, 13:
 		first := w.grant()
 		grants := []*pb.Grant{first.Grant}
@@ -59,7 +65,13 @@ func (w *world) operation() *pb.Command {
 	case 14, 15, 16, 17, 18:
 		return w.drawReturn()
 	case 19, 20, 21, 22:
-		return cmd(&pb.CreateLink{Alias: w.key(), Link: w.link(), FindIfExists: w.chance(3, "find"), Ttl: w.ttl(), MaxLinks: uint64(max(0, w.draw(6, "max links")-3))})
+		return cmd(&pb.CreateLink{
+			Alias:        w.key(),
+			Link:         w.link(),
+			FindIfExists: w.chance(3, "find"),
+			Ttl:          w.ttl(),
+			MaxLinks:     uint64(max(0, w.draw(6, "max links")-3)),
+		})
 	case 23, 24, 25, 26:
 		key, space := w.key(), w.space()
 		if w.chance(2, "of a lease") {
@@ -83,7 +95,13 @@ func (w *world) operation() *pb.Command {
 				generated.Key = w.key()
 			}
 		}
-		return cmd(&pb.CreateLink{Generated: generated, Keyspace: g.space, Link: w.link(), FindIfExists: w.chance(3, "find"), Ttl: w.ttl()})
+		return cmd(&pb.CreateLink{
+			Generated:    generated,
+			Keyspace:     g.space,
+			Link:         w.link(),
+			FindIfExists: w.chance(3, "find"),
+			Ttl:          w.ttl(),
+		})
 	case 31, 32, 33:
 		op := &pb.UpdateLink{Key: w.key(), As: w.owner(), IfVersion: w.ifVersion()}
 		if w.chance(2, "sets url") {
@@ -116,7 +134,11 @@ func (w *world) operation() *pb.Command {
 		for range w.draw(4, "visited") {
 			count := uint64(w.draw(5, "visits"))
 			add.Links = append(add.Links, &pb.LinkVisits{Key: w.key(), Visits: &pb.Visits{
-				Visits: count, Bots: uint64(w.draw(2, "bots")), Last: w.now, Days: []uint32{uint32(w.draw(5, "day"))}, Counts: []uint64{count},
+				Visits:    count,
+				Bots:      uint64(w.draw(2, "bots")),
+				Last:      w.now,
+				Days:      []uint32{uint32(w.draw(5, "day"))},
+				Counts:    []uint64{count},
 				Referrers: pick(w, []map[string]uint64{nil, {"a.example": 1}, {"a.example": 2, "b.example": 1}, crowds[0], crowds[1]}, "referrers"),
 			}})
 		}
@@ -158,10 +180,29 @@ func (w *world) generateOrGrow() *pb.Command {
 // laterSpaces are created while the world runs, or refused.
 var laterSpaces = []*pb.Keyspace{
 	sevenDigits, vouchers, anyCase,
-	{Name: "d7", Alphabet: "0123456789", Length: 7, PermutationKey: bytes.Repeat([]byte{4}, 32), Blocklist: []string{"1234567"}},
+	{
+		Name:           "d7",
+		Alphabet:       "0123456789",
+		Length:         7,
+		PermutationKey: bytes.Repeat([]byte{4}, 32),
+		Blocklist:      []string{"1234567"},
+	},
 	{Name: "octal", Alphabet: "01234567", Length: 7, PermutationKey: bytes.Repeat([]byte{5}, 32)},
-	{Name: "codes", Alphabet: keyspace.Alphabets["lowercase"], Length: 5, Prefix: "c-", Check: true, PermutationKey: bytes.Repeat([]byte{9}, 32)},
-	{Name: "loud", Alphabet: keyspace.Alphabets["uppercase"], Length: 6, Prefix: "C-", PermutationKey: bytes.Repeat([]byte{9}, 32)},
+	{
+		Name:           "codes",
+		Alphabet:       keyspace.Alphabets["lowercase"],
+		Length:         5,
+		Prefix:         "c-",
+		Check:          true,
+		PermutationKey: bytes.Repeat([]byte{9}, 32),
+	},
+	{
+		Name:           "loud",
+		Alphabet:       keyspace.Alphabets["uppercase"],
+		Length:         6,
+		Prefix:         "C-",
+		PermutationKey: bytes.Repeat([]byte{9}, 32),
+	},
 	{Name: digits, Alphabet: "0123456789", Length: 8, PermutationKey: bytes.Repeat([]byte{5}, 32)},
 	{Name: "tiny", Alphabet: "01", Length: 8, PermutationKey: bytes.Repeat([]byte{5}, 32)},
 	nil,

@@ -68,7 +68,9 @@ func TestEveryFieldAgainstModel(t *testing.T) {
 func thoroughLog(t *testing.T, seed uint64) []LogEntry {
 	random := rand.New(rand.NewPCG(seed, 17))
 	w := newWorld(func(n int, _ string) int { return random.IntN(n) })
-	w.thorough, w.linking, w.grown = true, seed%2 == 0, seed%4 == 1
+	w.thorough = true
+	w.linking = seed%2 == 0
+	w.grown = seed%4 == 1
 	switch seed % 3 {
 	case 0:
 		w.backups = &backups{}

@@ -86,7 +86,11 @@ func (w *world) next() (e *pb.Entry, want []*pb.Result) {
 		w.term++
 	}
 	w.now += pick(w, []int64{0, 1, 500, 500, 20_000, 20_000, minute, minute, 11 * minute, 61 * minute, -30 * minute, 25 * 60 * minute, 31 * 24 * 60 * minute, -25 * 60 * minute}, "elapsed")
-	e = &pb.Entry{Version: max(w.model.State.Version, 1), Time: w.now, Node: pick(w, []string{"n1", "n2", "n3"}, "node")}
+	e = &pb.Entry{
+		Version: max(w.model.State.Version, 1),
+		Time:    w.now,
+		Node:    pick(w, []string{"n1", "n2", "n3"}, "node"),
+	}
 	if !w.started {
 		w.started = true
 		e.Commands = append(e.Commands, cmd(testInit()))

@@ -83,7 +83,11 @@ func (w *world) written(row *pb.Keyspace, pos uint64) string {
 // grant returns a part of a lease, or something close to it.
 func (w *world) grant() worldGrant {
 	if len(w.grants) == 0 || w.chance(10, "made up") {
-		return worldGrant{w.space(), 1, &pb.Grant{Lease: uint64(w.draw(5, "lease")), From: uint64(w.draw(100, "from")), Count: uint64(w.draw(5, "count"))}}
+		return worldGrant{w.space(), 1, &pb.Grant{
+			Lease: uint64(w.draw(5, "lease")),
+			From:  uint64(w.draw(100, "from")),
+			Count: uint64(w.draw(5, "count")),
+		}}
 	}
 	g := w.grants[max(0, len(w.grants)-1-w.draw(8, "age"))]
 	from := w.between(g.From, g.From+g.Count-1, "from")

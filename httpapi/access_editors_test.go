@@ -75,8 +75,12 @@ func TestWhoChangesTheLinksOfOthers(t *testing.T) {
 			for who, may := range map[string]bool{"reader": false, "taker": false, "bob": false, "foreign": false, "ann": true, "local": true, "editor": true, "root": true} {
 				links++
 				key := fmt.Sprint("link", links)
-				n.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Alias: key, Domain: "go.example",
-					Link: &pb.Link{Url: "https://a.example/", Owner: "ann", Tags: []string{key}}, History: &pb.LinkHistory{TotalVisits: 3}}}})
+				n.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{
+					Alias:   key,
+					Domain:  "go.example",
+					Link:    &pb.Link{Url: "https://a.example/", Owner: "ann", Tags: []string{key}},
+					History: &pb.LinkHistory{TotalVisits: 3},
+				}}})
 				fill := strings.NewReplacer(":key", key, "KEY", key).Replace
 				n.visitWith(r.Method, fill(r.Path+"?domain=go.example"+row.query), fill(row.body), people[who])
 

@@ -12,8 +12,12 @@ import (
 
 // Each change tells the node its owner. Admins can change everything.
 func TestRequestsAreTheirBearers(t *testing.T) {
-	node := &fakenode.Node{Name: "n1", MaxLinks: 7, Roles: map[string]pb.Role{"ann": pb.Role_WRITE, "root": pb.Role_ADMIN},
-		Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
+	node := &fakenode.Node{
+		Name:     "n1",
+		MaxLinks: 7,
+		Roles:    map[string]pb.Role{"ann": pb.Role_WRITE, "root": pb.Role_ADMIN},
+		Stored:   map[string]*pb.Link{"abc": {Url: "https://a.example/"}},
+	}
 	s := guardedServer(t, node)
 	for token, as := range map[string]string{"ann": "ann", "root": ""} {
 		with := "X-Api-Key: " + token
@@ -60,8 +64,12 @@ func TestIdempotencyKeysAreTheirBearers(t *testing.T) {
 		if !change.replayed {
 			continue
 		}
-		node := &fakenode.Node{Name: "n1", Idempotent: true, Roles: map[string]pb.Role{"ann": pb.Role_ADMIN, "bob": pb.Role_ADMIN},
-			Spaces: []cluster.KeyspaceStats{{Name: "vouchers"}}}
+		node := &fakenode.Node{
+			Name:       "n1",
+			Idempotent: true,
+			Roles:      map[string]pb.Role{"ann": pb.Role_ADMIN, "bob": pb.Role_ADMIN},
+			Spaces:     []cluster.KeyspaceStats{{Name: "vouchers"}},
+		}
 		s := guardedServer(t, fakenode.WithDomains{Node: node})
 		method, _, _ := strings.Cut(route, " ")
 		repeated := func(token string) bool {

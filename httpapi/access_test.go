@@ -215,7 +215,12 @@ func (n *guardedNode) addToken(t testing.TB, role pb.Role, ttl int64) (text, id 
 	t.Helper()
 	text = fsm.NewToken()
 	id, hash, _ := fsm.ParseToken(text)
-	n.apply(t, 1, &pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{Id: id, Hash: hash[:], Role: role, Ttl: ttl}}})
+	n.apply(t, 1, &pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{
+		Id:   id,
+		Hash: hash[:],
+		Role: role,
+		Ttl:  ttl,
+	}}})
 	return text, id
 }
 
@@ -370,7 +375,11 @@ func TestTokenRoutes(t *testing.T) {
 		wantHeader("Cache-Control", "no-store").wantHeader("X-Kgs-Index", "17").
 		wantBody(`{"id":"Id345678","token":"kgs_Id345678_secret","role":"write","name":"ci",` +
 			`"created_at":"2026-03-04T05:06:07.089Z","expires_at":"2026-03-04T06:06:07.089Z"}` + "\n")
-	if got, want := node.Asked()[0].(fakenode.Call).Args[0], (cluster.TokenRequest{Role: pb.Role_WRITE, Name: "ci", TTL: time.Hour}); got != want {
+	if got, want := node.Asked()[0].(fakenode.Call).Args[0], (cluster.TokenRequest{
+		Role: pb.Role_WRITE,
+		Name: "ci",
+		TTL:  time.Hour,
+	}); got != want {
 		t.Errorf("asked for %+v", got)
 	}
 	send(t, s, "POST", "/v1/tokens", `{"role":"admin"}`).wantStatus(201).

@@ -44,7 +44,8 @@ func TestRestoreSnapshot(t *testing.T) {
 			`"warnings":["if cluster c-old issued keys of \"default\" from position 120 on after the backup, this cluster can issue them again",` +
 			`"key space \"full\" has no keys left"]}` + "\n")
 	args := node.Asked()[0].(fakenode.Call).Args
-	if want := (cluster.RestoreRequest{Floors: cluster.Floors{Others: 12345678901}, IdempotencyKey: "k"}); args[0] != "the backup" || !reflect.DeepEqual(args[1], want) {
+	if want := (cluster.RestoreRequest{Floors: cluster.Floors{Others: 12345678901}, IdempotencyKey: "k"}); args[0] != "the backup" ||
+		!reflect.DeepEqual(args[1], want) {
 		t.Errorf("the node was asked to restore %v", args)
 	}
 	send(t, s, "PUT", snapshotPath+"?floor=vouchers=9&floor=5&floor=a%3D7", "x").wantStatus(200)

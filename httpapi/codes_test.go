@@ -91,7 +91,12 @@ func (s *shop) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (s *shop) client(node string) *client.Client {
-	c, err := client.New(client.Config{Addrs: []string{"http://" + node}, Token: strings.TrimPrefix(s.admin, "X-Api-Key: "), HTTPClient: &http.Client{Transport: s}, Timeout: time.Minute})
+	c, err := client.New(client.Config{
+		Addrs:      []string{"http://" + node},
+		Token:      strings.TrimPrefix(s.admin, "X-Api-Key: "),
+		HTTPClient: &http.Client{Transport: s},
+		Timeout:    time.Minute,
+	})
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -225,7 +230,9 @@ func TestClientsRedeemEachUseOnceWhileTheLeaderDies(t *testing.T) {
 		if revoked, err := c.RevokeTake(ctx, "gifts", taken.Take); err != nil || revoked.Revoked != 20 {
 			t.Errorf("%+v, %v", revoked, err)
 		}
-		if state, err := clients[1].Verify(ctx, "gifts", last.Code); err != nil || state.State != client.StateRevoked || len(state.Redemptions) != 1 {
+		if state, err := clients[1].Verify(ctx, "gifts", last.Code); err != nil ||
+			state.State != client.StateRevoked ||
+			len(state.Redemptions) != 1 {
 			t.Errorf("%+v, %v", state, err)
 		}
 		want := client.CodeCounts{Issued: 20, Redeemed: 19, Redemptions: 39, Revoked: 20}

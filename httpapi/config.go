@@ -178,7 +178,8 @@ func ValidOrigin(origin string) bool {
 	scheme, host, _ := strings.Cut(origin, "://")
 	usual, known := map[string]string{"https": ":443", "http": ":80"}[scheme]
 	_, err := weburl.ParseAuthority(host)
-	return origin == "*" || known && err == nil && host == strings.ToLower(host) && !strings.HasSuffix(host, usual) && !strings.Contains(host, "*")
+	return origin == "*" ||
+		known && err == nil && host == strings.ToLower(host) && !strings.HasSuffix(host, usual) && !strings.Contains(host, "*")
 }
 
 func checkBaseURL(base string) error {

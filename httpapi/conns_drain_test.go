@@ -68,11 +68,15 @@ func (c rawConn) awaitKey(t *testing.T) (last bool) {
 func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	handing, handed := make(chan struct{}), make(chan struct{})
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, DrainTimeout: time.Minute, HandOver: func(context.Context) error {
-		close(handing)
-		<-handed
-		return nil
-	}})
+	s, err := New(Config{
+		Service:      &fakenode.Node{Name: "n1"},
+		DrainTimeout: time.Minute,
+		HandOver: func(context.Context) error {
+			close(handing)
+			<-handed
+			return nil
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +148,12 @@ func TestServeAnswersTheKernelsBacklog(t *testing.T) {
 // A connection that waits for room below the limit is answered too.
 func TestServeAnswersAConnectionAboveTheLimit(t *testing.T) {
 	logged := make(chan string, 8)
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxConns: 1, DrainTimeout: time.Minute, Logger: hclog.New(&hclog.LoggerOptions{Output: lines(logged)})})
+	s, err := New(Config{
+		Service:      &fakenode.Node{Name: "n1"},
+		MaxConns:     1,
+		DrainTimeout: time.Minute,
+		Logger:       hclog.New(&hclog.LoggerOptions{Output: lines(logged)}),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +185,8 @@ func TestServeClosesSilentConnections(t *testing.T) {
 		rawConn{used, bufio.NewReader(used)}.take(t)
 
 		began := time.Now()
-		if stop(); time.Since(began) > 2*s.drain.Linger {
+		stop()
+		if time.Since(began) > 2*s.drain.Linger {
 			t.Errorf("a connection without a request was waited for: %v", time.Since(began))
 		}
 	})
@@ -207,7 +217,9 @@ func TestServeAnswersAWriteThatOutlastsTheLinger(t *testing.T) {
 
 // A node that has failed does not wait for idle connections.
 func TestServeOfAnUnfitNodeEndsAtOnce(t *testing.T) {
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, HandOver: func(context.Context) error { return errors.New("unfit") }})
+	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, HandOver: func(context.Context) error {
+		return errors.New("unfit")
+	}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,11 @@ import (
 func TestServeBoundsConnections(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		logged := make(chan string, 8)
-		s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxConns: 2, Logger: hclog.New(&hclog.LoggerOptions{Output: lines(logged)})})
+		s, err := New(Config{
+			Service:  &fakenode.Node{Name: "n1"},
+			MaxConns: 2,
+			Logger:   hclog.New(&hclog.LoggerOptions{Output: lines(logged)}),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +47,8 @@ func TestServeBoundsConnections(t *testing.T) {
 			t.Helper()
 			synctest.Wait()
 			page := send(t, s, "GET", "/metrics", "").Body.String()
-			if !strings.Contains(page, "kgs_http_connections "+n+"\n") || !strings.Contains(page, "kgs_http_connections_limit 2\n") {
+			if !strings.Contains(page, "kgs_http_connections "+n+"\n") ||
+				!strings.Contains(page, "kgs_http_connections_limit 2\n") {
 				t.Errorf("not %s of 2 connections are counted: %s", n, page)
 			}
 		}
@@ -93,7 +98,8 @@ func TestSlowBatchIsGivenUp(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusRequestTimeout || !strings.Contains(string(body), `"body_too_slow"`) {
+			if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusRequestTimeout ||
+				!strings.Contains(string(body), `"body_too_slow"`) {
 				t.Fatalf("%d %s", response.StatusCode, body)
 			}
 			conn.Close()
@@ -132,7 +138,8 @@ func TestSecurityHeaders(t *testing.T) {
 		{"GET", "/metrics"}, {"GET", "/readyz"}, {"GET", "/no-such-link"}, {"GET", "/a/b"}, {"POST", "/a"}, {"GET", "/ui/"},
 	} {
 		got := send(t, s, r.method, r.path, "")
-		if h := got.Header(); h.Get("X-Content-Type-Options") != "nosniff" || h.Get("Referrer-Policy") != "no-referrer" {
+		if h := got.Header(); h.Get("X-Content-Type-Options") != "nosniff" ||
+			h.Get("Referrer-Policy") != "no-referrer" {
 			t.Errorf("%s %s: %d %v", r.method, r.path, got.Code, h)
 		}
 	}

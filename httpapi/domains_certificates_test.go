@@ -19,7 +19,14 @@ func (*failingCertificates) Certificate(domain string) *client.Certificate {
 		return nil
 	}
 	at := time.UnixMilli(1_800_000_000_000)
-	return &client.Certificate{Name: domain, State: client.CertificateRenewalFailed, Cause: "dns", Detail: "no record", ExpiresAt: at, RetryAt: at}
+	return &client.Certificate{
+		Name:      domain,
+		State:     client.CertificateRenewalFailed,
+		Cause:     "dns",
+		Detail:    "no record",
+		ExpiresAt: at,
+		RetryAt:   at,
+	}
 }
 
 func (c *failingCertificates) RetryCertificate(_ context.Context, name string) error {
@@ -32,7 +39,9 @@ func TestRetryCertificate(t *testing.T) {
 	s := serverWith(t, Config{Service: fakenode.WithDomains{Node: &fakenode.Node{Name: "n1"}}, Certificates: certificates})
 	send(t, s, "POST", "/v1/domains/other.example/certificate/retry", "").wantProblem(404, "domain_not_found")
 	e := send(t, s, "POST", "/v1/domains/Go.Example.com/certificate/retry", "")
-	if e.wantStatus(200); !strings.Contains(e.Body.String(), `"cause":"dns"`) || strings.Join(certificates.retried, ",") != "go.example.com" {
+	e.wantStatus(200)
+	if !strings.Contains(e.Body.String(), `"cause":"dns"`) ||
+		strings.Join(certificates.retried, ",") != "go.example.com" {
 		t.Errorf("retried %v: %s", certificates.retried, e.Body)
 	}
 }

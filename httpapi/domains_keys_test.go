@@ -132,7 +132,11 @@ func TestTheKeySpaceOfADomainIsExhausted(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		const target, link = "/v1/links?domain=go.example", `{"url":"https://a.example/"}`
 		few := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "f-"}
-		if _, err := n.CreateKeyspace(t.Context(), cluster.KeyspaceRequest{Name: "few", Space: few, Floor: 960_000}, nil); err != nil {
+		if _, err := n.CreateKeyspace(t.Context(), cluster.KeyspaceRequest{
+			Name:  "few",
+			Space: few,
+			Floor: 960_000,
+		}, nil); err != nil {
 			t.Fatal(err)
 		}
 		n.send("PATCH", "/v1/domains/go.example", `{"keyspace":"few"}`).wantStatus(200)

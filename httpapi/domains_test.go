@@ -113,12 +113,16 @@ func TestHostSelectsDomain(t *testing.T) {
 				t.Errorf("%q: %s", c, got)
 			}
 		}
-		code := func(host, query string) string { return n.visit("GET", host, "/abc/qr?format=svg"+query).Body.String() }
-		if own := code("go.example", ""); own != code("kgs.example", "&domain=go.example") || own == code("kgs.example", "") {
+		code := func(host, query string) string {
+			return n.visit("GET", host, "/abc/qr?format=svg"+query).Body.String()
+		}
+		if own := code("go.example", ""); own != code("kgs.example", "&domain=go.example") ||
+			own == code("kgs.example", "") {
 			t.Error("the QR code is not that of the domain")
 		}
 		n.reconfigure(trustProxies)
-		if got := n.visit("GET", "node1", "/abc", proxied).Header(); mentions(got.Get("Location")) != "second" || !strings.HasPrefix(got.Get("Cache-Control"), "private") {
+		if got := n.visit("GET", "node1", "/abc", proxied).Header(); mentions(got.Get("Location")) != "second" ||
+			!strings.HasPrefix(got.Get("Cache-Control"), "private") {
 			t.Errorf("behind a proxy: %v", got)
 		}
 		n.send("PATCH", "/v1/links/abc", `{"redirect":301}`).wantStatus(200)
@@ -163,7 +167,9 @@ func TestRequestsSeeOneDomainUnlessTheyAsk(t *testing.T) {
 			"/rest/v3/short-urls?domain=DEFAULT": "first", "/rest/v3/short-urls/abc?domain=go.example": "second",
 		}
 		for _, path := range []string{"/v1/links?", "/v1/links?order=newest&", "/v1/tags?", "/v1/watch?after=1&"} {
-			want[path], want[path+"domain=go.example"], want[path+"domain=*"] = "first", "second", "firstsecond"
+			want[path] = "first"
+			want[path+"domain=go.example"] = "second"
+			want[path+"domain=*"] = "firstsecond"
 		}
 		for target, links := range want {
 			if w := n.visit("GET", "go.example", target); w.Code != 200 || mentions(w.Body.String()) != links {
@@ -188,7 +194,8 @@ func TestTokenStaysInItsDomain(t *testing.T) {
 			}
 			for _, query := range []string{"", "?domain=*", "?domain=default", "?after=1", "?search=kgs.example/abc"} {
 				w := n.visit("GET", "kgs.example", strings.Replace(r.Path, ":key", "abc", 1)+query, auth)
-				if strings.Contains(mentions(w.Body.String()), "first") || w.Code == 200 && (r.Reach == access.Closed || r.Reach > access.Neutral && query == "?domain=default") {
+				if strings.Contains(mentions(w.Body.String()), "first") ||
+					w.Code == 200 && (r.Reach == access.Closed || r.Reach > access.Neutral && query == "?domain=default") {
 					t.Errorf("%s%s: %s", r.Path, query, w.Body)
 				}
 			}

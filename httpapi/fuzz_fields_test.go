@@ -68,7 +68,10 @@ func FuzzURL(f *testing.F) {
 			checkAccepted(t, raw, host)
 		} else if problem.From(err).Kind != problem.InvalidURL {
 			t.Fatalf("refused as %v", err)
-		} else if plainURL.MatchString(raw) && len(raw) <= maxURL && !strings.Contains(raw, "xn--") && !isOwn(raw, host) {
+		} else if plainURL.MatchString(raw) &&
+			len(raw) <= maxURL &&
+			!strings.Contains(raw, "xn--") &&
+			!isOwn(raw, host) {
 			t.Fatalf("%q is refused: %v", raw, err)
 		}
 		if !utf8.ValidString(raw) {
@@ -103,7 +106,9 @@ func checkLocation(t *testing.T, raw, sent string) {
 			return char
 		})
 	}
-	if strings.ContainsFunc(sent, func(r rune) bool { return r <= ' ' || r > '~' }) || weburl.IsURI(raw) && sent != raw || err != nil || from != to || plain(raw) != plain(sent) {
+	if strings.ContainsFunc(sent, func(r rune) bool {
+		return r <= ' ' || r > '~'
+	}) || weburl.IsURI(raw) && sent != raw || err != nil || from != to || plain(raw) != plain(sent) {
 		t.Fatalf("%q redirects to %q", raw, sent)
 	}
 }
@@ -115,10 +120,16 @@ func checkAccepted(t *testing.T, raw, host string) {
 	t.Helper()
 	parts := rfc3986.FindStringSubmatch(raw)
 	scheme, authority := strings.ToLower(parts[2]), parts[4]
-	if len(raw) > maxURL || !utf8.ValidString(raw) || scheme != "http" && scheme != "https" || authority == "" || strings.Contains(authority, "@") {
+	if len(raw) > maxURL ||
+		!utf8.ValidString(raw) ||
+		scheme != "http" && scheme != "https" ||
+		authority == "" ||
+		strings.Contains(authority, "@") {
 		t.Fatalf("accepted: %q", raw)
 	}
-	if strings.ContainsFunc(raw, func(r rune) bool { return r <= ' ' || r == 0x7f || unicode.IsSpace(r) }) || !httpguts.ValidHeaderFieldValue(raw) {
+	if strings.ContainsFunc(raw, func(r rune) bool {
+		return r <= ' ' || r == 0x7f || unicode.IsSpace(r)
+	}) || !httpguts.ValidHeaderFieldValue(raw) {
 		t.Fatalf("accepted, but no header can hold it: %q", raw)
 	}
 	u, err := url.Parse(scheme + "://" + authority)
@@ -230,7 +241,12 @@ func FuzzQuery(f *testing.F) {
 	f.Fuzz(func(t *testing.T, cursor, limit, level, timeout string) {
 		next, cursorErr := base64.RawURLEncoding.DecodeString(cursor)
 		n, limitErr := strconv.Atoi(limit)
-		ok := cursorErr == nil && len(next) <= paths.MaxKey && limitErr == nil && n >= 1 && n <= 1000 && (level == "local" || level == "linearizable")
+		ok := cursorErr == nil &&
+			len(next) <= paths.MaxKey &&
+			limitErr == nil &&
+			n >= 1 &&
+			n <= 1000 &&
+			(level == "local" || level == "linearizable")
 		query := "?" + url.Values{"cursor": {cursor}, "limit": {limit}, "consistency": {level}}.Encode()
 		node := &fakenode.Node{}
 		s := newServer(t, node)
@@ -263,7 +279,8 @@ func FuzzQuery(f *testing.F) {
 			}
 		}
 		d, err := request.Timeout(http.Header{"X-Kgs-Timeout": {timeout}})
-		if err == nil && (d <= 0 || d > request.MaxTimeout) || err != nil && problem.From(err).Kind != problem.InvalidRequest {
+		if err == nil && (d <= 0 || d > request.MaxTimeout) ||
+			err != nil && problem.From(err).Kind != problem.InvalidRequest {
 			t.Fatalf("timeout %q: %v, %v", timeout, d, err)
 		}
 	})
@@ -299,7 +316,8 @@ func FuzzReceipt(f *testing.F) {
 			e.wantProblem(400, "invalid_receipt")
 		default:
 			e.wantStatus(200).wantBody(`{"returned":` + strconv.Itoa(int(count)) + "}\n")
-			if args := node.Asked()[0].(fakenode.Call).Args; args[1] != string(want) || !reflect.DeepEqual(args[2], keys) {
+			if args := node.Asked()[0].(fakenode.Call).Args; args[1] != string(want) ||
+				!reflect.DeepEqual(args[2], keys) {
 				t.Fatalf("asked for %q", args)
 			}
 		}

@@ -35,7 +35,11 @@ func stockedNode(fault int) *fakenode.Node {
 		State:  fsm.KeyState{Keyspace: "default", Row: used},
 		Rows:   []cluster.KeyRow{{Length: 6, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 1, To: 5}, Used: used}}, {Length: 7, KeyRow: fsm.KeyRow{Run: keyspace.Run{From: 7, To: 1 << 62}}}},
 		Spaces: []cluster.KeyspaceStats{{Name: "default", Length: 6, Size: 1e6}, {Name: "picky", Blocked: 1}},
-		Stat:   cluster.Status{ClusterID: "c", Leader: "n1", Nodes: []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleLeader}}},
+		Stat: cluster.Status{
+			ClusterID: "c",
+			Leader:    "n1",
+			Nodes:     []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleLeader}},
+		},
 		Checks: []cluster.Check{{Name: "raft", OK: true}},
 	}
 	if fault < len(nodeErrors) && nodeErrors[fault].code != "internal" {
@@ -115,7 +119,8 @@ var statuses = []int{200, 201, 204, 301, 302, 304, 307, 308, 400, 401, 403, 404,
 
 func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node) {
 	t.Helper()
-	readyz := slices.Contains([]string{"/readyz", "/readyz/redirects", "/health", "/healthz", "/"}, r.URL.Path) && (r.Method == "GET" || r.Method == "HEAD") // always plain text
+	readyz := slices.Contains([]string{"/readyz", "/readyz/redirects", "/health", "/healthz", "/"}, r.URL.Path) &&
+		(r.Method == "GET" || r.Method == "HEAD") // always plain text
 	refused := e.Code >= 400 && !readyz
 	switch contentType := e.Header().Get("Content-Type"); {
 	case !slices.Contains(statuses, e.Code):
@@ -125,7 +130,8 @@ func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node)
 		var p problem.Body
 		json.Unmarshal(e.Body.Bytes(), &p)
 		e.wantProblem(e.Code, p.Code)
-		if asked := node.Asked(); e.Code >= 500 && node.Err == nil || e.Code == 400 && node.Err == nil && len(asked) > 0 {
+		if asked := node.Asked(); e.Code >= 500 && node.Err == nil ||
+			e.Code == 400 && node.Err == nil && len(asked) > 0 {
 			t.Fatalf("%s, and the node, asked for %v, had no fault", e.Body, asked)
 		}
 		if e.Code == 405 && e.Header().Get("Allow") == "" {
@@ -136,7 +142,9 @@ func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node)
 	case e.Code == 304, e.Header().Get("Content-Security-Policy") != "", contentType == "text/event-stream":
 	case e.Code == 302 && e.Header().Get("Location") == "ui/":
 	case e.Code >= 300:
-		if target := e.Header().Get("Location"); !strings.HasPrefix(target, "https://example.org/") || e.Header().Get("Cache-Control") == "" || e.Body.Len() > 0 {
+		if target := e.Header().Get("Location"); !strings.HasPrefix(target, "https://example.org/") ||
+			e.Header().Get("Cache-Control") == "" ||
+			e.Body.Len() > 0 {
 			t.Fatalf("redirect to %q, %v", target, e.Header())
 		}
 	case strings.HasPrefix(contentType, "text/plain"):

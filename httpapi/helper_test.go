@@ -123,7 +123,11 @@ func (e exchange) wantProblem(status int, code string, details ...string) exchan
 	if _, err := d.Token(); err != io.EOF {
 		e.t.Errorf("data after the problem: %s", e.Body)
 	}
-	if p.Code != code || p.Status != status || p.Title == "" || p.Detail == "" || p.Type != "urn:kgs:problem:"+code && !(e.shlink && strings.HasPrefix(p.Type, shlinkErrors)) {
+	if p.Code != code ||
+		p.Status != status ||
+		p.Title == "" ||
+		p.Detail == "" ||
+		p.Type != "urn:kgs:problem:"+code && !(e.shlink && strings.HasPrefix(p.Type, shlinkErrors)) {
 		e.t.Errorf("problem %+v, want code %s", p, code)
 	}
 	for _, detail := range details {
@@ -131,7 +135,8 @@ func (e exchange) wantProblem(status int, code string, details ...string) exchan
 			e.t.Errorf("detail %q lacks %q", p.Detail, detail)
 		}
 	}
-	if retry := e.Header().Get("Retry-After"); status == 503 && retry != "1" || (status == 503 || code == "too_many_requests" || code == "too_many_guesses") != (retry != "") {
+	if retry := e.Header().Get("Retry-After"); status == 503 && retry != "1" ||
+		(status == 503 || code == "too_many_requests" || code == "too_many_guesses") != (retry != "") {
 		e.t.Errorf("status %d with Retry-After %q", status, retry)
 	}
 	return e

@@ -132,7 +132,9 @@ func TestUnknownColumnOfURLs(t *testing.T) {
 		`{"Alt":"old","Neu":"https://a.example/"}`,
 	} {
 		got := sendFile(t, s, "rows", file, "{}").wantStatus(200).Body.String()
-		if !strings.Contains(got, `{"name":"Neu",`) || !strings.Contains(got, `"fault":`) || strings.Contains(got, `"line":`) {
+		if !strings.Contains(got, `{"name":"Neu",`) ||
+			!strings.Contains(got, `"fault":`) ||
+			strings.Contains(got, `"line":`) {
 			t.Errorf("%q: %s", file, got)
 		}
 	}

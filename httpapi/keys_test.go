@@ -114,7 +114,14 @@ func TestReturnManyLongKeys(t *testing.T) {
 }
 
 func TestInspectKey(t *testing.T) {
-	row := &pb.Used{Purpose: pb.Purpose_LEASE, Lease: 1<<63 + 1, Node: "n2", Term: 3, Index: 4, Time: fakenode.Now.UnixMilli()}
+	row := &pb.Used{
+		Purpose: pb.Purpose_LEASE,
+		Lease:   1<<63 + 1,
+		Node:    "n2",
+		Term:    3,
+		Index:   4,
+		Time:    fakenode.Now.UnixMilli(),
+	}
 	lease := `"lease":{"id":"9223372036854775809","node":"n2","term":3,"index":4,"time":"2026-03-04T05:06:07.089Z"},`
 	for _, c := range []struct {
 		state fsm.KeyState
@@ -147,8 +154,23 @@ func TestInspectKey(t *testing.T) {
 }
 
 func TestKeyspaces(t *testing.T) {
-	node := &fakenode.Node{Spaces: []cluster.KeyspaceStats{{Name: "default", Alphabet: "01", Length: 6, Size: 64, Generated: 3, Unused: 1, Used: 2, Rate: 1.5, Exhausted: 90e9,
-		Issued: 2, Left: 44, Burned: 3, Excluded: 4, BlockedKeys: 5, Aliases: 6}}}
+	node := &fakenode.Node{Spaces: []cluster.KeyspaceStats{{
+		Name:        "default",
+		Alphabet:    "01",
+		Length:      6,
+		Size:        64,
+		Generated:   3,
+		Unused:      1,
+		Used:        2,
+		Rate:        1.5,
+		Exhausted:   90e9,
+		Issued:      2,
+		Left:        44,
+		Burned:      3,
+		Excluded:    4,
+		BlockedKeys: 5,
+		Aliases:     6,
+	}}}
 	s := newServer(t, node)
 	want := `{"name":"default","alphabet":"01","length":6,"size":64,"issued":2,"left":44,"burned":3,"excluded":4,"blocked":5,"aliases":6,` +
 		`"generated":3,"unused":1,"used":2,"returned":0,"buffered":0,"lost":0,"rate":1.5,"exhausted_in_seconds":90}`
@@ -195,8 +217,12 @@ func TestCreateKeyspace(t *testing.T) {
 	}
 	args := node.Asked()[0].(fakenode.Call).Args
 	grow := true
-	want := cluster.KeyspaceRequest{Name: "vouchers", Blocklist: []string{"fab"}, Grow: &grow,
-		Space: keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 10, Prefix: "V-", Check: true}}
+	want := cluster.KeyspaceRequest{
+		Name:      "vouchers",
+		Blocklist: []string{"fab"},
+		Grow:      &grow,
+		Space:     keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 10, Prefix: "V-", Check: true},
+	}
 	if !reflect.DeepEqual(args[0], want) || args[1].(*cluster.Idempotency).Key != "k" {
 		t.Errorf("asked for %v", args)
 	}
@@ -233,7 +259,8 @@ func TestKeyRows(t *testing.T) {
 		wantBody(`{"keyspace":"default","rows":[{"length":6,"from_position":0,"to_position":10,"count":10,"purpose":"lease",` +
 			`"lease":{"id":"1","node":"n1","term":0,"index":0,"time":"1970-01-01T00:00:00.000Z"}}],"next_cursor":"Ny4xMg"}` + "\n")
 	e := send(t, s, "GET", "/v1/keyspaces/default/used?limit=1&cursor=Ny4xMg", "").wantStatus(200)
-	if body := e.Body.String(); !strings.Contains(body, `"from_position":12`) || !strings.Contains(body, `"next_cursor":null`) {
+	if body := e.Body.String(); !strings.Contains(body, `"from_position":12`) ||
+		!strings.Contains(body, `"next_cursor":null`) {
 		t.Errorf("second page %s", body)
 	}
 	send(t, s, "GET", "/v1/keyspaces/default/used?cursor=MTI", "").wantStatus(200) // older cursors contain no length

@@ -19,11 +19,17 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 		method, path, body string
 		slots              func(*Server) *limits.Slots
 	}{
-		"batches":  {"POST", "/v1/links/batch", `{"url":"https://a.example/"}`, func(s *Server) *limits.Slots { return s.capacity.batches }},
-		"returns":  {"POST", "/v1/keys/return", `{"receipt":"AQ","keys":["k"` + strings.Repeat(" ", request.MaxBody) + `]}`, func(s *Server) *limits.Slots { return s.capacity.returns }},
+		"batches": {"POST", "/v1/links/batch", `{"url":"https://a.example/"}`, func(s *Server) *limits.Slots {
+			return s.capacity.batches
+		}},
+		"returns": {"POST", "/v1/keys/return", `{"receipt":"AQ","keys":["k"` + strings.Repeat(" ", request.MaxBody) + `]}`, func(s *Server) *limits.Slots {
+			return s.capacity.returns
+		}},
 		"backups":  {"GET", snapshotPath, "", func(s *Server) *limits.Slots { return s.capacity.snapshots }},
 		"restores": {"PUT", snapshotPath, "x", func(s *Server) *limits.Slots { return s.capacity.snapshots }},
-		"lists":    {"GET", "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1", "", func(s *Server) *limits.Slots { return s.capacity.walks }},
+		"lists": {"GET", "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1", "", func(s *Server) *limits.Slots {
+			return s.capacity.walks
+		}},
 	} {
 		if testing.Short() && len(row.body) > request.MaxBody { // slow to decode
 			continue

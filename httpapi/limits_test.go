@@ -200,7 +200,12 @@ func TestWithoutLimits(t *testing.T) {
 func TestClientsBehindAProxy(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
-		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5, MissLimit: 0.1, TrustedProxies: trusted})
+		s := serverWith(t, Config{
+			Service:        &fakenode.Node{Name: "n1"},
+			RateLimit:      0.5,
+			MissLimit:      0.1,
+			TrustedProxies: trusted,
+		})
 		for _, row := range []struct {
 			peer, forwarded string
 			status          int
@@ -223,8 +228,10 @@ func TestAuditNamesTheClientBehindAProxy(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var log bytes.Buffer
 		s := serverWith(t, Config{
-			Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
-			Logger: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}),
+			Service:        &fakenode.Node{Name: "n1"},
+			RateLimit:      0.5,
+			TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
+			Logger:         hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}),
 		})
 		from(t, s, "10.0.0.1", "DELETE", "/v1/cluster/nodes/n4", "X-Forwarded-For: 203.0.113.1, 192.0.2.1").wantStatus(204)
 		if got := strings.Count(log.String(), "from=192.0.2.1"); got != 2 || strings.Contains(log.String(), "10.0.0.1") {

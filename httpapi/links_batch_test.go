@@ -102,7 +102,8 @@ func TestBatchSharesReceipts(t *testing.T) {
 	}
 	want := "aaaaaa invalid_request cccccc dddddd eeeeee invalid_request invalid_request invalid_request invalid_request " +
 		"invalid_receipt invalid_receipt body_too_large body_too_large mmmmmm invalid_request oooooo"
-	if strings.Join(got, " ") != want || fmt.Sprint(sizes) != fmt.Sprint([]int{3 * maxLine, 3 * maxLine, 3, 0, 3, 3 * maxLine}) {
+	if strings.Join(got, " ") != want ||
+		fmt.Sprint(sizes) != fmt.Sprint([]int{3 * maxLine, 3 * maxLine, 3, 0, 3, 3 * maxLine}) {
 		t.Errorf("%v, with receipts of %v bytes", got, sizes)
 	}
 }
@@ -167,7 +168,11 @@ func TestBatchReplayTellsWhatBecameOfLinks(t *testing.T) {
 	}
 	replays("", "", "", "")
 	link := node.Stored["g00000"]
-	node.Stored["g00001"] = &pb.Link{Url: "https://b.example/", CreatedAt: link.CreatedAt, UpdatedAt: link.CreatedAt + 1}
+	node.Stored["g00001"] = &pb.Link{
+		Url:       "https://b.example/",
+		CreatedAt: link.CreatedAt,
+		UpdatedAt: link.CreatedAt + 1,
+	}
 	delete(node.Stored, "g00002")
 	node.Stored["g00003"] = &pb.Link{Url: link.Url, CreatedAt: link.CreatedAt + 1} // another link, after a restore
 	replays("unchanged", "changed", "deleted", "deleted")
@@ -179,7 +184,16 @@ func TestBatchReplayTellsWhatBecameOfLinks(t *testing.T) {
 func TestBatchOwnAliases(t *testing.T) {
 	created := fakenode.Now.UnixMilli()
 	node := &fakenode.Node{Stored: map[string]*pb.Link{
-		"one": {Url: "https://a.example/", Title: "A", Tags: []string{"t"}, Redirect: 302, ExpiresAt: 4e12, CreatedAt: created, Alias: true, Visits: 7},
+		"one": {
+			Url:       "https://a.example/",
+			Title:     "A",
+			Tags:      []string{"t"},
+			Redirect:  302,
+			ExpiresAt: 4e12,
+			CreatedAt: created,
+			Alias:     true,
+			Visits:    7,
+		},
 		"two": {Url: "https://a.example/", CreatedAt: created, Alias: true},
 	}}
 	s := newServer(t, node)
@@ -196,7 +210,9 @@ func TestBatchOwnAliases(t *testing.T) {
 			Code string
 			Link struct{ Key string }
 		}
-		if err := json.Unmarshal([]byte(data), &line); err != nil || line.Code != "alias_taken" || line.Link.Key != want[0] {
+		if err := json.Unmarshal([]byte(data), &line); err != nil ||
+			line.Code != "alias_taken" ||
+			line.Link.Key != want[0] {
 			t.Errorf("want %q: %v, %s", want[0], err, data)
 		}
 		want = want[1:]

@@ -37,7 +37,11 @@ func (n bulkNode) Links(_ context.Context, _ cluster.Level, q fsm.LinkQuery) (pa
 }
 
 func bulkServer(t *testing.T, links map[string]*pb.Link) (*Server, *fakenode.Node) {
-	node := &fakenode.Node{Name: "n1", Stored: links, Roles: map[string]pb.Role{"root": pb.Role_ADMIN, "ann": pb.Role_WRITE}}
+	node := &fakenode.Node{
+		Name:   "n1",
+		Stored: links,
+		Roles:  map[string]pb.Role{"root": pb.Role_ADMIN, "ann": pb.Role_WRITE},
+	}
 	return serverWith(t, Config{Service: bulkNode{node}, Auth: true}), node
 }
 
@@ -76,7 +80,8 @@ func TestBulkDeleteFilters(t *testing.T) {
 				t.Errorf("%s: the newest link is from %v", c.body, got.Newest)
 			}
 			got.Newest = time.Time{}
-			if left := strings.Join(slices.Sorted(maps.Keys(node.Stored)), ""); left != c.left || got != (client.BulkResult{Count: c.count, Skipped: c.skipped}) {
+			if left := strings.Join(slices.Sorted(maps.Keys(node.Stored)), ""); left != c.left ||
+				got != (client.BulkResult{Count: c.count, Skipped: c.skipped}) {
 				t.Errorf("%s %s: %+v, and %q are left", c.token, c.body, got, left)
 			}
 		})
@@ -121,7 +126,11 @@ func TestBulkDeleteInSteps(t *testing.T) {
 		failed := step("", bulkEntry+3).bulkStep()
 		long := step(failed.NextCursor, 9999).bulkStep()
 		last := step(long.NextCursor, 9999).bulkStep()
-		if failed.Count != bulkEntry+3 || long.NextCursor == "" || last.NextCursor != "" || 3+failed.Count+long.Count+last.Count != 2500 || len(links) > 0 {
+		if failed.Count != bulkEntry+3 ||
+			long.NextCursor == "" ||
+			last.NextCursor != "" ||
+			3+failed.Count+long.Count+last.Count != 2500 ||
+			len(links) > 0 {
 			t.Errorf("%+v, %+v, %+v; %d links are left", failed, long, last, len(links))
 		}
 	})
@@ -136,7 +145,9 @@ func TestBulkDeleteCountsAcrossPages(t *testing.T) {
 		}
 		s, _ := bulkServer(t, links)
 		for i, body := range []string{`{"expired":true,"dry_run":true}`, `{"expired":true}`} {
-			if got := send(t, s, "POST", bulkPath, body, "X-Api-Key: ann").bulkStep(); got.Count != 300 || got.Skipped != 300 || len(links) != 900-300*i {
+			if got := send(t, s, "POST", bulkPath, body, "X-Api-Key: ann").bulkStep(); got.Count != 300 ||
+				got.Skipped != 300 ||
+				len(links) != 900-300*i {
 				t.Errorf("%s: %+v; %d links are left", body, got, len(links))
 			}
 		}

@@ -61,7 +61,8 @@ func TestTargetsForPausedAndExpiredLinks(t *testing.T) {
 			n.send("PATCH", path, `{"expired_url":"https://over.example/","paused_url":"https://wait.example/{ORIGINAL_PATH}"}`).wantStatus(200)
 			leadsTo := func(path, want string) {
 				t.Helper()
-				if got := n.visit("GET", host, path).Header(); got.Get("Location") != want || !strings.Contains(got.Get("Cache-Control"), "no-store") {
+				if got := n.visit("GET", host, path).Header(); got.Get("Location") != want ||
+					!strings.Contains(got.Get("Cache-Control"), "no-store") {
 					t.Errorf("%s%s: %v, want %q", host, path, got, want)
 				}
 			}
@@ -115,7 +116,9 @@ func TestRetarget(t *testing.T) {
 			return r
 		}
 		r := step(`,"dry_run":true`)
-		if r.Count != 3 || r.Failed != 1 || r.Failures[0].Link != "c" ||
+		if r.Count != 3 ||
+			r.Failed != 1 ||
+			r.Failures[0].Link != "c" ||
 			r.Examples[1] != (client.RetargetExample{Link: "b", From: "https://target.example/r", To: "https://target.example/en/r"}) {
 			t.Errorf("dry run: %+v", r)
 		}

@@ -64,7 +64,11 @@ func TestInvalidHistories(t *testing.T) {
 }
 
 func TestWritersSetNoHistory(t *testing.T) {
-	node := &fakenode.Node{Name: "n1", MaxLinks: 7, Roles: map[string]pb.Role{"ann": pb.Role_WRITE, "root": pb.Role_ADMIN}}
+	node := &fakenode.Node{
+		Name:     "n1",
+		MaxLinks: 7,
+		Roles:    map[string]pb.Role{"ann": pb.Role_WRITE, "root": pb.Role_ADMIN},
+	}
 	s := guardedServer(t, node)
 	link := func(history string) string { return `{"url":"https://a.example/","history":` + history + "}" }
 	for _, path := range []string{"/v1/links", "/v1/links/batch"} {

@@ -42,7 +42,8 @@ func BenchmarkNewestPage(b *testing.B) {
 	var keys []string
 	for range 10_000 {
 		page, _, err := node.Machine().Links(fsm.LinkQuery{After: string(perm.AppendKey(nil, rand.N(perm.Size()))), Limit: 1})
-		if stopOn(b, err); len(page) > 0 {
+		stopOn(b, err)
+		if len(page) > 0 {
 			keys = append(keys, page[0].Key)
 		}
 	}
@@ -63,8 +64,13 @@ func BenchmarkNewestPage(b *testing.B) {
 func nodeWithLinks(b *testing.B) *cluster.Node {
 	links, err := strconv.ParseUint(cmp.Or(os.Getenv("KGS_LIST_LINKS"), "20000"), 10, 64)
 	stopOn(b, err)
-	node, err := cluster.Open(cluster.Config{NodeID: "n1", DataDir: cmp.Or(os.Getenv("KGS_LIST_DIR"), b.TempDir()),
-		ClusterAddr: "127.0.0.1:0", InitialCluster: map[string]string{"n1": "127.0.0.1:0"}, Reserved: Reserved})
+	node, err := cluster.Open(cluster.Config{
+		NodeID:         "n1",
+		DataDir:        cmp.Or(os.Getenv("KGS_LIST_DIR"), b.TempDir()),
+		ClusterAddr:    "127.0.0.1:0",
+		InitialCluster: map[string]string{"n1": "127.0.0.1:0"},
+		Reserved:       Reserved,
+	})
 	stopOn(b, err)
 	b.Cleanup(func() { stopOn(b, node.Close()) })
 	counts, err := node.Counts(b.Context(), cluster.Linearizable)

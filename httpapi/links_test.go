@@ -259,7 +259,11 @@ func TestIdempotencyKeyLimits(t *testing.T) {
 }
 
 func TestGetUpdateDeleteLink(t *testing.T) {
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/", CreatedAt: fakenode.Now.UnixMilli(), Tags: []string{"x"}}}}
+	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {
+		Url:       "https://a.example/",
+		CreatedAt: fakenode.Now.UnixMilli(),
+		Tags:      []string{"x"},
+	}}}
 	s := newServer(t, node)
 	send(t, s, "GET", "/v1/links/abc", "").wantStatus(200)
 	send(t, s, "GET", "/v1/links/abd", "").wantProblem(404, "link_not_found")

@@ -41,7 +41,8 @@ func (s *eventReader) want(text string) {
 		if one.Len() == 0 {
 			s.t.Fatalf("the stream ended after %q: %v", got.String(), s.Err())
 		}
-		if one.WriteByte('\n'); !strings.Contains(one.String(), "event: index") || strings.Contains(text, one.String()) {
+		one.WriteByte('\n')
+		if !strings.Contains(one.String(), "event: index") || strings.Contains(text, one.String()) {
 			got.WriteString(one.String())
 		}
 	}
@@ -144,7 +145,11 @@ func TestAClientThatTakesNothing(t *testing.T) {
 		t.Errorf("it may take nothing for %v", left)
 	}
 	for i := range uint64(10_000) {
-		node.Change(i+1, fsm.Change{Kind: fsm.LinkCreated, Key: fmt.Sprint("key-", i), Link: madeLink("https://a.example/")})
+		node.Change(i+1, fsm.Change{
+			Kind: fsm.LinkCreated,
+			Key:  fmt.Sprint("key-", i),
+			Link: madeLink("https://a.example/"),
+		})
 	}
 	close(w.over)
 	<-done

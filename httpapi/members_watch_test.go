@@ -98,7 +98,9 @@ func openStreamOf(t *testing.T, client *http.Client, url, lastEventID string) *e
 	if err != nil {
 		t.Fatal(err)
 	}
-	if response.StatusCode != 200 || response.Header.Get("Content-Type") != "text/event-stream" || response.Header.Get("Cache-Control") != "no-store" {
+	if response.StatusCode != 200 ||
+		response.Header.Get("Content-Type") != "text/event-stream" ||
+		response.Header.Get("Cache-Control") != "no-store" {
 		t.Fatalf("%s %v", response.Status, response.Header)
 	}
 	return &eventReader{t, response.Body, bufio.NewScanner(response.Body)}
@@ -174,7 +176,8 @@ func TestWatch(t *testing.T) {
 		first.body.Close()
 		time.Sleep(2 * streamBeat)
 		looked = node.looked()
-		if time.Sleep(time.Minute); node.looked() != looked {
+		time.Sleep(time.Minute)
+		if node.looked() != looked {
 			t.Error("the cluster is polled without a stream")
 		}
 	})

@@ -125,7 +125,9 @@ func (s legacyService) List(ctx context.Context, level cluster.Level, q fsm.List
 		plain.Text, q.Texts = q.Texts[0], q.Texts[1:]
 	}
 	page, err := s.Links(ctx, level, plain)
-	links := slices.DeleteFunc(slices.Clone(page.Links), func(l fsm.KeyedLink) bool { return !q.Matches(l.Key, l.Link) })
+	links := slices.DeleteFunc(slices.Clone(page.Links), func(l fsm.KeyedLink) bool {
+		return !q.Matches(l.Key, l.Link)
+	})
 	return fsm.List{Links: links, Next: page.Next, Index: page.Index}, err
 }
 

@@ -20,7 +20,9 @@ type wrapper struct{ Service }
 func TestALegacyService(t *testing.T) {
 	s := adapt(wrapper{&fakenode.Node{Stored: map[string]*pb.Link{"mine": {Url: "https://a.example/"}}}})
 	var found []string
-	err := s.FindLinks(t.Context(), []string{"mine", "none"}, func(_ int, _ string, link *pb.Link) { found = append(found, link.GetUrl()) })
+	err := s.FindLinks(t.Context(), []string{"mine", "none"}, func(_ int, _ string, link *pb.Link) {
+		found = append(found, link.GetUrl())
+	})
 	if err != nil || !slices.Equal(found, []string{"https://a.example/", ""}) {
 		t.Errorf("%q, %v", found, err)
 	}
@@ -121,7 +123,11 @@ func TestAWrappedNodeFailsClosed(t *testing.T) {
 // A Service without a node inside needs no tokens, even if it leaves parts of itself nil.
 func TestAnotherServiceNeedsNoTokens(t *testing.T) {
 	fake := &fakenode.Node{Name: "n1", AuthErr: errors.New("no tokens here")}
-	for _, service := range []Service{fake, wrapper{fake}, composed{KeyService: fake, ClusterService: fake, LinkService: (*cluster.Node)(nil)}} {
+	for _, service := range []Service{fake, wrapper{fake}, composed{
+		KeyService:     fake,
+		ClusterService: fake,
+		LinkService:    (*cluster.Node)(nil),
+	}} {
 		send(t, serverWith(t, Config{Service: service}), "POST", "/v1/keys", "").wantStatus(201)
 	}
 }

@@ -127,7 +127,9 @@ func (s *specification) find(r *http.Request) (*routers.Route, map[string]string
 			continue
 		}
 		// Among paths with the same number of parameters, the longer one is more specific: /{key}+.
-		if path := strings.Join(template, "/"); best == "" || len(params) < len(bestParams) || len(params) == len(bestParams) && len(path) > len(best) {
+		if path := strings.Join(template, "/"); best == "" ||
+			len(params) < len(bestParams) ||
+			len(params) == len(bestParams) && len(path) > len(best) {
 			best, bestParams = path, params
 		}
 	}
@@ -156,10 +158,17 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 		return nil
 	}
 	input := &openapi3filter.RequestValidationInput{
-		Request: r, PathParams: params, Route: route, QueryParams: r.URL.Query(),
+		Request:     r,
+		PathParams:  params,
+		Route:       route,
+		QueryParams: r.URL.Query(),
 		Options: &openapi3filter.Options{
-			AuthenticationFunc: openapi3filter.NoopAuthenticationFunc, IncludeResponseStatus: true, ExcludeRequestBody: body == "",
-			RejectWhenRequestBodyNotSpecified: true, SkipSettingDefaults: true, MultiError: true,
+			AuthenticationFunc:                openapi3filter.NoopAuthenticationFunc,
+			IncludeResponseStatus:             true,
+			ExcludeRequestBody:                body == "",
+			RejectWhenRequestBodyNotSpecified: true,
+			SkipSettingDefaults:               true,
+			MultiError:                        true,
 		},
 	}
 	if w.Code < 400 {
@@ -187,7 +196,9 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 		return fmt.Errorf("the status %d is not described", w.Code)
 	}
 	for name := range w.Header() {
-		described := slices.ContainsFunc(slices.Collect(maps.Keys(response.Value.Headers)), func(header string) bool { return strings.EqualFold(header, name) })
+		described := slices.ContainsFunc(slices.Collect(maps.Keys(response.Value.Headers)), func(header string) bool {
+			return strings.EqualFold(header, name)
+		})
 		if !described && !slices.Contains(unlisted, name) {
 			return fmt.Errorf("the header %s of status %d is not described", name, w.Code)
 		}
@@ -218,7 +229,12 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 			}
 		}
 	}
-	answer := &openapi3filter.ResponseValidationInput{RequestValidationInput: input, Status: w.Code, Header: w.Header(), Options: input.Options}
+	answer := &openapi3filter.ResponseValidationInput{
+		RequestValidationInput: input,
+		Status:                 w.Code,
+		Header:                 w.Header(),
+		Options:                input.Options,
+	}
 	if w.Body.Len() == 0 || w.Code >= 400 && !codes {
 		options := *input.Options
 		options.ExcludeResponseBody = true

@@ -114,7 +114,14 @@ func (x exchanger) use(o operation, node *fakenode.Node) {
 func (x exchanger) server(o operation, node *fakenode.Node, rate, guesses float64) *Server {
 	x.t.Helper()
 	x.use(o, node)
-	s := serverWith(x.t, Config{Service: x.service, Auth: true, RateLimit: rate, MissLimit: rate, GuessLimit: guesses, Certificates: &failingCertificates{}})
+	s := serverWith(x.t, Config{
+		Service:      x.service,
+		Auth:         true,
+		RateLimit:    rate,
+		MissLimit:    rate,
+		GuessLimit:   guesses,
+		Certificates: &failingCertificates{},
+	})
 	endLongRequests(s, o.path)
 	return s
 }
@@ -248,7 +255,11 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		if works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]; works == (e.Code >= 400) {
 			t.Errorf("%s: the example is answered %d: %s", o.OperationID, e.Code, e.Body)
 		}
-		x.send(o, func() *fakenode.Node { n := stockedNode(noFault); n.Endless = true; return n }())
+		x.send(o, func() *fakenode.Node {
+			n := stockedNode(noFault)
+			n.Endless = true
+			return n
+		}())
 		if etag := e.Header().Get("ETag"); etag != "" {
 			x.send(o, stockedNode(noFault), "If-None-Match: "+etag).wantStatus(304)
 		}

@@ -36,7 +36,11 @@ func TestOpenAPIIsValid(t *testing.T) {
 	ids := map[string]bool{}
 	for path, item := range doc.Paths.Map() {
 		for method, op := range item.Operations() {
-			if op.OperationID == "" || ids[op.OperationID] || op.Summary == "" || len(op.Tags) != 1 || doc.Tags.Get(op.Tags[0]) == nil {
+			if op.OperationID == "" ||
+				ids[op.OperationID] ||
+				op.Summary == "" ||
+				len(op.Tags) != 1 ||
+				doc.Tags.Get(op.Tags[0]) == nil {
 				t.Errorf("%s %s: want an operationId of its own, a summary, and one of the tags", method, path)
 			}
 			ids[op.OperationID] = true
@@ -68,7 +72,10 @@ func TestOpenAPISuitsGenerators(t *testing.T) {
 		if s.Default != nil {
 			t.Errorf("%s has a default: state it in the description", name)
 		}
-		if s.Type.Is("object") && len(s.Properties) == 0 && s.AdditionalProperties.Has == nil && s.AdditionalProperties.Schema == nil {
+		if s.Type.Is("object") &&
+			len(s.Properties) == 0 &&
+			s.AdditionalProperties.Has == nil &&
+			s.AdditionalProperties.Schema == nil {
 			t.Errorf("%s needs properties or additionalProperties", name)
 		}
 		for field, inner := range s.Properties {
@@ -110,7 +117,9 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 		if !r.IsPublic() {
 			role, secured = access.RoleName(r.Role), 2
 		}
-		if op.Extensions["x-role"] != role || len(*op.Security) != secured || secured > 0 && (*op.Security)[0]["bearer"][0] != role {
+		if op.Extensions["x-role"] != role ||
+			len(*op.Security) != secured ||
+			secured > 0 && (*op.Security)[0]["bearer"][0] != role {
 			t.Errorf("%s needs the role %s; the document says %v, %v", name, role, op.Extensions["x-role"], *op.Security)
 		}
 		for _, param := range regexp.MustCompile(`:(\w+)`).FindAllStringSubmatch(r.Path, -1) {

@@ -50,13 +50,15 @@ func TestPasswordHidesTheLink(t *testing.T) {
 			method, path, _ := strings.Cut(request, " ")
 			for _, header := range []string{"Accept: text/html", "User-Agent: Slackbot-LinkExpanding 1.0", "Sec-Purpose: prefetch"} {
 				e := send(t, n.s, method, path, "password=wrong", header, asForm).wantStatus(403).wantHeader("Cache-Control", "no-store")
-				if all := fmt.Sprint(e.Header(), e.Body); strings.Contains(all, "private") || strings.Contains(all, sesameHash()) {
+				if all := fmt.Sprint(e.Header(), e.Body); strings.Contains(all, "private") ||
+					strings.Contains(all, sesameHash()) {
 					t.Errorf("%s, %s: %s", request, header, all)
 				}
 			}
 		}
 		n.send("POST", "/v1/links", link+`"find_if_exists":true}`).wantStatus(201)
-		if shown := n.send("GET", "/v1/links?q=door", "").Body.String(); strings.Contains(shown, "hash") || !strings.Contains(shown, `"visits":0`) {
+		if shown := n.send("GET", "/v1/links?q=door", "").Body.String(); strings.Contains(shown, "hash") ||
+			!strings.Contains(shown, `"visits":0`) {
 			t.Error(shown)
 		}
 		unlock := func() exchange { return postAs(t, n.s, 1, "/door/unlock?a", "password=sesame", asForm) }
@@ -114,7 +116,8 @@ func TestGuessesAreLimited(t *testing.T) {
 				}
 			})
 		}
-		if all.Wait(); checked.Load() < 10 || checked.Load() >= 10+maxHashing {
+		all.Wait()
+		if checked.Load() < 10 || checked.Load() >= 10+maxHashing {
 			t.Errorf("%d concurrent guesses were checked", checked.Load())
 		}
 		try(1, "sesame").wantProblem(429, "too_many_requests")
@@ -155,7 +158,9 @@ func TestOnlyTheSlowHashIsProposed(t *testing.T) {
 		for i, c := range [][3]string{{"POST", "/v1/links"}, {"POST", "/v1/links"}, {"PATCH", "/v1/links/g00000"}, {"POST", "/v1/links/batch", "x\n" + rest + "\n"}} {
 			send(t, s, c[0], c[1], c[2]+`{"p\u0061ssword":"sesame",`+rest[1:], fmt.Sprint("Idempotency-Key: ", i))
 			want := access.Fingerprint(httptest.NewRequest(c[0], c[1], nil), []byte(rest+node.hash))
-			if !strings.HasPrefix(node.hash, "$argon2id$") || seen[node.hash] || !bytes.Equal(node.idem.Fingerprint, want) {
+			if !strings.HasPrefix(node.hash, "$argon2id$") ||
+				seen[node.hash] ||
+				!bytes.Equal(node.idem.Fingerprint, want) {
 				t.Errorf("%v: hash %s, fingerprint %x, want %x", c, node.hash, node.idem.Fingerprint, want)
 			}
 			seen[node.hash] = true
@@ -206,7 +211,8 @@ func TestRulesAndPasswordWhileTheLeaderDies(t *testing.T) {
 			})
 		}
 		c.Kill(leader)
-		if visitors.Wait(); admitted.Load() != 2 {
+		visitors.Wait()
+		if admitted.Load() != 2 {
 			t.Errorf("%d visitors were admitted, want 2", admitted.Load())
 		}
 		create(servers[1], "café").wantBody(first).wantHeader("Idempotent-Replay", "true")

@@ -211,7 +211,11 @@ func (hungUp) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 func TestAnAnswerThatNobodyTakesIsNoError(t *testing.T) {
 	var log bytes.Buffer
 	node := &fakenode.Node{Name: "n1", Roles: map[string]pb.Role{"a": pb.Role_ADMIN}}
-	s, err := New(Config{Service: node, Auth: true, Logger: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug})})
+	s, err := New(Config{
+		Service: node,
+		Auth:    true,
+		Logger:  hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,12 @@ const chat = "User-Agent: Mozilla/5.0 (Macintosh; Intel Mac OS X 10_11_1) AppleW
 // Neither a bot nor a browser that prefetches uses up a visit, or learns where the link leads.
 func TestOnlyFollowingALinkUsesItUp(t *testing.T) {
 	node := &fakenode.Node{Stored: map[string]*pb.Link{
-		"once": {Url: "https://secret.example/", Title: "Secret", MaxVisits: 1, Redirect: 307}, "often": {Url: "https://a.example/", ExpiresAt: 1 << 45}}}
+		"once": {
+			Url:       "https://secret.example/",
+			Title:     "Secret",
+			MaxVisits: 1,
+			Redirect:  307,
+		}, "often": {Url: "https://a.example/", ExpiresAt: 1 << 45}}}
 	s := newServer(t, node)
 	for _, header := range []string{"Sec-Purpose: prefetch;prerender", "Purpose: prefetch", "X-Purpose: preview", "X-Moz: prefetch"} {
 		send(t, s, "GET", "/once", "", firefox, header).wantProblem(403, "prefetch_refused").wantHeader("Location", "")
@@ -36,7 +41,11 @@ func TestOnlyFollowingALinkUsesItUp(t *testing.T) {
 
 // A person whose browser is mistaken for a bot gets the preview. Its button must lead to the target.
 func TestPreviewLeadsToTheTarget(t *testing.T) {
-	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"once": {Url: "https://a.example/", MaxVisits: 1, ForwardQuery: true}}})
+	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"once": {
+		Url:          "https://a.example/",
+		MaxVisits:    1,
+		ForwardQuery: true,
+	}}})
 	const inApp = "User-Agent: Mozilla/5.0 (Linux; Android 14; wv) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile Safari/537.36 WhatsApp/2.24"
 	for _, path := range []string{"/once", "/once+"} {
 		ask(t, s, "GET", path+"?a=%2f&b=2", "", inApp, "Sec-Fetch-Site: none", "Sec-Fetch-User: ?1").wantPage(200, `href="once?a=%2f&amp;b=2"`)

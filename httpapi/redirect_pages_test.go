@@ -54,7 +54,12 @@ func TestPreview(t *testing.T) {
 			[]string{">a.example</h1>", ">https://a.example/x?a=1&amp;b=2</code>", `href="abc"`, base + "/abc", "28 May 2026, 20:26 UTC", `datetime="2026-05-28T20:26:40Z"`}},
 		"title and limits": {&pb.Link{Url: "http://a.example", Title: "Näme &c.", ExpiresAt: 1 << 45},
 			[]string{"Näme &amp;c.", "Expires</dt>", " 3084, "}},
-		"limited visits": {&pb.Link{Url: "http://a.example", Title: "T", MaxVisits: 3, Visits: 1}, []string{"Only a visit shows", "Visits left</dt><dd>2<"}},
+		"limited visits": {&pb.Link{
+			Url:       "http://a.example",
+			Title:     "T",
+			MaxVisits: 3,
+			Visits:    1,
+		}, []string{"Only a visit shows", "Visits left</dt><dd>2<"}},
 		"HTML in the URL and title": {&pb.Link{Url: `https://a.example/"><script>alert(1)</script>`, Title: `"><img src=x onerror=alert(1)>`},
 			[]string{"&lt;script&gt;", "&lt;img src=x"}},
 		"a host that looks like another": {&pb.Link{Url: "https://ExАmple.org/"}, []string{">xn--exmple-4nf.org</h1>"}},
@@ -90,7 +95,8 @@ func wantNoVisit(t *testing.T, s *Server, node *fakenode.Node) {
 			t.Errorf("the node was asked: %+v", asked)
 		}
 	}
-	if s.visits.Finish(t.Context()); len(node.Visited) > 0 {
+	s.visits.Finish(t.Context())
+	if len(node.Visited) > 0 {
 		t.Errorf("visits are counted: %v", node.Visited)
 	}
 	node.Asked() // forgets the proposal of misses
@@ -163,7 +169,11 @@ func TestRobots(t *testing.T) {
 func TestLimitedVisitsHideTheTarget(t *testing.T) {
 	node := newGuardedNode(t)
 	node.Name = "n1"
-	node.Stored = map[string]*pb.Link{"once": {Url: "https://secret.example/", Title: "Secret", MaxVisits: 1}, "often": {Url: "https://a.example/"}}
+	node.Stored = map[string]*pb.Link{"once": {
+		Url:       "https://secret.example/",
+		Title:     "Secret",
+		MaxVisits: 1,
+	}, "often": {Url: "https://a.example/"}}
 	s := guardedServer(t, node)
 	reader, _ := node.addToken(t, pb.Role_READ, 0)
 	for _, path := range []string{"/once+", "/once/qr?format=svg"} {

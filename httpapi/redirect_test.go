@@ -68,7 +68,8 @@ func TestRedirectOfOtherMethods(t *testing.T) {
 			if node.Stored["few"].Visits != 0 {
 				t.Error("a refusal counts as a visit")
 			}
-			if s.visits.Finish(t.Context()); node.Visited["hook"].GetVisits() != 1 || node.Visited["found"] != nil || node.Misses != 1 {
+			s.visits.Finish(t.Context())
+			if node.Visited["hook"].GetVisits() != 1 || node.Visited["found"] != nil || node.Misses != 1 {
 				t.Errorf("visits %v, %d misses", node.Visited, node.Misses)
 			}
 			node.Err = context.DeadlineExceeded // the request has certainly not reached the target
@@ -202,7 +203,8 @@ func TestLinkInEitherCase(t *testing.T) {
 	s := newServer(t, node)
 	for _, key := range []string{"abcde", "ABCDE", "aBcDe"} {
 		send(t, s, "GET", "/"+key, "").wantStatus(302).wantHeader("Location", "https://a.example/")
-		if got := send(t, s, "GET", "/"+key+"+", "", "Accept: text/html").wantStatus(200).Body.String(); !strings.Contains(got, "kgs.example/abcde") || strings.Contains(got, "ABCDE") {
+		if got := send(t, s, "GET", "/"+key+"+", "", "Accept: text/html").wantStatus(200).Body.String(); !strings.Contains(got, "kgs.example/abcde") ||
+			strings.Contains(got, "ABCDE") {
 			t.Errorf("preview of %s: %s", key, got)
 		}
 		for _, target := range []string{"/v1/links/" + key, "/v1/links/" + key + "/stats", "/v1/keys/" + key} {

@@ -28,7 +28,8 @@ func TestLongInputsStopEarly(t *testing.T) {
 		try := func(what, target, body, header string) {
 			r := httptest.NewRequest(o.method, target, strings.NewReader(body))
 			r.Header.Set("Content-Type", o.contentType)
-			if r.Header.Set(header, long); header == "Host" {
+			r.Header.Set(header, long)
+			if header == "Host" {
 				r.Host = long
 			}
 			w := sendRequest(t, s, r)

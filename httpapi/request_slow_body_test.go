@@ -31,7 +31,9 @@ func TestABodyThatStopsIsTooSlow(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if body, err := io.ReadAll(response.Body); err != nil || response.StatusCode != 408 || !strings.Contains(string(body), `"body_too_slow"`) {
+				if body, err := io.ReadAll(response.Body); err != nil ||
+					response.StatusCode != 408 ||
+					!strings.Contains(string(body), `"body_too_slow"`) {
 					t.Errorf("%s, %v: %s", response.Status, err, body)
 				}
 				wantUnasked(t, node)

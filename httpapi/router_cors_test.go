@@ -151,7 +151,8 @@ func TestPagesUnderStrangeNames(t *testing.T) {
 		if refused := e.Code == 403; refused != row.refused {
 			t.Errorf("%s under %s at %s: %d %s", row.method, row.origin, row.local, e.Code, e.Body)
 		}
-		if r.Header.Del("Origin"); sendRequest(t, s, r).Code == 403 {
+		r.Header.Del("Origin")
+		if sendRequest(t, s, r).Code == 403 {
 			t.Errorf("%s under %s: refused though no browser sends it", row.method, row.origin)
 		}
 	}
@@ -160,7 +161,11 @@ func TestPagesUnderStrangeNames(t *testing.T) {
 // Pages may send each header that the API documents, and read each one that it returns.
 func TestCORSCoversTheDocument(t *testing.T) {
 	const origin = "Origin: https://app.example.org"
-	s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, Auth: true, CORSOrigins: []string{"https://app.example.org"}})
+	s := serverWith(t, Config{
+		Service:     &fakenode.Node{Name: "n1"},
+		Auth:        true,
+		CORSOrigins: []string{"https://app.example.org"},
+	})
 	header := func(method, name string) []string {
 		e := sendRequest(t, s, httptest.NewRequest(method, "/v1/cluster", nil), origin, "Access-Control-Request-Method: PUT")
 		return strings.Split(strings.ToLower(e.Header().Get(name)), ",")

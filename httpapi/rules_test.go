@@ -113,7 +113,8 @@ func TestRulesOfALink(t *testing.T) {
 			n.send("GET", "/d?a=b", "").wantHeader("Location", want).wantHeader("Cache-Control", "no-store")
 			time.Sleep(2 * time.Second)
 		}
-		if page := from(t, n.s, "192.0.2.1", "GET", "/d+?a=b").Body.String(); !strings.Contains(page, "two.example") || strings.Contains(page, "target.example") {
+		if page := from(t, n.s, "192.0.2.1", "GET", "/d+?a=b").Body.String(); !strings.Contains(page, "two.example") ||
+			strings.Contains(page, "target.example") {
 			t.Errorf("the preview shows another target than the visitor's:\n%s", page)
 		}
 		const find = `{"url":"https://target.example/a","forward_query":true,"find_if_exists":true`

@@ -102,7 +102,12 @@ func New(c Config) (*Server, error) {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
 	c = c.withDefaults()
-	s := &Server{config: c, nodeID: []string{c.Service.ID()}, drain: conns.NewDrain(), capacity: newCapacity(c.MaxBatches)}
+	s := &Server{
+		config:   c,
+		nodeID:   []string{c.Service.ID()},
+		drain:    conns.NewDrain(),
+		capacity: newCapacity(c.MaxBatches),
+	}
 	if err := s.assemble(adapt(c.Service)); err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
@@ -112,7 +117,12 @@ func New(c Config) (*Server, error) {
 // assemble builds the parts, each from the ones before it.
 func (s *Server) assemble(n node) error {
 	c, room := s.config, s.capacity
-	own, err := site.New(n, site.Config{BaseURL: c.BaseURL, OwnHosts: c.OwnHosts, TrustedProxies: c.TrustedProxies, Country: c.Country})
+	own, err := site.New(n, site.Config{
+		BaseURL:        c.BaseURL,
+		OwnHosts:       c.OwnHosts,
+		TrustedProxies: c.TrustedProxies,
+		Country:        c.Country,
+	})
 	if err != nil {
 		return err
 	}
@@ -121,22 +131,42 @@ func (s *Server) assemble(n node) error {
 	}
 	s.metrics.MaxConnections.Set(float64(c.MaxConns))
 	s.visits = visits.NewCounter(n, visits.Config{
-		Lost: s.metrics.VisitsLost, Held: s.metrics.VisitsHeld, Unwritten: s.metrics.VisitsUnwritten, Logger: c.Logger,
+		Lost:      s.metrics.VisitsLost,
+		Held:      s.metrics.VisitsHeld,
+		Unwritten: s.metrics.VisitsUnwritten,
+		Logger:    c.Logger,
 	})
-	checker := access.New(n, own, s.metrics, access.Config{Auth: c.Auth, RateLimit: c.RateLimit, HasDomains: hasDomains(c.Service)})
+	checker := access.New(n, own, s.metrics, access.Config{
+		Auth:       c.Auth,
+		RateLimit:  c.RateLimit,
+		HasDomains: hasDomains(c.Service),
+	})
 	streams := stream.NewHub(checker, s.metrics, s.drain)
 
 	s.health = &health.Handler{Node: n, Drain: s.drain}
 	s.keys = &keys.Handler{Node: n, Access: checker, Returns: room.returns}
 	s.codes = codes.New(n, checker, codes.NewGuesses(cmp.Or(c.GuessLimit, DefaultGuessLimit), c.GuessLimit == 0, s.metrics.LimitedCodes))
 	s.links = &links.Handler{
-		Node: n, Site: own, Access: checker, Stream: streams, Log: c.Logger,
-		Batches: room.batches, Unread: room.unread, Bulks: room.bulks, Hashing: room.hashing,
+		Node:    n,
+		Site:    own,
+		Access:  checker,
+		Stream:  streams,
+		Log:     c.Logger,
+		Batches: room.batches,
+		Unread:  room.unread,
+		Bulks:   room.bulks,
+		Hashing: room.hashing,
 	}
 	s.imports = &imports.Handler{Node: n, Site: own, Access: checker, Files: room.files, Creator: s.links.Creator}
 	s.redirect = redirect.New(n, redirect.Config{
-		Site: own, Access: checker, Health: s.health, Visits: s.visits, Hashing: room.hashing,
-		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,
+		Site:      own,
+		Access:    checker,
+		Health:    s.health,
+		Visits:    s.visits,
+		Hashing:   room.hashing,
+		Metrics:   s.metrics,
+		Drain:     s.drain,
+		MissLimit: c.MissLimit,
 	})
 	s.reports = &visitreports.Handler{Node: n, Site: own}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker, Certificates: c.Certificates}
@@ -147,16 +177,27 @@ func (s *Server) assemble(n node) error {
 	s.shlink = shlink.New(n, own, checker, s.links, s.domains, s.health, s.drain, room.walks)
 	s.openAPI = openapi.NewHandler(s.routes, c.Version, own.Prefix())
 	s.webhooks, err = webhooks.New(n, own, checker, webhooks.Config{
-		Allow: c.WebhookAllow, Dial: c.WebhookDial, UserAgent: "kgs/" + c.Version,
-		Tests: room.webhookTests, Registry: c.Registry, Log: c.Logger,
+		Allow:     c.WebhookAllow,
+		Dial:      c.WebhookDial,
+		UserAgent: "kgs/" + c.Version,
+		Tests:     room.webhookTests,
+		Registry:  c.Registry,
+		Log:       c.Logger,
 	})
 	if err != nil {
 		return err
 	}
 
 	s.router = router.New(n, s.routes(), router.Config{
-		Site: own, Access: checker, Redirect: s.redirect, Metrics: s.metrics, Drain: s.drain,
-		Tracer: c.Tracer, Log: c.Logger, AuditLog: c.AuditLogger, CORSOrigins: c.CORSOrigins,
+		Site:        own,
+		Access:      checker,
+		Redirect:    s.redirect,
+		Metrics:     s.metrics,
+		Drain:       s.drain,
+		Tracer:      c.Tracer,
+		Log:         c.Logger,
+		AuditLog:    c.AuditLogger,
+		CORSOrigins: c.CORSOrigins,
 	})
 	return nil
 }

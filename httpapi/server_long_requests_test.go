@@ -33,8 +33,11 @@ func overBoth(t *testing.T, node func() Service, try func(t *testing.T, client *
 					t.Fatal(err)
 				}
 				dial := serveInMemory(t, s)
-				transport := &http.Transport{TLSClientConfig: trust.Clone(), ForceAttemptHTTP2: http2,
-					DialContext: func(context.Context, string, string) (net.Conn, error) { return dial(), nil }}
+				transport := &http.Transport{
+					TLSClientConfig:   trust.Clone(),
+					ForceAttemptHTTP2: http2,
+					DialContext:       func(context.Context, string, string) (net.Conn, error) { return dial(), nil },
+				}
 				defer transport.CloseIdleConnections()
 				try(t, &http.Client{Transport: transport})
 			})
@@ -73,7 +76,9 @@ func (n slowNode) RestoreBackup(ctx context.Context, r io.Reader, request cluste
 }
 
 func TestARestoreTakesAsLongAsItNeeds(t *testing.T) {
-	overBoth(t, func() Service { return slowNode{&fakenode.Node{Name: "n1"}} }, func(t *testing.T, client *http.Client) {
+	overBoth(t, func() Service {
+		return slowNode{&fakenode.Node{Name: "n1"}}
+	}, func(t *testing.T, client *http.Client) {
 		request, err := http.NewRequest("PUT", "https://example.com"+snapshotPath, &pausingBody{20})
 		if err != nil {
 			t.Fatal(err)

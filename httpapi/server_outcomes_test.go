@@ -39,60 +39,164 @@ func changes() map[string]change {
 	link, shlink := `{"url":"https://a.example/"}`, `{"longUrl":"https://a.example/"}`
 	receipt := base64.RawURLEncoding.EncodeToString([]byte(fakenode.Receipt))
 	return map[string]change{
-		"POST /rest/v3/short-urls/:key/redirect-rules": {path: "/rest/v3/short-urls/abc/redirect-rules", body: `{"redirectRules":[]}`, status: 200, replayed: true},
+		"POST /rest/v3/short-urls/:key/redirect-rules": {
+			path:     "/rest/v3/short-urls/abc/redirect-rules",
+			body:     `{"redirectRules":[]}`,
+			status:   200,
+			replayed: true,
+		},
 
 		"DELETE /v1/links/:key/visits":           {path: "/v1/links/abc/visits", status: 200, replayed: true},
 		"DELETE /v1/visits/unknown":              {path: "/v1/visits/unknown", status: 200, replayed: true},
 		"DELETE /rest/v3/short-urls/:key/visits": {path: "/rest/v3/short-urls/abc/visits", status: 200, replayed: true},
 		"DELETE /rest/v3/visits/orphan":          {path: "/rest/v3/visits/orphan", status: 200, replayed: true},
 
-		"POST /v1/domains":                 {path: "/v1/domains", body: `{"name":"new.example"}`, status: 201, replayed: true},
-		"PATCH /v1/domains/:name":          {path: "/v1/domains/go.example.com", body: `{"root_url":""}`, status: 200, replayed: true},
-		"DELETE /v1/domains/:name":         {path: "/v1/domains/go.example.com", status: 204, replayed: true},
-		"PATCH /rest/v3/domains/redirects": {path: "/rest/v3/domains/redirects", body: `{"domain":"go.example.com","baseUrlRedirect":null}`, status: 200},
+		"POST /v1/domains": {
+			path:     "/v1/domains",
+			body:     `{"name":"new.example"}`,
+			status:   201,
+			replayed: true,
+		},
+		"PATCH /v1/domains/:name": {
+			path:     "/v1/domains/go.example.com",
+			body:     `{"root_url":""}`,
+			status:   200,
+			replayed: true,
+		},
+		"DELETE /v1/domains/:name": {path: "/v1/domains/go.example.com", status: 204, replayed: true},
+		"PATCH /rest/v3/domains/redirects": {
+			path:   "/rest/v3/domains/redirects",
+			body:   `{"domain":"go.example.com","baseUrlRedirect":null}`,
+			status: 200,
+		},
 
 		"POST /v1/codes/verify": {path: "/v1/codes/verify", body: `{"keyspace":"v","code":"c"}`, status: 200},
-		"POST /v1/codes/redeem": {path: "/v1/codes/redeem", body: `{"keyspace":"v","code":"c","reference":"r"}`, status: 200, replayed: true},
-		"POST /v1/codes/undo":   {path: "/v1/codes/undo", body: `{"keyspace":"v","code":"c","reference":"r"}`, status: 200, replayed: true},
-		"POST /v1/codes/revoke": {path: "/v1/codes/revoke", body: `{"keyspace":"v","take":"1"}`, status: 200, replayed: true},
+		"POST /v1/codes/redeem": {
+			path:     "/v1/codes/redeem",
+			body:     `{"keyspace":"v","code":"c","reference":"r"}`,
+			status:   200,
+			replayed: true,
+		},
+		"POST /v1/codes/undo": {
+			path:     "/v1/codes/undo",
+			body:     `{"keyspace":"v","code":"c","reference":"r"}`,
+			status:   200,
+			replayed: true,
+		},
+		"POST /v1/codes/revoke": {
+			path:     "/v1/codes/revoke",
+			body:     `{"keyspace":"v","take":"1"}`,
+			status:   200,
+			replayed: true,
+		},
 
-		"PATCH /v1/keyspaces/:name/takes/:id": {path: "/v1/keyspaces/v/takes/1", body: `{"ttl":"1h"}`, status: 200, replayed: true},
+		"PATCH /v1/keyspaces/:name/takes/:id": {
+			path:     "/v1/keyspaces/v/takes/1",
+			body:     `{"ttl":"1h"}`,
+			status:   200,
+			replayed: true,
+		},
 
-		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
-		"POST /v1/keys/exclude":              {path: "/v1/keys/exclude", body: `{"keys":["k00000"]}`, status: 200, replayed: true},
-		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
-		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},
-		"POST /v1/links/batch":               {path: "/v1/links/batch", body: strings.Repeat(`{"url":"https://a.example/`+strings.Repeat("p", 1900)+`"}`+"\n", batchLines), status: 200, replayed: true},
-		"POST /v1/links/bulk/delete":         {path: bulkPath, body: `{"tag":"t"}`, status: 200},
-		"PATCH /v1/links/:key":               {path: "/v1/links/abc", body: link, status: 200, replayed: true},
-		"DELETE /v1/links/:key":              {path: "/v1/links/abc", status: 204, replayed: true, gone: 404},
-		"POST /v1/keyspaces":                 {path: "/v1/keyspaces", body: `{"name":"codes","alphabet":"0123456789","length":8}`, status: 201, replayed: true},
-		"PATCH /v1/keyspaces/:name":          {path: "/v1/keyspaces/vouchers", body: `{"grow":true}`, status: 200, replayed: true},
-		"POST /v1/links/bulk/update":         {path: "/v1/links/bulk/update", body: `{"tag":"t","ttl":"1h"}`, status: 200},
-		"POST /v1/links/bulk/retarget":       {path: "/v1/links/bulk/retarget", body: `{"from":"https://example.org","to":"https://example.net"}`, status: 200},
-		"PUT /v1/cluster/retention":          {path: "/v1/cluster/retention", body: `{"keep_expired":"forever"}`, status: 200, replayed: true},
-		"POST /v1/tags/rename":               {path: "/v1/tags/rename", body: `{"tag":"t","to":"u"}`, status: 200},
-		"POST /v1/tags/delete":               {path: "/v1/tags/delete", body: `{"tag":"t"}`, status: 200},
-		"PUT /rest/v3/tags":                  {path: "/rest/v3/tags", body: `{"oldName":"t","newName":"u"}`, status: 204},
-		"DELETE /rest/v3/tags":               {path: "/rest/v3/tags?tags[]=t", status: 204},
-		"POST /v1/cluster/nodes":             {path: "/v1/cluster/nodes", body: `{"id":"n4","cluster":"h:4"}`, status: 200},
+		"POST /v1/keys": {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
+		"POST /v1/keys/exclude": {
+			path:     "/v1/keys/exclude",
+			body:     `{"keys":["k00000"]}`,
+			status:   200,
+			replayed: true,
+		},
+		"POST /v1/keys/return": {
+			path:     "/v1/keys/return",
+			body:     `{"receipt":"` + receipt + `","keys":["k00000"]}`,
+			status:   200,
+			replayed: true,
+		},
+		"POST /v1/links": {path: "/v1/links", body: link, status: 201, replayed: true},
+		"POST /v1/links/batch": {
+			path:     "/v1/links/batch",
+			body:     strings.Repeat(`{"url":"https://a.example/`+strings.Repeat("p", 1900)+`"}`+"\n", batchLines),
+			status:   200,
+			replayed: true,
+		},
+		"POST /v1/links/bulk/delete": {path: bulkPath, body: `{"tag":"t"}`, status: 200},
+		"PATCH /v1/links/:key":       {path: "/v1/links/abc", body: link, status: 200, replayed: true},
+		"DELETE /v1/links/:key":      {path: "/v1/links/abc", status: 204, replayed: true, gone: 404},
+		"POST /v1/keyspaces": {
+			path:     "/v1/keyspaces",
+			body:     `{"name":"codes","alphabet":"0123456789","length":8}`,
+			status:   201,
+			replayed: true,
+		},
+		"PATCH /v1/keyspaces/:name": {
+			path:     "/v1/keyspaces/vouchers",
+			body:     `{"grow":true}`,
+			status:   200,
+			replayed: true,
+		},
+		"POST /v1/links/bulk/update": {
+			path:   "/v1/links/bulk/update",
+			body:   `{"tag":"t","ttl":"1h"}`,
+			status: 200,
+		},
+		"POST /v1/links/bulk/retarget": {
+			path:   "/v1/links/bulk/retarget",
+			body:   `{"from":"https://example.org","to":"https://example.net"}`,
+			status: 200,
+		},
+		"PUT /v1/cluster/retention": {
+			path:     "/v1/cluster/retention",
+			body:     `{"keep_expired":"forever"}`,
+			status:   200,
+			replayed: true,
+		},
+		"POST /v1/tags/rename": {path: "/v1/tags/rename", body: `{"tag":"t","to":"u"}`, status: 200},
+		"POST /v1/tags/delete": {path: "/v1/tags/delete", body: `{"tag":"t"}`, status: 200},
+		"PUT /rest/v3/tags": {
+			path:   "/rest/v3/tags",
+			body:   `{"oldName":"t","newName":"u"}`,
+			status: 204,
+		},
+		"DELETE /rest/v3/tags": {path: "/rest/v3/tags?tags[]=t", status: 204},
+		"POST /v1/cluster/nodes": {
+			path:   "/v1/cluster/nodes",
+			body:   `{"id":"n4","cluster":"h:4"}`,
+			status: 200,
+		},
 		"DELETE /v1/cluster/nodes/:id":       {path: "/v1/cluster/nodes/n4", status: 204},
 		"POST /v1/cluster/nodes/:id/readmit": {path: "/v1/cluster/nodes/n4/readmit", status: 204},
 		"POST /v1/cluster/transfer":          {path: "/v1/cluster/transfer", body: `{"to":"n2"}`, status: 200},
-		"PUT /v1/cluster/clock":              {path: "/v1/cluster/clock", body: `{"time":"2026-11-24T21:14:17Z"}`, status: 200},
-		"PUT /v1/cluster/snapshot":           {path: "/v1/cluster/snapshot", body: "the backup", status: 200, replayed: true},
-		"DELETE /v1/cluster/restores/:id":    {path: "/v1/cluster/restores/" + fakenode.RestoreID, status: 204},
-		"POST /v1/tokens":                    {path: "/v1/tokens", body: `{"role":"read"}`, status: 201, key: 400},
-		"DELETE /v1/tokens/:id":              {path: "/v1/tokens/" + fakenode.TokenID, status: 204, replayed: true},
-		"POST /v1/webhooks":                  {path: "/v1/webhooks", body: link, status: 201, replayed: true},
-		"PATCH /v1/webhooks/:id":             {path: "/v1/webhooks/w", body: link, status: 200, replayed: true},
-		"DELETE /v1/webhooks/:id":            {path: "/v1/webhooks/w", status: 204, replayed: true},
-		"POST /v1/webhooks/:id/test":         {path: "/v1/webhooks/" + fakenode.WebhookID + "/test", status: 200},
-		"POST /v1/webhooks/:id/rotate":       {path: "/v1/webhooks/w/rotate", body: `{"overlap":"1h"}`, status: 200, replayed: true},
-		"DELETE /v1/webhooks/:id/backlog":    {path: "/v1/webhooks/w/backlog", status: 200, replayed: true},
-		"POST /rest/v3/short-urls":           {path: "/rest/v3/short-urls", body: shlink, status: 200, replayed: true},
-		"PATCH /rest/v3/short-urls/:key":     {path: "/rest/v3/short-urls/abc", body: shlink, status: 200, replayed: true},
-		"DELETE /rest/v3/short-urls/:key":    {path: "/rest/v3/short-urls/abc", status: 204, replayed: true, gone: 404},
+		"PUT /v1/cluster/clock": {
+			path:   "/v1/cluster/clock",
+			body:   `{"time":"2026-11-24T21:14:17Z"}`,
+			status: 200,
+		},
+		"PUT /v1/cluster/snapshot": {
+			path:     "/v1/cluster/snapshot",
+			body:     "the backup",
+			status:   200,
+			replayed: true,
+		},
+		"DELETE /v1/cluster/restores/:id": {path: "/v1/cluster/restores/" + fakenode.RestoreID, status: 204},
+		"POST /v1/tokens":                 {path: "/v1/tokens", body: `{"role":"read"}`, status: 201, key: 400},
+		"DELETE /v1/tokens/:id":           {path: "/v1/tokens/" + fakenode.TokenID, status: 204, replayed: true},
+		"POST /v1/webhooks":               {path: "/v1/webhooks", body: link, status: 201, replayed: true},
+		"PATCH /v1/webhooks/:id":          {path: "/v1/webhooks/w", body: link, status: 200, replayed: true},
+		"DELETE /v1/webhooks/:id":         {path: "/v1/webhooks/w", status: 204, replayed: true},
+		"POST /v1/webhooks/:id/test":      {path: "/v1/webhooks/" + fakenode.WebhookID + "/test", status: 200},
+		"POST /v1/webhooks/:id/rotate": {
+			path:     "/v1/webhooks/w/rotate",
+			body:     `{"overlap":"1h"}`,
+			status:   200,
+			replayed: true,
+		},
+		"DELETE /v1/webhooks/:id/backlog": {path: "/v1/webhooks/w/backlog", status: 200, replayed: true},
+		"POST /rest/v3/short-urls":        {path: "/rest/v3/short-urls", body: shlink, status: 200, replayed: true},
+		"PATCH /rest/v3/short-urls/:key": {
+			path:     "/rest/v3/short-urls/abc",
+			body:     shlink,
+			status:   200,
+			replayed: true,
+		},
+		"DELETE /rest/v3/short-urls/:key": {path: "/rest/v3/short-urls/abc", status: 204, replayed: true, gone: 404},
 	}
 }
 
@@ -130,10 +234,19 @@ const slowly = 8 * time.Second
 
 func (c change) try(t *testing.T, method, header string) {
 	asked := 0
-	node := &fakenode.Node{Name: "n1", Idempotent: true, Stored: map[string]*pb.Link{"abc": {Url: "https://b.example/"}},
-		Spaces: []cluster.KeyspaceStats{{Name: "vouchers"}}}
+	node := &fakenode.Node{
+		Name:       "n1",
+		Idempotent: true,
+		Stored:     map[string]*pb.Link{"abc": {Url: "https://b.example/"}},
+		Spaces:     []cluster.KeyspaceStats{{Name: "vouchers"}},
+	}
 	node.Hook = func(ctx context.Context, call string) {
-		if call == "Visits" || call == "Link" || call == "Links" || call == "FindLinks" || call == "Status" || call == "Counts" {
+		if call == "Visits" ||
+			call == "Link" ||
+			call == "Links" ||
+			call == "FindLinks" ||
+			call == "Status" ||
+			call == "Counts" {
 			return
 		}
 		if call == "Webhooks" && method == http.MethodPatch { // a new URL is compared with the old one

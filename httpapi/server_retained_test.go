@@ -35,7 +35,8 @@ func TestLongHeadersAreNotKept(t *testing.T) {
 			row.remember(value)
 			return weak.Make(unsafe.StringData(value))
 		}()
-		if runtime.GC(); kept.Value() != nil {
+		runtime.GC()
+		if kept.Value() != nil {
 			t.Errorf("%s: all of it is kept", row.name)
 		}
 	}

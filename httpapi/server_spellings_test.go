@@ -41,8 +41,11 @@ func TestTypedKeyspaces(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const word = `{"name":"old","alphabet":"numeric","length":9,"blocklist":["mice","zoo"]}`
 		n.send("POST", "/v1/keyspaces", word).wantProblem(400, "invalid_keyspace", "digits", "chars:numeric")
-		harness.MustCreateKeyspace(t, n.Node, cluster.KeyspaceRequest{Name: "old", // as an earlier version did
-			Space: keyspace.Space{Alphabet: "numeric", Length: 9}, Blocklist: []string{"mice", "zoo"}})
+		harness.MustCreateKeyspace(t, n.Node, cluster.KeyspaceRequest{
+			Name:      "old", // as an earlier version did
+			Space:     keyspace.Space{Alphabet: "numeric", Length: 9},
+			Blocklist: []string{"mice", "zoo"},
+		})
 		n.send("POST", "/v1/keyspaces", word).wantStatus(200)
 
 		const ranges = `{"name":"new","alphabet":"a-f2-5","length":8,"blocklist":["face","zoo","a b"]}`
@@ -122,7 +125,11 @@ func TestTypedTags(t *testing.T) {
 func TestRetaggingSparesLookalikes(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		store := func() { // as an earlier version did
-			if err := n.UpdateLink(t.Context(), &pb.UpdateLink{Key: "d", SetTags: true, Tags: []string{"x "}}, nil).Err; err != nil {
+			if err := n.UpdateLink(t.Context(), &pb.UpdateLink{
+				Key:     "d",
+				SetTags: true,
+				Tags:    []string{"x "},
+			}, nil).Err; err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -61,14 +61,20 @@ func serve(t *testing.T, s *Server) (address string, stop func() error, refusing
 	ctx, cancel := context.WithCancel(t.Context())
 	done, closed := make(chan error, 1), make(chan struct{})
 	go func() { done <- s.Serve(ctx, closingListener{listener, sync.OnceFunc(func() { close(closed) })}) }()
-	return "http://" + listener.Addr().String(), func() error { cancel(); return <-done }, closed
+	return "http://" + listener.Addr().String(), func() error {
+		cancel()
+		return <-done
+	}, closed
 }
 
 // A running request completes, and new connections are refused.
 func TestServeDrains(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	entered, release := make(chan struct{}), make(chan struct{})
-	node := &fakenode.Node{Name: "n1", Hook: func(context.Context, string) { close(entered); <-release }}
+	node := &fakenode.Node{Name: "n1", Hook: func(context.Context, string) {
+		close(entered)
+		<-release
+	}}
 	s := serverWith(t, Config{Service: node, DrainTimeout: time.Hour})
 	address, stop, refusing := serve(t, s)
 	transport := &http.Transport{}
@@ -106,7 +112,10 @@ func TestServeDrains(t *testing.T) {
 func TestServeCutsOffAfterTheDrainTimeout(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	entered := make(chan struct{})
-	node := &fakenode.Node{Name: "n1", Hook: func(ctx context.Context, _ string) { close(entered); <-ctx.Done() }}
+	node := &fakenode.Node{Name: "n1", Hook: func(ctx context.Context, _ string) {
+		close(entered)
+		<-ctx.Done()
+	}}
 	s, err := New(Config{Service: node, DrainTimeout: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
@@ -170,9 +179,24 @@ func TestMetrics(t *testing.T) {
 }
 
 func TestCluster(t *testing.T) {
-	node := &fakenode.Node{Stat: cluster.Status{ClusterID: "c", Leader: "n2", Term: 4, Applied: 9, Chain: 0xab, Nodes: []cluster.NodeStatus{
-		{ID: "n1", Role: cluster.RoleFollower, HTTP: "http://h:1", Cluster: "h:2", Healthy: true, Applied: 9, LastContact: 1500 * time.Microsecond},
-	}}}
+	node := &fakenode.Node{Stat: cluster.Status{
+		ClusterID: "c",
+		Leader:    "n2",
+		Term:      4,
+		Applied:   9,
+		Chain:     0xab,
+		Nodes: []cluster.NodeStatus{
+			{
+				ID:          "n1",
+				Role:        cluster.RoleFollower,
+				HTTP:        "http://h:1",
+				Cluster:     "h:2",
+				Healthy:     true,
+				Applied:     9,
+				LastContact: 1500 * time.Microsecond,
+			},
+		},
+	}}
 	s := newServer(t, node)
 	send(t, s, "GET", "/v1/cluster", "").wantStatus(200).wantBody(`{"cluster_id":"c","leader":"n2","term":4,"nodes":[{"id":"n1","role":"follower",` +
 		`"http":"http://h:1","cluster":"h:2","healthy":true,"applied_index":9,"last_contact_ms":1}],"digest":{"index":9,"chain":"00000000000000ab"},"no_geoip":true}` + "\n")
@@ -197,7 +221,11 @@ func TestCluster(t *testing.T) {
 func TestClock(t *testing.T) {
 	now := time.Date(2026, 11, 24, 21, 14, 17, 0, time.UTC)
 	node := &fakenode.Node{
-		Stat: cluster.Status{Clock: cluster.Clock{Cluster: now.Add(time.Hour), Nodes: now}, Nodes: []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleLeader, ClockAhead: -time.Second}}},
+		Stat: cluster.Status{Clock: cluster.Clock{Cluster: now.Add(time.Hour), Nodes: now}, Nodes: []cluster.NodeStatus{{
+			ID:         "n1",
+			Role:       cluster.RoleLeader,
+			ClockAhead: -time.Second,
+		}}},
 	}
 	s := newServer(t, node)
 	status := send(t, s, "GET", "/v1/cluster", "").wantStatus(200).Body.String()

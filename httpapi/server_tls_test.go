@@ -36,7 +36,9 @@ func TestServeTLS(t *testing.T) {
 			t.Fatal(err)
 		}
 		transport.CloseIdleConnections()
-		if response.Proto != protocol || response.StatusCode != 201 || !strings.Contains(body.String(), `"short_url":"https://127.0.0.1:`) {
+		if response.Proto != protocol ||
+			response.StatusCode != 201 ||
+			!strings.Contains(body.String(), `"short_url":"https://127.0.0.1:`) {
 			t.Errorf("want %s and an https link: %s", protocol, &body)
 		}
 	}

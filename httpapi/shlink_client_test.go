@@ -58,8 +58,15 @@ func (e exchange) php() (u phpShortURL) {
 	if err := json.Unmarshal(e.wantStatus(200).Body.Bytes(), &u); err != nil {
 		e.t.Fatalf("%v: %s", err, e.Body)
 	}
-	if u.ShortCode == "" || u.DateCreated.IsZero() || u.Crawlable == nil || u.ForwardQuery == nil || u.HasRedirectRules == nil || u.Tags == nil ||
-		u.VisitsSummary.Total == nil || u.VisitsSummary.NonBots == nil || u.VisitsSummary.Bots == nil {
+	if u.ShortCode == "" ||
+		u.DateCreated.IsZero() ||
+		u.Crawlable == nil ||
+		u.ForwardQuery == nil ||
+		u.HasRedirectRules == nil ||
+		u.Tags == nil ||
+		u.VisitsSummary.Total == nil ||
+		u.VisitsSummary.NonBots == nil ||
+		u.VisitsSummary.Bots == nil {
 		e.t.Errorf("incomplete: %s", e.Body)
 	}
 	return u
@@ -81,8 +88,13 @@ func TestPHPSDK(t *testing.T) {
 	const json, root = "Content-Type: application/json", "/rest/v3/short-urls"
 	made := ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/?x","customSlug":"slug","tags":["a","b c"],"validSince":"2026-01-01T00:00:00+01:00",`+
 		`"validUntil":"2100-01-01T00:00:00+00:00","maxVisits":3,"title":"T","crawlable":true,"findIfExists":true,"forwardQuery":false}`, json).php()
-	if made.ShortCode != "slug" || made.LongURL != "https://a.example/?x" || made.DateCreated.Unix() != fakenode.Now.Unix() || !slices.Equal(made.Tags, []string{"a", "b-c"}) ||
-		!made.Meta.ValidSince.Equal(time.Date(2025, 12, 31, 23, 0, 0, 0, time.UTC)) || made.Meta.ValidUntil.Year() != 2100 || *made.Meta.MaxVisits != 3 {
+	if made.ShortCode != "slug" ||
+		made.LongURL != "https://a.example/?x" ||
+		made.DateCreated.Unix() != fakenode.Now.Unix() ||
+		!slices.Equal(made.Tags, []string{"a", "b-c"}) ||
+		!made.Meta.ValidSince.Equal(time.Date(2025, 12, 31, 23, 0, 0, 0, time.UTC)) ||
+		made.Meta.ValidUntil.Year() != 2100 ||
+		*made.Meta.MaxVisits != 3 {
 		t.Errorf("%+v", made)
 	}
 	ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/","shortCodeLength":8}`, json).php()
@@ -95,7 +107,13 @@ func TestPHPSDK(t *testing.T) {
 	node.Asked()
 	edited := ask(t, s, "PATCH", root+"/slug", `{"longUrl":"https:\/\/b.example\/","validSince":null,"validUntil":null,"maxVisits":null,"title":null,"tags":[],"crawlable":false}`, json).php()
 	update := node.Asked()[0].(fakenode.Call).Args[0].(*pb.UpdateLink)
-	if edited.LongURL != "https://b.example/" || *update.NotBefore != 0 || *update.ExpiresAt != 0 || *update.MaxVisits != 0 || *update.Title != "" || !update.SetTags || len(update.Tags) > 0 {
+	if edited.LongURL != "https://b.example/" ||
+		*update.NotBefore != 0 ||
+		*update.ExpiresAt != 0 ||
+		*update.MaxVisits != 0 ||
+		*update.Title != "" ||
+		!update.SetTags ||
+		len(update.Tags) > 0 {
 		t.Errorf("%+v, asked for %v", edited, update)
 	}
 	ask(t, s, "DELETE", root+"/slug", `[]`, json).wantStatus(204)
@@ -167,7 +185,16 @@ func TestShlinkQueries(t *testing.T) {
 // Bodies of other clients: mobile apps, earlier versions of the web client, forms and scripts.
 func TestShlinkBodies(t *testing.T) {
 	const target = `"longUrl":"https://a.example/"`
-	form := url.Values{"longUrl": {"https://a.example/"}, "tags[0]": {"a"}, "tags[1]": {""}, "tags[2]": {"b"}, "maxVisits": {"3"}, "findIfExists": {"1"}, "forwardQuery": {"0"}, "title": {""}}
+	form := url.Values{
+		"longUrl":      {"https://a.example/"},
+		"tags[0]":      {"a"},
+		"tags[1]":      {""},
+		"tags[2]":      {"b"},
+		"maxVisits":    {"3"},
+		"findIfExists": {"1"},
+		"forwardQuery": {"0"},
+		"title":        {""},
+	}
 	for _, row := range []struct {
 		name, contentType, body string
 		want                    *pb.CreateLink
@@ -178,7 +205,11 @@ func TestShlinkBodies(t *testing.T) {
 			&pb.CreateLink{Link: &pb.Link{ForwardQuery: true, MaxVisits: 3}}},
 		{"PHP form", request.FormType, form.Encode(), &pb.CreateLink{FindIfExists: true, Link: &pb.Link{Tags: []string{"a", "b"}, MaxVisits: 3}}},
 		{"curl -d", request.FormType, `{` + target + `}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true}}},
-		{"PHP list with gaps", "", `{` + target + `,"tags":{"0":" a ","2":2026},"title":7}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true, Tags: []string{"a", "2026"}, Title: "7"}}},
+		{"PHP list with gaps", "", `{` + target + `,"tags":{"0":" a ","2":2026},"title":7}`, &pb.CreateLink{Link: &pb.Link{
+			ForwardQuery: true,
+			Tags:         []string{"a", "2026"},
+			Title:        "7",
+		}}},
 		{"a page's title", "", `{` + target + `,"title":" a\n` + strings.Repeat("ü", 600) + `"}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true, Title: "a " + strings.Repeat("ü", 510)}}},
 		{"slug", "", `{` + target + `,"customSlug":"my cool/slug","pathPrefix":"x-"}`, &pb.CreateLink{Alias: "x-my-cool-slug", Link: &pb.Link{ForwardQuery: true}}},
 	} {
@@ -188,7 +219,10 @@ func TestShlinkBodies(t *testing.T) {
 			got, want := node.Asked()[0].(fakenode.Call).Args[0].([]cluster.CreateRequest)[0].Create, row.want
 			want.Link.Url = "https://a.example/"
 			want.Link.CreatedAt, want.Link.Alias = got.Link.CreatedAt, got.Link.Alias // set by the node
-			if got.Alias != want.Alias || got.FindIfExists != want.FindIfExists || got.Ttl != 0 || !proto.Equal(got.Link, want.Link) {
+			if got.Alias != want.Alias ||
+				got.FindIfExists != want.FindIfExists ||
+				got.Ttl != 0 ||
+				!proto.Equal(got.Link, want.Link) {
 				t.Errorf("asked for %v, want %v", got, want)
 			}
 		})
@@ -201,7 +235,13 @@ func TestShlinkManagerEdits(t *testing.T) {
 	ask(t, newServer(t, node), "PATCH", "//rest/v3/short-urls/abc", `{"longUrl":"https://b.example/","validSince":null,"validUntil":null,"maxVisits":null,"tags":["a"],"title":null,`+
 		`"crawlable":false,"forwardQuery":true,"customSlug":"abc","findIfExists":true,"domain":null,"shortCodeLength":null}`, "Content-Type: text/plain; charset=utf-8").php()
 	u := node.Asked()[0].(fakenode.Call).Args[0].(*pb.UpdateLink)
-	if *u.Url != "https://b.example/" || *u.NotBefore != 0 || *u.ExpiresAt != 0 || *u.MaxVisits != 0 || *u.Title != "" || !slices.Equal(u.Tags, []string{"a"}) || !*u.ForwardQuery {
+	if *u.Url != "https://b.example/" ||
+		*u.NotBefore != 0 ||
+		*u.ExpiresAt != 0 ||
+		*u.MaxVisits != 0 ||
+		*u.Title != "" ||
+		!slices.Equal(u.Tags, []string{"a"}) ||
+		!*u.ForwardQuery {
 		t.Errorf("asked for %v", u)
 	}
 }
@@ -308,7 +348,8 @@ func TestShlinkEditsAnExpiredLink(t *testing.T) {
 		ask(t, newServer(t, node), "PATCH", "/rest/v3/short-urls/abc", `{"title":"T","validSince":null,"validUntil":"`+until+`"}`).php()
 		asked := node.Asked()
 		at := slices.IndexFunc(asked, func(c any) bool { return c.(fakenode.Call).Method == "UpdateLink" })
-		if u := asked[at].(fakenode.Call).Args[0].(*pb.UpdateLink); u.GetTitle() != "T" || (u.ExpiresAt != nil || u.NotBefore != nil) != changed {
+		if u := asked[at].(fakenode.Call).Args[0].(*pb.UpdateLink); u.GetTitle() != "T" ||
+			(u.ExpiresAt != nil || u.NotBefore != nil) != changed {
 			t.Errorf("%s: %v", until, u)
 		}
 	}

@@ -27,9 +27,13 @@ type library struct {
 
 func (l *library) Links(_ context.Context, _ cluster.Level, q fsm.LinkQuery) (page cluster.LinkPage, err error) {
 	l.calls.Add(1)
-	at, _ := slices.BinarySearchFunc(l.links, q.After, func(link fsm.KeyedLink, key string) int { return strings.Compare(link.Key, key+"\x00") })
+	at, _ := slices.BinarySearchFunc(l.links, q.After, func(link fsm.KeyedLink, key string) int {
+		return strings.Compare(link.Key, key+"\x00")
+	})
 	for _, link := range l.links[at:] {
-		if q.After != "" && link.Key <= q.After || q.Tag != "" && !slices.Contains(link.Link.Tags, q.Tag) || !strings.Contains(link.Link.Url, q.Text) {
+		if q.After != "" && link.Key <= q.After ||
+			q.Tag != "" && !slices.Contains(link.Link.Tags, q.Tag) ||
+			!strings.Contains(link.Link.Url, q.Text) {
 			continue
 		}
 		if len(page.Links) == q.Limit {

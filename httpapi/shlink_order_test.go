@@ -76,7 +76,9 @@ func TestShlinkReadsTagsUpToThePage(t *testing.T) {
 		for _, route := range []string{"tags", "tags/stats"} {
 			node := &largeNode{Node: n.Node}
 			got := send(t, serverWith(t, Config{Service: node, BaseURL: base}), "GET", "/rest/v3/"+route+"?itemsPerPage=3&page=2", "").Body.String()
-			if !strings.Contains(got, `"t03"`) || !strings.Contains(got, `"itemsInCurrentPage":3,"totalItems":32`) || node.tagsRead != 6 {
+			if !strings.Contains(got, `"t03"`) ||
+				!strings.Contains(got, `"itemsInCurrentPage":3,"totalItems":32`) ||
+				node.tagsRead != 6 {
 				t.Errorf("%s reads %d tags: %s", route, node.tagsRead, got)
 			}
 		}

@@ -27,7 +27,12 @@ func (e exchange) wantShlink(status int, kind string, elements ...string) exchan
 	if !strings.HasPrefix(kind, "urn:") {
 		kind = "https://shlink.io/api/error/" + kind
 	}
-	if p.Type != kind || p.Status != status || p.Title == "" || p.Detail == "" || p.Code == "" || !slices.Equal(p.InvalidElements, elements) {
+	if p.Type != kind ||
+		p.Status != status ||
+		p.Title == "" ||
+		p.Detail == "" ||
+		p.Code == "" ||
+		!slices.Equal(p.InvalidElements, elements) {
 		e.t.Errorf("%s, want %s %v", e.Body, kind, elements)
 	}
 	return e
@@ -49,8 +54,13 @@ func TestCreateShortURL(t *testing.T) {
 		`"crawlable":true,"forwardQuery":false,"domain":"kgs.example"}`).wantStatus(200)
 	create := node.Asked()[0].(fakenode.Call).Args[0].([]cluster.CreateRequest)[0].Create
 	l := create.Link
-	if create.Alias != "my-slug" || !create.FindIfExists || l.Title != "T" || !slices.Equal(l.Tags, []string{"b", "a"}) || l.MaxVisits != 3 ||
-		l.NotBefore != time.Date(2025, 12, 31, 23, 0, 0, 0, time.UTC).UnixMilli() || l.ExpiresAt != time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli() {
+	if create.Alias != "my-slug" ||
+		!create.FindIfExists ||
+		l.Title != "T" ||
+		!slices.Equal(l.Tags, []string{"b", "a"}) ||
+		l.MaxVisits != 3 ||
+		l.NotBefore != time.Date(2025, 12, 31, 23, 0, 0, 0, time.UTC).UnixMilli() ||
+		l.ExpiresAt != time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli() {
 		t.Errorf("asked for %v", create)
 	}
 	send(t, s, "GET", "/rest/v3/short-urls/my-slug?domain=DEFAULT", "").wantStatus(200).wantBody(`{"shortCode":"my-slug","shortUrl":"https://kgs.example/my-slug",` +
@@ -135,7 +145,13 @@ func TestUpdateAndDeleteShortURL(t *testing.T) {
 		t.Error(e.Body)
 	}
 	u := node.Asked()[0].(fakenode.Call).Args[0].(*pb.UpdateLink)
-	if *u.Url != "https://b.example/" || *u.Title != "" || *u.NotBefore != 0 || *u.ExpiresAt != 0 || *u.MaxVisits != 0 || !u.SetTags || u.Redirect != nil {
+	if *u.Url != "https://b.example/" ||
+		*u.Title != "" ||
+		*u.NotBefore != 0 ||
+		*u.ExpiresAt != 0 ||
+		*u.MaxVisits != 0 ||
+		!u.SetTags ||
+		u.Redirect != nil {
 		t.Errorf("asked for %v", u)
 	}
 	send(t, s, "PATCH", "/rest/v3/short-urls/abc", `{"crawlable":true}`).wantStatus(200) // already true

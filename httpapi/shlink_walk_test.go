@@ -23,7 +23,8 @@ func TestListsWalkBoundedly(t *testing.T) {
 				continue
 			}
 			node.calls.Store(0)
-			if send(t, s, "GET", "/rest/v3/short-urls?"+query, ""); int(node.calls.Load()) != calls {
+			send(t, s, "GET", "/rest/v3/short-urls?"+query, "")
+			if int(node.calls.Load()) != calls {
 				t.Errorf("%q: %d calls, want %d", query, node.calls.Load(), calls)
 			}
 		}
@@ -61,9 +62,12 @@ func TestWalksAreBounded(t *testing.T) {
 // writerFunc is a client that reads its response late.
 type writerFunc func()
 
-func (writerFunc) Header() http.Header           { return http.Header{} }
-func (writerFunc) WriteHeader(int)               {}
-func (w writerFunc) Write(p []byte) (int, error) { w(); return len(p), nil }
+func (writerFunc) Header() http.Header { return http.Header{} }
+func (writerFunc) WriteHeader(int)     {}
+func (w writerFunc) Write(p []byte) (int, error) {
+	w()
+	return len(p), nil
+}
 
 // Slow clients keep a slot only for a limited time, and none for short responses.
 func TestSlowClientsKeepNoWalk(t *testing.T) {

@@ -48,10 +48,21 @@ func (p *fakeProvider) RoundTrip(r *http.Request) (*http.Response, error) {
 	encode := base64.RawURLEncoding.EncodeToString
 	switch _, secret, _ := r.BasicAuth(); {
 	case r.URL.Path == "/.well-known/openid-configuration":
-		answer = object{"issuer": issuer, "authorization_endpoint": issuer + "/authorize", "token_endpoint": issuer + "/token",
-			"userinfo_endpoint": issuer + "/userinfo", "scopes_supported": []string{"groups"}, "jwks_uri": issuer + "/keys", "id_token_signing_alg_values_supported": []string{"EdDSA"}}
+		answer = object{
+			"issuer":                                issuer,
+			"authorization_endpoint":                issuer + "/authorize",
+			"token_endpoint":                        issuer + "/token",
+			"userinfo_endpoint":                     issuer + "/userinfo",
+			"scopes_supported":                      []string{"groups"},
+			"jwks_uri":                              issuer + "/keys",
+			"id_token_signing_alg_values_supported": []string{"EdDSA"},
+		}
 	case r.URL.Path == "/keys":
-		answer = object{"keys": []object{{"kty": "OKP", "crv": "Ed25519", "x": encode(providerKey.Public().(ed25519.PublicKey))}}}
+		answer = object{"keys": []object{{
+			"kty": "OKP",
+			"crv": "Ed25519",
+			"x":   encode(providerKey.Public().(ed25519.PublicKey)),
+		}}}
 	case r.URL.Path == "/userinfo":
 		if p.infoFails {
 			status = 401
@@ -59,11 +70,20 @@ func (p *fakeProvider) RoundTrip(r *http.Request) (*http.Response, error) {
 	case secret+r.PostFormValue("client_secret") != p.secret, p.onlyInBody && secret != "":
 		status, answer = 401, object{"error": "invalid_client", "error_description": "wrong secret " + clientSecret}
 	case p.refusal != nil:
-		status, answer, p.refusal = 400, p.refusal, object{"error": "invalid_grant"}
-	case !p.ignorePKCE && oauth2.S256ChallengeFromVerifier(r.PostFormValue("code_verifier")) != p.asked.Get("code_challenge"):
+		status = 400
+		answer = p.refusal
+		p.refusal = object{"error": "invalid_grant"}
+	case !p.ignorePKCE &&
+		oauth2.S256ChallengeFromVerifier(r.PostFormValue("code_verifier")) != p.asked.Get("code_challenge"):
 		status, answer = 400, object{"error": "invalid_grant"}
 	default:
-		all := object{"iss": issuer, "aud": "kgs", "sub": "1", "exp": time.Now().Unix() + 60, "nonce": p.asked.Get("nonce")}
+		all := object{
+			"iss":   issuer,
+			"aud":   "kgs",
+			"sub":   "1",
+			"exp":   time.Now().Unix() + 60,
+			"nonce": p.asked.Get("nonce"),
+		}
 		maps.Copy(all, p.claims)
 		payload, _ := json.Marshal(all)
 		signed := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode(payload)
@@ -87,10 +107,19 @@ type signInNodes struct {
 func withSignIn(t *testing.T, test func(t *testing.T, n *listedNode, s *signInNodes)) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		s := &signInNodes{t: t, provider: &fakeProvider{signer: providerKey, secret: clientSecret}}
-		c := Config{Service: n.Node, Auth: true, Logger: hclog.New(&hclog.LoggerOptions{Output: &s.log, Level: hclog.Debug}), SignIn: &SignIn{
-			Issuer: issuer, ClientID: "kgs", ClientSecret: clientSecret, PageURL: base + "/ui/", Transport: s.provider,
-			Roles: []string{"domain:example.org=write", "group:ops=admin", "group:brand=editor@go.example"},
-		}}
+		c := Config{
+			Service: n.Node,
+			Auth:    true,
+			Logger:  hclog.New(&hclog.LoggerOptions{Output: &s.log, Level: hclog.Debug}),
+			SignIn: &SignIn{
+				Issuer:       issuer,
+				ClientID:     "kgs",
+				ClientSecret: clientSecret,
+				PageURL:      base + "/ui/",
+				Transport:    s.provider,
+				Roles:        []string{"domain:example.org=write", "group:ops=admin", "group:brand=editor@go.example"},
+			},
+		}
 		s.first, s.second = serverWith(t, c), serverWith(t, c)
 		test(t, n, s)
 		if log := s.log.String(); strings.Contains(log, clientSecret) || strings.Contains(log, "kgs_") {
@@ -112,7 +141,9 @@ func (s *signInNodes) start() string {
 	e := send(s.t, s.first, "POST", "/v1/sign-in", "", "X-Forwarded-Host: other.example").wantStatus(200)
 	address, _ := url.Parse(e.member("url"))
 	s.provider.asked = address.Query()
-	if q := address.Query(); q.Get("redirect_uri") != base+"/ui/" || q.Get("state") != e.member("state") || strings.Contains(address.RawQuery, e.member("verifier")) {
+	if q := address.Query(); q.Get("redirect_uri") != base+"/ui/" ||
+		q.Get("state") != e.member("state") ||
+		strings.Contains(address.RawQuery, e.member("verifier")) {
 		s.t.Errorf("people go to %s", address)
 	}
 	return e.member("verifier")
@@ -178,7 +209,9 @@ func TestASessionExpires(t *testing.T) {
 func TestARuleNamesTheDefaultDomainByItsHost(t *testing.T) {
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		c := s.second.config
-		c.Registry, c.BaseURL, c.SignIn.Roles = nil, base, []string{"domain:example.org=editor@kgs.example"}
+		c.Registry = nil
+		c.BaseURL = base
+		c.SignIn.Roles = []string{"domain:example.org=editor@kgs.example"}
 		s.second = serverWith(t, c)
 		send(t, s.first, "GET", "/v1/tokens/self", "", s.session(annWith(nil))).wantText(`"domain":"default"`)
 	})
@@ -225,7 +258,8 @@ func TestScopesCanBeAddedAndRemoved(t *testing.T) {
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		for setting, want := range map[string]string{"": "openid email profile groups", "-groups": "openid email profile", "roles -profile,email": "openid email groups roles"} {
 			s.restart(func(c *SignIn) { c.Scopes = strings.Split(setting, ",") })
-			if s.start(); s.provider.asked.Get("scope") != want {
+			s.start()
+			if s.provider.asked.Get("scope") != want {
 				t.Errorf("%q: %q, want %q", setting, s.provider.asked.Get("scope"), want)
 			}
 		}
@@ -283,7 +317,9 @@ func TestAnErrorInsteadOfACodeIsLogged(t *testing.T) {
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		body := `{"error":"invalid_scope:\ngroups` + strings.Repeat("x", 1000) + `","verifier":"` + s.start() + `"}`
 		send(t, s.second, "POST", "/v1/sessions", body).wantProblem(403, "sign_in_refused", "invalid_scope")
-		if log := s.log.String(); !strings.Contains(log, "invalid_scope") || strings.Contains(log, "invalid_scope:\n") || strings.Contains(log, strings.Repeat("x", 300)) {
+		if log := s.log.String(); !strings.Contains(log, "invalid_scope") ||
+			strings.Contains(log, "invalid_scope:\n") ||
+			strings.Contains(log, strings.Repeat("x", 300)) {
 			t.Errorf("want the reason on one short line:\n%s", log)
 		}
 	})

@@ -31,7 +31,8 @@ func TestVisitorsHeadersStayWithThem(t *testing.T) {
 			"X-Forwarded-Host: go.example:8443": "http://go.example:8443/abc", "X-Forwarded-Proto: https": "https://go.example/abc",
 			"X-Forwarded-Host: go.example:1@evil.example": "http://go.example/abc", `Forwarded: host="go.example:1/x"`: "http://go.example/abc",
 		} {
-			if page := n.visit("GET", "go.example", "/abc+", header).Body.String(); !strings.Contains(page, want) || caching(header) != "private, max-age=3600" {
+			if page := n.visit("GET", "go.example", "/abc+", header).Body.String(); !strings.Contains(page, want) ||
+				caching(header) != "private, max-age=3600" {
 				t.Errorf("%s: the QR code is %q; want %s in %s", header, caching(header), want, page)
 			}
 		}

@@ -32,7 +32,11 @@ func TestTimesAtTheEnds(t *testing.T) {
 // Earlier versions stored such times because they did not convert them to UTC.
 func TestStoredTimesCanBeRead(t *testing.T) {
 	end := time.Date(10000, 1, 1, 4, 59, 59, 0, time.UTC).UnixMilli()
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/", NotBefore: -18_000_000, ExpiresAt: end}}}
+	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {
+		Url:       "https://a.example/",
+		NotBefore: -18_000_000,
+		ExpiresAt: end,
+	}}}
 	s := newServer(t, node)
 	var link struct {
 		From time.Time `json:"not_before"`
@@ -62,7 +66,8 @@ func TestDaysAndDates(t *testing.T) {
 		{"POST", "/v1/webhooks/" + fakenode.WebhookID + "/rotate", `{"overlap":"7d"}`, ""},
 	} {
 		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
-		if e := send(t, newServer(t, node), tt.method, tt.path, tt.body); e.Code/100 != 2 || !strings.Contains(e.Body.String(), tt.want) {
+		if e := send(t, newServer(t, node), tt.method, tt.path, tt.body); e.Code/100 != 2 ||
+			!strings.Contains(e.Body.String(), tt.want) {
 			t.Errorf("%s %s %s: %s", tt.method, tt.path, tt.body, e.Body)
 		}
 	}

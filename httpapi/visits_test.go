@@ -41,12 +41,23 @@ func TestVisitsAreCounted(t *testing.T) {
 			t.Fatal(got)
 		}
 		day := uint32(got.Last / (24 * 60 * 60 * 1000))
-		want := &pb.Visits{Visits: 5, Bots: 3, Last: got.Last, Days: []uint32{day}, Counts: []uint64{5}, Hours: got.Hours, HourCounts: got.HourCounts,
-			Referrers: map[string]uint64{"news.example": 1}, Browsers: map[string]uint64{"Firefox": 2}, Systems: map[string]uint64{"Linux": 2}}
+		want := &pb.Visits{
+			Visits:     5,
+			Bots:       3,
+			Last:       got.Last,
+			Days:       []uint32{day},
+			Counts:     []uint64{5},
+			Hours:      got.Hours,
+			HourCounts: got.HourCounts,
+			Referrers:  map[string]uint64{"news.example": 1},
+			Browsers:   map[string]uint64{"Firefox": 2},
+			Systems:    map[string]uint64{"Linux": 2},
+		}
 		if !proto.Equal(got, want) || node.Visited["def"] != nil || node.Misses != 1 {
 			t.Errorf("got %v, want %v; %d misses", got, want, node.Misses)
 		}
-		if s.visits.Finish(t.Context()); node.Visited["abc"].Visits != 5 || node.Misses != 1 {
+		s.visits.Finish(t.Context())
+		if node.Visited["abc"].Visits != 5 || node.Misses != 1 {
 			t.Error("counted twice")
 		}
 		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).wantBody(fmt.Sprintf(

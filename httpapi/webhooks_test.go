@@ -39,7 +39,13 @@ type hookedCluster struct {
 func withHookedCluster(t *testing.T, nodes int, test func(t *testing.T, c *hookedCluster)) {
 	specificationFor(t)
 	check.Bubble(t, func(t *testing.T) {
-		c := &hookedCluster{Cluster: harness.Start(t, nodes, nil), t: t, outside: memnet.New(), status: map[string]int{}, received: map[string][]string{}}
+		c := &hookedCluster{
+			Cluster:  harness.Start(t, nodes, nil),
+			t:        t,
+			outside:  memnet.New(),
+			status:   map[string]int{},
+			received: map[string][]string{},
+		}
 		listener, err := c.outside.Node("receiver").Listen("receiver:80")
 		if err != nil {
 			t.Fatal(err)
@@ -181,7 +187,9 @@ func TestLifeOfAWebhook(t *testing.T) {
 		if again := c.call("POST", "", settings, "Idempotency-Key: k"); again.ID != id || again.Secret != made.Secret {
 			t.Errorf("%+v, then %+v", made, again)
 		}
-		if rotated := c.call("POST", path+"/rotate", ""); len(rotated.Secret) != 50 || rotated.Secret == made.Secret || rotated.OldSecretUntil.IsZero() {
+		if rotated := c.call("POST", path+"/rotate", ""); len(rotated.Secret) != 50 ||
+			rotated.Secret == made.Secret ||
+			rotated.OldSecretUntil.IsZero() {
 			t.Errorf("%+v", rotated)
 		}
 		c.link("one", "two")
@@ -230,7 +238,8 @@ func TestWebhookWithASmallReceiver(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		c.wantState(id, "failing", 6)
 		limit(1000)
-		if w := c.wantState(id, "active", 0); w.Dropped != 1 || !strings.Contains(w.LastError, "413 Request Entity Too Large to event 5 alone") {
+		if w := c.wantState(id, "active", 0); w.Dropped != 1 ||
+			!strings.Contains(w.LastError, "413 Request Entity Too Large to event 5 alone") {
 			t.Errorf("%+v", w)
 		}
 		c.wantRequests("/", "/one", "/two", "/three", "/four", `"dropped":1,"from"`, "/six")

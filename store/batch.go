@@ -51,7 +51,14 @@ func (db *DB) NewBatch() *Batch {
 		db.writing.Store(false)
 		return &Batch{err: err}
 	}
-	b := &Batch{db: db, s: s, pb: asDB(s.pdb).NewIndexedBatch(), added: asDB(s.pdb).NewBatch(), applied: *s.applied.Load(), gaps: s.gaps.forBatch()}
+	b := &Batch{
+		db:      db,
+		s:       s,
+		pb:      asDB(s.pdb).NewIndexedBatch(),
+		added:   asDB(s.pdb).NewBatch(),
+		applied: *s.applied.Load(),
+		gaps:    s.gaps.forBatch(),
+	}
 	b.adds.Reset()
 	b.puts.Reset()
 	return b
@@ -196,7 +203,9 @@ func (b *Batch) Close() {
 	}
 	b.s.unref()
 	b.db.writing.Store(false)
-	b.db, b.pb, b.added = nil, nil, nil
+	b.db = nil
+	b.pb = nil
+	b.added = nil
 	if b.err == nil {
 		b.err = fmt.Errorf("%w: the batch is closed", ErrMisuse)
 	}

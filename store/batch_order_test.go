@@ -30,7 +30,8 @@ func TestLargeBatchesKeepTheLastWrite(t *testing.T) {
 		}
 		want[key] = value
 	}
-	if b.EndEntry(1, 1); b.Commit() != nil {
+	b.EndEntry(1, 1)
+	if b.Commit() != nil {
 		t.Fatal(b.Err())
 	}
 	for key, value := range want {
@@ -47,7 +48,9 @@ func TestWritesAreSortedByTheirWholeKey(t *testing.T) {
 		writes[i].key, order[i] = fmt.Appendf(nil, "%d the same millisecond %d", i%3, random.Uint32()), uint64(i)
 	}
 	sortWrites(writes, order, 0)
-	if !slices.IsSortedFunc(order, func(a, b uint64) int { return bytes.Compare(writes[a&sortIndexMask].key, writes[b&sortIndexMask].key) }) {
+	if !slices.IsSortedFunc(order, func(a, b uint64) int {
+		return bytes.Compare(writes[a&sortIndexMask].key, writes[b&sortIndexMask].key)
+	}) {
 		t.Error("the writes are not sorted")
 	}
 }

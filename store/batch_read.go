@@ -131,7 +131,8 @@ func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 	if !ok {
 		return
 	}
-	if b.index(t); b.err != nil {
+	b.index(t)
+	if b.err != nil {
 		return
 	}
 	it, err := newIterator(b.pb, o)
@@ -139,11 +140,15 @@ func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 		return
 	}
 	rowsPut := b.rowsPut
-	rows := skipper{it: it, known: b.gaps.frozen(t), found: func(g gap) {
-		if b.rowsPut == rowsPut { // otherwise the gap may have rows that the scan does not see
-			b.gaps.add(g)
-		}
-	}}
+	rows := skipper{
+		it:    it,
+		known: b.gaps.frozen(t),
+		found: func(g gap) {
+			if b.rowsPut == rowsPut { // otherwise the gap may have rows that the scan does not see
+				b.gaps.add(g)
+			}
+		},
+	}
 	err = rows.scan(o.LowerBound, o.UpperBound, fn)
 	b.passed = rows.steps
 	b.fail(cmp.Or(it.Close(), err))

@@ -66,14 +66,37 @@ func commitEntries(t *rapid.T, db *DB, i, n uint64, history []Applied) {
 func TestChainShowsEveryDifference(t *testing.T) {
 	chains := map[uint64]string{}
 	for name, fn := range map[string]func(b *Batch){
-		"put":         func(b *Batch) { b.Put(Links, []byte("ab"), []byte("cd")); b.EndEntry(1, 1) },
-		"split":       func(b *Batch) { b.Put(Links, []byte("abc"), []byte("d")); b.EndEntry(1, 1) },
-		"table":       func(b *Batch) { b.Put(Meta, []byte("ab"), []byte("cd")); b.EndEntry(1, 1) },
-		"delete":      func(b *Batch) { b.Delete(Links, []byte("ab")); b.EndEntry(1, 1) },
-		"nothing":     func(b *Batch) { b.EndEntry(1, 1) },
-		"index":       func(b *Batch) { b.Put(Links, []byte("ab"), []byte("cd")); b.EndEntry(2, 1) },
-		"two entries": func(b *Batch) { b.EndEntry(1, 1); b.Put(Links, []byte("ab"), []byte("cd")); b.EndEntry(2, 1) },
-		"other order": func(b *Batch) { b.Put(Links, []byte("ab"), []byte("cd")); b.EndEntry(1, 1); b.EndEntry(2, 1) },
+		"put": func(b *Batch) {
+			b.Put(Links, []byte("ab"), []byte("cd"))
+			b.EndEntry(1, 1)
+		},
+		"split": func(b *Batch) {
+			b.Put(Links, []byte("abc"), []byte("d"))
+			b.EndEntry(1, 1)
+		},
+		"table": func(b *Batch) {
+			b.Put(Meta, []byte("ab"), []byte("cd"))
+			b.EndEntry(1, 1)
+		},
+		"delete": func(b *Batch) {
+			b.Delete(Links, []byte("ab"))
+			b.EndEntry(1, 1)
+		},
+		"nothing": func(b *Batch) { b.EndEntry(1, 1) },
+		"index": func(b *Batch) {
+			b.Put(Links, []byte("ab"), []byte("cd"))
+			b.EndEntry(2, 1)
+		},
+		"two entries": func(b *Batch) {
+			b.EndEntry(1, 1)
+			b.Put(Links, []byte("ab"), []byte("cd"))
+			b.EndEntry(2, 1)
+		},
+		"other order": func(b *Batch) {
+			b.Put(Links, []byte("ab"), []byte("cd"))
+			b.EndEntry(1, 1)
+			b.EndEntry(2, 1)
+		},
 	} {
 		db := openFS(t, vfs.NewMem())
 		b := db.NewBatch()
@@ -102,14 +125,33 @@ func TestChainIsPinned(t *testing.T) {
 func TestBatchRefusesMisuse(t *testing.T) {
 	put := func(b *Batch) { b.Put(Links, []byte("k"), []byte("v")) }
 	for name, fn := range map[string]func(b *Batch){
-		"rows after the last entry": func(b *Batch) { put(b); b.EndEntry(8, 1); put(b) },
-		"rows without an entry":     put,
-		"index repeated":            func(b *Batch) { b.EndEntry(7, 1) },
-		"index going back":          func(b *Batch) { b.EndEntry(9, 1); b.EndEntry(8, 1) },
-		"internal table":            func(b *Batch) { b.Put(internal, nil, nil); b.EndEntry(8, 1) },
-		"unknown table":             func(b *Batch) { b.Delete(lastTable+1, nil); b.EndEntry(8, 1) },
-		"giant row":                 func(b *Batch) { b.Put(Links, []byte("k"), make([]byte, MaxRow)); b.EndEntry(8, 1) },
-		"second commit":             func(b *Batch) { b.EndEntry(8, 1); _ = b.Commit() },
+		"rows after the last entry": func(b *Batch) {
+			put(b)
+			b.EndEntry(8, 1)
+			put(b)
+		},
+		"rows without an entry": put,
+		"index repeated":        func(b *Batch) { b.EndEntry(7, 1) },
+		"index going back": func(b *Batch) {
+			b.EndEntry(9, 1)
+			b.EndEntry(8, 1)
+		},
+		"internal table": func(b *Batch) {
+			b.Put(internal, nil, nil)
+			b.EndEntry(8, 1)
+		},
+		"unknown table": func(b *Batch) {
+			b.Delete(lastTable+1, nil)
+			b.EndEntry(8, 1)
+		},
+		"giant row": func(b *Batch) {
+			b.Put(Links, []byte("k"), make([]byte, MaxRow))
+			b.EndEntry(8, 1)
+		},
+		"second commit": func(b *Batch) {
+			b.EndEntry(8, 1)
+			_ = b.Commit()
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			db := openFS(t, vfs.NewMem())
@@ -204,8 +246,14 @@ func TestManyAddedRows(t *testing.T) {
 		check(t, b.Commit())
 		b.Close()
 		got, others := map[string]string{}, 0
-		check(t, db.Scan(Links, nil, nil, func(key, value []byte) bool { got[string(key)] = string(value); return true }))
-		check(t, db.Scan(UsedKeys, nil, nil, func(_, _ []byte) bool { others++; return true }))
+		check(t, db.Scan(Links, nil, nil, func(key, value []byte) bool {
+			got[string(key)] = string(value)
+			return true
+		}))
+		check(t, db.Scan(UsedKeys, nil, nil, func(_, _ []byte) bool {
+			others++
+			return true
+		}))
 		if !maps.Equal(got, want) || others != count {
 			t.Errorf("%d rows: there are %d, want %d, and %d", count, len(got), len(want), others)
 		}

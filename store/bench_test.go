@@ -164,10 +164,22 @@ func BenchmarkStream(b *testing.B) {
 	var buf bytes.Buffer
 	must(v.WriteTo(&buf))
 	for name, fn := range map[string]func() error{
-		"size":   func() error { _, err := v.StreamSize(); return err },
-		"write":  func() error { _, err := v.WriteTo(io.Discard); return err },
-		"digest": func() error { _, err := v.Digest(); return err },
-		"verify": func() error { _, _, err := VerifyStream(bytes.NewReader(buf.Bytes())); return err },
+		"size": func() error {
+			_, err := v.StreamSize()
+			return err
+		},
+		"write": func() error {
+			_, err := v.WriteTo(io.Discard)
+			return err
+		},
+		"digest": func() error {
+			_, err := v.Digest()
+			return err
+		},
+		"verify": func() error {
+			_, _, err := VerifyStream(bytes.NewReader(buf.Bytes()))
+			return err
+		},
 		"restore": func() error {
 			into, err := Open(Options{Dir: b.TempDir()})
 			if err != nil {

@@ -158,7 +158,8 @@ func (c *crasher) take(op string) {
 	for _, percent := range orShort([]int{0, 30, 70, 100}, []int{30}) {
 		fs, sum := crash(c.mem, percent, c.clones), xxhash.New()
 		c.clones++
-		if hashFiles(sum, fs, "/"); !c.kept[sum.Sum64()] {
+		hashFiles(sum, fs, "/")
+		if !c.kept[sum.Sum64()] {
 			c.kept[sum.Sum64()] = true
 			c.pictures = append(c.pictures, crashPicture{op, percent, fs})
 		}

@@ -107,7 +107,8 @@ func (d *Draft) commit() {
 
 // Scan is like DB.Scan. fn may write to the Draft; the scan sees the rows as they were when it started.
 func (d *Draft) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
-	if d.commit(); d.cursor.err != nil {
+	d.commit()
+	if d.cursor.err != nil {
 		return
 	}
 	if err := scanRows(d.s.pdb, t, from, to, fn); err != nil {
@@ -137,7 +138,8 @@ func (d *Draft) Err() error { return d.cursor.err }
 
 // Settle flushes the Draft, unless a switch would have little to write anyway. It returns the first error.
 func (d *Draft) Settle() error {
-	if d.commit(); d.cursor.err == nil && d.unflushed >= draftBatch {
+	d.commit()
+	if d.cursor.err == nil && d.unflushed >= draftBatch {
 		d.cursor.err, d.unflushed = d.s.flush(), 0
 	}
 	return errors.Join(d.cursor.err, d.s.failure.Err())
@@ -176,7 +178,8 @@ func (b *Batch) Switch(index, term uint64, d *Draft) error {
 	applied := b.applied.next(index, term, b.adds.Sum64(), b.puts.Sum64())
 	applied.Chain = chainRows(applied.Chain, d.sum)
 	d.afterWrite(asBatch(d.pending).Set(appliedKey, applied.encode(), nil))
-	if d.commit(); d.Err() != nil {
+	d.commit()
+	if d.Err() != nil {
 		return d.Err()
 	}
 	if err := d.s.flush(); err != nil {

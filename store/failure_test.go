@@ -15,7 +15,9 @@ import (
 // failingStore returns a store with 20 flushed entries and faults to arm. fatal receives the errors passed
 // to OnFatal.
 func failingStore(t *testing.T) (mem *vfs.MemFS, inj *faults, db *DB, fatal chan error) {
-	mem, inj, fatal = vfs.NewCrashableMem(), &faults{}, make(chan error, 10)
+	mem = vfs.NewCrashableMem()
+	inj = &faults{}
+	fatal = make(chan error, 10)
 	o := smallOptions(errorfs.Wrap(mem, inj))
 	o.OnFatal = func(err error) { fatal <- err }
 	o.Logger = newTestLog(t)

@@ -54,9 +54,15 @@ func (l listTable) scan(from, to int, meanwhile func()) int {
 	r, err := l.db.Reader()
 	l.check(err)
 	var got, want []string
-	l.check(l.db.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool { want = append(want, string(key)); return true }))
+	l.check(l.db.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool {
+		want = append(want, string(key))
+		return true
+	}))
 	meanwhile()
-	l.check(r.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool { got = append(got, string(key)); return true }))
+	l.check(r.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool {
+		got = append(got, string(key))
+		return true
+	}))
 	l.check(r.Close())
 	if !slices.Equal(got, want) {
 		l.Fatalf("rows %v, want %v", got, want)
@@ -174,7 +180,8 @@ func TestGapsHideNoRowsFromABatch(t *testing.T) {
 					})
 				}
 			}
-			if b.EndEntry(b.Applied().Index+1, 1); random.IntN(4) > 0 {
+			b.EndEntry(b.Applied().Index+1, 1)
+			if random.IntN(4) > 0 {
 				l.check(b.Commit())
 				committed = rows
 			}
@@ -229,14 +236,18 @@ func TestPollingAQueue(t *testing.T) {
 	b := l.db.NewBatch()
 	defer b.Close()
 	poll := func() (rows int) {
-		b.Scan(LinkExpiry, nil, key64(100), func(_, _ []byte) bool { rows++; return true })
+		b.Scan(LinkExpiry, nil, key64(100), func(_, _ []byte) bool {
+			rows++
+			return true
+		})
 		return rows
 	}
 	b.Put(LinkExpiry, key64(100), nil)
 	if poll() != 0 || !b.gaps.of(LinkExpiry).covers([]byte{byte(LinkExpiry)}, rowKey(nil, LinkExpiry, key64(100))) {
 		t.Errorf("gaps %v", b.gaps.of(LinkExpiry))
 	}
-	if b.Add(LinkExpiry, key64(99), nil); poll() != 1 {
+	b.Add(LinkExpiry, key64(99), nil)
+	if poll() != 1 {
 		t.Error("the row that is due was not found")
 	}
 }

@@ -59,14 +59,31 @@ func TestOpenDamaged(t *testing.T) {
 		return paths
 	}
 	for name, damage := range map[string]func(fs vfs.FS) error{
-		"pointer to nowhere":     func(fs vfs.FS) error { return fs.RemoveAll(state) },
-		"pointer says otherwise": func(fs vfs.FS) error { write(t, fs, "data/"+pointerName, "state-000009\n"); return nil },
-		"pointer is garbage":     func(fs vfs.FS) error { write(t, fs, "data/"+pointerName, "../../etc\n"); return nil },
-		"pointer is empty":       func(fs vfs.FS) error { write(t, fs, "data/"+pointerName, ""); return nil },
-		"pointer is cut":         func(fs vfs.FS) error { write(t, fs, "data/"+pointerName, "state-000001"); return nil },
-		"state emptied":          func(fs vfs.FS) error { return errors.Join(fs.RemoveAll(state), fs.MkdirAll(state, 0o755)) },
-		"table missing":          func(fs vfs.FS) error { return fs.Remove(sstables(fs)[0]) },
-		"table is cut":           func(fs vfs.FS) error { write(t, fs, sstables(fs)[0], "half"); return nil },
+		"pointer to nowhere": func(fs vfs.FS) error { return fs.RemoveAll(state) },
+		"pointer says otherwise": func(fs vfs.FS) error {
+			write(t, fs, "data/"+pointerName, "state-000009\n")
+			return nil
+		},
+		"pointer is garbage": func(fs vfs.FS) error {
+			write(t, fs, "data/"+pointerName, "../../etc\n")
+			return nil
+		},
+		"pointer is empty": func(fs vfs.FS) error {
+			write(t, fs, "data/"+pointerName, "")
+			return nil
+		},
+		"pointer is cut": func(fs vfs.FS) error {
+			write(t, fs, "data/"+pointerName, "state-000001")
+			return nil
+		},
+		"state emptied": func(fs vfs.FS) error {
+			return errors.Join(fs.RemoveAll(state), fs.MkdirAll(state, 0o755))
+		},
+		"table missing": func(fs vfs.FS) error { return fs.Remove(sstables(fs)[0]) },
+		"table is cut": func(fs vfs.FS) error {
+			write(t, fs, sstables(fs)[0], "half")
+			return nil
+		},
 		"no pointer, later state": func(fs vfs.FS) error {
 			return errors.Join(fs.Remove("data/"+pointerName), fs.Rename(state, "data/state-000002"))
 		},
@@ -232,8 +249,24 @@ func TestTableNames(t *testing.T) {
 		}
 		seen[table.String()] = true
 	}
-	if UnusedKeys.String() != "unused_keys" || UsedKeys.String() != "used_keys" || Meta != 12 || Staging != 13 || Tokens != 14 || LinkURLs != 15 || LinkExpiry != 16 || LinkVisits != 17 || Owners != 18 || LinkLists != 19 ||
-		Domains != 20 || VisitSums != 21 || Webhooks != 22 || SkippedKeys != 23 || VisitJournal != 24 || VisitArchive != 27 || HeldKeys != 28 || ExcludedKeys != 29 {
+	if UnusedKeys.String() != "unused_keys" ||
+		UsedKeys.String() != "used_keys" ||
+		Meta != 12 ||
+		Staging != 13 ||
+		Tokens != 14 ||
+		LinkURLs != 15 ||
+		LinkExpiry != 16 ||
+		LinkVisits != 17 ||
+		Owners != 18 ||
+		LinkLists != 19 ||
+		Domains != 20 ||
+		VisitSums != 21 ||
+		Webhooks != 22 ||
+		SkippedKeys != 23 ||
+		VisitJournal != 24 ||
+		VisitArchive != 27 ||
+		HeldKeys != 28 ||
+		ExcludedKeys != 29 {
 		t.Error("table numbers have changed")
 	}
 	if got := (lastTable + 1).String(); got != "table(30)" {

@@ -50,7 +50,10 @@ func TestReplace(t *testing.T) {
 	}
 	for table, want := range map[Table]bool{Links: true, Meta: true, UsedKeys: false} {
 		found := false
-		check(t, db.Scan(table, nil, nil, func(_, _ []byte) bool { found = true; return false }))
+		check(t, db.Scan(table, nil, nil, func(_, _ []byte) bool {
+			found = true
+			return false
+		}))
 		if found != want {
 			t.Errorf("%s has rows: %v", table, found)
 		}
@@ -116,14 +119,25 @@ func TestReplaceThatFails(t *testing.T) {
 		rows func(b *Batch, put putFunc) error
 		want error
 	}{
-		"an error":        {func(_ *Batch, put putFunc) error { return errors.Join(put(Links, nil, nil), errRows) }, errRows},
-		"a row twice":     {func(_ *Batch, put putFunc) error { return errors.Join(put(Links, nil, nil), put(Links, nil, nil)) }, ErrMisuse},
-		"descending rows": {func(_ *Batch, put putFunc) error { return errors.Join(put(Links, nil, nil), put(UsedKeys, nil, nil)) }, ErrMisuse},
-		"no such table":   {func(_ *Batch, put putFunc) error { return put(lastTable+1, nil, nil) }, ErrMisuse},
-		"a bad write":     {func(b *Batch, _ putFunc) error { b.Put(lastTable+1, nil, nil); return nil }, ErrMisuse},
+		"an error": {func(_ *Batch, put putFunc) error {
+			return errors.Join(put(Links, nil, nil), errRows)
+		}, errRows},
+		"a row twice": {func(_ *Batch, put putFunc) error {
+			return errors.Join(put(Links, nil, nil), put(Links, nil, nil))
+		}, ErrMisuse},
+		"descending rows": {func(_ *Batch, put putFunc) error {
+			return errors.Join(put(Links, nil, nil), put(UsedKeys, nil, nil))
+		}, ErrMisuse},
+		"no such table": {func(_ *Batch, put putFunc) error { return put(lastTable+1, nil, nil) }, ErrMisuse},
+		"a bad write": {func(b *Batch, _ putFunc) error {
+			b.Put(lastTable+1, nil, nil)
+			return nil
+		}, ErrMisuse},
 	} {
 		b := half(t, r.db)
-		if err := b.Replace(r.oldA.Index+2, 1, func(put putFunc) error { return fail.rows(b, put) }); !errors.Is(err, fail.want) {
+		if err := b.Replace(r.oldA.Index+2, 1, func(put putFunc) error {
+			return fail.rows(b, put)
+		}); !errors.Is(err, fail.want) {
 			t.Errorf("%s: %v", what, err)
 		}
 		b.Close()

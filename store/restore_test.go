@@ -150,7 +150,11 @@ func (f *faults) String() string { return "faults" }
 func (f *faults) arm(at int, once bool, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.n, f.at, f.once, f.err, f.seen = 0, at, once, err, nil
+	f.n = 0
+	f.at = at
+	f.once = once
+	f.err = err
+	f.seen = nil
 }
 
 func (f *faults) hit() (bool, string) {
@@ -259,7 +263,10 @@ func TestConcurrentReadersAndRestores(t *testing.T) {
 			}
 		}()
 	}
-	hammer(func() error { _, _, err := r.db.Get(Meta, []byte("count")); return err })
+	hammer(func() error {
+		_, _, err := r.db.Get(Meta, []byte("count"))
+		return err
+	})
 	hammer(func() error { return r.db.Scan(Links, nil, nil, func(_, _ []byte) bool { return true }) })
 	hammer(func() error { return r.db.Flush() })
 	hammer(func() error {

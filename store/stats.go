@@ -18,8 +18,11 @@ func (db *DB) Stats() (Stats, error) {
 	defer s.unref()
 	m := asDB(s.pdb).Metrics()
 	return Stats{
-		DiskBytes: m.DiskSpaceUsage(), MemtableBytes: m.MemTable.Size,
-		CompactionDebt: m.Compact.EstimatedDebt, ReadAmplification: m.ReadAmp(),
-		BlockHits: uint64(m.BlockCache.Hits), BlockMisses: uint64(m.BlockCache.Misses),
+		DiskBytes:         m.DiskSpaceUsage(),
+		MemtableBytes:     m.MemTable.Size,
+		CompactionDebt:    m.Compact.EstimatedDebt,
+		ReadAmplification: m.ReadAmp(),
+		BlockHits:         uint64(m.BlockCache.Hits),
+		BlockMisses:       uint64(m.BlockCache.Misses),
 	}, nil
 }

@@ -35,7 +35,10 @@ func TestStreamRoundTrip(t *testing.T) {
 		}
 		var seen uint64
 		for table := Keyspaces; table <= lastTable; table++ {
-			check(t, db.Scan(table, nil, nil, func(_, _ []byte) bool { seen++; return true }))
+			check(t, db.Scan(table, nil, nil, func(_, _ []byte) bool {
+				seen++
+				return true
+			}))
 		}
 		if a, rows, err := VerifyStream(bytes.NewReader(stream)); a != applied || rows != seen || err != nil {
 			t.Fatalf("verify: %+v, %d rows, %v; want %+v, %d rows", a, rows, err, applied, seen)
@@ -80,7 +83,10 @@ func TestDigest(t *testing.T) {
 		"detour": func(db *DB) {
 			put(Links, "ab", "x")(db)
 			check(t, db.Flush())
-			commit(t, db, 2, func(b *Batch) { b.Put(Links, []byte("z"), nil); b.Put(Links, []byte("ab"), []byte("cd")) })
+			commit(t, db, 2, func(b *Batch) {
+				b.Put(Links, []byte("z"), nil)
+				b.Put(Links, []byte("ab"), []byte("cd"))
+			})
 			commit(t, db, 3, func(b *Batch) { b.Delete(Links, []byte("z")) })
 		},
 	} {
@@ -91,7 +97,10 @@ func TestDigest(t *testing.T) {
 	for name, fn := range map[string]func(*DB){
 		"empty": func(*DB) {}, "split": put(Links, "abc", "d"), "value": put(Links, "ab", "ce"),
 		"table": put(Meta, "ab", "cd"), "shorter": put(Links, "ab", "c"),
-		"more": func(db *DB) { put(Links, "ab", "cd")(db); commit(t, db, 2, func(b *Batch) { b.Put(Meta, nil, nil) }) },
+		"more": func(db *DB) {
+			put(Links, "ab", "cd")(db)
+			commit(t, db, 2, func(b *Batch) { b.Put(Meta, nil, nil) })
+		},
 	} {
 		if digest(fn) == base {
 			t.Errorf("%s: different rows, same digest", name)

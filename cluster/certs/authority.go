@@ -79,10 +79,13 @@ func newAuthority(dir string) (*Authority, error) {
 	}
 	now := time.Now()
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "kgs CA of " + now.UTC().Format("2006-01-02 15:04:05")},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.AddDate(caYears, 0, 0),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
-		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		Subject:               pkix.Name{CommonName: "kgs CA of " + now.UTC().Format("2006-01-02 15:04:05")},
+		NotBefore:             now.Add(-clockSkew),
+		NotAfter:              now.AddDate(caYears, 0, 0),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
@@ -114,8 +117,9 @@ func (a *Authority) Issue(node string, hosts []string, life time.Duration) (expi
 	}
 	now := time.Now()
 	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: node},
-		NotBefore: now.Add(-clockSkew), NotAfter: now.Add(life),
+		Subject:     pkix.Name{CommonName: node},
+		NotBefore:   now.Add(-clockSkew),
+		NotAfter:    now.Add(life),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		URIs:        []*url.URL{NodeURI(node)},

@@ -83,7 +83,11 @@ func (s *Source) Reload() (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if old := s.current.Load(); old != nil && old.pair != nil && bytes.Equal(old.cert, c.cert) && bytes.Equal(old.key, c.key) && bytes.Equal(old.ca, c.ca) {
+	if old := s.current.Load(); old != nil &&
+		old.pair != nil &&
+		bytes.Equal(old.cert, c.cert) &&
+		bytes.Equal(old.key, c.key) &&
+		bytes.Equal(old.ca, c.ca) {
 		return false, nil
 	}
 	if err := s.parse(c); err != nil {

@@ -60,10 +60,19 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 				web.Timeout = 50 * time.Millisecond
 			}
 			view := newSurvivorView(t.Context(), web, cluster.Survivor{Node: "n1", Members: []cluster.SurvivorMember{
-				{ID: "n1"}, {ID: "n2", HTTP: "http://" + nobody, Cluster: nobody}, {ID: "n3", HTTP: c.http, Cluster: c.cluster},
+				{ID: "n1"}, {
+					ID:      "n2",
+					HTTP:    "http://" + nobody,
+					Cluster: nobody,
+				}, {
+					ID:      "n3",
+					HTTP:    c.http,
+					Cluster: c.cluster,
+				},
 			}}, check.Patience)
 			err := view.checkMajorityLost()
-			if (err == nil) != (c.want == "") || err != nil && (!strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), "n3 ")) {
+			if (err == nil) != (c.want == "") ||
+				err != nil && (!strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), "n3 ")) {
 				t.Errorf("refusal %v, want %q; members %+v", err, c.want, view.Members)
 			}
 		})
@@ -85,7 +94,11 @@ func TestAKnownHostLetsUnresolvedMembersCountAsStopped(t *testing.T) {
 		"without a known host":            {"", unknown + ":9080", "or --known-host"},
 		"without one, and with two hosts": {"", ports.Reserve(t), "or --known-host"},
 	} {
-		members := []cluster.SurvivorMember{{ID: "n1"}, {ID: "n2", HTTP: "https://" + unknown + ":8080", Cluster: c.cluster}}
+		members := []cluster.SurvivorMember{{ID: "n1"}, {
+			ID:      "n2",
+			HTTP:    "https://" + unknown + ":8080",
+			Cluster: c.cluster,
+		}}
 		web := &http.Client{Transport: &http.Transport{}}
 		view := newSurvivorView(t.Context(), web, cluster.Survivor{Node: "n1", Members: members}, check.Patience)
 
@@ -121,7 +134,8 @@ func TestInterruptedRecoveryChangesNothing(t *testing.T) {
 	kgs.Serve(t, clitest.ServeArgs(t, dir)).Stop()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
-	if got := kgs.RunContext(ctx, "", "cluster", "recover", "--data-dir", dir, "--yes", "--force"); got.Stdout != "" || !strings.Contains(got.Stderr, "nothing was changed") {
+	if got := kgs.RunContext(ctx, "", "cluster", "recover", "--data-dir", dir, "--yes", "--force"); got.Stdout != "" ||
+		!strings.Contains(got.Stderr, "nothing was changed") {
 		t.Errorf("%+v", got)
 	}
 }

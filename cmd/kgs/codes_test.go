@@ -65,7 +65,9 @@ func TestCodes(t *testing.T) {
 	}
 	defer response.Body.Close()
 	want, err := io.ReadAll(response.Body)
-	if got := kgs.Run(t, "", strings.Fields("codes redemptions --to csv"+in)...); err != nil || got.Stdout != string(want) || !strings.Contains(got.Stdout, "'@1,'=spring") {
+	if got := kgs.Run(t, "", strings.Fields("codes redemptions --to csv"+in)...); err != nil ||
+		got.Stdout != string(want) ||
+		!strings.Contains(got.Stdout, "'@1,'=spring") {
 		t.Errorf("the command exports\n%s\nand the API\n%s (%v)", got.Stdout, want, err)
 	}
 

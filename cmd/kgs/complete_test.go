@@ -118,7 +118,8 @@ func TestCompletionScripts(t *testing.T) {
 			}
 		})
 	}
-	if got := kgs.Run(t, "", "completion", "tcsh"); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "want bash, zsh, fish, powershell") {
+	if got := kgs.Run(t, "", "completion", "tcsh"); got.Code != cli.ExitLocal ||
+		!strings.Contains(got.Stderr, "want bash, zsh, fish, powershell") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -12,7 +12,9 @@ import (
 
 // An unset variable in a script must not select a default.
 func TestEmptyTargetIsRefused(t *testing.T) {
-	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(_ http.ResponseWriter, r *http.Request) { t.Errorf("asked for %s", r.URL) }})
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("asked for %s", r.URL)
+	}})
 	t.Setenv("KGS_ADDR", url)
 	for _, line := range []string{
 		"snapshot restore f --addr", "health --ca", "keys take --keyspace", "keys exclude f --keyspace", "keys exclude f --column",
@@ -21,13 +23,15 @@ func TestEmptyTargetIsRefused(t *testing.T) {
 		"cluster transfer-leader", "links delete a", "dev --nodes 0 --data-dir", "keyspace create v --alphabet base62 --length 8 --blocklist",
 	} {
 		got := kgs.Run(t, "", append(strings.Fields(line), "")...)
-		if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "is empty") && !strings.Contains(got.Stderr, "want one domain") {
+		if got.Code != cli.ExitLocal ||
+			!strings.Contains(got.Stderr, "is empty") && !strings.Contains(got.Stderr, "want one domain") {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}
 	for _, empty := range []string{"", " ,"} {
 		t.Setenv("KGS_ADDR", empty)
-		if got := kgs.Run(t, "", "health", "--timeout", "1ns"); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "KGS_ADDR") {
+		if got := kgs.Run(t, "", "health", "--timeout", "1ns"); got.Code != cli.ExitLocal ||
+			!strings.Contains(got.Stderr, "KGS_ADDR") {
 			t.Errorf("KGS_ADDR=%s: %+v", empty, got)
 		}
 	}
@@ -91,7 +95,8 @@ func TestUnknownOutcomeCanBeRepeated(t *testing.T) {
 		args := append(strings.Fields(line), "--addr", url)
 		got, key := kgs.Run(t, "", args...), <-keys
 		clitest.CheckOneLine(t, got.Stderr, "is unknown", "--idempotency-key "+key)
-		if kgs.Run(t, "", append(args, "--idempotency-key", key)...); <-keys != key {
+		kgs.Run(t, "", append(args, "--idempotency-key", key)...)
+		if <-keys != key {
 			t.Errorf("%s: the repeat has another key", line)
 		}
 	}
@@ -104,7 +109,8 @@ func TestCSVHasTheSameFlagsEverywhere(t *testing.T) {
 		"visits show": "day,visits", "visits top": "key,", "visits links": "key,",
 	} {
 		for _, flag := range []string{" --csv", " --format csv", " -o csv"} {
-			if got := kgs.Run(t, "", strings.Fields(line+flag)...); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, header) {
+			if got := kgs.Run(t, "", strings.Fields(line+flag)...); got.Code != cli.ExitOK ||
+				!strings.Contains(got.Stdout, header) {
 				t.Errorf("%s: %+v", line+flag, got)
 			}
 			clitest.CheckOneLine(t, kgs.Run(t, "", strings.Fields(line+flag+" --json")...).Stderr, "either --csv or JSON")

@@ -14,7 +14,8 @@ import (
 
 func TestDevUsesOrNamesTheEnvironment(t *testing.T) {
 	t.Setenv("KGS_AUTH", "")
-	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "--auth") {
+	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()); got.Code != cli.ExitLocal ||
+		!strings.Contains(got.Stderr, "--auth") {
 		t.Errorf("an empty KGS_AUTH: %+v", got)
 	}
 	t.Setenv("KGS_HTTP_ADDR", "127.0.0.1:1")

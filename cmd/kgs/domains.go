@@ -195,7 +195,9 @@ func spanDomains(ctx context.Context, s *remote.Session) (others bool, err error
 		return true, nil
 	}
 	domains, err := s.KnownDomains(ctx)
-	if others = slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Name != client.DefaultDomain }); others {
+	if others = slices.ContainsFunc(domains, func(d client.Domain) bool {
+		return d.Name != client.DefaultDomain
+	}); others {
 		s.Client = s.InDomain(client.AllDomains)
 	}
 	return others, err

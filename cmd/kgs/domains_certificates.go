@@ -57,7 +57,8 @@ func explainCertificates(t *display.Table, domains []client.Domain) {
 		lines = append(lines, display.Printable(line))
 	}
 	for _, d := range domains {
-		if explain(d.Certificate, d.Name); d.FormerHosts == nil {
+		explain(d.Certificate, d.Name)
+		if d.FormerHosts == nil {
 			continue
 		}
 		for _, c := range *d.FormerHosts {

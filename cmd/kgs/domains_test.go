@@ -56,7 +56,8 @@ func TestDomains(t *testing.T) {
 		do(file, "links import -", "go.example/abc\thttps://second.example/")
 	}
 	for name, want := range map[string]string{"abc": "https://first.example/", "go.example/abc": "https://second.example/", "go.example/nope": ""} {
-		if got, err := c.InDomain(client.AllDomains).Resolve(t.Context(), name); got != want || client.HasCode(err, client.CodeLinkNotFound) != (want == "") {
+		if got, err := c.InDomain(client.AllDomains).Resolve(t.Context(), name); got != want ||
+			client.HasCode(err, client.CodeLinkNotFound) != (want == "") {
 			t.Errorf("%s leads to %q: %v", name, got, err)
 		}
 	}

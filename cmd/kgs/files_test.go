@@ -40,7 +40,8 @@ func TestFilesFromWindows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if response.Body.Close(); response.StatusCode != http.StatusSeeOther {
+	response.Body.Close()
+	if response.StatusCode != http.StatusSeeOther {
 		t.Errorf("unlock: %s", response.Status)
 	}
 

@@ -193,7 +193,8 @@ func serveOnce(t *testing.T, route string, status int, answer any) string {
 		io.Copy(io.Discard, r.Body)
 		want := strings.Split(path, "/")
 		have := strings.Split(r.URL.Path, "/")
-		forNote := r.Method == http.MethodGet && slices.Contains([]string{"/v1/cluster", "/v1/domains", "/v1/keyspaces"}, r.URL.Path)
+		forNote := r.Method == http.MethodGet &&
+			slices.Contains([]string{"/v1/cluster", "/v1/domains", "/v1/keyspaces"}, r.URL.Path)
 		forNote = forNote || r.URL.Query().Get("only") == "header" // a restore estimates what it burns
 		if r.URL.Path != "/livez" && !forNote && (r.Method != method || len(have) != len(want)) {
 			t.Errorf("asked for %s %s, not %s", r.Method, r.URL.Path, route)

@@ -59,7 +59,8 @@ func TestAdviceWithoutLeader(t *testing.T) {
 		})
 		for _, command := range []string{"status", "health"} {
 			got := kgs.Run(t, "", command, "--addr", url)
-			if clitest.CheckOneLine(t, got.Stderr, want); strings.Contains(got.Stderr, "'kgs cluster status'") {
+			clitest.CheckOneLine(t, got.Stderr, want)
+			if strings.Contains(got.Stderr, "'kgs cluster status'") {
 				t.Error(got.Stderr)
 			}
 		}

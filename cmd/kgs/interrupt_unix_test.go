@@ -56,7 +56,8 @@ func TestInterruptedCommandDiesOfTheSignal(t *testing.T) {
 				<-waits
 			}
 			cmd.Process.Signal(tt.signal)
-			if err := cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != tt.signal || !strings.Contains(stderr.String(), tt.want) ||
+			if err := cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != tt.signal ||
+				!strings.Contains(stderr.String(), tt.want) ||
 				strings.Contains(stderr.String(), "--addr") {
 				t.Errorf("%v: %s", err, &stderr)
 			}

@@ -179,7 +179,9 @@ arguments, all of its keys are returned.`,
 			return once.explain(err)
 		}
 		s.Printed = true
-		printErr := s.Out.Print(map[string]any{"returned": returned}, func(t *display.Table) { t.Row("returned", returned) })
+		printErr := s.Out.Print(map[string]any{"returned": returned}, func(t *display.Table) {
+			t.Row("returned", returned)
+		})
 		if err != nil {
 			return once.explain(partialReturnError(returned, len(keys), err))
 		}

@@ -48,10 +48,12 @@ func TestTakeOntoFullDisk(t *testing.T) {
 		returned = ""
 		var stderr bytes.Buffer
 		code := kgs.RunIO(t.Context(), []string{"keys", "take", "-n", "3", "--format", tt.format, "--addr", url}, nil, tt.room, &stderr)
-		if want := `{"receipt":"R","keys":` + tt.want + `}`; tt.want != "" && returned != want || tt.want == "" && returned != "" {
+		if want := `{"receipt":"R","keys":` + tt.want + `}`; tt.want != "" && returned != want ||
+			tt.want == "" && returned != "" {
 			t.Errorf("room for %d bytes of %s: returned %s", tt.room, tt.format, returned)
 		}
-		if (code == cli.ExitOK) != (tt.room == 1000) || strings.Contains(stderr.String(), "returned") != (tt.want != "") {
+		if (code == cli.ExitOK) != (tt.room == 1000) ||
+			strings.Contains(stderr.String(), "returned") != (tt.want != "") {
 			t.Errorf("exit code %d: %s", code, &stderr)
 		}
 	}
@@ -81,7 +83,8 @@ func TestKeysCommands(t *testing.T) {
 	if body != `{"receipt":"R","keys":["aaaaaa"]}` {
 		t.Errorf("sent %s", body)
 	}
-	if got := kgs.Run(t, taken, "keys", "return", "--from", "-", "--addr", url); got.Code != cli.ExitOK || body != `{"receipt":"R","keys":["aaaaaa","bbbbbb"]}` {
+	if got := kgs.Run(t, taken, "keys", "return", "--from", "-", "--addr", url); got.Code != cli.ExitOK ||
+		body != `{"receipt":"R","keys":["aaaaaa","bbbbbb"]}` {
 		t.Errorf("--from: %+v, sent %s", got, body)
 	}
 }

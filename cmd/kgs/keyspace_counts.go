@@ -41,7 +41,9 @@ names each key space that has a quarter of its keys left, or less.
 				return err
 			}
 
-			err = s.Out.Print(map[string]any{"keyspaces": spaces}, func(t *display.Table) { keyspaceListRows(t, spaces) })
+			err = s.Out.Print(map[string]any{"keyspaces": spaces}, func(t *display.Table) {
+				keyspaceListRows(t, spaces)
+			})
 			s.WarnLostRedemptions(spaces)
 			for _, k := range spaces {
 				if !s.Out.JSON {

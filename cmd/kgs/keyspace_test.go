@@ -58,7 +58,8 @@ func TestKeyspaceUpdate(t *testing.T) {
 	if got.Code != cli.ExitOK || got.Stdout != want || body != `{"grow":true}` {
 		t.Errorf("sent %s: %+v, want %q", body, got, want)
 	}
-	if got := kgs.Run(t, "", "keyspace", "update", "d", "--addr", url); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "--grow") {
+	if got := kgs.Run(t, "", "keyspace", "update", "d", "--addr", url); got.Code != cli.ExitLocal ||
+		!strings.Contains(got.Stderr, "--grow") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -43,7 +43,10 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 		change.SetOwner = ifGiven(flags, "set-owner", &owner)
 		change.TTL = ifGiven(flags, "ttl", &ttl)
 		change.ExpiresAt = ifGiven(flags, "expires-at", &expiresAt)
-		if len(change.AddTags)+len(change.RemoveTags) == 0 && change.SetOwner == nil && change.TTL == nil && change.ExpiresAt == nil {
+		if len(change.AddTags)+len(change.RemoveTags) == 0 &&
+			change.SetOwner == nil &&
+			change.TTL == nil &&
+			change.ExpiresAt == nil {
 			return cli.UsageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --set-owner, --ttl and --expires-at")
 		}
 		return nil

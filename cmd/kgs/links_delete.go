@@ -28,9 +28,15 @@ interrupted, run it again.
   kgs links delete --tag spring-sale --dry-run
   kgs links delete --tag spring-sale --expired --yes`,
 	}
-	d := &bulkCommand{call: (*client.Client).DeleteLinks, verb: "delete", done: "deleted",
-		question: "Their keys and aliases can never be used again. Delete them?"}
-	return d.withKeysOrFilters(cmd, f, func(ctx context.Context, s *remote.Session, key string) error { return s.DeleteLink(ctx, key) })
+	d := &bulkCommand{
+		call:     (*client.Client).DeleteLinks,
+		verb:     "delete",
+		done:     "deleted",
+		question: "Their keys and aliases can never be used again. Delete them?",
+	}
+	return d.withKeysOrFilters(cmd, f, func(ctx context.Context, s *remote.Session, key string) error {
+		return s.DeleteLink(ctx, key)
+	})
 }
 
 // keyCall changes or deletes one link.

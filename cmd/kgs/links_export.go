@@ -93,7 +93,9 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 			if link.TotalVisits == nil {
 				withoutTotal++
 			}
-			link.Version, link.VisitsLeft, link.DeletesAt = 0, nil, time.Time{} // they mean nothing elsewhere, and earlier builds could not import them
+			link.Version = 0
+			link.VisitsLeft = nil
+			link.DeletesAt = time.Time{} // they mean nothing elsewhere, and earlier builds could not import them
 			if err := write(link); err != nil {
 				return cli.Local(err)
 			}
@@ -175,7 +177,8 @@ func exportPages(ctx context.Context, s *remote.Session) iter.Seq2[client.LinkPa
 		for {
 			for page, err := range s.LinkPages(ctx, q, client.WithReadAhead()) {
 				switch {
-				case q.WithVisits && (client.HasCode(err, client.CodeInvalidRequest) || client.HasCode(err, client.CodeUpgradePending)):
+				case q.WithVisits &&
+					(client.HasCode(err, client.CodeInvalidRequest) || client.HasCode(err, client.CodeUpgradePending)):
 					q.WithVisits = false
 					continue again
 				case !q.WithPasswordHashes && slices.ContainsFunc(page.Links, lacksHash):

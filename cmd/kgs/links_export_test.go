@@ -24,13 +24,25 @@ func TestExportImport(t *testing.T) {
 	at := time.Date(2126, 1, 2, 3, 4, 5, 678e6, time.UTC)
 	links := []client.NewLink{
 		{URL: "https://a.example/?q=\"x\",y;z&\\t='#,"},
-		{URL: "https://a.example/\u00fc\u4e2d\U0001f600", Title: "  \"quoted\", 'single'; \\back\\ \u00fc\u4e2d\U0001f600\u202e=1+1  ", Alias: "ali-as_1"},
+		{
+			URL:   "https://a.example/\u00fc\u4e2d\U0001f600",
+			Title: "  \"quoted\", 'single'; \\back\\ \u00fc\u4e2d\U0001f600\u202e=1+1  ",
+			Alias: "ali-as_1",
+		},
 		{URL: "http://b.example/", Tags: []string{"a,b", "c;d", `e"f`, "g g", `\h`, "\u4e2d", "[i]"}, Redirect: 308},
 		{URL: "http://b.example/", Tags: []string{`["j"]`}, Title: `{"k":1}`},
 		{URL: "http://b.example/", Tags: []string{"plain", "tags"}, Title: "reason,url"},
 		{URL: "http://b.example/", Tags: []string{"'-2", "x"}, Title: "=HYPERLINK(A1)"},
 		{URL: "http://b.example/", Tags: []string{"@x"}, Title: "'tis"},
-		{URL: "http://c.example/", ExpiresAt: at, NotBefore: at.Add(-time.Hour), MaxVisits: 3, Redirect: 301, ForwardQuery: true, Paused: true},
+		{
+			URL:          "http://c.example/",
+			ExpiresAt:    at,
+			NotBefore:    at.Add(-time.Hour),
+			MaxVisits:    3,
+			Redirect:     301,
+			ForwardQuery: true,
+			Paused:       true,
+		},
 	}
 	made, err := c.CreateLinks(t.Context(), links)
 	if err != nil {
@@ -162,8 +174,15 @@ func TestExportForSpreadsheets(t *testing.T) {
 
 // isMadeFrom reports whether link has all properties that want asks for, and no others.
 func isMadeFrom(link client.Link, want client.NewLink) bool {
-	return link.URL == want.URL && link.Title == want.Title && slices.Equal(link.Tags, want.Tags) &&
-		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && link.MaxVisits == want.MaxVisits &&
-		link.ExpiresAt.Equal(want.ExpiresAt) && link.NotBefore.Equal(want.NotBefore) &&
-		link.ForwardQuery == want.ForwardQuery && link.Paused == want.Paused && len(link.Rules) == 0 && !link.HasPassword
+	return link.URL == want.URL &&
+		link.Title == want.Title &&
+		slices.Equal(link.Tags, want.Tags) &&
+		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) &&
+		link.MaxVisits == want.MaxVisits &&
+		link.ExpiresAt.Equal(want.ExpiresAt) &&
+		link.NotBefore.Equal(want.NotBefore) &&
+		link.ForwardQuery == want.ForwardQuery &&
+		link.Paused == want.Paused &&
+		len(link.Rules) == 0 &&
+		!link.HasPassword
 }

@@ -42,7 +42,8 @@ func TestExportComesBackTheSame(t *testing.T) {
 		target := linksAt(t, to)
 		file := source("", "export --to "+format, cli.ExitOK, "")
 		target(file, "import -", cli.ExitOK, "imported 5, refused 0")
-		if again := target("", "export --to "+format, cli.ExitOK, ""); again != strings.ReplaceAll(file, from, to) || !strings.Contains(again, "=ann") {
+		if again := target("", "export --to "+format, cli.ExitOK, ""); again != strings.ReplaceAll(file, from, to) ||
+			!strings.Contains(again, "=ann") {
 			t.Errorf("was\n%sis\n%s", file, again)
 		}
 		target(file, "import -", cli.ExitOK, "5 of them existed before")
@@ -52,7 +53,8 @@ func TestExportComesBackTheSame(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if response.Body.Close(); response.StatusCode != want {
+			response.Body.Close()
+			if response.StatusCode != want {
 				t.Errorf("%s: status %d, want %d", format, response.StatusCode, want)
 			}
 		}
@@ -82,7 +84,8 @@ func TestImportByRole(t *testing.T) {
 	if got := team(file, "import -", cli.ExitOK, "are not kept: that needs an editor or admin token"); !strings.Contains(got, `"max_visits":1,"owner":"team"`) {
 		t.Error(got)
 	}
-	if got := admin(file, "import - --anew --owner bob", cli.ExitOK, ""); !strings.Contains(got, `"owner":"bob","visits":9`) || !strings.Contains(got, "2020-01-02") {
+	if got := admin(file, "import - --anew --owner bob", cli.ExitOK, ""); !strings.Contains(got, `"owner":"bob","visits":9`) ||
+		!strings.Contains(got, "2020-01-02") {
 		t.Error(got)
 	}
 

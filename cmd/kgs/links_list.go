@@ -62,8 +62,13 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 			return cli.UsageError(cmd, "--order %s: want newest, updated, visits, people or key", query.Order)
 		}
 		tags = slices.DeleteFunc(tags, func(tag string) bool { return tag == "" })
-		query.Tags, query.Text, query.Search, query.Owner = &tags, filter.Text, filter.Search, filter.Owner
-		query.State, query.CreatedSince, query.CreatedBefore = filter.State, filter.CreatedSince, filter.CreatedBefore
+		query.Tags = &tags
+		query.Text = filter.Text
+		query.Search = filter.Search
+		query.Owner = filter.Owner
+		query.State = filter.State
+		query.CreatedSince = filter.CreatedSince
+		query.CreatedBefore = filter.CreatedBefore
 		query.WithPeople = query.Order == client.OrderPeople
 		query.WithVisits = query.WithVisits || query.WithPeople || query.Order == client.OrderVisits
 		return nil
@@ -82,7 +87,10 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 
 // listedElsewhere counts by key, because another order would build an index for each domain.
 func listedElsewhere(query client.LinkQuery) omission {
-	query.Order, query.Limit, query.WithVisits, query.WithTotal = "", maxPage, false, true
+	query.Order = ""
+	query.Limit = maxPage
+	query.WithVisits = false
+	query.WithTotal = true
 	return omission{unit: "link", count: func(ctx context.Context, c *client.Client, _ client.Domain) (n int, err error) {
 		for next := query; ; next.WithTotal = false {
 			page, err := c.ListLinks(ctx, next)

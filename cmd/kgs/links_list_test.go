@@ -42,11 +42,14 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 		{"links update aaa --max-visits 5", `visits left +5`, false},
 	} {
 		got := kgs.Run(t, "", strings.Fields(c.args)...)
-		if (got.Code != cli.ExitOK) != c.fails || !regexp.MustCompile("(?s)"+c.want).MatchString(got.Stdout+got.Stderr) {
+		if (got.Code != cli.ExitOK) != c.fails ||
+			!regexp.MustCompile("(?s)"+c.want).MatchString(got.Stdout+got.Stderr) {
 			t.Errorf("%s: %+v", c.args, got)
 		}
 	}
-	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") || strings.Contains(got.Stdout, "version") || strings.Contains(got.Stdout, "visits_left") {
+	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") ||
+		strings.Contains(got.Stdout, "version") ||
+		strings.Contains(got.Stdout, "visits_left") {
 		t.Errorf("earlier builds cannot import %+v", got)
 	}
 }
@@ -114,7 +117,8 @@ func TestDefaultOrderOfLists(t *testing.T) {
 		}}))
 		for _, format := range []string{"table", "json"} {
 			got := kgs.Run(t, "", "links", "list", "--format", format)
-			if !strings.Contains(got.Stdout, "abc") || strings.Contains(got.Stderr, "ordered by key") != (format == "table") {
+			if !strings.Contains(got.Stdout, "abc") ||
+				strings.Contains(got.Stderr, "ordered by key") != (format == "table") {
 				t.Errorf("%s, %s: %+v", code, format, got)
 			}
 		}
@@ -140,7 +144,8 @@ func TestPages(t *testing.T) {
 		json.NewEncoder(w).Encode(page)
 	}})
 	list := kgs.Run(t, "", "links", "list", "--limit", "2500", "--tag", "t", "--addr", url)
-	if list.Code != cli.ExitOK || strings.Join(strings.Fields(clitest.Column(strings.ReplaceAll(list.Stdout, " ", "\t"), 0)), " ") != "KEY a b c" {
+	if list.Code != cli.ExitOK ||
+		strings.Join(strings.Fields(clitest.Column(strings.ReplaceAll(list.Stdout, " ", "\t"), 0)), " ") != "KEY a b c" {
 		t.Errorf("list: %+v", list)
 	}
 	if fmt.Sprint(asked) != "[1000/t 1000/t 1000/t]" {

@@ -10,7 +10,11 @@ import (
 )
 
 func newLinksPause(f *remote.Flags) *cobra.Command {
-	return newPauseCommand(f, true, &bulkCommand{verb: "pause", done: "paused", question: "Pause them?"}, &cobra.Command{
+	return newPauseCommand(f, true, &bulkCommand{
+		verb:     "pause",
+		done:     "paused",
+		question: "Pause them?",
+	}, &cobra.Command{
 		Use:   "pause [KEY...]",
 		Short: "Stop links from redirecting until they are resumed",
 		Long: `Pause the given links, or those that match all filters. A paused link keeps its key and its
@@ -24,7 +28,11 @@ With filters, the command counts the links and asks first; outside a terminal it
 }
 
 func newLinksResume(f *remote.Flags) *cobra.Command {
-	return newPauseCommand(f, false, &bulkCommand{verb: "resume", done: "resumed", question: "Resume them?"}, &cobra.Command{
+	return newPauseCommand(f, false, &bulkCommand{
+		verb:     "resume",
+		done:     "resumed",
+		question: "Resume them?",
+	}, &cobra.Command{
 		Use:   "resume [KEY...]",
 		Short: "Let paused links redirect again",
 		Long: `Resume the given links, or the paused links that match all filters. With filters, the

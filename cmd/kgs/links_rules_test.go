@@ -27,15 +27,19 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 	for format, file := range map[string]string{"csv": links("", "export", "--to", "csv"), "jsonl": links("", "export")} {
 		links(file, "import", "-") // finds the link
 		links(strings.ReplaceAll(file, "original", format), "import", "-")
-		if shown := links("", "get", format); !strings.Contains(shown, rule) || format == "csv" && strings.Contains(file, ";") {
+		if shown := links("", "get", format); !strings.Contains(shown, rule) ||
+			format == "csv" && strings.Contains(file, ";") {
 			t.Errorf("%s\nfrom\n%s", shown, file)
 		}
-		visitor := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+		visitor := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error {
+			return http.ErrUseLastResponse
+		}}
 		response, err := visitor.PostForm(addr+"/"+format+"/unlock", url.Values{"password": {"sesame"}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if response.Body.Close(); response.Header.Get("Location") != "https://a.example/" {
+		response.Body.Close()
+		if response.Header.Get("Location") != "https://a.example/" {
 			t.Errorf("%s: %+v", format, response)
 		}
 	}
@@ -45,7 +49,8 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 	if _, err := c.Resolve(t.Context(), "csv"); !client.HasCode(err, client.CodePasswordRequired) {
 		t.Errorf("Resolve: %v", err)
 	}
-	if shown := links("", "update", "csv", "--rule", "", "--no-password"); strings.Contains(shown, "rule") || strings.Contains(shown, "password") {
+	if shown := links("", "update", "csv", "--rule", "", "--no-password"); strings.Contains(shown, "rule") ||
+		strings.Contains(shown, "password") {
 		t.Error(shown)
 	}
 
@@ -58,7 +63,8 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 		strings.Replace(typed, "uk", "us", 1):           "alias_taken",
 		`{"url":"https://a.example/","password":"two"}`: "another password",
 	} {
-		if got := kgs.Run(t, row, "links", "import", "-", "--addr", addr); got.Code == cli.ExitOK || !strings.Contains(got.Stderr, want) {
+		if got := kgs.Run(t, row, "links", "import", "-", "--addr", addr); got.Code == cli.ExitOK ||
+			!strings.Contains(got.Stderr, want) {
 			t.Errorf("%s: %+v", row, got)
 		}
 	}

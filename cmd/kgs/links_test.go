@@ -38,7 +38,9 @@ func TestLinksCommands(t *testing.T) {
 			t.Errorf("%s sent %s, want %s", args, body, want)
 		}
 	}
-	if got := kgs.Run(t, "", "links", "delete", "golang", "--addr", url); got.Code != cli.ExitOK || got.Stdout != "" || got.Stderr != "deleted golang\n" {
+	if got := kgs.Run(t, "", "links", "delete", "golang", "--addr", url); got.Code != cli.ExitOK ||
+		got.Stdout != "" ||
+		got.Stderr != "deleted golang\n" {
 		t.Errorf("delete: %+v", got)
 	}
 }

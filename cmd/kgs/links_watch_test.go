@@ -37,9 +37,13 @@ func TestLinksWatch(t *testing.T) {
 		}
 	}})
 	got := kgs.RunContext(ctx, "", "links", "watch", "--after", "5", "--addr", url)
-	want := clitest.Result{Code: cli.ExitOK, Stdout: `{"id":"6-0","event":"created","key":"abc","link":{"key":"abc","short_url":"http://s/abc","url":"https://a.example/?<&>","created_at":"2026-01-02T03:04:05Z","redirect":302,"alias":true}}
+	want := clitest.Result{
+		Code: cli.ExitOK,
+		Stdout: `{"id":"6-0","event":"created","key":"abc","link":{"key":"abc","short_url":"http://s/abc","url":"https://a.example/?<&>","created_at":"2026-01-02T03:04:05Z","redirect":302,"alias":true}}
 {"id":"6","event":"deleted","key":"abc"}
-`, Stderr: "watching changes after 5\ncontinue with --after 6\n"}
+`,
+		Stderr: "watching changes after 5\ncontinue with --after 6\n",
+	}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -129,11 +129,15 @@ func TestHabits(t *testing.T) {
 	if got := kgs.Run(t, "", "status", "--json=name"); got.Code != cli.ExitLocal {
 		t.Errorf("fields: %+v", got)
 	}
-	if got := kgs.Run(t, "", "links", "delete", "a", "b"); got.Code != cli.ExitOK || got.Stderr != "deleted a\ndeleted b\n" {
+	if got := kgs.Run(t, "", "links", "delete", "a", "b"); got.Code != cli.ExitOK ||
+		got.Stderr != "deleted a\ndeleted b\n" {
 		t.Errorf("delete: %+v", got)
 	}
 	got := kgs.Run(t, "", "links", "delete", "absent", "b")
-	if got.Code != cli.ExitServer || !strings.Contains(got.Stderr, "absent was not deleted: link_not_found") || !strings.Contains(got.Stderr, "deleted b\n") || !strings.Contains(got.Stderr, "1 link of 2 ") {
+	if got.Code != cli.ExitServer ||
+		!strings.Contains(got.Stderr, "absent was not deleted: link_not_found") ||
+		!strings.Contains(got.Stderr, "deleted b\n") ||
+		!strings.Contains(got.Stderr, "1 link of 2 ") {
 		t.Errorf("delete one of two: %+v", got)
 	}
 }
@@ -149,7 +153,10 @@ func TestDockerfile(t *testing.T) {
 	if check == nil || json.Unmarshal(check[1], &command) != nil || command[0] != "/kgs" {
 		t.Fatalf("no health check: %q", check)
 	}
-	if cmd, left, err := newRoot().Find(command[1:]); err != nil || cmd.RunE == nil || cmd.ParseFlags(left) != nil || cmd.Flags().NArg() > 0 {
+	if cmd, left, err := newRoot().Find(command[1:]); err != nil ||
+		cmd.RunE == nil ||
+		cmd.ParseFlags(left) != nil ||
+		cmd.Flags().NArg() > 0 {
 		t.Errorf("%q: %v %q", command, err, left)
 	}
 }

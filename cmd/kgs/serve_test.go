@@ -101,7 +101,8 @@ func TestServeWithTokens(t *testing.T) {
 	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL, "--token", token); got.Code != cli.ExitOK {
 		t.Errorf("after a restart: %+v", got)
 	}
-	if node.Stop(); node.Stdout.String() != "" {
+	node.Stop()
+	if node.Stdout.String() != "" {
 		t.Errorf("shown again: %s", &node.Stdout)
 	}
 
@@ -112,7 +113,8 @@ func TestServeWithTokens(t *testing.T) {
 	node.Stop()
 
 	node = kgs.Serve(t, args)
-	if node.Stop(); strings.Count(node.Log.String(), "ignores them: start it with --auth on") != 1 {
+	node.Stop()
+	if strings.Count(node.Log.String(), "ignores them: start it with --auth on") != 1 {
 		t.Error("no warning that the node ignores tokens, or more than one")
 	}
 }
@@ -123,7 +125,8 @@ func TestAuditLinesOfMembershipHaveAnIndex(t *testing.T) {
 	if got := kgs.Run(t, "", "cluster", "transfer-leader", "n1", "--addr", node.URL); got.Code != cli.ExitOK {
 		t.Errorf("%+v", got)
 	}
-	if node.Stop(); !regexp.MustCompile(`/transfer status=200 index=[1-9]`).MatchString(node.Log.String()) {
+	node.Stop()
+	if !regexp.MustCompile(`/transfer status=200 index=[1-9]`).MatchString(node.Log.String()) {
 		t.Error("no audit line with an index")
 	}
 }
@@ -160,7 +163,8 @@ func TestOtherUsersCannotReadTheData(t *testing.T) {
 			t.Errorf("%s: %s", e.Name(), info.Mode())
 		}
 	}
-	if node.Stop(); strings.Count(node.Log.String(), "admin action") != 2 { // whatever the log level
+	node.Stop()
+	if strings.Count(node.Log.String(), "admin action") != 2 { // whatever the log level
 		t.Error("not one audit line for each request")
 	}
 }

@@ -42,7 +42,9 @@ func TestTerminal(t *testing.T) {
 	if text := at(600, "links", "list"); !strings.Contains(text, long) {
 		t.Errorf("there is room for all of it:\n%s", text)
 	}
-	if text := at(70, "cluster", "status"); strings.Contains(text, "CLUSTER") || !strings.Contains(text, "\x1b[31mno\x1b[0m") || !strings.Contains(text, "\x1b[32myes\x1b[0m") {
+	if text := at(70, "cluster", "status"); strings.Contains(text, "CLUSTER") ||
+		!strings.Contains(text, "\x1b[31mno\x1b[0m") ||
+		!strings.Contains(text, "\x1b[32myes\x1b[0m") {
 		t.Errorf("a narrow status: %q", text)
 	}
 	if text := at(80, "links", "get", "no"); !strings.HasPrefix(text, "\x1b[31mkgs links get:\x1b[0m link_not_found: ") {
@@ -57,14 +59,18 @@ func TestTerminal(t *testing.T) {
 		})
 	}
 	for line := range strings.Lines(at(60, "links", "create", "--help")) {
-		if width := len(strings.TrimSpace(line)); strings.Contains(line, "--") && width > 60 && !strings.HasPrefix(line, "  kgs") {
+		if width := len(strings.TrimSpace(line)); strings.Contains(line, "--") &&
+			width > 60 &&
+			!strings.HasPrefix(line, "  kgs") {
 			t.Errorf("the help has %d columns: %q", width, line)
 		}
 	}
-	if text := at(80, "links", "list", "--format", "json"); strings.Contains(text, "\x1b") || !strings.Contains(text, long) {
+	if text := at(80, "links", "list", "--format", "json"); strings.Contains(text, "\x1b") ||
+		!strings.Contains(text, long) {
 		t.Errorf("JSON: %q", text)
 	}
-	if piped := kgs.Run(t, "", "links", "list", "--addr", url); strings.Contains(piped.Stdout, "\x1b") || !strings.Contains(piped.Stdout, long) {
+	if piped := kgs.Run(t, "", "links", "list", "--addr", url); strings.Contains(piped.Stdout, "\x1b") ||
+		!strings.Contains(piped.Stdout, long) {
 		t.Errorf("into a pipe: %q", piped.Stdout)
 	}
 }

@@ -23,7 +23,11 @@ func TestTLSInit(t *testing.T) {
 		}
 	}
 	for _, node := range []string{"n1", "n2"} {
-		if _, err := certs.Open(certs.Files{Cert: certs.CertFile(dir, node), Key: certs.KeyFile(dir, node), CA: filepath.Join(dir, certs.CAFile)}, node); err != nil {
+		if _, err := certs.Open(certs.Files{
+			Cert: certs.CertFile(dir, node),
+			Key:  certs.KeyFile(dir, node),
+			CA:   filepath.Join(dir, certs.CAFile),
+		}, node); err != nil {
 			t.Error(err)
 		}
 	}
@@ -84,7 +88,8 @@ func TestConfigPrintWithTLS(t *testing.T) {
 		t.Fatalf("%+v", got)
 	}
 	got := kgs.Run(t, "", args...)
-	if want := `{"name":"http-advertise","value":"https://127.0.0.1:8080","source":"default"}`; got.Code != cli.ExitOK || !strings.Contains(got.Stdout, want) {
+	if want := `{"name":"http-advertise","value":"https://127.0.0.1:8080","source":"default"}`; got.Code != cli.ExitOK ||
+		!strings.Contains(got.Stdout, want) {
 		t.Errorf("%+v", got)
 	}
 }

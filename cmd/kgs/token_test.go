@@ -27,8 +27,10 @@ func TestTokenCommands(t *testing.T) {
 			body, once = strings.TrimSpace(string(data)), r.Header.Get("Idempotency-Key")
 			clitest.Answer(201, made)(w, r)
 		},
-		"GET /v1/tokens":             clitest.Answer(200, `{"tokens":[`+old+`,`+plain+`]}`),
-		"DELETE /v1/tokens/Id345678": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) },
+		"GET /v1/tokens": clitest.Answer(200, `{"tokens":[`+old+`,`+plain+`]}`),
+		"DELETE /v1/tokens/Id345678": func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusNoContent)
+		},
 	})
 	at := display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	until := display.Time(time.Date(2126, 1, 2, 3, 4, 5, 0, time.UTC))
@@ -45,7 +47,9 @@ func TestTokenCommands(t *testing.T) {
 		"ID        ROLE   NAME  CREATED              EXPIRES\n"+
 			"Old45678  read   -     "+at+"  has expired\n"+
 			"Abc45678  admin  -     "+at+"  never\n", `{"tokens":[`+old+`,`+plain+"]}\n")
-	if got := kgs.Run(t, "", "token", "revoke", "Id345678", "--addr", url); got.Code != cli.ExitOK || got.Stdout != "" || got.Stderr != "revoked Id345678\n" {
+	if got := kgs.Run(t, "", "token", "revoke", "Id345678", "--addr", url); got.Code != cli.ExitOK ||
+		got.Stdout != "" ||
+		got.Stderr != "revoked Id345678\n" {
 		t.Errorf("revoke: %+v", got)
 	}
 	for args, want := range map[string]string{"create": "--role", "create --role read --ttl 0s": "--ttl", "revoke": "want ID"} {

@@ -149,16 +149,20 @@ func (v *visitsShow) note(s *remote.Session, report client.VisitReport) {
 }
 
 func (v *visitsShow) elsewhere() omission {
-	return omission{unit: "visit", withoutLinks: v.unknown, count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
-		switch report, err := v.read(ctx, c, nil); {
-		case v.allTime:
-			return report.AllTime.Visits - report.AllTime.Bots, err
-		case v.byTime():
-			return report.Visits, err
-		default:
-			return report.Details.Visits, err
-		}
-	}}
+	return omission{
+		unit:         "visit",
+		withoutLinks: v.unknown,
+		count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
+			switch report, err := v.read(ctx, c, nil); {
+			case v.allTime:
+				return report.AllTime.Visits - report.AllTime.Bots, err
+			case v.byTime():
+				return report.Visits, err
+			default:
+				return report.Details.Visits, err
+			}
+		},
+	}
 }
 
 func (v *visitsShow) read(ctx context.Context, c *client.Client, keys []string) (client.VisitReport, error) {
@@ -199,10 +203,14 @@ func (v *visitsShow) draw(t *display.Table, report client.VisitReport) {
 	t.Row("total", report.Visits)
 }
 
-var unknownElsewhere = omission{unit: "visit", withoutLinks: true, count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
-	report, err := c.UnknownVisits(ctx, client.VisitQuery{Last: 1})
-	return report.AllTime.Visits, err
-}}
+var unknownElsewhere = omission{
+	unit:         "visit",
+	withoutLinks: true,
+	count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
+		report, err := c.UnknownVisits(ctx, client.VisitQuery{Last: 1})
+		return report.AllTime.Visits, err
+	},
+}
 
 func newVisitsDelete(f *remote.Flags) *cobra.Command {
 	var unknown bool
@@ -230,7 +238,9 @@ func newVisitsDelete(f *remote.Flags) *cobra.Command {
 			if unknown {
 				defer unknownElsewhere.note(ctx, s)
 			}
-			return s.Out.Print(map[string]int{"deleted": deleted}, func(t *display.Table) { t.Row("deleted", display.Plural(deleted, "visit")) })
+			return s.Out.Print(map[string]int{"deleted": deleted}, func(t *display.Table) {
+				t.Row("deleted", display.Plural(deleted, "visit"))
+			})
 		}),
 	}
 	cmd.Flags().BoolVar(&unknown, "unknown", false, "delete the visits to keys without a link")

@@ -102,7 +102,8 @@ func (r *linkReport) print(s *remote.Session, pages visitedPages) error {
 		}
 		noteRange(s.Stderr, last.Since, last.Before, last.Zone, last.WithoutBots)
 	}
-	if noteApproximate(s.Stderr, approximate); last.Unranked > 0 {
+	noteApproximate(s.Stderr, approximate)
+	if last.Unranked > 0 {
 		fmt.Fprintf(s.Stderr, "links with up to %s may be missing; 'kgs visits links' has all\n", display.Plural(last.Unranked, "visit"))
 	}
 	return nil

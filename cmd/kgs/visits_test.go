@@ -57,7 +57,8 @@ func TestVisitsCommands(t *testing.T) {
 		var out clitest.Buffer
 		before := len(seen.String())
 		kgs.RunIO(t.Context(), strings.Fields("visits "+tt.args+" --addr "+node.URL), nil, &out, &out)
-		if request := seen.String()[before:]; request != tt.request || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), tt.output) {
+		if request := seen.String()[before:]; request != tt.request ||
+			!strings.Contains(strings.Join(strings.Fields(out.String()), " "), tt.output) {
 			t.Errorf("%s: %s\n%s", tt.args, request, &out)
 		}
 	}

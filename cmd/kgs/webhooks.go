@@ -169,8 +169,13 @@ func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 			w.Headers = map[string]string{}
 		}
 		return s.UpdateWebhook(ctx, args[0], client.WebhookChanges{
-			URL: ifGiven(cmd.Flags(), "url", &w.URL), Name: ifGiven(cmd.Flags(), "name", &w.Name), Domain: ifGiven(cmd.Flags(), "domain", &w.Domain),
-			Events: w.Events, VisitsInterval: w.VisitsInterval, BatchSize: w.BatchSize, Headers: w.Headers,
+			URL:            ifGiven(cmd.Flags(), "url", &w.URL),
+			Name:           ifGiven(cmd.Flags(), "name", &w.Name),
+			Domain:         ifGiven(cmd.Flags(), "domain", &w.Domain),
+			Events:         w.Events,
+			VisitsInterval: w.VisitsInterval,
+			BatchSize:      w.BatchSize,
+			Headers:        w.Headers,
 		})
 	}))
 	cmd.Args = cobra.MatchAll(cmd.Args, func(cmd *cobra.Command, _ []string) error {

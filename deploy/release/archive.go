@@ -39,7 +39,10 @@ func readTree(dir string) (tree, error) {
 		if err != nil {
 			return &fs.PathError{Op: "read", Path: dir, Err: err}
 		}
-		if entry.IsDir() || strings.Contains("/"+name, "/.") || strings.HasSuffix(name, "~") || strings.HasSuffix(name, ".pyc") {
+		if entry.IsDir() ||
+			strings.Contains("/"+name, "/.") ||
+			strings.HasSuffix(name, "~") ||
+			strings.HasSuffix(name, ".pyc") {
 			return nil
 		}
 		data, err := fs.ReadFile(files, name)
@@ -88,7 +91,14 @@ func (t tree) tarGzip(modified time.Time) ([]byte, error) {
 	w := tar.NewWriter(compressor)
 	for _, name := range t.names() {
 		f := t[name]
-		header := &tar.Header{Name: name, Size: int64(len(f.data)), Mode: f.mode, Uid: f.owner, Gid: f.owner, ModTime: modified}
+		header := &tar.Header{
+			Name:    name,
+			Size:    int64(len(f.data)),
+			Mode:    f.mode,
+			Uid:     f.owner,
+			Gid:     f.owner,
+			ModTime: modified,
+		}
 		if err := w.WriteHeader(header); err != nil {
 			return nil, err
 		}

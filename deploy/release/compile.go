@@ -125,7 +125,9 @@ func (r *release) collectLicenses(p platform) (tree, error) {
 		if err != nil {
 			return nil, err
 		}
-		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return e.IsDir() || !licenseFile.MatchString(e.Name()) })
+		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
+			return e.IsDir() || !licenseFile.MatchString(e.Name())
+		})
 		if len(entries) == 0 {
 			return nil, fmt.Errorf("%s has no file that matches %s: check whether kgs may contain it", module, licenseFile)
 		}

@@ -45,8 +45,10 @@ func imageConfig(v version) v1.Config {
 		ExposedPorts: map[string]struct{}{"8080/tcp": {}, "9080/tcp": {}},
 		// A node without a leader still redirects, so it must not be restarted or bypassed.
 		Healthcheck: &v1.HealthConfig{
-			Test:     []string{"CMD", "/kgs", "health", "--redirects"},
-			Interval: 5 * time.Second, Timeout: 5 * time.Second, StartPeriod: time.Minute,
+			Test:        []string{"CMD", "/kgs", "health", "--redirects"},
+			Interval:    5 * time.Second,
+			Timeout:     5 * time.Second,
+			StartPeriod: time.Minute,
 		},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":       "kgs",
@@ -87,13 +89,19 @@ func (r *release) writeImage(p program) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(root)), nil })
+	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
+		return io.NopCloser(bytes.NewReader(root)), nil
+	})
 	if err != nil {
 		return "", err
 	}
 	created := v1.Time{Time: r.time}
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
-		OS: p.os, Architecture: p.arch, Created: created, Config: imageConfig(r.version), RootFS: v1.RootFS{Type: "layers"},
+		OS:           p.os,
+		Architecture: p.arch,
+		Created:      created,
+		Config:       imageConfig(r.version),
+		RootFS:       v1.RootFS{Type: "layers"},
 	})
 	if err != nil {
 		return "", err

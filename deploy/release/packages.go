@@ -82,8 +82,10 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 	}
 	defer os.RemoveAll(dir)
 	staged := tree{
-		"reload.sh": plain([]byte(reloadScript)), "stop.sh": plain([]byte(stopScript)),
-		"postinst": plain([]byte(debInstallScript)), "postrm": plain([]byte(debRemoveScript)),
+		"reload.sh": plain([]byte(reloadScript)),
+		"stop.sh":   plain([]byte(stopScript)),
+		"postinst":  plain([]byte(debInstallScript)),
+		"postrm":    plain([]byte(debRemoveScript)),
 	}
 	maps.Copy(staged, usr)
 	for name, f := range staged {
@@ -116,9 +118,18 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 
 func (r *release) packageInfo(arch, dir string) *nfpm.Info {
 	info := &nfpm.Info{
-		Name: "kgs", Arch: arch, Version: r.version.numbers, Prerelease: r.version.pre, VersionMetadata: r.version.build, MTime: r.time,
-		Section: "net", Description: description, Homepage: homepage, License: license,
-		Maintainer: "The kgs authors <" + homepage + "/issues>", DisableGlobbing: true,
+		Name:            "kgs",
+		Arch:            arch,
+		Version:         r.version.numbers,
+		Prerelease:      r.version.pre,
+		VersionMetadata: r.version.build,
+		MTime:           r.time,
+		Section:         "net",
+		Description:     description,
+		Homepage:        homepage,
+		License:         license,
+		Maintainer:      "The kgs authors <" + homepage + "/issues>",
+		DisableGlobbing: true,
 	}
 	info.Recommends = []string{"ca-certificates"} // for ACME, sign-in, webhooks and S3
 	reload := filepath.Join(dir, "reload.sh")
@@ -132,7 +143,12 @@ func (r *release) packageInfo(arch, dir string) *nfpm.Info {
 // contents lists what a package installs. The files of usr are in dir.
 func contents(dir string, usr tree, debian bool) files.Contents {
 	list := files.Contents{
-		{Source: filepath.Join(dir, settingsFile), Destination: "/etc/kgs/kgs.yaml", Type: files.TypeConfigNoReplace, FileInfo: &files.ContentFileInfo{Mode: 0o644}},
+		{
+			Source:      filepath.Join(dir, settingsFile),
+			Destination: "/etc/kgs/kgs.yaml",
+			Type:        files.TypeConfigNoReplace,
+			FileInfo:    &files.ContentFileInfo{Mode: 0o644},
+		},
 		{Destination: "/etc/kgs/tls", Type: files.TypeDir, FileInfo: &files.ContentFileInfo{Mode: 0o700}}, // for root alone, see kgs.service
 	}
 	if debian {
@@ -144,7 +160,9 @@ func contents(dir string, usr tree, debian bool) files.Contents {
 			destination = "/usr/share/zsh/vendor-completions/_kgs" // Debian's zsh searches only there
 		}
 		list = append(list, &files.Content{
-			Source: filepath.Join(dir, name), Destination: destination, FileInfo: &files.ContentFileInfo{Mode: fs.FileMode(usr[name].mode)},
+			Source:      filepath.Join(dir, name),
+			Destination: destination,
+			FileInfo:    &files.ContentFileInfo{Mode: fs.FileMode(usr[name].mode)},
 		})
 	}
 	return list

@@ -99,7 +99,9 @@ func TestPackagesOfAllPlatforms(t *testing.T) {
 		t.Errorf("kgs.exe is %q, %v", got, err)
 	}
 	mac, err := exec.Command("tar", "-tzf", filepath.Join(r.dir, "kgs_1.2.0-rc.1_darwin_arm64.tar.gz")).Output()
-	if err != nil || !bytes.Contains(mac, []byte("kgs-1.2.0-rc.1/bin/kgs\n")) || bytes.Contains(mac, []byte("systemd")) {
+	if err != nil ||
+		!bytes.Contains(mac, []byte("kgs-1.2.0-rc.1/bin/kgs\n")) ||
+		bytes.Contains(mac, []byte("systemd")) {
 		t.Errorf("the archive for macOS contains\n%s%v", mac, err)
 	}
 	if got, err := exec.Command("dpkg-deb", "-f", filepath.Join(r.dir, "kgs_1.2.0-rc.1_arm64.deb"), "Version").Output(); err == nil && string(got) != "1.2.0~rc.1\n" {

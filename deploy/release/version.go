@@ -29,7 +29,9 @@ func parseVersion(described string, committed time.Time) (version, error) {
 	}
 	v := version{described: described, numbers: "0.0.0", build: committed.UTC().Format("20060102150405.") + described}
 	if m := tagged.FindStringSubmatch(described); m != nil {
-		v.numbers, v.pre, v.build = m[1], m[2], m[3]
+		v.numbers = m[1]
+		v.pre = m[2]
+		v.build = m[3]
 		if v.pre == "dirty" { // git's suffix, which comes after the release
 			v.pre, v.build = "", strings.TrimSuffix("dirty."+v.build, ".")
 		}

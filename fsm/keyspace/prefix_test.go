@@ -68,7 +68,8 @@ func TestCheckCharacterFindsMistakes(t *testing.T) {
 		swapped := append([]byte(nil), key...)
 		swapped[at], swapped[at+1] = key[at+1], key[at]
 		ends := s.Alphabet[:1] + s.Alphabet[len(s.Alphabet)-1:]
-		known := key[at] == key[at+1] || strings.IndexByte(ends, key[at]) >= 0 && strings.IndexByte(ends, key[at+1]) >= 0
+		known := key[at] == key[at+1] ||
+			strings.IndexByte(ends, key[at]) >= 0 && strings.IndexByte(ends, key[at+1]) >= 0
 		if _, ok := p.Position(string(swapped)); ok != known {
 			t.Fatalf("%s was taken for %s: %v", swapped, key, ok)
 		}
@@ -89,8 +90,13 @@ func TestSpacesThatDoNotMeet(t *testing.T) {
 		alphabet := rapid.SampledFrom([]string{digits, "0123456789abcdef", "abcdefghijklmnop", "ABCDEFGHIJKLMNOPQRSTUVWXYZ", Base62})
 		affix := rapid.SampledFrom([]string{"", "", "a", "0", "V-", "ab"})
 		draw := func() Space {
-			return Space{Alphabet: alphabet.Draw(t, "alphabet"), Length: rapid.IntRange(6, 8).Draw(t, "length"),
-				Prefix: affix.Draw(t, "prefix"), Check: rapid.Bool().Draw(t, "check"), CaseInsensitive: rapid.Bool().Draw(t, "either case")}
+			return Space{
+				Alphabet:        alphabet.Draw(t, "alphabet"),
+				Length:          rapid.IntRange(6, 8).Draw(t, "length"),
+				Prefix:          affix.Draw(t, "prefix"),
+				Check:           rapid.Bool().Draw(t, "check"),
+				CaseInsensitive: rapid.Bool().Draw(t, "either case"),
+			}
 		}
 		a, b := draw(), draw()
 		if a.hasUpper() && a.hasLower() {
@@ -195,14 +201,18 @@ func TestKeysInEitherCase(t *testing.T) {
 		pos := rapid.Uint64Range(0, p.Size()-1).Draw(t, "pos")
 		key := string(p.AppendKey(nil, pos))
 		written := inOtherCases(t, key)
-		if at, ok := p.Position(written); s.CaseInsensitive && (!ok || at != pos || p.Fault(written) != "" || !s.Contains(written)) {
+		if at, ok := p.Position(written); s.CaseInsensitive &&
+			(!ok || at != pos || p.Fault(written) != "" || !s.Contains(written)) {
 			t.Fatalf("%+v: %s, for %s, is at %d, %v, want %d; fault %q", s, written, key, at, ok, pos, p.Fault(written))
 		} else if !s.CaseInsensitive && ok && at == pos && written != key {
 			t.Fatalf("%+v: %s and %s are both at %d", s, written, key, pos)
 		}
 		for i, c := range []byte(key) { // one letter in the other case
 			other := key[:i] + string(c^0x20) + key[i+1:]
-			if canonical, ok := p.Canonical(other); s.CaseInsensitive && 'a' <= c|0x20 && c|0x20 <= 'z' && (!ok || canonical != key) {
+			if canonical, ok := p.Canonical(other); s.CaseInsensitive &&
+				'a' <= c|0x20 &&
+				c|0x20 <= 'z' &&
+				(!ok || canonical != key) {
 				t.Fatalf("%+v: %s, for %s, is canonical %q, %v", s, other, key, canonical, ok)
 			}
 		}

@@ -12,7 +12,9 @@ type treeRows[V any] struct {
 func (t *treeRows[V]) Floor(pos uint64) (run Run, v V, ok bool) {
 	t.calls++
 	t.tree.Descend(pos, func(_ uint64, row tableRow[V]) bool {
-		run, v, ok = row.Run, row.value, true
+		run = row.Run
+		v = row.value
+		ok = true
 		return false
 	})
 	return run, v, ok
@@ -21,7 +23,9 @@ func (t *treeRows[V]) Floor(pos uint64) (run Run, v V, ok bool) {
 func (t *treeRows[V]) Ceil(pos uint64) (run Run, v V, ok bool) {
 	t.calls++
 	t.tree.Ascend(pos, func(_ uint64, row tableRow[V]) bool {
-		run, v, ok = row.Run, row.value, true
+		run = row.Run
+		v = row.value
+		ok = true
 		return false
 	})
 	return run, v, ok

@@ -65,7 +65,10 @@ func checkCut(t *rapid.T, table Table[int], rows *treeRows[int], m model[int]) {
 	var asked []int
 	var got bool
 	expectCalls(t, callsOf(rows, func() {
-		got = table.Cut(r, func(v int) bool { asked = append(asked, v); return accept(v) })
+		got = table.Cut(r, func(v int) bool {
+			asked = append(asked, v)
+			return accept(v)
+		})
 	}), 2*touched+1)
 	if got != want {
 		t.Fatalf("Cut(%v) = %v, want %v", r, got, want)

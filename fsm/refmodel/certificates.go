@@ -42,22 +42,37 @@ func (m *Model) changeCertificates(op *pb.ChangeCertificates) *pb.Result {
 	case !holds && (lock == nil || op.Holder == 0 || lock.Revision != old.GetRevision()):
 		return code(pb.Code_CERTIFICATES_LOCKED)
 	case lock != nil:
-		return m.setCertificateRow(certLock, "", &pb.CertificateLock{Holder: op.Holder * count(!lock.Release), Node: lock.Node,
-			Revision: old.GetRevision() + 1, Time: m.time, RestedAt: cmp.Or(lock.RestedAt, old.GetRestedAt())}, true, 1)
+		return m.setCertificateRow(certLock, "", &pb.CertificateLock{
+			Holder:   op.Holder * count(!lock.Release),
+			Node:     lock.Node,
+			Revision: old.GetRevision() + 1,
+			Time:     m.time,
+			RestedAt: cmp.Or(lock.RestedAt, old.GetRestedAt()),
+		}, true, 1)
 	case put.GetName() != "":
 		return m.setCertificateRow(certIssued, put.Name, put, put.Directory != "", 4000)
 	case file.GetPath() != "":
-		if keys := m.certificateKeys(certFile); len(keys) == 64 && len(file.Data) > 0 && !slices.Contains(keys, certFile+file.Path) {
+		if keys := m.certificateKeys(certFile); len(keys) == 64 &&
+			len(file.Data) > 0 &&
+			!slices.Contains(keys, certFile+file.Path) {
 			written := func(key string) uint64 { return m.Certificates[key].(*pb.CertificateFile).Index }
-			delete(m.Certificates, slices.MinFunc(keys, func(a, b string) int { return cmp.Compare(written(a), written(b)) }))
+			delete(m.Certificates, slices.MinFunc(keys, func(a, b string) int {
+				return cmp.Compare(written(a), written(b))
+			}))
 		}
-		return m.setCertificateRow(certFile, file.Path, &pb.CertificateFile{Path: file.Path, Data: file.Data, Index: m.index}, len(file.Data) > 0, 64)
+		return m.setCertificateRow(certFile, file.Path, &pb.CertificateFile{
+			Path:  file.Path,
+			Data:  file.Data,
+			Index: m.index,
+		}, len(file.Data) > 0, 64)
 	}
 	return code(pb.Code_INVALID)
 }
 
 func (m *Model) certificateKeys(kind string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.Certificates)), func(key string) bool { return !strings.HasPrefix(key, kind) })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.Certificates)), func(key string) bool {
+		return !strings.HasPrefix(key, kind)
+	})
 }
 
 func (m *Model) setCertificateRow(kind, name string, row proto.Message, keep bool, limit int) *pb.Result {

@@ -27,7 +27,9 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 	if r.Count = uint64(records - len(m.Records)); r.Count == setClockWork/rewritten {
 		return r
 	}
-	m.State.Clock, m.State.DueBy, m.State.DueNext = now, min(m.State.DueBy, now), min(m.State.DueNext, now)
+	m.State.Clock = now
+	m.State.DueBy = min(m.State.DueBy, now)
+	m.State.DueNext = min(m.State.DueNext, now)
 	r.Count = 0
 	left := setClockWork
 	may := func() bool {
@@ -96,7 +98,10 @@ func stampedAt(link *pb.Link, now int64) *pb.Link {
 	to := proto.CloneOf(link)
 	to.CreatedAt, to.UpdatedAt = min(link.CreatedAt, now), min(link.UpdatedAt, now)
 	for _, stamp := range []int64{link.CreatedAt, link.UpdatedAt} {
-		if stamp > now && link.ExpiresAt > stamp && link.ExpiresAt%second != 0 && link.ExpiresAt%second == stamp%second {
+		if stamp > now &&
+			link.ExpiresAt > stamp &&
+			link.ExpiresAt%second != 0 &&
+			link.ExpiresAt%second == stamp%second {
 			to.ExpiresAt = now + link.ExpiresAt - stamp
 		}
 	}

@@ -43,7 +43,10 @@ func (m *Model) codesOf(name string) *Codes {
 	}
 	if m.Codes[name] == nil {
 		m.Codes[name] = &Codes{
-			Takes: map[uint64]*pb.Take{}, Issued: map[string]uint64{}, Revoked: map[string]bool{}, Redemptions: map[string]map[string]*pb.Redemption{},
+			Takes:       map[uint64]*pb.Take{},
+			Issued:      map[string]uint64{},
+			Revoked:     map[string]bool{},
+			Redemptions: map[string]map[string]*pb.Redemption{},
 		}
 	}
 	return m.Codes[name]
@@ -69,7 +72,9 @@ func (m *Model) refuseCodes(name string) *pb.Result {
 func (s *Space) allowedKeys(from, to uint64) (keys []string) {
 	for pos := from; pos < to; pos++ {
 		key := string(s.Perm.AppendKey(nil, pos))
-		if !slices.ContainsFunc(s.Row.Blocklist, func(word string) bool { return strings.Contains(strings.ToLower(key), word) }) {
+		if !slices.ContainsFunc(s.Row.Blocklist, func(word string) bool {
+			return strings.Contains(strings.ToLower(key), word)
+		}) {
 			keys = append(keys, key)
 		}
 	}
@@ -107,7 +112,9 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	}
 	c := m.codesOf(s.Row.Name)
 	take.Id = max(c.LastTake+1, uint64(now)*1000)
-	c.LastTake, c.Takes[take.Id], r.Take = take.Id, take, take.Id
+	c.LastTake = take.Id
+	c.Takes[take.Id] = take
+	r.Take = take.Id
 	if m.since(13) {
 		r.ExpiresAt = take.ExpiresAt
 	}
@@ -123,7 +130,8 @@ var lookAlikes = strings.NewReplacer("-", "", "O", "0", "o", "0", "I", "1", "i",
 func (s *Space) meant(text string) string {
 	if row := s.Row; strings.EqualFold(row.Alphabet, keyspace.Alphabets["crockford32"]) {
 		prefix, typed := lookAlikes.Replace(row.Prefix), lookAlikes.Replace(text)
-		if start := typed[:min(len(prefix), len(typed))]; start == prefix || row.CaseInsensitive && strings.EqualFold(start, prefix) {
+		if start := typed[:min(len(prefix), len(typed))]; start == prefix ||
+			row.CaseInsensitive && strings.EqualFold(start, prefix) {
 			text = row.Prefix + typed[len(prefix):]
 		}
 	}
@@ -179,7 +187,9 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 		return refused
 	}
 	named := op.Action == pb.ChangeCode_REDEEM || op.Action == pb.ChangeCode_UNDO
-	if !named && op.Action != pb.ChangeCode_REVOKE || named != (op.Reference != "") || len(op.Reference) > maxReference {
+	if !named && op.Action != pb.ChangeCode_REVOKE ||
+		named != (op.Reference != "") ||
+		len(op.Reference) > maxReference {
 		return code(pb.Code_INVALID)
 	}
 	key := ""
@@ -206,7 +216,12 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 		}
 	case op.Action == pb.ChangeCode_UNDO:
 		if r.GetUndoneAt() == 0 {
-			c.put(key, op.Reference, &pb.Redemption{Time: r.GetTime(), UsesLeft: r.GetUsesLeft(), Index: r.GetIndex(), UndoneAt: now})
+			c.put(key, op.Reference, &pb.Redemption{
+				Time:     r.GetTime(),
+				UsesLeft: r.GetUsesLeft(),
+				Index:    r.GetIndex(),
+				UndoneAt: now,
+			})
 		}
 		change.Time, change.UsesLeft = r.GetTime(), c.usesLeft(key)
 	case r.GetUndoneAt() != 0:
@@ -281,14 +296,18 @@ func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
 func (c *Codes) add(theirs *Codes) (isNew bool) {
 	for id, take := range theirs.Takes {
 		if c.Takes[id] == nil {
-			c.Takes[id], c.LastTake, isNew = proto.CloneOf(take), max(c.LastTake, id), true
+			c.Takes[id] = proto.CloneOf(take)
+			c.LastTake = max(c.LastTake, id)
+			isNew = true
 		}
 		own := c.Takes[id]
 		if own.RevokedAt == 0 && take.RevokedAt != 0 {
 			own.RevokedAt, isNew = take.RevokedAt, true
 		}
 		if own.UpdatedAt < take.UpdatedAt {
-			own.ExpiresAt, own.UpdatedAt, isNew = take.ExpiresAt, take.UpdatedAt, true
+			own.ExpiresAt = take.ExpiresAt
+			own.UpdatedAt = take.UpdatedAt
+			isNew = true
 		}
 	}
 	maps.Copy(c.Issued, theirs.Issued)

@@ -119,7 +119,8 @@ func (l *loader) codeRow(name string, kind byte, key, value []byte, stored deriv
 			return errors.New("it is not in used_keys")
 		}
 	case 4:
-		if stored.add(use.Redemptions, "uses of", codeAt(key)); use.Revoked {
+		stored.add(use.Redemptions, "uses of", codeAt(key))
+		if use.Revoked {
 			c.Revoked[codeAt(key)] = true
 		}
 	case 5:

@@ -190,7 +190,9 @@ func (s *Space) nextUnused(pos, missing uint64) uint64 {
 		case row.HighWaterMark < size:
 			s.generateUpTo(row.HighWaterMark + s.generatable(max(missing, min(10_000_000, size/100))))
 		case row.Cursor > 0:
-			row.Cursor, row.Reached, pos = 0, 0, s.first
+			row.Cursor = 0
+			row.Reached = 0
+			pos = s.first
 		default:
 			return size
 		}

@@ -38,7 +38,14 @@ func (m *Model) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Re
 		return &pb.Result{Restore: m.Job().Request.Restore}
 	}
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
-	m.Jobs = slices.Insert(m.Jobs, 0, &pb.RestoreJob{Request: proto.CloneOf(op), Idempotency: key, Leader: m.node, Index: m.index, Term: m.term, Time: m.State.Clock})
+	m.Jobs = slices.Insert(m.Jobs, 0, &pb.RestoreJob{
+		Request:     proto.CloneOf(op),
+		Idempotency: key,
+		Leader:      m.node,
+		Index:       m.index,
+		Term:        m.term,
+		Time:        m.State.Clock,
+	})
 	if m.since(7) {
 		m.Jobs[0].NextLease = m.State.NextLease
 	}
@@ -63,7 +70,10 @@ func (m *Model) abortRestore(op *pb.AbortRestore) *pb.Result {
 // endJob ends the running job, if there is one.
 func (m *Model) endJob(restored *pb.Restored, failure pb.RestoreJob_Failure) {
 	if job := m.Job(); job != nil {
-		job.EndIndex, job.EndTime, job.Restored, job.Failure = m.index, m.State.Clock, restored, failure
+		job.EndIndex = m.index
+		job.EndTime = m.State.Clock
+		job.Restored = restored
+		job.Failure = failure
 		m.Staged = nil
 	}
 }

@@ -32,8 +32,15 @@ func singly(groups []*pb.VisitGroup) (all []*pb.VisitGroup, ok bool) {
 		}
 		for i := range g.Keys {
 			all = append(all, &pb.VisitGroup{
-				Quarter: g.Quarter, Bot: g.Bot, Country: g.Country, Referrer: g.Referrer, Browser: g.Browser, System: g.System,
-				Keys: g.Keys[i : i+1], Counts: g.Counts[i : i+1], Latest: g.Latest[i : i+1],
+				Quarter:  g.Quarter,
+				Bot:      g.Bot,
+				Country:  g.Country,
+				Referrer: g.Referrer,
+				Browser:  g.Browser,
+				System:   g.System,
+				Keys:     g.Keys[i : i+1],
+				Counts:   g.Counts[i : i+1],
+				Latest:   g.Latest[i : i+1],
 			})
 		}
 	}
@@ -44,7 +51,11 @@ func singly(groups []*pb.VisitGroup) (all []*pb.VisitGroup, ok bool) {
 func (m *Model) perLink(groups []*pb.VisitGroup) (links []*pb.LinkVisits) {
 	sums := map[string]*pb.Visits{}
 	for _, g := range groups {
-		v := cmp.Or(sums[g.Keys[0]], &pb.Visits{Referrers: map[string]uint64{}, Browsers: map[string]uint64{}, Systems: map[string]uint64{}})
+		v := cmp.Or(sums[g.Keys[0]], &pb.Visits{
+			Referrers: map[string]uint64{},
+			Browsers:  map[string]uint64{},
+			Systems:   map[string]uint64{},
+		})
 		sums[g.Keys[0]] = v
 		v.Visits += g.Counts[0]
 		v.Last = max(v.Last, int64(g.Quarter)*15*minute+int64(g.Latest[0]))
@@ -111,7 +122,9 @@ func (m *Model) foldVisits(op *pb.FoldVisits) *pb.Result {
 	var taken []*pb.VisitGroup
 	var last *journalRow
 	for links := map[string]bool{}; len(m.journal) > 0 && len(links) < int(op.Links) && len(taken) < 16*int(op.Links); {
-		at := max(0, slices.IndexFunc(m.journal, func(r journalRow) bool { return last != nil && r.shard == last.shard && r.restored == last.restored }))
+		at := max(0, slices.IndexFunc(m.journal, func(r journalRow) bool {
+			return last != nil && r.shard == last.shard && r.restored == last.restored
+		}))
 		if last != nil && last.restored != m.journal[at].restored {
 			break
 		}
@@ -186,7 +199,8 @@ func (l *loader) visitJournal() error {
 	for _, count := range l.Unfolded() {
 		visits += count
 	}
-	if first := append(numbers, head.Next)[0]; err == nil && (head.First != first || head.Bytes != bytes || head.Visits != visits) {
+	if first := append(numbers, head.Next)[0]; err == nil &&
+		(head.First != first || head.Bytes != bytes || head.Visits != visits) {
 		err = fmt.Errorf("the journal starts at %d and has %d visits in %d bytes, but its head is %v", first, visits, bytes, head)
 	}
 	return err
@@ -197,7 +211,9 @@ func diffJournal(got, want *Model) error {
 		return fmt.Errorf("last batches of visits %v, want %v", got.batches, want.batches)
 	}
 	same := func(a, b journalRow) bool {
-		return a.shard == b.shard && a.restored == b.restored && proto.Equal(&pb.JournalRow{Groups: a.visits}, &pb.JournalRow{Groups: b.visits})
+		return a.shard == b.shard &&
+			a.restored == b.restored &&
+			proto.Equal(&pb.JournalRow{Groups: a.visits}, &pb.JournalRow{Groups: b.visits})
 	}
 	if !slices.EqualFunc(got.journal, want.journal, same) {
 		return fmt.Errorf("journal of visits %v, want %v", got.journal, want.journal)

@@ -53,7 +53,8 @@ func (s *Space) jump(random, term uint64, version uint32) {
 		}
 		fits := row.Unused+distance < length
 		switch {
-		case version < 8 || s.fewRuns(start, passed+1) && (fits || s.fewRuns(row.Reached, row.Unused+distance+1-length)):
+		case version < 8 ||
+			s.fewRuns(start, passed+1) && (fits || s.fewRuns(row.Reached, row.Unused+distance+1-length)):
 			row.Reached = ring[(uint64(at)+distance)%length]
 		case fits:
 			row.Reached = row.HighWaterMark + distance

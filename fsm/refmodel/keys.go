@@ -153,7 +153,8 @@ func (m *Model) generate(op *pb.Generate) *pb.Result {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
 	more := m.endQuarantine(s)
-	if m.claim(s); s.Row.ClaimFrom != "" {
+	m.claim(s)
+	if s.Row.ClaimFrom != "" {
 		return code(pb.Code_OK)
 	}
 	ahead := s.Perm.Size() - s.Row.HighWaterMark
@@ -251,7 +252,9 @@ func (s *Space) handedOut(term, n uint64) {
 	t := cmp.Or(s.Row.Tally, &pb.Tally{})
 	if term != s.Row.BufferTerm {
 		s.Row.Lost += s.Row.Buffered
-		s.Row.BufferTerm, s.Row.Buffered, t.HandedOut = term, 0, 0
+		s.Row.BufferTerm = term
+		s.Row.Buffered = 0
+		t.HandedOut = 0
 	}
 	t.HandedOut += n
 	s.Row.Buffered -= min(n, s.Row.Buffered)
@@ -334,9 +337,14 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	positions := map[uint64]bool{}
 	for _, key := range op.Keys {
 		pos, ok := s.Perm.Position(key)
-		may := ok && pos >= s.Row.Floor && (s.Row.Standalone || !m.hadLink(m.folded(key))) && grantedTo(grants, pos, s.Used(pos))
+		may := ok &&
+			pos >= s.Row.Floor &&
+			(s.Row.Standalone || !m.hadLink(m.folded(key))) &&
+			grantedTo(grants, pos, s.Used(pos))
 		if may && m.since(6) {
-			may = !slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= s.Used(pos).Index })
+			may = !slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool {
+				return r.Index >= s.Used(pos).Index
+			})
 		}
 		if !may && op.Partly {
 			continue

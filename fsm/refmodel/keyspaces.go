@@ -22,7 +22,13 @@ const (
 const keyChars = "-0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz"
 
 func described(row *pb.Keyspace) keyspace.Space {
-	return keyspace.Space{Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive}
+	return keyspace.Space{
+		Alphabet:        row.Alphabet,
+		Length:          int(row.Length),
+		Prefix:          row.Prefix,
+		Check:           row.Check,
+		CaseInsensitive: row.CaseInsensitive,
+	}
 }
 
 // spaceOf returns the key space row with an id.
@@ -44,8 +50,22 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	if name == "" || len(name) > maxName || strings.Trim(name, keyChars) != "" {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
-	row := &pb.Keyspace{Name: name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-		PermutationKey: given.PermutationKey, Id: m.State.NextKeyspace, CreatedAt: m.State.Clock, Grow: given.Grow, CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable, Restricted: given.Restricted, Standalone: given.Standalone}
+	row := &pb.Keyspace{
+		Name:            name,
+		Alphabet:        given.Alphabet,
+		Length:          given.Length,
+		Prefix:          given.Prefix,
+		Check:           given.Check,
+		PermutationKey:  given.PermutationKey,
+		Id:              m.State.NextKeyspace,
+		CreatedAt:       m.State.Clock,
+		Grow:            given.Grow,
+		CaseInsensitive: given.CaseInsensitive,
+		RequireReceipt:  given.RequireReceipt,
+		Redeemable:      given.Redeemable,
+		Restricted:      given.Restricted,
+		Standalone:      given.Standalone,
+	}
 	words, err := keyspace.CleanBlocklist(described(row), given.Blocklist)
 	if described(row).Validate() != nil || err != nil {
 		return code(pb.Code_INVALID_KEYSPACE)
@@ -53,7 +73,13 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	row.Blocklist = words
 	if all := m.Lengths(name); len(all) > 0 {
 		old, last := all[0].Row, m.Space(name).Row
-		if described(old) != described(row) || !slices.Equal(old.Blocklist, words) || row.Grow != nil && row.GetGrow() != mayGrow(last) || row.RequireReceipt && !last.RequireReceipt || row.Restricted && !last.Restricted || row.Redeemable != old.Redeemable || row.Standalone != old.Standalone {
+		if described(old) != described(row) ||
+			!slices.Equal(old.Blocklist, words) ||
+			row.Grow != nil && row.GetGrow() != mayGrow(last) ||
+			row.RequireReceipt && !last.RequireReceipt ||
+			row.Restricted && !last.Restricted ||
+			row.Redeemable != old.Redeemable ||
+			row.Standalone != old.Standalone {
 			return code(pb.Code_KEYSPACE_EXISTS)
 		}
 		mark := last.HighWaterMark + last.NextBurned
@@ -81,7 +107,8 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		row.PermutationKey = permutationKey(m.Spaces[0], row)
 	}
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
-	if err != nil || m.since(3) && op.Floor >= perm.Size() && (!mayGrow(row) || beyondAll(op.Floor, []*Space{newSpace(row, perm)}, m.Spaces)) {
+	if err != nil ||
+		m.since(3) && op.Floor >= perm.Size() && (!mayGrow(row) || beyondAll(op.Floor, []*Space{newSpace(row, perm)}, m.Spaces)) {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
 	row.ClaimFrom = claimStart(row)
@@ -145,8 +172,21 @@ func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 	}
 	mac := hmac.New(sha256.New, s.Row.PermutationKey)
 	mac.Write([]byte("one character more"))
-	row := &pb.Keyspace{Name: s.Row.Name, Alphabet: s.Row.Alphabet, Length: s.Row.Length + 1, Prefix: s.Row.Prefix, Check: s.Row.Check,
-		Blocklist: s.Row.Blocklist, Grow: s.Row.Grow, CaseInsensitive: s.Row.CaseInsensitive, RequireReceipt: s.Row.RequireReceipt, Redeemable: s.Row.Redeemable, Restricted: s.Row.Restricted, Standalone: s.Row.Standalone, PermutationKey: mac.Sum(nil)}
+	row := &pb.Keyspace{
+		Name:            s.Row.Name,
+		Alphabet:        s.Row.Alphabet,
+		Length:          s.Row.Length + 1,
+		Prefix:          s.Row.Prefix,
+		Check:           s.Row.Check,
+		Blocklist:       s.Row.Blocklist,
+		Grow:            s.Row.Grow,
+		CaseInsensitive: s.Row.CaseInsensitive,
+		RequireReceipt:  s.Row.RequireReceipt,
+		Redeemable:      s.Row.Redeemable,
+		Restricted:      s.Row.Restricted,
+		Standalone:      s.Row.Standalone,
+		PermutationKey:  mac.Sum(nil),
+	}
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
 	if err != nil {
 		return nil, pb.Code_INVALID_KEYSPACE
@@ -165,7 +205,8 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	if s == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
-	if op.Floor > 0 && !m.raiseFloor(m.Lengths(op.Keyspace), op.Floor, op.GetGrow() || op.Grow == nil && mayGrow(s.Row)) {
+	if op.Floor > 0 &&
+		!m.raiseFloor(m.Lengths(op.Keyspace), op.Floor, op.GetGrow() || op.Grow == nil && mayGrow(s.Row)) {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
 	if op.Grow != nil {
@@ -224,7 +265,9 @@ func patterns(row *pb.Keyspace) []string {
 }
 
 func meet(a, b *pb.Keyspace) bool {
-	return !a.Standalone && !b.Standalone && slices.EqualFunc(patterns(a), patterns(b), func(a, b string) bool { return strings.ContainsAny(a, b) })
+	return !a.Standalone && !b.Standalone && slices.EqualFunc(patterns(a), patterns(b), func(a, b string) bool {
+		return strings.ContainsAny(a, b)
+	})
 }
 
 func claimStart(row *pb.Keyspace) string {
@@ -243,7 +286,8 @@ func (m *Model) claim(s *Space) {
 	var keys []string
 	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
 		domain, _ := splitID(key)
-		if key >= s.Row.ClaimFrom && (s.Row.Prefix == "" || s.Row.CaseInsensitive || strings.HasPrefix(key, s.Row.Prefix) || domain != "") {
+		if key >= s.Row.ClaimFrom &&
+			(s.Row.Prefix == "" || s.Row.CaseInsensitive || strings.HasPrefix(key, s.Row.Prefix) || domain != "") {
 			keys = append(keys, key)
 		}
 	}

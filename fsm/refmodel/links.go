@@ -99,10 +99,17 @@ func strange(owner, as string) bool { return owner != "" && as != "" && owner !=
 
 func madeFrom(op *pb.CreateLink, at int64) *pb.Link {
 	link := proto.CloneOf(op.Link)
-	link.CreatedAt, link.UpdatedAt, link.DeletedAt, link.Alias = at, 0, 0, op.Alias != ""
-	link.Visits, link.Version, link.WasGenerated = 0, 0, false
+	link.CreatedAt = at
+	link.UpdatedAt = 0
+	link.DeletedAt = 0
+	link.Alias = op.Alias != ""
+	link.Visits = 0
+	link.Version = 0
+	link.WasGenerated = false
 	if h := op.History; h != nil {
-		link.UpdatedAt, link.Visits, link.WasGenerated = h.UpdatedAt, h.Visits, h.Generated && op.Alias != ""
+		link.UpdatedAt = h.UpdatedAt
+		link.Visits = h.Visits
+		link.WasGenerated = h.Generated && op.Alias != ""
 		if h.CreatedAt != 0 {
 			link.CreatedAt = h.CreatedAt
 		}
@@ -158,9 +165,18 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 		if _, own := splitID(key); m.since(6) && linkID(op.Domain, own) != key {
 			continue
 		}
-		does := has.DeletedAt == 0 && has.Url == want.Url && has.Owner == want.Owner && cmp.Or(has.Redirect, 302) == cmp.Or(want.Redirect, 302) &&
-			has.ExpiresAt == want.ExpiresAt && has.NotBefore == want.NotBefore && has.MaxVisits == want.MaxVisits && has.ForwardQuery == want.ForwardQuery
-		does = does && has.Paused == want.Paused && has.PasswordHash+want.PasswordHash == "" && proto.Equal(&pb.Link{Rules: has.Rules}, &pb.Link{Rules: want.Rules})
+		does := has.DeletedAt == 0 &&
+			has.Url == want.Url &&
+			has.Owner == want.Owner &&
+			cmp.Or(has.Redirect, 302) == cmp.Or(want.Redirect, 302) &&
+			has.ExpiresAt == want.ExpiresAt &&
+			has.NotBefore == want.NotBefore &&
+			has.MaxVisits == want.MaxVisits &&
+			has.ForwardQuery == want.ForwardQuery
+		does = does &&
+			has.Paused == want.Paused &&
+			has.PasswordHash+want.PasswordHash == "" &&
+			proto.Equal(&pb.Link{Rules: has.Rules}, &pb.Link{Rules: want.Rules})
 		for _, tag := range want.Tags {
 			does = does && slices.Contains(has.Tags, tag)
 		}
@@ -390,7 +406,8 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 		row := m.addToRow(key, add.Visits)
 		late := len(had) > 0 && row.Days[0] < had[0]
 		large := len(row.Days)+len(row.Hours)+len(row.Countries)+len(row.Referrers) > 32
-		if m.since(12) && (len(row.Days) > 2 && (late || large) || max(len(row.Referrers), len(row.Browsers), len(row.Systems)) > 128) {
+		if m.since(12) &&
+			(len(row.Days) > 2 && (late || large) || max(len(row.Referrers), len(row.Browsers), len(row.Systems)) > 128) {
 			m.addToRow(key+pastMark, splitOffPast(row))
 		}
 	}

@@ -72,7 +72,10 @@ func (l *loader) owners() error {
 
 func (l *loader) urls() error {
 	stored := map[string]bool{}
-	if err := each(l.rows, store.LinkURLs, nil, func(row, _ []byte) error { stored[string(row)] = true; return nil }); err != nil {
+	if err := each(l.rows, store.LinkURLs, nil, func(row, _ []byte) error {
+		stored[string(row)] = true
+		return nil
+	}); err != nil {
 		return err
 	}
 	return l.index(store.LinkURLs, func(key string, link *pb.Link) []string {

@@ -138,7 +138,12 @@ func (l *loader) sessions() error {
 		}
 		open := false
 		for _, a := range answers.Answers {
-			result := &pb.Result{Index: binary.BigEndian.Uint64(key[8:]), Term: answers.Term, Key: a.Key, Link: &pb.Link{CreatedAt: answers.Time}}
+			result := &pb.Result{
+				Index: binary.BigEndian.Uint64(key[8:]),
+				Term:  answers.Term,
+				Key:   a.Key,
+				Link:  &pb.Link{CreatedAt: answers.Time},
+			}
 			switch {
 			case a.Seq < s.Row.Answered: // its row still contains other answers
 				continue

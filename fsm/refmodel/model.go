@@ -61,18 +61,31 @@ type Model struct {
 // New returns the state before the first entry.
 func New() *Model {
 	return &Model{
-		State: &pb.ClusterState{NextLease: 1, NextKeyspace: 1},
-		Links: map[string]*pb.Link{}, Visits: map[string]*pb.Visits{}, Nodes: map[string]*pb.Node{}, Tokens: map[string]*pb.Token{},
-		Sessions: map[uint64]*Session{}, Records: map[string]*Record{}, Domains: map[string]*pb.Domain{},
-		Certificates: map[string]proto.Message{}, excluded: exclusions{},
+		State:        &pb.ClusterState{NextLease: 1, NextKeyspace: 1},
+		Links:        map[string]*pb.Link{},
+		Visits:       map[string]*pb.Visits{},
+		Nodes:        map[string]*pb.Node{},
+		Tokens:       map[string]*pb.Token{},
+		Sessions:     map[uint64]*Session{},
+		Records:      map[string]*Record{},
+		Domains:      map[string]*pb.Domain{},
+		Certificates: map[string]proto.Message{},
+		excluded:     exclusions{},
 	}
 }
 
 // Apply applies an entry. It returns a result without text for each command, or nil for a command that no
 // version supports. The model keeps parts of e, so the caller must not modify it.
 func (m *Model) Apply(index, term uint64, e *pb.Entry) []*pb.Result {
-	m.lastIndex, m.lastTerm, m.committed = m.index, m.term, e.CheckIndex
-	m.index, m.term, m.time, m.version, m.node, m.alone = index, term, e.Time, e.Version, e.Node, len(e.Commands) == 1
+	m.lastIndex = m.index
+	m.lastTerm = m.term
+	m.committed = e.CheckIndex
+	m.index = index
+	m.term = term
+	m.time = e.Time
+	m.version = e.Version
+	m.node = e.Node
+	m.alone = len(e.Commands) == 1
 	m.State.Clock = max(m.State.Clock, e.Time)
 	m.toMove = maxQuarantineRows
 	results := make([]*pb.Result, len(e.Commands))
@@ -208,7 +221,9 @@ func isForClient(c *pb.Command) bool {
 		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup:
 		return true
 	}
-	return c.GetLease().GetDirect() || c.GetRelease().GetUnseal() || c.GetLease().GetHandedOut()+c.GetRelease().GetHandedOut() > 0
+	return c.GetLease().GetDirect() ||
+		c.GetRelease().GetUnseal() ||
+		c.GetLease().GetHandedOut()+c.GetRelease().GetHandedOut() > 0
 }
 
 func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
@@ -226,8 +241,16 @@ func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
 			return code(pb.Code_INVALID)
 		}
 		names[row.Name] = true
-		row = &pb.Keyspace{Name: row.Name, Alphabet: row.Alphabet, Length: row.Length, Prefix: row.Prefix, Check: row.Check, PermutationKey: row.PermutationKey,
-			Id: uint32(i + 1), CreatedAt: m.State.Clock}
+		row = &pb.Keyspace{
+			Name:           row.Name,
+			Alphabet:       row.Alphabet,
+			Length:         row.Length,
+			Prefix:         row.Prefix,
+			Check:          row.Check,
+			PermutationKey: row.PermutationKey,
+			Id:             uint32(i + 1),
+			CreatedAt:      m.State.Clock,
+		}
 		spaces = append(spaces, newSpace(row, perm))
 	}
 	m.Spaces = spaces

@@ -28,7 +28,9 @@ func countLike(tokens map[string]*pb.Token, op *pb.CreateToken) (n int) {
 
 // endSessions leaves a person the nine newest sessions.
 func endSessions(tokens map[string]*pb.Token, name string) {
-	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(tokens)), func(id string) bool { return tokens[id].Person == "" || tokens[id].Name != name })
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(tokens)), func(id string) bool {
+		return tokens[id].Person == "" || tokens[id].Name != name
+	})
 	slices.SortStableFunc(ids, func(a, b string) int { return cmp.Compare(tokens[a].CreatedAt, tokens[b].CreatedAt) })
 	for _, id := range ids[:max(0, len(ids)-9)] {
 		delete(tokens, id)

@@ -75,7 +75,12 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 		s.Row.LeasedTo = mark
 		s.Row.Lost, s.Row.Buffered = s.Row.Lost+s.Row.Buffered, 0
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
-			Name: s.Row.Name, HighWaterMark: mark, Burned: s.Row.Used - used, Margin: mark - known, Left: size - mark, Length: lengthTold(s, op.Grow),
+			Name:          s.Row.Name,
+			HighWaterMark: mark,
+			Burned:        s.Row.Used - used,
+			Margin:        mark - known,
+			Left:          size - mark,
+			Length:        lengthTold(s, op.Grow),
 		})
 	}
 	return &pb.Result{Restored: told}

@@ -118,8 +118,13 @@ func (s *Session) forget(answered uint64) {
 
 // again reports whether the request may be retried once the cause of the refusal is fixed.
 func again(r *pb.Result) bool {
-	return r.Code == pb.Code_NOT_ENOUGH_UNUSED || r.Code == pb.Code_GENERATED_KEY_BOUND || r.Code == pb.Code_REDEMPTION_UNCONFIRMED ||
-		r.Code == pb.Code_NOT_STAGED || r.Code == pb.Code_NOT_STOPPED || r.Code == pb.Code_URLS_NOT_INDEXED || r.Code == pb.Code_ALIASES_NOT_CLAIMED
+	return r.Code == pb.Code_NOT_ENOUGH_UNUSED ||
+		r.Code == pb.Code_GENERATED_KEY_BOUND ||
+		r.Code == pb.Code_REDEMPTION_UNCONFIRMED ||
+		r.Code == pb.Code_NOT_STAGED ||
+		r.Code == pb.Code_NOT_STOPPED ||
+		r.Code == pb.Code_URLS_NOT_INDEXED ||
+		r.Code == pb.Code_ALIASES_NOT_CLAIMED
 }
 
 func (m *Model) tooMany() *pb.Result {
@@ -131,10 +136,13 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 		return m.execute(c)
 	}
 	key, session, seq := c.Idempotency.Key, c.Request.GetSession(), c.Request.GetSeq()
-	if old := m.Records[key]; m.since(12) && c.GetChangeCode() != nil && (old == nil || old.Print != string(c.Idempotency.Fingerprint)) {
+	if old := m.Records[key]; m.since(12) &&
+		c.GetChangeCode() != nil &&
+		(old == nil || old.Print != string(c.Idempotency.Fingerprint)) {
 		key += "\x02" + hex.EncodeToString(c.Idempotency.Fingerprint)
 	}
-	if old := m.Records[key]; old != nil && m.since(3) &&
+	if old := m.Records[key]; old != nil &&
+		m.since(3) &&
 		(old.Expires <= max(m.now(), m.sweepBy()) || len(old.Result.Grants) > 0 && old.Result.Index <= m.State.ReissuedTo) {
 		delete(m.Records, key)
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool { return e.key == key })
@@ -154,7 +162,8 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 		return m.execute(c)
 	}
 	full := m.full(c)
-	if full && (m.State.Version < 3 || c.GetDeleteLink() == nil && c.GetRevokeToken() == nil && c.GetChangeCode() == nil && c.GetRevokeTake() == nil) {
+	if full &&
+		(m.State.Version < 3 || c.GetDeleteLink() == nil && c.GetRevokeToken() == nil && c.GetChangeCode() == nil && c.GetRevokeTake() == nil) {
 		return m.tooMany()
 	}
 	r := m.execute(c)

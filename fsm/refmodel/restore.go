@@ -86,7 +86,15 @@ func readBackup(file []byte) *backup {
 	}
 	b.State.Links = b.header.Links
 	l := loader{b.Model, tables}
-	if l.spaces() != nil || l.used() != nil || l.exclusions() != nil || l.codes() != nil || l.links() != nil || l.visits() != nil || l.timelines() != nil || l.visitJournal() != nil || l.domains() != nil {
+	if l.spaces() != nil ||
+		l.used() != nil ||
+		l.exclusions() != nil ||
+		l.codes() != nil ||
+		l.links() != nil ||
+		l.visits() != nil ||
+		l.timelines() != nil ||
+		l.visitJournal() != nil ||
+		l.domains() != nil {
 		return nil
 	}
 	return b
@@ -111,7 +119,9 @@ func (m *Model) restoreBackup(op *pb.RestoreBackup) *pb.Result {
 		return code(pb.Code_INVALID)
 	case op.Term != m.term:
 		return code(pb.Code_NOT_STOPPED)
-	case m.Staged == nil || m.Staged.Row.Restore != op.Restore || m.Staged.Row.Parts != op.Parts, m.Job() != nil && !m.allStaged():
+	case m.Staged == nil ||
+		m.Staged.Row.Restore != op.Restore ||
+		m.Staged.Row.Parts != op.Parts, m.Job() != nil && !m.allStaged():
 		return code(pb.Code_NOT_STAGED)
 	}
 	r := m.restoreStaged(op)
@@ -208,7 +218,8 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 				if beyondAll(floorOf(s, op.Floor, op.Floors), lengths, spaces) {
 					return code(pb.Code_RESTORE_REFUSED)
 				}
-			} else if over := s.floor(lengths, floorOf(s, op.Floor, op.Floors)); (over > size && !(grows && named(s, op.Floors))) || over == size && !named(s, op.Floors) {
+			} else if over := s.floor(lengths, floorOf(s, op.Floor, op.Floors)); (over > size && !(grows && named(s, op.Floors))) ||
+				over == size && !named(s, op.Floors) {
 				return code(pb.Code_RESTORE_REFUSED)
 			}
 			if grows {
@@ -230,8 +241,15 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		if m.since(12) && !adopts && !ahead {
 			burnt.holdLeases(s)
 		}
-		trusted := !adopts && !ahead && !auto && floorOf(s, op.Floor, op.Floors) == 0 && theirs.Row.LeasedTo <= s.Row.LeasedTo
-		if m.Job() != nil && op.Jumps && trusted && (burnt.Row.ClaimFrom == "" || (&Model{Spaces: spaces}).Space(s.Row.Name) == s) {
+		trusted := !adopts &&
+			!ahead &&
+			!auto &&
+			floorOf(s, op.Floor, op.Floors) == 0 &&
+			theirs.Row.LeasedTo <= s.Row.LeasedTo
+		if m.Job() != nil &&
+			op.Jumps &&
+			trusted &&
+			(burnt.Row.ClaimFrom == "" || (&Model{Spaces: spaces}).Space(s.Row.Name) == s) {
 			burnt.spare(s, theirs)
 		}
 		if m.Job() != nil && op.Jumps && merges && s != theirs && (&Model{Spaces: spaces}).Space(s.Row.Name) == s {
@@ -245,7 +263,12 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			firstNew = slices.Min(burnt.skipped)
 		}
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
-			Name: s.Row.Name, Burned: burnt.Row.Used - theirs.Row.Used, HighWaterMark: firstNew, Margin: mark - known, Left: size - mark + burnt.Row.Skipped, Length: lengthTold(s, op.Grow),
+			Name:          s.Row.Name,
+			Burned:        burnt.Row.Used - theirs.Row.Used,
+			HighWaterMark: firstNew,
+			Margin:        mark - known,
+			Left:          size - mark + burnt.Row.Skipped,
+			Length:        lengthTold(s, op.Grow),
 		})
 	}
 	links, lost := m.mergeLinks(b)
@@ -253,7 +276,10 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	m.restored = func() {
 		m.tallyRestore(next, b, adopts)
 		m.excluded = m.mergeExclusions(b)
-		m.Spaces, m.Links, m.Visits, m.State.Links = next, links, b.Visits, b.header.Links
+		m.Spaces = next
+		m.Links = links
+		m.Visits = b.Visits
+		m.State.Links = b.header.Links
 		m.restoreJournal(b)
 		m.restoreCodes(b, adopts, ahead)
 		m.Domains, m.State.DomainLinks = m.mergeDomains(b), b.header.DomainLinks
@@ -321,7 +347,11 @@ func (m *Model) hasSpaces(b *backup) bool {
 }
 
 func sameKeys(a, b *pb.Keyspace) bool {
-	return a.Id == b.Id && a.Name == b.Name && a.Redeemable == b.Redeemable && a.Standalone == b.Standalone && described(a) == described(b) &&
+	return a.Id == b.Id &&
+		a.Name == b.Name &&
+		a.Redeemable == b.Redeemable &&
+		a.Standalone == b.Standalone &&
+		described(a) == described(b) &&
 		bytes.Equal(a.PermutationKey, b.PermutationKey)
 }
 
@@ -336,7 +366,9 @@ func (m *Model) continues(b *backup) bool {
 // inherit gives a length of the backup the settings of the one before it. It returns how many of its positions that one
 // has burned in advance.
 func (s *Space) inherit(previous *Space) (burned uint64) {
-	s.Row.Grow, s.Row.Restricted, s.Row.RequireReceipt = previous.Row.Grow, previous.Row.Restricted, previous.Row.RequireReceipt
+	s.Row.Grow = previous.Row.Grow
+	s.Row.Restricted = previous.Row.Restricted
+	s.Row.RequireReceipt = previous.Row.RequireReceipt
 	s.Row.NextBurned = max(s.Row.NextBurned, minus(previous.Row.NextBurned, s.Perm.Size()))
 	return min(previous.Row.NextBurned, s.Perm.Size())
 }
@@ -344,7 +376,9 @@ func (s *Space) inherit(previous *Space) (burned uint64) {
 // reached returns how many positions of a length, and of the one after it, the backup has generated or burned.
 func (b *backup) reached(s *Space, spaces []*Space) (here, next uint64) {
 	for _, length := range (&Model{Spaces: spaces}).Lengths(s.Row.Name) {
-		if at := slices.IndexFunc(b.header.Keyspaces, func(row *pb.Keyspace) bool { return row.Id == length.Row.Id }); at >= 0 {
+		if at := slices.IndexFunc(b.header.Keyspaces, func(row *pb.Keyspace) bool {
+			return row.Id == length.Row.Id
+		}); at >= 0 {
 			here, next = b.header.Keyspaces[at].HighWaterMark, b.header.Keyspaces[at].NextBurned
 		} else {
 			here = min(next, length.Perm.Size())
@@ -373,7 +407,10 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	if row.Lost += row.Buffered; s == theirs { // terms of another cluster have no meaning here
 		row.BufferTerm = 0
 	}
-	row.Unused, row.Used, row.Returned, row.Buffered = 0, 0, 0, 0
+	row.Unused = 0
+	row.Used = 0
+	row.Returned = 0
+	row.Buffered = 0
 	row.Skipped, row.JumpTerm = 0, 0
 	if s != theirs && (row.ClaimFrom != "" || theirs.Row.ClaimFrom != "") {
 		row.ClaimFrom = claimStart(row)
@@ -390,7 +427,10 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	m.newRow(burnt, pb.Purpose_BLOCKED)
 	blocked := uint32(len(burnt.rows) - 1)
 	if job, row := m.Job(), burnt.rows[blocked]; job != nil {
-		row.Node, row.Term, row.Index, row.Time = job.Leader, job.Term, job.Index, job.Time
+		row.Node = job.Leader
+		row.Term = job.Term
+		row.Index = job.Index
+		row.Time = job.Time
 	}
 	burnt.rowOf.grow(mark)
 	theirs.rowOf.visit(0, s.Perm.Size(), func(from, to uint64, row uint32) { burnt.rowOf.fill(from, to, row) })

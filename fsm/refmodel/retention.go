@@ -16,7 +16,9 @@ const (
 func (m *Model) kept() int64 { return cmp.Or(m.State.ExpiredKept, shortestKept) }
 
 func (m *Model) setRetention(op *pb.SetRetention) *pb.Result {
-	if !m.since(11) || op.ExpiredKept < shortestKept || op.ExpiredKept > longestKept && op.ExpiredKept != math.MaxInt64 {
+	if !m.since(11) ||
+		op.ExpiredKept < shortestKept ||
+		op.ExpiredKept > longestKept && op.ExpiredKept != math.MaxInt64 {
 		return code(pb.Code_INVALID)
 	}
 	for _, link := range m.Links {

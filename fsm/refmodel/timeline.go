@@ -49,7 +49,9 @@ func (m *Model) trim(counts map[string]uint64, names []string, olderRoom int) (l
 	if len(names) <= room {
 		return 0, false
 	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
+	slices.SortFunc(names, func(a, b string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
+	})
 	less := counts[names[room]]
 	for i, name := range names {
 		if i >= leading {
@@ -98,7 +100,9 @@ func cellsOfGroup(g *pb.VisitGroup) map[string]uint64 {
 
 // addCommandedVisits refuses timelines, which are only for rows.
 func (m *Model) addCommandedVisits(op *pb.AddVisits) *pb.Result {
-	if slices.ContainsFunc(slices.Concat(op.Links, op.Missed), func(l *pb.LinkVisits) bool { return len(l.Visits.GetTimeline()) > 0 }) {
+	if slices.ContainsFunc(slices.Concat(op.Links, op.Missed), func(l *pb.LinkVisits) bool {
+		return len(l.Visits.GetTimeline()) > 0
+	}) {
 		return code(pb.Code_INVALID)
 	}
 	return m.addVisits(op)

@@ -21,11 +21,19 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if op.Keyspace != "" && m.Space(op.Keyspace) == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
-	if op.Keyspace != "" && op.Role != pb.Role_READ && op.Role != pb.Role_KEYS || op.Checkout && (op.Keyspace == "" || op.Role != pb.Role_KEYS) {
+	if op.Keyspace != "" && op.Role != pb.Role_READ && op.Role != pb.Role_KEYS ||
+		op.Checkout && (op.Keyspace == "" || op.Role != pb.Role_KEYS) {
 		return code(pb.Code_INVALID)
 	}
-	if !tokenID.MatchString(op.Id) || len(op.Hash) != 32 || op.Role < pb.Role_READ || op.Role > m.lastRole() ||
-		len(op.Name) > maxTokenName || op.Ttl < 0 || op.Ttl > maxTokenTTL || m.Tokens[op.Id] != nil || op.Domain != "" && op.Role == pb.Role_ADMIN {
+	if !tokenID.MatchString(op.Id) ||
+		len(op.Hash) != 32 ||
+		op.Role < pb.Role_READ ||
+		op.Role > m.lastRole() ||
+		len(op.Name) > maxTokenName ||
+		op.Ttl < 0 ||
+		op.Ttl > maxTokenTTL ||
+		m.Tokens[op.Id] != nil ||
+		op.Domain != "" && op.Role == pb.Role_ADMIN {
 		return code(pb.Code_INVALID)
 	}
 	if op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > maxTokenName) {
@@ -45,7 +53,16 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if countLike(left, op) >= maxTokens {
 		return code(pb.Code_TOO_MANY_TOKENS)
 	}
-	t := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain, Keyspace: op.Keyspace, Checkout: op.Checkout}
+	t := &pb.Token{
+		Hash:      op.Hash,
+		Role:      op.Role,
+		Name:      op.Name,
+		CreatedAt: m.State.Clock,
+		MaxLinks:  op.MaxLinks,
+		Domain:    op.Domain,
+		Keyspace:  op.Keyspace,
+		Checkout:  op.Checkout,
+	}
 	t.Person = op.Person
 	if op.Ttl != 0 {
 		t.ExpiresAt = m.State.Clock + op.Ttl

@@ -47,7 +47,9 @@ func (m *Model) addDetails(row, add *pb.Visits) {
 func (m *Model) addToRow(key string, add *pb.Visits) *pb.Visits {
 	row := proto.CloneOf(cmp.Or(m.Visits[key], &pb.Visits{}))
 	m.Visits[key] = row
-	row.Visits, row.Bots, row.Last = row.Visits+add.Visits, row.Bots+add.Bots, max(row.Last, add.Last)
+	row.Visits = row.Visits + add.Visits
+	row.Bots = row.Bots + add.Bots
+	row.Last = max(row.Last, add.Last)
 	m.addDetails(row, add)
 	days, counts := map[uint32]uint64{}, slices.Concat(row.Counts, add.Counts)
 	for i, day := range slices.Concat(row.Days, add.Days) {
@@ -71,11 +73,25 @@ func splitOffPast(row *pb.Visits) *pb.Visits {
 		hour, _ = slices.BinarySearch(row.Hours, row.Days[day]*24)
 	}
 	past := &pb.Visits{
-		Days: row.Days[:day], Counts: row.Counts[:day], Hours: row.Hours[:hour], HourCounts: row.HourCounts[:hour],
-		Countries: row.Countries, CountryCounts: row.CountryCounts, Referrers: row.Referrers, Browsers: row.Browsers, Systems: row.Systems,
+		Days:          row.Days[:day],
+		Counts:        row.Counts[:day],
+		Hours:         row.Hours[:hour],
+		HourCounts:    row.HourCounts[:hour],
+		Countries:     row.Countries,
+		CountryCounts: row.CountryCounts,
+		Referrers:     row.Referrers,
+		Browsers:      row.Browsers,
+		Systems:       row.Systems,
 	}
-	row.Days, row.Counts, row.Hours, row.HourCounts = row.Days[day:], row.Counts[day:], row.Hours[hour:], row.HourCounts[hour:]
-	row.Countries, row.CountryCounts, row.Referrers, row.Browsers, row.Systems = nil, nil, nil, nil, nil
+	row.Days = row.Days[day:]
+	row.Counts = row.Counts[day:]
+	row.Hours = row.Hours[hour:]
+	row.HourCounts = row.HourCounts[hour:]
+	row.Countries = nil
+	row.CountryCounts = nil
+	row.Referrers = nil
+	row.Browsers = nil
+	row.Systems = nil
 	return past
 }
 

@@ -17,8 +17,17 @@ func (m *Model) putWebhook(op *pb.PutWebhook) *pb.Result {
 		names = append(names, &pb.WebhookHeader{Name: header.Name})
 	}
 	return &pb.Result{Webhook: &pb.Webhook{
-		Id: op.Id, Url: op.GetUrl(), Name: op.GetName(), Types: op.GetTypes(), Domain: op.GetDomain(), Origin: op.GetOrigin(), Secret: op.Secret,
-		Interval: cmp.Or(op.GetInterval(), minute), BatchSize: cmp.Or(op.GetBatchSize(), 1), CreatedAt: m.State.Clock, Revision: 1,
-		Headers: names,
+		Id:        op.Id,
+		Url:       op.GetUrl(),
+		Name:      op.GetName(),
+		Types:     op.GetTypes(),
+		Domain:    op.GetDomain(),
+		Origin:    op.GetOrigin(),
+		Secret:    op.Secret,
+		Interval:  cmp.Or(op.GetInterval(), minute),
+		BatchSize: cmp.Or(op.GetBatchSize(), 1),
+		CreatedAt: m.State.Clock,
+		Revision:  1,
+		Headers:   names,
 	}}
 }

@@ -148,7 +148,13 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 			return nil, fmt.Errorf("client: %w", err)
 		}
 	}
-	post := &call{method: http.MethodPost, path: "/v1/links/batch", idempotencyKey: idempotencyKey, hold: batchTimeout, result: new(BatchResult)}
+	post := &call{
+		method:         http.MethodPost,
+		path:           "/v1/links/batch",
+		idempotencyKey: idempotencyKey,
+		hold:           batchTimeout,
+		result:         new(BatchResult),
+	}
 	post.setBody(body.Bytes(), "application/x-ndjson")
 	var results batchResults
 	unclear := make([]bool, len(links)) // some response has left the outcome of the line open
@@ -236,8 +242,14 @@ func (all batchResults) markUnknown() {
 
 // unknownLine replaces the refusal of the link with index i.
 func unknownLine(i int, refusal *Error) *Error {
-	return &Error{Status: http.StatusGatewayTimeout, Code: CodeOutcomeUnknown, Line: i + 1, Node: refusal.Node,
-		Title: "Another attempt may have created the link", Detail: refusal.Error()}
+	return &Error{
+		Status: http.StatusGatewayTimeout,
+		Code:   CodeOutcomeUnknown,
+		Line:   i + 1,
+		Node:   refusal.Node,
+		Title:  "Another attempt may have created the link",
+		Detail: refusal.Error(),
+	}
 }
 
 func decodeBatch(got *answer, want int) ([]BatchResult, error) {

@@ -125,7 +125,9 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 	if err != nil {
 		return err
 	}
-	total.Count, total.Skipped, total.NextCursor = total.Count+step.Count, total.Skipped+step.Skipped, step.NextCursor
+	total.Count = total.Count + step.Count
+	total.Skipped = total.Skipped + step.Skipped
+	total.NextCursor = step.NextCursor
 	total.Failed, total.Failure = total.Failed+step.Failed, cmp.Or(total.Failure, step.Failure)
 	if step.Newest.After(total.Newest) {
 		total.Newest = step.Newest

@@ -55,7 +55,13 @@ func (c *Client) get(ctx context.Context, path string, query url.Values, opts []
 		}
 		query.Set("consistency", "local")
 	}
-	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query, result: result, hold: optionsOf(opts).hold})
+	return c.do(ctx, &call{
+		method: http.MethodGet,
+		path:   path,
+		query:  query,
+		result: result,
+		hold:   optionsOf(opts).hold,
+	})
 }
 
 // setNonEmpty adds a parameter to a query, unless its value is "".
@@ -73,7 +79,11 @@ func write[T any](ctx context.Context, c *Client, method, path string, body any,
 
 // mutate is exchange for a request with an idempotency key.
 func (c *Client) mutate(ctx context.Context, method, path string, body any, opts []Option, into any) (Meta, error) {
-	return c.exchange(ctx, &call{method: method, path: path, idempotencyKey: keyOrRandom(optionsOf(opts).idempotencyKey)}, body, into)
+	return c.exchange(ctx, &call{
+		method:         method,
+		path:           path,
+		idempotencyKey: keyOrRandom(optionsOf(opts).idempotencyKey),
+	}, body, into)
 }
 
 // exchange runs a call with body as JSON, and decodes the JSON response. Both body and into may be nil.

@@ -137,7 +137,9 @@ func (c *Client) SetClock(ctx context.Context) (changed uint64, err error) {
 // line.
 func (c *Client) Ready(ctx context.Context) (ready bool, report string, err error) {
 	got, err := c.do(ctx, &call{
-		method: http.MethodGet, path: "/readyz", query: url.Values{"verbose": {""}},
+		method: http.MethodGet,
+		path:   "/readyz",
+		query:  url.Values{"verbose": {""}},
 		success: func(r *http.Response) bool {
 			return r.StatusCode == http.StatusOK || r.StatusCode == http.StatusServiceUnavailable
 		},

@@ -48,7 +48,11 @@ func (c Config) Validate() error {
 	}
 	for _, addr := range c.Addrs {
 		u, err := url.Parse(c.withScheme(addr))
-		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
+		if err != nil ||
+			(u.Scheme != "http" && u.Scheme != "https") ||
+			u.Host == "" ||
+			u.RawQuery != "" ||
+			u.Fragment != "" {
 			faults = append(faults, fmt.Errorf("address %q: want host:port, http://host:port or https://host:port", withoutPassword(addr)))
 		}
 	}
@@ -95,7 +99,12 @@ func New(c Config) (*Client, error) {
 		common = *c.HTTPClient
 	}
 	common.Timeout = 0 // it would interrupt long backups
-	client := &Client{token: c.Token, timeout: cmp.Or(c.Timeout, DefaultTimeout), current: new(atomic.Uint32), failFast: new(atomic.Bool)}
+	client := &Client{
+		token:    c.Token,
+		timeout:  cmp.Or(c.Timeout, DefaultTimeout),
+		current:  new(atomic.Uint32),
+		failFast: new(atomic.Bool),
+	}
 	client.failFast.Store(c.FailFast)
 	client.ordinary = new(sync.Map)
 	client.ordinary.Store("default", true)

@@ -56,11 +56,14 @@ var domainPaths = []string{"/v1/links", "/v1/tags", "/v1/visits", "/v1/watch"}
 
 // in returns the call as a client of this domain sends it.
 func (c *call) in(domain string) *call {
-	if domain == "" || c.query.Has("domain") || !slices.ContainsFunc(domainPaths, func(start string) bool { return strings.HasPrefix(c.path, start) }) {
+	if domain == "" || c.query.Has("domain") || !slices.ContainsFunc(domainPaths, func(start string) bool {
+		return strings.HasPrefix(c.path, start)
+	}) {
 		return c
 	}
 	in := *c
-	if rest, ok := strings.CutPrefix(c.path, "/v1/links/"); ok && !(c.method == http.MethodPost && strings.HasPrefix(rest, "bulk/")) {
+	if rest, ok := strings.CutPrefix(c.path, "/v1/links/"); ok &&
+		!(c.method == http.MethodPost && strings.HasPrefix(rest, "bulk/")) {
 		segment, _, _ := strings.Cut(rest, "/")
 		key, _ := url.PathUnescape(segment) // linkPath has escaped it
 		domain, key = splitName(domain, key)

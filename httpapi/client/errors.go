@@ -180,8 +180,12 @@ const wsaeconnrefused = syscall.Errno(10061)
 // a proxy refuses the request.
 func leadsNowhere(err error) bool {
 	var lookup *net.DNSError
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeconnrefused) || errors.As(err, &lookup) && lookup.IsNotFound ||
-		errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch) || refusedByProxy(err)
+	return errors.Is(err, syscall.ECONNREFUSED) ||
+		errors.Is(err, wsaeconnrefused) ||
+		errors.As(err, &lookup) && lookup.IsNotFound ||
+		errors.As(err, new(*tls.CertificateVerificationError)) ||
+		errors.Is(err, http.ErrSchemeMismatch) ||
+		refusedByProxy(err)
 }
 
 // neverConnected reports whether the error of a transport proves that it got no connection.
@@ -193,7 +197,10 @@ func neverConnected(err error) bool {
 // refusedByProxy reports whether err is a lasting refusal, or a success, that does not come from a node.
 func refusedByProxy(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && !e.fromNode() && e.lasting() || errors.Is(err, errProxyPage) || errors.Is(err, errForeign) || errors.Is(err, errNoBackup)
+	return ok && !e.fromNode() && e.lasting() ||
+		errors.Is(err, errProxyPage) ||
+		errors.Is(err, errForeign) ||
+		errors.Is(err, errNoBackup)
 }
 
 // notSentError means that the node did not receive the call.

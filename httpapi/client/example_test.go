@@ -69,8 +69,14 @@ func ExampleClient_WatchLinks() {
 			}
 		}
 		err := c.WatchLinks(ctx, after, client.LinkHandler{
-			Put:    func(link client.Link) error { urls[link.Key] = link.URL; return nil },
-			Delete: func(key string) error { delete(urls, key); return nil },
+			Put: func(link client.Link) error {
+				urls[link.Key] = link.URL
+				return nil
+			},
+			Delete: func(key string) error {
+				delete(urls, key)
+				return nil
+			},
 		})
 		if !client.HasCode(err, client.CodeWatchGone) { // after a restore, for example, start again
 			log.Fatal(err)

@@ -100,7 +100,10 @@ func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Opti
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
 	idempotencyKey := keyOrRandom(optionsOf(opts).idempotencyKey)
 	returned, err = c.returnSome(ctx, receipt, keys, idempotencyKey)
-	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusRequestEntityTooLarge && len(keys) > 1 && !errors.Is(err, ErrOutcomeUnknown) {
+	if e, ok := errors.AsType[*Error](err); ok &&
+		e.Status == http.StatusRequestEntityTooLarge &&
+		len(keys) > 1 &&
+		!errors.Is(err, ErrOutcomeUnknown) {
 		return c.returnInParts(ctx, receipt, keys, idempotencyKey)
 	}
 	return returned, err

@@ -144,7 +144,9 @@ func (c *Client) DeleteLinkIfVersion(ctx context.Context, key string, version ui
 
 func (c *Client) deleteLink(ctx context.Context, key string, query url.Values, opts []Option) error {
 	_, err := c.do(ctx, &call{
-		method: http.MethodDelete, path: linkPath(key), query: query,
+		method:         http.MethodDelete,
+		path:           linkPath(key),
+		query:          query,
 		idempotencyKey: keyOrRandom(optionsOf(opts).idempotencyKey),
 	})
 	return err
@@ -303,7 +305,12 @@ func (c *Client) Resolve(ctx context.Context, key string) (location string, err 
 	path := "/" + url.PathEscape(key)
 	got, err := c.do(ctx, &call{method: http.MethodHead, path: path, success: isLink, resolveIn: domain})
 	if err == nil && domain != "" && domain != DefaultDomain && got.header.Get("X-Kgs-Domain") == "" {
-		return "", &Error{Status: http.StatusConflict, Code: CodeUpgradePending, Title: "This node has only the default domain", Node: got.meta().Node}
+		return "", &Error{
+			Status: http.StatusConflict,
+			Code:   CodeUpgradePending,
+			Title:  "This node has only the default domain",
+			Node:   got.meta().Node,
+		}
 	}
 	if err == nil {
 		stored, _ := url.PathUnescape(got.header.Get("X-Kgs-Target")) // if the redirect has another encoding

@@ -18,8 +18,14 @@ func decodePlainKeys(body []byte) (plainKeys, bool) {
 	length := strings.IndexByte(list, '"')
 	step := length + len(`","`)
 	count := (len(list) + len(`,"`)) / step
-	if !starts || !ends || !ok || length < 0 || len(list)+len(`,"`) != count*step ||
-		strings.Count(list, `"`) != 2*count-1 || strings.Contains(list, `\`) || strings.ContainsAny(space+receipt, `"\`) {
+	if !starts ||
+		!ends ||
+		!ok ||
+		length < 0 ||
+		len(list)+len(`,"`) != count*step ||
+		strings.Count(list, `"`) != 2*count-1 ||
+		strings.Contains(list, `\`) ||
+		strings.ContainsAny(space+receipt, `"\`) {
 		return plainKeys{}, false
 	}
 	keys := make([]string, count)

@@ -110,7 +110,10 @@ func (p *Pool) use(keys Keys, now time.Time) {
 		fit := float64(p.size) * float64(poolAhead) / float64(max(lasted, time.Millisecond))
 		p.size = min(max(int(fit), p.size/2, p.config.Min), 4*p.size, p.config.Max)
 	}
-	p.left, p.receipt, p.next, p.began = keys.Keys, keys.Receipt, nil, now
+	p.left = keys.Keys
+	p.receipt = keys.Receipt
+	p.next = nil
+	p.began = now
 }
 
 // fetch requests the next keys, unless a request is running.
@@ -128,7 +131,9 @@ func (p *Pool) fetch() {
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.fetching, p.failed, p.refused = nil, err, keys.Take != ""
+		p.fetching = nil
+		p.failed = err
+		p.refused = keys.Take != ""
 		if asked < size {
 			p.size = asked
 		}

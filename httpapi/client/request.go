@@ -115,7 +115,9 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 	bare := c.defaults && c.idempotencyKey == ""
 	if c.size > 0 && !bare {
 		request.ContentLength = c.size
-		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(io.NewSectionReader(c.body, 0, c.size)), nil }
+		request.GetBody = func() (io.ReadCloser, error) {
+			return io.NopCloser(io.NewSectionReader(c.body, 0, c.size)), nil
+		}
 		request.Body, _ = request.GetBody()
 	}
 	header := request.Header

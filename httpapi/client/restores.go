@@ -62,7 +62,12 @@ func (j RestoreJob) Err() error {
 	if j.State != RestoreFailed {
 		return nil
 	}
-	return &Error{Status: http.StatusConflict, Code: CodeNotRestored, Title: "The backup was not restored; nothing changed", Detail: j.Detail}
+	return &Error{
+		Status: http.StatusConflict,
+		Code:   CodeNotRestored,
+		Title:  "The backup was not restored; nothing changed",
+		Detail: j.Detail,
+	}
 }
 
 // WithRestoreProgress makes Restore and WaitRestore call report with the job whenever they have asked for it.
@@ -86,8 +91,17 @@ func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	got, err := c.ask(ctx, &call{
-		method: http.MethodPut, path: snapshotPath, query: url.Values{"floor": o.floors}, body: file, size: size,
-		idempotencyKey: keyOrRandom(o.idempotencyKey), alone: true, hold: batchTimeout, endless: true, async: true, result: &job,
+		method:         http.MethodPut,
+		path:           snapshotPath,
+		query:          url.Values{"floor": o.floors},
+		body:           file,
+		size:           size,
+		idempotencyKey: keyOrRandom(o.idempotencyKey),
+		alone:          true,
+		hold:           batchTimeout,
+		endless:        true,
+		async:          true,
+		result:         &job,
 	}).whole()
 	if err != nil {
 		return job, err
@@ -132,7 +146,8 @@ func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (Re
 		switch {
 		case err == nil:
 			heard = time.Now()
-			if optionsOf(opts).report(job); job.Ended() {
+			optionsOf(opts).report(job)
+			if job.Ended() {
 				return job, nil
 			}
 		case isFinal(err), time.Since(heard) > restoreOutage:

@@ -31,13 +31,18 @@ const maxExamples, maxFailures = 5, 100
 // may be empty. from matches only a whole host and whole path segments. Concurrent edits are kept, and a retry
 // changes no link twice.
 func (c *Client) RetargetLinks(ctx context.Context, b Bulk, from, to string) (total RetargetResult, err error) {
-	total.BulkResult, err = c.bulk(ctx, "/v1/links/bulk/retarget", bulkBody{Bulk: b, From: from, To: to, decode: func(got *answer) error {
-		var step RetargetResult
-		err := got.decode(&step)
-		total.AlreadyMoved += step.AlreadyMoved
-		total.Examples, total.Failures = appendUpTo(total.Examples, step.Examples, maxExamples), appendUpTo(total.Failures, step.Failures, maxFailures)
-		return err
-	}})
+	total.BulkResult, err = c.bulk(ctx, "/v1/links/bulk/retarget", bulkBody{
+		Bulk: b,
+		From: from,
+		To:   to,
+		decode: func(got *answer) error {
+			var step RetargetResult
+			err := got.decode(&step)
+			total.AlreadyMoved += step.AlreadyMoved
+			total.Examples, total.Failures = appendUpTo(total.Examples, step.Examples, maxExamples), appendUpTo(total.Failures, step.Failures, maxFailures)
+			return err
+		},
+	})
 	return total, err
 }
 

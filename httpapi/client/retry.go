@@ -48,8 +48,12 @@ func (a *asking) lostAnswer() bool { return a.lost || len(a.open) > 0 }
 // ask starts a call. The response can be read until ctx ends, so the caller must cancel ctx.
 func (c *Client) ask(ctx context.Context, call *call) *asking {
 	return &asking{
-		client: c, ctx: ctx, call: call, silence: c.silence(ctx), errs: make([]error, len(c.nodes)),
-		done: make(chan *try, maxRounds*len(c.nodes)), // large enough that no attempt blocks
+		client:  c,
+		ctx:     ctx,
+		call:    call,
+		silence: c.silence(ctx),
+		errs:    make([]error, len(c.nodes)),
+		done:    make(chan *try, maxRounds*len(c.nodes)), // large enough that no attempt blocks
 	}
 }
 
@@ -81,7 +85,12 @@ func (a *asking) whole() (*answer, error) {
 		if err != nil {
 			return nil, err
 		}
-		got := &answer{status: t.response.StatusCode, header: t.response.Header, changed: !t.reads(), key: t.idempotencyKey}
+		got := &answer{
+			status:  t.response.StatusCode,
+			header:  t.response.Header,
+			changed: !t.reads(),
+			key:     t.idempotencyKey,
+		}
 		if got.body, t.err = readBody(t.response); t.err == nil {
 			t.err = t.checkOrigin(got)
 		}
@@ -218,7 +227,8 @@ func (a *asking) recordFailure(t *try) error {
 	case len(a.open) == 0 && errors.Is(a.ctx.Err(), context.DeadlineExceeded):
 		a.leave(t, t.err)
 		return a.giveUp()
-	case len(a.open) == 0 && (a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.requestedWait() > timeLeft(a.ctx)):
+	case len(a.open) == 0 &&
+		(a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.requestedWait() > timeLeft(a.ctx)):
 		return a.giveUp()
 	}
 	if refusal == nil || !refusal.burdened() {

@@ -23,7 +23,14 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, check func(*backupEnd) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	asked := c.ask(ctx, &call{method: http.MethodGet, path: snapshotPath, query: query, alone: true, stream: true, hold: batchTimeout})
+	asked := c.ask(ctx, &call{
+		method: http.MethodGet,
+		path:   snapshotPath,
+		query:  query,
+		alone:  true,
+		stream: true,
+		hold:   batchTimeout,
+	})
 	for {
 		got, err := asked.answer()
 		if err != nil {
@@ -129,7 +136,8 @@ func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floo
 		if err != nil {
 			return Restored{}, err
 		}
-		if o.report(job); !job.Ended() {
+		o.report(job)
+		if !job.Ended() {
 			id := job.ID
 			if job, err = c.WaitRestore(ctx, id, opts...); err != nil {
 				return Restored{}, withKey(key, c.abandonRestore(ctx, id, err))

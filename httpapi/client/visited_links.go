@@ -56,7 +56,9 @@ func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery,
 			query.Set("limit", "1000")
 			setNonEmpty(query, "cursor", cursor)
 			page, err = read[VisitedLinks](ctx, c, "/v1/visits/links", query, opts)
-			q.Since, q.Before, q.Last = page.Since, page.Before, 0 // a new day must not move the range
+			q.Since = page.Since
+			q.Before = page.Before
+			q.Last = 0 // a new day must not move the range
 			return page, page.NextCursor, err
 		})(yield)
 	}

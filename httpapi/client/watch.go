@@ -143,13 +143,15 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching) (got bool, er
 	}
 	t := c.newTry(ctx, get, at)
 	defer func() {
-		if t.dropConnections(err); cannotServe(err) { // otherwise the other calls stay, and keep seeing their own changes
+		t.dropConnections(err)
+		if cannotServe(err) { // otherwise the other calls stay, and keep seeing their own changes
 			c.moveOn(at)
 		}
 	}()
 	silent := time.AfterFunc(silence, func() { t.cancel(errSilent) })
 	t.send(never)
-	if silent.Stop(); t.err != nil {
+	silent.Stop()
+	if t.err != nil {
 		return false, t.err
 	}
 	defer t.response.Body.Close()
@@ -172,7 +174,9 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching) (got bool, er
 		if err := w.take(event, data, len(c.nodes)); err != nil {
 			return got, err
 		}
-		event, data, got = Event{}, "", true
+		event = Event{}
+		data = ""
+		got = true
 	}
 	if err := lines.Err(); err != nil {
 		return got, err

@@ -128,6 +128,12 @@ type WebhookTest struct {
 // The receiver has 15 s to answer, as for real events, but at most half of the call's time: see Config.Timeout.
 func (c *Client) TestWebhook(ctx context.Context, id string) (t WebhookTest, err error) {
 	const hold = 16 * time.Second // a receiver may take 15 s
-	_, err = c.exchange(ctx, &call{method: http.MethodPost, path: webhookPath(id) + "/test", dryRun: true, alone: true, hold: hold}, nil, &t)
+	_, err = c.exchange(ctx, &call{
+		method: http.MethodPost,
+		path:   webhookPath(id) + "/test",
+		dryRun: true,
+		alone:  true,
+		hold:   hold,
+	}, nil, &t)
 	return t, err
 }

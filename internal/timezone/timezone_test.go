@@ -32,7 +32,8 @@ func TestDatesInZones(t *testing.T) {
 
 func TestLocal(t *testing.T) {
 	for value, want := range map[string]string{"Asia/Tokyo": "Asia/Tokyo", ":/usr/share/zoneinfo/Europe/Oslo": "Europe/Oslo", "Etc/UTC": "UTC"} {
-		if t.Setenv("TZ", value); Local().String() != want {
+		t.Setenv("TZ", value)
+		if Local().String() != want {
 			t.Errorf("TZ=%s: %s", value, Local())
 		}
 	}

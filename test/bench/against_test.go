@@ -17,13 +17,31 @@ const tolerance = 0.20
 // againstRows compare a cell of this tree with the same cell of another commit.
 var againstRows = []row{
 	{id: "keys-leader", what: "one key per request, at the leader", kgs: "kgs/keys/64", by: rate, unit: "requests/s"},
-	{id: "keys-follower", what: "one key per request, through a follower", kgs: "kgs/keys/follower/64", by: rate, unit: "requests/s"},
+	{
+		id:   "keys-follower",
+		what: "one key per request, through a follower",
+		kgs:  "kgs/keys/follower/64",
+		by:   rate,
+		unit: "requests/s",
+	},
 	{id: "keys-1000", what: "keys in batches of 1,000", kgs: "kgs/keys/1000", by: items, unit: "keys/s"},
 	{id: "keys-pool", what: "keys through the Go client's Pool", kgs: "kgs/keys/pool", by: items, unit: "keys/s"},
-	{id: "keys-idempotent", what: "keys with an Idempotency-Key", kgs: "kgs/keys/idempotent", by: rate, unit: "requests/s"},
+	{
+		id:   "keys-idempotent",
+		what: "keys with an Idempotency-Key",
+		kgs:  "kgs/keys/idempotent",
+		by:   rate,
+		unit: "requests/s",
+	},
 	{id: "redirect", what: "redirects, Zipf", kgs: "kgs/redirect/64", by: rate, unit: "requests/s"},
 	{id: "redirect-uniform", what: "redirects, uniform", kgs: "kgs/redirect/uniform", by: rate, unit: "requests/s"},
-	{id: "redirect-limited", what: "redirects with a visit limit", kgs: "kgs/redirect/limited", by: rate, unit: "requests/s"},
+	{
+		id:   "redirect-limited",
+		what: "redirects with a visit limit",
+		kgs:  "kgs/redirect/limited",
+		by:   rate,
+		unit: "requests/s",
+	},
 	{id: "create-1", what: "link creation, one client", kgs: "kgs/create/1", by: rate, unit: "links/s"},
 	{id: "create-64", what: "link creation, 64 clients", kgs: "kgs/create/64", by: rate, unit: "links/s"},
 	{id: "create-256", what: "link creation, 256 clients", kgs: "kgs/create/256", by: rate, unit: "links/s"},
@@ -58,7 +76,9 @@ func TestAgainst(t *testing.T) {
 			}
 			slices.Reverse(builds)
 		}
-		r.kgs, r.rival, r.target = thisTree, commit, 1-tolerance
+		r.kgs = thisTree
+		r.rival = commit
+		r.target = 1 - tolerance
 		row := m.row(r)
 		row.Kgs, row.Rival = c.what, "kgs "+commit
 		if result.Rows = append(result.Rows, row); row.Ratio < r.target {

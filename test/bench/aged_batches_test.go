@@ -40,8 +40,14 @@ func (k *tasks) pageLists() []pageList {
 		{"newest links", links(client.OrderNewest)},
 		{"last changed links", links(client.OrderUpdated)},
 		{"most visited links", links(client.OrderVisits)},
-		{"tags", func(ctx context.Context) error { _, err := k.api.ListTags(ctx, client.TagQuery{}); return err }},
-		{"visits", func(ctx context.Context) error { _, err := k.api.Visits(ctx, "", client.VisitQuery{}); return err }},
+		{"tags", func(ctx context.Context) error {
+			_, err := k.api.ListTags(ctx, client.TagQuery{})
+			return err
+		}},
+		{"visits", func(ctx context.Context) error {
+			_, err := k.api.Visits(ctx, "", client.VisitQuery{})
+			return err
+		}},
 	}
 }
 

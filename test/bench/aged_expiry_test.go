@@ -42,7 +42,12 @@ func (k *tasks) expire() {
 		k.must(err)
 		before := links()
 		ahead.Add(int64(2 * time.Hour)) // kgs removes links only by a time that its clock has shown for an hour
-		run, err := load.Start(k.ctx, load.Config{Clients: 32, Rate: 100, Duration: 20 * time.Second, Connect: create.connect})
+		run, err := load.Start(k.ctx, load.Config{
+			Clients:  32,
+			Rate:     100,
+			Duration: 20 * time.Second,
+			Connect:  create.connect,
+		})
 		k.must(err)
 		sum := run.Wait()
 		removed := before + float64(sum.Operations) - links()

@@ -87,8 +87,16 @@ func generate(run *growth, days int, path string) *history {
 	g.machine, err = fsm.New(db)
 	g.must(err)
 	secret := make([]byte, keyspace.CipherKeySize)
-	g.apply(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "aged", ReceiptSecret: secret,
-		Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: keyspace.Base62, Length: 7}}}}})
+	g.apply(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
+		ClusterId:     "aged",
+		ReceiptSecret: secret,
+		Keyspaces: []*pb.Keyspace{{
+			Name:           fsm.DefaultKeyspace,
+			PermutationKey: secret,
+			Alphabet:       keyspace.Base62,
+			Length:         7,
+		}},
+	}}})
 	// A backup has no lists and sums. A machine that is upgraded with a link in it does not spend time on them.
 	g.raise(cmdset.KeptIndexes - 1)
 	g.addLinks(1)
@@ -182,7 +190,12 @@ func (g *generator) addVisits(total float64) {
 	slices.SortFunc(byKey, func(a, b *agedLink) int { return strings.Compare(a.key, b.key) })
 	var groups []*pb.VisitGroup
 	flush := func() {
-		g.apply(&pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{Source: 1, Number: g.index, Links: groups, Direct: true}}})
+		g.apply(&pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{
+			Source: 1,
+			Number: g.index,
+			Links:  groups,
+			Direct: true,
+		}}})
 		g.past.visits, groups = g.past.visits+len(groups), groups[:0]
 	}
 	random := rand.New(rand.NewPCG(3, 4))
@@ -203,13 +216,21 @@ var leadingSite = site(0)
 // nextVisit adds a visit to the history. One in twenty is that of a bot.
 func (g *generator) nextVisit(l *agedLink, age time.Duration, random *rand.Rand) *pb.VisitGroup {
 	at, quarter := g.past.end.Add(-age).UnixMilli(), fsm.VisitQuarter.Milliseconds()
-	v := &pb.VisitGroup{Quarter: uint32(at / quarter), Keys: []string{l.key}, Counts: []uint64{1}, Latest: []uint32{uint32(at % quarter)}}
+	v := &pb.VisitGroup{
+		Quarter: uint32(at / quarter),
+		Keys:    []string{l.key},
+		Counts:  []uint64{1},
+		Latest:  []uint32{uint32(at % quarter)},
+	}
 	if v.Bot = random.IntN(20) == 0; v.Bot {
 		l.bots++
 		return v
 	}
 	p := audience().people[random.IntN(audienceSize)]
-	v.Country, v.Referrer, v.Browser, v.System = uint32(fsm.CountryOf(p.country)), p.referrer, p.browser, p.system
+	v.Country = uint32(fsm.CountryOf(p.country))
+	v.Referrer = p.referrer
+	v.Browser = p.browser
+	v.System = p.system
 	l.people++
 	if age <= 7*day {
 		l.lastWeek++

@@ -38,7 +38,11 @@ func (k *tasks) follow(what string, skew, perSecond float64) visitCost {
 	leader := k.kgs().Leader()
 	serving, storing := startCPUMeter(leader.Pid()), startCPUMeter(pidsOf(k.kgs())...)
 	delete(storing, leader.Pid())
-	s, err := k.visit(load.Config{Clients: 64, Rate: perSecond, Connect: browse([]string{leader.URL}, &k.past.lasting, skew)})
+	s, err := k.visit(load.Config{
+		Clients: 64,
+		Rate:    perSecond,
+		Connect: browse([]string{leader.URL}, &k.past.lasting, skew),
+	})
 	k.must(err)
 	each := func(m cpuMeter) float64 { return float64(m.used()/time.Microsecond) / float64(len(m)) / s[redirects] }
 	c := visitCost{each(serving) - each(storing), each(storing)}

@@ -24,7 +24,8 @@ const (
 func TestAged(t *testing.T) {
 	setting(t, "KGS_BENCH_AGED")
 	o := options{seconds: 3, links: 1_000_000, days: 365}
-	if o.read(t); o.days > 365 {
+	o.read(t)
+	if o.days > 365 {
 		t.Fatalf("DAYS=%d: want at most 365", o.days)
 	}
 	k := &tasks{growth: &growth{bench: newBench(t, interruptible(t), seconds(o.seconds), o.links)}, backup: filepath.Join(t.TempDir(), "backup")}
@@ -103,7 +104,9 @@ func (k *tasks) administer(o options) {
 		k.measure("None", func() { time.Sleep(10 * time.Second) })
 	}
 	if o.only.MatchString("search") {
-		k.measure("Search all links without a match", func() { k.pages(client.LinkQuery{Search: "no-such-word"}, k.links) })
+		k.measure("Search all links without a match", func() {
+			k.pages(client.LinkQuery{Search: "no-such-word"}, k.links)
+		})
 	}
 	if o.only.MatchString("export") {
 		k.measure("Export", func() { k.command("links", "export") })
@@ -150,10 +153,15 @@ func (k *tasks) measure(what string, task func()) {
 	for _, pid := range pidsOf(k.kgs()) {
 		k.must(os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)) // resets the peak
 	}
-	steady, err := load.Start(k.ctx, load.Config{Clients: 32, Rate: steadyRate, Duration: time.Hour, Kinds: []string{"redirect", "create"},
+	steady, err := load.Start(k.ctx, load.Config{
+		Clients:  32,
+		Rate:     steadyRate,
+		Duration: time.Hour,
+		Kinds:    []string{"redirect", "create"},
 		Connect: load.Target{Addrs: k.kgs().URLs(), Visitors: audience().headers}.ConnectMix([]load.Share{
 			{Weight: 1, Make: load.ReadLinks(&k.past.lasting, uniform)}, {Weight: 1, Make: load.CreateLinks(k.urls)},
-		})})
+		}),
+	})
 	k.must(err)
 	start, meter := time.Now(), startCPUMeter(pidsOf(k.kgs())...)
 	task()

@@ -41,7 +41,13 @@ const (
 )
 
 func newSample(s load.Summary) sample {
-	return sample{rate: s.Rate, items: s.ItemRate, p50: s.Latency.P50, p99: s.Latency.P99, failed: float64(s.Failed + s.Unsent)}
+	return sample{
+		rate:   s.Rate,
+		items:  s.ItemRate,
+		p50:    s.Latency.P50,
+		p99:    s.Latency.P99,
+		failed: float64(s.Failed + s.Unsent),
+	}
 }
 
 // cell is a measurement that is made once per round.

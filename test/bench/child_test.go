@@ -53,7 +53,10 @@ func runChild(name string) {
 }
 
 // ready tells the parent that the server is ready, and blocks forever.
-func ready() { fmt.Println(childReady); select {} }
+func ready() {
+	fmt.Println(childReady)
+	select {}
+}
 
 // startChild starts a child and waits until it is ready. prefix is a command that runs it.
 func startChild(t *testing.T, name string, args any, prefix ...string) (pid int, err error) {
@@ -113,7 +116,10 @@ func startServer(t *testing.T, port int, asUser string, name string, args ...str
 		return err
 	}
 	exited := make(chan struct{})
-	go func() { cmd.Wait(); close(exited) }()
+	go func() {
+		cmd.Wait()
+		close(exited)
+	}()
 	t.Cleanup(func() {
 		cmd.Process.Signal(syscall.SIGINT) // PostgreSQL's fast shutdown
 		select {

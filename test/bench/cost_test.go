@@ -31,7 +31,11 @@ func createCounted(b *bench) (measure, error) {
 	leader := b.leader()
 	return func() (sample, error) {
 		meter := startCPUMeter(b.measured...)
-		run, err := load.Start(b.ctx, load.Config{Clients: 8, Count: costLinks / batchSize, Connect: leader.Connect(createBatches(b))})
+		run, err := load.Start(b.ctx, load.Config{
+			Clients: 8,
+			Count:   costLinks / batchSize,
+			Connect: leader.Connect(createBatches(b)),
+		})
 		if err != nil {
 			return nil, err
 		}

@@ -34,7 +34,9 @@ func serveEtcd(args []byte) error {
 		return err
 	}
 	config := embed.NewConfig()
-	config.Name, config.Dir, config.InitialCluster = node.Name, node.Dir, node.Cluster
+	config.Name = node.Name
+	config.Dir = node.Dir
+	config.InitialCluster = node.Cluster
 	config.LogLevel, config.QuotaBackendBytes = "error", 8<<30
 	client, peer := url.URL{Scheme: "http", Host: node.Client}, url.URL{Scheme: "http", Host: node.Peer}
 	config.ListenClientUrls, config.AdvertiseClientUrls = []url.URL{client}, []url.URL{client}
@@ -67,7 +69,12 @@ func startEtcdOn(n *network, prefix ...string) (nodes []etcdNode, leader int, er
 	free := ports.Free(t, 6)
 	var cluster []string
 	for i := range 3 {
-		node := etcdNode{Name: fmt.Sprintf("e%d", i+1), Dir: t.TempDir(), Client: loopback(free[2*i]), Peer: loopback(free[2*i+1])}
+		node := etcdNode{
+			Name:   fmt.Sprintf("e%d", i+1),
+			Dir:    t.TempDir(),
+			Client: loopback(free[2*i]),
+			Peer:   loopback(free[2*i+1]),
+		}
 		node.Advertise = n.expose(node.Peer)
 		nodes = append(nodes, node)
 		cluster = append(cluster, node.Name+"=http://"+node.Advertise)

@@ -52,8 +52,11 @@ func startWriters(b *bench, dies *proc.Node) (writers, error) {
 			w.addrs = append(w.addrs, n.URL)
 		}
 	}
-	run, err := load.Start(b.ctx, load.Config{Clients: 8, Duration: time.Minute,
-		Connect: load.Target{Addrs: w.addrs}.Connect(load.CreateLinks(b.urls))})
+	run, err := load.Start(b.ctx, load.Config{
+		Clients:  8,
+		Duration: time.Minute,
+		Connect:  load.Target{Addrs: w.addrs}.Connect(load.CreateLinks(b.urls)),
+	})
 	if err != nil {
 		return w, err
 	}

@@ -25,8 +25,13 @@ const fillClients = 16
 // string, insert it if it is free, otherwise draw again) and that of kgs. Both use the same cluster and
 // store. The nodes run in this process, because a cluster of processes starts with a large key space.
 func (g *growth) overFill() {
-	times := &Curve{ID: "fill", What: "Used keys: time of a link's creation", X: "used", LogY: true,
-		Note: "The naive way draws a random key, inserts it if it is free, and otherwise draws again. Both ways use the same cluster and store, 16 clients and a key space of a million keys."}
+	times := &Curve{
+		ID:   "fill",
+		What: "Used keys: time of a link's creation",
+		X:    "used",
+		LogY: true,
+		Note: "The naive way draws a random key, inserts it if it is free, and otherwise draws again. Both ways use the same cluster and store, 16 clients and a key space of a million keys.",
+	}
 	tries := &Curve{ID: "fill-tries", What: "Used keys: attempts per link", X: "used", LogY: true}
 	for _, percent := range []int{0, 50, 90, 99} {
 		nodes := g.startSmall()
@@ -39,7 +44,9 @@ func (g *growth) overFill() {
 			name   string
 			create func(context.Context, *cluster.Node) (tries int, err error)
 		}{{"naive", drawInsertRetry}, {"kgs", createGenerated}} {
-			s, err := g.load(fillClients, func(context.Context, int) (load.Worker, error) { return creator{nodes[0], way.create}, nil })
+			s, err := g.load(fillClients, func(context.Context, int) (load.Worker, error) {
+				return creator{nodes[0], way.create}, nil
+			})
 			g.must(err)
 			times.add(way.name+", p50, ms", s[p50])
 			times.add(way.name+", p99, ms", s[p99])
@@ -61,8 +68,15 @@ func (g *growth) startSmall() []*cluster.Node {
 	}
 	var nodes []*cluster.Node
 	for id, addr := range initial {
-		nodes = append(nodes, g.open(cluster.Config{NodeID: id, DataDir: g.t.TempDir(), ClusterAddr: addr, InitialCluster: initial,
-			Keyspace: small, BufferMin: 1000, BufferMax: 2000}))
+		nodes = append(nodes, g.open(cluster.Config{
+			NodeID:         id,
+			DataDir:        g.t.TempDir(),
+			ClusterAddr:    addr,
+			InitialCluster: initial,
+			Keyspace:       small,
+			BufferMin:      1000,
+			BufferMax:      2000,
+		}))
 	}
 	g.leaderFirst(nodes)
 	return nodes

@@ -26,8 +26,18 @@ const largest = 10_000_000
 // overLinks fills one cluster and measures it at each power of ten. At the end, a node joins and
 // raft snapshots are taken.
 func (g *growth) overLinks() {
-	rates := &Curve{ID: "links", What: "Links", X: "links", Note: "64 clients use the leader. Redirects choose links uniformly and are compared with a bare echo server."}
-	sizes := &Curve{ID: "links-size", What: "Links: memory and disk of a node", X: "links", Note: "Memory is the leader's resident memory; the heap is the part that is not file pages."}
+	rates := &Curve{
+		ID:   "links",
+		What: "Links",
+		X:    "links",
+		Note: "64 clients use the leader. Redirects choose links uniformly and are compared with a bare echo server.",
+	}
+	sizes := &Curve{
+		ID:   "links-size",
+		What: "Links: memory and disk of a node",
+		X:    "links",
+		Note: "Memory is the leader's resident memory; the heap is the part that is not file pages.",
+	}
 	times := &Curve{ID: "links-time", What: "Links: times", X: "links"}
 	c := g.kgs()
 	echo, err := g.echo()
@@ -76,15 +86,35 @@ func (g *growth) overLinks() {
 	n := len(rates.Steps) - 1
 	links := rates.Steps[n]
 	row := func(id, what string, figure float64, unit string, target float64) {
-		r := Row{ID: id, What: what + ", " + links + " links", Kgs: what, Unit: unit, KgsFigure: figure,
-			Rounds: 1, Target: target, AtMost: true, Limit: all.Len() < largest || target == 0}
+		r := Row{
+			ID:        id,
+			What:      what + ", " + links + " links",
+			Kgs:       what,
+			Unit:      unit,
+			KgsFigure: figure,
+			Rounds:    1,
+			Target:    target,
+			AtMost:    true,
+			Limit:     all.Len() < largest || target == 0,
+		}
 		r.judge([]float64{figure})
 		g.result.Rows = append(g.result.Rows, r)
 	}
 	ratio := rates.Series[1].Values[n] / rates.Series[2].Values[n]
-	spread := Row{ID: "redirect-uniform", What: "redirects, uniform, " + links + " links",
-		Kgs: "GET /KEY, 64 clients", KgsFigure: rates.Series[1].Values[n], Rival: "bare echo", RivalFigure: rates.Series[2].Values[n],
-		Ratio: ratio, Ratios: []float64{ratio}, Unit: "requests/s", Rounds: 1, Target: 0.6, Limit: all.Len() < largest}
+	spread := Row{
+		ID:          "redirect-uniform",
+		What:        "redirects, uniform, " + links + " links",
+		Kgs:         "GET /KEY, 64 clients",
+		KgsFigure:   rates.Series[1].Values[n],
+		Rival:       "bare echo",
+		RivalFigure: rates.Series[2].Values[n],
+		Ratio:       ratio,
+		Ratios:      []float64{ratio},
+		Unit:        "requests/s",
+		Rounds:      1,
+		Target:      0.6,
+		Limit:       all.Len() < largest,
+	}
 	spread.judge(spread.Ratios)
 	g.result.Rows = append(g.result.Rows, spread)
 	row("memory", "resident memory of the leader, with all links cached that fit its budget", sizes.Series[0].Values[n], "MB", 0)
@@ -146,7 +176,11 @@ func (g *growth) restart(n *proc.Node) (took float64, state int64) {
 // join adds a node while links are created. It returns the seconds until the node is ready, and the
 // measurement of the creations.
 func (g *growth) join(c *proc.Cluster) (took float64, during sample) {
-	run, err := load.Start(g.ctx, load.Config{Clients: 64, Duration: 5 * time.Minute, Connect: g.leader().Connect(load.CreateLinks(g.urls))})
+	run, err := load.Start(g.ctx, load.Config{
+		Clients:  64,
+		Duration: 5 * time.Minute,
+		Connect:  g.leader().Connect(load.CreateLinks(g.urls)),
+	})
 	g.must(err)
 	start := time.Now()
 	node := c.Join("n4")
@@ -166,7 +200,13 @@ func (g *growth) embed(c *proc.Cluster, now func() time.Time) []*cluster.Node {
 	}
 	var nodes []*cluster.Node
 	for _, n := range c.Nodes {
-		nodes = append(nodes, g.open(cluster.Config{NodeID: n.ID, DataDir: n.Dir, ClusterAddr: n.Addr, InitialCluster: initial, Now: now}))
+		nodes = append(nodes, g.open(cluster.Config{
+			NodeID:         n.ID,
+			DataDir:        n.Dir,
+			ClusterAddr:    n.Addr,
+			InitialCluster: initial,
+			Now:            now,
+		}))
 	}
 	g.leaderFirst(nodes)
 	settle(os.Getpid())

@@ -89,7 +89,12 @@ func (g *growth) at(target load.Target, clients int, op func() load.Operation) s
 
 // overNodes measures the cost of additional nodes. A commit waits for a majority, so it should be small.
 func (g *growth) overNodes() {
-	rates := &Curve{ID: "nodes", What: "Nodes", X: "nodes", Note: "64 clients use the leader. All nodes share the machine's cores."}
+	rates := &Curve{
+		ID:   "nodes",
+		What: "Nodes",
+		X:    "nodes",
+		Note: "64 clients use the leader. All nodes share the machine's cores.",
+	}
 	times := &Curve{ID: "nodes-time", What: "Nodes: time of a link's creation", X: "nodes"}
 	for _, n := range []int{1, 3, 5} {
 		g.t.Run(strconv.Itoa(n), func(t *testing.T) {
@@ -110,7 +115,12 @@ func (g *growth) overNodes() {
 
 // overClients measures how throughput grows when more clients share commits.
 func (g *growth) overClients() {
-	rates := &Curve{ID: "clients", What: "Clients", X: "clients", Note: "Each client has its own connection to the leader."}
+	rates := &Curve{
+		ID:   "clients",
+		What: "Clients",
+		X:    "clients",
+		Note: "Each client has its own connection to the leader.",
+	}
 	times := &Curve{ID: "clients-time", What: "Clients: time of a request", X: "clients", LogY: true}
 	for _, n := range []int{1, 4, 16, 64, 256, 1024} {
 		rates.Steps, times.Steps = append(rates.Steps, strconv.Itoa(n)), append(times.Steps, strconv.Itoa(n))
@@ -129,7 +139,12 @@ func (g *growth) overClients() {
 // overAliases measures the effect of aliases that are keys of the key space. Each splits a run of
 // positions, so the key tables grow.
 func (g *growth) overAliases() {
-	rates := &Curve{ID: "aliases", What: "Aliases", X: "aliases", Note: "The aliases are random keys of the key space. Each has a row in used_keys."}
+	rates := &Curve{
+		ID:   "aliases",
+		What: "Aliases",
+		X:    "aliases",
+		Note: "The aliases are random keys of the key space. Each has a row in used_keys.",
+	}
 	have := 0
 	for _, n := range append([]int{0}, g.sizes(1000)...) {
 		if n > 1_000_000 {

@@ -29,8 +29,14 @@ func (b *bench) openPage(c *proc.Cluster) {
 		"newest links":       links(client.OrderNewest),
 		"last changed links": links(client.OrderUpdated),
 		"most visited links": links(client.OrderVisits),
-		"tags":               func() error { _, err := api.ListTags(b.ctx, client.TagQuery{}); return err },
-		"visits":             func() error { _, err := api.Visits(b.ctx, "", client.VisitQuery{}); return err },
+		"tags": func() error {
+			_, err := api.ListTags(b.ctx, client.TagQuery{})
+			return err
+		},
+		"visits": func() error {
+			_, err := api.Visits(b.ctx, "", client.VisitQuery{})
+			return err
+		},
 	} {
 		err := list()
 		for deadline := time.Now().Add(time.Minute); isEarly(err) && time.Now().Before(deadline); err = list() {

@@ -33,14 +33,20 @@ func serveNATS(args []byte) error {
 		return err
 	}
 	s, err := server.NewServer(&server.Options{
-		ServerName: fmt.Sprint(node.Client), Host: "127.0.0.1", Port: node.Client,
-		JetStream: true, StoreDir: node.Dir, SyncAlways: true,
-		Cluster: server.ClusterOpts{Name: "bench", Host: "127.0.0.1", Port: node.Peer}, Routes: server.RoutesFromStr(node.Routes),
+		ServerName: fmt.Sprint(node.Client),
+		Host:       "127.0.0.1",
+		Port:       node.Client,
+		JetStream:  true,
+		StoreDir:   node.Dir,
+		SyncAlways: true,
+		Cluster:    server.ClusterOpts{Name: "bench", Host: "127.0.0.1", Port: node.Peer},
+		Routes:     server.RoutesFromStr(node.Routes),
 	})
 	if err != nil {
 		return err
 	}
-	if s.Start(); !s.ReadyForConnections(20 * time.Second) {
+	s.Start()
+	if !s.ReadyForConnections(20 * time.Second) {
 		return errors.New("the server accepts no connections")
 	}
 	ready()

@@ -199,7 +199,20 @@ func TestPage(t *testing.T) {
 	logarithmic.LogY = true
 	r := newResult(options{rounds: 2, seconds: 1})
 	r.Rows = []Row{
-		{ID: "r", What: "w", Kgs: "k", Rival: "v", Unit: "ms", KgsFigure: 2, RivalFigure: 4, Ratio: 0.5, Ratios: []float64{0.4, 0.6}, Target: 1, AtMost: true, Reached: true},
+		{
+			ID:          "r",
+			What:        "w",
+			Kgs:         "k",
+			Rival:       "v",
+			Unit:        "ms",
+			KgsFigure:   2,
+			RivalFigure: 4,
+			Ratio:       0.5,
+			Ratios:      []float64{0.4, 0.6},
+			Target:      1,
+			AtMost:      true,
+			Reached:     true,
+		},
 		{ID: "s", What: "w", Kgs: "k", Skipped: "Redis is not installed"},
 		{ID: "z", What: "w", Kgs: "k", Unit: "elections"},
 	}

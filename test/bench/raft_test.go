@@ -67,8 +67,12 @@ func serveRaft(args []byte) error {
 			return n
 		}
 		run, err := load.Start(request.Context(), load.Config{
-			Clients: int(number("clients")), Duration: seconds(number("seconds")), Warmup: seconds(number("warmup")),
-			Connect: func(context.Context, int) (load.Worker, error) { return applier{r, make([]byte, raftEntry)}, nil },
+			Clients:  int(number("clients")),
+			Duration: seconds(number("seconds")),
+			Warmup:   seconds(number("warmup")),
+			Connect: func(context.Context, int) (load.Worker, error) {
+				return applier{r, make([]byte, raftEntry)}, nil
+			},
 		})
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
@@ -106,7 +110,13 @@ func startRaft(t *testing.T) ([]string, error) {
 	}
 	var controls []string
 	for i := range 3 {
-		node := raftNode{ID: fmt.Sprint(i), Dir: t.TempDir(), Addr: loopback(free[i]), Control: loopback(free[3+i]), Servers: servers}
+		node := raftNode{
+			ID:      fmt.Sprint(i),
+			Dir:     t.TempDir(),
+			Addr:    loopback(free[i]),
+			Control: loopback(free[3+i]),
+			Servers: servers,
+		}
 		controls = append(controls, node.Control)
 		if _, err := startChild(t, "raft", node); err != nil {
 			return nil, err

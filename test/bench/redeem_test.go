@@ -50,7 +50,13 @@ func (r redeemer) Close() error { return r.close() }
 
 func redeemKgs(b *bench) (measure, error) {
 	api := b.client(b.kgs().URLs())
-	_, err := api.CreateKeyspace(b.ctx, client.NewKeyspace{Name: "vouchers", Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true})
+	_, err := api.CreateKeyspace(b.ctx, client.NewKeyspace{
+		Name:       "vouchers",
+		Alphabet:   "crockford32",
+		Length:     12,
+		Check:      true,
+		Redeemable: true,
+	})
 	return func() (sample, error) {
 		var codes []string
 		for len(codes) < b.stockSize() {

@@ -24,7 +24,11 @@ func (b *bench) fill() (*load.Keys, error) {
 
 // warm follows a 16th of the links. A node that has room has loaded nearly all others by then.
 func (b *bench) warm(keys *load.Keys) error {
-	run, err := load.Start(b.ctx, load.Config{Clients: 64, Count: int64(keys.Len()/16 + 1), Connect: browse(b.leader().Addrs, keys, uniform)})
+	run, err := load.Start(b.ctx, load.Config{
+		Clients: 64,
+		Count:   int64(keys.Len()/16 + 1),
+		Connect: browse(b.leader().Addrs, keys, uniform),
+	})
 	if err != nil {
 		return err
 	}
@@ -96,7 +100,11 @@ type visitor struct {
 }
 
 func (v visitor) Do(ctx context.Context) (load.Done, error) {
-	answer, err := v.Conn.Do(ctx, load.Request{Method: http.MethodGet, Path: v.paths[rand.IntN(len(v.paths))], Header: audience().headers[rand.IntN(audienceSize)]})
+	answer, err := v.Conn.Do(ctx, load.Request{
+		Method: http.MethodGet,
+		Path:   v.paths[rand.IntN(len(v.paths))],
+		Header: audience().headers[rand.IntN(audienceSize)],
+	})
 	if err == nil && answer.Status != http.StatusFound {
 		err = fmt.Errorf("status %d instead of a redirect", answer.Status)
 	}
@@ -107,9 +115,13 @@ func (v visitor) Do(ctx context.Context) (load.Done, error) {
 func mixed(b *bench) (measure, error) {
 	keys, err := b.read()
 	return func() (sample, error) {
-		return b.visit(load.Config{Clients: 64, Rate: 5000, Kinds: []string{"redirect", "create", "key"},
+		return b.visit(load.Config{
+			Clients: 64,
+			Rate:    5000,
+			Kinds:   []string{"redirect", "create", "key"},
 			Connect: load.Target{Addrs: b.kgs().URLs(), Visitors: audience().headers}.ConnectMix([]load.Share{
 				{Weight: 90, Make: load.ReadLinks(keys, load.DefaultSkew)}, {Weight: 5, Make: load.CreateLinks(b.urls)}, {Weight: 5, Make: takeKeysOp},
-			})})
+			}),
+		})
 	}, err
 }

@@ -79,9 +79,12 @@ func (r *Row) judge(rounds []float64) {
 func newResult(o options) *Result {
 	version, _ := exec.Command("git", "describe", "--tags", "--always", "--dirty").Output() // "" outside a clone
 	return &Result{
-		Time: time.Now().UTC().Truncate(time.Second), Version: strings.TrimSpace(string(version)),
+		Time:    time.Now().UTC().Truncate(time.Second),
+		Version: strings.TrimSpace(string(version)),
 		Machine: Machine{cpu(), runtime.NumCPU(), runtime.GOOS + "/" + runtime.GOARCH, runtime.Version()},
-		Rounds:  o.rounds, Seconds: o.seconds, Links: o.links,
+		Rounds:  o.rounds,
+		Seconds: o.seconds,
+		Links:   o.links,
 	}
 }
 

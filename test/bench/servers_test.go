@@ -40,7 +40,15 @@ type bench struct {
 }
 
 func newBench(t *testing.T, ctx context.Context, duration time.Duration, links int) *bench {
-	b := &bench{t: t, ctx: ctx, duration: duration, warmup: duration / 5, links: links, urls: realURLs(t), processes: map[string]func() []int{}}
+	b := &bench{
+		t:         t,
+		ctx:       ctx,
+		duration:  duration,
+		warmup:    duration / 5,
+		links:     links,
+		urls:      realURLs(t),
+		processes: map[string]func() []int{},
+	}
 	b.kgs = b.cluster("kgs", proc.Layout{Nodes: 3})
 	b.slowKgs = b.cluster("kgs-2ms", proc.Layout{Nodes: 3, Prefix: slowSyncs})
 	b.secureKgs = b.cluster("kgs-tls", proc.Layout{Nodes: 3, TLS: true, Args: []string{"--auth", "on"}})
@@ -61,7 +69,8 @@ func newBench(t *testing.T, ctx context.Context, duration time.Duration, links i
 // fault reports a wrong result of kgs. For an older build it is only a remark.
 func (b *bench) fault(format string, args ...any) {
 	b.t.Helper()
-	if b.t.Logf(format, args...); !b.older {
+	b.t.Logf(format, args...)
+	if !b.older {
 		b.t.Fail()
 	}
 }

@@ -102,7 +102,10 @@ func summaryChart(rows []Row) string {
 		width := longest * math.Abs(math.Log(speedup)) / widest
 		left, label, anchor, color := float64(axis), axis+width+6, "start", "#2166ac"
 		if speedup < 1 {
-			left, label, anchor, color = axis-width, axis-width-6, "end", "#d6604d"
+			left = axis - width
+			label = axis - width - 6
+			anchor = "end"
+			color = "#d6604d"
 		}
 		text(12, y+13, "start", r.What)
 		text(320, y+13, "start", r.Rival)

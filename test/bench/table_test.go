@@ -187,7 +187,9 @@ func (m *taken) finish(rounds int) {
 	for round := range rounds {
 		for trial := range silentTrials {
 			for _, c := range m.cells {
-				if isLast(c) && (round == 0 || c.name != "kgs/elections") && (trial == 0 || strings.HasSuffix(c.name, "/silent")) {
+				if isLast(c) &&
+					(round == 0 || c.name != "kgs/elections") &&
+					(trial == 0 || strings.HasSuffix(c.name, "/silent")) {
 					m.take(c)
 				}
 			}
@@ -199,7 +201,8 @@ func (m *taken) finish(rounds int) {
 const silentTrials = 4
 
 func isLast(c cell) bool {
-	return strings.HasPrefix(c.name, "trio/") || slices.Contains([]string{"kgs/elections", "kgs/kill", "kgs/freeze"}, c.name)
+	return strings.HasPrefix(c.name, "trio/") ||
+		slices.Contains([]string{"kgs/elections", "kgs/kill", "kgs/freeze"}, c.name)
 }
 
 // take measures a cell once.
@@ -250,7 +253,16 @@ func percentile(numbers []float64, p int) float64 {
 // row computes a row of the table. Its ratio is the median of the rounds' ratios, so only measurements made
 // within seconds of each other are compared.
 func (m *taken) row(r row) Row {
-	result := Row{ID: r.id, What: r.what, Unit: r.unit, Target: r.target, AtMost: r.atMost, Absolute: r.absolute, Limit: r.limit, Rounds: len(m.samples[r.kgs])}
+	result := Row{
+		ID:       r.id,
+		What:     r.what,
+		Unit:     r.unit,
+		Target:   r.target,
+		AtMost:   r.atMost,
+		Absolute: r.absolute,
+		Limit:    r.limit,
+		Rounds:   len(m.samples[r.kgs]),
+	}
 	for _, c := range cells {
 		switch c.name {
 		case r.kgs:
@@ -310,7 +322,8 @@ func TestVerdict(t *testing.T) {
 		{Row{Target: 4, AtMost: true}, "reached"}, {Row{Target: 3, AtMost: true}, "undecided"}, {Row{Target: 1, AtMost: true}, "NOT REACHED"},
 		{Row{Limit: true}, ""}, {Row{Target: 2, Errors: 1}, "undecided"},
 	} {
-		if c.row.judge([]float64{3, 4, 2}); c.row.Verdict() != c.want {
+		c.row.judge([]float64{3, 4, 2})
+		if c.row.Verdict() != c.want {
 			t.Errorf("%s: %q, want %q", c.row.TargetText(), c.row.Verdict(), c.want)
 		}
 	}

@@ -64,7 +64,8 @@ type tallied struct {
 func (t tallied) Do(ctx context.Context) (load.Done, error) {
 	done, err := t.Worker.Do(ctx)
 	if err == nil {
-		if t.all.Add(1); done.Kind == 0 {
+		t.all.Add(1)
+		if done.Kind == 0 {
 			t.redirects.Add(1)
 		}
 	}
@@ -83,7 +84,9 @@ func (b *bench) awaitVisits() (stored time.Time) {
 		if time.Since(stored) < 3*time.Second {
 			continue
 		}
-		if !slices.ContainsFunc(b.kgs().Nodes, func(n *proc.Node) bool { return b.gauge(n, "kgs_visit_journal_visits") > 0 }) {
+		if !slices.ContainsFunc(b.kgs().Nodes, func(n *proc.Node) bool {
+			return b.gauge(n, "kgs_visit_journal_visits") > 0
+		}) {
 			return stored
 		}
 		stored = time.Now()

@@ -91,11 +91,16 @@ func (w *world) readCounters() {
 // take reports whether the user got a key.
 func (b *books) take(w *world, p *process) bool {
 	if b.given == 0 {
-		w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Timeout: patience,
-			Body: wire.Object("name", booked, "alphabet", "digits", "length", 6, "prefix", "b-")})
+		w.send(p, wire.Request{
+			Method:  http.MethodPost,
+			Path:    "/v1/keyspaces",
+			Timeout: patience,
+			Body:    wire.Object("name", booked, "alphabet", "digits", "length", 6, "prefix", "b-"),
+		})
 	}
 	op := oracle.Op{Kind: oracle.Take, Keyspace: booked, Count: 1}
-	if wire.Decode(&op, w.send(p, wire.Encode(op, patience))); op.Outcome != oracle.OK {
+	wire.Decode(&op, w.send(p, wire.Encode(op, patience)))
+	if op.Outcome != oracle.OK {
 		b.doubtful++
 		return false
 	}
@@ -111,8 +116,14 @@ func (b *books) guess(w *world, p *process) {
 	}
 	at, _ := perm.Position(b.newest)
 	// With limits, the judges that know who holds a key leave the link alone.
-	op, _ := w.ask(p, oracle.Op{Client: w.plan.clients + 1, Kind: oracle.Create, Keyspace: booked, TakenKey: string(perm.AppendKey(nil, at+1)),
-		URL: fmt.Sprint("https://guess.example/", w.history.Tick()), Limits: wire.Object("ttl", "720h")}, "", patience)
+	op, _ := w.ask(p, oracle.Op{
+		Client:   w.plan.clients + 1,
+		Kind:     oracle.Create,
+		Keyspace: booked,
+		TakenKey: string(perm.AppendKey(nil, at+1)),
+		URL:      fmt.Sprint("https://guess.example/", w.history.Tick()),
+		Limits:   wire.Object("ttl", "720h"),
+	}, "", patience)
 	w.counts.fault("a key of a deposed leader is guessed", op.Outcome == oracle.OK)
 }
 

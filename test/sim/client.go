@@ -110,7 +110,13 @@ func (c *client) work() {
 			if c.random.IntN(2) == 0 {
 				receipt = ""
 			}
-			c.do(oracle.Op{Kind: oracle.Create, URL: c.url(), TakenKey: key, Receipt: receipt, Idempotency: c.idempotency(4)})
+			c.do(oracle.Op{
+				Kind:        oracle.Create,
+				URL:         c.url(),
+				TakenKey:    key,
+				Receipt:     receipt,
+				Idempotency: c.idempotency(4),
+			})
 		}
 	case n < 61:
 		c.batch()
@@ -262,7 +268,11 @@ func (c *client) remember(op oracle.Op) {
 	if op.Outcome == oracle.OK && op.Idempotency == c.idempotency(1) { // at its first try
 		c.w.repeats.add(op)
 	}
-	if c.pending != nil && op.Idempotency != "" && op.Idempotency == c.pending.op.Idempotency && op.Outcome == oracle.OK && c.random.IntN(2) == 0 {
+	if c.pending != nil &&
+		op.Idempotency != "" &&
+		op.Idempotency == c.pending.op.Idempotency &&
+		op.Outcome == oracle.OK &&
+		c.random.IntN(2) == 0 {
 		c.pending = nil // else it is asked for once more: a replay
 	}
 	if op.Outcome != oracle.OK {
@@ -302,20 +312,28 @@ func (c *client) batch() {
 		body.WriteString(wire.NewLink(ops[i]) + "\n")
 	}
 	began, timeout, on := c.w.history.Tick(), c.timeout(), c.home.occasion("")
-	a := c.w.send(c.home, wire.Request{Method: http.MethodPost, Path: "/v1/links/batch", Body: body.String(), Timeout: timeout,
-		Header: map[string]string{"Content-Type": "application/x-ndjson"}})
+	a := c.w.send(c.home, wire.Request{
+		Method:  http.MethodPost,
+		Path:    "/v1/links/batch",
+		Body:    body.String(),
+		Timeout: timeout,
+		Header:  map[string]string{"Content-Type": "application/x-ndjson"},
+	})
 	if a.Refused {
 		return
 	}
 	ended := c.w.history.Tick()
 	lines := strings.Split(strings.TrimSuffix(string(a.Body), "\n"), "\n")
 	for i := range ops {
-		ops[i].Return, ops[i].Began, ops[i].Ended = c.w.lived(), began, ended
+		ops[i].Return = c.w.lived()
+		ops[i].Began = began
+		ops[i].Ended = ended
 		line := wire.Answer{Heard: a.Heard, Status: a.Status, Header: a.Header, Body: a.Body}
 		if a.Status == http.StatusOK && len(lines) == n {
 			line.Body = []byte(lines[i])
 			var problem struct{ Status int }
-			if line.Decode(&problem); problem.Status != 0 {
+			line.Decode(&problem)
+			if problem.Status != 0 {
 				line.Status = problem.Status
 				if fault := line.Fault(); fault != "" {
 					c.w.violate("answers", "%s answered a line of a batch with %s", c.home.member.id, fault)

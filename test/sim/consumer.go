@@ -58,13 +58,23 @@ func (c *consumer) work() {
 	case c.pending != nil && n < 10:
 		c.retry()
 	case n < 8:
-		c.do(oracle.Op{Kind: oracle.Take, Keyspace: space, Count: 1 + c.random.IntN(4000), Idempotency: c.idempotency(4)})
+		c.do(oracle.Op{
+			Kind:        oracle.Take,
+			Keyspace:    space,
+			Count:       1 + c.random.IntN(4000),
+			Idempotency: c.idempotency(4),
+		})
 	case n < 12:
 		c.do(oracle.Op{Kind: oracle.Create, Keyspace: space, URL: c.url(), Idempotency: c.idempotency(3)})
 	case n < 14:
 		if len(c.taken) > 0 {
 			take := c.taken[c.random.IntN(len(c.taken))]
-			c.do(oracle.Op{Kind: oracle.Create, Keyspace: take.Keyspace, TakenKey: take.GotKeys[c.random.IntN(len(take.GotKeys))], URL: c.url()})
+			c.do(oracle.Op{
+				Kind:     oracle.Create,
+				Keyspace: take.Keyspace,
+				TakenKey: take.GotKeys[c.random.IntN(len(take.GotKeys))],
+				URL:      c.url(),
+			})
 		}
 	case n < 19:
 		c.giveBack()
@@ -130,7 +140,12 @@ func (w *world) consume(working *sync.WaitGroup, stop <-chan struct{}) {
 	spaces, shared := &keyspaces{told: map[string]bool{}}, &pool{}
 	w.judges = append(w.judges, spaces.judge)
 	for i := range 3 {
-		c := &consumer{spaces: spaces, client: client{w: w, id: w.plan.clients + 10 + i, random: rand.New(rand.NewPCG(w.plan.seed, uint64(200+i))), pool: shared}}
+		c := &consumer{spaces: spaces, client: client{
+			w:      w,
+			id:     w.plan.clients + 10 + i,
+			random: rand.New(rand.NewPCG(w.plan.seed, uint64(200+i))),
+			pool:   shared,
+		}}
 		working.Go(func() { c.run(stop) })
 	}
 }

@@ -19,7 +19,10 @@ type counts struct {
 
 func newCounts() *counts {
 	return &counts{vain: map[string]int{}, run: report.Run{
-		Operations: map[string]int{}, Outcomes: map[string]int{}, Faults: map[string]int{}, Checks: map[string]int{},
+		Operations: map[string]int{},
+		Outcomes:   map[string]int{},
+		Faults:     map[string]int{},
+		Checks:     map[string]int{},
 	}}
 }
 
@@ -102,7 +105,12 @@ func (c *counts) timings(ops []oracle.Op) {
 		first := oracle.Never
 		for i := range ops {
 			op := &ops[i]
-			if op.Return > after && op.Return < first && op.Outcome == oracle.OK && op.Kind != oracle.Get && op.Kind != oracle.Redirect && op.Call >= after-10*time.Second {
+			if op.Return > after &&
+				op.Return < first &&
+				op.Outcome == oracle.OK &&
+				op.Kind != oracle.Get &&
+				op.Kind != oracle.Redirect &&
+				op.Call >= after-10*time.Second {
 				first = op.Return
 			}
 			if op.Call > first {

@@ -55,7 +55,13 @@ func (e *excluder) exclude(space string, keys []string) bool {
 
 	e.number++
 	recoveries := e.w.recoveries.Load()
-	op := e.do(oracle.Op{Kind: oracle.Exclude, Keyspace: space, Standalone: space != "", Keys: keys, Idempotency: e.idempotency(2)})
+	op := e.do(oracle.Op{
+		Kind:        oracle.Exclude,
+		Keyspace:    space,
+		Standalone:  space != "",
+		Keys:        keys,
+		Idempotency: e.idempotency(2),
+	})
 	if op.Outcome != oracle.OK {
 		return false
 	}
@@ -75,7 +81,12 @@ func (e *excluder) verify(code string, recoveries int32) {
 	}
 
 	body := wire.Object("keyspace", campaign, "code", code)
-	a := e.w.send(e.home, wire.Request{Method: http.MethodPost, Path: "/v1/codes/verify", Body: body, Timeout: patience})
+	a := e.w.send(e.home, wire.Request{
+		Method:  http.MethodPost,
+		Path:    "/v1/codes/verify",
+		Body:    body,
+		Timeout: patience,
+	})
 	var got struct{ State string }
 	a.Decode(&got) // a problem has no state
 	if got.State == "valid" && e.w.recoveries.Load() == recoveries {

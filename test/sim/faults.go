@@ -261,7 +261,12 @@ var (
 	setClock = &fault{name: "the replicated clock is set", run: func(n *nemesis, name string) {
 		if p := n.anyone(); p != nil {
 			body := fmt.Sprintf(`{"time":%q}`, n.w.today().Format(time.RFC3339))
-			a := n.w.send(p, wire.Request{Method: http.MethodPut, Path: "/v1/cluster/clock", Body: body, Timeout: patience})
+			a := n.w.send(p, wire.Request{
+				Method:  http.MethodPut,
+				Path:    "/v1/cluster/clock",
+				Body:    body,
+				Timeout: patience,
+			})
 			n.w.note("%s, through %s: %d %s", name, p.member.id, a.Status, a.Body)
 			n.struck = a.Status/100 == 2
 		}
@@ -301,41 +306,59 @@ var (
 		n.cut(name, n.between(100*time.Millisecond, 3*time.Second), p, true, n.random.IntN(2) == 0)
 		n.running.Wait()
 	}}
-	addNode = &fault{name: "a node joins", joins: true, run: func(n *nemesis, name string) {
-		if n.voters() > 5 {
-			return
-		}
-		m := n.w.add(n.newID(), nil)
-		n.w.note("%s: %s", name, m.id)
-		n.w.start(m)
-		time.Sleep(n.between(0, 4*time.Second))
-		n.struck = n.roleOf(m) != ""
-	}}
-	removeNode = &fault{name: "a node is removed", joins: true, run: func(n *nemesis, name string) {
-		if n.voters() <= 3 {
-			return
-		}
-		if victim, through := n.either(), n.anyone(); victim != nil && through != nil {
-			n.remove(name, victim, through)
-		}
-	}}
-	replaceNode = &fault{name: "a node is replaced", joins: true, run: func(n *nemesis, name string) {
-		m := n.w.add(n.newID(), nil)
-		n.w.note("%s by %s", name, m.id)
-		n.w.start(m)
-		await(10*time.Second, func() bool { return n.voters() > n.w.plan.nodes })
-		if victim, through := n.either(), n.anyone(); victim != nil && through != nil && victim.member != m {
-			n.remove(name, victim, through)
-		}
-	}}
+	addNode = &fault{
+		name:  "a node joins",
+		joins: true,
+		run: func(n *nemesis, name string) {
+			if n.voters() > 5 {
+				return
+			}
+			m := n.w.add(n.newID(), nil)
+			n.w.note("%s: %s", name, m.id)
+			n.w.start(m)
+			time.Sleep(n.between(0, 4*time.Second))
+			n.struck = n.roleOf(m) != ""
+		},
+	}
+	removeNode = &fault{
+		name:  "a node is removed",
+		joins: true,
+		run: func(n *nemesis, name string) {
+			if n.voters() <= 3 {
+				return
+			}
+			if victim, through := n.either(), n.anyone(); victim != nil && through != nil {
+				n.remove(name, victim, through)
+			}
+		},
+	}
+	replaceNode = &fault{
+		name:  "a node is replaced",
+		joins: true,
+		run: func(n *nemesis, name string) {
+			m := n.w.add(n.newID(), nil)
+			n.w.note("%s by %s", name, m.id)
+			n.w.start(m)
+			await(10*time.Second, func() bool { return n.voters() > n.w.plan.nodes })
+			if victim, through := n.either(), n.anyone(); victim != nil && through != nil && victim.member != m {
+				n.remove(name, victim, through)
+			}
+		},
+	}
 )
 
 // transferTo asks up to three times for a member to lead, and reports whether that was acknowledged.
 func (n *nemesis) transferTo(m *member) bool {
 	for range 3 {
 		if p := n.other(m); p != nil {
-			a := n.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/cluster/transfer", Body: wire.Object("to", m.id), Timeout: patience})
-			if n.w.note("transfer to %s: %d %s", m.id, a.Status, a.Code()); a.Status/100 == 2 {
+			a := n.w.send(p, wire.Request{
+				Method:  http.MethodPost,
+				Path:    "/v1/cluster/transfer",
+				Body:    wire.Object("to", m.id),
+				Timeout: patience,
+			})
+			n.w.note("transfer to %s: %d %s", m.id, a.Status, a.Code())
+			if a.Status/100 == 2 {
 				return true
 			}
 		}

@@ -243,7 +243,9 @@ func (f *follower) judge(index uint64, want change) {
 		if part.from.Index >= index || part.to.Index <= index {
 			continue
 		}
-		at, _ := slices.BinarySearchFunc(part.changes, fsm.ChangeID{Index: index}, func(c change, id fsm.ChangeID) int { return c.id.Compare(id) })
+		at, _ := slices.BinarySearchFunc(part.changes, fsm.ChangeID{Index: index}, func(c change, id fsm.ChangeID) int {
+			return c.id.Compare(id)
+		})
 		found := slices.ContainsFunc(part.changes[at:], func(c change) bool {
 			return c.id.Index == index && c.kind == want.kind && c.key == want.key && c.url == want.url
 		})

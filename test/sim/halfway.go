@@ -47,29 +47,33 @@ const (
 
 // throttledDisks makes all disks slow at once. Then the leader fails, and the others must replace it while their disks
 // are still slow (P9).
-var throttledDisks = &fault{name: "all disks are slow, and the leader fails", alone: true, run: func(n *nemesis, name string) {
-	if !n.whole() {
-		return
-	}
+var throttledDisks = &fault{
+	name:  "all disks are slow, and the leader fails",
+	alone: true,
+	run: func(n *nemesis, name string) {
+		if !n.whole() {
+			return
+		}
 
-	n.w.note("%s: syncs take %s to %s", name, throttledLeast, throttledMost)
-	for _, p := range n.w.alive() {
-		p.disk.Faults.Throttle(throttledLeast, throttledMost)
-	}
-	time.Sleep(n.between(0, 3*time.Second))
+		n.w.note("%s: syncs take %s to %s", name, throttledLeast, throttledMost)
+		for _, p := range n.w.alive() {
+			p.disk.Faults.Throttle(throttledLeast, throttledMost)
+		}
+		time.Sleep(n.between(0, 3*time.Second))
 
-	old := n.leader()
-	if n.random.IntN(2) == 0 {
-		n.killNow(name, keepUnsynced, old.member)
-	} else {
-		n.w.note("%s: %s freezes", name, old.member.id)
-		n.links([]*process{old}, n.w.alive(), n.w.net.CutBoth)
-	}
-	n.w.judgeSuccession(old)
+		old := n.leader()
+		if n.random.IntN(2) == 0 {
+			n.killNow(name, keepUnsynced, old.member)
+		} else {
+			n.w.note("%s: %s freezes", name, old.member.id)
+			n.links([]*process{old}, n.w.alive(), n.w.net.CutBoth)
+		}
+		n.w.judgeSuccession(old)
 
-	n.w.heal()
-	n.whole()
-}}
+		n.w.heal()
+		n.whole()
+	},
+}
 
 // judgeSuccession expects another leader than old, and then a write. It leaves time for several split
 // votes, each of which doubles the next election timeout.
@@ -95,25 +99,31 @@ func (w *world) judgeSuccession(old *process) {
 // halfway returns a fault that hits one node of a healthy cluster, or its links to one or all others. Then an admin
 // trusts the status.
 func halfway(name string, strike func(n *nemesis, p *process, others []*process)) *fault {
-	return &fault{name: name, alone: true, run: func(n *nemesis, name string) {
-		p, _ := n.healthy(n.either)
-		if p == nil {
-			return
-		}
-		if !awaitEach(time.Second/2, settledAfter, func() bool { return len(n.w.calledHealthy(p)) == len(n.w.running()) }) {
-			n.w.violate("status", "nothing is wrong, and %s does not call all nodes healthy", p.member.id)
-		}
-		others := slices.DeleteFunc(n.w.alive(), func(q *process) bool { return q == p })
-		if n.random.IntN(2) == 0 {
-			others = others[n.random.IntN(len(others)):][:1]
-		}
-		n.w.note("%s: %s, towards %d nodes from %s on", name, p.member.id, len(others), others[0].member.id)
-		strike(n, p, others)
-		time.Sleep(settledAfter)
-		n.trustStatus()
-		p.disk.Faults.Heal()
-		n.w.net.HealAll()
-	}}
+	return &fault{
+		name:  name,
+		alone: true,
+		run: func(n *nemesis, name string) {
+			p, _ := n.healthy(n.either)
+			if p == nil {
+				return
+			}
+			if !awaitEach(time.Second/2, settledAfter, func() bool {
+				return len(n.w.calledHealthy(p)) == len(n.w.running())
+			}) {
+				n.w.violate("status", "nothing is wrong, and %s does not call all nodes healthy", p.member.id)
+			}
+			others := slices.DeleteFunc(n.w.alive(), func(q *process) bool { return q == p })
+			if n.random.IntN(2) == 0 {
+				others = others[n.random.IntN(len(others)):][:1]
+			}
+			n.w.note("%s: %s, towards %d nodes from %s on", name, p.member.id, len(others), others[0].member.id)
+			strike(n, p, others)
+			time.Sleep(settledAfter)
+			n.trustStatus()
+			p.disk.Faults.Heal()
+			n.w.net.HealAll()
+		},
+	}
 }
 
 // trustStatus: each node that a status calls healthy accepts a write, and as many of them may die as the status allows.
@@ -121,7 +131,11 @@ func (n *nemesis) trustStatus() {
 	w, asked := n.w, n.anyone()
 	healthy := w.calledHealthy(asked)
 	for _, p := range healthy {
-		op := oracle.Op{Client: w.plan.clients + 1, Kind: oracle.Create, URL: fmt.Sprint("https://healthy.example/", w.history.Tick())}
+		op := oracle.Op{
+			Client: w.plan.clients + 1,
+			Kind:   oracle.Create,
+			URL:    fmt.Sprint("https://healthy.example/", w.history.Tick()),
+		}
 		if op, _ = w.ask(p, op, "", patience); op.Outcome != oracle.OK {
 			w.violate("status", "%s calls %s healthy, which accepts no write: %q", asked.member.id, p.member.id, op.Code)
 		}
@@ -150,5 +164,7 @@ func (w *world) calledHealthy(p *process) []*process {
 	if !a.Heard || a.Status != http.StatusOK || a.Decode(&status) != nil {
 		return nil
 	}
-	return slices.DeleteFunc(w.alive(), func(q *process) bool { return !slices.Contains(status.Nodes, node{q.member.id, true}) })
+	return slices.DeleteFunc(w.alive(), func(q *process) bool {
+		return !slices.Contains(status.Nodes, node{q.member.id, true})
+	})
 }

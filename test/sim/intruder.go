@@ -80,7 +80,12 @@ func (t *intruder) draw(n int) int {
 
 // create asks for a token as an admin does.
 func (t *intruder) create(p *process) {
-	a := t.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/tokens", Body: wire.Object("role", "admin", "name", "given"), Timeout: patience})
+	a := t.w.send(p, wire.Request{
+		Method:  http.MethodPost,
+		Path:    "/v1/tokens",
+		Body:    wire.Object("role", "admin", "name", "given"),
+		Timeout: patience,
+	})
 	var made struct{ ID, Token string }
 	if a.Heard && a.Status == http.StatusCreated && a.Decode(&made) == nil {
 		t.mu.Lock()
@@ -94,7 +99,12 @@ func (t *intruder) signIn(p *process) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	name := fmt.Sprintf("person%d@example.org", t.draw(1<<30))
-	made, err := p.node.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_ADMIN, Name: name, Person: "A Person", TTL: 50 * 365 * 24 * time.Hour})
+	made, err := p.node.CreateToken(ctx, cluster.TokenRequest{
+		Role:   pb.Role_ADMIN,
+		Name:   name,
+		Person: "A Person",
+		TTL:    50 * 365 * 24 * time.Hour,
+	})
 	if err == nil && !p.isDead() {
 		t.w.counts.checked("sessions", 1)
 		t.mu.Lock()
@@ -162,7 +172,13 @@ func (t *intruder) intrude(p *process) {
 	t.w.counts.checked("tokens", 1)
 	switch what {
 	case 0:
-		a := t.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/tokens", Body: wire.Object("role", "admin", "name", forbidden), Token: old.text, Timeout: patience})
+		a := t.w.send(p, wire.Request{
+			Method:  http.MethodPost,
+			Path:    "/v1/tokens",
+			Body:    wire.Object("role", "admin", "name", forbidden),
+			Token:   old.text,
+			Timeout: patience,
+		})
 		if a.Heard && a.Status/100 == 2 {
 			t.w.violate("tokens", "%s has made an admin token for the bearer of one that was revoked at %d", p.name, old.index)
 		}
@@ -173,7 +189,12 @@ func (t *intruder) intrude(p *process) {
 		t.w.mu.Lock()
 		before := p.member.knows
 		t.w.mu.Unlock()
-		a := t.w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/tokens?consistency=local", Token: old.text, Timeout: time.Second})
+		a := t.w.send(p, wire.Request{
+			Method:  http.MethodGet,
+			Path:    "/v1/tokens?consistency=local",
+			Token:   old.text,
+			Timeout: time.Second,
+		})
 		if !p.isBehind() {
 			known = max(known, before)
 		}

@@ -40,7 +40,10 @@ func (w *world) recover() (well bool) {
 	if well = await(levelWithin, w.level); !well {
 		w.violate("liveness", "healed, and not all have caught up within %s: %s", levelWithin, w.indexes())
 	}
-	if !await(time.Minute, func() bool { p := w.leader(); return p != nil && !p.occasion("").OldCommands }) {
+	if !await(time.Minute, func() bool {
+		p := w.leader()
+		return p != nil && !p.occasion("").OldCommands
+	}) {
 		w.violate("liveness", "healed, and the cluster does not use the newest commands")
 	}
 	w.counts.checked("liveness", 4)
@@ -61,7 +64,11 @@ func (w *world) write(within time.Duration) (refusal string) {
 				}
 				n++
 				url := fmt.Sprintf("https://probe.example/%s/%d/%d", m.id, over.UnixNano(), n)
-				op, _ := w.ask(p, oracle.Op{Client: w.plan.clients, Kind: oracle.Create, URL: url}, "", max(50*time.Millisecond, min(time.Until(over), patience)))
+				op, _ := w.ask(p, oracle.Op{
+					Client: w.plan.clients,
+					Kind:   oracle.Create,
+					URL:    url,
+				}, "", max(50*time.Millisecond, min(time.Until(over), patience)))
 				if op.Outcome == oracle.OK {
 					select {
 					case done <- struct{}{}:
@@ -99,7 +106,8 @@ func (w *world) exchange(p *process, op oracle.Op, token string, timeout time.Du
 	a := w.send(p, r)
 	w.judgeAge(p, asked, a)
 	op.Return, op.Ended = w.lived(), w.history.Tick()
-	if wire.Decode(&op, a); !a.Refused {
+	wire.Decode(&op, a)
+	if !a.Refused {
 		w.record(op, p, on, timeout)
 	}
 	return op, a
@@ -144,7 +152,9 @@ func (w *world) rules() oracle.Rules {
 	return oracle.Rules{
 		Unanswered: w.unanswered, // all of them once the world is closed
 		Issued:     w.issued.all(),
-		Quarantine: fsm.Quarantine - turned, Kept: fsm.IdempotencyKept - turned, Buffer: bufferMax,
+		Quarantine: fsm.Quarantine - turned,
+		Kept:       fsm.IdempotencyKept - turned,
+		Buffer:     bufferMax,
 		IsKey: func(s string) bool {
 			s = s[strings.LastIndexByte(s, '-')+1:] // without a prefix
 			return len(s) >= w.plan.space.Length && strings.Trim(s, w.plan.space.Alphabet) == ""

@@ -71,7 +71,9 @@ func (k *keeper) renewCertificate() {
 	k.w.counts.checked("certificates", 1)
 	if err := put(old); err == nil {
 		k.w.violate("certificates", "holder %d has stored a certificate after %d took the lock", old, k.holder)
-	} else if errors.Is(err, fsm.ErrCertificatesLocked) && k.call(read) == nil && string(set.Certificates[name].GetChain()) != fmt.Sprint(k.holder) {
+	} else if errors.Is(err, fsm.ErrCertificatesLocked) &&
+		k.call(read) == nil &&
+		string(set.Certificates[name].GetChain()) != fmt.Sprint(k.holder) {
 		k.w.violate("certificates", "holder %d has stored a certificate, and a node has %v", k.holder, set.Certificates[name])
 	}
 }

@@ -41,9 +41,11 @@ func (m *migration) run() {
 	body := wire.Object("name", migrated, "alphabet", "digits", "length", 6, "prefix", migrated+"-", "case_insensitive", m.folds)
 	created := awaitEach(100*time.Millisecond, levelWithin, func() bool {
 		p := m.node()
-		return p != nil && m.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: patience}).Status/100 == 2
+		return p != nil &&
+			m.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: patience}).Status/100 == 2
 	})
-	if m.w.counts.fault("a key space covers older aliases", created); !created {
+	m.w.counts.fault("a key space covers older aliases", created)
+	if !created {
 		return
 	}
 	m.random.Shuffle(len(codes), func(i, j int) { codes[i], codes[j] = codes[j], codes[i] })
@@ -67,7 +69,12 @@ func (m *migration) claim(codes []string) {
 	for _, code := range codes {
 		code = strings.Map(func(r rune) rune { return []rune{r, unicode.ToUpper(r)}[m.random.IntN(2)] }, code)
 		// With limits, the judges that compare names byte for byte leave the link alone.
-		op := oracle.Op{Kind: oracle.Create, Alias: code, URL: fmt.Sprint("https://old.example/", m.w.history.Tick()), Limits: wire.Object("ttl", "720h")}
+		op := oracle.Op{
+			Kind:   oracle.Create,
+			Alias:  code,
+			URL:    fmt.Sprint("https://old.example/", m.w.history.Tick()),
+			Limits: wire.Object("ttl", "720h"),
+		}
 		requests.Go(func() { m.ask(p, op) })
 	}
 	requests.Wait()

@@ -17,76 +17,92 @@ import (
 var (
 	// outage: the power fails everywhere, after one node was cut off for a while or
 	// not; one may have lost its disk; and only a majority comes back soon.
-	outage = &fault{name: "power loss of all, a majority comes back", alone: true, run: func(n *nemesis, name string) {
-		if !n.whole() {
-			return
-		}
-		members := n.w.running()
-		n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
-		if late := members[0]; n.random.IntN(2) == 0 {
-			n.cut(name, n.between(300*time.Millisecond, 4*time.Second), late.process, true, true)
-		} // and it comes back first, without what it has missed
-		n.killNow(name, n.random.IntN(3)*40, members...)
-		var lost *member
-		if len(members) >= 3 && n.random.IntN(2) == 0 {
-			lost = members[1+n.random.IntN(len(members)-1)]
-			n.loseDisk(name, lost)
-		}
-		majority := len(members)/2 + 1
-		n.comeBack(members[:majority], lost)
-		time.Sleep(n.between(0, 3*time.Second))
-		n.comeBack(members[majority:], lost)
-		if why := n.w.write(backWithin); why != "" {
-			n.w.violate("liveness", "all nodes are back but at most one, and no write within %s: %s", backWithin, why)
-			return
-		}
-		if lost != nil {
-			n.mendDisk(name, lost)
-		}
-	}}
+	outage = &fault{
+		name:  "power loss of all, a majority comes back",
+		alone: true,
+		run: func(n *nemesis, name string) {
+			if !n.whole() {
+				return
+			}
+			members := n.w.running()
+			n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+			if late := members[0]; n.random.IntN(2) == 0 {
+				n.cut(name, n.between(300*time.Millisecond, 4*time.Second), late.process, true, true)
+			} // and it comes back first, without what it has missed
+			n.killNow(name, n.random.IntN(3)*40, members...)
+			var lost *member
+			if len(members) >= 3 && n.random.IntN(2) == 0 {
+				lost = members[1+n.random.IntN(len(members)-1)]
+				n.loseDisk(name, lost)
+			}
+			majority := len(members)/2 + 1
+			n.comeBack(members[:majority], lost)
+			time.Sleep(n.between(0, 3*time.Second))
+			n.comeBack(members[majority:], lost)
+			if why := n.w.write(backWithin); why != "" {
+				n.w.violate("liveness", "all nodes are back but at most one, and no write within %s: %s", backWithin, why)
+				return
+			}
+			if lost != nil {
+				n.mendDisk(name, lost)
+			}
+		},
+	}
 	// promoted: the power fails in the moment in which a node has become a voter, as it
 	// knows itself, and who comes back with it perhaps does not.
-	promoted = &fault{name: "power loss of all at a promotion", alone: true, run: func(n *nemesis, name string) {
-		members := n.w.running()
-		if !n.whole() || len(members) < 3 {
-			return
-		}
-		n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
-		n.renew(name, members[0])
-		if n.random.IntN(4) > 0 {
-			n.slow(members[1], n.between(20*time.Millisecond, 60*time.Millisecond))
-		}
-		if !await(levelWithin, func() bool { return n.w.knowsThatItVotes(members[0]) }) {
-			n.w.net.HealAll()
-			return // whole will tell
-		}
-		time.Sleep(n.between(0, 10*time.Millisecond))
-		n.killNow(name, n.random.IntN(3)*40, members...)
-		majority := len(members)/2 + 1
-		n.comeBack(members[:majority], nil)
-		n.comeBack(members[majority:], nil)
-	}}
-	renewDisk = &fault{name: "a node gets a new disk", alone: true, run: func(n *nemesis, name string) {
-		if members := n.w.running(); n.whole() && len(members) >= 3 {
-			n.renew(name, members[n.random.IntN(len(members))])
-		}
-	}}
+	promoted = &fault{
+		name:  "power loss of all at a promotion",
+		alone: true,
+		run: func(n *nemesis, name string) {
+			members := n.w.running()
+			if !n.whole() || len(members) < 3 {
+				return
+			}
+			n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+			n.renew(name, members[0])
+			if n.random.IntN(4) > 0 {
+				n.slow(members[1], n.between(20*time.Millisecond, 60*time.Millisecond))
+			}
+			if !await(levelWithin, func() bool { return n.w.knowsThatItVotes(members[0]) }) {
+				n.w.net.HealAll()
+				return // whole will tell
+			}
+			time.Sleep(n.between(0, 10*time.Millisecond))
+			n.killNow(name, n.random.IntN(3)*40, members...)
+			majority := len(members)/2 + 1
+			n.comeBack(members[:majority], nil)
+			n.comeBack(members[majority:], nil)
+		},
+	}
+	renewDisk = &fault{
+		name:  "a node gets a new disk",
+		alone: true,
+		run: func(n *nemesis, name string) {
+			if members := n.w.running(); n.whole() && len(members) >= 3 {
+				n.renew(name, members[n.random.IntN(len(members))])
+			}
+		},
+	}
 	// renewUnnoticed: one member misses the removal. The node knows the address of a single
 	// member, which may be that one.
-	renewUnnoticed = &fault{name: "a node gets a new disk while another one is cut off", alone: true, run: func(n *nemesis, name string) {
-		members := n.w.running()
-		if len(members) < 4 || !n.whole() {
-			return
-		}
-		n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
-		m, late := members[0], members[1]
-		n.apart(name, members[1:2], slices.Concat(members[:1], members[2:]), time.Second)
-		n.contact = members[1+n.random.IntN(2)]
-		n.renew(name, m)
-		n.w.net.HealBoth(m.id, late.id)
-		time.Sleep(n.between(0, 4*time.Second))
-		n.w.net.HealAll()
-	}}
+	renewUnnoticed = &fault{
+		name:  "a node gets a new disk while another one is cut off",
+		alone: true,
+		run: func(n *nemesis, name string) {
+			members := n.w.running()
+			if len(members) < 4 || !n.whole() {
+				return
+			}
+			n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+			m, late := members[0], members[1]
+			n.apart(name, members[1:2], slices.Concat(members[:1], members[2:]), time.Second)
+			n.contact = members[1+n.random.IntN(2)]
+			n.renew(name, m)
+			n.w.net.HealBoth(m.id, late.id)
+			time.Sleep(n.between(0, 4*time.Second))
+			n.w.net.HealAll()
+		},
+	}
 )
 
 // backWithin is how soon a majority that has just been started must write.
@@ -283,7 +299,12 @@ func (n *nemesis) joinEmpty(m *member) {
 	n.w.mu.Lock()
 	m.removed, m.disk = m.disk, disk.New(m.random, n.w.archive)
 	m.disks++
-	m.gone, m.certain, m.ousted, m.knows, m.changes, m.standing = false, false, false, 0, nil, invited
+	m.gone = false
+	m.certain = false
+	m.ousted = false
+	m.knows = 0
+	m.changes = nil
+	m.standing = invited
 	m.cfg.InitialCluster, m.cfg.Join = nil, nil
 	for _, other := range n.w.members {
 		if other != m && !other.gone {

@@ -54,7 +54,9 @@ func (g *gate) pass() {
 // addGates puts the gates of a process into its node. Each batch of entries takes up to applies:
 // else all nodes would apply an entry in the moment that they hear of it, the leader first.
 func (p *process) addGates(cfg *cluster.Config, applies time.Duration) {
-	setHook(cfg, "wrapFSM", func(inner raft.BatchingFSM) raft.BatchingFSM { return gatedMachine{inner, &p.applying, applies} })
+	setHook(cfg, "wrapFSM", func(inner raft.BatchingFSM) raft.BatchingFSM {
+		return gatedMachine{inner, &p.applying, applies}
+	})
 	setHook(cfg, "wrapLog", func(inner raft.LogStore) raft.LogStore { return gatedLog{inner, &p.reading} })
 }
 

@@ -73,8 +73,16 @@ func Profile(seed uint64) string {
 // newPlan draws the plan of a seed. The profiles take turns.
 func newPlan(seed uint64, length time.Duration) plan {
 	random := rand.New(rand.NewPCG(seed, 0))
-	p := plan{seed: seed, profile: profiles[seed%uint64(len(profiles))], nodes: 3, clients: 6, length: length,
-		space: keyspace.Space{Alphabet: keyspace.Base62, Length: 6}, snapshotEach: 1 << 20, trailing: 1 << 20}
+	p := plan{
+		seed:         seed,
+		profile:      profiles[seed%uint64(len(profiles))],
+		nodes:        3,
+		clients:      6,
+		length:       length,
+		space:        keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
+		snapshotEach: 1 << 20,
+		trailing:     1 << 20,
+	}
 	if p.profile.graceful || p.profile.apart { // the moments in which it can go wrong are short
 		p.clients = 20
 	}

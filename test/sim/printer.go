@@ -37,14 +37,27 @@ func (v *printer) work(p *process) {
 	if v.spaces == 0 || v.spaces < 3 && v.random.IntN(15) == 0 {
 		v.spaces++
 		name := fmt.Sprint("p", v.spaces)
-		v.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Timeout: patience,
-			Body: wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-", "grow", v.random.IntN(2) == 0, "floor", 1_000_000-3000)})
+		v.w.send(p, wire.Request{
+			Method:  http.MethodPost,
+			Path:    "/v1/keyspaces",
+			Timeout: patience,
+			Body:    wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-", "grow", v.random.IntN(2) == 0, "floor", 1_000_000-3000),
+		})
 		return
 	}
-	op := oracle.Op{Kind: oracle.Take, Keyspace: fmt.Sprint("p", 1+v.random.IntN(v.spaces)), Count: 1 + v.random.IntN(300)}
+	op := oracle.Op{
+		Kind:     oracle.Take,
+		Keyspace: fmt.Sprint("p", 1+v.random.IntN(v.spaces)),
+		Count:    1 + v.random.IntN(300),
+	}
 	wire.Decode(&op, v.w.send(p, wire.Encode(op, patience)))
 	if op.Code == "keyspace_exhausted" {
-		v.w.send(p, wire.Request{Method: http.MethodPatch, Path: "/v1/keyspaces/" + op.Keyspace, Body: wire.Object("grow", true), Timeout: patience})
+		v.w.send(p, wire.Request{
+			Method:  http.MethodPatch,
+			Path:    "/v1/keyspaces/" + op.Keyspace,
+			Body:    wire.Object("grow", true),
+			Timeout: patience,
+		})
 	}
 	v.print(op.GotKeys)
 }
@@ -54,8 +67,12 @@ func (v *printer) open(p *process, name string) (created bool) {
 	if p == nil {
 		return false
 	}
-	a := v.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Timeout: heartbeat,
-		Body: wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-")})
+	a := v.w.send(p, wire.Request{
+		Method:  http.MethodPost,
+		Path:    "/v1/keyspaces",
+		Timeout: heartbeat,
+		Body:    wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-"),
+	})
 	op := oracle.Op{Kind: oracle.Take, Keyspace: name, Count: 500}
 	wire.Decode(&op, v.w.send(p, wire.Encode(op, heartbeat)))
 	v.print(op.GotKeys)

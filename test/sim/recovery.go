@@ -14,47 +14,51 @@ const maxRecoveries = 2
 // lostMajority: a majority is lost for good, and an admin goes on with the newest survivor,
 // as the documentation has it. Only what the survivor lacks may be lost. Some of the others
 // come back with their data, one at a time, and are refused.
-var lostMajority = &fault{name: "a majority is lost for good", alone: true, run: func(n *nemesis, name string) {
-	members := n.w.running()
-	if len(n.w.lives) == maxRecoveries || len(members) < 2 || !n.whole() {
-		return
-	}
-	n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
-	survivors, lost := members[:len(members)/2], members[len(members)/2:]
-	if n.random.IntN(3) > 0 { // they miss the newest entries, or have some that nobody else has
-		n.apart(name, survivors, lost, n.between(100*time.Millisecond, 4*time.Second))
-	}
-	late, space := &printer{w: n.w, printed: map[string]bool{}}, fmt.Sprint("late", len(n.w.lives))
-	opened := late.open(n.w.leader(), space)
-	n.killNow(name, n.random.IntN(3)*40, lost...)
-	time.Sleep(n.between(0, 3*time.Second)) // the survivors still redirect
-	n.killNow(name+", and the survivors stop", n.random.IntN(3)*40, survivors...)
-	time.Sleep(10 * time.Millisecond) // for who sees them end
-	n.struck = false
-	survivor, last, err := n.recover(members, survivors)
-	if err != nil {
-		n.w.violate("recovery", "%s cannot go on alone: %v", survivor.id, err)
-		return
-	}
-	n.w.mu.Lock()
-	for _, m := range members {
-		m.gone = m != survivor
-	}
-	n.w.mu.Unlock()
-	n.w.note("%s: %s goes on alone after %d", name, survivor.id, last)
-	n.w.start(survivor)
-	if why := n.w.write(backWithin); why != "" {
-		n.w.violate("liveness", "%s is the whole cluster, and does not write within %s: %s", survivor.id, backWithin, why)
-		return
-	}
-	n.struck = true
-	n.w.counts.fault("a key space is lost and created again", opened && late.open(n.w.up(survivor), space))
-	for _, m := range members {
-		if m != survivor {
-			n.returns(name, m)
+var lostMajority = &fault{
+	name:  "a majority is lost for good",
+	alone: true,
+	run: func(n *nemesis, name string) {
+		members := n.w.running()
+		if len(n.w.lives) == maxRecoveries || len(members) < 2 || !n.whole() {
+			return
 		}
-	}
-}}
+		n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+		survivors, lost := members[:len(members)/2], members[len(members)/2:]
+		if n.random.IntN(3) > 0 { // they miss the newest entries, or have some that nobody else has
+			n.apart(name, survivors, lost, n.between(100*time.Millisecond, 4*time.Second))
+		}
+		late, space := &printer{w: n.w, printed: map[string]bool{}}, fmt.Sprint("late", len(n.w.lives))
+		opened := late.open(n.w.leader(), space)
+		n.killNow(name, n.random.IntN(3)*40, lost...)
+		time.Sleep(n.between(0, 3*time.Second)) // the survivors still redirect
+		n.killNow(name+", and the survivors stop", n.random.IntN(3)*40, survivors...)
+		time.Sleep(10 * time.Millisecond) // for who sees them end
+		n.struck = false
+		survivor, last, err := n.recover(members, survivors)
+		if err != nil {
+			n.w.violate("recovery", "%s cannot go on alone: %v", survivor.id, err)
+			return
+		}
+		n.w.mu.Lock()
+		for _, m := range members {
+			m.gone = m != survivor
+		}
+		n.w.mu.Unlock()
+		n.w.note("%s: %s goes on alone after %d", name, survivor.id, last)
+		n.w.start(survivor)
+		if why := n.w.write(backWithin); why != "" {
+			n.w.violate("liveness", "%s is the whole cluster, and does not write within %s: %s", survivor.id, backWithin, why)
+			return
+		}
+		n.struck = true
+		n.w.counts.fault("a key space is lost and created again", opened && late.open(n.w.up(survivor), space))
+		for _, m := range members {
+			if m != survivor {
+				n.returns(name, m)
+			}
+		}
+	},
+}
 
 // apart cuts all links between two groups for a while, which ends with what comes next.
 func (n *nemesis) apart(name string, left, right []*member, d time.Duration) {
@@ -76,14 +80,21 @@ func (n *nemesis) recover(members, survivors []*member) (newest *member, last ui
 			return m, 0, err
 		}
 		found := stopped.Survivor()
-		if newest == nil || found.LastTerm > most.LastTerm || found.LastTerm == most.LastTerm && found.LastIndex > most.LastIndex {
+		if newest == nil ||
+			found.LastTerm > most.LastTerm ||
+			found.LastTerm == most.LastTerm && found.LastIndex > most.LastIndex {
 			newest, most = m, found
 		}
 		if err := stopped.Close(); err != nil {
 			return m, 0, err
 		}
 	}
-	recovery := &oracle.Recovery{At: n.w.now(), Began: n.w.history.Tick(), Last: most.LastIndex, Index: most.LastIndex + 2}
+	recovery := &oracle.Recovery{
+		At:    n.w.now(),
+		Began: n.w.history.Tick(),
+		Last:  most.LastIndex,
+		Index: most.LastIndex + 2,
+	}
 	n.w.endLife(recovery, members, newest)
 	stopped, err := openStopped(newest)
 	if err != nil {

@@ -36,8 +36,20 @@ func (r *repeats) draw(random *rand.Rand) (op oracle.Op, ok bool) {
 
 // asked returns a request without its answer.
 func asked(op oracle.Op) oracle.Op {
-	return oracle.Op{Client: op.Client, Kind: op.Kind, Idempotency: op.Idempotency, Count: op.Count, Keyspace: op.Keyspace, Alias: op.Alias,
-		Standalone: op.Standalone, TakenKey: op.TakenKey, URL: op.URL, Key: op.Key, Receipt: op.Receipt, Keys: op.Keys}
+	return oracle.Op{
+		Client:      op.Client,
+		Kind:        op.Kind,
+		Idempotency: op.Idempotency,
+		Count:       op.Count,
+		Keyspace:    op.Keyspace,
+		Alias:       op.Alias,
+		Standalone:  op.Standalone,
+		TakenKey:    op.TakenKey,
+		URL:         op.URL,
+		Key:         op.Key,
+		Receipt:     op.Receipt,
+		Keys:        op.Keys,
+	}
 }
 
 // repeat sends an old request again, sometimes with another URL by mistake.

@@ -45,32 +45,36 @@ var (
 		n.w.mu.Unlock()
 		n.struck = true
 	}}
-	restoreBackup = &fault{name: "restore of an old backup", alone: true, run: func(n *nemesis, name string) {
-		n.w.mu.Lock()
-		backups := n.w.backups
-		n.w.mu.Unlock()
-		p, which := n.anyone(), n.random.IntN(max(len(backups), 1))
-		if p == nil || len(backups) < 3 || backups[which] == nil || n.w.restored == maxRestores {
-			return
-		}
-		if late := n.follower(); late != nil && late != p && n.random.IntN(3) > 0 {
-			n.slow(late.member, n.between(5*time.Millisecond, 60*time.Millisecond))
-			defer n.slow(late.member, 0)
-		}
-		op := oracle.Op{Kind: oracle.Restore, File: fmt.Sprint("backup ", which)}
-		err := n.request(p, &op, func(ctx context.Context) error {
-			result, err := p.node.RestoreBackup(ctx, bytes.NewReader(backups[which]), cluster.RestoreRequest{})
-			op.Index = result.Index
-			return err
-		})
-		n.w.history.Record(op)
-		n.w.note("%s: %s, through %s: at %d, %v", name, op.File, p.member.id, op.Index, err)
-		n.struck = err == nil
-		if op.Outcome != oracle.Refused {
-			n.w.restored++
-			n.w.audit()
-		}
-	}}
+	restoreBackup = &fault{
+		name:  "restore of an old backup",
+		alone: true,
+		run: func(n *nemesis, name string) {
+			n.w.mu.Lock()
+			backups := n.w.backups
+			n.w.mu.Unlock()
+			p, which := n.anyone(), n.random.IntN(max(len(backups), 1))
+			if p == nil || len(backups) < 3 || backups[which] == nil || n.w.restored == maxRestores {
+				return
+			}
+			if late := n.follower(); late != nil && late != p && n.random.IntN(3) > 0 {
+				n.slow(late.member, n.between(5*time.Millisecond, 60*time.Millisecond))
+				defer n.slow(late.member, 0)
+			}
+			op := oracle.Op{Kind: oracle.Restore, File: fmt.Sprint("backup ", which)}
+			err := n.request(p, &op, func(ctx context.Context) error {
+				result, err := p.node.RestoreBackup(ctx, bytes.NewReader(backups[which]), cluster.RestoreRequest{})
+				op.Index = result.Index
+				return err
+			})
+			n.w.history.Record(op)
+			n.w.note("%s: %s, through %s: at %d, %v", name, op.File, p.member.id, op.Index, err)
+			n.struck = err == nil
+			if op.Outcome != oracle.Refused {
+				n.w.restored++
+				n.w.audit()
+			}
+		},
+	}
 )
 
 // request does something of a node that clients would ask for over HTTP, and

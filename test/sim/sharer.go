@@ -110,7 +110,12 @@ func (s *sharer) share(p *process) {
 	if s.random.IntN(3) > 0 {
 		limits = strings.TrimSuffix(limits, "}") + fmt.Sprintf(`,"ttl":"%dh"}`, 1+s.random.IntN(60))
 	}
-	if made, a := s.ask(p, oracle.Op{Kind: oracle.Create, Keyspace: users, URL: link.url, Limits: limits}); made != nil {
+	if made, a := s.ask(p, oracle.Op{
+		Kind:     oracle.Create,
+		Keyspace: users,
+		URL:      link.url,
+		Limits:   limits,
+	}); made != nil {
 		link.key, link.expires = made.Key, made.Expires
 		if strings.Contains(limits, "ttl") == made.Expires.IsZero() {
 			s.w.violate("limits", "%s was asked for with %s, and is %s", made.Key, limits, a.Body)
@@ -143,7 +148,11 @@ func (s *sharer) extend(p *process, link *sharedLink) {
 	if busy {
 		return
 	}
-	changed, a := s.ask(p, oracle.Op{Kind: oracle.Update, Key: link.key, Limits: fmt.Sprintf(`{"ttl":"%dh"}`, 1+s.random.IntN(60))})
+	changed, a := s.ask(p, oracle.Op{
+		Kind:   oracle.Update,
+		Key:    link.key,
+		Limits: fmt.Sprintf(`{"ttl":"%dh"}`, 1+s.random.IntN(60)),
+	})
 	s.links.mu.Lock()
 	defer s.links.mu.Unlock()
 	switch {
@@ -238,7 +247,11 @@ func (s *sharer) list(p *process) {
 	listed, limit := map[string]shared{}, 1+s.random.IntN(50)
 	order := []string{"key", "newest"}[limit%2] // those in which links keep their places
 	for cursor := ""; ; {
-		a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: fmt.Sprintf("/v1/links?order=%s&tag=%s&limit=%d&cursor=%s", order, tag, limit, cursor), Timeout: patience})
+		a := s.w.send(p, wire.Request{
+			Method:  http.MethodGet,
+			Path:    fmt.Sprintf("/v1/links?order=%s&tag=%s&limit=%d&cursor=%s", order, tag, limit, cursor),
+			Timeout: patience,
+		})
 		var page struct {
 			Links []shared
 			Next  string `json:"next_cursor"`
@@ -264,7 +277,10 @@ func (s *sharer) list(p *process) {
 			continue
 		}
 		s.w.counts.checked("lists", 1)
-		if is, ok := listed[link.key]; !ok || is.URL != link.url || !is.Expires.Equal(link.expires) || link.maxVisits > 0 && is.Visits < was.visits {
+		if is, ok := listed[link.key]; !ok ||
+			is.URL != link.url ||
+			!is.Expires.Equal(link.expires) ||
+			link.maxVisits > 0 && is.Visits < was.visits {
 			s.w.violate("lists", "%s lists %v, and acknowledged was %+v", p.name, is, was)
 		}
 	}
@@ -285,7 +301,9 @@ func (s *sharer) look(p *process, link *sharedLink) {
 // whose disk is still in use.
 func (l *sharedLink) owed(alive []*process) (visits int) {
 	for by, served := range l.served {
-		if slices.ContainsFunc(alive, func(p *process) bool { return p == by || by.stopped.Load() && p.name == by.name }) {
+		if slices.ContainsFunc(alive, func(p *process) bool {
+			return p == by || by.stopped.Load() && p.name == by.name
+		}) {
 			visits += served
 		}
 	}
@@ -301,7 +319,11 @@ func (l *sharedLinks) judge(w *world) {
 			var read bool
 			owed := link.owed(alive)
 			await(levelWithin, func() bool {
-				a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/links/" + link.key + "/stats", Timeout: patience})
+				a := w.send(p, wire.Request{
+					Method:  http.MethodGet,
+					Path:    "/v1/links/" + link.key + "/stats",
+					Timeout: patience,
+				})
 				read = a.Status == http.StatusOK && a.Decode(&stats) == nil
 				return !read || stats.Visits >= owed
 			})
@@ -320,7 +342,12 @@ func (w *world) share(working *sync.WaitGroup, stop <-chan struct{}) {
 	w.judges = slices.Insert(w.judges, 0, links.judge)
 	working.Go(func() { w.watchContacts(stop) })
 	for i := range 3 {
-		s := &sharer{w: w, id: w.plan.clients + 20 + i, random: rand.New(rand.NewPCG(w.plan.seed, uint64(400+i))), links: links}
+		s := &sharer{
+			w:      w,
+			id:     w.plan.clients + 20 + i,
+			random: rand.New(rand.NewPCG(w.plan.seed, uint64(400+i))),
+			links:  links,
+		}
 		working.Go(func() { s.run(stop) })
 	}
 }

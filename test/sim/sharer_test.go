@@ -42,7 +42,8 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 			w.net.Cut(follower.member.id, m.id)
 		}
 		link := &sharedLink{key: made.Key, expires: made.Expires}
-		if s.extend(leader, link); !link.expires.After(made.Expires) {
+		s.extend(leader, link)
+		if !link.expires.After(made.Expires) {
 			t.Fatal("the link is not extended")
 		}
 		expectCutOff := func(when string, want bool) {
@@ -62,7 +63,10 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 		m := follower.member
 		w.end(follower, 100)
 		w.start(m)
-		if !await(time.Second, func() bool { follower = w.up(m); return follower != nil }) {
+		if !await(time.Second, func() bool {
+			follower = w.up(m)
+			return follower != nil
+		}) {
 			t.Fatal("the follower does not restart")
 		}
 		visit("cut off and just restarted", link, 0)
@@ -70,7 +74,11 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 		w.heal()
 		time.Sleep(10 * time.Second)
 		expectCutOff("after the cut", false)
-		if a := w.send(follower, wire.Request{Method: http.MethodGet, Path: "/" + made.Key, Timeout: patience}); a.Status != http.StatusFound {
+		if a := w.send(follower, wire.Request{
+			Method:  http.MethodGet,
+			Path:    "/" + made.Key,
+			Timeout: patience,
+		}); a.Status != http.StatusFound {
 			t.Errorf("after the cut: %d %s", a.Status, a.Body)
 		}
 	})

@@ -102,7 +102,12 @@ func (c *campaigner) open() {
 		awaitEach(100*time.Millisecond, c.w.plan.length, func() bool {
 			c.move()
 			if c.home != nil {
-				a = c.w.send(c.home, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: patience})
+				a = c.w.send(c.home, wire.Request{
+					Method:  http.MethodPost,
+					Path:    "/v1/keyspaces",
+					Body:    body,
+					Timeout: patience,
+				})
 			}
 			return a.Heard && a.Status < http.StatusInternalServerError && a.Code() != "upgrade_pending"
 		})
@@ -144,7 +149,9 @@ func (c *campaigner) link() {
 	case 0:
 		op.Keyspace, op.Standalone = take.Keyspace, true
 	case 1:
-		op.Keyspace, op.Standalone, op.TakenKey = take.Keyspace, true, key
+		op.Keyspace = take.Keyspace
+		op.Standalone = true
+		op.TakenKey = key
 	case 2:
 		op = oracle.Op{Kind: oracle.Redirect, Key: key}
 	case 3:

@@ -178,7 +178,13 @@ func (t *tenant) refused(p *process, text, why string) {
 func (w *world) let(working *sync.WaitGroup, stop <-chan struct{}) {
 	all := &tenants{links: map[string]string{}}
 	for i := range 3 {
-		t := &tenant{w: w, id: w.plan.clients + 30 + i, name: fmt.Sprint("tenant", i), random: rand.New(rand.NewPCG(w.plan.seed, uint64(500+i))), all: all}
+		t := &tenant{
+			w:      w,
+			id:     w.plan.clients + 30 + i,
+			name:   fmt.Sprint("tenant", i),
+			random: rand.New(rand.NewPCG(w.plan.seed, uint64(500+i))),
+			all:    all,
+		}
 		working.Go(func() { t.run(stop) })
 	}
 }

@@ -77,7 +77,11 @@ func (w *world) spring(p *process, kind disk.WriteKind, f *disk.Fate) (sprung bo
 
 // trapped runs cause with a trap at one of the next writes of the kind.
 func (n *nemesis) trapped(kind disk.WriteKind, next int, cause func()) {
-	t := &trap{kind: kind, mishap: mishaps[n.random.IntN(len(mishaps))], random: rand.New(rand.NewPCG(n.random.Uint64(), 8))}
+	t := &trap{
+		kind:   kind,
+		mishap: mishaps[n.random.IntN(len(mishaps))],
+		random: rand.New(rand.NewPCG(n.random.Uint64(), 8)),
+	}
 	t.left.Store(int32(1 + n.random.IntN(1+n.random.IntN(next)))) // the first ones, a leader's or a candidate's, more often
 	n.w.trap.Store(t)
 	cause()
@@ -90,14 +94,18 @@ func (n *nemesis) trapped(kind disk.WriteKind, next int, cause func()) {
 
 // trapAt returns a fault that traps a write, and runs one of the causes.
 func trapAt(kind disk.WriteKind, next int, causes ...*fault) *fault {
-	return &fault{name: fmt.Sprint("a mishap at the write of ", kind), alone: true, run: func(n *nemesis, _ string) {
-		if !n.whole() {
-			return
-		}
-		cause := causes[n.random.IntN(len(causes))]
-		n.trapped(kind, next, func() { cause.run(n, cause.name) })
-		n.finishRemovals()
-	}}
+	return &fault{
+		name:  fmt.Sprint("a mishap at the write of ", kind),
+		alone: true,
+		run: func(n *nemesis, _ string) {
+			if !n.whole() {
+				return
+			}
+			cause := causes[n.random.IntN(len(causes))]
+			n.trapped(kind, next, func() { cause.run(n, cause.name) })
+			n.finishRemovals()
+		},
+	}
 }
 
 var (
@@ -173,7 +181,10 @@ func (n *nemesis) fill(name string, members []*member, then func()) {
 	}
 	free := []uint64{disk.Little, disk.Scarce}[n.random.IntN(2)]
 	n.during(name, fmt.Sprintf("%d MiB on %d nodes", free>>20, len(members)), n.between(time.Second, 4*time.Second),
-		func() { leave(free); then() }, func() {
+		func() {
+			leave(free)
+			then()
+		}, func() {
 			n.struck = slices.ContainsFunc(members, n.w.findsDiskFull)
 			leave(disk.Roomy)
 		})
@@ -182,51 +193,59 @@ func (n *nemesis) fill(name string, members []*member, then func()) {
 // findsDiskFull reports whether the member runs and has noticed that its disk is full.
 func (w *world) findsDiskFull(m *member) bool {
 	p := w.up(m)
-	return p != nil && slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Name == "disk" && !c.OK })
+	return p != nil && slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool {
+		return c.Name == "disk" && !c.OK
+	})
 }
 
 // installOps is about the number of syncs and renames with which a node installs a snapshot.
 const installOps = 20
 
 // cutInstall: a follower needs a snapshot, and the power fails while it installs it.
-var cutInstall = &fault{name: "the power fails while a snapshot is installed", alone: true, run: func(n *nemesis, name string) {
-	p, before := n.healthy(n.follower)
-	if p == nil || before.leader == nil {
-		return
-	}
-	m := p.member
-	n.killNow(name+", first", keepUnsynced, m)
-	time.Sleep(time.Second)
-	n.w.note("a snapshot: %s: %v", before.leader.member.id, before.leader.node.Snapshot())
-	var left atomic.Int32
-	var arrived atomic.Bool
-	left.Store(int32(1 + n.random.IntN(1+n.random.IntN(installOps))))
-	unsynced, sprung := n.random.IntN(3)*40, make(chan struct{})
-	n.w.mu.Lock()
-	faults := m.disk.Faults
-	n.w.mu.Unlock()
-	faults.OnFileWrite(func(op errorfs.Op) {
-		if op.Kind == errorfs.OpCreate && strings.HasPrefix(op.Path, disk.SnapshotsDir) && strings.HasSuffix(op.Path, ".data") {
-			arrived.Store(true)
+var cutInstall = &fault{
+	name:  "the power fails while a snapshot is installed",
+	alone: true,
+	run: func(n *nemesis, name string) {
+		p, before := n.healthy(n.follower)
+		if p == nil || before.leader == nil {
+			return
 		}
-		durable := op.Kind == errorfs.OpRename || op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData
-		if durable && arrived.Load() && left.Add(-1) == 0 {
-			n.w.note("%s: %s, at %s", name, m.id, op.Path)
-			n.w.end(n.w.processOf(m), unsynced)
-			close(sprung)
+		m := p.member
+		n.killNow(name+", first", keepUnsynced, m)
+		time.Sleep(time.Second)
+		n.w.note("a snapshot: %s: %v", before.leader.member.id, before.leader.node.Snapshot())
+		var left atomic.Int32
+		var arrived atomic.Bool
+		left.Store(int32(1 + n.random.IntN(1+n.random.IntN(installOps))))
+		unsynced, sprung := n.random.IntN(3)*40, make(chan struct{})
+		n.w.mu.Lock()
+		faults := m.disk.Faults
+		n.w.mu.Unlock()
+		faults.OnFileWrite(func(op errorfs.Op) {
+			if op.Kind == errorfs.OpCreate &&
+				strings.HasPrefix(op.Path, disk.SnapshotsDir) &&
+				strings.HasSuffix(op.Path, ".data") {
+				arrived.Store(true)
+			}
+			durable := op.Kind == errorfs.OpRename || op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData
+			if durable && arrived.Load() && left.Add(-1) == 0 {
+				n.w.note("%s: %s, at %s", name, m.id, op.Path)
+				n.w.end(n.w.processOf(m), unsynced)
+				close(sprung)
+			}
+		})
+		n.w.start(m)
+		select {
+		case <-sprung:
+			n.struck = true
+		case <-time.After(2 * time.Second):
+			n.struck = false
 		}
-	})
-	n.w.start(m)
-	select {
-	case <-sprung:
-		n.struck = true
-	case <-time.After(2 * time.Second):
-		n.struck = false
-	}
-	faults.OnFileWrite(nil)
-	time.Sleep(time.Millisecond) // in case it has sprung just now
-	n.w.start(m)
-}}
+		faults.OnFileWrite(nil)
+		time.Sleep(time.Millisecond) // in case it has sprung just now
+		n.w.start(m)
+	},
+}
 
 func (w *world) processOf(m *member) *process {
 	w.mu.Lock()

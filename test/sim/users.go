@@ -18,7 +18,12 @@ func (w *world) invite(working *sync.WaitGroup, stop <-chan struct{}) {
 	body := wire.Object("name", users, "alphabet", "base62", "length", 5, "prefix", "u-")
 	made := await(levelWithin, func() bool {
 		for _, p := range w.alive() {
-			if a := w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: time.Second}); a.Status/100 == 2 {
+			if a := w.send(p, wire.Request{
+				Method:  http.MethodPost,
+				Path:    "/v1/keyspaces",
+				Body:    body,
+				Timeout: time.Second,
+			}); a.Status/100 == 2 {
 				return true
 			}
 		}
@@ -73,7 +78,9 @@ type forDomains struct{ w *world }
 
 func (c forDomains) Nodes() (nodes []*domains.Node) {
 	for _, p := range c.w.alive() {
-		nodes = append(nodes, &domains.Node{Name: p.name, Send: func(r wire.Request) wire.Answer { return c.w.send(p, r) }})
+		nodes = append(nodes, &domains.Node{Name: p.name, Send: func(r wire.Request) wire.Answer {
+			return c.w.send(p, r)
+		}})
 	}
 	return nodes
 }

@@ -89,9 +89,18 @@ func (w *world) welcome(p *process) {
 		w.intruder.intrude(p)
 	}
 	newcomer := w.plan.clients + 5
-	made, _ := w.ask(p, oracle.Op{Kind: oracle.Create, URL: fmt.Sprintf("https://early.example/%d", w.history.Tick()), Client: newcomer}, "", time.Second)
+	made, _ := w.ask(p, oracle.Op{
+		Kind:   oracle.Create,
+		URL:    fmt.Sprintf("https://early.example/%d", w.history.Tick()),
+		Client: newcomer,
+	}, "", time.Second)
 	if made.Outcome == oracle.OK {
-		w.ask(p, oracle.Op{Kind: oracle.Get, Key: made.GotKey, Level: oracle.LevelLinearizable, Client: newcomer}, "", time.Second)
+		w.ask(p, oracle.Op{
+			Kind:   oracle.Get,
+			Key:    made.GotKey,
+			Level:  oracle.LevelLinearizable,
+			Client: newcomer,
+		}, "", time.Second)
 	}
 }
 
@@ -114,14 +123,23 @@ func (w *world) audit() {
 // readAt starts a linearizable read, and does not wait for it: the node may be stuck.
 func (w *world) readAt(p *process, key string) {
 	w.probes.Go(func() {
-		w.ask(p, oracle.Op{Client: w.plan.clients + 6, Kind: oracle.Get, Key: key, Level: oracle.LevelLinearizable}, "", time.Second)
+		w.ask(p, oracle.Op{
+			Client: w.plan.clients + 6,
+			Kind:   oracle.Get,
+			Key:    key,
+			Level:  oracle.LevelLinearizable,
+		}, "", time.Second)
 	})
 }
 
 // lastWords has a node acknowledge a link just before a fault hits it. All nodes are asked for the
 // link a moment later.
 func (n *nemesis) lastWords(p *process) {
-	op := oracle.Op{Client: n.w.plan.clients + 1, Kind: oracle.Create, URL: fmt.Sprint("https://last.example/", n.w.history.Tick())}
+	op := oracle.Op{
+		Client: n.w.plan.clients + 1,
+		Kind:   oracle.Create,
+		URL:    fmt.Sprint("https://last.example/", n.w.history.Tick()),
+	}
 	if op, _ = n.w.ask(p, op, "", 50*time.Millisecond); op.Outcome != oracle.OK {
 		return
 	}

@@ -132,8 +132,15 @@ type process struct {
 }
 
 func newWorld(p plan, log func(id string) hclog.Logger) *world {
-	w := &world{plan: p, began: time.Now(), net: memnet.New(), archive: disk.NewArchive(),
-		history: &oracle.History{}, counts: newCounts(), log: log}
+	w := &world{
+		plan:    p,
+		began:   time.Now(),
+		net:     memnet.New(),
+		archive: disk.NewArchive(),
+		history: &oracle.History{},
+		counts:  newCounts(),
+		log:     log,
+	}
 	w.intruder = &intruder{w: w, random: rand.New(rand.NewPCG(p.seed, 4))}
 	w.receiver = domains.NewReceiver(forDomains{w}, p.seed)
 	return w
@@ -182,11 +189,23 @@ func (w *world) add(id string, initial map[string]string) *member {
 	m := &member{id: id, random: rand.New(rand.NewPCG(w.plan.seed, uint64(len(w.members)+1000)))}
 	m.disk = disk.New(m.random, w.archive)
 	m.cfg = cluster.Config{
-		NodeID: id, DataDir: disk.DataDir, ClusterAddr: addr(id), HTTPAdvertise: "http://" + id,
-		InitialCluster: initial, Keyspace: w.plan.space, BufferMin: bufferMin, BufferMax: bufferMax,
-		Heartbeat: heartbeat, Election: heartbeat, Reserved: httpapi.Reserved, NoJumps: true,
-		SnapshotInterval: 2 * time.Second, SnapshotThreshold: w.plan.snapshotEach, TrailingLogs: w.plan.trailing,
-		Logger: w.log(id), Now: func() time.Time { return w.today().Add(time.Duration(m.clock.Load())) },
+		NodeID:            id,
+		DataDir:           disk.DataDir,
+		ClusterAddr:       addr(id),
+		HTTPAdvertise:     "http://" + id,
+		InitialCluster:    initial,
+		Keyspace:          w.plan.space,
+		BufferMin:         bufferMin,
+		BufferMax:         bufferMax,
+		Heartbeat:         heartbeat,
+		Election:          heartbeat,
+		Reserved:          httpapi.Reserved,
+		NoJumps:           true,
+		SnapshotInterval:  2 * time.Second,
+		SnapshotThreshold: w.plan.snapshotEach,
+		TrailingLogs:      w.plan.trailing,
+		Logger:            w.log(id),
+		Now:               func() time.Time { return w.today().Add(time.Duration(m.clock.Load())) },
 	}
 	if initial == nil {
 		for _, other := range w.members { // also those that are down
@@ -206,7 +225,14 @@ func (w *world) start(m *member) {
 	if m.gone || m.process != nil && !m.process.isDead() {
 		return
 	}
-	p := &process{name: fmt.Sprintf("%s (disk %d)", m.id, m.disks), member: m, host: w.net.Node(m.id), disk: m.disk, dead: make(chan struct{}), up: make(chan struct{})}
+	p := &process{
+		name:   fmt.Sprintf("%s (disk %d)", m.id, m.disks),
+		member: m,
+		host:   w.net.Node(m.id),
+		disk:   m.disk,
+		dead:   make(chan struct{}),
+		up:     make(chan struct{}),
+	}
 	m.process, p.started = p, time.Now()
 	p.contact.last = p.started
 	p.disk.Faults.OnLogWrite(func(kind disk.WriteKind, next *disk.Fate) bool { return w.spring(p, kind, next) })
@@ -246,7 +272,13 @@ func (w *world) run(p *process) {
 		return
 	}
 	for front, auth := range map[**httpapi.Server]bool{&p.http: false, &p.guarded: true} {
-		if *front, err = httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Auth: auth, WebhookDial: w.receiver.Dial, Logger: cfg.Logger}); err != nil {
+		if *front, err = httpapi.New(httpapi.Config{
+			Service:     node,
+			BaseURL:     "https://kgs.example",
+			Auth:        auth,
+			WebhookDial: w.receiver.Dial,
+			Logger:      cfg.Logger,
+		}); err != nil {
 			panic(err)
 		}
 	}

@@ -59,7 +59,8 @@ func NewCluster(t *testing.T, voters ...string) *Cluster {
 	}
 	c.Client = connect(t, map[rpc.Method]rpc.Handler{peers.MethodStatus: c.answer})
 	c.Peers = peers.NewPoller(peers.Config{
-		Self: Self, Client: c.Client,
+		Self:         Self,
+		Client:       c.Client,
 		Servers:      func() ([]raft.Server, error) { return c.Servers(), nil },
 		OwnStatus:    func() *clusterpb.StatusResponse { return c.Status(Self) },
 		Unreplicated: func(id raft.ServerID) error { return c.node(string(id)).Unreplicated },
@@ -73,7 +74,11 @@ func FormedCluster(t *testing.T, version uint32, voters ...string) *Cluster {
 	c := NewCluster(t, voters...)
 	c.form(version)
 	for _, id := range voters {
-		c.Must(&pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{Id: id, DiskId: DiskID(id), Cluster: Address(id)}}}})
+		c.Must(&pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{
+			Id:      id,
+			DiskId:  DiskID(id),
+			Cluster: Address(id),
+		}}}})
 	}
 	return c
 }
@@ -107,8 +112,14 @@ func (c *Cluster) Status(id string) *clusterpb.StatusResponse {
 	n, applied := c.node(id), c.Machine.Applied()
 	applied -= min(applied, n.Lag)
 	return &clusterpb.StatusResponse{
-		Node: id, Disk: cmp.Or(n.Disk, DiskID(id)), Http: "http://" + id, Commands: cmp.Or(n.Commands, fsm.Version),
-		Fault: n.Fault, RequiresTokens: n.RequiresTokens, Applied: applied, LastLog: applied,
+		Node:           id,
+		Disk:           cmp.Or(n.Disk, DiskID(id)),
+		Http:           "http://" + id,
+		Commands:       cmp.Or(n.Commands, fsm.Version),
+		Fault:          n.Fault,
+		RequiresTokens: n.RequiresTokens,
+		Applied:        applied,
+		LastLog:        applied,
 	}
 }
 

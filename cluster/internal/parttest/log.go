@@ -64,8 +64,14 @@ func (l *Log) form(version uint32) {
 	l.t.Helper()
 	secret := make([]byte, keyspace.CipherKeySize)
 	l.Must(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
-		ClusterId: "c", ReceiptSecret: secret,
-		Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: keyspace.Base62, Length: 6}},
+		ClusterId:     "c",
+		ReceiptSecret: secret,
+		Keyspaces: []*pb.Keyspace{{
+			Name:           fsm.DefaultKeyspace,
+			PermutationKey: secret,
+			Alphabet:       keyspace.Base62,
+			Length:         6,
+		}},
 	}}})
 	if version > 1 {
 		l.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: version}}})

@@ -38,7 +38,9 @@ func NewRaft(t *testing.T, apply func()) *Raft {
 	r := &Raft{Logs: logs, Futures: await.NewFutures(), t: t}
 	r.Leadership = leadership.New(t.Context(), r.Futures, log, func(err error) { t.Error(err) })
 	c := raft.DefaultConfig()
-	c.LocalID, c.HeartbeatTimeout, c.Logger = Self, Heartbeat, log
+	c.LocalID = Self
+	c.HeartbeatTimeout = Heartbeat
+	c.Logger = log
 	r.Leadership.Observe(c)
 	_, transport := raft.NewInmemTransport(Self)
 	_, r.others = raft.NewInmemTransport("others")
@@ -77,7 +79,11 @@ func (f applyFunc) Apply(*raft.Log) any {
 func (r *Raft) Follow(id string) {
 	r.t.Helper()
 	heartbeat := &raft.AppendEntriesRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(id), Addr: []byte(id)}, Term: r.CurrentTerm() + 1,
+		RPCHeader: raft.RPCHeader{
+			ProtocolVersion: raft.ProtocolVersionMax,
+			ID:              []byte(id),
+			Addr:            []byte(id),
+		}, Term: r.CurrentTerm() + 1,
 	}
 	if err := r.others.AppendEntries(Self, Self, heartbeat, &raft.AppendEntriesResponse{}); err != nil {
 		r.t.Fatal(err)

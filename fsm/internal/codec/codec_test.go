@@ -115,10 +115,16 @@ func FuzzDecodeEntry(f *testing.F) {
 }
 
 func TestAUsualCreationNeedsNoProto(t *testing.T) {
-	cmd := &pb.Command{Request: &pb.RequestID{Session: 1, Seq: 2, Answered: 1}, Token: "id", Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{
-		Keyspace: "default", Generated: &pb.GeneratedKey{Key: "aZ3kQ9", Position: 7, Lease: 3}, BufferedTo: 9,
-		Link: &pb.Link{Url: "https://example.com/", Redirect: 302, Owner: "ann", Title: "Example", Tags: []string{"a", "b"}},
-	}}}
+	cmd := &pb.Command{
+		Request: &pb.RequestID{Session: 1, Seq: 2, Answered: 1},
+		Token:   "id",
+		Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{
+			Keyspace:   "default",
+			Generated:  &pb.GeneratedKey{Key: "aZ3kQ9", Position: 7, Lease: 3},
+			BufferedTo: 9,
+			Link:       &pb.Link{Url: "https://example.com/", Redirect: 302, Owner: "ann", Title: "Example", Tags: []string{"a", "b"}},
+		}},
+	}
 	data, _ := proto.Marshal(cmd)
 	if got := decodeCreation(data); !proto.Equal(got, cmd) {
 		t.Errorf("got %v", got)

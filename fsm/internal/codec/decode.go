@@ -226,7 +226,8 @@ func (r *reader) next() bool {
 			n = -1
 		}
 	}
-	if r.require(n > 0); !r.failed {
+	r.require(n > 0)
+	if !r.failed {
 		r.rest = r.rest[n:]
 	}
 	return !r.failed

@@ -10,7 +10,11 @@ import (
 // AppendLink appends the deterministic encoding of a link, whose texts must be valid UTF-8. The bytes enter
 // the hash chain, so they must equal those of every other build.
 func AppendLink(b []byte, link *pb.Link) ([]byte, error) {
-	if len(link.Rules) > 0 || link.Paused || link.Creator != nil || link.UpdatedBy != "" || len(link.ProtoReflect().GetUnknown()) > 0 {
+	if len(link.Rules) > 0 ||
+		link.Paused ||
+		link.Creator != nil ||
+		link.UpdatedBy != "" ||
+		len(link.ProtoReflect().GetUnknown()) > 0 {
 		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(b, link)
 	}
 	b = appendText(b, 1, link.Url)

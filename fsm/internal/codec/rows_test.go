@@ -15,7 +15,9 @@ func TestRowsDecodeLikeProto(t *testing.T) {
 		var want, got pb.Link
 		fill(r, want.ProtoReflect(), 2)
 		row, _ := proto.Marshal(&want)
-		if err := DecodeLink(row, &got); err != nil || !proto.Equal(&got, &want) || IsLiveLink(row) != (want.DeletedAt == 0) {
+		if err := DecodeLink(row, &got); err != nil ||
+			!proto.Equal(&got, &want) ||
+			IsLiveLink(row) != (want.DeletedAt == 0) {
 			t.Fatalf("got %v, %v, live: %v\nwant %v", &got, err, IsLiveLink(row), &want)
 		}
 	}

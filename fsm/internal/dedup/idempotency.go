@@ -63,7 +63,12 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 	record.Fingerprint = key.Fingerprint
 	stored := result
 	if isCreation(cmd, result) {
-		stored = &pb.Result{Index: result.Index, Term: result.Term, Key: result.Key, Link: &pb.Link{CreatedAt: result.Link.CreatedAt}}
+		stored = &pb.Result{
+			Index: result.Index,
+			Term:  result.Term,
+			Key:   result.Key,
+			Link:  &pb.Link{CreatedAt: result.Link.CreatedAt},
+		}
 	}
 	record.Result, err = schema.Marshal(stored)
 	f.tx.Fail(err)

@@ -109,7 +109,12 @@ func (f *Filter) keep(s *session, seq uint64, cmd *pb.Command, result *pb.Result
 	if last < 0 || s.fresh[last].bytes+size > maxAnswersRow || s.fresh[last].time != f.tx.State.Clock { // SetClock has changed the clock within the entry
 		last++
 		s.fresh = append(s.fresh, &answersRow{
-			index: f.tx.Index, term: f.tx.Term, part: byte(last), time: f.tx.State.Clock, fresh: true})
+			index: f.tx.Index,
+			term:  f.tx.Term,
+			part:  byte(last),
+			time:  f.tx.State.Clock,
+			fresh: true,
+		})
 		f.markDirty(s)
 	}
 	k.row = s.fresh[last]

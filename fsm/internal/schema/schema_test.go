@@ -65,9 +65,23 @@ func TestCreatedLink(t *testing.T) {
 		{Alias: "a"}: {CreatedAt: 100, Alias: true},
 		{History: &pb.LinkHistory{Generated: true}}: {CreatedAt: 100},
 		{Alias: "a", Ttl: 5, History: &pb.LinkHistory{CreatedAt: 7, UpdatedAt: 8, Visits: 9, Generated: true}}: {
-			CreatedAt: 7, UpdatedAt: 8, ExpiresAt: 12, Visits: 9, Alias: true, WasGenerated: true},
+			CreatedAt:    7,
+			UpdatedAt:    8,
+			ExpiresAt:    12,
+			Visits:       9,
+			Alias:        true,
+			WasGenerated: true,
+		},
 	} {
-		op.Link = &pb.Link{CreatedAt: 1, UpdatedAt: 1, DeletedAt: 1, Visits: 1, Version: 1, Alias: true, WasGenerated: true}
+		op.Link = &pb.Link{
+			CreatedAt:    1,
+			UpdatedAt:    1,
+			DeletedAt:    1,
+			Visits:       1,
+			Version:      1,
+			Alias:        true,
+			WasGenerated: true,
+		}
 		if got := CreatedLink(op, 100); !proto.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}

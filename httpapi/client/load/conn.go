@@ -87,7 +87,12 @@ type Response struct {
 // addresses; nil: Go's defaults. timeout limits each request; 0: DefaultTimeout. When ctx ends, the
 // connection is closed.
 func Dial(ctx context.Context, addrs []string, token string, config *tls.Config, timeout time.Duration) (*Conn, error) {
-	c := &Conn{token: token, tls: &tls.Config{}, timeout: cmp.Or(timeout, DefaultTimeout), in: bufio.NewReaderSize(nil, 8<<10)}
+	c := &Conn{
+		token:   token,
+		tls:     &tls.Config{},
+		timeout: cmp.Or(timeout, DefaultTimeout),
+		in:      bufio.NewReaderSize(nil, 8<<10),
+	}
 	if config != nil {
 		c.tls = config.Clone()
 	}

@@ -17,7 +17,10 @@ type fake struct {
 }
 
 func (f fake) Do(context.Context) (Done, error) { return f.do() }
-func (f fake) Close() error                     { f.closed.Add(1); return nil }
+func (f fake) Close() error {
+	f.closed.Add(1)
+	return nil
+}
 
 func runFake(t *testing.T, config Config, do func() (Done, error)) Summary {
 	t.Helper()
@@ -41,7 +44,12 @@ func TestCount(t *testing.T) {
 			calls.Add(1)
 			return Done{Items: 3}, nil
 		})
-		if calls.Load() != 1000 || s.Operations != 1000 || s.Items != 3000 || s.Failed != 0 || s.Unsent != 0 || s.Rate <= 0 {
+		if calls.Load() != 1000 ||
+			s.Operations != 1000 ||
+			s.Items != 3000 ||
+			s.Failed != 0 ||
+			s.Unsent != 0 ||
+			s.Rate <= 0 {
 			t.Errorf("rate %g: %d calls, %+v", rate, calls.Load(), s)
 		}
 	}
@@ -49,7 +57,11 @@ func TestCount(t *testing.T) {
 
 func TestDurationEnds(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		s := runFake(t, Config{Clients: 3, Duration: 20 * time.Millisecond, Warmup: 10 * time.Millisecond}, func() (Done, error) {
+		s := runFake(t, Config{
+			Clients:  3,
+			Duration: 20 * time.Millisecond,
+			Warmup:   10 * time.Millisecond,
+		}, func() (Done, error) {
 			time.Sleep(time.Millisecond)
 			return Done{}, nil
 		})
@@ -72,7 +84,11 @@ func TestStallIsCharged(t *testing.T) {
 				return Done{}, nil
 			}
 		}
-		if s := runFake(t, Config{Clients: 1, Count: 100, Rate: 1000}, stall()); s.Latency.P50 < 45 || s.Latency.Max < 100 {
+		if s := runFake(t, Config{
+			Clients: 1,
+			Count:   100,
+			Rate:    1000,
+		}, stall()); s.Latency.P50 < 45 || s.Latency.Max < 100 {
 			t.Errorf("at a rate: %+v", s.Latency)
 		}
 		if s := runFake(t, Config{Clients: 1, Count: 100}, stall()); s.Latency.Max < 100 || s.Latency.P90 >= 100 {
@@ -105,7 +121,11 @@ func TestErrorsAreCounted(t *testing.T) {
 			return Done{Kind: int(n % 2), Items: 1}, nil
 		}
 	})
-	if s.Operations != 7 || s.Failed != 3 || s.Errors["error"] != 1 || s.Errors["no_leader"] != 2 || s.FirstError == "" {
+	if s.Operations != 7 ||
+		s.Failed != 3 ||
+		s.Errors["error"] != 1 ||
+		s.Errors["no_leader"] != 2 ||
+		s.FirstError == "" {
 		t.Errorf("%+v", s)
 	}
 	if len(s.Kinds) != 2 || s.Kinds[0].Operations+s.Kinds[1].Operations != 7 || s.Kinds[0].Name != "a" {
@@ -115,9 +135,16 @@ func TestErrorsAreCounted(t *testing.T) {
 
 func TestStop(t *testing.T) {
 	var closed atomic.Int64
-	run, err := Start(t.Context(), Config{Clients: 2, Duration: time.Hour, Connect: func(context.Context, int) (Worker, error) {
-		return fake{func() (Done, error) { time.Sleep(time.Millisecond); return Done{}, nil }, &closed}, nil
-	}})
+	run, err := Start(t.Context(), Config{
+		Clients:  2,
+		Duration: time.Hour,
+		Connect: func(context.Context, int) (Worker, error) {
+			return fake{func() (Done, error) {
+				time.Sleep(time.Millisecond)
+				return Done{}, nil
+			}, &closed}, nil
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -137,9 +164,13 @@ func TestConfig(t *testing.T) {
 		t.Fatal("no fault")
 	}
 	failed := errors.New("no server")
-	if _, err := Start(t.Context(), Config{Clients: 100, Count: 1, Connect: func(context.Context, int) (Worker, error) {
-		return nil, failed
-	}}); err != failed {
+	if _, err := Start(t.Context(), Config{
+		Clients: 100,
+		Count:   1,
+		Connect: func(context.Context, int) (Worker, error) {
+			return nil, failed
+		},
+	}); err != failed {
 		t.Errorf("error %v", err)
 	}
 }

@@ -126,7 +126,10 @@ type takeKeys struct {
 }
 
 func (o *takeKeys) request(r *Request) {
-	r.Method, r.Path, r.Accept, r.Body = http.MethodPost, "/v1/keys", o.accept, o.body
+	r.Method = http.MethodPost
+	r.Path = "/v1/keys"
+	r.Accept = o.accept
+	r.Body = o.body
 	if o.body != nil {
 		r.ContentType = "application/json"
 	}
@@ -154,7 +157,10 @@ type createLink struct {
 
 func (o *createLink) request(r *Request) {
 	o.body = o.urls.appendLink(o.body[:0])
-	r.Method, r.Path, r.ContentType, r.Body = http.MethodPost, "/v1/links", "application/json", o.body
+	r.Method = http.MethodPost
+	r.Path = "/v1/links"
+	r.ContentType = "application/json"
+	r.Body = o.body
 }
 
 func (o *createLink) check(answer Response) (int, error) {
@@ -187,7 +193,10 @@ func (o *createBatch) request(r *Request) {
 	for range o.size {
 		o.body = append(o.urls.appendLink(o.body), '\n')
 	}
-	r.Method, r.Path, r.ContentType, r.Body = http.MethodPost, "/v1/links/batch", "application/x-ndjson", o.body
+	r.Method = http.MethodPost
+	r.Path = "/v1/links/batch"
+	r.ContentType = "application/x-ndjson"
+	r.Body = o.body
 }
 
 func (o *createBatch) check(answer Response) (int, error) {
@@ -273,7 +282,8 @@ func (t Target) MakeLinks(ctx context.Context, urls *URLs, count int, progress f
 		made := keys.Len()
 		size := min(makingBatch, count-made)
 		run, err := Start(ctx, Config{
-			Clients: makingClients, Count: int64((count - made) / size),
+			Clients: makingClients,
+			Count:   int64((count - made) / size),
 			Connect: t.Connect(createBatches(urls, size, keys.add)),
 		})
 		if err != nil {

@@ -139,7 +139,8 @@ func (r Response) WantBody(body string) Response {
 // WantProblem also checks that the detail of the problem contains details.
 func (r Response) WantProblem(status int, code string, details ...string) Response {
 	r.t.Helper()
-	if r.WantStatus(status); r.Problem == nil || r.Problem.Kind.Code != code {
+	r.WantStatus(status)
+	if r.Problem == nil || r.Problem.Kind.Code != code {
 		r.t.Fatalf("problem %v, want %s", r.Problem, code)
 	}
 	for _, detail := range details {

@@ -17,7 +17,12 @@ type codes struct{}
 func take() *pb.Take { return &pb.Take{Id: 1, Uses: 1, Label: "spring", CreatedAt: Now.UnixMilli()} }
 
 func redemptions(code string) []fsm.Redemption {
-	return []fsm.Redemption{{Redemption: &pb.Redemption{Time: Now.UnixMilli()}, Code: code, Reference: "order", Take: 1}}
+	return []fsm.Redemption{{
+		Redemption: &pb.Redemption{Time: Now.UnixMilli()},
+		Code:       code,
+		Reference:  "order",
+		Take:       1,
+	}}
 }
 
 func (codes) Space() (*pb.CodeSpace, error) { return &pb.CodeSpace{}, nil }

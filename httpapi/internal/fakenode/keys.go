@@ -50,7 +50,9 @@ func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, ide
 	if err := n.enter(ctx, "ExcludeKeys", space, keys, idem); err != nil {
 		return nil, refused(err, 9)
 	}
-	return &pb.Excluded{Added: uint64(len(keys))}, n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 9} })
+	return &pb.Excluded{Added: uint64(len(keys))}, n.once(idem, func() cluster.Outcome {
+		return cluster.Outcome{Index: 9}
+	})
 }
 
 func (n *Node) Key(ctx context.Context, l cluster.Level, space, key string) (fsm.KeyState, error) {
@@ -80,10 +82,22 @@ func (n *Node) CreateKeyspace(ctx context.Context, r cluster.KeyspaceRequest, id
 		return cluster.CreatedKeyspace{}, err
 	}
 	outcome := n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 9} })
-	made := cluster.CreatedKeyspace{New: true, Index: outcome.Index, Replayed: outcome.Replayed, Stats: cluster.KeyspaceStats{
-		Name: r.Name, Alphabet: r.Space.Alphabet, Length: r.Space.Length, Prefix: r.Space.Prefix, Check: r.Space.Check, CaseInsensitive: r.Space.CaseInsensitive,
-		Blocked: len(r.Blocklist), Size: r.Space.Size(), RequireReceipt: r.RequireReceipt,
-	}}
+	made := cluster.CreatedKeyspace{
+		New:      true,
+		Index:    outcome.Index,
+		Replayed: outcome.Replayed,
+		Stats: cluster.KeyspaceStats{
+			Name:            r.Name,
+			Alphabet:        r.Space.Alphabet,
+			Length:          r.Space.Length,
+			Prefix:          r.Space.Prefix,
+			Check:           r.Space.Check,
+			CaseInsensitive: r.Space.CaseInsensitive,
+			Blocked:         len(r.Blocklist),
+			Size:            r.Space.Size(),
+			RequireReceipt:  r.RequireReceipt,
+		},
+	}
 	for _, s := range n.Spaces {
 		if s.Name == r.Name {
 			made.New, made.Stats = false, s

@@ -47,9 +47,15 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request cluster.R
 	outcome := n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 15} })
 	return cluster.RestoreResult{
 		Backup: &pb.BackupHeader{ClusterId: "c-old", Index: 5, Term: 2, Time: Now.UnixMilli()},
-		Restored: &pb.Restored{Adopted: true, Links: 3, LinksLost: 1, Keyspaces: []*pb.RestoredKeyspace{
-			{Name: "default", Burned: 100, HighWaterMark: 120, Left: 7}, {Name: "full", Burned: 9, HighWaterMark: 9}}},
-		Index: outcome.Index, Replayed: outcome.Replayed,
+		Restored: &pb.Restored{
+			Adopted:   true,
+			Links:     3,
+			LinksLost: 1,
+			Keyspaces: []*pb.RestoredKeyspace{
+				{Name: "default", Burned: 100, HighWaterMark: 120, Left: 7}, {Name: "full", Burned: 9, HighWaterMark: 9}},
+		},
+		Index:    outcome.Index,
+		Replayed: outcome.Replayed,
 	}, nil
 }
 
@@ -68,7 +74,9 @@ func (n *Node) StartRestore(ctx context.Context, r io.Reader, request cluster.Re
 		return cluster.StartedRestore{Result: &result}, err
 	}
 	job := restoreJob("done")
-	job.Request.Backup, job.Restored, job.EndIndex = result.Backup, result.Restored, result.Index
+	job.Request.Backup = result.Backup
+	job.Restored = result.Restored
+	job.EndIndex = result.Index
 	return cluster.StartedRestore{Job: job}, nil
 }
 
@@ -76,7 +84,9 @@ func (n *Node) StartRestore(ctx context.Context, r io.Reader, request cluster.Re
 func (n *Node) Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error) {
 	running, canceled := restoreJob(RestoreID), restoreJob("canceled")
 	running.Staged, running.Nodes = 2, []cluster.RestoreProgress{{Node: "n1", Percent: 40}, {Node: "n2", Problem: "disk full"}}
-	canceled.EndIndex, canceled.Failure, canceled.Detail = 9, pb.RestoreJob_CANCELED, "by an admin"
+	canceled.EndIndex = 9
+	canceled.Failure = pb.RestoreJob_CANCELED
+	canceled.Detail = "by an admin"
 	return []cluster.RestoreJob{running, canceled}, n.enter(ctx, "Restores", l)
 }
 

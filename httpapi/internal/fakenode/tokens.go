@@ -12,7 +12,14 @@ import (
 const TokenID = "Id345678"
 
 func (n *Node) Authenticate(_ context.Context, token string) (fsm.Bearer, error) {
-	return fsm.Bearer{Role: n.Roles[token], Owner: token, MaxLinks: n.MaxLinks, Domain: n.Domain, Keyspace: n.TokenSpace, Checkout: n.Checkout}, n.AuthErr
+	return fsm.Bearer{
+		Role:     n.Roles[token],
+		Owner:    token,
+		MaxLinks: n.MaxLinks,
+		Domain:   n.Domain,
+		Keyspace: n.TokenSpace,
+		Checkout: n.Checkout,
+	}, n.AuthErr
 }
 
 func (n *Node) CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error) {

@@ -11,8 +11,15 @@ import (
 const WebhookID = "wh_k3tq7mzp2a"
 
 func webhook() *pb.Webhook {
-	return &pb.Webhook{Id: WebhookID, Url: "https:///", Types: 1 << pb.WebhookEvent_LINK_CREATED, Interval: 60_000, BatchSize: 1,
-		Secret: make([]byte, 32), CreatedAt: Now.UnixMilli()}
+	return &pb.Webhook{
+		Id:        WebhookID,
+		Url:       "https:///",
+		Types:     1 << pb.WebhookEvent_LINK_CREATED,
+		Interval:  60_000,
+		BatchSize: 1,
+		Secret:    make([]byte, 32),
+		CreatedAt: Now.UnixMilli(),
+	}
 }
 
 func (n *Node) Webhooks(ctx context.Context, l cluster.Level) ([]*pb.Webhook, error) {

@@ -54,9 +54,18 @@ func TestCodesFollowFromTheRoute(t *testing.T) {
 		with, without string
 	}{
 		{router.Route{Method: "GET", Path: "/:key"}, `x-codes: [link_expired]`, "invalid_request link_expired", "unauthorized too_many_requests"},
-		{router.Route{Method: "GET", Path: "/v1/links", Role: pb.Role_READ, Reach: access.AnyDomains}, `parameters: [limit]`,
+		{router.Route{
+			Method: "GET",
+			Path:   "/v1/links",
+			Role:   pb.Role_READ,
+			Reach:  access.AnyDomains,
+		}, `parameters: [limit]`,
 			"unauthorized timeout domain_not_found wrong_domain wrong_keyspace too_many_requests", "forbidden disk_full body_too_slow invalid_idempotency_key"},
-		{router.Route{Method: "PUT", Path: "/v1/cluster/snapshot", Role: pb.Role_ADMIN}, `{parameters: [Idempotency-Key], requestBody: {content: {application/octet-stream: {}}}}`,
+		{router.Route{
+			Method: "PUT",
+			Path:   "/v1/cluster/snapshot",
+			Role:   pb.Role_ADMIN,
+		}, `{parameters: [Idempotency-Key], requestBody: {content: {application/octet-stream: {}}}}`,
 			"forbidden disk_full body_too_slow invalid_idempotency_key", "timeout wrong_domain wrong_keyspace body_too_large"},
 	} {
 		op := parse(t, c.source)

@@ -76,7 +76,9 @@ func nodeOf(value any) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.SequenceNode}
 	switch value := value.(type) {
 	case string:
-		n.Kind, n.Tag, n.Value = yaml.ScalarNode, "!!str", value
+		n.Kind = yaml.ScalarNode
+		n.Tag = "!!str"
+		n.Value = value
 	case int:
 		n.Kind, n.Tag, n.Value = yaml.ScalarNode, "!!int", strconv.Itoa(value)
 	case []string:

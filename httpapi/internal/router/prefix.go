@@ -18,7 +18,10 @@ func (rt *Router) withoutPrefix(r *http.Request) *http.Request {
 		return r
 	}
 	path, found := strings.CutPrefix(r.URL.Path, rt.prefix)
-	if !found || path != "" && path[0] != '/' || path == "" && paths.IsKey(rt.prefix[1:]) || rt.startsRoute(r.URL.Path) {
+	if !found ||
+		path != "" && path[0] != '/' ||
+		path == "" && paths.IsKey(rt.prefix[1:]) ||
+		rt.startsRoute(r.URL.Path) {
 		return r
 	}
 	if path == "/unlock" && paths.IsKey(rt.prefix[1:]) && request.MediaType(r.Header) == request.FormType {

@@ -18,7 +18,11 @@ func TestAnExportKeepsItsAuthors(t *testing.T) {
 		{head + row + "ann,ann,", admin, `"owner":"ann"}`},
 		{head + row + "ann,,", admin, `"owner":"ann"}`},
 		{head + row + "ann,,cy", admin, `"owner":"ann","created_by":"","updated_by":"cy"}`},
-		{head + row + "ann,ann,", Options{KeepHistory: true, KeepAuthors: true, Owner: "di"}, `"owner":"di","created_by":"ann"}`},
+		{head + row + "ann,ann,", Options{
+			KeepHistory: true,
+			KeepAuthors: true,
+			Owner:       "di",
+		}, `"owner":"di","created_by":"ann"}`},
 		{head + row + "ann,bob,cy", Options{KeepHistory: true}, `"owner":"ann"}`},
 		{`{"key":"abc","url":"https://a.test/","alias":true,"created_at":"2020-01-01","created_by":"bob"}`, admin, `"owner":"","created_by":"bob"}`},
 		{"url,created_by\nhttps://a.test/,bob", admin, `{"owner":"bob"}`},

@@ -98,7 +98,8 @@ func TestDepthIsBounded(t *testing.T) {
 		"one more layer":  {pack(maxGzip + 1), "compressed more than 3 times"},
 	} {
 		rows, allocated, err := drain(c.file)
-		if c.refusal == "" && (err != nil || len(rows) != 1) || c.refusal != "" && (err == nil || !strings.Contains(err.Error(), c.refusal)) {
+		if c.refusal == "" && (err != nil || len(rows) != 1) ||
+			c.refusal != "" && (err == nil || !strings.Contains(err.Error(), c.refusal)) {
 			t.Errorf("%s: %d rows, %v", name, len(rows), err)
 		}
 		if allocated > 16<<20 {

@@ -179,7 +179,11 @@ func isZero(cell string) bool { return strings.HasPrefix(cell, "0") && zero.Matc
 // isUnset reports whether a cell says that a feature is off, or that there is no limit.
 func isUnset(cell string) bool {
 	set, err := flagOf(cell)
-	return err == nil && !set || isBlank(cell) || isZero(cell) || unsetWords[strings.ToLower(cell)] || noTime.MatchString(cell)
+	return err == nil && !set ||
+		isBlank(cell) ||
+		isZero(cell) ||
+		unsetWords[strings.ToLower(cell)] ||
+		noTime.MatchString(cell)
 }
 
 // isLive reports whether a cell says that a link works.

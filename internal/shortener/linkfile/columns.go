@@ -48,7 +48,9 @@ const metaPrefix = "meta."
 func (m *mapping) columnsOf(names []string, format string, flagAlias bool) (c *columns, ok bool) {
 	c = m.columnsIn("", names, format, flagAlias)
 	for _, prefix := range wrappers {
-		if !c.has(fieldURL) && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) }) {
+		if !c.has(fieldURL) && slices.ContainsFunc(names, func(name string) bool {
+			return strings.HasPrefix(name, prefix)
+		}) {
 			c = m.columnsIn(prefix, names, format, flagAlias)
 		}
 	}
@@ -64,7 +66,8 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 		has[name], has[normal(name)] = i+1, i+1
 	}
 	delete(has, "")
-	isExport := has["url"] > 0 && (flagAlias || has["key"] > 0 && (has["alias"] > 0 || has["has_password"] > 0 && has["password_hash"] > 0))
+	isExport := has["url"] > 0 &&
+		(flagAlias || has["key"] > 0 && (has["alias"] > 0 || has["has_password"] > 0 && has["password_hash"] > 0))
 	withoutKeys := has["url"] > 0 && has["alias"] > 0 && has["forward_query"] > 0
 	if c.product = productOf(has, format); format == "" && (isExport || withoutKeys) {
 		c.product = generic // although a column such as domain, note or clicks gives an export the signs of another product
@@ -84,7 +87,9 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 	for _, known := range knownNames {
 		c.offer(has[known.name]-1, known.field, known.added)
 	}
-	c.ruleCode = has["code"] > 0 && c.fields[has["code"]-1] == fieldCode && slices.ContainsFunc(ruleNames, func(name string) bool { return has[name] > 0 })
+	c.ruleCode = has["code"] > 0 &&
+		c.fields[has["code"]-1] == fieldCode &&
+		slices.ContainsFunc(ruleNames, func(name string) bool { return has[name] > 0 })
 	c.exact = c.product == generic && c.has(fieldKey) && has["url"] > 0
 	for _, name := range derivedNames {
 		if at := has[name] - 1; at >= 0 && c.export {
@@ -107,7 +112,8 @@ func (c *columns) choose(m *mapping) {
 		if field := m.fieldOf(name); field != "" {
 			c.use(i, field)
 			c.about[i].chosen = true
-			c.about[i].added = c.product.fields[normal(name)] != field && !slices.Contains(knownNames, knownName{normal(name), field, false})
+			c.about[i].added = c.product.fields[normal(name)] != field &&
+				!slices.Contains(knownNames, knownName{normal(name), field, false})
 		} else {
 			c.about[i].ignored = m.isIgnored(name)
 		}

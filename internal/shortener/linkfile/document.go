@@ -184,7 +184,8 @@ func hasList(o object) bool {
 
 // isPager reports whether an object is a link to another page of the results, as Laravel writes it.
 func isPager(o object) bool {
-	return len(o.names) <= 4 && slices.Contains([]string{"active label url", "active label page url"}, strings.Join(slices.Sorted(slices.Values(o.names)), " "))
+	return len(o.names) <= 4 &&
+		slices.Contains([]string{"active label url", "active label page url"}, strings.Join(slices.Sorted(slices.Values(o.names)), " "))
 }
 
 // isRow reports whether an object is a row. Unless it is in a list, it may be a page that has a URL of its own.
@@ -227,7 +228,8 @@ func (d *document) add(o object, row Row) error {
 		return errWaiting
 	}
 	d.rows += len(top.waiting) + 1
-	if d.objects.convert(o, &row); row.Fault == nil {
+	d.objects.convert(o, &row)
+	if row.Fault == nil {
 		top.surroundings.check(d.objects.m, &row)
 	}
 	d.ready = append(append(d.ready, top.waiting...), row)
@@ -257,7 +259,8 @@ func (d *document) token(unread *Row) error {
 		d.ready, d.rows = append(d.ready, row), d.rows+1
 	case token != nil:
 		path := join(top.path, top.member)
-		if d.addOutside(path); top.paging {
+		d.addOutside(path)
+		if top.paging {
 			d.pages.add(path, fmt.Sprint(token))
 		}
 	}
@@ -328,7 +331,8 @@ func (l *level) outsideNames() []string {
 func (d *document) addOutside(names ...string) {
 	top := d.top()
 	for _, name := range names {
-		if name = cmp.Or(name, "values that are no objects"); len(top.outside) <= maxListed && !slices.Contains(top.outside, name) {
+		if name = cmp.Or(name, "values that are no objects"); len(top.outside) <= maxListed &&
+			!slices.Contains(top.outside, name) {
 			top.outside = append(top.outside, name)
 		}
 	}

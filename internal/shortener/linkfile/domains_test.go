@@ -21,7 +21,10 @@ func TestDomains(t *testing.T) {
 			if err != nil {
 				t.Fatal(text, err)
 			}
-			if row, err := f.Next(); err != nil || row.Fault != nil || row.Link.Alias != "abc" || row.Link.Domain != want[i] {
+			if row, err := f.Next(); err != nil ||
+				row.Fault != nil ||
+				row.Link.Alias != "abc" ||
+				row.Link.Domain != want[i] {
 				t.Errorf("%s, keeping %t: %+v, %v, %v", text, keep, row.Link, row.Fault, err)
 			}
 		}
@@ -36,7 +39,10 @@ func TestDomainInLaterLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.Next()
-		if row, err := f.Next(); err != nil || row.Fault != nil || (row.Link.Domain == "go.test") != keep || slices.Contains(f.Notes(), noteOneDomain) == keep {
+		if row, err := f.Next(); err != nil ||
+			row.Fault != nil ||
+			(row.Link.Domain == "go.test") != keep ||
+			slices.Contains(f.Notes(), noteOneDomain) == keep {
 			t.Errorf("keeping %t: %+v, %v, %v", keep, row.Link, row.Fault, err)
 		}
 	}

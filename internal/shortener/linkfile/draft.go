@@ -49,7 +49,9 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	row.Link, row.basis, row.Rest = d.link, d.basis, d.rest()
 	for _, code := range d.codes.further {
 		more := *row
-		more.Link.Alias, more.Link.Domain, more.Link.History.TotalVisits = code.alias, code.domain, 0
+		more.Link.Alias = code.alias
+		more.Link.Domain = code.domain
+		more.Link.History.TotalVisits = 0
 		m.more = append(m.more, more)
 	}
 }
@@ -93,7 +95,8 @@ func (d *draft) fill() error {
 	if err := cmp.Or(d.checkURL(), d.addUTM()); err != nil {
 		return err
 	}
-	if d.pauseByStatus(); d.link.Paused && !d.c.export {
+	d.pauseByStatus()
+	if d.link.Paused && !d.c.export {
 		d.addNote(notePaused)
 	}
 	d.addTargets()
@@ -102,7 +105,8 @@ func (d *draft) fill() error {
 	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {
 		fault = errLocked
 	}
-	if d.judge(); d.stops != nil {
+	d.judge()
+	if d.stops != nil {
 		return errors.New(strings.Join(d.stops, "; "))
 	}
 	return fault
@@ -176,7 +180,10 @@ func (d *draft) isFailed(field, cell string) bool {
 // includeLastDay lets a link work on the day that a table names as its end. The column expires_at means what it does in the API.
 func (d *draft) includeLastDay() {
 	end := d.link.ExpiresAt.AddDate(0, 0, 1)
-	if d.link.ExpiresAt.IsZero() || end.Year() > 9999 || d.c.typed || strings.EqualFold(d.c.label(d.c.column(fieldExpires)), fieldExpires) {
+	if d.link.ExpiresAt.IsZero() ||
+		end.Year() > 9999 ||
+		d.c.typed ||
+		strings.EqualFold(d.c.label(d.c.column(fieldExpires)), fieldExpires) {
 		return
 	}
 	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !number.MatchString(cell) {

@@ -66,7 +66,11 @@ func checkImport(t *testing.T, file string, o Options) {
 	last, sources := 1, ""
 	for _, e := range entries {
 		fields := append([]string{e.Link.URL, e.Link.Alias, e.Link.Title}, e.Link.Tags...)
-		if e.Line < last || e.Line > max(strings.Count(file, "\n"), strings.Count(file, "\r"))+1 || e.Fault == nil && slices.ContainsFunc(fields, func(s string) bool { return !utf8.ValidString(s) }) {
+		if e.Line < last ||
+			e.Line > max(strings.Count(file, "\n"), strings.Count(file, "\r"))+1 ||
+			e.Fault == nil && slices.ContainsFunc(fields, func(s string) bool {
+				return !utf8.ValidString(s)
+			}) {
 			t.Fatalf("as %q, after line %d: %+v", o.Format, last, e)
 		}
 		if e.Fault == errLongLine {
@@ -84,12 +88,17 @@ func checkImport(t *testing.T, file string, o Options) {
 		sources = ""
 	case *tableRows:
 		// A quote that opens a cell may be closed by one in another row.
-		rejected = rejected && !slices.ContainsFunc(entries, func(e Row) bool { return e.Fault != nil && bytes.ContainsRune(e.Source, '"') })
+		rejected = rejected && !slices.ContainsFunc(entries, func(e Row) bool {
+			return e.Fault != nil && bytes.ContainsRune(e.Source, '"')
+		})
 		if r.reasons || r.comma == '\t' {
 			sources = ""
 		}
 	}
-	if strings.Contains(file, reasonColumn) || !utf8.ValidString(file) || strings.Contains(file, "\x00") || !strings.Contains(file, "\n") && strings.Contains(file, "\r") {
+	if strings.Contains(file, reasonColumn) ||
+		!utf8.ValidString(file) ||
+		strings.Contains(file, "\x00") ||
+		!strings.Contains(file, "\n") && strings.Contains(file, "\r") {
 		sources = ""
 	}
 	if sources != "" && !strings.HasSuffix(unblank(file), unblank(sources)) {
@@ -117,7 +126,8 @@ func checkRejected(t *testing.T, r *File, entries []Row, o Options) {
 		t.Fatalf("%d entries, of what was rejected %d, %v:\n%s", len(entries), len(again), err, file)
 	}
 	for i, e := range again {
-		if (e.Fault == nil) != (entries[i].Fault == nil) || e.Fault == nil && !reflect.DeepEqual(e.Link, entries[i].Link) {
+		if (e.Fault == nil) != (entries[i].Fault == nil) ||
+			e.Fault == nil && !reflect.DeepEqual(e.Link, entries[i].Link) {
 			t.Fatalf("%+v became %+v:\n%s", entries[i], e, file)
 		}
 	}

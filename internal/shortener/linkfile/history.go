@@ -98,7 +98,12 @@ func (d *draft) setHistory() error {
 		}
 		return d.shrinkLimit(used)
 	}
-	link.History = client.LinkHistory{CreatedAt: p.created, Visits: used, TotalVisits: p.total, Generated: d.codes.generated && d.codes.key != ""}
+	link.History = client.LinkHistory{
+		CreatedAt:   p.created,
+		Visits:      used,
+		TotalVisits: p.total,
+		Generated:   d.codes.generated && d.codes.key != "",
+	}
 	if !d.c.has(fieldTotal) {
 		link.History.TotalVisits = p.visits
 	}
@@ -109,7 +114,8 @@ func (d *draft) setHistory() error {
 		link.History.UpdatedAt = p.updated
 	}
 	// JSON omits an empty owner.
-	if p.owner != "" || d.c.export && !p.created.IsZero() && (d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)) {
+	if p.owner != "" ||
+		d.c.export && !p.created.IsZero() && (d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)) {
 		link.History.Owner = new(p.owner)
 	}
 	d.setAuthors()

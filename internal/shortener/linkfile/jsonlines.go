@@ -48,7 +48,9 @@ func (jsonLines) Header() []byte { return nil }
 func (jsonLines) Reject(row Row, reason string) []byte {
 	line := jsonLine(map[string]string{reasonColumn: reason})
 	text := withoutReason(row.Source)
-	if members := bytes.TrimPrefix(text, []byte("{")); len(members) < len(text) && json.Valid(text) && !bytes.HasPrefix(bytes.Trim(members, blanks), []byte("}")) {
+	if members := bytes.TrimPrefix(text, []byte("{")); len(members) < len(text) &&
+		json.Valid(text) &&
+		!bytes.HasPrefix(bytes.Trim(members, blanks), []byte("}")) {
 		line = append(line[:len(line)-len("}\n")], ',')
 		text = members
 	}

@@ -79,11 +79,18 @@ func (d *draft) riskOfText(name, value string) *risk {
 	case isBlank(value):
 	case isAmong(name, d.c.product.redirects) && !isUnset(value):
 		return riskRedirect
-	case isAddress(value), isErrorCell(value) && r == nil && slices.ContainsFunc(strings.Fields(wordsOf(name)), isVague):
-		if !d.c.isSettled() && mayBeTarget(name, value, d.link.URL) && value != d.c.cell(d.cells, fieldURL) && !d.isOwnCode(value) {
+	case isAddress(value), isErrorCell(value) &&
+		r == nil &&
+		slices.ContainsFunc(strings.Fields(wordsOf(name)), isVague):
+		if !d.c.isSettled() &&
+			mayBeTarget(name, value, d.link.URL) &&
+			value != d.c.cell(d.cells, fieldURL) &&
+			!d.isOwnCode(value) {
 			return riskTarget
 		}
-	case strings.HasPrefix(strings.TrimLeft(value, "?&"), utmPrefix) && strings.Contains(value, "=") && !d.passesUTM(value):
+	case strings.HasPrefix(strings.TrimLeft(value, "?&"), utmPrefix) &&
+		strings.Contains(value, "=") &&
+		!d.passesUTM(value):
 		return riskUTM
 	case r == nil, r.passes(d, value):
 	case r == riskPassword || d.c.cell(d.cells, r.field) != value: // and so no copy of what is imported

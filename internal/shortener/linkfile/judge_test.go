@@ -45,13 +45,19 @@ func TestValuesThatStopARow(t *testing.T) {
 			if err != nil && strings.Contains(err.Error(), "contain URLs") {
 				continue
 			}
-			if err != nil || len(rows) != 2 || rows[0].Fault != nil || rows[1].Fault == nil || !strings.Contains(rows[1].Fault.Error(), "--ignore") {
+			if err != nil ||
+				len(rows) != 2 ||
+				rows[0].Fault != nil ||
+				rows[1].Fault == nil ||
+				!strings.Contains(rows[1].Fault.Error(), "--ignore") {
 				t.Errorf("%s\n%v\n%s", file, err, showAll(rows))
 				continue
 			}
 			_, name, _ := strings.Cut(rows[1].Fault.Error(), "--ignore ")
 			o.Ignore = []string{strings.Trim(name, "'")}
-			if got := describe(file, o); strings.Contains(got, "refused") || strings.Contains(got, "error") || !strings.Contains(got, "ignored columns: "+o.Ignore[0]) {
+			if got := describe(file, o); strings.Contains(got, "refused") ||
+				strings.Contains(got, "error") ||
+				!strings.Contains(got, "ignored columns: "+o.Ignore[0]) {
 				t.Errorf("%s\nwithout %s:\n%s", file, name, got)
 			}
 		}
@@ -73,7 +79,9 @@ func TestHarmlessValues(t *testing.T) {
 	} {
 		for _, file := range withValue(pair[0], pair[1]) {
 			got := describe(file, Options{KeepCodes: true})
-			if strings.Contains(got, "refused") || strings.Contains(got, "error") || strings.Count(got, "ignored columns: ") != 1 {
+			if strings.Contains(got, "refused") ||
+				strings.Contains(got, "error") ||
+				strings.Count(got, "ignored columns: ") != 1 {
 				t.Errorf("%s\n%s", file, got)
 			}
 		}
@@ -239,7 +247,8 @@ func TestOutcomes(t *testing.T) {
 		{`{"has_more":true,"links":[` + a + `}]}`, Options{}, `"has_more" says that more follow`},
 		{"[" + strings.Repeat(`{"slashtag":"k","destination":"https://a.test/"},`, 25)[:25*49-1] + "]", Options{}, "may be only the first page"},
 	} {
-		if got := describe(c.file, c.o); !strings.Contains(got, c.want) || strings.Contains(got, "error: ") != strings.Contains(c.want, "error: ") {
+		if got := describe(c.file, c.o); !strings.Contains(got, c.want) ||
+			strings.Contains(got, "error: ") != strings.Contains(c.want, "error: ") {
 			t.Errorf("%s\ngot  %swant %s", c.file, got, c.want)
 		}
 	}

@@ -88,7 +88,8 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	t.rejected = t.reasons
 	t.r = nil // it reads from t, not from the copy below
 	t.pasted = t.product == generic && !t.exact && !t.has(fieldShort) && m.Format != "urls"
-	if m.bind(t.columns); t.reasons {
+	m.bind(t.columns)
+	if t.reasons {
 		m.excuseNames()
 	}
 	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
@@ -113,7 +114,8 @@ func (m *mapping) findTable(p preview, try string, header *candidate) (t *layout
 		return header.layout, p.at[header.last] + 1, m.checkTable(header.layout, rows)
 	}
 
-	if first := slices.IndexFunc(p.lines, hasURL); first == 0 || first > 0 && bytes.Count(p.lines[first-1], []byte(`"`))%2 == 0 {
+	if first := slices.IndexFunc(p.lines, hasURL); first == 0 ||
+		first > 0 && bytes.Count(p.lines[first-1], []byte(`"`))%2 == 0 {
 		if t := m.headless(p.lines[first], try, first > 0); t != nil {
 			return t, p.at[first], nil
 		}
@@ -209,7 +211,9 @@ var commonFields = []string{fieldRules, fieldDomain, fieldHash}
 func (t *layout) duplicate() string {
 	for i, name := range t.names {
 		isUsed := t.fields[i] != "" && !t.about[i].added && (t.export || !slices.Contains(commonFields, t.fields[i]))
-		if isUsed && slices.ContainsFunc(t.names[i+1:], func(other string) bool { return normal(other) == normal(name) }) {
+		if isUsed && slices.ContainsFunc(t.names[i+1:], func(other string) bool {
+			return normal(other) == normal(name)
+		}) {
 			return name
 		}
 	}
@@ -234,7 +238,8 @@ func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
 			if err != nil || len(cells) != len(p.headless) || !hasURL([]byte(cells[1])) {
 				continue
 			}
-			if m.Format != "" || timestamp.MatchString(cells[3]) && (cells[3] != "" || !belowText) && digits.MatchString(cells[5]) {
+			if m.Format != "" ||
+				timestamp.MatchString(cells[3]) && (cells[3] != "" || !belowText) && digits.MatchString(cells[5]) {
 				var ok bool
 				if t.columns, ok = m.columnsOf(p.headless, p.name, false); ok {
 					return &t
@@ -307,7 +312,9 @@ func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 	most := 0
 	for _, c := range []byte(try) {
 		d := dialect{comma: c}
-		if cells, err := d.split(p.lines[max(first-1, 0)]); err == nil && len(cells) > most && isTable(p.lines[first:], c) {
+		if cells, err := d.split(p.lines[max(first-1, 0)]); err == nil &&
+			len(cells) > most &&
+			isTable(p.lines[first:], c) {
 			comma, most = c, len(cells)
 		}
 	}

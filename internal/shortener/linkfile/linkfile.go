@@ -85,7 +85,9 @@ type Row struct {
 // the history, and whatever the first release did not read.
 func (r Row) Basis() client.NewLink {
 	link := *cmp.Or(r.basis, &r.Link)
-	link.Alias, link.History, link.IdempotencyKey = r.Link.Alias, client.LinkHistory{}, ""
+	link.Alias = r.Link.Alias
+	link.History = client.LinkHistory{}
+	link.IdempotencyKey = ""
 	return link
 }
 

@@ -23,7 +23,8 @@ func (m *mapping) openList(l *lineReader, p preview) (source, error) {
 		if i < titleLines && isJSON(bytes.Join(p.lines[i:min(i+2, len(p.lines))], nil)) {
 			return nil, fmt.Errorf("line %d: the JSON starts here: remove the text before it", l.line+p.at[i]+1)
 		}
-		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) || hostName.MatchString(target) {
+		if target := unwrap(string(line)); hasURL([]byte(target)) && !strings.ContainsAny(target, blanks) ||
+			hostName.MatchString(target) {
 			urls++
 		}
 	}
@@ -115,7 +116,8 @@ func unwrap(text string) string {
 			if !found {
 				continue
 			}
-			isOdd := strings.Count(text, close) > strings.Count(text, open) || open == close && strings.Count(text, open)%2 == 1
+			isOdd := strings.Count(text, close) > strings.Count(text, open) ||
+				open == close && strings.Count(text, open)%2 == 1
 			if isOdd || strings.HasPrefix(inner, open) {
 				text = strings.TrimPrefix(inner, open)
 			}

@@ -12,7 +12,9 @@ import (
 // two differ in any other way, somebody changed the code on purpose.
 func unmangled(shown, short string) string {
 	code := short[strings.LastIndexByte(short, '/')+1:] // the base URL may have a path
-	if code != "" && shown != code && (isFlagOf(shown, code) || isNumberOf(shown, code) || isDateOf(shown, code) || shown[0] == '#' && code[0] == '-') {
+	if code != "" &&
+		shown != code &&
+		(isFlagOf(shown, code) || isNumberOf(shown, code) || isDateOf(shown, code) || shown[0] == '#' && code[0] == '-') {
 		return code
 	}
 	return shown
@@ -20,7 +22,8 @@ func unmangled(shown, short string) string {
 
 func isFlagOf(shown, code string) bool {
 	isFlag := yesWords[strings.ToLower(shown)] || noWords[strings.ToLower(shown)]
-	return (isFlag || strings.EqualFold(shown, code)) && (strings.EqualFold(code, "true") || strings.EqualFold(code, "false"))
+	return (isFlag || strings.EqualFold(shown, code)) &&
+		(strings.EqualFold(code, "true") || strings.EqualFold(code, "false"))
 }
 
 // exactDigits is the number of digits that spreadsheets keep. They replace the others with zeros.

@@ -29,7 +29,13 @@ type mapping struct {
 }
 
 func newMapping(o Options) (*mapping, error) {
-	m := &mapping{Options: o, mapped: map[string]string{}, ignored: map[string]bool{}, missing: map[string]string{}, risks: map[string]*risk{}}
+	m := &mapping{
+		Options: o,
+		mapped:  map[string]string{},
+		ignored: map[string]bool{},
+		missing: map[string]string{},
+		risks:   map[string]*risk{},
+	}
 	m.report = report{byName: map[string]*tally{}, noted: map[string]bool{}}
 	if m.Now.IsZero() {
 		m.Now = time.Now()
@@ -48,7 +54,9 @@ func newMapping(o Options) (*mapping, error) {
 		case takenBy[field] != "" && !slices.Contains(repeatable, field):
 			return nil, fmt.Errorf("%s: only one column can be %s, and %q is already", flag, field, takenBy[field])
 		}
-		m.mapped[normal(name)], m.missing[normal(name)], takenBy[field] = field, flag, name
+		m.mapped[normal(name)] = field
+		m.missing[normal(name)] = flag
+		takenBy[field] = name
 	}
 	for _, name := range o.Ignore {
 		flag := "--ignore " + shellWord(name)
@@ -118,7 +126,9 @@ func (m *mapping) checkNames() error {
 func (m *mapping) checkColumns() error {
 	for name := range m.missing {
 		parent, _, isNested := strings.Cut(name, ".")
-		if !isNested || !m.ignored[name] || !slices.ContainsFunc(m.tallies, func(t *tally) bool { return normal(t.Name) == parent }) {
+		if !isNested || !m.ignored[name] || !slices.ContainsFunc(m.tallies, func(t *tally) bool {
+			return normal(t.Name) == parent
+		}) {
 			return m.checkNames()
 		}
 	}
@@ -145,7 +155,8 @@ func (m *mapping) bind(c *columns) {
 	}
 	c.bound = true
 	for i, name := range c.names {
-		if m.markFound(c.label(i)); strings.Trim(name, spaces) != "" || c.about[i].chosen {
+		m.markFound(c.label(i))
+		if strings.Trim(name, spaces) != "" || c.about[i].chosen {
 			m.tallyOf(c, i)
 		}
 	}

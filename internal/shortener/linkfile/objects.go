@@ -58,7 +58,8 @@ func (s *objects) read(text []byte) (object, error) {
 			}
 		}
 	}
-	if add("", text); len(names) > maxMembers {
+	add("", text)
+	if len(names) > maxMembers {
 		return o, errMembers
 	}
 	if flagAlias {
@@ -80,7 +81,9 @@ func (s *objects) isSplit(name string, value []byte) bool {
 func (s *objects) columnsOf(names []string, flagAlias bool) *columns {
 	c, _ := s.m.columnsOf(names, s.m.Format, flagAlias)
 	c.typed = true
-	c.verbatim = c.product == generic && !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(ownMembers, name) })
+	c.verbatim = c.product == generic && !slices.ContainsFunc(names, func(name string) bool {
+		return !slices.Contains(ownMembers, name)
+	})
 	if len(s.shapes) == maxShapes || s.shapes == nil {
 		s.shapes = map[string]*columns{}
 	}
@@ -120,7 +123,10 @@ var errCodeMap = fmt.Errorf("%w: if the names in this object are short codes, re
 func (s *objects) noURLError(o object) error {
 	var names []string
 	for i, cell := range o.cells {
-		if o.fields[i] == "" && !o.about[i].ignored && startsURL.MatchString(cell) && !asides.MatchString(wordsOf(o.names[i])) {
+		if o.fields[i] == "" &&
+			!o.about[i].ignored &&
+			startsURL.MatchString(cell) &&
+			!asides.MatchString(wordsOf(o.names[i])) {
 			names = append(names, o.label(i))
 		}
 		if len(names) > maxChoices { // to map one of them would drop the others

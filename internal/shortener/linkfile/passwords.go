@@ -30,7 +30,11 @@ func (d *draft) setPassword(at int, field, cell string) error {
 	case field == fieldLocked || notFlag == nil:
 		d.locked = d.locked || set || field == fieldLocked && !isUnset(cell)
 	case field == fieldHash && isUnset(cell):
-	case field == fieldPassword && c.has(fieldLocked) && !c.has(fieldHash) && !c.verbatim && isUnset(c.cell(d.cells, fieldLocked)):
+	case field == fieldPassword &&
+		c.has(fieldLocked) &&
+		!c.has(fieldHash) &&
+		!c.verbatim &&
+		isUnset(c.cell(d.cells, fieldLocked)):
 		// Exports of kgs do not count, because people add passwords to them.
 		d.addNote(fmt.Sprintf("the column %q is ignored, because the row says that its link has no password", clip(c.label(at))))
 	case !c.verbatim && !c.about[at].chosen && (isBlank(trimmed) || strings.EqualFold(trimmed, "none")):

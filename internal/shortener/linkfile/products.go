@@ -36,7 +36,8 @@ var products = []*product{
 		signs: [][]string{{"longurl", "shorturl", "secretkey"}, {"longurl", "shorturl", "iscustom"}},
 	},
 	{ // https://tiny.cc/tiny/csv_examples
-		name: "tiny.cc", host: "tiny.cc",
+		name:   "tiny.cc",
+		host:   "tiny.cc",
 		signs:  [][]string{{"longurl", "shorturl", "note"}, {"url", "shortid"}, {"url", "shorturl", "note"}},
 		fields: map[string]string{"note": fieldTitle},
 	},
@@ -44,9 +45,11 @@ var products = []*product{
 		// The web client's export, the importer's CSV (github.com/shlinkio/shlink-importer) and the table
 		// short_urls. Older exports of the web client separate tags with commas, and contain the short code
 		// only as part of the short URL.
-		name: "shlink", separators: "|,", forwards: true,
-		signs:     [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}, {"longUrl", "shortUrl"}},
-		redirects: []string{"hasredirectrules"},
+		name:       "shlink",
+		separators: "|,",
+		forwards:   true,
+		signs:      [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}, {"longUrl", "shortUrl"}},
+		redirects:  []string{"hasredirectrules"},
 	},
 	{
 		// The table yourls_url. The columns source and target are those of the plugin,
@@ -57,25 +60,33 @@ var products = []*product{
 		headless: []string{"keyword", "url", "title", "timestamp", "ip", "clicks"},
 	},
 	{ // all links, selected links, and the API: support.bitly.com, dev.bitly.com
-		name: "bitly", separators: ",", host: "bit.ly",
-		signs:     [][]string{{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "link"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"}},
-		harmless:  []string{"references"},
-		redirects: []string{"deeplinks"},
+		name:       "bitly",
+		separators: ",",
+		host:       "bit.ly",
+		signs:      [][]string{{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "link"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"}},
+		harmless:   []string{"references"},
+		redirects:  []string{"deeplinks"},
 	},
 	{ // CSV and API: github.com/dubinc/dub
-		name: "dub", inert: true, host: "dub.sh", pageSize: 100,
+		name:      "dub",
+		inert:     true,
+		host:      "dub.sh",
+		pageSize:  100,
 		signs:     [][]string{{"destinationurl", "shortlink"}, {"url", "key", "domain"}},
 		fields:    map[string]string{"key": fieldCode},
 		harmless:  []string{"video"}, // of the preview
 		redirects: []string{"testvariants", "expiredurl"},
 	},
 	{ // the table links and the API: github.com/thedevs-network/kutt
-		name: "kutt", host: "kutt.it",
+		name:   "kutt",
+		host:   "kutt.it",
 		signs:  [][]string{{"target", "address"}},
 		fields: map[string]string{"description": fieldTitle},
 	},
 	{ // developers.rebrandly.com/docs/link-entity
-		name: "rebrandly", host: "rebrand.ly", pageSize: 25,
+		name:     "rebrandly",
+		host:     "rebrand.ly",
+		pageSize: 25,
 		signs:    [][]string{{"destination", "slashtag"}, {"destination", "shorturl"}},
 		harmless: []string{"domain"}, // its settings
 	},
@@ -87,7 +98,8 @@ var products = []*product{
 		redirects: []string{"spliturl", "expiredurl"},
 	},
 	{
-		name: "tinyurl", host: "tinyurl.com",
+		name:     "tinyurl",
+		host:     "tinyurl.com",
 		signs:    [][]string{{"longurl", "tinyurl"}, {"url", "tinyurl"}},
 		fields:   map[string]string{"alias": fieldCode},
 		harmless: []string{"analytics"},

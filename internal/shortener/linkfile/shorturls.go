@@ -69,7 +69,9 @@ func (c *columns) isFlagAlias(word string) bool {
 	case c.product != generic:
 		return false
 	}
-	return c.has(fieldKey) || c.has(fieldShort) || len(word) >= len("true") && (c.has(fieldRedirect) || c.has(fieldForward) || c.has(fieldCreated))
+	return c.has(fieldKey) ||
+		c.has(fieldShort) ||
+		len(word) >= len("true") && (c.has(fieldRedirect) || c.has(fieldForward) || c.has(fieldCreated))
 }
 
 // setCodes gives the link its alias and its domain, and finds the further short URLs of the row.
@@ -87,7 +89,8 @@ func (d *draft) setCodes() error {
 	if s.key != "" && s.alias != "" && s.alias != s.key {
 		d.stop(c.column(fieldAlias), riskCode)
 	}
-	if d.link.Alias == rootCode && !c.export || d.m.KeepCodes && d.link.Alias == "" && s.isRoot(code, short, d.m.firstHost) {
+	if d.link.Alias == rootCode && !c.export ||
+		d.m.KeepCodes && d.link.Alias == "" && s.isRoot(code, short, d.m.firstHost) {
 		return errRoot
 	}
 	if !d.m.KeepCodes {
@@ -117,7 +120,8 @@ func (d *draft) setCodes() error {
 
 // isRoot reports whether a row is about the address of a domain without any path. host is that of an earlier row.
 func (s *codes) isRoot(code, short, host string) bool {
-	return code == rootCode || code == "" && len(s.custom) == 0 && (short == rootCode || s.short == host && strings.Contains(host, ".") || short == "" && (s.short != "" || s.code != ""))
+	return code == rootCode ||
+		code == "" && len(s.custom) == 0 && (short == rootCode || s.short == host && strings.Contains(host, ".") || short == "" && (s.short != "" || s.code != ""))
 }
 
 // setDomain takes the domain of a row from its own cell, or else from the host of its short URL. An empty cell is the
@@ -184,7 +188,9 @@ func (d *draft) setCustom(host, own string) error {
 	case len(all) > 1:
 		d.addNote("each of several short codes gets a link of its own")
 	}
-	d.link.Domain, d.link.Alias, s.further = all[0].domain, all[0].alias, all[1:]
+	d.link.Domain = all[0].domain
+	d.link.Alias = all[0].alias
+	s.further = all[1:]
 	return nil
 }
 
@@ -196,7 +202,12 @@ func (d *draft) isOwnCode(value string) bool {
 	if code == "" || host != "" && host != cmp.Or(ownHost, s.domain, host) {
 		return false
 	}
-	return code == d.link.Alias || code == short || code == s.code || slices.ContainsFunc(s.further, func(p place) bool { return p.alias == code })
+	return code == d.link.Alias ||
+		code == short ||
+		code == s.code ||
+		slices.ContainsFunc(s.further, func(p place) bool {
+			return p.alias == code
+		})
 }
 
 // split returns the host and the code of a short URL, which may lack its scheme or host. A single word is a code,

@@ -205,7 +205,10 @@ func TestCells(t *testing.T) {
 		}
 	}
 	file, rows, err := readRows(strings.NewReader("url,title\nhttps://a.test/,"+strings.Repeat("ü", maxTitle+1)+"\n"), Options{})
-	if notes := file.Notes(); err != nil || len([]rune(rows[0].Link.Title)) != maxTitle || len(notes) != 1 || !strings.Contains(notes[0], "in line 2, the title is shortened") {
+	if notes := file.Notes(); err != nil ||
+		len([]rune(rows[0].Link.Title)) != maxTitle ||
+		len(notes) != 1 ||
+		!strings.Contains(notes[0], "in line 2, the title is shortened") {
 		t.Errorf("%v, %v, %q", err, rows, notes)
 	}
 }
@@ -325,7 +328,11 @@ func TestLookalikes(t *testing.T) {
 // TestJSONOfScripts: times and numbers in JSON may be written like cells.
 func TestJSONOfScripts(t *testing.T) {
 	_, rows, err := readRows(strings.NewReader(`{"url":"https://a.test/","expires_at":"2027-06-30 12:00:00","not_before":null,"max_visits":5.0,"redirect":"301"}`), Options{})
-	if link := rows[0].Link; err != nil || link.ExpiresAt.Unix() != 1814356800 || !link.NotBefore.IsZero() || link.MaxVisits != 5 || link.Redirect != 301 {
+	if link := rows[0].Link; err != nil ||
+		link.ExpiresAt.Unix() != 1814356800 ||
+		!link.NotBefore.IsZero() ||
+		link.MaxVisits != 5 ||
+		link.Redirect != 301 {
 		t.Errorf("%+v, %v", link, err)
 	}
 }

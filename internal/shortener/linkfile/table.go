@@ -156,7 +156,9 @@ func isRule(record []byte) bool {
 // cells returns the cells of a record, at most one for each column. Spreadsheets omit empty cells at the end of a
 // row, or write additional ones.
 func (t *tableRows) cells(record []byte) ([]string, error) {
-	if text := bytes.TrimRight(record, "\r\n"); !t.plain && bytes.IndexByte(text, '\r') >= 0 && bytes.IndexByte(text, '"') < 0 {
+	if text := bytes.TrimRight(record, "\r\n"); !t.plain &&
+		bytes.IndexByte(text, '\r') >= 0 &&
+		bytes.IndexByte(text, '"') < 0 {
 		return nil, errLineBreak
 	}
 	reason := ""
@@ -172,7 +174,10 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 	if !slices.ContainsFunc(cells, isFilled) || isRule(record) {
 		return nil, errEmptyRow
 	}
-	if line := string(bytes.TrimRight(record, "\r\n")); len(t.fields) == 1 && len(cells) > 1 && cellsIn(line, t.comma) == 0 && line[0] != '"' {
+	if line := string(bytes.TrimRight(record, "\r\n")); len(t.fields) == 1 &&
+		len(cells) > 1 &&
+		cellsIn(line, t.comma) == 0 &&
+		line[0] != '"' {
 		return []string{line}, nil // a URL with commas
 	}
 	if len(cells) == 1 && t.hasOtherComma(record) {
@@ -181,7 +186,8 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 	if wide := len(t.fields); len(cells) > wide && slices.ContainsFunc(cells[wide:], isFilled) {
 		return nil, fmt.Errorf("%d cells, but the header has %d: a cell that contains %q needs quotes around it", len(cells), wide, t.comma)
 	}
-	if len(cells) < len(t.fields) && (!bytes.HasSuffix(record, []byte("\n")) || strings.Contains(reason, errCutOff.Error())) {
+	if len(cells) < len(t.fields) &&
+		(!bytes.HasSuffix(record, []byte("\n")) || strings.Contains(reason, errCutOff.Error())) {
 		return nil, errCutOff
 	}
 	cells = cells[:min(len(cells), len(t.fields))]
@@ -194,7 +200,9 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 // hasOtherComma reports whether a row has another separator than the header.
 func (t *layout) hasOtherComma(row []byte) bool {
 	line := string(bytes.TrimRight(row, blanks))
-	return len(t.fields) > 1 && slices.ContainsFunc([]byte(commas), func(c byte) bool { return c != t.comma && cellsIn(line, c) == 2 })
+	return len(t.fields) > 1 && slices.ContainsFunc([]byte(commas), func(c byte) bool {
+		return c != t.comma && cellsIn(line, c) == 2
+	})
 }
 
 func (t *layout) otherCommaError() error {
@@ -255,7 +263,10 @@ func (d *dialect) strict(record []byte) ([]string, error) {
 
 func (d *dialect) newReader() *csv.Reader {
 	r := csv.NewReader(&d.record)
-	r.Comma, r.FieldsPerRecord, r.ReuseRecord, r.TrimLeadingSpace = rune(d.comma), -1, true, d.comma != '\t'
+	r.Comma = rune(d.comma)
+	r.FieldsPerRecord = -1
+	r.ReuseRecord = true
+	r.TrimLeadingSpace = d.comma != '\t'
 	return r
 }
 
@@ -312,7 +323,8 @@ func csvLine(comma byte, cells ...string) []byte {
 func fieldEnd(record []byte, comma byte) int {
 	quotes := quoting{comma: comma}
 	for i, b := range record {
-		if quotes.step(b); b == comma && quotes.state == cellStart {
+		quotes.step(b)
+		if b == comma && quotes.state == cellStart {
 			return i + 1
 		}
 	}

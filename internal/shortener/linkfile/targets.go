@@ -22,7 +22,9 @@ const maxLinkWords = 3
 
 // isAddress reports whether a value is one or several URLs, perhaps without a scheme.
 func isAddress(value string) bool {
-	return isWebURL(value) || strings.Count(value, " ") < maxLinkWords*strings.Count(value, "://") || strings.Contains(value, ".") && linkStart.MatchString(value)
+	return isWebURL(value) ||
+		strings.Count(value, " ") < maxLinkWords*strings.Count(value, "://") ||
+		strings.Contains(value, ".") && linkStart.MatchString(value)
 }
 
 // mayBeTarget reports whether the address in a column could be meant instead of target.
@@ -49,7 +51,11 @@ func (t *layout) checkURLs(rows [][]string) error {
 		hasTargets = hasTargets || hasURL([]byte(target)) || isHost
 
 		at, short := t.column(fieldShort), t.cell(cells, fieldShort)
-		if at >= 0 && isVague(t.label(at)) && !t.about[at].chosen && target != "" && (isSamePage(short, target) || strings.Contains(short, "=")) {
+		if at >= 0 &&
+			isVague(t.label(at)) &&
+			!t.about[at].chosen &&
+			target != "" &&
+			(isSamePage(short, target) || strings.Contains(short, "=")) {
 			t.fields[at], t.used = "", slices.DeleteFunc(t.used, func(i int) bool { return i == at }) // no short URL after all
 		}
 		for i := 0; i < min(len(cells), len(t.names)) && !hasRival; i++ {
@@ -125,9 +131,13 @@ func (c *columns) isRival(column int, cell, target string) bool {
 	}
 	if c.fields[column] == fieldShort && isVague(c.label(column)) {
 		short := shortURL.FindStringSubmatch(cell)
-		return short == nil || strings.Contains(target, short[1]+"/") || isVague(c.label(c.column(fieldURL))) || !strings.Contains(target, ".") && target != ""
+		return short == nil ||
+			strings.Contains(target, short[1]+"/") ||
+			isVague(c.label(c.column(fieldURL))) ||
+			!strings.Contains(target, ".") && target != ""
 	}
-	return (c.fields[column] == "" || c.fields[column] == fieldCode && !shortURL.MatchString(cell)) && mayBeTarget(c.label(column), cell, target)
+	return (c.fields[column] == "" || c.fields[column] == fieldCode && !shortURL.MatchString(cell)) &&
+		mayBeTarget(c.label(column), cell, target)
 }
 
 // isVague reports whether a name can stand for targets as well as for short URLs.

@@ -174,7 +174,9 @@ func (t *tableRows) positions() (url int, harmless []bool) {
 	}
 	for i, field := range t.fields {
 		r := t.m.riskOf(t.names[i])
-		harmless = append(harmless, t.about[i].ignored || field == "" && (r == nil || r == riskCount) || field == fieldTotal && !t.has(fieldLimit))
+		harmless = append(harmless, t.about[i].ignored ||
+			field == "" && (r == nil || r == riskCount) ||
+			field == fieldTotal && !t.has(fieldLimit))
 	}
 	return url, harmless
 }

@@ -108,7 +108,8 @@ func TestWorkbookSheets(t *testing.T) {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
-	if _, err := Open(strings.NewReader(oleMagic), Options{}); err == nil || !strings.Contains(err.Error(), "without a password") {
+	if _, err := Open(strings.NewReader(oleMagic), Options{}); err == nil ||
+		!strings.Contains(err.Error(), "without a password") {
 		t.Errorf("an encrypted workbook: %v", err)
 	}
 }

@@ -70,7 +70,8 @@ func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
 		cell.Link, cell.LinkUnknown = "", false
 	case !isWebURL(cell.Link):
 		cell.Link = ""
-	case isWebURL(shown) && (plainURL(shown) == plainURL(cell.Link) || isCutLink(cell.Link) && !isLabelOf(shown, cell.Link)): // spreadsheets rewrite the URLs that they link
+	case isWebURL(shown) &&
+		(plainURL(shown) == plainURL(cell.Link) || isCutLink(cell.Link) && !isLabelOf(shown, cell.Link)): // spreadsheets rewrite the URLs that they link
 		cell.Link = ""
 	case isLabelOf(shown, cell.Link):
 		if isCutLink(cell.Link) {
@@ -122,7 +123,9 @@ func isLabelOf(text, link string) bool {
 	if bareURL.MatchString(text) && strings.Contains(plainURL(link), strings.Trim(plainURL("://"+text), ":/")) {
 		return true
 	}
-	return !isWebURL(text) && !bareURL.MatchString(text) || strings.HasSuffix(text, "…") || strings.HasSuffix(text, "...")
+	return !isWebURL(text) && !bareURL.MatchString(text) ||
+		strings.HasSuffix(text, "…") ||
+		strings.HasSuffix(text, "...")
 }
 
 func isWebURL(text string) bool {

@@ -63,7 +63,9 @@ func cleanAll(tags []string) (clean []string) {
 // IsPrintable reports whether a tag has only visible characters, plain spaces, and the invisible characters that
 // scripts and emoji need.
 func IsPrintable(tag string) bool {
-	return utf8.ValidString(tag) && !strings.ContainsFunc(tag, func(r rune) bool { return !unicode.IsPrint(r) && !unicode.Is(shaping, r) })
+	return utf8.ValidString(tag) && !strings.ContainsFunc(tag, func(r rune) bool {
+		return !unicode.IsPrint(r) && !unicode.Is(shaping, r)
+	})
 }
 
 const nonJoiner = '\u200c' // the half space of Persian

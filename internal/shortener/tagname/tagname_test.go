@@ -27,7 +27,8 @@ func TestClean(t *testing.T) {
 }
 
 func TestEqual(t *testing.T) {
-	if stored := []string{"a b", "c "}; !Equal(stored, []string{"a  b", "c", " c"}) || Equal(stored, []string{"c", "a b"}) {
+	if stored := []string{"a b", "c "}; !Equal(stored, []string{"a  b", "c", " c"}) ||
+		Equal(stored, []string{"c", "a b"}) {
 		t.Error("want the clean tags to count, in their order")
 	}
 }

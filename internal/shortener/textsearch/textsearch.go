@@ -73,7 +73,9 @@ func (s *Search) decodePluses() (found bool) {
 		return false
 	}
 	for at := bytes.IndexByte(query, '+'); at >= 0; at = bytes.IndexByte(query, '+') {
-		query[at], query, found = ' ', query[at+1:], true
+		query[at] = ' '
+		query = query[at+1:]
+		found = true
 	}
 	return found
 }

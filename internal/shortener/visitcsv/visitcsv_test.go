@@ -17,7 +17,8 @@ const covered = ",2026-01-02T00:00:00+09:00,2026-01-03T00:00:00+09:00\n"
 
 func TestDetails(t *testing.T) {
 	d := client.VisitDetails{
-		Since: since, Before: before,
+		Since:     since,
+		Before:    before,
 		Countries: []client.NamedVisits{{Name: "DE", Visits: 1}},
 		Referrers: []client.NamedVisits{{Name: "=1+1", Visits: 2}, {Name: "a,b", Visits: 3}},
 		Browsers:  []client.NamedVisits{{Name: "Firefox", Visits: 4}},
@@ -31,10 +32,22 @@ func TestDetails(t *testing.T) {
 }
 
 func TestLinksHaveNoFormulas(t *testing.T) {
-	page := client.VisitedLinks{Since: since, Before: before, Links: []client.VisitedLink{{
-		Key: "-k", Domain: "go.example", ShortURL: "https://go.example/-k", URL: "https://a.example/;=1", Title: "@t", Tags: []string{"+a", "=b"},
-		Visits: 1, Bots: 2, Approximate: 3, AllTime: 4,
-	}}}
+	page := client.VisitedLinks{
+		Since:  since,
+		Before: before,
+		Links: []client.VisitedLink{{
+			Key:         "-k",
+			Domain:      "go.example",
+			ShortURL:    "https://go.example/-k",
+			URL:         "https://a.example/;=1",
+			Title:       "@t",
+			Tags:        []string{"+a", "=b"},
+			Visits:      1,
+			Bots:        2,
+			Approximate: 3,
+			AllTime:     4,
+		}},
+	}
 	want := "'-k,go.example,https://go.example/-k,https://a.example/; '=1,'@t,'+a;'=b,1,2,3,4" + covered
 	if got := string(Links(page)); got != want || strings.Count(got, ",") != strings.Count(LinksHeader, ",") {
 		t.Errorf("got\n%s%swant\n%s", LinksHeader, got, want)

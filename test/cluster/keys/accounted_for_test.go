@@ -78,11 +78,17 @@ func TestP7_RefusedLinksUseNoKey(t *testing.T) {
 				idem   *cluster.Idempotency
 				want   func(cluster.Outcome) bool
 			}{
-				"too many": {func() *pb.CreateLink { return &pb.CreateLink{Link: proto.CloneOf(known), MaxLinks: 1} }, nil,
+				"too many": {func() *pb.CreateLink {
+					return &pb.CreateLink{Link: proto.CloneOf(known), MaxLinks: 1}
+				}, nil,
 					func(o cluster.Outcome) bool { return errors.Is(o.Err, fsm.ErrTooManyLinks) }},
-				"expired": {func() *pb.CreateLink { return &pb.CreateLink{Link: &pb.Link{Url: "http://example.com/", ExpiresAt: 1}} }, nil,
+				"expired": {func() *pb.CreateLink {
+					return &pb.CreateLink{Link: &pb.Link{Url: "http://example.com/", ExpiresAt: 1}}
+				}, nil,
 					func(o cluster.Outcome) bool { return errors.Is(o.Err, fsm.ErrLinkTimes) }},
-				"found": {func() *pb.CreateLink { return &pb.CreateLink{Link: proto.CloneOf(known), FindIfExists: true} }, nil,
+				"found": {func() *pb.CreateLink {
+					return &pb.CreateLink{Link: proto.CloneOf(known), FindIfExists: true}
+				}, nil,
 					func(o cluster.Outcome) bool { return o.Err == nil && o.Found }},
 				"repeated": {func() *pb.CreateLink { return harness.LinkTo("http://example.com/once") }, idem,
 					func(o cluster.Outcome) bool { return o.Err == nil && o.Key == first.Key }},
@@ -140,7 +146,11 @@ func TestP7_AnIdleKeySpaceCountsItsLostKeys(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
-		space := cluster.KeyspaceRequest{Name: "idle", Space: keyspace.Space{Alphabet: "0123456789", Length: 8, Prefix: "i-"}}
+		space := cluster.KeyspaceRequest{Name: "idle", Space: keyspace.Space{
+			Alphabet: "0123456789",
+			Length:   8,
+			Prefix:   "i-",
+		}}
 		if _, err := c.Node(leader).CreateKeyspace(t.Context(), space, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -82,7 +82,12 @@ func TestP1_AHalfExcludedKeySpaceIssuesItsOtherHalf(t *testing.T) {
 			keys, receipt := harness.MustTakeOf(t, follower, "orders", count)
 			got = append(got, keys...)
 
-			link := &pb.CreateLink{Keyspace: "orders", TakenKey: keys[0], Receipt: receipt, Link: &pb.Link{Url: "http://example.com/"}}
+			link := &pb.CreateLink{
+				Keyspace: "orders",
+				TakenKey: keys[0],
+				Receipt:  receipt,
+				Link:     &pb.Link{Url: "http://example.com/"},
+			}
 			harness.MustCreate(t, follower, link)
 		}
 		wantSameKeys(t, "issued", got, free)
@@ -131,7 +136,11 @@ func TestP5_AReplayKeepsAKeyThatWasExcludedSince(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, _ := lastOrders(t, cluster.KeyspaceRequest{}, 100)
 		take := func() []string {
-			keys, err := c.Node("n1").TakeKeys(harness.Patient(t), cluster.TakeRequest{Keyspace: "orders", Count: 5, Idempotency: harness.Idem("k")})
+			keys, err := c.Node("n1").TakeKeys(harness.Patient(t), cluster.TakeRequest{
+				Keyspace:    "orders",
+				Count:       5,
+				Idempotency: harness.Idem("k"),
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -85,7 +85,11 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 				mu.Unlock()
 				if k%3 == 0 {
 					o := n.ReturnKeys(harness.Within(t, harness.ClientDeadline), "", keys.Receipt, all[:1], nil)
-					if o.Err != nil && !errors.Is(o.Err, fsm.ErrOutcomeUnknown) && !errors.Is(o.Err, cluster.ErrNoLeader) && !errors.Is(o.Err, fsm.ErrNotReturnable) && !errors.Is(o.Err, cluster.ErrStopped) {
+					if o.Err != nil &&
+						!errors.Is(o.Err, fsm.ErrOutcomeUnknown) &&
+						!errors.Is(o.Err, cluster.ErrNoLeader) &&
+						!errors.Is(o.Err, fsm.ErrNotReturnable) &&
+						!errors.Is(o.Err, cluster.ErrStopped) {
 						t.Errorf("return of %s: %v", all[0], o.Err)
 					}
 				}
@@ -122,7 +126,11 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 		clients.Wait()
 		for _, id := range c.Up() {
 			s := harness.Stats(t, c.Node(id))
-			if s.Length != 7 || len(s.Lengths) != 2 || s.Lengths[0].Size != 1_000_000 || !s.Grows || s.Size != 11_000_000 {
+			if s.Length != 7 ||
+				len(s.Lengths) != 2 ||
+				s.Lengths[0].Size != 1_000_000 ||
+				!s.Grows ||
+				s.Size != 11_000_000 {
 				t.Errorf("%s says %+v", id, s)
 			}
 			for _, v := range oracle.Conserved(c.Node(id).Machine(), 1_000_000) {
@@ -235,7 +243,11 @@ func TestAKeySpaceThatCannotGrow(t *testing.T) {
 			t.Errorf("when longer keys overlap with another key space: %v", err)
 		}
 
-		free := cluster.KeyspaceRequest{Name: "grows", Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "g"}, Grow: new(bool)}
+		free := cluster.KeyspaceRequest{
+			Name:  "grows",
+			Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "g"},
+			Grow:  new(bool),
+		}
 		*free.Grow = true
 		harness.MustCreateKeyspace(t, n, free)
 		seen := map[int]int{}
@@ -257,8 +269,13 @@ func TestAKeySpaceThatCannotGrow(t *testing.T) {
 			t.Errorf("requests by length of their keys: %v; %+v", seen, s.Lengths)
 		}
 		changed, err := n.UpdateKeyspace(harness.Patient(t), "grows", new(bool), nil)
-		if s := changed.Stats; err != nil || s.Size != 11_000_000 || s.Grows || len(s.Lengths) != 2 || s.Lengths[0].Used != 1_000_000 ||
-			s.Used != 1_000_000+s.Lengths[1].Used || s.Unused != s.Lengths[1].Unused {
+		if s := changed.Stats; err != nil ||
+			s.Size != 11_000_000 ||
+			s.Grows ||
+			len(s.Lengths) != 2 ||
+			s.Lengths[0].Used != 1_000_000 ||
+			s.Used != 1_000_000+s.Lengths[1].Used ||
+			s.Unused != s.Lengths[1].Unused {
 			t.Errorf("the update returned %+v, %v", s, err)
 		}
 	})

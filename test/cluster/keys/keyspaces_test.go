@@ -19,7 +19,11 @@ import (
 )
 
 var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{
-	Alphabet: keyspace.Alphabets["crockford32"], Length: 10, Prefix: "V-", Check: true}}
+	Alphabet: keyspace.Alphabets["crockford32"],
+	Length:   10,
+	Prefix:   "V-",
+	Check:    true,
+}}
 
 var sevenDigits = cluster.KeyspaceRequest{Name: "d7", Space: keyspace.Space{Alphabet: "0123456789", Length: 7}}
 
@@ -33,7 +37,11 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 		c.WaitNewestCommands(t)
 		others := c.Followers(leader)
 		one, other := c.Node(others[0]), c.Node(others[1])
-		r := cluster.KeyspaceRequest{Name: "codes", Space: keyspace.Space{Alphabet: keyspace.Alphabets["lowercase"], Length: 8, CaseInsensitive: true}}
+		r := cluster.KeyspaceRequest{Name: "codes", Space: keyspace.Space{
+			Alphabet:        keyspace.Alphabets["lowercase"],
+			Length:          8,
+			CaseInsensitive: true,
+		}}
 		if made := harness.MustCreateKeyspace(t, one, r); !made.New || !made.Stats.CaseInsensitive {
 			t.Fatalf("created %+v", made)
 		}
@@ -55,7 +63,11 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 		}
 		taken, _ := harness.MustTakeOf(t, other, "codes", 1)
 		free := taken[0]
-		if o := harness.Create(harness.Patient(t), one, &pb.CreateLink{TakenKey: strings.ToUpper(free), Keyspace: "codes", Link: &pb.Link{Url: "http://example.com/bound"}}, nil); o.Err != nil || o.Key != free {
+		if o := harness.Create(harness.Patient(t), one, &pb.CreateLink{
+			TakenKey: strings.ToUpper(free),
+			Keyspace: "codes",
+			Link:     &pb.Link{Url: "http://example.com/bound"},
+		}, nil); o.Err != nil || o.Key != free {
 			t.Fatalf("bound %s as %s: %v", free, o.Key, o.Err)
 		}
 		found(c.Node(leader), free, "http://example.com/bound")
@@ -122,7 +134,8 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 			t.Fatalf("%+v, %v", state, err)
 		}
 		mistyped := keys[0][:4] + string(vouchers.Space.Alphabet[(strings.IndexByte(vouchers.Space.Alphabet, keys[0][4])+1)%32]) + keys[0][5:]
-		if _, err := n.Key(harness.Patient(t), cluster.Linearizable, "vouchers0", mistyped); !errors.Is(err, fsm.ErrNotInKeyspace) || !strings.Contains(err.Error(), "check character") {
+		if _, err := n.Key(harness.Patient(t), cluster.Linearizable, "vouchers0", mistyped); !errors.Is(err, fsm.ErrNotInKeyspace) ||
+			!strings.Contains(err.Error(), "check character") {
 			t.Errorf("mistyped: %v", err)
 		}
 		bound := &pb.CreateLink{TakenKey: keys[0], Keyspace: "vouchers0", Link: &pb.Link{Url: "http://example.com/"}}
@@ -194,7 +207,11 @@ func TestAliasBeforeItsKeyspace(t *testing.T) {
 			if _, link, err := n.Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != "http://example.com/early" {
 				t.Fatalf("%s: %v, %v", key, link, err)
 			}
-			o := harness.Create(harness.Patient(t), n, &pb.CreateLink{TakenKey: key, Keyspace: "d7", Link: &pb.Link{Url: "http://example.com/late"}}, nil)
+			o := harness.Create(harness.Patient(t), n, &pb.CreateLink{
+				TakenKey: key,
+				Keyspace: "d7",
+				Link:     &pb.Link{Url: "http://example.com/late"},
+			}, nil)
 			if !errors.Is(o.Err, fsm.ErrKeyNotTaken) {
 				t.Fatalf("%s was bound: %+v", key, o)
 			}
@@ -220,7 +237,10 @@ func TestAliasBeforeACaseInsensitiveKeyspace(t *testing.T) {
 		}
 		harness.MustCreate(t, n, harness.AliasTo("zanzibar", "http://example.com/early"))
 		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: "codes", Space: keyspace.Space{
-			Alphabet: keyspace.Alphabets["uppercase"], Length: 8, CaseInsensitive: true}})
+			Alphabet:        keyspace.Alphabets["uppercase"],
+			Length:          8,
+			CaseInsensitive: true,
+		}})
 		if o := harness.Create(harness.Patient(t), n, harness.AliasTo("Zanzibar", "http://example.com/late"), nil); !errors.Is(o.Err, fsm.ErrAliasTaken) {
 			t.Fatalf("created again: %+v", o)
 		}
@@ -246,7 +266,11 @@ func TestBlocklist(t *testing.T) {
 		given := map[string]bool{}
 		for _, count := range []int{1, 100, 3000, 60_000} {
 			for _, i := range []*cluster.Idempotency{nil, harness.Idem(fmt.Sprint(count))} {
-				keys, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{Keyspace: "d7", Count: count, Idempotency: i})
+				keys, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{
+					Keyspace:    "d7",
+					Count:       count,
+					Idempotency: i,
+				})
 				if err != nil || keys.Count() != count {
 					t.Fatalf("%d keys, want %d: %v", keys.Count(), count, err)
 				}
@@ -263,7 +287,11 @@ func TestBlocklist(t *testing.T) {
 			if state, err := n.Key(harness.Patient(t), cluster.Linearizable, "d7", key); err != nil || state.Row == nil {
 				continue
 			}
-			o := harness.Create(harness.Patient(t), n, &pb.CreateLink{TakenKey: key, Keyspace: "d7", Link: &pb.Link{Url: "http://example.com/"}}, nil)
+			o := harness.Create(harness.Patient(t), n, &pb.CreateLink{
+				TakenKey: key,
+				Keyspace: "d7",
+				Link:     &pb.Link{Url: "http://example.com/"},
+			}, nil)
 			if !errors.Is(o.Err, fsm.ErrKeyNotTaken) {
 				t.Fatalf("%s was bound: %+v", key, o)
 			}
@@ -293,7 +321,11 @@ func TestManyKeyspacesAcrossLeaders(t *testing.T) {
 		const spaces = 40
 		name := func(i int) string { return fmt.Sprint("s", i) }
 		for i := range spaces {
-			r := cluster.KeyspaceRequest{Name: name(i), Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: fmt.Sprintf("p%02d-", i)}}
+			r := cluster.KeyspaceRequest{Name: name(i), Space: keyspace.Space{
+				Alphabet: "0123456789",
+				Length:   6,
+				Prefix:   fmt.Sprintf("p%02d-", i),
+			}}
 			harness.MustCreateKeyspace(t, c.Node("n1"), r)
 		}
 		var mu sync.Mutex

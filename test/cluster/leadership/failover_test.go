@@ -171,7 +171,9 @@ func TestACandidateThatDiesIsSucceededToo(t *testing.T) {
 		}
 		c.Kill("n5")
 		died := time.Now()
-		for !slices.ContainsFunc(c.Node("n2").Ready(), func(check cluster.Check) bool { return check.Name == "leader" && !check.OK }) {
+		for !slices.ContainsFunc(c.Node("n2").Ready(), func(check cluster.Check) bool {
+			return check.Name == "leader" && !check.OK
+		}) {
 			<-time.After(time.Millisecond)
 		}
 		c.Kill("n1") // it has requested votes, but received none

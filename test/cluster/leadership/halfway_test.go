@@ -44,7 +44,8 @@ func servesVisitors(t *testing.T, n *cluster.Node, interval time.Duration, durin
 	})
 	during()
 	cancel()
-	if all.Wait(); len(failed) > 0 {
+	all.Wait()
+	if len(failed) > 0 {
 		t.Errorf("%s refuses visitors for %s: %v", n.ID(), time.Duration(len(failed))*interval, failed[0])
 	}
 }
@@ -123,7 +124,8 @@ func TestOneElectionSufficesOnOrdinaryDisks(t *testing.T) {
 		start := time.Now()
 		err := write(t, n)
 		took := time.Since(start)
-		if time.Sleep(3 * time.Second); err != nil || harness.Term(t, n) != term+1 {
+		time.Sleep(3 * time.Second)
+		if err != nil || harness.Term(t, n) != term+1 {
 			t.Errorf("term %d follows term %d; a write takes %s: %v", harness.Term(t, n), term, took, err)
 		}
 	})
@@ -145,7 +147,8 @@ func TestP13_LeadershipAvoidsAVoterThatOthersCannotCall(t *testing.T) {
 		if err := leader.Transfer(harness.Patient(t), ""); err != nil {
 			t.Fatal(err)
 		}
-		if time.Sleep(20 * time.Second); found[c.Leader()] != "" {
+		time.Sleep(20 * time.Second)
+		if found[c.Leader()] != "" {
 			t.Errorf("%s leads despite %v; a write: %v", c.Leader(), found, write(t, c.Node(followers[1])))
 		}
 	})

@@ -71,7 +71,8 @@ func TestAStoppingLeaderCausesOneElection(t *testing.T) {
 			c.Net.Delay(successor, id, 40*time.Millisecond)
 		}
 		c.Stop(leader)
-		if time.Sleep(time.Second); c.Leader() != successor || strings.Contains(log.String(), "starting an election") {
+		time.Sleep(time.Second)
+		if c.Leader() != successor || strings.Contains(log.String(), "starting an election") {
 			t.Errorf("a follower has competed with %s, and %s leads:\n%s", successor, c.Leader(), log)
 		}
 	})

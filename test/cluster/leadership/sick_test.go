@@ -80,7 +80,9 @@ func TestP13_NobodyCountsOnASickFollower(t *testing.T) {
 				strike(c, disks, sick, leader.ID())
 				keepWriting(t, leader, 8*time.Second)
 				mustBeUnready := cause != "disk too slow" // a slow node still serves
-				if found := problems(t, c.Node(sound)); len(found) != 1 || !strings.Contains(found[sick], cause) || mustBeUnready && harness.IsReady(c.Node(sick)) {
+				if found := problems(t, c.Node(sound)); len(found) != 1 ||
+					!strings.Contains(found[sick], cause) ||
+					mustBeUnready && harness.IsReady(c.Node(sick)) {
 					t.Errorf("%s is sick; the status says %v, and the node %+v", sick, found, c.Node(sick).Ready())
 				}
 				if err := leader.Transfer(harness.Patient(t), sick); !errors.Is(err, cluster.ErrRefused) {
@@ -133,7 +135,8 @@ func TestASickLeaderHandsOver(t *testing.T) {
 					}
 				}
 				next := c.Node(c.WaitLeaderOther(old))
-				if keepWriting(t, next, 15*time.Second); harness.Term(t, next) != term+1 {
+				keepWriting(t, next, 15*time.Second)
+				if harness.Term(t, next) != term+1 {
 					t.Errorf("term %d follows term %d", harness.Term(t, next), term)
 				}
 			})
@@ -150,7 +153,8 @@ func TestLeadershipStaysIfAMajorityIsSlow(t *testing.T) {
 				disks[append([]string{leader}, c.Followers(leader)...)[i]].Slow(2 * time.Second)
 			}
 			keepWriting(t, c.Node(leader), 20*time.Second)
-			if cure(c, disks); c.Status(t).Term != term {
+			cure(c, disks)
+			if c.Status(t).Term != term {
 				t.Errorf("%v are slow: term %d follows term %d", slow, c.Status(t).Term, term)
 			}
 		})
@@ -163,7 +167,8 @@ func TestP7_ATransferFromASlowDiskLosesNoKey(t *testing.T) {
 			c, disks := startApart(t, 0, 0)
 			old := c.Node(c.WaitLeader())
 			to := c.Followers(old.ID())[1]
-			if disks[old.ID()].Slow(2 * time.Second); known {
+			disks[old.ID()].Slow(2 * time.Second)
+			if known {
 				go write(t, old)
 				time.Sleep(time.Second / 2)
 			}
@@ -207,19 +212,24 @@ func TestP9_ASurvivorDoesNotKeepVisitorsWaiting(t *testing.T) {
 		c.Stop("n1")
 		c.Net.CutBoth("n1", "n3")
 		n := c.Restart("n1")
-		if time.Sleep(15 * time.Second); !starts(n) {
+		time.Sleep(15 * time.Second)
+		if !starts(n) {
 			t.Error("a node asks for visitors while the cluster works without it")
 		}
 		c.Kill("n2")
 		c.Kill("n3")
-		if time.Sleep(5 * time.Second); starts(n) || harness.IsReady(n) {
+		time.Sleep(5 * time.Second)
+		if starts(n) || harness.IsReady(n) {
 			t.Errorf("the last node: %+v", n.Ready())
 		}
 		start := time.Now()
 		_, _, known := n.Link(harness.Patient(t), cluster.Local, "known")
 		_, _, unknown := n.Link(harness.Patient(t), cluster.Local, "unknown")
 		counted := n.VisitLink(harness.Patient(t), "known").Err
-		if known != nil || !errors.Is(unknown, cluster.ErrNoLeader) || !errors.Is(counted, cluster.ErrNoLeader) || time.Since(start) > 0 {
+		if known != nil ||
+			!errors.Is(unknown, cluster.ErrNoLeader) ||
+			!errors.Is(counted, cluster.ErrNoLeader) ||
+			time.Since(start) > 0 {
 			t.Errorf("after %s: %v, %v, %v", time.Since(start), known, unknown, counted)
 		}
 	})

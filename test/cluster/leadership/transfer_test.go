@@ -86,7 +86,8 @@ func TestTransferChoosesWhoIsThere(t *testing.T) {
 			}
 			c.Kill(id)
 			begin := time.Now()
-			if err := c.Node(leader).Transfer(harness.Patient(t), id); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), id) {
+			if err := c.Node(leader).Transfer(harness.Patient(t), id); !errors.Is(err, cluster.ErrRefused) ||
+				!strings.Contains(err.Error(), id) {
 				t.Errorf("to %s, which is down: %v", id, err)
 			}
 			if err := c.Node(leader).Transfer(harness.Patient(t), ""); err != nil {

@@ -94,7 +94,8 @@ func TestAVoterWithoutRoomIsNotHealthy(t *testing.T) {
 
 		for _, deadline := range []time.Duration{10 * time.Second, time.Second} { // the second request finds the first one in progress
 			start := time.Now()
-			if err := c.Node(leader).Remove(harness.Within(t, deadline), others[1], true); !errors.Is(err, fsm.ErrOutcomeUnknown) && !errors.Is(err, cluster.ErrBusy) {
+			if err := c.Node(leader).Remove(harness.Within(t, deadline), others[1], true); !errors.Is(err, fsm.ErrOutcomeUnknown) &&
+				!errors.Is(err, cluster.ErrBusy) {
 				t.Errorf("by force: %v", err)
 			}
 			if took := time.Since(start); took > deadline+time.Second {
@@ -168,8 +169,13 @@ func TestAJoinAtAnothersAddress(t *testing.T) {
 		other := c.Followers(leader)[0]
 		for _, through := range []string{leader, other} {
 			for _, disk := range []string{"", "unknown"} {
-				err := c.Node(through).Join(harness.Patient(t), cluster.JoinRequest{ID: "n4", DiskID: disk, Cluster: harness.Addr(other)})
-				if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), fmt.Sprintf("%s is the address of %s", harness.Addr(other), other)) {
+				err := c.Node(through).Join(harness.Patient(t), cluster.JoinRequest{
+					ID:      "n4",
+					DiskID:  disk,
+					Cluster: harness.Addr(other),
+				})
+				if !errors.Is(err, cluster.ErrRefused) ||
+					!strings.Contains(err.Error(), fmt.Sprintf("%s is the address of %s", harness.Addr(other), other)) {
 					t.Errorf("n4 at the address of %s, through %s: %v", other, through, err)
 				}
 			}
@@ -198,7 +204,11 @@ func TestAMemberDoesNotMoveToWhereItIsNot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = c.Node(leader).Join(harness.Patient(t), cluster.JoinRequest{ID: row.Id, DiskID: row.DiskId, Cluster: "nowhere:1"})
+		err = c.Node(leader).Join(harness.Patient(t), cluster.JoinRequest{
+			ID:      row.Id,
+			DiskID:  row.DiskId,
+			Cluster: "nowhere:1",
+		})
 		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "does not answer") {
 			t.Errorf("move %s to an address where nobody listens: %v", row.Id, err)
 		}

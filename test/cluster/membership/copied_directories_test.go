@@ -251,10 +251,30 @@ func TestARecoveryDrillEndsNobody(t *testing.T) {
 func TestOneLineageSurvives(t *testing.T) {
 	t.Parallel()
 	for name, history := range map[string]struct{ recovered, first, then, ends []string }{
-		"the lost majority returns":      {recovered: []string{"n3"}, first: []string{"n3"}, then: []string{"n1", "n2"}, ends: []string{"n1", "n2"}},
-		"the majority was not lost":      {recovered: []string{"n3"}, first: []string{"n1", "n2"}, then: []string{"n3"}, ends: []string{"n3"}},
-		"two survivors, n2 serves first": {recovered: []string{"n2", "n3"}, first: []string{"n2"}, then: []string{"n3"}, ends: []string{"n3"}},
-		"two survivors, n3 serves first": {recovered: []string{"n2", "n3"}, first: []string{"n3"}, then: []string{"n2"}, ends: []string{"n2"}},
+		"the lost majority returns": {
+			recovered: []string{"n3"},
+			first:     []string{"n3"},
+			then:      []string{"n1", "n2"},
+			ends:      []string{"n1", "n2"},
+		},
+		"the majority was not lost": {
+			recovered: []string{"n3"},
+			first:     []string{"n1", "n2"},
+			then:      []string{"n3"},
+			ends:      []string{"n3"},
+		},
+		"two survivors, n2 serves first": {
+			recovered: []string{"n2", "n3"},
+			first:     []string{"n2"},
+			then:      []string{"n3"},
+			ends:      []string{"n3"},
+		},
+		"two survivors, n3 serves first": {
+			recovered: []string{"n2", "n3"},
+			first:     []string{"n3"},
+			then:      []string{"n2"},
+			ends:      []string{"n2"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

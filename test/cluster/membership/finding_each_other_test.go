@@ -50,7 +50,9 @@ func TestMembersFindEachOtherAfterAMove(t *testing.T) {
 				}
 				check.Await(t, "the cluster has the new addresses", func() error {
 					for _, n := range c.Status(t).Nodes {
-						if to := move.to[n.ID]; to != "" && n.Cluster != to || !n.Healthy || n.Role == cluster.RoleNonvoter {
+						if to := move.to[n.ID]; to != "" && n.Cluster != to ||
+							!n.Healthy ||
+							n.Role == cluster.RoleNonvoter {
 							return fmt.Errorf("%+v", n)
 						}
 					}
@@ -79,7 +81,9 @@ func TestAFounderThatMovesLastIsFound(t *testing.T) {
 			c.Stop(id)
 		}
 		for _, id := range joiners {
-			c.RunJoining(id, func(cfg *cluster.Config) { cfg.ClusterAddr, cfg.Join = id+":1", []string{"n1:1", "n2:1", "n3:1"} })
+			c.RunJoining(id, func(cfg *cluster.Config) {
+				cfg.ClusterAddr, cfg.Join = id+":1", []string{"n1:1", "n2:1", "n3:1"}
+			})
 		}
 		c.WaitLeader()
 		time.Sleep(5 * time.Second)

@@ -61,7 +61,9 @@ func TestBootstrapNeedsAllNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		check.AwaitTrue(t, "the first node has dialed the third one", func() bool { return c.Net.Dials("n1", "n3") >= 3 })
+		check.AwaitTrue(t, "the first node has dialed the third one", func() bool {
+			return c.Net.Dials("n1", "n3") >= 3
+		})
 		noCluster(t, c)
 		l.Close()
 		c.Run("n3")
@@ -132,7 +134,9 @@ func TestAWipedMajorityWaitsForTheSurvivor(t *testing.T) {
 		c.Net.CutBoth("n2", "n3")
 		c.Run("n1")
 		c.Run("n2")
-		check.AwaitTrue(t, "attempts to reach the survivor", func() bool { return c.Net.Dials("n1", "n3") >= dialled+3 })
+		check.AwaitTrue(t, "attempts to reach the survivor", func() bool {
+			return c.Net.Dials("n1", "n3") >= dialled+3
+		})
 		c.Kill("n3") // it has a cluster, so the others must not form one
 		noCluster(t, c)
 	})

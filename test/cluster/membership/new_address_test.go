@@ -54,11 +54,19 @@ func TestARepeatedJoinKeepsAddressAndVote(t *testing.T) {
 		n := c.Node(c.WaitLeader())
 		const proxy = "https://proxy.example"
 		for _, http := range []string{proxy, ""} {
-			if err := n.Join(harness.Patient(t), cluster.JoinRequest{ID: "n2", Cluster: harness.Addr("n2"), HTTP: http}); err != nil {
+			if err := n.Join(harness.Patient(t), cluster.JoinRequest{
+				ID:      "n2",
+				Cluster: harness.Addr("n2"),
+				HTTP:    http,
+			}); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if err := n.Join(harness.Patient(t), cluster.JoinRequest{ID: "n2", Cluster: harness.Addr("n2"), NonVoter: true}); !errors.Is(err, cluster.ErrRefused) {
+		if err := n.Join(harness.Patient(t), cluster.JoinRequest{
+			ID:       "n2",
+			Cluster:  harness.Addr("n2"),
+			NonVoter: true,
+		}); !errors.Is(err, cluster.ErrRefused) {
 			t.Errorf("a voter joins as a non-voter: %v", err)
 		}
 		if row, err := n.Machine().Node("n2"); row.GetHttp() != proxy || row.GetNonVoter() {

@@ -33,7 +33,8 @@ func TestARemovedNodeThatKeepsRunningServesNoLinks(t *testing.T) {
 		check.AwaitTrue(t, "the node learns of its removal", func() bool { return len(fatal) > 0 })
 
 		err := <-fatal
-		if text := err.Error(); !strings.HasPrefix(text, "this node was removed by an admin: ") || strings.Contains(text, "conflict") {
+		if text := err.Error(); !strings.HasPrefix(text, "this node was removed by an admin: ") ||
+			strings.Contains(text, "conflict") {
 			t.Errorf("the node says %q, want that an admin has removed it", text)
 		}
 		if !errors.Is(err, fsm.ErrNodeConflict) || !errors.As(err, new(*cluster.RefusedError)) {

@@ -18,7 +18,9 @@ import (
 func awaitTokensRequired(t *testing.T, c *harness.Cluster, want bool) {
 	t.Helper()
 	for _, id := range c.Up() {
-		check.AwaitTrue(t, id+" knows whether tokens are required", func() bool { return c.Node(id).Machine().TokensRequired() == want })
+		check.AwaitTrue(t, id+" knows whether tokens are required", func() bool {
+			return c.Node(id).Machine().TokensRequired() == want
+		})
 	}
 }
 

@@ -63,7 +63,9 @@ func mustRename(t *testing.T, from, to string) {
 // shrinkAfterALongLog returns a cluster of n3 alone. Its snapshot, or the start of its log, lists only the founders.
 func shrinkAfterALongLog(t *testing.T, founders int, snapshot bool) *harness.Cluster {
 	c := harness.Start(t, founders, func(cfg *cluster.Config) {
-		cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = time.Hour, 1000, 1
+		cfg.SnapshotInterval = time.Hour
+		cfg.SnapshotThreshold = 1000
+		cfg.TrailingLogs = 1
 	})
 	for range 70 { // more than one append
 		harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))

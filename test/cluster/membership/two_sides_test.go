@@ -335,7 +335,10 @@ func TestSidesThatBothGoOnSaySo(t *testing.T) {
 
 		runSide(c, majority)
 		check.AwaitTrue(t, "all nodes name the other side", func() bool {
-			return reports("n1", "n4", "n5") && reports("n2", "n4", "n5") && reports("n4", majority...) && reports("n5", majority...)
+			return reports("n1", "n4", "n5") &&
+				reports("n2", "n4", "n5") &&
+				reports("n4", majority...) &&
+				reports("n5", majority...)
 		})
 		noneHasEnded(t, c)
 
@@ -366,7 +369,9 @@ func TestADeclaredCopyIsAnotherCluster(t *testing.T) {
 		harness.MustCreate(t, copied, harness.LinkTo("http://example.com/"))
 		time.Sleep(5 * time.Second)
 		noneHasEnded(t, c)
-		if _, err := copied.Machine().Link(key); err != nil || copied.Machine().ClusterID() != id || c.Node("n1").Machine().ClusterID() == id {
+		if _, err := copied.Machine().Link(key); err != nil ||
+			copied.Machine().ClusterID() != id ||
+			c.Node("n1").Machine().ClusterID() == id {
 			t.Errorf("the copy is cluster %s, want %s: %v", copied.Machine().ClusterID(), id, err)
 		}
 	})

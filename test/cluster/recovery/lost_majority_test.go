@@ -91,7 +91,9 @@ func TestRecoveryOfAStateAheadOfItsLog(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
-			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = time.Hour, 1000, 1
+			cfg.SnapshotInterval = time.Hour
+			cfg.SnapshotThreshold = 1000
+			cfg.TrailingLogs = 1
 			cfg.BufferMin, cfg.BufferMax = 100, 1000
 		})
 		leader := c.WaitLeader()

@@ -92,7 +92,8 @@ func TestARequestThatNobodyAcceptsChangesNothing(t *testing.T) {
 		}
 
 		request := filepath.Join(c.Dir("n1"), "rejoin.json")
-		if _, err := cluster.Rejoin(t.Context(), c.Config("n1")); err == nil || !strings.HasSuffix(err.Error(), "delete "+request) {
+		if _, err := cluster.Rejoin(t.Context(), c.Config("n1")); err == nil ||
+			!strings.HasSuffix(err.Error(), "delete "+request) {
 			t.Fatalf("Rejoin = %v, want an error that names %s", err, request)
 		}
 		if err := os.Remove(request); err != nil {

@@ -146,7 +146,9 @@ func TestDamageThatOnlyAReadFinds(t *testing.T) {
 		c.WaitEqual(t)
 		victim := c.Followers(c.WaitLeader())[0]
 		c.Stop(victim)
-		damageFiles(t, filepath.Join(c.Dir(victim), "state/*/*.sst"), func(size int) (int, int) { return size / 5, size/5 + 1 })
+		damageFiles(t, filepath.Join(c.Dir(victim), "state/*/*.sst"), func(size int) (int, int) {
+			return size / 5, size/5 + 1
+		})
 		c.Run(victim)
 		c.Stop(victim)
 		c.Net.Up(victim)
@@ -166,12 +168,14 @@ func TestASoundNodeIsNotWiped(t *testing.T) {
 		}
 		c.Stop(victim)
 		c.Net.Up(victim)
-		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "not damaged") {
+		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) ||
+			!strings.Contains(err.Error(), "not damaged") {
 			t.Errorf("after the node has stopped: %v", err)
 		}
 		cfg := c.Config(victim)
 		cfg.DataDir += "-elsewhere"
-		if _, err := cluster.Rejoin(harness.Patient(t), cfg); err == nil || !strings.Contains(err.Error(), "nothing is damaged") {
+		if _, err := cluster.Rejoin(harness.Patient(t), cfg); err == nil ||
+			!strings.Contains(err.Error(), "nothing is damaged") {
 			t.Errorf("a missing directory: %v", err)
 		}
 		c.Restart(victim)
@@ -212,7 +216,8 @@ func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
 		c.WaitFatal(t, victim, advice)
 		c.Stop(victim)
 		c.Net.Up(victim)
-		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), advice) {
+		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) ||
+			!strings.Contains(err.Error(), advice) {
 			t.Fatalf("without the removal: %v", err)
 		}
 		c.Remove(t, victim)
@@ -225,7 +230,8 @@ func givenUp(t *testing.T, c *harness.Cluster, victim string) (plan map[string]s
 	t.Helper()
 	c.Isolate(victim)
 	defer c.Heal()
-	if _, err := cluster.Rejoin(harness.Within(t, 5*time.Second), c.Config(victim)); err == nil || !strings.Contains(err.Error(), "takes this node back") {
+	if _, err := cluster.Rejoin(harness.Within(t, 5*time.Second), c.Config(victim)); err == nil ||
+		!strings.Contains(err.Error(), "takes this node back") {
 		t.Fatalf("without other nodes: %v", err)
 	}
 	if kept, _ := filepath.Glob(c.Dir(victim) + "/damaged-*"); len(kept) != 0 {
@@ -247,7 +253,11 @@ func TestARejoinIsFinished(t *testing.T) {
 		"before the cluster's answer": func(t *testing.T, c *harness.Cluster, victim, disk string) error {
 			leader := c.Node(c.WaitLeader())
 			return errors.Join(leader.Remove(harness.Patient(t), victim, false),
-				leader.Join(harness.Patient(t), cluster.JoinRequest{ID: victim, DiskID: disk, Cluster: harness.Addr(victim)}))
+				leader.Join(harness.Patient(t), cluster.JoinRequest{
+					ID:      victim,
+					DiskID:  disk,
+					Cluster: harness.Addr(victim),
+				}))
 		},
 		"before the new member has state": func(t *testing.T, c *harness.Cluster, victim, _ string) error {
 			_, err := cluster.Rejoin(harness.Patient(t), c.Config(victim))

@@ -13,7 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-func withoutJumps(cfg *cluster.Config) { cfg.BufferMin, cfg.BufferMax, cfg.NoJumps = 10, 100, true }
+func withoutJumps(cfg *cluster.Config) {
+	cfg.BufferMin = 10
+	cfg.BufferMax = 100
+	cfg.NoJumps = true
+}
 
 func openDamaged(t *testing.T, cfg cluster.Config, harms ...harm) *cluster.Stopped {
 	t.Helper()

@@ -55,7 +55,9 @@ func raftFiles(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
 	err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
-		if top, _, _ := strings.Cut(path, "/"); err == nil && !entry.IsDir() && (top == "raft" || top == "snapshots" || top == "node.json") {
+		if top, _, _ := strings.Cut(path, "/"); err == nil &&
+			!entry.IsDir() &&
+			(top == "raft" || top == "snapshots" || top == "node.json") {
 			var data []byte
 			data, err = os.ReadFile(filepath.Join(dir, path))
 			found[path] = string(data)
@@ -90,7 +92,8 @@ func repairNode(t *testing.T, cfg cluster.Config) cluster.Damage {
 		t.Fatal(err)
 	}
 	damage := *stopped.Survivor().Damage
-	if delete(before, "node.json"); damage.Aside != "" && !maps.Equal(before, raftFiles(t, damage.Aside)) {
+	delete(before, "node.json")
+	if damage.Aside != "" && !maps.Equal(before, raftFiles(t, damage.Aside)) {
 		t.Errorf("%s does not have the old files", damage.Aside)
 	}
 	return damage
@@ -114,7 +117,11 @@ func TestP1_TheOnlyMemberIsRepaired(t *testing.T) {
 		{name: "the identity is another one", harms: []harm{garble("node.json", `"disk": "`)}},
 		{name: "a new entry is damaged", harms: []harm{garble(wal, "example.com/5")}, lost: []int{5}},
 		{name: "the last entry is damaged", harms: []harm{garble(wal, "example.com/7")}, lost: []int{7}},
-		{name: "only the state is left", harms: []harm{lose("raft"), lose("snapshots"), lose("*.json")}, lost: []int{4, 5, 6, 7}},
+		{
+			name:  "only the state is left",
+			harms: []harm{lose("raft"), lose("snapshots"), lose("*.json")},
+			lost:  []int{4, 5, 6, 7},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -123,7 +130,9 @@ func TestP1_TheOnlyMemberIsRepaired(t *testing.T) {
 					if c.starts {
 						cfg.TrailingLogs = 1
 					}
-					cfg.BufferMin, cfg.BufferMax, cfg.NoJumps = 10, 100, true
+					cfg.BufferMin = 10
+					cfg.BufferMax = 100
+					cfg.NoJumps = true
 				})
 				n, issued := nodes.Node(nodes.WaitLeader()), harness.NewKeyring(t)
 				nodes.WaitRegistered(t)
@@ -174,7 +183,11 @@ func TestP1_TheOnlyMemberIsRepaired(t *testing.T) {
 func TestP1_ALastSurvivorWithoutItsLogIsRecovered(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c, issued := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.BufferMin, cfg.BufferMax, cfg.NoJumps = 10, 100, true }), harness.NewKeyring(t)
+		c, issued := harness.Start(t, 3, func(cfg *cluster.Config) {
+			cfg.BufferMin = 10
+			cfg.BufferMax = 100
+			cfg.NoJumps = true
+		}), harness.NewKeyring(t)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		survivor, other := c.Followers(leader)[0], c.Followers(leader)[1]
@@ -187,7 +200,8 @@ func TestP1_ALastSurvivorWithoutItsLogIsRecovered(t *testing.T) {
 		if err := errors.Join(lose("raft")(c.Dir(survivor)), lose("*.json")(c.Dir(other))); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := cluster.OpenStopped(c.Config(other)); err == nil || !strings.Contains(err.Error(), "several members") {
+		if _, err := cluster.OpenStopped(c.Config(other)); err == nil ||
+			!strings.Contains(err.Error(), "several members") {
 			t.Errorf("a member without an identity: %v", err)
 		}
 		repairNode(t, c.Config(survivor))
@@ -211,7 +225,8 @@ func TestALostStateWithADamagedLogIsNotRepaired(t *testing.T) {
 		if err := errors.Join(err, lose("state")(c.Dir("n1")), garble("raft/log/*.wal", "example.co")(c.Dir("n1"))); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := cluster.OpenStopped(c.Config("n1")); err == nil || !strings.Contains(err.Error(), "restore a backup") {
+		if _, err := cluster.OpenStopped(c.Config("n1")); err == nil ||
+			!strings.Contains(err.Error(), "restore a backup") {
 			t.Error(err)
 		}
 	})

@@ -70,7 +70,9 @@ func withJobRig(t *testing.T, test func(t *testing.T, r *jobRig)) {
 	check.Bubble(t, func(t *testing.T) {
 		r := &jobRig{t: t, hooks: map[string]func() error{}}
 		d := &r.disks
-		r.Cluster = harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Disk = jobDisk{d.Of(cfg.NodeID), d.Of(cfg.NodeID), r} })
+		r.Cluster = harness.Start(t, 3, func(cfg *cluster.Config) {
+			cfg.Disk = jobDisk{d.Of(cfg.NodeID), d.Of(cfg.NodeID), r}
+		})
 		n := r.Node(r.WaitLeader())
 		check.AwaitTrue(t, "the newest commands", func() bool { return n.Machine().Version() == fsm.Version })
 		linked(t, n, 200)
@@ -92,7 +94,10 @@ func (r *jobRig) before(step string, hook func() error) {
 	r.hooks[step] = hook
 }
 
-func slowStep() error { time.Sleep(3 * time.Second); return nil }
+func slowStep() error {
+	time.Sleep(3 * time.Second)
+	return nil
+}
 
 func (r *jobRig) start(through string) cluster.StartedRestore {
 	r.t.Helper()
@@ -149,7 +154,10 @@ func TestP1_RestoreJobOutlivesItsNode(t *testing.T) {
 		r.Restart(leader)
 		gone(t, r.Cluster, meanwhile...)
 		keys.Add("afterwards", harness.List(harness.MustTake(t, r.Node(leader), 1000))...)
-		if again := r.start(leader).Result; again == nil || !again.Replayed || again.Index != job.EndIndex || again.Restored.LinksLost != 4 {
+		if again := r.start(leader).Result; again == nil ||
+			!again.Replayed ||
+			again.Index != job.EndIndex ||
+			again.Restored.LinksLost != 4 {
 			t.Errorf("a repeated request after %v got %v", job, again)
 		}
 		if _, err := r.Node(other).CancelRestore(harness.Patient(t), id); !errors.Is(err, cluster.ErrRefused) {
@@ -233,7 +241,9 @@ func TestRestoreJobEndsOnFullDisks(t *testing.T) {
 		r.await(cluster.RestoreJob.Preparing)
 		r.Kill(follower) // the others are ready while the leader still waits for it
 		r.await(func(j cluster.RestoreJob) bool {
-			return !slices.ContainsFunc(j.Nodes, func(p cluster.RestoreProgress) bool { return p.Node != follower && p.Percent < 100 })
+			return !slices.ContainsFunc(j.Nodes, func(p cluster.RestoreProgress) bool {
+				return p.Node != follower && p.Percent < 100
+			})
 		})
 		fill(harness.DiskFull)
 		r.ends(id, pb.RestoreJob_NOT_PREPARED)

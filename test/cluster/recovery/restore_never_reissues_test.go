@@ -50,7 +50,9 @@ func gone(t *testing.T, c *harness.Cluster, keys ...string) {
 				t.Errorf("%s as an alias: %v", key, o.Err)
 			}
 			taken := &pb.CreateLink{TakenKey: key, Link: &pb.Link{Url: "http://example.com/"}}
-			if o := harness.Create(harness.Patient(t), n, taken, nil); !errors.Is(o.Err, fsm.ErrKeyNotTaken) && !errors.Is(o.Err, fsm.ErrKeyBound) && !errors.Is(o.Err, fsm.ErrNotInKeyspace) {
+			if o := harness.Create(harness.Patient(t), n, taken, nil); !errors.Is(o.Err, fsm.ErrKeyNotTaken) &&
+				!errors.Is(o.Err, fsm.ErrKeyBound) &&
+				!errors.Is(o.Err, fsm.ErrNotInKeyspace) {
 				t.Errorf("%s as a taken key: %v", key, o.Err)
 			}
 		}
@@ -75,7 +77,9 @@ func allWays(t *testing.T, n *cluster.Node, mark uint64, once string) (keys []st
 	keys = append(keys, linked(t, n, 20)...)
 	for i := 0; i < len(keys); i += 7 {
 		state, err := n.Key(harness.Patient(t), cluster.Linearizable, "", keys[i])
-		if err != nil || state.Position < mark || state.Row.GetPurpose() != pb.Purpose_LEASE && state.Row.GetPurpose() != pb.Purpose_RETURNED {
+		if err != nil ||
+			state.Position < mark ||
+			state.Row.GetPurpose() != pb.Purpose_LEASE && state.Row.GetPurpose() != pb.Purpose_RETURNED {
 			t.Errorf("%s, after a restore that burned all below %d: %+v, %v", keys[i], mark, state, err)
 		}
 	}
@@ -277,7 +281,8 @@ func TestRestoreOfAnotherClustersBackup(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader, follower := c.WaitLeader(), c.Followers(c.WaitLeader())[0]
 		c.WaitNewestCommands(t)
-		if _, err := harness.Restore(harness.Patient(t), c.Node(follower), file, cluster.RestoreRequest{}); !errors.Is(err, fsm.ErrRestoreRefused) || !strings.Contains(err.Error(), "floor") {
+		if _, err := harness.Restore(harness.Patient(t), c.Node(follower), file, cluster.RestoreRequest{}); !errors.Is(err, fsm.ErrRestoreRefused) ||
+			!strings.Contains(err.Error(), "floor") {
 			t.Errorf("without a floor: %v", err)
 		}
 		request := cluster.RestoreRequest{Floors: cluster.Floors{Others: 30_000_000}, IdempotencyKey: "once"}

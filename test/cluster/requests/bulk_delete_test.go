@@ -54,7 +54,9 @@ func TestBulkDeleteWhileTheLeaderDies(t *testing.T) {
 		c.Restart(leader)
 		c.WaitEqual(t)
 		left, _, err := c.Node(leader).Machine().Links(fsm.LinkQuery{Limit: 1000})
-		if err != nil || deleted != 300 || len(left) != 300 || slices.ContainsFunc(left, func(l fsm.KeyedLink) bool { return l.Link.Tags[0] == "t0" }) {
+		if err != nil || deleted != 300 || len(left) != 300 || slices.ContainsFunc(left, func(l fsm.KeyedLink) bool {
+			return l.Link.Tags[0] == "t0"
+		}) {
 			t.Errorf("%d links were deleted and %d are left: %v", deleted, len(left), err)
 		}
 	})

@@ -31,7 +31,11 @@ func TestDomainsWhileTheLeaderDies(t *testing.T) {
 				t.Error(outcome.Err)
 			}
 			for _, alias := range []string{"", "shared", ""} {
-				o := node.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Domain: domain, Alias: alias, Link: &pb.Link{Url: "https://a.example/"}}}})[0]
+				o := node.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{
+					Domain: domain,
+					Alias:  alias,
+					Link:   &pb.Link{Url: "https://a.example/"},
+				}}})[0]
 				got, key := fsm.SplitID(o.Key)
 				if _, twice := generated.LoadOrStore(key, true); o.Err != nil || got != domain || twice && alias == "" {
 					t.Errorf("%s in %s: %v", o.Key, domain, o.Err)
@@ -39,7 +43,8 @@ func TestDomainsWhileTheLeaderDies(t *testing.T) {
 			}
 		}
 		for i := range cap(added) {
-			if clients.Go(func() { fill(fmt.Sprintf("d%d.example", i)) }); i < 6 {
+			clients.Go(func() { fill(fmt.Sprintf("d%d.example", i)) })
+			if i < 6 {
 				<-added
 			}
 		}
@@ -48,7 +53,9 @@ func TestDomainsWhileTheLeaderDies(t *testing.T) {
 		c.Restart(leader)
 		c.WaitEqual(t)
 		rows, err := c.Node(leader).Machine().Domains()
-		if err != nil || len(rows) != 1+cap(added) || slices.ContainsFunc(rows[1:], func(d *pb.Domain) bool { return d.Links != 3 }) {
+		if err != nil ||
+			len(rows) != 1+cap(added) ||
+			slices.ContainsFunc(rows[1:], func(d *pb.Domain) bool { return d.Links != 3 }) {
 			t.Errorf("domains %v: %v", rows, err)
 		}
 	})

@@ -21,7 +21,11 @@ import (
 // lastLink creates a key space and uses all its keys but one. It returns a link that needs that key.
 func lastLink(t *testing.T, n *cluster.Node) *pb.CreateLink {
 	t.Helper()
-	harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: "last", Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "L-"}, Floor: 999_998})
+	harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{
+		Name:  "last",
+		Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "L-"},
+		Floor: 999_998,
+	})
 	harness.MustTakeOf(t, n, "last", 1)
 	return &pb.CreateLink{Keyspace: "last", Link: &pb.Link{Url: "http://example.com/"}}
 }
@@ -45,7 +49,11 @@ func TestP5_ARepeatIsAnsweredWhenNoKeyIsLeft(t *testing.T) {
 			if !errors.Is(got[0].Err, fsm.ErrKeyspaceExhausted) || !errors.Is(got[2].Err, fsm.ErrIdempotencyMismatch) {
 				t.Errorf("new requests through %s: %v; %v", id, got[0].Err, got[2].Err)
 			}
-			if o := got[1]; o.Err != nil || !o.Replayed || o.Key != first.Key || o.Link.Url != link.Link.Url || o.Link.CreatedAt != first.Link.CreatedAt {
+			if o := got[1]; o.Err != nil ||
+				!o.Replayed ||
+				o.Key != first.Key ||
+				o.Link.Url != link.Link.Url ||
+				o.Link.CreatedAt != first.Link.CreatedAt {
 				t.Errorf("through %s: %+v, want %+v", id, o, first)
 			}
 		}
@@ -131,10 +139,12 @@ func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 		must(`POST /v1/domains {"name":"new.example"}`)
 		must(`DELETE /v1/domains/old.example`)
 		for _, request := range requests {
-			if w := send(request, request); w.Code >= http.StatusMultipleChoices || w.Header().Get("Idempotent-Replay") != "true" {
+			if w := send(request, request); w.Code >= http.StatusMultipleChoices ||
+				w.Header().Get("Idempotent-Replay") != "true" {
 				t.Errorf("%s, repeated: %d %s", request, w.Code, w.Body)
 			}
-			if body := send(request, "new").Body.String(); !strings.Contains(body, "invalid_url") && !strings.Contains(body, "domain_not_found") {
+			if body := send(request, "new").Body.String(); !strings.Contains(body, "invalid_url") &&
+				!strings.Contains(body, "domain_not_found") {
 				t.Errorf("%s, as a new request: %s", request, body)
 			}
 		}
@@ -164,7 +174,9 @@ func TestP5_AnExpiredKeyIsNoRepeat(t *testing.T) {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
 		ahead.Store(int64(fsm.IdempotencyKept + time.Minute))
-		check.AwaitTrue(t, "the node trusts its clock", func() bool { return time.Until(c.Node("n1").Now()) > fsm.IdempotencyKept })
+		check.AwaitTrue(t, "the node trusts its clock", func() bool {
+			return time.Until(c.Node("n1").Now()) > fsm.IdempotencyKept
+		})
 		if w := post("http://short.example/loop"); !strings.Contains(w.Body.String(), "invalid_url") {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}
@@ -179,11 +191,17 @@ func TestP5_OnlyTheSecondPartOfATakeIsRemembered(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node(c.WaitLeader())
 		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{
-			Name: "words", Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "W-"}, Blocklist: []string{"123", "456", "789"}})
+			Name:      "words",
+			Space:     keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "W-"},
+			Blocklist: []string{"123", "456", "789"},
+		})
 		const count = 5000 // about 60 are blocked
 		for _, key := range []string{"take\x001", "take"} {
 			keys, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{
-				Keyspace: "words", Count: count, Idempotency: &cluster.Idempotency{Key: key, Fingerprint: []byte("same")}})
+				Keyspace:    "words",
+				Count:       count,
+				Idempotency: &cluster.Idempotency{Key: key, Fingerprint: []byte("same")},
+			})
 			if err != nil || len(keys.Bytes) != count*keys.Length {
 				t.Fatalf("%q: %d bytes, %v", key, len(keys.Bytes), err)
 			}

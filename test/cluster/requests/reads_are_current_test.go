@@ -100,7 +100,10 @@ func TestP6_LinearizableReadsAreNeverStale(t *testing.T) {
 		}
 		written(5)
 		for _, f := range harness.Faults {
-			f.Run(t, c, func() { written(5); l.Progress(50) })
+			f.Run(t, c, func() {
+				written(5)
+				l.Progress(50)
+			})
 			written(5)
 		}
 		l.End()

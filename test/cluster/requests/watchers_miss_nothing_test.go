@@ -120,7 +120,10 @@ func TestWatchersMissNothingAcrossDeaths(t *testing.T) {
 
 	var done atomic.Bool
 	var writing sync.WaitGroup
-	stop := sync.OnceFunc(func() { done.Store(true); writing.Wait() })
+	stop := sync.OnceFunc(func() {
+		done.Store(true)
+		writing.Wait()
+	})
 	defer stop()
 	for i := range 4 {
 		writing.Go(func() {

@@ -122,7 +122,9 @@ func TestSetTheClock(t *testing.T) {
 			}
 			return s.Clock
 		}
-		check.AwaitTrue(t, "the status shows the wrong clock", func() bool { return status().Ahead() > 364*24*time.Hour })
+		check.AwaitTrue(t, "the status shows the wrong clock", func() bool {
+			return status().Ahead() > 364*24*time.Hour
+		})
 		for _, check := range c.Node("n1").Ready() {
 			if check.Name == "clock" && (!check.OK || check.Remark == "") {
 				t.Errorf("%+v", check)

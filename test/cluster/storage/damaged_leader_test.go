@@ -46,7 +46,9 @@ func TestALeaderThatCannotReadAnEntryEnds(t *testing.T) {
 		}
 
 		c.Restart(away)
-		check.Until(t, time.Minute, func() (bool, string) { return errors.Is(c.Fatal(leader), cluster.ErrLogCorrupt), "the leader ends" })
+		check.Until(t, time.Minute, func() (bool, string) {
+			return errors.Is(c.Fatal(leader), cluster.ErrLogCorrupt), "the leader ends"
+		})
 		c.Kill(leader)
 		if _, link, err := c.Node(away).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != url {
 			t.Errorf("%s has %v, %v", away, link, err)

@@ -128,7 +128,8 @@ func TestDiskFullEverywhere(t *testing.T) {
 				}
 				for _, id := range c.Up() {
 					n := c.Node(id)
-					if o := harness.Create(harness.Patient(t), n, harness.LinkTo("http://example.com/"), nil); !errors.Is(o.Err, cluster.ErrDiskFull) || !strings.Contains(o.Err.Error(), "bytes free, needs") {
+					if o := harness.Create(harness.Patient(t), n, harness.LinkTo("http://example.com/"), nil); !errors.Is(o.Err, cluster.ErrDiskFull) ||
+						!strings.Contains(o.Err.Error(), "bytes free, needs") {
 						t.Errorf("create through %s: %v", id, o.Err)
 					}
 					if _, _, err := n.Link(harness.Patient(t), cluster.Local, known); err != nil {

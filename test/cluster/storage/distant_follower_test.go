@@ -18,7 +18,9 @@ func TestADistantFollowerNeverGoesBack(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
-			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 100*time.Millisecond, 5, 5
+			cfg.SnapshotInterval = 100 * time.Millisecond
+			cfg.SnapshotThreshold = 5
+			cfg.TrailingLogs = 5
 			if cfg.NodeID != "n1" {
 				cfg.SnapshotInterval = time.Hour
 			}

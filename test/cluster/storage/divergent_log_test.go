@@ -42,7 +42,9 @@ func deposedLeader(t *testing.T, beyond uint64, restart bool) int64 {
 		disks.Tune(cfg)
 		counter := &streamCounter{FS: disks[cfg.NodeID].FS}
 		disks[cfg.NodeID].FS, streams[cfg.NodeID] = counter, counter
-		cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 20*time.Millisecond, 1, 1
+		cfg.SnapshotInterval = 20 * time.Millisecond
+		cfg.SnapshotThreshold = 1
+		cfg.TrailingLogs = 1
 	})
 	<-time.After(time.Second) // the leader's first lease is committed
 	old := c.WaitLeader()
@@ -91,7 +93,9 @@ func TestADeposedLeaderGoesOnFromItsOwnSnapshot(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
-			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 20*time.Millisecond, 1<<30, 1
+			cfg.SnapshotInterval = 20 * time.Millisecond
+			cfg.SnapshotThreshold = 1 << 30
+			cfg.TrailingLogs = 1
 			if cfg.NodeID == "n1" {
 				cfg.SnapshotThreshold = 1
 			}

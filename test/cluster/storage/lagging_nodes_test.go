@@ -24,7 +24,9 @@ func TestANodeThatLagsNeedsOneSnapshot(t *testing.T) {
 			disks.Tune(cfg)
 			counter := &streamCounter{FS: disks[cfg.NodeID].FS}
 			disks[cfg.NodeID].FS, streams[cfg.NodeID] = counter, counter
-			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 20*time.Millisecond, 1, 1
+			cfg.SnapshotInterval = 20 * time.Millisecond
+			cfg.SnapshotThreshold = 1
+			cfg.TrailingLogs = 1
 		})
 		leader := c.WaitLeader()
 		lagging := c.Followers(leader)[0]
@@ -65,7 +67,9 @@ func TestANodeThatLagsCatchesUp(t *testing.T) {
 			disks.Tune(cfg)
 			counter := &streamCounter{FS: slowSnapshots{disks[cfg.NodeID].FS}}
 			disks[cfg.NodeID].FS, streams[cfg.NodeID] = counter, counter
-			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 200*time.Millisecond, 80, 80
+			cfg.SnapshotInterval = 200 * time.Millisecond
+			cfg.SnapshotThreshold = 80
+			cfg.TrailingLogs = 80
 		})
 		leader := c.WaitLeader()
 		lagging := c.Followers(leader)[0]

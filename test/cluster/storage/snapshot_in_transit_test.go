@@ -34,8 +34,12 @@ func sendsItsState(t *testing.T, follower int, full bool) (c *harness.Cluster, f
 		disk := &sizedFiles{FS: slowSnapshots{disks[cfg.NodeID].FS}}
 		disk.free.Store(harness.DiskRoomy)
 		counter := &streamCounter{FS: disk}
-		disks[cfg.NodeID].FS, streams[cfg.NodeID], files[cfg.NodeID] = counter, counter, disk
-		cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 200*time.Millisecond, 200, 200
+		disks[cfg.NodeID].FS = counter
+		streams[cfg.NodeID] = counter
+		files[cfg.NodeID] = disk
+		cfg.SnapshotInterval = 200 * time.Millisecond
+		cfg.SnapshotThreshold = 200
+		cfg.TrailingLogs = 200
 	})
 	leader = c.WaitLeader()
 	lagging, other = c.Followers(leader)[follower], c.Followers(leader)[1-follower]

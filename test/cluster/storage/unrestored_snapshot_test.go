@@ -73,7 +73,8 @@ func startStuckVoter(t *testing.T) stuckVoter {
 // The voter answers and reports no fault, but a write that needs it would wait.
 func TestP9_ARemovalDoesNotRelyOnAVoterThatNeedsASnapshot(t *testing.T) {
 	refused := func(t *testing.T, n *cluster.Node, id, reason string) {
-		if err := n.Remove(harness.Within(t, harness.ClientDeadline), id, false); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), reason) {
+		if err := n.Remove(harness.Within(t, harness.ClientDeadline), id, false); !errors.Is(err, cluster.ErrRefused) ||
+			!strings.Contains(err.Error(), reason) {
 			t.Errorf("got %v, want a refusal with %q", err, reason)
 		}
 	}

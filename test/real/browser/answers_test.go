@@ -133,7 +133,9 @@ func TestLateAnswers(t *testing.T) {
 		t.Error("a cancelled import did not say what it had created")
 	}
 
-	meanwhile("POST", func() { p.enter("#create [name=url]", "go.dev/1") }, `$("#create [name=url]").value = "go.dev/2"`)
+	meanwhile("POST", func() {
+		p.enter("#create [name=url]", "go.dev/1")
+	}, `$("#create [name=url]").value = "go.dev/2"`)
 	if got := evaluate[string](p, `$("#create [name=url]").value`); got != "go.dev/2" {
 		t.Errorf("the next URL became %q", got)
 	}

@@ -168,7 +168,8 @@ func (p *page) load(url string) {
 		if err != nil && !strings.Contains(err.Error(), networkChanged) {
 			p.t.Fatal(err)
 		}
-		if err == nil && !evaluate[bool](p, `performance.getEntriesByType("resource").some((r) => /\.(js|css)$/.test(r.name) && !r.responseStatus)`) {
+		if err == nil &&
+			!evaluate[bool](p, `performance.getEntriesByType("resource").some((r) => /\.(js|css)$/.test(r.name) && !r.responseStatus)`) {
 			return
 		}
 		p.t.Log("loading the page again")

@@ -33,7 +33,8 @@ func TestDocs(t *testing.T) {
 			evaluate[int](p, `location.hash = "takeKeys", 0`)
 			p.until(`document.querySelector("#takeKeys .try")`)
 			p.shoot("docs-operation-" + theme)
-			if curl := p.text("#takeKeys .curl code"); !strings.HasPrefix(curl, "curl -X POST ") || !strings.HasSuffix(curl, c.Nodes[0].URL+"/v1/keys") {
+			if curl := p.text("#takeKeys .curl code"); !strings.HasPrefix(curl, "curl -X POST ") ||
+				!strings.HasSuffix(curl, c.Nodes[0].URL+"/v1/keys") {
 				t.Errorf("the page shows: %s", curl)
 			}
 			p.do(chromedp.Click(chromedp.CSS("#takeKeys .try .primary")))

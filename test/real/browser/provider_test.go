@@ -28,7 +28,13 @@ var (
 
 func personIn(domain, name string, groups ...string) *mockoidc.MockUser {
 	first := strings.ToLower(strings.Fields(name)[0])
-	return &mockoidc.MockUser{Subject: first, Email: first + "@" + domain, EmailVerified: true, PreferredUsername: name, Groups: groups}
+	return &mockoidc.MockUser{
+		Subject:           first,
+		Email:             first + "@" + domain,
+		EmailVerified:     true,
+		PreferredUsername: name,
+		Groups:            groups,
+	}
 }
 
 func startProvider(t *testing.T) *provider {

@@ -19,7 +19,9 @@ func TestVisits(t *testing.T) {
 		command(t, node, "unused", "links", "create", "https://example.org/", "--alias", key, "--tag", key)
 		visit(t, node.URL+"/"+key, "")
 	}
-	robot, err := (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Get(node.URL + "/news")
+	robot, err := (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error {
+		return http.ErrUseLastResponse
+	}}).Get(node.URL + "/news")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +45,9 @@ func TestVisits(t *testing.T) {
 	p.ticksMatchBars(4)
 	p.accessible("visits")
 	p.click("#visit-files")
-	if file := p.download(func() { p.choose("#menu", "Visits by hour") }); !strings.HasPrefix(file, "hour,visits\n") || strings.Count(file, ":00:00+05:30,1\n") != 1 {
+	if file := p.download(func() {
+		p.choose("#menu", "Visits by hour")
+	}); !strings.HasPrefix(file, "hour,visits\n") || strings.Count(file, ":00:00+05:30,1\n") != 1 {
 		t.Error(file)
 	}
 	p.choose("#visit-kinds", "Unknown keys")

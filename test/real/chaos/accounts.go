@@ -26,7 +26,9 @@ func (r *run) account() account {
 			return false, err.Error()
 		}
 		a.term, a.lost = uint64(m["kgs_term"]), uint64(m[`kgs_keys_lost_total{keyspace="default"}`])
-		return m["kgs_leading"] == 1 && m[`kgs_keys_buffered{keyspace="default"}`] > 0 && r.term() == a.term, "its buffer is empty, or an election came in between"
+		return m["kgs_leading"] == 1 &&
+			m[`kgs_keys_buffered{keyspace="default"}`] > 0 &&
+			r.term() == a.term, "its buffer is empty, or an election came in between"
 	})
 	return a
 }

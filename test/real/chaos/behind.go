@@ -20,7 +20,11 @@ func (r *run) newLink(alias string) *link {
 	ctx, cancel := context.WithTimeout(context.Background(), busy*writeWithin)
 	defer cancel()
 	r.probe++
-	op, began := oracle.Op{Kind: oracle.Create, Alias: alias, URL: fmt.Sprintf("https://example.org/probe/%d", r.probe)}, time.Now()
+	op, began := oracle.Op{
+		Kind:  oracle.Create,
+		Alias: alias,
+		URL:   fmt.Sprintf("https://example.org/probe/%d", r.probe),
+	}, time.Now()
 	err := creation(ctx, r.api())(&op)
 	op = r.history.record(op, began, err)
 	if err != nil {

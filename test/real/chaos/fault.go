@@ -49,7 +49,13 @@ var faults = []fault{
 	{class: "hung disk of the leader", takes: 12 * time.Second, missing: noTamper, strike: hungDisk},
 	{class: "hung disk of a follower", takes: 8 * time.Second, missing: noTamper, calm: true, strike: hungFollower},
 	{class: "failing disk of the leader", takes: 5 * time.Second, missing: noTamper, strike: failingLeader},
-	{class: "failing disk of a follower", takes: 5 * time.Second, missing: noTamper, calm: true, strike: failingFollower},
+	{
+		class:   "failing disk of a follower",
+		takes:   5 * time.Second,
+		missing: noTamper,
+		calm:    true,
+		strike:  failingFollower,
+	},
 
 	{class: "full disk of the leader", takes: 8 * time.Second, missing: noSmallDisk, strike: fillLeader},
 	{class: "full disk of a follower", takes: 8 * time.Second, missing: noSmallDisk, calm: true, strike: fillFollower},

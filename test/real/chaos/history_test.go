@@ -77,7 +77,11 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 			server := httptest.NewServer(s)
 			defer server.Close()
 			node := &proc.Node{ID: "n1", URL: server.URL}
-			r := &run{judge: newJudge(1), history: &history{began: time.Now()}, cluster: &proc.Cluster{Nodes: []*proc.Node{node}}}
+			r := &run{
+				judge:   newJudge(1),
+				history: &history{began: time.Now()},
+				cluster: &proc.Cluster{Nodes: []*proc.Node{node}},
+			}
 			w := newWorker(newLoad(r.judge, r.history, 1), node, 0)
 			defer w.api.Close()
 
@@ -96,7 +100,8 @@ func TestBrokenPromisesAreFound(t *testing.T) {
 			for _, v := range r.found() {
 				got = append(got, v.Oracle)
 			}
-			if slices.Sort(got); !slices.Equal(slices.Compact(got), tt.want) {
+			slices.Sort(got)
+			if !slices.Equal(slices.Compact(got), tt.want) {
 				t.Errorf("want violations of %q, got %v", tt.want, r.found())
 			}
 		})

@@ -36,7 +36,11 @@ func (j *judge) violatef(oracle, format string, args ...any) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.violations) < maxViolations {
-		j.violations = append(j.violations, report.Violation{Oracle: oracle, Seed: j.runSeed, Text: fmt.Sprintf(format, args...)})
+		j.violations = append(j.violations, report.Violation{
+			Oracle: oracle,
+			Seed:   j.runSeed,
+			Text:   fmt.Sprintf(format, args...),
+		})
 	}
 }
 

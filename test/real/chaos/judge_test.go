@@ -28,7 +28,9 @@ func TestJudgeCalm(t *testing.T) {
 	for needless, fails := range []bool{false, false, false, false, true} {
 		r := &run{judge: newJudge(1), calm: 8, needless: needless}
 		r.judgeCalm()
-		if got := slices.ContainsFunc(r.found(), func(v report.Violation) bool { return v.Oracle == oracleElections }); got != fails {
+		if got := slices.ContainsFunc(r.found(), func(v report.Violation) bool {
+			return v.Oracle == oracleElections
+		}); got != fails {
 			t.Errorf("%d of 8 elections without a reason: violations %v", needless, r.found())
 		}
 	}

@@ -72,7 +72,14 @@ func (t trouble) String() string {
 }
 
 func newLoad(j *judge, h *history, seed uint64) *load {
-	return &load{judge: j, history: h, seed: seed, stops: map[*proc.Node]context.CancelFunc{}, counts: map[string]int{}, outcomes: map[string]int{}}
+	return &load{
+		judge:    j,
+		history:  h,
+		seed:     seed,
+		stops:    map[*proc.Node]context.CancelFunc{},
+		counts:   map[string]int{},
+		outcomes: map[string]int{},
+	}
 }
 
 // attach starts the clients of a node.
@@ -298,9 +305,13 @@ func (w *worker) process() string {
 
 // connect returns a client that uses no proxy.
 func connect(urls ...string) *client.Client {
-	api, err := client.New(client.Config{Addrs: urls, Timeout: callTimeout, HTTPClient: &http.Client{Transport: &http.Transport{
-		MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
-	}}})
+	api, err := client.New(client.Config{
+		Addrs:   urls,
+		Timeout: callTimeout,
+		HTTPClient: &http.Client{Transport: &http.Transport{
+			MaxIdleConnsPerHost: 4, IdleConnTimeout: time.Minute,
+		}},
+	})
 	if err != nil {
 		panic(err) // the addresses are always valid
 	}

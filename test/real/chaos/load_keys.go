@@ -37,7 +37,9 @@ func (w *worker) takeText(ctx context.Context) {
 func (w *worker) takeTwice(ctx context.Context) {
 	w.keep(w.epoch.Load(), w.askTwice("take", oracle.Op{Kind: oracle.Take, Count: 1 + w.random.IntN(5)}, func(op *oracle.Op) error {
 		keys, err := w.api.Take(ctx, "", op.Count, client.WithIdempotencyKey(op.Idempotency))
-		op.GotKeys, op.GotReceipt, op.Replayed = keys.Keys, keys.Receipt, keys.Meta.Replayed
+		op.GotKeys = keys.Keys
+		op.GotReceipt = keys.Receipt
+		op.Replayed = keys.Meta.Replayed
 		return err
 	}))
 }

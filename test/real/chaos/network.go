@@ -74,7 +74,9 @@ func (n *network) remove() {
 func (n *network) host(id string) proc.Host {
 	number := len(n.hosts) + 1
 	h := &netHost{
-		space: n.bridge + "-" + id, wire: fmt.Sprintf("%sv%d", n.bridge, number), ip: fmt.Sprintf("%s%d", n.prefix, 10+number),
+		space: n.bridge + "-" + id,
+		wire:  fmt.Sprintf("%sv%d", n.bridge, number),
+		ip:    fmt.Sprintf("%s%d", n.prefix, 10+number),
 	}
 	n.hosts[id] = h
 	n.do(

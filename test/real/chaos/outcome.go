@@ -75,5 +75,7 @@ func inTrouble(err error) bool {
 	if errors.As(err, &answer) {
 		return answer.Status == http.StatusServiceUnavailable || answer.Status == http.StatusGatewayTimeout
 	}
-	return errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) || errors.Is(err, context.DeadlineExceeded)
+	return errors.Is(err, client.ErrUnreachable) ||
+		errors.Is(err, client.ErrOutcomeUnknown) ||
+		errors.Is(err, context.DeadlineExceeded)
 }

@@ -48,7 +48,9 @@ func (w *worker) plain(ctx context.Context, method, path, body string, header ..
 // handshake, the dial ends with a reset instead. In both cases the request was not sent.
 func isRefused(err error) bool {
 	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial" && (errors.Is(op, syscall.ECONNREFUSED) || errors.Is(op, syscall.ECONNRESET))
+	return errors.As(err, &op) &&
+		op.Op == "dial" &&
+		(errors.Is(op, syscall.ECONNREFUSED) || errors.Is(op, syscall.ECONNRESET))
 }
 
 func plainRequest(ctx context.Context, method, url, body string, header ...string) (plainAnswer, error) {

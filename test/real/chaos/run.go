@@ -71,16 +71,31 @@ func start(tb testing.TB, name string, s settings, nodes int) *run {
 func startOf(tb testing.TB, name string, s settings, nodes int, binary string) *run {
 	tb.Helper()
 	r := &run{
-		judge: newJudge(s.seed), settings: s, tb: tb, name: name,
-		random: rand.New(rand.NewPCG(s.seed, 0)), began: time.Now(), newest: nodes,
-		recoveries: []float64{}, transfers: []float64{}, struck: map[string]int{}, skipped: map[string]string{}, healing: map[string][]float64{}, usage: map[string]float64{},
+		judge:      newJudge(s.seed),
+		settings:   s,
+		tb:         tb,
+		name:       name,
+		random:     rand.New(rand.NewPCG(s.seed, 0)),
+		began:      time.Now(),
+		newest:     nodes,
+		recoveries: []float64{},
+		transfers:  []float64{},
+		struck:     map[string]int{},
+		skipped:    map[string]string{},
+		healing:    map[string][]float64{},
+		usage:      map[string]float64{},
 	}
 	r.history = &history{began: r.began}
 	r.load = newLoad(r.judge, r.history, s.seed)
 	tb.Logf("KGS_CHAOS_SEED=%d, %d nodes", s.seed, nodes)
 	tb.Cleanup(r.conclude)
-	layout := proc.Layout{Nodes: nodes, Dir: newDir(tb), Binary: binary, Args: []string{
-		"--buffer-min", strconv.Itoa(bufferMin), "--buffer-max", strconv.Itoa(bufferMax)}}
+	layout := proc.Layout{
+		Nodes:  nodes,
+		Dir:    newDir(tb),
+		Binary: binary,
+		Args: []string{
+			"--buffer-min", strconv.Itoa(bufferMin), "--buffer-max", strconv.Itoa(bufferMax)},
+	}
 	var err error
 	if r.network, err = newNetwork(tb); err != nil {
 		r.noNetwork = err.Error()
@@ -129,12 +144,26 @@ func (r *run) conclude() {
 	}
 	keys, links := r.history.counts()
 	result := report.Run{
-		Part: r.name, Version: version(), Started: r.began, Seconds: time.Since(r.began).Seconds(),
-		Seeds: []uint64{r.seed}, Nodes: r.newest,
-		Operations: r.load.counts, Outcomes: r.load.outcomes, Faults: r.struck, Deaths: r.deaths, Skipped: r.skipped,
-		Recoveries: r.recoveries, Transfers: r.transfers, Healing: r.healing,
-		Keys: uint64(keys), Links: uint64(links), LostKeys: r.lost, LostBound: r.lostBound,
-		Checks: r.checks, Violations: found,
+		Part:       r.name,
+		Version:    version(),
+		Started:    r.began,
+		Seconds:    time.Since(r.began).Seconds(),
+		Seeds:      []uint64{r.seed},
+		Nodes:      r.newest,
+		Operations: r.load.counts,
+		Outcomes:   r.load.outcomes,
+		Faults:     r.struck,
+		Deaths:     r.deaths,
+		Skipped:    r.skipped,
+		Recoveries: r.recoveries,
+		Transfers:  r.transfers,
+		Healing:    r.healing,
+		Keys:       uint64(keys),
+		Links:      uint64(links),
+		LostKeys:   r.lost,
+		LostBound:  r.lostBound,
+		Checks:     r.checks,
+		Violations: found,
 	}
 	if r.name != "" {
 		if err := report.Save(r.name, result); err != nil {

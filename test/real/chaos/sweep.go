@@ -33,7 +33,9 @@ func (r *run) awaitEqual() {
 			}
 			digests = append(digests, digest)
 		}
-		return !slices.ContainsFunc(digests, func(d client.Digest) bool { return d.Index != digests[0].Index }), "the nodes have not applied the same entries"
+		return !slices.ContainsFunc(digests, func(d client.Digest) bool {
+			return d.Index != digests[0].Index
+		}), "the nodes have not applied the same entries"
 	})
 	for i, n := range r.cluster.Nodes {
 		r.checked(oracleEqual, 1)

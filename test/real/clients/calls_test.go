@@ -48,7 +48,11 @@ func (s subject) calls(cases *group, front *proxy) {
 	cases.run("a pool asks for less if keys run out", func(t *testing.T) {
 		exhausted := refusal(507, "keyspace_exhausted")
 		s.want(t, order{Op: "pool", Count: 1, Addrs: front.script(exhausted, exhausted, exhausted, pass).addrs}, ok, "")
-		if r := s.do(t, order{Op: "pool", Count: 1, Addrs: front.script(exhausted).addrs}); r.Code != "keyspace_exhausted" {
+		if r := s.do(t, order{
+			Op:    "pool",
+			Count: 1,
+			Addrs: front.script(exhausted).addrs,
+		}); r.Code != "keyspace_exhausted" {
 			t.Errorf("got %+v", r)
 		}
 	})
@@ -65,15 +69,26 @@ func (s subject) calls(cases *group, front *proxy) {
 			links[i].Tags = first.Tags
 		}
 		lines := s.want(t, order{Op: "batch", Links: links, Addrs: lossy()}, ok, "").Lines
-		if len(lines) != 5 || lines[3].URL != links[3].URL || lines[4].Outcome != failed || lines[4].Code != "alias_taken" {
+		if len(lines) != 5 ||
+			lines[3].URL != links[3].URL ||
+			lines[4].Outcome != failed ||
+			lines[4].Code != "alias_taken" {
 			t.Errorf("the batch gave %+v", lines)
 		}
-		if listed := s.want(t, order{Op: "list", Tag: tag, Addrs: front.script(pass, half, pass).addrs}, ok, "").Lines; len(listed) != 5 {
+		if listed := s.want(t, order{
+			Op:    "list",
+			Tag:   tag,
+			Addrs: front.script(pass, half, pass).addrs,
+		}, ok, "").Lines; len(listed) != 5 {
 			t.Errorf("the list has %+v", listed)
 		}
 
 		s.want(t, order{Op: "update", Key: key, Title: "Grüße", Addrs: lossy()}, ok, "")
-		if got := s.want(t, order{Op: "get", Key: key, Addrs: lossy()}, ok, "").Lines[0]; got.Title != "Grüße" || got.URL != first.URL {
+		if got := s.want(t, order{
+			Op:    "get",
+			Key:   key,
+			Addrs: lossy(),
+		}, ok, "").Lines[0]; got.Title != "Grüße" || got.URL != first.URL {
 			t.Errorf("got %+v", got)
 		}
 		s.want(t, order{Op: "delete", Key: key, Version: 0}, failed, "link_changed")

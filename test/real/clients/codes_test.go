@@ -26,7 +26,8 @@ func (s subject) issue(t *testing.T, label string, count, uses int) result {
 func (s subject) wantState(t *testing.T, code, state string, references ...string) result {
 	t.Helper()
 	r := s.want(t, order{Op: "verify", Key: code}, ok, "")
-	if slices.Sort(r.References); r.State != state || !slices.Equal(r.References, references) {
+	slices.Sort(r.References)
+	if r.State != state || !slices.Equal(r.References, references) {
 		t.Errorf("%s is %s with the references %q, want %s with %q", code, r.State, r.References, state, references)
 	}
 	return r
@@ -41,7 +42,10 @@ func (s subject) codes(cases *group, front *proxy) {
 		label := s.name + " & ü"
 		taken := s.want(t, order{Op: "issue", Label: label, Count: 3, Uses: 2, TTL: "24h", Addrs: lossy()}, ok, "")
 		code := taken.Keys[0]
-		if r := s.wantState(t, code, "valid"); r.Label != label || r.Take != taken.Take || r.UsesLeft != 2 || !r.Expires {
+		if r := s.wantState(t, code, "valid"); r.Label != label ||
+			r.Take != taken.Take ||
+			r.UsesLeft != 2 ||
+			!r.Expires {
 			t.Errorf("got %+v", r)
 		}
 		for _, reference := range []string{first, first, second} {
@@ -50,7 +54,12 @@ func (s subject) codes(cases *group, front *proxy) {
 		s.want(t, order{Op: "redeem", Key: code, Reference: "3"}, failed, "code_redeemed")
 		s.wantState(t, code, "redeemed", first, second)
 
-		if r := s.want(t, order{Op: "undo", Key: code, Reference: first, Addrs: lossy()}, ok, ""); !r.Undone || r.UsesLeft != 1 {
+		if r := s.want(t, order{
+			Op:        "undo",
+			Key:       code,
+			Reference: first,
+			Addrs:     lossy(),
+		}, ok, ""); !r.Undone || r.UsesLeft != 1 {
 			t.Errorf("the undo gave %+v", r)
 		}
 		s.want(t, order{Op: "redeem", Key: code, Reference: first}, failed, "redemption_undone")
@@ -59,7 +68,11 @@ func (s subject) codes(cases *group, front *proxy) {
 		for _, other := range taken.Keys[1:] {
 			s.want(t, order{Op: "redeem", Key: other, Reference: second}, ok, "")
 		}
-		if r := s.want(t, order{Op: "redemptions", Label: label, Addrs: front.script(pass, half, pass).addrs}, ok, ""); !slices.Equal(r.References, []string{second, second, second}) {
+		if r := s.want(t, order{
+			Op:    "redemptions",
+			Label: label,
+			Addrs: front.script(pass, half, pass).addrs,
+		}, ok, ""); !slices.Equal(r.References, []string{second, second, second}) {
 			t.Errorf("the redemptions are %q", r.References)
 		}
 		// The lost response has not issued codes of its own.
@@ -83,7 +96,8 @@ func (s subject) codes(cases *group, front *proxy) {
 				replayed.CompareAndSwap(false, got.header.Get("Idempotent-Replay") == "true")
 				got.write(w)
 			}).addrs
-			if s.want(t, o, ok, ""); !replayed.Load() {
+			s.want(t, o, ok, "")
+			if !replayed.Load() {
 				t.Errorf("%s with the idempotency key %q is not marked as a replay", o.Key, o.IdempotencyKey)
 			}
 		}
@@ -115,7 +129,11 @@ func (s subject) codes(cases *group, front *proxy) {
 		s.want(t, order{Op: "redeem", Key: taken.Keys[1], Reference: "1"}, failed, "code_revoked")
 		s.wantState(t, taken.Keys[0][1:], "mistyped")
 		// Verifying changes nothing, so its outcome is never unknown.
-		s.want(t, order{Op: "verify", Key: taken.Keys[0], Addrs: front.script(after(cut), unauthorized).addrs}, failed, "unauthorized")
+		s.want(t, order{
+			Op:    "verify",
+			Key:   taken.Keys[0],
+			Addrs: front.script(after(cut), unauthorized).addrs,
+		}, failed, "unauthorized")
 	})
 
 	cases.run("an undo stops a redemption with an unknown outcome", func(t *testing.T) {
@@ -135,7 +153,9 @@ func (s subject) codes(cases *group, front *proxy) {
 			t.Fatal(err)
 		}
 		s.want(t, order{Op: "pool", Keyspace: space.Name, Count: 20, Addrs: lossy()}, failed, "keyspace_redeemable")
-		if got, err := s.admin.Keyspace(t.Context(), space.Name); err != nil || got.Codes.Issued != 8 || got.Codes.Revoked != 8 {
+		if got, err := s.admin.Keyspace(t.Context(), space.Name); err != nil ||
+			got.Codes.Issued != 8 ||
+			got.Codes.Revoked != 8 {
 			t.Errorf("the pool has left %+v (%v), want one revoked take of 8", got.Codes, err)
 		}
 	})
@@ -146,7 +166,12 @@ func (s subject) codes(cases *group, front *proxy) {
 		var racers sync.WaitGroup
 		orders, results := make([]order, 6), make([]result, 6)
 		for i := range orders {
-			orders[i] = order{Op: "redeem", Key: code, Reference: fmt.Sprint(i), Addrs: front.script(after(page(502)), pass).addrs}
+			orders[i] = order{
+				Op:        "redeem",
+				Key:       code,
+				Reference: fmt.Sprint(i),
+				Addrs:     front.script(after(page(502)), pass).addrs,
+			}
 			racers.Go(func() { results[i] = s.do(t, orders[i]) })
 		}
 		racers.Wait()

@@ -30,7 +30,11 @@ var faultCases = []faultCase{
 	{name: "a silent node", faults: []fault{after(silence), pass}, want: ok},
 	{name: "a proxy refuses", faults: []fault{page(403), page(302), pass}, want: ok},
 	{name: "a proxy shows a form", faults: []fault{page(200), pass}, want: ok},
-	{name: "nodes are busy", faults: []fault{noLeader, refusal(429, "too_many_requests"), refusal(504, "outcome_unknown"), pass}, want: ok},
+	{
+		name:   "nodes are busy",
+		faults: []fault{noLeader, refusal(429, "too_many_requests"), refusal(504, "outcome_unknown"), pass},
+		want:   ok,
+	},
 	{name: "a large batch", faults: []fault{after(cut), pass}, batch: 40, want: ok},
 	{name: "an unknown line", faults: []fault{firstLine(504, "outcome_unknown"), pass}, batch: 3, want: ok},
 	{name: "a busy line", faults: []fault{firstLine(503, "busy"), pass}, batch: 3, want: ok},
@@ -47,8 +51,18 @@ var faultCases = []faultCase{
 	{name: "500 and a refusal", faults: []fault{after(refusal(500, "internal")), unauthorized}, want: unknown},
 	{name: "silence and a refusal", faults: []fault{after(silence), unauthorized}, want: unknown},
 	{name: "a cut and no leader", faults: []fault{after(cut), noLeader}, batch: 3, want: unknown},
-	{name: "a cut and a refused line", faults: []fault{after(cut), firstLine(403, "too_many_links")}, batch: 3, want: unknown},
-	{name: "an unknown and then refused line", faults: []fault{firstLine(504, "outcome_unknown"), firstLine(403, "too_many_links")}, batch: 3, want: unknown},
+	{
+		name:   "a cut and a refused line",
+		faults: []fault{after(cut), firstLine(403, "too_many_links")},
+		batch:  3,
+		want:   unknown,
+	},
+	{
+		name:   "an unknown and then refused line",
+		faults: []fault{firstLine(504, "outcome_unknown"), firstLine(403, "too_many_links")},
+		batch:  3,
+		want:   unknown,
+	},
 	{name: "a timeout", faults: []fault{after(silence)}, timeout: 1000},
 }
 
@@ -104,7 +118,9 @@ func (s subject) settle(t *testing.T, o order, r result) result {
 	if r.IdempotencyKey == "" {
 		t.Errorf("an unknown outcome has no idempotency key: %s", r.Message)
 	}
-	o.Addrs, o.TimeoutMS, o.IdempotencyKey = nil, 0, r.IdempotencyKey
+	o.Addrs = nil
+	o.TimeoutMS = 0
+	o.IdempotencyKey = r.IdempotencyKey
 	for range 5 {
 		if r = s.do(t, o); r.Outcome == ok {
 			return r

@@ -15,7 +15,11 @@ import (
 func goDriver(t *testing.T) driver {
 	var clients sync.Map
 	return func(o order) result {
-		fresh, err := client.New(client.Config{Addrs: o.Addrs, Token: o.Token, Timeout: time.Duration(o.TimeoutMS) * time.Millisecond})
+		fresh, err := client.New(client.Config{
+			Addrs:   o.Addrs,
+			Token:   o.Token,
+			Timeout: time.Duration(o.TimeoutMS) * time.Millisecond,
+		})
 		if err != nil {
 			return result{Outcome: "crashed", Message: err.Error()}
 		}
@@ -105,11 +109,22 @@ func useCodes(ctx context.Context, c *client.Client, o order) (r result, err err
 	switch o.Op {
 	case "issue":
 		ttl, _ := time.ParseDuration(o.TTL) // 0 without one
-		taken, err := c.Take(ctx, vouchers, o.Count, client.WithTerms(client.CodeTerms{Label: o.Label, Uses: uint64(o.Uses), TTL: ttl, ExpiresAt: o.ExpiresAt}))
+		taken, err := c.Take(ctx, vouchers, o.Count, client.WithTerms(client.CodeTerms{
+			Label:     o.Label,
+			Uses:      uint64(o.Uses),
+			TTL:       ttl,
+			ExpiresAt: o.ExpiresAt,
+		}))
 		return result{Keys: taken.Keys, Take: taken.Take, ExpiresAt: taken.ExpiresAt}, err
 	case "verify":
 		code, err := c.Verify(ctx, vouchers, o.Key)
-		r = result{State: code.State, Take: code.Take, Label: code.Label, UsesLeft: int(code.UsesLeft), Expires: code.ExpiresAt.After(time.Now())}
+		r = result{
+			State:    code.State,
+			Take:     code.Take,
+			Label:    code.Label,
+			UsesLeft: int(code.UsesLeft),
+			Expires:  code.ExpiresAt.After(time.Now()),
+		}
 		for _, redemption := range code.Redemptions {
 			r.References = append(r.References, redemption.Reference)
 		}
@@ -164,7 +179,8 @@ func usePool(ctx context.Context, c *client.Client, o order) (r result, err erro
 			}
 		})
 	}
-	if takers.Wait(); err == nil {
+	takers.Wait()
+	if err == nil {
 		r.Returned, err = pool.Close(ctx)
 	}
 	return r, err

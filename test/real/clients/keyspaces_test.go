@@ -125,7 +125,9 @@ func (s subject) keyspaces(cases *group, front *proxy) {
 		key := s.want(t, order{Op: "take", Keyspace: space, Count: 3, IdempotencyKey: space}, ok, "").Keys[0]
 
 		state := s.want(t, order{Op: "inspect", Keyspace: space, Key: key}, ok, "").KeyState
-		if want, err := s.admin.Inspect(t.Context(), space, key); err != nil || want.Lease == nil || !reflect.DeepEqual(state, want) {
+		if want, err := s.admin.Inspect(t.Context(), space, key); err != nil ||
+			want.Lease == nil ||
+			!reflect.DeepEqual(state, want) {
 			t.Errorf("got %+v with %+v, want %+v with %+v (%v)", state, state.Lease, want, want.Lease, err)
 		}
 		if got := s.want(t, order{Op: "inspect", Keyspace: space, Key: "000001"}, ok, "").KeyState; !got.Excluded {

@@ -38,7 +38,9 @@ func (o *outage) awaitProgress(t *testing.T) {
 		before[worker.(*atomic.Int64)] = worker.(*atomic.Int64).Load()
 	}
 	for worker, calls := range before {
-		check.Until(t, patience, func() (bool, string) { return worker.Load() >= calls+2 || t.Failed(), "a client makes no progress" })
+		check.Until(t, patience, func() (bool, string) {
+			return worker.Load() >= calls+2 || t.Failed(), "a client makes no progress"
+		})
 	}
 }
 

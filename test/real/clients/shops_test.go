@@ -53,7 +53,8 @@ func checkRefusedCodes(t *testing.T, dir string, line []string) {
 	var calls sync.Map // by order: the idempotency key, which all attempts of one call share
 	node := func(w http.ResponseWriter, r *http.Request, _ func() response) {
 		var asked struct{ Code, Reference string }
-		if json.NewDecoder(r.Body).Decode(&asked); asked.Code == "" {
+		json.NewDecoder(r.Body).Decode(&asked)
+		if asked.Code == "" {
 			io.WriteString(w, `{"keyspace":"vouchers","receipt":"AQ","take":"1","warning":"guessable",
 				"keys":["code_mistyped","code_not_issued","code_revoked","code_redeemed","code_expired"]}`)
 			return

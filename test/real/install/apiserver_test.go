@@ -52,7 +52,12 @@ func startAPIServer(t *testing.T) *apiServer {
 	})
 
 	run(t, nil, proc.Binary(t), "tls", "init", "--dir", dir, "--nodes", "api")
-	a := &apiServer{t: t, url: fmt.Sprintf("https://127.0.0.1:%d", free[2]), token: rand.Text(), web: trusting(t, dir+"/ca.crt")}
+	a := &apiServer{
+		t:     t,
+		url:   fmt.Sprintf("https://127.0.0.1:%d", free[2]),
+		token: rand.Text(),
+		web:   trusting(t, dir+"/ca.crt"),
+	}
 	args := []string{"--etcd-servers", store, "--bind-address", "127.0.0.1", "--secure-port", fmt.Sprint(free[2]),
 		"--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.96.0.0/24",
 		"--cert-dir", dir, "--tls-cert-file", dir + "/api.crt", "--tls-private-key-file", dir + "/api.key",

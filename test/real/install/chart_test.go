@@ -28,7 +28,8 @@ const (
 func helmEnv(t *testing.T) []string {
 	var env []string
 	for _, variable := range os.Environ() {
-		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HELM_") || strings.HasPrefix(name, "KUBERNETES_") {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "HELM_") ||
+			strings.HasPrefix(name, "KUBERNETES_") {
 			env = append(env, name+"=")
 		}
 	}
@@ -281,7 +282,9 @@ func awaitVoters(t *testing.T, n int, p *pod, kgs func(*pod, ...string) (string,
 		}
 		type node struct{ Role string }
 		var status struct{ Nodes []node }
-		if err := json.Unmarshal([]byte(out), &status); err != nil || len(status.Nodes) != n || slices.Contains(status.Nodes, node{"nonvoter"}) {
+		if err := json.Unmarshal([]byte(out), &status); err != nil ||
+			len(status.Nodes) != n ||
+			slices.Contains(status.Nodes, node{"nonvoter"}) {
 			return fmt.Errorf("want %d voters, got %s", n, out)
 		}
 		return nil

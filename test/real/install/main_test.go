@@ -100,7 +100,9 @@ func only(t *testing.T, pattern string) string {
 // follow returns the target of a link.
 func follow(t *testing.T, link string) string {
 	t.Helper()
-	browser := &http.Client{Timeout: patience, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	browser := &http.Client{Timeout: patience, CheckRedirect: func(*http.Request, []*http.Request) error {
+		return http.ErrUseLastResponse
+	}}
 	response, err := browser.Get(link)
 	must(t, err)
 	response.Body.Close()

@@ -88,7 +88,8 @@ func TestClientPackages(t *testing.T) {
 		run(t, nil, "npm", "install", "--prefix", dir, "--offline", "--no-audit", "--no-fund", packages+"/kgs-client-1.2.3+4.gabcdef0.tgz")
 		only(t, dir+"/node_modules/kgs-client/dist/index.d.ts")
 		program := write(t, dir+"/program.mjs", `import { Client } from "kgs-client"; console.log(Client.name)`)
-		if got := run(t, nil, "node", program); got != "Client" || !strings.Contains(read(t, dir+"/package-lock.json"), `"version": "1.2.3+4.gabcdef0"`) {
+		if got := run(t, nil, "node", program); got != "Client" ||
+			!strings.Contains(read(t, dir+"/package-lock.json"), `"version": "1.2.3+4.gabcdef0"`) {
 			t.Errorf("the program printed %q, and npm installed %s", got, read(t, dir+"/package-lock.json"))
 		}
 	})
@@ -114,7 +115,8 @@ func TestReleasedObjects(t *testing.T) {
 	chart := packages + "/kgs-1.2.3+4.gabcdef0.tgz"
 	run(t, helmEnv(t), "helm", "lint", "--strict", "--kube-version", oldestKubernetes, chart)
 	objects := render(t, chart, "--no-hooks")
-	if !strings.Contains(objects, `image: "`+imageName+`"`) || !strings.HasSuffix(read(t, packages+"/kubernetes.yaml"), objects) {
+	if !strings.Contains(objects, `image: "`+imageName+`"`) ||
+		!strings.HasSuffix(read(t, packages+"/kubernetes.yaml"), objects) {
 		t.Errorf("the chart yields\n%s\nand kubernetes.yaml is\n%s", objects, read(t, packages+"/kubernetes.yaml"))
 	}
 }

@@ -42,7 +42,9 @@ func TestACME(t *testing.T) {
 	asked()
 	var at int
 	check.AwaitTrue(t, "a node logs the order", func() bool {
-		at = slices.IndexFunc(c.Nodes, func(n *proc.Node) bool { return strings.Contains(n.Output.String(), "ordering a certificate") })
+		at = slices.IndexFunc(c.Nodes, func(n *proc.Node) bool {
+			return strings.Contains(n.Output.String(), "ordering a certificate")
+		})
 		return at >= 0
 	})
 	orderer := c.Nodes[at]
@@ -64,7 +66,8 @@ func TestACME(t *testing.T) {
 	ca.HTTP.Block(false)
 	c.wantRedirect(ca.HTTP.Addr, "http://go.example/jobs?a=b", ca.URL("go.example")+"/jobs?a=b")
 	c.wantRedirect(ca.HTTPS.Addr, ca.URL("go.example")+"/jobs", "https://go.dev/")
-	if _, err := ca.Client(ca.HTTPS.Addr).Get(ca.URL("stranger.example")); err == nil || !strings.Contains(err.Error(), "unrecognized name") {
+	if _, err := ca.Client(ca.HTTPS.Addr).Get(ca.URL("stranger.example")); err == nil ||
+		!strings.Contains(err.Error(), "unrecognized name") {
 		t.Errorf("a name that is no domain: %v", err)
 	}
 
@@ -110,7 +113,8 @@ func (c acmeCluster) repairDNS() {
 			_, text := answer(c.t, "GET", n.URL+"/v1/domains/typo.example", "")
 			return strings.Contains(text, "DNS records")
 		})
-		if list := c.kgs(n, "domains", "list"); !strings.Contains(list, "typo.example: the CA says") || !strings.Contains(list, client.CertificateFailed) {
+		if list := c.kgs(n, "domains", "list"); !strings.Contains(list, "typo.example: the CA says") ||
+			!strings.Contains(list, client.CertificateFailed) {
 			c.t.Errorf("%s lists:\n%s", n.ID, list)
 		}
 		if _, metrics := answer(c.t, "GET", n.URL+"/metrics", ""); !strings.Contains(metrics, `name="typo.example",state="failed"} 1`) {

@@ -88,13 +88,18 @@ func wantAlerts(t *testing.T, state string, before, after samples, alerts ...str
 	for _, alert := range alerts {
 		want = append(want, object{"labels": fmt.Sprintf("{alertname=%q}", alert), "value": 1})
 	}
-	test, err := json.Marshal(object{"rule_files": []string{rules}, "evaluation_interval": "15s", "tests": []object{{
-		"interval": "15s", "input_series": input,
-		"promql_expr_test": []object{{
-			"expr":      `group by (alertname) (ALERTS{alertstate="firing", alertname!~"KgsLogSlow|KgsDiskLow|KgsLeaderChanges|KgsKeysLost|KgsPeerCallsFail"})`,
-			"eval_time": fmt.Sprint(alertMinutes, "m"), "exp_samples": want,
+	test, err := json.Marshal(object{
+		"rule_files":          []string{rules},
+		"evaluation_interval": "15s",
+		"tests": []object{{
+			"interval":     "15s",
+			"input_series": input,
+			"promql_expr_test": []object{{
+				"expr":      `group by (alertname) (ALERTS{alertstate="firing", alertname!~"KgsLogSlow|KgsDiskLow|KgsLeaderChanges|KgsKeysLost|KgsPeerCallsFail"})`,
+				"eval_time": fmt.Sprint(alertMinutes, "m"), "exp_samples": want,
+			}},
 		}},
-	}}})
+	})
 	file := filepath.Join(t.TempDir(), "test.json")
 	if err == nil {
 		err = os.WriteFile(file, test, 0o600)
@@ -128,7 +133,9 @@ func scrapeWhen(t *testing.T, c *proc.Cluster, condition func(samples) bool) (s 
 }
 
 func serving(s samples) bool {
-	return s.sum("kgs_ready", "") == s.sum("up", "") && s.sum("kgs_leading", "") == 1 && s.sum("kgs_keys_buffered", "default") > 0
+	return s.sum("kgs_ready", "") == s.sum("up", "") &&
+		s.sum("kgs_leading", "") == 1 &&
+		s.sum("kgs_keys_buffered", "default") > 0
 }
 
 func TestAlerts(t *testing.T) {
@@ -199,7 +206,9 @@ func TestAlertsOfTwoSides(t *testing.T) {
 		n.Start()
 	}
 
-	split := scrapeWhen(t, c, func(s samples) bool { return s.sum("kgs_other_side", "") == 2 && s.sum("kgs_ready", "") == 1 })
+	split := scrapeWhen(t, c, func(s samples) bool {
+		return s.sum("kgs_other_side", "") == 2 && s.sum("kgs_ready", "") == 1
+	})
 	for _, n := range c.Nodes {
 		proc.Until(t, time.Minute, func() (bool, string) {
 			return strings.Contains(n.Output.String(), "another side of this cluster runs"), n.ID + " logs no warning"
@@ -218,7 +227,9 @@ func TestWebhookAlertsIgnoreCutOffNode(t *testing.T) {
 		s := samples{}
 		for id, values := range map[string][]float64{"n1": {1, 1, age, dropped}, "n2": {0, 1, age, dropped}, "n3": {0, 0, cutOffAge, 0}} {
 			labels := fmt.Sprintf(`{job="kgs",instance=%q`, id)
-			s["up"+labels+"}"], s["kgs_leading"+labels+"}"], s["kgs_ready"+labels+"}"] = 1, values[0], values[1]
+			s["up"+labels+"}"] = 1
+			s["kgs_leading"+labels+"}"] = values[0]
+			s["kgs_ready"+labels+"}"] = values[1]
 			labels += `,webhook="w"}`
 			s["kgs_webhook_backlog_age_seconds"+labels], s["kgs_webhook_dropped_events_total"+labels] = values[2], values[3]
 		}
@@ -271,7 +282,9 @@ func TestAlertsWithFullDisks(t *testing.T) {
 	c := startOnSmallDisks(t)
 	scrapeWhen(t, c, serving)
 	hog(t, c.Nodes...)
-	full := scrapeWhen(t, c, func(s samples) bool { return s.sum("kgs_disk_full", "") == 3 && s.sum("kgs_ready", "") == 0 })
+	full := scrapeWhen(t, c, func(s samples) bool {
+		return s.sum("kgs_disk_full", "") == 3 && s.sum("kgs_ready", "") == 0
+	})
 	refusesLinks(t, c.Nodes[0])
 	after := scrape(t, c.Nodes...)
 	want := []string{"KgsDiskFull", "KgsNodeNotReady", "KgsErrors"}

@@ -60,7 +60,8 @@ func TestDevLeavesRemovedNodeStopped(t *testing.T) {
 			})
 		}
 		awaitText(t, out, "n3 was removed from the cluster and stays stopped")
-		if stop(); strings.Contains(out.String(), "it restarts") || strings.Contains(out.String(), "Deleted") {
+		stop()
+		if strings.Contains(out.String(), "it restarts") || strings.Contains(out.String(), "Deleted") {
 			t.Error(out)
 		}
 	}

@@ -85,7 +85,10 @@ type clients struct {
 func startClients(t *testing.T, c *proc.Cluster, urlBytes int, pause time.Duration) *clients {
 	ctx, stop := context.WithCancel(context.Background())
 	l := &clients{keys: newKeySet(), end: stop}
-	t.Cleanup(func() { stop(); l.running.Wait() })
+	t.Cleanup(func() {
+		stop()
+		l.running.Wait()
+	})
 	for _, node := range c.Nodes {
 		api := connect(t, node.URL)
 		for w := range 2 {
@@ -158,7 +161,9 @@ func refuses(t *testing.T, n *proc.Node) {
 	})
 	proc.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "POST", n.URL+"/v1/links", `{"url":"https://example.org/refused"}`)
-		return status == 503 && strings.Contains(text, `"disk_full"`) && strings.Contains(text, "bytes free, needs"), text
+		return status == 503 &&
+			strings.Contains(text, `"disk_full"`) &&
+			strings.Contains(text, "bytes free, needs"), text
 	})
 }
 

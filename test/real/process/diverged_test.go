@@ -56,7 +56,9 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 		return !liar.Running(), "the node is still running"
 	})
 	said := liar.Output.String()
-	if code := liar.WaitExit(time.Second); code != 1 || !strings.Contains(said, "differs from the leader's") || !strings.Contains(said, "kgs cluster rejoin") {
+	if code := liar.WaitExit(time.Second); code != 1 ||
+		!strings.Contains(said, "differs from the leader's") ||
+		!strings.Contains(said, "kgs cluster rejoin") {
 		t.Errorf("exit code %d:\n%s", code, said)
 	}
 	proc.Until(t, patience, func() (bool, string) {

@@ -189,7 +189,8 @@ func runShell(t *testing.T, dir, script string) error {
 	shell.Dir, shell.ExtraFiles = dir, []*os.File{alive}
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	err = shell.Start()
-	if alive.Close(); err != nil {
+	alive.Close()
+	if err != nil {
 		t.Fatal(err)
 	}
 	err = shell.Wait()

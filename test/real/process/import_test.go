@@ -180,7 +180,10 @@ func (d *dev) killLeader(t *testing.T) {
 	}
 	var old string
 	var term uint64
-	proc.Until(t, patience, func() (bool, string) { old, term = leader(); return old != "", "no leader" })
+	proc.Until(t, patience, func() (bool, string) {
+		old, term = leader()
+		return old != "", "no leader"
+	})
 	text, err := os.ReadFile(filepath.Join(d.dir, old, "kgs.pid"))
 	if err != nil {
 		t.Fatal(err)

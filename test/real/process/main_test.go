@@ -64,7 +64,8 @@ func insist(t *testing.T, run func() (string, error)) {
 	t.Helper()
 	proc.Until(t, patience, func() (bool, string) {
 		out, err := run()
-		if err == nil || strings.Contains(out, client.ErrOutcomeUnknown.Error()) && strings.Contains(out, client.CodeNodeNotFound) {
+		if err == nil ||
+			strings.Contains(out, client.ErrOutcomeUnknown.Error()) && strings.Contains(out, client.CodeNodeNotFound) {
 			return true, ""
 		}
 		if !stalled.MatchString(out) {

@@ -110,7 +110,8 @@ func TestRecoverUnderSupervisor(t *testing.T) {
 	s.awaitWhole()
 	s.until(func() (bool, string) {
 		now := backups()
-		return len(now) == len(before)+1 && slices.Equal(now[:len(before)], before), fmt.Sprintf("backups before: %v; now: %v", before, now)
+		return len(now) == len(before)+1 &&
+			slices.Equal(now[:len(before)], before), fmt.Sprintf("backups before: %v; now: %v", before, now)
 	})
 }
 

@@ -111,12 +111,15 @@ func (p *proxy) save(name, text string) (path string) {
 func (p *proxy) start(args ...string) {
 	var log proc.Output
 	server := exec.CommandContext(p.t.Context(), p.program, args...)
-	server.Env, server.Stdout, server.Stderr = []string{"HOME=" + p.dir}, &log, &log
+	server.Env = []string{"HOME=" + p.dir}
+	server.Stdout = &log
+	server.Stderr = &log
 	if err := server.Start(); err != nil {
 		p.t.Fatal(err)
 	}
 	p.t.Cleanup(func() {
-		if server.Wait(); p.t.Failed() {
+		server.Wait()
+		if p.t.Failed() {
 			p.t.Logf("%s wrote:\n%s", p.program, &log)
 		}
 	})
@@ -131,8 +134,11 @@ func (p *proxy) send(status int, method, path, contentType, body string) *http.R
 	p.t.Helper()
 	r, _ := http.NewRequestWithContext(p.t.Context(), method, proxiedSite+path, strings.NewReader(body))
 	r.Header = http.Header{
-		"Authorization": {"Bearer " + p.cluster.Token}, "Content-Type": {contentType},
-		"X-Forwarded-For": {"192.0.2.1"}, "X-Forwarded-Host": {"go.example"}, "Forwarded": {"for=192.0.2.2;host=go.example"},
+		"Authorization":    {"Bearer " + p.cluster.Token},
+		"Content-Type":     {contentType},
+		"X-Forwarded-For":  {"192.0.2.1"},
+		"X-Forwarded-Host": {"go.example"},
+		"Forwarded":        {"for=192.0.2.2;host=go.example"},
 	}
 	response, err := p.web.Do(r)
 	if err != nil {

@@ -61,7 +61,8 @@ func TestRecoverALostMajority(t *testing.T) {
 
 	back := lost[0]
 	back.Start()
-	if code := back.WaitExit(30 * time.Second); code != 1 || !strings.Contains(back.Output.String(), "a recovery has split") {
+	if code := back.WaitExit(30 * time.Second); code != 1 ||
+		!strings.Contains(back.Output.String(), "a recovery has split") {
 		t.Errorf("a lost node came back with its data; exit code %d:\n%s", code, back.Output)
 	}
 	if err := os.RemoveAll(back.Dir); err != nil {

@@ -96,10 +96,13 @@ func TestWipeAndRejoin(t *testing.T) {
 		return strings.Contains(victim.Output.String(), "asking the cluster to replace"), "the node has not asked"
 	})
 	victim.Signal(syscall.SIGTERM) // otherwise the node would continue to retry for a while
-	if code := victim.WaitExit(time.Minute); code != 1 || !strings.Contains(victim.Output.String(), "no member of the cluster takes this node back") {
+	if code := victim.WaitExit(time.Minute); code != 1 ||
+		!strings.Contains(victim.Output.String(), "no member of the cluster takes this node back") {
 		t.Errorf("without a cluster: exit code %d:\n%s", code, victim.Output)
 	}
-	if after := slices.DeleteFunc(namesIn(t, victim.Dir), func(name string) bool { return strings.HasSuffix(name, "rejoin.json") }); !slices.Equal(after, before) {
+	if after := slices.DeleteFunc(namesIn(t, victim.Dir), func(name string) bool {
+		return strings.HasSuffix(name, "rejoin.json")
+	}); !slices.Equal(after, before) {
 		t.Errorf("the files changed from %v to %v", before, after)
 	}
 }

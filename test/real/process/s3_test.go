@@ -72,7 +72,9 @@ func TestS3SaveAndRestore(t *testing.T) {
 	if err != nil || len(backup) < 9<<20 {
 		t.Fatalf("%d bytes, want more than one part: %v", len(backup), err)
 	}
-	truncating := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(backup[:len(backup)-1]) }))
+	truncating := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Write(backup[:len(backup)-1])
+	}))
 	defer truncating.Close()
 	env.kgsFails(t, "damaged", "snapshot", "save", object, "--addr", truncating.URL)
 	for upload := range s3.ListIncompleteUploads(t.Context(), "backups", name, true) {
@@ -96,9 +98,13 @@ func TestS3SaveAndRestore(t *testing.T) {
 func TestS3ScheduledBackups(t *testing.T) {
 	t.Parallel()
 	s3, env := startMinIO(t)
-	c := proc.Layout{Nodes: 3, Prefix: append([]string{"env"}, env...), Args: []string{
-		"--backup-dir", "s3://backups/kgs/", "--s3-endpoint", s3.EndpointURL().String(), "--backup-interval", "1s", "--backup-keep", "2",
-	}}.Start(t)
+	c := proc.Layout{
+		Nodes:  3,
+		Prefix: append([]string{"env"}, env...),
+		Args: []string{
+			"--backup-dir", "s3://backups/kgs/", "--s3-endpoint", s3.EndpointURL().String(), "--backup-interval", "1s", "--backup-keep", "2",
+		},
+	}.Start(t)
 	env.kgs(t, "snapshot", "save", "s3://backups/kgs/mine.backup", "--addr", c.Nodes[0].URL)
 	scheduled, seen := regexp.MustCompile(`s3://backups/kgs/kgs-\S+`), map[string]bool{}
 	proc.Until(t, 2*time.Minute, func() (bool, string) {

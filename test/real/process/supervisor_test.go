@@ -94,7 +94,9 @@ func (s *supervisor) awaitWhole() {
 			return false, s.Nodes[i].ID + " is not ready"
 		}
 		status, err := s.api.ClusterStatus(s.t.Context())
-		lacking := slices.ContainsFunc(status.Nodes, func(n client.Node) bool { return !n.Healthy || n.Role != "leader" && n.Role != "follower" })
+		lacking := slices.ContainsFunc(status.Nodes, func(n client.Node) bool {
+			return !n.Healthy || n.Role != "leader" && n.Role != "follower"
+		})
 		return len(status.Nodes) == len(s.Nodes) && !lacking, fmt.Sprint(status.Nodes, err)
 	})
 	for key := range s.links.Range {

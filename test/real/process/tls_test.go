@@ -111,7 +111,8 @@ func TestTLSStrangers(t *testing.T) {
 			t.Fatal(err)
 		}
 		check.Until(t, 20*time.Second, func() (bool, string) {
-			return strings.Contains(said.String(), "not joined yet") && strings.Contains(said.String(), "must be issued by the cluster's CA"), said.String()
+			return strings.Contains(said.String(), "not joined yet") &&
+				strings.Contains(said.String(), "must be issued by the cluster's CA"), said.String()
 		})
 		cmd.Process.Kill()
 		cmd.Wait()

@@ -139,7 +139,9 @@ func (g *guest) awaitVoters(n int) (status client.ClusterStatus) {
 	g.until(func() (bool, string) {
 		var err error
 		status, err = g.api.ClusterStatus(g.t.Context())
-		lacking := slices.ContainsFunc(status.Nodes, func(n client.Node) bool { return !n.Healthy || n.Role == "nonvoter" })
+		lacking := slices.ContainsFunc(status.Nodes, func(n client.Node) bool {
+			return !n.Healthy || n.Role == "nonvoter"
+		})
 		return status.Leader != "" && len(status.Nodes) == n && !lacking, fmt.Sprintf("%+v, %v", status, err)
 	})
 	return status

@@ -81,7 +81,10 @@ func (m *machine) boot(t *testing.T) {
 	output, stdout, err := os.Pipe()
 	must(t, err)
 	var stderr strings.Builder
-	qemu.Dir, qemu.Stdin, qemu.Stdout, qemu.Stderr = m.dir, stdin, stdout, &stderr
+	qemu.Dir = m.dir
+	qemu.Stdin = stdin
+	qemu.Stdout = stdout
+	qemu.Stderr = &stderr
 	qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(t, qemu.Start())
 	stdin.Close()

@@ -25,7 +25,11 @@ type Archive struct {
 
 // NewArchive returns an empty archive.
 func NewArchive() *Archive {
-	return &Archive{entries: map[uint64]raft.Log{}, dropped: map[uint64][]raft.Log{}, stored: map[[2]uint64]storedEntry{}}
+	return &Archive{
+		entries: map[uint64]raft.Log{},
+		dropped: map[uint64][]raft.Log{},
+		stored:  map[[2]uint64]storedEntry{},
+	}
 }
 
 // storedEntry is an entry, and the term of the one before it; 0 if that is not known.

@@ -21,7 +21,12 @@ type Disk struct {
 
 // New returns an empty, sound disk whose log reports to a.
 func New(random *rand.Rand, a *Archive) *Disk {
-	d := &Disk{files: vfs.NewCrashableMem(), Log: &Mirror{archive: a}, Faults: newDiskFaults(random), syncs: newSyncJudge()}
+	d := &Disk{
+		files:  vfs.NewCrashableMem(),
+		Log:    &Mirror{archive: a},
+		Faults: newDiskFaults(random),
+		syncs:  newSyncJudge(),
+	}
 	d.Leave(Roomy)
 	return d
 }

@@ -94,7 +94,11 @@ func (f *Faults) Heal() {
 		if f.stalled != nil {
 			close(f.stalled)
 		}
-		f.stalled, f.fails, f.broken, f.least, f.sync = nil, 0, false, 0, soundSync
+		f.stalled = nil
+		f.fails = 0
+		f.broken = false
+		f.least = 0
+		f.sync = soundSync
 	})
 }
 
@@ -155,7 +159,8 @@ func (f *Faults) MaybeError(op errorfs.Op) error {
 		f.mu.Lock()
 	}
 	defer f.mu.Unlock()
-	if f.broken && (op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData || op.Kind == errorfs.OpCreate) {
+	if f.broken &&
+		(op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData || op.Kind == errorfs.OpCreate) {
 		f.meets++
 		return ErrInjected
 	}

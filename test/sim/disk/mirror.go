@@ -90,7 +90,9 @@ func (l *Mirror) Members() (servers []raft.Server, index uint64) {
 
 // at is where the entry with the index is, or belongs.
 func (l *Mirror) at(index uint64) (at int, found bool) {
-	return slices.BinarySearchFunc(l.entries, index, func(e raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
+	return slices.BinarySearchFunc(l.entries, index, func(e raft.Log, index uint64) int {
+		return cmp.Compare(e.Index, index)
+	})
 }
 
 // last returns the newest entry; its index is 0 if there is none.

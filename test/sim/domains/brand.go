@@ -135,12 +135,18 @@ func (b *Brand) issue(keys ...string) {
 // create returns the link if it was acknowledged, and has it followed at once through any node.
 func (b *Brand) create(p *Node, domain string, op oracle.Op) *brandLink {
 	b.number++
-	link := &brandLink{domain: domain, url: fmt.Sprint("https://shop.example/", b.number), alias: op.Alias != "", rules: b.random.IntN(3) == 0}
+	link := &brandLink{
+		domain: domain,
+		url:    fmt.Sprint("https://shop.example/", b.number),
+		alias:  op.Alias != "",
+		rules:  b.random.IntN(3) == 0,
+	}
 	op.Kind, op.URL, op.Limits = oracle.Create, link.url, wire.Object("domain", domain)
 	if link.rules {
 		op.Limits = wire.Merge(op.Limits, fmt.Sprintf(`{"rules":[{"url":"%s/de","languages":["de"]}]}`, link.url))
 	}
-	if wire.Decode(&op, p.Send(wire.Encode(op, patience))); op.Outcome != oracle.OK {
+	wire.Decode(&op, p.Send(wire.Encode(op, patience)))
+	if op.Outcome != oracle.OK {
 		return nil
 	}
 	link.key = op.GotKey
@@ -165,7 +171,11 @@ func (b *Brand) reuse(p *Node, link *brandLink) {
 
 func (b *Brand) delete(p *Node, link *brandLink) {
 	link.doubtful = true
-	a := p.Send(wire.Request{Method: http.MethodDelete, Path: "/v1/links/" + link.key + "?domain=" + link.domain, Timeout: patience})
+	a := p.Send(wire.Request{
+		Method:  http.MethodDelete,
+		Path:    "/v1/links/" + link.key + "?domain=" + link.domain,
+		Timeout: patience,
+	})
 	link.deleted = link.deleted || a.Status/100 == 2
 }
 
@@ -177,9 +187,14 @@ func (b *Brand) follow(p *Node, link *brandLink) {
 			want += "/de"
 		}
 	}
-	a := p.Send(wire.Request{Method: http.MethodGet, Path: "https://" + link.domain + "/" + link.key,
-		Header: map[string]string{"Accept-Language": language}, Timeout: patience})
-	if got := a.Header.Get("Location"); a.Status/100 == 3 && got != want || a.Code() == "link_not_found" && !link.doubtful {
+	a := p.Send(wire.Request{
+		Method:  http.MethodGet,
+		Path:    "https://" + link.domain + "/" + link.key,
+		Header:  map[string]string{"Accept-Language": language},
+		Timeout: patience,
+	})
+	if got := a.Header.Get("Location"); a.Status/100 == 3 && got != want ||
+		a.Code() == "link_not_found" && !link.doubtful {
 		b.cluster.Violate("domains", "%s answers a visitor in %q with %d %s, and acknowledged was %+v", p.Name, language, a.Status, got, *link)
 	}
 	b.cluster.Checked("domains", 1)
@@ -194,7 +209,11 @@ func (b *Brand) Judge() {
 				continue
 			}
 			path := "/v1/links/" + link.key + "?consistency=linearizable&domain=" + link.domain
-			if a := p.Send(wire.Request{Method: http.MethodGet, Path: path, Timeout: patience}); a.Status == http.StatusOK {
+			if a := p.Send(wire.Request{
+				Method:  http.MethodGet,
+				Path:    path,
+				Timeout: patience,
+			}); a.Status == http.StatusOK {
 				b.cluster.Violate("domains", "%s still has the deleted link %+v", p.Name, *link)
 			}
 		}

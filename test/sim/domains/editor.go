@@ -165,8 +165,17 @@ func (f fields) with(more fields) fields {
 func (e *Editor) changeDomain() {
 	name := e.name("domain") + ".example"
 	path, link := "/v1/domains/"+name, "/v1/links/page?domain="+name
-	domain := fields{"name": name, "root_url": "https://root.example.org/", "unknown_key_url": "https://key.example.org/"}
-	change := fields{"unknown_path_url": "https://path.example.org/", "root_url": "", "expired_url": "https://expired.example.org/", "paused_url": "https://paused.example.org/"}
+	domain := fields{
+		"name":            name,
+		"root_url":        "https://root.example.org/",
+		"unknown_key_url": "https://key.example.org/",
+	}
+	change := fields{
+		"unknown_path_url": "https://path.example.org/",
+		"root_url":         "",
+		"expired_url":      "https://expired.example.org/",
+		"paused_url":       "https://paused.example.org/",
+	}
 	_ = e.expect(http.MethodPatch, path, change, refusal("domain_not_found")) != nil &&
 		e.expect(http.MethodPost, "/v1/domains", domain, domain) != nil &&
 		e.expect(http.MethodPost, "/v1/domains", fields{"name": name}, refusal("domain_exists")) != nil &&

@@ -64,7 +64,8 @@ func (e *Editor) editLink() {
 	old, change := link.version(), e.someValues().with(fields{"owner": e.name("owner")})
 	values = values.with(change)
 	link = e.expect(http.MethodPatch, path, change.with(fields{"if_version": old}), shown(values))
-	_ = link != nil && e.visit(key, values) &&
+	_ = link != nil &&
+		e.visit(key, values) &&
 		e.expect(http.MethodPatch, path, e.someValues().with(fields{"if_version": old}), refusal("link_changed")) != nil &&
 		e.expect(http.MethodDelete, fmt.Sprint(path, "&if_version=", old), nil, refusal("link_changed")) != nil &&
 		e.expect(http.MethodGet, path, nil, shown(values).with(fields{"version": link.version()})) != nil &&
@@ -129,13 +130,19 @@ func (e *Editor) race(path string, version uint64) bool {
 
 func (e *Editor) deleteLink(path string) bool {
 	link := e.expect(http.MethodGet, path, nil, nil)
-	return link != nil && e.expect(http.MethodDelete, fmt.Sprint(path, "&if_version=", link.version()), nil, nil) != nil &&
+	return link != nil &&
+		e.expect(http.MethodDelete, fmt.Sprint(path, "&if_version=", link.version()), nil, nil) != nil &&
 		e.expect(http.MethodGet, path, nil, refusal("link_not_found")) != nil
 }
 
 // findLink asks twice for a link that is to exist only once.
 func (e *Editor) findLink() {
-	body := fields{"url": editorSite + e.name("found"), "domain": editorDomain, "keyspace": branded, "find_if_exists": true}
+	body := fields{
+		"url":            editorSite + e.name("found"),
+		"domain":         editorDomain,
+		"keyspace":       branded,
+		"find_if_exists": true,
+	}
 	if e.send(e.node(), http.MethodGet, "/v1/keyspaces/"+branded, "").Status != http.StatusOK {
 		return // the brand has yet to create it
 	}
@@ -155,7 +162,8 @@ func (e *Editor) changeInBulk() {
 		step := e.expect(http.MethodPost, "/v1/links/bulk/"+action+"?domain="+editorDomain, body.with(fields{"tag": tagged}), nil)
 		return step != nil && step["next_cursor"] == nil
 	}
-	_ = create(tagged) && create(spared) &&
+	_ = create(tagged) &&
+		create(spared) &&
 		bulk("delete", fields{"dry_run": true}) &&
 		bulk("update", fields{"add_tags": []string{"z"}, "paused": true, "set_owner": "ann"}) &&
 		bulk("retarget", fields{"from": editorSite, "to": editorSite + "moved/"}) &&

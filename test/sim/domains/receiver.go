@@ -124,7 +124,8 @@ func (r *Receiver) judge(webhook, domain string, links []*brandLink) {
 		}
 	}
 	for _, link := range links {
-		if link.domain == domain && (!told[[3]string{"link.created", link.key, link.url}] || link.deleted && !told[[3]string{"link.deleted", link.key}]) {
+		if link.domain == domain &&
+			(!told[[3]string{"link.created", link.key, link.url}] || link.deleted && !told[[3]string{"link.deleted", link.key}]) {
 			r.cluster.Violate("webhooks", "an event is missing for %+v", *link)
 		}
 	}

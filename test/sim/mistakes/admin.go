@@ -28,7 +28,12 @@ type Violation struct{ Oracle, Text string }
 
 // Run simulates one seed. The caller provides the synctest bubble, and a logger for each machine.
 func Run(seed uint64, log func(machine string) hclog.Logger) Result {
-	w := &world{began: time.Now(), schedule: log("schedule"), net: memnet.New(), books: books{keys: map[string]string{}, links: map[string]link{}}}
+	w := &world{
+		began:    time.Now(),
+		schedule: log("schedule"),
+		net:      memnet.New(),
+		books:    books{keys: map[string]string{}, links: map[string]link{}},
+	}
 	w.result.Mistakes = map[string]int{}
 	ctx, stop := context.WithCancel(context.Background())
 	w.tasks.Go(func() { w.watch(ctx) })
@@ -123,10 +128,19 @@ func (a *admin) count(name string) { a.locked(func() { a.result.Mistakes[name]++
 // form starts a cluster of at least so many members: all at once, or one that grows.
 func (a *admin) form(least int) {
 	heartbeat := []time.Duration{300 * time.Millisecond, cluster.DefaultHeartbeat}[a.random.IntN(2)]
-	a.defaults = cluster.Config{DataDir: dataDir, Heartbeat: heartbeat, Election: heartbeat, BufferMin: bufferKeys, BufferMax: bufferKeys, CacheBytes: cacheBytes}
+	a.defaults = cluster.Config{
+		DataDir:    dataDir,
+		Heartbeat:  heartbeat,
+		Election:   heartbeat,
+		BufferMin:  bufferKeys,
+		BufferMax:  bufferKeys,
+		CacheBytes: cacheBytes,
+	}
 	a.defaults.NoJumps = true // they would hide keys that are issued twice
 	if a.oneIn(2) {
-		a.defaults.SnapshotInterval, a.defaults.SnapshotThreshold, a.defaults.TrailingLogs = 2*time.Second, 30, 5
+		a.defaults.SnapshotInterval = 2 * time.Second
+		a.defaults.SnapshotThreshold = 30
+		a.defaults.TrailingLogs = 5
 	}
 	voters := max(least, []int{1, 2, 3, 3, 3, 3, 3, 4, 5}[a.random.IntN(9)])
 	founders := voters
@@ -140,7 +154,9 @@ func (a *admin) form(least int) {
 		if founders == 1 && a.oneIn(3) { // as the package installs it
 			m.cfg.ClusterAddr = loopback
 		}
-		initial[m.id()], m.cfg.InitialCluster, m.cfg.Join = m.addr(), initial, nil
+		initial[m.id()] = m.addr()
+		m.cfg.InitialCluster = initial
+		m.cfg.Join = nil
 		a.members = append(a.members, m)
 	}
 	a.stands(sound, a.members...)
@@ -257,7 +273,9 @@ func (a *admin) upset(victims ...*machine) {
 func (a *admin) linger(except ...*machine) {
 	time.Sleep(a.defaults.Heartbeat*3 + a.upTo(2*time.Second))
 	a.judgeMajority()
-	down := a.those(without(a.members, except...), func(m *machine) bool { return m.standing == sound && m.process == nil })
+	down := a.those(without(a.members, except...), func(m *machine) bool {
+		return m.standing == sound && m.process == nil
+	})
 	for _, m := range a.shuffled(down) {
 		a.start(m)
 		time.Sleep(a.upTo(time.Second))

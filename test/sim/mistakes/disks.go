@@ -31,7 +31,9 @@ func (a *admin) letLearn() { time.Sleep(learnsWithin + time.Second) }
 // oldCopy: the disk of a member is restored from a copy.
 func (a *admin) oldCopy() {
 	m := a.pick(a.members)
-	if copied := a.those(a.members, func(m *machine) bool { return a.shelf[m] != nil }); len(copied) > 0 && !a.oneIn(3) {
+	if copied := a.those(a.members, func(m *machine) bool {
+		return a.shelf[m] != nil
+	}); len(copied) > 0 && !a.oneIn(3) {
 		m = a.pick(copied)
 	} else if a.oneIn(3) { // the copy lacks a process, and no entry
 		a.lull.Store(true)
@@ -129,7 +131,9 @@ func (a *admin) leftBehind() {
 // were only not mounted.
 func (a *admin) lostDisks() {
 	lost := []*machine{a.pick(a.members)}
-	if founders := a.those(a.members, func(m *machine) bool { return m.cfg.InitialCluster != nil }); a.oneIn(2) && len(founders) > 0 {
+	if founders := a.those(a.members, func(m *machine) bool {
+		return m.cfg.InitialCluster != nil
+	}); a.oneIn(2) && len(founders) > 0 {
 		if lost = founders; len(lost) == len(a.members) {
 			a.grow(true)
 		}
@@ -161,11 +165,15 @@ func (a *admin) lostDisks() {
 // hasOutdatedSettings reports whether the settings would join none of the members, or have another id at one's address.
 func (a *admin) hasOutdatedSettings(m *machine, members []*machine) bool {
 	for id, addr := range m.cfg.InitialCluster {
-		if slices.ContainsFunc(a.members, func(other *machine) bool { return other.addr() == addr && other.id() != id }) {
+		if slices.ContainsFunc(a.members, func(other *machine) bool {
+			return other.addr() == addr && other.id() != id
+		}) {
 			return true
 		}
 	}
-	return m.cfg.Join != nil && !slices.ContainsFunc(members, func(other *machine) bool { return slices.Contains(m.cfg.Join, other.addr()) })
+	return m.cfg.Join != nil && !slices.ContainsFunc(members, func(other *machine) bool {
+		return slices.Contains(m.cfg.Join, other.addr())
+	})
 }
 
 // losses are the files and folders that a data directory may lose.

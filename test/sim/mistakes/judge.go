@@ -168,7 +168,10 @@ func (a *admin) judgeMajority() {
 	var err error
 	switch {
 	case len(sure) > len(voters)/2:
-		if !await(writesWithin, func() bool { err = a.write(through); return err == nil }) {
+		if !await(writesWithin, func() bool {
+			err = a.write(through)
+			return err == nil
+		}) {
 			a.fail("progress", "%v of the voters %v run and are sound, and %s does not write within %s: %v", sure, voters, through, writesWithin, err)
 		}
 	case len(possible) <= len(voters)/2:

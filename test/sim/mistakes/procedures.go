@@ -45,7 +45,8 @@ func (a *admin) replacement() {
 		a.grow(false)
 	}
 	a.stop(m)
-	if a.interrupt(); a.oneIn(8) { // a change of mind
+	a.interrupt()
+	if a.oneIn(8) { // a change of mind
 		return
 	}
 	a.remove(m)
@@ -72,7 +73,9 @@ func (a *admin) joinInterrupted(joiners ...*machine) {
 	a.start(joiners...)
 	waiting := joiners
 	awaitEach(100*time.Microsecond, 3*time.Second, func() bool {
-		for _, m := range a.those(waiting, func(m *machine) bool { return m.node() != nil && m.node().Machine().Applied() > 0 }) {
+		for _, m := range a.those(waiting, func(m *machine) bool {
+			return m.node() != nil && m.node().Machine().Applied() > 0
+		}) {
 			a.note("%s is cut off while it catches up", m)
 			for _, other := range others {
 				a.net.CutBoth(m.name, other.name)
@@ -165,7 +168,8 @@ func (a *admin) runAlone(m *machine, clients bool) {
 	a.lull.Store(!clients)
 	defer a.lull.Store(false)
 	a.start(m)
-	if a.awaitReady(m); clients {
+	a.awaitReady(m)
+	if clients {
 		time.Sleep(2 * time.Second)
 	}
 	a.stop(m)

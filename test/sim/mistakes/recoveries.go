@@ -64,7 +64,8 @@ func (a *admin) recoveries() {
 	a.outwrite(a.members[0], back...)
 	a.stands(stale, back...)
 	for _, m := range back {
-		if a.start(m); a.oneIn(3) {
+		a.start(m)
+		if a.oneIn(3) {
 			time.Sleep(a.upTo(time.Second))
 		}
 	}
@@ -88,12 +89,16 @@ func (a *admin) giveUp() (lost []*machine) {
 	}
 	a.stands(rival, recovered...)
 	for _, m := range a.shuffled(recovered) {
-		if a.start(m); a.oneIn(2) {
+		a.start(m)
+		if a.oneIn(2) {
 			time.Sleep(a.upTo(4 * time.Second))
 		}
 	}
 	var left []*machine
-	await(endsWithin, func() bool { left = without(recovered, a.those(recovered, hasEnded)...); return len(left) <= 1 })
+	await(endsWithin, func() bool {
+		left = without(recovered, a.those(recovered, hasEnded)...)
+		return len(left) <= 1
+	})
 	if len(left) != 1 {
 		a.fail("one cluster", "of the recovered nodes %v, %v go on", recovered, left)
 	}

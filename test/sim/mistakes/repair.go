@@ -18,7 +18,11 @@ const repairedWithin = 30 * time.Second
 func (a *admin) awaitWhole() {
 	a.start(a.members...)
 	var err error
-	if !await(repairedWithin, func() bool { a.check(); err = a.whole(); return err == nil }) {
+	if !await(repairedWithin, func() bool {
+		a.check()
+		err = a.whole()
+		return err == nil
+	}) {
 		a.fail("repair", "the cluster of %v is not whole within %s: %v", a.members, repairedWithin, err)
 	}
 	a.stands(sound, a.members...)
@@ -47,9 +51,13 @@ func (a *admin) whole() error {
 			return err
 		}
 		for _, m := range a.members {
-			if len(status.Nodes) != len(a.members) || !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool {
-				return n.ID == m.id() && n.Cluster == m.addr() && n.Healthy && (n.Role != cluster.RoleNonvoter) == m.isVoter()
-			}) {
+			if len(status.Nodes) != len(a.members) ||
+				!slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool {
+					return n.ID == m.id() &&
+						n.Cluster == m.addr() &&
+						n.Healthy &&
+						(n.Role != cluster.RoleNonvoter) == m.isVoter()
+				}) {
 				return fmt.Errorf("%s is at %s, and %s lists %+v", m, m.addr(), asked, status.Nodes)
 			}
 		}
@@ -117,7 +125,10 @@ func (a *admin) wipe(m *machine) {
 		a.requestRejoin(m)
 	}
 	var err error
-	if !awaitEach(time.Second, repairedWithin, func() bool { err = a.tryRejoin(m); return err == nil }) {
+	if !awaitEach(time.Second, repairedWithin, func() bool {
+		err = a.tryRejoin(m)
+		return err == nil
+	}) {
 		a.fail("repair", "%s cannot rejoin: %v", m, err)
 	}
 	a.locked(func() { clear(m.disk.knows) })
@@ -143,7 +154,8 @@ func (a *admin) tryRejoin(m *machine) error {
 // member by itself.
 func (a *admin) removeSuccessor(m *machine) {
 	a.joinsOthers(m)
-	if err := a.tryRejoin(m); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "kgs cluster replace "+m.id()) {
+	if err := a.tryRejoin(m); !errors.Is(err, cluster.ErrRefused) ||
+		!strings.Contains(err.Error(), "kgs cluster replace "+m.id()) {
 		a.fail("repair", "%s rejoins with the disk of a former member: %v", m, err)
 	}
 	a.remove(m)
@@ -157,7 +169,8 @@ func (a *admin) replace(m *machine, right *disk, canRejoin bool) {
 		a.note("%s gets its right disk back", m)
 		a.change(m, sound, func() { m.disk = right })
 	case canRejoin && !a.oneIn(3):
-		if a.kill(m); m.disk.id() != right.id() {
+		a.kill(m)
+		if m.disk.id() != right.id() {
 			a.removeSuccessor(m)
 		}
 		a.rejoin(m)

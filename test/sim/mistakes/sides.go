@@ -54,7 +54,9 @@ func (a *admin) twoSides() {
 
 	a.kill(losers...)
 	a.locked(func() {
-		maps.DeleteFunc(a.books.links, func(key string, l link) bool { return shared[key] != l && slices.Contains(losers, l.by) })
+		maps.DeleteFunc(a.books.links, func(key string, l link) bool {
+			return shared[key] != l && slices.Contains(losers, l.by)
+		})
 	})
 	behind := a.those(winners, hasEnded) // a node that lags may take its own side for the loser
 	if !slices.Contains(winners, survivor) {

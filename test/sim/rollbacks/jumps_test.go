@@ -81,7 +81,8 @@ func TestLostElections(t *testing.T) {
 		if margin := done.Restored.Keyspaces[0].Margin; margin != 1e9/20+1e9/10 {
 			t.Errorf("the restore has a margin of %d keys", margin)
 		}
-		if h.take("", 1, false); h.row(fsm.DefaultKeyspace).Skipped == 0 {
+		h.take("", 1, false)
+		if h.row(fsm.DefaultKeyspace).Skipped == 0 {
 			t.Error("a second cluster with this backup would issue the same keys")
 		}
 	})
@@ -97,7 +98,9 @@ func TestFloorHoldsAtOnce(t *testing.T) {
 		_, err := follower.CreateKeyspace(h.patient(), vouchers, nil)
 		h.check(err)
 		for space, raise := range map[string]func() (cluster.CreatedKeyspace, error){
-			vouchers.Name: func() (cluster.CreatedKeyspace, error) { return follower.CreateKeyspace(h.patient(), again, nil) },
+			vouchers.Name: func() (cluster.CreatedKeyspace, error) {
+				return follower.CreateKeyspace(h.patient(), again, nil)
+			},
 			fsm.DefaultKeyspace: func() (cluster.CreatedKeyspace, error) {
 				return follower.ChangeKeyspace(h.patient(), cluster.KeyspaceChange{Floor: again.Floor}, nil)
 			},

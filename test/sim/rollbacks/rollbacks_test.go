@@ -13,7 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{Alphabet: "0123456789", Length: 9, Prefix: "V-"}}
+var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{
+	Alphabet: "0123456789",
+	Length:   9,
+	Prefix:   "V-",
+}}
 
 // A lost history without an election shares no key with the next one. Without jumps, it does.
 func TestAllDisksAreRolledBack(t *testing.T) {
@@ -68,14 +72,17 @@ func TestRateOfRepeatedKeys(t *testing.T) {
 	})
 	issued := make([][]string, forks)
 	for i := range issued {
-		check.Bubble(t, func(t *testing.T) { issued[i] = start(t, past.snapshot(), digits, true).take("", scaled(1e6), false) })
+		check.Bubble(t, func(t *testing.T) {
+			issued[i] = start(t, past.snapshot(), digits, true).take("", scaled(1e6), false)
+		})
 	}
 	pairs := float64(forks * (forks - 1) / 2)
 	for perTerm, documented := range map[float64]float64{1e5: 0.00007, 1e6: 0.0007} {
 		shared := sharingPairs(issued, scaled(perTerm))
 		t.Logf("%.0f keys a term: %d of %.0f pairs share a key, %.3f %%; documented: %.2f %%", perTerm, shared, pairs, 100*float64(shared)/pairs, 100*documented)
 		// Pairs are not independent, so the upper bound is wide.
-		if want := documented * pairs; float64(shared) < want-6*math.Sqrt(want) || float64(shared) > want+12*math.Sqrt(want)+10 {
+		if want := documented * pairs; float64(shared) < want-6*math.Sqrt(want) ||
+			float64(shared) > want+12*math.Sqrt(want)+10 {
 			t.Errorf("%.0f keys a term: want about %.0f pairs", perTerm, want)
 		}
 	}

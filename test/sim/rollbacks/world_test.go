@@ -57,7 +57,10 @@ type history struct {
 // start starts a cluster whose keys have some digits.
 func start(t *testing.T, on disks, digits int, jumps bool) *history {
 	return &history{disks: on, Cluster: harness.Start(t, len(on), func(cfg *cluster.Config) {
-		cfg.DataDir, cfg.Disk, cfg.NoJumps, cfg.CacheBytes = "/data", on[cfg.NodeID], !jumps, 1<<20
+		cfg.DataDir = "/data"
+		cfg.Disk = on[cfg.NodeID]
+		cfg.NoJumps = !jumps
+		cfg.CacheBytes = 1 << 20
 		cfg.Keyspace = keyspace.Space{Alphabet: "0123456789", Length: digits}
 	})}
 }
@@ -102,7 +105,8 @@ func (h *history) row(space string) *pb.Keyspace {
 // crashLeader kills the leader, and restarts it once another one leads.
 func (h *history) crashLeader() {
 	id := h.WaitLeader()
-	if h.Kill(id); len(h.disks) > 1 {
+	h.Kill(id)
+	if len(h.disks) > 1 {
 		h.WaitLeader()
 	}
 	h.Restart(id)

@@ -46,8 +46,12 @@ func File(networks map[string]Record) []byte {
 		}
 	}
 	return appendValue(slices.Concat(file, separator, data, []byte("\xab\xcd\xefMaxMind.com")), Record{
-		"binary_format_major_version": 2, "database_type": "Test", "build_epoch": 1_800_000_000,
-		"ip_version": 6, "node_count": len(nodes), "record_size": 32,
+		"binary_format_major_version": 2,
+		"database_type":               "Test",
+		"build_epoch":                 1_800_000_000,
+		"ip_version":                  6,
+		"node_count":                  len(nodes),
+		"record_size":                 32,
 	})
 }
 

@@ -60,7 +60,14 @@ func NewOn(t testing.TB, net *memnet.Net, prefix string, n int, tune func(*clust
 	if test, ok := t.(*testing.T); ok {
 		check.Watch(test)
 	}
-	c := &Cluster{T: t, Net: net, tune: tune, root: t.TempDir(), initial: map[string]string{}, nodes: map[string]*member{}}
+	c := &Cluster{
+		T:       t,
+		Net:     net,
+		tune:    tune,
+		root:    t.TempDir(),
+		initial: map[string]string{},
+		nodes:   map[string]*member{},
+	}
 	for i := 1; i <= n; i++ {
 		id := fmt.Sprintf("%s%d", prefix, i)
 		c.initial[id] = Addr(id)
@@ -93,12 +100,18 @@ func Addr(id string) string { return id + ":9080" }
 // Config returns the configuration of an initial member.
 func (c *Cluster) Config(id string) cluster.Config {
 	cfg := cluster.Config{
-		NodeID: id, DataDir: c.Dir(id), ClusterAddr: Addr(id), InitialCluster: c.initial,
-		HTTPAdvertise: "http://" + id + ":8080",
-		BufferMin:     500, BufferMax: 4000,
-		NoJumps:   true, // they would hide most faults that issue a key twice
-		Heartbeat: Heartbeat, Election: Heartbeat,
-		Network: c.Net.Node(id), Logger: logger(id),
+		NodeID:         id,
+		DataDir:        c.Dir(id),
+		ClusterAddr:    Addr(id),
+		InitialCluster: c.initial,
+		HTTPAdvertise:  "http://" + id + ":8080",
+		BufferMin:      500,
+		BufferMax:      4000,
+		NoJumps:        true, // they would hide most faults that issue a key twice
+		Heartbeat:      Heartbeat,
+		Election:       Heartbeat,
+		Network:        c.Net.Node(id),
+		Logger:         logger(id),
 	}
 	cfg.Fatal = func(err error) { c.failed(id, err) }
 	if c.tune != nil {
@@ -166,7 +179,9 @@ func (c *Cluster) TryRun(cfg cluster.Config) (*cluster.Node, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m.cfg, m.node, m.closed = cfg, node, make(chan struct{})
+	m.cfg = cfg
+	m.node = node
+	m.closed = make(chan struct{})
 	return node, nil
 }
 

@@ -96,7 +96,9 @@ func (c *Cluster) WaitEqual(t testing.TB) {
 			case err != nil:
 				return err
 			case first == "":
-				first, index, digest = id, i, d
+				first = id
+				index = i
+				digest = d
 			case i == index && !bytes.Equal(d[:], digest[:]):
 				t.Fatalf("%s and %s differ at log index %d", first, id, i)
 			case i != index:

@@ -93,7 +93,9 @@ func (d *SizedDisks) Fill(free uint64, ids ...string) {
 func StartOnSizedDisks(t *testing.T, n int, heartbeat time.Duration) (*Cluster, *SizedDisks) {
 	d := &SizedDisks{}
 	return Start(t, n, func(c *cluster.Config) {
-		c.Disk, c.Heartbeat, c.Election = d.Of(c.NodeID), heartbeat, heartbeat
+		c.Disk = d.Of(c.NodeID)
+		c.Heartbeat = heartbeat
+		c.Election = heartbeat
 	}), d
 }
 

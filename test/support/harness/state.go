@@ -33,7 +33,9 @@ func (c *Cluster) WaitReady(t *testing.T) {
 func (c *Cluster) WaitNewestCommands(t testing.TB) {
 	t.Helper()
 	for _, id := range c.Up() {
-		check.AwaitTrue(t, id+" uses the newest version of the command set", func() bool { return c.Node(id).Machine().Version() == fsm.Version })
+		check.AwaitTrue(t, id+" uses the newest version of the command set", func() bool {
+			return c.Node(id).Machine().Version() == fsm.Version
+		})
 	}
 }
 

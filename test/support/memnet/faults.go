@@ -39,7 +39,14 @@ func (n *Net) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, way := range n.links {
-		way.set(func(l *link) { l.cut, l.closed, l.mtu, l.delay, l.rate, l.loss = false, false, 0, 0, 0, 0 })
+		way.set(func(l *link) {
+			l.cut = false
+			l.closed = false
+			l.mtu = 0
+			l.delay = 0
+			l.rate = 0
+			l.loss = 0
+		})
 	}
 }
 

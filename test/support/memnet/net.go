@@ -22,8 +22,11 @@ type Net struct {
 // New returns a network without nodes or faults.
 func New() *Net {
 	return &Net{
-		listeners: map[string]*listener{}, links: map[[2]string]*link{}, conns: map[*conn]struct{}{},
-		down: map[string]bool{}, dials: map[[2]string]int{},
+		listeners: map[string]*listener{},
+		links:     map[[2]string]*link{},
+		conns:     map[*conn]struct{}{},
+		down:      map[string]bool{},
+		dials:     map[[2]string]int{},
 	}
 }
 

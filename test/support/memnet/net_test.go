@@ -29,14 +29,21 @@ func pair(t testing.TB, n *Net) (near, far net.Conn) {
 	if far, err = l.Accept(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { near.Close(); far.Close(); l.Close() })
+	t.Cleanup(func() {
+		near.Close()
+		far.Close()
+		l.Close()
+	})
 	return near, far
 }
 
 func TestConnIsANetConn(t *testing.T) {
 	nettest.TestConn(t, func() (c1, c2 net.Conn, stop func(), err error) {
 		c1, c2 = pair(t, New())
-		return c1, c2, func() { c1.Close(); c2.Close() }, nil
+		return c1, c2, func() {
+			c1.Close()
+			c2.Close()
+		}, nil
 	})
 }
 

@@ -265,7 +265,13 @@ func stillLeased(moves []move, last uint64) (all holdings) {
 		for _, g := range move.grants {
 			all = all.without(g)
 			if !move.released {
-				all = slices.Insert(all, all.at(g.Space, g.From), held{space: g.Space, from: g.From, to: g.From + g.Count, lease: &move, left: g.Count})
+				all = slices.Insert(all, all.at(g.Space, g.From), held{
+					space: g.Space,
+					from:  g.From,
+					to:    g.From + g.Count,
+					lease: &move,
+					left:  g.Count,
+				})
 			}
 		}
 	}

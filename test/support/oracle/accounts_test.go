@@ -44,8 +44,14 @@ func TestCheckAccounts(t *testing.T) {
 			l.add(reportOf(11))
 			return []Op{take(0, 1, "r", keys(l, 0, 10)...)}
 		}},
-		"nobody has them":       {"went to nobody", func(l *raftLog) []Op { l.add(reportOf(1000)); return nil }},
-		"somebody may have one": {"", func(l *raftLog) []Op { l.add(reportOf(1)); return []Op{unknown(req(0, 1, Op{Kind: Take, Count: 1}))} }},
+		"nobody has them": {"went to nobody", func(l *raftLog) []Op {
+			l.add(reportOf(1000))
+			return nil
+		}},
+		"somebody may have one": {"", func(l *raftLog) []Op {
+			l.add(reportOf(1))
+			return []Op{unknown(req(0, 1, Op{Kind: Take, Count: 1}))}
+		}},
 		"who was refused has none": {"went to nobody", func(l *raftLog) []Op {
 			l.add(reportOf(1))
 			return []Op{refused("busy", req(0, 1, Op{Kind: Take, Count: 1}))}
@@ -56,9 +62,18 @@ func TestCheckAccounts(t *testing.T) {
 			l.add(reportOf(1000))
 			return []Op{take(0, 1, "r", keys(l, 1500, 2000)...)}
 		}},
-		"an answer that was lost":         {"", func(l *raftLog) []Op { l.add(directOf(500)); return nil }},
-		"too many answers that were lost": {"a leader may lose", func(l *raftLog) []Op { l.add(directOf(1000), directOf(1000)); return nil }},
-		"more than a buffer holds":        {"a leader may lose", func(l *raftLog) []Op { l.add(leaseOf(2000)); return nil }},
+		"an answer that was lost": {"", func(l *raftLog) []Op {
+			l.add(directOf(500))
+			return nil
+		}},
+		"too many answers that were lost": {"a leader may lose", func(l *raftLog) []Op {
+			l.add(directOf(1000), directOf(1000))
+			return nil
+		}},
+		"more than a buffer holds": {"a leader may lose", func(l *raftLog) []Op {
+			l.add(leaseOf(2000))
+			return nil
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLog()
@@ -90,7 +105,9 @@ func TestCheckAccountsOfUnansweredKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rules := rules
-			rules.Buffer, rules.Unanswered, rules.Issued = 2500, c.unanswered, c.issued
+			rules.Buffer = 2500
+			rules.Unanswered = c.unanswered
+			rules.Issued = c.issued
 			expect(t, mustReplay(t, l).Check(history(), rules), c.want)
 		})
 	}

@@ -15,7 +15,10 @@ func drawn(n int) *History {
 	links := map[string]string{}
 	var names []string
 	serial := 0
-	key := func() string { serial++; return fmt.Sprintf("k%05d", serial) }
+	key := func() string {
+		serial++
+		return fmt.Sprintf("k%05d", serial)
+	}
 	for i := range n {
 		var op Op
 		name := ""

@@ -41,7 +41,9 @@ func Conserved(m *fsm.Machine, lostBound uint64) []Violation {
 			}
 			run := (*table)[0]
 			*table = (*table)[1:]
-			if run.From < next || run.From > next && next < row.HighWaterMark || table == &unused && run.To > row.HighWaterMark {
+			if run.From < next ||
+				run.From > next && next < row.HighWaterMark ||
+				table == &unused && run.To > row.HighWaterMark {
 				report("the rows up to %d are followed by %d to %d; generated are %d", next, run.From, run.To, row.HighWaterMark)
 				break
 			}

@@ -36,10 +36,18 @@ func TestConserved(t *testing.T) {
 			b.Delete(store.UnusedKeys, unusedRow(1000))
 			b.Put(store.UnusedKeys, unusedRow(1001), to(2000))
 		}},
-		"an overlap":       {"are followed by", func(b *store.Batch) { b.Put(store.UnusedKeys, unusedRow(999), to(1000)) }},
-		"above the mark":   {"are followed by", func(b *store.Batch) { b.Put(store.UnusedKeys, unusedRow(50_000_000_000), to(50_000_000_001)) }},
-		"the mark is high": {"generated are", func(b *store.Batch) { counters(b, func(r *pb.Keyspace) { r.HighWaterMark = 50_000_000_000 }) }},
-		"too many lost":    {"the buffers of the dead", func(b *store.Batch) { counters(b, func(r *pb.Keyspace) { r.Lost = 501 }) }},
+		"an overlap": {"are followed by", func(b *store.Batch) {
+			b.Put(store.UnusedKeys, unusedRow(999), to(1000))
+		}},
+		"above the mark": {"are followed by", func(b *store.Batch) {
+			b.Put(store.UnusedKeys, unusedRow(50_000_000_000), to(50_000_000_001))
+		}},
+		"the mark is high": {"generated are", func(b *store.Batch) {
+			counters(b, func(r *pb.Keyspace) { r.HighWaterMark = 50_000_000_000 })
+		}},
+		"too many lost": {"the buffers of the dead", func(b *store.Batch) {
+			counters(b, func(r *pb.Keyspace) { r.Lost = 501 })
+		}},
 		"more buffered than used": {"the buffers of the dead", func(b *store.Batch) {
 			counters(b, func(r *pb.Keyspace) { r.Lost, r.Buffered = 500, 600 })
 		}},

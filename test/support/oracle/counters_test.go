@@ -13,7 +13,17 @@ func reportOf(handedOut uint64) *pb.Command {
 }
 
 func TestSumOfCounters(t *testing.T) {
-	whole := Counters{Size: 255, Issued: 1, Left: 2, Returned: 4, Lost: 8, Burned: 16, Excluded: 32, Blocked: 64, Aliases: 128}
+	whole := Counters{
+		Size:     255,
+		Issued:   1,
+		Left:     2,
+		Returned: 4,
+		Lost:     8,
+		Burned:   16,
+		Excluded: 32,
+		Blocked:  64,
+		Aliases:  128,
+	}
 	for counters, want := range map[Counters]string{
 		whole:                         "",
 		{Size: 10, Left: 9}:           "the counters add up to 1 less than the size",
@@ -49,18 +59,38 @@ func TestCheckCounters(t *testing.T) {
 		more     []Op
 		counters Counters
 	}{
-		"true":                         {"", sameTerm, nil, Counters{Issued: 3, Buffered: 996, Excluded: 1}},
-		"one too many":                 {"too many keys count as issued", sameTerm, nil, Counters{Issued: 4, Buffered: 995, Excluded: 1}},
-		"one too few":                  {"too few keys count", sameTerm, nil, Counters{Issued: 2, Buffered: 997, Excluded: 1}},
-		"one burned key among doubts":  {"than the 999 that leases", sameTerm, unanswered, Counters{Issued: 4, Buffered: 996, Excluded: 1}},
+		"true": {"", sameTerm, nil, Counters{Issued: 3, Buffered: 996, Excluded: 1}},
+		"one too many": {"too many keys count as issued", sameTerm, nil, Counters{
+			Issued:   4,
+			Buffered: 995,
+			Excluded: 1,
+		}},
+		"one too few": {"too few keys count", sameTerm, nil, Counters{
+			Issued:   2,
+			Buffered: 997,
+			Excluded: 1,
+		}},
+		"one burned key among doubts": {"than the 999 that leases", sameTerm, unanswered, Counters{
+			Issued:   4,
+			Buffered: 996,
+			Excluded: 1,
+		}},
 		"the exclusion is not counted": {"1 keys were excluded", sameTerm, nil, Counters{Issued: 3, Buffered: 996}},
-		"it is counted twice":          {"1 keys were excluded", sameTerm, nil, Counters{Issued: 3, Buffered: 996, Excluded: 2}},
-		"the leader has died":          {"", nextTerm, nil, Counters{Issued: 3, Lost: 996, Excluded: 1}},
-		"before its last report":       {"", nextTerm, nil, Counters{Issued: 1, Lost: 998, Excluded: 1}},
-		"its buffer counts as left":    {"996 granted keys are neither", nextTerm, nil, Counters{Issued: 3, Excluded: 1}},
-		"its buffer counts as issued":  {"too many keys count as issued", nextTerm, nil, Counters{Issued: 999, Excluded: 1}},
-		"a caller may have some":       {"", nextTerm, unanswered, Counters{Issued: 503, Lost: 496, Excluded: 1}},
-		"but no more than it wanted":   {"too many keys count as issued", nextTerm, unanswered, Counters{Issued: 504, Lost: 495, Excluded: 1}},
+		"it is counted twice": {"1 keys were excluded", sameTerm, nil, Counters{
+			Issued:   3,
+			Buffered: 996,
+			Excluded: 2,
+		}},
+		"the leader has died":         {"", nextTerm, nil, Counters{Issued: 3, Lost: 996, Excluded: 1}},
+		"before its last report":      {"", nextTerm, nil, Counters{Issued: 1, Lost: 998, Excluded: 1}},
+		"its buffer counts as left":   {"996 granted keys are neither", nextTerm, nil, Counters{Issued: 3, Excluded: 1}},
+		"its buffer counts as issued": {"too many keys count as issued", nextTerm, nil, Counters{Issued: 999, Excluded: 1}},
+		"a caller may have some":      {"", nextTerm, unanswered, Counters{Issued: 503, Lost: 496, Excluded: 1}},
+		"but no more than it wanted": {"too many keys count as issued", nextTerm, unanswered, Counters{
+			Issued:   504,
+			Lost:     495,
+			Excluded: 1,
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			rules := rules

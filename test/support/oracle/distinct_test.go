@@ -32,7 +32,11 @@ func TestDistinctKeys(t *testing.T) {
 		{"returned twice", "", []Op{take(0, 1, "r", "a"), giveBack(2, 3, "r", "a"), take(26*hour, 26*hour+1, "s", "a"), giveBack(26*hour+2, 26*hour+3, "s", "a"), take(52*hour, 52*hour+1, "t", "a")}},
 		{"an alias after the rest", "", []Op{take(0, 1, "r", "a"), giveBack(2, 3, "r", "a"), alias(26*hour, 26*hour+1, "a", "u")}},
 
-		{"fewer keys than asked for", "1 keys for", []Op{func() Op { op := take(0, 1, "r", "a"); op.Count = 2; return op }()}},
+		{"fewer keys than asked for", "1 keys for", []Op{func() Op {
+			op := take(0, 1, "r", "a")
+			op.Count = 2
+			return op
+		}()}},
 		{"a link without a key", "no key for", []Op{generated(0, 1, "", "u")}},
 	})
 }

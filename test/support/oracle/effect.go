@@ -136,7 +136,9 @@ func requests(ops []Op, r Rules) [][]*Op {
 		key := op.Idempotency + "\x00" + op.body()
 		if known := groups[key]; len(known) > 0 {
 			at := known[len(known)-1]
-			if same := slices.IndexFunc(known, func(at int) bool { return bestOf(all[at]).Index == op.Index }); op.Replayed && op.Index != 0 && same >= 0 {
+			if same := slices.IndexFunc(known, func(at int) bool {
+				return bestOf(all[at]).Index == op.Index
+			}); op.Replayed && op.Index != 0 && same >= 0 {
 				at = known[same]
 			}
 			// Once a restore has undone the answer, another try is a new request.

@@ -70,15 +70,30 @@ func refused(code string, op Op) Op {
 
 func missing(op Op) Op { return refused("link_not_found", op) }
 
-func local(op Op) Op { op.Level = LevelLocal; return op }
+func local(op Op) Op {
+	op.Level = LevelLocal
+	return op
+}
 
-func under(key string, op Op) Op { op.Idempotency = key; return op }
+func under(key string, op Op) Op {
+	op.Idempotency = key
+	return op
+}
 
-func replayed(op Op) Op { op.Replayed = true; return op }
+func replayed(op Op) Op {
+	op.Replayed = true
+	return op
+}
 
-func at(node string, client int, op Op) Op { op.Node, op.Client = node, client; return op }
+func at(node string, client int, op Op) Op {
+	op.Node, op.Client = node, client
+	return op
+}
 
-func index(i uint64, op Op) Op { op.Index = i; return op }
+func index(i uint64, op Op) Op {
+	op.Index = i
+	return op
+}
 
 func history(ops ...Op) *History {
 	h := &History{}

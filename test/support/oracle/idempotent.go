@@ -36,7 +36,9 @@ func Idempotent(h *History, r Rules) []Violation {
 				report("a replay of nothing: %v", op)
 			}
 			for _, other := range answered {
-				if difference := differ(other, op); difference != "" && r.remembered(other, op) && !undoneBetween(ops, other, op) {
+				if difference := differ(other, op); difference != "" &&
+					r.remembered(other, op) &&
+					!undoneBetween(ops, other, op) {
 					report("%s: %v, and %v", difference, other, op)
 				}
 			}
@@ -70,7 +72,10 @@ func differ(a, b *Op) string {
 		return "two different requests under one key were answered"
 	case a.Outcome != b.Outcome || a.Code != b.Code || a.Status != b.Status:
 		return "two outcomes"
-	case a.GotKey != b.GotKey || a.GotURL != b.GotURL || a.GotReceipt != b.GotReceipt || !slices.Equal(a.GotKeys, b.GotKeys):
+	case a.GotKey != b.GotKey ||
+		a.GotURL != b.GotURL ||
+		a.GotReceipt != b.GotReceipt ||
+		!slices.Equal(a.GotKeys, b.GotKeys):
 		return "two answers"
 	case a.Index != b.Index:
 		return "two log indexes"

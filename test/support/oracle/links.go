@@ -53,7 +53,9 @@ func (p *past) at(key string, moment *effect, restores []*effect) urls {
 		p.links[key].since(nil, moment, urls{"": true}, possible)
 	}
 	for i, last := range restores {
-		if last.after(moment) || slices.ContainsFunc(restores, func(r *effect) bool { return r.later(last) && r.before(moment) }) {
+		if last.after(moment) || slices.ContainsFunc(restores, func(r *effect) bool {
+			return r.later(last) && r.before(moment)
+		}) {
 			continue
 		}
 		others := slices.Delete(slices.Clone(restores), i, i+1) // a backup is older than what is restored from it

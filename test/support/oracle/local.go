@@ -92,7 +92,11 @@ func (w writes) ownBefore(read *effect) *effect {
 func (p *past) currentSince(own, read *effect) bool {
 	for _, e := range p.links[read.Key] {
 		between := func(r *effect) bool { return !r.later(e) && p.revives(r, own, read) }
-		if e.Kind != Delete && e.URL == read.GotURL && e.from <= read.to && !own.later(e) && (own.Kind != Delete || slices.ContainsFunc(p.restores, between)) {
+		if e.Kind != Delete &&
+			e.URL == read.GotURL &&
+			e.from <= read.to &&
+			!own.later(e) &&
+			(own.Kind != Delete || slices.ContainsFunc(p.restores, between)) {
 			return true
 		}
 	}

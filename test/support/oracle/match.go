@@ -30,7 +30,9 @@ func signature(c *pb.Command) string {
 	case *pb.Command_RestoreBackup:
 		o.Kind = Restore
 	case *pb.Command_ExcludeKeys:
-		o.Kind, o.Keyspace, o.Keys = Exclude, op.ExcludeKeys.Keyspace, op.ExcludeKeys.Keys
+		o.Kind = Exclude
+		o.Keyspace = op.ExcludeKeys.Keyspace
+		o.Keys = op.ExcludeKeys.Keys
 	case *pb.Command_Lease, *pb.Command_TakeCodes:
 		if o.Idempotency == "" {
 			return "" // into a buffer, or straight out of the log
@@ -83,7 +85,11 @@ func (r *Replayed) match(h *History, rules Rules) *matching {
 	m := &matching{Replayed: r, done: map[*Op]placed{}, undone: map[*Op]bool{}}
 	asked := map[string][][]*Op{} // by signature; the tries of a request are together
 	for _, tries := range requests(h.Ops(), rules) {
-		if first := tries[0]; first.Kind != Get && first.Kind != Redirect && first.Kind != Backup && first.Kind != Recover && (first.Kind != Take || first.Idempotency != "") {
+		if first := tries[0]; first.Kind != Get &&
+			first.Kind != Redirect &&
+			first.Kind != Backup &&
+			first.Kind != Recover &&
+			(first.Kind != Take || first.Idempotency != "") {
 			asked[first.signature()] = append(asked[first.signature()], tries)
 		}
 	}

@@ -54,29 +54,66 @@ func TestCheck(t *testing.T) {
 		want   string
 		change func(ops map[string]*Op)
 	}{
-		"as it was":                            {"", func(map[string]*Op) {}},
-		"nobody knows":                         {"", func(ops map[string]*Op) { lose(ops, "x", "generated", "taken", "update", "return", "delete") }},
-		"nobody knows of those that were not":  {"", func(ops map[string]*Op) { lose(ops, "taken x", "nil"); put(ops, unknown(update(8, 9, "x", "w"))) }},
+		"as it was": {"", func(map[string]*Op) {}},
+		"nobody knows": {"", func(ops map[string]*Op) {
+			lose(ops, "x", "generated", "taken", "update", "return", "delete")
+		}},
+		"nobody knows of those that were not": {"", func(ops map[string]*Op) {
+			lose(ops, "taken x", "nil")
+			put(ops, unknown(update(8, 9, "x", "w")))
+		}},
 		"at the same time, in the other order": {"", func(ops map[string]*Op) { ops["update"].Call = 1 * ms }},
-		"told with no index":                   {"", func(ops map[string]*Op) { ops["x"].Index, ops["generated"].Index, ops["update"].Index = 0, 0, 0 }},
+		"told with no index": {"", func(ops map[string]*Op) {
+			ops["x"].Index = 0
+			ops["generated"].Index = 0
+			ops["update"].Index = 0
+		}},
 
-		"a link that is not in the log":      {"acknowledged, but not", func(ops map[string]*Op) { put(ops, index(12, alias(18, 19, "z", "u"))) }},
-		"another index":                      {"acknowledged, but not", func(ops map[string]*Op) { ops["x"].Index = 5 }},
-		"in an earlier entry of the batch":   {"", func(ops map[string]*Op) { ops["x"].Index, ops["x"].UpTo = 0, 5 }},
-		"beyond the batch":                   {"acknowledged, but not", func(ops map[string]*Op) { ops["x"].Index, ops["x"].UpTo = 0, 3 }},
-		"another URL":                        {"acknowledged, but not", func(ops map[string]*Op) { ops["update"].URL = "w" }},
-		"another key":                        {"acknowledged, but not", func(ops map[string]*Op) { ops["generated"].GotKey = l.key(101) }},
-		"another URL in the answer":          {"acknowledged, but not", func(ops map[string]*Op) { ops["x"].GotURL = "U" }},
-		"one effect for two":                 {"there for another request", func(ops map[string]*Op) { put(ops, index(4, alias(2, 3, "x", "u"))) }},
-		"one effect for two, with no index":  {"there for another request", func(ops map[string]*Op) { ops["x"].Index = 0; put(ops, alias(2, 3, "x", "u")) }},
-		"a replay is no effect of its own":   {"acknowledged, but not", func(ops map[string]*Op) { lose(ops, "again"); ops["y"].Index = 10 }},
-		"refused, and done":                  {"told otherwise", func(ops map[string]*Op) { *ops["delete"] = refused("busy", *ops["delete"]) }},
-		"not found, and done":                {"told otherwise", func(ops map[string]*Op) { *ops["update"] = missing(*ops["update"]) }},
-		"nobody asked":                       {"nobody asked", func(ops map[string]*Op) { delete(ops, "return") }},
-		"asked for under another key":        {"nobody asked", func(ops map[string]*Op) { ops["y"].Idempotency, ops["again"].Idempotency = "l", "l" }},
-		"a key that was never leased":        {"was never leased", func(ops map[string]*Op) { ops["take"].GotKeys[0] = l.key(1000) }},
-		"no key at all":                      {"is no key", func(ops map[string]*Op) { ops["take"].GotKeys[0] = "no" }},
-		"the log was earlier than the times": {"later in the log", func(ops map[string]*Op) { ops["delete"].Call, ops["delete"].Return = 6*ms, 7*ms }},
+		"a link that is not in the log": {"acknowledged, but not", func(ops map[string]*Op) {
+			put(ops, index(12, alias(18, 19, "z", "u")))
+		}},
+		"another index":                    {"acknowledged, but not", func(ops map[string]*Op) { ops["x"].Index = 5 }},
+		"in an earlier entry of the batch": {"", func(ops map[string]*Op) { ops["x"].Index, ops["x"].UpTo = 0, 5 }},
+		"beyond the batch": {"acknowledged, but not", func(ops map[string]*Op) {
+			ops["x"].Index, ops["x"].UpTo = 0, 3
+		}},
+		"another URL": {"acknowledged, but not", func(ops map[string]*Op) {
+			ops["update"].URL = "w"
+		}},
+		"another key": {"acknowledged, but not", func(ops map[string]*Op) {
+			ops["generated"].GotKey = l.key(101)
+		}},
+		"another URL in the answer": {"acknowledged, but not", func(ops map[string]*Op) {
+			ops["x"].GotURL = "U"
+		}},
+		"one effect for two": {"there for another request", func(ops map[string]*Op) {
+			put(ops, index(4, alias(2, 3, "x", "u")))
+		}},
+		"one effect for two, with no index": {"there for another request", func(ops map[string]*Op) {
+			ops["x"].Index = 0
+			put(ops, alias(2, 3, "x", "u"))
+		}},
+		"a replay is no effect of its own": {"acknowledged, but not", func(ops map[string]*Op) {
+			lose(ops, "again")
+			ops["y"].Index = 10
+		}},
+		"refused, and done": {"told otherwise", func(ops map[string]*Op) {
+			*ops["delete"] = refused("busy", *ops["delete"])
+		}},
+		"not found, and done": {"told otherwise", func(ops map[string]*Op) {
+			*ops["update"] = missing(*ops["update"])
+		}},
+		"nobody asked": {"nobody asked", func(ops map[string]*Op) { delete(ops, "return") }},
+		"asked for under another key": {"nobody asked", func(ops map[string]*Op) {
+			ops["y"].Idempotency, ops["again"].Idempotency = "l", "l"
+		}},
+		"a key that was never leased": {"was never leased", func(ops map[string]*Op) {
+			ops["take"].GotKeys[0] = l.key(1000)
+		}},
+		"no key at all": {"is no key", func(ops map[string]*Op) { ops["take"].GotKeys[0] = "no" }},
+		"the log was earlier than the times": {"later in the log", func(ops map[string]*Op) {
+			ops["delete"].Call, ops["delete"].Return = 6*ms, 7*ms
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			expect(t, state.Check(history(run(c.change)...), rules), c.want)
@@ -240,7 +277,10 @@ func TestCheckFromTheMiddle(t *testing.T) {
 	stateAt(t, l, 6, &stream)
 	r, found := Replay(l.entries, &stream)
 	expect(t, found, "")
-	tail := []Op{index(7, update(8, 9, "x", "v")), unknown(giveBack(10, 11, func() string { _, text := receipt(0, 10); return text }(), l.key(3), l.key(4))),
+	tail := []Op{index(7, update(8, 9, "x", "v")), unknown(giveBack(10, 11, func() string {
+		_, text := receipt(0, 10)
+		return text
+	}(), l.key(3), l.key(4))),
 		index(9, under("k", alias(12, 13, "y", "u"))), index(11, remove(16, 17, "x"))}
 	earlier := []Op{index(4, alias(2, 3, "x", "u")), unknown(generated(4, 5, "", "g")), unknown(taken(6, 7, l.key(0), "t")), take(0, 1, "r", l.key(0))}
 	h := history(append(earlier, tail...)...)

@@ -62,7 +62,15 @@ func (r *Replayed) Survived(h *History, at Recovery) *History {
 
 	for name, lost := range s.lost {
 		slices.Sort(lost)
-		op := Op{Kind: Recover, GotKeys: slices.Compact(lost), Index: at.Index, Call: at.At, Return: at.At, Began: at.Began, Ended: at.Ended}
+		op := Op{
+			Kind:    Recover,
+			GotKeys: slices.Compact(lost),
+			Index:   at.Index,
+			Call:    at.At,
+			Return:  at.At,
+			Began:   at.Began,
+			Ended:   at.Ended,
+		}
 		if name != fsm.DefaultKeyspace {
 			op.Keyspace, op.Standalone = name, true
 		}
@@ -105,8 +113,16 @@ func (s *survival) take(op Op) {
 	case op.generated() && op.Outcome == OK:
 		s.lost[op.space()] = append(s.lost[op.space()], op.GotKey)
 	}
-	op.Outcome, op.Code, op.Status, op.Replayed, op.Index, op.UpTo = Unknown, "", 0, false, 0, 0
-	op.GotKeys, op.GotReceipt, op.GotKey, op.GotURL = nil, "", "", ""
+	op.Outcome = Unknown
+	op.Code = ""
+	op.Status = 0
+	op.Replayed = false
+	op.Index = 0
+	op.UpTo = 0
+	op.GotKeys = nil
+	op.GotReceipt = ""
+	op.GotKey = ""
+	op.GotURL = ""
 	s.Record(op)
 }
 
@@ -126,7 +142,11 @@ func (s *survival) keys(op Op) {
 	// The record has no Idempotency-Key, so that of a replay would look like a second Take.
 	if id := (loggedTake{op.Idempotency, op.Index}); len(kept) > 0 && !s.taken[id] {
 		s.taken[id] = op.Idempotency != ""
-		op.Count, op.GotKeys, op.Idempotency, op.Replayed, op.Index = len(kept), kept, "", false, 0
+		op.Count = len(kept)
+		op.GotKeys = kept
+		op.Idempotency = ""
+		op.Replayed = false
+		op.Index = 0
 		s.Record(op)
 	}
 }

@@ -12,7 +12,11 @@ func TestRecovery(t *testing.T) {
 	l := newLog()
 	l.add(createOf("x", "u"))      // 4
 	l.add(l.generatedOf(100, "g")) // 5
-	l.add(&pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Version: fsm.Version}}})
+	l.add(&pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
+		Node:    &pb.Node{Id: "n1"},
+		Grow:    true,
+		Version: fsm.Version,
+	}}})
 	l.add(createOf("y", "again")) // 7
 	l.add(takenOf(l.key(0), "t")) // 8
 	state := mustReplay(t, l)
@@ -72,7 +76,11 @@ func TestAccountsOfALeaseThatOnlyTheSurvivorHad(t *testing.T) {
 	}
 	l := newLog()
 	l.add(lease()) // 4
-	l.add(&pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Version: fsm.Version}}})
+	l.add(&pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
+		Node:    &pb.Node{Id: "n1"},
+		Grow:    true,
+		Version: fsm.Version,
+	}}})
 	l.add(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 2}}})
 	l.add(lease()) // 7
 	state := mustReplay(t, l)

@@ -156,7 +156,8 @@ func (r *Replayed) count() {
 		for _, exclusions := range s.Row.Tally.GetExclusions() {
 			excluded[name] += exclusions.Ahead
 		}
-		if left[name] += s.Perm.Size() - s.Row.Used; s.Row.GetGrow() || s.Row.Grow == nil && name == fsm.DefaultKeyspace {
+		if left[name] += s.Perm.Size() - s.Row.Used; s.Row.GetGrow() ||
+			s.Row.Grow == nil && name == fsm.DefaultKeyspace {
 			left[name] = math.MaxUint64
 		}
 	}

@@ -36,7 +36,11 @@ func newLogOf(alphabet string) *raftLog {
 	l := &raftLog{term: 2, leader: "n1"}
 	space := &pb.Keyspace{Name: "default", Alphabet: alphabet, Length: 6, PermutationKey: bytes.Repeat([]byte{3}, 32)}
 	l.perm, _ = keyspace.NewPermutation(keyspace.Space{Alphabet: space.Alphabet, Length: 6}, space.PermutationKey)
-	l.add(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "test", ReceiptSecret: secret, Keyspaces: []*pb.Keyspace{space}}}})
+	l.add(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
+		ClusterId:     "test",
+		ReceiptSecret: secret,
+		Keyspaces:     []*pb.Keyspace{space},
+	}}})
 	l.add(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 10_000_000}}})
 	l.add(leaseOf(1000)) // the leader's buffer: lease 1, positions 0 to 999
 	return l
@@ -77,7 +81,11 @@ func (l *raftLog) generatedOf(pos uint64, url string) *pb.Command {
 }
 
 func takenOf(key, url string) *pb.Command {
-	return &pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{TakenKey: key, Link: &pb.Link{Url: url}, BufferedTo: 1 << 62}}}
+	return &pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{
+		TakenKey:   key,
+		Link:       &pb.Link{Url: url},
+		BufferedTo: 1 << 62,
+	}}}
 }
 
 func updateOf(key, url string) *pb.Command {
@@ -89,7 +97,11 @@ func deleteOf(key string) *pb.Command {
 }
 
 func releaseOf(from, count uint64) *pb.Command {
-	return &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Grants: []*pb.Grant{{Lease: 1, From: from, Count: count}}}}}
+	return &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Grants: []*pb.Grant{{
+		Lease: 1,
+		From:  from,
+		Count: count,
+	}}}}}
 }
 
 // receipt proves positions [from, from+count) of the leader's first lease.

@@ -30,7 +30,9 @@ func (r *Replayed) Check(h *History, rules Rules) []Violation {
 func (m *matching) exhausted(h *History) {
 	ops := h.Ops()
 	for i := range ops {
-		if op := &ops[i]; op.Code == "keyspace_exhausted" && uint64(max(op.Count, 1)) <= m.left[op.space()] && m.first == 0 {
+		if op := &ops[i]; op.Code == "keyspace_exhausted" &&
+			uint64(max(op.Count, 1)) <= m.left[op.space()] &&
+			m.first == 0 {
 			m.report("at least %d keys were left at any time: %v", m.left[op.space()], op)
 		}
 	}
@@ -40,7 +42,9 @@ func (m *matching) exhausted(h *History) {
 func (m *matching) takes(h *History) {
 	returned := returns(h.Ops())
 	for _, leases := range m.leases {
-		slices.SortFunc(leases, func(a, b *pb.Grant) int { return cmp.Or(cmp.Compare(a.Space, b.Space), cmp.Compare(a.From, b.From)) })
+		slices.SortFunc(leases, func(a, b *pb.Grant) int {
+			return cmp.Or(cmp.Compare(a.Space, b.Space), cmp.Compare(a.From, b.From))
+		})
 	}
 	for i := range h.Ops() {
 		op := &h.Ops()[i]
@@ -144,7 +148,9 @@ func (t timeline) before(index uint64) int64 {
 
 // after is when index was passed at the latest.
 func (t timeline) after(index uint64) int64 {
-	at, _ := slices.BinarySearchFunc(t, index+1, func(e *timed, index uint64) int { return cmp.Compare(e.Index, index) })
+	at, _ := slices.BinarySearchFunc(t, index+1, func(e *timed, index uint64) int {
+		return cmp.Compare(e.Index, index)
+	})
 	if at == len(t) {
 		return never
 	}
@@ -164,7 +170,9 @@ func (r *Replayed) Resolve(h *History, rules Rules) *History {
 			op.Outcome, op.Code = Refused, "not in the log"
 		}
 		if place, ok := m.done[&ops[i]]; ok {
-			op.Outcome, op.Code, op.Index = OK, "", place.index
+			op.Outcome = OK
+			op.Code = ""
+			op.Index = place.index
 			op.GotKey, op.GotURL = place.result.Key, place.result.Link.GetUrl()
 			op.during(max(place.from, t.before(place.index)), t.after(place.index))
 		}

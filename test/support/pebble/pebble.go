@@ -83,7 +83,13 @@ func Start(tb testing.TB, lifetime time.Duration) *CA {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	ca := &CA{tb: tb, HTTP: newBalancer(tb), HTTPS: newBalancer(tb), Roots: x509.NewCertPool(), unknown: map[string]bool{}}
+	ca := &CA{
+		tb:      tb,
+		HTTP:    newBalancer(tb),
+		HTTPS:   newBalancer(tb),
+		Roots:   x509.NewCertPool(),
+		unknown: map[string]bool{},
+	}
 	api, management := ports.Reserve(tb), ports.Reserve(tb)
 	front := ca.startFront(api)
 	key, err := x509.MarshalPKCS8PrivateKey(front.TLS.Certificates[0].PrivateKey)
@@ -238,7 +244,9 @@ func (ca *CA) Client(addr string) *http.Client {
 		Timeout:       check.Patience,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			TLSClientConfig: &tls.Config{RootCAs: ca.Roots}, DisableKeepAlives: true, ForceAttemptHTTP2: true,
+			TLSClientConfig:   &tls.Config{RootCAs: ca.Roots},
+			DisableKeepAlives: true,
+			ForceAttemptHTTP2: true,
 			DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
 				return new(net.Dialer).DialContext(ctx, network, addr)
 			},

@@ -201,8 +201,15 @@ func (c *Cluster) place(ids []string) {
 			}
 		}
 		c.Nodes = append(c.Nodes, &Node{
-			cluster: c, ID: id, IP: host.IP, prefix: host.Prefix, Dir: filepath.Join(c.Dir, id), Output: &Output{},
-			URL: fmt.Sprintf("%s://%s:%d", scheme, host.IP, web), Addr: fmt.Sprintf("%s:%d", host.IP, peer), DebugAddr: debug,
+			cluster:   c,
+			ID:        id,
+			IP:        host.IP,
+			prefix:    host.Prefix,
+			Dir:       filepath.Join(c.Dir, id),
+			Output:    &Output{},
+			URL:       fmt.Sprintf("%s://%s:%d", scheme, host.IP, web),
+			Addr:      fmt.Sprintf("%s:%d", host.IP, peer),
+			DebugAddr: debug,
 		})
 	}
 }

@@ -65,6 +65,7 @@ func (c *Cluster) awaitCommands() {
 	Until(c.tb, check.Patience, func() (bool, string) {
 		s, err := c.statusAt(c.Nodes[0])
 		differs := func(m member) bool { return m.Commands != s.Commands }
-		return err == errNoToken || err == nil && !slices.ContainsFunc(s.Nodes, differs), fmt.Sprintf("an old command set: %+v, %v", s, err)
+		return err == errNoToken ||
+			err == nil && !slices.ContainsFunc(s.Nodes, differs), fmt.Sprintf("an old command set: %+v, %v", s, err)
 	})
 }

@@ -32,7 +32,9 @@ func Check(t *testing.T, path, text string) {
 // without returns the lines of text that other lacks.
 func without(text, other string) string {
 	others := strings.SplitAfter(other, "\n")
-	return strings.Join(slices.DeleteFunc(strings.SplitAfter(text, "\n"), func(line string) bool { return slices.Contains(others, line) }), "")
+	return strings.Join(slices.DeleteFunc(strings.SplitAfter(text, "\n"), func(line string) bool {
+		return slices.Contains(others, line)
+	}), "")
 }
 
 var markup = strings.NewReplacer("|", `\|`, "*", `\*`, "<", `\<`, "\n", " ")

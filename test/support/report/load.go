@@ -36,7 +36,9 @@ func Load(dir string) (Results, error) {
 	}
 	names := slices.Clone(parts)
 	for _, file := range files {
-		if name := strings.TrimSuffix(filepath.Base(file), ".json"); name != "mutants" && name != "mutants-sim" && !slices.Contains(names, name) {
+		if name := strings.TrimSuffix(filepath.Base(file), ".json"); name != "mutants" &&
+			name != "mutants-sim" &&
+			!slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -13,9 +13,20 @@ import (
 var pageText string
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"number": number[int], "big": number[uint64], "ms": ms, "length": length, "ranges": ranges, "counts": counts,
-	"total": total, "spreads": spreads, "bound": bound, "title": title, "caught": caught, "what": what, "command": command,
-	"day": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") },
+	"number":  number[int],
+	"big":     number[uint64],
+	"ms":      ms,
+	"length":  length,
+	"ranges":  ranges,
+	"counts":  counts,
+	"total":   total,
+	"spreads": spreads,
+	"bound":   bound,
+	"title":   title,
+	"caught":  caught,
+	"what":    what,
+	"command": command,
+	"day":     func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") },
 }).Parse(pageText))
 
 // Render writes the results as one self-contained HTML page.

@@ -21,7 +21,10 @@ func rendered(t *testing.T, results map[string]any) string {
 			t.Fatal(err)
 		}
 	}
-	if err := SavePage("some-sample", func(w io.Writer) error { _, err := io.WriteString(w, sample); return err }); err != nil {
+	if err := SavePage("some-sample", func(w io.Writer) error {
+		_, err := io.WriteString(w, sample)
+		return err
+	}); err != nil {
 		t.Fatal(err)
 	}
 	loaded, err := Load(Dir())
@@ -38,10 +41,25 @@ func rendered(t *testing.T, results map[string]any) string {
 const sample = `<!doctype html><html lang="en"><script>if (1 < 2 && "a") document.title = 'x &lt; y'</script></html>`
 
 func aRun(change func(*Run)) Run {
-	r := Run{Part: "sim", Version: "v1-test", Seconds: 90, Virtual: 7200, Seeds: []uint64{3, 1, 2, 9}, Nodes: 3,
-		Operations: map[string]int{"take": 1234, "create": 5}, Outcomes: map[string]int{"ok": 1200}, Faults: map[string]int{"kill": 500, "cut": 100},
-		Deaths: 500, Skipped: map[string]string{"disk full": "needs <root>"}, Recoveries: []float64{1, 2, 3, 4, 5, 6, 7, 800},
-		Keys: 98765, Links: 4321, LostKeys: 77, LostBound: 88, Checks: map[string]int{"distinct keys": 55}}
+	r := Run{
+		Part:       "sim",
+		Version:    "v1-test",
+		Seconds:    90,
+		Virtual:    7200,
+		Seeds:      []uint64{3, 1, 2, 9},
+		Nodes:      3,
+		Operations: map[string]int{"take": 1234, "create": 5},
+		Outcomes:   map[string]int{"ok": 1200},
+		Faults:     map[string]int{"kill": 500, "cut": 100},
+		Deaths:     500,
+		Skipped:    map[string]string{"disk full": "needs <root>"},
+		Recoveries: []float64{1, 2, 3, 4, 5, 6, 7, 800},
+		Keys:       98765,
+		Links:      4321,
+		LostKeys:   77,
+		LostBound:  88,
+		Checks:     map[string]int{"distinct keys": 55},
+	}
 	if change != nil {
 		change(&r)
 	}
@@ -61,7 +79,8 @@ func expectPage(t *testing.T, page string, want, not []string) {
 			t.Errorf("the page contains %q", n)
 		}
 	}
-	if found := regexp.MustCompile(`(src|href)="(https?:)?//[^"]*"|@import`).FindAllString(text, -1); len(found) > 1 || len(found) == 1 && !strings.Contains(found[0], "porcupine") {
+	if found := regexp.MustCompile(`(src|href)="(https?:)?//[^"]*"|@import`).FindAllString(text, -1); len(found) > 1 ||
+		len(found) == 1 && !strings.Contains(found[0], "porcupine") {
 		t.Errorf("the page loads external resources: %q", found)
 	}
 }
@@ -69,7 +88,13 @@ func expectPage(t *testing.T, page string, want, not []string) {
 func TestPage(t *testing.T) {
 	page := rendered(t, map[string]any{"sim": aRun(nil), "own": aRun(func(r *Run) { r.Part = "" }),
 		"mutants-sim": []Mutant{{Name: "m3", Caught: true, By: "replay", Seed: "17"}, {Name: "m4"}, {Name: "m5"}},
-		"mutants":     []Mutant{{Name: "m1", Bug: "left out", Caught: true, By: "sim", Seconds: 3}, {Name: "m2", Bug: "the other"}}})
+		"mutants": []Mutant{{
+			Name:    "m1",
+			Bug:     "left out",
+			Caught:  true,
+			By:      "sim",
+			Seconds: 3,
+		}, {Name: "m2", Bug: "the other"}}})
 	expectPage(t, page, []string{
 		"No violation in 1,200 faults", "fewer than 0.25 percent", "(3 / 1,200)", "from this part alone: 0.5 percent",
 		"Simulation in virtual time", ">own<", "v1-test", "1 min 30 s", "2 h 0 min", "1–3, 9", ">1,234<", ">98,765<", ">77<", ">88<", "distinct keys",
@@ -133,7 +158,8 @@ func TestHistogram(t *testing.T) {
 			}
 		}
 		marks := regexp.MustCompile(`class="mark" x1="([0-9.]+)"`).FindAllStringSubmatch(drawn, -1)
-		if longest, _ := strconv.ParseFloat(marks[2][1], 64); longest < last-0.2 || longest > last+float64(plotWidth)/float64(bars) {
+		if longest, _ := strconv.ParseFloat(marks[2][1], 64); longest < last-0.2 ||
+			longest > last+float64(plotWidth)/float64(bars) {
 			t.Errorf("%v: the longest is marked at %v, the last bar begins at %v", times, longest, last)
 		}
 		if strings.Contains(drawn, "NaN") || strings.Contains(drawn, "Inf") {

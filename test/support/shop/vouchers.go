@@ -132,7 +132,10 @@ func (s *Shop) verify(v *voucher) error {
 		return err
 	}
 	missing := slices.ContainsFunc(v.redeemed, func(r redemption) bool { return !slices.Contains(got.Redemptions, r) })
-	if got.State != v.state() || !v.revoked && got.UsesLeft != v.uses-len(v.redeemed) || missing || len(got.Redemptions) != len(v.redeemed) {
+	if got.State != v.state() ||
+		!v.revoked && got.UsesLeft != v.uses-len(v.redeemed) ||
+		missing ||
+		len(got.Redemptions) != len(v.redeemed) {
 		return a.wrong(*v)
 	}
 	return nil

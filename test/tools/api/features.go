@@ -56,7 +56,9 @@ func publicPackages() (packages []*types.Package, err error) {
 			paths, compiled[path] = append(paths, path), file
 		}
 	}
-	reader := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) })
+	reader := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		return os.Open(compiled[path])
+	})
 	for _, path := range paths {
 		pkg, err := reader.Import(path)
 		if err != nil {
@@ -82,7 +84,9 @@ func (n typeNames) noteAlias(o types.Object) {
 	if _, ok := o.(*types.TypeName); !ok {
 		return
 	}
-	if t, ok := types.Unalias(o.Type()).(*types.Named); ok && t.Obj().Pkg() != nil && strings.HasPrefix(t.Obj().Pkg().Path(), o.Pkg().Path()+"/internal/") {
+	if t, ok := types.Unalias(o.Type()).(*types.Named); ok &&
+		t.Obj().Pkg() != nil &&
+		strings.HasPrefix(t.Obj().Pkg().Path(), o.Pkg().Path()+"/internal/") {
 		n[nameOf(t.Obj())] = nameOf(o)
 	}
 }

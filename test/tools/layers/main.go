@@ -92,7 +92,9 @@ func readDiagram(page string) map[string]int {
 
 // supportsTests reports whether only tests may import a package.
 func supportsTests(name string) bool {
-	return strings.HasPrefix(name, "test/") || strings.HasSuffix(name, "test") || strings.HasPrefix(path.Base(name), "fake")
+	return strings.HasPrefix(name, "test/") ||
+		strings.HasSuffix(name, "test") ||
+		strings.HasPrefix(path.Base(name), "fake")
 }
 
 func check(rows map[string]int, packages []pkg) (faults []string) {

@@ -106,7 +106,10 @@ func (b bug) try(trials []trial, limit time.Duration, c *controls) (report.Mutan
 			return m, err
 		}
 		if m.Caught, err = c.confirm(t, o); m.Caught || err != nil {
-			m.By, m.Seed, m.Deaths, m.Violation = o.by, o.seed, o.deaths, o.text
+			m.By = o.by
+			m.Seed = o.seed
+			m.Deaths = o.deaths
+			m.Violation = o.text
 			return m, err
 		}
 	}

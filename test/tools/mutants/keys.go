@@ -2,25 +2,48 @@ package main
 
 // keys are bugs in exclusions and standalone key spaces (P1), and in the counters (P14).
 var keys = []bug{
-	{name: "lease-ignores-exclusions", words: "a lease grants excluded keys",
+	{
+		name:    "lease-ignores-exclusions",
+		words:   "a lease grants excluded keys",
 		edits:   []edit{{"fsm/internal/core/keytable/sift.go", "(s.blocklist != nil || s.exclusions() != nil)", "s.blocklist != nil"}},
-		profile: "graceful"},
-	{name: "exclusion-keeps-buffer", words: "excluded keys stay in the leader's buffer",
+		profile: "graceful",
+	},
+	{
+		name:    "exclusion-keeps-buffer",
+		words:   "excluded keys stay in the leader's buffer",
 		edits:   []edit{{"cluster/internal/core/issuer/giveback.go", "	if is.holdsAny(b, space, keys) {\n", "	if false {\n"}},
-		profile: "graceful"},
-	{name: "maybe-issued-dropped", words: "the front end does not say which excluded keys may have been issued",
+		profile: "graceful",
+	},
+	{
+		name:    "maybe-issued-dropped",
+		words:   "the front end does not say which excluded keys may have been issued",
 		edits:   []edit{{"httpapi/internal/core/keys/exclude.go", "respond.List(report.MaybeIssued,", "respond.List(report.MaybeIssued[:0],"}},
-		profile: "graceful"},
-	{name: "standalone-ignores-name", words: "two standalone key spaces of one form issue the same sequence",
+		profile: "graceful",
+	},
+	{
+		name:    "standalone-ignores-name",
+		words:   "two standalone key spaces of one form issue the same sequence",
 		edits:   []edit{{"fsm/internal/core/keytable/create.go", "		fmt.Fprintf(mac, \" %s\", row.Name)\n", ""}},
-		profile: "graceful"},
-	{name: "burn-not-counted", words: "keys that a floor or a recovery burns count as issued",
+		profile: "graceful",
+	},
+	{
+		name:    "burn-not-counted",
+		words:   "keys that a floor or a recovery burns count as issued",
 		edits:   []edit{{"fsm/internal/core/keytable/counts.go", "	s.tally().Burned += run.Len()\n", ""}},
-		profile: "recoveries"},
-	{name: "issued-keys-lag", words: "keys count as left until the leader reports them to the log",
+		profile: "recoveries",
+	},
+	{
+		name:    "issued-keys-lag",
+		words:   "keys count as left until the leader reports them to the log",
 		edits:   []edit{{"cluster/internal/core/keyrequests/usage.go", "	return min(sinceReport, gone)\n", "	return min(sinceReport, gone, 0)\n"}},
-		profile: "graceful"},
-	{name: "old-buffer-is-left", words: "the buffer of a dead leader counts as left just after the election",
-		edits: []edit{{"cluster/internal/core/keyrequests/usage.go", "	lengths = withoutOldBuffer(lengths, m.AppliedTerm())\n", ""}},
-		pkg:   "./cluster/internal/core/keyrequests", run: "TestP14_AnOldBuffer", profile: "kills"},
+		profile: "graceful",
+	},
+	{
+		name:    "old-buffer-is-left",
+		words:   "the buffer of a dead leader counts as left just after the election",
+		edits:   []edit{{"cluster/internal/core/keyrequests/usage.go", "	lengths = withoutOldBuffer(lengths, m.AppliedTerm())\n", ""}},
+		pkg:     "./cluster/internal/core/keyrequests",
+		run:     "TestP14_AnOldBuffer",
+		profile: "kills",
+	},
 }

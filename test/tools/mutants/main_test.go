@@ -43,7 +43,8 @@ func TestWhatATrialHasShown(t *testing.T) {
 		{"=== RUN   TestTokens\n    tokens_test.go:1: no\n--- FAIL: TestTokens (0.00s)\nFAIL\n", outcome{by: "TestTokens"}},
 	} {
 		var got outcome
-		if got.read(t.TempDir(), []byte(c.out)); got != c.want {
+		got.read(t.TempDir(), []byte(c.out))
+		if got != c.want {
 			t.Errorf("%+v, not %+v, from\n%s", got, c.want, c.out)
 		}
 	}

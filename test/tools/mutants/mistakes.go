@@ -5,40 +5,73 @@ import "github.com/kgs-cluster/kgs/test/sim"
 // unguarded are guards against admins' mistakes that are taken out. The product has had all these bugs.
 var unguarded = []bug{
 	// Who answers at a member's address.
-	{name: "anybody-answers", words: "any node that answers at a member's address votes and acknowledges in its place",
+	{
+		name:    "anybody-answers",
+		words:   "any node that answers at a member's address votes and acknowledges in its place",
 		edits:   []edit{{"cluster/internal/storage/identity/rule.go", `	case m.Wanted != "" && m.Wanted != answers.NodeID:`, `	case false:`}},
-		profile: sim.Mistakes},
+		profile: sim.Mistakes,
+	},
 	// Old copies and recoveries.
-	{name: "verdict-forgotten", words: "a node that was refused for good runs again after a restart",
+	{
+		name:    "verdict-forgotten",
+		words:   "a node that was refused for good runs again after a restart",
 		edits:   []edit{{"cluster/internal/storage/identity/file.go", "	f.dirty = true // one of the files may be missing\n", "	f.dirty, f.now.Verdict = true, nil\n"}},
-		profile: sim.Mistakes},
-	{name: "witnesses-forget", words: "a node that restarts no longer recognizes old copies of the others",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "witnesses-forget",
+		words:   "a node that restarts no longer recognizes old copies of the others",
 		edits:   []edit{{"cluster/internal/storage/identity/file.go", "	f.dirty = true // one of the files may be missing\n", "	f.dirty, f.now.Peers = true, f.now.addresses()\n"}},
-		profile: sim.Mistakes},
-	{name: "callers-not-heeded", words: "a node goes on although a caller proves that it is an old copy",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "callers-not-heeded",
+		words:   "a node goes on although a caller proves that it is an old copy",
 		edits:   []edit{{"cluster/internal/control/lifecycle/handshake.go", "f, m); verdict != nil {", `f, m); verdict != nil && m.Dialed != "" {`}},
-		profile: sim.Mistakes},
-	{name: "survivors-never-meet", words: "two recovered nodes never call each other",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "survivors-never-meet",
+		words:   "two recovered nodes never call each other",
 		edits:   []edit{{"cluster/internal/control/lifecycle/member.go", "range l.File.Lost() {", "range map[string]string{} {"}},
-		profile: sim.Mistakes},
-	{name: "recovery-always-wins", words: "a recovery that has served nobody stops a majority that has",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "recovery-always-wins",
+		words:   "a recovery that has served nobody stops a majority that has",
 		edits:   []edit{{"cluster/internal/storage/identity/sides.go", "	case isLater && peer.OldRule:", "	case c.Lineage.Count != peer.Lineage.Count:\n		return !isLater\n	case isLater && peer.OldRule:"}},
-		profile: sim.Mistakes},
-	{name: "both-sides-stop", words: "two sides that have written about equally much stop for each other",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "both-sides-stop",
+		words:   "two sides that have written about equally much stop for each other",
 		edits:   []edit{{"cluster/internal/storage/identity/sides.go", "	return ours < theirs\n", "	return ours < theirs+20 && theirs > 0\n"}},
-		profile: sim.Mistakes},
-	{name: "floor-is-dropped", words: "a recovery with a floor stops for nodes that have written more",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "floor-is-dropped",
+		words:   "a recovery with a floor stops for nodes that have written more",
 		edits:   []edit{{"cluster/internal/storage/identity/recover.go", "		case r.Floor:\n", "		case false:\n"}},
-		profile: sim.Mistakes},
-	{name: "joiner-inherits-vote", words: "a node that catches up takes the vote of an earlier member with its id",
+		profile: sim.Mistakes,
+	},
+	{
+		name:    "joiner-inherits-vote",
+		words:   "a node that catches up takes the vote of an earlier member with its id",
 		edits:   []edit{{"cluster/internal/network/raftnet/joiners.go", "{ t.electorate.Store(&e) }", "{}"}},
-		profile: sim.Mistakes},
+		profile: sim.Mistakes,
+	},
 	// Lost disks.
-	{name: "founder-founds-again", words: "a first node with an empty disk forms a second cluster while the first one calls it",
+	{
+		name:    "founder-founds-again",
+		words:   "a first node with an empty disk forms a second cluster while the first one calls it",
 		edits:   []edit{{"cluster/internal/control/lifecycle/handshake.go", "	if l.isExpected(self, m) {", "	if false {"}},
-		profile: sim.Mistakes},
+		profile: sim.Mistakes,
+	},
 	// Healthy nodes that stay out.
-	{name: "moved-members-lost", words: "without a leader, nobody finds a member that has moved",
+	{
+		name:    "moved-members-lost",
+		words:   "without a leader, nobody finds a member that has moved",
 		edits:   []edit{{"cluster/internal/control/lifecycle/member.go", "		if a.err == nil || ctx.Err() != nil ||", "		if true || ctx.Err() != nil ||"}},
-		profile: sim.Mistakes},
+		profile: sim.Mistakes,
+	},
 }

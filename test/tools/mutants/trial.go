@@ -123,7 +123,9 @@ var (
 // read finds out what has failed.
 func (o *outcome) read(dir string, out []byte) {
 	var run report.Run
-	if data, err := os.ReadFile(filepath.Join(dir, "sim.json")); err == nil && json.Unmarshal(data, &run) == nil && len(run.Violations) > 0 {
+	if data, err := os.ReadFile(filepath.Join(dir, "sim.json")); err == nil &&
+		json.Unmarshal(data, &run) == nil &&
+		len(run.Violations) > 0 {
 		o.by, o.seed, o.deaths = run.Violations[0].Oracle, strconv.FormatUint(run.Violations[0].Seed, 10), run.Deaths
 		o.text = run.Violations[0].Text
 		return
@@ -136,7 +138,9 @@ func (o *outcome) read(dir string, out []byte) {
 			took, err := time.ParseDuration(string(test[2]))
 			name, seed, isSeed := strings.Cut(string(test[1]), "/seeds/")
 			if err == nil && took >= o.stuck && (isSeed || !strings.HasPrefix(name, "TestSim")) {
-				o.stuck, o.seed, o.by = took, seed, name+" does not end"
+				o.stuck = took
+				o.seed = seed
+				o.by = name + " does not end"
 			}
 		}
 		return

@@ -73,8 +73,11 @@ func seeds(first int) func() job {
 		n++
 		seed := first + n%firstMistakes
 		return job{
-			name: fmt.Sprint("seed-", seed), dir: "test/sim", tests: "^TestSim$",
-			cpus: fmt.Sprint(1 + rand.N(2)), seed: fmt.Sprint("KGS_SIM_SEED=", seed),
+			name:  fmt.Sprint("seed-", seed),
+			dir:   "test/sim",
+			tests: "^TestSim$",
+			cpus:  fmt.Sprint(1 + rand.N(2)),
+			seed:  fmt.Sprint("KGS_SIM_SEED=", seed),
 		}
 	}
 }

@@ -77,7 +77,9 @@ func (r *runner) run(ctx context.Context, j job) error {
 	defer os.Remove(out.Name())
 	fmt.Fprintf(out, "version: %s\nagain: %s\n\n", r.version, j)
 	test := exec.CommandContext(ctx, binary, "-test.v", "-test.timeout=1h", "-test.run="+j.tests, "-test.cpu="+j.cpus)
-	test.Dir, test.Stdout, test.Stderr = j.dir, out, out
+	test.Dir = j.dir
+	test.Stdout = out
+	test.Stderr = out
 	test.Env = append(test.Environ(), j.seed, "TMPDIR="+temp, "KGS_TEST_LOG=info", "RAPID_NOFAILFILE=true")
 	failed := errors.Join(test.Run(), out.Close())
 	if failed == nil {

@@ -20,7 +20,8 @@ func TestPartsShareTheTimeAndAFailureStopsNothing(t *testing.T) {
 		}
 		seen := map[string]bool{}
 		err = soak(t.Context(), parts, 1, 100*time.Second, func(_ context.Context, j job) error {
-			if time.Sleep(time.Second); j.dir == "untested" {
+			time.Sleep(time.Second)
+			if j.dir == "untested" {
 				t.Error("a package without tests has no binary")
 			}
 			if seen[j.seed] = true; len(seen) == 1 {

@@ -61,18 +61,26 @@ func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 func (s Sources) gauges() []prometheus.Collector {
 	var all []prometheus.Collector
 	gauge := func(name, help string, value func() float64) {
-		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "kgs", Name: name, Help: help}, value))
+		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Namespace: "kgs",
+			Name:      name,
+			Help:      help,
+		}, value))
 	}
 	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 {
 		return oneIf(!slices.ContainsFunc(s.Health.Ready(), func(c health.Check) bool { return !c.OK }))
 	})
 	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(s.Leadership.Serves()) })
-	gauge("leader_known", "1 while this node knows of a leader.", func() float64 { return oneIf(s.Router.Current().ID != "") })
+	gauge("leader_known", "1 while this node knows of a leader.", func() float64 {
+		return oneIf(s.Router.Current().ID != "")
+	})
 	gauge("leader_contact_seconds", "Time since this node heard from the leader.", func() float64 {
 		return s.Reads.Silence().Seconds()
 	})
 	gauge("term", "Raft term.", func() float64 { return float64(s.Raft.CurrentTerm()) })
-	gauge("applied_index", "Index of the last log entry that readers see.", func() float64 { return float64(s.Dir.Machine.Applied()) })
+	gauge("applied_index", "Index of the last log entry that readers see.", func() float64 {
+		return float64(s.Dir.Machine.Applied())
+	})
 	gauge("commit_lag", "Committed log entries not applied yet.", func() float64 { return float64(s.Health.Lag()) })
 	gauge("voters", "Voting members.", func() float64 {
 		voters, _ := s.Peers.Servers(peers.IsVoter)
@@ -87,22 +95,32 @@ func (s Sources) gauges() []prometheus.Collector {
 	gauge("commands_waiting", "Commands that wait for the next log entry.", func() float64 {
 		return float64(s.Proposer.Queued())
 	})
-	gauge("disk_free_bytes", "Free space of the data directory's disk that the node may use.", func() float64 { return float64(s.Dir.Disk.Free()) })
-	gauge("disk_reserve_bytes", "Free space below which the node takes no commands as the leader.", func() float64 { return float64(s.Dir.Disk.Reserve()) })
+	gauge("disk_free_bytes", "Free space of the data directory's disk that the node may use.", func() float64 {
+		return float64(s.Dir.Disk.Free())
+	})
+	gauge("disk_reserve_bytes", "Free space below which the node takes no commands as the leader.", func() float64 {
+		return float64(s.Dir.Disk.Reserve())
+	})
 	gauge("disk_full", "1 while the disk is too full for new commands.", func() float64 {
 		full, _ := s.Dir.Disk.Fullness()
 		return oneIf(full != "")
 	})
 	gauge("log_disk_bytes", "Size of the raft log's files.", func() float64 { return float64(s.Dir.LogBytes()) })
-	gauge("log_entries", "Entries in the raft log. Old ones are deleted after a snapshot.", func() float64 { return float64(s.Dir.LogEntries()) })
-	gauge("log_stalled", "1 while the log's disk hangs or fails: this node cannot lead.", func() float64 { return oneIf(s.Dir.Stall() != nil) })
+	gauge("log_entries", "Entries in the raft log. Old ones are deleted after a snapshot.", func() float64 {
+		return float64(s.Dir.LogEntries())
+	})
+	gauge("log_stalled", "1 while the log's disk hangs or fails: this node cannot lead.", func() float64 {
+		return oneIf(s.Dir.Stall() != nil)
+	})
 	gauge("clock_ahead_seconds", "How far this node's clock is ahead of the majority's; negative if it is behind. Beyond a minute the node cannot lead.", func() float64 {
 		return s.Clock.Ahead().Seconds()
 	})
 	gauge("cluster_clock_ahead_seconds", "How far the replicated clock is ahead of the nodes', if that is more than a minute: links expire by it.", func() float64 {
 		return s.Clock.Times(s.Dir.Machine).Ahead().Seconds()
 	})
-	gauge("link_cache_bytes", "Memory of the link cache.", func() float64 { return float64(s.Dir.Machine.LinkCacheBytes()) })
+	gauge("link_cache_bytes", "Memory of the link cache.", func() float64 {
+		return float64(s.Dir.Machine.LinkCacheBytes())
+	})
 	gauge("links", "Links that are not deleted.", func() float64 {
 		state, err := s.Dir.Machine.State()
 		if err != nil {
@@ -140,8 +158,14 @@ func (s Sources) counters() []prometheus.Collector {
 	counter("chain_checks_total", "Log entries at which this node compared its state with the leader's.", nil, s.Dir.Machine.Compared)
 	counter("dead_nodes_removed_total", "Members that this node, as the leader, removed because they did not answer.", nil, s.Members.DeadRemoved)
 	const cache, help = "link_cache_lookups_total", "Lookups in the link cache, by hit or miss."
-	counter(cache, help, prometheus.Labels{"result": "hit"}, func() uint64 { hits, _ := s.Dir.Machine.LinkCacheLookups(); return hits })
-	counter(cache, help, prometheus.Labels{"result": "miss"}, func() uint64 { _, misses := s.Dir.Machine.LinkCacheLookups(); return misses })
+	counter(cache, help, prometheus.Labels{"result": "hit"}, func() uint64 {
+		hits, _ := s.Dir.Machine.LinkCacheLookups()
+		return hits
+	})
+	counter(cache, help, prometheus.Labels{"result": "miss"}, func() uint64 {
+		_, misses := s.Dir.Machine.LinkCacheLookups()
+		return misses
+	})
 	return all
 }
 

@@ -47,7 +47,9 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 			return nil
 		}
 	case problem == nil:
-	case d.Pinned == nil, !errors.Is(problem, raftlog.ErrCorrupt) && !errors.Is(problem, snapshots.ErrDamaged) && !errors.Is(problem, store.ErrCorrupt):
+	case d.Pinned == nil, !errors.Is(problem, raftlog.ErrCorrupt) &&
+		!errors.Is(problem, snapshots.ErrDamaged) &&
+		!errors.Is(problem, store.ErrCorrupt):
 		return problem
 	}
 	plan, err := d.PlanRepair()
@@ -58,18 +60,26 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 		problem = fmt.Errorf("%s is damaged; the repair rebuilds it from the log", d.Path("state"))
 	}
 	text := d.Pinned.Explain(errors.Join(nameErr, problem)).Error()
-	s.damage = &damaged{plan: plan, files: problem != nil, Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)}}
+	s.damage = &damaged{
+		plan:   plan,
+		files:  problem != nil,
+		Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)},
+	}
 	s.damage.Lossy = problem != nil && plan.Lossy
 	if row := plan.Only(); nameErr != nil && row == nil {
 		return fmt.Errorf("this is one of several members, and nothing says which: %w", nameErr)
 	} else if nameErr != nil {
-		s.node, s.damage.name, s.damage.Nameless = row.Id, &identity.Name{Node: row.Id, Disk: row.DiskId, Cluster: plan.Cluster}, true
+		s.node = row.Id
+		s.damage.name = &identity.Name{Node: row.Id, Disk: row.DiskId, Cluster: plan.Cluster}
+		s.damage.Nameless = true
 	}
 	if d.ID == nil && plan.Shared { // a removed node knows the same members, but not what they did afterwards
 		s.damage.Lossy = true
 		s.damage.Problem += "; if this is the directory of a former member, it lacks all later changes"
 	}
-	d.Logs, d.Stable, s.last = plan.Log, plan.Log, plan.Base
+	d.Logs = plan.Log
+	d.Stable = plan.Log
+	s.last = plan.Base
 	err = s.readEntries()
 	s.members = plan.Members.Clone()
 	if s.damage.Lossy && d.ID != nil {
@@ -83,7 +93,9 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 func (s *Stopped) addPeers() {
 	peers := s.dir.ID.Addresses()
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
-		if !slices.ContainsFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == id }) && id != s.node {
+		if !slices.ContainsFunc(s.members.Servers, func(m raft.Server) bool {
+			return string(m.ID) == id
+		}) && id != s.node {
 			s.members.Servers = append(s.members.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(peers[id])})
 		}
 	}
@@ -112,7 +124,13 @@ func (s *Stopped) checkDisk() error {
 	d := s.dir
 	row, err := d.Machine.Node(s.node)
 	alone := len(s.members.Servers) == 1 && s.members.Servers[0].ID == raft.ServerID(s.node)
-	if err != nil || d.Pinned == nil || !alone || d.ID.Followed() || row.GetDiskId() == "" || row.Removed || row.DiskId == d.ID.Name().Disk {
+	if err != nil ||
+		d.Pinned == nil ||
+		!alone ||
+		d.ID.Followed() ||
+		row.GetDiskId() == "" ||
+		row.Removed ||
+		row.DiskId == d.ID.Name().Disk {
 		return nil
 	}
 	return fmt.Errorf("%s does not belong to the state beside it", d.Path(identity.NameFile))

@@ -70,7 +70,9 @@ func TestACompleteLogReplacesADamagedState(t *testing.T) {
 
 			s = open(t, cfg)
 			applyLog(t, s)
-			if found := s.Survivor(); found.Damage != nil || len(found.Members) != 1 || s.dir.Machine.ClusterID() != "c" {
+			if found := s.Survivor(); found.Damage != nil ||
+				len(found.Members) != 1 ||
+				s.dir.Machine.ClusterID() != "c" {
 				t.Errorf("after the repair: %+v", found)
 			}
 		})

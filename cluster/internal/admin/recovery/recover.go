@@ -61,16 +61,26 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	}
 	row := &pb.Node{Id: s.node, DiskId: d.ID.Name().Disk, Cluster: string(self.Address), Http: s.http[s.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
-		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named,
-		AutoFloor: floors.Auto, Jumps: s.settings.Jumps, ClusterId: s.copy}}}
+		Node:      row,
+		Grow:      true,
+		Version:   fsm.Version,
+		Floor:     floors.Others,
+		Floors:    floors.Named,
+		AutoFloor: floors.Auto,
+		Jumps:     s.settings.Jumps,
+		ClusterId: s.copy,
+	}}}
 	if err := d.Replay(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
 	committed, chain := d.Machine.Position()
 	command, err := proto.Marshal(&pb.Entry{
-		CheckIndex: committed, CheckChain: chain,
-		Version: max(d.Machine.Version(), fsm.Needs(recovery)), Time: s.settings.Now().UnixMilli(), Node: s.node,
-		Commands: []*pb.Command{recovery},
+		CheckIndex: committed,
+		CheckChain: chain,
+		Version:    max(d.Machine.Version(), fsm.Needs(recovery)),
+		Time:       s.settings.Now().UnixMilli(),
+		Node:       s.node,
+		Commands:   []*pb.Command{recovery},
 	})
 	if err != nil {
 		return err
@@ -86,12 +96,22 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	}
 	entries = append(entries, &raft.Log{Index: s.last.Index + 1, Term: term, Type: raft.LogConfiguration, Data: alone})
 	for round := range uint64(d.ID.RecoveryRounds()) {
-		entries = append(entries, &raft.Log{Index: s.last.Index + 2 + round, Term: term, Type: raft.LogCommand, Data: command})
+		entries = append(entries, &raft.Log{
+			Index: s.last.Index + 2 + round,
+			Term:  term,
+			Type:  raft.LogCommand,
+			Data:  command,
+		})
 	}
 	if err := d.Logs.StoreLogs(entries); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	if err := d.ID.Recover(identity.Recovery{From: s.last, Floor: floors.String() != "", Lost: lost, Cluster: s.copy}); err != nil {
+	if err := d.ID.Recover(identity.Recovery{
+		From:    s.last,
+		Floor:   floors.String() != "",
+		Lost:    lost,
+		Cluster: s.copy,
+	}); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if s.damage != nil {
@@ -116,7 +136,8 @@ func (s *Stopped) burns(floors fsm.Floors) bool {
 // wasJoining reports whether the only member in the log is an earlier node with this id.
 func (s *Stopped) wasJoining() bool {
 	d := s.dir
-	return d.ID != nil && d.ID.Followed() &&
+	return d.ID != nil &&
+		d.ID.Followed() &&
 		(s.members.Servers[0].Suffrage != raft.Voter || !identity.NewRoster(d.DB, d.Machine, d.Logs).Supports(d.ID, true, s.logEnd))
 }
 

@@ -31,7 +31,13 @@ const lastTerm, lastIndex = 2, 2 // of the log that stoppedMember writes
 // stoppedMember returns the directory of n1, which has stopped before it applied the cluster's first entry.
 func stoppedMember(t *testing.T, members ...string) datadir.Config {
 	t.Helper()
-	cfg := datadir.Config{Path: t.TempDir(), Node: "n1", Files: vfs.Default, Log: hclog.NewNullLogger(), Fatal: func(err error) { t.Error(err) }}
+	cfg := datadir.Config{
+		Path:  t.TempDir(),
+		Node:  "n1",
+		Files: vfs.Default,
+		Log:   hclog.NewNullLogger(),
+		Fatal: func(err error) { t.Error(err) },
+	}
 	ctx, stop := context.WithCancel(t.Context())
 	d := datadir.New(ctx, cfg)
 	defer func() {
@@ -41,8 +47,16 @@ func stoppedMember(t *testing.T, members ...string) datadir.Config {
 	must(t, d.Lock())
 	must(t, d.Open())
 	secret := make([]byte, 32)
-	first := &pb.Entry{Version: 1, Commands: []*pb.Command{{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c", ReceiptSecret: secret,
-		Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: keyspace.Base62, Length: 8}}}}}}}
+	first := &pb.Entry{Version: 1, Commands: []*pb.Command{{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
+		ClusterId:     "c",
+		ReceiptSecret: secret,
+		Keyspaces: []*pb.Keyspace{{
+			Name:           fsm.DefaultKeyspace,
+			PermutationKey: secret,
+			Alphabet:       keyspace.Base62,
+			Length:         8,
+		}},
+	}}}}}
 	var servers []raft.Server
 	for _, id := range members {
 		row := &pb.Node{Id: id, DiskId: d.ID.Name().Disk, Cluster: id + ":1", Http: "http://" + id}
@@ -53,7 +67,12 @@ func stoppedMember(t *testing.T, members ...string) datadir.Config {
 	must(t, err)
 	must(t, d.Stable.SetUint64(raftlog.CurrentTermKey, lastTerm))
 	must(t, d.Logs.StoreLogs([]*raft.Log{
-		{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(raft.Configuration{Servers: servers})},
+		{
+			Index: 1,
+			Term:  1,
+			Type:  raft.LogConfiguration,
+			Data:  raft.EncodeConfiguration(raft.Configuration{Servers: servers}),
+		},
 		{Index: lastIndex, Term: lastTerm, Type: raft.LogCommand, Data: data},
 	}))
 	must(t, d.ID.Adopt("c"))
@@ -86,8 +105,13 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 	t.Parallel()
 	cfg := stoppedMember(t, "n1", "n2")
 	s := open(t, cfg)
-	want := Survivor{Node: "n1", Cluster: "c", LastTerm: lastTerm, LastIndex: lastIndex,
-		Members: []SurvivorMember{{"n1", "n1:1", "http://n1", true}, {"n2", "n2:1", "http://n2", true}}}
+	want := Survivor{
+		Node:      "n1",
+		Cluster:   "c",
+		LastTerm:  lastTerm,
+		LastIndex: lastIndex,
+		Members:   []SurvivorMember{{"n1", "n1:1", "http://n1", true}, {"n2", "n2:1", "http://n2", true}},
+	}
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
 		t.Errorf("before: %+v", got)
 	}
@@ -95,7 +119,9 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 	must(t, s.Close())
 
 	s = open(t, cfg)
-	want.LastTerm, want.LastIndex, want.Members = lastTerm+termLeap, lastIndex+2, want.Members[:1]
+	want.LastTerm = lastTerm + termLeap
+	want.LastIndex = lastIndex + 2
+	want.Members = want.Members[:1]
 	want.Lost = []string{"n2"}
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
 		t.Errorf("after: %+v", got)
@@ -141,7 +167,10 @@ func TestTheOnlyMemberGetsALostIdentityBack(t *testing.T) {
 	}
 
 	s = open(t, cfg)
-	if found := s.Survivor(); found.Node != "n1" || found.Damage == nil || !found.Damage.Nameless || found.Damage.Lossy {
+	if found := s.Survivor(); found.Node != "n1" ||
+		found.Damage == nil ||
+		!found.Damage.Nameless ||
+		found.Damage.Lossy {
 		t.Fatalf("found %+v with the damage %+v", found, found.Damage)
 	}
 	must(t, s.Recover(fsm.Floors{}))
@@ -164,7 +193,8 @@ func TestRejoinKeepsTheDataUnlessTheClusterReplacesTheNode(t *testing.T) {
 		_, err = Rejoin(t.Context(), m)
 		wantRefusal(t, err, "is not damaged")
 		must(t, os.RemoveAll(filepath.Join(m.Dir.Path, "raft")))
-		if _, err = Rejoin(t.Context(), m); err == nil || !strings.Contains(err.Error(), "no member of the cluster takes this node back") {
+		if _, err = Rejoin(t.Context(), m); err == nil ||
+			!strings.Contains(err.Error(), "no member of the cluster takes this node back") {
 			t.Errorf("without a log and without an answer: %v", err)
 		}
 	})
@@ -179,8 +209,16 @@ func TestCostsAreThoseOfTheLastLength(t *testing.T) {
 	cfg, secret := stoppedMember(t, "n1", "n2"), make([]byte, 32)
 	s := open(t, cfg)
 	data, err := proto.Marshal(&pb.Entry{Version: 1, Commands: []*pb.Command{
-		{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c", ReceiptSecret: secret,
-			Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: "0123456789", Length: 6}}}}},
+		{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
+			ClusterId:     "c",
+			ReceiptSecret: secret,
+			Keyspaces: []*pb.Keyspace{{
+				Name:           fsm.DefaultKeyspace,
+				PermutationKey: secret,
+				Alphabet:       "0123456789",
+				Length:         6,
+			}},
+		}}},
 		{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 1_000_000}}},
 		{Op: &pb.Command_GrowKeyspace{GrowKeyspace: &pb.GrowKeyspace{FromLength: 6}}},
 	}})

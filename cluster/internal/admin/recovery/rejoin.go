@@ -292,8 +292,14 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
-		Id: next.Node, Disk: next.Disk, Http: m.HTTP,
-		Cluster: m.Address, NonVoter: m.NonVoter, Replaces: old.Disk, Commands: fsm.Version, Floors: floors,
+		Id:       next.Node,
+		Disk:     next.Disk,
+		Http:     m.HTTP,
+		Cluster:  m.Address,
+		NonVoter: m.NonVoter,
+		Replaces: old.Disk,
+		Commands: fsm.Version,
+		Floors:   floors,
 	}
 	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
@@ -329,7 +335,10 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 // askOnce asks one member, and shows it the card. If the member refuses the card, askOnce says why.
 func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
 	var theirs atomic.Pointer[identity.Refusal]
-	port := m.port(self, func(met identity.Meeting) error { theirs.Store(met.Theirs); return nil })
+	port := m.port(self, func(met identity.Meeting) error {
+		theirs.Store(met.Theirs)
+		return nil
+	})
 	defer port.Close()
 	client := peers.NewClient(port, failure.Decode)
 	defer client.Close()
@@ -345,9 +354,15 @@ func askOnce(ctx context.Context, m Member, addr string, self identity.Card, req
 // port returns a port that only dials, and shows the card. met may be nil.
 func (m Member) port(self identity.Card, met func(identity.Meeting) error) *mux.Mux {
 	return mux.New(mux.Config{
-		Listener: noListener{}, Network: m.Network, Advertise: m.Address, Self: func() mux.Identity { return self },
-		Check: func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
-		Met:   met, TLS: m.TLS, Heartbeat: m.Heartbeat, Logger: m.Dir.Log.Named("wire"),
+		Listener:  noListener{},
+		Network:   m.Network,
+		Advertise: m.Address,
+		Self:      func() mux.Identity { return self },
+		Check:     func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
+		Met:       met,
+		TLS:       m.TLS,
+		Heartbeat: m.Heartbeat,
+		Logger:    m.Dir.Log.Named("wire"),
 	})
 }
 

@@ -213,7 +213,10 @@ func (s *Stopped) Survivor() Survivor {
 	}
 	for _, server := range s.members.Servers {
 		found.Members = append(found.Members, SurvivorMember{
-			ID: string(server.ID), Cluster: string(server.Address), HTTP: s.http[string(server.ID)], Voter: server.Suffrage == raft.Voter,
+			ID:      string(server.ID),
+			Cluster: string(server.Address),
+			HTTP:    s.http[string(server.ID)],
+			Voter:   server.Suffrage == raft.Voter,
 		})
 	}
 	if s.dir.ID != nil {

@@ -11,7 +11,12 @@ import (
 // restoreAtOnce restores without a job, while some nodes do not support jobs. Writes wait until every node has
 // rewritten its state.
 func (r *Runner) restoreAtOnce(ctx context.Context, u *upload) (Result, error) {
-	op := &pb.RestoreBackup{Restore: identity.RandomID(), Floor: u.floors.Others, Floors: u.floors.Named, AutoFloor: u.floors.Auto}
+	op := &pb.RestoreBackup{
+		Restore:   identity.RandomID(),
+		Floor:     u.floors.Others,
+		Floors:    u.floors.Named,
+		AutoFloor: u.floors.Auto,
+	}
 	for ; int64(op.Parts)*backupPart < u.Size(); op.Parts++ {
 		data, err := u.Part(op.Parts, backupPart)
 		if err == nil {

@@ -54,9 +54,16 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 	}
 	h := u.header
 	op := &pb.BeginRestore{
-		Restore: identity.RandomID(), Node: r.cfg.Self, Size: uint64(u.Size()), PartSize: backupPart, Floor: u.floors.Others, Floors: u.floors.Named,
-		Backup: &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links}, Attended: attended,
-		Jumps: r.cfg.Issuer.Jumps(), AutoFloor: u.floors.Auto,
+		Restore:   identity.RandomID(),
+		Node:      r.cfg.Self,
+		Size:      uint64(u.Size()),
+		PartSize:  backupPart,
+		Floor:     u.floors.Others,
+		Floors:    u.floors.Named,
+		Backup:    &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links},
+		Attended:  attended,
+		Jumps:     r.cfg.Issuer.Jumps(),
+		AutoFloor: u.floors.Auto,
 	}
 	op.Token = writes.Token(ctx)
 	running, _ := r.cfg.Machine.RunningRestore()
@@ -69,7 +76,12 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 		return Started{}, err
 	}
 	if result.Restored != nil {
-		return Started{Result: &Result{Backup: h, Restored: result.Restored, Index: result.Index, Replayed: result.Replayed}}, nil
+		return Started{Result: &Result{
+			Backup:   h,
+			Restored: result.Restored,
+			Index:    result.Index,
+			Replayed: result.Replayed,
+		}}, nil
 	}
 	u.job, u.repeated = result.Restore, result.Restore != op.Restore
 	r.attending.Store(&u.job)
@@ -154,5 +166,9 @@ func failureOf(job fsm.RestoreJob) error {
 }
 
 func abortRestore(id string, failure pb.RestoreJob_Failure, detail string) *pb.Command {
-	return &pb.Command{Op: &pb.Command_AbortRestore{AbortRestore: &pb.AbortRestore{Restore: id, Failure: failure, Detail: detail}}}
+	return &pb.Command{Op: &pb.Command_AbortRestore{AbortRestore: &pb.AbortRestore{
+		Restore: id,
+		Failure: failure,
+		Detail:  detail,
+	}}}
 }

@@ -46,7 +46,10 @@ func (r *Runner) askMembers(ctx context.Context, id string) []restoringMember {
 		case a.Err != nil:
 			m.away, m.Problem = true, "it does not answer"
 		case own.GetId() == id:
-			m.Percent, m.Problem, m.attending, m.steps = int(own.Percent), own.Problem, own.Attending, own.Steps
+			m.Percent = int(own.Percent)
+			m.Problem = own.Problem
+			m.attending = own.Attending
+			m.steps = own.Steps
 		default: // it has to catch up first
 			m.steps = a.Status.Applied
 		}

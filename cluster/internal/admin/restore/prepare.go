@@ -50,12 +50,17 @@ func (r *Runner) Prepare(ctx context.Context) { r.forEachJob(ctx, r.prepare) }
 // failure it does not try again, because that could fill the disk again and again.
 func (r *Runner) prepare(ctx context.Context, id string) {
 	job, _ := r.cfg.Machine.RunningRestore()
-	if last := r.preparing.Load(); job.ID() != id || !job.Preparing() || last != nil && last.job == id && last.problem != "" {
+	if last := r.preparing.Load(); job.ID() != id ||
+		!job.Preparing() ||
+		last != nil && last.job == id && last.problem != "" {
 		return
 	}
 	defer r.cfg.Machine.DiscardPreparation()
 	p, start := preparing{job: id}, time.Now()
-	report := func() { copied := p; r.preparing.Store(&copied) }
+	report := func() {
+		copied := p
+		r.preparing.Store(&copied)
+	}
 	progress := func(percent int) error {
 		if p.steps++; p.percent < 100 || percent < 99 { // a ready node stays ready, unless it starts over
 			p.percent = percent

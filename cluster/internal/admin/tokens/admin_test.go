@@ -221,7 +221,12 @@ type leader struct {
 
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
-		g := &leader{t: t, dir: datadir.New(t.Context(), datadir.Config{Path: t.TempDir()}), shown: make(chan string, 16), stop: func() {}}
+		g := &leader{
+			t:     t,
+			dir:   datadir.New(t.Context(), datadir.Config{Path: t.TempDir()}),
+			shown: make(chan string, 16),
+			stop:  func() {},
+		}
 		db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
 		if err != nil {
 			t.Fatal(err)
@@ -232,8 +237,16 @@ func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 		}
 		g.log = parttest.LogOf(t, g.dir.Machine)
 		secret := make([]byte, 32)
-		first := &pb.InitCluster{ClusterId: "c", ReceiptSecret: secret,
-			Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: keyspace.Base62, Length: 6}}}
+		first := &pb.InitCluster{
+			ClusterId:     "c",
+			ReceiptSecret: secret,
+			Keyspaces: []*pb.Keyspace{{
+				Name:           fsm.DefaultKeyspace,
+				PermutationKey: secret,
+				Alphabet:       keyspace.Base62,
+				Length:         6,
+			}},
+		}
 		if _, err := g.log.SubmitOwn(t.Context(), &pb.Command{Op: &pb.Command_InitCluster{InitCluster: first}}); err != nil {
 			t.Fatal(err)
 		}
@@ -247,8 +260,14 @@ func (g *leader) open() {
 	var running sync.WaitGroup
 	running.Go(func() {
 		Admin{
-			Dir: g.dir, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Now: time.Now,
-			Proposer: g.log, Writes: g.log, Leadership: parttest.LeaderIn(1), Checker: &Checker{Setting: true},
+			Dir:        g.dir,
+			Log:        hclog.NewNullLogger(),
+			Audit:      hclog.NewNullLogger(),
+			Now:        time.Now,
+			Proposer:   g.log,
+			Writes:     g.log,
+			Leadership: parttest.LeaderIn(1),
+			Checker:    &Checker{Setting: true},
 			Show: func(text, file string) {
 				if file != g.path(adminTokenFile) {
 					g.t.Errorf("the file is %s", file)

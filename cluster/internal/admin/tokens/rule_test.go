@@ -18,7 +18,14 @@ func TestTheRuleChangesOnlyWhileAllMembersAgree(t *testing.T) {
 		c.Set("n1", on)
 		c.Set("n2", on)
 		log := hclog.NewNullLogger()
-		ended := parttest.Go(t, Rule{Required: true, Machine: c.Machine, Peers: c.Peers, Log: log, Audit: log, Proposer: c.Log}.Run)
+		ended := parttest.Go(t, Rule{
+			Required: true,
+			Machine:  c.Machine,
+			Peers:    c.Peers,
+			Log:      log,
+			Audit:    log,
+			Proposer: c.Log,
+		}.Run)
 		time.Sleep(ruleTick * 9 / 10)
 		c.Peers.Ask(t.Context(), c.Servers()[1])
 		c.Set("n2", parttest.Node{})

@@ -77,7 +77,13 @@ type view struct {
 
 // New returns the clock of a node, which counts as right until Run has asked the voters.
 func New(node string, own func() time.Time) *Clock {
-	return &Clock{node: node, own: own, started: time.Now(), jumped: make(chan struct{}, 1), heard: map[raft.ServerID]answer{}}
+	return &Clock{
+		node:    node,
+		own:     own,
+		started: time.Now(),
+		jumped:  make(chan struct{}, 1),
+		heard:   map[raft.ServerID]answer{},
+	}
 }
 
 // Own returns this node's time, even if it is wrong.

@@ -107,7 +107,10 @@ func (d *Detector) Run(ctx context.Context) {
 			return
 		}
 		leader, ok := d.leader()
-		if ok && leader.Term > stood && (closed && d.cfg.Disconnects.recently(leader.ID) || d.isSilent()) && d.campaign(ctx, leader) {
+		if ok &&
+			leader.Term > stood &&
+			(closed && d.cfg.Disconnects.recently(leader.ID) || d.isSilent()) &&
+			d.campaign(ctx, leader) {
 			stood = leader.Term
 		}
 	}
@@ -211,7 +214,8 @@ func (d *Detector) stand(ctx context.Context, leader forward.Ref, turn int, foun
 		electing, cancel := context.WithTimeout(d.cfg.Router.Current().Context(), askTimeout) // raft's main loop may have other work
 		started := d.cfg.Transport.ElectNow(electing, term)
 		overtaken := electing.Err() == context.Canceled || d.cfg.Raft.CurrentTerm() != term // raft forgets the leader before it stores the term
-		if cancel(); started || !overtaken {
+		cancel()
+		if started || !overtaken {
 			return started
 		}
 	}

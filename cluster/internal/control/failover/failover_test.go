@@ -56,8 +56,13 @@ func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detecto
 		return s.other, nil
 	}, peers.MethodStatus, peers.MethodGone)
 	return New(Config{
-		Node: parttest.Self, Disconnects: NewDisconnects(), Client: client, Raft: r.Raft, Logs: r.Logs, Log: hclog.NewNullLogger(),
-		Router: forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft}),
+		Node:        parttest.Self,
+		Disconnects: NewDisconnects(),
+		Client:      client,
+		Raft:        r.Raft,
+		Logs:        r.Logs,
+		Log:         hclog.NewNullLogger(),
+		Router:      forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft}),
 		Peers: peers.NewPoller(peers.Config{Client: client, Servers: func() ([]raft.Server, error) {
 			return []raft.Server{{ID: parttest.Self}, {ID: "leader"}, {ID: "other"}, {ID: "replica", Suffrage: raft.Nonvoter}}, nil
 		}}),
@@ -68,7 +73,10 @@ func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detecto
 			conn, _ := net.Pipe()
 			return conn, nil
 		},
-		Health: s, Writes: &health.TimedLog{}, Heartbeat: time.Second, Transport: transport{s.silence, elect},
+		Health:    s,
+		Writes:    &health.TimedLog{},
+		Heartbeat: time.Second,
+		Transport: transport{s.silence, elect},
 	})
 }
 
@@ -79,18 +87,30 @@ func TestWhoStartsAnElection(t *testing.T) {
 		scene
 		want string
 	}{
-		"the leader has died":            {scene{closed: "leader", other: agrees}, first},
-		"it has restarted as a follower": {scene{closed: "leader", other: agrees, port: &clusterpb.StatusResponse{}}, first},
-		"it is silent":                   {scene{silence: time.Second, other: agrees}, first},
-		"it has only stalled":            {scene{silence: time.Second * 9 / 10, other: agrees}, never},
-		"only this node misses it":       {scene{silence: time.Second, other: &clusterpb.GoneResponse{Fit: true}}, never},
-		"it still leads":                 {scene{closed: "leader", other: agrees, port: &clusterpb.StatusResponse{Leading: true}}, never},
-		"only its port is blocked":       {scene{closed: "other", other: agrees}, never},
-		"the other voter reaches it":     {scene{closed: "leader", other: &clusterpb.GoneResponse{Fit: true}}, never},
-		"the other voter has no answer":  {scene{closed: "leader"}, never},
-		"the other log is ahead":         {scene{closed: "leader", other: &clusterpb.GoneResponse{Gone: true, Fit: true, LastTerm: 9}}, second},
-		"the longer log must not lead":   {scene{closed: "leader", other: &clusterpb.GoneResponse{Gone: true, LastTerm: 9}}, first},
-		"this node must not lead":        {scene{closed: "leader", other: agrees, avoids: true}, never},
+		"the leader has died": {scene{closed: "leader", other: agrees}, first},
+		"it has restarted as a follower": {scene{
+			closed: "leader",
+			other:  agrees,
+			port:   &clusterpb.StatusResponse{},
+		}, first},
+		"it is silent":             {scene{silence: time.Second, other: agrees}, first},
+		"it has only stalled":      {scene{silence: time.Second * 9 / 10, other: agrees}, never},
+		"only this node misses it": {scene{silence: time.Second, other: &clusterpb.GoneResponse{Fit: true}}, never},
+		"it still leads": {scene{
+			closed: "leader",
+			other:  agrees,
+			port:   &clusterpb.StatusResponse{Leading: true},
+		}, never},
+		"only its port is blocked":      {scene{closed: "other", other: agrees}, never},
+		"the other voter reaches it":    {scene{closed: "leader", other: &clusterpb.GoneResponse{Fit: true}}, never},
+		"the other voter has no answer": {scene{closed: "leader"}, never},
+		"the other log is ahead": {scene{closed: "leader", other: &clusterpb.GoneResponse{
+			Gone:     true,
+			Fit:      true,
+			LastTerm: 9,
+		}}, second},
+		"the longer log must not lead": {scene{closed: "leader", other: &clusterpb.GoneResponse{Gone: true, LastTerm: 9}}, first},
+		"this node must not lead":      {scene{closed: "leader", other: agrees, avoids: true}, never},
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
@@ -100,11 +120,13 @@ func TestWhoStartsAnElection(t *testing.T) {
 				got := never
 				for _, turn := range []string{first, second, never} { // a dying leader closes several connections
 					d.cfg.Disconnects.Note(c.closed)
-					if time.Sleep(turnDelay * 3 / 4); got == never && elections.Load() > 0 {
+					time.Sleep(turnDelay * 3 / 4)
+					if got == never && elections.Load() > 0 {
 						got = turn
 					}
 				}
-				if time.Sleep(evidenceAge); got != c.want || elections.Load() > 1 || got == never && elections.Load() > 0 {
+				time.Sleep(evidenceAge)
+				if got != c.want || elections.Load() > 1 || got == never && elections.Load() > 0 {
 					t.Errorf("%d elections, turn: %s, want %s", elections.Load(), got, c.want)
 				}
 			})
@@ -134,7 +156,8 @@ func TestAnswersToOtherVoters(t *testing.T) {
 		if second := ask("leader"); !first.Gone || !first.Fit || !proto.Equal(first, second) {
 			t.Errorf("two voters hear %v and %v", first, second)
 		}
-		if time.Sleep(evidenceAge); ask("leader").Gone {
+		time.Sleep(evidenceAge)
+		if ask("leader").Gone {
 			t.Error("gone, although the connection closed long ago")
 		}
 	})
@@ -181,7 +204,8 @@ func TestAVoterStandsAgainIfAnEarlierCandidateFails(t *testing.T) {
 				return tries > 1
 			})
 			d.cfg.Raft = r.Raft
-			if d.stand(t.Context(), d.cfg.Router.Last(), 0, died); tries != want {
+			d.stand(t.Context(), d.cfg.Router.Last(), 0, died)
+			if tries != want {
 				t.Errorf("winner %q: %d tries, want %d", winner, tries, want)
 			}
 		})

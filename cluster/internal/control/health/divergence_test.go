@@ -32,7 +32,11 @@ func TestHowLongAReportCounts(t *testing.T) {
 		want("later", false)
 		d.Receive(t.Context(), mux.Identity{NodeID: "n2", DiskID: parttest.DiskID("n2")}, nil)
 		c.Must(&pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: "n2"}}})
-		c.Must(&pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{Id: "n2", DiskId: "new", Cluster: "n2:1"}}}})
+		c.Must(&pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{
+			Id:      "n2",
+			DiskId:  "new",
+			Cluster: "n2:1",
+		}}}})
 		want("after a replacement", false)
 	})
 }

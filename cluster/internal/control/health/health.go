@@ -115,12 +115,21 @@ func (m *Monitor) Ready() []Check {
 		m.checkDisk(),
 		{Name: "clock", OK: wrongClock == "", Detail: wrongClock, Remark: m.Clock.Remark(m.Machine)},
 		m.checkJoined(),
-		{Name: "leader", OK: leader != "", Detail: "no leader is known", Leaderless: leader == "" && m.Reads.Silence() >= patience(m.Heartbeat)},
+		{
+			Name:       "leader",
+			OK:         leader != "",
+			Detail:     "no leader is known",
+			Leaderless: leader == "" && m.Reads.Silence() >= patience(m.Heartbeat),
+		},
 		m.checkCaughtUp(age),
 	}
 	switch {
 	case leader == m.Node:
-		checks = append(checks, Check{Name: "leading", OK: leading, Detail: "elected, but its state is not complete yet"}, m.checkCommits())
+		checks = append(checks, Check{
+			Name:   "leading",
+			OK:     leading,
+			Detail: "elected, but its state is not complete yet",
+		}, m.checkCommits())
 	case leader != "" && !leading:
 		checks = append(checks, m.checkContact(leader))
 	}
@@ -168,17 +177,26 @@ func (m *Monitor) SlowestWrite() time.Duration {
 func (m *Monitor) checkCommits() Check {
 	stall := m.CommitStall()
 	return Check{
-		Name: "commits", OK: stall < patience(m.Heartbeat),
+		Name:   "commits",
+		OK:     stall < patience(m.Heartbeat),
 		Detail: fmt.Sprintf("it has committed nothing for %s; check the followers' disks, and whether large packets reach them", stall.Round(time.Second)),
 	}
 }
 
 func (m *Monitor) checkContact(leader string) Check {
 	if err := m.Links.Broken()[leader]; err != nil {
-		return Check{Name: "leader-contact", Leaderless: true, Detail: fmt.Sprintf("it cannot call the leader; check the firewall: %v", err)}
+		return Check{
+			Name:       "leader-contact",
+			Leaderless: true,
+			Detail:     fmt.Sprintf("it cannot call the leader; check the firewall: %v", err),
+		}
 	}
 	silence := m.Reads.Silence()
-	return Check{Name: "leader-contact", OK: silence < patience(m.Heartbeat), Detail: fmt.Sprintf("nothing heard for %s", silence.Round(time.Millisecond))}
+	return Check{
+		Name:   "leader-contact",
+		OK:     silence < patience(m.Heartbeat),
+		Detail: fmt.Sprintf("nothing heard for %s", silence.Round(time.Millisecond)),
+	}
 }
 
 func (m *Monitor) checkJoined() Check {
@@ -192,7 +210,12 @@ func (m *Monitor) checkJoined() Check {
 // checkCaughtUp checks that the node has applied everything acknowledged before its start, and lags little now.
 func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 	lag := m.Lag()
-	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !m.Progress.EverCaughtUp()}
+	c := Check{
+		Name:     "caught-up",
+		OK:       lag < readyLag,
+		Detail:   fmt.Sprintf("%d log entries behind", lag),
+		Starting: !m.Progress.EverCaughtUp(),
+	}
 	if c.Starting && m.stranded.Load() {
 		c.Starting, c.Remark = false, strandedRemark
 	}

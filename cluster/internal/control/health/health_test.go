@@ -59,10 +59,14 @@ func TestVerdicts(t *testing.T) {
 		"fallen behind":         {facts: facts{leader: "n2", behind: true}, missing: "caught-up"},
 		"failed":                {facts{leader: "n2", fault: errors.New("broken")}, "node", false, "broken"},
 		"a log that hangs":      {facts{leader: "n2", stall: errors.New("hangs")}, "node", true, "hangs"},
-		"a state that hangs":    {facts{leader: "n1", leading: true, applies: errors.New("hangs")}, "caught-up", true, "hangs"},
-		"a full disk":           {facts{leader: "n2", full: true}, "disk", true, "disk full on "},
-		"stopping":              {facts{leader: "n2", stopping: true}, "", true, "it is being stopped"},
-		"nobody else can lead":  {facts{silence: long, full: true}, "disk leader", false, "disk full on "},
+		"a state that hangs": {facts{
+			leader:  "n1",
+			leading: true,
+			applies: errors.New("hangs"),
+		}, "caught-up", true, "hangs"},
+		"a full disk":          {facts{leader: "n2", full: true}, "disk", true, "disk full on "},
+		"stopping":             {facts{leader: "n2", stopping: true}, "", true, "it is being stopped"},
+		"nobody else can lead": {facts{silence: long, full: true}, "disk leader", false, "disk full on "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
@@ -71,10 +75,21 @@ func TestVerdicts(t *testing.T) {
 					fillDisk()
 				}
 				m := Monitor{
-					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Applies: facts{stall: c.applies}, Reads: c.facts, Progress: c.facts,
-					Disk: guard, Machine: parttest.NewLog(t).Machine, Clock: clocks.New("n1", time.Now),
-					Router: c.facts, Raft: c.facts, Links: c.facts, Writes: &TimedLog{},
-					Lifecycle: c.facts, Stopping: func() bool { return c.stopping },
+					Node:      "n1",
+					Heartbeat: time.Second,
+					Dir:       c.facts,
+					Applies:   facts{stall: c.applies},
+					Reads:     c.facts,
+					Progress:  c.facts,
+					Disk:      guard,
+					Machine:   parttest.NewLog(t).Machine,
+					Clock:     clocks.New("n1", time.Now),
+					Router:    c.facts,
+					Raft:      c.facts,
+					Links:     c.facts,
+					Writes:    &TimedLog{},
+					Lifecycle: c.facts,
+					Stopping:  func() bool { return c.stopping },
 				}
 				var missing []string
 				for _, check := range m.Ready() {
@@ -94,7 +109,10 @@ func TestVerdicts(t *testing.T) {
 				if healthy := s.Fault+s.Stall == ""; healthy != (c.missing == "" && !c.stopping || elects) {
 					t.Errorf("it lacks %q, and reports %v", c.missing, s)
 				}
-				if !strings.HasPrefix(s.Fault, c.report) || (s.Fault == "") != (c.report == "") || s.Stopping != c.stopping || (s.DiskFull != "") != c.full {
+				if !strings.HasPrefix(s.Fault, c.report) ||
+					(s.Fault == "") != (c.report == "") ||
+					s.Stopping != c.stopping ||
+					(s.DiskFull != "") != c.full {
 					t.Errorf("it reports %v", s)
 				}
 			})

@@ -85,7 +85,11 @@ func (l *Links) Run(ctx context.Context) {
 
 // follows reports whether the member was a healthy follower of the leader.
 func follows(m peers.Member, leader forward.Ref) bool {
-	return m.Status != nil && m.Problem() == nil && leader.ID != "" && m.Status.Leader == leader.ID && string(m.ID) != leader.ID
+	return m.Status != nil &&
+		m.Problem() == nil &&
+		leader.ID != "" &&
+		m.Status.Leader == leader.ID &&
+		string(m.ID) != leader.ID
 }
 
 func (l *Links) call(ctx context.Context, s raft.Server, to *link, leader forward.Ref) {

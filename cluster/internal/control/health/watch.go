@@ -63,7 +63,9 @@ func (m *Monitor) watchStart(log hclog.Logger) {
 	} else if m.leftOut++; m.leftOut > 3 { // not at once: when a majority returns, no other node may be ready yet
 		m.stranded.Store(false)
 	}
-	alone := m.leftOut == 0 && m.Router.Current().ID == "" && m.Reads.Silence() >= max(strandedAfter, patience(m.Heartbeat))
+	alone := m.leftOut == 0 &&
+		m.Router.Current().ID == "" &&
+		m.Reads.Silence() >= max(strandedAfter, patience(m.Heartbeat))
 	if alone && m.checkJoined().OK && !m.stranded.Swap(true) {
 		log.Warn(strandedRemark)
 	}

@@ -12,11 +12,20 @@ func (l *Loop) Card() identity.Card { return l.card(l.Node.Facts()) }
 func (l *Loop) card(f Facts) identity.Card {
 	c, at := l.File.Card(), l.Roster.MemberAt(l.File.Name())
 	if l.File.Verdict() != nil { // nobody may yield to it
-		return identity.Card{ClusterID: c.ClusterID, NodeID: c.NodeID, DiskID: c.DiskID, Process: l.process, Damaged: true}
+		return identity.Card{
+			ClusterID: c.ClusterID,
+			NodeID:    c.NodeID,
+			DiskID:    c.DiskID,
+			Process:   l.process,
+			Damaged:   true,
+		}
 	}
 	c.MemberAt, c.MemberTerm = at.Index, at.Term
 	c.Changed, c.Applied = l.Roster.Changed()
-	c.Process, c.Stored, c.Committed, c.Serves = l.process, f.Stored, f.Committed, f.HasLeader && f.Current
+	c.Process = l.process
+	c.Stored = f.Stored
+	c.Committed = f.Committed
+	c.Serves = f.HasLeader && f.Current
 	c.Lineage.Untried = c.Lineage.Count > 0 && c.Lineage.Chosen == 0 && !isInUse(c)
 	c.Address, c.Moved = l.Address, l.addresses.detoursFor(f.Members)
 	return c

@@ -107,9 +107,17 @@ type Loop struct {
 // NewLoop returns the loop of a node that starts. The node must be complete before Run, and before any handshake.
 func NewLoop(cfg Config) *Loop {
 	return &Loop{
-		Config: cfg, id: cfg.File.Name().Node, process: rand.Uint64() | 1, state: New,
-		wake: make(chan struct{}, 1), admitted: make(chan struct{}), ended: make(chan struct{}), asking: make(chan struct{}, 1),
-		contacts: map[string]*contact{}, answers: make(chan answer), reported: map[string]report{},
+		Config:    cfg,
+		id:        cfg.File.Name().Node,
+		process:   rand.Uint64() | 1,
+		state:     New,
+		wake:      make(chan struct{}, 1),
+		admitted:  make(chan struct{}),
+		ended:     make(chan struct{}),
+		asking:    make(chan struct{}, 1),
+		contacts:  map[string]*contact{},
+		answers:   make(chan answer),
+		reported:  map[string]report{},
 		addresses: addresses{claims: map[string]string{}, detours: map[string]detour{}},
 	}
 }

@@ -59,8 +59,14 @@ func withNode(t *testing.T, id string, test func(n *fakeNode)) {
 		}
 		n := &fakeNode{t: t, peers: map[string]fakePeer{}}
 		n.Loop = NewLoop(Config{
-			File: file, Node: n, Greet: n.answerGreeting, Address: three[id], Initial: three, InitialList: list,
-			Heartbeat: heartbeat, Log: hclog.NewNullLogger(),
+			File:        file,
+			Node:        n,
+			Greet:       n.answerGreeting,
+			Address:     three[id],
+			Initial:     three,
+			InitialList: list,
+			Heartbeat:   heartbeat,
+			Log:         hclog.NewNullLogger(),
 		})
 		test(n)
 	})
@@ -140,7 +146,12 @@ func (n *fakeNode) answerGreeting(target string) (identity.Meeting, error) {
 	if p.hangs || p.down {
 		return identity.Meeting{}, errors.New("no answer")
 	}
-	m := identity.Meeting{Dialed: addr, Wanted: wanted, Peer: identity.Card{NodeID: id, ClusterID: p.cluster}, Theirs: p.refusal}
+	m := identity.Meeting{
+		Dialed: addr,
+		Wanted: wanted,
+		Peer:   identity.Card{NodeID: id, ClusterID: p.cluster},
+		Theirs: p.refusal,
+	}
 	if p.cluster != "" {
 		m.Peer.Stored = 5
 	}
@@ -321,7 +332,11 @@ func TestARecoveredNodeAwaitsEveryGreeting(t *testing.T) {
 func TestAJoinerKeepsLookingForTheLostNodes(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		lineage := identity.Lineage{Count: 1, From: raftlog.Position{Index: 8, Term: 1}}
-		if err := n.File.Follow(identity.Card{ClusterID: "c", Lineage: lineage, Lost: map[string]string{"n2": "n2:1"}}); err != nil {
+		if err := n.File.Follow(identity.Card{
+			ClusterID: "c",
+			Lineage:   lineage,
+			Lost:      map[string]string{"n2": "n2:1"},
+		}); err != nil {
 			n.t.Fatal(err)
 		}
 		n.facts.CaughtUp = true
@@ -365,7 +380,8 @@ func TestALeaderThatHasHungUpIsCalledUntilItIsMissed(t *testing.T) {
 		n.set(fakePeer{down: true}, "n2:1")
 		n.Hurry()
 		for range 30 {
-			if time.Sleep(heartbeat / 10); time.Since(*last.Load()) > n.quickly() {
+			time.Sleep(heartbeat / 10)
+			if time.Since(*last.Load()) > n.quickly() {
 				n.t.Fatalf("no greeting for %s", time.Since(*last.Load()))
 			}
 		}

@@ -79,7 +79,9 @@ func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) 
 func (m *Manager) vacate(ctx context.Context, r *clusterpb.JoinRequest) error {
 	return m.changeAlone(ctx, func() (func(uint64) error, error) {
 		servers, err := m.cfg.Peers.Servers(peers.All)
-		i := slices.IndexFunc(servers, func(s raft.Server) bool { return string(s.Address) == r.Cluster && string(s.ID) != r.Id })
+		i := slices.IndexFunc(servers, func(s raft.Server) bool {
+			return string(s.Address) == r.Cluster && string(s.ID) != r.Id
+		})
 		if err != nil || i < 0 || !m.cfg.Lifecycle.IsElsewhere(string(servers[i].ID), r.Cluster) {
 			return nil, err
 		}

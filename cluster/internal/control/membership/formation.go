@@ -75,10 +75,13 @@ func (f Founder) formOnce(ctx context.Context) error {
 	secrets := make([]byte, 64)
 	rand.Read(secrets)
 	first := &pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
-		ClusterId: id, ReceiptSecret: secrets[:32],
+		ClusterId:     id,
+		ReceiptSecret: secrets[:32],
 		Keyspaces: []*pb.Keyspace{{
-			Name: fsm.DefaultKeyspace, PermutationKey: secrets[32:],
-			Alphabet: f.Keyspace.Alphabet, Length: uint32(f.Keyspace.Length),
+			Name:           fsm.DefaultKeyspace,
+			PermutationKey: secrets[32:],
+			Alphabet:       f.Keyspace.Alphabet,
+			Length:         uint32(f.Keyspace.Length),
 		}},
 	}}}
 	members, err := f.firstMembers(ctx)

@@ -30,9 +30,14 @@ func newIdentity(t *testing.T) *identity.File {
 
 func newFounder(t *testing.T, c *parttest.Cluster) Founder {
 	return Founder{
-		ID: newIdentity(t), Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 7},
-		Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Proposer: c.Log,
-		Leadership: parttest.LeaderIn(1), Upgrader: newUpgrader(c),
+		ID:         newIdentity(t),
+		Keyspace:   keyspace.Space{Alphabet: keyspace.Base62, Length: 7},
+		Machine:    c.Machine,
+		Peers:      c.Peers,
+		Log:        hclog.NewNullLogger(),
+		Proposer:   c.Log,
+		Leadership: parttest.LeaderIn(1),
+		Upgrader:   newUpgrader(c),
 	}
 }
 
@@ -87,7 +92,9 @@ func TestAFounderThatFails(t *testing.T) {
 					f.Leadership = &parttest.Leadership{}
 				}
 				c.FailNext(test.err)
-				if formed := f.Form(t.Context(), 1); formed != test.formed || formed != (c.Machine.ClusterID() != "") || (m.beforeServing > 0) != test.asks {
+				if formed := f.Form(t.Context(), 1); formed != test.formed ||
+					formed != (c.Machine.ClusterID() != "") ||
+					(m.beforeServing > 0) != test.asks {
 					t.Errorf("formed: %t, with the id %q; %d transfers", formed, c.Machine.ClusterID(), m.beforeServing)
 				}
 			})
@@ -98,8 +105,13 @@ func TestAFounderThatFails(t *testing.T) {
 // newRegistrar returns that of n1. It appends the reasons why the node must end to fatal.
 func newRegistrar(t *testing.T, c *parttest.Cluster, fatal *[]error) Registrar {
 	return Registrar{
-		ID: newIdentity(t), HTTP: "http://n1", Address: "n1:1", Machine: c.Machine, Reads: &parttest.Reads{}, Writes: c.Log,
-		Fail: func(err error) { *fatal = append(*fatal, err) },
+		ID:      newIdentity(t),
+		HTTP:    "http://n1",
+		Address: "n1:1",
+		Machine: c.Machine,
+		Reads:   &parttest.Reads{},
+		Writes:  c.Log,
+		Fail:    func(err error) { *fatal = append(*fatal, err) },
 	}
 }
 
@@ -115,7 +127,13 @@ func TestANodeRegistersOnlyWhatHasChanged(t *testing.T) {
 		r.HTTP = "http://moved"
 		r.Register(t.Context())
 		row, err := c.Machine.Node("n1")
-		if want := (&pb.Node{Id: "n1", DiskId: r.ID.Name().Disk, Http: r.HTTP, Cluster: r.Address, NonVoter: true}); err != nil || !proto.Equal(row, want) {
+		if want := (&pb.Node{
+			Id:       "n1",
+			DiskId:   r.ID.Name().Disk,
+			Http:     r.HTTP,
+			Cluster:  r.Address,
+			NonVoter: true,
+		}); err != nil || !proto.Equal(row, want) {
 			t.Errorf("recorded: %v, %v", row, err)
 		}
 		if written := c.Machine.Applied() - before; written != 2 || r.ID.Name().Cluster != "c" || fatal != nil {

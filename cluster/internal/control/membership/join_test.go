@@ -18,13 +18,27 @@ func TestARefusedJoinChangesNothing(t *testing.T) {
 		want    error
 		text    string
 	}{
-		"silent":            {node: parttest.Node{Down: true}, want: failure.ErrRefused, text: "does not answer"},
-		"older":             {node: parttest.Node{Commands: fsm.Version - 1}, want: failure.ErrUpgrade, text: "upgrade n3 first"},
+		"silent": {node: parttest.Node{Down: true}, want: failure.ErrRefused, text: "does not answer"},
+		"older": {
+			node: parttest.Node{Commands: fsm.Version - 1},
+			want: failure.ErrUpgrade,
+			text: "upgrade n3 first",
+		},
 		"another directory": {node: parttest.Node{Disk: "other"}, want: failure.ErrRefused, text: "another node"},
-		"address of a member": {want: failure.ErrRefused, text: "is the address of n2",
-			request: func(r *clusterpb.JoinRequest) { r.Cluster = parttest.Address("n2") }},
-		"mistyped by an admin": {want: failure.ErrRefused, text: "is n4, not n3",
-			request: func(r *clusterpb.JoinRequest) { r.Cluster, r.Disk, r.Listens = parttest.Address("n4"), "", false }},
+		"address of a member": {
+			want:    failure.ErrRefused,
+			text:    "is the address of n2",
+			request: func(r *clusterpb.JoinRequest) { r.Cluster = parttest.Address("n2") },
+		},
+		"mistyped by an admin": {
+			want: failure.ErrRefused,
+			text: "is n4, not n3",
+			request: func(r *clusterpb.JoinRequest) {
+				r.Cluster = parttest.Address("n4")
+				r.Disk = ""
+				r.Listens = false
+			},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withLeader(t, "n1 n2", func(t *testing.T, l *leader) {

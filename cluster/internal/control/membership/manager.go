@@ -132,7 +132,10 @@ func (m *Manager) reconfigure(term uint64, ask func() raft.IndexFuture) error {
 		return failure.ErrNotLeader
 	}
 	var change raft.IndexFuture
-	err := m.cfg.Futures.AwaitUntil(m.ctx, func() raft.Future { change = ask(); return change })
+	err := m.cfg.Futures.AwaitUntil(m.ctx, func() raft.Future {
+		change = ask()
+		return change
+	})
 	m.cfg.Futures.EndVerifications()
 	if err == nil {
 		return nil

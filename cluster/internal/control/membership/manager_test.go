@@ -35,12 +35,27 @@ type leader struct {
 // withLeader runs a test in a bubble. voters is a list of ids, like "n1 n2".
 func withLeader(t *testing.T, voters string, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
-		l := &leader{Cluster: parttest.FormedCluster(t, fsm.Version, strings.Fields(voters)...), t: t, leadership: parttest.LeaderIn(1)}
+		l := &leader{
+			Cluster:    parttest.FormedCluster(t, fsm.Version, strings.Fields(voters)...),
+			t:          t,
+			leadership: parttest.LeaderIn(1),
+		}
 		l.m = New(t.Context(), Config{
-			Self: "n1", Address: parttest.Address("n1"), Raft: l, Futures: await.NewFutures(), Machine: l.Machine,
-			Peers: l.Peers, Client: l.Client, Log: hclog.NewNullLogger(), Audit: hclog.NewNullLogger(), Proposer: l.Log,
-			Leadership: l.leadership, Transfers: &l.mover, Disks: l, Lifecycle: l,
-			OwnStatus: func() *clusterpb.StatusResponse { return l.Status("n1") },
+			Self:       "n1",
+			Address:    parttest.Address("n1"),
+			Raft:       l,
+			Futures:    await.NewFutures(),
+			Machine:    l.Machine,
+			Peers:      l.Peers,
+			Client:     l.Client,
+			Log:        hclog.NewNullLogger(),
+			Audit:      hclog.NewNullLogger(),
+			Proposer:   l.Log,
+			Leadership: l.leadership,
+			Transfers:  &l.mover,
+			Disks:      l,
+			Lifecycle:  l,
+			OwnStatus:  func() *clusterpb.StatusResponse { return l.Status("n1") },
 		})
 		test(t, l)
 	})
@@ -92,7 +107,13 @@ func (committed) Index() uint64 { return 1 }
 
 // joining returns the request with which a node asks to join.
 func joining(id string) *clusterpb.JoinRequest {
-	return &clusterpb.JoinRequest{Id: id, Disk: parttest.DiskID(id), Cluster: parttest.Address(id), Commands: fsm.Version, Listens: true}
+	return &clusterpb.JoinRequest{
+		Id:       id,
+		Disk:     parttest.DiskID(id),
+		Cluster:  parttest.Address(id),
+		Commands: fsm.Version,
+		Listens:  true,
+	}
 }
 
 func (l *leader) join(r *clusterpb.JoinRequest) {

@@ -100,7 +100,9 @@ func (m *Manager) promote(ctx context.Context, s raft.Server, a applicant) error
 			return nil, err
 		}
 		return func(term uint64) error {
-			return m.reconfigure(term, func() raft.IndexFuture { return m.cfg.Raft.AddVoter(s.ID, s.Address, 0, changeTimeout) })
+			return m.reconfigure(term, func() raft.IndexFuture {
+				return m.cfg.Raft.AddVoter(s.ID, s.Address, 0, changeTimeout)
+			})
 		}, nil
 	})
 }

@@ -68,8 +68,11 @@ func (r Registrar) registerOnce(ctx context.Context) error {
 		return err
 	}
 	row := &pb.Node{
-		Id: r.ID.Name().Node, DiskId: r.ID.Name().Disk, Http: r.HTTP,
-		Cluster: r.Address, NonVoter: old.GetNonVoter() || r.NonVoter,
+		Id:       r.ID.Name().Node,
+		DiskId:   r.ID.Name().Disk,
+		Http:     r.HTTP,
+		Cluster:  r.Address,
+		NonVoter: old.GetNonVoter() || r.NonVoter,
 	}
 	if proto.Equal(old, row) {
 		return nil

@@ -98,7 +98,9 @@ func (m *Manager) checkRemoval(ctx context.Context, r removal) (member *raft.Ser
 func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) error {
 	if member != nil {
 		m.askToLeave(m.ctx, *member)
-		err := m.reconfigure(term, func() raft.IndexFuture { return m.cfg.Raft.RemoveServer(member.ID, 0, changeTimeout) })
+		err := m.reconfigure(term, func() raft.IndexFuture {
+			return m.cfg.Raft.RemoveServer(member.ID, 0, changeTimeout)
+		})
 		if err != nil {
 			return err
 		}

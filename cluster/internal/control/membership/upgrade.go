@@ -42,7 +42,8 @@ func (u *Upgrader) Run(ctx context.Context) {
 		return
 	}
 	for members := range u.cfg.Peers.Watch(ctx, upgradeTick) {
-		if u.raise(ctx, members); u.isDone() {
+		u.raise(ctx, members)
+		if u.isDone() {
 			return
 		}
 	}

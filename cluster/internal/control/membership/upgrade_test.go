@@ -24,7 +24,13 @@ func withUpgrader(t *testing.T, test func(*testing.T, *parttest.Cluster, *Upgrad
 }
 
 func newUpgrader(c *parttest.Cluster) *Upgrader {
-	return NewUpgrader(UpgraderConfig{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Proposer: c.Log})
+	return NewUpgrader(UpgraderConfig{
+		Commands: fsm.Version,
+		Machine:  c.Machine,
+		Peers:    c.Peers,
+		Log:      hclog.NewNullLogger(),
+		Proposer: c.Log,
+	})
 }
 
 func TestTheVersionFollowsTheOldestMember(t *testing.T) {
@@ -87,7 +93,8 @@ func TestExtraHeartbeatsEndWithVersion3(t *testing.T) {
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if u.HeartbeatOlderNodes(ctx); beats != 5 {
+		u.HeartbeatOlderNodes(ctx)
+		if beats != 5 {
 			t.Errorf("%d heartbeats, want 5", beats)
 		}
 	})

@@ -129,7 +129,9 @@ func (m *Mover) longestLog(voters []peers.Member) raft.Server {
 		if !m.isAble(v) || slices.ContainsFunc(voters, m.isAbleButCutFrom(v)) {
 			continue
 		}
-		if best == nil || v.Status.LastLog > best.Status.LastLog || v.Status.LastLog == best.Status.LastLog && best.Status.SlowDisk {
+		if best == nil ||
+			v.Status.LastLog > best.Status.LastLog ||
+			v.Status.LastLog == best.Status.LastLog && best.Status.SlowDisk {
 			best = &v
 		}
 	}
@@ -224,7 +226,9 @@ func (m *Mover) othersAreFaster(ctx context.Context) bool {
 // leaveUncallable transfers leadership because the followers cannot forward requests. The log still works, and the
 // next leader cannot reach this node, so the keys go back first.
 func (m *Mover) leaveUncallable(ctx context.Context, term uint64) {
-	if !m.othersSuffice(m.voters(ctx), func(v peers.Member) bool { return slices.Contains(v.Status.CannotCall, m.cfg.Node) }) {
+	if !m.othersSuffice(m.voters(ctx), func(v peers.Member) bool {
+		return slices.Contains(v.Status.CannotCall, m.cfg.Node)
+	}) {
 		return
 	}
 	m.cfg.Log.Error("the other voters cannot call this leader, so it hands over; check the firewall and --cluster-advertise")

@@ -64,7 +64,9 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 		return raft.Server{}, fmt.Errorf("%w: %s", failure.ErrUnknownNode, to)
 	}
 	for start := time.Now(); ; await.Sleep(ctx, successorPoll) {
-		found := slices.DeleteFunc(m.candidates(ctx, voters, why), func(c candidate) bool { return to != "" && string(c.ID) != to })
+		found := slices.DeleteFunc(m.candidates(ctx, voters, why), func(c candidate) bool {
+			return to != "" && string(c.ID) != to
+		})
 		chosen, err := choose(found, why)
 		catchesUp := slices.ContainsFunc(found, func(c candidate) bool { return c.obstacle == nil && c.Fault() == nil })
 		if err == nil || !catchesUp || time.Since(start) >= successorWait {

@@ -14,7 +14,11 @@ import (
 
 func TestChooseSuccessor(t *testing.T) {
 	says := func(id string, last uint64, fault, full string) candidate {
-		return candidate{Member: peers.Member{Server: raft.Server{ID: raft.ServerID(id)}, Status: &clusterpb.StatusResponse{LastLog: last, Fault: fault, DiskFull: full}}}
+		return candidate{Member: peers.Member{Server: raft.Server{ID: raft.ServerID(id)}, Status: &clusterpb.StatusResponse{
+			LastLog:  last,
+			Fault:    fault,
+			DiskFull: full,
+		}}}
 	}
 	refused := errors.New("connection refused")
 	away := candidate{peers.Member{Server: raft.Server{ID: "away"}, Err: refused}, refused}

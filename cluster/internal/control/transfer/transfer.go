@@ -172,7 +172,9 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 	defer cancel()
 	defer m.cfg.Transport.StayAwake()()
 	failed := m.cfg.Leadership.ExpectTransfer()
-	err := m.cfg.Futures.AwaitUntil(ctx, func() raft.Future { return m.cfg.Raft.LeadershipTransferToServer(to.ID, to.Address) })
+	err := m.cfg.Futures.AwaitUntil(ctx, func() raft.Future {
+		return m.cfg.Raft.LeadershipTransferToServer(to.ID, to.Address)
+	})
 	if err == nil {
 		if m.cfg.Health.Stopping() {
 			m.awaitSuccessor(ctx)

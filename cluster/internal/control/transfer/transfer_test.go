@@ -27,14 +27,25 @@ func TestALateTransferDoesNotPauseTheNextTerm(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
 		guard, _ := parttest.NewDisk(t)
-		keys := issuer.New(issuer.Config{Leadership: r.Leadership, Machine: log.Machine, Stopping: func() bool { return true }})
+		keys := issuer.New(issuer.Config{
+			Leadership: r.Leadership,
+			Machine:    log.Machine,
+			Stopping:   func() bool { return true },
+		})
 		router := forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft}) // it misses the elections
 		r.Lead(leadership.Work{Open: keys.Open, Close: keys.Close})
 		m := New(Config{
-			Node: parttest.Self, Leadership: r.Leadership, Issuer: keys, Router: router, Disk: guard, Log: hclog.NewNullLogger(),
-			Spawn: func(task func(context.Context)) { parttest.Go(t, task) },
+			Node:       parttest.Self,
+			Leadership: r.Leadership,
+			Issuer:     keys,
+			Router:     router,
+			Disk:       guard,
+			Log:        hclog.NewNullLogger(),
+			Spawn:      func(task func(context.Context)) { parttest.Go(t, task) },
 			Peers: peers.NewPoller(peers.Config{
-				Client: parttest.NewClient(t, func(rpc.Method) (proto.Message, error) { return &clusterpb.StatusResponse{}, nil }, peers.MethodStatus),
+				Client: parttest.NewClient(t, func(rpc.Method) (proto.Message, error) {
+					return &clusterpb.StatusResponse{}, nil
+				}, peers.MethodStatus),
 				Servers: func() ([]raft.Server, error) {
 					r.Follow("n2")
 					r.AwaitElection()
@@ -46,7 +57,8 @@ func TestALateTransferDoesNotPauseTheNextTerm(t *testing.T) {
 		if err := m.To(t.Context(), ""); !errors.Is(err, failure.ErrNotLeader) {
 			t.Errorf("the transfer: %v", err)
 		}
-		if synctest.Wait(); !r.Leadership.Serves() || r.Leadership.Paused() {
+		synctest.Wait()
+		if !r.Leadership.Serves() || r.Leadership.Paused() {
 			t.Errorf("serves: %t, paused: %t", r.Leadership.Serves(), r.Leadership.Paused())
 		}
 	})

@@ -33,7 +33,11 @@ func TestFoldsComeInRounds(t *testing.T) {
 		{"an empty one from a backup", 66, 5, 5, 0, false},
 		{"new rows after the restore", 67, 5, 8, 1, false},
 	} {
-		if got := r.isDue(&pb.VisitJournal{First: step.first, Next: step.next, Bytes: step.bytes}, time.Unix(step.second, 0)); got != step.want {
+		if got := r.isDue(&pb.VisitJournal{
+			First: step.first,
+			Next:  step.next,
+			Bytes: step.bytes,
+		}, time.Unix(step.second, 0)); got != step.want {
 			t.Errorf("%s: due is %t", step.name, got)
 		}
 	}
@@ -47,8 +51,18 @@ func TestFoldsSpeedUpBeforeVisitsAreTwoMinutesOld(t *testing.T) {
 		defer cancel()
 		log := parttest.NewLog(t)
 		visit := &pb.VisitGroup{Keys: []string{"a"}, Counts: []uint64{1}, Latest: []uint32{0}}
-		log.Must(&pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{Source: 1, Number: 1, Links: []*pb.VisitGroup{visit}}}})
-		tasks := Tasks{Members: members{}, Leadership: parttest.LeaderIn(1), Proposer: log, Machine: log.Machine, Now: time.Now}
+		log.Must(&pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: &pb.RecordVisits{
+			Source: 1,
+			Number: 1,
+			Links:  []*pb.VisitGroup{visit},
+		}}})
+		tasks := Tasks{
+			Members:    members{},
+			Leadership: parttest.LeaderIn(1),
+			Proposer:   log,
+			Machine:    log.Machine,
+			Now:        time.Now,
+		}
 		log.Intercept(func(cmd *pb.Command, _ func() []propose.Answer) []propose.Answer {
 			links[time.Since(start).Truncate(time.Second)] += cmd.GetFoldVisits().GetLinks()
 			time.Sleep(100 * time.Millisecond)

@@ -26,7 +26,13 @@ type leader struct {
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 	check.Bubble(t, func(t *testing.T) {
 		l := &leader{Log: parttest.NewLog(t)}
-		l.tasks = &Tasks{Members: members{}, Leadership: parttest.LeaderIn(1), Proposer: l.Log, Machine: l.Machine, Now: time.Now}
+		l.tasks = &Tasks{
+			Members:    members{},
+			Leadership: parttest.LeaderIn(1),
+			Proposer:   l.Log,
+			Machine:    l.Machine,
+			Now:        time.Now,
+		}
 		test(t, l)
 	})
 }
@@ -40,11 +46,13 @@ func (l *leader) wantFinished(t *testing.T, task func(context.Context), finished
 	}
 	l.FailNext(failure.ErrBusy)
 	parttest.Go(t, task)
-	if time.Sleep(5 * time.Second); !finished() {
+	time.Sleep(5 * time.Second)
+	if !finished() {
 		t.Error("the work is not finished")
 	}
 	applied := l.Machine.Applied()
-	if time.Sleep(time.Minute); l.Machine.Applied() != applied {
+	time.Sleep(time.Minute)
+	if l.Machine.Applied() != applied {
 		t.Errorf("%d entries without work", l.Machine.Applied()-applied)
 	}
 }
@@ -79,7 +87,12 @@ func TestAliasesAreClaimedInANewKeySpace(t *testing.T) {
 		}
 		l.Must(links...)
 		l.Must(&pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{
-			Keyspace: &pb.Keyspace{Name: "new", Alphabet: keyspace.Base62, Length: 8, PermutationKey: make([]byte, keyspace.CipherKeySize)},
+			Keyspace: &pb.Keyspace{
+				Name:           "new",
+				Alphabet:       keyspace.Base62,
+				Length:         8,
+				PermutationKey: make([]byte, keyspace.CipherKeySize),
+			},
 		}}})
 		l.wantFinished(t, l.tasks.ClaimAliases, func() bool { return l.Keyspace("new").Used == aliases })
 	})
@@ -111,14 +124,18 @@ func TestWhenAWebhookIsSwept(t *testing.T) {
 		op   *pb.SweepWebhook
 		wait time.Duration
 	}{
-		"idle":                      {periods(), nil, fsm.MaxWebhookInterval},
-		"a period is open":          {periods(endsIn(3000)), nil, 3 * time.Second},
-		"it has ended":              {periods(endsIn(0)), period, 0},
-		"it ends much too late":     {periods(endsIn(3 * interval)), period, 0},
-		"the next one has begun":    {periods(endsIn(3000), endsIn(4000)), period, 0},
-		"its sweep is not complete": {periods(&pb.WebhookPeriod{Number: 7, To: now.UnixMilli() + 1, Next: "a"}), period, 0},
-		"events are discarded":      {&pb.Webhook{Head: 2, Swept: 1}, events, 0},
-		"deleted":                   {&pb.Webhook{Deleted: true}, events, 0},
+		"idle":                   {periods(), nil, fsm.MaxWebhookInterval},
+		"a period is open":       {periods(endsIn(3000)), nil, 3 * time.Second},
+		"it has ended":           {periods(endsIn(0)), period, 0},
+		"it ends much too late":  {periods(endsIn(3 * interval)), period, 0},
+		"the next one has begun": {periods(endsIn(3000), endsIn(4000)), period, 0},
+		"its sweep is not complete": {periods(&pb.WebhookPeriod{
+			Number: 7,
+			To:     now.UnixMilli() + 1,
+			Next:   "a",
+		}), period, 0},
+		"events are discarded": {&pb.Webhook{Head: 2, Swept: 1}, events, 0},
+		"deleted":              {&pb.Webhook{Deleted: true}, events, 0},
 	} {
 		if op, wait := nextSweep(c.hook, now); !proto.Equal(op, c.op) || wait != c.wait {
 			t.Errorf("%s: %v, %s", name, op, wait)

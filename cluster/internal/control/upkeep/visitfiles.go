@@ -116,7 +116,8 @@ func replay(ctx context.Context, file *bytes.Reader, record func(context.Context
 		for {
 			attempt, cancel := context.WithTimeout(ctx, replayTimeout)
 			err := record(attempt, batch)
-			if cancel(); err == nil {
+			cancel()
+			if err == nil {
 				break
 			}
 			if errors.Is(err, fsm.ErrInvalidCommand) || ctx.Err() != nil {

@@ -40,9 +40,12 @@ type Limits struct {
 // callers need deadlines. flush must call its second argument once the batch is answered.
 func NewBatcher[T any](ctx context.Context, limits Limits, size func(T) (int, int), flush func([]T, func())) *Batcher[T] {
 	b := &Batcher[T]{
-		queue:  make(chan T, limits.Queued),
-		limits: limits, size: size, flush: flush,
-		stopped: make(chan struct{}), ended: make(chan struct{}, 1),
+		queue:   make(chan T, limits.Queued),
+		limits:  limits,
+		size:    size,
+		flush:   flush,
+		stopped: make(chan struct{}),
+		ended:   make(chan struct{}, 1),
 	}
 	go b.run(ctx)
 	return b
@@ -89,7 +92,9 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				carried = &item
 				return false
 			}
-			batch, count, bytes = append(batch, item), count+c, bytes+size
+			batch = append(batch, item)
+			count = count + c
+			bytes = bytes + size
 			return true
 		}
 		if carried != nil {
@@ -115,7 +120,11 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				continue
 			default:
 			}
-			if !b.limits.OnlyFull || overlaps || b.inFlight.Load() == 0 || count >= b.limits.Count || bytes >= b.limits.Bytes {
+			if !b.limits.OnlyFull ||
+				overlaps ||
+				b.inFlight.Load() == 0 ||
+				count >= b.limits.Count ||
+				bytes >= b.limits.Bytes {
 				break
 			}
 			select {

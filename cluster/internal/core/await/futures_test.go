@@ -52,7 +52,8 @@ func TestCloseEndsTheRequestsThatRaftNeverAnswers(t *testing.T) {
 		if f.Close(time.Second) == nil {
 			t.Error("Close does not report the missing answers")
 		}
-		if synctest.Wait(); len(answers) < len(requests) {
+		synctest.Wait()
+		if len(answers) < len(requests) {
 			t.Fatalf("%d of %d requests have ended", len(answers), len(requests))
 		}
 		for range requests {

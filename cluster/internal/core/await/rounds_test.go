@@ -97,7 +97,10 @@ func TestRoundsGiveUpAndFail(t *testing.T) {
 		var r Rounds
 		release := make(chan struct{})
 		failed := errors.New("failed")
-		ask := func() (uint64, error) { <-release; return 0, failed }
+		ask := func() (uint64, error) {
+			<-release
+			return 0, failed
+		}
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := r.Do(short, ask); !errors.Is(err, failure.ErrNoLeader) {

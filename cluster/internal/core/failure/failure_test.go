@@ -16,7 +16,9 @@ func TestErrorsCrossTheNetwork(t *testing.T) {
 	for _, sentinel := range []error{ErrNotLeader, ErrDiskFull, context.DeadlineExceeded, errors.New("any")} {
 		err := Decode(Encode(fmt.Errorf("on n1: %w", sentinel)))
 		var remote *RemoteError
-		if !errors.As(err, &remote) || err.Error() != "on n1: "+sentinel.Error() || errors.Is(err, sentinel) != (remote.Code != 0) {
+		if !errors.As(err, &remote) ||
+			err.Error() != "on n1: "+sentinel.Error() ||
+			errors.Is(err, sentinel) != (remote.Code != 0) {
 			t.Errorf("%v became %#v", sentinel, err)
 		}
 	}

@@ -69,7 +69,13 @@ func newRPCQueue[T any](
 	size func(T) (count, bytes int), send func(calls []T, noWait bool),
 ) rpcQueue[T] {
 	return rpcQueue[T]{
-		await.NewBatcher(ctx, await.Limits{Queued: propose.MaxQueuedCalls, InFlight: maxRPCsInFlight, Count: maxCount, Bytes: maxBytes, Gap: gap}, size,
+		await.NewBatcher(ctx, await.Limits{
+			Queued:   propose.MaxQueuedCalls,
+			InFlight: maxRPCsInFlight,
+			Count:    maxCount,
+			Bytes:    maxBytes,
+			Gap:      gap,
+		}, size,
 			func(calls []T, done func()) {
 				go func() {
 					defer done()

@@ -35,7 +35,13 @@ func (c *takeCall) size() (int, int) { return 1, c.count }
 func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
 	ctx, answered := r.router.traceForward(ctx, r.id)
 	defer answered()
-	c := &takeCall{space: space, count: count, origin: r.router.origin(ctx), deadline: await.Deadline(ctx), done: make(chan struct{})}
+	c := &takeCall{
+		space:    space,
+		count:    count,
+		origin:   r.router.origin(ctx),
+		deadline: await.Deadline(ctx),
+		done:     make(chan struct{}),
+	}
 	err := r.takes.Add(ctx, c)
 	for err == nil {
 		if err = c.wait(ctx, &r.router.timer); err == nil {
@@ -107,7 +113,9 @@ func (r *remoteLeader) takeBatch(calls []*takeCall, maxMerged int, noWait bool) 
 			if a := response.Answers[i]; a.Later {
 				refused = failure.ErrWouldWait
 			} else if a.Error != 0 || len(a.Grants) == 0 {
-				if refused = failure.FromCode(uint16(a.Error), a.Detail); len(group) > 1 && !failure.Retryable(refused) && !errors.Is(refused, failure.ErrBusy) {
+				if refused = failure.FromCode(uint16(a.Error), a.Detail); len(group) > 1 &&
+					!failure.Retryable(refused) &&
+					!errors.Is(refused, failure.ErrBusy) {
 					again = append(again, group...)
 					continue
 				}

@@ -84,7 +84,9 @@ func TestShareRefusesWhatDoesNotAddUp(t *testing.T) {
 		"a key of nothing": {Grants: grants(1, 2), Keys: []byte{}},
 	} {
 		calls := []*takeCall{{count: 1}, {count: 2}}
-		if err := distribute(a, calls); !errors.Is(err, rpc.ErrNoAnswer) || calls[0].grants != nil || calls[1].grants != nil {
+		if err := distribute(a, calls); !errors.Is(err, rpc.ErrNoAnswer) ||
+			calls[0].grants != nil ||
+			calls[1].grants != nil {
 			t.Errorf("%s: %v, %v, %v", name, err, calls[0].grants, calls[1].grants)
 		}
 	}

@@ -90,7 +90,10 @@ func (r *Router) refresh() {
 	addr, id := r.cfg.Raft.LeaderWithID()
 	term := r.cfg.Raft.CurrentTerm()
 	r.refreshed.Store(time.Now().UnixNano())
-	if current := r.ref.Load(); current == nil || current.ID != string(id) || current.Addr != string(addr) || current.Term != term {
+	if current := r.ref.Load(); current == nil ||
+		current.ID != string(id) ||
+		current.Addr != string(addr) ||
+		current.Term != term {
 		r.set(string(id), string(addr), term)
 	}
 }

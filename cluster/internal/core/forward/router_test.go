@@ -237,7 +237,10 @@ func TestTryContext(t *testing.T) {
 					try.Done()
 				}
 				synctest.Wait()
-				if at, ok := try.Deadline(); try.Err() != nil || try.Value(key{}) != "v" || !ok || time.Until(at) != time.Second {
+				if at, ok := try.Deadline(); try.Err() != nil ||
+					try.Value(key{}) != "v" ||
+					!ok ||
+					time.Until(at) != time.Second {
 					t.Errorf("%s: %v, %v", name, try.Err(), at)
 				}
 				c.end(request, end, release)

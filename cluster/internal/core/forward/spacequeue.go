@@ -36,8 +36,12 @@ type waitingCall[T any] struct {
 
 func newSpaceQueue[T any](maxCount, maxBytes int, size func(T) (int, int), send func([]T)) *spaceQueue[T] {
 	return &spaceQueue[T]{
-		maxCount: maxCount, maxBytes: maxBytes, size: size, send: send,
-		slots: make(chan struct{}, maxSpaceRPCs), waiting: map[string][]waitingCall[T]{},
+		maxCount: maxCount,
+		maxBytes: maxBytes,
+		size:     size,
+		send:     send,
+		slots:    make(chan struct{}, maxSpaceRPCs),
+		waiting:  map[string][]waitingCall[T]{},
 	}
 }
 

@@ -93,7 +93,8 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 		leave()
 		close(answer["a"])
 		close(answer["b"])
-		if synctest.Wait(); a.count != 0 || len(groups) != 2 {
+		synctest.Wait()
+		if a.count != 0 || len(groups) != 2 {
 			t.Errorf("%d wait, %d groups went", a.count, len(groups))
 		}
 	})

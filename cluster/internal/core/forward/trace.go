@@ -77,7 +77,10 @@ func (s *Server) traceReceived(ctx context.Context, name string, from mux.Identi
 			continue
 		}
 		remote := trace.NewSpanContext(trace.SpanContextConfig{
-			TraceID: trace.TraceID(o.Trace[:16]), SpanID: trace.SpanID(o.Trace[16:24]), TraceFlags: trace.TraceFlags(o.Trace[24]), Remote: true,
+			TraceID:    trace.TraceID(o.Trace[:16]),
+			SpanID:     trace.SpanID(o.Trace[16:24]),
+			TraceFlags: trace.TraceFlags(o.Trace[24]),
+			Remote:     true,
 		})
 		parent, span := s.Tracer.Start(trace.ContextWithSpanContext(ctx, remote), name, trace.WithSpanKind(trace.SpanKindServer),
 			trace.WithAttributes(attribute.String("kgs.from", from.NodeID), attribute.String("kgs.request_id", o.Request)))

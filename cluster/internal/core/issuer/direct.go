@@ -86,7 +86,9 @@ func (is *Issuer) leaseDirect(ctx context.Context, b *keybuf.Buffer, term uint64
 		if err != nil {
 			return lease, err
 		}
-		lease.grants, lease.count, lease.index = append(lease.grants, result.Grants...), lease.count+result.Count, result.Index
+		lease.grants = append(lease.grants, result.Grants...)
+		lease.count = lease.count + result.Count
+		lease.index = result.Index
 		encoded, err := is.Encode(space, result.Grants)
 		if err != nil {
 			return lease, err

@@ -15,7 +15,12 @@ func TestTwoCallersGrowAKeySpaceOnce(t *testing.T) {
 		const space, size = "small", 1_000_000
 		n := c.leader(1)
 		c.Must(&pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
-			Name: space, Prefix: "s-", Alphabet: "0123456789", Length: 6, Grow: new(true), PermutationKey: make([]byte, keyspace.CipherKeySize),
+			Name:           space,
+			Prefix:         "s-",
+			Alphabet:       "0123456789",
+			Length:         6,
+			Grow:           new(true),
+			PermutationKey: make([]byte, keyspace.CipherKeySize),
 		}}}})
 		if err := n.Generate(t.Context(), Demand{Keyspace: space, Count: size}); err != nil {
 			t.Fatal(err)
@@ -41,7 +46,12 @@ func TestATakenKeyGetsALinkAfterItsBufferWasReplaced(t *testing.T) {
 		const space, size = "small", 1_000_000
 		n := c.leader(1)
 		c.Must(&pb.Command{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: &pb.Keyspace{
-			Name: space, Prefix: "s-", Alphabet: "0123456789", Length: 6, Grow: new(true), PermutationKey: make([]byte, keyspace.CipherKeySize),
+			Name:           space,
+			Prefix:         "s-",
+			Alphabet:       "0123456789",
+			Length:         6,
+			Grow:           new(true),
+			PermutationKey: make([]byte, keyspace.CipherKeySize),
 		}}}})
 		grants, err := n.Take(t.Context(), space, 1, nil)
 		if err := errors.Join(err, n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}), n.release()); err != nil {
@@ -55,7 +65,10 @@ func TestATakenKeyGetsALinkAfterItsBufferWasReplaced(t *testing.T) {
 			t.Fatalf("held: %t, %v", held, err)
 		}
 		c.Must(&pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{
-			Keyspace: space, TakenKey: key, BufferedTo: knownTo, Link: &pb.Link{Url: "https://example.com/"},
+			Keyspace:   space,
+			TakenKey:   key,
+			BufferedTo: knownTo,
+			Link:       &pb.Link{Url: "https://example.com/"},
 		}}})
 	})
 }

@@ -311,7 +311,8 @@ func TestOnlyAPlannedSuccessorKeepsTheJump(t *testing.T) {
 			term             uint64
 			handedOver, same bool
 		}{{3, true, true}, {3, false, false}, {4, true, false}} {
-			if n.DrawJump(next.term, next.handedOver); n.Jump() == 0 || (n.Jump() == first) != next.same {
+			n.DrawJump(next.term, next.handedOver)
+			if n.Jump() == 0 || (n.Jump() == first) != next.same {
 				t.Errorf("%+v: %x after %x", next, n.Jump(), first)
 			}
 		}

@@ -22,7 +22,10 @@ func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 	if is.cfg.Machine.ClusterID() == "" || is.cfg.NoJumps {
 		return 0
 	}
-	if row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace); handedOver && err == nil && row.JumpTerm == term-1 && row.Jump != 0 {
+	if row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace); handedOver &&
+		err == nil &&
+		row.JumpTerm == term-1 &&
+		row.Jump != 0 {
 		return row.Jump
 	}
 	var random [8]byte

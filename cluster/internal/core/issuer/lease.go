@@ -75,7 +75,12 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	switch {
 	case count > 0:
 		supply := is.supply(space) // before the lease, so that a change during it is noticed
-		result, err = is.leaseKeys(ctx, b, &pb.Lease{Keyspace: space, Count: is.leasable(space, uint64(count)), HandedOut: handedOut, Sealed: is.sealsLease(space)}, false)
+		result, err = is.leaseKeys(ctx, b, &pb.Lease{
+			Keyspace:  space,
+			Count:     is.leasable(space, uint64(count)),
+			HandedOut: handedOut,
+			Sealed:    is.sealsLease(space),
+		}, false)
 		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
 			b.Exhaust(err, supply, time.Now())
 		}
@@ -118,7 +123,12 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 		return keybuf.Supply{}
 	}
 	last := rows[len(rows)-1]
-	s := keybuf.Supply{Version: is.cfg.Machine.Version(), Length: last.Length, Grow: last.GetGrow(), OwnGrow: last.Grow != nil}
+	s := keybuf.Supply{
+		Version: is.cfg.Machine.Version(),
+		Length:  last.Length,
+		Grow:    last.GetGrow(),
+		OwnGrow: last.Grow != nil,
+	}
 	for _, row := range rows {
 		s.Unused += row.Unused
 	}

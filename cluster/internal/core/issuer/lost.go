@@ -18,7 +18,8 @@ const lostDelay = time.Second
 // counted, or when ctx ends.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for done := false; !done && ctx.Err() == nil; {
-		if await.Sleep(ctx, lostDelay); ctx.Err() == nil && is.Enter() {
+		await.Sleep(ctx, lostDelay)
+		if ctx.Err() == nil && is.Enter() {
 			done = is.proposeEmptyReleases(ctx)
 			is.Leave()
 		}

@@ -50,9 +50,16 @@ func (c *cluster) leader(term uint64) *node {
 	n := &node{c: c}
 	guard, fillDisk := parttest.NewDisk(c.t)
 	n.fillDisk, n.Issuer = fillDisk, New(Config{
-		Leadership: n, Proposer: c.Log, Machine: c.Machine, Disk: guard, Log: hclog.NewNullLogger(),
-		Spawn: func(task func(context.Context)) { parttest.Go(c.t, task) }, Stopping: func() bool { return false },
-		Commands: fsm.Version, BufferMin: bufferKeys, BufferMax: bufferKeys,
+		Leadership: n,
+		Proposer:   c.Log,
+		Machine:    c.Machine,
+		Disk:       guard,
+		Log:        hclog.NewNullLogger(),
+		Spawn:      func(task func(context.Context)) { parttest.Go(c.t, task) },
+		Stopping:   func() bool { return false },
+		Commands:   fsm.Version,
+		BufferMin:  bufferKeys,
+		BufferMax:  bufferKeys,
 	})
 	n.lead(term)
 	return n

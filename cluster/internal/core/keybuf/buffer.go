@@ -85,8 +85,14 @@ func New(keys Encoder, initial, minKeys, maxKeys int) *Buffer {
 	maxKeys = int(min(uint64(maxKeys), keys.Perm.Size()/MaxShare)) // at least 10^4: a key space has 10^6 keys
 	minKeys = min(minKeys, maxKeys)
 	return &Buffer{
-		Encoder: keys, initial: min(initial, maxKeys), min: minKeys, max: maxKeys, target: minKeys,
-		more: make(chan struct{}), Low: make(chan struct{}, 1), Leasing: ctxlock.New(),
+		Encoder: keys,
+		initial: min(initial, maxKeys),
+		min:     minKeys,
+		max:     maxKeys,
+		target:  minKeys,
+		more:    make(chan struct{}),
+		Low:     make(chan struct{}, 1),
+		Leasing: ctxlock.New(),
 	}
 }
 
@@ -96,7 +102,10 @@ func (b *Buffer) Inherit(old *Buffer) *Buffer {
 	if old != nil {
 		old.mu.Lock()
 		defer old.mu.Unlock()
-		b.known, b.leases, b.total, b.rate = old.known, old.leases, old.total, old.rate
+		b.known = old.known
+		b.leases = old.leases
+		b.total = old.total
+		b.rate = old.rate
 		b.inTerm = old.inTerm
 	}
 	return b
@@ -112,7 +121,11 @@ func (b *Buffer) Open(term uint64, now time.Time) {
 func (b *Buffer) begin(term uint64, now time.Time) {
 	b.reset()
 	b.left = nil
-	b.term, b.measuredAt, b.taken, b.handedOut, b.unconfirmed = term, now, 0, 0, 0
+	b.term = term
+	b.measuredAt = now
+	b.taken = 0
+	b.handedOut = 0
+	b.unconfirmed = 0
 	if b.inTerm.term != term {
 		b.inTerm = termCount{term: term}
 	}
@@ -186,7 +199,9 @@ func (b *Buffer) Undrain() bool {
 	if b.drained.term == 0 {
 		return false
 	}
-	b.term, b.chunks, b.drained = b.drained.term, b.drained.chunks, drained{}
+	b.term = b.drained.term
+	b.chunks = b.drained.chunks
+	b.drained = drained{}
 	for _, c := range b.chunks {
 		b.available += int(c.Count)
 	}
@@ -201,9 +216,16 @@ func (b *Buffer) reset() {
 		b.countHandedOut(l.count)
 	}
 	b.lent, b.onLoan = nil, 0
-	b.term, b.incoming, b.chunks, b.available, b.unmet, b.refillErr = 0, nil, nil, 0, 0, nil
+	b.term = 0
+	b.incoming = nil
+	b.chunks = nil
+	b.available = 0
+	b.unmet = 0
+	b.refillErr = nil
 	b.hot, b.burst = hotPermutation{}, 0
-	b.drained, b.exhausted, b.paused = drained{}, exhausted{}, false
+	b.drained = drained{}
+	b.exhausted = exhausted{}
+	b.paused = false
 	b.outgoing, b.resting = nil, false
 	b.wake()
 }

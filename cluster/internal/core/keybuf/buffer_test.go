@@ -111,7 +111,9 @@ func TestBufferRule5AWaitEnds(t *testing.T) {
 		{"at its deadline", func(_ *Buffer, cancel context.CancelFunc) { cancel() }, ErrBusy},
 		{"with leadership", func(b *Buffer, _ context.CancelFunc) { b.Close() }, ErrNotLeader},
 		{"with a transfer", func(b *Buffer, _ context.CancelFunc) { b.Drain() }, ErrNotLeader},
-		{"with the key space", func(b *Buffer, _ context.CancelFunc) { b.FailWaits(fsm.ErrKeyspaceExhausted) }, fsm.ErrKeyspaceExhausted},
+		{"with the key space", func(b *Buffer, _ context.CancelFunc) {
+			b.FailWaits(fsm.ErrKeyspaceExhausted)
+		}, fsm.ErrKeyspaceExhausted},
 		{"with enough keys", func(b *Buffer, _ context.CancelFunc) { b.Add(1, b.Encoder, 2, run(10, 20)) }, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -300,7 +302,9 @@ func TestBufferOfTwoLengths(t *testing.T) {
 			t.Fatalf("%d keys: %v, %v", n, grants, err)
 		}
 		for i, g := range grants {
-			if len(spaces) != len(grants) || g.Space != spaces[i] || len(g.Keys) != int(g.Count)*map[uint32]int{0: 6, 9: 7}[g.Space] {
+			if len(spaces) != len(grants) ||
+				g.Space != spaces[i] ||
+				len(g.Keys) != int(g.Count)*map[uint32]int{0: 6, 9: 7}[g.Space] {
 				t.Fatalf("%d keys: %v, want those of %v", n, grants, spaces)
 			}
 		}
@@ -388,7 +392,8 @@ func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
 	if keys, err := popped(b, 1); err != nil || keys[0] != string(bufferSpace().AppendKey(nil, 7)) {
 		t.Errorf("the key at position 7: %v, %v", keys, err)
 	}
-	if b.NextRefill(now.Add(time.Minute)); b.hot.fast != nil {
+	b.NextRefill(now.Add(time.Minute))
+	if b.hot.fast != nil {
 		t.Error("the tables outlast the demand")
 	}
 }

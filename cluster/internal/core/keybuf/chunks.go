@@ -113,7 +113,9 @@ func (cs *chunks) restore(g Grant) bool {
 		c.Keys, c.Count = slices.Concat(c.Keys, g.Keys), c.Count+g.Count
 	case at < len(all) && g.precedes(&all[at]) && all[at].Count+g.Count <= maxJoinedKeys:
 		c := &all[at]
-		c.Keys, c.From, c.Count = slices.Concat(g.Keys, c.Keys), g.From, c.Count+g.Count
+		c.Keys = slices.Concat(g.Keys, c.Keys)
+		c.From = g.From
+		c.Count = c.Count + g.Count
 	case len(all) < maxRestoredChunks:
 		cs.add(g)
 	default:

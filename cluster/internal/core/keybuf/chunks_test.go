@@ -17,7 +17,12 @@ func TestChunksHoldExactlyTheirKeys(t *testing.T) {
 	var cs chunks
 	held := map[key]bool{}
 	for _, i := range random.Perm(600) {
-		g := Grant{Space: uint32(i % 2), Lease: random.Uint64N(7), From: uint64(i / 2 * 3), Count: 1 + random.Uint64N(3)}
+		g := Grant{
+			Space: uint32(i % 2),
+			Lease: random.Uint64N(7),
+			From:  uint64(i / 2 * 3),
+			Count: 1 + random.Uint64N(3),
+		}
 		g.Keys = make([]byte, g.Count)
 		cs.add(g)
 		for pos := range g.Count {

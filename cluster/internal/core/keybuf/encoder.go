@@ -58,7 +58,10 @@ func (e Encoder) allowed(g Grant) iter.Seq[Grant] {
 			if n > 0 && !yield(g.Split(n)) {
 				return
 			}
-			g.From, g.Count, g.Keys, n = g.From+1, g.Count-1, g.Keys[length:], 0
+			g.From = g.From + 1
+			g.Count = g.Count - 1
+			g.Keys = g.Keys[length:]
+			n = 0
 		}
 		if g.Count > 0 {
 			yield(g)

@@ -11,7 +11,9 @@ type Grant struct {
 func (g *Grant) Split(n uint64) Grant {
 	size := len(g.Keys) / int(g.Count) * int(n)
 	first := Grant{g.Space, g.Lease, g.From, n, g.Keys[:size:size]}
-	g.From, g.Count, g.Keys = g.From+n, g.Count-n, g.Keys[size:]
+	g.From = g.From + n
+	g.Count = g.Count - n
+	g.Keys = g.Keys[size:]
 	return first
 }
 

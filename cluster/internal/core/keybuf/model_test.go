@@ -109,8 +109,12 @@ func TestBufferAgainstAModel(t *testing.T) {
 					m.b.Open(m.term, time.Now())
 				}
 			},
-			"close":   m.close,
-			"drain":   func(*rapid.T) { m.drain(); m.term = 0; m.forfeit() },
+			"close": m.close,
+			"drain": func(*rapid.T) {
+				m.drain()
+				m.term = 0
+				m.forfeit()
+			},
 			"lend":    m.lend,
 			"repay":   m.repay,
 			"undrain": m.undrain,

@@ -152,7 +152,9 @@ func (b *Buffer) push(term uint64, g Grant) bool {
 	b.trimIncoming(g.From, g.From+g.Count)
 	b.chunks.add(g)
 	b.available += int(g.Count)
-	b.unmet, b.refillErr, b.exhausted = 0, nil, exhausted{} // callers that still lack keys set unmet again
+	b.unmet = 0
+	b.refillErr = nil
+	b.exhausted = exhausted{} // callers that still lack keys set unmet again
 	b.wake()
 	return true
 }
@@ -207,7 +209,9 @@ const ExhaustedRetry = 10 * time.Second
 func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.refillErr, b.unmet, b.exhausted = err, 0, exhausted{now, supply}
+	b.refillErr = err
+	b.unmet = 0
+	b.exhausted = exhausted{now, supply}
 	b.wake()
 }
 

@@ -175,7 +175,8 @@ func TestBufferCountsItsLoans(t *testing.T) {
 	for _, l := range loans {
 		b.repay(l, nil)
 	}
-	if fill(); b.onLoan != 0 || b.available < 400 {
+	fill()
+	if b.onLoan != 0 || b.available < 400 {
 		t.Errorf("%d keys are here and %d on loan, after all loans have ended", b.available, b.onLoan)
 	}
 }

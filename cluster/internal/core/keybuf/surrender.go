@@ -17,7 +17,9 @@ func (b *Buffer) Surrender() []*pb.Grant {
 	}
 
 	grants := b.grants()
-	b.outgoing, b.chunks, b.available = b.chunks, nil, 0
+	b.outgoing = b.chunks
+	b.chunks = nil
+	b.available = 0
 	b.refillErr, b.exhausted = nil, exhausted{} // the next lease will find these keys
 	return grants
 }

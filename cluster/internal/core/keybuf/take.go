@@ -75,7 +75,8 @@ func (b *Buffer) cut(dst []Grant, start, n int, l *Loan) []Grant {
 		b.lend(l, dst)
 		return dst
 	}
-	if b.countHandedOut(n); l == ToPeer {
+	b.countHandedOut(n)
+	if l == ToPeer {
 		b.unconfirmed += uint64(n)
 	}
 	return dst

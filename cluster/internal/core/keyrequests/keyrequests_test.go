@@ -20,9 +20,11 @@ func newHandler(t *testing.T) (*Handler, *parttest.Log) {
 	log := parttest.NewLog(t)
 	log.Must(&pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: fsm.DefaultKeyspace, Count: 10 * fsm.MaxReturn}}})
 	return &Handler{
-		Machine: log.Machine, Issuer: issuer.New(issuer.Config{Machine: log.Machine, Log: hclog.NewNullLogger()}),
-		Writes: log, Reads: &parttest.Reads{},
-		Spawn: func(task func(context.Context)) { parttest.Go(t, task) },
+		Machine: log.Machine,
+		Issuer:  issuer.New(issuer.Config{Machine: log.Machine, Log: hclog.NewNullLogger()}),
+		Writes:  log,
+		Reads:   &parttest.Reads{},
+		Spawn:   func(task func(context.Context)) { parttest.Go(t, task) },
 	}, log
 }
 
@@ -57,7 +59,11 @@ func TestARepeatedTakeGetsTheSameKeys(t *testing.T) {
 func TestOnlyTheOwnerReturnsKeys(t *testing.T) {
 	h, _ := newHandler(t)
 	op := take(t, h, 3, "a")
-	if r := h.Return(t.Context(), &pb.ReturnKeys{As: "bob", Receipt: op.Receipt, Keys: op.Keys}, nil); !errors.Is(r.Err, fsm.ErrInvalidReceipt) {
+	if r := h.Return(t.Context(), &pb.ReturnKeys{
+		As:      "bob",
+		Receipt: op.Receipt,
+		Keys:    op.Keys,
+	}, nil); !errors.Is(r.Err, fsm.ErrInvalidReceipt) {
 		t.Errorf("another owner: %+v", r)
 	}
 	if r := h.Return(t.Context(), op, nil); r.Err != nil || r.Count != 3 {

@@ -91,9 +91,17 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time) KeyspaceStats {
 	row := lengths[len(lengths)-1]
 	s := KeyspaceStats{
-		Name: row.Name, Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
-		Restricted: row.Restricted, RequireReceipt: row.RequireReceipt, Blocked: len(row.Blocklist),
-		Buffered: uint64(b.Available), Standalone: row.Standalone,
+		Name:            row.Name,
+		Alphabet:        row.Alphabet,
+		Length:          int(row.Length),
+		Prefix:          row.Prefix,
+		Check:           row.Check,
+		CaseInsensitive: row.CaseInsensitive,
+		Restricted:      row.Restricted,
+		RequireReceipt:  row.RequireReceipt,
+		Blocked:         len(row.Blocklist),
+		Buffered:        uint64(b.Available),
+		Standalone:      row.Standalone,
 	}
 	for _, row := range lengths {
 		length := LengthStats{Length: int(row.Length), Size: 1, Unused: row.Unused, Used: row.Used}
@@ -154,8 +162,12 @@ func (s *KeyspaceStats) setCounts(c fsm.KeyCounts) {
 	}
 
 	s.Issued, s.IssuedUncertain, s.Left = c.Issued, c.Uncertain, c.Left
-	s.Returned, s.Lost, s.Burned = c.Returned, c.Lost, c.Burned
-	s.Excluded, s.BlockedKeys, s.Aliases = c.Excluded, c.Blocked, c.Aliases
+	s.Returned = c.Returned
+	s.Lost = c.Lost
+	s.Burned = c.Burned
+	s.Excluded = c.Excluded
+	s.BlockedKeys = c.Blocked
+	s.Aliases = c.Aliases
 	s.Rate, s.Exhausted = c.Rate, forecast(c.Left, c.Rate)
 }
 

@@ -58,8 +58,14 @@ type servedTerm struct {
 // New returns the leadership of a node that closes with ctx. It calls fail if the node cannot continue.
 func New(ctx context.Context, futures *await.Futures, log hclog.Logger, fail func(error)) *Leadership {
 	return &Leadership{
-		ctx: ctx, futures: futures, log: log, fail: fail, losses: newLosses(log),
-		notify: make(chan bool, 16), restart: make(chan uint64), termContexts: make(chan context.Context),
+		ctx:          ctx,
+		futures:      futures,
+		log:          log,
+		fail:         fail,
+		losses:       newLosses(log),
+		notify:       make(chan bool, 16),
+		restart:      make(chan uint64),
+		termContexts: make(chan context.Context),
 	}
 }
 

@@ -210,7 +210,8 @@ func TestALeaderThatResignsWhileItPreparesDoesNotServe(t *testing.T) {
 			return true
 		}
 		l.Restart(r.Lead(w))
-		if time.Sleep(time.Second); l.Serves() {
+		time.Sleep(time.Second)
+		if l.Serves() {
 			t.Error("it serves")
 		}
 	})

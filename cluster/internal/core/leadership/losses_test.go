@@ -22,12 +22,16 @@ func TestEachLossHasItsOwnReason(t *testing.T) {
 		{func() {}, byHigherTerm},
 		{func() { l.ExpectTransfer()() }, byHigherTerm}, // the transfer has failed
 		{noQuorum, byNoQuorum},
-		{func() { noQuorum(); l.ExpectTransfer()() }, byNoQuorum},
+		{func() {
+			noQuorum()
+			l.ExpectTransfer()()
+		}, byNoQuorum},
 		{func() { c.Logger.Error("failed to commit logs") }, byLogWrite},
 	} {
 		logged.Reset()
 		loss.before()
-		if l.losses.record(); !strings.Contains(logged.String(), "reason="+loss.want.label) {
+		l.losses.record()
+		if !strings.Contains(logged.String(), "reason="+loss.want.label) {
 			t.Errorf("loss %d: %s, want %s", i, &logged, loss.want.label)
 		}
 	}

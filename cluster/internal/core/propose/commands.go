@@ -21,7 +21,11 @@ func CheckSupported(m *fsm.Machine, cmd *pb.Command) error {
 
 // needsOwnEntry reports whether the command must not share a call or a log entry with others.
 func needsOwnEntry(cmd *pb.Command) bool {
-	return IsRestore(cmd) || HasFloor(cmd) || cmd.GetRaiseVersion() != nil || cmd.GetSetClock() != nil || cmd.GetExcludeKeys() != nil
+	return IsRestore(cmd) ||
+		HasFloor(cmd) ||
+		cmd.GetRaiseVersion() != nil ||
+		cmd.GetSetClock() != nil ||
+		cmd.GetExcludeKeys() != nil
 }
 
 // Size returns the encoded size of the commands.

@@ -78,20 +78,32 @@ type Proposer struct {
 func New(ctx context.Context, cfg Config) *Proposer {
 	p := &Proposer{cfg: cfg}
 	p.commands = prometheus.NewHistogram(prometheus.HistogramOpts{
-		Namespace: "kgs", Name: "entry_commands", Buckets: raftmetrics.CountBuckets,
-		Help: "Commands in each log entry that this node proposed.",
+		Namespace: "kgs",
+		Name:      "entry_commands",
+		Buckets:   raftmetrics.CountBuckets,
+		Help:      "Commands in each log entry that this node proposed.",
 	})
 	p.took = prometheus.NewHistogram(prometheus.HistogramOpts{
-		Namespace: "kgs", Name: "entry_duration_seconds", Buckets: raftmetrics.SecondsBuckets,
-		Help: "From the proposal of a log entry by this node to its application.",
+		Namespace: "kgs",
+		Name:      "entry_duration_seconds",
+		Buckets:   raftmetrics.SecondsBuckets,
+		Help:      "From the proposal of a log entry by this node to its application.",
 	})
 	// Raft's main loop does nothing else while it writes an entry. If the next one were waiting, the loop would write it
 	// too before it noticed that the first is committed, and the callers of the first would wait for another sync.
-	limits := await.Limits{Queued: MaxQueuedCalls, InFlight: maxEntriesInFlight, OnlyFull: true, Count: MaxEntryCommands, Bytes: MaxEntryBytes}
+	limits := await.Limits{
+		Queued:   MaxQueuedCalls,
+		InFlight: maxEntriesInFlight,
+		OnlyFull: true,
+		Count:    MaxEntryCommands,
+		Bytes:    MaxEntryBytes,
+	}
 	if cfg.Network != nil {
 		limits.Gap = p.gap
 	}
-	p.batcher = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) { p.appendEntry(ClaimWaiting(calls), done) })
+	p.batcher = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) {
+		p.appendEntry(ClaimWaiting(calls), done)
+	})
 	return p
 }
 

@@ -33,8 +33,14 @@ func newAppliedLog(t *rapid.T) *appliedLog {
 	}
 	l := &appliedLog{t: t, db: db, machine: machine}
 	l.apply(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
-		ClusterId: "c1", ReceiptSecret: make([]byte, 32),
-		Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, Alphabet: "0123456789", Length: 6, PermutationKey: make([]byte, 32)}},
+		ClusterId:     "c1",
+		ReceiptSecret: make([]byte, 32),
+		Keyspaces: []*pb.Keyspace{{
+			Name:           fsm.DefaultKeyspace,
+			Alphabet:       "0123456789",
+			Length:         6,
+			PermutationKey: make([]byte, 32),
+		}},
 	}}})
 	return l
 }

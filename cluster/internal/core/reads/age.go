@@ -52,7 +52,9 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, appli
 		return // raft refuses it
 	}
 	if req.Term > f.term {
-		f.term, f.lastAppend, f.pendingIndex = req.Term, time.Time{}, 0
+		f.term = req.Term
+		f.lastAppend = time.Time{}
+		f.pendingIndex = 0
 	}
 	if f.pendingIndex != 0 && applied(f.pendingIndex) {
 		f.advance(f.pendingAt)

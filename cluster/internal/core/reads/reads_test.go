@@ -69,11 +69,24 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 		defer transport.Close()
 		n := &node{raft: r, log: parttest.NewLog(t), voter: parttest.Self, told: &told{}}
 		n.Reader = New(t.Context(), Config{
-			Node: parttest.Self, Started: time.Now(), Heartbeat: parttest.Heartbeat,
-			Machine: n.log.Machine, Raft: r.Raft, Futures: r.Futures, Logs: r.Logs, Transport: transport,
-			Peers:      peers.NewPoller(peers.Config{Servers: func() ([]raft.Server, error) { return []raft.Server{{ID: n.voter}}, nil }}),
-			Leadership: r.Leadership, Progress: NewProgress(),
-			Router: forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft, Local: n.told}),
+			Node:      parttest.Self,
+			Started:   time.Now(),
+			Heartbeat: parttest.Heartbeat,
+			Machine:   n.log.Machine,
+			Raft:      r.Raft,
+			Futures:   r.Futures,
+			Logs:      r.Logs,
+			Transport: transport,
+			Peers: peers.NewPoller(peers.Config{Servers: func() ([]raft.Server, error) {
+				return []raft.Server{{ID: n.voter}}, nil
+			}}),
+			Leadership: r.Leadership,
+			Progress:   NewProgress(),
+			Router: forward.NewRouter(t.Context(), forward.Config{
+				Node:  parttest.Self,
+				Raft:  r.Raft,
+				Local: n.told,
+			}),
 		}, 0)
 		test(t, n)
 	})
@@ -97,7 +110,9 @@ func TestTheReadIndexIsTheLastCommittedCommand(t *testing.T) {
 		if err := errors.Join(command.Error(), n.raft.Barrier(0).Error()); err != nil {
 			t.Fatal(err)
 		}
-		if index, err := n.ReadIndex(t.Context()); err != nil || index != command.Index() || index <= n.log.Machine.Applied() {
+		if index, err := n.ReadIndex(t.Context()); err != nil ||
+			index != command.Index() ||
+			index <= n.log.Machine.Applied() {
 			t.Errorf("%d, %v; want %d", index, err, command.Index())
 		}
 	})
@@ -156,7 +171,8 @@ func TestProgressAfterAStart(t *testing.T) {
 		p := n.cfg.Progress
 		want := func(when string, caughtUp, ever bool) {
 			t.Helper()
-			if time.Sleep(time.Second); p.CaughtUp() != caughtUp || p.EverCaughtUp() != ever {
+			time.Sleep(time.Second)
+			if p.CaughtUp() != caughtUp || p.EverCaughtUp() != ever {
 				t.Errorf("%s: caught up: %t, ever: %t", when, p.CaughtUp(), p.EverCaughtUp())
 			}
 		}
@@ -202,12 +218,15 @@ func TestTheAgeFollowsAppends(t *testing.T) {
 			//lint:ignore SA1019 raftnet marks a partial append with this field
 			req.Leader = []byte{0}
 		}
-		f.observe(req, start.Add(time.Duration(second)*time.Second), func(index uint64) bool { return index <= step.applied })
+		f.observe(req, start.Add(time.Duration(second)*time.Second), func(index uint64) bool {
+			return index <= step.applied
+		})
 		if got := time.Duration(f.currentAt.Load()); got != step.current*time.Second {
 			t.Fatalf("%s: current at %s, want %ds", step.why, got, step.current)
 		}
 	}
-	if f.advance(start); f.currentAt.Load() == 0 {
+	f.advance(start)
+	if f.currentAt.Load() == 0 {
 		t.Error("the state has become older")
 	}
 }

@@ -17,7 +17,11 @@ func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) (a propo
 			Request:     cmd.Request,
 			Idempotency: cmd.Idempotency,
 			Token:       cmd.Token,
-			Op:          &pb.Command_ExcludeKeys{ExcludeKeys: &pb.ExcludeKeys{Keyspace: op.Keyspace, Keys: op.Keys, Term: term}},
+			Op: &pb.Command_ExcludeKeys{ExcludeKeys: &pb.ExcludeKeys{
+				Keyspace: op.Keyspace,
+				Keys:     op.Keys,
+				Term:     term,
+			}},
 		}
 		a = l.submit(ctx, []*pb.Command{inTerm}, false)[0]
 	})

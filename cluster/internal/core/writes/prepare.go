@@ -39,7 +39,9 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: the leader %s does not know this command; it runs an older version", failure.ErrRefused, l.Node)})
 		case propose.CheckSupported(l.Machine, cmd) != nil: // the front end has checked this too, with a newer state
 			p.refuse(i, propose.Answer{Err: propose.CheckSupported(l.Machine, cmd)})
-		case cmd.Token != "" && cmd.GetRevokeToken().GetId() != cmd.Token && !l.Machine.HasToken(cmd.Token, l.Now().UnixMilli()):
+		case cmd.Token != "" &&
+			cmd.GetRevokeToken().GetId() != cmd.Token &&
+			!l.Machine.HasToken(cmd.Token, l.Now().UnixMilli()):
 			p.refuse(i, propose.Answer{Err: failure.ErrRevoked})
 		case cmd.GetRecoverCluster() != nil: // only for a cluster that is stopped
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a recovery, while the cluster has a leader", failure.ErrRefused)})
@@ -122,10 +124,14 @@ func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links [
 		length := len(keys) / int(g.Count)
 		for ; g.Count > 0; g.From, g.Count = g.From+1, g.Count-1 {
 			k := &keyed[0]
-			k.key.Key, k.key.Position, k.key.Lease = keys[:length], g.From, g.Lease
+			k.key.Key = keys[:length]
+			k.key.Position = g.From
+			k.key.Lease = g.Lease
 			k.create.Generated = &k.key
 			p.addKey(links[0], k)
-			links, keyed, keys = links[1:], keyed[1:], keys[length:]
+			links = links[1:]
+			keyed = keyed[1:]
+			keys = keys[length:]
 		}
 	}
 	for _, i := range links {

@@ -42,11 +42,16 @@ type keyedLink struct {
 // copyFrom copies a command that creates a link, except for its key and its token.
 func (l *keyedLink) copyFrom(from *pb.Command) {
 	op := from.GetCreateLink()
-	l.create.Keyspace, l.create.Link, l.create.Ttl, l.create.FindIfExists = op.Keyspace, op.Link, op.Ttl, op.FindIfExists
+	l.create.Keyspace = op.Keyspace
+	l.create.Link = op.Link
+	l.create.Ttl = op.Ttl
+	l.create.FindIfExists = op.FindIfExists
 	l.create.Domain, l.create.History = op.Domain, op.History
 	l.create.MaxLinks, l.create.Receipt = op.MaxLinks, op.Receipt
 	l.op.CreateLink = &l.create
-	l.command.Request, l.command.Idempotency, l.command.Op = from.Request, from.Idempotency, &l.op
+	l.command.Request = from.Request
+	l.command.Idempotency = from.Idempotency
+	l.command.Op = &l.op
 }
 
 // replace replaces a command by a copy.
@@ -112,7 +117,13 @@ func (p *prepared) answers(accepted []propose.Answer) []propose.Answer {
 // addJump replaces a front end's lease by a copy with the leader's jump number, and without the token.
 func (p *prepared) addJump(i int, jump uint64) {
 	from, original := p.original[i], p.original[i].GetLease()
-	op := &pb.Lease{Keyspace: original.Keyspace, Count: original.Count, Direct: original.Direct, Owner: original.Owner, Jump: jump}
+	op := &pb.Lease{
+		Keyspace: original.Keyspace,
+		Count:    original.Count,
+		Direct:   original.Direct,
+		Owner:    original.Owner,
+		Jump:     jump,
+	}
 	p.replace(i, &pb.Command{Request: from.Request, Idempotency: from.Idempotency, Op: &pb.Command_Lease{Lease: op}})
 }
 
@@ -139,11 +150,19 @@ func (p *prepared) putBack(answers []propose.Answer) {
 				continue
 			}
 			key := op.Generated
-			if last := len(back) - 1; last >= 0 && back[last].Lease == key.Lease && back[last].From+back[last].Count == key.Position {
+			if last := len(back) - 1; last >= 0 &&
+				back[last].Lease == key.Lease &&
+				back[last].From+back[last].Count == key.Position {
 				back[last].Count++
 				back[last].Keys = append(back[last].Keys, key.Key...)
 			} else {
-				back = append(back, keybuf.Grant{Space: l.Grants[0].Space, Lease: key.Lease, From: key.Position, Count: 1, Keys: []byte(key.Key)})
+				back = append(back, keybuf.Grant{
+					Space: l.Grants[0].Space,
+					Lease: key.Lease,
+					From:  key.Position,
+					Count: 1,
+					Keys:  []byte(key.Key),
+				})
 			}
 		}
 		l.Repay(back)

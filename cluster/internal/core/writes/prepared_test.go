@@ -11,7 +11,8 @@ import (
 // addKey copies the fields of a command by hand, so it could lose a new one.
 func TestAddingAKeyKeepsAllOtherFields(t *testing.T) {
 	for field := range reflect.TypeFor[pb.CreateLink]().Fields() {
-		if !field.IsExported() || slices.Contains([]string{"Alias", "TakenKey", "BufferedTo", "Generated"}, field.Name) {
+		if !field.IsExported() ||
+			slices.Contains([]string{"Alias", "TakenKey", "BufferedTo", "Generated"}, field.Name) {
 			continue
 		}
 		op, keyed := &pb.CreateLink{}, &keyedLink{}

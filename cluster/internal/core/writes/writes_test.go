@@ -42,15 +42,38 @@ func withNode(t *testing.T, test func(*testing.T, *node)) {
 		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
 		guard, fillDisk := parttest.NewDisk(t)
 		keys := issuer.New(issuer.Config{
-			Leadership: r.Leadership, Proposer: log, Machine: log.Machine, Disk: guard, Log: hclog.NewNullLogger(),
-			Stopping: func() bool { return false }, BufferMin: 20, BufferMax: 20,
+			Leadership: r.Leadership,
+			Proposer:   log,
+			Machine:    log.Machine,
+			Disk:       guard,
+			Log:        hclog.NewNullLogger(),
+			Stopping:   func() bool { return false },
+			BufferMin:  20,
+			BufferMax:  20,
 		})
 		log.SetTerm(r.AwaitElection())
 		r.Lead(leadership.Work{Open: keys.Open, Close: keys.Close})
-		n := &node{log: log, fillDisk: fillDisk, leader: &Leader{Leadership: r.Leadership, Issuer: keys, Proposer: log, Machine: log.Machine, Now: time.Now}}
+		n := &node{
+			log:      log,
+			fillDisk: fillDisk,
+			leader: &Leader{
+				Leadership: r.Leadership,
+				Issuer:     keys,
+				Proposer:   log,
+				Machine:    log.Machine,
+				Now:        time.Now,
+			},
+		}
 		n.Writer = NewWriter(Config{
-			Router:  forward.NewRouter(t.Context(), forward.Config{Node: parttest.Self, Raft: r.Raft, Local: local{leader: n.leader}}),
-			Machine: log.Machine, Disk: guard, Reads: &n.reads, Now: time.Now,
+			Router: forward.NewRouter(t.Context(), forward.Config{
+				Node:  parttest.Self,
+				Raft:  r.Raft,
+				Local: local{leader: n.leader},
+			}),
+			Machine: log.Machine,
+			Disk:    guard,
+			Reads:   &n.reads,
+			Now:     time.Now,
 		})
 		if _, err := n.WriteOne(t.Context(), create("")); err != nil { // breaks the seal
 			t.Fatal(err)
@@ -87,7 +110,12 @@ func (n *node) answerNext(err error) (key *string) {
 // withToken returns a context with a new valid token.
 func (n *node) withToken(ctx context.Context) context.Context {
 	id, hash, _ := fsm.ParseToken(fsm.NewToken())
-	n.log.Must(&pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{Id: id, Hash: hash[:], Name: id, Role: pb.Role_ADMIN}}})
+	n.log.Must(&pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{
+		Id:   id,
+		Hash: hash[:],
+		Name: id,
+		Role: pb.Role_ADMIN,
+	}}})
 	return WithToken(ctx, id)
 }
 
@@ -210,7 +238,8 @@ func TestRepeatsOnACompletelyFullDisk(t *testing.T) {
 			{WithToken(anybody, "unknown"), "a", nil, failure.ErrDiskFull},
 		} {
 			n.reads.Err = c.catchUp
-			if again, err := n.WriteOne(c.ctx, create(c.once)); !errors.Is(err, c.want) || err == nil && again.Key != first.Key {
+			if again, err := n.WriteOne(c.ctx, create(c.once)); !errors.Is(err, c.want) ||
+				err == nil && again.Key != first.Key {
 				t.Errorf("case %d: %v, %v; want %v", i, again, err, c.want)
 			}
 		}
@@ -280,13 +309,17 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 		} {
 			cmd := create("")
 			op := cmd.GetCreateLink()
-			op.TakenKey, op.Receipt, op.Link.Owner = string(perm.AppendKey(nil, g.From+c.offset)), c.receipt, c.owner
+			op.TakenKey = string(perm.AppendKey(nil, g.From+c.offset))
+			op.Receipt = c.receipt
+			op.Link.Owner = c.owner
 			if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, c.want) || len(op.Receipt) != len(c.receipt) {
 				t.Errorf("key %d for %q: %v, want %v; the caller's receipt has %d bytes", c.offset, c.owner, err, c.want, len(op.Receipt))
 			}
 		}
 		cmd := create("")
-		cmd.GetCreateLink().TakenKey, cmd.GetCreateLink().Receipt, n.reads.Err = "abcdef", sealed[1:], failure.ErrNoLeader
+		cmd.GetCreateLink().TakenKey = "abcdef"
+		cmd.GetCreateLink().Receipt = sealed[1:]
+		n.reads.Err = failure.ErrNoLeader
 		if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, failure.ErrNoLeader) {
 			t.Errorf("a node that may lag refuses a receipt: %v", err)
 		}

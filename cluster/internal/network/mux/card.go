@@ -16,10 +16,24 @@ type Identity = identity.Card
 
 func helloOf(c Identity, wanted string) *pb.Hello {
 	h := &pb.Hello{
-		ClusterId: c.ClusterID, NodeId: c.NodeID, DiskId: c.DiskID, MemberAt: c.MemberAt, MemberTerm: c.MemberTerm,
-		Process: c.Process, Incarnations: c.Incarnations, Stored: c.Stored, Committed: c.Committed, HasLeader: c.Serves,
-		Damaged: c.Damaged, Address: c.Address, Moved: c.Moved, Wanted: wanted, ChangeIndex: &c.Changed.Index, ChangeTerm: c.Changed.Term,
-		AppliedChangeIndex: &c.Applied.Index, AppliedChangeTerm: c.Applied.Term,
+		ClusterId:          c.ClusterID,
+		NodeId:             c.NodeID,
+		DiskId:             c.DiskID,
+		MemberAt:           c.MemberAt,
+		MemberTerm:         c.MemberTerm,
+		Process:            c.Process,
+		Incarnations:       c.Incarnations,
+		Stored:             c.Stored,
+		Committed:          c.Committed,
+		HasLeader:          c.Serves,
+		Damaged:            c.Damaged,
+		Address:            c.Address,
+		Moved:              c.Moved,
+		Wanted:             wanted,
+		ChangeIndex:        &c.Changed.Index,
+		ChangeTerm:         c.Changed.Term,
+		AppliedChangeIndex: &c.Applied.Index,
+		AppliedChangeTerm:  c.Applied.Term,
 	}
 	if c.Lineage.Count > 0 {
 		h.Lineage = encodeLineage(c.Lineage)
@@ -35,11 +49,23 @@ func helloOf(c Identity, wanted string) *pb.Hello {
 
 func identityOf(h *pb.Hello) Identity {
 	c := Identity{
-		ClusterID: h.GetClusterId(), NodeID: h.GetNodeId(), DiskID: h.GetDiskId(), MemberAt: h.GetMemberAt(), MemberTerm: h.GetMemberTerm(),
-		Process: h.GetProcess(), Incarnations: h.GetIncarnations(), Stored: h.GetStored(), Committed: h.GetCommitted(), Serves: h.GetHasLeader(),
-		Damaged: h.GetDamaged(), Address: h.GetAddress(), Moved: h.GetMoved(), Lost: h.GetLost(),
-		Lineage: decodeLineage(h.GetLineage()), Changed: raftlog.Position{Index: h.GetChangeIndex(), Term: h.GetChangeTerm()},
-		Applied: raftlog.Position{Index: h.GetAppliedChangeIndex(), Term: h.GetAppliedChangeTerm()},
+		ClusterID:    h.GetClusterId(),
+		NodeID:       h.GetNodeId(),
+		DiskID:       h.GetDiskId(),
+		MemberAt:     h.GetMemberAt(),
+		MemberTerm:   h.GetMemberTerm(),
+		Process:      h.GetProcess(),
+		Incarnations: h.GetIncarnations(),
+		Stored:       h.GetStored(),
+		Committed:    h.GetCommitted(),
+		Serves:       h.GetHasLeader(),
+		Damaged:      h.GetDamaged(),
+		Address:      h.GetAddress(),
+		Moved:        h.GetMoved(),
+		Lost:         h.GetLost(),
+		Lineage:      decodeLineage(h.GetLineage()),
+		Changed:      raftlog.Position{Index: h.GetChangeIndex(), Term: h.GetChangeTerm()},
+		Applied:      raftlog.Position{Index: h.GetAppliedChangeIndex(), Term: h.GetAppliedChangeTerm()},
 	}
 	for _, l := range h.GetAncestors() {
 		c.Ancestors = append(c.Ancestors, decodeLineage(l))
@@ -55,13 +81,25 @@ func identityOf(h *pb.Hello) Identity {
 }
 
 func encodeLineage(l identity.Lineage) *pb.Lineage {
-	return &pb.Lineage{Count: l.Count, Id: l.ID, FromIndex: l.From.Index, FromTerm: l.From.Term, Chosen: l.Chosen, Untried: l.Untried, Branch: l.Drill}
+	return &pb.Lineage{
+		Count:     l.Count,
+		Id:        l.ID,
+		FromIndex: l.From.Index,
+		FromTerm:  l.From.Term,
+		Chosen:    l.Chosen,
+		Untried:   l.Untried,
+		Branch:    l.Drill,
+	}
 }
 
 func decodeLineage(l *pb.Lineage) identity.Lineage {
 	return identity.Lineage{
-		Count: l.GetCount(), ID: l.GetId(), From: raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
-		Chosen: l.GetChosen(), Untried: l.GetUntried(), Drill: l.GetBranch(),
+		Count:   l.GetCount(),
+		ID:      l.GetId(),
+		From:    raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
+		Chosen:  l.GetChosen(),
+		Untried: l.GetUntried(),
+		Drill:   l.GetBranch(),
 	}
 }
 
@@ -70,7 +108,11 @@ func encodeRefusal(r *identity.Refusal) (text string, unsure bool, ground *pb.Gr
 	if r == nil {
 		return "", false, nil
 	}
-	return reasonOf(r), !r.Sure, &pb.Ground{Reason: string(r.Reason), Incarnation: r.Mark.Incarnation, Index: r.Mark.Index}
+	return reasonOf(r), !r.Sure, &pb.Ground{
+		Reason:      string(r.Reason),
+		Incarnation: r.Mark.Incarnation,
+		Index:       r.Mark.Index,
+	}
 }
 
 // decodeRefusal reverses encodeRefusal.
@@ -82,7 +124,10 @@ func decodeRefusal(text string, unsure bool, ground *pb.Ground) *identity.Refusa
 		return identity.Parse(text, !unsure)
 	}
 	return &identity.Refusal{
-		Reason: identity.Reason(ground.Reason), Text: text, Sure: !unsure, Mark: identity.Mark{Incarnation: ground.Incarnation, Index: ground.Index},
+		Reason: identity.Reason(ground.Reason),
+		Text:   text,
+		Sure:   !unsure,
+		Mark:   identity.Mark{Incarnation: ground.Incarnation, Index: ground.Index},
 	}
 }
 

@@ -116,7 +116,13 @@ func (m *Mux) conclude(conn net.Conn, addr string, met identity.Meeting) error {
 
 func refusedError(addr string, met identity.Meeting) *RefusedError {
 	if r := met.Theirs; r != nil {
-		return &RefusedError{Addr: addr, Reason: r.Plain(), ByPeer: true, Unsure: !r.Sure, Alien: r.Reason == identity.OtherCluster}
+		return &RefusedError{
+			Addr:   addr,
+			Reason: r.Plain(),
+			ByPeer: true,
+			Unsure: !r.Sure,
+			Alien:  r.Reason == identity.OtherCluster,
+		}
 	}
 	return &RefusedError{Addr: addr, Reason: met.Ours.Plain(), Err: met.Ours}
 }
@@ -131,7 +137,9 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 	if m.cfg.TLS == nil && isTLS(head[:]) {
 		return 0, peer, refuseTLS(conn, head[:])
 	}
-	if version := head[len(magic)-1]; string(head[:len(magic)-1]) == protocolName && version > protocolVersion && version <= 'Z' {
+	if version := head[len(magic)-1]; string(head[:len(magic)-1]) == protocolName &&
+		version > protocolVersion &&
+		version <= 'Z' {
 		return 0, peer, m.refuseVersion(conn, version)
 	}
 	kind = Kind(head[len(magic)])

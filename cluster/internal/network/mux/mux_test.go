@@ -41,10 +41,12 @@ func start(t testing.TB, network testNetwork, addr string, change func(*Config))
 		t.Fatal(err)
 	}
 	cfg := Config{
-		Listener: listener, Network: network, Advertise: listener.Addr().String(),
-		Self:   func() Identity { return Identity{ClusterID: "c", NodeID: "node-" + addr, DiskID: "disk-" + addr} },
-		Check:  func(identity.Meeting) *identity.Refusal { return nil },
-		Logger: hclog.NewNullLogger(),
+		Listener:  listener,
+		Network:   network,
+		Advertise: listener.Addr().String(),
+		Self:      func() Identity { return Identity{ClusterID: "c", NodeID: "node-" + addr, DiskID: "disk-" + addr} },
+		Check:     func(identity.Meeting) *identity.Refusal { return nil },
+		Logger:    hclog.NewNullLogger(),
 	}
 	if change != nil {
 		change(&cfg)
@@ -106,7 +108,10 @@ func TestWireKindsAndIdentities(t *testing.T) {
 func echo(t *testing.T, a, b net.Conn) {
 	t.Helper()
 	sent := make(chan error, 1)
-	go func() { _, err := a.Write([]byte("ping")); sent <- err }()
+	go func() {
+		_, err := a.Write([]byte("ping"))
+		sent <- err
+	}()
 	buf := make([]byte, 4)
 	if _, err := io.ReadFull(b, buf); err != nil || string(buf) != "ping" {
 		t.Fatal(string(buf), err)
@@ -132,7 +137,9 @@ func TestWireRefusal(t *testing.T) {
 	if !errors.As(err, &refused) || refused.ByPeer || !errors.Is(err, reason) {
 		t.Fatalf("%#v", err)
 	}
-	check.Until(t, 5*time.Second, func() (bool, string) { return len(open.slots) == 0, "the acceptor has dropped it too" })
+	check.Until(t, 5*time.Second, func() (bool, string) {
+		return len(open.slots) == 0, "the acceptor has dropped it too"
+	})
 	if len(open.queues[Raft]) != 0 {
 		t.Fatal("a connection that its dialer refused was accepted")
 	}
@@ -200,7 +207,9 @@ func TestWireSilentStrangersAreBounded(t *testing.T) {
 		defer conn.Close()
 		strangers = append(strangers, conn)
 	}
-	check.Until(t, 5*time.Second, func() (bool, string) { return len(w.slots) == maxHandshakes, "all handshakes under way" })
+	check.Until(t, 5*time.Second, func() (bool, string) {
+		return len(w.slots) == maxHandshakes, "all handshakes under way"
+	})
 	conn, _, err := w.Dial(RPC, w.cfg.Advertise, 5*time.Second)
 	if err != nil {
 		t.Fatal("strangers keep a node out:", err)

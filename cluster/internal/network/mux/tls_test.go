@@ -51,7 +51,11 @@ func (ca testCA) node(id string) *certs.Source {
 			ca.t.Fatal(err)
 		}
 	}
-	s, err := certs.Open(certs.Files{Cert: certs.CertFile(ca.dir, id), Key: certs.KeyFile(ca.dir, id), CA: filepath.Join(ca.dir, certs.CAFile)}, id)
+	s, err := certs.Open(certs.Files{
+		Cert: certs.CertFile(ca.dir, id),
+		Key:  certs.KeyFile(ca.dir, id),
+		CA:   filepath.Join(ca.dir, certs.CAFile),
+	}, id)
 	if err != nil {
 		ca.t.Fatal(err)
 	}
@@ -78,7 +82,9 @@ func (ca testCA) sign(change func(*x509.Certificate)) fixed {
 		ca.t.Fatal(err)
 	}
 	template := &x509.Certificate{
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"},
+		NotBefore:   time.Now().Add(-time.Hour),
+		NotAfter:    time.Now().Add(time.Hour),
+		DNSNames:    []string{"localhost"},
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth},
 	}
 	change(template)
@@ -206,7 +212,9 @@ func TestWireTLSRefusals(t *testing.T) {
 			dialer, _ := secured(t, tt.dialerID, tt.Dialer)
 			for range 2 {
 				_, _, err := dialer.Dial(Raft, acceptor.cfg.Advertise, 5*time.Second)
-				if err == nil || !strings.Contains(err.Error(), tt.says) || !strings.Contains(err.Error(), acceptor.cfg.Advertise) {
+				if err == nil ||
+					!strings.Contains(err.Error(), tt.says) ||
+					!strings.Contains(err.Error(), acceptor.cfg.Advertise) {
 					t.Errorf("the dialer says %v\nwant %s", err, tt.says)
 				}
 				var refused *RefusedError
@@ -214,7 +222,9 @@ func TestWireTLSRefusals(t *testing.T) {
 					t.Errorf("%#v: want a RefusedError or a tlsError", err)
 				}
 			}
-			check.Until(t, 5*time.Second, func() (bool, string) { return len(acceptor.slots) == 0, "the acceptor has dropped it too" })
+			check.Until(t, 5*time.Second, func() (bool, string) {
+				return len(acceptor.slots) == 0, "the acceptor has dropped it too"
+			})
 			if len(acceptor.queues[Raft]) != 0 {
 				t.Error("it was let in")
 			}
@@ -240,13 +250,18 @@ func TestWireTLSTellsStrangersNothing(t *testing.T) {
 	if err := writeMessage(conn, []byte(magic+"K"), helloOf(w.cfg.Self(), "")); err != nil {
 		t.Fatal(err)
 	}
-	if said, _ := io.ReadAll(conn); bytes.Contains(said, []byte("disk")) || !bytes.Contains(said, []byte(errNoNode.Error())) {
+	if said, _ := io.ReadAll(conn); bytes.Contains(said, []byte("disk")) ||
+		!bytes.Contains(said, []byte(errNoNode.Error())) {
 		t.Errorf("%q", said)
 	}
 	// Without a certificate, and with an old TLS version.
 	for name, config := range map[string]*tls.Config{
 		"no certificate": {InsecureSkipVerify: true},
-		"TLS 1.2":        {InsecureSkipVerify: true, MaxVersion: tls.VersionTLS12, Certificates: []tls.Certificate{*stranger.own}},
+		"TLS 1.2": {
+			InsecureSkipVerify: true,
+			MaxVersion:         tls.VersionTLS12,
+			Certificates:       []tls.Certificate{*stranger.own},
+		},
 	} {
 		conn, err := tls.Dial("tcp", w.cfg.Advertise, config)
 		if err == nil {
@@ -351,7 +366,8 @@ func TestWireTLSFlood(t *testing.T) {
 		w.mu.Lock()
 		conns := len(w.conns)
 		w.mu.Unlock()
-		if goroutines := runtime.NumGoroutine() - before; conns > maxHandshakes+nodes || goroutines > maxHandshakes+nodes {
+		if goroutines := runtime.NumGoroutine() - before; conns > maxHandshakes+nodes ||
+			goroutines > maxHandshakes+nodes {
 			t.Errorf("%d connections and %d goroutines for %d nodes", conns, goroutines, nodes)
 		}
 	}

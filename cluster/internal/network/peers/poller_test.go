@@ -18,7 +18,11 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
-var servers = []raft.Server{{ID: "self", Address: "a:1"}, {ID: "full", Address: "b:1"}, {ID: "down", Address: "c:1", Suffrage: raft.Nonvoter}}
+var servers = []raft.Server{{ID: "self", Address: "a:1"}, {ID: "full", Address: "b:1"}, {
+	ID:       "down",
+	Address:  "c:1",
+	Suffrage: raft.Nonvoter,
+}}
 
 // newPoller returns a poller of the servers. The one whose disk is full reports as Applied how often it was asked.
 func newPoller(t *testing.T) *Poller {
@@ -47,7 +51,8 @@ func newPoller(t *testing.T) *Poller {
 		server.Close()
 	})
 	return NewPoller(Config{
-		Self: "self", Client: client,
+		Self:         "self",
+		Client:       client,
 		Servers:      func() ([]raft.Server, error) { return slices.Clone(servers), nil },
 		OwnStatus:    func() *clusterpb.StatusResponse { return &clusterpb.StatusResponse{} },
 		Unreplicated: func(raft.ServerID) error { return nil },
@@ -61,7 +66,9 @@ func TestWhoIsHealthy(t *testing.T) {
 		if err != nil || len(all) != 3 {
 			t.Fatal(all, err)
 		}
-		if self, full, down := all[0].Problem(), all[1].Problem(), all[2].Problem(); self != nil || full == nil || !errors.Is(down, rpc.ErrNotSent) {
+		if self, full, down := all[0].Problem(), all[1].Problem(), all[2].Problem(); self != nil ||
+			full == nil ||
+			!errors.Is(down, rpc.ErrNotSent) {
 			t.Errorf("self: %v; full: %v; down: %v", self, full, down)
 		}
 		if voters, _ := p.Poll(t.Context(), IsVoter); len(voters) != 2 || voters[1].Status.Applied != 2 {

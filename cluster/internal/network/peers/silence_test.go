@@ -26,7 +26,11 @@ func TestAFailedCallIsExplained(t *testing.T) {
 		closedPort:                                    "b:1 does not answer (connection refused)",
 		unknownHost:                                   "b:1 does not answer (lookup b: no such host)",
 
-		&mux.RefusedError{Addr: "b:1", Reason: "another cluster", ByPeer: true}: "b:1 refused the connection: another cluster",
+		&mux.RefusedError{
+			Addr:   "b:1",
+			Reason: "another cluster",
+			ByPeer: true,
+		}: "b:1 refused the connection: another cluster",
 	} {
 		got := explain(servers[1], fmt.Errorf("full@b:1: %w: %w", rpc.ErrNotSent, cause))
 		if got.Error() != want || !errors.Is(got, cause) {

@@ -144,7 +144,9 @@ func (s *sink) newTarget(m metric) target {
 		return target{c, func(v float64, _ []metrics.Label) { c.Add(v) }}
 	case perPeer(m.upstream):
 		h := prometheus.NewHistogramVec(histogram, []string{peerLabel})
-		return target{h, func(v float64, labels []metrics.Label) { h.WithLabelValues(s.peer(labels)).Observe(v * scale) }}
+		return target{h, func(v float64, labels []metrics.Label) {
+			h.WithLabelValues(s.peer(labels)).Observe(v * scale)
+		}}
 	}
 	h := prometheus.NewHistogram(histogram)
 	return target{h, func(v float64, _ []metrics.Label) { h.Observe(v * scale) }}

@@ -13,7 +13,8 @@ func TestASnapshotContainsNoEntryOfALaterTerm(t *testing.T) {
 	var tr Transport
 	tr.SetSnapshot(raftlog.Position{Index: 7, Term: 3})
 	r := &raft.AppendEntriesRequest{Term: 4, PrevLogEntry: 5, PrevLogTerm: 3, Entries: commands(4, 6)}
-	if tr.adjust(r); IsHeartbeat(r) {
+	tr.adjust(r)
+	if IsHeartbeat(r) {
 		t.Error("raft gets a heartbeat, and acknowledges the entry")
 	}
 }

@@ -50,7 +50,9 @@ func (t *Transport) appendNext(id raft.ServerID, target raft.ServerAddress, args
 			return t.pipelines.send(id, target, args, resp)
 		}
 		args.Entries = args.Entries[:min(acked-args.PrevLogEntry, uint64(len(args.Entries)))]
-		resp.Term, resp.LastLog, resp.Success = args.Term, acked, true
+		resp.Term = args.Term
+		resp.LastLog = acked
+		resp.Success = true
 		return nil
 	})
 }
@@ -104,7 +106,8 @@ func (t *Transport) endAppend(a *attempt, resp *raft.AppendEntriesResponse, err 
 	if a.claimed {
 		defer t.endClaim(id, IsPartial(args))
 	}
-	if t.unreachable.note(id, args.Term, err); err != nil {
+	t.unreachable.note(id, args.Term, err)
+	if err != nil {
 		return
 	}
 	t.RoundTrips.Observe(id, time.Since(a.start))

@@ -145,7 +145,8 @@ func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreac
 // Log returns the log for raft to use. refused is called when entries could not be stored.
 func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
 	return retainingLog{log, t.retention, t.storing, func(err error) {
-		if t.writing.Store(false); err != nil {
+		t.writing.Store(false)
+		if err != nil {
 			refused()
 		}
 	}}

@@ -33,7 +33,10 @@ func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequ
 	unsure := overlaps || t.unreachable.has(id, args.Term) || !t.followedSinceUnmarked(id, args)
 	committed := (*commit)(args.Term) // last, because it checks that this node still leads
 	args.LeaderCommitIndex = max(args.LeaderCommitIndex, committed)
-	if unsure || committed == 0 || committed > args.PrevLogEntry+uint64(len(args.Entries)) || !(*knowsCommitted)(args.Term) {
+	if unsure ||
+		committed == 0 ||
+		committed > args.PrevLogEntry+uint64(len(args.Entries)) ||
+		!(*knowsCommitted)(args.Term) {
 		//lint:ignore SA1019 see IsPartial
 		args.Leader = partial
 	}

@@ -49,9 +49,13 @@ var errAppliedAnother = errors.New("the machines have applied different entries"
 // seconds here.
 func staleCommit(t *testing.T, bare bool) (err error) {
 	check.Bubble(t, func(t *testing.T) {
-		r := newRig(t, rigConfig{timeout: 2 * time.Second, bare: bare, tune: func(c *raft.Config) {
-			c.CommitTimeout = 10 * time.Millisecond // so replication backs off nearly all the time
-		}})
+		r := newRig(t, rigConfig{
+			timeout: 2 * time.Second,
+			bare:    bare,
+			tune: func(c *raft.Config) {
+				c.CommitTimeout = 10 * time.Millisecond // so replication backs off nearly all the time
+			},
+		})
 		defer func() {
 			if stuck := r.stop(); stuck != nil {
 				err = errors.Join(err, fmt.Errorf("not stopped: %v", stuck))

@@ -32,7 +32,9 @@ func (l *heldLog) GetLog(index uint64, entry *raft.Log) error {
 func TestRaftDeposedLeaderSendsNoTornLog(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var logs []*heldLog
-		r := newRig(t, rigConfig{nodes: "abcde", timeout: 2 * time.Second,
+		r := newRig(t, rigConfig{
+			nodes:   "abcde",
+			timeout: 2 * time.Second,
 			tune: func(c *raft.Config) {
 				c.CommitTimeout = 10 * time.Millisecond
 				if c.LocalID == "a" { // it stays leader for a while

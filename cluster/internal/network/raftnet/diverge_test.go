@@ -56,11 +56,15 @@ func TestRaftPausedLeaderDivergesWithTheFastPath(t *testing.T) {
 func pausedLeader(t *testing.T, seed uint64, bare bool) (err error) {
 	check.Bubble(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 695))
-		r := newRig(t, rigConfig{timeout: 2 * time.Second, bare: bare, tune: func(c *raft.Config) {
-			if c.LocalID == "a" {
-				setTimeouts(c, 20*time.Second)
-			}
-		}})
+		r := newRig(t, rigConfig{
+			timeout: 2 * time.Second,
+			bare:    bare,
+			tune: func(c *raft.Config) {
+				if c.LocalID == "a" {
+					setTimeouts(c, 20*time.Second)
+				}
+			},
+		})
 		defer func() {
 			if stuck := r.stop(); stuck != nil {
 				err = errors.Join(err, fmt.Errorf("not stopped: %v", stuck))

@@ -22,7 +22,12 @@ func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
 		return false
 	}
 	t.heard.Store(new(time.Now()))
-	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: anonymous, Term: request.Term, LastLog: r.LastIndex(), Success: true}, nil)
+	rpc.Respond(&raft.AppendEntriesResponse{
+		RPCHeader: anonymous,
+		Term:      request.Term,
+		LastLog:   r.LastIndex(),
+		Success:   true,
+	}, nil)
 	return true
 }
 

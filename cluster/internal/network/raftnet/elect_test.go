@@ -25,7 +25,8 @@ func TestACandidateStartsAnElectionWhenAsked(t *testing.T) {
 		}
 		term := n.raft.CurrentTerm()
 		n.transport.ElectNow(t.Context(), term)
-		if time.Sleep(time.Second); n.raft.CurrentTerm() == term {
+		time.Sleep(time.Second)
+		if n.raft.CurrentTerm() == term {
 			t.Error("no election")
 		}
 	})
@@ -46,7 +47,11 @@ func TestNoElectionWhileAVoteIsBeingStored(t *testing.T) {
 			return false
 		}))
 		term := n.raft.CurrentTerm()
-		n.transport.inject(t.Context(), &raft.RequestVoteRequest{RPCHeader: anonymous, Term: term + 1, LeadershipTransfer: true})
+		n.transport.inject(t.Context(), &raft.RequestVoteRequest{
+			RPCHeader:          anonymous,
+			Term:               term + 1,
+			LeadershipTransfer: true,
+		})
 		if n.transport.ElectNow(t.Context(), term) {
 			t.Error("the node competes with a candidate that has asked first")
 		}

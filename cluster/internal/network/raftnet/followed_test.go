@@ -41,7 +41,8 @@ func TestFollowedUntil(t *testing.T) {
 			for _, id := range c.voters {
 				servers = append(servers, raft.Server{ID: raft.ServerID(id), Suffrage: raft.Voter})
 			}
-			if until, known := f.until(servers, 2, c.present...); known != (c.want != unknown) || known && !until.Equal(ago(c.want)) {
+			if until, known := f.until(servers, 2, c.present...); known != (c.want != unknown) ||
+				known && !until.Equal(ago(c.want)) {
 				t.Errorf("%s: %s ago, known: %v", c.name, time.Since(until), known)
 			}
 		}

@@ -89,7 +89,9 @@ func inParts(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, 
 		if err != nil || !answer.Success {
 			return err
 		}
-		if sent += len(part.Entries); sent == len(args.Entries) || len(part.Entries) < offered || time.Since(start) > partsTime {
+		if sent += len(part.Entries); sent == len(args.Entries) ||
+			len(part.Entries) < offered ||
+			time.Since(start) > partsTime {
 			break
 		}
 	}

@@ -42,9 +42,16 @@ func TestLargeEntriesReachASlowNode(t *testing.T) {
 			entries = append(entries, &raft.Log{Index: i + 1, Term: 3, Data: make([]byte, 1<<20)})
 		}
 		for next := 0; next < len(entries); {
-			request := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: uint64(next), PrevLogTerm: 3, Entries: entries[next:]}
+			request := &raft.AppendEntriesRequest{
+				Term:         3,
+				PrevLogEntry: uint64(next),
+				PrevLogTerm:  3,
+				Entries:      entries[next:],
+			}
 			var response raft.AppendEntriesResponse
-			if err := from.AppendEntries("b", "b", request, &response); err != nil || !response.Success || len(request.Entries) == 0 {
+			if err := from.AppendEntries("b", "b", request, &response); err != nil ||
+				!response.Success ||
+				len(request.Entries) == 0 {
 				t.Fatalf("after %d entries: %+v, %v", next, response, err)
 			}
 			next += len(request.Entries)
@@ -77,7 +84,12 @@ func TestPartsThatArrived(t *testing.T) {
 		sent  int
 		ok    bool
 	}{{1, lost, 4, false}, {2, lost, 1, true}, {4, lost, 3, true}, {9, lost, 4, true}, {3, nil, 4, false}} {
-		request := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 4, PrevLogTerm: 2, Entries: commands(3, 5, 6, 7, 8)}
+		request := &raft.AppendEntriesRequest{
+			Term:         3,
+			PrevLogEntry: 4,
+			PrevLogTerm:  2,
+			Entries:      commands(3, 5, 6, 7, 8),
+		}
 		for _, e := range request.Entries {
 			e.Data = make([]byte, partBytes+1)
 		}
@@ -85,7 +97,9 @@ func TestPartsThatArrived(t *testing.T) {
 		part := 0
 		err := inParts(request, &response, func(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 			part++
-			if len(args.Entries) != 1 || args.PrevLogEntry != args.Entries[0].Index-1 || args.PrevLogTerm != min(uint64(part+1), 3) {
+			if len(args.Entries) != 1 ||
+				args.PrevLogEntry != args.Entries[0].Index-1 ||
+				args.PrevLogTerm != min(uint64(part+1), 3) {
 				t.Errorf("part %d: %+v", part, args)
 			}
 			resp.Term, resp.Success = 3, part != row.fails

@@ -108,7 +108,10 @@ func (ps *pipelines) keep(e *raft.Log) {
 
 // after returns up to most entries of the term that follow an index, if the tail and the log still have them.
 func (ps *pipelines) after(term, index uint64, most int) []*raft.Log {
-	if len(ps.tail) == 0 || ps.tail[0].Term != term || index+1 < ps.tail[0].Index || index < ps.t.retention.compacted.Load() {
+	if len(ps.tail) == 0 ||
+		ps.tail[0].Term != term ||
+		index+1 < ps.tail[0].Index ||
+		index < ps.t.retention.compacted.Load() {
 		return nil
 	}
 	rest := ps.tail[min(index+1-ps.tail[0].Index, uint64(len(ps.tail))):]
@@ -159,14 +162,23 @@ func (ps *pipelines) advance(p *pipeline) {
 	}
 	if commit := ps.t.commitIn(p.term); commit > 0 && ps.t.unreachable.isWanted(p.id, p.term) {
 		p.push(&raft.AppendEntriesRequest{
-			RPCHeader: p.header, Term: p.term, PrevLogEntry: p.sent.Index, PrevLogTerm: p.sent.Term, Entries: entries, LeaderCommitIndex: commit,
+			RPCHeader:         p.header,
+			Term:              p.term,
+			PrevLogEntry:      p.sent.Index,
+			PrevLogTerm:       p.sent.Term,
+			Entries:           entries,
+			LeaderCommitIndex: commit,
 		})
 	}
 }
 
 // push queues an append.
 func (p *pipeline) push(request *raft.AppendEntriesRequest) *appendCall {
-	c := &appendCall{request: request, last: raftlog.Position{Index: request.PrevLogEntry, Term: request.PrevLogTerm}, queued: time.Now()}
+	c := &appendCall{
+		request: request,
+		last:    raftlog.Position{Index: request.PrevLogEntry, Term: request.PrevLogTerm},
+		queued:  time.Now(),
+	}
 	if n := len(request.Entries); n > 0 {
 		c.last = raftlog.Position{Index: request.Entries[n-1].Index, Term: request.Entries[n-1].Term}
 		p.loaded++
@@ -195,7 +207,9 @@ func (ps *pipelines) answer(p *pipeline) {
 		p.work = pace.Work(p.work, time.Since(c.queued), ps.t.RoundTrips.To(p.id))
 	}
 	if p.refused = !c.response.Success || c.response.Term != p.term; p.refused {
-		p.sent, p.acked, p.told = raftlog.Position{}, 0, 0
+		p.sent = raftlog.Position{}
+		p.acked = 0
+		p.told = 0
 	} else if p.acked = max(p.acked, c.last.Index); p.acked > p.sent.Index {
 		p.sent = c.last
 	}
@@ -219,7 +233,13 @@ func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
 func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
 	entries := ps.after(p.term, acked.Index, int(p.sent.Index-acked.Index))
 	if p.merged = p.sent.Index; len(entries) > 0 {
-		request := &raft.AppendEntriesRequest{RPCHeader: p.header, Term: p.term, PrevLogEntry: acked.Index, PrevLogTerm: acked.Term, Entries: entries}
+		request := &raft.AppendEntriesRequest{
+			RPCHeader:    p.header,
+			Term:         p.term,
+			PrevLogEntry: acked.Index,
+			PrevLogTerm:  acked.Term,
+			Entries:      entries,
+		}
 		ps.t.calls.Go(func() { _ = ps.t.appendAside(p.id, p.target, request, &raft.AppendEntriesResponse{}) })
 	}
 }

@@ -25,10 +25,15 @@ func (l *countedLog) StoreLogs(entries []*raft.Log) error {
 func TestPipelineCombinesEntriesWhenADiskTurnsSlow(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var logs []*countedLog
-		r := newRig(t, rigConfig{nodes: "ab", timeout: Timeout, tune: rarely, log: func(l raft.LogStore) raft.LogStore {
-			logs = append(logs, &countedLog{LogStore: l})
-			return logs[len(logs)-1]
-		}})
+		r := newRig(t, rigConfig{
+			nodes:   "ab",
+			timeout: Timeout,
+			tune:    rarely,
+			log: func(l raft.LogStore) raft.LogStore {
+				logs = append(logs, &countedLog{LogStore: l})
+				return logs[len(logs)-1]
+			},
+		})
 		defer r.stop()
 		r.net.Delay("a", "b", 20*time.Millisecond)
 		r.net.Delay("b", "a", 20*time.Millisecond)
@@ -47,7 +52,8 @@ func TestPipelineCombinesEntriesWhenADiskTurnsSlow(t *testing.T) {
 		start := time.Now()
 		err := last.Error()
 		syncs := min(logs[0].syncs.Load(), logs[1].syncs.Load())
-		if t.Logf("%d syncs for 30 entries; the last took %s: %v", syncs, time.Since(start), err); err != nil || syncs > 8 {
+		t.Logf("%d syncs for 30 entries; the last took %s: %v", syncs, time.Since(start), err)
+		if err != nil || syncs > 8 {
 			t.Fail()
 		}
 	})

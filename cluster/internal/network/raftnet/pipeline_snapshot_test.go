@@ -15,7 +15,11 @@ func TestPipelineDoesNotOvertakeASnapshot(t *testing.T) {
 		withPipeline(t, 0, func(r *pipeRig) {
 			var resp raft.InstallSnapshotResponse
 			r.storing(commands(3, 6, 7))
-			go r.InstallSnapshot("peer", "there", &raft.InstallSnapshotRequest{Term: 3, LastLogIndex: 6, LastLogTerm: 3}, &resp, strings.NewReader(""))
+			go r.InstallSnapshot("peer", "there", &raft.InstallSnapshotRequest{
+				Term:         3,
+				LastLogIndex: 6,
+				LastLogTerm:  3,
+			}, &resp, strings.NewReader(""))
 			r.receive(*answer, 6, 7)
 			if question := r.receive(*answer); question.PrevLogEntry != 6 || resp.Success == needed {
 				r.t.Errorf("it asks %+v, and raft hears %+v", question, resp)
@@ -33,10 +37,12 @@ func TestEntriesThatTheSnapshotContainsAreNotCompared(t *testing.T) {
 	tr.SetSnapshot(raftlog.Position{Index: 7, Term: 3})
 	across := &raft.AppendEntriesRequest{PrevLogEntry: 5, PrevLogTerm: 3, Entries: commands(3, 6, 7, 8)}
 	within := &raft.AppendEntriesRequest{PrevLogEntry: 5, PrevLogTerm: 3, Entries: commands(3, 6), LeaderCommitIndex: 9}
-	if tr.adjust(across); across.PrevLogEntry != 0 || len(across.Entries) != 1 || across.Entries[0].Index != 8 {
+	tr.adjust(across)
+	if across.PrevLogEntry != 0 || len(across.Entries) != 1 || across.Entries[0].Index != 8 {
 		t.Errorf("%+v", across)
 	}
-	if tr.adjust(within); within.PrevLogEntry != 0 || len(within.Entries) != 0 || within.LeaderCommitIndex != 7 {
+	tr.adjust(within)
+	if within.PrevLogEntry != 0 || len(within.Entries) != 0 || within.LeaderCommitIndex != 7 {
 		t.Errorf("%+v", within)
 	}
 }
@@ -46,7 +52,8 @@ func TestASnapshotThatRaftHasNotInstalledReplacesNoEntries(t *testing.T) {
 	tr.raft.Store(&raft.Raft{})
 	tr.SetSnapshot(raftlog.Position{Index: 7, Term: 3})
 	question := &raft.AppendEntriesRequest{PrevLogEntry: 7, PrevLogTerm: 3}
-	if tr.adjust(question); question.PrevLogEntry != 7 {
+	tr.adjust(question)
+	if question.PrevLogEntry != 7 {
 		t.Errorf("raft would accept %+v", question)
 	}
 }

@@ -59,7 +59,12 @@ func (r *pipeRig) ask(indexes ...uint64) <-chan uint64 {
 	acked := make(chan uint64, 1)
 	go func() {
 		defer close(acked)
-		request, response := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: indexes[0] - 1, PrevLogTerm: 3, Entries: commands(3, indexes...)}, &raft.AppendEntriesResponse{}
+		request, response := &raft.AppendEntriesRequest{
+			Term:         3,
+			PrevLogEntry: indexes[0] - 1,
+			PrevLogTerm:  3,
+			Entries:      commands(3, indexes...),
+		}, &raft.AppendEntriesResponse{}
 		if r.AppendEntries("peer", "there", request, response) == nil && response.Success {
 			acked <- request.Entries[len(request.Entries)-1].Index
 		}
@@ -174,20 +179,31 @@ func TestPipelineSendsNothingElse(t *testing.T) {
 	members := commands(3, 6, 7)
 	members[0].Type = raft.LogConfiguration
 	for name, store := range map[string]func(*pipeRig){
-		"a gap":           func(r *pipeRig) { r.storing(commands(3, 7)) },
-		"the same again":  func(r *pipeRig) { r.storing(commands(3, 5)) },
-		"a later term":    func(r *pipeRig) { r.storing(commands(4, 6)) },
-		"a member list":   func(r *pipeRig) { r.storing(members) },
-		"as a follower":   func(r *pipeRig) { r.committed.Store(0); r.storing(commands(3, 6)); r.SendCommit("peer") },
-		"after a removal": func(r *pipeRig) { r.removed.Store(true); r.storing(commands(3, 6)) },
-		"after resigning": func(r *pipeRig) { r.Mute(3); r.storing(commands(3, 6)) },
+		"a gap":          func(r *pipeRig) { r.storing(commands(3, 7)) },
+		"the same again": func(r *pipeRig) { r.storing(commands(3, 5)) },
+		"a later term":   func(r *pipeRig) { r.storing(commands(4, 6)) },
+		"a member list":  func(r *pipeRig) { r.storing(members) },
+		"as a follower": func(r *pipeRig) {
+			r.committed.Store(0)
+			r.storing(commands(3, 6))
+			r.SendCommit("peer")
+		},
+		"after a removal": func(r *pipeRig) {
+			r.removed.Store(true)
+			r.storing(commands(3, 6))
+		},
+		"after resigning": func(r *pipeRig) {
+			r.Mute(3)
+			r.storing(commands(3, 6))
+		},
 		"an earlier term": func(r *pipeRig) {
 			go r.AppendEntries("peer", "there", &raft.AppendEntriesRequest{Term: 2, Entries: commands(2, 1)}, &raft.AppendEntriesResponse{})
 		},
 	} {
 		withPipeline(t, 0, func(r *pipeRig) {
 			store(r)
-			if synctest.Wait(); r.inFlight() > 0 {
+			synctest.Wait()
+			if r.inFlight() > 0 {
 				r.t.Errorf("%s: sent", name)
 			}
 		})
@@ -205,7 +221,8 @@ func TestPipelineTellsACommitOnce(t *testing.T) {
 		}
 		r.SendCommit("peer")
 		r.committed.Store(9) // which the peer lacks
-		if r.SendCommit("peer"); r.inFlight() > 0 {
+		r.SendCommit("peer")
+		if r.inFlight() > 0 {
 			r.t.Error("told again")
 		}
 	})

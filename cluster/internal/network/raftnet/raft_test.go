@@ -84,8 +84,13 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	}
 	var stable raft.StableStore
 	n.guard, stable, _ = raftlog.Guard(inMemoryLog{n.disk, n.stable, io.NopCloser(nil)}, raftlog.Config{
-		OnStall: func(error) {}, OnRecover: func() {}, OnDead: func(error) {}, Disk: disk,
-		RaftRuns: func() bool { return true }, Leads: func() bool { return false }, Candidate: func() []byte { return nil },
+		OnStall:   func(error) {},
+		OnRecover: func() {},
+		OnDead:    func(error) {},
+		Disk:      disk,
+		RaftRuns:  func() bool { return true },
+		Leads:     func() bool { return false },
+		Candidate: func() []byte { return nil },
 	})
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = raft.ServerID(id)
@@ -129,7 +134,9 @@ func (unpipelined) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raf
 }
 
 func setTimeouts(c *raft.Config, d time.Duration) {
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = d, d, d
+	c.HeartbeatTimeout = d
+	c.ElectionTimeout = d
+	c.LeaderLeaseTimeout = d
 }
 
 // rarely tunes raft for tests that last minutes, most of which they would spend on heartbeats.
@@ -166,7 +173,9 @@ func (r *rig) leader(within time.Duration, except ...string) *rigNode {
 	r.t.Helper()
 	for deadline := time.Now().Add(within); time.Now().Before(deadline); <-time.After(10 * time.Millisecond) {
 		for _, n := range r.nodes {
-			if n.raft.State() == raft.Leader && !strings.Contains(strings.Join(except, " "), n.id) && n.raft.Barrier(time.Second).Error() == nil {
+			if n.raft.State() == raft.Leader &&
+				!strings.Contains(strings.Join(except, " "), n.id) &&
+				n.raft.Barrier(time.Second).Error() == nil {
 				return n
 			}
 		}
@@ -328,8 +337,12 @@ func TestRaftFollowerDiskFails(t *testing.T) {
 		begin          func(*logtest.Store)
 	}{
 		"single writes fail": {time.Second, 5 * time.Millisecond, func(s *logtest.Store) { s.Plan(flaky...) }},
-		"all writes fail":    {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) { s.Always(&logtest.Fault{Lost: true, Before: fsync}) }},
-		"a write hangs":      {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) { s.Plan(logtest.Fault{Before: 10 * time.Second}) }},
+		"all writes fail": {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) {
+			s.Always(&logtest.Fault{Lost: true, Before: fsync})
+		}},
+		"a write hangs": {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) {
+			s.Plan(logtest.Fault{Before: 10 * time.Second})
+		}},
 	}
 	callers := 16
 	if testing.Short() {

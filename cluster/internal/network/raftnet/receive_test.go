@@ -66,7 +66,13 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 				}
 				snaps.Room = func(int64) error { return row.room }
 				var applied atomic.Uint64 // each snapshot has its own goroutine
-				to.receiver.Store(&receiver{snaps: snaps, applied: func() uint64 { return applied.Add(5) }, log: hclog.NewNullLogger()})
+				to.receiver.Store(&receiver{
+					snaps: snaps,
+					applied: func() uint64 {
+						return applied.Add(5)
+					},
+					log: hclog.NewNullLogger(),
+				})
 				installed := 0
 				go func() {
 					for {
@@ -75,7 +81,9 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 							installed++
 							if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); !ok {
 								t.Errorf("the stream was taken for %+v", rpc.Command)
-							} else if k := snaps.Offered(); k == nil || k.Size != request.Size || k.End != (raftlog.Position{Index: request.LastLogIndex, Term: 3}) {
+							} else if k := snaps.Offered(); k == nil ||
+								k.Size != request.Size ||
+								k.End != (raftlog.Position{Index: request.LastLogIndex, Term: 3}) {
 								t.Errorf("%+v has arrived", k)
 							}
 							rpc.Respond(&raft.InstallSnapshotResponse{Success: true}, nil)
@@ -85,7 +93,12 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 					}
 				}()
 				send := func(by *Transport, term uint64, data *stream) error {
-					return by.InstallSnapshot("c", "c", &raft.InstallSnapshotRequest{Term: term, LastLogIndex: uint64(row.index), LastLogTerm: 3, Size: int64(data.left)}, new(raft.InstallSnapshotResponse), data)
+					return by.InstallSnapshot("c", "c", &raft.InstallSnapshotRequest{
+						Term:         term,
+						LastLogIndex: uint64(row.index),
+						LastLogTerm:  3,
+						Size:         int64(data.left),
+					}, new(raft.InstallSnapshotResponse), data)
 				}
 				data := &stream{left: size, stops: row.stops}
 				done := make(chan error, 1)
@@ -122,8 +135,11 @@ func TestSnapshotsAreInstalledInTurn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		to.receiver.Store(&receiver{snaps: snaps,
-			applied: func() uint64 { return 0 }, log: hclog.NewNullLogger()})
+		to.receiver.Store(&receiver{
+			snaps:   snaps,
+			applied: func() uint64 { return 0 },
+			log:     hclog.NewNullLogger(),
+		})
 		go func() {
 			for {
 				select {
@@ -138,7 +154,12 @@ func TestSnapshotsAreInstalledInTurn(t *testing.T) {
 		done := make(chan error)
 		for i, by := range []*Transport{transportOn(t, net, "a"), transportOn(t, net, "b")} {
 			go func() {
-				request := &raft.InstallSnapshotRequest{Term: uint64(4 + i), LastLogIndex: 20, LastLogTerm: 3, Size: 1000}
+				request := &raft.InstallSnapshotRequest{
+					Term:         uint64(4 + i),
+					LastLogIndex: 20,
+					LastLogTerm:  3,
+					Size:         1000,
+				}
 				done <- by.InstallSnapshot("c", "c", request, new(raft.InstallSnapshotResponse), &stream{left: 1000})
 			}()
 			time.Sleep(100 * time.Millisecond)

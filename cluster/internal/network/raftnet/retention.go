@@ -49,7 +49,11 @@ type retainedLog struct {
 }
 
 func newRetention() *retention {
-	return &retention{pace: rate.NewLimiter(sendRate, sendChunk), kept: map[raft.ServerID]*retainedLog{}, sends: map[raft.ServerID]int{}}
+	return &retention{
+		pace:  rate.NewLimiter(sendRate, sendChunk),
+		kept:  map[raft.ServerID]*retainedLog{},
+		sends: map[raft.ServerID]int{},
+	}
 }
 
 // begin retains the log that follows a snapshot, until end is called and retainAfter has passed.
@@ -159,9 +163,16 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	t.unreachable.await(id, args.Term, awaySnapshot)
 	defer t.retention.begin(id, args.LastLogIndex, args.Size)()
 	if t.commitIn(args.Term) > 0 {
-		question := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term, PrevLogEntry: args.LastLogIndex, PrevLogTerm: args.LastLogTerm}
+		question := &raft.AppendEntriesRequest{
+			RPCHeader:    args.RPCHeader,
+			Term:         args.Term,
+			PrevLogEntry: args.LastLogIndex,
+			PrevLogTerm:  args.LastLogTerm,
+		}
 		var answer raft.AppendEntriesResponse
-		if err := skipStale(func() error { return t.pipelines.send(id, target, question, &answer) }); err != nil || answer.Success {
+		if err := skipStale(func() error {
+			return t.pipelines.send(id, target, question, &answer)
+		}); err != nil || answer.Success {
 			resp.Term, resp.Success = answer.Term, answer.Success
 			return err
 		}

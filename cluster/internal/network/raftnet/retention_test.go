@@ -108,7 +108,8 @@ func TestLogIsNotKeptForEver(t *testing.T) {
 	if !s.busy("a") {
 		t.Error("the snapshot is still on its way")
 	}
-	if end(); s.busy("a") {
+	end()
+	if s.busy("a") {
 		t.Error("the snapshot has arrived")
 	}
 }

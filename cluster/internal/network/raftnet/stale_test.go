@@ -25,7 +25,10 @@ type muteConn struct{ net.Conn }
 func (c muteConn) Write([]byte) (int, error) { return 0, io.ErrClosedPipe }
 
 func (l *lossyLayer) Addr() net.Addr { return &net.TCPAddr{} }
-func (l *lossyLayer) Close() error   { close(l.conns); return nil }
+func (l *lossyLayer) Close() error {
+	close(l.conns)
+	return nil
+}
 
 func (l *lossyLayer) Accept() (net.Conn, error) {
 	if c, ok := <-l.conns; ok {

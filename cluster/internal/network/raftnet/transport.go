@@ -89,7 +89,11 @@ func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
 // answer. Snapshots get more time, depending on their size.
 func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
 	t := &Transport{
-		quorum: newReadQuorum(), retention: newRetention(), unreachable: newUnreachablePeers(), requests: make(chan raft.RPC), closed: make(chan struct{}),
+		quorum:       newReadQuorum(),
+		retention:    newRetention(),
+		unreachable:  newUnreachablePeers(),
+		requests:     make(chan raft.RPC),
+		closed:       make(chan struct{}),
 		snapshotting: make(chan struct{}, 1),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:          patientLayer{layer},
@@ -180,7 +184,9 @@ func (t *Transport) adjust(request any) {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
 		if end := t.installed(); end != nil && beginsWithin(r, *end) {
-			if r.Entries = slices.DeleteFunc(r.Entries, func(e *raft.Log) bool { return e.Index <= end.Index }); len(r.Entries) == 0 {
+			if r.Entries = slices.DeleteFunc(r.Entries, func(e *raft.Log) bool {
+				return e.Index <= end.Index
+			}); len(r.Entries) == 0 {
 				r.LeaderCommitIndex = min(r.LeaderCommitIndex, end.Index)
 			}
 			r.PrevLogEntry, r.PrevLogTerm = 0, 0

@@ -62,7 +62,9 @@ func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
 func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 	fits := func(index, term uint64) bool { return term == end.Term || index < end.Index && term < end.Term }
 	return r.PrevLogEntry <= end.Index && fits(r.PrevLogEntry, r.PrevLogTerm) &&
-		!slices.ContainsFunc(r.Entries, func(e *raft.Log) bool { return e.Index <= end.Index && !fits(e.Index, e.Term) })
+		!slices.ContainsFunc(r.Entries, func(e *raft.Log) bool {
+			return e.Index <= end.Index && !fits(e.Index, e.Term)
+		})
 }
 
 // installed returns the end of the newest snapshot if raft knows of it too, and otherwise nil. An installation can

@@ -21,7 +21,10 @@ func TestRestoringFSM(t *testing.T) {
 	failed := errors.New("failed")
 	for _, want := range []error{nil, failed} {
 		called := 0
-		f := RestoringFSM{failingFSM{err: want}, func() error { called++; return nil }}
+		f := RestoringFSM{failingFSM{err: want}, func() error {
+			called++
+			return nil
+		}}
 		if err := f.Restore(nil); !errors.Is(err, want) || (called == 1) != (want == nil) {
 			t.Errorf("%v, called %d times", err, called)
 		}
@@ -59,7 +62,13 @@ func TestTransportPassesWhatFollowsOnASnapshot(t *testing.T) {
 		want     uint64
 	}{{nil, 9}, {&raftlog.Position{Index: 9, Term: 2}, 9}, {&raftlog.Position{Index: 8, Term: 3}, 9}, {&raftlog.Position{Index: 9, Term: 3}, 0}} {
 		tr.snapshot.Store(c.snapshot)
-		request := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 9, PrevLogTerm: 3, LeaderCommitIndex: 20, Entries: logtest.Batch(10, 11, 3)}
+		request := &raft.AppendEntriesRequest{
+			Term:              3,
+			PrevLogEntry:      9,
+			PrevLogTerm:       3,
+			LeaderCommitIndex: 20,
+			Entries:           logtest.Batch(10, 11, 3),
+		}
 		if err := tr.AppendEntries("a", "a", request, new(raft.AppendEntriesResponse)); err != nil {
 			t.Fatal(err)
 		}

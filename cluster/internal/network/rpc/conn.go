@@ -50,7 +50,13 @@ const (
 // newClientConn starts the reader and the writer, which wg counts. onEnd is called once, when the
 // connection has failed.
 func newClientConn(conn net.Conn, decode func([]byte) error, wg *sync.WaitGroup, onEnd func(*clientConn)) *clientConn {
-	c := &clientConn{conn: conn, decode: decode, queue: make(chan *frame, queueSize), broken: make(chan struct{}), pending: make(map[uint64]*pendingCall)}
+	c := &clientConn{
+		conn:    conn,
+		decode:  decode,
+		queue:   make(chan *frame, queueSize),
+		broken:  make(chan struct{}),
+		pending: make(map[uint64]*pendingCall),
+	}
 	wg.Go(func() { c.fail(writeFrames(conn, c.queue, c.broken)) })
 	wg.Go(func() {
 		c.fail(c.read())
@@ -68,7 +74,13 @@ func (c *clientConn) call(ctx context.Context, m Method, timeout time.Duration, 
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
 	defer c.forget(id)
-	request := &frame{id: id, kind: byte(m), hasPrefix: true, prefix: uint32(max(timeout.Milliseconds(), 1)), payload: payload}
+	request := &frame{
+		id:        id,
+		kind:      byte(m),
+		hasPrefix: true,
+		prefix:    uint32(max(timeout.Milliseconds(), 1)),
+		payload:   payload,
+	}
 	request.begin = func() bool { return c.begin(call) }
 	select {
 	case c.queue <- request:

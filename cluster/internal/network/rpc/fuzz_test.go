@@ -26,7 +26,11 @@ func FuzzFrame(f *testing.F) {
 		sent := write(frame{id: id, kind: kind, hasPrefix: hasPrefix, prefix: prefix, payload: payload})
 		r := bufio.NewReader(bytes.NewReader(append(bytes.Clone(sent), wild...)))
 		got, err := readFrame(r)
-		if err != nil || got.id != id || got.kind != kind || !bytes.HasSuffix(got.payload, payload) || !bytes.Equal(write(got), sent) {
+		if err != nil ||
+			got.id != id ||
+			got.kind != kind ||
+			!bytes.HasSuffix(got.payload, payload) ||
+			!bytes.Equal(write(got), sent) {
 			t.Fatalf("%x became %+v, %v", sent, got, err)
 		}
 		for {

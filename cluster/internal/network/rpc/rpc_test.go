@@ -117,7 +117,9 @@ func TestRPCErrorsOfHandlers(t *testing.T) {
 	ctx := within(t, 30*time.Second)
 	_, err := p.client.Call(ctx, p.addr, mFail, nil)
 	if !errors.Is(err, errTest) ||
-		errors.Is(err, ErrNoAnswer) || errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "dear 127.0.0.1:0") {
+		errors.Is(err, ErrNoAnswer) ||
+		errors.Is(err, ErrNotSent) ||
+		!strings.Contains(err.Error(), "dear 127.0.0.1:0") {
 		t.Fatalf("%#v", err)
 	}
 	for _, m := range []Method{mHuge, 99} {
@@ -125,7 +127,8 @@ func TestRPCErrorsOfHandlers(t *testing.T) {
 			t.Fatalf("method %d: %v", m, err)
 		}
 	}
-	if _, err := p.client.Call(ctx, p.addr, mEcho, make([]byte, maxFrame)); !errors.Is(err, ErrNotSent) || !errors.Is(err, errFrameTooLong) {
+	if _, err := p.client.Call(ctx, p.addr, mEcho, make([]byte, maxFrame)); !errors.Is(err, ErrNotSent) ||
+		!errors.Is(err, errFrameTooLong) {
 		t.Fatal(err)
 	}
 	big := make([]byte, maxFrame-frameHeader)
@@ -142,7 +145,10 @@ func TestRPCConnectionLost(t *testing.T) {
 	p := newPair(t, muxtest.TCP{}, "127.0.0.1:0")
 	ctx := within(t, 30*time.Second)
 	failed := make(chan error, 1)
-	go func() { _, err := p.client.Call(ctx, p.addr, mHang, nil); failed <- err }()
+	go func() {
+		_, err := p.client.Call(ctx, p.addr, mHang, nil)
+		failed <- err
+	}()
 	<-p.hung
 	conn, _, _ := p.client.lookup(p.addr)
 	conn.conn.Close()
@@ -159,10 +165,15 @@ func TestRPCDialFailureAndBackoff(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var dials int
 		refused := errors.New("connection refused")
-		c := NewClient(func(context.Context, string) (net.Conn, error) { dials++; return nil, refused }, decodeTest)
+		c := NewClient(func(context.Context, string) (net.Conn, error) {
+			dials++
+			return nil, refused
+		}, decodeTest)
 		defer c.Close()
 		for range 100 {
-			if _, err := c.Call(t.Context(), "x", mEcho, nil); !errors.Is(err, ErrNotSent) || !errors.Is(err, refused) || errors.Is(err, ErrNoAnswer) {
+			if _, err := c.Call(t.Context(), "x", mEcho, nil); !errors.Is(err, ErrNotSent) ||
+				!errors.Is(err, refused) ||
+				errors.Is(err, ErrNoAnswer) {
 				t.Fatal(err)
 			}
 		}
@@ -181,11 +192,15 @@ func TestRPCCancelledCallDoesNotEndTheSharedDial(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
-		c := NewClient(func(context.Context, string) (net.Conn, error) { <-time.After(time.Second); return near, nil }, decodeTest)
+		c := NewClient(func(context.Context, string) (net.Conn, error) {
+			<-time.After(time.Second)
+			return near, nil
+		}, decodeTest)
 		defer c.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
-		if _, err := c.Call(ctx, "x", mEcho, nil); !errors.Is(err, ErrNotSent) || !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := c.Call(ctx, "x", mEcho, nil); !errors.Is(err, ErrNotSent) ||
+			!errors.Is(err, context.DeadlineExceeded) {
 			t.Fatal(err)
 		}
 		<-time.After(time.Second)
@@ -379,7 +394,8 @@ func TestAHandlerLearnsThatItsCallerIsGone(t *testing.T) {
 		go p.client.Call(within(t, time.Minute), "a", mHang, nil)
 		ctx := <-handling
 		p.client.Close()
-		if <-ctx.Done(); context.Cause(ctx) != ErrCallerGone {
+		<-ctx.Done()
+		if context.Cause(ctx) != ErrCallerGone {
 			t.Error(context.Cause(ctx))
 		}
 	})

@@ -144,7 +144,13 @@ func (d *Dir) Open() (err error) {
 }
 
 func (d *Dir) openMachine(files vfs.FS) (err error) {
-	d.DB, err = store.Open(store.Options{Dir: d.Path("state"), FS: files, CacheBytes: d.cfg.CacheBytes, OnFatal: d.Fail, AwaitRoom: d.Disk.Await})
+	d.DB, err = store.Open(store.Options{
+		Dir:        d.Path("state"),
+		FS:         files,
+		CacheBytes: d.cfg.CacheBytes,
+		OnFatal:    d.Fail,
+		AwaitRoom:  d.Disk.Await,
+	})
 	if err != nil {
 		return fmt.Errorf("state: %w", err)
 	}

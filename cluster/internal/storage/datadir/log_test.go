@@ -54,7 +54,14 @@ const written = 4 // entries in the directory of a stopped member
 // stopped returns the directory of a member that has stopped. openLog is nil for the default disk.
 func stopped(t *testing.T, openLog func(string) (raftlog.Log, error)) Config {
 	t.Helper()
-	cfg := Config{Path: t.TempDir(), Node: "n1", Files: vfs.Default, OpenLog: openLog, Log: hclog.NewNullLogger(), Fatal: func(error) {}}
+	cfg := Config{
+		Path:    t.TempDir(),
+		Node:    "n1",
+		Files:   vfs.Default,
+		OpenLog: openLog,
+		Log:     hclog.NewNullLogger(),
+		Fatal:   func(error) {},
+	}
 	err := run(cfg, func(d *Dir) error {
 		err := errors.Join(d.ID.Adopt("c"), d.Stable.SetUint64(raftlog.CurrentTermKey, 2))
 		for range written {
@@ -110,7 +117,8 @@ func removeFrom(t *testing.T, dir string, names ...string) {
 func refusesItsLog(t *testing.T, cfg Config, why string) {
 	t.Helper()
 	for range 2 {
-		if err := run(cfg, func(*Dir) error { return nil }); !errors.Is(err, raftlog.ErrCorrupt) || !strings.Contains(err.Error(), why) {
+		if err := run(cfg, func(*Dir) error { return nil }); !errors.Is(err, raftlog.ErrCorrupt) ||
+			!strings.Contains(err.Error(), why) {
 			t.Fatalf("the start returns %v, want ErrCorrupt and %q", err, why)
 		}
 	}

@@ -278,7 +278,8 @@ func (g *Guard) takeBallast() {
 // IsFull reports whether a write failed for lack of disk space or quota. bbolt keeps only the
 // text of an error that it meets while its file grows.
 func IsFull(err error) bool {
-	return err != nil && slices.ContainsFunc([]syscall.Errno{syscall.ENOSPC, syscall.EDQUOT}, func(cause syscall.Errno) bool {
-		return errors.Is(err, cause) || strings.Contains(err.Error(), cause.Error())
-	})
+	return err != nil &&
+		slices.ContainsFunc([]syscall.Errno{syscall.ENOSPC, syscall.EDQUOT}, func(cause syscall.Errno) bool {
+			return errors.Is(err, cause) || strings.Contains(err.Error(), cause.Error())
+		})
 }

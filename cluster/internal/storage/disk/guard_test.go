@@ -93,7 +93,8 @@ func TestDiskLevels(t *testing.T) {
 		if got := g.measure(); got != step.want {
 			t.Errorf("%d free: level %d, want %d", step.free, got, step.want)
 		}
-		if text, completelyFull := g.Fullness(); (text == "") != (step.want == levelRoomy) || completelyFull != (step.want == levelCompletelyFull) {
+		if text, completelyFull := g.Fullness(); (text == "") != (step.want == levelRoomy) ||
+			completelyFull != (step.want == levelCompletelyFull) {
 			t.Errorf("%d free: %q, %v", step.free, text, completelyFull)
 		}
 	}
@@ -185,7 +186,8 @@ func TestDiskAdmits(t *testing.T) {
 	if err := g.RoomFor(0); err != nil {
 		t.Error(err)
 	}
-	if err := g.RoomFor(1); !errors.Is(err, ErrFull) || err.Error() != "disk full on n1: 16777216 bytes free, needs 16777216" {
+	if err := g.RoomFor(1); !errors.Is(err, ErrFull) ||
+		err.Error() != "disk full on n1: 16777216 bytes free, needs 16777216" {
 		t.Error(err)
 	}
 	if err := g.Admit(command(1)); err != nil {

@@ -69,6 +69,7 @@ func (m Mark) join(other Mark) Mark {
 
 // lacks reports whether the node is without something in the mark.
 func (c Card) lacks(m Mark) bool {
-	unlisted := m.Incarnation == 0 || len(c.Incarnations) == maxIncarnations && m.Incarnation>>32 < c.Incarnations[0]>>32
+	unlisted := m.Incarnation == 0 ||
+		len(c.Incarnations) == maxIncarnations && m.Incarnation>>32 < c.Incarnations[0]>>32
 	return c.Stored < m.Index || !unlisted && !slices.Contains(c.Incarnations, m.Incarnation)
 }

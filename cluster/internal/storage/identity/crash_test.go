@@ -48,7 +48,11 @@ var witnessed = Card{NodeID: "b", DiskID: "disk of b", Process: 1, Committed: 9,
 
 // knowledge returns all that a file tells.
 func knowledge(f *File) []any {
-	return []any{f.Name(), f.Card(), f.Verdict(), f.Mark(Card{NodeID: "b", DiskID: witnessed.DiskID, Process: 2}), f.Addresses(), f.Lost()}
+	return []any{f.Name(), f.Card(), f.Verdict(), f.Mark(Card{
+		NodeID:  "b",
+		DiskID:  witnessed.DiskID,
+		Process: 2,
+	}), f.Addresses(), f.Lost()}
 }
 
 func TestHistorySurvivesAPowerLoss(t *testing.T) {
@@ -77,7 +81,10 @@ func TestSyncWaitsForAnotherWrite(t *testing.T) {
 	f.Condemn(refuse(OldCopy, true, "old"), member("b"))
 	after := make(chan *vfs.MemFS, 1)
 	during = func() {
-		go func() { must(f.Sync()); after <- powerLoss(files) }()
+		go func() {
+			must(f.Sync())
+			after <- powerLoss(files)
+		}()
 		time.Sleep(20 * time.Millisecond) // a chance to return too early
 	}
 	must(f.Sync())
@@ -123,10 +130,22 @@ func TestDataWithoutANameGetsNoNewOne(t *testing.T) {
 
 func TestNamesOfReleasedBuildsOpen(t *testing.T) {
 	for content, want := range map[string]Name{
-		`{"node": "a", "disk": "d"}`:                                               {Node: "a", Disk: "d"},
-		`{"node": "a", "disk": "d", "cluster": "c"}`:                               {Node: "a", Disk: "d", Cluster: "c"},
-		`{"node": "a", "disk": "d", "cluster": "c", "began": 1798269999000000000}`: {Node: "a", Disk: "d", Cluster: "c"},
-		`{"node": "a", "disk": "d", "replaces": "old"}`:                            {Node: "a", Disk: "d", Replaces: "old"},
+		`{"node": "a", "disk": "d"}`: {Node: "a", Disk: "d"},
+		`{"node": "a", "disk": "d", "cluster": "c"}`: {
+			Node:    "a",
+			Disk:    "d",
+			Cluster: "c",
+		},
+		`{"node": "a", "disk": "d", "cluster": "c", "began": 1798269999000000000}`: {
+			Node:    "a",
+			Disk:    "d",
+			Cluster: "c",
+		},
+		`{"node": "a", "disk": "d", "replaces": "old"}`: {
+			Node:     "a",
+			Disk:     "d",
+			Replaces: "old",
+		},
 	} {
 		// A released build may also have replaced the directory, and left the history of the old disk.
 		files, _ := condemned(t)
@@ -196,8 +215,13 @@ func checkReplaced(files *vfs.MemFS, old *File, told Name, done bool) error {
 		}
 	}
 	name := f.Name()
-	if name.Replaces != old.Name().Disk || told.Disk != "" && name.Disk != told.Disk || !reflect.DeepEqual(f.Card(), Card{NodeID: "a", DiskID: name.Disk}) ||
-		f.Verdict() != nil || f.Knows(witnessed) || !reflect.DeepEqual(f.Addresses(), old.Addresses()) || hasData(files, testDir) {
+	if name.Replaces != old.Name().Disk ||
+		told.Disk != "" && name.Disk != told.Disk ||
+		!reflect.DeepEqual(f.Card(), Card{NodeID: "a", DiskID: name.Disk}) ||
+		f.Verdict() != nil ||
+		f.Knows(witnessed) ||
+		!reflect.DeepEqual(f.Addresses(), old.Addresses()) ||
+		hasData(files, testDir) {
 		return fmt.Errorf("the successor %v has become %v; data: %t", told, knowledge(f), hasData(files, testDir))
 	}
 	return holdsAll(powerLoss(files), filepath.Join(testDir, name.Aside), old)

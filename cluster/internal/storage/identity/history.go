@@ -33,7 +33,15 @@ func (f *File) Name() Name {
 func (f *File) Card() Card {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return Card{ClusterID: f.now.Cluster, NodeID: f.now.Node, DiskID: f.now.Disk, Lineage: f.now.Lineage, Ancestors: f.now.Ancestors, Lost: f.now.Lost, Incarnations: f.now.Incarnations}
+	return Card{
+		ClusterID:    f.now.Cluster,
+		NodeID:       f.now.Node,
+		DiskID:       f.now.Disk,
+		Lineage:      f.now.Lineage,
+		Ancestors:    f.now.Ancestors,
+		Lost:         f.now.Lost,
+		Incarnations: f.now.Incarnations,
+	}
 }
 
 func (h *history) adopt(cluster string) error {
@@ -60,7 +68,9 @@ func (f *File) Follow(leader Card) error {
 		return nil
 	}
 	return f.update(func(h *history) error {
-		h.Lineage, h.Ancestors, h.Followed = lineage, leader.Ancestors, true
+		h.Lineage = lineage
+		h.Ancestors = leader.Ancestors
+		h.Followed = true
 		if h.Lost = leader.Lost; len(h.Lost) > 0 {
 			h.LostAt = time.Now()
 		}

@@ -100,7 +100,10 @@ func (w *world) check(seed maphash.Seed, known map[uint64]bool) (fault string) {
 func checkCall(a, b *node) (fault string) {
 	for id, r := range a.rows {
 		if r.member() && r.addr == b.addr && id != b.id {
-			if out, in := handshake(a, b, ids[id], true); out.Ours == nil || in.Ours == nil || a.concede(out) != nil || b.concede(in) != nil {
+			if out, in := handshake(a, b, ids[id], true); out.Ours == nil ||
+				in.Ours == nil ||
+				a.concede(out) != nil ||
+				b.concede(in) != nil {
 				return "a call for another node is accepted, or ends one"
 			}
 		}
@@ -127,11 +130,19 @@ func checkCall(a, b *node) (fault string) {
 			return "another lineage is accepted"
 		case b.concede(in) != nil:
 			return "a caller of another lineage is believed"
-		case ends && b.addr != a.rows[b.id].addr && a.seen[b.id].disk == b.disk && uint64(a.seen[b.id].entries) > theirs.From.Index:
+		case ends &&
+			b.addr != a.rows[b.id].addr &&
+			a.seen[b.id].disk == b.disk &&
+			uint64(a.seen[b.id].entries) > theirs.From.Index:
 			return "a node yields to a recovered old copy that runs elsewhere"
 		case ends && endsToo:
 			return "both lineages yield"
-		case !ends && !endsToo && a.hasLeader && b.hasLeader && a.members()[ids[b.id]] == label(b.addr) && b.members()[ids[a.id]] == label(a.addr):
+		case !ends &&
+			!endsToo &&
+			a.hasLeader &&
+			b.hasLeader &&
+			a.members()[ids[b.id]] == label(b.addr) &&
+			b.members()[ids[a.id]] == label(a.addr):
 			return "two sides go on, although each has found the other at a member's address"
 		case !ends && ours.Chosen < theirs.Chosen && a.members()[ids[b.id]] == label(b.addr):
 			return "a node goes on although it has found a chosen side at a member's address"
@@ -139,9 +150,21 @@ func checkCall(a, b *node) (fault string) {
 			return "a chosen side yields"
 		case ends && !b.hasLeader && theirs.Count < ours.Count && theirs.Chosen == ours.Chosen:
 			return "a recovery yields to an earlier side that cannot serve"
-		case ends && a.original && b.original && a.hasMoreThan(b) && b.changed <= int(theirs.From.Index) && theirs.Count == 1 && ours.Count == 0 && theirs.Chosen == 0:
+		case ends &&
+			a.original &&
+			b.original &&
+			a.hasMoreThan(b) &&
+			b.changed <= int(theirs.From.Index) &&
+			theirs.Count == 1 &&
+			ours.Count == 0 &&
+			theirs.Chosen == 0:
 			return "a side with changes yields to a recovery that has none"
-		case ends && a.original && b.original && a.hasMoreThan(b) && !verdict.Changed && a.changed > int(max(ours.From.Index, theirs.From.Index)):
+		case ends &&
+			a.original &&
+			b.original &&
+			a.hasMoreThan(b) &&
+			!verdict.Changed &&
+			a.changed > int(max(ours.From.Index, theirs.From.Index)):
 			return "a node does not say that it has changes"
 		}
 		return ""
@@ -182,7 +205,12 @@ func checkJudge(n, peer *node, m Meeting) (fault string) {
 		return "refuses a sound member: " + m.Ours.Text
 	case verdict != nil && n.original && !excused(n, peer, m):
 		return "is sound, but ends: " + verdict.Text
-	case verdict == nil && m.Ours == nil && m.Theirs != nil && n.log != "" && atHome && (!forked || m.Theirs.Reason == OldCopy):
+	case verdict == nil &&
+		m.Ours == nil &&
+		m.Theirs != nil &&
+		n.log != "" &&
+		atHome &&
+		(!forked || m.Theirs.Reason == OldCopy):
 		return "goes on although it is refused: " + m.Theirs.Text
 	}
 	return ""

@@ -31,7 +31,14 @@ func (f *File) Recover(r Recovery) error {
 			if h.Lineage.Count > 0 {
 				h.Ancestors = append(slices.Clone(h.Ancestors[max(len(h.Ancestors)+1-maxAncestors, 0):]), h.Lineage)
 			}
-			h.Lineage = Lineage{Count: h.Lineage.Count + 1, ID: id, From: r.From, Untried: true, Chosen: h.Lineage.Chosen, Drill: h.Lineage.Drill}
+			h.Lineage = Lineage{
+				Count:   h.Lineage.Count + 1,
+				ID:      id,
+				From:    r.From,
+				Untried: true,
+				Chosen:  h.Lineage.Chosen,
+				Drill:   h.Lineage.Drill,
+			}
 		}
 		switch {
 		case r.Cluster != "":
@@ -62,7 +69,10 @@ func (f *File) RecoveryRounds() int {
 
 // Tried records that the node is about to lead. It counts even if it cannot be saved yet.
 func (f *File) Tried() error {
-	if f.note(func(h *history) (was bool) { was, h.Lineage.Untried = h.Lineage.Untried, false; return was }) {
+	if f.note(func(h *history) (was bool) {
+		was, h.Lineage.Untried = h.Lineage.Untried, false
+		return was
+	}) {
 		return f.Sync()
 	}
 	return nil

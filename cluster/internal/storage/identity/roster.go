@@ -125,7 +125,15 @@ func (r *Roster) Changed() (stored, applied raftlog.Position) {
 }
 
 func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Row {
-	return Row{Listed: row != nil, Disk: row.GetDiskId(), Address: row.GetCluster(), Removed: row.GetRemoved(), Barred: row.GetBarred() && r.machine.TokensRequired(), At: at, Applied: applied}
+	return Row{
+		Listed:  row != nil,
+		Disk:    row.GetDiskId(),
+		Address: row.GetCluster(),
+		Removed: row.GetRemoved(),
+		Barred:  row.GetBarred() && r.machine.TokensRequired(),
+		At:      at,
+		Applied: applied,
+	}
 }
 
 // appliedRow is a row of the state, which is valid until the state's revision changes.
@@ -172,7 +180,9 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 			return err
 		}
 		if err != nil || entry.Term != r.read.Term {
-			r.read, r.changed, r.changes = raftlog.Position{}, raftlog.Position{}, nil
+			r.read = raftlog.Position{}
+			r.changed = raftlog.Position{}
+			r.changes = nil
 		}
 	}
 	for len(r.changes) > 0 && r.changes[0].at.Index <= applied {

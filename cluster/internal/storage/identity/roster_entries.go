@@ -45,7 +45,9 @@ func nodeCommands(entry []byte) (commands []*pb.Command) {
 // hasChange reports whether an encoded log entry has a change for a client. Under load, the first command is one.
 func hasChange(entry []byte) bool {
 	for number, encoded := range messages(entry) {
-		if cmd := new(pb.Command); number == commandsField && proto.Unmarshal(encoded, cmd) == nil && fsm.IsChange(cmd) {
+		if cmd := new(pb.Command); number == commandsField &&
+			proto.Unmarshal(encoded, cmd) == nil &&
+			fsm.IsChange(cmd) {
 			return true
 		}
 	}

@@ -18,11 +18,18 @@ func TestOnlyCommandsAboutNodesAreDecoded(t *testing.T) {
 		{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{}}},
 	}
 	links := slices.Repeat([]*pb.Command{link}, 1000)
-	entry, err := proto.Marshal(&pb.Entry{Time: 1, Node: "n1", CheckIndex: 7, Commands: slices.Concat(want[:2], links, want[2:])})
+	entry, err := proto.Marshal(&pb.Entry{
+		Time:       1,
+		Node:       "n1",
+		CheckIndex: 7,
+		Commands:   slices.Concat(want[:2], links, want[2:]),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := nodeCommands(entry); !slices.EqualFunc(got, want, func(a, b *pb.Command) bool { return proto.Equal(a, b) }) {
+	if got := nodeCommands(entry); !slices.EqualFunc(got, want, func(a, b *pb.Command) bool {
+		return proto.Equal(a, b)
+	}) {
 		t.Errorf("got %v", got)
 	}
 	if allocs := testing.AllocsPerRun(1, func() { nodeCommands(entry) }); allocs > 100 {

@@ -56,7 +56,13 @@ func TestRosterFollowsTheLog(t *testing.T) {
 	expect := func(when, disk string, removed bool, at uint64) {
 		t.Helper()
 		row, err := roster.Row("n3")
-		if want := (Row{Listed: disk != "", Disk: disk, Removed: removed, At: row.At, Applied: at == machine.Applied()}); err != nil || row != want || row.At.Index != at {
+		if want := (Row{
+			Listed:  disk != "",
+			Disk:    disk,
+			Removed: removed,
+			At:      row.At,
+			Applied: at == machine.Applied(),
+		}); err != nil || row != want || row.At.Index != at {
 			t.Errorf("%s: %+v, %v; want %+v as of %d", when, row, err, want, at)
 		}
 	}

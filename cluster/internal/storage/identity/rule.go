@@ -97,7 +97,8 @@ func oldCopy(id string, mark Mark) *Refusal {
 func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	peer, row := m.Peer, k.Row
 	// A later term at an earlier index is a fork, unless this node's entries are not committed.
-	knowsMore := row.At.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm}) && (peer.MemberAt > row.At.Index || !row.Applied)
+	knowsMore := row.At.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm}) &&
+		(peer.MemberAt > row.At.Index || !row.Applied)
 	switch {
 	case !row.Listed, row.Disk == peer.DiskID && !row.Removed:
 		return nil
@@ -138,7 +139,13 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 		// It may be a clone. If the member has moved, this node will find it and hear the same.
 	case theirs.Reason == Removed && theirs.Sure:
 		return theirs
-	case theirs.Reason == Occupied && m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0 && len(members) == 1 && members[self.NodeID] != "" && self.MemberAt > 0:
+	case theirs.Reason == Occupied &&
+		m.Ours == nil &&
+		m.Dialed == "" &&
+		m.Peer.Process != 0 &&
+		len(members) == 1 &&
+		members[self.NodeID] != "" &&
+		self.MemberAt > 0:
 		// An only member that really knew more would know the caller, and refuse it as removed.
 		return Superseded(self.NodeID, self.ClusterID, true)
 	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date

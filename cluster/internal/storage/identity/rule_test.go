@@ -15,7 +15,16 @@ import (
 // These tests cover what the world of TestRuleAgainstModel does not have.
 
 func member(id string) Card {
-	return Card{ClusterID: "c", NodeID: id, DiskID: "disk of " + id, Process: 1, MemberAt: 10, MemberTerm: 2, Stored: 10, Address: "at " + id}
+	return Card{
+		ClusterID:  "c",
+		NodeID:     id,
+		DiskID:     "disk of " + id,
+		Process:    1,
+		MemberAt:   10,
+		MemberTerm: 2,
+		Stored:     10,
+		Address:    "at " + id,
+	}
 }
 
 func TestJudge(t *testing.T) {
@@ -40,23 +49,72 @@ func TestJudge(t *testing.T) {
 		{"an unlisted id", func(k *K, m *M) { k.Row, m.Peer = Row{}, newcomer }, "", false, ""},
 		{"removed", func(k *K, m *M) { k.Row.Removed = true }, Removed, true, rejoin},
 		{"removed, uncommitted", func(k *K, m *M) { k.Row.Removed, k.Row.Applied = true, false }, Removed, false, ""},
-		{"removed and barred", func(k *K, m *M) { k.Row.Removed, k.Row.Barred = true, true }, Removed, true, "replace b"},
+		{"removed and barred", func(k *K, m *M) {
+			k.Row.Removed, k.Row.Barred = true, true
+		}, Removed, true, "replace b"},
 		{"a new disk", func(k *K, m *M) { m.Peer = newcomer }, Occupied, false, "replace b"},
 		{"a new disk, for sure", func(k *K, m *M) { m.Peer, k.Current = newcomer, true }, Occupied, true, ""},
 		{"a new disk asks to join", func(k *K, m *M) { m.Peer, k.Row.Removed = newcomer, true }, "", false, ""},
-		{"a new disk speaks raft", func(k *K, m *M) { m.Peer, k.Row.Removed, m.Raft = newcomer, true, true }, NotJoined, false, ""},
-		{"a barred id", func(k *K, m *M) { m.Peer, k.Row.Removed, k.Row.Barred = newcomer, true, true }, Barred, false, "replace b"},
-		{"a barred id may be readmitted by now", func(k *K, m *M) { k.Row.Disk, k.Row.Barred, m.Peer.MemberAt = "old", true, 11 }, "", false, ""},
-		{"the leader would know that", func(k *K, m *M) { k.Row.Disk, k.Row.Barred, m.Peer.MemberAt, k.Leads = "old", true, 11, true }, Barred, false, ""},
-		{"a later term replaces uncommitted entries", func(k *K, m *M) { k.Row.Disk, k.Row.Applied, m.Peer.MemberAt, m.Peer.MemberTerm = "old", false, 9, 3 }, "", false, ""},
-		{"a later term at an earlier index is a fork", func(k *K, m *M) { k.Row.Disk, m.Peer.MemberAt, m.Peer.MemberTerm = "new", 9, 3 }, Removed, true, ""},
-		{"a current node waits for the leader's word", func(k *K, m *M) { k.Row.Disk, m.Peer.MemberAt, k.Current = "old", 11, true }, Occupied, false, ""},
+		{"a new disk speaks raft", func(k *K, m *M) {
+			m.Peer = newcomer
+			k.Row.Removed = true
+			m.Raft = true
+		}, NotJoined, false, ""},
+		{"a barred id", func(k *K, m *M) {
+			m.Peer = newcomer
+			k.Row.Removed = true
+			k.Row.Barred = true
+		}, Barred, false, "replace b"},
+		{"a barred id may be readmitted by now", func(k *K, m *M) {
+			k.Row.Disk = "old"
+			k.Row.Barred = true
+			m.Peer.MemberAt = 11
+		}, "", false, ""},
+		{"the leader would know that", func(k *K, m *M) {
+			k.Row.Disk = "old"
+			k.Row.Barred = true
+			m.Peer.MemberAt = 11
+			k.Leads = true
+		}, Barred, false, ""},
+		{"a later term replaces uncommitted entries", func(k *K, m *M) {
+			k.Row.Disk = "old"
+			k.Row.Applied = false
+			m.Peer.MemberAt = 9
+			m.Peer.MemberTerm = 3
+		}, "", false, ""},
+		{"a later term at an earlier index is a fork", func(k *K, m *M) {
+			k.Row.Disk = "new"
+			m.Peer.MemberAt = 9
+			m.Peer.MemberTerm = 3
+		}, Removed, true, ""},
+		{"a current node waits for the leader's word", func(k *K, m *M) {
+			k.Row.Disk = "old"
+			m.Peer.MemberAt = 11
+			k.Current = true
+		}, Occupied, false, ""},
 		{"an old copy", func(k *K, m *M) { k.Mark.Index = 11 }, OldCopy, true, rejoin},
-		{"a damaged node asks to be replaced", func(k *K, m *M) { k.Mark.Index, m.Peer.Damaged = 11, true }, "", false, ""},
-		{"an older build", func(k *K, m *M) { k.Mark.Index, m.Peer.Process, m.Peer.Stored = 5, 0, 0 }, "", false, ""},
-		{"an older build after the upgrade", func(k *K, m *M) { k.Mark.Index, m.Peer.Process, m.Peer.Stored, k.Upgraded = 5, 0, 0, true }, OldCopy, true, ""},
-		{"an older build of another lineage", func(k *K, m *M) { m.Peer.Process, m.Peer.Stored, m.Peer.Lineage = 0, 0, Lineage{} }, OtherLineage, true, "by a recovery"},
-		{"a later lineage, whose state lags", func(k *K, m *M) { m.Peer.Lineage.Count, m.Peer.MemberAt = 2, 0 }, OtherLineage, false, ""},
+		{"a damaged node asks to be replaced", func(k *K, m *M) {
+			k.Mark.Index, m.Peer.Damaged = 11, true
+		}, "", false, ""},
+		{"an older build", func(k *K, m *M) {
+			k.Mark.Index = 5
+			m.Peer.Process = 0
+			m.Peer.Stored = 0
+		}, "", false, ""},
+		{"an older build after the upgrade", func(k *K, m *M) {
+			k.Mark.Index = 5
+			m.Peer.Process = 0
+			m.Peer.Stored = 0
+			k.Upgraded = true
+		}, OldCopy, true, ""},
+		{"an older build of another lineage", func(k *K, m *M) {
+			m.Peer.Process = 0
+			m.Peer.Stored = 0
+			m.Peer.Lineage = Lineage{}
+		}, OtherLineage, true, "by a recovery"},
+		{"a later lineage, whose state lags", func(k *K, m *M) {
+			m.Peer.Lineage.Count, m.Peer.MemberAt = 2, 0
+		}, OtherLineage, false, ""},
 		{"a later lineage", func(k *K, m *M) { m.Peer.Lineage.Count++ }, OtherLineage, false, "parted"},
 	} {
 		self, m := member("a"), M{Peer: member("b"), Wanted: "a"}
@@ -91,12 +149,25 @@ func TestConcede(t *testing.T) {
 		{"removed, uncommitted", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: Removed}}, false},
 		{"removed, says a removed node", Meeting{Peer: member("b"), Ours: removed, Theirs: removed}, false},
 		{"removed, says a barred node", Meeting{Peer: member("b"), Ours: Bar("b"), Theirs: removed}, false},
-		{"removed, says a node that has ended", Meeting{Peer: Card{NodeID: "b", Damaged: true}, Dialed: "at b", Theirs: removed}, false},
+		{"removed, says a node that has ended", Meeting{
+			Peer:   Card{NodeID: "b", Damaged: true},
+			Dialed: "at b",
+			Theirs: removed,
+		}, false},
 		{"an old copy", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 11}}}, true},
 		{"its card was out of date", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 10}}}, false},
 		{"a twin where any node may answer", Meeting{Peer: self, Dialed: "seed", Ours: &Refusal{Reason: Twin}}, false},
-		{"a twin that is ending", Meeting{Peer: Card{NodeID: "a", Damaged: true}, Dialed: "at a", Wanted: "a", Ours: &Refusal{Reason: Twin}}, false},
-		{"a lineage where any node may answer", Meeting{Peer: later, Dialed: "seed", Ours: Judge(self, Knowledge{Address: "seed"}, Meeting{Peer: later, Dialed: "seed"})}, false},
+		{"a twin that is ending", Meeting{
+			Peer:   Card{NodeID: "a", Damaged: true},
+			Dialed: "at a",
+			Wanted: "a",
+			Ours:   &Refusal{Reason: Twin},
+		}, false},
+		{"a lineage where any node may answer", Meeting{
+			Peer:   later,
+			Dialed: "seed",
+			Ours:   Judge(self, Knowledge{Address: "seed"}, Meeting{Peer: later, Dialed: "seed"}),
+		}, false},
 	} {
 		if got := Concede(self, map[string]string{"a": "at a", "b": "at b"}, c.m); (got != nil) != c.ends {
 			t.Errorf("%s: %v", c.name, got)
@@ -126,7 +197,12 @@ func TestOlderBuildsGiveNoVerdict(t *testing.T) {
 		if got.Reason != want || !got.Sure || got.Error() != text || Parse(text, false).Sure {
 			t.Errorf("%q: %#v", text, got)
 		}
-		if verdict := Concede(member("a"), nil, Meeting{Peer: member("b"), Dialed: "at b", Wanted: "b", Theirs: got}); verdict != nil {
+		if verdict := Concede(member("a"), nil, Meeting{
+			Peer:   member("b"),
+			Dialed: "at b",
+			Wanted: "b",
+			Theirs: got,
+		}); verdict != nil {
 			t.Errorf("%q ends the node", text)
 		}
 	}

@@ -43,13 +43,17 @@ func TestWhichSideStops(t *testing.T) {
 		"an unused recovery":               {side("a", recovered, at(2, 10)), side("b", unrecovered, at(2, 10))},
 		"the lost nodes have written more": {side("a", recovered, at(100, 20)), side("b", unrecovered, at(3, 21))},
 		"the survivor has written more":    {side("a", unrecovered, at(3, 20)), side("b", recovered, at(100, 21))},
-		"entries were replaced":            {side("a", recovered, at(2, 10)), side("b", Lineage{Count: 1, ID: 4, From: at(3, 9)}, at(3, 9))},
-		"a floor, and no change":           {side("a", unrecovered, at(3, 900)), side("b", chosen, at(2, 10))},
-		"a choice against two recoveries":  {side("a", twice, at(200, 900), recovered), side("b", chosen, at(2, 10))},
-		"the first of two forks counts":    {side("a", unrecovered, at(2, 11)), side("b", twice, at(100, 40), recovered)},
-		"but not a shared one":             {side("a", twice, at(100, 50), recovered), side("b", recovered, at(100, 40))},
-		"an old build, and no change":      {side("a", recovered, at(2, 10)), side("b", unrecovered, UnknownChange)},
-		"an old build has recovered":       {side("a", unrecovered, at(3, 900)), side("b", recovered, UnknownChange)},
+		"entries were replaced": {side("a", recovered, at(2, 10)), side("b", Lineage{
+			Count: 1,
+			ID:    4,
+			From:  at(3, 9),
+		}, at(3, 9))},
+		"a floor, and no change":          {side("a", unrecovered, at(3, 900)), side("b", chosen, at(2, 10))},
+		"a choice against two recoveries": {side("a", twice, at(200, 900), recovered), side("b", chosen, at(2, 10))},
+		"the first of two forks counts":   {side("a", unrecovered, at(2, 11)), side("b", twice, at(100, 40), recovered)},
+		"but not a shared one":            {side("a", twice, at(100, 50), recovered), side("b", recovered, at(100, 40))},
+		"an old build, and no change":     {side("a", recovered, at(2, 10)), side("b", unrecovered, UnknownChange)},
+		"an old build has recovered":      {side("a", unrecovered, at(3, 900)), side("b", recovered, UnknownChange)},
 	} {
 		if dial(c.stops, c.goesOn) == nil {
 			t.Errorf("%s: the losing side goes on", name)
@@ -176,9 +180,17 @@ func TestANodeStopsOnlyForItsMember(t *testing.T) {
 		dialed, wanted string
 		stops          bool
 	}{
-		"at its address":              {Knowledge{Address: "at b"}, "at b", "b", true},
-		"moved":                       {Knowledge{Address: "before", Row: row, Mark: Mark{Index: 10}}, "at b", "b", true},
-		"an old copy elsewhere":       {Knowledge{Address: "before", Row: row, Mark: Mark{Index: 11}}, "at b", "b", false},
+		"at its address": {Knowledge{Address: "at b"}, "at b", "b", true},
+		"moved": {Knowledge{
+			Address: "before",
+			Row:     row,
+			Mark:    Mark{Index: 10},
+		}, "at b", "b", true},
+		"an old copy elsewhere": {Knowledge{
+			Address: "before",
+			Row:     row,
+			Mark:    Mark{Index: 11},
+		}, "at b", "b", false},
 		"another disk elsewhere":      {Knowledge{Address: "before"}, "at b", "b", false},
 		"a removed node":              {Knowledge{Row: row}, "at b", "b", false},
 		"a caller":                    {Knowledge{Address: "at b", Row: row}, "", "a", false},

@@ -91,7 +91,8 @@ func (n *node) file() *File {
 func (n *node) edit(change func(*File)) {
 	f := &File{now: n.file().now}
 	f.now.Peers = maps.Clone(f.now.Peers)
-	if change(f); f.dirty || f.fs != nil {
+	change(f)
+	if f.dirty || f.fs != nil {
 		n.store(f.now)
 	}
 }
@@ -141,8 +142,11 @@ func (n *node) card() Card {
 func (n *node) judge(peer *node, m Meeting) *Refusal {
 	r := n.rows[peer.id]
 	return Judge(n.card(), Knowledge{
-		Row:  Row{Listed: r.disk != 0, Disk: label(r.disk), Removed: r.removed, At: n.end(), Applied: true},
-		Mark: n.file().Mark(m.Peer), Address: n.members()[m.Peer.NodeID], Current: n.hasLeader, Upgraded: true,
+		Row:      Row{Listed: r.disk != 0, Disk: label(r.disk), Removed: r.removed, At: n.end(), Applied: true},
+		Mark:     n.file().Mark(m.Peer),
+		Address:  n.members()[m.Peer.NodeID],
+		Current:  n.hasLeader,
+		Upgraded: true,
 	}, m)
 }
 
@@ -272,7 +276,9 @@ func (n *node) follow(leader Card, next state) {
 			n.seen[id] = sighting{}
 		}
 	}
-	n.state, n.hasLeader, n.began = next, true, true
+	n.state = next
+	n.hasLeader = true
+	n.began = true
 }
 
 // ask has the first node that can lead commit a change.
@@ -290,7 +296,11 @@ func (w *world) draw() uint8 {
 	return w.drawn
 }
 
-func (n *node) restart() { n.stopped, n.hasLeader, n.began = false, false, false }
+func (n *node) restart() {
+	n.stopped = false
+	n.hasLeader = false
+	n.began = false
+}
 
 func (w *world) empty(n *node, id int) {
 	disk := w.draw()
@@ -322,7 +332,9 @@ func (w *world) recover(n *node, floor bool) {
 	for id := range n.rows {
 		n.rows[id].removed = id != n.id
 	}
-	n.log, n.term, n.seen = n.log+label(w.drawn), n.term+1, [maxMembers]sighting{}
+	n.log = n.log + label(w.drawn)
+	n.term = n.term + 1
+	n.seen = [maxMembers]sighting{}
 	n.restart()
 }
 
@@ -360,14 +372,19 @@ func steps(members int) []step {
 		if members <= i && i < maxMembers {
 			continue
 		}
-		add("%s writes", func(w *world, n *node) { w.commit(n, func(s *state) { s.changed, s.changedIn = len(s.log), s.term }) })
+		add("%s writes", func(w *world, n *node) {
+			w.commit(n, func(s *state) { s.changed, s.changedIn = len(s.log), s.term })
+		})
 		add("%s leads", func(w *world, n *node) {
 			if !n.hasLeader {
 				w.commit(n, func(*state) {})
 			}
 		})
 		add("%s greets", (*world).greet)
-		add("stop %s", func(_ *world, n *node) { n.restart(); n.stopped = true })
+		add("stop %s", func(_ *world, n *node) {
+			n.restart()
+			n.stopped = true
+		})
 		add("restart %s", func(_ *world, n *node) { n.restart() })
 		add("recover %s", func(w *world, n *node) { w.recover(n, false) })
 		add("recover %s with a floor", func(w *world, n *node) { w.recover(n, true) })
@@ -382,31 +399,51 @@ func steps(members int) []step {
 		if i >= maxMembers {
 			continue
 		}
-		add("move %s", func(_ *world, n *node) { n.addr ^= 8; n.restart() })
+		add("move %s", func(_ *world, n *node) {
+			n.addr ^= 8
+			n.restart()
+		})
 		add("empty %s", func(w *world, n *node) { w.empty(n, i) })
 		add("roll back %s", func(w *world, n *node) {
 			*n = node{directory: w.backup.Value()[i], addr: n.addr, serial: w.draw()}
 		})
 		add("clone %s", func(w *world, _ *node) {
 			if free := slices.IndexFunc(w.nodes[maxMembers:], func(n node) bool { return n.addr == 0 }); free >= 0 {
-				w.nodes[maxMembers+free] = node{directory: w.backup.Value()[i], addr: uint8(maxMembers + free + 1), serial: w.draw(), clone: true}
+				w.nodes[maxMembers+free] = node{
+					directory: w.backup.Value()[i],
+					addr:      uint8(maxMembers + free + 1),
+					serial:    w.draw(),
+					clone:     true,
+				}
 			}
 		})
 		add("remove %s", func(w *world, _ *node) {
 			var disk uint8
-			if w.ask(func(s *state) bool { disk = s.rows[i].disk; return s.rows[i].member() }, func(s *state) { s.rows[i].removed = true }) {
+			if w.ask(func(s *state) bool {
+				disk = s.rows[i].disk
+				return s.rows[i].member()
+			}, func(s *state) {
+				s.rows[i].removed = true
+			}) {
 				w.retire(disk)
 			}
 		})
 		add("%s hears of its removal", func(w *world, n *node) { // raft may send it that entry, and no later one
 			for _, a := range w.nodes {
-				if r := a.rows[i]; n.runs() && n.isMember() && r.removed && r.disk == n.disk && a.term == n.term && a.log[:len(a.log)-1] == n.log {
+				if r := a.rows[i]; n.runs() &&
+					n.isMember() &&
+					r.removed &&
+					r.disk == n.disk &&
+					a.term == n.term &&
+					a.log[:len(a.log)-1] == n.log {
 					n.state = a.state
 				}
 			}
 		})
 		add("%s joins", func(w *world, n *node) {
-			w.ask(func(s *state) bool { return n.runs() && n.log == "" && s.rows[i].removed && s.rows[i].disk != n.disk },
+			w.ask(func(s *state) bool {
+				return n.runs() && n.log == "" && s.rows[i].removed && s.rows[i].disk != n.disk
+			},
 				func(s *state) { s.rows[i] = row{disk: n.disk, addr: n.addr} })
 		})
 	}

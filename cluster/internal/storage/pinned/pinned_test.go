@@ -94,7 +94,9 @@ func TestErrorsNameTheUsersPath(t *testing.T) {
 	_, opened := d.Files().Open(missing)
 	_, direct := os.Open(d.Path(missing))
 	for _, err := range []error{opened, d.Explain(direct), d.Files().Rename(missing, missing+"2")} {
-		if !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), missing) || strings.Contains(err.Error(), "/proc/") {
+		if !errors.Is(err, fs.ErrNotExist) ||
+			!strings.Contains(err.Error(), missing) ||
+			strings.Contains(err.Error(), "/proc/") {
 			t.Error(err)
 		}
 	}
@@ -108,7 +110,8 @@ func TestNothingIsWrittenAfterClose(t *testing.T) {
 	next, err := Open(second)
 	must(t, err)
 	defer next.Close()
-	if err := writeAll(d.Files(), first); !errors.Is(err, syscall.ENOTDIR) || len(names(t, first))+len(names(t, second)) > 0 {
+	if err := writeAll(d.Files(), first); !errors.Is(err, syscall.ENOTDIR) ||
+		len(names(t, first))+len(names(t, second)) > 0 {
 		t.Errorf("%v, %v: %v", names(t, first), names(t, second), err)
 	}
 }

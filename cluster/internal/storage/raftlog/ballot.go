@@ -92,7 +92,11 @@ func (b *ballots) set(values map[string][]byte, batch uint64) error {
 	b.writing.Lock()
 	defer b.writing.Unlock()
 	last := b.last.Load()
-	next := &ballot{progress{Log: last.Progress.Log, Batch: batch, Ballot: last.Progress.Ballot + 1}, map[string][]byte{}}
+	next := &ballot{progress{
+		Log:    last.Progress.Log,
+		Batch:  batch,
+		Ballot: last.Progress.Ballot + 1,
+	}, map[string][]byte{}}
 	maps.Copy(next.Values, last.Values)
 	for key, value := range values {
 		next.Values[key] = bytes.Clone(value)

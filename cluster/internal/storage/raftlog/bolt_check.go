@@ -105,7 +105,9 @@ func (t *boltTree) readMeta() error {
 func boltPageSize(file io.ReaderAt) (int64, error) {
 	for at := int64(0); at <= boltMaxPage; at = max(2*at, boltMinPage) {
 		if m := metaAt(file, at); m != nil {
-			if size := int64(binary.LittleEndian.Uint32(m[8:])); size >= boltMinPage && size <= boltMaxPage && (at == 0 || at == size) {
+			if size := int64(binary.LittleEndian.Uint32(m[8:])); size >= boltMinPage &&
+				size <= boltMaxPage &&
+				(at == 0 || at == size) {
 				return size, nil
 			}
 		}
@@ -168,7 +170,9 @@ func (t *boltTree) elements(data []byte, id uint64, low, high []byte, depth int)
 			return fmt.Errorf("%w: %d, element %d has no key, or is out of bounds", errBadPage, id, i)
 		}
 		key := data[from:][:keySize]
-		if i == 0 && bytes.Compare(key, low) < 0 || i > 0 && bytes.Compare(key, keys[i-1]) <= 0 || high != nil && bytes.Compare(key, high) >= 0 {
+		if i == 0 && bytes.Compare(key, low) < 0 ||
+			i > 0 && bytes.Compare(key, keys[i-1]) <= 0 ||
+			high != nil && bytes.Compare(key, high) >= 0 {
 			return fmt.Errorf("%w: %d, element %d is out of order", errBadPage, id, i)
 		}
 		keys, values = append(keys, key), append(values, data[from+uint64(keySize):][:valueSize])

@@ -69,7 +69,10 @@ func TestLogAfterAFailedSync(t *testing.T) {
 	if last, err := log.LastIndex(); last != 510 || err != nil {
 		t.Errorf("raft sees entries up to %d, %v", last, err)
 	}
-	if log.StoreLog(logtest.Entry(511, 2, "")) == nil || log.DeleteRange(1, 10) == nil || stable.SetUint64([]byte("CurrentTerm"), 2) == nil || dead == 0 {
+	if log.StoreLog(logtest.Entry(511, 2, "")) == nil ||
+		log.DeleteRange(1, 10) == nil ||
+		stable.SetUint64([]byte("CurrentTerm"), 2) == nil ||
+		dead == 0 {
 		t.Errorf("the log still accepts writes; OnDead was called %d times", dead)
 	}
 	if err := closeLog(); err != nil {

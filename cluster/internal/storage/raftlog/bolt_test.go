@@ -96,7 +96,10 @@ func TestLogInUse(t *testing.T) {
 	}
 	defer db.Close()
 	opened := make(chan error, 1)
-	go func() { _, _, _, err := openLog(dir); opened <- err }()
+	go func() {
+		_, _, _, err := openLog(dir)
+		opened <- err
+	}()
 	select {
 	case err := <-opened:
 		if err == nil || errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "another process") {

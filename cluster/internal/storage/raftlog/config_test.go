@@ -39,4 +39,7 @@ type unlimited struct{}
 
 func (unlimited) Admit([]*raft.Log) error { return nil }
 func (unlimited) NoteFull()               {}
-func (unlimited) Await(error) bool        { time.Sleep(disk.RetryInterval); return true }
+func (unlimited) Await(error) bool {
+	time.Sleep(disk.RetryInterval)
+	return true
+}

@@ -106,7 +106,14 @@ func Guard(inner Log, cfg Config) (log raft.LogStore, stable raft.StableStore, c
 }
 
 func newGuardedLog(inner raft.LogStore, cfg Config) *guardedLog {
-	return &guardedLog{inner: inner, cfg: cfg, watch: &stallWatch{cfg: cfg}, slot: make(chan struct{}, 1), chunk: deleteChunk, closed: make(chan struct{})}
+	return &guardedLog{
+		inner:  inner,
+		cfg:    cfg,
+		watch:  &stallWatch{cfg: cfg},
+		slot:   make(chan struct{}, 1),
+		chunk:  deleteChunk,
+		closed: make(chan struct{}),
+	}
 }
 
 // StoreLog stores one entry, like StoreLogs.

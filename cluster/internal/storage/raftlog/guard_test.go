@@ -29,7 +29,11 @@ type guardUnderTest struct {
 
 func newGuardUnderTest() *guardUnderTest {
 	g := &guardUnderTest{inner: &logtest.Store{LogStore: raft.NewInmemStore()}}
-	note := func(s string) { g.mu.Lock(); g.calls = append(g.calls, s); g.mu.Unlock() }
+	note := func(s string) {
+		g.mu.Lock()
+		g.calls = append(g.calls, s)
+		g.mu.Unlock()
+	}
 	g.guardedLog = newGuardedLog(g.inner, Config{
 		OnStall:   func(error) { note("stall") },
 		OnRecover: func() { note("recover") },
@@ -54,7 +58,8 @@ func TestGuardStalledAppend(t *testing.T) {
 				}
 				g.inner.Plan(hang)
 				start := time.Now()
-				if err := g.StoreLogs(logtest.Batch(4, 6, 1)); !errors.Is(err, ErrStalled) || time.Since(start) != 5*time.Second {
+				if err := g.StoreLogs(logtest.Batch(4, 6, 1)); !errors.Is(err, ErrStalled) ||
+					time.Since(start) != 5*time.Second {
 					t.Fatal(err, time.Since(start))
 				}
 				if err := errors.Join(g.StoreLog(logtest.Entry(4, 2, "")), g.DeleteRange(1, 2), g.DeleteRange(3, 3)); err == nil || time.Since(start) != 5*time.Second {
@@ -122,7 +127,9 @@ func TestGuardFailedReplacementOfASuffix(t *testing.T) {
 				if err := errors.Join(g.DeleteRange(4, 9), g.StoreLogs(logtest.Batch(4, 5, 2))); err != nil {
 					t.Fatal(err)
 				}
-				if got := logtest.Contents(t, g.inner); got != "1@1 2@1 3@1 4@2 5@2 " || logtest.Contents(t, g) != got || g.heard() != "[stall recover]" {
+				if got := logtest.Contents(t, g.inner); got != "1@1 2@1 3@1 4@2 5@2 " ||
+					logtest.Contents(t, g) != got ||
+					g.heard() != "[stall recover]" {
 					t.Fatal(got, g.heard())
 				}
 			})
@@ -201,7 +208,10 @@ func TestGuardDead(t *testing.T) {
 		if g.heard() != "[stall dead]" {
 			t.Fatal(g.heard())
 		}
-		if err := g.close(func() error { t.Error("closed under a write"); return nil }); !errors.Is(err, ErrStalled) {
+		if err := g.close(func() error {
+			t.Error("closed under a write")
+			return nil
+		}); !errors.Is(err, ErrStalled) {
 			t.Fatal(err)
 		}
 		close(gate)
@@ -306,7 +316,9 @@ func TestGuardForgetsWhatASnapshotReplaced(t *testing.T) {
 				}
 				<-time.After(30 * time.Second)
 				want := fmt.Sprintf("%d@2 %d@2 ", end+1, end+2)
-				if err := g.StoreLogs(logtest.Batch(end+1, end+2, 2)); err != nil || logtest.Contents(t, g) != want || logtest.Contents(t, g.inner) != want {
+				if err := g.StoreLogs(logtest.Batch(end+1, end+2, 2)); err != nil ||
+					logtest.Contents(t, g) != want ||
+					logtest.Contents(t, g.inner) != want {
 					t.Errorf("%+v: %v, the log is %s, %s", plan, err, logtest.Contents(t, g), logtest.Contents(t, g.inner))
 				}
 			})
@@ -338,7 +350,9 @@ func TestGuardAgainstModel(t *testing.T) {
 			g := newGuardUnderTest()
 			var model []*raft.Log // what raft was told
 			compare := func(when string) {
-				same := func(got raft.Log, told *raft.Log) bool { return got.Index == told.Index && got.Term == told.Term }
+				same := func(got raft.Log, told *raft.Log) bool {
+					return got.Index == told.Index && got.Term == told.Term
+				}
 				if !slices.EqualFunc(logtest.Entries(t, g), model, same) {
 					told := raft.NewInmemStore()
 					told.StoreLogs(model)

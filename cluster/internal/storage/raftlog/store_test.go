@@ -257,7 +257,8 @@ func TestInterruptedConversion(t *testing.T) {
 			vote(t, log, 6, "n3") // the next try must not use the ballot of this one
 			must(t, log.Close(), Convert(dir, 3, anyRoom))
 			log = mustOpen(t, dir)
-			if got := logtest.Contents(t, log) + state(t, log); got != "7@2 8@2 9@2 term 6, voted in 6 for n3, committed 8" || Format(log) != 3 {
+			if got := logtest.Contents(t, log) + state(t, log); got != "7@2 8@2 9@2 term 6, voted in 6 for n3, committed 8" ||
+				Format(log) != 3 {
 				t.Errorf("after the next try, the log is %q in format %d", got, Format(log))
 			}
 		})
@@ -267,7 +268,10 @@ func TestInterruptedConversion(t *testing.T) {
 // An election takes two commits of bbolt: the term, and the whole vote. Nothing else takes any.
 func TestCommitsOfAnElection(t *testing.T) {
 	commits := func(dir string) (id int) {
-		must(t, viewBolt(filepath.Join(readFiles(t, dir).dir(t), ballotName), func(tx *bbolt.Tx) error { id = tx.ID(); return nil }))
+		must(t, viewBolt(filepath.Join(readFiles(t, dir).dir(t), ballotName), func(tx *bbolt.Tx) error {
+			id = tx.ID()
+			return nil
+		}))
 		return id
 	}
 	dir := t.TempDir()
@@ -328,7 +332,11 @@ func TestTermAndVoteFromAMachineWithOtherPages(t *testing.T) {
 		path := filepath.Join(late.dir(t), ballotName)
 		last, err := readBallot(path)
 		must(t, err, os.Remove(path))
-		db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{PageSize: size, NoFreelistSync: true, NoSync: true}})
+		db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{
+			PageSize:       size,
+			NoFreelistSync: true,
+			NoSync:         true,
+		}})
 		must(t, err)
 		must(t, last.storeIn(db), last.storeIn(db), db.Close())
 		moved := readFiles(t, filepath.Dir(path))

@@ -63,7 +63,11 @@ func Examine(d Dir) (*Plan, error) {
 		return nil, err
 	}
 	at := d.DB.Applied()
-	p := &Plan{Cluster: d.Machine.ClusterID(), Base: raftlog.Position{Index: at.Index, Term: at.Term}, Log: raft.NewInmemStore()}
+	p := &Plan{
+		Cluster: d.Machine.ClusterID(),
+		Base:    raftlog.Position{Index: at.Index, Term: at.Term},
+		Log:     raft.NewInmemStore(),
+	}
 	note, flushed, err := snapshots.Salvage(vfs.Default, filepath.Join(d.Path, snapshotsDir))
 	if err != nil {
 		return nil, err
@@ -89,7 +93,10 @@ func Examine(d Dir) (*Plan, error) {
 	}
 	p.Members, p.Rows = members.result()
 	rows := 0 // Machine.Nodes leaves out those of removed nodes
-	if err := d.DB.Scan(store.Nodes, nil, nil, func(_, _ []byte) bool { rows++; return true }); err != nil {
+	if err := d.DB.Scan(store.Nodes, nil, nil, func(_, _ []byte) bool {
+		rows++
+		return true
+	}); err != nil {
 		return nil, err
 	}
 	p.Shared = max(rows, len(p.Rows)) > 1
@@ -200,7 +207,9 @@ func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, 
 	}
 	// With other members, the rows do not tell who votes.
 	found, _ := members.result()
-	if !slices.EqualFunc(found.Servers, []string{node}, func(s raft.Server, id string) bool { return string(s.ID) == id }) {
+	if !slices.EqualFunc(found.Servers, []string{node}, func(s raft.Server, id string) bool {
+		return string(s.ID) == id
+	}) {
 		return false, nil
 	}
 	at := db.Applied()

@@ -108,7 +108,9 @@ func (k *sink) ReadFrom(r io.Reader) (int64, error) {
 	if err != nil {
 		return 0, errors.Join(err, k.store.fs.Remove(k.data()))
 	}
-	k.file, k.note.Received, k.note.Size = f, true, arrived.Size
+	k.file = f
+	k.note.Received = true
+	k.note.Size = arrived.Size
 	arrived.id = k.note.ID
 	return arrived.Size, nil
 }

@@ -65,7 +65,8 @@ func TestOnlyARestoredStreamIsDropped(t *testing.T) {
 	behind := leader.stream()
 	leader.apply(30)
 	id := follower.receive(20, leader.stream())
-	if follower.dropRestored(); follower.files()[id+".data"] == 0 {
+	follower.dropRestored()
+	if follower.files()[id+".data"] == 0 {
 		t.Fatal("the stream is gone before it was restored")
 	}
 	follower.restore(id)
@@ -73,7 +74,8 @@ func TestOnlyARestoredStreamIsDropped(t *testing.T) {
 		follower.dropRestored()
 		id = follower.receive(20, behind)
 		follower.restore(id)
-		if follower.dropRestored(); follower.files()[id+".data"] != 0 {
+		follower.dropRestored()
+		if follower.files()[id+".data"] != 0 {
 			t.Fatal("the restored stream is still there")
 		}
 		if got := follower.stream(); string(got) != string(behind) {
@@ -105,7 +107,8 @@ func TestAWithdrawnSnapshotStaysOnlyIfItWasRestored(t *testing.T) {
 		if err := errors.Join(err, k.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if done(); restored {
+		done()
+		if restored {
 			r.restore(k.ID())
 		}
 		if err := arrived.Withdraw(); err != nil || r.list()[0].Index != want || !restored && len(r.files()) != 1 {

@@ -31,7 +31,11 @@ func openReplica(t *testing.T, dir string) *replica {
 	t.Helper()
 	r := &replica{t: t, dir: dir}
 	var err error
-	if r.db, err = store.Open(store.Options{Dir: filepath.Join(dir, "state"), CacheBytes: 1 << 20, MemTableBytes: 256 << 10}); err != nil {
+	if r.db, err = store.Open(store.Options{
+		Dir:           filepath.Join(dir, "state"),
+		CacheBytes:    1 << 20,
+		MemTableBytes: 256 << 10,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	if r.machine, err = fsm.New(r.db); err != nil {
@@ -57,8 +61,13 @@ func (r *replica) reopen() *replica {
 func (r *replica) apply(to uint64) {
 	r.t.Helper()
 	for index := r.machine.Applied() + 1; index <= to; index++ {
-		entry := &pb.Entry{Version: fsm.Version, Time: 1, Node: "n1", Commands: []*pb.Command{{Op: &pb.Command_CreateLink{
-			CreateLink: &pb.CreateLink{Alias: fmt.Sprintf("link-%d", index), Link: &pb.Link{Url: "http://example.com/"}}}}}}
+		entry := &pb.Entry{
+			Version: fsm.Version,
+			Time:    1,
+			Node:    "n1",
+			Commands: []*pb.Command{{Op: &pb.Command_CreateLink{
+				CreateLink: &pb.CreateLink{Alias: fmt.Sprintf("link-%d", index), Link: &pb.Link{Url: "http://example.com/"}}}}},
+		}
 		data, err := proto.Marshal(entry)
 		if err != nil {
 			r.t.Fatal(err)

@@ -92,8 +92,12 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 		return nil, err
 	}
 	return &sink{store: s, note: note{Applied: s.db.Applied().Index, SnapshotMeta: raft.SnapshotMeta{ // not flushed yet
-		Version: version, ID: id, Index: index, Term: term,
-		Configuration: configuration, ConfigurationIndex: configurationIndex,
+		Version:            version,
+		ID:                 id,
+		Index:              index,
+		Term:               term,
+		Configuration:      configuration,
+		ConfigurationIndex: configurationIndex,
 	}}}, nil
 }
 
@@ -247,7 +251,10 @@ func (s *Store) Recover(m *fsm.Machine) error {
 		return err
 	}
 	if err := errors.Join(m.Restore(stream), stream.Close()); err != nil {
-		if len(notes) == 1 || m.Applied() < notes[len(notes)-2].Applied || s.db.Applied().Index >= newest.Applied || s.db.Err() != nil {
+		if len(notes) == 1 ||
+			m.Applied() < notes[len(notes)-2].Applied ||
+			s.db.Applied().Index >= newest.Applied ||
+			s.db.Err() != nil {
 			return fmt.Errorf("received snapshot %s: %w", newest.ID, err)
 		}
 		return s.drop(newest.ID)

@@ -139,7 +139,9 @@ func readBatch(data []byte, id, number uint64) (*batch, error) {
 	b := &batch{data: data[:size:size]}
 	for at := batchHead; at < len(b.data); {
 		record := b.data[at:]
-		if len(record) < recordHead || order.Uint32(record) < recordHead || uint64(order.Uint32(record)) > uint64(len(record)) {
+		if len(record) < recordHead ||
+			order.Uint32(record) < recordHead ||
+			uint64(order.Uint32(record)) > uint64(len(record)) {
 			return nil, fmt.Errorf("%w: batch %d has a bad record", ErrDamaged, number)
 		}
 		record = record[:order.Uint32(record)]

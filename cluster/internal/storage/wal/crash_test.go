@@ -22,7 +22,10 @@ type model struct {
 	vote    uint64
 }
 
-func (m model) clone() model { m.entries = slices.Clone(m.entries); return m }
+func (m model) clone() model {
+	m.entries = slices.Clone(m.entries)
+	return m
+}
 
 func (m model) last() uint64 { return m.first + uint64(len(m.entries)) - 1 }
 
@@ -242,7 +245,9 @@ func change(random *rand.Rand, l *Log, m *model) (err error, rewrites bool) {
 		at, term = m.last()+1, m.entries[len(m.entries)-1]
 		switch random.IntN(10) {
 		case 0: // another leader's entries
-			at, term, rewrites = m.first+uint64(random.IntN(len(m.entries))), term+1, true
+			at = m.first + uint64(random.IntN(len(m.entries)))
+			term = term + 1
+			rewrites = true
 		case 1: // after a snapshot
 			at += uint64(random.IntN(2) * 100)
 		}
@@ -308,7 +313,10 @@ func TestATornWriteDoesNotComeBack(t *testing.T) {
 	defer func(zeros int64) { zerosAhead = zeros }(zerosAhead)
 	zerosAhead = block
 	for inFirstBlock, tear := range map[int]func(file []byte) []byte{
-		16: func(file []byte) []byte { clear(file[block-16 : block]); return file },
+		16: func(file []byte) []byte {
+			clear(file[block-16 : block])
+			return file
+		},
 		45: func(file []byte) []byte { return file[:block] },
 	} {
 		files := vfs.NewCrashableMem()
@@ -327,7 +335,11 @@ func TestATornWriteDoesNotComeBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		for seed := range uint64(400) {
-			fs := &crashingFS{MemFS: files.CrashClone(vfs.CrashCloneCfg{}), random: rand.New(rand.NewPCG(seed, 1)), left: -1}
+			fs := &crashingFS{
+				MemFS:  files.CrashClone(vfs.CrashCloneCfg{}),
+				random: rand.New(rand.NewPCG(seed, 1)),
+				left:   -1,
+			}
 			l := newLog(t, fs)
 			fs.left = 1 + int(seed%4)
 			if err := l.StoreLog(entry(2, 1, 10)); err != nil {

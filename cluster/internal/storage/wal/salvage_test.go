@@ -40,8 +40,13 @@ func TestSalvage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		wrong := slices.ContainsFunc(r.Entries, func(e raft.Log) bool { return !bytes.Equal(e.Data, entry(e.Index).Data) })
-		if wrong || len(r.Entries) < last-mayLose || r.Last < last && !r.Open && r.Batch == batch || mayLose == 0 && r.Open {
+		wrong := slices.ContainsFunc(r.Entries, func(e raft.Log) bool {
+			return !bytes.Equal(e.Data, entry(e.Index).Data)
+		})
+		if wrong ||
+			len(r.Entries) < last-mayLose ||
+			r.Last < last && !r.Open && r.Batch == batch ||
+			mayLose == 0 && r.Open {
 			t.Fatalf("%s: %+v", damage, r)
 		}
 	}

@@ -105,7 +105,14 @@ func TestLog(t *testing.T) {
 func TestEntriesKeepTheirFields(t *testing.T) {
 	l := newLog(t, vfs.NewMem())
 	at := time.Now()
-	want := raft.Log{Index: 1, Term: 2, Type: raft.LogConfiguration, Data: []byte("data"), Extensions: []byte("ext"), AppendedAt: at}
+	want := raft.Log{
+		Index:      1,
+		Term:       2,
+		Type:       raft.LogConfiguration,
+		Data:       []byte("data"),
+		Extensions: []byte("ext"),
+		AppendedAt: at,
+	}
 	if err := l.StoreLogs([]*raft.Log{&want, {Index: 2, Term: 2}}); err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +120,11 @@ func TestEntriesKeepTheirFields(t *testing.T) {
 	if err := errors.Join(l.GetLog(1, &got), l.GetLog(2, &empty)); err != nil {
 		t.Fatal(err)
 	}
-	if !got.AppendedAt.Equal(at) || string(got.Data) != "data" || string(got.Extensions) != "ext" || got.Type != want.Type || got.Term != 2 {
+	if !got.AppendedAt.Equal(at) ||
+		string(got.Data) != "data" ||
+		string(got.Extensions) != "ext" ||
+		got.Type != want.Type ||
+		got.Term != 2 {
 		t.Errorf("%+v", got)
 	}
 	if empty.Data != nil || empty.Extensions != nil || !empty.AppendedAt.IsZero() {

@@ -84,10 +84,20 @@ func headerOf(view *store.View, now int64) (*pb.BackupHeader, error) {
 		return nil, err
 	}
 	h := &pb.BackupHeader{
-		ClusterId: state.ClusterId, Index: view.Applied().Index, Term: view.Applied().Term, Time: now,
-		Clock: state.Clock, NextLease: state.NextLease, NextKeyspace: state.NextKeyspace, Links: state.Links, Version: state.Version,
-		UrlsIndexed: state.UrlsIndexed, IndexUrlsFrom: state.IndexUrlsFrom, Recoveries: state.Recoveries, DomainLinks: state.DomainLinks,
-		ExpiredKept: state.ExpiredKept,
+		ClusterId:     state.ClusterId,
+		Index:         view.Applied().Index,
+		Term:          view.Applied().Term,
+		Time:          now,
+		Clock:         state.Clock,
+		NextLease:     state.NextLease,
+		NextKeyspace:  state.NextKeyspace,
+		Links:         state.Links,
+		Version:       state.Version,
+		UrlsIndexed:   state.UrlsIndexed,
+		IndexUrlsFrom: state.IndexUrlsFrom,
+		Recoveries:    state.Recoveries,
+		DomainLinks:   state.DomainLinks,
+		ExpiredKept:   state.ExpiredKept,
 	}
 	spacesErr := schema.EachRow(view, store.Keyspaces, nil, nil, func(_, value []byte) error {
 		row := &pb.Keyspace{}

@@ -112,7 +112,9 @@ func (c *checker) follows(row *pb.Keyspace) bool {
 		if last.row.Name == row.Name {
 			next := spacerow.Space(last.row)
 			next.Length++
-			return last.row.HighWaterMark == last.size && spacerow.Space(row) == next && row.Redeemable == last.row.Redeemable &&
+			return last.row.HighWaterMark == last.size &&
+				spacerow.Space(row) == next &&
+				row.Redeemable == last.row.Redeemable &&
 				row.Standalone == last.row.Standalone &&
 				bytes.Equal(row.PermutationKey, spacerow.NextPermutationKey(last.row.PermutationKey))
 		}
@@ -257,7 +259,8 @@ func (c *domainCheck) row(name, value []byte) error {
 }
 
 func (c *domainCheck) end(h *pb.BackupHeader) error {
-	if h.Version < cmdset.Domains && c.rows > 0 || h.Version >= cmdset.Domains && (len(c.links) > 0 || c.total != h.DomainLinks) {
+	if h.Version < cmdset.Domains && c.rows > 0 ||
+		h.Version >= cmdset.Domains && (len(c.links) > 0 || c.total != h.DomainLinks) {
 		return fmt.Errorf("%w: %s does not match its links or its header", ErrInvalid, store.Domains)
 	}
 	return nil

@@ -21,7 +21,14 @@ func TestCheckLengths(t *testing.T) {
 		"ungenerated keys":    func(first, _ *pb.Keyspace) { first.HighWaterMark-- },
 	} {
 		key := bytes.Repeat([]byte{1}, 32)
-		first := &pb.Keyspace{Id: 1, Name: "default", Alphabet: "0123456789", Length: 6, PermutationKey: key, HighWaterMark: 1_000_000}
+		first := &pb.Keyspace{
+			Id:             1,
+			Name:           "default",
+			Alphabet:       "0123456789",
+			Length:         6,
+			PermutationKey: key,
+			HighWaterMark:  1_000_000,
+		}
 		other := &pb.Keyspace{Id: 2, Name: "other", Alphabet: "abcdefghij", Length: 6, PermutationKey: key}
 		next, _ := burn.NextLength(first, nil)
 		next.Id = 3

@@ -124,7 +124,13 @@ func (t *Table) lock(holder uint64, op *pb.LockCertificates) *pb.Result {
 		holder = 0
 	}
 	old := t.rows.Lock
-	t.rows.Lock = &pb.CertificateLock{Holder: holder, Node: op.Node, Revision: old.Revision + 1, Time: t.tx.Time, RestedAt: cmp.Or(op.RestedAt, old.RestedAt)}
+	t.rows.Lock = &pb.CertificateLock{
+		Holder:   holder,
+		Node:     op.Node,
+		Revision: old.Revision + 1,
+		Time:     t.tx.Time,
+		RestedAt: cmp.Or(op.RestedAt, old.RestedAt),
+	}
 	t.tx.Put(store.Certificates, []byte{lockRow}, t.rows.Lock)
 	t.changed = true
 	return &pb.Result{}
@@ -148,7 +154,11 @@ func (t *Table) putFile(op *pb.CertificateFile) *pb.Result {
 		})
 		write(t, files, fileRow, oldest.Path, nil, false, maxFiles)
 	}
-	return write(t, files, fileRow, op.Path, &pb.CertificateFile{Path: op.Path, Data: op.Data, Index: t.tx.Index}, keep, maxFiles)
+	return write(t, files, fileRow, op.Path, &pb.CertificateFile{
+		Path:  op.Path,
+		Data:  op.Data,
+		Index: t.tx.Index,
+	}, keep, maxFiles)
 }
 
 // write puts a row if keep is true, and otherwise deletes it.

@@ -61,7 +61,11 @@ func TestOnlyTheHolderChangesCertificates(t *testing.T) {
 func TestAnybodyMayAskForARetry(t *testing.T) {
 	d := newDriver(t)
 	d.change(pb.Code_OK, lock(1, &pb.LockCertificates{}))
-	failed := d.change(pb.Code_OK, put(1, &pb.Certificate{Name: "a.example", Directory: "ca", Failure: &pb.CertificateFailure{Count: 3}}))
+	failed := d.change(pb.Code_OK, put(1, &pb.Certificate{
+		Name:      "a.example",
+		Directory: "ca",
+		Failure:   &pb.CertificateFailure{Count: 3},
+	}))
 	retried := d.change(pb.Code_OK, &pb.ChangeCertificates{Change: &pb.ChangeCertificates_Retry{Retry: "a.example"}})
 	txntest.Equal(t, retried.Certificates["a.example"].Failure, nil)
 	txntest.Equal(t, failed.Certificates["a.example"].Failure.GetCount(), 3)
@@ -70,7 +74,11 @@ func TestAnybodyMayAskForARetry(t *testing.T) {
 func TestTheTableIsBounded(t *testing.T) {
 	d := newDriver(t)
 	d.change(pb.Code_OK, lock(1, &pb.LockCertificates{}))
-	d.change(pb.Code_INVALID, put(1, &pb.Certificate{Name: "a.example", Directory: "ca", Chain: make([]byte, maxChange)}))
+	d.change(pb.Code_INVALID, put(1, &pb.Certificate{
+		Name:      "a.example",
+		Directory: "ca",
+		Chain:     make([]byte, maxChange),
+	}))
 	for i := range maxFiles + 1 {
 		d.change(pb.Code_OK, putFile(1, fmt.Sprint(99-i), "data"))
 	}

@@ -26,7 +26,11 @@ func execute(tx *txn.Txn, c *pb.Command) *pb.Result {
 }
 
 func put(id, disk, address string) *pb.Command {
-	return &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{Id: id, DiskId: disk, Http: address}}}}
+	return &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{
+		Id:     id,
+		DiskId: disk,
+		Http:   address,
+	}}}}
 }
 
 func remove(id string, barred bool) *pb.Command {
@@ -69,14 +73,24 @@ func TestAnIDBelongsToOneDataDirectory(t *testing.T) {
 
 // The membership derived from the log is equal to the table's: for every row that a node can have, and every command.
 func TestAfterIsTheTablesRow(t *testing.T) {
-	rows := []*pb.Node{nil, {Id: "n", DiskId: "a"}, {Id: "n", DiskId: "a", Removed: true}, {Id: "n", DiskId: "a", Removed: true, Barred: true},
+	rows := []*pb.Node{nil, {Id: "n", DiskId: "a"}, {
+		Id:      "n",
+		DiskId:  "a",
+		Removed: true,
+	}, {
+		Id:      "n",
+		DiskId:  "a",
+		Removed: true,
+		Barred:  true,
+	},
 		{Id: "n", Removed: true}, {Id: "n", Removed: true, Barred: true}}
 	log := txntest.New(t)
 	for _, before := range rows {
 		for _, id := range []string{"n", "other"} {
 			for _, c := range []*pb.Command{put(id, "a", "moved"), put(id, "b", ""), remove(id, false), remove(id, true), readmit(id), recovery(id, "b")} {
 				log.Apply(func() {
-					if log.Tx.Batch.Delete(store.Nodes, []byte("n")); before != nil {
+					log.Tx.Batch.Delete(store.Nodes, []byte("n"))
+					if before != nil {
 						log.Tx.Put(store.Nodes, []byte("n"), before)
 					}
 					execute(&log.Tx, c)

@@ -106,7 +106,10 @@ func (p *plan) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 // addSpace adds a key space that is burned up to mark.
 func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) *plannedSpace {
 	row.HighWaterMark = mark
-	row.Unused, row.Used, row.Returned, row.LeasedTo = 0, 0, 0, mark
+	row.Unused = 0
+	row.Used = 0
+	row.Returned = 0
+	row.LeasedTo = mark
 	row.Skipped, row.JumpTerm = 0, 0
 	spacerow.EndSeal(row)
 	report := &pb.RestoredKeyspace{Name: row.Name, HighWaterMark: mark, Margin: mark - known, Left: size - mark}

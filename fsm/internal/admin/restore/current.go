@@ -30,9 +30,23 @@ func (c current) inBackground() bool { return c.tx == nil }
 // preparation knows, or else the restore's own entry.
 func (c current) blocked(end uint64) *pb.Used {
 	if j := c.job; j != nil {
-		return &pb.Used{To: end, Purpose: pb.Purpose_BLOCKED, Node: j.Leader, Term: j.Term, Index: j.Index, Time: j.Time}
+		return &pb.Used{
+			To:      end,
+			Purpose: pb.Purpose_BLOCKED,
+			Node:    j.Leader,
+			Term:    j.Term,
+			Index:   j.Index,
+			Time:    j.Time,
+		}
 	}
-	return &pb.Used{To: end, Purpose: pb.Purpose_BLOCKED, Node: c.tx.Node, Term: c.tx.Term, Index: c.tx.Index, Time: c.state.Clock}
+	return &pb.Used{
+		To:      end,
+		Purpose: pb.Purpose_BLOCKED,
+		Node:    c.tx.Node,
+		Term:    c.tx.Term,
+		Index:   c.tx.Index,
+		Time:    c.state.Clock,
+	}
 }
 
 // tombstone returns the row for a link that the restore removes. It has the time of the same entry as blocked.
@@ -62,7 +76,12 @@ func (c current) step() bool { return !c.inBackground() || c.paced.step() }
 func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 	for _, row := range rows {
 		own := find(c.spaces, row.Id)
-		if own == nil || own.Name != row.Name || own.Redeemable != row.Redeemable || own.Standalone != row.Standalone || spacerow.Space(own) != spacerow.Space(row) || !bytes.Equal(own.PermutationKey, row.PermutationKey) {
+		if own == nil ||
+			own.Name != row.Name ||
+			own.Redeemable != row.Redeemable ||
+			own.Standalone != row.Standalone ||
+			spacerow.Space(own) != spacerow.Space(row) ||
+			!bytes.Equal(own.PermutationKey, row.PermutationKey) {
 			return false
 		}
 	}
@@ -76,11 +95,16 @@ func (c current) isPristine() bool {
 		return false
 	}
 	links := false
-	c.rows.Scan(store.Links, nil, nil, func(_, _ []byte) bool { links = true; return false })
+	c.rows.Scan(store.Links, nil, nil, func(_, _ []byte) bool {
+		links = true
+		return false
+	})
 	return !links
 }
 
 // hasUsedKeys reports whether a key may have been issued, burned or claimed.
 func (c current) hasUsedKeys() bool {
-	return slices.ContainsFunc(c.spaces, func(row *pb.Keyspace) bool { return row.Used > 0 && row.Seal != pb.Keyspace_SEALED })
+	return slices.ContainsFunc(c.spaces, func(row *pb.Keyspace) bool {
+		return row.Used > 0 && row.Seal != pb.Keyspace_SEALED
+	})
 }

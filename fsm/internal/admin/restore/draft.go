@@ -43,7 +43,12 @@ type filler struct {
 
 // newDraft reads the rest of the backup, and merges the current state into it.
 func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
-	d := &draft{undone: p.selectUndone(), holds: p.keepsLeases(), burned: map[uint32]*burnedSpace{}, excluded: map[lengthID]uint64{}}
+	d := &draft{
+		undone:   p.selectUndone(),
+		holds:    p.keepsLeases(),
+		burned:   map[uint32]*burnedSpace{},
+		excluded: map[lengthID]uint64{},
+	}
 	d.rows, err = db.NewDraft(func(put putFunc) error {
 		f := &filler{d, p, put}
 		for _, t := range schema.Tables() {
@@ -119,7 +124,9 @@ func (d *draft) update(p *plan, before schema.Reader, changes store.Changes) err
 // fits reports whether the plan undoes and keeps the same as the draft, and burns at least the same positions.
 func (d *draft) fits(p *plan) bool {
 	for id, has := range d.burned {
-		if !slices.ContainsFunc(p.spaces, func(s *plannedSpace) bool { return s.row.Id == id && s.row.HighWaterMark >= has.mark }) {
+		if !slices.ContainsFunc(p.spaces, func(s *plannedSpace) bool {
+			return s.row.Id == id && s.row.HighWaterMark >= has.mark
+		}) {
 			return false
 		}
 	}

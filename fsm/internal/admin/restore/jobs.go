@@ -33,9 +33,20 @@ func (j Job) Parts() uint64 { return (j.Request.Size-1)/uint64(j.Request.PartSiz
 
 // Command returns the command that completes the job. The leader has to set its term.
 func (j Job) Command() *pb.Command {
-	op := &pb.RestoreBackup{Restore: j.ID(), Parts: j.Parts(), Floor: j.Request.Floor, Floors: j.Request.Floors, Grow: true,
-		Jumps: j.Request.Jumps, AutoFloor: j.Request.AutoFloor}
-	return &pb.Command{Idempotency: j.Idempotency, Token: j.Request.Token, Op: &pb.Command_RestoreBackup{RestoreBackup: op}}
+	op := &pb.RestoreBackup{
+		Restore:   j.ID(),
+		Parts:     j.Parts(),
+		Floor:     j.Request.Floor,
+		Floors:    j.Request.Floors,
+		Grow:      true,
+		Jumps:     j.Request.Jumps,
+		AutoFloor: j.Request.AutoFloor,
+	}
+	return &pb.Command{
+		Idempotency: j.Idempotency,
+		Token:       j.Request.Token,
+		Op:          &pb.Command_RestoreBackup{RestoreBackup: op},
+	}
 }
 
 // Preparing reports whether the job is running and its whole backup is staged.
@@ -76,7 +87,14 @@ func (r *Restorer) Begin(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Result
 		return &pb.Result{Restore: job.ID()}
 	}
 	r.supersede()
-	job := &pb.RestoreJob{Request: op, Idempotency: key, Leader: r.tx.Node, Index: r.tx.Index, Term: r.tx.Term, Time: r.tx.State.Clock}
+	job := &pb.RestoreJob{
+		Request:     op,
+		Idempotency: key,
+		Leader:      r.tx.Node,
+		Index:       r.tx.Index,
+		Term:        r.tx.Term,
+		Time:        r.tx.State.Clock,
+	}
 	if r.tx.Uses(cmdset.RolledBackLogs) {
 		job.NextLease = r.tx.State.NextLease
 	}
@@ -117,7 +135,9 @@ func (r *Restorer) fail(failure pb.RestoreJob_Failure, detail string) {
 func (r *Restorer) endJob(restored *pb.Restored, failure pb.RestoreJob_Failure, detail string) {
 	job := proto.CloneOf(r.jobs[0]) // readers share the row
 	job.EndIndex, job.EndTime = r.tx.Index, r.tx.State.Clock
-	job.Restored, job.Failure, job.Detail = restored, failure, detail
+	job.Restored = restored
+	job.Failure = failure
+	job.Detail = detail
 	r.jobs[0] = job
 	r.putJobs()
 }

@@ -60,7 +60,8 @@ func (e *edit) compareLink(key, value []byte) (lost *pb.Link, backed bool) {
 // liveLink decodes a row of links. It returns nil for a tombstone.
 func (e *edit) liveLink(value []byte) *pb.Link {
 	link := &pb.Link{}
-	if e.note(proto.Unmarshal(value, link)); link.DeletedAt != 0 {
+	e.note(proto.Unmarshal(value, link))
+	if link.DeletedAt != 0 {
 		return nil
 	}
 	return link

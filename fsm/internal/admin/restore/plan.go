@@ -41,10 +41,15 @@ type backupRow struct {
 // newPlan reads the staged backup up to the end of its key spaces, and decides.
 func newPlan(now current, op *pb.RestoreBackup) (p *plan, err error) {
 	p = &plan{
-		now: now, floors: burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor},
-		grow: op.Grow, jumps: op.Jumps, result: &pb.Restored{},
+		now:    now,
+		floors: burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor},
+		grow:   op.Grow,
+		jumps:  op.Jumps,
+		result: &pb.Restored{},
 	}
-	if err := copyTable(now.rows, store.Keyspaces, func(_ store.Table, _, value []byte) error { return appendKeyspace(&p.now.spaces, value) }); err != nil {
+	if err := copyTable(now.rows, store.Keyspaces, func(_ store.Table, _, value []byte) error {
+		return appendKeyspace(&p.now.spaces, value)
+	}); err != nil {
 		return nil, err
 	}
 	if p.backup, err = backup.Open(&stagedReader{rows: now.rows, parts: op.Parts}); err != nil {
@@ -54,7 +59,9 @@ func newPlan(now current, op *pb.RestoreBackup) (p *plan, err error) {
 		return nil, err
 	}
 	var backed []*pb.Keyspace
-	if err := p.eachBackupRow(store.Keyspaces, func(_, value []byte) error { return appendKeyspace(&backed, value) }); err != nil {
+	if err := p.eachBackupRow(store.Keyspaces, func(_, value []byte) error {
+		return appendKeyspace(&backed, value)
+	}); err != nil {
 		return nil, err
 	}
 	p.decide(backed)

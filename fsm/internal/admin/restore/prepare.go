@@ -139,7 +139,13 @@ const reportSteps = 4096
 
 // planFor plans the job as if its entry followed the view, which is at index.
 func (p *pacedRows) planFor(job Job, index uint64) (*plan, error) {
-	now, staged := current{rows: p, state: &pb.ClusterState{}, index: index + 1, job: job.RestoreJob, paced: p}, &pb.Staged{}
+	now, staged := current{
+		rows:  p,
+		state: &pb.ClusterState{},
+		index: index + 1,
+		job:   job.RestoreJob,
+		paced: p,
+	}, &pb.Staged{}
 	err := errors.Join(schema.ReadRow(p, store.Meta, schema.StateKey, now.state), schema.ReadRow(p, store.Meta, stagedKey, staged))
 	if err != nil {
 		return nil, err

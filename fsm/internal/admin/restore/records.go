@@ -39,12 +39,21 @@ func (u *undone) has(key []byte, record *pb.IdempotencyRecord) (bool, error) {
 		u.doubtful[string(key)] = true
 		return false, nil
 	}
-	return result.Key != "" || result.Domain != nil || u.adopted && result.Keyspace != nil || result.Code != pb.Code_OK, nil
+	return result.Key != "" ||
+		result.Domain != nil ||
+		u.adopted && result.Keyspace != nil ||
+		result.Code != pb.Code_OK, nil
 }
 
 // selectUndone returns the selection of the records to drop.
 func (p *plan) selectUndone() undone {
-	u := undone{adopted: p.replacesSpaces(), after: math.MaxUint64, first: math.MaxInt64, domains: map[string]bool{}, doubtful: map[string]bool{}}
+	u := undone{
+		adopted:  p.replacesSpaces(),
+		after:    math.MaxUint64,
+		first:    math.MaxInt64,
+		domains:  map[string]bool{},
+		doubtful: map[string]bool{},
+	}
 	if p.now.uses(cmdset.Recoveries) {
 		u.after = lostlog.SharedUntil(p.now.state, p.backup.Header)
 	}
@@ -100,7 +109,8 @@ func (e *edit) followRecord(_ store.Table, key []byte) {
 	}
 	e.note(proto.Unmarshal(value, record))
 	drop, err := e.undone.has(key, record)
-	if e.note(err); !drop {
+	e.note(err)
+	if !drop {
 		e.rows.Put(store.Idempotency, key, value)
 		e.rows.Put(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, key), nil)
 		e.records++

@@ -59,7 +59,9 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 // continueLength gives a length that only the backup has what it would have inherited if this cluster had grown: the
 // settings, and the positions that earlier floors have burned in advance.
 func continueLength(row, previous *pb.Keyspace) {
-	row.Grow, row.Restricted, row.RequireReceipt = previous.Grow, previous.Restricted, previous.RequireReceipt
+	row.Grow = previous.Grow
+	row.Restricted = previous.Restricted
+	row.RequireReceipt = previous.RequireReceipt
 
 	burned := min(previous.NextBurned, spacerow.Space(row).Size())
 	row.HighWaterMark = max(row.HighWaterMark, burned)

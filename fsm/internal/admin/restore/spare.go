@@ -23,14 +23,21 @@ const maxSpared = 8192
 // maySpare reports whether nothing suggests that another history has issued keys of a length.
 func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
 	floor, _ := p.floors.Of(own.Name)
-	return p.now.job != nil && p.jumps && !p.ahead && floor == 0 && !p.floors.IsAuto(own.Name) && backed.GetLeasedTo() <= own.LeasedTo
+	return p.now.job != nil &&
+		p.jumps &&
+		!p.ahead &&
+		floor == 0 &&
+		!p.floors.IsAuto(own.Name) &&
+		backed.GetLeasedTo() <= own.LeasedTo
 }
 
 // findSpared sets the runs that each length keeps.
 func (e *edit) findSpared() {
 	room := maxSpared
 	for i, s := range e.spaces {
-		older := slices.ContainsFunc(e.spaces[i+1:], func(next *plannedSpace) bool { return next.row.Name == s.row.Name })
+		older := slices.ContainsFunc(e.spaces[i+1:], func(next *plannedSpace) bool {
+			return next.row.Name == s.row.Name
+		})
 		if s.spared = nil; s.spares && (!older || s.row.ClaimFrom == "") { // only the last length looks for aliases
 			s.spared = e.sparedOf(s.row.Id, s.reached, room)
 			room -= len(s.spared)
@@ -95,7 +102,8 @@ func (e *edit) unblockSpared(store.Table) {
 					break
 				}
 			}
-			if e.rows.Delete(store.UsedKeys, key); binary.BigEndian.Uint64(key[4:]) < run.From {
+			e.rows.Delete(store.UsedKeys, key)
+			if binary.BigEndian.Uint64(key[4:]) < run.From {
 				before := proto.CloneOf(blocked)
 				before.To = run.From
 				e.put(store.UsedKeys, key, before)

@@ -21,7 +21,9 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 		return refusal.New(pb.Code_INVALID, "a restore needs a log entry of its own")
 	case op.Term != r.tx.Term:
 		return refusal.New(pb.Code_NOT_STOPPED, "the hand-out was stopped in term %d, this is term %d", op.Term, r.tx.Term)
-	case r.staged == nil || r.staged.Restore != op.Restore || r.staged.Parts != op.Parts, job.Running() && !job.Preparing():
+	case r.staged == nil ||
+		r.staged.Restore != op.Restore ||
+		r.staged.Parts != op.Parts, job.Running() && !job.Preparing():
 		return refusal.New(pb.Code_NOT_STAGED, "%s, %d parts", op.Restore, op.Parts)
 	}
 	s := &switchover{db: r.db, tx: r.tx, job: job.RestoreJob, op: op}
@@ -70,7 +72,8 @@ func (r *Restorer) Switch() error {
 		if err == nil {
 			err = s.install()
 		}
-		if s.close(); !r.tx.Batch.AwaitRoom(err) {
+		s.close()
+		if !r.tx.Batch.AwaitRoom(err) {
 			return err
 		}
 		if err := s.build(); err != nil {

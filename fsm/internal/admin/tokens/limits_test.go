@@ -18,7 +18,12 @@ func TestSessionsAndTokensHaveTheirOwnLimits(t *testing.T) {
 			log.Tx.Put(store.Tokens, fmt.Appendf(nil, "T%07d", i), &pb.Token{Role: pb.Role_READ})
 		}
 		for i := range maxSessions - 1 {
-			log.Tx.Put(store.Tokens, fmt.Appendf(nil, "S%07d", i), &pb.Token{Role: pb.Role_READ, Name: fmt.Sprint(i), Person: "P", ExpiresAt: log.Now + 1000})
+			log.Tx.Put(store.Tokens, fmt.Appendf(nil, "S%07d", i), &pb.Token{
+				Role:      pb.Role_READ,
+				Name:      fmt.Sprint(i),
+				Person:    "P",
+				ExpiresAt: log.Now + 1000,
+			})
 		}
 	})
 	table := New(&log.Tx, anyDomain)
@@ -27,7 +32,14 @@ func TestSessionsAndTokensHaveTheirOwnLimits(t *testing.T) {
 		t.Helper()
 		log.Apply(func() {
 			table.StartEntry()
-			if got := table.Create(&pb.CreateToken{Id: id, Hash: make([]byte, 32), Role: pb.Role_READ, Name: id, Person: person, Ttl: 1 << 30}); got.Code != want {
+			if got := table.Create(&pb.CreateToken{
+				Id:     id,
+				Hash:   make([]byte, 32),
+				Role:   pb.Role_READ,
+				Name:   id,
+				Person: person,
+				Ttl:    1 << 30,
+			}); got.Code != want {
 				t.Errorf("%s: got %v, want %v", id, got, want)
 			}
 		})

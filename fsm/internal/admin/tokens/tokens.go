@@ -89,7 +89,16 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 	if refused := t.makeRoom(op); refused != nil {
 		return refused
 	}
-	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: t.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain, Keyspace: op.Keyspace, Checkout: op.Checkout}
+	row := &pb.Token{
+		Hash:      op.Hash,
+		Role:      op.Role,
+		Name:      op.Name,
+		CreatedAt: t.tx.State.Clock,
+		MaxLinks:  op.MaxLinks,
+		Domain:    op.Domain,
+		Keyspace:  op.Keyspace,
+		Checkout:  op.Checkout,
+	}
 	if row.Person = op.Person; isSession(row) {
 		t.sessions++
 	}

@@ -41,7 +41,9 @@ func TestMargins(t *testing.T) {
 
 func TestMarkIsTheHigherOfMarginAndFloor(t *testing.T) {
 	row := digits()
-	row.HighWaterMark, row.Unused, row.Used = 2000, 2000, 7 // seven aliases lie above the mark
+	row.HighWaterMark = 2000
+	row.Unused = 2000
+	row.Used = 7 // seven aliases lie above the mark
 	rows := WithFloorAliases(row)
 	for name, c := range map[string]struct {
 		floors Floors
@@ -82,7 +84,12 @@ func TestTheLongestLength(t *testing.T) {
 		{&pb.Keyspace{Alphabet: "0123456789", Length: 17, Grow: new(true)}, pb.Code_OK},
 		{&pb.Keyspace{Alphabet: "0123456789", Length: 18, Grow: new(true)}, pb.Code_INVALID_KEYSPACE},
 		{&pb.Keyspace{Alphabet: keyspace.Base62, Length: 10, Grow: new(true)}, pb.Code_INVALID_KEYSPACE},
-		{&pb.Keyspace{Alphabet: "0123456789", Length: 6, Prefix: strings.Repeat("x", 58), Grow: new(true)}, pb.Code_INVALID_KEYSPACE},
+		{&pb.Keyspace{
+			Alphabet: "0123456789",
+			Length:   6,
+			Prefix:   strings.Repeat("x", 58),
+			Grow:     new(true),
+		}, pb.Code_INVALID_KEYSPACE},
 		{&pb.Keyspace{Name: "not told to grow", Alphabet: "0123456789", Length: 7}, pb.Code_KEYSPACE_EXHAUSTED},
 	} {
 		if _, refused := NextLength(c.row, nil); refused.GetCode() != c.want {
@@ -94,7 +101,9 @@ func TestTheLongestLength(t *testing.T) {
 func TestFloorsMustLeaveKeys(t *testing.T) {
 	row := digits()
 	row.Grow = new(false)
-	row.HighWaterMark, row.Unused, row.Used = 10_000, 10_000, 200_000 // all used keys are aliases
+	row.HighWaterMark = 10_000
+	row.Unused = 10_000
+	row.Used = 200_000 // all used keys are aliases
 	fits := func(f Floors, version uint32) bool { return f.RefuseTooHigh([]*pb.Keyspace{row}, version) == nil }
 	txntest.Equal(t, fits(Floors{Others: 749_999}, cmdset.Newest), true)
 	txntest.Equal(t, fits(Floors{Others: 750_000}, cmdset.Newest), false) // with the aliases and the range of the jumps

@@ -117,7 +117,10 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 		}
 		floor, _ := f.Of(row.Name)
 		raised := AboveAliases(floor, row.Name, rows)
-		if version >= cmdset.Jumps && raised > before && before+AboveJumps(raised-before, row) >= size && spacerow.RefuseGrowth(row, rows) != nil {
+		if version >= cmdset.Jumps &&
+			raised > before &&
+			before+AboveJumps(raised-before, row) >= size &&
+			spacerow.RefuseGrowth(row, rows) != nil {
 			return refusal.New(pb.Code_RESTORE_REFUSED,
 				"the floor %d, plus the positions that leaders may have skipped, leaves nothing of key space %q; if it has come so far, say so: --floor %s=%d",
 				floor, row.Name, row.Name, floor)

@@ -116,10 +116,19 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 		return nil, refused
 	}
 	next := &pb.Keyspace{
-		Name: row.Name, Alphabet: row.Alphabet, Length: row.Length + 1, Prefix: row.Prefix, Check: row.Check,
-		PermutationKey: spacerow.NextPermutationKey(row.PermutationKey), Blocklist: row.Blocklist, Grow: row.Grow,
-		CaseInsensitive: row.CaseInsensitive, RequireReceipt: row.RequireReceipt, Redeemable: row.Redeemable, Restricted: row.Restricted,
-		Standalone: row.Standalone,
+		Name:            row.Name,
+		Alphabet:        row.Alphabet,
+		Length:          row.Length + 1,
+		Prefix:          row.Prefix,
+		Check:           row.Check,
+		PermutationKey:  spacerow.NextPermutationKey(row.PermutationKey),
+		Blocklist:       row.Blocklist,
+		Grow:            row.Grow,
+		CaseInsensitive: row.CaseInsensitive,
+		RequireReceipt:  row.RequireReceipt,
+		Redeemable:      row.Redeemable,
+		Restricted:      row.Restricted,
+		Standalone:      row.Standalone,
 	}
 	BeginAt(next, row.NextBurned)
 	next.ClaimFrom = spacerow.ClaimStart(next)

@@ -38,7 +38,9 @@ func newDriver(t *testing.T) *driver {
 	perm, err := keyspace.NewPermutation(keyspace.Space{Alphabet: "0123456789", Length: 6}, make([]byte, 32))
 	d.Check(err)
 	d.length = spacerow.Length{ID: 1, Perm: perm, Redeemable: true}
-	d.table = New(&d.Tx, &d.space, func(kind pb.WebhookEvent_Type, _ *pb.ChangeCode, _ *pb.CodeChange) { d.events = append(d.events, kind) })
+	d.table = New(&d.Tx, &d.space, func(kind pb.WebhookEvent_Type, _ *pb.ChangeCode, _ *pb.CodeChange) {
+		d.events = append(d.events, kind)
+	})
 	return d
 }
 
@@ -128,7 +130,10 @@ func TestExpiryAndSuspension(t *testing.T) {
 	})
 	d.change(ok, redeem, 0, "a")
 	d.change(pb.Code_REDEMPTIONS_LOST, redeem, 1, "a")
-	d.expect(ok, func() *pb.Result { d.table.Resume(""); return &pb.Result{} })
+	d.expect(ok, func() *pb.Result {
+		d.table.Resume("")
+		return &pb.Result{}
+	})
 	d.change(ok, redeem, 1, "a")
 	d.Now++
 	d.change(pb.Code_CODE_EXPIRED, redeem, 2, "a")

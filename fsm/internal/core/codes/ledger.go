@@ -149,7 +149,10 @@ func (l *ledger) count(space uint32, take *pb.Take, change func(*pb.CodeCounts))
 // addTake adds a take with these terms. None of its codes is redeemed or revoked yet.
 func (l *ledger) addTake(space uint32, terms *pb.Take, issued uint64) *pb.Take {
 	take := counted[pb.Take](l, takeID(space, terms.Id), true)
-	take.Id, take.Owner, take.Label, take.Uses = terms.Id, terms.Owner, terms.Label, terms.Uses
+	take.Id = terms.Id
+	take.Owner = terms.Owner
+	take.Label = terms.Label
+	take.Uses = terms.Uses
 	take.CreatedAt, take.ExpiresAt = terms.CreatedAt, terms.ExpiresAt
 	l.count(space, take, func(c *pb.CodeCounts) { c.Issued += issued })
 	all := l.space(space, true)

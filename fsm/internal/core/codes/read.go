@@ -103,7 +103,8 @@ func (r Reader) Verify(text string) (s State, err error) {
 		}
 		rows.Scan(store.Codes, at.key(redemptionRows), codeID{at.space, at.length, at.pos + 1}.key(redemptionRows), func(key, value []byte) bool {
 			row := &pb.Redemption{}
-			if l.fail(proto.Unmarshal(value, row)); row.UndoneAt == 0 {
+			l.fail(proto.Unmarshal(value, row))
+			if row.UndoneAt == 0 {
 				s.Redemptions = append(s.Redemptions, Redemption{row, code, string(key[prefixSize+codeIDSize:]), c.take.Id, c.take.Label})
 			}
 			scanned++
@@ -165,7 +166,8 @@ func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) 
 func (r Reader) Takes(q Query) (takes []*pb.Take, next string, err error) {
 	next, err = r.page(takeRows, q, func(l *ledger, _, value []byte) bool {
 		take := &pb.Take{}
-		if l.fail(proto.Unmarshal(value, take)); q.Label != "" && take.Label != q.Label {
+		l.fail(proto.Unmarshal(value, take))
+		if q.Label != "" && take.Label != q.Label {
 			return false
 		}
 		takes = append(takes, take)

@@ -11,7 +11,11 @@ import (
 // twoLengths returns a key space that has grown from six characters to seven.
 func twoLengths(t *testing.T, alphabet, prefix string) (lengths []spacerow.Length) {
 	for _, n := range []int{6, 7} {
-		perm, err := keyspace.NewPermutation(keyspace.Space{Alphabet: alphabet, Prefix: prefix, Length: n}, make([]byte, keyspace.CipherKeySize))
+		perm, err := keyspace.NewPermutation(keyspace.Space{
+			Alphabet: alphabet,
+			Prefix:   prefix,
+			Length:   n,
+		}, make([]byte, keyspace.CipherKeySize))
 		if err != nil {
 			t.Fatal(err)
 		}

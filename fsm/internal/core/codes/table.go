@@ -80,7 +80,13 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 		return refusal.New(pb.Code_INVALID, "a take is beyond its limits")
 	}
 	space, last := lengths[0].ID, lengths[len(lengths)-1]
-	terms := &pb.Take{Owner: op.Owner, Label: op.Label, Uses: max(op.Uses, 1), CreatedAt: t.now(), ExpiresAt: op.ExpiresAt}
+	terms := &pb.Take{
+		Owner:     op.Owner,
+		Label:     op.Label,
+		Uses:      max(op.Uses, 1),
+		CreatedAt: t.now(),
+		ExpiresAt: op.ExpiresAt,
+	}
 	if op.Ttl != 0 {
 		terms.ExpiresAt = t.now() + op.Ttl
 	}
@@ -151,7 +157,10 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	if op.Action < 0 || op.Action > pb.ChangeCode_REVOKE || (op.Reference == "") != (op.Action == pb.ChangeCode_REVOKE) || len(op.Reference) > MaxReference {
+	if op.Action < 0 ||
+		op.Action > pb.ChangeCode_REVOKE ||
+		(op.Reference == "") != (op.Action == pb.ChangeCode_REVOKE) ||
+		len(op.Reference) > MaxReference {
 		return refusal.New(pb.Code_INVALID, "a change of a code with a wrong action or reference")
 	}
 	at, code, refused := locate(lengths, op.Code)
@@ -263,8 +272,11 @@ func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 
 // Resume lets a suspended key space accept redemptions again. It does nothing to other key spaces.
 func (t *Table) Resume(name string) {
-	if lengths, refused := t.keys.CodeLengths(name); refused == nil && t.ledger.space(lengths[0].ID, false).RedemptionsLost {
+	if lengths, refused := t.keys.CodeLengths(name); refused == nil &&
+		t.ledger.space(lengths[0].ID, false).RedemptionsLost {
 		row := t.ledger.space(lengths[0].ID, true)
-		row.RedemptionsLost, row.UnconfirmedAfter, row.UnconfirmedBefore = false, 0, 0
+		row.RedemptionsLost = false
+		row.UnconfirmedAfter = 0
+		row.UnconfirmedBefore = 0
 	}
 }

@@ -110,7 +110,10 @@ func TestLandWithTooManyRuns(t *testing.T) {
 		c.ring.MaxRuns = 10
 		c.ring.Runs = func(from uint64) iter.Seq[keyspace.Run] {
 			return func(yield func(keyspace.Run) bool) {
-				runs(from)(func(run keyspace.Run) bool { read++; return yield(run) })
+				runs(from)(func(run keyspace.Run) bool {
+					read++
+					return yield(run)
+				})
 			}
 		}
 		var landings []uint64
@@ -121,7 +124,9 @@ func TestLandWithTooManyRuns(t *testing.T) {
 			}
 		}
 		slices.Sort(landings)
-		if landings = slices.Compact(landings); len(landings) < 500 || landings[0] != c.least || landings[len(landings)-1] != c.most {
+		if landings = slices.Compact(landings); len(landings) < 500 ||
+			landings[0] != c.least ||
+			landings[len(landings)-1] != c.most {
 			t.Errorf("%s: %d landings from %d to %d", name, len(landings), landings[0], landings[len(landings)-1])
 		}
 	}

@@ -25,7 +25,8 @@ const (
 // alias its canonical form. A refusal changes nothing, but it may have advanced the search of claimExisting.
 func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	id := schema.LinkID(domain, alias)
-	if t.tx.Batch.Has(store.Links, []byte(id)) || written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && t.tx.Batch.Has(store.Links, []byte(schema.LinkID(domain, written))) {
+	if t.tx.Batch.Has(store.Links, []byte(id)) ||
+		written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && t.tx.Batch.Has(store.Links, []byte(schema.LinkID(domain, written))) {
 		return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
 	}
 	type claim struct {
@@ -86,7 +87,9 @@ func (t *Tables) claim(s *space, pos uint64) {
 // case-insensitive key space, that alias must exist in its canonical form. Otherwise it could be an older spelling in the
 // same domain, which no lookup would find.
 func (t *Tables) canShare(s *space, used *pb.Used, alias string) bool {
-	return t.tx.Uses(cmdset.Domains) && used.Purpose == pb.Purpose_ALIAS && (!s.row.CaseInsensitive || t.hadLink([]byte(alias)))
+	return t.tx.Uses(cmdset.Domains) &&
+		used.Purpose == pb.Purpose_ALIAS &&
+		(!s.row.CaseInsensitive || t.hadLink([]byte(alias)))
 }
 
 // claimOncePerEntry calls claimExisting on behalf of a new alias, unless the entry has done so already. It reports

@@ -98,7 +98,10 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *p
 		return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
 	}
 	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
-	if granted, ok := receipts.LeaseOf(receipt, pos); err != nil || !ok || granted != lease || receipt.Space != s.row.Id {
+	if granted, ok := receipts.LeaseOf(receipt, pos); err != nil ||
+		!ok ||
+		granted != lease ||
+		receipt.Space != s.row.Id {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
 	}
 	return nil
@@ -144,7 +147,8 @@ func (t *Tables) markBound(domain, key string) {
 
 // hadLink reports whether a key has or had a link in the default domain, or was passed to markBound.
 func (t *Tables) hadLink(key []byte) bool {
-	return t.tx.Batch.Has(store.Links, key) || t.hasBoundMarks && t.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
+	return t.tx.Batch.Has(store.Links, key) ||
+		t.hasBoundMarks && t.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
 // usedAt returns the used_keys row of a position, or nil. It caches the last row, because consecutive links usually get

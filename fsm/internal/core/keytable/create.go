@@ -123,10 +123,20 @@ func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "name %.80q: want 1 to %d characters of A-Z a-z 0-9 _ -", name, MaxName)
 	}
 	row := &pb.Keyspace{
-		Name: name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-		PermutationKey: given.PermutationKey, Id: t.tx.State.NextKeyspace, CreatedAt: t.tx.State.Clock, Grow: given.Grow,
-		CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt, Redeemable: given.Redeemable, Restricted: given.Restricted,
-		Standalone: given.Standalone,
+		Name:            name,
+		Alphabet:        given.Alphabet,
+		Length:          given.Length,
+		Prefix:          given.Prefix,
+		Check:           given.Check,
+		PermutationKey:  given.PermutationKey,
+		Id:              t.tx.State.NextKeyspace,
+		CreatedAt:       t.tx.State.Clock,
+		Grow:            given.Grow,
+		CaseInsensitive: given.CaseInsensitive,
+		RequireReceipt:  given.RequireReceipt,
+		Redeemable:      given.Redeemable,
+		Restricted:      given.Restricted,
+		Standalone:      given.Standalone,
 	}
 	if err := spacerow.Space(row).Validate(); err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
@@ -144,8 +154,14 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 	spaces := make([]*space, len(rows))
 	for i, given := range rows {
 		row := &pb.Keyspace{
-			Name: given.Name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-			PermutationKey: given.PermutationKey, Id: t.tx.State.NextKeyspace + uint32(i), CreatedAt: t.tx.State.Clock,
+			Name:           given.Name,
+			Alphabet:       given.Alphabet,
+			Length:         given.Length,
+			Prefix:         given.Prefix,
+			Check:          given.Check,
+			PermutationKey: given.PermutationKey,
+			Id:             t.tx.State.NextKeyspace + uint32(i),
+			CreatedAt:      t.tx.State.Clock,
 		}
 		s, err := newSpace(row)
 		if err != nil {

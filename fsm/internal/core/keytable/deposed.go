@@ -33,7 +33,9 @@ func (t *Tables) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 			continue
 		}
 		limit -= g.Count
-		if !t.anyBound(s, g) && t.free(s, g, func(u *pb.Used) bool { return u.Term == op.Term && u.Index > recovered }) {
+		if !t.anyBound(s, g) && t.free(s, g, func(u *pb.Used) bool {
+			return u.Term == op.Term && u.Index > recovered
+		}) {
 			result.Count += g.Count
 			result.Grants = append(result.Grants, g)
 		}

@@ -50,7 +50,9 @@ func (t *Tables) jump(s *space, random uint64) {
 		row.Skipped += run.Len()
 		row.LeasedTo = to
 	}
-	row.Jump, row.Cursor, row.Reached = random, to, to
+	row.Jump = random
+	row.Cursor = to
+	row.Reached = to
 }
 
 // ring returns the positions at which a jump can land. Version 7 of the command set excludes positions that were ever
@@ -59,7 +61,13 @@ func (t *Tables) ring(s *space) jump.Ring {
 	if !t.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: t.skipped(s).From}
 	}
-	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: t.unused(s).From, MaxRuns: maxJumpRuns}
+	return jump.Ring{
+		Size:     s.perm.Size(),
+		Frontier: s.row.HighWaterMark,
+		Free:     s.row.Unused,
+		Runs:     t.unused(s).From,
+		MaxRuns:  maxJumpRuns,
+	}
 }
 
 // rewind makes the next jump count from the start of a released buffer, not from its end. Otherwise the jump could land

@@ -29,7 +29,8 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 	}
 	more := t.endQuarantine(s)
 	if s.row.ClaimFrom != "" {
-		if t.claimExisting(s); s.row.ClaimFrom != "" {
+		t.claimExisting(s)
+		if s.row.ClaimFrom != "" {
 			return &pb.Result{}
 		}
 	}

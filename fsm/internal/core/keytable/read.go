@@ -32,8 +32,10 @@ func (t *Tables) Publish() {
 		return
 	}
 	p := &Spaces{
-		Lengths: make(map[string][]spacerow.Length, len(t.lengths)), Folding: t.folding,
-		byID: map[uint32]spacerow.Length{}, blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
+		Lengths:    make(map[string][]spacerow.Length, len(t.lengths)),
+		Folding:    t.folding,
+		byID:       map[uint32]spacerow.Length{},
+		blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
 	}
 	var perms []*keyspace.Permutation
 	for _, s := range t.spaces {
@@ -44,8 +46,14 @@ func (t *Tables) Publish() {
 		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
 		p.byID[row.Id], p.blocklists[s.perm] = length, s.blocklist
 		p.formats = append(p.formats, &pb.Keyspace{
-			Id: row.Id, Name: row.Name, Alphabet: row.Alphabet, Length: row.Length, Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
-			Standalone: row.Standalone,
+			Id:              row.Id,
+			Name:            row.Name,
+			Alphabet:        row.Alphabet,
+			Length:          row.Length,
+			Prefix:          row.Prefix,
+			Check:           row.Check,
+			CaseInsensitive: row.CaseInsensitive,
+			Standalone:      row.Standalone,
 		})
 	}
 	p.Speller = spacerow.NewSpeller(perms, spacerow.NewIndex(perms))

@@ -56,13 +56,19 @@ func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 		t.used(s).Insert(gap, blocked)
 		t.countBurned(s, gap)
 	}
-	s.row.HighWaterMark, s.row.LeasedTo, s.row.Unused = mark, mark, 0
+	s.row.HighWaterMark = mark
+	s.row.LeasedTo = mark
+	s.row.Unused = 0
 	spacerow.EndSeal(s.row)
 	s.row.Lost += s.row.Buffered
 	s.row.Buffered = 0
 	s.dirty = true
 	return &pb.RestoredKeyspace{
-		Name: s.row.Name, HighWaterMark: mark, Burned: s.row.Used - before, Margin: mark - known, Left: s.perm.Size() - mark,
+		Name:          s.row.Name,
+		HighWaterMark: mark,
+		Burned:        s.row.Used - before,
+		Margin:        mark - known,
+		Left:          s.perm.Size() - mark,
 	}
 }
 

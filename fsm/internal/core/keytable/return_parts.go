@@ -72,7 +72,10 @@ func (s *Spaces) findUnreturnable(db *store.DB, space uint32, keys []grantedKey)
 		if err != nil {
 			return nil, err
 		}
-		if linked && !s.byID[space].Standalone || row == nil || row.Lease != k.grant.Lease || row.Purpose != pb.Purpose_LEASE {
+		if linked && !s.byID[space].Standalone ||
+			row == nil ||
+			row.Lease != k.grant.Lease ||
+			row.Purpose != pb.Purpose_LEASE {
 			return []string{k.key}, nil
 		}
 	}

@@ -164,7 +164,8 @@ func TestTheFrontNoticesUsedKeys(t *testing.T) {
 	tx.Batch = d.log.DB.NewBatch()
 	defer tx.Batch.Close()
 	d.usedRows(d.spaces[0]).Put(keyspace.Run{From: 1, To: 2}, d.newUsed(pb.Purpose_BLOCKED))
-	if d.Lease(&pb.Lease{Count: 1, Direct: true}); !errors.Is(tx.Err(), schema.ErrDamaged) {
+	d.Lease(&pb.Lease{Count: 1, Direct: true})
+	if !errors.Is(tx.Err(), schema.ErrDamaged) {
 		t.Errorf("damage: %v", tx.Err())
 	}
 }
@@ -246,7 +247,10 @@ func TestReturnedKeysStayWatched(t *testing.T) {
 		d.Release(&pb.Release{Grants: []*pb.Grant{first}})
 	})
 	again := d.lease(&pb.Lease{Count: 100})
-	if w := d.watching(s, again.From); again.From != first.From || w == nil || w.has(again.From) || !w.has(again.From+1) {
+	if w := d.watching(s, again.From); again.From != first.From ||
+		w == nil ||
+		w.has(again.From) ||
+		!w.has(again.From+1) {
 		t.Errorf("%v after %v: watched as %v", again, first, w)
 	}
 }

@@ -21,8 +21,9 @@ func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, a
 	r := &pb.Recovery{Index: tx.Index, Time: tx.Time, LastIndex: last.Index, LastTerm: last.Term}
 	if own, theirs := Losses(state.Recoveries), Losses(backup); tx.Uses(cmdset.CountedLosses) {
 		r.Losses = &pb.Losses{
-			Count: max(own.Count, theirs.Count) + 1,
-			Jumps: jumps || own.Jumps || theirs.Jumps, AutoFloor: autoFloor || own.AutoFloor || theirs.AutoFloor,
+			Count:     max(own.Count, theirs.Count) + 1,
+			Jumps:     jumps || own.Jumps || theirs.Jumps,
+			AutoFloor: autoFloor || own.AutoFloor || theirs.AutoFloor,
 		}
 	}
 	state.Recoveries = append(state.Recoveries, r)

@@ -37,13 +37,27 @@ func TestWhereTwoLogsPart(t *testing.T) {
 		shared uint64
 		ahead  bool
 	}{
-		"before the recovery":    {&pb.BackupHeader{Index: 50, Term: 3}, 50, false},
-		"in the lost part":       {&pb.BackupHeader{Index: 51, Term: 3}, 50, true},
-		"of a later leader":      {&pb.BackupHeader{Index: 40, Term: 4}, 39, true},
-		"after the recovery":     {&pb.BackupHeader{Index: 100, Term: 9, NextLease: 9, Recoveries: state.Recoveries}, 100, false},
-		"with more entries":      {&pb.BackupHeader{Index: 101, Term: 9, Recoveries: state.Recoveries}, 101, true},
-		"with more leases":       {&pb.BackupHeader{Index: 60, Term: 9, NextLease: 10, Recoveries: state.Recoveries}, 60, true},
-		"after another recovery": {&pb.BackupHeader{Index: 60, Term: 3, Recoveries: []*pb.Recovery{{Index: 52, Time: 1001, LastIndex: 45}}}, 45, true},
+		"before the recovery": {&pb.BackupHeader{Index: 50, Term: 3}, 50, false},
+		"in the lost part":    {&pb.BackupHeader{Index: 51, Term: 3}, 50, true},
+		"of a later leader":   {&pb.BackupHeader{Index: 40, Term: 4}, 39, true},
+		"after the recovery": {&pb.BackupHeader{
+			Index:      100,
+			Term:       9,
+			NextLease:  9,
+			Recoveries: state.Recoveries,
+		}, 100, false},
+		"with more entries": {&pb.BackupHeader{Index: 101, Term: 9, Recoveries: state.Recoveries}, 101, true},
+		"with more leases": {&pb.BackupHeader{
+			Index:      60,
+			Term:       9,
+			NextLease:  10,
+			Recoveries: state.Recoveries,
+		}, 60, true},
+		"after another recovery": {&pb.BackupHeader{
+			Index:      60,
+			Term:       3,
+			Recoveries: []*pb.Recovery{{Index: 52, Time: 1001, LastIndex: 45}},
+		}, 45, true},
 	} {
 		c.backup.ClusterId = "c"
 		if shared, ahead := SharedUntil(state, c.backup), IsAhead(c.backup, state, 100); shared != c.shared || ahead != c.ahead {

@@ -19,7 +19,9 @@ type Folding struct {
 
 // NewFolding returns the Folding of those permutations that are case-insensitive.
 func NewFolding(all []*keyspace.Permutation) Folding {
-	perms := slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool { return !p.Space().CaseInsensitive })
+	perms := slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool {
+		return !p.Space().CaseInsensitive
+	})
 	return Folding{perms, NewIndex(perms)}
 }
 

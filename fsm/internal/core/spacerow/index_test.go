@@ -17,7 +17,12 @@ func TestIndexFindsEveryKeySpaceOfAKeyAndFewOthers(t *testing.T) {
 		{Alphabet: "0123456789_-", Length: 11},
 	}
 	for i := range 100 {
-		spaces = append(spaces, keyspace.Space{Alphabet: "0123456789ABCDEF", Length: 6 + i%2, Prefix: fmt.Sprintf("V%d_", i), CaseInsensitive: i%3 == 0})
+		spaces = append(spaces, keyspace.Space{
+			Alphabet:        "0123456789ABCDEF",
+			Length:          6 + i%2,
+			Prefix:          fmt.Sprintf("V%d_", i),
+			CaseInsensitive: i%3 == 0,
+		})
 	}
 	var perms []*keyspace.Permutation
 	for _, s := range spaces {

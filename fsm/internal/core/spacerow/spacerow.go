@@ -20,8 +20,13 @@ const Default = "default"
 
 // Space returns the format of the row's keys.
 func Space(row *pb.Keyspace) keyspace.Space {
-	return keyspace.Space{Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check,
-		CaseInsensitive: row.CaseInsensitive}
+	return keyspace.Space{
+		Alphabet:        row.Alphabet,
+		Length:          int(row.Length),
+		Prefix:          row.Prefix,
+		Check:           row.Check,
+		CaseInsensitive: row.CaseInsensitive,
+	}
 }
 
 // Permutation returns the permutation of the row's keys.

@@ -19,13 +19,17 @@ type Speller struct {
 
 // NewSpeller returns the Speller of all key spaces. index is their Index.
 func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
-	return Speller{all, index, slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool { return !isCrockford(p.Space()) })}
+	return Speller{all, index, slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool {
+		return !isCrockford(p.Space())
+	})}
 }
 
 // Respell returns the canonical spelling of a typed key. It returns the text unchanged if it is a key already, matches no
 // key, or is ambiguous.
 func (s Speller) Respell(text string) string {
-	if len(s.crockford) == 0 || slices.ContainsFunc(s.index.Candidates(text), func(i int) bool { return s.all[i].Space().Contains(text) }) {
+	if len(s.crockford) == 0 || slices.ContainsFunc(s.index.Candidates(text), func(i int) bool {
+		return s.all[i].Space().Contains(text)
+	}) {
 		return text
 	}
 	meant := text
@@ -71,7 +75,8 @@ func readCrockford(s keyspace.Space, text string) string {
 			continue
 		}
 		text = strings.TrimLeft(text, "-")
-		if text == "" || digitFor(text[0]) != digitFor(want) && !(s.CaseInsensitive && strings.EqualFold(text[:1], string(want))) {
+		if text == "" ||
+			digitFor(text[0]) != digitFor(want) && !(s.CaseInsensitive && strings.EqualFold(text[:1], string(want))) {
 			return ""
 		}
 		text = text[1:]

@@ -151,8 +151,12 @@ func (c *Log) EndEntry(index uint64) {
 // Cut drops all changes up to the entry at index. A watcher that has not read them yet gets ErrGone.
 func (c *Log) Cut(index uint64) {
 	clear(c.full)
-	c.full, c.tail, c.entry = c.full[:0], chunk{}, ID{}
-	c.noted, c.isCut, c.cutAt = true, true, index
+	c.full = c.full[:0]
+	c.tail = chunk{}
+	c.entry = ID{}
+	c.noted = true
+	c.isCut = true
+	c.cutAt = index
 }
 
 // Publish makes the recorded changes visible to readers. All entries up to index must have
@@ -178,7 +182,9 @@ func (c *Log) Publish(index uint64) {
 		c.first += uint64(over)
 	}
 	clear(c.full)
-	c.full, c.noted, c.isCut = c.full[:0], false, false
+	c.full = c.full[:0]
+	c.noted = false
+	c.isCut = false
 	if c.moved != nil {
 		close(c.moved)
 		c.moved = nil

@@ -23,7 +23,8 @@ func TestMemoryIsLimited(t *testing.T) {
 	log := New(4<<10, 10)
 	for i := range uint64(3000) {
 		index := 1 + i/100
-		if log.Add(index, Created, fmt.Sprint("link-", i), make([]byte, 40)); i%100 == 99 {
+		log.Add(index, Created, fmt.Sprint("link-", i), make([]byte, 40))
+		if i%100 == 99 {
 			log.EndEntry(index)
 			log.Publish(index)
 		}

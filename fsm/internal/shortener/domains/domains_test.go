@@ -36,7 +36,12 @@ func TestPut(t *testing.T) {
 	d.put(pb.Code_INVALID, add("A.example"))
 	d.put(pb.Code_DOMAIN_EXISTS, add(schema.DefaultDomain))
 	d.put(pb.Code_DOMAIN_NOT_FOUND, &pb.PutDomain{Name: "a.example"})
-	created := d.put(pb.Code_OK, &pb.PutDomain{Name: "a.example", Create: true, RootUrl: new("root"), PausedUrl: new("paused")})
+	created := d.put(pb.Code_OK, &pb.PutDomain{
+		Name:      "a.example",
+		Create:    true,
+		RootUrl:   new("root"),
+		PausedUrl: new("paused"),
+	})
 	txntest.Equal(t, created.CreatedAt, d.Now)
 	d.put(pb.Code_DOMAIN_EXISTS, add("a.example"))
 

@@ -62,7 +62,8 @@ func TestReadAheadStopsAtTheLimit(t *testing.T) {
 	c.SetLimit(limit)
 	for range 2 {
 		tb.scanned = 0
-		if tb.mail(t, c); tb.scanned == 0 || tb.scanned > limit/1000 {
+		tb.mail(t, c)
+		if tb.scanned == 0 || tb.scanned > limit/1000 {
 			t.Errorf("%d rows were scanned for a cache that holds %d", tb.scanned, limit/1000)
 		}
 		c.ForgetAll()

@@ -84,7 +84,8 @@ func (r *rows) put(id uint32, key, row []byte, limit int64) (added bool) {
 	}
 	size := entryHeader + len(key) + len(row)
 	if !r.fits(size) {
-		if r.makeRoom(limit); !r.fits(size) {
+		r.makeRoom(limit)
+		if !r.fits(size) {
 			return false
 		}
 	}

@@ -71,7 +71,8 @@ func (t *Table) checkNew(link *pb.Link, history *pb.LinkHistory) *pb.Result {
 	switch {
 	case history != nil && !t.tx.Uses(cmdset.LinkHistories):
 		return refusal.New(pb.Code_INVALID, "the history of a link needs version %d", cmdset.LinkHistories)
-	case history.GetCreatedAt() != 0 && link.ExpiresAt > max(link.NotBefore, retention.Of(t.tx.State).Cutoff(t.tx.State.Clock)):
+	case history.GetCreatedAt() != 0 &&
+		link.ExpiresAt > max(link.NotBefore, retention.Of(t.tx.State).Cutoff(t.tx.State.Clock)):
 		return nil
 	}
 	return t.checkTimes(link)

@@ -30,8 +30,14 @@ func newDriver(t *testing.T) driver {
 	d := driver{Log: txntest.New(t)}
 	tx := &d.Tx
 	keys := keytable.New(tx)
-	p := Parts{Keys: keys, Domains: domains.New(tx, keys.NeedForLinks), Visits: visittable.New(tx), Journal: visittable.NewJournal(tx),
-		Changes: changelog.New(1<<10, 1), Cache: &linkcache.Cache{}}
+	p := Parts{
+		Keys:    keys,
+		Domains: domains.New(tx, keys.NeedForLinks),
+		Visits:  visittable.New(tx),
+		Journal: visittable.NewJournal(tx),
+		Changes: changelog.New(1<<10, 1),
+		Cache:   &linkcache.Cache{},
+	}
 	p.Webhooks, p.Indexes = webhooks.New(tx, p.Domains.Need), lists.NewIndexes(tx, p.Visits)
 	d.table = New(tx, p)
 	for _, load := range []func(*store.DB) error{p.Keys.Load, p.Domains.Load, p.Visits.Load, p.Journal.Load, p.Webhooks.Load, p.Indexes.Load, d.table.Load} {
@@ -85,7 +91,13 @@ func TestIndexRowsFollowTheirLink(t *testing.T) {
 		}
 		d.do(ok, &pb.CreateLink{Alias: "a", Ttl: 5, Link: &pb.Link{Url: "u", Owner: "ann", Tags: []string{"x", "y"}}})
 		txntest.Equal(t, rows(), [4]int{2, 1, 1, 1})
-		d.do(ok, &pb.UpdateLink{Key: "a", Url: new("v"), Ttl: new(int64(6)), SetTags: true, Tags: []string{"y", "z", "w"}})
+		d.do(ok, &pb.UpdateLink{
+			Key:     "a",
+			Url:     new("v"),
+			Ttl:     new(int64(6)),
+			SetTags: true,
+			Tags:    []string{"y", "z", "w"},
+		})
 		txntest.Equal(t, rows(), [4]int{3, 1, 1, 1})
 		d.do(ok, &pb.DeleteLink{Key: "a"})
 		txntest.Equal(t, rows(), [4]int{})
@@ -98,10 +110,14 @@ func TestRulesAndPasswordsAreBounded(t *testing.T) {
 		rules(MaxRules, &pb.Rule{}):                        ok,
 		rules(MaxRules+1, &pb.Rule{}):                      pb.Code_INVALID,
 		rules(2, &pb.Rule{Countries: make([]string, 128)}): ok,
-		rules(1, &pb.Rule{Languages: make([]string, 1), Countries: make([]string, 128), Query: make([]string, 128)}): pb.Code_INVALID,
-		rules(2, &pb.Rule{Url: strings.Repeat("u", MaxRuleBytes/2)}):                                                 pb.Code_INVALID,
-		{PasswordHash: strings.Repeat("h", MaxPasswordHash)}:                                                         ok,
-		{PasswordHash: strings.Repeat("h", MaxPasswordHash+1)}:                                                       pb.Code_INVALID,
+		rules(1, &pb.Rule{
+			Languages: make([]string, 1),
+			Countries: make([]string, 128),
+			Query:     make([]string, 128),
+		}): pb.Code_INVALID,
+		rules(2, &pb.Rule{Url: strings.Repeat("u", MaxRuleBytes/2)}): pb.Code_INVALID,
+		{PasswordHash: strings.Repeat("h", MaxPasswordHash)}:         ok,
+		{PasswordHash: strings.Repeat("h", MaxPasswordHash+1)}:       pb.Code_INVALID,
 	} {
 		txntest.Equal(t, checkRulesAndPassword(link.Rules, link.PasswordHash).GetCode(), want)
 	}

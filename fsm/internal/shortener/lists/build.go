@@ -91,7 +91,8 @@ func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 	}
 	ix.advance(slices.DeleteFunc(slices.Clone(ix.started), func(other startedIndex) bool {
 		apart := ix.tx.Uses(cmdset.SumBacklogs) && (id == visitSums || other.index == visitSums)
-		return other != x && (!keeps || apart || other.isReplaced() || other.build.Complete || other.build.From != x.build.From)
+		return other != x &&
+			(!keeps || apart || other.isReplaced() || other.build.Complete || other.build.From != x.build.From)
 	}))
 	return &pb.Result{}
 }
@@ -131,7 +132,9 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 	})
 
 	for _, x := range indexes {
-		x.build.From, x.build.Complete, x.build.Links = next, next == "", x.build.Links+links
+		x.build.From = next
+		x.build.Complete = next == ""
+		x.build.Links = x.build.Links + links
 		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
 	}
 	ix.tx.Unpublished = ix.tx.Unpublished || next == ""
@@ -163,7 +166,8 @@ func (ix *Indexes) drop(id index) {
 		left--
 		return left > 0
 	})
-	if x.build.Reset(); left == 0 { // it covers no link from now on
+	x.build.Reset()
+	if left == 0 { // it covers no link from now on
 		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
 		return
 	}

@@ -16,15 +16,24 @@ func TestSearchInEncodedLinks(t *testing.T) {
 	texts := rapid.StringOfN(rapid.RuneFrom([]rune("aAzZkäÄ\u212a:")), 0, 4, -1) // the Kelvin sign is an upper-case k
 	rapid.Check(t, func(t *rapid.T) {
 		key, text := texts.Draw(t, "key"), strings.ToLower(texts.Draw(t, "text"))
-		link := &pb.Link{Url: texts.Draw(t, "url"), Title: texts.Draw(t, "title"), Tags: rapid.SliceOfN(texts, 0, 3).Draw(t, "tags"),
-			Owner: text, CreatedAt: 'a', DeletedAt: rapid.Int64Range(0, 1).Draw(t, "deleted")}
-		want := link.DeletedAt == 0 && slices.ContainsFunc(append([]string{key, link.Url, link.Title}, link.Tags...), func(field string) bool {
-			plain := strings.NewReplacer("ä", "a").Replace
-			return strings.Contains(plain(strings.ToLower(field)), plain(text))
-		})
+		link := &pb.Link{
+			Url:       texts.Draw(t, "url"),
+			Title:     texts.Draw(t, "title"),
+			Tags:      rapid.SliceOfN(texts, 0, 3).Draw(t, "tags"),
+			Owner:     text,
+			CreatedAt: 'a',
+			DeletedAt: rapid.Int64Range(0, 1).Draw(t, "deleted"),
+		}
+		want := link.DeletedAt == 0 &&
+			slices.ContainsFunc(append([]string{key, link.Url, link.Title}, link.Tags...), func(field string) bool {
+				plain := strings.NewReplacer("ä", "a").Replace
+				return strings.Contains(plain(strings.ToLower(field)), plain(text))
+			})
 		row, _ := proto.Marshal(link)
 		search := newLinkSearch(text)
-		if deleted, match, err := search.check([]byte(key), row); err != nil || match != want || deleted != (link.DeletedAt != 0) {
+		if deleted, match, err := search.check([]byte(key), row); err != nil ||
+			match != want ||
+			deleted != (link.DeletedAt != 0) {
 			t.Fatal(deleted, match, err)
 		}
 		if _, _, err := search.check([]byte(key), row[:len(row)-1]); err == nil && link.DeletedAt == 0 {

@@ -219,7 +219,9 @@ func (ix *Indexes) isSummed(key string) bool {
 
 // HasVisits reports whether any index depends on visits.
 func (ix *Indexes) HasVisits() bool {
-	return slices.ContainsFunc(ix.started, func(x startedIndex) bool { return x.order().hasVisits() || x.index == visitSums })
+	return slices.ContainsFunc(ix.started, func(x startedIndex) bool {
+		return x.order().hasVisits() || x.index == visitSums
+	})
 }
 
 // AddVisits updates the indexes for a link that gets more visits. link may be nil unless HasVisits is true.

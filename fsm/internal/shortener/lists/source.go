@@ -51,7 +51,11 @@ func (r reader) checkComplete(x index) error {
 	if err := schema.GetRow(r, store.LinkLists, x.buildKey(), build); err != nil || build.Complete {
 		return err
 	}
-	return &IndexError{Index: uint32(x), Started: build.From != "", Percent: int(min(99, 100*build.Links/max(r.state.Links, 1)))}
+	return &IndexError{
+		Index:   uint32(x),
+		Started: build.From != "",
+		Percent: int(min(99, 100*build.Links/max(r.state.Links, 1))),
+	}
 }
 
 // current returns the index to read for x, and an *IndexError unless it is complete. A replaced index serves until
@@ -228,7 +232,9 @@ func (l *listing) eachInDomain(s source, from string, visit candidate) error {
 // eachFrom visits the candidates from a position on. It stops before the position end, unless that is "".
 func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 	if s.index == ofAll {
-		return l.Scan(store.Links, []byte(from), []byte(end), func(key, row []byte) bool { return visit(key, key, row) })
+		return l.Scan(store.Links, []byte(from), []byte(end), func(key, row []byte) bool {
+			return visit(key, key, row)
+		})
 	}
 	table, prefix, keyAt := store.LinkLists, string(s.index.appendPrefix(nil, l.Domain, s.name)), rankSize
 	if s.index == ofTag {

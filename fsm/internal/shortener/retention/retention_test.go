@@ -27,7 +27,9 @@ func TestAShorterPeriodDeletesLinksOnlyByForce(t *testing.T) {
 	log := txntest.New(t)
 	set := func(want pb.Code, period Period, force bool) string {
 		t.Helper()
-		return log.Expect(want, func() *pb.Result { return Set(&log.Tx, &pb.SetRetention{ExpiredKept: int64(period), Force: force}) }).Detail
+		return log.Expect(want, func() *pb.Result {
+			return Set(&log.Tx, &pb.SetRetention{ExpiredKept: int64(period), Force: force})
+		}).Detail
 	}
 	expire := func(links int, ago Period) {
 		log.Apply(func() {

@@ -173,7 +173,8 @@ func (a Archive) Whole(tx *txn.Txn, owner string, head Head) (t Timeline, rows i
 // only valid during the call.
 func (a Archive) Read(r *store.Reader, owner string, head Head, first, last uint32, visit func(Timeline)) error {
 	from, recent := head.split()
-	if visit(recent); first >= from {
+	visit(recent)
+	if first >= from {
 		return nil
 	}
 	return r.Scan(a.Table, rowKey(owner, first), rowKey(owner, last+rowDays), func(_, row []byte) bool {

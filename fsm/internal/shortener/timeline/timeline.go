@@ -197,7 +197,9 @@ func appendSum(sum, a, b []byte) []byte {
 		case 1:
 			sum, b = append(sum, b[:len(b)-len(otherRest)]...), otherRest
 		default:
-			sum, a, b = appendCell(sum, key, count+otherCount), rest, otherRest
+			sum = appendCell(sum, key, count+otherCount)
+			a = rest
+			b = otherRest
 		}
 	}
 	return append(append(sum, a...), b...)
@@ -224,7 +226,11 @@ func (t Timeline) Valid() bool {
 		var last []byte
 		for key, count := range cells.all {
 			kind := Kind(key[0])
-			if count <= 0 || bytes.Compare(key, last) <= 0 || kind > System || kind < Country && len(key) > 1 || len(key) > 1+maxName {
+			if count <= 0 ||
+				bytes.Compare(key, last) <= 0 ||
+				kind > System ||
+				kind < Country && len(key) > 1 ||
+				len(key) > 1+maxName {
 				return false
 			}
 			last = key

@@ -97,7 +97,9 @@ func (x *Index) Find(domain string, want *pb.Link) *pb.Result {
 	start := schema.LinkID(domain, "")
 	row := bytes.TrimSuffix(fingerprintKey(want, start), []byte(start))
 	candidates := func(prefix []byte) []string { // the fingerprints of two domains can collide
-		return slices.DeleteFunc(x.keysOf(prefix, len(row)), func(id string) bool { return schema.DomainOf(id) != schema.DomainOf(start) })
+		return slices.DeleteFunc(x.keysOf(prefix, len(row)), func(id string) bool {
+			return schema.DomainOf(id) != schema.DomainOf(start)
+		})
 	}
 	found := x.FindAmong(want, candidates(row)...)
 	if found == nil && x.tagsExist(want.Tags) {

@@ -83,7 +83,8 @@ func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline
 		return
 	}
 	var all timeline.Sum
-	if all.Add(days); b.first < b.next {
+	all.Add(days)
+	if b.first < b.next {
 		l.tx.Batch.Scan(store.VisitSums, changeKey(sum, b.first), changeKey(sum, b.next), func(key, change []byte) bool {
 			days, err := addRow(tally, change)
 			l.tx.Fail(err)

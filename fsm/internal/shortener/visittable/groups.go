@@ -23,12 +23,21 @@ func ValidGroups(groups []*pb.VisitGroup) bool {
 
 // emptyLike returns a group with the visitor and the quarter of g, and no visits.
 func emptyLike(g *pb.VisitGroup) *pb.VisitGroup {
-	return &pb.VisitGroup{Quarter: g.Quarter, Bot: g.Bot, Country: g.Country, Referrer: g.Referrer, Browser: g.Browser, System: g.System}
+	return &pb.VisitGroup{
+		Quarter:  g.Quarter,
+		Bot:      g.Bot,
+		Country:  g.Country,
+		Referrer: g.Referrer,
+		Browser:  g.Browser,
+		System:   g.System,
+	}
 }
 
 // copyElement appends element i of a group to another group.
 func copyElement(to, from *pb.VisitGroup, i int) {
-	to.Keys, to.Counts, to.Latest = append(to.Keys, from.Keys[i]), append(to.Counts, from.Counts[i]), append(to.Latest, from.Latest[i])
+	to.Keys = append(to.Keys, from.Keys[i])
+	to.Counts = append(to.Counts, from.Counts[i])
+	to.Latest = append(to.Latest, from.Latest[i])
 }
 
 // tallyGroup adds count visits of a group's kind to a tally.

@@ -81,7 +81,9 @@ func NewJournal(tx *txn.Txn) *Journal { return &Journal{tx: tx, maxBytes: MaxJou
 
 // Load finds the oldest row of each shard.
 func (j *Journal) Load(db *store.DB) error {
-	j.head, j.oldest, j.sources = &pb.VisitJournal{}, [shards]rowStamp{}, &pb.VisitSources{}
+	j.head = &pb.VisitJournal{}
+	j.oldest = [shards]rowStamp{}
+	j.sources = &pb.VisitSources{}
 	err := cmp.Or(schema.GetRow(db, store.VisitJournal, headKey, j.head), schema.GetRow(db, store.Meta, SourcesKey, j.sources))
 	for shard := 0; shard < shards && err == nil && j.head.First < j.head.Next; shard++ {
 		var failed error
@@ -143,14 +145,18 @@ func splitByShard(groups []*pb.VisitGroup) *[shards][]*pb.JournalRow {
 			shard := shardOf(key)
 			o := &open[shard]
 			if o.room == 0 {
-				rows[shard], o.room, o.from = append(rows[shard], &pb.JournalRow{}), rowElements, nil
+				rows[shard] = append(rows[shard], &pb.JournalRow{})
+				o.room = rowElements
+				o.from = nil
 			}
 			if o.from != g {
 				row := rows[shard][len(rows[shard])-1]
 				o.from, o.to = g, emptyLike(g)
 				row.Groups = append(row.Groups, o.to)
 				expected := min(o.room, len(g.Keys)/shards*3/2+1)
-				o.to.Keys, o.to.Counts, o.to.Latest = make([]string, 0, expected), make([]uint64, 0, expected), make([]uint32, 0, expected)
+				o.to.Keys = make([]string, 0, expected)
+				o.to.Counts = make([]uint64, 0, expected)
+				o.to.Latest = make([]uint32, 0, expected)
 			}
 			copyElement(o.to, g, i)
 			o.room--
@@ -183,7 +189,8 @@ func (j *Journal) Take(links int) (visits []*pb.LinkVisits, restored bool) {
 		j.oldest[shard] = rowStamp{}
 		j.tx.Batch.Scan(store.VisitJournal, shardKey(shard, oldest.number), shardKey(shard, j.head.Next), func(key, value []byte) bool {
 			row, err := decodeRow(value)
-			if j.tx.Fail(err); enough() || numberOf(key) >= end {
+			j.tx.Fail(err)
+			if enough() || numberOf(key) >= end {
 				j.oldest[shard] = rowStamp{true, numberOf(key), row.Time}
 				return false
 			}
@@ -215,7 +222,8 @@ func (j *Journal) Drop(link string) (visits uint64) {
 	}
 	j.tx.Batch.Scan(store.VisitJournal, shardKey(shard, j.oldest[shard].number), shardKey(shard, j.head.Next), func(key, value []byte) bool {
 		row, own, err := splitRow(value, link)
-		if j.tx.Fail(err); len(own) > 0 {
+		j.tx.Fail(err)
+		if len(own) > 0 {
 			dropped.add(own)
 			j.head.Bytes -= uint64(len(key) + len(value))
 			j.put(key, row)
@@ -245,11 +253,13 @@ func (j *Journal) finish(changes byDomain, sign uint64) {
 		sum := &pb.Visits{}
 		row, _ := j.tx.Batch.Get(store.VisitJournal, domainKey(domain))
 		quarters, err := addRow(sum, row)
-		if j.tx.Fail(err); j.tx.Uses(cmdset.VisitRanges) {
+		j.tx.Fail(err)
+		if j.tx.Uses(cmdset.VisitRanges) {
 			// Visits that were appended before the upgrade have no quarters to subtract.
 			quarters, _ = timeline.Timeline(quarters).Plus(changes[domain].timeline(sign)).Limited(timeline.Room{})
 		}
-		if addTally(sum, &changes[domain].tally, sign); sum.Visits == 0 {
+		addTally(sum, &changes[domain].tally, sign)
+		if sum.Visits == 0 {
 			j.tx.Batch.Delete(store.VisitJournal, domainKey(domain))
 		} else {
 			j.tx.Batch.Put(store.VisitJournal, domainKey(domain), append(appendTally(nil, sum), quarters...))

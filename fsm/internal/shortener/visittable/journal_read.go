@@ -32,7 +32,8 @@ func readLink(r *store.Reader, link string) (*pb.Visits, timeline.Timeline, erro
 	visits, past := &pb.Visits{}, &pb.Visits{}
 	head, err := JournalHead(r)
 	err = cmp.Or(err, schema.GetRow(r, store.LinkVisits, []byte(link), visits), schema.GetRow(r, store.VisitArchive, pastKey(link), past))
-	if addPast(visits, past); err != nil || head.Visits == 0 {
+	addPast(visits, past)
+	if err != nil || head.Visits == 0 {
 		return visits, nil, err
 	}
 	unfolded := byLink{link: {}}

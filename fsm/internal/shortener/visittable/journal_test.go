@@ -19,7 +19,12 @@ func newJournal(t *testing.T) (*txntest.Log, *Journal) {
 
 // onceEach returns a batch with one visit for each of some links.
 func onceEach(links int, referrer string) []*pb.VisitGroup {
-	g := &pb.VisitGroup{Quarter: 96_000, Referrer: referrer, Counts: slices.Repeat([]uint64{1}, links), Latest: make([]uint32, links)}
+	g := &pb.VisitGroup{
+		Quarter:  96_000,
+		Referrer: referrer,
+		Counts:   slices.Repeat([]uint64{1}, links),
+		Latest:   make([]uint32, links),
+	}
 	for i := range links {
 		g.Keys = append(g.Keys, fmt.Sprint("link-", i))
 	}
@@ -86,11 +91,13 @@ func TestAFullJournalHasRoomAfterAFold(t *testing.T) {
 	l, j := newJournal(t)
 	j.maxBytes = 20_000
 	for batches := 0; !j.IsFull(); batches++ {
-		if l.Apply(func() { j.Append(onceEach(500, "")) }); batches > 3 {
+		l.Apply(func() { j.Append(onceEach(500, "")) })
+		if batches > 3 {
 			t.Fatalf("%v is not full", j.head)
 		}
 	}
-	if l.Apply(func() { j.Take(400) }); j.IsFull() {
+	l.Apply(func() { j.Take(400) })
+	if j.IsFull() {
 		t.Errorf("%v is still full", j.head)
 	}
 }

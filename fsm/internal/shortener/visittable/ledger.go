@@ -24,7 +24,11 @@ import (
 // The archives of timelines. A sum has room for more names than a link, because it has those of many.
 var (
 	ofLinks = timeline.Archive{Table: store.VisitArchive, Room: roomForNames, OlderRoom: timeline.Room{Names: 32}}
-	ofSums  = timeline.Archive{Table: store.VisitSums, Room: timeline.Room{Names: 256, Leading: 128}, OlderRoom: timeline.Room{Names: 128}}
+	ofSums  = timeline.Archive{
+		Table:     store.VisitSums,
+		Room:      timeline.Room{Names: 256, Leading: 128},
+		OlderRoom: timeline.Room{Names: 128},
+	}
 )
 
 // Ledger writes the tables link_visits, visit_archive and visit_sums. It belongs to the applying goroutine.

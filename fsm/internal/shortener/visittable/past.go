@@ -28,13 +28,18 @@ func (r *visitRow) needsClosing(first uint32) bool {
 		return true
 	}
 	v := &r.counts
-	return len(v.Days) > openDays && (v.Days[0] < first || len(v.Days)+len(v.Hours)+len(v.Countries)+len(r.names[0]) > maxOpen)
+	return len(v.Days) > openDays &&
+		(v.Days[0] < first || len(v.Days)+len(v.Hours)+len(v.Countries)+len(r.names[0]) > maxOpen)
 }
 
 // closeDays moves the countries and names of a row to the past, and the days and hours before its open days.
 func (l *Ledger) closeDays(link string, row *visitRow) {
 	v, past := &row.counts, l.readPast(link)
-	closed := &pb.Visits{Referrers: row.names[0].counts(), Browsers: row.names[1].counts(), Systems: row.names[2].counts()}
+	closed := &pb.Visits{
+		Referrers: row.names[0].counts(),
+		Browsers:  row.names[1].counts(),
+		Systems:   row.names[2].counts(),
+	}
 	if len(v.Days) > openDays {
 		open := v.Days[len(v.Days)-openDays]
 		daysOf(v).moveTo(daysOf(closed), open)

@@ -69,8 +69,14 @@ func newReporter(span Range) *reporter {
 	r.first, r.last = uint32(max(0, span.Edges[0])/dayLength), uint32(max(0, span.Edges[len(span.Edges)-1]-1)/dayLength)
 	r.firstHour = uint32(max(0, span.Now/hourLength-Hours+1))
 	r.report.Periods = make([]Count, len(span.Edges)-1)
-	r.report.Details = Details{Since: int64(r.first) * dayLength, Before: int64(r.last+1) * dayLength,
-		Countries: map[string]uint64{}, Referrers: map[string]uint64{}, Browsers: map[string]uint64{}, Systems: map[string]uint64{}}
+	r.report.Details = Details{
+		Since:     int64(r.first) * dayLength,
+		Before:    int64(r.last+1) * dayLength,
+		Countries: map[string]uint64{},
+		Referrers: map[string]uint64{},
+		Browsers:  map[string]uint64{},
+		Systems:   map[string]uint64{},
+	}
 	return r
 }
 

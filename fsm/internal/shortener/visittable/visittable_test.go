@@ -18,8 +18,13 @@ import (
 func TestARowOfVisitsIsBounded(t *testing.T) {
 	row := &pb.Visits{}
 	for i := range uint32(1000) {
-		add := &pb.Visits{Visits: 1, Days: []uint32{i}, Counts: []uint64{1}, Referrers: map[string]uint64{
-			fmt.Sprintf("%d.example", i): 1, fmt.Sprint(i, strings.Repeat("x", 200)): 1}}
+		add := &pb.Visits{
+			Visits: 1,
+			Days:   []uint32{i},
+			Counts: []uint64{1},
+			Referrers: map[string]uint64{
+				fmt.Sprintf("%d.example", i): 1, fmt.Sprint(i, strings.Repeat("x", 200)): 1},
+		}
 		Merge(row, add)
 	}
 	equal(t, len(row.Days), Days)
@@ -88,7 +93,14 @@ func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
 	var row []byte
 	want := &pb.Visits{}
 	for step := range 100 {
-		add := &pb.Visits{Visits: 2, Bots: 1, Days: []uint32{700}, Counts: []uint64{2}, Hours: []uint32{700 * 24}, HourCounts: []uint64{2}}
+		add := &pb.Visits{
+			Visits:     2,
+			Bots:       1,
+			Days:       []uint32{700},
+			Counts:     []uint64{2},
+			Hours:      []uint32{700 * 24},
+			HourCounts: []uint64{2},
+		}
 		AddCountry(add, CountryOf("DE"), 1)
 		add.Countries = append(add.Countries, lastCountry+1, 7) // malformed
 		add.CountryCounts = append(add.CountryCounts, 1)
@@ -101,7 +113,8 @@ func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
 		got := &pb.Visits{}
 		equal(t, proto.Unmarshal(row, got), nil)
 		mergeVisits(want, add, addOlderNames)
-		if addHoursAndCountries(want, add, plus); !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {
+		addHoursAndCountries(want, add, plus)
+		if !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {
 			t.Fatalf("step %d: %v, want %v", step, got, want)
 		}
 	}

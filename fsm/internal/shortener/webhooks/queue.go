@@ -82,7 +82,9 @@ func (t *Table) offerEvent(h *webhook, event *pb.WebhookEvent) {
 
 func (t *Table) queueEvent(h *webhook, event *pb.WebhookEvent) {
 	h.Sequence++
-	event.Sequence, event.Index, event.Time = h.Sequence, t.tx.Index, t.tx.State.Clock
+	event.Sequence = h.Sequence
+	event.Index = t.tx.Index
+	event.Time = t.tx.State.Clock
 	encoded := t.tx.Put(store.Webhooks, eventKey(h.Id, h.Tail), event)
 	if h.Head == h.Tail {
 		h.Oldest = event.Time

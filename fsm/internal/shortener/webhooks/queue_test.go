@@ -38,7 +38,13 @@ func TestFullQueue(t *testing.T) {
 	}
 
 	log.Apply(func() {
-		hooks.Put(&pb.PutWebhook{Id: "w", Create: true, Url: new("https://receiver.example/"), Types: new(uint32(math.MaxUint32)), Secret: []byte("s")})
+		hooks.Put(&pb.PutWebhook{
+			Id:     "w",
+			Create: true,
+			Url:    new("https://receiver.example/"),
+			Types:  new(uint32(math.MaxUint32)),
+			Secret: []byte("s"),
+		})
 		create("a", "b", "c")
 	})
 	hooks.all[0].Bytes += MaxBytes
@@ -46,12 +52,23 @@ func TestFullQueue(t *testing.T) {
 	filledAt := log.Now
 	log.Now += time.Minute.Milliseconds()
 	hooks.all[0].Bytes -= MaxBytes / 20
-	log.Apply(func() { deliver(1); create("lost2") })
+	log.Apply(func() {
+		deliver(1)
+		create("lost2")
+	})
 	hooks.all[0].Bytes -= MaxBytes / 2
-	log.Apply(func() { deliver(2); create("d") })
-	if gap := wantBacklog("3 LINK_CREATED c, 4 GAP, 5 LINK_CREATED d")[1]; gap.Dropped != 2 || gap.From != filledAt || gap.To != log.Now {
+	log.Apply(func() {
+		deliver(2)
+		create("d")
+	})
+	if gap := wantBacklog("3 LINK_CREATED c, 4 GAP, 5 LINK_CREATED d")[1]; gap.Dropped != 2 ||
+		gap.From != filledAt ||
+		gap.To != log.Now {
 		t.Fatal(gap)
 	}
-	log.Apply(func() { hooks.Put(&pb.PutWebhook{Id: "w", Discard: true}); deliver(3) })
+	log.Apply(func() {
+		hooks.Put(&pb.PutWebhook{Id: "w", Discard: true})
+		deliver(3)
+	})
 	wantBacklog("6 GAP")
 }

@@ -64,8 +64,12 @@ func (t *Table) dequeue(h *webhook, head uint64) {
 	next := &pb.WebhookEvent{}
 	t.tx.Get(store.Webhooks, eventKey(h.Id, head), next)
 	h.Delivered += head - h.Head
-	h.Head, h.Oldest, h.DeliveredAt = head, min(next.Time, t.tx.State.Clock), t.tx.State.Clock // SetClock does not correct events
-	h.Failures, h.RetryAt, h.dirty = 0, 0, true
+	h.Head = head
+	h.Oldest = min(next.Time, t.tx.State.Clock)
+	h.DeliveredAt = t.tx.State.Clock // SetClock does not correct events
+	h.Failures = 0
+	h.RetryAt = 0
+	h.dirty = true
 	if !h.isFilled(reopenPercent) {
 		t.closeGap(h)
 	}

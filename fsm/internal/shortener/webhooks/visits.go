@@ -40,11 +40,16 @@ func (h *webhook) openPeriod(now int64) uint64 {
 	to := from + h.Interval
 	if n := len(h.Periods); n > 0 {
 		last := h.Periods[n-1]
-		if last.Next == "" && last.From <= from && to <= last.To && (last.To-last.From == h.Interval || n == maxPeriods) {
+		if last.Next == "" &&
+			last.From <= from &&
+			to <= last.To &&
+			(last.To-last.From == h.Interval || n == maxPeriods) {
 			return last.Number
 		}
 		if n == maxPeriods {
-			last.From, last.To, h.dirty = min(last.From, from), max(last.To, to), true
+			last.From = min(last.From, from)
+			last.To = max(last.To, to)
+			h.dirty = true
 			return last.Number
 		}
 	}

@@ -87,7 +87,9 @@ func (t *Table) EndEntry() {
 	for _, h := range t.all {
 		if h.dirty {
 			t.tx.Put(store.Webhooks, rowKey(settingRows, h.Id), h.Webhook)
-			h.dirty, h.copy, t.unpublished = false, nil, true
+			h.dirty = false
+			h.copy = nil
+			t.unpublished = true
 		}
 	}
 }
@@ -137,7 +139,12 @@ func (t *Table) get(id string) (*webhook, *pb.Result) {
 // add returns a new webhook, or a refusal.
 func (t *Table) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 	h, at := t.find(op.Id)
-	if h != nil || op.Id == "" || len(op.Id) > maxID || strings.Contains(op.Id, "\x00") || op.GetUrl() == "" || len(op.Secret) == 0 {
+	if h != nil ||
+		op.Id == "" ||
+		len(op.Id) > maxID ||
+		strings.Contains(op.Id, "\x00") ||
+		op.GetUrl() == "" ||
+		len(op.Secret) == 0 {
 		return nil, refusal.New(pb.Code_INVALID, "a webhook needs a new id, a URL and a secret")
 	}
 	count := 0
@@ -209,7 +216,9 @@ func (h *webhook) change(op *pb.PutWebhook, clock int64) {
 		}
 	}
 	h.Revision++
-	h.Failures, h.RetryAt, h.dirty = 0, 0, true
+	h.Failures = 0
+	h.RetryAt = 0
+	h.dirty = true
 }
 
 // Delete keeps only what Sweep needs to find the webhook's rows.
@@ -218,7 +227,14 @@ func (t *Table) Delete(op *pb.DeleteWebhook) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	h.Webhook, h.dirty = &pb.Webhook{Id: h.Id, Deleted: true, Swept: h.Swept, Head: h.Tail, Tail: h.Tail, Periods: h.Periods}, true
+	h.Webhook, h.dirty = &pb.Webhook{
+		Id:      h.Id,
+		Deleted: true,
+		Swept:   h.Swept,
+		Head:    h.Tail,
+		Tail:    h.Tail,
+		Periods: h.Periods,
+	}, true
 	return &pb.Result{}
 }
 

@@ -68,7 +68,10 @@ func Equal[T comparable](t testing.TB, got, want T) {
 // Count returns the number of rows in a table.
 func (l *Log) Count(t store.Table) (n int) {
 	l.t.Helper()
-	l.Check(l.DB.Scan(t, nil, nil, func(_, _ []byte) bool { n++; return true }))
+	l.Check(l.DB.Scan(t, nil, nil, func(_, _ []byte) bool {
+		n++
+		return true
+	}))
 	return n
 }
 

@@ -39,7 +39,11 @@ func TestBatchAgain(t *testing.T) {
 func TestBatchSendsALongReceiptOnce(t *testing.T) {
 	a, b := strings.Repeat("a", 1000), strings.Repeat("b", 1000)
 	links := []client.NewLink{
-		{Key: "k1", Receipt: a}, {Key: "k2", Receipt: b}, {Key: "k3", Receipt: a}, {Key: "k4", Receipt: a, IdempotencyKey: "own"},
+		{Key: "k1", Receipt: a}, {Key: "k2", Receipt: b}, {Key: "k3", Receipt: a}, {
+			Key:            "k4",
+			Receipt:        a,
+			IdempotencyKey: "own",
+		},
 		{Key: "k5", Receipt: b}, {Key: "k6", Receipt: "short"}, {Key: "k7", Receipt: "short"},
 	}
 	for old, want := range map[bool]string{false: "a b 1 a 2 s s ", true: "a b 1 a 2 s s a b a a b s s "} {

@@ -77,12 +77,17 @@ func TestKeys(t *testing.T) {
 	if n := must(c.Return(ctx, keys.Receipt, keys.Keys))(t); n != 2 {
 		t.Errorf("%d returned", n)
 	}
-	if args := node.Asked()[0].(fakenode.Call).Args; args[1] != fakenode.Receipt || args[3].(*cluster.Idempotency) == nil {
+	if args := node.Asked()[0].(fakenode.Call).Args; args[1] != fakenode.Receipt ||
+		args[3].(*cluster.Idempotency) == nil {
 		t.Errorf("return asked for %v", args)
 	}
 	want := client.KeyState{
-		Key: "aB3xZ9", Keyspace: "default", State: "used", Purpose: "lease", Link: true,
-		Lease: &client.Lease{ID: "5", Node: "n2", Term: 3, Index: 4, Time: fakenode.Now},
+		Key:      "aB3xZ9",
+		Keyspace: "default",
+		State:    "used",
+		Purpose:  "lease",
+		Link:     true,
+		Lease:    &client.Lease{ID: "5", Node: "n2", Term: 3, Index: 4, Time: fakenode.Now},
 	}
 	if got := must(c.Inspect(ctx, "", "aB3xZ9", client.WithLocalRead()))(t); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
@@ -131,17 +136,35 @@ func TestLinks(t *testing.T) {
 	node := &fakenode.Node{}
 	c, ctx := newPair(t, node), t.Context()
 	target := "https://müller.example/?a=<1>&b=%zz#ü"
-	link := must(c.CreateLink(ctx, client.NewLink{URL: target, Alias: "mine", Redirect: 301, Tags: []string{"a"}, Title: "T"}))(t)
+	link := must(c.CreateLink(ctx, client.NewLink{
+		URL:      target,
+		Alias:    "mine",
+		Redirect: 301,
+		Tags:     []string{"a"},
+		Title:    "T",
+	}))(t)
 	want := client.Link{
-		Key: "mine", ShortURL: "https://kgs.example/mine", URL: target, CreatedAt: fakenode.Now, Redirect: 301,
-		Alias: true, Title: "T", Tags: []string{"a"}, Meta: client.Meta{Node: "n1", Index: 11},
+		Key:       "mine",
+		ShortURL:  "https://kgs.example/mine",
+		URL:       target,
+		CreatedAt: fakenode.Now,
+		Redirect:  301,
+		Alias:     true,
+		Title:     "T",
+		Tags:      []string{"a"},
+		Meta:      client.Meta{Node: "n1", Index: 11},
 	}
 	if !reflect.DeepEqual(link, want) {
 		t.Errorf("%+v", link)
 	}
 	_, err := c.CreateLink(ctx, client.NewLink{URL: target, Alias: "mine"})
 	var e *client.Error
-	if !errors.As(err, &e) || e.Status != 409 || e.Code != "alias_taken" || e.Retryable() || e.Node != "n1" || e.Detail == "" {
+	if !errors.As(err, &e) ||
+		e.Status != 409 ||
+		e.Code != "alias_taken" ||
+		e.Retryable() ||
+		e.Node != "n1" ||
+		e.Detail == "" {
 		t.Errorf("error %#v", err)
 	}
 	if got := must(c.GetLink(ctx, "mine"))(t); got.URL != target {
@@ -205,7 +228,8 @@ func TestResolve(t *testing.T) {
 		http.Redirect(w, r, "https://kgs.example"+r.URL.Path, http.StatusMovedPermanently)
 	}))
 	defer proxy.Close()
-	if to, err := newClient(t, proxy.URL).Resolve(ctx, "once"); err == nil || !strings.Contains(err.Error(), "https://kgs.example/once") {
+	if to, err := newClient(t, proxy.URL).Resolve(ctx, "once"); err == nil ||
+		!strings.Contains(err.Error(), "https://kgs.example/once") {
 		t.Errorf("what a proxy says: %q, %v", to, err)
 	}
 }
@@ -262,12 +286,21 @@ func TestTokens(t *testing.T) {
 	node := &fakenode.Node{}
 	c, ctx := newPair(t, node), t.Context()
 	made := must(c.CreateToken(ctx, client.NewToken{Role: "write", Name: "ci", TTL: 90 * time.Minute}))(t)
-	want := client.Token{ID: fakenode.TokenID, Text: made.Text, Role: "write", Name: "ci",
-		CreatedAt: fakenode.Now, ExpiresAt: fakenode.Now.Add(90 * time.Minute)}
+	want := client.Token{
+		ID:        fakenode.TokenID,
+		Text:      made.Text,
+		Role:      "write",
+		Name:      "ci",
+		CreatedAt: fakenode.Now,
+		ExpiresAt: fakenode.Now.Add(90 * time.Minute),
+	}
 	if made != want || made.Text == "" {
 		t.Errorf("%+v, want %+v", made, want)
 	}
-	if tokens := must(c.Tokens(ctx))(t); len(tokens) != 1 || tokens[0].Text != "" || tokens[0].Role != "keys" || !tokens[0].ExpiresAt.IsZero() {
+	if tokens := must(c.Tokens(ctx))(t); len(tokens) != 1 ||
+		tokens[0].Text != "" ||
+		tokens[0].Role != "keys" ||
+		!tokens[0].ExpiresAt.IsZero() {
 		t.Errorf("%+v", tokens)
 	}
 	if err := c.RevokeToken(ctx, made.ID); err != nil {
@@ -279,14 +312,20 @@ func TestTokens(t *testing.T) {
 	}
 	node.Err = fsm.ErrOutcomeUnknown // must not be retried, because the error would differ
 	node.Asked()
-	if _, err := c.CreateToken(ctx, client.NewToken{Role: "read"}); !errors.Is(err, client.ErrOutcomeUnknown) || len(node.Asked()) != 1 {
+	if _, err := c.CreateToken(ctx, client.NewToken{Role: "read"}); !errors.Is(err, client.ErrOutcomeUnknown) ||
+		len(node.Asked()) != 1 {
 		t.Error(err)
 	}
 }
 
 func TestCluster(t *testing.T) {
 	node := &fakenode.Node{
-		Stat:   cluster.Status{ClusterID: "c", Leader: "n2", Term: 4, Nodes: []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleFollower}}},
+		Stat: cluster.Status{
+			ClusterID: "c",
+			Leader:    "n2",
+			Term:      4,
+			Nodes:     []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleFollower}},
+		},
 		Checks: []cluster.Check{{Name: "leader", Detail: "none"}},
 	}
 	c, ctx := newPair(t, node), t.Context()

@@ -41,12 +41,17 @@ func TestFailFast(t *testing.T) {
 				var tries atomic.Int32
 				up := false
 				c, err := client.New(client.Config{
-					Addrs: []string{"http://a", "http://b"}, FailFast: true,
+					Addrs:    []string{"http://a", "http://b"},
+					FailFast: true,
 					HTTPClient: &http.Client{Transport: roundTripper(func(r *http.Request) (*http.Response, error) {
 						tries.Add(1)
 						switch {
 						case up:
-							return &http.Response{StatusCode: 200, Header: http.Header{"X-Kgs-Node": {"n1"}}, Body: io.NopCloser(strings.NewReader("{}"))}, nil
+							return &http.Response{
+								StatusCode: 200,
+								Header:     http.Header{"X-Kgs-Node": {"n1"}},
+								Body:       io.NopCloser(strings.NewReader("{}")),
+							}, nil
 						case r.URL.Host == "a":
 							return nil, refused
 						}
@@ -56,7 +61,8 @@ func TestFailFast(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if _, err := c.GetLink(t.Context(), "abc"); !errors.Is(err, client.ErrUnreachable) || (tries.Load() == 2) != tt.once {
+				if _, err := c.GetLink(t.Context(), "abc"); !errors.Is(err, client.ErrUnreachable) ||
+					(tries.Load() == 2) != tt.once {
 					t.Errorf("%d tries: %v", tries.Load(), err)
 				}
 				up = true

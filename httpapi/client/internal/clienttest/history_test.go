@@ -11,7 +11,8 @@ import (
 
 func TestHistoryAtAnOldNode(t *testing.T) {
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if w.Header().Set("X-Kgs-Node", "n1"); r.URL.Path == "/v1/links" {
+		w.Header().Set("X-Kgs-Node", "n1")
+		if r.URL.Path == "/v1/links" {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusBadRequest)
 		}
@@ -26,7 +27,8 @@ func TestHistoryAtAnOldNode(t *testing.T) {
 	if _, err := c.CreateLink(t.Context(), link); !client.HasCode(err, client.CodeUpgradePending) {
 		t.Errorf("one link: %v", err)
 	}
-	if results, err := c.CreateLinks(t.Context(), []client.NewLink{link}); err != nil || !client.HasCode(results[0].Err, client.CodeUpgradePending) {
+	if results, err := c.CreateLinks(t.Context(), []client.NewLink{link}); err != nil ||
+		!client.HasCode(results[0].Err, client.CodeUpgradePending) {
 		t.Errorf("a batch: %+v, %v", results, err)
 	}
 }

@@ -73,9 +73,14 @@ func TestLoadOperations(t *testing.T) {
 
 func TestLoadMix(t *testing.T) {
 	target := loadTarget(t)
-	run, err := load.Start(t.Context(), load.Config{Clients: 2, Count: 300, Kinds: []string{"create", "keys"}, Connect: target.ConnectMix([]load.Share{
-		{Weight: 3, Make: load.CreateLinks(load.SomeURLs())}, {Weight: 1, Make: load.TakeKeys(1, false)},
-	})})
+	run, err := load.Start(t.Context(), load.Config{
+		Clients: 2,
+		Count:   300,
+		Kinds:   []string{"create", "keys"},
+		Connect: target.ConnectMix([]load.Share{
+			{Weight: 3, Make: load.CreateLinks(load.SomeURLs())}, {Weight: 1, Make: load.TakeKeys(1, false)},
+		}),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +108,10 @@ func TestLoadConnectionsAreKept(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	count := 0
-	connections.Range(func(any, any) bool { count++; return true })
+	connections.Range(func(any, any) bool {
+		count++
+		return true
+	})
 	if count > 5 { // a late client may find nothing left to do
 		t.Errorf("%d connections for 3 clients, two of them closed", count)
 	}
@@ -144,7 +152,8 @@ func TestLoadTimeoutAndCancel(t *testing.T) {
 	}
 	defer other.Close()
 	time.AfterFunc(time.Millisecond, cancel)
-	if _, err := other.Do(ctx, load.Request{Method: http.MethodGet, Path: "/"}); load.Code(err) != "connection" || errors.Is(err, context.DeadlineExceeded) {
+	if _, err := other.Do(ctx, load.Request{Method: http.MethodGet, Path: "/"}); load.Code(err) != "connection" ||
+		errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("error %v", err)
 	}
 }

@@ -16,12 +16,16 @@ import (
 
 // methods calls each method of a Client that sends requests.
 var methods = map[string]func(context.Context, *client.Client) error{
-	"Take":       func(ctx context.Context, c *client.Client) error { return second(c.Take(ctx, "", 1)) },
-	"Return":     func(ctx context.Context, c *client.Client) error { return second(c.Return(ctx, "AQ", []string{"k"})) },
-	"Inspect":    func(ctx context.Context, c *client.Client) error { return second(c.Inspect(ctx, "", "mine")) },
-	"GetLink":    func(ctx context.Context, c *client.Client) error { return second(c.GetLink(ctx, "mine")) },
-	"LinkStats":  func(ctx context.Context, c *client.Client) error { return second(c.LinkStats(ctx, "mine")) },
-	"ListLinks":  func(ctx context.Context, c *client.Client) error { return second(c.ListLinks(ctx, client.LinkQuery{})) },
+	"Take": func(ctx context.Context, c *client.Client) error { return second(c.Take(ctx, "", 1)) },
+	"Return": func(ctx context.Context, c *client.Client) error {
+		return second(c.Return(ctx, "AQ", []string{"k"}))
+	},
+	"Inspect":   func(ctx context.Context, c *client.Client) error { return second(c.Inspect(ctx, "", "mine")) },
+	"GetLink":   func(ctx context.Context, c *client.Client) error { return second(c.GetLink(ctx, "mine")) },
+	"LinkStats": func(ctx context.Context, c *client.Client) error { return second(c.LinkStats(ctx, "mine")) },
+	"ListLinks": func(ctx context.Context, c *client.Client) error {
+		return second(c.ListLinks(ctx, client.LinkQuery{}))
+	},
 	"Resolve":    func(ctx context.Context, c *client.Client) error { return second(c.Resolve(ctx, "mine")) },
 	"DeleteLink": func(ctx context.Context, c *client.Client) error { return c.DeleteLink(ctx, "old") },
 	"Keyspaces":  func(ctx context.Context, c *client.Client) error { return second(c.Keyspaces(ctx)) },
@@ -70,10 +74,14 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"StartRestore": func(ctx context.Context, c *client.Client) error {
 		return second(c.StartRestore(ctx, strings.NewReader("x"), 1, 0))
 	},
-	"RestoreJobs":   func(ctx context.Context, c *client.Client) error { return second(c.RestoreJobs(ctx)) },
-	"RestoreJob":    func(ctx context.Context, c *client.Client) error { return second(c.RestoreJob(ctx, "canceled")) },
-	"WaitRestore":   func(ctx context.Context, c *client.Client) error { return second(c.WaitRestore(ctx, "canceled")) },
-	"CancelRestore": func(ctx context.Context, c *client.Client) error { return c.CancelRestore(ctx, fakenode.RestoreID) },
+	"RestoreJobs": func(ctx context.Context, c *client.Client) error { return second(c.RestoreJobs(ctx)) },
+	"RestoreJob":  func(ctx context.Context, c *client.Client) error { return second(c.RestoreJob(ctx, "canceled")) },
+	"WaitRestore": func(ctx context.Context, c *client.Client) error {
+		return second(c.WaitRestore(ctx, "canceled"))
+	},
+	"CancelRestore": func(ctx context.Context, c *client.Client) error {
+		return c.CancelRestore(ctx, fakenode.RestoreID)
+	},
 	"ClusterStatus": func(ctx context.Context, c *client.Client) error {
 		return second(c.ClusterStatus(ctx))
 	},

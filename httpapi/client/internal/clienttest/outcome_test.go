@@ -39,7 +39,8 @@ func TestNodeDiesAfterStoring(t *testing.T) {
 			t.Error(err)
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
-		if body(200, `{"key":"x"}`)(w, r); r.Method == http.MethodPost {
+		body(200, `{"key":"x"}`)(w, r)
+		if r.Method == http.MethodPost {
 			die()
 		}
 	})
@@ -87,7 +88,8 @@ func TestSlowRemoval(t *testing.T) {
 	onStage(t, func(t *testing.T, on *stage) {
 		leader := on.script(func(w http.ResponseWriter, r *http.Request) {
 			held, _ := time.ParseDuration(r.Header.Get("X-Kgs-Timeout"))
-			if time.Sleep(min(held, takes)); held < takes {
+			time.Sleep(min(held, takes))
+			if held < takes {
 				problem(504, "outcome_unknown")(w, r)
 			} else {
 				w.WriteHeader(http.StatusNoContent)
@@ -110,7 +112,8 @@ func TestErrorSaysThatTheContextEnded(t *testing.T) {
 		ctx, cancel = context.WithTimeout(t.Context(), 250*time.Millisecond)
 		defer cancel()
 		for range 2 { // the second time after its end
-			if _, err := c.GetLink(ctx, "x"); !errors.Is(err, context.DeadlineExceeded) || strings.Contains(err.Error(), "nil") {
+			if _, err := c.GetLink(ctx, "x"); !errors.Is(err, context.DeadlineExceeded) ||
+				strings.Contains(err.Error(), "nil") {
 				t.Error(err)
 			}
 		}

@@ -45,7 +45,9 @@ func takenKeys(node *fakenode.Node) (count, requests, largest, returned int) {
 		switch call := asked.(fakenode.Call); call.Method {
 		case "TakeKeys":
 			n := call.Args[0].(cluster.TakeRequest).Count
-			count, requests, largest = count+n, requests+1, max(largest, n)
+			count = count + n
+			requests = requests + 1
+			largest = max(largest, n)
 		case "ReturnKeys":
 			returned += len(call.Args[2].([]string))
 		}
@@ -155,7 +157,11 @@ func TestPoolDrainsAKeyspace(t *testing.T) {
 func TestPoolClosedWhileItFetches(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	late := make(chan struct{})
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { cancel(); <-late; keyed(w, r) }))
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		cancel()
+		<-late
+		keyed(w, r)
+	}))
 	defer node.Close()
 	defer close(late)
 	c := newClient(t, node.URL)
@@ -172,7 +178,12 @@ func TestPoolClosedWhileItFetches(t *testing.T) {
 type endless struct{ fakenode.Node }
 
 func (*endless) TakeKeys(_ context.Context, r cluster.TakeRequest) (cluster.Keys, error) {
-	return cluster.Keys{Keyspace: "default", Length: 6, Bytes: bytes.Repeat([]byte("aB3xZ9"), r.Count), Receipt: []byte("r")}, nil
+	return cluster.Keys{
+		Keyspace: "default",
+		Length:   6,
+		Bytes:    bytes.Repeat([]byte("aB3xZ9"), r.Count),
+		Receipt:  []byte("r"),
+	}, nil
 }
 
 func BenchmarkPool(b *testing.B) {

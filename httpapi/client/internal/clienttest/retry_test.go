@@ -76,7 +76,10 @@ func TestRoundsUntilALeaderIsThere(t *testing.T) {
 		if err := create(c); err != nil {
 			t.Fatal(err)
 		}
-		if one.requests() != 3 || one.keys()[0] == "" || one.keys()[0] != one.keys()[1] || one.keys()[0] != one.keys()[2] {
+		if one.requests() != 3 ||
+			one.keys()[0] == "" ||
+			one.keys()[0] != one.keys()[1] ||
+			one.keys()[0] != one.keys()[2] {
 			t.Errorf("idempotency keys %q", one.keys())
 		}
 		if err := create(c); err != nil || one.keys()[3] == one.keys()[0] {
@@ -92,7 +95,12 @@ func TestLostAnswers(t *testing.T) {
 		for _, lost := range []http.HandlerFunc{hangUp, problem(504, "outcome_unknown"), body(502, "proxy"), body(503, "proxy")} {
 			one, two := on.script(lost), on.script(lost, keyed)
 			err := take(on.client(one.URL, two.URL))
-			if keys := append(one.keys(), two.keys()...); err != nil || len(keys) != 4 || keys[0] == "" || keys[0] != keys[1] || keys[1] != keys[2] || keys[1] != keys[3] {
+			if keys := append(one.keys(), two.keys()...); err != nil ||
+				len(keys) != 4 ||
+				keys[0] == "" ||
+				keys[0] != keys[1] ||
+				keys[1] != keys[2] ||
+				keys[1] != keys[3] {
 				t.Errorf("take: %v, keys %q", err, keys)
 			}
 			if first, retry := one.header(0).Get("Prefer"), two.header(0).Get("Prefer"); first != "buffered" || retry != "" {
@@ -104,7 +112,9 @@ func TestLostAnswers(t *testing.T) {
 				t.Errorf("transfer: %v after %d and %d requests", err, one.requests(), two.requests())
 			}
 			one, two = on.script(lost), on.script(linked)
-			if err := create(on.client(one.URL, two.URL)); err != nil || two.requests() != 1 || one.keys()[0] != two.keys()[0] {
+			if err := create(on.client(one.URL, two.URL)); err != nil ||
+				two.requests() != 1 ||
+				one.keys()[0] != two.keys()[0] {
 				t.Errorf("create: %v, keys %q and %q", err, one.keys(), two.keys())
 			}
 			one, two = on.script(lost), on.script(keyed)
@@ -125,7 +135,10 @@ func TestDefiniteRefusals(t *testing.T) {
 		for _, status := range []int{400, 404, 409, 422, 501, 507} {
 			one, two := on.script(problem(status, "c")), on.script(linked)
 			err := create(on.client(one.URL, two.URL))
-			if !client.HasCode(err, "c") || errors.Is(err, client.ErrOutcomeUnknown) || one.requests() != 1 || two.requests() != 0 {
+			if !client.HasCode(err, "c") ||
+				errors.Is(err, client.ErrOutcomeUnknown) ||
+				one.requests() != 1 ||
+				two.requests() != 0 {
 				t.Errorf("%d: %v after %d and %d requests", status, err, one.requests(), two.requests())
 			}
 		}
@@ -148,7 +161,9 @@ func TestGivingUp(t *testing.T) {
 			t.Errorf("nobody there: %v", err)
 		}
 		err = create(short(on.script(noLeader).URL, refusing))
-		if !client.HasCode(err, "no_leader") || errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
+		if !client.HasCode(err, "no_leader") ||
+			errors.Is(err, client.ErrUnreachable) ||
+			errors.Is(err, client.ErrOutcomeUnknown) {
 			t.Errorf("no leader: %v", err)
 		}
 		// The first attempt may have taken effect, even if later ones certainly did not.
@@ -171,7 +186,10 @@ func TestGivingUp(t *testing.T) {
 func TestContext(t *testing.T) {
 	onStage(t, func(t *testing.T, on *stage) {
 		ctx, cancel := context.WithCancel(t.Context())
-		held := on.script(func(_ http.ResponseWriter, r *http.Request) { cancel(); <-r.Context().Done() })
+		held := on.script(func(_ http.ResponseWriter, r *http.Request) {
+			cancel()
+			<-r.Context().Done()
+		})
 		_, err := on.client(held.URL, held.URL).ClusterStatus(ctx)
 		if !errors.Is(err, context.Canceled) || held.requests() != 1 {
 			t.Errorf("%v after %d requests", err, held.requests())
@@ -186,7 +204,9 @@ func TestRequestHeaders(t *testing.T) {
 			t.Fatal(err)
 		}
 		header := one.header(0)
-		if header.Get("Authorization") != "Bearer secret" || header.Get("Content-Type") != "application/json" || header.Get("X-Kgs-Timeout") != "5000ms" {
+		if header.Get("Authorization") != "Bearer secret" ||
+			header.Get("Content-Type") != "application/json" ||
+			header.Get("X-Kgs-Timeout") != "5000ms" {
 			t.Errorf("%v", header)
 		}
 	})

@@ -40,7 +40,9 @@ func TestBackupThatEndsEarly(t *testing.T) {
 		if _, err := backup(whole[:300] + "x" + whole[301:]); err == nil {
 			t.Error("a damaged backup is accepted")
 		}
-		if got, err := backup("<html>Sign in</html>"); err == nil || got != "" || !strings.Contains(err.Error(), "not a backup") {
+		if got, err := backup("<html>Sign in</html>"); err == nil ||
+			got != "" ||
+			!strings.Contains(err.Error(), "not a backup") {
 			t.Errorf("a page of a proxy: %q, %v", got, err)
 		}
 		if got, err := backup(whole); err != nil || got != whole {

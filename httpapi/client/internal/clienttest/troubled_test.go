@@ -97,11 +97,13 @@ func TestSlowAnswersKeepConnections(t *testing.T) {
 		for range slow {
 			must(c.GetLink(t.Context(), "slow"))(t)
 		}
-		if all.Wait(); n.dials.Load() > 100 {
+		all.Wait()
+		if n.dials.Load() > 100 {
 			t.Errorf("%d connections", n.dials.Load())
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
-		if time.Sleep(20 * time.Millisecond); r.URL.Path == "/v1/links/slow" {
+		time.Sleep(20 * time.Millisecond)
+		if r.URL.Path == "/v1/links/slow" {
 			select {
 			case <-time.After(600 * time.Millisecond): // until the client has tried again
 			case <-r.Context().Done():
@@ -189,14 +191,18 @@ func (n *network) client(t *testing.T, config client.Config) (c *client.Client, 
 	if config.HTTPClient == nil {
 		config.HTTPClient = &http.Client{}
 	}
-	config.HTTPClient.Transport = &http.Transport{Protocols: &n.protocols, IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: 64,
+	config.HTTPClient.Transport = &http.Transport{
+		Protocols:           &n.protocols,
+		IdleConnTimeout:     time.Minute,
+		MaxIdleConnsPerHost: 64,
 		DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
 			n.dials.Add(1)
 			behind := n.nodes[addr[0]-'0']
 			name := fmt.Sprintf("%s/%d", addr, int(dialled.Add(1)-1)%len(behind))
 			conn, err := n.Node("client").Dial(name, time.Second)
 			return lossy{conn, lost.Load()}, err
-		}}
+		},
+	}
 	c = must(client.New(config))(t)
 	t.Cleanup(c.Close)
 	return c, func() { lost.Swap(new(atomic.Bool)).Store(true) }

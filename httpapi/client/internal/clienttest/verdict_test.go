@@ -35,7 +35,9 @@ func TestFailedOrUnknown(t *testing.T) {
 			}
 			inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 				err := create(c)
-				if err == nil || errors.Is(err, client.ErrOutcomeUnknown) != want || (client.IdempotencyKey(err) != "") != want {
+				if err == nil ||
+					errors.Is(err, client.ErrOutcomeUnknown) != want ||
+					(client.IdempotencyKey(err) != "") != want {
 					t.Errorf("status %d, by a node: %v: %v", status, byNode, err)
 				}
 				if _, err := c.GetLink(t.Context(), "x"); err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
@@ -64,7 +66,10 @@ func TestProxyWithoutANodeIsLeft(t *testing.T) {
 		check.Bubble(t, func(t *testing.T) {
 			var asked atomic.Int32
 			proxy := func(*testing.T) http.Handler {
-				return alive(func(w http.ResponseWriter, r *http.Request) { asked.Add(1); body(status, "no backend")(w, r) })
+				return alive(func(w http.ResponseWriter, r *http.Request) {
+					asked.Add(1)
+					body(status, "no backend")(w, r)
+				})
 			}
 			network := serve(t, false, nodes{{proxy}, {healthy}})
 			for name, method := range methods {
@@ -74,7 +79,8 @@ func TestProxyWithoutANodeIsLeft(t *testing.T) {
 					t.Errorf("%s after status %d: %v", name, status, err)
 				}
 				before := asked.Load()
-				if must(c.GetLink(t.Context(), "mine"))(t); asked.Load() != before && !strings.HasPrefix(name, "Watch") {
+				must(c.GetLink(t.Context(), "mine"))(t)
+				if asked.Load() != before && !strings.HasPrefix(name, "Watch") {
 					t.Errorf("%s stays with status %d", name, status)
 				}
 			}
@@ -85,7 +91,10 @@ func TestProxyWithoutANodeIsLeft(t *testing.T) {
 // Proxies that all refuse a request get it once each. If a node responds, its reason counts.
 func TestRefusalsOfProxies(t *testing.T) {
 	var asked atomic.Int32
-	forbids := func(w http.ResponseWriter, r *http.Request) { asked.Add(1); body(403, "<html>")(w, r) }
+	forbids := func(w http.ResponseWriter, r *http.Request) {
+		asked.Add(1)
+		body(403, "<html>")(w, r)
+	}
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if e, ok := errors.AsType[*client.Error](create(c)); !ok || e.Status != 403 || asked.Load() != 2 {
 			t.Errorf("%v after %d requests", e, asked.Load())
@@ -116,7 +125,10 @@ func lines(results ...any) http.HandlerFunc {
 
 func TestBatchIsRepeatedUntilItIsSettled(t *testing.T) {
 	type answers = []http.HandlerFunc
-	unanswered := func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body); <-r.Context().Done() }
+	unanswered := func(_ http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body)
+		<-r.Context().Done()
+	}
 	for name, tt := range map[string]struct {
 		answers answers
 		want    string
@@ -148,7 +160,10 @@ func TestBatchIsRepeatedUntilItIsSettled(t *testing.T) {
 		"created with whole receipts": {append(slices.Repeat(answers{lines(503, 400)}, 16), lines("a", "b")), "a b"},
 	} {
 		keys, next := make(chan string, 100), inTurn(tt.answers...)
-		node := func(w http.ResponseWriter, r *http.Request) { keys <- r.Header.Get("Idempotency-Key"); next(w, r) }
+		node := func(w http.ResponseWriter, r *http.Request) {
+			keys <- r.Header.Get("Idempotency-Key")
+			next(w, r)
+		}
 		inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 			results, err := c.CreateLinks(t.Context(), slices.Repeat([]client.NewLink{{Key: "k", Receipt: strings.Repeat("r", 300)}}, 2))
 			var words []string
@@ -214,7 +229,9 @@ func TestReturnCountsWhatWentBack(t *testing.T) {
 	} {
 		inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 			n, err := c.Return(t.Context(), "AQ", keys, client.WithIdempotencyKey("K"))
-			if n != tt.want || client.HasCode(err, client.CodeNotReturnable) == tt.unknown || (client.IdempotencyKey(err) == "K") != tt.unknown {
+			if n != tt.want ||
+				client.HasCode(err, client.CodeNotReturnable) == tt.unknown ||
+				(client.IdempotencyKey(err) == "K") != tt.unknown {
 				t.Errorf("%s: %d returned: %v", name, n, err)
 			}
 		}, tt.node)
@@ -254,7 +271,8 @@ func TestWatchAndOtherCalls(t *testing.T) {
 				wantNode(t, c, want)
 				return errEnough
 			}})
-			if wantNode(t, c, want); err != errEnough {
+			wantNode(t, c, want)
+			if err != errEnough {
 				t.Error(err)
 			}
 		}, named("a", first), named("b", events(`6 deleted {"key":"x"}`)))
@@ -315,7 +333,9 @@ func TestUnreadableBulkStepIsUndercounted(t *testing.T) {
 func TestHasCodeOfAnyNode(t *testing.T) {
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		err := create(c)
-		if !client.HasCode(err, client.CodeBusy) || !client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeStopped) {
+		if !client.HasCode(err, client.CodeBusy) ||
+			!client.HasCode(err, client.CodeNoLeader) ||
+			client.HasCode(err, client.CodeStopped) {
 			t.Error(err)
 		}
 	}, problem(503, "busy"), noLeader)

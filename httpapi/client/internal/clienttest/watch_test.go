@@ -83,7 +83,10 @@ func TestWatchEvents(t *testing.T) {
 		if e := got[0]; e.Kind != client.LogIndex || e.Index != 7 || e.Age != 1500*time.Millisecond {
 			t.Error(e)
 		}
-		if e := got[1]; e.ID != "8-0" || e.Kind != client.LinkCreated || e.Key != "abc" || e.Link.URL != "https://a.example/" {
+		if e := got[1]; e.ID != "8-0" ||
+			e.Kind != client.LinkCreated ||
+			e.Key != "abc" ||
+			e.Link.URL != "https://a.example/" {
 			t.Error(e)
 		}
 		if e := got[3]; e.ID != "9" || e.Key != "abc" || e.Link != nil || e.Index != 9 {
@@ -275,9 +278,18 @@ func TestWatchLinks(t *testing.T) {
 	var calls []string
 	c := newClient(t, server.URL)
 	h := client.LinkHandler{
-		Put:        func(l client.Link) error { calls = append(calls, "put "+l.Key); return nil },
-		Delete:     func(key string) error { calls = append(calls, "delete "+key); return errEnough },
-		Checkpoint: func(id string) error { calls = append(calls, id); return nil },
+		Put: func(l client.Link) error {
+			calls = append(calls, "put "+l.Key)
+			return nil
+		},
+		Delete: func(key string) error {
+			calls = append(calls, "delete "+key)
+			return errEnough
+		},
+		Checkpoint: func(id string) error {
+			calls = append(calls, id)
+			return nil
+		},
 	}
 	for want, h := range map[string]client.LinkHandler{"1,put a,2,put a,3,delete a": h, "delete a": {Delete: h.Delete}} {
 		calls = nil

@@ -71,7 +71,8 @@ func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 	if !c.Response().Committed {
 		return err
 	}
-	if w.finish(err); err != nil {
+	w.finish(err)
+	if err != nil {
 		h.Log.Warn("a backup was aborted", "error", err)
 		panic(http.ErrAbortHandler) // a partial backup must not look complete
 	}
@@ -198,8 +199,11 @@ func (b *backupBody) Read(p []byte) (int, error) {
 func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 	h := r.Backup
 	answer := restoredJSON{
-		Index: r.Index, Backup: newBackupJSON(h),
-		Adopted: r.Restored.Adopted, Links: r.Restored.Links, LinksLost: r.Restored.LinksLost,
+		Index:     r.Index,
+		Backup:    newBackupJSON(h),
+		Adopted:   r.Restored.Adopted,
+		Links:     r.Restored.Links,
+		LinksLost: r.Restored.LinksLost,
 		Keyspaces: []client.RestoredKeyspace{},
 	}
 	last := map[string]*pb.RestoredKeyspace{} // the last length of each key space
@@ -208,7 +212,11 @@ func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 	}
 	for _, k := range r.Restored.Keyspaces {
 		answer.Keyspaces = append(answer.Keyspaces, client.RestoredKeyspace{
-			Name: k.Name, Length: int(k.Length), Burned: k.Burned, HighWaterMark: k.HighWaterMark, Left: k.Left,
+			Name:          k.Name,
+			Length:        int(k.Length),
+			Burned:        k.Burned,
+			HighWaterMark: k.HighWaterMark,
+			Left:          k.Left,
 		})
 		if last[k.Name] == k {
 			answer.Warnings = append(answer.Warnings, warnings(r.Restored.Adopted, h, k)...)

@@ -64,7 +64,12 @@ func TestOnlyClientsThatAskGetAJob(t *testing.T) {
 
 // Only the last length of a key space still issues keys.
 func TestWarningsOfARestore(t *testing.T) {
-	spaces := []*pb.RestoredKeyspace{{Name: "grown", Length: 5}, {Name: "grown", Length: 6, HighWaterMark: 9, Left: 1}, {Name: "full"}}
+	spaces := []*pb.RestoredKeyspace{{Name: "grown", Length: 5}, {
+		Name:          "grown",
+		Length:        6,
+		HighWaterMark: 9,
+		Left:          1,
+	}, {Name: "full"}}
 	const again, full = `if cluster old issued keys of length 6 of "grown" from position 9 on after the backup, this cluster can issue them again`,
 		`key space "full" has no keys left`
 	for adopted, want := range map[bool][]string{true: {again, full}, false: {full}} {
@@ -80,7 +85,10 @@ func TestStatesOfJobs(t *testing.T) {
 	if j := newRestoreJobJSON(jobs[0]); j.CopiedBytes != 590 || j.EndedAt != "" || len(j.Nodes) != 2 { // two parts of up to 500 bytes
 		t.Errorf("running: %+v", j)
 	}
-	if j := newRestoreJobJSON(jobs[1]); j.State != "failed" || j.Reason != "canceled" || j.Detail != "by an admin" || j.EndedAt == "" {
+	if j := newRestoreJobJSON(jobs[1]); j.State != "failed" ||
+		j.Reason != "canceled" ||
+		j.Detail != "by an admin" ||
+		j.EndedAt == "" {
 		t.Errorf("canceled: %+v", j)
 	}
 }

@@ -33,15 +33,21 @@ type restoreJobJSON struct {
 func newRestoreJobJSON(job cluster.RestoreJob) restoreJobJSON {
 	r := job.Request
 	answer := restoreJobJSON{
-		ID: job.ID(), State: client.RestoreCopying, StartedAt: strictjson.FormatTime(job.Time), Backup: newBackupJSON(r.Backup),
-		Bytes: r.Size, CopiedBytes: min(job.Staged*uint64(r.PartSize), r.Size),
+		ID:          job.ID(),
+		State:       client.RestoreCopying,
+		StartedAt:   strictjson.FormatTime(job.Time),
+		Backup:      newBackupJSON(r.Backup),
+		Bytes:       r.Size,
+		CopiedBytes: min(job.Staged*uint64(r.PartSize), r.Size),
 	}
 	switch {
 	case job.Preparing():
 		answer.State = client.RestorePreparing
 	case job.Restored != nil:
 		result := newRestoredJSON(cluster.RestoreResult{Backup: r.Backup, Restored: job.Restored, Index: job.EndIndex})
-		answer.State, answer.Result, answer.CopiedBytes = client.RestoreDone, &result, r.Size
+		answer.State = client.RestoreDone
+		answer.Result = &result
+		answer.CopiedBytes = r.Size
 	case !job.Running():
 		answer.State, answer.Reason, answer.Detail = client.RestoreFailed, strings.ToLower(job.Failure.String()), job.Detail
 	}

@@ -74,13 +74,30 @@ func (h *Handler) Status(ctx context.Context, c echo.Context) error {
 }
 
 func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
-	answer := statusJSON{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Commands: status.Commands, Nodes: []client.Node{},
-		Digest: client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)}, NoGeoIP: !geoIP}
+	answer := statusJSON{
+		ClusterID: status.ClusterID,
+		Leader:    status.Leader,
+		Term:      status.Term,
+		Commands:  status.Commands,
+		Nodes:     []client.Node{},
+		Digest:    client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)},
+		NoGeoIP:   !geoIP,
+	}
 	for _, n := range status.Nodes {
 		answer.Nodes = append(answer.Nodes, client.Node{
-			ID: n.ID, Role: string(n.Role), HTTP: n.HTTP, Cluster: n.Cluster, Healthy: n.Healthy, Problem: n.Problem,
-			AppliedIndex: n.Applied, LastContactMS: n.LastContact.Milliseconds(), Version: n.Version, Commands: n.Commands,
-			ClockAheadMS: n.ClockAhead.Milliseconds(), OtherSide: n.OtherSide, SlowWriteMS: n.SlowWrite.Milliseconds(),
+			ID:            n.ID,
+			Role:          string(n.Role),
+			HTTP:          n.HTTP,
+			Cluster:       n.Cluster,
+			Healthy:       n.Healthy,
+			Problem:       n.Problem,
+			AppliedIndex:  n.Applied,
+			LastContactMS: n.LastContact.Milliseconds(),
+			Version:       n.Version,
+			Commands:      n.Commands,
+			ClockAheadMS:  n.ClockAhead.Milliseconds(),
+			OtherSide:     n.OtherSide,
+			SlowWriteMS:   n.SlowWrite.Milliseconds(),
 		})
 	}
 	if c := status.Clock; !c.Cluster.IsZero() {
@@ -129,7 +146,9 @@ func checkJoin(join cluster.JoinRequest) error {
 }
 
 func isNodeID(id string) bool {
-	return id != "" && len(id) <= 64 && strings.Trim(id, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz._-") == ""
+	return id != "" &&
+		len(id) <= 64 &&
+		strings.Trim(id, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz._-") == ""
 }
 
 // changedNode returns the id in the path of an idempotent change. It checks an Idempotency-Key but does not use it.

@@ -70,7 +70,8 @@ func TestStreamsShareOnePoller(t *testing.T) {
 		wantCalls := func(want int) {
 			t.Helper()
 			time.Sleep(watchPeriod)
-			if synctest.Wait(); len(node.Asked()) != want {
+			synctest.Wait()
+			if len(node.Asked()) != want {
 				t.Errorf("want %d calls in a period", want)
 			}
 		}

@@ -76,7 +76,9 @@ func (e *codeError) Error() string {
 func (e *codeError) Is(target error) bool { return target == errStale && e.kind == "invalid_grant" }
 
 func (e *codeError) isAboutClient() bool {
-	return e.kind == "invalid_client" || e.kind == "unauthorized_client" || e.kind == "" && e.status == http.StatusUnauthorized
+	return e.kind == "invalid_client" ||
+		e.kind == "unauthorized_client" ||
+		e.kind == "" && e.status == http.StatusUnauthorized
 }
 
 // public returns what anybody may know. A text about the client could contain a part of its secret.

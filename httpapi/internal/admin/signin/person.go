@@ -34,7 +34,10 @@ const (
 // personOf reads verified claims.
 func (c Config) personOf(said claims) person {
 	p := person{groups: namesIn(said.find(c.GroupsClaim))}
-	if verified := said["email_verified"]; verified == true || verified == "true" || verified == nil && c.TrustEmail || c.AlwaysTrustEmail {
+	if verified := said["email_verified"]; verified == true ||
+		verified == "true" ||
+		verified == nil && c.TrustEmail ||
+		c.AlwaysTrustEmail {
 		p.email = cleanEmail(said.text("email"))
 	}
 	// Anybody can create a private Google account for an address, and keep it after losing the address.
@@ -69,7 +72,8 @@ func (c claims) find(name string) any {
 // withholds reports whether the provider says that it has left out a claim (OpenID Connect Core, 5.6.2). Entra ID does
 // that with more than 200 groups.
 func (c claims) withholds(name string) bool {
-	return c.find("_claim_names."+name) != nil || name == "groups" && (c["hasgroups"] == true || c["hasgroups"] == "true")
+	return c.find("_claim_names."+name) != nil ||
+		name == "groups" && (c["hasgroups"] == true || c["hasgroups"] == "true")
 }
 
 // complete adds the claims that c lacks. An address keeps the email_verified of its own source.
@@ -109,7 +113,9 @@ func namesIn(claim any) (names []string) {
 // ASCII, or become ASCII in lower case.
 func cleanEmail(address string) string {
 	local, domain, _ := strings.Cut(address, "@")
-	if local == "" || !hostName.MatchString(domain) || strings.ContainsFunc(local, func(r rune) bool { return r <= ' ' || r > '~' }) {
+	if local == "" || !hostName.MatchString(domain) || strings.ContainsFunc(local, func(r rune) bool {
+		return r <= ' ' || r > '~'
+	}) {
 		return ""
 	}
 	return strings.ToLower(address)
@@ -117,6 +123,8 @@ func cleanEmail(address string) string {
 
 // cleanName shortens a name, and removes what could disturb a terminal or a log.
 func cleanName(name string) string {
-	runes := slices.DeleteFunc([]rune(name), func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) })
+	runes := slices.DeleteFunc([]rune(name), func(r rune) bool {
+		return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+	})
 	return strings.TrimSpace(string(runes[:min(len(runes), maxName)]))
 }

@@ -93,8 +93,17 @@ func (p *provider) discover(ctx context.Context) (*discovery, error) {
 			scopes = append(scopes, scope)
 		}
 	}
-	d := &discovery{Provider: found, at: time.Now(),
-		oauth: &oauth2.Config{ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: found.Endpoint(), RedirectURL: p.PageURL, Scopes: scopes}}
+	d := &discovery{
+		Provider: found,
+		at:       time.Now(),
+		oauth: &oauth2.Config{
+			ClientID:     p.ClientID,
+			ClientSecret: p.ClientSecret,
+			Endpoint:     found.Endpoint(),
+			RedirectURL:  p.PageURL,
+			Scopes:       scopes,
+		},
+	}
 	if p.ClientSecret == "" {
 		d.style.Store(int32(oauth2.AuthStyleInParams))
 	}

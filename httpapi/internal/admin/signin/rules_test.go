@@ -68,7 +68,10 @@ func TestPeopleCannotChooseTheirOwner(t *testing.T) {
 	const chosen = `"name":"shop\n\u202e","preferred_username":"shop","email":"shop@example.org","sub":`
 	one, other := read(t, Config{}, chosen+`"shop"`), read(t, Config{}, chosen+`"2"`)
 	elsewhere := read(t, Config{Issuer: "https://b.example"}, chosen+`"shop"`)
-	if one.name != "shop" || !strings.HasPrefix(one.owner, "person-") || one.owner == other.owner || one.owner == elsewhere.owner {
+	if one.name != "shop" ||
+		!strings.HasPrefix(one.owner, "person-") ||
+		one.owner == other.owner ||
+		one.owner == elsewhere.owner {
 		t.Errorf("got %+v, %+v and %+v", one, other, elsewhere)
 	}
 }

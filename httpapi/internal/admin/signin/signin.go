@@ -60,7 +60,13 @@ type Handler struct {
 
 // New returns a Handler. c must be valid, or nil if nobody can sign in.
 func New(node Node, own *site.Site, checker *access.Checker, c *Config, log, audit hclog.Logger) *Handler {
-	h := &Handler{node: node, site: own, access: checker, audit: audit, running: limits.NewSlots(maxRunning, "sign-ins")}
+	h := &Handler{
+		node:    node,
+		site:    own,
+		access:  checker,
+		audit:   audit,
+		running: limits.NewSlots(maxRunning, "sign-ins"),
+	}
 	if c == nil {
 		return h
 	}
@@ -168,7 +174,13 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Request().Context(), createTimeout)
 	defer cancel()
-	made, err := h.node.CreateToken(ctx, cluster.TokenRequest{Role: g.role, Domain: g.domain, Name: p.owner, Person: p.name, TTL: h.provider.SessionTTL})
+	made, err := h.node.CreateToken(ctx, cluster.TokenRequest{
+		Role:   g.role,
+		Domain: g.domain,
+		Name:   p.owner,
+		Person: p.name,
+		TTL:    h.provider.SessionTTL,
+	})
 	if err != nil {
 		return err
 	}

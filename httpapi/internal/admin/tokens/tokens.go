@@ -52,8 +52,18 @@ type tokenJSON struct {
 }
 
 func newTokenJSON(id string, row *pb.Token) tokenJSON {
-	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, Person: row.Person, MaxLinks: row.MaxLinks, Domain: row.Domain, Keyspace: row.Keyspace,
-		Checkout: row.Checkout, CreatedAt: strictjson.FormatTime(row.CreatedAt), ExpiresAt: strictjson.OptionalTime(row.ExpiresAt)}
+	return tokenJSON{
+		ID:        id,
+		Role:      access.RoleName(row.Role),
+		Name:      row.Name,
+		Person:    row.Person,
+		MaxLinks:  row.MaxLinks,
+		Domain:    row.Domain,
+		Keyspace:  row.Keyspace,
+		Checkout:  row.Checkout,
+		CreatedAt: strictjson.FormatTime(row.CreatedAt),
+		ExpiresAt: strictjson.OptionalTime(row.ExpiresAt),
+	}
 }
 
 // Create is POST /v1/tokens. Only its response contains the token's secret.
@@ -106,7 +116,8 @@ func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 	if domain != nil && r.Role == pb.Role_ADMIN {
 		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role editor")
 	}
-	if r.Keyspace = strictjson.Value(keyspace); keyspace != nil && (r.Keyspace == "" || len(r.Keyspace) > fsm.MaxKeyspaceName) {
+	if r.Keyspace = strictjson.Value(keyspace); keyspace != nil &&
+		(r.Keyspace == "" || len(r.Keyspace) > fsm.MaxKeyspaceName) {
 		return r, problem.Invalidf("keyspace: want a key space, or leave the field out for a token that can use all").About("keyspace")
 	}
 	if keyspace != nil && r.Role != pb.Role_READ && r.Role != pb.Role_KEYS {

@@ -167,7 +167,8 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	}
 	op := &pb.ChangeCode{Action: action, Keyspace: r.keyspace, Code: *r.code, Reference: r.reference}
 	change, outcome := h.node.ChangeCode(ctx, op, idem)
-	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) || errors.Is(outcome.Err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r) {
+	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) ||
+		errors.Is(outcome.Err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r) {
 		h.charge(who, r.keyspace)
 	}
 	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
@@ -222,7 +223,12 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, client.Undone{Code: done.Code, Reference: r.reference, Undone: done.Time != 0, UsesLeft: done.UsesLeft})
+	return respond.JSON(c, http.StatusOK, client.Undone{
+		Code:      done.Code,
+		Reference: r.reference,
+		Undone:    done.Time != 0,
+		UsesLeft:  done.UsesLeft,
+	})
 }
 
 // Revoke is POST /v1/codes/revoke.
@@ -241,7 +247,11 @@ func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, client.Revoked{Code: done.Code, Take: strconv.FormatUint(done.Take, 10), Revoked: 1})
+	return respond.JSON(c, http.StatusOK, client.Revoked{
+		Code:    done.Code,
+		Take:    strconv.FormatUint(done.Take, 10),
+		Revoked: 1,
+	})
 }
 
 func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest, take string) error {

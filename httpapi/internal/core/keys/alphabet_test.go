@@ -51,7 +51,9 @@ func TestBlocklistShortensLongLists(t *testing.T) {
 		list = append(list, fmt.Sprintf("w%04d", i), fmt.Sprintf("w%04ds", i), fmt.Sprintf("long%04d", i))
 	}
 	words, note := parseBlocklist(s, false, list)
-	if _, err := keyspace.CleanBlocklist(s, words); len(words) != 600 || err != nil || strings.Count(note, "600 words") != 2 {
+	if _, err := keyspace.CleanBlocklist(s, words); len(words) != 600 ||
+		err != nil ||
+		strings.Count(note, "600 words") != 2 {
 		t.Errorf("%d words, %v: %s", len(words), err, note)
 	}
 	if words, _ := parseBlocklist(s, true, list); len(words) != 1200 {

@@ -81,7 +81,8 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 // space exists and matches the literal reading, that reading applies.
 func (h *Handler) resolveKeyspace(ctx context.Context, raw cluster.KeyspaceRequest) (parsed cluster.KeyspaceRequest, note string, err error) {
 	parsed, note, fault := interpret(raw)
-	if old, ok := interpretLiterally(raw); ok && (fault != nil || old.Space != parsed.Space || !slices.Equal(old.Blocklist, parsed.Blocklist)) {
+	if old, ok := interpretLiterally(raw); ok &&
+		(fault != nil || old.Space != parsed.Space || !slices.Equal(old.Blocklist, parsed.Blocklist)) {
 		existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, old.Name)
 		if err == nil && existing.Alphabet == old.Space.Alphabet && existing.Blocked == len(old.Blocklist) {
 			return old, "", nil

@@ -335,7 +335,13 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := keyJSON{Key: state.Key, Keyspace: cmp.Or(state.Keyspace, space, fsm.DefaultKeyspace), State: "ungenerated", Link: state.Link, Excluded: state.Excluded}
+	answer := keyJSON{
+		Key:      state.Key,
+		Keyspace: cmp.Or(state.Keyspace, space, fsm.DefaultKeyspace),
+		State:    "ungenerated",
+		Link:     state.Link,
+		Excluded: state.Excluded,
+	}
 	switch {
 	case state.Row != nil:
 		answer.State, answer.Purpose, answer.Lease = "used", purpose(state.Row), newLeaseJSON(state.Row)

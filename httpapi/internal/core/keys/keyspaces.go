@@ -23,14 +23,32 @@ import (
 
 func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 	j := client.Keyspace{
-		Name: k.Name, Alphabet: k.Alphabet, Length: k.Length, Prefix: k.Prefix, Check: k.Check, AnyCase: k.CaseInsensitive, Blocked: k.Blocked, Size: k.Size,
-		Generated: k.Generated, Unused: k.Unused, Used: k.Used,
-		Returned: k.Returned, Buffered: k.Buffered, Lost: k.Lost, Rate: k.Rate,
-		Grows: k.Grows, GrowthBlocked: k.GrowthBlocked, RequireReceipt: k.RequireReceipt, Restricted: k.Restricted,
-		Standalone: k.Standalone,
+		Name:           k.Name,
+		Alphabet:       k.Alphabet,
+		Length:         k.Length,
+		Prefix:         k.Prefix,
+		Check:          k.Check,
+		AnyCase:        k.CaseInsensitive,
+		Blocked:        k.Blocked,
+		Size:           k.Size,
+		Generated:      k.Generated,
+		Unused:         k.Unused,
+		Used:           k.Used,
+		Returned:       k.Returned,
+		Buffered:       k.Buffered,
+		Lost:           k.Lost,
+		Rate:           k.Rate,
+		Grows:          k.Grows,
+		GrowthBlocked:  k.GrowthBlocked,
+		RequireReceipt: k.RequireReceipt,
+		Restricted:     k.Restricted,
+		Standalone:     k.Standalone,
 	}
 	j.Issued, j.IssuedUncertain, j.Left = k.Issued, k.IssuedUncertain, k.Left
-	j.Burned, j.Excluded, j.BlockedKeys, j.Aliases = k.Burned, k.Excluded, k.BlockedKeys, k.Aliases
+	j.Burned = k.Burned
+	j.Excluded = k.Excluded
+	j.BlockedKeys = k.BlockedKeys
+	j.Aliases = k.Aliases
 	if k.Codes != nil {
 		j.Redeemable, j.Codes, j.RedemptionsLost = true, new(CountsJSON(k.Codes.Counts)), k.Codes.RedemptionsLost
 	}

@@ -49,5 +49,10 @@ func CheckText(field, text string, maxBytes int) error {
 
 // CountsJSON converts the counts of codes for a response.
 func CountsJSON(c *pb.CodeCounts) client.CodeCounts {
-	return client.CodeCounts{Issued: c.GetIssued(), Redeemed: c.GetRedeemed(), Redemptions: c.GetRedemptions(), Revoked: c.GetRevoked()}
+	return client.CodeCounts{
+		Issued:      c.GetIssued(),
+		Redeemed:    c.GetRedeemed(),
+		Redemptions: c.GetRedemptions(),
+		Revoked:     c.GetRevoked(),
+	}
 }

@@ -45,15 +45,28 @@ var clues = func() map[string]clue {
 		{harmony: "openharmony", {"KaiOS", Mobile}: "kaios", {"Windows Phone", Mobile}: "iemobile"},
 		{android: "android", iOS: "iphone ipad ipod ipodtouch iphoneos ipados"},
 		// Phones and their apps have these names too. The devices themselves may name Windows or Linux.
-		{{"BlackBerry", Mobile}: "blackberry", {"Tizen", Other}: "tizen", {"webOS", Other}: "webos web0s", {"tvOS", Other}: "appletv tvos",
-			{"Xbox", Other}: "xbox", {"PlayStation", Other}: "playstation", {"Nintendo", Other}: "nintendo"},
+		{
+			{"BlackBerry", Mobile}: "blackberry",
+			{"Tizen", Other}:       "tizen",
+			{"webOS", Other}:       "webos web0s",
+			{"tvOS", Other}:        "appletv tvos",
+			{"Xbox", Other}:        "xbox",
+			{"PlayStation", Other}: "playstation",
+			{"Nintendo", Other}:    "nintendo",
+		},
 		{windows: "windows", chromeOS: "cros"},
 		// Browsers for iOS that ask for desktop pages call the device a Macintosh.
 		{iOS: "crios edgios fxios opios fbios"},
 		{macOS: "macintosh macos osx"},
 		// Browsers for Android that ask for desktop pages call the system Linux.
 		{android: "adr dalvik omdroid samsungbrowser miuibrowser huaweibrowser heytapbrowser vivobrowser edga silk", iOS: "ios"},
-		{macOS: "mac", linux: "linux ubuntu", {"FreeBSD", Desktop}: "freebsd", {"OpenBSD", Desktop}: "openbsd", {"NetBSD", Desktop}: "netbsd"},
+		{
+			macOS:                "mac",
+			linux:                "linux ubuntu",
+			{"FreeBSD", Desktop}: "freebsd",
+			{"OpenBSD", Desktop}: "openbsd",
+			{"NetBSD", Desktop}:  "netbsd",
+		},
 		// Apple's HTTP library names no system. Apps for iOS far outnumber those for macOS.
 		{iOS: "cfnetwork"},
 		{macOS: "darwin"},

@@ -41,7 +41,9 @@ func (h *Handler) formerHosts(domain string) []*certificateJSON {
 }
 
 func (h *Handler) isFormerHost(name string) bool {
-	return slices.ContainsFunc(h.formerHosts(fsm.DefaultDomain), func(c *certificateJSON) bool { return c.Name == name })
+	return slices.ContainsFunc(h.formerHosts(fsm.DefaultDomain), func(c *certificateJSON) bool {
+		return c.Name == name
+	})
 }
 
 // certificateJSON is a certificate in a response.
@@ -67,8 +69,14 @@ func (h *Handler) certificateOf(domain string) *certificateJSON {
 }
 
 func newCertificateJSON(c client.Certificate) *certificateJSON {
-	return &certificateJSON{Name: c.Name, State: c.State, Cause: c.Cause, Detail: c.Detail,
-		ExpiresAt: strictjson.OptionalTime(max(c.ExpiresAt.UnixMilli(), 0)), RetryAt: strictjson.OptionalTime(max(c.RetryAt.UnixMilli(), 0))}
+	return &certificateJSON{
+		Name:      c.Name,
+		State:     c.State,
+		Cause:     c.Cause,
+		Detail:    c.Detail,
+		ExpiresAt: strictjson.OptionalTime(max(c.ExpiresAt.UnixMilli(), 0)),
+		RetryAt:   strictjson.OptionalTime(max(c.RetryAt.UnixMilli(), 0)),
+	}
 }
 
 var errNoACME = problem.NotSupported.Errorf("this cluster orders no certificates: start its nodes with --acme-email")

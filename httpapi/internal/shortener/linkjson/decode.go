@@ -166,15 +166,27 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 		}
 	}
 	return &pb.CreateLink{
-		Receipt: receipt, Domain: strictjson.Value(f.Domain), MaxLinks: by.MaxLinks,
-		Alias: strictjson.Value(f.Alias), TakenKey: strictjson.Value(f.key), Keyspace: strictjson.Value(f.keyspace),
-		FindIfExists: strictjson.Value(f.FindIfExists), Ttl: strictjson.Value(f.Lifetime),
+		Receipt:      receipt,
+		Domain:       strictjson.Value(f.Domain),
+		MaxLinks:     by.MaxLinks,
+		Alias:        strictjson.Value(f.Alias),
+		TakenKey:     strictjson.Value(f.key),
+		Keyspace:     strictjson.Value(f.keyspace),
+		FindIfExists: strictjson.Value(f.FindIfExists),
+		Ttl:          strictjson.Value(f.Lifetime),
 		Link: &pb.Link{
-			Url: *f.URL, Title: strictjson.Value(f.Title), Tags: strictjson.Value(f.Tags), Redirect: uint32(strictjson.Value(f.redirect)),
-			ExpiresAt: strictjson.Value(f.Expires), NotBefore: strictjson.Value(f.Starts), MaxVisits: strictjson.Value(f.Visits),
+			Url:          *f.URL,
+			Title:        strictjson.Value(f.Title),
+			Tags:         strictjson.Value(f.Tags),
+			Redirect:     uint32(strictjson.Value(f.redirect)),
+			ExpiresAt:    strictjson.Value(f.Expires),
+			NotBefore:    strictjson.Value(f.Starts),
+			MaxVisits:    strictjson.Value(f.Visits),
 			Owner:        by.Owner,
 			Paused:       strictjson.Value(f.paused),
-			ForwardQuery: strictjson.Value(f.ForwardQuery), Rules: f.rules, PasswordHash: strictjson.Value(f.hash),
+			ForwardQuery: strictjson.Value(f.ForwardQuery),
+			Rules:        f.rules,
+			PasswordHash: strictjson.Value(f.hash),
 		},
 	}, nil
 }
@@ -202,11 +214,32 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 
 // Changes returns the checked changes, or nil if there are none.
 func (f *Fields) Changes() *pb.UpdateLink {
-	if f.URL == nil && f.Title == nil && f.owner == nil && f.redirect == nil && f.Tags == nil && f.ForwardQuery == nil && f.paused == nil && f.rawRules == nil && f.hash == nil && f.parsedLimits == (parsedLimits{}) {
+	if f.URL == nil &&
+		f.Title == nil &&
+		f.owner == nil &&
+		f.redirect == nil &&
+		f.Tags == nil &&
+		f.ForwardQuery == nil &&
+		f.paused == nil &&
+		f.rawRules == nil &&
+		f.hash == nil &&
+		f.parsedLimits == (parsedLimits{}) {
 		return nil
 	}
-	update := &pb.UpdateLink{Url: f.URL, Title: f.Title, Owner: f.owner, SetRules: f.rawRules != nil, Rules: f.rules, PasswordHash: f.hash,
-		ExpiresAt: f.Expires, Ttl: f.Lifetime, NotBefore: f.Starts, MaxVisits: f.Visits, ForwardQuery: f.ForwardQuery, Paused: f.paused}
+	update := &pb.UpdateLink{
+		Url:          f.URL,
+		Title:        f.Title,
+		Owner:        f.owner,
+		SetRules:     f.rawRules != nil,
+		Rules:        f.rules,
+		PasswordHash: f.hash,
+		ExpiresAt:    f.Expires,
+		Ttl:          f.Lifetime,
+		NotBefore:    f.Starts,
+		MaxVisits:    f.Visits,
+		ForwardQuery: f.ForwardQuery,
+		Paused:       f.paused,
+	}
 	if f.redirect != nil {
 		update.Redirect = new(uint32(*f.redirect))
 	}

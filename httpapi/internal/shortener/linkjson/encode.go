@@ -49,10 +49,14 @@ type Link struct {
 // New returns the link with this ID as the client of r sees it.
 func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 	j := Link{
-		ShortURL: own.ShortURL(r, key), URL: link.GetUrl(),
+		ShortURL:  own.ShortURL(r, key),
+		URL:       link.GetUrl(),
 		CreatedAt: strictjson.FormatTime(link.GetCreatedAt()),
-		Redirect:  RedirectStatus(link), Alias: isAlias(link),
-		Title: link.GetTitle(), Tags: link.GetTags(), Version: link.GetVersion(),
+		Redirect:  RedirectStatus(link),
+		Alias:     isAlias(link),
+		Title:     link.GetTitle(),
+		Tags:      link.GetTags(),
+		Version:   link.GetVersion(),
 	}
 	j.Domain, j.Key = fsm.SplitID(key)
 	j.UpdatedAt = strictjson.OptionalTime(link.GetUpdatedAt())

@@ -29,8 +29,15 @@ type ruleJSON struct {
 
 func newRulesJSON(list []*pb.Rule) (all []ruleJSON) {
 	for _, r := range list {
-		all = append(all, ruleJSON{URL: r.Url, Device: r.Device, Languages: r.Languages, Countries: r.Countries, Query: r.Query,
-			From: strictjson.OptionalTime(r.From), Before: strictjson.OptionalTime(r.Before)})
+		all = append(all, ruleJSON{
+			URL:       r.Url,
+			Device:    r.Device,
+			Languages: r.Languages,
+			Countries: r.Countries,
+			Query:     r.Query,
+			From:      strictjson.OptionalTime(r.From),
+			Before:    strictjson.OptionalTime(r.Before),
+		})
 	}
 	return all
 }

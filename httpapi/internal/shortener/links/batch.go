@@ -51,7 +51,8 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	defer release()
 	b, err := h.readBatch(c)
 	isRepeat := func(r cluster.CreateRequest) bool { return h.Access.IsRepeat(r.Idempotency) }
-	if missing := access.MissingDomain(c); missing != nil && (err != nil || !slices.ContainsFunc(b.requests, isRepeat)) {
+	if missing := access.MissingDomain(c); missing != nil &&
+		(err != nil || !slices.ContainsFunc(b.requests, isRepeat)) {
 		return missing
 	}
 	if err != nil {
@@ -313,8 +314,16 @@ func fate(created, now *pb.Link) string {
 // isRequested reports whether link is exactly what create would produce, apart from its owner and its history.
 func isRequested(link *pb.Link, create *pb.CreateLink) bool {
 	want := create.Link
-	return link.Url == want.Url && link.Title == want.Title && tagname.Equal(link.Tags, want.Tags) &&
-		linkjson.RedirectStatus(link) == linkjson.RedirectStatus(want) && link.ForwardQuery == want.ForwardQuery && link.Paused == want.Paused &&
-		fsm.SameRules(link, want) && link.PasswordHash == want.PasswordHash &&
-		create.Ttl == 0 && link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore && link.MaxVisits == want.MaxVisits
+	return link.Url == want.Url &&
+		link.Title == want.Title &&
+		tagname.Equal(link.Tags, want.Tags) &&
+		linkjson.RedirectStatus(link) == linkjson.RedirectStatus(want) &&
+		link.ForwardQuery == want.ForwardQuery &&
+		link.Paused == want.Paused &&
+		fsm.SameRules(link, want) &&
+		link.PasswordHash == want.PasswordHash &&
+		create.Ttl == 0 &&
+		link.ExpiresAt == want.ExpiresAt &&
+		link.NotBefore == want.NotBefore &&
+		link.MaxVisits == want.MaxVisits
 }

@@ -97,8 +97,14 @@ func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest,
 	defer release()
 	req.filter.Domain = access.Domain(c)
 	deadline, _ := ctx.Deadline()
-	step := &bulkStep{bulkRequest: req, handler: h, action: action, as: access.Actor(c), by: access.Bearer(c).Owner,
-		end: time.Now().Add(min(bulkTime, time.Until(deadline)/2))}
+	step := &bulkStep{
+		bulkRequest: req,
+		handler:     h,
+		action:      action,
+		as:          access.Actor(c),
+		by:          access.Bearer(c).Owner,
+		end:         time.Now().Add(min(bulkTime, time.Until(deadline)/2)),
+	}
 	// An error would tell the client that nothing happened. So a step that has changed links reports its progress
 	// instead. If the cause persists, the next step reports it.
 	if err = step.run(ctx); err != nil {
@@ -139,13 +145,16 @@ func (b *bulkStep) run(ctx context.Context) error {
 		if b.dryRun {
 			b.Count += len(changes)
 		} else if err := b.change(ctx, changes); err != nil {
-			b.Skipped, b.Failed, b.Failure = before.Skipped, before.Failed, before.Failure // the next step meets them again
+			b.Skipped = before.Skipped
+			b.Failed = before.Failed
+			b.Failure = before.Failure // the next step meets them again
 			return err
 		} else if len(changes) == bulkEntry && next == page.Links[bulkEntry-1].Key {
 			limit = bulkEntry // all candidates are chosen, so more would only be read twice
 		}
 		b.after = next
-		if throttle(ctx, began); next == "" || time.Now().After(b.end) {
+		throttle(ctx, began)
+		if next == "" || time.Now().After(b.end) {
 			break
 		}
 	}
@@ -154,7 +163,12 @@ func (b *bulkStep) run(ctx context.Context) error {
 
 func (b *bulkStep) read(ctx context.Context, filter fsm.LinkFilter, limit int) (fsm.List, error) {
 	filter.Now = b.handler.Node.Now().UnixMilli()
-	return b.handler.Node.List(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: filter, After: b.after, Limit: limit, MayScan: true})
+	return b.handler.Node.List(ctx, cluster.Linearizable, fsm.ListQuery{
+		LinkFilter: filter,
+		After:      b.after,
+		Limit:      limit,
+		MayScan:    true,
+	})
 }
 
 // choose returns the changes for one log entry, or all of the page in a dry run. next is the cursor after them.
@@ -218,7 +232,9 @@ func (b *bulkStep) propose(ctx context.Context, changes []cluster.LinkChange, ma
 // send deletes unconditionally while links have no versions, because bulk deletions must work during an upgrade.
 func (b *bulkStep) send(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
 	outcomes := b.handler.Node.ChangeLinks(ctx, changes)
-	if changes[0].Delete == nil || slices.ContainsFunc(outcomes, func(o cluster.Outcome) bool { return !errors.Is(o.Err, cluster.ErrUpgrade) }) {
+	if changes[0].Delete == nil || slices.ContainsFunc(outcomes, func(o cluster.Outcome) bool {
+		return !errors.Is(o.Err, cluster.ErrUpgrade)
+	}) {
 		return outcomes
 	}
 	for i, c := range changes {

@@ -173,10 +173,22 @@ func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, erro
 	switch {
 	case len(tags) > linkjson.MaxTags:
 		return nil, fmt.Errorf("it would have more than %d tags", linkjson.MaxTags)
-	case slices.Equal(tags, old) && (e.owner == nil || *e.owner == l.Link.Owner) && (e.paused == nil || *e.paused == l.Link.Paused) &&
-		e.lives == nil && (e.expires == nil || *e.expires == l.Link.ExpiresAt):
+	case slices.Equal(tags, old) &&
+		(e.owner == nil || *e.owner == l.Link.Owner) &&
+		(e.paused == nil || *e.paused == l.Link.Paused) &&
+		e.lives == nil &&
+		(e.expires == nil || *e.expires == l.Link.ExpiresAt):
 		return nil, nil
 	}
-	return &cluster.LinkChange{Update: &pb.UpdateLink{Key: l.Key, As: as, IfVersion: &l.Link.Version,
-		SetTags: true, Tags: tags, Owner: e.owner, Paused: e.paused, ExpiresAt: e.expires, Ttl: e.lives}}, nil
+	return &cluster.LinkChange{Update: &pb.UpdateLink{
+		Key:       l.Key,
+		As:        as,
+		IfVersion: &l.Link.Version,
+		SetTags:   true,
+		Tags:      tags,
+		Owner:     e.owner,
+		Paused:    e.paused,
+		ExpiresAt: e.expires,
+		Ttl:       e.lives,
+	}}, nil
 }

@@ -80,7 +80,13 @@ func readChange[T any](h *Handler, c echo.Context, decode func([]byte, *http.Req
 // Creator returns who creates the links of a request.
 func (h *Handler) Creator(c echo.Context) linkjson.Creator {
 	b := access.Bearer(c)
-	return linkjson.Creator{Owner: b.Owner, MaxLinks: b.MaxLinks, IsEditor: access.Has(c, pb.Role_EDITOR), IsAdmin: access.Has(c, pb.Role_ADMIN), Clock: h.Node}
+	return linkjson.Creator{
+		Owner:    b.Owner,
+		MaxLinks: b.MaxLinks,
+		IsEditor: access.Has(c, pb.Role_EDITOR),
+		IsAdmin:  access.Has(c, pb.Role_ADMIN),
+		Clock:    h.Node,
+	}
 }
 
 // Get is GET /v1/links/{key}.
@@ -179,7 +185,11 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 	} else if version, err := strconv.ParseUint(condition, 10, 64); err != nil {
 		return problem.Invalidf("if_version %.40q: want %s", condition, linkjson.WantVersion)
 	} else {
-		outcome = h.Node.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{Key: key, As: access.Actor(c), IfVersion: &version}, Idempotency: idem}})[0]
+		outcome = h.Node.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{
+			Key:       key,
+			As:        access.Actor(c),
+			IfVersion: &version,
+		}, Idempotency: idem}})[0]
 	}
 	return respond.Deleted(c, outcome)
 }

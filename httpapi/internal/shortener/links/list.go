@@ -126,7 +126,10 @@ func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.List
 		var more fsm.List
 		q.After, q.WithTotal = list.Next, false
 		more, err = h.Node.List(ctx, cluster.Local, q)
-		list.Links, list.Visits, list.Bots, list.Next = more.Links, more.Visits, more.Bots, more.Next
+		list.Links = more.Links
+		list.Visits = more.Visits
+		list.Bots = more.Bots
+		list.Next = more.Next
 	}
 	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {
 		list.Total, list.Exact = uint64(len(list.Links)), true

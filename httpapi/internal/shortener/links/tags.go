@@ -38,11 +38,18 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 	if err != nil || len(after) > linkjson.MaxTag*utf8.UTFMax {
 		return request.ErrCursor
 	}
-	counts, next, err := h.Node.TagCounts(ctx, request.Level(c), fsm.TagQuery{Domain: access.Domain(c), After: string(after), Limit: limit, Text: query.Get("q")})
+	counts, next, err := h.Node.TagCounts(ctx, request.Level(c), fsm.TagQuery{
+		Domain: access.Domain(c),
+		After:  string(after),
+		Limit:  limit,
+		Text:   query.Get("q"),
+	})
 	if err != nil {
 		return err
 	}
-	tags := respond.List(counts, func(tag fsm.NamedCount) client.TagCount { return client.TagCount{Tag: tag.Name, Links: int(tag.Count)} })
+	tags := respond.List(counts, func(tag fsm.NamedCount) client.TagCount {
+		return client.TagCount{Tag: tag.Name, Links: int(tag.Count)}
+	})
 	return respond.JSON(c, http.StatusOK, tagPageJSON{tags, request.NewCursor(next)})
 }
 

@@ -50,7 +50,10 @@ var pagePolicy = func() []string {
 // acceptsPage reports whether the client accepts HTML.
 func acceptsPage(header http.Header) bool {
 	accept := strings.Join(header["Accept"], ",")
-	return accept == "" || strings.Contains(accept, "*/*") || strings.Contains(accept, "text/*") || request.PrefersPage(header)
+	return accept == "" ||
+		strings.Contains(accept, "*/*") ||
+		strings.Contains(accept, "text/*") ||
+		request.PrefersPage(header)
 }
 
 type previewPage struct {
@@ -101,7 +104,12 @@ func (h *Handler) showPreview(c echo.Context, id string, link *pb.Link) error {
 }
 
 func newPreviewPage(short, key, to string, link *pb.Link) previewPage {
-	p := previewPage{Key: key, Short: short, Visits: linkjson.VisitsLeft(link), Created: time.UnixMilli(link.CreatedAt).UTC()}
+	p := previewPage{
+		Key:     key,
+		Short:   short,
+		Visits:  linkjson.VisitsLeft(link),
+		Created: time.UnixMilli(link.CreatedAt).UTC(),
+	}
 	if link.MaxVisits == 0 {
 		p.Target, p.Title, p.Varies = legible(to), escapeBidi(link.Title), len(link.Rules) > 0
 		// Shown as a browser reads it, so a look-alike of a well-known name appears as xn--.

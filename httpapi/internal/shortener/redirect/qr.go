@@ -61,7 +61,9 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 	if err != nil {
 		return err
 	}
-	if key, _, err = h.lookUp(ctx, c, key, false); err != nil && !errors.Is(err, fsm.ErrLinkNotYet) && !errors.Is(err, fsm.ErrLinkPaused) {
+	if key, _, err = h.lookUp(ctx, c, key, false); err != nil &&
+		!errors.Is(err, fsm.ErrLinkNotYet) &&
+		!errors.Is(err, fsm.ErrLinkPaused) {
 		return err
 	}
 	short := h.Site.ShortURL(r, key)

@@ -99,7 +99,8 @@ func (h *Handler) checkMethod(ctx context.Context, c echo.Context, key string) e
 	if link.PasswordHash != "" {
 		return askPassword(c.Request(), key)
 	}
-	if status := linkjson.RedirectStatus(link); status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect {
+	if status := linkjson.RedirectStatus(link); status != http.StatusTemporaryRedirect &&
+		status != http.StatusPermanentRedirect {
 		return errOnlyRead(c)
 	}
 	return nil

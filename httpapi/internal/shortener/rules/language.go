@@ -40,8 +40,13 @@ func parseLocale(text string) (l locale) {
 	if base == (language.Base{}) {
 		return l
 	}
-	l = locale{base: base.String(), variants: tag.Variants(),
-		hasScript: script != language.Script{}, hasRegion: region != language.Region{}, hasExtensions: len(tag.Extensions()) > 0}
+	l = locale{
+		base:          base.String(),
+		variants:      tag.Variants(),
+		hasScript:     script != language.Script{},
+		hasRegion:     region != language.Region{},
+		hasExtensions: len(tag.Extensions()) > 0,
+	}
 	l.script, _ = tag.Script()
 	l.region, _ = tag.Region()
 	if l.base == "zh" && !l.hasScript && l.region.String() == "MY" { // the library's data is older than this correction
@@ -67,7 +72,9 @@ func (l locale) includes(v locale) bool {
 	case l.hasRegion && !((v.hasRegion || v.hasScript) && l.region.Contains(v.region)): // zh-Hant implies Taiwan, but pt no country
 		return false
 	}
-	return !slices.ContainsFunc(l.variants, func(variant language.Variant) bool { return !slices.Contains(v.variants, variant) })
+	return !slices.ContainsFunc(l.variants, func(variant language.Variant) bool {
+		return !slices.Contains(v.variants, variant)
+	})
 }
 
 // localeCache has the parsed tags of rules, of which a link can have hundreds. Visitors cannot add to it.
@@ -150,7 +157,9 @@ func languageTag(text string) (string, error) {
 		tag, err := language.Raw.Parse(text)
 		// Three letters after the language are another language, so en-USA would become Usarufa.
 		first, _, _ := strings.Cut(strings.ReplaceAll(text, "_", "-"), "-")
-		if named, meant := parseLocale(first).base, parseLocale(text).base; err == nil && !tag.IsRoot() && (named == "" || includesBase(named, meant)) {
+		if named, meant := parseLocale(first).base, parseLocale(text).base; err == nil &&
+			!tag.IsRoot() &&
+			(named == "" || includesBase(named, meant)) {
 			return tag.String(), nil
 		}
 	}
@@ -189,7 +198,9 @@ func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 func whyNever(text string) string {
 	l := parseLocale(text)
 	switch {
-	case l.base == "" || slices.Contains([]string{"mis", "mul", "zxx"}, l.base) || len(l.base) == 3 && "qaa" <= l.base && l.base <= "qtz":
+	case l.base == "" ||
+		slices.Contains([]string{"mis", "mul", "zxx"}, l.base) ||
+		len(l.base) == 3 && "qaa" <= l.base && l.base <= "qtz":
 		return "it names no language"
 	case l.hasExtensions:
 		return "browsers send no extensions"

@@ -67,7 +67,9 @@ func TestLanguagesThatNeverMatch(t *testing.T) {
 	for _, tag := range []string{"en-x-shop", "x-shop", "usa", "und-DE"} {
 		stored := withLanguage(tag)
 		read := func() ([]*pb.Rule, error) { return stored, nil }
-		if Normalize(stored[0]) != nil || CheckLanguages(withLanguage(tag), read) != nil || CheckLanguages(withLanguage("mul"), read) == nil {
+		if Normalize(stored[0]) != nil ||
+			CheckLanguages(withLanguage(tag), read) != nil ||
+			CheckLanguages(withLanguage("mul"), read) == nil {
 			t.Errorf("%s: a link must keep the tags that it has, and get no others", tag)
 		}
 		if First(stored, accepting(tag), 0, nil) == nil || First(stored, accepting("en"), 0, nil) != nil {
@@ -78,7 +80,8 @@ func TestLanguagesThatNeverMatch(t *testing.T) {
 
 func TestLongAcceptLanguage(t *testing.T) {
 	rules, filler := withLanguage("fr"), strings.Repeat("de;q=0.5,", maxAcceptLanguage/9)
-	if First(rules, accepting("de;q=0.5", "fr"), 0, nil) == nil || First(rules, accepting(filler+"     fr;q=0.1"), 0, nil) != nil {
+	if First(rules, accepting("de;q=0.5", "fr"), 0, nil) == nil ||
+		First(rules, accepting(filler+"     fr;q=0.1"), 0, nil) != nil {
 		t.Error("each line counts, but no item that is cut")
 	}
 	allocations := func(r *http.Request) float64 { return testing.AllocsPerRun(10, func() { First(rules, r, 0, nil) }) }

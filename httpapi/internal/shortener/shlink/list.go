@@ -121,7 +121,9 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if err := h.countVisits(ctx, page); err != nil {
 		return err
 	}
-	data := respond.List(page, func(l countedLink) shortURLJSON { return h.newShortURLJSON(r, l.Key, l.Link, l.visits) })
+	data := respond.List(page, func(l countedLink) shortURLJSON {
+		return h.newShortURLJSON(r, l.Key, l.Link, l.visits)
+	})
 	w.beginResponse(len(data), c)
 	return respond.Member(c, "shortUrls", newList(p, data, total))
 }

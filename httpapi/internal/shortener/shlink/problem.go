@@ -68,7 +68,9 @@ func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
 	theirs := cmp.Or(shlinkProblems[p], Kind(p.Kind))
 	answer := p.Body()
 	ours := answer.Title
-	answer.Type, answer.Title, answer.Status = theirs.URI, theirs.Title, theirs.Status
+	answer.Type = theirs.URI
+	answer.Title = theirs.Title
+	answer.Status = theirs.Status
 	answer.InvalidElements = invalidElements[p.Kind]
 	if p.Kind == problem.InvalidTimes { // the only detail that contains field names of /v1
 		answer.Detail = timeNames.Replace(p.Detail)

@@ -84,7 +84,9 @@ func inOneStep(r *http.Request, query url.Values) *http.Request {
 	body, _ := json.Marshal(fields)
 	r.Header.Set("Content-Type", "application/json")
 	r.Method = http.MethodPost
-	r.URL.Path, r.URL.RawPath, r.URL.RawQuery = paths.ShlinkRoot+"/short-urls", "", ""
+	r.URL.Path = paths.ShlinkRoot + "/short-urls"
+	r.URL.RawPath = ""
+	r.URL.RawQuery = ""
 	r.Body, r.ContentLength = io.NopCloser(strings.NewReader(string(body))), int64(len(body))
 	return r
 }

@@ -44,10 +44,12 @@ func (f *listFilter) filters() bool { return len(f.tags)+len(f.text)+len(f.keep)
 
 // has reports whether a link of a stream passes the filters, and is not in an earlier stream.
 func (f *listFilter) has(s *stream, l countedLink) bool {
-	if domain, _ := fsm.SplitID(l.Key); s.query.Text != "" && slices.Contains(f.named, cmp.Or(domain, fsm.DefaultDomain)) {
+	if domain, _ := fsm.SplitID(l.Key); s.query.Text != "" &&
+		slices.Contains(f.named, cmp.Or(domain, fsm.DefaultDomain)) {
 		return false // its domain has a stream of its own
 	}
-	return !hasAny(l.Link, s.before) && !slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l.Link) })
+	return !hasAny(l.Link, s.before) &&
+		!slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l.Link) })
 }
 
 // matchDomains finds the domains whose names contain the text of a filter, because Shlink searches those too. As there,
@@ -148,7 +150,10 @@ func (s *search) domains() (names []string, err error) {
 func (s *search) byIndex(level cluster.Level, from fsm.LinkQuery) ([]countedLink, string, error) {
 	q := s.indexed
 	q.Domain = from.Domain
-	q.Texts, q.After, q.Limit, q.WithVisits = []string{from.Text}, from.After, from.Limit, s.byVisits && len(s.tags) > 1
+	q.Texts = []string{from.Text}
+	q.After = from.After
+	q.Limit = from.Limit
+	q.WithVisits = s.byVisits && len(s.tags) > 1
 	if from.Tag != "" {
 		q.Tags = []string{from.Tag}
 	}
@@ -168,7 +173,12 @@ func (s *search) streams(domains ...string) (streams []*stream) {
 	}
 	for i, tag := range tags {
 		add := func(domain, text string) {
-			streams = append(streams, &stream{query: fsm.LinkQuery{Domain: domain, Tag: tag, Text: text, Limit: request.MaxPage}, before: tags[:i]})
+			streams = append(streams, &stream{query: fsm.LinkQuery{
+				Domain: domain,
+				Tag:    tag,
+				Text:   text,
+				Limit:  request.MaxPage,
+			}, before: tags[:i]})
 		}
 		for _, domain := range s.named {
 			add(domain, "")
@@ -201,7 +211,9 @@ func (s *search) readInOrder(list lister, domains []string) (found matches, err 
 			return true
 		}
 		if !s.w.counting { // the page is complete
-			s.w.counting, s.w.left, s.w.searches = true, min(s.w.left, countedAhead-request.MaxPage), fewSearches
+			s.w.counting = true
+			s.w.left = min(s.w.left, countedAhead-request.MaxPage)
+			s.w.searches = fewSearches
 		}
 		found.whole = s.filters()
 		return found.whole

@@ -56,5 +56,14 @@ type Handler struct {
 
 // New returns a Handler. A request that keeps more than one page of links in memory takes one of the walks.
 func New(node Node, site *site.Site, access *access.Checker, links *links.Handler, domains *domains.Handler, health *health.Handler, drain *conns.Drain, walks *limits.Slots) *Handler {
-	return &Handler{node: node, site: site, access: access, links: links, domains: domains, health: health, drain: drain, walks: walks}
+	return &Handler{
+		node:    node,
+		site:    site,
+		access:  access,
+		links:   links,
+		domains: domains,
+		health:  health,
+		drain:   drain,
+		walks:   walks,
+	}
 }

@@ -183,7 +183,9 @@ func (h *Handler) dropUnchangedTimes(ctx context.Context, key string, u *pb.Upda
 		return nil
 	}
 	_, link, err := h.node.Link(ctx, cluster.Linearizable, key)
-	if err == nil && *u.ExpiresAt/1000 == link.ExpiresAt/1000 && (u.NotBefore == nil || *u.NotBefore/1000 == link.NotBefore/1000) {
+	if err == nil &&
+		*u.ExpiresAt/1000 == link.ExpiresAt/1000 &&
+		(u.NotBefore == nil || *u.NotBefore/1000 == link.NotBefore/1000) {
 		u.ExpiresAt, u.NotBefore = nil, nil
 	}
 	return err
@@ -244,9 +246,16 @@ func (v visitsSummaryJSON) forLegacyAPI(r *http.Request) *uint64 {
 func (h *Handler) newShortURLJSON(r *http.Request, key string, link *pb.Link, visits *pb.Visits) shortURLJSON {
 	domain, code := fsm.SplitID(key)
 	j := shortURLJSON{
-		ShortCode: code, Domain: orNull(domain), ShortURL: h.site.ShortURL(r, key), LongURL: link.GetUrl(), DateCreated: formatTime(link.GetCreatedAt()),
-		Tags: append([]string{}, link.GetTags()...), Crawlable: true, ForwardQuery: link.GetForwardQuery(), Title: orNull(link.GetTitle()),
-		Meta: shortURLMetaJSON{timeOrNull(link.GetNotBefore()), timeOrNull(link.GetExpiresAt()), orNull(link.GetMaxVisits())},
+		ShortCode:    code,
+		Domain:       orNull(domain),
+		ShortURL:     h.site.ShortURL(r, key),
+		LongURL:      link.GetUrl(),
+		DateCreated:  formatTime(link.GetCreatedAt()),
+		Tags:         append([]string{}, link.GetTags()...),
+		Crawlable:    true,
+		ForwardQuery: link.GetForwardQuery(),
+		Title:        orNull(link.GetTitle()),
+		Meta:         shortURLMetaJSON{timeOrNull(link.GetNotBefore()), timeOrNull(link.GetExpiresAt()), orNull(link.GetMaxVisits())},
 	}
 	slices.Sort(j.Tags) // as Shlink does
 	j.HasRedirectRules = len(link.GetRules()) > 0

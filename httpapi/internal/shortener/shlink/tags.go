@@ -58,7 +58,9 @@ func readTagQuery(c echo.Context) (q tagQuery, err error) {
 		size = maxItems
 	}
 	order, direction, _ := strings.Cut(query.Get("orderBy"), "-")
-	q.text, q.order, q.descending = query.Get("searchTerm"), tagOrders[order], direction == "DESC"
+	q.text = query.Get("searchTerm")
+	q.order = tagOrders[order]
+	q.descending = direction == "DESC"
 	if q.level, err = request.ParseLevel(r); err != nil {
 		return q, err
 	}
@@ -226,7 +228,11 @@ func (h *Handler) walkTags(ctx context.Context, c echo.Context, tags []string) (
 // number of these links.
 func (h *Handler) sumVisits(w *walk, tag string, sum *visitsSummaryJSON) (links int, err error) {
 	var failed error
-	err = w.each(&stream{query: fsm.LinkQuery{Domain: w.domain, Tag: tag, Limit: request.MaxPage}}, func(_ *stream, l countedLink) bool {
+	err = w.each(&stream{query: fsm.LinkQuery{
+		Domain: w.domain,
+		Tag:    tag,
+		Limit:  request.MaxPage,
+	}}, func(_ *stream, l countedLink) bool {
 		visits, err := h.visitsHere(w.ctx, l.Key)
 		links++
 		sum.add(visits)

@@ -70,7 +70,9 @@ func withoutVisits(links []fsm.KeyedLink) []countedLink {
 
 // restart renews the limits for another way to the same answer.
 func (w *walk) restart(searches int) {
-	w.left, w.searches, w.counting = maxWalk+1, searches, false // one more link shows whether there are more
+	w.left = maxWalk + 1
+	w.searches = searches
+	w.counting = false // one more link shows whether there are more
 }
 
 // end releases the slot.

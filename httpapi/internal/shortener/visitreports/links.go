@@ -67,7 +67,8 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 	}
 	finish := conns.ResetUnlessFinished(c.Response(), c.Request())
 	err = h.writeLinks(c, q, links, page)
-	if finish(err); err != nil {
+	finish(err)
+	if err != nil {
 		panic(http.ErrAbortHandler) // a part of the file must not look complete
 	}
 	return nil
@@ -105,14 +106,27 @@ func (h *Handler) readLinksQuery(c echo.Context) (q visitQuery, links fsm.Visite
 
 func (h *Handler) linksJSON(c echo.Context, q visitQuery, page fsm.VisitedLinks) client.VisitedLinks {
 	answer := client.VisitedLinks{
-		Links: make([]client.VisitedLink, len(page.Links)), Since: q.since(), Before: q.before(), Zone: q.now.Location().String(),
-		WithoutBots: q.withoutBots, Unranked: int(page.Unranked), NextCursor: strictjson.Value(request.NewCursor(page.Next)),
+		Links:       make([]client.VisitedLink, len(page.Links)),
+		Since:       q.since(),
+		Before:      q.before(),
+		Zone:        q.now.Location().String(),
+		WithoutBots: q.withoutBots,
+		Unranked:    int(page.Unranked),
+		NextCursor:  strictjson.Value(request.NewCursor(page.Next)),
 	}
 	for i, l := range page.Links {
 		domain, key := fsm.SplitID(l.Key)
 		answer.Links[i] = client.VisitedLink{
-			Key: key, Domain: domain, ShortURL: h.Site.ShortURL(c.Request(), l.Key), URL: l.Link.Url, Title: l.Link.Title, Tags: l.Link.Tags,
-			Visits: q.counted(l.InRange), Bots: int(l.InRange.Bots), Approximate: int(l.Approximate), AllTime: q.counted(l.AllTime),
+			Key:         key,
+			Domain:      domain,
+			ShortURL:    h.Site.ShortURL(c.Request(), l.Key),
+			URL:         l.Link.Url,
+			Title:       l.Link.Title,
+			Tags:        l.Link.Tags,
+			Visits:      q.counted(l.InRange),
+			Bots:        int(l.InRange.Bots),
+			Approximate: int(l.Approximate),
+			AllTime:     q.counted(l.AllTime),
 		}
 	}
 	return answer

@@ -122,7 +122,9 @@ func (i *visitInterval) readRange(query url.Values, now time.Time) ([]time.Time,
 		return nil, problem.Invalidf("visits by %s are kept for %d %[1]ss: choose a range between %[3]s and now", i.name, i.kept, kept[0].Format(time.RFC3339))
 	}
 	since, before = since.Truncate(fsm.VisitQuarter), before.Add(fsm.VisitQuarter-1).Truncate(fsm.VisitQuarter)
-	edges := slices.DeleteFunc(slices.Clone(kept), func(edge time.Time) bool { return edge.Before(since) || edge.After(before) })
+	edges := slices.DeleteFunc(slices.Clone(kept), func(edge time.Time) bool {
+		return edge.Before(since) || edge.After(before)
+	})
 	edges = slices.DeleteFunc(slices.Concat([]time.Time{since}, edges, []time.Time{before}), func(edge time.Time) bool {
 		return edge.Before(kept[0]) || edge.After(kept[i.kept])
 	})

@@ -51,7 +51,9 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 		return err
 	}
 	if of.Unknown { // nodes only count their countries
-		counts.Details.Referrers, counts.Details.Browsers, counts.Details.Systems = nil, nil, nil
+		counts.Details.Referrers = nil
+		counts.Details.Browsers = nil
+		counts.Details.Systems = nil
 	}
 	switch report := q.reportJSON(counts); q.table {
 	case "periods":
@@ -74,12 +76,23 @@ func sendCSV(c echo.Context, name string, file []byte) error {
 func (q visitQuery) reportJSON(counts fsm.VisitReport) client.VisitReport {
 	all, d := counts.AllTime, counts.Details
 	r := client.VisitReport{
-		Interval: q.interval.name, AllTime: client.VisitTotals{Visits: int(all.Visits), Bots: int(all.Bots), Countries: countriesJSON(all)},
-		Since: q.since(), Before: q.before(), Zone: q.now.Location().String(), WithoutBots: q.withoutBots, Approximate: int(counts.Approximate),
+		Interval:    q.interval.name,
+		AllTime:     client.VisitTotals{Visits: int(all.Visits), Bots: int(all.Bots), Countries: countriesJSON(all)},
+		Since:       q.since(),
+		Before:      q.before(),
+		Zone:        q.now.Location().String(),
+		WithoutBots: q.withoutBots,
+		Approximate: int(counts.Approximate),
 		Details: client.VisitDetails{
-			Since: time.Unix(d.Since, 0).UTC(), Before: time.Unix(d.Before, 0).UTC(), Visits: int(d.People), Undescribed: int(d.Undescribed), Inexact: inexactKinds(d),
-			Countries: []client.NamedVisits{}, Referrers: detailsJSON(d.Referrers, client.DirectVisits, d.People),
-			Browsers: detailsJSON(d.Browsers, client.UnknownCountry, d.People), Systems: detailsJSON(d.Systems, client.UnknownCountry, d.People),
+			Since:       time.Unix(d.Since, 0).UTC(),
+			Before:      time.Unix(d.Before, 0).UTC(),
+			Visits:      int(d.People),
+			Undescribed: int(d.Undescribed),
+			Inexact:     inexactKinds(d),
+			Countries:   []client.NamedVisits{},
+			Referrers:   detailsJSON(d.Referrers, client.DirectVisits, d.People),
+			Browsers:    detailsJSON(d.Browsers, client.UnknownCountry, d.People),
+			Systems:     detailsJSON(d.Systems, client.UnknownCountry, d.People),
 		},
 	}
 	if d.Countries[""] < d.People {

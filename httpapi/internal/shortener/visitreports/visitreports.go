@@ -63,8 +63,12 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	stats := statsJSON{
-		Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]client.DayVisits, len(v.GetDays())),
-		Referrers: namesJSON(v.GetReferrers()), Browsers: namesJSON(v.GetBrowsers()), Systems: namesJSON(v.GetSystems()),
+		Visits:    v.GetVisits(),
+		Bots:      v.GetBots(),
+		Days:      make([]client.DayVisits, len(v.GetDays())),
+		Referrers: namesJSON(v.GetReferrers()),
+		Browsers:  namesJSON(v.GetBrowsers()),
+		Systems:   namesJSON(v.GetSystems()),
 		Countries: countriesJSON(v),
 	}
 	stats.Domain, stats.Key = fsm.SplitID(key)

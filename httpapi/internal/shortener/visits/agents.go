@@ -69,9 +69,13 @@ func parseAgent(header string, isCrawler func(string) bool) agent {
 	onDevice := parsed.Desktop || parsed.Mobile || parsed.Tablet
 	// Many bots name a browser first. Those that the list lacks usually call themselves "compatible".
 	lower := strings.ToLower(header)
-	crawler := parsed.Bot || !onDevice && strings.Contains(header, "compatible;") || hasAny(lower, previewers) || isCrawler(header)
+	crawler := parsed.Bot ||
+		!onDevice && strings.Contains(header, "compatible;") ||
+		hasAny(lower, previewers) ||
+		isCrawler(header)
 	// Programs on computers name their system too, but only browsers start with Mozilla.
-	found.bot = crawler || !(onDevice || used.Class == device.Mobile || used.System != "" && strings.HasPrefix(header, "Mozilla/"))
+	found.bot = crawler ||
+		!(onDevice || used.Class == device.Mobile || used.System != "" && strings.HasPrefix(header, "Mozilla/"))
 	crawler = crawler || found.bot && hasAny(lower, chatServices)
 	if crawler && strings.Contains(header, headless) {
 		crawler = parseAgent(strings.ReplaceAll(header, headless, "Chrome"), isCrawler).uninvited
@@ -99,12 +103,17 @@ func isTool(header string, isCrawler func(string) bool) bool {
 		name, _, _ := strings.Cut(word, "/")
 		return slices.Contains(tools, name)
 	}
-	if len(words) == 0 || !namesTool(words[0]) || hasAny(header, []string{"bot", "crawl", "spider"}) || hasAny(header, previewers) || hasAny(header, chatServices) {
+	if len(words) == 0 ||
+		!namesTool(words[0]) ||
+		hasAny(header, []string{"bot", "crawl", "spider"}) ||
+		hasAny(header, previewers) ||
+		hasAny(header, chatServices) {
 		return false
 	}
 	// Tools also name their libraries, their language and their home page.
 	others := slices.DeleteFunc(words, func(word string) bool {
-		return namesTool(strings.Trim(word, "()")) || hasAny(word, []string{"libwww", "httpclient", "openssl", "github.com/"})
+		return namesTool(strings.Trim(word, "()")) ||
+			hasAny(word, []string{"libwww", "httpclient", "openssl", "github.com/"})
 	})
 	// Only bots give another address to contact. Some patterns of the list only match at the start.
 	rest := strings.Join(others, " ")
@@ -126,7 +135,9 @@ var tools = strings.Fields("ahc aiohttp apache-httpclient aria2 axios curl dart 
 func IsPrefetch(header http.Header) bool {
 	for _, name := range []string{"Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"} {
 		for _, purpose := range header[name] {
-			if strings.Contains(purpose, "prefetch") || strings.Contains(purpose, "prerender") || strings.Contains(purpose, "preview") {
+			if strings.Contains(purpose, "prefetch") ||
+				strings.Contains(purpose, "prerender") ||
+				strings.Contains(purpose, "preview") {
 				return true
 			}
 		}
@@ -143,5 +154,6 @@ func isClick(header http.Header) bool {
 // IsUninvited reports whether a request comes from a prefetching browser, or from a bot that follows links on
 // its own. Such a request must not use up a visit.
 func (c *Counter) IsUninvited(r *http.Request) bool {
-	return r.Method == http.MethodGet && (IsPrefetch(r.Header) || !isClick(r.Header) && c.agents.of(r.UserAgent(), true).uninvited)
+	return r.Method == http.MethodGet &&
+		(IsPrefetch(r.Header) || !isClick(r.Header) && c.agents.of(r.UserAgent(), true).uninvited)
 }

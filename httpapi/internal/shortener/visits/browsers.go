@@ -27,7 +27,9 @@ func browserOf(header string, parsed useragent.UserAgent) string {
 	platform, _, _ := strings.Cut(header, ")")
 	switch name := parsed.Name; {
 	case name == useragent.Chrome && strings.HasSuffix(platform, "; wv"),
-		strings.Contains(header, " AppleWebKit/") && strings.Contains(platform, "(") && (name == header || strings.Contains(platform, name)) &&
+		strings.Contains(header, " AppleWebKit/") &&
+			strings.Contains(platform, "(") &&
+			(name == header || strings.Contains(platform, name)) &&
 			name != useragent.BlackBerry:
 		return webView
 	default:

@@ -80,8 +80,10 @@ type fixture struct {
 func newFixture(t testing.TB) *fixture {
 	f := &fixture{t: t, log: &fakeLog{last: map[uint64]uint64{}}}
 	f.Counter = NewCounter(f.log, Config{
-		Lost: prometheus.NewCounter(prometheus.CounterOpts{}), Held: prometheus.NewCounter(prometheus.CounterOpts{}),
-		Unwritten: prometheus.NewGauge(prometheus.GaugeOpts{}), Logger: hclog.New(&hclog.LoggerOptions{Output: &f.messages}),
+		Lost:      prometheus.NewCounter(prometheus.CounterOpts{}),
+		Held:      prometheus.NewCounter(prometheus.CounterOpts{}),
+		Unwritten: prometheus.NewGauge(prometheus.GaugeOpts{}),
+		Logger:    hclog.New(&hclog.LoggerOptions{Output: &f.messages}),
 	})
 	return f
 }
@@ -128,11 +130,23 @@ func TestVisitsOfSeveralDays(t *testing.T) {
 	f.Count("abc", bot, "FR", day(20_001, 0))
 	f.Count("abc", browser, "DE", day(20_000, 23*time.Hour))
 	f.Count("abc", browser, "", day(20_001, time.Minute))
-	want := &pb.Visits{Visits: 5, Bots: 2, Last: day(20_001, time.Minute).UnixMilli(), Days: []uint32{20_000, 20_001}, Counts: []uint64{3, 2},
-		Hours: []uint32{480_023, 480_024}, HourCounts: []uint64{3, 2}, Countries: []uint32{uint32(fsm.CountryOf("DE"))}, CountryCounts: []uint64{2},
-		Browsers: map[string]uint64{"Firefox": 3}, Systems: map[string]uint64{"Linux": 3}}
+	want := &pb.Visits{
+		Visits:        5,
+		Bots:          2,
+		Last:          day(20_001, time.Minute).UnixMilli(),
+		Days:          []uint32{20_000, 20_001},
+		Counts:        []uint64{3, 2},
+		Hours:         []uint32{480_023, 480_024},
+		HourCounts:    []uint64{3, 2},
+		Countries:     []uint32{uint32(fsm.CountryOf("DE"))},
+		CountryCounts: []uint64{2},
+		Browsers:      map[string]uint64{"Firefox": 3},
+		Systems:       map[string]uint64{"Linux": 3},
+	}
 	f.Finish(t.Context())
-	if add := fsm.AddUpVisits(f.log.written[0]); len(add.Links) != 1 || !proto.Equal(add.Links[0].Visits, want) || !f.log.written[0].Direct {
+	if add := fsm.AddUpVisits(f.log.written[0]); len(add.Links) != 1 ||
+		!proto.Equal(add.Links[0].Visits, want) ||
+		!f.log.written[0].Direct {
 		t.Errorf("got %v, want %v", add, want)
 	}
 }
@@ -187,7 +201,8 @@ func TestWithoutALeaderMemoryIsBounded(t *testing.T) {
 			f.visit(5)
 		}
 		f.wantAfter(time.Second, 0, 4, 12)
-		if got := f.messages.String(); !strings.Contains(got, "visits are lost") || !strings.Contains(got, "visits=12") {
+		if got := f.messages.String(); !strings.Contains(got, "visits are lost") ||
+			!strings.Contains(got, "visits=12") {
 			t.Errorf("the log has %q", got)
 		}
 		f.log.fail(nil)
@@ -208,7 +223,8 @@ func TestAnOutageKeepsManyKindsOfVisitors(t *testing.T) {
 			f.Count(fmt.Sprint(link), header, "", now)
 		}
 	}
-	if f.Finish(t.Context()); f.log.visits != kinds*links {
+	f.Finish(t.Context())
+	if f.log.visits != kinds*links {
 		t.Errorf("%d of %d visits were counted", f.log.visits, kinds*links)
 	}
 }
@@ -218,7 +234,8 @@ func TestAFullJournalHoldsRedirects(t *testing.T) {
 		wantHeld := func(want time.Duration) {
 			t.Helper()
 			start := time.Now()
-			if f.visit(1); time.Since(start) != want {
+			f.visit(1)
+			if time.Since(start) != want {
 				t.Errorf("held for %s, want %s", time.Since(start), want)
 			}
 		}
@@ -237,7 +254,8 @@ func TestAFullJournalHoldsRedirects(t *testing.T) {
 		f.wantAfter(time.Second, 4, 1, 0)
 		f.log.fail(cluster.ErrNoLeader) // redirects go on without a leader
 		f.wantAfter(time.Second, 4, 1, 0)
-		if wantHeld(0); valueOf(f.cfg.Held) != 2 {
+		wantHeld(0)
+		if valueOf(f.cfg.Held) != 2 {
 			t.Errorf("%d redirects were held", valueOf(f.cfg.Held))
 		}
 	})
@@ -248,7 +266,8 @@ func TestVisitsBeforeTheUpgrade(t *testing.T) {
 		f.log.older = true
 		f.visit(5000)
 		f.CountMiss("", nil, "", time.Now())
-		if f.wantAfter(time.Second, 5001, 0, 0); f.log.largest != directElements {
+		f.wantAfter(time.Second, 5001, 0, 0)
+		if f.log.largest != directElements {
 			t.Errorf("a command has %d links", f.log.largest)
 		}
 		f.log.fail(fsm.ErrOutcomeUnknown)
@@ -338,7 +357,8 @@ func BenchmarkCountVisit(b *testing.B) {
 			b.ReportAllocs()
 			f := newFixture(b)
 			for i := 1; b.Loop(); i++ {
-				if f.Count(keys[i%links], header, "", now); i%perSecond == 0 {
+				f.Count(keys[i%links], header, "", now)
+				if i%perSecond == 0 {
 					f.take()
 					f.outbox = newOutbox()
 				}

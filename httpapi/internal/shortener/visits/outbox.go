@@ -66,7 +66,9 @@ func cut(groups []*pb.VisitGroup, elements int) (first, rest []*pb.VisitGroup) {
 
 func part(g *pb.VisitGroup, from, to int) *pb.VisitGroup {
 	p := visitorOf(g).newGroup()
-	p.Keys, p.Counts, p.Latest = g.Keys[from:to], g.Counts[from:to], g.Latest[from:to]
+	p.Keys = g.Keys[from:to]
+	p.Counts = g.Counts[from:to]
+	p.Latest = g.Latest[from:to]
 	return p
 }
 

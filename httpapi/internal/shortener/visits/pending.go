@@ -18,7 +18,14 @@ type visitor struct {
 }
 
 func (v visitor) newGroup() *pb.VisitGroup {
-	return &pb.VisitGroup{Quarter: v.quarter, Bot: v.bot, Country: uint32(v.country), Referrer: v.referrer, Browser: v.browser, System: v.system}
+	return &pb.VisitGroup{
+		Quarter:  v.quarter,
+		Bot:      v.bot,
+		Country:  uint32(v.country),
+		Referrer: v.referrer,
+		Browser:  v.browser,
+		System:   v.system,
+	}
 }
 
 func visitorOf(g *pb.VisitGroup) visitor {
@@ -67,7 +74,9 @@ func (p *pending) add(key string, who visitor, now time.Time, mayGrow bool) (gro
 			p.groups[who] = g
 		}
 		at, key = int32(len(g.Keys)), strings.Clone(key)
-		g.Keys, g.Counts, g.Latest = append(g.Keys, key), append(g.Counts, 0), append(g.Latest, 0)
+		g.Keys = append(g.Keys, key)
+		g.Counts = append(g.Counts, 0)
+		g.Latest = append(g.Latest, 0)
 		p.elements[element{g, key}] = at
 		grown += int64(elementMemory + len(key))
 		p.memory += grown
@@ -83,7 +92,9 @@ func (p *pending) take() (groups map[visitor]*pb.VisitGroup, memory int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	groups, memory = p.groups, p.memory
-	p.groups, p.memory, p.visits = make(map[visitor]*pb.VisitGroup, len(groups)), 0, 0
+	p.groups = make(map[visitor]*pb.VisitGroup, len(groups))
+	p.memory = 0
+	p.visits = 0
 	p.elements = make(map[element]int32, len(p.elements)) // the next second is probably like this one
 	return groups, memory
 }

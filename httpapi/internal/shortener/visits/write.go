@@ -58,7 +58,8 @@ func (c *Counter) Finish(ctx context.Context) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	err := c.write(ctx)
-	if c.warnOfDropped(err); err == nil {
+	c.warnOfDropped(err)
+	if err == nil {
 		return
 	}
 	c.take()

@@ -67,7 +67,12 @@ func (h *Handler) encodeEvents(hook *pb.Webhook, events []*pb.WebhookEvent) ([]b
 	}
 	body := list[len(list)-1]
 	if hook.BatchSize > 1 {
-		body = webhookEventJSON{Type: "webhook.batch", Timestamp: body.Timestamp, Webhook: hook.Id, Data: map[string]any{"events": list}}
+		body = webhookEventJSON{
+			Type:      "webhook.batch",
+			Timestamp: body.Timestamp,
+			Webhook:   hook.Id,
+			Data:      map[string]any{"events": list},
+		}
 	}
 	var buf bytes.Buffer
 	err := strictjson.Encode(&buf, body)

@@ -40,7 +40,10 @@ func (g guard) check(addr netip.Addr) error {
 		addr, _ = netip.AddrFromSlice(addr.AsSlice()[12:])
 	}
 	has := func(p netip.Prefix) bool { return p.Contains(addr) }
-	public := addr.IsGlobalUnicast() && !addr.IsPrivate() && (addr.Is4() || has(global6)) && !slices.ContainsFunc(special, has)
+	public := addr.IsGlobalUnicast() &&
+		!addr.IsPrivate() &&
+		(addr.Is4() || has(global6)) &&
+		!slices.ContainsFunc(special, has)
 	if public || slices.ContainsFunc(g, has) {
 		return nil
 	}

@@ -59,7 +59,13 @@ type Handler struct {
 // New returns a Handler, and registers the metrics of the webhooks.
 func New(node Node, site *site.Site, access *access.Checker, c Config) (*Handler, error) {
 	h := &Handler{node: node, site: site, access: access, guard: c.Allow, tests: c.Tests}
-	h.sender = &sender{node: node, transport: newTransport(c.Allow), encode: h.encodeEvents, userAgent: c.UserAgent, log: c.Log}
+	h.sender = &sender{
+		node:      node,
+		transport: newTransport(c.Allow),
+		encode:    h.encodeEvents,
+		userAgent: c.UserAgent,
+		log:       c.Log,
+	}
 	if c.Dial != nil {
 		h.sender.transport.DialContext = c.Dial
 	}
@@ -138,7 +144,14 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if op.Url == nil && op.Name == nil && op.Types == nil && op.Domain == nil && op.Interval == nil && op.BatchSize == nil && op.Headers == nil && op.Paused == nil {
+	if op.Url == nil &&
+		op.Name == nil &&
+		op.Types == nil &&
+		op.Domain == nil &&
+		op.Interval == nil &&
+		op.BatchSize == nil &&
+		op.Headers == nil &&
+		op.Paused == nil {
 		return problem.Invalidf("nothing to change: give at least one of url, name, events, domain, visits_interval, batch_size, headers and paused")
 	}
 	if op.Url != nil && op.Headers == nil {

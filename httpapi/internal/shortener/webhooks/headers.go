@@ -40,7 +40,9 @@ func parseHeaders(given map[string]string) (*pb.WebhookHeaders, error) {
 			return nil, problem.Invalidf("headers: want a name such as Authorization, without spaces or a colon")
 		case slices.Contains(ownHeaders, http.CanonicalHeaderKey(name)):
 			return nil, problem.Invalidf("headers: %s is reserved; want a name such as Authorization", name)
-		case slices.ContainsFunc(headers.List, func(h *pb.WebhookHeader) bool { return strings.EqualFold(h.Name, name) }):
+		case slices.ContainsFunc(headers.List, func(h *pb.WebhookHeader) bool {
+			return strings.EqualFold(h.Name, name)
+		}):
 			return nil, problem.Invalidf("headers: %s is given twice", name)
 		case value == "" || strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
 			return nil, problem.Invalidf("headers: want a value for %s, in one line of printable ASCII", name)

@@ -68,12 +68,26 @@ var pauseNames = map[pb.Webhook_Pause]string{pb.Webhook_BY_ADMIN: "admin", pb.We
 func newWebhookJSON(h *pb.Webhook) webhookJSON {
 	at := strictjson.OptionalTime
 	j := webhookJSON{
-		ID: h.Id, URL: h.Url, Name: h.Name, Events: subscribed(h.Types), Domain: h.Domain, BatchSize: h.BatchSize, HeaderNames: headerNames(h),
+		ID:             h.Id,
+		URL:            h.Url,
+		Name:           h.Name,
+		Events:         subscribed(h.Types),
+		Domain:         h.Domain,
+		BatchSize:      h.BatchSize,
+		HeaderNames:    headerNames(h),
 		VisitsInterval: briefDuration(time.Duration(h.Interval) * time.Millisecond),
-		CreatedAt:      strictjson.FormatTime(h.CreatedAt), OldSecretUntil: at(h.OldSecretUntil),
-		State: "active", Backlog: h.Tail - h.Head, BacklogSince: at(h.Oldest), BacklogFull: h.Gap != nil,
-		Delivered: h.Delivered, DeliveredAt: at(h.DeliveredAt), Dropped: h.Dropped,
-		Failures: h.Failures, Error: h.Error, ErrorAt: at(h.ErrorAt),
+		CreatedAt:      strictjson.FormatTime(h.CreatedAt),
+		OldSecretUntil: at(h.OldSecretUntil),
+		State:          "active",
+		Backlog:        h.Tail - h.Head,
+		BacklogSince:   at(h.Oldest),
+		BacklogFull:    h.Gap != nil,
+		Delivered:      h.Delivered,
+		DeliveredAt:    at(h.DeliveredAt),
+		Dropped:        h.Dropped,
+		Failures:       h.Failures,
+		Error:          h.Error,
+		ErrorAt:        at(h.ErrorAt),
 	}
 	if h.Pause != pb.Webhook_RUNNING {
 		j.State, j.PausedBy = "paused", pauseNames[h.Pause]
@@ -138,7 +152,8 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strict
 			return nil, nil, problem.InvalidURL.Errorf("%v", err)
 		}
 	}
-	if name := op.GetName(); utf8.RuneCountInString(name) > maxWebhookName || strings.ContainsFunc(name, unicode.IsControl) {
+	if name := op.GetName(); utf8.RuneCountInString(name) > maxWebhookName ||
+		strings.ContainsFunc(name, unicode.IsControl) {
 		return nil, nil, problem.Invalidf("name: want at most %d characters and no control characters", maxWebhookName)
 	}
 	if op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > fsm.MaxWebhookBatch) {

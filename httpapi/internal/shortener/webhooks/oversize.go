@@ -53,7 +53,16 @@ func (w *worker) replace(ctx context.Context, h *pb.Webhook, e *pb.WebhookEvent,
 		w.report(ctx, h, refusal)
 		return
 	}
-	gap := &pb.WebhookEvent{Type: pb.WebhookEvent_GAP, Sequence: e.Sequence, Index: e.Index, Time: e.Time, Key: e.Key, From: e.Time, To: e.Time, Dropped: 1}
+	gap := &pb.WebhookEvent{
+		Type:     pb.WebhookEvent_GAP,
+		Sequence: e.Sequence,
+		Index:    e.Index,
+		Time:     e.Time,
+		Key:      e.Key,
+		From:     e.Time,
+		To:       e.Time,
+		Dropped:  1,
+	}
 	if e.Type == pb.WebhookEvent_VISITS {
 		gap.From, gap.To = e.From, e.To
 	}
@@ -62,5 +71,9 @@ func (w *worker) replace(ctx context.Context, h *pb.Webhook, e *pb.WebhookEvent,
 		return
 	}
 	w.log.Warn("a webhook dropped an event that is too large for its receiver", "webhook", h.Id, "sequence", e.Sequence, "type", eventTypes[e.Type])
-	w.record(ctx, &pb.RecordDelivery{Id: h.Id, Head: h.Head + 1, Dropped: w.node.Machine().Version() >= cmdset.OversizedEvents})
+	w.record(ctx, &pb.RecordDelivery{
+		Id:      h.Id,
+		Head:    h.Head + 1,
+		Dropped: w.node.Machine().Version() >= cmdset.OversizedEvents,
+	})
 }

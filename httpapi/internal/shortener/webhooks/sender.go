@@ -179,7 +179,14 @@ func (w *worker) report(ctx context.Context, h *pb.Webhook, o outcome) {
 		w.log.Warn("a webhook fails; retrying", "webhook", h.Id, "error", o.failure)
 	}
 	retry := time.Now().Add(backoff(h.Failures, o.retryAfter))
-	w.record(ctx, &pb.RecordDelivery{Id: h.Id, Revision: h.Revision, Failures: h.Failures, Error: o.failure, RetryAt: retry.UnixMilli(), Gone: gone})
+	w.record(ctx, &pb.RecordDelivery{
+		Id:       h.Id,
+		Revision: h.Revision,
+		Failures: h.Failures,
+		Error:    o.failure,
+		RetryAt:  retry.UnixMilli(),
+		Gone:     gone,
+	})
 }
 
 // record retries the command instead of the request, so that a full disk does not flood the receiver with duplicates.

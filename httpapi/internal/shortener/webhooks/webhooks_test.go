@@ -51,7 +51,9 @@ func TestPostIsGuardedAndFollowsNoRedirect(t *testing.T) {
 	for want, g := range map[string]guard{"--webhook-allow": nil, "not followed": {netip.PrefixFrom(own, own.BitLen())}} {
 		s := sender{transport: newTransport(g), encode: noBody}
 		o := s.post(t.Context(), &pb.Webhook{Url: receiver.URL + "/secret"}, "id")
-		if n := int(requests.Swap(0)); !strings.Contains(o.failure, want) || strings.Contains(o.failure, "secret") || n != len(g) {
+		if n := int(requests.Swap(0)); !strings.Contains(o.failure, want) ||
+			strings.Contains(o.failure, "secret") ||
+			n != len(g) {
 			t.Errorf("allowing %v: %+v after %d requests", g, o, n)
 		}
 	}
@@ -79,8 +81,14 @@ func TestSign(t *testing.T) {
 	const current, old = "v1,WVMbVih72z0qC6OMWvQmy8SRARuHzfjatx8Z6mCxkHo=", "v1,d+FXsgtZIhG8fetd0L0zQ/N345g1qoE+uiS75fm7SSo="
 	for until, want := range map[int64]string{1000_000: current, 1000_001: current + " " + old} {
 		header := http.Header{}
-		sign(header, &pb.Webhook{Secret: []byte("new"), OldSecret: []byte("old"), OldSecretUntil: until}, "id", time.Unix(1000, 0), []byte("{}"))
-		if header.Get("Webhook-Signature") != want || header.Get("Webhook-Timestamp") != "1000" || header.Get("Webhook-Id") != "id" {
+		sign(header, &pb.Webhook{
+			Secret:         []byte("new"),
+			OldSecret:      []byte("old"),
+			OldSecretUntil: until,
+		}, "id", time.Unix(1000, 0), []byte("{}"))
+		if header.Get("Webhook-Signature") != want ||
+			header.Get("Webhook-Timestamp") != "1000" ||
+			header.Get("Webhook-Id") != "id" {
 			t.Errorf("%v, want %s", header, want)
 		}
 	}
@@ -131,7 +139,8 @@ func TestBatchesGrowAgain(t *testing.T) {
 	var l batchLimit
 	l.halve(l.of(100))
 	for range growAfter {
-		if l.accept(1); l.of(100) != 50 {
+		l.accept(1)
+		if l.of(100) != 50 {
 			t.Fatalf("%+v", l)
 		}
 		l.accept(50)

@@ -60,8 +60,12 @@ type Checker struct {
 // New returns a Checker.
 func New(node Node, site *site.Site, metrics *metrics.Set, c Config) *Checker {
 	return &Checker{
-		node: node, site: site, metrics: metrics,
-		auth: c.Auth, hasDomains: c.HasDomains, requestLimits: limits.NewRate(c.RateLimit, requestBurst),
+		node:          node,
+		site:          site,
+		metrics:       metrics,
+		auth:          c.Auth,
+		hasDomains:    c.HasDomains,
+		requestLimits: limits.NewRate(c.RateLimit, requestBurst),
 	}
 }
 

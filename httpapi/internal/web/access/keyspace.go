@@ -63,7 +63,11 @@ func (a *Checker) CheckKeyspaceOfNew(ctx context.Context, c echo.Context, name s
 
 // checkRestriction refuses a restricted key space, unless the token is an admin's or limited to it.
 func (a *Checker) checkRestriction(ctx context.Context, c echo.Context, name string) error {
-	if name == "" || name == fsm.DefaultKeyspace || len(name) > fsm.MaxKeyspaceName || Has(c, pb.Role_ADMIN) || Bearer(c).Keyspace == name {
+	if name == "" ||
+		name == fsm.DefaultKeyspace ||
+		len(name) > fsm.MaxKeyspaceName ||
+		Has(c, pb.Role_ADMIN) ||
+		Bearer(c).Keyspace == name {
 		return nil
 	}
 	restricted, err := a.isRestricted(ctx, c, name)
@@ -90,7 +94,9 @@ func (a *Checker) isRestricted(ctx context.Context, c echo.Context, name string)
 	if err == nil && !restricted && !m.IsRedeemable(name) || c.Get(caughtUpKey) != nil {
 		return restricted, err
 	}
-	if _, err = a.node.Codes(ctx, level, name); err != nil && !errors.Is(err, fsm.ErrNotRedeemable) && !errors.Is(err, fsm.ErrKeyspaceNotFound) {
+	if _, err = a.node.Codes(ctx, level, name); err != nil &&
+		!errors.Is(err, fsm.ErrNotRedeemable) &&
+		!errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		return false, err
 	}
 	c.Set(caughtUpKey, true) // once for all lines of a batch

@@ -20,7 +20,13 @@ import (
 )
 
 // roleNames are the roles as clients write them, indexed by role.
-var roleNames = []string{pb.Role_READ: "read", pb.Role_KEYS: "keys", pb.Role_WRITE: "write", pb.Role_EDITOR: "editor", pb.Role_ADMIN: "admin"}
+var roleNames = []string{
+	pb.Role_READ:   "read",
+	pb.Role_KEYS:   "keys",
+	pb.Role_WRITE:  "write",
+	pb.Role_EDITOR: "editor",
+	pb.Role_ADMIN:  "admin",
+}
 
 // RoleName returns a role as clients write it.
 func RoleName(role pb.Role) string { return roleNames[role] }

@@ -121,5 +121,8 @@ func (d *lazyDeadline) early(err error) bool {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.deadline > 0 && errors.Is(err, os.ErrDeadlineExceeded) && d.deadline > time.Since(d.epoch) && d.move() == nil
+	return d.deadline > 0 &&
+		errors.Is(err, os.ErrDeadlineExceeded) &&
+		d.deadline > time.Since(d.epoch) &&
+		d.move() == nil
 }

@@ -65,7 +65,9 @@ func (c *lazyCase) reads(timeout bool, seconds int) {
 	c.t.Helper()
 	began := time.Now()
 	_, err := c.conn.Read(make([]byte, 1))
-	if took := time.Since(began); errors.Is(err, os.ErrDeadlineExceeded) != timeout || (err != nil) != timeout || took.Truncate(time.Second) != time.Duration(seconds)*time.Second {
+	if took := time.Since(began); errors.Is(err, os.ErrDeadlineExceeded) != timeout ||
+		(err != nil) != timeout ||
+		took.Truncate(time.Second) != time.Duration(seconds)*time.Second {
 		c.t.Errorf("after %s: %v, want a timeout: %t, after %d s", took, err, timeout, seconds)
 	}
 }
@@ -143,7 +145,9 @@ func TestLazyConnWritesOn(t *testing.T) {
 		if string(got) != all {
 			t.Errorf("%q has come, want %q", got, all)
 		}
-		if n, err := c.conn.Write([]byte("nobody reads")); n != 0 || !errors.Is(err, os.ErrDeadlineExceeded) || time.Now() != c.in(100) {
+		if n, err := c.conn.Write([]byte("nobody reads")); n != 0 ||
+			!errors.Is(err, os.ErrDeadlineExceeded) ||
+			time.Now() != c.in(100) {
 			t.Errorf("after %s: %d bytes, %v, want a timeout after 100 s", time.Since(c.start), n, err)
 		}
 	})

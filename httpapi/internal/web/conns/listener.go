@@ -62,10 +62,16 @@ type limitedListener struct {
 func Limit(l net.Listener, limit int, metric prometheus.Gauge, log hclog.Logger) net.Listener {
 	closed := make(chan struct{})
 	return &limitedListener{
-		Listener: l, limit: limit, metric: metric, log: log,
-		warning: rate.Sometimes{Interval: time.Minute},
-		start:   time.Now(), closed: closed, close: sync.OnceFunc(func() { close(closed) }),
-		left: make(chan struct{}, 1), open: map[*countedConn]bool{},
+		Listener: l,
+		limit:    limit,
+		metric:   metric,
+		log:      log,
+		warning:  rate.Sometimes{Interval: time.Minute},
+		start:    time.Now(),
+		closed:   closed,
+		close:    sync.OnceFunc(func() { close(closed) }),
+		left:     make(chan struct{}, 1),
+		open:     map[*countedConn]bool{},
 	}
 }
 

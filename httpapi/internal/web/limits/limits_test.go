@@ -73,15 +73,20 @@ func TestHashingIsBounded(t *testing.T) {
 		var all sync.WaitGroup
 		for i := range 2 * maxHashQueue {
 			all.Go(func() {
-				if h.Run(ctx, Client{Address: netip.AddrFrom4([4]byte{3: byte(i)})}, func() { hashed.Add(1); time.Sleep(time.Second) }) != nil {
+				if h.Run(ctx, Client{Address: netip.AddrFrom4([4]byte{3: byte(i)})}, func() {
+					hashed.Add(1)
+					time.Sleep(time.Second)
+				}) != nil {
 					refused.Add(1)
 				}
 			})
 		}
-		if synctest.Wait(); refused.Load() != maxHashQueue {
+		synctest.Wait()
+		if refused.Load() != maxHashQueue {
 			t.Errorf("%d requests were refused at once", refused.Load())
 		}
-		if all.Wait(); int(hashed.Load()) != 5*cap(h.slots.all) || len(h.of) != 0 {
+		all.Wait()
+		if int(hashed.Load()) != 5*cap(h.slots.all) || len(h.of) != 0 {
 			t.Errorf("%d hashes of a second in 10 s with %d slots; %d clients are left", hashed.Load(), cap(h.slots.all), len(h.of))
 		}
 	})
@@ -101,7 +106,8 @@ func TestSlotsForgetClients(t *testing.T) {
 			t.Fatalf("%s gets a second slot", token)
 		}
 	}
-	if release(); len(s.all)+len(s.of) != 0 {
+	release()
+	if len(s.all)+len(s.of) != 0 {
 		t.Errorf("%d slots and %d clients are left", len(s.all), len(s.of))
 	}
 }

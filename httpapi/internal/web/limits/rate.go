@@ -52,7 +52,8 @@ func NewRate(perSecond float64, burst time.Duration) *Rate {
 		return nil
 	}
 	return &Rate{
-		rate: rate.Limit(perSecond), burst: int(math.Ceil(perSecond * burst.Seconds())),
+		rate:  rate.Limit(perSecond),
+		burst: int(math.Ceil(perSecond * burst.Seconds())),
 		young: map[Client]*rate.Limiter{},
 	}
 }

@@ -39,7 +39,8 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 		page:     promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
 		requests: counters("kgs_http_requests_total", "Answered requests, by status class. The status 501 has the class 501, not 5xx, because it is no failure.", labels...),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "kgs_http_request_duration_seconds", Help: "Time from the request's headers to the end of the response.",
+			Name:    "kgs_http_request_duration_seconds",
+			Help:    "Time from the request's headers to the end of the response.",
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, labels),
 		Running:         gauge("kgs_http_requests_running", "Requests in flight."),
@@ -54,7 +55,9 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 	m.LimitedRequests, m.LimitedMisses, m.LimitedStreams = limited.WithLabelValues("requests"), limited.WithLabelValues("misses"), limited.WithLabelValues("streams")
 	m.LimitedGuesses, m.LimitedCodes = limited.WithLabelValues("guesses"), limited.WithLabelValues("codes")
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "kgs_build_info", Help: "Always 1.", ConstLabels: prometheus.Labels{"version": version},
+		Name:        "kgs_build_info",
+		Help:        "Always 1.",
+		ConstLabels: prometheus.Labels{"version": version},
 	})
 	build.Set(1)
 	for _, collector := range []prometheus.Collector{m.requests, m.latency, m.Running, m.Watchers, m.Connections, m.MaxConnections, m.Problems, limited, m.VisitsLost, m.VisitsHeld, m.VisitsUnwritten, build} {

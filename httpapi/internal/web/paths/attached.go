@@ -36,7 +36,8 @@ func BareKey(key string) string {
 // beginsText reports whether r starts the markup or the text after a link. A space does not: "summer sale" is more
 // likely a mistyped alias than the link "summer".
 func beginsText(r rune) bool {
-	return strings.ContainsRune("&<>\"[])|—\r\n", r) || r >= 0x2e80 && r != utf8.RuneError && !unicode.Is(unicode.Cf, r) // from CJK Radicals Supplement
+	return strings.ContainsRune("&<>\"[])|—\r\n", r) ||
+		r >= 0x2e80 && r != utf8.RuneError && !unicode.Is(unicode.Cf, r) // from CJK Radicals Supplement
 }
 
 func isAttached(r rune) bool { return r != '+' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }

@@ -107,7 +107,8 @@ type errorRow struct {
 // detail returns the text of err without the part that the title already says.
 func (r errorRow) detail(err error) string {
 	text, said := err.Error(), r.err.Error()
-	if rest, ok := strings.CutPrefix(text, said+": "); ok && strings.Contains(strings.ToLower(r.kind.Title), strings.ToLower(said)) {
+	if rest, ok := strings.CutPrefix(text, said+": "); ok &&
+		strings.Contains(strings.ToLower(r.kind.Title), strings.ToLower(said)) {
 		return rest
 	}
 	return text
@@ -122,7 +123,11 @@ func From(err error) *Error {
 		return &Error{Kind: OutcomeUnknown, Detail: err.Error(), request: unknown.Request}
 	}
 	if index, ok := errors.AsType[*fsm.IndexError](err); ok {
-		return &Error{Kind: IndexBuilding, Detail: errorRow{fsm.ErrIndexBuilding, IndexBuilding}.detail(err), percent: &index.Percent}
+		return &Error{
+			Kind:    IndexBuilding,
+			Detail:  errorRow{fsm.ErrIndexBuilding, IndexBuilding}.detail(err),
+			percent: &index.Percent,
+		}
 	}
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return BodyTooLarge.Errorf("at most %d bytes", tooLarge.Limit)

@@ -46,8 +46,16 @@ func (p Error) WithReturned(keys int) *Error {
 
 // Body returns the body of the response.
 func (p *Error) Body() Body {
-	return Body{Type: p.Kind.URI, Title: cmp.Or(p.title, p.Kind.Title), Status: p.Kind.Status, Code: p.Kind.Code,
-		Detail: p.Detail, Request: p.request, Percent: p.percent, Returned: p.returned}
+	return Body{
+		Type:     p.Kind.URI,
+		Title:    cmp.Or(p.title, p.Kind.Title),
+		Status:   p.Kind.Status,
+		Code:     p.Kind.Code,
+		Detail:   p.Detail,
+		Request:  p.request,
+		Percent:  p.percent,
+		Returned: p.returned,
+	}
 }
 
 // Invalidf returns a problem of the most common kind, InvalidRequest.

@@ -55,7 +55,10 @@ func ReadJSONFrom(c echo.Context, body io.Reader) ([]byte, error) {
 	if buf.Len() == 0 {
 		return nil, nil
 	}
-	if mediaType := MediaType(r.Header); mediaType != "" && mediaType != "application/json" && !strings.HasSuffix(mediaType, "+json") && !(paths.IsShlink(r.URL.Path) && shlinkTypes[mediaType]) {
+	if mediaType := MediaType(r.Header); mediaType != "" &&
+		mediaType != "application/json" &&
+		!strings.HasSuffix(mediaType, "+json") &&
+		!(paths.IsShlink(r.URL.Path) && shlinkTypes[mediaType]) {
 		return nil, problem.UnsupportedMediaType.Errorf("%.100q: want application/json", mediaType)
 	}
 	return buf.Bytes(), nil

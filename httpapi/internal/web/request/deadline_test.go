@@ -17,13 +17,18 @@ func TestLazyDeadline(t *testing.T) {
 		defer cancel()
 
 		d := withLazyDeadline(parent, time.Now().Add(time.Second))
-		if at, ok := d.Deadline(); !ok || time.Until(at) != time.Second || d.Err() != nil || d.Value(contextKey{}) != "v" {
+		if at, ok := d.Deadline(); !ok ||
+			time.Until(at) != time.Second ||
+			d.Err() != nil ||
+			d.Value(contextKey{}) != "v" {
 			t.Fatal("a fresh one is not as its parent")
 		}
 		child, stop := context.WithCancel(d) // starts the timer
 		defer stop()
 		<-child.Done()
-		if !errors.Is(child.Err(), context.DeadlineExceeded) || !errors.Is(d.Err(), context.DeadlineExceeded) || d.Value(contextKey{}) != "v" {
+		if !errors.Is(child.Err(), context.DeadlineExceeded) ||
+			!errors.Is(d.Err(), context.DeadlineExceeded) ||
+			d.Value(contextKey{}) != "v" {
 			t.Errorf("errors %v, %v", child.Err(), d.Err())
 		}
 		d.Release()

@@ -39,7 +39,8 @@ func TestKeepPrivate(t *testing.T) {
 		KeepPrivate(c)
 		shared := []string{control}
 		w.Header()["Cache-Control"] = shared
-		if c.Response().WriteHeader(301); w.Header().Get("Cache-Control") != want || shared[0] != control {
+		c.Response().WriteHeader(301)
+		if w.Header().Get("Cache-Control") != want || shared[0] != control {
 			t.Errorf("%s became %v, and the shared value %s", control, w.Header(), shared)
 		}
 	}
@@ -54,7 +55,9 @@ func TestProblemHeaders(t *testing.T) {
 	} {
 		h := http.Header{"Content-Length": {"5000"}, "Cache-Control": {"public"}} // of the response that was intended
 		SetProblemHeaders(h, p)
-		if [2]string{h.Get("Retry-After"), h.Get("WWW-Authenticate")} != want || h.Get("Content-Length") != "" || h.Get("Cache-Control") != "no-store" {
+		if [2]string{h.Get("Retry-After"), h.Get("WWW-Authenticate")} != want ||
+			h.Get("Content-Length") != "" ||
+			h.Get("Cache-Control") != "no-store" {
 			t.Errorf("%v: %v", p, h)
 		}
 	}

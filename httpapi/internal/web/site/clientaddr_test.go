@@ -184,7 +184,8 @@ func TestHostBehindAProxy(t *testing.T) {
 	} {
 		r := requestFrom(c.peer)
 		r.Host = "node:8080"
-		if r.Header.Set("Forwarded", c.standard); c.legacy != "" {
+		r.Header.Set("Forwarded", c.standard)
+		if c.legacy != "" {
 			r.Header.Set("X-Forwarded-Host", c.legacy)
 		}
 		short := proxied().ShortURL(r, "abc")

@@ -29,7 +29,8 @@ func (s *Site) isRebound(r *http.Request) bool {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead { // without an Origin
 		// Some browsers let a page replace User-Agent, but still add Accept-Language. Node.js sends that too,
 		// along with Sec-Fetch-Mode, which browsers only send to HTTPS and localhost.
-		byBrowser = strings.HasPrefix(r.UserAgent(), "Mozilla/") || r.Header["Accept-Language"] != nil && r.Header["Sec-Fetch-Mode"] == nil
+		byBrowser = strings.HasPrefix(r.UserAgent(), "Mozilla/") ||
+			r.Header["Accept-Language"] != nil && r.Header["Sec-Fetch-Mode"] == nil
 	}
 	if !byBrowser {
 		return false

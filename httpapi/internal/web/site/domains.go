@@ -46,7 +46,8 @@ func (s *Site) DomainName(r *http.Request, text string) (string, error) {
 	if at, bad := weburl.ParseAuthority(text); bad == nil && s.node.DomainSet().Get(name) == nil {
 		// If the request's host is a valid name, it may be a domain that this node does not know yet. Only
 		// Shlink's clients depend on it.
-		if _, isOwn := s.ownPaths[at]; isOwn && (err != nil || name == at.Host) || (err != nil || paths.IsShlink(r.URL.Path)) && strings.EqualFold(text, s.DefaultAuthority(r)) {
+		if _, isOwn := s.ownPaths[at]; isOwn && (err != nil || name == at.Host) ||
+			(err != nil || paths.IsShlink(r.URL.Path)) && strings.EqualFold(text, s.DefaultAuthority(r)) {
 			return fsm.DefaultDomain, nil
 		}
 	}

@@ -41,8 +41,12 @@ type Site struct {
 // New returns a Site.
 func New(node Node, c Config) (*Site, error) {
 	s := &Site{
-		node: node, baseURL: c.BaseURL, trusted: c.TrustedProxies, countryOf: c.Country,
-		ownPaths: map[weburl.Origin]string{}, pages: http.NewCrossOriginProtection(),
+		node:      node,
+		baseURL:   c.BaseURL,
+		trusted:   c.TrustedProxies,
+		countryOf: c.Country,
+		ownPaths:  map[weburl.Origin]string{},
+		pages:     http.NewCrossOriginProtection(),
 	}
 	s.ownHost = cmp.Or(cmp.Or(c.OwnHosts...), "localhost")
 	for _, host := range c.OwnHosts {

@@ -42,7 +42,9 @@ func (s *Site) isReachedAt(target weburl.Origin, r *http.Request) bool {
 		return err == nil && target.Port == at.Port && (isDomain || target.Host == at.Host)
 	}
 	forwarded := s.forwardedHost(r) // with a base URL, it may be another site that passes API calls on
-	return isAt(r.Host) || s.baseURL == "" && forwarded != "" && isAt(forwarded) || isDomain && (target.Port == "" || isAt(target.Host+s.domainPort(r)))
+	return isAt(r.Host) ||
+		s.baseURL == "" && forwarded != "" && isAt(forwarded) ||
+		isDomain && (target.Port == "" || isAt(target.Host+s.domainPort(r)))
 }
 
 // isBelow reports whether the path of a valid URL is prefix or below it, as browsers and proxies interpret it.

@@ -17,7 +17,8 @@ func TestClientsAreForgotten(t *testing.T) {
 	}
 	h, client := NewHub(nil, m, nil), limits.Client{Token: "a"}
 	for _, step := range []struct{ add, open, clients int }{{1, 1, 1}, {1, 2, 1}, {-1, 1, 1}, {-1, 0, 0}} {
-		if h.count(client, step.add); h.open != step.open || len(h.of) != step.clients {
+		h.count(client, step.add)
+		if h.open != step.open || len(h.of) != step.clients {
 			t.Errorf("%d streams of %d clients, want %d of %d", h.open, len(h.of), step.open, step.clients)
 		}
 	}

@@ -24,7 +24,9 @@ func TestLongListIsNotDecoded(t *testing.T) {
 			field = field.AtMost(c.most)
 		}
 		err := Decode([]byte(`{"list":[0`+strings.Repeat(",0", c.elements-1)+`]}`), NullIsWrong, field)
-		if len(list) != c.decoded || (err != nil) != (c.decoded == 0) || err != nil && !strings.Contains(err.Error(), "list: at most") {
+		if len(list) != c.decoded ||
+			(err != nil) != (c.decoded == 0) ||
+			err != nil && !strings.Contains(err.Error(), "list: at most") {
 			t.Errorf("%+v: %d are decoded, %v", c, len(list), err)
 		}
 	}

@@ -83,7 +83,9 @@ func hasNullElement(raw json.RawMessage) bool {
 		return false
 	}
 	var elements []json.RawMessage
-	return json.Unmarshal(raw, &elements) != nil || slices.ContainsFunc(elements, func(e json.RawMessage) bool { return string(e) == "null" })
+	return json.Unmarshal(raw, &elements) != nil || slices.ContainsFunc(elements, func(e json.RawMessage) bool {
+		return string(e) == "null"
+	})
 }
 
 // SyntaxError converts an error of encoding/json.

@@ -39,7 +39,8 @@ type plain struct {
 }
 
 func (p *plain) space() {
-	for p.at < len(p.data) && (p.data[p.at] == ' ' || p.data[p.at] == '\t' || p.data[p.at] == '\n' || p.data[p.at] == '\r') {
+	for p.at < len(p.data) &&
+		(p.data[p.at] == ' ' || p.data[p.at] == '\t' || p.data[p.at] == '\n' || p.data[p.at] == '\r') {
 		p.at++
 	}
 }

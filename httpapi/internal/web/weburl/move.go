@@ -143,7 +143,10 @@ func (m Move) Apply(raw string) (string, error) {
 // keepQuery makes the parameters in a tail a query again, if the old beginning ends in a query and the new one has none.
 func (m Move) keepQuery(tail string) string {
 	from := m.from.rest
-	if tail == "" || !strings.Contains(from, "?") || strings.Contains(from, "#") || strings.ContainsAny(m.to.rest, "?#") {
+	if tail == "" ||
+		!strings.Contains(from, "?") ||
+		strings.Contains(from, "#") ||
+		strings.ContainsAny(m.to.rest, "?#") {
 		return tail
 	}
 	if strings.HasSuffix(from, "?") || strings.HasSuffix(from, "&") {

@@ -243,7 +243,10 @@ func DomainName(text string) (string, error) {
 	if err == nil && len(name) <= utf8.UTFMax*fsm.MaxDomainName && !isPlainHost(name) {
 		name, err = toASCII(name)
 	}
-	if name = strings.TrimSuffix(name, "."); err != nil || !fsm.IsDomainName(name) || endsInNumber(name) || name == "localhost" {
+	if name = strings.TrimSuffix(name, "."); err != nil ||
+		!fsm.IsDomainName(name) ||
+		endsInNumber(name) ||
+		name == "localhost" {
 		return "", problem.Invalidf("domain %.80q: want a host name such as go.example.com, without a scheme or path, of at most %d characters", text, fsm.MaxDomainName).About("domain")
 	}
 	return name, nil

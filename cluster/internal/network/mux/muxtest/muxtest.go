@@ -37,7 +37,9 @@ func Start(t testing.TB, network Network, addr string) *mux.Mux {
 		t.Fatal(err)
 	}
 	w := mux.New(mux.Config{
-		Listener: listener, Network: network, Advertise: listener.Addr().String(),
+		Listener:  listener,
+		Network:   network,
+		Advertise: listener.Addr().String(),
 		Self: func() mux.Identity {
 			return mux.Identity{ClusterID: "c", NodeID: addr, DiskID: "disk-" + addr}
 		},

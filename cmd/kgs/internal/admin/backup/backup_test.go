@@ -68,7 +68,8 @@ func TestSnapshotInspectAndVerify(t *testing.T) {
 	}
 	for _, command := range []string{"verify", "restore"} {
 		got := kgs.Run(t, "", "snapshot", command, path, "--addr", nobody)
-		if clitest.CheckOneLine(t, got.Stderr, path, "not a sound backup"); got.Code != cli.ExitLocal || got.Stdout != "" {
+		clitest.CheckOneLine(t, got.Stderr, path, "not a sound backup")
+		if got.Code != cli.ExitLocal || got.Stdout != "" {
 			t.Errorf("%s of a damaged file: %+v", command, got)
 		}
 	}
@@ -107,7 +108,8 @@ func TestSnapshotSave(t *testing.T) {
 		},
 	} {
 		got := kgs.Run(t, "", "snapshot", "save", path, "--addr", serve(answer))
-		if clitest.CheckOneLine(t, got.Stderr); got.Code != cli.ExitServer || got.Stdout != "" {
+		clitest.CheckOneLine(t, got.Stderr)
+		if got.Code != cli.ExitServer || got.Stdout != "" {
 			t.Errorf("%s: %+v", what, got)
 		}
 		names, err := os.ReadDir(filepath.Dir(path))
@@ -141,7 +143,8 @@ func TestSnapshotRestore(t *testing.T) {
 	}
 	status, answer = 409, `{"status":409,"code":"not_restored","title":"T","detail":"name a floor"}`
 	got = kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url)
-	if clitest.CheckOneLine(t, got.Stderr, "not_restored", "name a floor"); got.Code != cli.ExitServer || strings.Contains(got.Stderr, "idempotency") {
+	clitest.CheckOneLine(t, got.Stderr, "not_restored", "name a floor")
+	if got.Code != cli.ExitServer || strings.Contains(got.Stderr, "idempotency") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -171,7 +174,8 @@ func TestSnapshotRestoreWithUnknownOutcome(t *testing.T) {
 func TestSnapshotRestoreTimesOut(t *testing.T) {
 	silent := clitest.API(t, map[string]http.HandlerFunc{"/": func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }})
 	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", silent, "--timeout", "10ms")
-	if clitest.CheckOneLine(t, got.Stderr, "deadline exceeded"); got.Code != cli.ExitServer {
+	clitest.CheckOneLine(t, got.Stderr, "deadline exceeded")
+	if got.Code != cli.ExitServer {
 		t.Errorf("%+v", got)
 	}
 }
@@ -181,8 +185,11 @@ func TestSnapshotRestoreJob(t *testing.T) {
 	defer interrupt()
 	running := `{"id":"a1","state":"preparing","nodes":[{"id":"n1","percent":40},{"id":"n2","problem":"disk full"}]}`
 	url := clitest.API(t, map[string]http.HandlerFunc{
-		"PUT /v1/cluster/snapshot":       clitest.Answer(202, running),
-		"GET /v1/cluster/restores/a1":    func(w http.ResponseWriter, r *http.Request) { interrupt(); clitest.Answer(200, running)(w, r) },
+		"PUT /v1/cluster/snapshot": clitest.Answer(202, running),
+		"GET /v1/cluster/restores/a1": func(w http.ResponseWriter, r *http.Request) {
+			interrupt()
+			clitest.Answer(200, running)(w, r)
+		},
 		"DELETE /v1/cluster/restores/a1": clitest.Answer(204, ""),
 		"GET /v1/cluster/restores":       clitest.Answer(200, `{"restores":[{"id":"b2"}]}`),
 		"GET /v1/cluster/restores/b2":    clitest.Answer(200, `{"id":"b2","state":"failed","detail":"no floor"}`),
@@ -193,7 +200,8 @@ func TestSnapshotRestoreJob(t *testing.T) {
 		t.Errorf("--detach: %+v", got)
 	}
 	for arg, code := range map[string]int{"b2": cli.ExitOK, "--wait": cli.ExitServer} {
-		if got := kgs.Run(t, "", "snapshot", "status", arg, "--addr", url); got.Code != code || !strings.Contains(got.Stdout, "failed: no floor") {
+		if got := kgs.Run(t, "", "snapshot", "status", arg, "--addr", url); got.Code != code ||
+			!strings.Contains(got.Stdout, "failed: no floor") {
 			t.Errorf("status %s: %+v", arg, got)
 		}
 	}
@@ -228,7 +236,10 @@ func TestSnapshotSaveIntoPipe(t *testing.T) {
 		return got, <-read
 	}
 	got, piped := save()
-	if got.Code != cli.ExitOK || piped != string(file) || !strings.Contains(got.Stdout, goldenSHA) || !strings.Contains(got.Stdout, "590 bytes") {
+	if got.Code != cli.ExitOK ||
+		piped != string(file) ||
+		!strings.Contains(got.Stdout, goldenSHA) ||
+		!strings.Contains(got.Stdout, "590 bytes") {
 		t.Errorf("%d bytes in the pipe, %+v", len(piped), got)
 	}
 	answer = bytes.Replace(file, file[300:310], []byte("0123456789"), 1)
@@ -237,7 +248,8 @@ func TestSnapshotSaveIntoPipe(t *testing.T) {
 	}
 	asked = 0
 	got = kgs.Run(t, "", "snapshot", "save", t.TempDir(), "--addr", url)
-	if clitest.CheckOneLine(t, got.Stderr, "is a directory"); got.Code != cli.ExitLocal || asked > 0 {
+	clitest.CheckOneLine(t, got.Stderr, "is a directory")
+	if got.Code != cli.ExitLocal || asked > 0 {
 		t.Errorf("into a directory, after %d requests: %+v", asked, got)
 	}
 }
@@ -275,15 +287,19 @@ func TestSnapshotDash(t *testing.T) {
 		},
 	})
 	for format, report := range map[string]string{"table": goldenTable("-", goldenSHA), "json": goldenJSON("-", goldenSHA)} {
-		if got := kgs.Run(t, "", "snapshot", "save", "-", "-o", format, "--addr", url); got.Code != cli.ExitOK || got.Stdout != file || got.Stderr != report {
+		if got := kgs.Run(t, "", "snapshot", "save", "-", "-o", format, "--addr", url); got.Code != cli.ExitOK ||
+			got.Stdout != file ||
+			got.Stderr != report {
 			t.Errorf("save: %+v", got)
 		}
 	}
 	for command, report := range map[string]string{"verify": goldenTable("-", goldenSHA), "inspect": goldenTable("-", ""), "restore": "at log index 15"} {
-		if got := kgs.Run(t, file[:20], "snapshot", command, "-", "--addr", url); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "standard input: not a sound backup") {
+		if got := kgs.Run(t, file[:20], "snapshot", command, "-", "--addr", url); got.Code != cli.ExitLocal ||
+			!strings.Contains(got.Stderr, "standard input: not a sound backup") {
 			t.Errorf("%s of a part: %+v", command, got)
 		}
-		if got := kgs.Run(t, file, "snapshot", command, "-", "--addr", url); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, report) {
+		if got := kgs.Run(t, file, "snapshot", command, "-", "--addr", url); got.Code != cli.ExitOK ||
+			!strings.Contains(got.Stdout, report) {
 			t.Errorf("%s: %+v", command, got)
 		}
 	}
@@ -294,7 +310,8 @@ func TestSnapshotDash(t *testing.T) {
 	silent, writer := io.Pipe()
 	defer writer.Close()
 	var said strings.Builder
-	if kgs.RunIO(t.Context(), []string{"snapshot", "restore", "-", "--timeout", "10ms", "--addr", url}, silent, io.Discard, &said); !strings.Contains(said.String(), "deadline") {
+	kgs.RunIO(t.Context(), []string{"snapshot", "restore", "-", "--timeout", "10ms", "--addr", url}, silent, io.Discard, &said)
+	if !strings.Contains(said.String(), "deadline") {
 		t.Errorf("input that never ends: %s", &said)
 	}
 
@@ -331,7 +348,8 @@ func TestMistypedBucket(t *testing.T) {
 			t.Errorf("--backup-dir %s is accepted", location)
 		}
 		for _, command := range []string{"save", "restore", "verify", "inspect", "list"} {
-			if got := kgs.Run(t, "", "snapshot", command, location, "--addr", url); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "want s3://BUCKET/PATH") {
+			if got := kgs.Run(t, "", "snapshot", command, location, "--addr", url); got.Code != cli.ExitLocal ||
+				!strings.Contains(got.Stderr, "want s3://BUCKET/PATH") {
 				t.Errorf("%s %s: %+v", command, location, got)
 			}
 		}

@@ -29,7 +29,9 @@ func TestRestoreAsks(t *testing.T) {
 		s.Type(tt.typed)
 		code := kgs.RunIO(t.Context(), append([]string{"snapshot", "restore", goldenBackup, "--addr", url}, strings.Fields(tt.flag)...), s.TTY, s.TTY, s.TTY)
 		text := s.Close()
-		if restored.Swap(false) != tt.restores || (code == cli.ExitOK) != tt.restores || strings.Contains(text, "has 1200000 links now") != (tt.flag == "") {
+		if restored.Swap(false) != tt.restores ||
+			(code == cli.ExitOK) != tt.restores ||
+			strings.Contains(text, "has 1200000 links now") != (tt.flag == "") {
 			t.Errorf("%+v: exit code %d\n%s", tt, code, text)
 		}
 	}

@@ -43,9 +43,13 @@ type keyspaceInfo struct {
 // newFileInfo leaves File and Bytes to the caller.
 func newFileInfo(h *cluster.BackupHeader) fileInfo {
 	info := fileInfo{
-		ClusterID: h.ClusterId, Index: h.Index, Term: h.Term,
-		Time: time.UnixMilli(h.Time).UTC(), Links: h.Links, Keyspaces: []keyspaceInfo{},
-		header: h,
+		ClusterID: h.ClusterId,
+		Index:     h.Index,
+		Term:      h.Term,
+		Time:      time.UnixMilli(h.Time).UTC(),
+		Links:     h.Links,
+		Keyspaces: []keyspaceInfo{},
+		header:    h,
 	}
 	for _, k := range h.Keyspaces {
 		info.Keyspaces = append(info.Keyspaces, keyspaceInfo{k.Name, k.Length, k.HighWaterMark, k.Used})

@@ -108,7 +108,8 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	}
 	if detach {
 		job, err := s.StartRestore(ctx, sent, size, floors.Others, opts...)
-		if shown.bar.Clear(); err != nil {
+		shown.bar.Clear()
+		if err != nil {
 			return err
 		}
 		printWarnings(s.Stderr, warnings)

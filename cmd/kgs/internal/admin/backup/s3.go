@@ -36,8 +36,10 @@ func (f *s3Flags) openDir(location string) (*bucket.Dir, error) {
 		return value
 	}
 	c := bucket.Config{
-		Region:    cmp.Or(f.region, env("KGS_S3_REGION"), env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
-		AccessKey: env("AWS_ACCESS_KEY_ID"), SecretKey: env("AWS_SECRET_ACCESS_KEY"), SessionToken: env("AWS_SESSION_TOKEN"),
+		Region:       cmp.Or(f.region, env("KGS_S3_REGION"), env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
+		AccessKey:    env("AWS_ACCESS_KEY_ID"),
+		SecretKey:    env("AWS_SECRET_ACCESS_KEY"),
+		SessionToken: env("AWS_SESSION_TOKEN"),
 	}
 	endpoint, source := f.endpoint, "--s3-endpoint"
 	for _, name := range []string{"KGS_S3_ENDPOINT", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
@@ -48,7 +50,11 @@ func (f *s3Flags) openDir(location string) (*bucket.Dir, error) {
 	switch u, err := url.Parse(endpoint); {
 	case endpoint == "":
 		faults = append(faults, errors.New("s3:// needs the URL of the service: set --s3-endpoint, such as https://s3.eu-west-1.amazonaws.com"))
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RequestURI() != "/":
+	case err != nil ||
+		u.Scheme != "http" && u.Scheme != "https" ||
+		u.Host == "" ||
+		u.User != nil ||
+		u.RequestURI() != "/":
 		faults = append(faults, fmt.Errorf("%s %q: want https://HOST or http://HOST, without a bucket or keys", source, settings.WithoutPassword(endpoint)))
 	default:
 		c.Endpoint = u

@@ -103,7 +103,10 @@ const (
 
 func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer) *scheduler {
 	b := &scheduler{
-		store: f.store, every: f.interval, keep: f.keep, log: log.Named("backup"),
+		store: f.store,
+		every: f.interval,
+		keep:  f.keep,
+		log:   log.Named("backup"),
 		last: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "kgs_backup_last_success_seconds", Help: "Unix time of the newest backup file in --backup-dir, or 0 if there is none."}),
 		lastTimestamp: prometheus.NewGauge(prometheus.GaugeOpts{

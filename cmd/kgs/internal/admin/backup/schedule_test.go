@@ -105,7 +105,8 @@ func TestBackupsAreMadeWhenDue(t *testing.T) {
 				t.Errorf("%s is gone", name)
 			}
 		}
-		if last := value(t, b.last); time.Since(time.Unix(int64(last), 0)) > 62*time.Minute || value(t, b.lastTimestamp) != last {
+		if last := value(t, b.last); time.Since(time.Unix(int64(last), 0)) > 62*time.Minute ||
+			value(t, b.lastTimestamp) != last {
 			t.Errorf("the metric says %v", last)
 		}
 	})
@@ -298,7 +299,9 @@ func TestRecoveredClusterLeavesOtherBackups(t *testing.T) {
 				time.Sleep(b.every)
 			}
 			after := files(t, b.dir())
-			if len(after) != len(before)+b.keep || slices.ContainsFunc(before, func(name string) bool { return !slices.Contains(after, name) }) {
+			if len(after) != len(before)+b.keep || slices.ContainsFunc(before, func(name string) bool {
+				return !slices.Contains(after, name)
+			}) {
 				t.Errorf("before the drill: %v\nafter it: %v", before, after)
 			}
 		}
@@ -345,7 +348,9 @@ func TestMarkerThatStays(t *testing.T) {
 		b.store, b.every = appendOnly{dirStore(dir), t}, time.Minute
 		for written := 1; written <= 3; written++ {
 			err := b.runDue(t.Context())
-			if _, only := err.(deleteError); !only || !strings.Contains(err.Error(), "access denied") || len(files(t, dir)) != 2*written {
+			if _, only := err.(deleteError); !only ||
+				!strings.Contains(err.Error(), "access denied") ||
+				len(files(t, dir)) != 2*written {
 				t.Errorf("%v; there are %v", err, files(t, dir))
 			}
 			time.Sleep(b.every)

@@ -115,6 +115,8 @@ func (s *source) spool(stderr io.Writer) error {
 		return errors.Join(cmp.Or(s.err, fmt.Errorf("%w; %s", err, advice)), temp.Close())
 	}
 	s.Close()
-	s.ReadCloser, s.file, s.size = temp, temp.File, size
+	s.ReadCloser = temp
+	s.file = temp.File
+	s.size = size
 	return nil
 }

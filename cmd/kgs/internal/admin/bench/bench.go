@@ -73,7 +73,11 @@ func (f *runFlags) runPlan(unit string, prepare plan) func(*cobra.Command, []str
 		if err != nil {
 			return err
 		}
-		config.Clients, config.Rate, config.Duration, config.Count, config.Warmup = f.clients, f.rate, f.duration, f.count, f.warmup
+		config.Clients = f.clients
+		config.Rate = f.rate
+		config.Duration = f.duration
+		config.Count = f.count
+		config.Warmup = f.warmup
 		return measure(ctx, s, config, unit)
 	})
 	return func(cmd *cobra.Command, args []string) error {
@@ -112,8 +116,12 @@ func (f *runFlags) target(ctx context.Context, s *remote.Session) (load.Target, 
 func newKeys(f *runFlags) *cobra.Command {
 	var batch int
 	var text bool
-	cmd := &cobra.Command{Use: "keys", Short: "Take keys", Args: cli.Args(),
-		Example: `  kgs bench keys --batch 10000 --text --clients 4`}
+	cmd := &cobra.Command{
+		Use:     "keys",
+		Short:   "Take keys",
+		Args:    cli.Args(),
+		Example: `  kgs bench keys --batch 10000 --text --clients 4`,
+	}
 	cmd.Flags().IntVar(&batch, "batch", 1, "keys per request")
 	cmd.Flags().BoolVar(&text, "text", false, "request keys as text, one per line, instead of JSON")
 	cmd.RunE = f.runPlan("keys", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
@@ -130,8 +138,12 @@ func newKeys(f *runFlags) *cobra.Command {
 
 func newCreate(f *runFlags) *cobra.Command {
 	var from string
-	cmd := &cobra.Command{Use: "create", Short: "Create short links, one per request", Args: cli.Args(),
-		Example: `  kgs bench create --count 10000`}
+	cmd := &cobra.Command{
+		Use:     "create",
+		Short:   "Create short links, one per request",
+		Args:    cli.Args(),
+		Example: `  kgs bench create --count 10000`,
+	}
 	addURLsFlag(cmd, &from)
 	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
 		urls, err := readURLs(cmd, from)
@@ -143,8 +155,12 @@ func newCreate(f *runFlags) *cobra.Command {
 func newBatch(f *runFlags) *cobra.Command {
 	var from string
 	var batch int
-	cmd := &cobra.Command{Use: "batch", Short: "Create short links in batches", Args: cli.Args(),
-		Example: `  kgs bench batch --batch 1000 --clients 4`}
+	cmd := &cobra.Command{
+		Use:     "batch",
+		Short:   "Create short links in batches",
+		Args:    cli.Args(),
+		Example: `  kgs bench batch --batch 1000 --clients 4`,
+	}
 	addURLsFlag(cmd, &from)
 	cmd.Flags().IntVar(&batch, "batch", 1000, "links per request")
 	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
@@ -162,8 +178,12 @@ func newBatch(f *runFlags) *cobra.Command {
 
 func newRedirect(f *runFlags) *cobra.Command {
 	l := &linkFlags{}
-	cmd := &cobra.Command{Use: "redirect", Short: "Create links, then follow them", Args: cli.Args(),
-		Example: `  kgs bench redirect --links 10000`}
+	cmd := &cobra.Command{
+		Use:     "redirect",
+		Short:   "Create links, then follow them",
+		Args:    cli.Args(),
+		Example: `  kgs bench redirect --links 10000`,
+	}
 	l.register(cmd)
 	cmd.RunE = f.runPlan("links", func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error) {
 		read, _, err := l.create(ctx, s, target)
@@ -176,7 +196,8 @@ func newMixed(f *runFlags) *cobra.Command {
 	l := &linkFlags{}
 	mix := newMix()
 	cmd := &cobra.Command{
-		Use: "mixed", Args: cli.Args(),
+		Use:     "mixed",
+		Args:    cli.Args(),
 		Short:   "Create links, then follow them, create more and take keys at the same time",
 		Example: `  kgs bench mixed --links 10000 --mix redirect=99,create=1`,
 	}

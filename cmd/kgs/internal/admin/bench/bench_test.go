@@ -32,7 +32,9 @@ func benchAPI(t *testing.T, more map[string]http.HandlerFunc) string {
 			}
 			clitest.Answer(200, body.String())(w, r)
 		},
-		"GET /aaaaaa": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "https://x/", http.StatusFound) },
+		"GET /aaaaaa": func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, "https://x/", http.StatusFound)
+		},
 	}
 	for pattern, handler := range more {
 		handlers[pattern] = handler
@@ -65,7 +67,8 @@ func TestBench(t *testing.T) {
 				continue
 			}
 			if format == "table" {
-				if !strings.HasPrefix(got.Stdout, "requests  20 in ") || !strings.Contains(got.Stdout, "latency   p50 ") {
+				if !strings.HasPrefix(got.Stdout, "requests  20 in ") ||
+					!strings.Contains(got.Stdout, "latency   p50 ") {
 					t.Errorf("%s: %s", args, got.Stdout)
 				}
 				continue
@@ -77,7 +80,10 @@ func TestBench(t *testing.T) {
 			if err := json.Unmarshal([]byte(got.Stdout), &sum); err != nil {
 				t.Fatal(err)
 			}
-			if sum.Operation != strings.Fields(args)[0] || sum.Operations != 20 || sum.Items != items || sum.Failed != 0 {
+			if sum.Operation != strings.Fields(args)[0] ||
+				sum.Operations != 20 ||
+				sum.Items != items ||
+				sum.Failed != 0 {
 				t.Errorf("%s: %s", args, got.Stdout)
 			}
 		}
@@ -140,7 +146,9 @@ func TestBenchBrokenOff(t *testing.T) {
 		<-r.Context().Done()
 	}})
 	got := kgs.RunContext(ctx, "", "bench", "keys", "--addr", url, "--duration", "1h", "--rate", "10", "--warmup", "0s")
-	if got.Code != cli.ExitLocal || !strings.HasPrefix(got.Stdout, "requests  0 in ") || strings.Contains(got.Stdout, "not sent") {
+	if got.Code != cli.ExitLocal ||
+		!strings.HasPrefix(got.Stdout, "requests  0 in ") ||
+		strings.Contains(got.Stdout, "not sent") {
 		t.Errorf("%+v", got)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "interrupted")

@@ -55,7 +55,8 @@ func TestIdentity(t *testing.T) {
 		t.Error("an empty directory has a node")
 	}
 	for content, want := range map[string]string{`{"node":"n2","cluster":"c"}`: "n2", `{"node":"n2`: ""} {
-		if write(t, dir, identityFile, content); !HasNode(dir) || NodeID(dir) != want {
+		write(t, dir, identityFile, content)
+		if !HasNode(dir) || NodeID(dir) != want {
 			t.Errorf("%s: %t, %q", content, HasNode(dir), NodeID(dir))
 		}
 	}

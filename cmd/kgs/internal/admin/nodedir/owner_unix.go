@@ -42,7 +42,9 @@ func RestoreOwner(dataDir string) error {
 			return err
 		}
 		info, err := entry.Info()
-		if top, _, _ := strings.Cut(path, "/"); err != nil || !slices.Contains(nodeFiles, top) && !repairFiles.MatchString(top) || info.Sys().(*syscall.Stat_t).Uid != 0 {
+		if top, _, _ := strings.Cut(path, "/"); err != nil ||
+			!slices.Contains(nodeFiles, top) && !repairFiles.MatchString(top) ||
+			info.Sys().(*syscall.Stat_t).Uid != 0 {
 			return err
 		}
 		return root.Lchown(path, int(owner.Uid), int(owner.Gid))

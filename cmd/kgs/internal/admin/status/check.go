@@ -83,7 +83,10 @@ func (r rollout) await(ctx context.Context, f *remote.Flags) (ready []string, er
 	deadline := time.Now().Add(f.Timeout)
 	for {
 		ready, err = r.judge(askAll(ctx, f.HTTPClient(), f.Addrs))
-		if err == nil || errors.Is(err, errDeletesVoters) || time.Until(deadline) < checkPause || !interrupt.Sleep(ctx, checkPause) {
+		if err == nil ||
+			errors.Is(err, errDeletesVoters) ||
+			time.Until(deadline) < checkPause ||
+			!interrupt.Sleep(ctx, checkPause) {
 			return ready, err
 		}
 	}

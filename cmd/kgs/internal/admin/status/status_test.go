@@ -108,8 +108,10 @@ func TestClockCommand(t *testing.T) {
 		"n2       "+inZone("2026-11-24 21:12:47")+"  1m30s behind most\n" {
 		t.Errorf("%+v", run)
 	}
-	if run := kgs.Run(t, "", append(args, "clock", "--set")...); run.Code != cli.ExitOK || !strings.HasPrefix(set, `{"time":"20`) ||
-		!strings.Contains(run.Stderr, "1 row corrected") || strings.Count(run.Stdout, "right") != 3 {
+	if run := kgs.Run(t, "", append(args, "clock", "--set")...); run.Code != cli.ExitOK ||
+		!strings.HasPrefix(set, `{"time":"20`) ||
+		!strings.Contains(run.Stderr, "1 row corrected") ||
+		strings.Count(run.Stdout, "right") != 3 {
 		t.Errorf("%+v, sent %s", run, set)
 	}
 }

@@ -149,9 +149,13 @@ func (v view) fingerprint() string {
 	s.Digest, s.Clock, s.Nodes = client.Digest{}, client.Clock{}, byID(s.Nodes)
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		lags, deaf := n.Healthy && newest-min(newest, n.AppliedIndex) > maxLag, n.Healthy && n.LastContactMS > maxSilence.Milliseconds() && n.ID != s.Leader
+		lags, deaf := n.Healthy && newest-min(newest, n.AppliedIndex) > maxLag, n.Healthy &&
+			n.LastContactMS > maxSilence.Milliseconds() &&
+			n.ID != s.Leader
 		wrongClock := (time.Duration(n.ClockAheadMS) * time.Millisecond).Abs() > maxClockOffset
-		n.AppliedIndex, n.LastContactMS, n.ClockAheadMS = 0, 0, 0
+		n.AppliedIndex = 0
+		n.LastContactMS = 0
+		n.ClockAheadMS = 0
 		n.SlowWriteMS = min(n.SlowWriteMS, 1)
 		n.Problem = numbers.ReplaceAllString(n.Problem, "")
 		if lags {

@@ -40,7 +40,9 @@ func TestWatchTerminal(t *testing.T) {
 		t.Fatalf("the screens: %q", text)
 	}
 	frames := strings.Split(text[len(openScreen):end], toTop)[1:]
-	if len(frames) < 2 || !strings.Contains(frames[0], "leader n1   term 3") || !strings.Contains(frames[1], "leader n2   term 4") {
+	if len(frames) < 2 ||
+		!strings.Contains(frames[0], "leader n1   term 3") ||
+		!strings.Contains(frames[1], "leader n2   term 4") {
 		t.Errorf("frames: %q", frames)
 	}
 	for _, frame := range frames {
@@ -48,7 +50,8 @@ func TestWatchTerminal(t *testing.T) {
 			t.Errorf("frame: %q", frame)
 		}
 	}
-	if left := text[end+len(closeScreen):]; !strings.HasPrefix(left, "cluster c1   leader n2   term 4\n") || strings.Contains(left, "\x1b") {
+	if left := text[end+len(closeScreen):]; !strings.HasPrefix(left, "cluster c1   leader n2   term 4\n") ||
+		strings.Contains(left, "\x1b") {
 		t.Errorf("it leaves %q", left)
 	}
 }
@@ -58,7 +61,11 @@ func TestWatchTerminalLost(t *testing.T) {
 	t.Setenv("NO_COLOR", "1")
 	s := clitest.NewTerminal(t, 200)
 	d := &liveView{screen: display.NewScreen(s.TTY), every: time.Second}
-	for _, v := range []view{{status: client.ClusterStatus{ClusterID: "c1", Leader: "n1", Nodes: []client.Node{{ID: "n1"}}}}, {err: client.ErrUnreachable}} {
+	for _, v := range []view{{status: client.ClusterStatus{
+		ClusterID: "c1",
+		Leader:    "n1",
+		Nodes:     []client.Node{{ID: "n1"}},
+	}}, {err: client.ErrUnreachable}} {
 		if err := d.draw(v); err != nil {
 			t.Fatal(err)
 		}

@@ -29,7 +29,10 @@ func TestWatchPiped(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.AnswerInTurn(stop, first, later, later, moved, moved)})
 		got := kgs.RunContext(ctx, "", "cluster", "status", "--watch=100ms", "--timeout=1m", "--format", format, "--addr", url)
-		if got.Code != cli.ExitOK || got.Stderr != "" || !regexp.MustCompile(want).MatchString(got.Stdout) || strings.Count(got.Stdout, "leader n")+strings.Count(got.Stdout, `"term"`) != 2 {
+		if got.Code != cli.ExitOK ||
+			got.Stderr != "" ||
+			!regexp.MustCompile(want).MatchString(got.Stdout) ||
+			strings.Count(got.Stdout, "leader n")+strings.Count(got.Stdout, `"term"`) != 2 {
 			t.Errorf("%s: %+v\nwant %s", format, got, want)
 		}
 		stop()
@@ -89,7 +92,8 @@ func TestWatchUnreachable(t *testing.T) {
 	}
 
 	refusing := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
-	if got := kgs.Run(t, "", "cluster", "status", "--watch", "--addr", refusing); got.Code != cli.ExitServer || !strings.Contains(got.Stderr, "--token") {
+	if got := kgs.Run(t, "", "cluster", "status", "--watch", "--addr", refusing); got.Code != cli.ExitServer ||
+		!strings.Contains(got.Stderr, "--token") {
 		t.Errorf("without a token: %+v", got)
 	}
 }

@@ -43,8 +43,14 @@ func newAuthority(c Config) *authority {
 	a.config = certmagic.New(a.cache, certmagic.Config{Logger: log, Storage: &storage{}, Issuers: []certmagic.Issuer{}})
 	// certmagic listens for a challenge itself unless the address is in use, and then relies on the program that listens there.
 	a.acme = certmagic.NewACMEIssuer(a.config, certmagic.ACMEIssuer{
-		CA: c.Directory, Email: c.Email, Agreed: true, TrustedRoots: c.Roots, Logger: log,
-		ListenHost: c.Listening.AddrPort().Addr().Unmap().String(), AltHTTPPort: c.Listening.Port, AltTLSALPNPort: c.Listening.Port,
+		CA:             c.Directory,
+		Email:          c.Email,
+		Agreed:         true,
+		TrustedRoots:   c.Roots,
+		Logger:         log,
+		ListenHost:     c.Listening.AddrPort().Addr().Unmap().String(),
+		AltHTTPPort:    c.Listening.Port,
+		AltTLSALPNPort: c.Listening.Port,
 	})
 	return a
 }
@@ -88,7 +94,11 @@ func (a *authority) renewalInfo(ctx context.Context, leaf *x509.Certificate) (ac
 // debugLog passes certmagic's messages on at level debug. The orderer logs the outcome of each order itself.
 func debugLog(log hclog.Logger) zapcore.Core {
 	return zapcore.NewCore(
-		zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "message", EncodeTime: zapcore.RFC3339TimeEncoder, EncodeDuration: zapcore.StringDurationEncoder}),
+		zapcore.NewConsoleEncoder(zapcore.EncoderConfig{
+			MessageKey:     "message",
+			EncodeTime:     zapcore.RFC3339TimeEncoder,
+			EncodeDuration: zapcore.StringDurationEncoder,
+		}),
 		zapcore.AddSync(log.Named("certmagic").StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})),
 		zap.LevelEnablerFunc(func(zapcore.Level) bool { return log.IsDebug() }),
 	)

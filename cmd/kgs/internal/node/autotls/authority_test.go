@@ -64,12 +64,20 @@ func TestAnswersOfTheCA(t *testing.T) {
 			}))
 			defer server.Close()
 			config := Config{
-				Email: "admin@example.com", Directory: server.URL + "/dir", Roots: x509.NewCertPool(),
-				Listening: server.Listener.Addr().(*net.TCPAddr), Log: hclog.NewNullLogger(),
+				Email:     "admin@example.com",
+				Directory: server.URL + "/dir",
+				Roots:     x509.NewCertPool(),
+				Listening: server.Listener.Addr().(*net.TCPAddr),
+				Log:       hclog.NewNullLogger(),
 			}
 			config.Roots.AddCert(server.Certificate())
 			w := newWorld(t, fsm.Version)
-			l := &lease{m: New(&node{world: w, id: "n1"}, w.machine, config), holder: 1, ctx: t.Context(), end: func() {}}
+			l := &lease{
+				m:      New(&node{world: w, id: "n1"}, w.machine, config),
+				holder: 1,
+				ctx:    t.Context(),
+				end:    func() {},
+			}
 			if err := l.write(l.command(&pb.LockCertificates{})); err != nil {
 				t.Fatal(err)
 			}

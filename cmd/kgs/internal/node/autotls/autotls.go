@@ -110,7 +110,9 @@ func (m *Manager) enroll(ctx context.Context) bool {
 			_ = m.replaceSettings(ctx, &pb.CertificateClient{Node: id}) // the next tick tries again
 		}
 	}
-	return own != nil && m.state.Version() >= cmdset.Certificates && (proto.Equal(own, clients[own.Node]) || m.replaceSettings(ctx, own) == nil)
+	return own != nil &&
+		m.state.Version() >= cmdset.Certificates &&
+		(proto.Equal(own, clients[own.Node]) || m.replaceSettings(ctx, own) == nil)
 }
 
 // ownSettings returns the row for this node, or nil if ACME is off.

@@ -108,7 +108,9 @@ func TestTheDirectoryOfMostNodesCounts(t *testing.T) {
 		n2.stop()
 		w.start("n2", "")
 		w.wantOrders(time.Minute, "n1 s.example")
-		if clients := w.machine.Certificates().Clients; clients["n1"] == nil || clients["n2"] != nil || clients["n3"] != nil {
+		if clients := w.machine.Certificates().Clients; clients["n1"] == nil ||
+			clients["n2"] != nil ||
+			clients["n3"] != nil {
 			t.Errorf("settings: %v", clients)
 		}
 	})
@@ -195,11 +197,14 @@ func TestAFormerHostKeepsItsCertificate(t *testing.T) {
 		w.start("n2", "ca").stop()
 		w.wantOrders(time.Second, "n1 s.example", "n1 typo.example", "n1 t.example")
 		w.wantOrders(lifetime, "n1 t.example", "n1 s.example")
-		if former := n1.FormerHosts(); len(former) != 1 || former[0].State != client.CertificateValid || n1.served("s.example") == nil {
+		if former := n1.FormerHosts(); len(former) != 1 ||
+			former[0].State != client.CertificateValid ||
+			n1.served("s.example") == nil {
 			t.Errorf("former hosts: %+v", former)
 		}
 		err := n1.DeleteFormerHost(w.t.Context(), "s.example")
-		if w.wantOrders(time.Second); err != nil || n1.FormerHosts() != nil || n1.served("s.example") != nil {
+		w.wantOrders(time.Second)
+		if err != nil || n1.FormerHosts() != nil || n1.served("s.example") != nil {
 			t.Errorf("the deleted host is still served: %v", err)
 		}
 	})
@@ -274,7 +279,10 @@ func TestFailures(t *testing.T) {
 		{acme.Problem{Type: acme.ProblemTypeRateLimited, Detail: "too many, retry after 2030-01-03 00:00:00 UTC: see"}, nil, causeRateLimited, 48 * time.Hour},
 	} {
 		f := newFailure(c.err, &pb.Certificate{Failure: c.previous}, now)
-		if data, err := proto.Marshal(f); err != nil || len(data) > 1000 || f.Cause != c.cause || f.RetryAt != now.Add(c.wait).UnixMilli() {
+		if data, err := proto.Marshal(f); err != nil ||
+			len(data) > 1000 ||
+			f.Cause != c.cause ||
+			f.RetryAt != now.Add(c.wait).UnixMilli() {
 			t.Errorf("%.80v: %v, %v", c.err, f, err)
 		}
 	}
@@ -308,7 +316,12 @@ func TestPortsOfANodeThatLags(t *testing.T) {
 	inWorld(t, fsm.Version, func(w *world) {
 		w.addDomain("go.example")
 		own := &tls.Certificate{}
-		challenge := acme.Challenge{Type: acme.ChallengeTypeTLSALPN01, Token: "t", KeyAuthorization: "t.k", Identifier: acme.Identifier{Type: "dns", Value: "new.example"}}
+		challenge := acme.Challenge{
+			Type:             acme.ChallengeTypeTLSALPN01,
+			Token:            "t",
+			KeyAuthorization: "t.k",
+			Identifier:       acme.Identifier{Type: "dns", Value: "new.example"},
+		}
 		m := New(laggard{challenge: challenge}, w.machine, Config{Host: "s.example", Fallback: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own, nil }})
 		for request, want := range map[string]string{
 			"GET http://New.example:80/.well-known/acme-challenge/t": "200 t.k",

@@ -30,7 +30,11 @@ func (m *Manager) replaceSettings(ctx context.Context, row *pb.CertificateClient
 		return err
 	}
 	if host := set.Clients[row.Node].GetHost(); host != row.Host && len(set.Certificates[host].GetChain()) > 0 {
-		if err := m.putSettings(ctx, &pb.CertificateClient{Node: keptID(host), Directory: keptID(host), Host: host}); err != nil {
+		if err := m.putSettings(ctx, &pb.CertificateClient{
+			Node:      keptID(host),
+			Directory: keptID(host),
+			Host:      host,
+		}); err != nil {
 			return err
 		}
 		if row.Host != "" {

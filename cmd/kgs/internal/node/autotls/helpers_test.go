@@ -62,7 +62,11 @@ func newWorld(t *testing.T, version uint32) *world {
 func (w *world) apply(c *pb.Command) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	data, err := proto.Marshal(&pb.Entry{Version: fsm.Version, Time: time.Now().Add(w.skew).UnixMilli(), Commands: []*pb.Command{c}})
+	data, err := proto.Marshal(&pb.Entry{
+		Version:  fsm.Version,
+		Time:     time.Now().Add(w.skew).UnixMilli(),
+		Commands: []*pb.Command{c},
+	})
 	if err != nil {
 		return err
 	}
@@ -97,7 +101,8 @@ func (w *world) wantOrders(after time.Duration, want ...string) {
 	time.Sleep(after)
 	synctest.Wait()
 	var got []string
-	if w.set(func() { got, w.orders = w.orders, nil }); !slices.Equal(got, want) {
+	w.set(func() { got, w.orders = w.orders, nil })
+	if !slices.Equal(got, want) {
 		w.t.Fatalf("orders: %q, want %q", got, want)
 	}
 }
@@ -122,7 +127,10 @@ func (w *world) start(id, directory string) *node {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { n.run(ctx, n) })
-	n.stop = func() { cancel(); running.Wait() }
+	n.stop = func() {
+		cancel()
+		running.Wait()
+	}
 	w.t.Cleanup(n.stop)
 	synctest.Wait()
 	return n
@@ -159,7 +167,12 @@ func (n *node) issue(_ context.Context, _ *storage, name string) (chain, key []b
 		return nil, nil, err
 	}
 	public, private, _ := ed25519.GenerateKey(nil)
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{name}, NotBefore: time.Now(), NotAfter: time.Now().Add(lifetime)}
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1),
+		DNSNames:     []string{name},
+		NotBefore:    time.Now(),
+		NotAfter:     time.Now().Add(lifetime),
+	}
 	if chain, err = x509.CreateCertificate(nil, template, template, public, private); err == nil {
 		key, err = x509.MarshalPKCS8PrivateKey(private)
 	}

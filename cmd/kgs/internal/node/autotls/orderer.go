@@ -111,7 +111,9 @@ func (o *orderer) order(l *lease, row *pb.Certificate) error {
 	switch {
 	case err != nil:
 	case fresh.RenewAt <= o.now().UnixMilli():
-		fresh.Failure, row, err = row.Failure, fresh, errDueAtOnce
+		fresh.Failure = row.Failure
+		row = fresh
+		err = errDueAtOnce
 	default:
 		if err = put(l, fresh); err == nil {
 			o.cfg.Log.Info("new certificate", "name", row.Name, "expires", timeOf(fresh.ExpiresAt).Format(time.RFC3339))
@@ -143,8 +145,14 @@ func (o *orderer) obtain(l *lease, name string) (*pb.Certificate, error) {
 	}
 	start, end := pair.Leaf.NotBefore, pair.Leaf.NotAfter
 	return &pb.Certificate{
-		Name: name, Chain: chain, PrivateKey: key, Issuer: o.cfg.Directory, Directory: o.cfg.Directory,
-		ExpiresAt: end.UnixMilli(), RenewAt: end.Add(-end.Sub(start) / 3).UnixMilli(), CheckAt: o.now().Add(askInterval).UnixMilli(),
+		Name:       name,
+		Chain:      chain,
+		PrivateKey: key,
+		Issuer:     o.cfg.Directory,
+		Directory:  o.cfg.Directory,
+		ExpiresAt:  end.UnixMilli(),
+		RenewAt:    end.Add(-end.Sub(start) / 3).UnixMilli(),
+		CheckAt:    o.now().Add(askInterval).UnixMilli(),
 	}, nil
 }
 

@@ -43,7 +43,9 @@ func (m *Manager) view() view {
 
 // wants reports whether the cluster serves a host name.
 func (v view) wants(name string) bool {
-	return slices.Contains(v.hosts, name) || slices.Contains(v.kept, name) || name != fsm.DefaultDomain && v.domains.Get(name) != nil
+	return slices.Contains(v.hosts, name) ||
+		slices.Contains(v.kept, name) ||
+		name != fsm.DefaultDomain && v.domains.Get(name) != nil
 }
 
 // names returns the host names that the cluster serves.

@@ -38,7 +38,9 @@ func (m *Manager) TLSConfig() *tls.Config {
 func (m *Manager) certificate(ctx context.Context, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	name := hostName(hello.ServerName)
 	if slices.Equal(hello.SupportedProtos, []string{acmez.ACMETLS1Protocol}) {
-		challenge, ok := m.challenge(ctx, name, func(c acme.Challenge) bool { return c.Type == acme.ChallengeTypeTLSALPN01 })
+		challenge, ok := m.challenge(ctx, name, func(c acme.Challenge) bool {
+			return c.Type == acme.ChallengeTypeTLSALPN01
+		})
 		if !ok {
 			return nil, fmt.Errorf("no challenge for %.253q", name)
 		}
@@ -137,7 +139,10 @@ func (m *Manager) challenge(ctx context.Context, name string, fits func(acme.Cha
 	var index uint64
 	for path, file := range set.Files {
 		var c acme.Challenge
-		if file.Index > index && strings.HasSuffix(path, "/challenge_tokens/"+name+".json") && json.Unmarshal(file.Data, &c) == nil && fits(c) {
+		if file.Index > index &&
+			strings.HasSuffix(path, "/challenge_tokens/"+name+".json") &&
+			json.Unmarshal(file.Data, &c) == nil &&
+			fits(c) {
 			newest, index = c, file.Index
 		}
 	}

@@ -19,7 +19,9 @@ func (m *Manager) reported() view {
 	v := m.view()
 	if m.cfg.Email != "" {
 		v.directory = cmp.Or(v.directory, m.cfg.Directory)
-		v.hosts = append([]string{m.cfg.Host}, slices.DeleteFunc(v.hosts, func(host string) bool { return host == m.cfg.Host })...)
+		v.hosts = append([]string{m.cfg.Host}, slices.DeleteFunc(v.hosts, func(host string) bool {
+			return host == m.cfg.Host
+		})...)
 	}
 	return v
 }
@@ -39,7 +41,13 @@ func (m *Manager) Certificate(domain string) *client.Certificate {
 func (m *Manager) status(v view, name string, now time.Time) *client.Certificate {
 	row := v.Certificates[name]
 	f := row.GetFailure()
-	c := &client.Certificate{Name: name, ExpiresAt: timeOf(row.GetExpiresAt()), Cause: f.GetCause(), Detail: f.GetDetail(), RetryAt: timeOf(f.GetRetryAt())}
+	c := &client.Certificate{
+		Name:      name,
+		ExpiresAt: timeOf(row.GetExpiresAt()),
+		Cause:     f.GetCause(),
+		Detail:    f.GetDetail(),
+		RetryAt:   timeOf(f.GetRetryAt()),
+	}
 	issued := len(row.GetChain()) > 0
 	switch never := whyNever(name, v.directory); {
 	case never != "":

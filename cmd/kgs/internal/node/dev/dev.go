@@ -141,7 +141,9 @@ func run(ctx context.Context, c config, changed func(flag string) bool) (err err
 	if err := c.saveLayout(); err != nil {
 		return err
 	}
-	s := newSupervisor(nodes, c.restartAfter, c.stderr, func(n node) (process, error) { return startNode(c.binary, n, c.stderr) })
+	s := newSupervisor(nodes, c.restartAfter, c.stderr, func(n node) (process, error) {
+		return startNode(c.binary, n, c.stderr)
+	})
 	return s.run(ctx, func(ctx context.Context) error { return c.welcome(ctx, s) })
 }
 
@@ -166,7 +168,10 @@ func (c config) deleteData(err error) error {
 // ignoredSettings returns the settings in the environment that dev does not pass on to the nodes.
 func ignoredSettings(serveFlags *pflag.FlagSet) (names []string) {
 	serveFlags.VisitAll(func(flag *pflag.Flag) {
-		if name := settings.EnvName(flag.Name); flag.Name != "auth" && flag.Name != "memory-mib" && os.Getenv(name) != "" && !slices.Contains(sharedSettings, name) {
+		if name := settings.EnvName(flag.Name); flag.Name != "auth" &&
+			flag.Name != "memory-mib" &&
+			os.Getenv(name) != "" &&
+			!slices.Contains(sharedSettings, name) {
 			names = append(names, name)
 		}
 	})

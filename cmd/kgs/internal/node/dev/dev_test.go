@@ -68,7 +68,8 @@ func TestDevMemory(t *testing.T) {
 	}
 	for _, flag := range []string{"nodes", "cluster-port"} {
 		c = config{nodes: 3, clusterPort: 9080, dataDir: dir}
-		if err := c.loadLayout(given(flag)); err == nil || !strings.Contains(err.Error(), "--nodes 5 --cluster-port 9000") {
+		if err := c.loadLayout(given(flag)); err == nil ||
+			!strings.Contains(err.Error(), "--nodes 5 --cluster-port 9000") {
 			t.Errorf("other %s: %v", flag, err)
 		}
 	}
@@ -101,7 +102,10 @@ func TestLogTail(t *testing.T) {
 	write("2 [INFO] up\n3 [ERR")
 	ended, emitted := make(chan struct{}), make(chan string, 10)
 	done := make(chan struct{})
-	go func() { defer close(done); l.follow(ended, func(line string) { emitted <- line }) }()
+	go func() {
+		defer close(done)
+		l.follow(ended, func(line string) { emitted <- line })
+	}()
 	write("OR] bad " + strings.Repeat("x", 10_000) + "\n{\"@level\":\"error\"}\n")
 	for _, want := range []string{"3 [ERROR] bad xxx", `{"@level":"error"}`} {
 		if got := <-emitted; !strings.HasPrefix(got, want) {
@@ -168,7 +172,19 @@ func TestDevTokens(t *testing.T) {
 
 // The summary suggests a kill only if the page that it names survives it.
 func TestSummarySuggestsSafeKill(t *testing.T) {
-	nodes := []nodeSummary{{ID: "n1", PID: 101, HTTP: "http://a"}, {ID: "n2", PID: 102, HTTP: "http://b"}, {ID: "n3", PID: 103, HTTP: "http://c"}}
+	nodes := []nodeSummary{{
+		ID:   "n1",
+		PID:  101,
+		HTTP: "http://a",
+	}, {
+		ID:   "n2",
+		PID:  102,
+		HTTP: "http://b",
+	}, {
+		ID:   "n3",
+		PID:  103,
+		HTTP: "http://c",
+	}}
 	for _, tt := range []struct {
 		nodes             int
 		leader, page, pid string
@@ -183,7 +199,9 @@ func TestSummarySuggestsSafeKill(t *testing.T) {
 		view := summary{Nodes: nodes[:tt.nodes], Leader: tt.leader}
 		err := cli.Output{W: &out}.Print(view, view.table)
 		_, rest, _ := strings.Cut(out.String(), "kill -9 ")
-		if pid, _, _ := strings.Cut(rest, "\n"); err != nil || pid != tt.pid || !strings.Contains(out.String(), tt.page) {
+		if pid, _, _ := strings.Cut(rest, "\n"); err != nil ||
+			pid != tt.pid ||
+			!strings.Contains(out.String(), tt.page) {
 			t.Errorf("%+v: %v\n%s", tt, err, &out)
 		}
 	}

@@ -57,7 +57,9 @@ func (c config) layout() []node {
 	for i := range nodes {
 		id := nodeName(i)
 		nodes[i] = node{
-			id: id, dir: filepath.Join(c.dataDir, id), auth: c.auth,
+			id:          id,
+			dir:         filepath.Join(c.dataDir, id),
+			auth:        c.auth,
 			httpAddr:    fmt.Sprintf("127.0.0.1:%d", c.httpPort+i),
 			clusterAddr: fmt.Sprintf("127.0.0.1:%d", c.clusterPort+i),
 			certDir:     c.certDir(),

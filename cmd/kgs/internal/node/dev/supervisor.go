@@ -45,8 +45,12 @@ type supervisor struct {
 
 func newSupervisor(nodes []node, restartAfter time.Duration, notes io.Writer, start func(node) (process, error)) *supervisor {
 	return &supervisor{
-		nodes: nodes, restartAfter: restartAfter, start: start, awaitReady: awaitReady,
-		notes: notes, current: make([]process, len(nodes)),
+		nodes:        nodes,
+		restartAfter: restartAfter,
+		start:        start,
+		awaitReady:   awaitReady,
+		notes:        notes,
+		current:      make([]process, len(nodes)),
 	}
 }
 

@@ -28,7 +28,12 @@ type fakeProcess struct {
 	how   string
 }
 
-func (p *fakeProcess) end(how string) { p.once.Do(func() { p.how = how; close(p.ended) }) }
+func (p *fakeProcess) end(how string) {
+	p.once.Do(func() {
+		p.how = how
+		close(p.ended)
+	})
+}
 
 func (p *fakeProcess) pid() int                { return p.id }
 func (p *fakeProcess) exited() <-chan struct{} { return p.ended }
@@ -271,7 +276,10 @@ func TestSupervisorStartFaults(t *testing.T) {
 			welcomed := false
 			ended := make(chan error, 1)
 			go func() {
-				ended <- s.run(ctx, func(context.Context) error { welcomed = true; return nil })
+				ended <- s.run(ctx, func(context.Context) error {
+					welcomed = true
+					return nil
+				})
 			}()
 			time.Sleep(2 * time.Second)
 			stop()

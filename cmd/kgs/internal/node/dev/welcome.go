@@ -64,7 +64,12 @@ func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (a
 	for {
 		err = errors.New("no node has created an admin token")
 		for _, token = range c.tokens(nodes) {
-			if api, err = client.New(client.Config{Addrs: urls, Token: token, TLS: trust, Timeout: remote.ProbeTimeout}); err != nil {
+			if api, err = client.New(client.Config{
+				Addrs:   urls,
+				Token:   token,
+				TLS:     trust,
+				Timeout: remote.ProbeTimeout,
+			}); err != nil {
 				return nil, "", status, err
 			}
 			if status, err = api.ClusterStatus(ctx); err == nil && status.Leader != "" {

@@ -68,7 +68,10 @@ func (f *File) Reload(always bool) (loaded bool, err error) {
 		return false, err
 	case !info.Mode().IsRegular() || info.Size() > maxSize:
 		return false, fmt.Errorf("%s: want a regular file of at most %d MiB", f.path, maxSize>>20)
-	case !always && os.SameFile(info, f.tried) && info.Size() == f.tried.Size() && info.ModTime().Equal(f.tried.ModTime()):
+	case !always &&
+		os.SameFile(info, f.tried) &&
+		info.Size() == f.tried.Size() &&
+		info.ModTime().Equal(f.tried.ModTime()):
 		return false, f.fault
 	}
 	data, err := os.ReadFile(f.path)

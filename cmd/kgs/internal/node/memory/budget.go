@@ -32,7 +32,9 @@ type Budget struct {
 func Detect() (Budget, error) {
 	machine, _ := memlimit.FromSystem() // 0 if it is unknown
 	limit, err := memlimit.FromCgroup()
-	if errors.Is(err, memlimit.ErrNoLimit) || errors.Is(err, memlimit.ErrNoCgroup) || errors.Is(err, memlimit.ErrCgroupsNotSupported) {
+	if errors.Is(err, memlimit.ErrNoLimit) ||
+		errors.Is(err, memlimit.ErrNoCgroup) ||
+		errors.Is(err, memlimit.ErrCgroupsNotSupported) {
 		err = nil
 	}
 	b := share(toMiB(machine), toMiB(limit))

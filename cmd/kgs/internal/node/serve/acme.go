@@ -143,5 +143,8 @@ func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []ht
 	var running sync.WaitGroup
 	ctx, cancel := context.WithCancel(p.running)
 	running.Go(func() { manager.Run(ctx) })
-	return ports, func() { cancel(); running.Wait() }, nil
+	return ports, func() {
+		cancel()
+		running.Wait()
+	}, nil
 }

@@ -88,7 +88,9 @@ func (f *nodeFlags) checkNode(c cluster.Config) error {
 				names = append(names, of.flag)
 			}
 		}
-		if listed := c.InitialCluster[c.NodeID]; listed != "" && f.clusterAdvertise == "" && slices.Equal(names, []string{"--node-id", "--initial-cluster"}) {
+		if listed := c.InitialCluster[c.NodeID]; listed != "" &&
+			f.clusterAdvertise == "" &&
+			slices.Equal(names, []string{"--node-id", "--initial-cluster"}) {
 			names[0] = "--cluster-addr" // the node is listed, but not at the default address
 		}
 		if len(names) > 0 {

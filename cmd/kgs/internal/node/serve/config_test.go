@@ -44,7 +44,9 @@ func TestConfigPrint(t *testing.T) {
 		t.Errorf("a flag of the command itself is listed: %+v", row)
 	}
 	text := kgs.Run(t, "", args...)
-	if text.Code != cli.ExitOK || !strings.Contains(text.Stdout, "env KGS_HEARTBEAT\n") || len(strings.Split(strings.TrimSpace(text.Stdout), "\n")) != len(rows)+1 {
+	if text.Code != cli.ExitOK ||
+		!strings.Contains(text.Stdout, "env KGS_HEARTBEAT\n") ||
+		len(strings.Split(strings.TrimSpace(text.Stdout), "\n")) != len(rows)+1 {
 		t.Errorf("%+v", text)
 	}
 }
@@ -105,7 +107,9 @@ func TestConfigPrintAgreesWithServe(t *testing.T) {
 	} {
 		got := kgs.Run(t, "", strings.Fields("config print --node-id n1 --data-dir d "+args)...)
 		text := strings.Join(strings.Fields(got.Stdout+got.Stderr), " ")
-		if want, fails := strings.CutPrefix(want, "! "); fails != (got.Code == cli.ExitLocal) || !strings.Contains(text, want) || strings.Contains(text, "sesame") {
+		if want, fails := strings.CutPrefix(want, "! "); fails != (got.Code == cli.ExitLocal) ||
+			!strings.Contains(text, want) ||
+			strings.Contains(text, "sesame") {
 			t.Errorf("%s: want %q, got %+v", args, want, got)
 		}
 	}
@@ -116,7 +120,8 @@ func TestMisspelledVariable(t *testing.T) {
 		t.Setenv(name, "x")
 	}
 	got := kgs.Run(t, "", append([]string{"config", "print"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...)
-	if clitest.CheckOneLine(t, got.Stderr, "KGS_BACKUPDIR is not a setting: did you mean KGS_BACKUP_DIR?"); got.Code != cli.ExitOK {
+	clitest.CheckOneLine(t, got.Stderr, "KGS_BACKUPDIR is not a setting: did you mean KGS_BACKUP_DIR?")
+	if got.Code != cli.ExitOK {
 		t.Errorf("%+v", got)
 	}
 }

@@ -76,7 +76,9 @@ func TestScrapes(t *testing.T) {
 				} `yaml:"tls_config"`
 			} `yaml:"scrape_configs"`
 		}](t, file, false)[0]
-		if scrape := config.ScrapeConfigs[0]; scrape.JobName != "kgs" || scrape.Scheme != "https" || scrape.TLSConfig.ServerName != "localhost" {
+		if scrape := config.ScrapeConfigs[0]; scrape.JobName != "kgs" ||
+			scrape.Scheme != "https" ||
+			scrape.TLSConfig.ServerName != "localhost" {
 			t.Errorf("%s: %+v", file, scrape)
 		}
 		deployed(t, config.RuleFiles[0])

@@ -83,7 +83,10 @@ func asServe(t *testing.T, args []string, env map[string]string) map[string]stri
 // checkSafe checks that a node uses TLS and tokens without exceptions.
 func checkSafe(t *testing.T, node map[string]string) {
 	t.Helper()
-	if node["auth"] != "on" || node["tls-cert"] == "" || node["insecure"] != "false" || !strings.HasPrefix(node["http-advertise"], "https://") {
+	if node["auth"] != "on" ||
+		node["tls-cert"] == "" ||
+		node["insecure"] != "false" ||
+		!strings.HasPrefix(node["http-advertise"], "https://") {
 		t.Errorf("%s runs without TLS or without tokens: %v", node["node-id"], node)
 	}
 }
@@ -122,7 +125,9 @@ func TestCompose(t *testing.T) {
 	var nodes []map[string]string
 	for _, name := range []string{"n1", "n2", "n3"} {
 		service := compose.Services[name]
-		if builds := service.Build != nil; builds != (name == "n1") || service.Image != "kgs" || service.PullPolicy != "never" {
+		if builds := service.Build != nil; builds != (name == "n1") ||
+			service.Image != "kgs" ||
+			service.PullPolicy != "never" {
 			t.Errorf("service %s: only n1 builds the image, and nobody looks for it in a registry: %+v", name, service)
 		}
 		node := asServe(t, service.Command, service.Environment)
@@ -258,13 +263,15 @@ func TestSystemdUnit(t *testing.T) {
 	if !strings.Contains(unit, "\nRestart=always\n") {
 		t.Error("a node that a signal ended may stay down")
 	}
-	if strings.Contains(unit, "\nType=notify\n") && !regexp.MustCompile(`(?m)^RestrictAddressFamilies=.*\bAF_UNIX\b`).MatchString(unit) {
+	if strings.Contains(unit, "\nType=notify\n") &&
+		!regexp.MustCompile(`(?m)^RestrictAddressFamilies=.*\bAF_UNIX\b`).MatchString(unit) {
 		t.Error("the node cannot say that it has started")
 	}
 	if !strings.Contains(unit, "\nLoadCredential=tls:/etc/kgs/tls\n") {
 		t.Error("the node cannot read keys that only root can read")
 	}
-	if !strings.Contains(unit, "\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n") || strings.Contains(unit, "\nPrivateUsers=yes\n") {
+	if !strings.Contains(unit, "\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n") ||
+		strings.Contains(unit, "\nPrivateUsers=yes\n") {
 		t.Error("the node cannot listen on port 443")
 	}
 }
@@ -278,7 +285,9 @@ func TestPackagedSettings(t *testing.T) {
 	}
 	_, cluster, _ := strings.Cut(text, "#node-id")
 	node := asServe(t, []string{"serve", "--data-dir=/var/lib/kgs", "--config=" + clitest.WriteFile(t, "node-id"+strings.ReplaceAll(cluster, "\n#", "\n"))}, nil)
-	if node["auth"] != "on" || node["tls-key"] != "/run/credentials/kgs.service/tls_n1.key" || strings.Count(node["initial-cluster"], ",") != 2 {
+	if node["auth"] != "on" ||
+		node["tls-key"] != "/run/credentials/kgs.service/tls_n1.key" ||
+		strings.Count(node["initial-cluster"], ",") != 2 {
 		t.Errorf("%v", node)
 	}
 }

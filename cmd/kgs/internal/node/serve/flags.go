@@ -91,12 +91,19 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 // clusterConfig returns the configuration of the node. It reports all mistakes at once.
 func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 	c := cluster.Config{
-		NodeID: f.nodeID, DataDir: f.dataDir,
-		ClusterAddr: f.clusterAddr, ClusterAdvertise: f.clusterAdvertise, HTTPAdvertise: f.advertisedURL(),
-		Join: f.join, NonVoter: f.nonVoter,
-		Keyspace:  keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
-		BufferMin: f.bufferMin, BufferMax: cmp.Or(f.bufferMax, max(1_000_000, f.bufferMin)),
-		Heartbeat: unlessDefault(f.heartbeat), Election: unlessDefault(f.election), RemoveDeadAfter: f.removeDeadAfter,
+		NodeID:           f.nodeID,
+		DataDir:          f.dataDir,
+		ClusterAddr:      f.clusterAddr,
+		ClusterAdvertise: f.clusterAdvertise,
+		HTTPAdvertise:    f.advertisedURL(),
+		Join:             f.join,
+		NonVoter:         f.nonVoter,
+		Keyspace:         keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
+		BufferMin:        f.bufferMin,
+		BufferMax:        cmp.Or(f.bufferMax, max(1_000_000, f.bufferMin)),
+		Heartbeat:        unlessDefault(f.heartbeat),
+		Election:         unlessDefault(f.election),
+		RemoveDeadAfter:  f.removeDeadAfter,
 	}
 	members, err := parseMembers(f.initialCluster)
 	c.InitialCluster = members

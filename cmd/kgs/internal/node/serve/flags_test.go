@@ -84,14 +84,28 @@ func TestServeFaults(t *testing.T) {
 func TestServeConfig(t *testing.T) {
 	members := "n1=10.0.0.1:9080,n2=10.0.0.2:9080"
 	base := nodeFlags{
-		nodeID: "n1", dataDir: "d", httpAddr: "127.0.0.1:8080", clusterAddr: "10.0.0.1:9080", initialCluster: members,
-		auth: "off", bufferMin: 10, heartbeat: time.Second, election: time.Second, logLevel: "info", logFormat: "text", insecure: true,
-		acme: defaultACME, limits: limitFlags{guesses: 1},
+		nodeID:         "n1",
+		dataDir:        "d",
+		httpAddr:       "127.0.0.1:8080",
+		clusterAddr:    "10.0.0.1:9080",
+		initialCluster: members,
+		auth:           "off",
+		bufferMin:      10,
+		heartbeat:      time.Second,
+		election:       time.Second,
+		logLevel:       "info",
+		logFormat:      "text",
+		insecure:       true,
+		acme:           defaultACME,
+		limits:         limitFlags{guesses: 1},
 	}
 	t.Run("advertises where it listens", func(t *testing.T) {
 		f := base
 		c, err := f.clusterConfig()
-		if err != nil || c.ClusterAdvertise != "10.0.0.1:9080" || c.BufferMax != 1_000_000 || len(c.InitialCluster) != 2 {
+		if err != nil ||
+			c.ClusterAdvertise != "10.0.0.1:9080" ||
+			c.BufferMax != 1_000_000 ||
+			len(c.InitialCluster) != 2 {
 			t.Errorf("%+v, %v", c, err)
 		}
 	})
@@ -118,7 +132,11 @@ func TestServeConfig(t *testing.T) {
 	})
 	t.Run("all faults at once", func(t *testing.T) {
 		f := base
-		f.nodeID, f.logLevel, f.httpAddr, f.insecure, f.corsOrigins = "", "x", "y", false, []string{"*"}
+		f.nodeID = ""
+		f.logLevel = "x"
+		f.httpAddr = "y"
+		f.insecure = false
+		f.corsOrigins = []string{"*"}
 		_, err := f.clusterConfig()
 		for _, want := range []string{"node id", "--log-level", "--http-addr", "--insecure", "--cors-origins"} {
 			if err == nil || !strings.Contains(err.Error(), want) {

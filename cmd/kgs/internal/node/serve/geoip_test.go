@@ -22,7 +22,8 @@ func TestGeoIPIsReloaded(t *testing.T) {
 		f, hangup := &geoFlag{path: filepath.Join(t.TempDir(), "countries.mmdb")}, make(chan os.Signal)
 		var log clitest.Buffer
 		must := func(err error) {
-			if t.Helper(); err != nil {
+			t.Helper()
+			if err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -34,7 +35,8 @@ func TestGeoIPIsReloaded(t *testing.T) {
 			t.Helper()
 			time.Sleep(3 * filePoll)
 			synctest.Wait()
-			if got := f.file.Country(netip.MustParseAddr("192.0.2.1")); got != code || strings.Count(log.String(), "ERROR") != errors {
+			if got := f.file.Country(netip.MustParseAddr("192.0.2.1")); got != code ||
+				strings.Count(log.String(), "ERROR") != errors {
 				t.Fatalf("%q, want %q and %d errors\n%s", got, code, errors, &log)
 			}
 		}

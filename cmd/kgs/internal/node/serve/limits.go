@@ -33,7 +33,9 @@ func (f *limitFlags) register(flags *pflag.FlagSet) {
 // applyTo sets the limits in c. It reports all mistakes at once.
 func (f *limitFlags) applyTo(c *httpapi.Config) error {
 	faults := []error{checkRate("--rate-limit", f.rate), checkRate("--miss-limit", f.misses)}
-	c.RateLimit, c.MissLimit, c.MaxConns = f.rate, f.misses, f.connections
+	c.RateLimit = f.rate
+	c.MissLimit = f.misses
+	c.MaxConns = f.connections
 	if c.GuessLimit = f.guesses; f.guesses != 0 && !(f.guesses >= httpapi.MinRate && f.guesses <= httpapi.MaxRate) {
 		faults = append(faults, fmt.Errorf("--guess-limit %v: want %v to %d per second", f.guesses, httpapi.MinRate, httpapi.MaxRate))
 	}

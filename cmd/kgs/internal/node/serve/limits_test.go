@@ -16,7 +16,13 @@ import (
 )
 
 func TestTrustedProxies(t *testing.T) {
-	f := limitFlags{rate: 5, misses: 0.5, guesses: 2, connections: 7, trustedProxies: []string{"10.0.0.0/8", " 2001:db8::/32", "192.0.2.7", "2001:db8::7", "::ffff:192.0.2.8"}}
+	f := limitFlags{
+		rate:           5,
+		misses:         0.5,
+		guesses:        2,
+		connections:    7,
+		trustedProxies: []string{"10.0.0.0/8", " 2001:db8::/32", "192.0.2.7", "2001:db8::7", "::ffff:192.0.2.8"},
+	}
 	var c httpapi.Config
 	if err := f.applyTo(&c); err != nil {
 		t.Fatal(err)
@@ -48,7 +54,9 @@ func TestMaxConnections(t *testing.T) {
 		t.Errorf("%d connections: %s", got, &log)
 	}
 	if files.Cur < 1<<40 {
-		if got := fitConnections(int(files.Cur), logger); got >= int(files.Cur) || got < int(files.Cur)/2 || !strings.Contains(log.String(), "open files") {
+		if got := fitConnections(int(files.Cur), logger); got >= int(files.Cur) ||
+			got < int(files.Cur)/2 ||
+			!strings.Contains(log.String(), "open files") {
 			t.Errorf("%d connections with %d files: %s", got, files.Cur, &log)
 		}
 	}

@@ -18,10 +18,13 @@ func TestLogWithoutLeader(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		var log clitest.Buffer
 		var led atomic.Bool
-		go warnWithoutLeader(t.Context(), func() []cluster.Check { return []cluster.Check{{Name: "leader", OK: led.Load()}} }, hclog.New(&hclog.LoggerOptions{Output: &log}))
+		go warnWithoutLeader(t.Context(), func() []cluster.Check {
+			return []cluster.Check{{Name: "leader", OK: led.Load()}}
+		}, hclog.New(&hclog.LoggerOptions{Output: &log}))
 		time.Sleep(95 * time.Second)
 		led.Store(true)
-		if time.Sleep(time.Hour); strings.Count(log.String(), "cluster recover") != 2 {
+		time.Sleep(time.Hour)
+		if strings.Count(log.String(), "cluster recover") != 2 {
 			t.Errorf("want one line per minute without a leader:\n%s", &log)
 		}
 	})

@@ -86,7 +86,11 @@ func certificateMetrics(t *testing.T) []*dto.MetricFamily {
 	}
 	registry := prometheus.NewRegistry()
 	nodeTLS{http: source}.registerMetrics(registry)
-	registry.MustRegister(autotls.New(nil, emptyState{}, autotls.Config{Email: "a@example.com", Directory: "ca", Host: "s.example"}))
+	registry.MustRegister(autotls.New(nil, emptyState{}, autotls.Config{
+		Email:     "a@example.com",
+		Directory: "ca",
+		Host:      "s.example",
+	}))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)

@@ -63,7 +63,11 @@ func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, 
 		return node, listener, err
 	}
 	p.log.Error("waiting for free disk space before starting", "reason", err)
-	server := &http.Server{Handler: httpapi.Waiting(err), ReadHeaderTimeout: diskFullRetry, TLSConfig: p.certificates.serverConfig()}
+	server := &http.Server{
+		Handler:           httpapi.Waiting(err),
+		ReadHeaderTimeout: diskFullRetry,
+		TLSConfig:         p.certificates.serverConfig(),
+	}
 	if server.TLSConfig != nil {
 		go server.ServeTLS(listener, "", "")
 	} else {

@@ -12,7 +12,9 @@ func TestStartAgainDoesNotRejoin(t *testing.T) {
 	if err := cmd.ParseFlags(args[2:]); err != nil {
 		t.Fatal(err)
 	}
-	if wipe, err := cmd.Flags().GetBool("wipe-and-rejoin"); wipe || err != nil || !cmd.Flags().Changed("wipe-and-rejoin") {
+	if wipe, err := cmd.Flags().GetBool("wipe-and-rejoin"); wipe ||
+		err != nil ||
+		!cmd.Flags().Changed("wipe-and-rejoin") {
 		t.Errorf("%q: %v, %v", args, wipe, err)
 	}
 	if again := restartArgs(args); !slices.Equal(again, args) {

@@ -74,7 +74,14 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			for _, warning := range settings.MisspelledVariables(cmd.Flags()) {
 				log.Warn(warning)
 			}
-			p := &process{flags: f, version: version, stdout: cmd.OutOrStdout(), log: log, audit: audit, manager: manager}
+			p := &process{
+				flags:   f,
+				version: version,
+				stdout:  cmd.OutOrStdout(),
+				log:     log,
+				audit:   audit,
+				manager: manager,
+			}
 			return from.Explain(p.run(cmd.Context()))
 		},
 	}
@@ -156,7 +163,9 @@ func (p *process) configure(httpAddr net.Addr) error {
 	p.certificates.registerMetrics(p.registry)
 	c := &p.config
 	c.HTTPAdvertise = cmp.Or(c.HTTPAdvertise, p.flags.scheme()+httpAddr.String())
-	c.Logger, c.AuditLogger, c.Registry = p.log, p.audit, p.registry
+	c.Logger = p.log
+	c.AuditLogger = p.audit
+	c.Registry = p.registry
 	c.Reserved, c.Version = httpapi.Reserved, p.version
 	c.Fatal = func(err error) { p.stop(fatalError{err}) }
 	c.Leave = func() { p.stop(errLeaving) }
@@ -295,5 +304,10 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 }
 
 func (f *nodeFlags) newLogger(name, level string, w io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(level), JSONFormat: f.logFormat == "json", Output: w})
+	return hclog.New(&hclog.LoggerOptions{
+		Name:       name,
+		Level:      hclog.LevelFromString(level),
+		JSONFormat: f.logFormat == "json",
+		Output:     w,
+	})
 }

@@ -82,7 +82,8 @@ func TestSpellings(t *testing.T) {
 		} else {
 			got = settings.Text(flags.Lookup(tt.flag))
 		}
-		if want, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got, want) || !fails && got != want {
+		if want, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got, want) ||
+			!fails && got != want {
 			t.Errorf("%s %q: got %q, want %q", tt.flag, tt.text, got, tt.want)
 		}
 	}
@@ -152,7 +153,8 @@ func TestInitialClusterOfOthers(t *testing.T) {
 				t.Setenv(name, value)
 			}
 			got := kgs.Run(t, "", append(node, tt.args...)...)
-			if fault, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got.Stderr, fault) || !fails && (got.Code != cli.ExitOK || !strings.Contains(got.Stdout, tt.want)) {
+			if fault, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got.Stderr, fault) ||
+				!fails && (got.Code != cli.ExitOK || !strings.Contains(got.Stdout, tt.want)) {
 				t.Errorf("%+v", got)
 			}
 		})
@@ -162,7 +164,8 @@ func TestInitialClusterOfOthers(t *testing.T) {
 // A node reports all faults of its file in one line, and does not start.
 func TestFaultsInTheFile(t *testing.T) {
 	got := kgs.Run(t, "", "serve", "--config", clitest.WriteFile(t, "node: n1\nheartbeat: soon"))
-	if clitest.CheckOneLine(t, got.Stderr, `:1: unknown key "node"`, ":2: heartbeat soon: want a duration"); got.Code != cli.ExitLocal {
+	clitest.CheckOneLine(t, got.Stderr, `:1: unknown key "node"`, ":2: heartbeat soon: want a duration")
+	if got.Code != cli.ExitLocal {
 		t.Errorf("%+v", got)
 	}
 }

@@ -28,9 +28,11 @@ func TestSignInSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		switch c, err := f.signInConfig(); {
-		case want == "" && (err != nil || c.AlwaysTrustEmail || c.ClientSecret != "sesame" || c.PageURL != "https://s.example/go/ui/"):
+		case want == "" &&
+			(err != nil || c.AlwaysTrustEmail || c.ClientSecret != "sesame" || c.PageURL != "https://s.example/go/ui/"):
 			t.Errorf("%s: %+v, %v", args, c, err)
-		case want != "" && (err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame")):
+		case want != "" &&
+			(err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame")):
 			t.Errorf("%s: got %v, want %s", args, err, want)
 		}
 	}

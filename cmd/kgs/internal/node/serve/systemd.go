@@ -42,7 +42,10 @@ func (m *serviceManager) reloading(reload func()) {
 
 // stopping reports that the process is about to end.
 func (m *serviceManager) stopping() {
-	m.whileReady(func() { m.ready = false; m.send("STOPPING=1") })
+	m.whileReady(func() {
+		m.ready = false
+		m.send("STOPPING=1")
+	})
 }
 
 func (m *serviceManager) whileReady(say func()) {

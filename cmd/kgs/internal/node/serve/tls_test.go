@@ -116,13 +116,16 @@ func TestACMENeedsNoSeparateCertificate(t *testing.T) {
 		w := certWatch{source: own.http, log: hclog.New(&hclog.LoggerOptions{Output: &log})}
 		w.reload(false)
 		w.warnIfExpiring()
-		if text := log.String(); !strings.Contains(text, "running without") || !strings.Contains(text, f.httpCert) || strings.Contains(text, "expired") {
+		if text := log.String(); !strings.Contains(text, "running without") ||
+			!strings.Contains(text, f.httpCert) ||
+			strings.Contains(text, "expired") {
 			t.Errorf("%s: the log has %q", name, text)
 		}
 		if err := errors.Join(os.Rename(certs.CertFile(dir, "old"), f.httpCert), os.Rename(certs.KeyFile(dir, "old"), f.httpKey)); err != nil {
 			t.Fatal(err)
 		}
-		if w.reload(false); current(own.http) == nil {
+		w.reload(false)
+		if current(own.http) == nil {
 			t.Errorf("%s: the repaired files are not used: %s", name, &log)
 		}
 	}
@@ -143,7 +146,8 @@ func TestExposure(t *testing.T) {
 		{"10.0.0.1:1", "10.0.0.1:2", http, "--cluster-addr"},
 	} {
 		f := nodeFlags{httpAddr: tt.http, clusterAddr: tt.cluster, tls: tt.tls}
-		if err := f.checkExposure(); (err == nil) != (tt.want == "") || err != nil && !strings.HasPrefix(err.Error(), tt.want) {
+		if err := f.checkExposure(); (err == nil) != (tt.want == "") ||
+			err != nil && !strings.HasPrefix(err.Error(), tt.want) {
 			t.Errorf("%+v: %v", tt, err)
 		}
 	}
@@ -154,7 +158,11 @@ func TestExposure(t *testing.T) {
 func TestCertWatch(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		dir := issue(t, expiryWarning+2*time.Hour, "n1")
-		source, err := certs.Open(certs.Files{Cert: certs.CertFile(dir, "n1"), Key: certs.KeyFile(dir, "n1"), CA: filepath.Join(dir, certs.CAFile)}, "n1")
+		source, err := certs.Open(certs.Files{
+			Cert: certs.CertFile(dir, "n1"),
+			Key:  certs.KeyFile(dir, "n1"),
+			CA:   filepath.Join(dir, certs.CAFile),
+		}, "n1")
 		if err != nil {
 			t.Fatal(err)
 		}

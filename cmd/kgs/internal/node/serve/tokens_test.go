@@ -18,7 +18,12 @@ func TestANewReachableClusterNeedsTokens(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(existing, "node.json"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	open := nodeFlags{httpAddr: "192.0.2.1:8080", initialCluster: "n1=192.0.2.1:9080", dataDir: t.TempDir(), auth: "off"}
+	open := nodeFlags{
+		httpAddr:       "192.0.2.1:8080",
+		initialCluster: "n1=192.0.2.1:9080",
+		dataDir:        t.TempDir(),
+		auth:           "off",
+	}
 	if open.checkOpen() == nil {
 		t.Error("an open cluster is formed")
 	}

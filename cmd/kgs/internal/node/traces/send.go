@@ -51,8 +51,11 @@ func newClient(running context.Context, to collector, version string, log hclog.
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = to.tls
 	return &otlpClient{
-		collector: to, running: running, log: log, warning: rate.Sometimes{Interval: time.Minute},
-		web: http.Client{Transport: transport, Timeout: to.timeout, CheckRedirect: keepBody},
+		collector: to,
+		running:   running,
+		log:       log,
+		warning:   rate.Sometimes{Interval: time.Minute},
+		web:       http.Client{Transport: transport, Timeout: to.timeout, CheckRedirect: keepBody},
 	}
 }
 

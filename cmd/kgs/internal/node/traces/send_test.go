@@ -29,16 +29,21 @@ func TestTracesAreSentAgain(t *testing.T) {
 		earliest    []int         // second of each attempt; jitter adds up to half
 		logged      string
 	}{
-		"accepted":             {answers: []int{200}, earliest: []int{0}},
-		"busy":                 {answers: []int{429, 503, 200}, earliest: []int{0, 1, 3}},
-		"hangs up":             {answers: []int{hangsUp, 200}, earliest: []int{0, 1}},
-		"hangs":                {answers: []int{hangs, 200}, earliest: []int{0, 11}},
-		"says when":            {answers: []int{503, 200}, after: "20", earliest: []int{0, 20}},
-		"asks for too much":    {answers: []int{503, 200}, after: "3600", earliest: []int{0}, logged: "503"},
-		"refused":              {answers: []int{400}, earliest: []int{0}, logged: "400"},
-		"login page":           {answers: []int{302, 200}, earliest: []int{0}, logged: "302"},
-		"moved":                {answers: []int{308, 200}, earliest: []int{0, 0}},
-		"accepts a part":       {answers: []int{200}, body: "\x0a\x07\x08\x03\x12\x03old", earliest: []int{0}, logged: "rejected 3 spans"},
+		"accepted":          {answers: []int{200}, earliest: []int{0}},
+		"busy":              {answers: []int{429, 503, 200}, earliest: []int{0, 1, 3}},
+		"hangs up":          {answers: []int{hangsUp, 200}, earliest: []int{0, 1}},
+		"hangs":             {answers: []int{hangs, 200}, earliest: []int{0, 11}},
+		"says when":         {answers: []int{503, 200}, after: "20", earliest: []int{0, 20}},
+		"asks for too much": {answers: []int{503, 200}, after: "3600", earliest: []int{0}, logged: "503"},
+		"refused":           {answers: []int{400}, earliest: []int{0}, logged: "400"},
+		"login page":        {answers: []int{302, 200}, earliest: []int{0}, logged: "302"},
+		"moved":             {answers: []int{308, 200}, earliest: []int{0, 0}},
+		"accepts a part": {
+			answers:  []int{200},
+			body:     "\x0a\x07\x08\x03\x12\x03old",
+			earliest: []int{0},
+			logged:   "rejected 3 spans",
+		},
 		"gone for ever":        {answers: []int{hangsUp}, earliest: []int{0, 1, 3, 7, 15, 31}, logged: "EOF"},
 		"busy, the node stops": {answers: []int{503}, end: 2 * time.Second, earliest: []int{0, 1}, logged: "503"},
 	} {
@@ -51,7 +56,11 @@ func TestTracesAreSentAgain(t *testing.T) {
 				}
 				var tries []time.Duration
 				var log strings.Builder
-				began, to := time.Now(), collector{url: "http://127.0.0.1/v1/traces", headers: http.Header{}, timeout: defaultTimeout}
+				began, to := time.Now(), collector{
+					url:     "http://127.0.0.1/v1/traces",
+					headers: http.Header{},
+					timeout: defaultTimeout,
+				}
 				client := newClient(running, to, "v1", hclog.New(&hclog.LoggerOptions{Output: &log}))
 				client.web.Transport = roundTrip(func(r *http.Request) (*http.Response, error) {
 					status := c.answers[min(len(tries), len(c.answers)-1)]
@@ -63,7 +72,13 @@ func TestTracesAreSentAgain(t *testing.T) {
 						return nil, io.EOF
 					}
 					header := http.Header{"Retry-After": {c.after}, "Location": {"/elsewhere"}}
-					return &http.Response{StatusCode: status, Status: strconv.Itoa(status), Header: header, Body: io.NopCloser(strings.NewReader(c.body)), Request: r}, nil
+					return &http.Response{
+						StatusCode: status,
+						Status:     strconv.Itoa(status),
+						Header:     header,
+						Body:       io.NopCloser(strings.NewReader(c.body)),
+						Request:    r,
+					}, nil
 				})
 				if err := client.UploadTraces(t.Context(), nil); err != nil {
 					t.Error(err)

@@ -62,7 +62,11 @@ func TestSettings(t *testing.T) {
 		if to.url != "" {
 			got = fmt.Sprintln(to.url, to.headers, to.gzip, to.timeout)
 		}
-		if err != nil || strings.TrimSpace(got) != c.want || (warnings == "") != (c.warning == "") || !strings.Contains(warnings, c.warning) || strings.Contains(warnings, "secret") {
+		if err != nil ||
+			strings.TrimSpace(got) != c.want ||
+			(warnings == "") != (c.warning == "") ||
+			!strings.Contains(warnings, c.warning) ||
+			strings.Contains(warnings, "secret") {
 			t.Errorf("%q %s: %s, %v, warnings %q", c.flag, c.env, got, err, warnings)
 		}
 	}

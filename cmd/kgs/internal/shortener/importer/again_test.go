@@ -28,7 +28,8 @@ func TestImportAgain(t *testing.T) {
 			imports := func(rows int, want ...string) []string {
 				t.Helper()
 				got := kgs.Run(t, strings.Repeat("http://sale/\n", rows), "links", "import", "-", "--addr", s.url)
-				if got.Code != cli.ExitOK || !strings.Contains(got.Stderr, fmt.Sprintf("imported %d, refused 0, ", rows)) {
+				if got.Code != cli.ExitOK ||
+					!strings.Contains(got.Stderr, fmt.Sprintf("imported %d, refused 0, ", rows)) {
 					t.Errorf("%+v", got)
 				}
 				for _, w := range want {
@@ -116,7 +117,13 @@ func TestImportOwnAliases(t *testing.T) {
 			alias := fmt.Sprintf("promo-%d", i)
 			b.rows = append(b.rows, linkfile.Row{Line: i + 1, Link: client.NewLink{URL: "https://example.org/" + alias, Alias: alias}})
 		}
-		im := &importer{api: a, timeout: defaultTimeout, keys: linkfile.NewRowKeys("", 0), waiting: func(error) {}, checks: make(chan struct{}, 1)}
+		im := &importer{
+			api:     a,
+			timeout: defaultTimeout,
+			keys:    linkfile.NewRowKeys("", 0),
+			waiting: func(error) {},
+			checks:  make(chan struct{}, 1),
+		}
 		im.send(t.Context(), b)
 		return b
 	}
@@ -139,7 +146,9 @@ func TestImportOwnAliases(t *testing.T) {
 			if r := b.results[0]; r.err != nil {
 				t.Errorf("%+v", r)
 			}
-			if r := b.results[len(b.results)-1]; !r.unknown || !strings.Contains(r.err.Error(), "unknown") || !b.isUnresolved() {
+			if r := b.results[len(b.results)-1]; !r.unknown ||
+				!strings.Contains(r.err.Error(), "unknown") ||
+				!b.isUnresolved() {
 				t.Errorf("%+v", r)
 			}
 		})
@@ -153,7 +162,9 @@ func TestImportToldOwnAlias(t *testing.T) {
 		"GET /v1/cluster":      clitest.Answer(200, `{}`),
 	})
 	got := kgs.Run(t, `{"url":"http://a/","alias":"promo"}`, "links", "import", "-", "--addr", url)
-	if got.Code != cli.ExitOK || got.Stdout != "promo\thttp://a/\n" || !strings.Contains(got.Stderr, "1 of them existed before") {
+	if got.Code != cli.ExitOK ||
+		got.Stdout != "promo\thttp://a/\n" ||
+		!strings.Contains(got.Stderr, "1 of them existed before") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -191,7 +202,9 @@ func TestImportAdvice(t *testing.T) {
 		return "503"
 	})
 	got := kgs.RunContext(ctx, urls(lines), "links", "import", "-", "--addr", s.url)
-	if got.Code != cli.ExitServer || !strings.Contains(got.Stderr, "no line is known to be imported") || !strings.Contains(got.Stderr, "run it again; no link is created twice") {
+	if got.Code != cli.ExitServer ||
+		!strings.Contains(got.Stderr, "no line is known to be imported") ||
+		!strings.Contains(got.Stderr, "run it again; no link is created twice") {
 		t.Errorf("%+v", got)
 	}
 
@@ -232,7 +245,8 @@ func TestImportTwice(t *testing.T) {
 	if _, rest, _ := strings.Cut(second.Stdout, "\n"); len(s.created) != 2*batchLines+3 || rest != first.Stdout {
 		t.Errorf("%d links; other answers than before", len(s.created))
 	}
-	if imports("http://new/\n", "--anew"); len(s.created) != 2*batchLines+4 {
+	imports("http://new/\n", "--anew")
+	if len(s.created) != 2*batchLines+4 {
 		t.Errorf("--anew: %d links", len(s.created))
 	}
 }
@@ -248,7 +262,9 @@ func TestMatchesRow(t *testing.T) {
 	if !matchesRow(is, client.NewLink{URL: "http://a/", Tags: []string{"x", "x"}, ExpiresAt: at, NotBefore: at}) {
 		t.Error("the same is not, as a node keeps it")
 	}
-	is.ExpiresAt, is.NotBefore, is.Tags = time.Time{}, time.Time{}, nil
+	is.ExpiresAt = time.Time{}
+	is.NotBefore = time.Time{}
+	is.Tags = nil
 	if matchesRow(is, want) {
 		t.Error("another one is")
 	}
@@ -295,7 +311,10 @@ func TestImportAfterManyDeletions(t *testing.T) {
 		for _, a.counts = range []bool{run%2 == 0, run%2 == 1} { // the second time, the link exists
 			a.requests = 0
 			results, err := im.create(t.Context(), []client.NewLink{{URL: "http://a/", IdempotencyKey: "row"}})
-			if err != nil || results[0].err != nil || results[0].link.Key != strconv.Itoa(run) || a.counts && a.requests > 3 {
+			if err != nil ||
+				results[0].err != nil ||
+				results[0].link.Key != strconv.Itoa(run) ||
+				a.counts && a.requests > 3 {
 				t.Fatalf("run %d: %+v after %d requests, %v", run, results, a.requests, err)
 			}
 		}

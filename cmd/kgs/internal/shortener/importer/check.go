@@ -72,7 +72,10 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 		return rowResult{err: errOtherPassword}
 	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch:
 		return rowResult{err: errOtherValues}
-	case a.Err != nil && a.Err.Code == client.CodeInvalidTimes && !want.History.CreatedAt.IsZero() && want.ExpiresAt.After(want.NotBefore):
+	case a.Err != nil &&
+		a.Err.Code == client.CodeInvalidTimes &&
+		!want.History.CreatedAt.IsZero() &&
+		want.ExpiresAt.After(want.NotBefore):
 		return rowResult{err: fmt.Errorf("%w; to import links that expired so long ago, keep them longer with 'kgs cluster retention'", a.Err)}
 	case a.Err != nil:
 		return rowResult{err: a.Err, unknown: isRetryable(a.Err)}
@@ -114,10 +117,16 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 // matchesRow reports whether link equals want in its stored form, with times in milliseconds and clean tags.
 func matchesRow(link client.Link, want client.NewLink) bool {
 	sameLimit := link.MaxVisits == want.MaxVisits || want.MaxVisits > 0 && link.MaxVisits-link.Visits == want.MaxVisits // see linkfile.Options.KeepHistory
-	return link.URL == want.URL && link.Title == want.Title && tagname.Equal(link.Tags, want.Tags) &&
-		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && sameLimit &&
-		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) && link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
-		link.ForwardQuery == want.ForwardQuery && link.Paused == want.Paused && slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
+	return link.URL == want.URL &&
+		link.Title == want.Title &&
+		tagname.Equal(link.Tags, want.Tags) &&
+		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) &&
+		sameLimit &&
+		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) &&
+		link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
+		link.ForwardQuery == want.ForwardQuery &&
+		link.Paused == want.Paused &&
+		slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
 		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes
 }
 
@@ -127,7 +136,11 @@ func matchesRule(rule, want client.Rule) bool {
 	sameCountry := func(code, want string) bool {
 		return strings.EqualFold(code, want) || code == "GB" && strings.EqualFold(want, "UK")
 	}
-	return rule.URL == want.URL && strings.EqualFold(rule.Device, want.Device) && slices.Equal(rule.Query, want.Query) &&
-		slices.EqualFunc(rule.Languages, want.Languages, sameLanguage) && slices.EqualFunc(rule.Countries, want.Countries, sameCountry) &&
-		rule.From.Equal(want.From.Truncate(time.Millisecond)) && rule.Before.Equal(want.Before.Truncate(time.Millisecond))
+	return rule.URL == want.URL &&
+		strings.EqualFold(rule.Device, want.Device) &&
+		slices.Equal(rule.Query, want.Query) &&
+		slices.EqualFunc(rule.Languages, want.Languages, sameLanguage) &&
+		slices.EqualFunc(rule.Countries, want.Countries, sameCountry) &&
+		rule.From.Equal(want.From.Truncate(time.Millisecond)) &&
+		rule.Before.Equal(want.Before.Truncate(time.Millisecond))
 }

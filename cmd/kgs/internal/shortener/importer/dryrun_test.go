@@ -22,7 +22,10 @@ func TestDryRun(t *testing.T) {
 				t.Errorf("%s does not say %s", all, want)
 			}
 		}
-		if got.Code != cli.ExitServer || s.made() != 0 || strings.Contains(all, "sesame") || strings.Contains(all, "line 12") {
+		if got.Code != cli.ExitServer ||
+			s.made() != 0 ||
+			strings.Contains(all, "sesame") ||
+			strings.Contains(all, "line 12") {
 			t.Errorf("%d links: %+v", s.made(), got)
 		}
 	}
@@ -33,10 +36,13 @@ func TestMistypedNameCreatesNothing(t *testing.T) {
 	s := newLinkAPI(t, healthy)
 	file := strings.Repeat(`{"url":"http://a/"}`+"\n", batchLines+1) + `{"url":"http://a/","Kurz":"k"}`
 	got := kgs.Run(t, file, "links", "import", "-", "--map", "Kruz=alias", "--addr", s.url)
-	if got.Code != cli.ExitLocal || s.made() != 0 || !strings.Contains(got.Stderr, "--map Kruz=alias: the file has no such column, only url, Kurz") {
+	if got.Code != cli.ExitLocal ||
+		s.made() != 0 ||
+		!strings.Contains(got.Stderr, "--map Kruz=alias: the file has no such column, only url, Kurz") {
 		t.Errorf("%d links: %+v", s.made(), got)
 	}
-	if got := kgs.Run(t, file, "links", "import", "-", "--map", "Kurz=alias", "--addr", s.url); got.Code != cli.ExitOK || !strings.HasSuffix(got.Stdout, "k\thttp://a/\n") {
+	if got := kgs.Run(t, file, "links", "import", "-", "--map", "Kurz=alias", "--addr", s.url); got.Code != cli.ExitOK ||
+		!strings.HasSuffix(got.Stdout, "k\thttp://a/\n") {
 		t.Errorf("exit code %d: %s", got.Code, got.Stderr)
 	}
 }

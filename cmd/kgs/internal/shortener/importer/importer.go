@@ -247,7 +247,10 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 		printNotes(s, notes)
 	}
 	im := &importer{
-		api: s.Client, timeout: o.timeout, keys: linkfile.NewRowKeys(o.salt, o.commands), began: o.Now,
+		api:     s.Client,
+		timeout: o.timeout,
+		keys:    linkfile.NewRowKeys(o.salt, o.commands),
+		began:   o.Now,
 		waiting: func(err error) { report.reportRetry(err, o.timeout) },
 	}
 	defer im.keys.Close()

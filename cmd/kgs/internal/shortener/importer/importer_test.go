@@ -50,8 +50,10 @@ type linkAPI struct {
 
 func newLinkAPI(t *testing.T, fault func(request int) string) *linkAPI {
 	s := &linkAPI{
-		fault: fault, answers: map[string]string{}, links: map[string]string{},
-		clock: time.Date(2026, 1, 2, 3, 4, 4, 0, time.UTC),
+		fault:   fault,
+		answers: map[string]string{},
+		links:   map[string]string{},
+		clock:   time.Date(2026, 1, 2, 3, 4, 4, 0, time.UTC),
 	}
 	s.url = clitest.API(t, map[string]http.HandlerFunc{"/": s.batch, "GET /v1/links/{key}": s.get, "GET /v1/cluster": s.status})
 	return s
@@ -254,7 +256,8 @@ func TestImportInterrupted(t *testing.T) {
 		}
 	}
 	cancel()
-	if code := <-ended; code != cli.ExitServer || !strings.Contains(stderr.String(), "interrupted: all lines up to 1000 are imported") {
+	if code := <-ended; code != cli.ExitServer ||
+		!strings.Contains(stderr.String(), "interrupted: all lines up to 1000 are imported") {
 		t.Errorf("exit code %d: %s", code, &stderr)
 	}
 }
@@ -324,7 +327,8 @@ func TestImportReservedWords(t *testing.T) {
 	}
 	url := clitest.API(t, map[string]http.HandlerFunc{"POST /v1/links/batch": clitest.Answer(200, refusals), "GET /v1/cluster": clitest.Answer(200, `{}`)})
 	got := kgs.Run(t, "keyword,url\ndocs,http://a/\nv1,http://b/\nHealth,http://c/\n", "links", "import", "-", "--keep-codes", "--addr", url)
-	if strings.Count(got.Stderr, "invalid_alias") != 1 || !strings.Contains(got.Stderr, "3 short codes are reserved words: docs (line 2), v1 (line 3), Health (line 4)") {
+	if strings.Count(got.Stderr, "invalid_alias") != 1 ||
+		!strings.Contains(got.Stderr, "3 short codes are reserved words: docs (line 2), v1 (line 3), Health (line 4)") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -342,7 +346,9 @@ func TestImportForbidden(t *testing.T) {
 func TestImportNothing(t *testing.T) {
 	s := newLinkAPI(t, healthy)
 	for _, file := range []string{"", " \n", "url,title\n", "[]", `{"links":[]}`} {
-		if got := kgs.Run(t, file, "links", "import", "-", "--addr", s.url); got.Code != cli.ExitLocal || got.Stdout != "" || strings.Contains(got.Stderr, "again") {
+		if got := kgs.Run(t, file, "links", "import", "-", "--addr", s.url); got.Code != cli.ExitLocal ||
+			got.Stdout != "" ||
+			strings.Contains(got.Stderr, "again") {
 			t.Errorf("%q: %+v", file, got)
 		}
 	}
@@ -405,7 +411,9 @@ func TestImportHalvesWhatAProxyRefuses(t *testing.T) {
 		s.batch(w, r)
 	}})
 	got := kgs.Run(t, urls(50)+"http://a/"+strings.Repeat("x", limit), "links", "import", "-", "--addr", proxy)
-	if clitest.Column(got.Stdout, 1) != urls(50) || s.made() != 50 || !strings.Contains(got.Stderr, "line 51: HTTP status 413") {
+	if clitest.Column(got.Stdout, 1) != urls(50) ||
+		s.made() != 50 ||
+		!strings.Contains(got.Stderr, "line 51: HTTP status 413") {
 		t.Errorf("%+v", got)
 	}
 }

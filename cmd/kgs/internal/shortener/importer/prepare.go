@@ -45,7 +45,9 @@ func parseMap(values []string) (map[string]string, error) {
 func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
-	o.Now, o.KeepHistory, o.KeepAuthors = time.Now(), true, true
+	o.Now = time.Now()
+	o.KeepHistory = true
+	o.KeepAuthors = true
 	status, err := s.ClusterStatus(ctx)
 	if errors.Is(err, client.ErrUnreachable) && ctx.Err() == nil && !s.Cmd.Flags().Changed("timeout") {
 		return err

@@ -100,13 +100,17 @@ func TestImportRejects(t *testing.T) {
 				return got, string(text)
 			}
 			got, rejected := imports(file, "1")
-			if rejected != tt.rejects || got.Code != cli.ExitServer || !strings.Contains(got.Stderr, "correct "+filepath.Join(dir, "1")) {
+			if rejected != tt.rejects ||
+				got.Code != cli.ExitServer ||
+				!strings.Contains(got.Stderr, "correct "+filepath.Join(dir, "1")) {
 				t.Errorf("%+v\nrejected %q\nwant     %q", got, rejected, tt.rejects)
 			}
-			if got, again := imports(filepath.Join(dir, "1"), "2"); got.Code != cli.ExitServer || withoutLines(again) != withoutLines(tt.rejects) && tt.bad != long {
+			if got, again := imports(filepath.Join(dir, "1"), "2"); got.Code != cli.ExitServer ||
+				withoutLines(again) != withoutLines(tt.rejects) && tt.bad != long {
 				t.Errorf("again %+v\nrejected %q\nwant     %q", got, again, tt.rejects)
 			}
-			if got, again := imports(clitest.WriteFile(t, strings.ReplaceAll(rejected, tt.bad, tt.good)), "3"); !strings.Contains(got.Stdout, "\thttp://b/\n") || strings.Contains(again, tt.good) {
+			if got, again := imports(clitest.WriteFile(t, strings.ReplaceAll(rejected, tt.bad, tt.good)), "3"); !strings.Contains(got.Stdout, "\thttp://b/\n") ||
+				strings.Contains(again, tt.good) {
 				t.Errorf("corrected %+v\nrejected %q", got, again)
 			}
 		})
@@ -122,7 +126,9 @@ func TestImportRejects(t *testing.T) {
 		rejects := filepath.Join(t.TempDir(), "r")
 		got := kgs.Run(t, strings.Repeat("ftp://a/\n", maxShown+2), "links", "import", "-", "--rejects", rejects, "--addr", newLinkAPI(t, healthy).url)
 		text, _ := os.ReadFile(rejects)
-		if strings.Count(got.Stderr, "invalid_url") != maxShown || strings.Count(string(text), "invalid_url") != maxShown+2 || !strings.Contains(got.Stderr, "further refused rows are only in "+rejects) {
+		if strings.Count(got.Stderr, "invalid_url") != maxShown ||
+			strings.Count(string(text), "invalid_url") != maxShown+2 ||
+			!strings.Contains(got.Stderr, "further refused rows are only in "+rejects) {
 			t.Errorf("%+v\n%s", got, text)
 		}
 	})
@@ -155,7 +161,11 @@ func TestImportRejectsOntoStdin(t *testing.T) {
 	}
 	defer file.Close()
 	other := path + ".other"
-	if !sameFile("-", file, path) || sameFile("-", file, other) || sameFile("-", strings.NewReader(""), path) || !sameFile(path, file, path) || sameFile(other, file, other) {
+	if !sameFile("-", file, path) ||
+		sameFile("-", file, other) ||
+		sameFile("-", strings.NewReader(""), path) ||
+		!sameFile(path, file, path) ||
+		sameFile(other, file, other) {
 		t.Error("not told apart")
 	}
 }

@@ -46,9 +46,13 @@ func newReporter(s *remote.Session, size int64, o options) *reporter {
 		rerunAdvice = fmt.Sprintf("run it again with --idempotency-key %s instead of --anew; no link is created twice", o.salt)
 	}
 	return &reporter{
-		rerunAdvice: rerunAdvice, reservedWords: o.reserved,
-		links: bufio.NewWriter(s.Out.W), json: s.Out.JSON,
-		notes: s.Stderr, bar: display.NewProgress(s.Stderr, size), began: time.Now(),
+		rerunAdvice:   rerunAdvice,
+		reservedWords: o.reserved,
+		links:         bufio.NewWriter(s.Out.W),
+		json:          s.Out.JSON,
+		notes:         s.Stderr,
+		bar:           display.NewProgress(s.Stderr, size),
+		began:         time.Now(),
 	}
 }
 

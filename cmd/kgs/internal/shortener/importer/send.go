@@ -127,7 +127,9 @@ func (im *importer) start(ctx context.Context, source *linkfile.File, position f
 // readBatch reads the next batch. With an error, it returns the rows read so far.
 func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
 	b := &batch{done: make(chan struct{})}
-	for size, passwords := 0, 0; len(b.rows) < batchLines && size < batchBytes && passwords < client.MaxBatchPasswords; {
+	for size, passwords := 0, 0; len(b.rows) < batchLines &&
+		size < batchBytes &&
+		passwords < client.MaxBatchPasswords; {
 		row, err := source.Next()
 		if err != nil {
 			return b, err

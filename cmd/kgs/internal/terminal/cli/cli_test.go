@@ -15,16 +15,24 @@ import (
 
 var kgs = clitest.With(func() *cobra.Command {
 	var as cli.Format
-	get := &cobra.Command{Use: "get KEY [MORE]", Args: cli.Args("KEY", "[MORE]"), RunE: func(cmd *cobra.Command, args []string) error {
-		if err := cli.RefuseEmpty(cmd, "name"); err != nil {
-			return err
-		}
-		return as.Output(cmd).Print(args, func(t *display.Table) { t.Row("key", args[0]) })
-	}}
+	get := &cobra.Command{
+		Use:  "get KEY [MORE]",
+		Args: cli.Args("KEY", "[MORE]"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cli.RefuseEmpty(cmd, "name"); err != nil {
+				return err
+			}
+			return as.Output(cmd).Print(args, func(t *display.Table) { t.Row("key", args[0]) })
+		},
+	}
 	get.Flags().String("name", "", "")
 	get.Flags().Int("count", 0, "")
 	as.Register(get.Flags())
-	return cli.NewGroup("keys", "", get, &cobra.Command{Use: "list", Args: cli.Args(), Run: func(*cobra.Command, []string) {}})
+	return cli.NewGroup("keys", "", get, &cobra.Command{
+		Use:  "list",
+		Args: cli.Args(),
+		Run:  func(*cobra.Command, []string) {},
+	})
 })
 
 func TestUsageErrors(t *testing.T) {
@@ -48,7 +56,8 @@ func TestUsageErrors(t *testing.T) {
 		"keys get --json=name":        "want no value",
 	} {
 		got := kgs.Run(t, "", strings.Split(line, " ")...)
-		if clitest.CheckOneLine(t, got.Stderr, want); got.Code != cli.ExitLocal || got.Stdout != "" {
+		clitest.CheckOneLine(t, got.Stderr, want)
+		if got.Code != cli.ExitLocal || got.Stdout != "" {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}

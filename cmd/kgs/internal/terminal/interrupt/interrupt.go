@@ -46,7 +46,8 @@ func Catch(hangup bool) context.Context {
 		case got = <-stops:
 		case got = <-more:
 		}
-		if signal.Stop(stops); hangup {
+		signal.Stop(stops)
+		if hangup {
 			signal.Stop(hangups)
 		}
 		cancel(cause{got.(syscall.Signal)})

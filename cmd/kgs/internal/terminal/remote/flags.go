@@ -143,7 +143,9 @@ func (f *Flags) findToken(cmd *cobra.Command, from settings.Sources) error {
 		}
 	}
 	f.Token, f.tokenFrom = strings.TrimSpace(f.Token), from.Name(source)
-	if at := strings.IndexFunc(f.Token, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"'`, r) }); at >= 0 {
+	if at := strings.IndexFunc(f.Token, func(r rune) bool {
+		return r <= ' ' || r > '~' || strings.ContainsRune(`"'`, r)
+	}); at >= 0 {
 		return fmt.Errorf("--%s: the token contains %s, which no token does: copy it again", source, describeChar(f.Token[at:]))
 	}
 	return nil
@@ -168,7 +170,13 @@ func describeChar(text string) string {
 // NewClient creates another client for an action. It waits for a node that is not running only if --timeout
 // was given.
 func (f *Flags) NewClient(timeout time.Duration, addrs ...string) (*client.Client, error) {
-	c, err := client.New(client.Config{Addrs: addrs, Token: f.Token, TLS: f.TLS, Timeout: timeout, FailFast: !f.timeoutGiven})
+	c, err := client.New(client.Config{
+		Addrs:    addrs,
+		Token:    f.Token,
+		TLS:      f.TLS,
+		Timeout:  timeout,
+		FailFast: !f.timeoutGiven,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -103,7 +103,8 @@ func TestToken(t *testing.T) {
 		t.Errorf("with --token: %q", got)
 	}
 	t.Setenv("KGS_TOKEN", "file\r\n")
-	if kgs.Run(t, "", "list", "--addr", here); got != "Bearer file" {
+	kgs.Run(t, "", "list", "--addr", here)
+	if got != "Bearer file" {
 		t.Errorf("with the end of a line: %q", got)
 	}
 	t.Setenv("KGS_TOKEN", "a\rb")

@@ -46,7 +46,10 @@ func TestShortURLsAsKeys(t *testing.T) {
 		{"delete https://go.example/b --domain default", "", "leave out --domain default"},
 	} {
 		got := links.Run(t, "", append(strings.Fields(tt.line), "--addr", url)...)
-		if got.Stdout != tt.keys || (got.Code == cli.ExitLocal) != (tt.keys == "") || !strings.Contains(got.Stderr, tt.stderr) || tt.stderr == "" && got.Stderr != "" {
+		if got.Stdout != tt.keys ||
+			(got.Code == cli.ExitLocal) != (tt.keys == "") ||
+			!strings.Contains(got.Stderr, tt.stderr) ||
+			tt.stderr == "" && got.Stderr != "" {
 			t.Errorf("%s: %+v", tt.line, got)
 		}
 	}

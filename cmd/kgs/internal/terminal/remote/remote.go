@@ -87,7 +87,11 @@ func (s *Session) Confirm(err error, format string, args ...any) error {
 // Interactive reports whether a person runs the command. Any redirection, or JSON output, indicates a script.
 func (s *Session) Interactive() bool {
 	stdin, ok := s.Cmd.InOrStdin().(*os.File)
-	return ok && display.IsTerminal(stdin) && display.IsTerminal(s.Cmd.OutOrStdout()) && display.IsTerminal(s.Stderr) && !s.Out.JSON
+	return ok &&
+		display.IsTerminal(stdin) &&
+		display.IsTerminal(s.Cmd.OutOrStdout()) &&
+		display.IsTerminal(s.Stderr) &&
+		!s.Out.JSON
 }
 
 // MaxTake is the maximum number of keys per request.

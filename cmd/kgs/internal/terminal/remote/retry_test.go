@@ -41,14 +41,18 @@ func TestRetry(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				tries := 0
 				f := &remote.Flags{}
-				cmd := f.Register(&cobra.Command{SilenceErrors: true, SilenceUsage: true, RunE: f.Run(func(_ context.Context, s *remote.Session, _ []string) error {
-					if tries++; tries == 4 {
-						return nil
-					}
-					time.Sleep(gaveUp)
-					s.Printed = tt.printed
-					return tt.fault
-				})})
+				cmd := f.Register(&cobra.Command{
+					SilenceErrors: true,
+					SilenceUsage:  true,
+					RunE: f.Run(func(_ context.Context, s *remote.Session, _ []string) error {
+						if tries++; tries == 4 {
+							return nil
+						}
+						time.Sleep(gaveUp)
+						s.Printed = tt.printed
+						return tt.fault
+					}),
+				})
 				cmd.SetArgs(append([]string{"--addr", nobody}, tt.args...))
 				err := cmd.ExecuteContext(t.Context())
 				if tries != tt.tries || (err == nil) != (tries == 4) {

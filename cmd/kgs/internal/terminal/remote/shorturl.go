@@ -93,7 +93,9 @@ func (s linkSite) base() (*url.URL, bool) {
 
 func (s linkSite) addedDomain(u *url.URL) string {
 	name := hostName(u)
-	if name != client.DefaultDomain && slices.ContainsFunc(s.Domains, func(d client.Domain) bool { return d.Name == name }) {
+	if name != client.DefaultDomain && slices.ContainsFunc(s.Domains, func(d client.Domain) bool {
+		return d.Name == name
+	}) {
 		return name
 	}
 	return ""

@@ -48,7 +48,9 @@ func MisspelledVariables(flags *pflag.FlagSet) (warnings []string) {
 	for _, pair := range os.Environ() {
 		variable, _, _ := strings.Cut(pair, "=")
 		name, ours := strings.CutPrefix(strings.ToLower(strings.ReplaceAll(variable, "_", "-")), "kgs-")
-		if !ours || slices.Contains(clientVariables, variable) || flags.Lookup(name) != nil && EnvName(name) == variable {
+		if !ours ||
+			slices.Contains(clientVariables, variable) ||
+			flags.Lookup(name) != nil && EnvName(name) == variable {
 			continue
 		}
 		if like := SimilarFlags(flags, name); len(like) > 0 {

@@ -62,7 +62,9 @@ func (s Sources) Explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	return explainedError{err, flagName.ReplaceAllStringFunc(err.Error(), func(name string) string { return s.Name(name[2:]) })}
+	return explainedError{err, flagName.ReplaceAllStringFunc(err.Error(), func(name string) string {
+		return s.Name(name[2:])
+	})}
 }
 
 // explainedError is an error with another text.
@@ -100,7 +102,9 @@ func Apply(flags *pflag.FlagSet) (Sources, error) {
 func ignoreInitialCluster(flags *pflag.FlagSet, from Sources) error {
 	const initial, join = "initial-cluster", "join"
 	inFile := strings.HasPrefix(from[initial], fromFile)
-	if Text(flags.Lookup(join)) == "" || !inFile && !strings.HasPrefix(from[initial], fromEnv) || inFile && strings.HasPrefix(from[join], fromFile) {
+	if Text(flags.Lookup(join)) == "" ||
+		!inFile && !strings.HasPrefix(from[initial], fromEnv) ||
+		inFile && strings.HasPrefix(from[join], fromFile) {
 		return nil
 	}
 	from[initial] = ignored + from[initial]

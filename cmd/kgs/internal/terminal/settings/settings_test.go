@@ -118,7 +118,8 @@ func TestSettingsFaults(t *testing.T) {
 			}
 		})
 	}
-	if _, _, err := apply(t, "", "--config", "missing"); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "configuration file") {
+	if _, _, err := apply(t, "", "--config", "missing"); !errors.Is(err, fs.ErrNotExist) ||
+		!strings.Contains(err.Error(), "configuration file") {
 		t.Errorf("missing file: %v", err)
 	}
 }
@@ -147,7 +148,8 @@ func TestSettingNames(t *testing.T) {
 		"node-id: n1 # Gr\xfc\xdfe\n": "! line 1 is not UTF-8",
 	} {
 		f, _, err := apply(t, content)
-		if fault, fails := strings.CutPrefix(want, "! "); fails && (err == nil || !strings.Contains(err.Error(), fault)) || !fails && (err != nil || f.nodeID != want) {
+		if fault, fails := strings.CutPrefix(want, "! "); fails && (err == nil || !strings.Contains(err.Error(), fault)) ||
+			!fails && (err != nil || f.nodeID != want) {
 			t.Errorf("%q: %q, %v; want %q", content, f.nodeID, err, want)
 		}
 	}
@@ -157,7 +159,8 @@ func TestExplain(t *testing.T) {
 	t.Setenv("KGS_LOG_LEVEL", "error")
 	_, from, _ := apply(t, "\nelection: 1s", "--node-id", "n1")
 	cause := errors.New("--node-id, --log-level, --election: not --insecure")
-	if err := from.Explain(cause); !errors.Is(err, cause) || err.Error() != "--node-id, KGS_LOG_LEVEL, election (kgs.yaml:2): not --insecure" {
+	if err := from.Explain(cause); !errors.Is(err, cause) ||
+		err.Error() != "--node-id, KGS_LOG_LEVEL, election (kgs.yaml:2): not --insecure" {
 		t.Error(err)
 	}
 }

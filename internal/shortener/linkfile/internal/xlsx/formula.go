@@ -79,7 +79,8 @@ func target(terms []term, cells []Cell) string {
 			}
 			t.text = cells[t.column].Text
 		}
-		if joined.WriteString(t.text); joined.Len() > maxText {
+		joined.WriteString(t.text)
+		if joined.Len() > maxText {
 			return ""
 		}
 	}

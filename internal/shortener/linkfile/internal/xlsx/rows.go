@@ -57,8 +57,13 @@ type hyperlink struct {
 
 // Rows starts to read the sheet from its first row.
 func (s *Sheet) Rows() *Rows {
-	return &Rows{book: s.book, x: s.book.scan(s.part),
-		links: cover{ahead: s.links}, merged: cover{ahead: s.merged}, hasMerged: len(s.merged) > 0}
+	return &Rows{
+		book:      s.book,
+		x:         s.book.scan(s.part),
+		links:     cover{ahead: s.links},
+		merged:    cover{ahead: s.merged},
+		hasMerged: len(s.merged) > 0,
+	}
 }
 
 // Next returns the next row, or io.EOF after the last one.

@@ -37,7 +37,10 @@ func (x *scanner) next() bool {
 	if x.err != nil {
 		return false
 	}
-	x.start, x.end, x.text, x.input.read = "", "", nil, 0
+	x.start = ""
+	x.end = ""
+	x.text = nil
+	x.input.read = 0
 	token, err := x.decoder.RawToken()
 	switch t := token.(type) {
 	case xml.StartElement:

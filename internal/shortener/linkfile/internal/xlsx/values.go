@@ -99,7 +99,11 @@ func (w *Workbook) readFormats(part string) error {
 // builtinFormat returns a format that files do not define. The dates from 27 on are those of Asian locales.
 func builtinFormat(id int) format {
 	in := func(from, to int) bool { return from <= id && id <= to }
-	return format{date: in(14, 22) || in(27, 36) || in(45, 47) || in(50, 58) || in(71, 81), clock: id == 22, scientific: id == 11 || id == 48}
+	return format{
+		date:       in(14, 22) || in(27, 36) || in(45, 47) || in(50, 58) || in(71, 81),
+		clock:      id == 22,
+		scientific: id == 11 || id == 48,
+	}
 }
 
 // literals matches the parts of a format that show no part of the number: texts, colors, locales and padding.

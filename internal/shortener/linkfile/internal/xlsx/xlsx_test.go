@@ -46,14 +46,16 @@ func read(file []byte) (string, error) {
 }
 
 func withRows(rows string) xlsxtest.Book {
-	return xlsxtest.Book{Sheets: []xlsxtest.Sheet{{Rows: rows}},
+	return xlsxtest.Book{
+		Sheets: []xlsxtest.Sheet{{Rows: rows}},
 		Strings: `<si><t>first</t></si><si><r><rPr><b/></rPr><t>東京</t></r> <r><t xml:space="preserve"> a&amp;b</t></r><rPh><t>トウキョウ</t></rPh></si>` +
 			`<si><t>a_x000D_b_x005F_x000D__xD83D__xDE00_</t></si>`,
 		Styles: `<numFmts><numFmt numFmtId="164" formatCode="[$-407]dd/mm/yy\ hh:mm;@"/><numFmt numFmtId="165" formatCode="00000"/>` +
 			`<numFmt numFmtId="166" formatCode="[Red]#,##0 &quot;days&quot;\m"/><numFmt numFmtId="167" formatCode="General"/></numFmts>` +
 			`<cellStyleXfs><xf numFmtId="14"/></cellStyleXfs>` +
 			`<cellXfs><xf numFmtId="167"/><xf numFmtId="14"/><xf numFmtId="164"/><xf numFmtId="165"/><xf numFmtId="166"/><xf numFmtId="11"/></cellXfs>` +
-			`<dxfs><dxf><numFmt numFmtId="165" formatCode="yy"/></dxf></dxfs>`}
+			`<dxfs><dxf><numFmt numFmtId="165" formatCode="yy"/></dxf></dxfs>`,
+	}
 }
 
 func TestValues(t *testing.T) {
