@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Backup writes a backup of everything acknowledged so far. It works on any node. ctx limits only the wait
-// for this node to catch up; to cancel the writing, make w fail.
+// Backup writes a backup of everything acknowledged so far. It works on any node. ctx limits
+// only the wait for this node to catch up; to cancel the writing, make w fail.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return err
@@ -38,16 +38,17 @@ func InspectBackup(r io.Reader) (*BackupHeader, error) { return fsm.InspectBacku
 // The error is fsm.ErrBackup, or the reader's.
 func VerifyBackup(r io.Reader) (fsm.Backup, error) { return fsm.VerifyBackup(r) }
 
-// RestoreRequest says how to restore. Its Floors are positions below which no key is issued afterwards; a backup of
-// another cluster needs one for each key space. An IdempotencyKey makes the restore safe to retry, and belongs to
-// the Owner.
+// RestoreRequest says how to restore. Its Floors are positions below which no key is issued
+// afterwards; a backup of another cluster needs one for each key space. An IdempotencyKey makes
+// the restore safe to retry, and belongs to the Owner.
 type RestoreRequest = restore.Request
 
-// RestoreResult is what a restore did: the header of the Backup, what was Restored, at which log Index, and whether
-// the answer is Replayed.
+// RestoreResult is what a restore did: the header of the Backup, what was Restored, at which
+// log Index, and whether the answer is Replayed.
 type RestoreResult = restore.Result
 
-// RestoreJob is a restore that is running or has ended. While it is preparing, Nodes has the progress of all members.
+// RestoreJob is a restore that is running or has ended. While it is preparing, Nodes has the
+// progress of all members.
 type RestoreJob = restore.Job
 
 // RestoreProgress is how far a member has prepared a restore.
@@ -64,9 +65,10 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRe
 	return n.restores.Restore(ctx, r, request)
 }
 
-// StartRestore is RestoreBackup, but returns as soon as the backup is verified and a job is recorded. This node
-// then stages the backup. If it stops before that is complete, the job fails, unless the request is repeated in
-// time with the same idempotency key. Afterwards the job does not depend on any single node.
+// StartRestore is RestoreBackup, but returns as soon as the backup is verified and a job is
+// recorded. This node then stages the backup. If it stops before that is complete, the job
+// fails, unless the request is repeated in time with the same idempotency key. Afterwards the
+// job does not depend on any single node.
 func (n *Node) StartRestore(ctx context.Context, r io.Reader, request RestoreRequest) (StartedRestore, error) {
 	return n.restores.Start(ctx, r, request)
 }
@@ -79,8 +81,9 @@ func (n *Node) Restores(ctx context.Context, l Level) ([]RestoreJob, error) {
 	return n.restores.Jobs(ctx), nil
 }
 
-// CancelRestore ends a job without restoring anything, and reports whether the job exists. Canceling a failed
-// job does nothing. If the backup is already restored, the error is ErrRefused.
+// CancelRestore ends a job without restoring anything, and reports whether the job exists.
+// Canceling a failed job does nothing. If the backup is already restored, the error is
+// ErrRefused.
 func (n *Node) CancelRestore(ctx context.Context, id string) (found bool, err error) {
 	return n.restores.Cancel(ctx, id)
 }

@@ -21,9 +21,9 @@ type ClockSet struct {
 	Index   uint64 // as in Outcome
 }
 
-// SetClock sets the cluster's clock back to the leader's time, which must be close to now. It also
-// corrects the timestamps written while the clock was ahead, as many as the deadline allows. from is "" or
-// the Next of the previous call. SetClock is safe to repeat.
+// SetClock sets the cluster's clock back to the leader's time, which must be close to now. It
+// also corrects the timestamps written while the clock was ahead, as many as the deadline
+// allows. from is "" or the Next of the previous call. SetClock is safe to repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
 	set, began := ClockSet{Next: from}, time.Now()
 	enough := began.Add(time.Until(await.Deadline(ctx)) / 2)

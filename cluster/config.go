@@ -43,16 +43,18 @@ type Config struct {
 	BufferMin int // minimum size of the leader's buffer, in keys; default 10,000
 	BufferMax int // maximum size; default 1,000,000
 
-	// NoJumps makes a new term continue at the next unused key instead of a random distance ahead, and restores
-	// and recoveries assume the same of lost logs. It is for tests, in which jumps would hide faults that issue
-	// a key twice. All nodes that ever belong to a cluster need the same value.
+	// NoJumps makes a new term continue at the next unused key instead of a random distance
+	// ahead, and restores and recoveries assume the same of lost logs. It is for tests, in
+	// which jumps would hide faults that issue a key twice. All nodes that ever belong to a
+	// cluster need the same value.
 	NoJumps bool
 
-	// CacheBytes is the size of the cache for blocks of the state's files; default 64 MiB. Lookups are much slower
-	// if the files' indexes and filters do not fit: allow 3 bytes per link.
+	// CacheBytes is the size of the cache for blocks of the state's files; default 64 MiB.
+	// Lookups are much slower if the files' indexes and filters do not fit: allow 3 bytes per
+	// link.
 	CacheBytes int64
-	// LinkCacheBytes is the size of the cache from which redirects are fastest; default 32 MiB. A link takes about
-	// 50 bytes and its URL. Both caches take memory only as they fill.
+	// LinkCacheBytes is the size of the cache from which redirects are fastest; default 32 MiB.
+	// A link takes about 50 bytes and its URL. Both caches take memory only as they fill.
 	LinkCacheBytes int64
 
 	// Reserved words are never handed out as keys, in any key space: the front
@@ -62,9 +64,9 @@ type Config struct {
 	Heartbeat time.Duration // a follower that hears nothing for this long starts an election; default DefaultHeartbeat
 	Election  time.Duration // how long a candidate waits for votes at first; default DefaultHeartbeat, or the heartbeat if that is longer
 
-	// RemoveDeadAfter is how long a member may be unreachable before the leader removes it, provided that
-	// three voters and a healthy majority remain. Use the same value on all nodes: at least a minute, or 0 for
-	// never.
+	// RemoveDeadAfter is how long a member may be unreachable before the leader removes it,
+	// provided that three voters and a healthy majority remain. Use the same value on all
+	// nodes: at least a minute, or 0 for never.
 	RemoveDeadAfter time.Duration
 
 	SnapshotInterval  time.Duration // the node checks every one to two intervals whether a snapshot is due; default 10 s
@@ -80,12 +82,13 @@ type Config struct {
 	Tracer   trace.Tracer          // of requests that the front end traces; nil: none
 	Now      func() time.Time      // the time for log entries; default time.Now
 
-	// AuditLogger logs the changes of access that this node makes: nodes that join, admin tokens, and whether
-	// the cluster requires tokens; default Logger with the name audit.
+	// AuditLogger logs the changes of access that this node makes: nodes that join, admin
+	// tokens, and whether the cluster requires tokens; default Logger with the name audit.
 	AuditLogger hclog.Logger
 
-	// AdminToken, if not nil, makes this node require tokens. Once all members do, the cluster does too.
-	// The node calls it with the text and the file of each admin token that it creates.
+	// AdminToken, if not nil, makes this node require tokens. Once all members do, the cluster
+	// does too. The node calls it with the text and the file of each admin token that it
+	// creates.
 	AdminToken func(text, file string)
 
 	// Fatal is called once when the node cannot go on: its state may no longer
@@ -97,13 +100,14 @@ type Config struct {
 	// process should end its requests and call Left. nil: there are none.
 	Leave func()
 
-	// Issued, if not nil, is called with the keys that this node as the leader hands out for TakeKeys of any node,
-	// except those with an idempotency key, which the log records. It must not block. The simulation uses it to
-	// tell keys that a leader lost from those whose answer was lost.
+	// Issued, if not nil, is called with the keys that this node as the leader hands out for
+	// TakeKeys of any node, except those with an idempotency key, which the log records. It
+	// must not block. The simulation uses it to tell keys that a leader lost from those whose
+	// answer was lost.
 	Issued func(keyspace string, keys *pb.Grant)
 
-	// Only tests set these: wrapFSM and wrapLog slow the state machine and the log down, and commands replaces
-	// fsm.Version to simulate an older build.
+	// Only tests set these: wrapFSM and wrapLog slow the state machine and the log down, and
+	// commands replaces fsm.Version to simulate an older build.
 	wrapFSM  func(raft.BatchingFSM) raft.BatchingFSM
 	wrapLog  func(raft.LogStore) raft.LogStore
 	commands uint32
@@ -112,8 +116,8 @@ type Config struct {
 // ValidNodeID reports whether id is a valid node id. Valid ids are safe as file names.
 func ValidNodeID(id string) bool { return peers.ValidID(id) }
 
-// DefaultHeartbeat outlasts the stalls of up to 600 ms that are common on busy hosts. If the leader's
-// process dies, followers do not wait for this timeout; they probe its port.
+// DefaultHeartbeat outlasts the stalls of up to 600 ms that are common on busy hosts. If the
+// leader's process dies, followers do not wait for this timeout; they probe its port.
 const DefaultHeartbeat = 900 * time.Millisecond
 
 // withDefaults fills in what was left out.
@@ -141,6 +145,7 @@ func (c Config) withDefaults() Config {
 		logger := c.Logger
 		c.Fatal = func(err error) { logger.Error("the node cannot go on", "error", err) }
 	}
+
 	return c
 }
 
@@ -155,22 +160,26 @@ func (c Config) Validate() error {
 	if c.DataDir == "" {
 		fault("no data directory: name one that belongs to this node alone")
 	}
+
 	for name, addr := range map[string]string{"cluster address": c.ClusterAddr, "advertised cluster address": c.ClusterAdvertise} {
 		if err := peers.CheckAddr(addr); err != nil {
 			fault("%s %q: %v", name, addr, err)
 		}
 	}
+
 	if host, _, err := net.SplitHostPort(c.ClusterAdvertise); err == nil {
 		if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 			fault("advertised cluster address %q: the other nodes cannot dial it; advertise a name or address of this machine", c.ClusterAdvertise)
 		}
 	}
+
 	if len(c.InitialCluster) > 0 && len(c.Join) > 0 {
 		fault("both an initial cluster and nodes to join: set the initial cluster to form a new cluster, or the nodes to join an existing one")
 	}
 	if len(c.InitialCluster) == 0 && len(c.Join) == 0 {
 		fault("neither an initial cluster nor nodes to join: give one of them")
 	}
+
 	if len(c.InitialCluster) > 0 {
 		if addr, ok := c.InitialCluster[c.NodeID]; !ok {
 			fault("node id %q is not in the initial cluster (%s): correct one of them", c.NodeID, c.initialCluster())
@@ -181,17 +190,20 @@ func (c Config) Validate() error {
 			fault("a node of the initial cluster is a voter: join a running cluster to be a non-voter")
 		}
 	}
+
 	if err := c.Keyspace.Validate(); err != nil {
 		faults = append(faults, err)
 	}
 	if c.BufferMin < 1 || c.BufferMax < c.BufferMin {
 		fault("buffer of %d to %d keys: the minimum must be at least 1 and must not exceed the maximum", c.BufferMin, c.BufferMax)
 	}
+
 	for name, d := range map[string]time.Duration{"heartbeat": c.Heartbeat, "election": c.Election} {
 		if d < 20*time.Millisecond || d > time.Minute {
 			fault("%s %s: choose 20ms to 1m", name, d)
 		}
 	}
+
 	if c.Election < c.Heartbeat {
 		fault("election %s is shorter than heartbeat %s", c.Election, c.Heartbeat)
 	}

@@ -45,6 +45,7 @@ func (c Config) dataDir() datadir.Config {
 		Log:            c.Logger,
 		Fatal:          c.Fatal,
 	}
+
 	if _, ok := c.Disk.(osDisk); !ok {
 		dir.OpenLog = func(path string) (raftlog.Log, error) { return c.Disk.OpenLog(path) }
 	}

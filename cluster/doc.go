@@ -1,8 +1,9 @@
-// Package cluster is one node of kgs. It connects the replicated state machine (package fsm), its store and
-// hashicorp/raft to the network, and serves the front end.
+// Package cluster is one node of kgs. It connects the replicated state machine (package fsm),
+// its store and hashicorp/raft to the network, and serves the front end.
 //
-// A Node only assembles the parts and offers their API. Each part is a package that owns its state, in one of these
-// folders of internal. A folder imports only from itself and from those below it.
+// A Node only assembles the parts and offers their API. Each part is a package that owns its
+// state, in one of these folders of internal. A folder imports only from itself and from those
+// below it.
 //
 //	admin    what operators use: tokens, restores, recovery and metrics
 //	control  keeps the cluster running: members, failover, health, clocks and background work
@@ -14,20 +15,21 @@
 //
 // # A request for keys
 //
-// [Node.TakeKeys] takes keys from the leader's buffer, and adds a receipt. The request writes nothing to the log: the
-// leader has leased its keys in advance, with one entry that moved many keys to used_keys. Codes, very large requests,
-// and keys that a retry must get again need an entry of their own.
+// [Node.TakeKeys] takes keys from the leader's buffer, and adds a receipt. The request writes
+// nothing to the log: the leader has leased its keys in advance, with one entry that moved many
+// keys to used_keys. Codes, very large requests, and keys that a retry must get again need an
+// entry of their own.
 //
 // # A write
 //
-// The node gives the command a request id and forwards it to the leader, and to the next one after an election. The
-// leader adds a key if the command creates a link, and combines all waiting commands into one log entry. The node
-// answers once it has applied that entry itself.
+// The node gives the command a request id and forwards it to the leader, and to the next one
+// after an election. The leader adds a key if the command creates a link, and combines all
+// waiting commands into one log entry. The node answers once it has applied that entry itself.
 //
 // # A read
 //
-// Every node answers reads from its own state. For a linearizable one, it first gets a read index from the leader,
-// and waits until it has applied that index.
+// Every node answers reads from its own state. For a linearizable one, it first gets a read
+// index from the leader, and waits until it has applied that index.
 //
 // # Safety
 //
@@ -39,8 +41,8 @@
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
 //   - A cluster cannot split into two clusters: see internal/control/lifecycle.
 //
-// Nodes trust each other: they forward what a front end has authorized. For each change, the leader only checks
-// the token again.
+// Nodes trust each other: they forward what a front end has authorized. For each change, the
+// leader only checks the token again.
 //
 // # Design decisions
 //

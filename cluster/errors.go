@@ -38,13 +38,13 @@ var (
 	ErrWrongCluster = identity.ErrOtherCluster
 )
 
-// UnknownOutcomeError: the deadline passed while the request may have reached the log. A repeat with the same
-// idempotency key has no second effect. The error is an fsm.ErrOutcomeUnknown, and its field Request is the id
-// of the request, as in the logs.
+// UnknownOutcomeError: the deadline passed while the request may have reached the log. A repeat
+// with the same idempotency key has no second effect. The error is an fsm.ErrOutcomeUnknown,
+// and its field Request is the id of the request, as in the logs.
 type UnknownOutcomeError = failure.UnknownOutcomeError
 
-// RemoteError is an error that the handler on another node returned, with its Code and its text (Detail).
-// errors.Is finds its sentinel error.
+// RemoteError is an error that the handler on another node returned, with its Code and its text
+// (Detail). errors.Is finds its sentinel error.
 type RemoteError = failure.RemoteError
 
 // ErrorCode is the code of an error on the wire; 0 if it has none.

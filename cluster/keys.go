@@ -20,10 +20,12 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return Keys{}, err
 	}
+
 	id, err := n.keyRequests.SpaceID(ctx, r.Keyspace)
 	if err != nil {
 		return Keys{}, err
 	}
+
 	var grants []keybuf.Grant
 	var logged *pb.Result // nil for keys from the buffer
 	switch {
@@ -42,12 +44,14 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	default:
 		grants, err = n.keyRequests.Take(ctx, r.Keyspace, r.Count)
 	}
+
 	if errors.Is(err, fsm.ErrNotEnoughUnused) {
 		err = fmt.Errorf("%w: %w", fsm.ErrKeyspaceExhausted, err)
 	}
 	if err != nil {
 		return Keys{}, err
 	}
+
 	keys := Keys{
 		Keyspace:  cmp.Or(r.Keyspace, fsm.DefaultKeyspace),
 		Length:    len(grants[0].Keys) / int(grants[0].Count),
@@ -58,14 +62,16 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 		Take:      logged.GetTake(),
 		ExpiresAt: logged.GetExpiresAt(),
 	}
+
 	for _, g := range grants[1:] {
 		keys.Bytes = append(keys.Bytes, g.Keys...)
 	}
 	return keys, nil
 }
 
-// ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves that they were issued
-// to the owner as. If as is empty, the keys must have been taken without a token.
+// ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves
+// that they were issued to the owner as. If as is empty, the keys must have been taken without
+// a token.
 //
 // Many keys take several log entries, so that others can write in between. If one of them
 // is bound or returned by somebody else meanwhile, all others are returned, and the error
@@ -85,8 +91,9 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 	return o
 }
 
-// ExcludeKeys makes sure that up to fsm.MaxExclude keys are never issued from now on, and revokes those that are issued
-// codes. Texts that are no keys of the key space do not fail the call; the report counts them.
+// ExcludeKeys makes sure that up to fsm.MaxExclude keys are never issued from now on, and
+// revokes those that are issued codes. Texts that are no keys of the key space do not fail the
+// call; the report counts them.
 func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, idem *Idempotency) (*pb.Excluded, Outcome) {
 	a := n.keyRequests.Exclude(ctx, space, keys, idem.command())
 	return a.Result.GetExcluded(), outcomeOf(a)
@@ -103,20 +110,23 @@ func (n *Node) Key(ctx context.Context, l Level, space, key string) (fsm.KeyStat
 	return n.machine.Key(space, key)
 }
 
-// KeyRows returns rows of used_keys or unused_keys, in order of key length, from the first one that starts
-// at or after from.
+// KeyRows returns rows of used_keys or unused_keys, in order of key length, from the first one
+// that starts at or after from.
 func (n *Node) KeyRows(ctx context.Context, l Level, used bool, space string, from KeyPlace, limit int) ([]KeyRow, error) {
 	if err := n.catchUp(ctx, l); err != nil {
 		return nil, err
 	}
+
 	table := store.UnusedKeys
 	if used {
 		table = store.UsedKeys
 	}
+
 	lengths, err := n.machine.Lengths(space)
 	if err != nil {
 		return nil, err
 	}
+
 	var all []KeyRow
 	for _, of := range lengths {
 		switch at := int(of.Length); {
@@ -125,13 +135,16 @@ func (n *Node) KeyRows(ctx context.Context, l Level, used bool, space string, fr
 		case at > from.Length:
 			from.Position = 0
 		}
+
 		rows, err := n.machine.KeyRows(table, of.Id, from.Position, limit-len(all))
 		if err != nil {
 			return nil, err
 		}
+
 		for _, row := range rows {
 			all = append(all, KeyRow{int(of.Length), row})
 		}
 	}
+
 	return all, nil
 }

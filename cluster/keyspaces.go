@@ -52,23 +52,26 @@ func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idemp
 		}}})
 }
 
-// changeKeyspace applies cmd and returns the key space. The statistics of its newest length are from the
-// command's result, those of older lengths from the current state.
+// changeKeyspace applies cmd and returns the key space. The statistics of its newest length are
+// from the command's result, those of older lengths from the current state.
 func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeyspace, error) {
 	r, err := n.writes.WriteOne(ctx, cmd)
 	if err != nil {
 		return CreatedKeyspace{}, err
 	}
+
 	rows, err := n.machine.Lengths(r.Keyspace.Name)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) { // a restore has removed it since
 		err = nil
 	}
+
 	var lengths []*pb.Keyspace
 	for _, row := range rows {
 		if row.Length < r.Keyspace.Length {
 			lengths = append(lengths, row)
 		}
 	}
+
 	return CreatedKeyspace{
 		Stats:    keyrequests.Usage(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}, n.cfg.Now()),
 		New:      r.Count > 0,

@@ -44,6 +44,7 @@ func (n *Node) leaderWork() leadership.Work {
 	if n.cfg.RemoveDeadAfter > 0 {
 		w.Tasks = append(w.Tasks, func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) })
 	}
+
 	return w
 }
 
@@ -52,6 +53,7 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	if !n.lifecycle.MayLead(ctx) {
 		return false
 	}
+
 	n.clock.Verify(ctx, n.peers)
 	n.issuer.DrawJump(term, n.transport.HandedOver())
 	return membership.Founder{
@@ -67,20 +69,21 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	}.Form(ctx, term)
 }
 
-// AwaitLeading waits until this node leads and has applied all entries of earlier terms. It returns a context that
-// ends with the leadership, or earlier if the leader restarts its work.
+// AwaitLeading waits until this node leads and has applied all entries of earlier terms. It
+// returns a context that ends with the leadership, or earlier if the leader restarts its work.
 func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) {
 	return n.leadership.Await(ctx)
 }
 
-// releaseLeftovers returns the keys that a deposed leader has left in its buffers, through the new leader. It
-// tries once, in the background until stop.
+// releaseLeftovers returns the keys that a deposed leader has left in its buffers, through the
+// new leader. It tries once, in the background until stop.
 func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) {
 	commands := n.issuer.Leftovers()
 	if len(commands) == 0 {
 		done()
 		return func() {}
 	}
+
 	ctx, stop = context.WithCancel(ctx)
 	n.spawn(func(context.Context) {
 		defer done()
@@ -92,19 +95,22 @@ func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) 
 		}
 		n.log.Info("buffered keys returned through the new leader", "count", count)
 	})
+
 	return stop
 }
 
-// HandOver transfers leadership if this node leads and another one can. It is for a node that will be
-// closed soon, and still serves until then. If the transfer fails, Close tries again.
+// HandOver transfers leadership if this node leads and another one can. It is for a node that
+// will be closed soon, and still serves until then. If the transfer fails, Close tries again.
 func (n *Node) HandOver(ctx context.Context) {
 	n.stopping.Store(true)
 	term, err := n.leadership.Leading()
 	if err != nil {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
+
 	if err := n.transfers.To(ctx, ""); err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
 		n.log.Warn("stopping as the leader", "reason", err)
 	}

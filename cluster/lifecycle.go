@@ -48,6 +48,7 @@ func (l lifecycleNode) Facts() lifecycle.Facts {
 		Leads:     n.leadership.Serves(),
 		Upgraded:  n.machine.Version() >= cmdset.IdentityCards,
 	}
+
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
@@ -55,6 +56,7 @@ func (l lifecycleNode) Facts() lifecycle.Facts {
 			voters = append(voters, s.ID)
 		}
 	}
+
 	f.Alone = len(voters) == 1 && string(voters[0]) == n.cfg.NodeID
 	return f
 }
@@ -68,6 +70,7 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	n := l.n
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
+
 	request := &clusterpb.JoinRequest{
 		Id:       n.cfg.NodeID,
 		Disk:     n.dir.ID.Name().Disk,
@@ -80,6 +83,7 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	if target == "" {
 		return "", n.members.Join(ctx, request)
 	}
+
 	response := &clusterpb.JoinResponse{}
 	n.client.ResetBackoff(target)
 	err = peers.Call(ctx, n.client, target, peers.MethodJoin, request, response)
@@ -95,9 +99,11 @@ func (l lifecycleNode) Found() error {
 	for id, addr := range n.cfg.InitialCluster {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr)})
 	}
+
 	if err := n.futures.AwaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) }); err != nil {
 		return err
 	}
+
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
 	if !n.health.AvoidsLeadership() { // it has waited for a heartbeat timeout already
 		n.transport.ElectNow(n.ctx, n.raft.CurrentTerm())
@@ -111,6 +117,7 @@ func (l lifecycleNode) End(why error) {
 	if n.ctx.Err() != nil {
 		return
 	}
+
 	if verdict, ok := why.(*identity.Refusal); ok {
 		text := strings.ReplaceAll(verdict.Plain(), "--data-dir DIR", "--data-dir "+n.dir.Path()) // ready to be pasted
 		refused := &RefusedError{Addr: verdict.By, Reason: text, ByPeer: true, Err: verdict}
@@ -119,6 +126,7 @@ func (l lifecycleNode) End(why error) {
 			why = removedError{refusal: refused, mayHaveDied: n.cfg.RemoveDeadAfter > 0}
 		}
 	}
+
 	n.mux.DropRaft()
 	n.dir.Fail(why)
 	if term, err := n.leadership.Leading(); err == nil {
@@ -142,8 +150,9 @@ func (e removedError) Error() string {
 
 func (e removedError) Unwrap() error { return e.refusal }
 
-// fromMembers wraps the handlers so that the leader rejects peers that were removed after their handshake.
-// Followers skip the check: their state may be old, and they change nothing without the leader.
+// fromMembers wraps the handlers so that the leader rejects peers that were removed after their
+// handshake. Followers skip the check: their state may be old, and they change nothing without
+// the leader.
 func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
 	for m, answer := range handlers {
 		if m == peers.MethodStatus {

@@ -32,7 +32,8 @@ func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *Idempoten
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: supportedUpdate(u, n.machine.Version())}})
 }
 
-// supportedUpdate drops the author of a change while the cluster cannot record it, so that edits work during an upgrade.
+// supportedUpdate drops the author of a change while the cluster cannot record it, so that
+// edits work during an upgrade.
 func supportedUpdate(u *pb.UpdateLink, version uint32) *pb.UpdateLink {
 	if u.GetBy() != "" && u.Owner == nil && version < cmdset.Editors {
 		u = proto.CloneOf(u)
@@ -41,13 +42,14 @@ func supportedUpdate(u *pb.UpdateLink, version uint32) *pb.UpdateLink {
 	return u
 }
 
-// DeleteLink deletes a link. Its key is never issued again. If as is not empty, the link must belong to that
-// owner, or to nobody.
+// DeleteLink deletes a link. Its key is never issued again. If as is not empty, the link must
+// belong to that owner, or to nobody.
 func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *Idempotency) Outcome {
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: key, As: as}}})
 }
 
-// DeleteLinks is DeleteLink for several links at once. It returns an outcome for each, in the same order.
+// DeleteLinks is DeleteLink for several links at once. It returns an outcome for each, in the
+// same order.
 func (n *Node) DeleteLinks(ctx context.Context, as string, keys []string) []Outcome {
 	changes := make([]LinkChange, len(keys))
 	for i, key := range keys {
@@ -68,6 +70,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 	if len(changes) == 0 {
 		return nil
 	}
+
 	commands := make([]*pb.Command, len(changes))
 	for i, c := range changes {
 		commands[i] = &pb.Command{Idempotency: c.Idempotency.command()}
@@ -77,12 +80,13 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 			commands[i].Op = &pb.Command_DeleteLink{DeleteLink: c.Delete}
 		}
 	}
+
 	return n.mutateAll(ctx, commands)
 }
 
-// Link finds a link. at is its key, which in a case-insensitive key space may be written differently from
-// key. If a link does not exist at level Local, Link tries again at level Linearizable, because it may have
-// been created through another node, or by a restore.
+// Link finds a link. at is its key, which in a case-insensitive key space may be written
+// differently from key. If a link does not exist at level Local, Link tries again at level
+// Linearizable, because it may have been created through another node, or by a restore.
 func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *pb.Link, err error) {
 	if l == Local {
 		if err := n.awaitLocal(ctx); err != nil {
@@ -96,14 +100,15 @@ func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *
 			return key, nil, ErrNoLeader
 		}
 	}
+
 	if err := n.reads.CatchUp(ctx); err != nil {
 		return key, nil, err
 	}
 	return n.machine.Find(key)
 }
 
-// FindLinks finds links like Link at level Linearizable, but asks the leader only once. It calls found for
-// each key in order, with nil if there is no such link, or no longer.
+// FindLinks finds links like Link at level Linearizable, but asks the leader only once. It
+// calls found for each key in order, with nil if there is no such link, or no longer.
 func (n *Node) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
 	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
@@ -129,9 +134,9 @@ func (n *Node) Links(ctx context.Context, l Level, q fsm.LinkQuery) (LinkPage, e
 	return page, err
 }
 
-// WatchLinks follows the changes of links as this node applies them, see fsm.Machine.Watch. If this node
-// has not applied the change after which to continue, it catches up first. After a recovery, the cluster
-// may not have that change at all.
+// WatchLinks follows the changes of links as this node applies them, see fsm.Machine.Watch. If
+// this node has not applied the change after which to continue, it catches up first. After a
+// recovery, the cluster may not have that change at all.
 func (n *Node) WatchLinks(ctx context.Context, after fsm.ChangeID) (*fsm.LinkWatch, error) {
 	if after.Index > n.machine.Applied() || n.machine.IsOfAnotherLog(after) {
 		if err := n.reads.CatchUp(ctx); err != nil {
@@ -166,8 +171,8 @@ const (
 	indexPoll = 25 * time.Millisecond // how often it tries meanwhile
 )
 
-// List returns a page of links. If it needs an index that the cluster lacks, it starts the build. If that takes
-// more than a second, the error is an *fsm.IndexError.
+// List returns a page of links. If it needs an index that the cluster lacks, it starts the
+// build. If that takes more than a second, the error is an *fsm.IndexError.
 func (n *Node) List(ctx context.Context, l Level, q fsm.ListQuery) (fsm.List, error) {
 	return readIndexed(ctx, n, l, func() (fsm.List, error) { return n.machine.List(q) })
 }
@@ -186,11 +191,13 @@ func readIndexed[T any](ctx context.Context, n *Node, l Level, read func() (T, e
 	if err := n.catchUp(ctx, l); err != nil {
 		return result, err
 	}
+
 	if l == Local { // starting a build needs a leader, for which a local read must not wait long
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, indexWait)
 		defer cancel()
 	}
+
 	for end := time.Now().Add(indexWait); ; {
 		var missing *fsm.IndexError
 		if result, err = read(); !errors.As(err, &missing) || ctx.Err() != nil || time.Now().After(end) {

@@ -7,8 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftmetrics"
 )
 
-// UnansweredKeys returns how many keys this node has requested from leaders whose answers were lost. It is
-// an upper bound of the keys lost this way. KeyspaceStats.Lost may not include them.
+// UnansweredKeys returns how many keys this node has requested from leaders whose answers were
+// lost. It is an upper bound of the keys lost this way. KeyspaceStats.Lost may not include
+// them.
 func (n *Node) UnansweredKeys() uint64 { return n.router.Unanswered() }
 
 // BridgeRaftMetrics registers the measurements of hashicorp/raft and raft-boltdb. These

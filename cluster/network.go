@@ -45,6 +45,6 @@ type Identity struct {
 	Began, BeganBefore        uint64
 }
 
-// RefusedError means that one side refused the connection of the other. A retry only helps after something has
-// changed on one of them. Its fields are Addr, Reason, ByPeer and Err.
+// RefusedError means that one side refused the connection of the other. A retry only helps
+// after something has changed on one of them. Its fields are Addr, Reason, ByPeer and Err.
 type RefusedError = mux.RefusedError

@@ -29,6 +29,7 @@ func (n *Node) assemble() {
 		Log:      n.log,
 		Transfer: n.transferToAny,
 	})
+
 	n.proposer = propose.New(n.ctx, propose.Config{
 		Node:    n.cfg.NodeID,
 		Raft:    n.raft,
@@ -39,6 +40,7 @@ func (n *Node) assemble() {
 		Network: n.transport,
 		Tracer:  n.cfg.Tracer,
 	})
+
 	n.issuer = issuer.New(issuer.Config{
 		Leadership: n.leadership,
 		Proposer:   n.proposer,
@@ -54,6 +56,7 @@ func (n *Node) assemble() {
 		NoJumps:    n.cfg.NoJumps,
 		Issued:     n.cfg.Issued,
 	})
+
 	n.writes = writes.NewWriter(writes.Config{
 		Router:  n.router,
 		Machine: n.machine,
@@ -61,6 +64,7 @@ func (n *Node) assemble() {
 		Reads:   n.reads,
 		Now:     n.cfg.Now,
 	})
+
 	n.keyRequests = &keyrequests.Handler{
 		Machine: n.machine,
 		Issuer:  n.issuer,
@@ -69,6 +73,7 @@ func (n *Node) assemble() {
 		Reads:   n.reads,
 		Spawn:   n.spawn,
 	}
+
 	n.keptVisits = upkeep.VisitFiles{FS: n.dir.Files(), Dir: n.dir.Path(), Disk: n.dir.Disk, Log: n.log}
 	n.leaderWrites = &writes.Leader{
 		Node:       n.cfg.NodeID,
@@ -78,6 +83,7 @@ func (n *Node) assemble() {
 		Machine:    n.machine,
 		Now:        n.cfg.Now,
 	}
+
 	n.transfers = transfer.New(transfer.Config{
 		Node:       n.cfg.NodeID,
 		Leadership: n.leadership,
@@ -92,6 +98,7 @@ func (n *Node) assemble() {
 		Log:        n.log,
 		Spawn:      n.spawn,
 	})
+
 	n.failover = failover.New(failover.Config{
 		Node:        n.cfg.NodeID,
 		Disconnects: n.disconnects,
@@ -109,6 +116,7 @@ func (n *Node) assemble() {
 		Transport:   n.transport,
 		RoundTrips:  &n.transport.RoundTrips,
 	})
+
 	n.upkeep = &upkeep.Tasks{
 		Leadership: n.leadership,
 		Proposer:   n.proposer,
@@ -116,6 +124,7 @@ func (n *Node) assemble() {
 		Machine:    n.machine,
 		Now:        n.cfg.Now,
 	}
+
 	n.members = membership.New(n.ctx, membership.Config{
 		Self:       n.cfg.NodeID,
 		Address:    n.cfg.ClusterAdvertise,
@@ -134,6 +143,7 @@ func (n *Node) assemble() {
 		Lifecycle:  n.lifecycle,
 		Mux:        n.mux,
 	})
+
 	n.tokens = &tokens.Checker{
 		Setting:   n.cfg.AdminToken != nil,
 		IsNew:     n.lifecycle.Card().MemberAt == 0,
@@ -144,6 +154,7 @@ func (n *Node) assemble() {
 		Now:       n.cfg.Now,
 		Lifecycle: n.lifecycle,
 	}
+
 	n.changes = &membership.Client{
 		Local:      n.members,
 		Router:     n.router,
@@ -151,6 +162,7 @@ func (n *Node) assemble() {
 		Writes:     n.writes,
 		CheckToken: n.tokens.Recheck,
 	}
+
 	n.departure = membership.NewDeparture(n.cfg.NodeID, n.router, n.cfg.Leave, n.log)
 	n.divergence = health.NewDivergence(health.DivergenceConfig{
 		Self:    raft.ServerID(n.cfg.NodeID),
@@ -159,6 +171,7 @@ func (n *Node) assemble() {
 		Machine: n.machine,
 		Log:     n.log,
 	})
+
 	n.upgrades = membership.NewUpgrader(membership.UpgraderConfig{
 		Commands: n.cfg.commands,
 		Machine:  n.machine,
@@ -168,6 +181,7 @@ func (n *Node) assemble() {
 		Raft:     n.raft,
 		Futures:  n.futures,
 	})
+
 	n.restores = restore.New(n.ctx, restore.Config{
 		Self:         n.cfg.NodeID,
 		Dir:          n.dir,
@@ -184,11 +198,13 @@ func (n *Node) assemble() {
 	})
 }
 
-// startTasks starts what runs on every node until it closes. The leader's own tasks are in leaderWork.
+// startTasks starts what runs on every node until it closes. The leader's own tasks are in
+// leaderWork.
 func (n *Node) startTasks() {
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
 		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.adaptor.Applied, n.log) })
 	}
+
 	n.spawn(n.router.Run)
 	n.spawn(n.failover.Run)
 	n.spawn(n.failover.TuneElections)
@@ -212,6 +228,7 @@ func (n *Node) startTasks() {
 		Writes:   n.writes,
 		Fail:     n.dir.Fail,
 	}.Register)
+
 	n.spawn(tokens.Admin{
 		Dir:        n.dir,
 		Log:        n.log,
@@ -223,6 +240,7 @@ func (n *Node) startTasks() {
 		Proposer:   n.proposer,
 		Writes:     n.writes,
 	}.Run)
+
 	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })
 	n.spawn(n.restores.Stage)
 	n.spawn(n.restores.Prepare)

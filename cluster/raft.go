@@ -23,8 +23,11 @@ func (n *Node) startRaft() error {
 	c.LocalID = raft.ServerID(n.cfg.NodeID)
 	c.HeartbeatTimeout = n.cfg.Heartbeat
 	c.ElectionTimeout = n.cfg.Election
-	// The lease is the longest that raft allows, because this machine may just have stalled. Reads do not rely on it.
+
+	// The lease is the longest that raft allows, because this machine may just have stalled.
+	// Reads do not rely on it.
 	c.LeaderLeaseTimeout = n.cfg.Heartbeat
+
 	// Followers learn the commit index with the next entries or after this.
 	c.CommitTimeout = 5 * time.Millisecond
 	c.SnapshotInterval = n.cfg.SnapshotInterval
@@ -43,28 +46,33 @@ func (n *Node) startRaft() error {
 		}
 		return n.transport.TruncateAfterSnapshot(n.dir.Snapshots, n.dir.Logs)
 	}
+
 	if err := restored(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
 	if err := n.dir.Replay(); err != nil {
 		n.dir.Fail(err) // like any other failure to apply an entry
 	}
+
 	n.dir.Snapshots.Took = n.transport.SetSnapshot
 	n.adaptor = fsm.NewRaft(n.machine, n.dir.DB.Flush, n.dir.Fail)
 	machine := n.transport.FSM(raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: restored})
 	if n.cfg.wrapFSM != nil {
 		machine = n.cfg.wrapFSM(machine)
 	}
+
 	timed := &health.TimedFSM{BatchingFSM: machine}
 	writes := &health.TimedLog{LogStore: n.delays.Log(n.dir.Logs)}
 	log := n.transport.Log(writes, n.progress.FallBehind)
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
 	}
+
 	last, err := n.dir.LastIndex()
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
+
 	n.transport.Restrict(raftnet.Electorate{Self: c.LocalID, Supports: func(last uint64) bool {
 		return n.roster.Supports(n.dir.ID, len(n.cfg.Join) > 0, last)
 	}})
@@ -73,6 +81,7 @@ func (n *Node) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
+
 	started()
 	n.leadership.Attach(n.raft)
 	n.dir.Attach(n.raft, n.voteName())
@@ -87,6 +96,7 @@ func (n *Node) startRaft() error {
 		RoundTrips:    &n.transport.RoundTrips,
 		KeyspaceOfNew: n.machine.KeyspaceOfNew,
 	})
+
 	n.peers = peers.NewPoller(peers.Config{
 		Self:         raft.ServerID(n.cfg.NodeID),
 		Client:       n.client,
@@ -94,6 +104,7 @@ func (n *Node) startRaft() error {
 		OwnStatus:    n.ownStatus,
 		Unreplicated: n.unreplicated,
 	})
+
 	n.reads = reads.New(n.ctx, reads.Config{
 		Node:       n.cfg.NodeID,
 		Started:    n.started,
@@ -108,6 +119,7 @@ func (n *Node) startRaft() error {
 		Router:     n.router,
 		Progress:   n.progress,
 	}, n.clock.StateAge(n.machine))
+
 	n.links = &health.Links{
 		Self:      c.LocalID,
 		Heartbeat: n.cfg.Heartbeat,
@@ -117,6 +129,7 @@ func (n *Node) startRaft() error {
 		Transport: n.transport,
 		Log:       n.log,
 	}
+
 	n.health = &health.Monitor{
 		Node:      n.cfg.NodeID,
 		Heartbeat: n.cfg.Heartbeat,
@@ -134,6 +147,7 @@ func (n *Node) startRaft() error {
 		Links:     n.links,
 		Router:    n.router,
 	}
+
 	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
 		AvoidsLeadership: n.health.AvoidsLeadership,
 		KnowsCommitted:   n.leadership.ServesIn,
@@ -148,8 +162,8 @@ func (n *Node) voteName() []byte {
 	return n.transport.EncodePeer(raft.ServerID(n.cfg.NodeID), n.transport.LocalAddr())
 }
 
-// newRaft calls raft.NewRaft, and turns its panic at an unreadable entry into an error. Raft has started
-// no goroutines at that point.
+// newRaft calls raft.NewRaft, and turns its panic at an unreadable entry into an error. Raft
+// has started no goroutines at that point.
 func newRaft(c *raft.Config, machine raft.FSM, logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, transport raft.Transport) (r *raft.Raft, err error) {
 	defer func() {
 		if fault := recover(); fault != nil {

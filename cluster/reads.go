@@ -16,8 +16,9 @@ func (n *Node) catchUp(ctx context.Context, l Level) error {
 	return n.reads.CatchUp(ctx)
 }
 
-// awaitLocal waits until this node may answer from its own state. A node that the cluster has removed or
-// refused never may: it gets no more changes, and a program that embeds it can run for months.
+// awaitLocal waits until this node may answer from its own state. A node that the cluster has
+// removed or refused never may: it gets no more changes, and a program that embeds it can run
+// for months.
 func (n *Node) awaitLocal(ctx context.Context) error {
 	fault := n.dir.Fault()
 	_, isRefused := errors.AsType[*RefusedError](fault)
@@ -27,6 +28,7 @@ func (n *Node) awaitLocal(ctx context.Context) error {
 	return n.progress.AwaitStart(ctx)
 }
 
-// Age returns how far this node's state may lag: it has every change that was acknowledged more than age ago.
-// leading reports whether this node is the leader. Age does not allocate, because every redirect calls it.
+// Age returns how far this node's state may lag: it has every change that was acknowledged more
+// than age ago. leading reports whether this node is the leader. Age does not allocate, because
+// every redirect calls it.
 func (n *Node) Age() (age time.Duration, leading bool) { return n.reads.Age() }

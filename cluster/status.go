@@ -24,12 +24,14 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 		Term:      n.raft.CurrentTerm(),
 		Commands:  n.machine.Version(),
 	}
+
 	status.Applied, status.Chain = n.machine.Position()
 	status.Clock = n.clock.Times(n.machine)
 	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
 		return Status{}, err
 	}
+
 	status.Nodes = make([]NodeStatus, len(members))
 	for i, problem := range peers.Problems(members, leader.ID) {
 		status.Nodes[i] = n.nodeStatus(members[i], problem, leader.ID)
@@ -45,6 +47,7 @@ func (n *Node) nodeStatus(m peers.Member, problem error, leader string) NodeStat
 	case ns.ID == leader:
 		ns.Role = RoleLeader
 	}
+
 	if row, err := n.machine.Node(ns.ID); err == nil && row != nil {
 		ns.HTTP = row.Http
 	}
@@ -54,11 +57,13 @@ func (n *Node) nodeStatus(m peers.Member, problem error, leader string) NodeStat
 	if m.Err != nil {
 		return ns
 	}
+
 	ns.Applied, ns.Version, ns.Commands = m.Status.Applied, m.Status.Version, peers.Commands(m.Status)
 	ns.OtherSide = m.Status.OtherSide
 	if m.Status.SlowDisk {
 		ns.SlowWrite = m.WriteTime()
 	}
+
 	ns.LastContact = time.Duration(m.Status.LastContactMs) * time.Millisecond
 	if m.Status.Clock != 0 { // older builds do not report it
 		halfway := m.Asked.Add(m.Answered.Sub(m.Asked) / 2)
@@ -104,6 +109,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		UptimeMs:       max(time.Since(n.started).Milliseconds(), 1),
 		OtherSide:      n.lifecycle.OtherSide(),
 	}
+
 	n.health.Report(s)
 	if leading {
 		for space, b := range n.issuer.Buffers() {
@@ -117,6 +123,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 			})
 		}
 	}
+
 	return s
 }
 

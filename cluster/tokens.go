@@ -9,9 +9,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Authenticate returns the bearer of a token, or the zero Bearer if the token is invalid. It contacts the
-// leader only if the token's id is unknown here. Such calls share one read index, so invalid tokens cannot
-// overload the leader. An error means that this node could not catch up.
+// Authenticate returns the bearer of a token, or the zero Bearer if the token is invalid. It
+// contacts the leader only if the token's id is unknown here. Such calls share one read index,
+// so invalid tokens cannot overload the leader. An error means that this node could not catch
+// up.
 func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {
 	return n.tokens.Authenticate(ctx, token)
 }
@@ -22,8 +23,8 @@ func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer
 	return n.tokens.AuthenticateChange(ctx, token)
 }
 
-// WithToken returns a context whose changes are refused if the token is no longer valid. The leader makes
-// this check, because it knows every acknowledged revocation.
+// WithToken returns a context whose changes are refused if the token is no longer valid. The
+// leader makes this check, because it knows every acknowledged revocation.
 func WithToken(ctx context.Context, token string) context.Context {
 	id, _, ok := fsm.ParseToken(token)
 	if !ok {
@@ -32,8 +33,8 @@ func WithToken(ctx context.Context, token string) context.Context {
 	return writes.WithToken(ctx, id)
 }
 
-// CreateToken creates a token. If the outcome is unknown, the secret is lost: the caller should create
-// another token, and revoke this one if Tokens lists it.
+// CreateToken creates a token. If the outcome is unknown, the secret is lost: the caller should
+// create another token, and revoke this one if Tokens lists it.
 func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
 	text := fsm.NewToken()
 	op := &pb.CreateToken{
@@ -44,6 +45,7 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 		Domain:   r.Domain,
 		Keyspace: r.Keyspace,
 	}
+
 	op.Person, op.Checkout = r.Person, r.Checkout
 	created, err := n.writes.WriteOne(ctx, tokens.Create(text, op))
 	if err != nil {
@@ -66,8 +68,9 @@ func (n *Node) Tokens(ctx context.Context, l Level) ([]fsm.IdentifiedToken, erro
 	return n.machine.Tokens(), nil
 }
 
-// TokensRequired reports whether requests to this node need a token, because of its own setting or the
-// cluster's. After a start, the node catches up first; unless the request is a change, it waits only briefly.
+// TokensRequired reports whether requests to this node need a token, because of its own setting
+// or the cluster's. After a start, the node catches up first; unless the request is a change,
+// it waits only briefly.
 func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	return n.tokens.Required(ctx, change)
 }

@@ -61,7 +61,8 @@ type TakeRequest struct {
 	Owner       string // the only owner that can return them; "": any caller with the receipt
 	Idempotency *Idempotency
 	Terms       CodeTerms
-	// Buffered limits Idempotency to codes. Ordinary keys then come from the leader's buffer, as without it.
+	// Buffered limits Idempotency to codes. Ordinary keys then come from the leader's buffer,
+	// as without it.
 	Buffered bool
 }
 
@@ -74,15 +75,16 @@ type Keys struct {
 	Index    uint64 // as in Outcome
 	Replayed bool
 	Take     uint64 // the id of the take, in a redeemable key space
-	// ExpiresAt is when the codes expire, in Unix milliseconds. It is 0 if they never do, and before command set 13.
+	// ExpiresAt is when the codes expire, in Unix milliseconds. It is 0 if they never do, and
+	// before command set 13.
 	ExpiresAt int64
 }
 
 // Count is the number of keys.
 func (k Keys) Count() int { return len(k.Bytes) / k.Length }
 
-// CreateRequest is one link to create. At most one of Create.Alias and Create.TakenKey is set. Without
-// either, the link gets a generated key.
+// CreateRequest is one link to create. At most one of Create.Alias and Create.TakenKey is set.
+// Without either, the link gets a generated key.
 type CreateRequest struct {
 	Create      *pb.CreateLink
 	Idempotency *Idempotency
@@ -93,7 +95,8 @@ type TokenRequest struct {
 	Role pb.Role
 	Name string        // the owner
 	TTL  time.Duration // to the millisecond; 0: valid for ever
-	// Person makes the token a session, which needs Name and TTL. It is the display name of who has signed in.
+	// Person makes the token a session, which needs Name and TTL. It is the display name of who
+	// has signed in.
 	Person string
 	// MaxLinks stops the token from creating links once its owner has this many; 0: no limit.
 	MaxLinks uint64
@@ -101,7 +104,8 @@ type TokenRequest struct {
 	Domain string
 	// Keyspace is the only key space that the token may use; "": all.
 	Keyspace string
-	// Checkout limits the token to verifying, redeeming and undoing. It needs Keyspace and the role KEYS.
+	// Checkout limits the token to verifying, redeeming and undoing. It needs Keyspace and the
+	// role KEYS.
 	Checkout bool
 }
 
@@ -118,8 +122,8 @@ type KeyspaceRequest struct {
 	Name      string
 	Space     keyspace.Space
 	Blocklist []string // words that no key contains
-	// Grow sets whether the key space continues with longer keys when it runs out; nil: the state machine's
-	// default.
+	// Grow sets whether the key space continues with longer keys when it runs out; nil: the
+	// state machine's default.
 	Grow *bool
 	// Floor is the first position to issue. Set it to replace a lost key space with the same keys.
 	Floor uint64
@@ -129,7 +133,8 @@ type KeyspaceRequest struct {
 	Redeemable bool
 	// Restricted: the HTTP API admits only admins, and tokens that are limited to the key space.
 	Restricted bool
-	// Standalone: the keys may have any form, get no links, and are unique only within the key space.
+	// Standalone: the keys may have any form, get no links, and are unique only within the key
+	// space.
 	Standalone bool
 }
 
@@ -151,9 +156,10 @@ type CreatedKeyspace struct {
 	Replayed bool
 }
 
-// KeyspaceStats describes a key space and its usage. Counts are in keys: Issued, Left, Returned, Lost, Burned,
-// Excluded, BlockedKeys and Aliases add up to Size, and Exhausted is when Left reaches 0 at the Rate of the last week.
-// Generated is Unused plus Used, the sizes of the two key tables. Buffered keys are in both Left and Used.
+// KeyspaceStats describes a key space and its usage. Counts are in keys: Issued, Left,
+// Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size, and Exhausted is
+// when Left reaches 0 at the Rate of the last week. Generated is Unused plus Used, the sizes of
+// the two key tables. Buffered keys are in both Left and Used.
 type KeyspaceStats = keyrequests.KeyspaceStats
 
 // LengthStats is the usage of one key length of a key space.
@@ -194,15 +200,16 @@ type NodeStatus struct {
 	Commands    uint32 // newest version of the command set that it knows, see fsm.Version
 	// ClockAhead is how far its clock is ahead of Status.Clock.Nodes; 0 if unknown.
 	ClockAhead time.Duration
-	// OtherSide is a running node from which a recovery has parted this one, as "ID at HOST:PORT"; "" if it knows none.
+	// OtherSide is a running node from which a recovery has parted this one, as "ID at
+	// HOST:PORT"; "" if it knows none.
 	OtherSide string
 	// SlowWrite is how long its latest write to the log took if its disk is slow, and 0 otherwise.
 	SlowWrite time.Duration
 }
 
-// Clock compares the replicated time (Cluster), by which links and tokens expire, with the nodes' time (Nodes).
-// The replicated clock advances only with writes. The method Ahead returns how far it is ahead, or 0 if that is at
-// most a minute. SetClock corrects it.
+// Clock compares the replicated time (Cluster), by which links and tokens expire, with the
+// nodes' time (Nodes). The replicated clock advances only with writes. The method Ahead returns
+// how far it is ahead, or 0 if that is at most a minute. SetClock corrects it.
 type Clock = clocks.Times
 
 // Status is the cluster as the answering node sees it.

@@ -9,14 +9,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// VisitLink counts a visit to a link with a limit of visits, or returns an error if the limit is reached.
-// The limit is exact, because the log decides.
+// VisitLink counts a visit to a link with a limit of visits, or returns an error if the limit
+// is reached. The limit is exact, because the log decides.
 func (n *Node) VisitLink(ctx context.Context, key string) Outcome {
 	return n.VisitUnlocked(ctx, key, "")
 }
 
-// VisitUnlocked is VisitLink for a visitor who has entered the password with this hash. If the link in the outcome
-// has another hash, the visit was not counted, and the visitor must not be redirected.
+// VisitUnlocked is VisitLink for a visitor who has entered the password with this hash. If the
+// link in the outcome has another hash, the visit was not counted, and the visitor must not be
+// redirected.
 func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outcome {
 	if n.health.Leaderless() { // a visitor should not wait in vain
 		return Outcome{Err: ErrNoLeader}
@@ -24,16 +25,17 @@ func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outc
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: &pb.VisitLink{Key: key, PasswordHash: passwordHash}}})
 }
 
-// AddVisits counts visits. If the outcome is unknown, they may have been counted or not. During an upgrade it
-// leaves out the details that older nodes do not know.
+// AddVisits counts visits. If the outcome is unknown, they may have been counted or not. During
+// an upgrade it leaves out the details that older nodes do not know.
 func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 	v = fsm.VisitsForVersion(v, n.machine.Version())
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: v}}).Err
 }
 
-// RecordVisits counts a batch of visits. A batch may be repeated after any error, and counts once. The error is
-// ErrUpgrade if the cluster only knows AddVisits, and fsm.ErrTooManyRecords while the journal is full. It returns
-// once the leader has the batch, because a node that lags or has a full disk still serves visits.
+// RecordVisits counts a batch of visits. A batch may be repeated after any error, and counts
+// once. The error is ErrUpgrade if the cluster only knows AddVisits, and fsm.ErrTooManyRecords
+// while the journal is full. It returns once the leader has the batch, because a node that lags
+// or has a full disk still serves visits.
 func (n *Node) RecordVisits(ctx context.Context, batch *pb.RecordVisits) error {
 	cmd := &pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: batch}}
 	if err := propose.CheckSupported(n.machine, cmd); err != nil {
@@ -42,8 +44,9 @@ func (n *Node) RecordVisits(ctx context.Context, batch *pb.RecordVisits) error {
 	return n.writes.Send(ctx, cmd)
 }
 
-// KeepVisits saves batches in the data directory, and records them after the next start. It is for a front end that
-// stops while RecordVisits fails. Their source must send no further batches.
+// KeepVisits saves batches in the data directory, and records them after the next start. It is
+// for a front end that stops while RecordVisits fails. Their source must send no further
+// batches.
 func (n *Node) KeepVisits(batches []*pb.RecordVisits) error {
 	if n.ctx.Err() != nil {
 		return ErrStopped
@@ -58,12 +61,14 @@ func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *Idemp
 	return result.GetCount(), outcomeOf(a)
 }
 
-// SumVisits returns the visits of many links, see fsm.Machine.SumVisits. It builds its index as List does.
+// SumVisits returns the visits of many links, see fsm.Machine.SumVisits. It builds its index as
+// List does.
 func (n *Node) SumVisits(ctx context.Context, l Level, domain, tag string) (*pb.Visits, error) {
 	return readIndexed(ctx, n, l, func() (*pb.Visits, error) { return n.machine.SumVisits(domain, tag) })
 }
 
-// TagTotals returns the numbers of links and visits of each tag. It builds its indexes as List does.
+// TagTotals returns the numbers of links and visits of each tag. It builds its indexes as List
+// does.
 func (n *Node) TagTotals(ctx context.Context, l Level, domain string, tags []string) ([]fsm.TagTotal, error) {
 	return readIndexed(ctx, n, l, func() ([]fsm.TagTotal, error) { return n.machine.TagTotals(domain, tags) })
 }
@@ -76,7 +81,8 @@ func (n *Node) UnknownVisits(ctx context.Context, l Level, domain string) (*pb.V
 	return n.machine.Misses(domain)
 }
 
-// CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and misses by time.
+// CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and
+// misses by time.
 func (n *Node) CountsHours() error {
 	return propose.CheckSupported(n.machine, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}}})
 }
@@ -89,13 +95,15 @@ func (n *Node) Visits(ctx context.Context, l Level, key string) (at string, v *p
 	return n.machine.Visits(key)
 }
 
-// ReportVisits returns the visits in a range, see fsm.Machine.ReportVisits. It builds its index as List does.
+// ReportVisits returns the visits in a range, see fsm.Machine.ReportVisits. It builds its index
+// as List does.
 func (n *Node) ReportVisits(ctx context.Context, l Level, q fsm.VisitQuery) (fsm.VisitReport, error) {
 	return readIndexed(ctx, n, l, func() (fsm.VisitReport, error) { return n.machine.ReportVisits(q) })
 }
 
-// VisitedLinks returns links with their visits in a range. It builds its indexes as List does. The search for the top
-// links stops in time to return those that it has found before the deadline of ctx.
+// VisitedLinks returns links with their visits in a range. It builds its indexes as List does.
+// The search for the top links stops in time to return those that it has found before the
+// deadline of ctx.
 func (n *Node) VisitedLinks(ctx context.Context, l Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error) {
 	search := ctx
 	if deadline, ok := ctx.Deadline(); ok {

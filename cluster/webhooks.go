@@ -8,10 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The state machine queues the events of webhooks. The leader's front end sends them: it calls AwaitLeading, reads
-// the queues from the Machine, and reports each request with RecordDelivery.
+// The state machine queues the events of webhooks. The leader's front end sends them: it calls
+// AwaitLeading, reads the queues from the Machine, and reports each request with
+// RecordDelivery.
 
-// PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op has one.
+// PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op
+// has one.
 func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *Idempotency) (*pb.Webhook, Outcome) {
 	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutWebhook{PutWebhook: op}}})[0]
 	return a.Result.GetWebhook(), outcomeOf(a)
@@ -22,7 +24,8 @@ func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *Idempotency) 
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteWebhook{DeleteWebhook: &pb.DeleteWebhook{Id: id}}})
 }
 
-// Webhooks returns all webhooks with their secrets, the oldest first. The caller must not modify them.
+// Webhooks returns all webhooks with their secrets, the oldest first. The caller must not
+// modify them.
 func (n *Node) Webhooks(ctx context.Context, l Level) ([]*pb.Webhook, error) {
 	if err := n.catchUp(ctx, l); err != nil {
 		return nil, err
@@ -33,8 +36,9 @@ func (n *Node) Webhooks(ctx context.Context, l Level) ([]*pb.Webhook, error) {
 	return hooks, nil
 }
 
-// RecordDelivery records the outcome of a request to a webhook's receiver. It is not forwarded, so a deposed leader
-// cannot proceed to the next request. After an error, the caller may repeat it.
+// RecordDelivery records the outcome of a request to a webhook's receiver. It is not forwarded,
+// so a deposed leader cannot proceed to the next request. After an error, the caller may repeat
+// it.
 func (n *Node) RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error {
 	return n.upkeep.Propose(ctx, &pb.Command{Op: &pb.Command_RecordDelivery{RecordDelivery: op}})
 }

@@ -9,7 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Front ends call the exported methods. While there is no leader, each waits until its context ends.
+// Front ends call the exported methods. While there is no leader, each waits until its context
+// ends.
 
 func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
 	cmd.Idempotency = idem.command()
@@ -35,6 +36,7 @@ func outcomeOf(a propose.Answer) Outcome {
 	if a.Err != nil {
 		return Outcome{Err: a.Err}
 	}
+
 	r := a.Result
 	return Outcome{
 		Err:      fsm.ResultError(r),
@@ -52,8 +54,9 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 	return forward.WithRequestID(ctx, id)
 }
 
-// Remembers reports whether this node has an unexpired answer under an idempotency key. A front end asks before it
-// refuses a request because of something that may have changed since the first attempt.
+// Remembers reports whether this node has an unexpired answer under an idempotency key. A front
+// end asks before it refuses a request because of something that may have changed since the
+// first attempt.
 func (n *Node) Remembers(key string) bool {
 	stored, err := n.machine.Answered([]*pb.Command{{Idempotency: &pb.IdempotencyKey{Key: key}}}, n.cfg.Now().UnixMilli())
 	return err == nil && stored[0] != nil // a mismatch, because the command has no fingerprint

@@ -19,21 +19,24 @@ type LogEntry struct {
 	Data        []byte // an encoded pb.Entry
 }
 
-// Apply applies entries in order, as one atomic store batch, and returns the results of each entry's
-// commands. Entries at or below the store's applied index have been applied before: raft replays them after a
-// restart. Apply answers them from the stored results and changes nothing.
+// Apply applies entries in order, as one atomic store batch, and returns the results of each
+// entry's commands. Entries at or below the store's applied index have been applied before:
+// raft replays them after a restart. Apply answers them from the stored results and changes
+// nothing.
 //
-// An error is permanent: the machine applies nothing from then on, and the node must stop. None of the
-// entries has been applied, unless one of them restored a backup: then the entries up to that one may have
-// been.
+// An error is permanent: the machine applies nothing from then on, and the node must stop. None
+// of the entries has been applied, unless one of them restored a backup: then the entries up to
+// that one may have been.
 func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	if m.failed != nil {
 		return nil, m.failed
 	}
+
 	m.tx.Batch = m.db.NewBatch()
 	defer func() { m.tx.Batch.Close() }() // restoring a backup replaces the batch
 	defer m.cache.Settle()
 	defer m.restorer.EndBatch()
+
 	results := make([][]*pb.Result, len(entries))
 	for i, e := range entries {
 		var err error
@@ -42,6 +45,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 			return nil, m.failed
 		}
 	}
+
 	m.restorer.EndBatch() // before a later job of this batch is published
 	if m.tx.Batch.Applied() == m.db.Applied() {
 		return results, nil // nothing new
@@ -50,6 +54,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 		m.failed = fmt.Errorf("store: %w", err)
 		return nil, m.failed
 	}
+
 	m.publish()
 	return results, nil
 }
@@ -68,6 +73,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	if err := m.compareChains(&entry); err != nil {
 		return nil, err
 	}
+
 	m.tx.Entry = txn.Entry{
 		Index:     e.Index,
 		Term:      e.Term,
@@ -78,6 +84,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		Node:      entry.Node,
 		Alone:     len(entry.Commands) == 1,
 	}
+
 	m.keys.StartEntry()
 	m.codes.StartEntry()
 	m.links.StartEntry()
@@ -87,26 +94,31 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	for i, cmd := range entry.Commands {
 		results[i] = m.dedup.Apply(cmd, m.executeAndMark)
 	}
+
 	sweep := 2*len(entry.Commands) + 8 // more rows than the entry can add, so that due ones cannot pile up
 	m.dedup.Sweep(sweep)
 	if !m.restorer.Pending() { // a restore needs the staged backup, and has already counted the links
 		m.restorer.Sweep()
 		m.links.Sweep(sweep)
 	}
+
 	m.writeChanged()
 	if m.restorer.Pending() && m.tx.Err() == nil {
 		return results, m.replaceState()
 	}
+
 	m.tx.Batch.EndEntry(e.Index, e.Term)
 	if err := m.tx.Err(); err != nil {
 		return nil, err
 	}
+
 	m.changes.EndEntry(e.Index)
 	m.chains.add(e.Index, m.tx.Batch.Applied().Chain)
 	return results, nil
 }
 
-// replaceState ends an entry that restores a backup. When it returns, the store and the machine have the new state.
+// replaceState ends an entry that restores a backup. When it returns, the store and the machine
+// have the new state.
 func (m *Machine) replaceState() error {
 	m.cache.ForgetAll()
 	if err := m.restorer.Switch(); err != nil {
@@ -133,7 +145,8 @@ func (m *Machine) writeChanged() {
 	m.tx.Put(store.Meta, schema.StateKey, m.tx.State)
 }
 
-// executeAndMark executes a command. If it has changed something for a client, its entry becomes the last change.
+// executeAndMark executes a command. If it has changed something for a client, its entry
+// becomes the last change.
 func (m *Machine) executeAndMark(cmd *pb.Command) *pb.Result {
 	result := m.execute(cmd)
 	if result.Code == pb.Code_OK && m.tx.Uses(cmdset.LastChange) && IsChange(cmd) {

@@ -12,9 +12,9 @@ import (
 // ErrBackup means that the data is not a complete, undamaged backup of a known version.
 var ErrBackup = backup.ErrInvalid
 
-// WriteBackup writes a backup of the state after the last applied entry. now is the time of the backup
-// in Unix milliseconds; the header records it. If WriteBackup fails, w contains an incomplete file,
-// which every reader rejects.
+// WriteBackup writes a backup of the state after the last applied entry. now is the time of the
+// backup in Unix milliseconds; the header records it. If WriteBackup fails, w contains an
+// incomplete file, which every reader rejects.
 func (m *Machine) WriteBackup(w io.Writer, now int64) (*pb.BackupHeader, error) {
 	return backup.Write(m.db, w, now)
 }
@@ -25,12 +25,12 @@ type Backup = backup.Info
 // InspectBackup reads and checks only the header.
 func InspectBackup(r io.Reader) (*pb.BackupHeader, error) { return backup.Inspect(r) }
 
-// VerifyBackup reads the whole backup. It checks every checksum and every row, and that the rows match the
-// counts in the header. It returns ErrBackup or an error of r.
+// VerifyBackup reads the whole backup. It checks every checksum and every row, and that the
+// rows match the counts in the header. It returns ErrBackup or an error of r.
 func VerifyBackup(r io.Reader) (Backup, error) { return backup.Verify(r) }
 
-// MayRestore checks the header of a backup. It returns an error if a restore of the backup would certainly be
-// refused.
+// MayRestore checks the header of a backup. It returns an error if a restore of the backup
+// would certainly be refused.
 func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 	state, err := m.State()
 	if err != nil {
@@ -43,25 +43,26 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 	return refusalError(restore.RefuseEarly(h, burn.Floors(floors), state, spaces, m.Applied()))
 }
 
-// RestoreJob is a restore that is Running or has ended. A running job is Preparing once all its Parts are Staged.
-// Then Command returns the command that completes it.
+// RestoreJob is a restore that is Running or has ended. A running job is Preparing once all its
+// Parts are Staged. Then Command returns the command that completes it.
 type RestoreJob = restore.Job
 
-// RestoreJobs returns the latest jobs, newest first, and a channel that is closed when they may have changed.
-// Only the first job can be running. The caller must not modify them.
+// RestoreJobs returns the latest jobs, newest first, and a channel that is closed when they may
+// have changed. Only the first job can be running. The caller must not modify them.
 func (m *Machine) RestoreJobs() ([]RestoreJob, <-chan struct{}) { return m.restorer.Jobs() }
 
 // RunningRestore is RestoreJobs for the running job. Without one it returns the zero value.
 func (m *Machine) RunningRestore() (RestoreJob, <-chan struct{}) { return m.restorer.RunningJob() }
 
-// PrepareRestore builds the state after the running restore job beside the current one, or updates it with the
-// changes since the previous call. The entry that completes the job then only has to add the changes since the
-// last call. The result of that entry is the same without any call.
+// PrepareRestore builds the state after the running restore job beside the current one, or
+// updates it with the changes since the previous call. The entry that completes the job then
+// only has to add the changes since the last call. The result of that entry is the same without
+// any call.
 //
-// It returns roughly how many rows it has read. Now and then it calls progress with an estimate from 0 to 99,
-// and stops if that returns an error. After an error, the next call starts over. One goroutine at a time may call
-// it, and must call DiscardPreparation once the job has ended, and before the store is closed. Neither waits for
-// the entry that completes the job.
+// It returns roughly how many rows it has read. Now and then it calls progress with an estimate
+// from 0 to 99, and stops if that returns an error. After an error, the next call starts over.
+// One goroutine at a time may call it, and must call DiscardPreparation once the job has ended,
+// and before the store is closed. Neither waits for the entry that completes the job.
 func (m *Machine) PrepareRestore(progress func(percent int) error) (rows int, err error) {
 	return m.restorer.Prepare(progress)
 }

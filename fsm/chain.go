@@ -6,8 +6,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// compareChains compares this replica's hash chain with the proposer's at the same index, if chainRing still
-// has that index. It cannot tell which of the two replicas is wrong.
+// compareChains compares this replica's hash chain with the proposer's at the same index, if
+// chainRing still has that index. It cannot tell which of the two replicas is wrong.
 func (m *Machine) compareChains(entry *pb.Entry) error {
 	chain, ok := m.chains.at(entry.CheckIndex)
 	if !ok {
@@ -37,6 +37,7 @@ func (r *chainRing) at(index uint64) (uint64, bool) {
 	if index == 0 {
 		return 0, false
 	}
+
 	for i := range min(r.next, len(r.slots)) {
 		slot := r.slots[(r.next-1-i)%len(r.slots)]
 		if slot.index == index {
@@ -46,5 +47,6 @@ func (r *chainRing) at(index uint64) (uint64, bool) {
 			return 0, false
 		}
 	}
+
 	return 0, false
 }

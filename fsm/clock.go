@@ -8,17 +8,19 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// If a leader's clock is a year ahead, a single entry moves the machine's clock a year ahead, and it stays
-// there: links expire too early, records that should live for an hour live for a year, and nothing is cleaned
-// up any more. SetClock corrects this. It sets the clock back and treats every timestamp later than the new
-// time as if it were the new time. It needs no record of what happened, so it can be repeated at any time: it
-// continues where it stopped, or finds nothing to do.
+// If a leader's clock is a year ahead, a single entry moves the machine's clock a year ahead,
+// and it stays there: links expire too early, records that should live for an hour live for a
+// year, and nothing is cleaned up any more. SetClock corrects this. It sets the clock back and
+// treats every timestamp later than the new time as if it were the new time. It needs no record
+// of what happened, so it can be repeated at any time: it continues where it stopped, or finds
+// nothing to do.
 //
-// Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are deleted only
-// after the clock has moved on for a while, see Txn.DueBy.
+// Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are
+// deleted only after the clock has moved on for a while, see Txn.DueBy.
 
 const (
-	// clockDoubt is the largest accepted difference between the clocks of the leader and of the caller.
+	// clockDoubt is the largest accepted difference between the clocks of the leader and of the
+	// caller.
 	clockDoubt = 2 * time.Minute
 	// setClockWork is the linktable.Budget of one SetClock.
 	setClockWork = 10_000
@@ -30,15 +32,17 @@ func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 		return refusal.New(pb.Code_CLOCKS_DIFFER, "it is %s by the leader's clock, %s by that of who asks",
 			time.UnixMilli(now).UTC().Format(time.RFC3339), time.UnixMilli(op.Time).UTC().Format(time.RFC3339))
 	}
+
 	next := max(op.From, "\x00") // lower than the key of any link
-	// Delete the records that are due before the clock goes back, or they would be valid again. Before version 7, a
-	// retried request could then get keys that another caller has by now.
+	// Delete the records that are due before the clock goes back, or they would be valid again.
+	// Before version 7, a retried request could then get keys that another caller has by now.
 	const most = setClockWork / linktable.RewriteCost
 	records := m.tx.State.IdempotencyRecords
 	m.dedup.SweepRecords(m.tx.SweepBy(), most)
 	if gone := records - m.tx.State.IdempotencyRecords; gone == most { // there may be more
 		return &pb.Result{Count: gone, Next: next}
 	}
+
 	state := m.tx.State
 	state.Clock = now
 	state.DueBy, state.DueNext = min(state.DueBy, now), min(state.DueNext, now)
@@ -52,5 +56,6 @@ func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 	if !r.IsSpent() {
 		next = m.links.Restamp(op.From, now, r)
 	}
+
 	return &pb.Result{Count: r.Rewritten, Next: next}
 }

@@ -31,14 +31,14 @@ var (
 	ErrTakeNotFound     = errors.New("no such take")
 )
 
-// ErrRedemptionUnconfirmed refuses the retry of a redemption that a recovery has kept, but that may never have been
-// committed. The redemption keeps its use until it is undone.
+// ErrRedemptionUnconfirmed refuses the retry of a redemption that a recovery has kept, but that
+// may never have been committed. The redemption keeps its use until it is undone.
 var ErrRedemptionUnconfirmed = errors.New("this reference redeemed the code before a recovery, and the lost nodes may have given that use to another one; " +
 	"undo it if you never saw it succeed, or retry once an admin has set accept_lost_redemptions")
 
 type (
-	// CodeState is the state of a Code: the Refusal that redeeming it would get, its Take, its UsesLeft and some of its
-	// Redemptions, and whether the key space is Suspended.
+	// CodeState is the state of a Code: the Refusal that redeeming it would get, its Take, its
+	// UsesLeft and some of its Redemptions, and whether the key space is Suspended.
 	CodeState = codes.State
 	// CodeQuery selects up to Limit items with a Label, From the end of the previous page on.
 	CodeQuery = codes.Query
@@ -52,15 +52,18 @@ type (
 type CodeReader interface {
 	// Space returns the counts of the key space, and whether it is suspended.
 	Space() (*pb.CodeSpace, error)
-	// Verify returns the state of the code that a text means. Expiry is judged by the machine's clock.
+	// Verify returns the state of the code that a text means. Expiry is judged by the machine's
+	// clock.
 	Verify(text string) (CodeState, error)
-	// The lists return a page, and CodeQuery.From for the next one or "". With a label, a page may end before it is full.
+	// The lists return a page, and CodeQuery.From for the next one or "". With a label, a page
+	// may end before it is full.
 	Takes(q CodeQuery) (takes []*pb.Take, next string, err error)
 	Labels(q CodeQuery) (labels []CodeLabel, next string, err error)
 	Redemptions(q CodeQuery) (list []Redemption, next string, err error)
 }
 
-// Codes returns the reader of a redeemable key space. Do not keep it: it does not know lengths that are added later.
+// Codes returns the reader of a redeemable key space. Do not keep it: it does not know lengths
+// that are added later.
 func (m *Machine) Codes(space string) (CodeReader, error) {
 	lengths, err := m.publishedLengths(space)
 	if err != nil {
@@ -78,18 +81,21 @@ func (m *Machine) IsRedeemable(space string) bool {
 	return lengths != nil && lengths[0].Redeemable
 }
 
-// IsRestricted reports whether a key space is only for admins and for the tokens that are limited to it.
+// IsRestricted reports whether a key space is only for admins and for the tokens that are
+// limited to it.
 func (m *Machine) IsRestricted(space string) (bool, error) {
 	lengths, err := m.publishedLengths(space)
 	return err == nil && lengths[len(lengths)-1].Restricted, err
 }
 
-// RespellCode returns a typed text in the spelling of a key space, and whether it then has the form of a code.
+// RespellCode returns a typed text in the spelling of a key space, and whether it then has the
+// form of a code.
 func (m *Machine) RespellCode(space, text string) (string, bool) {
 	return codes.Respell(m.keys.Published().Lengths[space], text)
 }
 
-// HasRedeemed reports whether a reference has redeemed the code that a text means, even if that was undone.
+// HasRedeemed reports whether a reference has redeemed the code that a text means, even if that
+// was undone.
 func (m *Machine) HasRedeemed(space, text, reference string) (bool, error) {
 	lengths, err := m.publishedLengths(space)
 	if err != nil {

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// MaxDomains limits the domains besides the default one: every node keeps them in memory. Only a restore
-	// can exceed it.
+	// MaxDomains limits the domains besides the default one: every node keeps them in memory.
+	// Only a restore can exceed it.
 	MaxDomains = domains.Max
 	// MaxDomainName is the maximum length of a domain's name in bytes, as in the DNS.
 	MaxDomainName = schema.MaxDomainName
@@ -26,7 +26,8 @@ var (
 	ErrTooManyDomains = errors.New("too many domains")
 )
 
-// deleteDomain leaves the tombstones of the domain's links, so their aliases stay used if it is added again.
+// deleteDomain leaves the tombstones of the domain's links, so their aliases stay used if it is
+// added again.
 func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 	if refused := cmp.Or(m.domains.RefuseDeletion(op.Name), m.tokens.RefuseDomainDeletion(op.Name), m.webhooks.RefuseDomainDeletion(op.Name)); refused != nil {
 		return refused
@@ -37,15 +38,16 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 	return &pb.Result{Domain: row}
 }
 
-// DomainSet is an immutable copy of the domains, without their numbers of links. Get returns the row of a name.
-// A nil set is empty.
+// DomainSet is an immutable copy of the domains, without their numbers of links. Get returns
+// the row of a name. A nil set is empty.
 type DomainSet = domains.Set
 
 // DomainSet returns the current domains without taking a lock, or nil if there are none.
 func (m *Machine) DomainSet() *DomainSet { return m.domains.Published() }
 
-// KeyspaceOfNew returns the key space of a new link: the one that the command names, or else, for a generated key, the
-// one that the link's domain names. "" is the default key space. op may be nil.
+// KeyspaceOfNew returns the key space of a new link: the one that the command names, or else,
+// for a generated key, the one that the link's domain names. "" is the default key space. op
+// may be nil.
 func (m *Machine) KeyspaceOfNew(op *pb.CreateLink) string {
 	if op == nil || op.Keyspace != "" || op.Alias != "" || op.TakenKey != "" {
 		return op.GetKeyspace()
@@ -56,13 +58,14 @@ func (m *Machine) KeyspaceOfNew(op *pb.CreateLink) string {
 // Domains returns the default domain and then the others by name, with their numbers of links.
 func (m *Machine) Domains() ([]*pb.Domain, error) { return domains.List(m.db) }
 
-// Wherever commands, results, rows and reads name a link by its "key", they mean its ID. In the default domain
-// the two are the same. In other domains the ID is "~domain/key".
+// Wherever commands, results, rows and reads name a link by its "key", they mean its ID. In the
+// default domain the two are the same. In other domains the ID is "~domain/key".
 
 // DefaultDomain names the default domain where "" means no condition: in filters and tokens.
 const DefaultDomain = schema.DefaultDomain
 
-// LinkID returns the ID of the link with this key in a domain. The default domain is "" or DefaultDomain.
+// LinkID returns the ID of the link with this key in a domain. The default domain is "" or
+// DefaultDomain.
 func LinkID(domain, key string) string { return schema.LinkID(domain, key) }
 
 // SplitID returns the domain and the key of a link. The default domain is "".
@@ -74,8 +77,8 @@ func InDomain(id, domain string) bool { return schema.InDomain(id, domain) }
 // LinkName returns an ID as people write it: "key" or "domain/key".
 func LinkName(id string) string { return schema.LinkName(id) }
 
-// IsDomainName reports whether a name has the stored form. Front ends convert other spellings, because that
-// depends on the Unicode version of the build.
+// IsDomainName reports whether a name has the stored form. Front ends convert other spellings,
+// because that depends on the Unicode version of the build.
 func IsDomainName(name string) bool { return schema.IsDomainName(name) }
 
 // ErrCertificatesLocked refuses a change of certificates whose sender does not hold their lock.

@@ -55,7 +55,8 @@ var (
 	ErrClocksDiffer        = errors.New("the leader's clock differs from the caller's; correct the one that is wrong")
 )
 
-// ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted: its key never gets another link.
+// ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted: its key never gets another
+// link.
 var ErrLinkDeleted = fmt.Errorf("%w: it was deleted", ErrLinkNotFound)
 
 // ErrOutcomeUnknown means that the command may or may not have been applied.
@@ -132,8 +133,8 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_REDEMPTION_UNCONFIRMED: ErrRedemptionUnconfirmed,
 }
 
-// IsLateCopy reports whether a command had no effect because its sender had already got an answer, or given up. An
-// earlier copy of it may have succeeded.
+// IsLateCopy reports whether a command had no effect because its sender had already got an
+// answer, or given up. An earlier copy of it may have succeeded.
 func IsLateCopy(r *pb.Result) bool { return dedup.IsLateCopy(r) }
 
 // ResultError returns nil for a result with code OK, and otherwise one of the errors above, wrapped
@@ -142,6 +143,7 @@ func ResultError(r *pb.Result) error {
 	if r.Code == pb.Code_OK {
 		return nil
 	}
+
 	err, ok := codeErrors[r.Code]
 	if !ok {
 		err = fmt.Errorf("refused with unknown code %d", r.Code)
@@ -152,6 +154,7 @@ func ResultError(r *pb.Result) error {
 	if r.Detail == receipts.ErrInvalid.Error() { // the stored text is replicated state, so it cannot change
 		return fmt.Errorf("%w: it belongs to another owner or cluster, or is damaged", err)
 	}
+
 	return fmt.Errorf("%w: %s", err, LinkName(r.Detail)) // details may start with the ID of a link
 }
 

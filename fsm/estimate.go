@@ -13,19 +13,21 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// RestoreEstimate is what a restore would do. It has the Costs for each key space. LostLog says that the backup is of
-// another cluster, or has log entries that this one has lost.
+// RestoreEstimate is what a restore would do. It has the Costs for each key space. LostLog says
+// that the backup is of another cluster, or has log entries that this one has lost.
 type RestoreEstimate = restore.Estimate
 
-// EstimateRestore returns what the restore of a backup would do with these floors. now is the header of a current backup
-// of the cluster. An error means that the cluster would refuse the restore.
+// EstimateRestore returns what the restore of a backup would do with these floors. now is the
+// header of a current backup of the cluster. An error means that the cluster would refuse the
+// restore.
 func (f Floors) EstimateRestore(now, backup *pb.BackupHeader) (RestoreEstimate, error) {
 	estimate, refused := restore.NewEstimate(now, backup, burn.Floors(f))
 	return estimate, refusalError(refused)
 }
 
-// KeyspacesAfter returns the key spaces as they will be once the entries are applied. It changes nothing. The entries must
-// follow the applied ones, and it ignores those from a restore on. The caller must not call Apply meanwhile.
+// KeyspacesAfter returns the key spaces as they will be once the entries are applied. It
+// changes nothing. The entries must follow the applied ones, and it ignores those from a
+// restore on. The caller must not call Apply meanwhile.
 func (m *Machine) KeyspacesAfter(entries iter.Seq[LogEntry]) (rows []*pb.Keyspace, err error) {
 	trial, err := New(m.db)
 	if err != nil {

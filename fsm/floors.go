@@ -11,12 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Floors are positions below which no key is issued after a restore or a recovery, because keys may have been
-// issued there that this cluster does not know of.
+// Floors are positions below which no key is issued after a restore or a recovery, because keys
+// may have been issued there that this cluster does not know of.
 type Floors struct {
 	Others uint64 // for key spaces without a floor of their own; 0 if unset
 	Named  []*pb.Floor
-	// Auto replaces Others. It assumes that at most a billion keys were issued, or a tenth of a smaller key space.
+	// Auto replaces Others. It assumes that at most a billion keys were issued, or a tenth of a
+	// smaller key space.
 	Auto bool
 }
 
@@ -29,10 +30,12 @@ func (f *Floors) Set(text string) error {
 		f.Auto = true
 		return nil
 	}
+
 	name, number, named := strings.Cut(text, "=")
 	if !named {
 		number = text
 	}
+
 	pos, err := strconv.ParseUint(number, 10, 64)
 	switch at, twice := slices.BinarySearchFunc(f.Named, name, func(n *pb.Floor, name string) int {
 		return cmp.Compare(n.Keyspace, name)
@@ -46,6 +49,7 @@ func (f *Floors) Set(text string) error {
 	default:
 		f.Others = pos
 	}
+
 	return nil
 }
 
@@ -67,7 +71,8 @@ func (f *Floors) String() string {
 // Of returns the floor of a key space, and whether the key space is named.
 func (f Floors) Of(space string) (floor uint64, named bool) { return burn.Floors(f).Of(space) }
 
-// Fit returns an error if a floor does not fit the key spaces: it names an unknown one, or leaves no keys in one.
+// Fit returns an error if a floor does not fit the key spaces: it names an unknown one, or
+// leaves no keys in one.
 func (f Floors) Fit(rows []*pb.Keyspace) error {
 	if name := burn.Floors(f).Unknown(rows); name != "" {
 		return ResultError(burn.RefuseUnknown(name))
@@ -75,10 +80,11 @@ func (f Floors) Fit(rows []*pb.Keyspace) error {
 	return refusalError(burn.Floors(f).RefuseTooHigh(rows, Version))
 }
 
-// FloorCost is what a restore or a recovery costs a key space: the keys of its last length that are Burned and Left. If
-// none are left, it either Ends, or GrowsTo a length that has GrownLeft keys.
+// FloorCost is what a restore or a recovery costs a key space: the keys of its last length that
+// are Burned and Left. If none are left, it either Ends, or GrowsTo a length that has GrownLeft
+// keys.
 type FloorCost = burn.Cost
 
-// Costs estimates what a recovery, or the restore of another cluster's backup, burns with these floors. rows are
-// the key spaces of the survivor or of the backup.
+// Costs estimates what a recovery, or the restore of another cluster's backup, burns with these
+// floors. rows are the key spaces of the survivor or of the backup.
 func (f Floors) Costs(rows []*pb.Keyspace) (costs []FloorCost) { return burn.Floors(f).Costs(rows) }

@@ -20,11 +20,13 @@ const (
 	DefaultKeyspace = spacerow.Default
 	// MaxKeyspaces limits the number of key spaces: every node keeps their permutations in memory.
 	MaxKeyspaces = keytable.MaxSpaces
-	// MaxKeyspaceName is the maximum length of a key space's name, in characters of A-Z a-z 0-9 _ -.
+	// MaxKeyspaceName is the maximum length of a key space's name, in characters of A-Z a-z 0-9
+	// _ -.
 	MaxKeyspaceName = keytable.MaxName
 	// MaxLease is the maximum number of keys that one Lease or Generate moves.
 	MaxLease = keytable.MaxLease
-	// MaxLate is the maximum number of positions that one Release can free after the term of their lease.
+	// MaxLate is the maximum number of positions that one Release can free after the term of
+	// their lease.
 	MaxLate = keytable.MaxLate
 	// MaxReturn is the maximum number of keys in one ReturnKeys command, see ReturnParts.
 	MaxReturn = keytable.MaxReturn
@@ -34,14 +36,15 @@ const (
 	Quarantine = keytable.Quarantine
 )
 
-// GenerateAhead returns how many positions to generate when a key space of this size has too few. For a small
-// one it is a part of it, because a restore burns them.
+// GenerateAhead returns how many positions to generate when a key space of this size has too
+// few. For a small one it is a part of it, because a restore burns them.
 func GenerateAhead(size uint64) uint64 { return keytable.GenerateAhead(size) }
 
 // MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
 func MaySeal(row *pb.Keyspace) bool { return spacerow.MaySeal(row) }
 
-// Space returns the permutation and the id of the last length of a key space; "" is the default key space.
+// Space returns the permutation and the id of the last length of a key space; "" is the default
+// key space.
 func (m *Machine) Space(name string) (perm *keyspace.Permutation, id uint32, err error) {
 	lengths, err := m.publishedLengths(name)
 	if err != nil {
@@ -59,8 +62,8 @@ func (m *Machine) publishedLengths(name string) ([]spacerow.Length, error) {
 	return nil, fmt.Errorf("%w: %q", ErrKeyspaceNotFound, name)
 }
 
-// GrantSpace returns the permutation and the id of one length of a key space. space is the Space field of a
-// grant: the id of the length, or 0 for the first one.
+// GrantSpace returns the permutation and the id of one length of a key space. space is the
+// Space field of a grant: the id of the length, or 0 for the first one.
 func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutation, id uint32, err error) {
 	lengths, err := m.publishedLengths(name)
 	if err != nil {
@@ -74,13 +77,15 @@ func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutat
 	return nil, 0, fmt.Errorf("%w: %q, of another length", ErrKeyspaceNotFound, name)
 }
 
-// Locate returns the position of a key, and the length to which it belongs. space identifies the length like
-// the Space field of a grant. ok is false if the string is not a key of the key space.
+// Locate returns the position of a key, and the length to which it belongs. space identifies
+// the length like the Space field of a grant. ok is false if the string is not a key of the key
+// space.
 func (m *Machine) Locate(name, key string) (perm *keyspace.Permutation, space uint32, pos uint64, ok bool, err error) {
 	lengths, err := m.publishedLengths(name)
 	if err != nil {
 		return nil, 0, 0, false, err
 	}
+
 	for i, s := range lengths {
 		if pos, ok = s.Perm.Position(key); ok {
 			if i > 0 {
@@ -102,9 +107,9 @@ func (m *Machine) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return m.keys.Published().Blocklist(perm)
 }
 
-// Respell returns the key that a typed text means in a key space with Crockford's alphabet: O is 0, I and L are 1, and
-// hyphens do not count. Any other text stays as it is. Commands need the result, because the log does not read keys so.
-// A nil Machine has no key spaces.
+// Respell returns the key that a typed text means in a key space with Crockford's alphabet: O
+// is 0, I and L are 1, and hyphens do not count. Any other text stays as it is. Commands need
+// the result, because the log does not read keys so. A nil Machine has no key spaces.
 func (m *Machine) Respell(text string) string {
 	if m == nil {
 		return text
@@ -112,8 +117,9 @@ func (m *Machine) Respell(text string) string {
 	return m.keys.Published().Speller.Respell(text)
 }
 
-// RespellKey is Respell for a text that is meant as a key of one key space, which may be standalone. It also reads codes as
-// RespellCode does. If there is no such key space, it returns Respell(text).
+// RespellKey is Respell for a text that is meant as a key of one key space, which may be
+// standalone. It also reads codes as RespellCode does. If there is no such key space, it
+// returns Respell(text).
 func (m *Machine) RespellKey(space, text string) string {
 	if m == nil {
 		return text
@@ -138,7 +144,8 @@ func (m *Machine) RespellKey(space, text string) string {
 	return text
 }
 
-// KeyFault says why a text is no key of a key space. It returns "" if it cannot tell, or if m is nil.
+// KeyFault says why a text is no key of a key space. It returns "" if it cannot tell, or if m
+// is nil.
 func (m *Machine) KeyFault(space, text string) string {
 	if m == nil {
 		return ""
@@ -152,8 +159,8 @@ func (m *Machine) KeyFault(space, text string) string {
 	return in.Perm.Fault(meant)
 }
 
-// HasLinks reports whether the keys of a key space can become links: it is neither redeemable nor standalone. It returns
-// true for an unknown key space.
+// HasLinks reports whether the keys of a key space can become links: it is neither redeemable
+// nor standalone. It returns true for an unknown key space.
 func (m *Machine) HasLinks(space string) bool {
 	lengths := m.keys.Published().Lengths[space]
 	return lengths == nil || !lengths[0].Redeemable && !lengths[0].Standalone
@@ -170,35 +177,41 @@ type KeyState struct {
 	Excluded bool
 }
 
-// Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key space. It reads
-// Crockford's alphabet as Respell does.
+// Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key
+// space. It reads Crockford's alphabet as Respell does.
 func (m *Machine) Key(space, key string) (KeyState, error) {
 	lengths, err := m.publishedLengths(space)
 	if err != nil {
 		return KeyState{}, err
 	}
+
 	s, meant := spacerow.Locate(lengths, key)
 	pos, ok := s.Perm.Position(meant)
 	canonical, _ := s.Perm.Canonical(meant)
 	if !ok {
 		return KeyState{}, fmt.Errorf("%w: %s: %s", ErrNotInKeyspace, key, s.Perm.Fault(meant))
 	}
+
 	state := KeyState{Keyspace: cmp.Or(space, DefaultKeyspace), Key: canonical, Position: pos}
 	view, err := m.db.View() // a consistent view, because the key may be moving between tables
 	if err != nil {
 		return KeyState{}, err
 	}
 	defer view.Close()
+
 	if state.Row, state.Unused, err = keytable.Lookup(view, s.ID, pos); err != nil {
 		return KeyState{}, err
 	}
+
 	rows := view.Cursor()
 	defer rows.Close()
+
 	nth := s.Perm.Space().Length - lengths[0].Perm.Space().Length
 	state.Excluded = keytable.IsExcluded(rows, lengths[0].ID, nth, pos)
 	if s.Standalone {
 		return state, rows.Err()
 	}
+
 	state.Link, err = keytable.HasLink(rows, s.ID, canonical, state.Row, m.DomainSet().Names())
 	return state, err
 }
@@ -213,12 +226,14 @@ func (m *Machine) Keyspaces() ([]*pb.Keyspace, error) {
 	return rows, err
 }
 
-// Lengths returns the rows of one key space, one for each of its lengths; "" is the default key space.
+// Lengths returns the rows of one key space, one for each of its lengths; "" is the default key
+// space.
 func (m *Machine) Lengths(name string) ([]*pb.Keyspace, error) {
 	lengths, err := m.publishedLengths(name)
 	if err != nil {
 		return nil, err
 	}
+
 	rows := make([]*pb.Keyspace, len(lengths))
 	for i, s := range lengths {
 		rows[i] = &pb.Keyspace{}
@@ -233,6 +248,7 @@ func (m *Machine) Lengths(name string) ([]*pb.Keyspace, error) {
 			return nil, err
 		}
 	}
+
 	return rows, nil
 }
 
@@ -245,8 +261,8 @@ func (m *Machine) Keyspace(name string) (*pb.Keyspace, error) {
 	return rows[len(rows)-1], nil
 }
 
-// Growth returns the reason why a key space cannot grow when all its keys have been generated, or nil if it
-// can. last is the row of its last length, all is the result of Keyspaces.
+// Growth returns the reason why a key space cannot grow when all its keys have been generated,
+// or nil if it can. last is the row of its last length, all is the result of Keyspaces.
 func Growth(last *pb.Keyspace, all []*pb.Keyspace) error {
 	return refusalError(spacerow.RefuseGrowth(last, all))
 }
@@ -265,14 +281,15 @@ type KeyRow struct {
 	Used *pb.Used
 }
 
-// KeyRows returns up to limit rows of a key table, starting with the first run at or after position from. id
-// is the id of the key space's row.
+// KeyRows returns up to limit rows of a key table, starting with the first run at or after
+// position from. id is the id of the key space's row.
 func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]KeyRow, error) {
 	r, err := m.db.Reader() // it skips the rows that leases have deleted
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
+
 	var rows []KeyRow
 	err = r.Scan(t, schema.PositionKey(id, from), schema.SpaceKey(id+1), func(key, value []byte) bool {
 		row := KeyRow{}
@@ -284,28 +301,33 @@ func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]K
 		rows = append(rows, row)
 		return len(rows) < limit
 	})
+
 	return rows, err
 }
 
-// ReturnParts splits a ReturnKeys of many keys into several commands. Send each one after the previous one
-// has succeeded. A key that has become unreturnable by the time its command is applied is skipped.
+// ReturnParts splits a ReturnKeys of many keys into several commands. Send each one after the
+// previous one has succeeded. A key that has become unreturnable by the time its command is
+// applied is skipped.
 //
-// If a key cannot be returned even now, the first command contains only this key, so that the log refuses the
-// whole request. The exception is a retried request with an idempotency key: it gets the stored answer to
-// its first part, and then the remaining parts are sent.
+// If a key cannot be returned even now, the first command contains only this key, so that the
+// log refuses the whole request. The exception is a retried request with an idempotency key: it
+// gets the stored answer to its first part, and then the remaining parts are sent.
 func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	return m.keys.Published().ReturnParts(m.db, m.ReceiptSecret(), op)
 }
 
-// Proof is an opened receipt. Its method For returns a short receipt for one of the keys, or nil for any other key.
+// Proof is an opened receipt. Its method For returns a short receipt for one of the keys, or
+// nil for any other key.
 type Proof = keytable.Proof
 
-// OpenProof opens a receipt with which an owner creates links. It returns nil if the receipt is invalid.
+// OpenProof opens a receipt with which an owner creates links. It returns nil if the receipt is
+// invalid.
 func (m *Machine) OpenProof(owner string, sealed []byte) *Proof {
 	return m.keys.Published().OpenProof(owner, m.ReceiptSecret(), sealed)
 }
 
-// KeyspaceOfReceipt returns the name of the key space of an owner's receipt, or "" if it cannot tell. m may be nil.
+// KeyspaceOfReceipt returns the name of the key space of an owner's receipt, or "" if it cannot
+// tell. m may be nil.
 func (m *Machine) KeyspaceOfReceipt(owner string, sealed []byte) string {
 	if m == nil {
 		return ""
@@ -317,8 +339,9 @@ func (m *Machine) KeyspaceOfReceipt(owner string, sealed []byte) string {
 	return m.keys.Published().Name(receipt.Space)
 }
 
-// Receipt proves which keys a caller was given, and under which leases: the Grants in one length of a key space,
-// whose id is Space. Seal, SealOwned and SealFor append its sealed form to a slice.
+// Receipt proves which keys a caller was given, and under which leases: the Grants in one
+// length of a key space, whose id is Space. Seal, SealOwned and SealFor append its sealed form
+// to a slice.
 type Receipt = receipts.Receipt
 
 // Grant is a run [From, From+Count) of positions of one Lease.

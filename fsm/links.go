@@ -12,9 +12,9 @@ import (
 // ExpiredKept is how long an expired link is kept, unless the cluster has another Retention.
 const ExpiredKept = time.Duration(DefaultRetention) * time.Millisecond
 
-// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds: ErrLinkPaused,
-// ErrLinkNotYet, ErrLinkExpired or ErrLinkUsedUp. It returns nil if the link redirects. Only VisitLink, which goes
-// through the log, checks the visit limit exactly.
+// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds:
+// ErrLinkPaused, ErrLinkNotYet, ErrLinkExpired or ErrLinkUsedUp. It returns nil if the link
+// redirects. Only VisitLink, which goes through the log, checks the visit limit exactly.
 func Unusable(link *pb.Link, now int64) error { return codeErrors[schema.Unusable(link, now)] }
 
 // The limits of the redirect rules of a link.
@@ -33,8 +33,9 @@ func MeasureRules(rules []*pb.Rule) (values, bytes int) { return linktable.Measu
 // SameRules reports whether two links have the same rules in the same order.
 func SameRules(a, b *pb.Link) bool { return schema.SameRules(a, b) }
 
-// Retention is how long a link is kept after it has expired, in milliseconds by the machine's clock. Until then its
-// expiry can still be extended. Afterwards a tombstone replaces it; DeletesAt says when.
+// Retention is how long a link is kept after it has expired, in milliseconds by the machine's
+// clock. Until then its expiry can still be extended. Afterwards a tombstone replaces it;
+// DeletesAt says when.
 type Retention = retention.Period
 
 // A Retention is KeptForever, or lies between DefaultRetention and LongestRetention.

@@ -56,27 +56,28 @@ const (
 	Paused    = lists.Paused
 )
 
-// LinkFilter selects the links that meet all its conditions: Keys, Tags, Texts, Owner, CreatedSince, CreatedBefore,
-// and State or Unexpired at the time Now. A zero field is no condition. Domain limits where they apply. Matches
-// tests one link.
+// LinkFilter selects the links that meet all its conditions: Keys, Tags, Texts, Owner,
+// CreatedSince, CreatedBefore, and State or Unexpired at the time Now. A zero field is no
+// condition. Domain limits where they apply. Matches tests one link.
 type LinkFilter = lists.LinkFilter
 
-// ListQuery selects a page of links: up to Limit that match a LinkFilter, in an Order, After the previous page.
+// ListQuery selects a page of links: up to Limit that match a LinkFilter, in an Order, After
+// the previous page.
 type ListQuery = lists.Query
 
-// List is a page of Links. Next is "" on the last page. If few candidates match, a page can be short or empty
-// although more follow.
+// List is a page of Links. Next is "" on the last page. If few candidates match, a page can be
+// short or empty although more follow.
 type List = lists.Page
 
 // ErrIndexBuilding means that a list needs an index that is not complete.
 var ErrIndexBuilding = lists.ErrBuilding
 
-// IndexError is an ErrIndexBuilding with details: the Index for BuildIndex, whether its build has Started, and
-// how many Percent are done.
+// IndexError is an ErrIndexBuilding with details: the Index for BuildIndex, whether its build
+// has Started, and how many Percent are done.
 type IndexError = lists.IndexError
 
-// List returns a page of links. Its work is bounded, however many links there are. It returns an *IndexError if
-// it needs an index that is not complete.
+// List returns a page of links. Its work is bounded, however many links there are. It returns
+// an *IndexError if it needs an index that is not complete.
 func (m *Machine) List(q ListQuery) (List, error) {
 	index := m.Applied()
 	q.MayScan = q.MayScan || m.Version() < cmdset.ListIndexes
@@ -87,30 +88,30 @@ func (m *Machine) List(q ListQuery) (List, error) {
 	return list, err
 }
 
-// IncompleteIndexes returns the indexes that need more BuildIndex commands, the most urgent first. Revision
-// changes when one is added.
+// IncompleteIndexes returns the indexes that need more BuildIndex commands, the most urgent
+// first. Revision changes when one is added.
 func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) {
 	return lists.Incomplete(m.db, m.Version())
 }
 
-// Tags returns up to limit tags in alphabetical order, starting with the first one greater than after. Each
-// tag takes one seek, no matter how many links have it.
+// Tags returns up to limit tags in alphabetical order, starting with the first one greater than
+// after. Each tag takes one seek, no matter how many links have it.
 func (m *Machine) Tags(after string, limit int) (tags []string, err error) {
 	return lists.Tags(m.db, after, limit)
 }
 
-// TagQuery selects a page of tags, in the order of their bytes: up to Limit that follow After and contain Text.
-// Domain limits the links that count.
+// TagQuery selects a page of tags, in the order of their bytes: up to Limit that follow After
+// and contain Text. Domain limits the links that count.
 type TagQuery = lists.TagQuery
 
-// TagCounts returns tags with their numbers of links, and the tag after which the next page starts, or "" on the
-// last page. It returns an *IndexError until all links have been counted.
+// TagCounts returns tags with their numbers of links, and the tag after which the next page
+// starts, or "" on the last page. It returns an *IndexError until all links have been counted.
 func (m *Machine) TagCounts(q TagQuery) (page []NamedCount, next string, err error) {
 	return lists.TagCounts(m.db, q)
 }
 
-// CountTags returns the number of tags in a domain, as in TagQuery. known is false until a cluster of version 9 has
-// counted them.
+// CountTags returns the number of tags in a domain, as in TagQuery. known is false until a
+// cluster of version 9 has counted them.
 func (m *Machine) CountTags(domain string) (count uint64, known bool, err error) {
 	return lists.CountTags(m.db, domain)
 }

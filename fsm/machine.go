@@ -30,8 +30,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Machine applies committed entries to a store. Only raft's FSM goroutine may call Apply and Restore. Any goroutine may
-// call the other methods.
+// Machine applies committed entries to a store. Only raft's FSM goroutine may call Apply and
+// Restore. Any goroutine may call the other methods.
 type Machine struct {
 	db *store.DB
 
@@ -99,6 +99,7 @@ func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 		Changes:  m.changes,
 		Cache:    &m.cache,
 	})
+
 	m.restorer = restore.New(db, &m.tx, m.webhooks.AnnounceRestore)
 	if err := m.load(); err != nil {
 		return nil, err
@@ -116,9 +117,11 @@ func (m *Machine) load() error {
 			return fmt.Errorf("cluster state row: %w", err)
 		}
 	}
+
 	if err := checkVersion(m.tx.State); err != nil {
 		return err
 	}
+
 	for _, load := range []func(*store.DB) error{
 		m.dedup.Load, m.keys.Load, m.codes.Load, m.links.Load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.journal.Load, m.indexes.Load, m.restorer.Load,
 		m.certificates.Load,
@@ -127,6 +130,7 @@ func (m *Machine) load() error {
 			return err
 		}
 	}
+
 	applied := m.db.Applied()
 	m.chains = chainRing{}
 	m.chains.add(applied.Index, applied.Chain)
@@ -148,6 +152,7 @@ func (m *Machine) publish() {
 		m.revision.Add(1)
 		m.tx.Unpublished = false
 	}
+
 	m.restorer.Publish()
 	m.webhooks.Publish()
 	m.certificates.Publish()
@@ -157,13 +162,13 @@ func (m *Machine) publish() {
 	m.waiters.wake(index)
 }
 
-// Revision returns a number that changes whenever a node is removed or readmitted, or the state is replaced.
-// It also changes on some other, rare occasions.
+// Revision returns a number that changes whenever a node is removed or readmitted, or the state
+// is replaced. It also changes on some other, rare occasions.
 func (m *Machine) Revision() uint64 { return m.revision.Load() }
 
-// Restore replaces the state with the one in the stream. A machine that had failed continues from there. If
-// the stream cannot be read, the old state remains, in the store and in the machine. If the restored state
-// cannot be loaded, the machine fails.
+// Restore replaces the state with the one in the stream. A machine that had failed continues
+// from there. If the stream cannot be read, the old state remains, in the store and in the
+// machine. If the restored state cannot be loaded, the machine fails.
 func (m *Machine) Restore(stream io.Reader) error {
 	m.cache.ForgetAll()
 	defer m.cache.Settle()

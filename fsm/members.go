@@ -26,8 +26,8 @@ func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
 	return &pb.Result{}
 }
 
-// NodeAfter returns what Node would return after cmd is applied, given what it returned before. It is used to
-// determine the members from log entries that are not applied yet.
+// NodeAfter returns what Node would return after cmd is applied, given what it returned before.
+// It is used to determine the members from log entries that are not applied yet.
 func NodeAfter(id string, row *pb.Node, cmd *pb.Command) *pb.Node { return members.After(id, row, cmd) }
 
 // Nodes returns the rows of all nodes that have not been removed.

@@ -10,8 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Raft adapts a Machine to raft.BatchingFSM. Raft's FSM goroutine calls its methods one at a time, except for
-// Persist, which may run concurrently with Apply.
+// Raft adapts a Machine to raft.BatchingFSM. Raft's FSM goroutine calls its methods one at a
+// time, except for Persist, which may run concurrently with Apply.
 type Raft struct {
 	machine *Machine
 	flush   func() error
@@ -20,8 +20,8 @@ type Raft struct {
 	entries, bytes atomic.Uint64
 }
 
-// NewRaft returns the adapter. flush must make all applied entries durable. fatal is called once, when the
-// machine has failed and the node must stop.
+// NewRaft returns the adapter. flush must make all applied entries durable. fatal is called
+// once, when the machine has failed and the node must stop.
 func NewRaft(m *Machine, flush func() error, fatal func(error)) *Raft {
 	return &Raft{machine: m, flush: flush, fatal: fatal}
 }
@@ -44,12 +44,14 @@ func (r *Raft) ApplyBatch(logs []*raft.Log) []any {
 			r.bytes.Add(uint64(len(log.Data)))
 		}
 	}
+
 	r.entries.Add(uint64(len(entries)))
 	failed := r.machine.failed != nil
 	results, err := r.machine.Apply(entries)
 	if err != nil && !failed {
 		r.fatal(err)
 	}
+
 	replies := make([]any, len(logs))
 	next := 0
 	for i, log := range logs {
@@ -62,6 +64,7 @@ func (r *Raft) ApplyBatch(logs []*raft.Log) []any {
 			next++
 		}
 	}
+
 	return replies
 }
 
@@ -84,8 +87,8 @@ func (r *Raft) Restore(stream io.ReadCloser) error {
 // flushed is a snapshot whose content is the store's own files.
 type flushed struct{ flush func() error }
 
-// Persist makes the state durable before the snapshot becomes visible, because raft then deletes the log
-// entries from which the state could be rebuilt.
+// Persist makes the state durable before the snapshot becomes visible, because raft then
+// deletes the log entries from which the state could be rebuilt.
 func (f flushed) Persist(sink raft.SnapshotSink) error {
 	if err := f.flush(); err != nil {
 		return errors.Join(err, sink.Cancel())

@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// These methods read the state after the last applied entry. The caller decides how fresh it has to be (see
-// the read levels of package cluster).
+// These methods read the state after the last applied entry. The caller decides how fresh it
+// has to be (see the read levels of package cluster).
 
 // ClusterID returns the cluster's id, or "" before the cluster has been formed.
 func (m *Machine) ClusterID() string {
@@ -26,8 +26,9 @@ func (m *Machine) ReceiptSecret() []byte {
 	return m.published.Load().secret
 }
 
-// Link returns a link, even if it has expired. It returns ErrLinkNotFound if there has never been one,
-// ErrLinkDeleted if it was deleted, and ErrLinkExpired if it was removed after it expired.
+// Link returns a link, even if it has expired. It returns ErrLinkNotFound if there has never
+// been one, ErrLinkDeleted if it was deleted, and ErrLinkExpired if it was removed after it
+// expired.
 func (m *Machine) Link(key string) (*pb.Link, error) {
 	link := &pb.Link{}
 	found, version, err := m.cache.Get(key, link)
@@ -40,7 +41,8 @@ func (m *Machine) Link(key string) (*pb.Link, error) {
 	return link, nil
 }
 
-// loadLink reads a link from the store and adds it to the cache. version is the result of the cache's get.
+// loadLink reads a link from the store and adds it to the cache. version is the result of the
+// cache's get.
 func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 	found, err := m.db.Use(store.Links, []byte(key), func(row []byte) error {
 		err := proto.Unmarshal(row, link)
@@ -49,6 +51,7 @@ func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 		}
 		return err
 	})
+
 	switch {
 	case err != nil:
 		return err
@@ -59,6 +62,7 @@ func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 	case link.DeletedAt != 0:
 		return fmt.Errorf("%w: %s", ErrLinkDeleted, LinkName(key))
 	}
+
 	// The caller has its link. If the store finds damage in other rows, it reports that itself.
 	_ = m.cache.ReadAhead(m.scanLinks)
 	return nil
@@ -80,8 +84,8 @@ func (m *Machine) State() (*pb.ClusterState, error) {
 	return row, schema.GetRow(m.db, store.Meta, schema.StateKey, row)
 }
 
-// Position returns the last applied index and the hash chain there. The proposer puts them into an entry for
-// the other replicas to compare.
+// Position returns the last applied index and the hash chain there. The proposer puts them into
+// an entry for the other replicas to compare.
 func (m *Machine) Position() (index, chain uint64) {
 	applied := m.db.Applied()
 	return applied.Index, applied.Chain
@@ -111,11 +115,12 @@ func (m *Machine) LinkCacheLookups() (hits, misses uint64) {
 // LinkCacheBytes returns the current size of the link cache.
 func (m *Machine) LinkCacheBytes() int64 { return m.cache.Stats().Bytes }
 
-// LimitLinkCache sets the size in bytes up to which the link cache grows; 0 means the default, 32 MiB.
+// LimitLinkCache sets the size in bytes up to which the link cache grows; 0 means the default,
+// 32 MiB.
 func (m *Machine) LimitLinkCache(bytes int64) { m.cache.SetLimit(max(bytes, 0)) }
 
-// Find is like Link. But if there has never been a link with this spelling of the key, it looks for the
-// canonical form. at is the key of the link found.
+// Find is like Link. But if there has never been a link with this spelling of the key, it looks
+// for the canonical form. at is the key of the link found.
 func (m *Machine) Find(key string) (at string, link *pb.Link, err error) {
 	folding := m.keys.Published().Folding // load before the lookup: from then on, no link is created under another spelling
 	link, err = m.Link(key)

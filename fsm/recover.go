@@ -12,25 +12,29 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// recoverCluster continues the cluster with a single node. The last entries that the other nodes acknowledged
-// may be missing on it, and keys may have been issued in them. So all keys that are unused here, or may have
-// been generated since, are burned, as after restoring another cluster's backup. Old receipts become invalid,
-// because their keys may have been returned and issued to another caller.
+// recoverCluster continues the cluster with a single node. The last entries that the other
+// nodes acknowledged may be missing on it, and keys may have been issued in them. So all keys
+// that are unused here, or may have been generated since, are burned, as after restoring
+// another cluster's backup. Old receipts become invalid, because their keys may have been
+// returned and issued to another caller.
 //
 // After the first check nothing can be refused: no caller waits for the result.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a recovery needs its node")
 	}
+
 	members.RemoveOthers(&m.tx, op.Node)
 	if op.Grow {
 		m.upgradeTo(cmdset.Growth)
 	}
+
 	m.upgradeTo(op.Version) // the only member knows this version
 	if m.tx.Uses(cmdset.Recoveries) {
 		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
 		m.dedup.ForgetTakes(m.tx.Committed)
 	}
+
 	m.tx.State.ClusterId = cmp.Or(op.ClusterId, m.tx.State.ClusterId)
 	m.restorer.AbortAfterRecovery()
 	m.webhooks.AnnounceRecovery()

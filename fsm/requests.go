@@ -7,8 +7,8 @@ import (
 
 // How long results are kept, by the machine's clock, and how many.
 const (
-	// SessionIdle is how long the session of a front end is kept after its last command. It must be much
-	// longer than the deadline of any request.
+	// SessionIdle is how long the session of a front end is kept after its last command. It
+	// must be much longer than the deadline of any request.
 	SessionIdle = dedup.SessionIdle
 	// MaxSessionResults limits the results kept for one session.
 	MaxSessionResults = dedup.MaxSessionResults
@@ -18,8 +18,9 @@ const (
 	MaxIdempotencyRecords = dedup.MaxRecords
 )
 
-// Answered returns, for each command, the stored answer that Apply would repeat for it at a time in Unix
-// milliseconds, or nil if there is none. It finds answers by idempotency key, or else by request id.
+// Answered returns, for each command, the stored answer that Apply would repeat for it at a
+// time in Unix milliseconds, or nil if there is none. It finds answers by idempotency key, or
+// else by request id.
 func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, error) {
 	return dedup.Answered(m.db, commands, now)
 }

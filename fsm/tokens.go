@@ -18,16 +18,17 @@ const (
 // NewToken returns a new random token. The machine itself never calls it.
 func NewToken() (text string) { return tokens.Generate() }
 
-// ParseToken returns the id of a token and the hash of its secret. ok is false if text is not a token.
+// ParseToken returns the id of a token and the hash of its secret. ok is false if text is not a
+// token.
 func ParseToken(text string) (id string, hash [sha256.Size]byte, ok bool) { return tokens.Parse(text) }
 
-// Bearer is the identity and the rights of a client with a token: its Role, the Owner of the links that it
-// creates, and the limits MaxLinks and Domain.
+// Bearer is the identity and the rights of a client with a token: its Role, the Owner of the
+// links that it creates, and the limits MaxLinks and Domain.
 type Bearer = tokens.Bearer
 
-// Authenticate returns the bearer of a token at a time in Unix milliseconds, or the zero Bearer if the
-// token is not valid. If known is false, this node has no token with this id, but a node with a more
-// recent state may have it.
+// Authenticate returns the bearer of a token at a time in Unix milliseconds, or the zero Bearer
+// if the token is not valid. If known is false, this node has no token with this id, but a node
+// with a more recent state may have it.
 func (m *Machine) Authenticate(text string, now int64) (b Bearer, known bool) {
 	return m.tokens.Published().Authenticate(text, now)
 }

@@ -14,14 +14,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Version is the newest version of the command set that this package supports. A cluster uses the newest
-// version that all its members support, so nodes of two releases can work together: RaiseVersion
-// switches the cluster to a version, and until then its commands are not proposed and its changed
-// effects do not apply. Package internal/cmdset lists what each version has changed.
+// Version is the newest version of the command set that this package supports. A cluster uses
+// the newest version that all its members support, so nodes of two releases can work together:
+// RaiseVersion switches the cluster to a version, and until then its commands are not proposed
+// and its changed effects do not apply. Package internal/cmdset lists what each version has
+// changed.
 //
-// A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
-// not been released yet. Name it in that package, add it to [Needs], and make a changed effect depend on
-// Txn.Uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash chain.
+// A new command, a new field of a command or a changed effect needs a new version, unless the
+// newest one has not been released yet. Name it in that package, add it to [Needs], and make a
+// changed effect depend on Txn.Uses. The text of a refusal is an effect, too: it is stored for
+// retries, so it enters the hash chain.
 const Version = 13
 
 // This line only compiles if the two are equal.
@@ -171,7 +173,8 @@ func Needs(cmd *pb.Command) uint32 {
 	return cmdset.First
 }
 
-// needs returns the version that introduced a feature if the feature is used, and otherwise the first version.
+// needs returns the version that introduced a feature if the feature is used, and otherwise the
+// first version.
 func needs(version uint32, used bool) uint32 {
 	if used {
 		return version
@@ -187,16 +190,16 @@ func hasDetails(op *pb.AddVisits) bool {
 	})
 }
 
-// isShortOrDotted reports whether a key has fewer than three characters, or a dot. Front ends of version 3
-// answer 404 for such a key without looking it up, although their state machine stores the link like any
-// other.
+// isShortOrDotted reports whether a key has fewer than three characters, or a dot. Front ends
+// of version 3 answer 404 for such a key without looking it up, although their state machine
+// stores the link like any other.
 func isShortOrDotted(key string) bool {
 	return key != "" && len(key) < 3 || strings.Contains(key, ".")
 }
 
-// backupNeeds returns the version of the command set that the backup's cluster used, given the first part of
-// the backup. A program of version 1 does not check this version, so it would restore a backup that newer
-// programs refuse.
+// backupNeeds returns the version of the command set that the backup's cluster used, given the
+// first part of the backup. A program of version 1 does not check this version, so it would
+// restore a backup that newer programs refuse.
 func backupNeeds(part *pb.StageBackup) uint32 {
 	if part.GetPart() == 0 {
 		if header, err := InspectBackup(bytes.NewReader(part.GetData())); err == nil {
@@ -280,11 +283,12 @@ func (m *Machine) upgradeTo(version uint32) {
 	if !m.tx.Uses(cmdset.Tallies) && version >= cmdset.Tallies {
 		m.keys.BeginTallies()
 	}
+
 	m.tx.State.Version = max(m.tx.State.Version, version)
 }
 
-// checkVersion returns an error if the state was written with a newer version of the command set: this
-// program would change it differently from the other members.
+// checkVersion returns an error if the state was written with a newer version of the command
+// set: this program would change it differently from the other members.
 func checkVersion(state *pb.ClusterState) error {
 	if state.Version > Version {
 		return fmt.Errorf("commands of version %d, this program knows %d: %w", state.Version, Version, store.ErrVersion)

@@ -11,11 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// VisitsForVersion returns op, or a copy without the fields that a version of the command set lacks.
+// VisitsForVersion returns op, or a copy without the fields that a version of the command set
+// lacks.
 func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 	if version >= cmdset.VisitDetails || !hasDetails(op) {
 		return op
 	}
+
 	op = proto.CloneOf(op)
 	op.Missed = nil
 	for _, l := range op.Links {
@@ -26,11 +28,12 @@ func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 			v.CountryCounts = nil
 		}
 	}
+
 	return op
 }
 
-// Visits returns the visits of a link, including those in the journal, and the key of the link. It returns the same
-// errors as Find.
+// Visits returns the visits of a link, including those in the journal, and the key of the link.
+// It returns the same errors as Find.
 func (m *Machine) Visits(key string) (at string, row *pb.Visits, err error) {
 	if at, _, err = m.Find(key); err != nil {
 		return at, nil, err
@@ -39,13 +42,15 @@ func (m *Machine) Visits(key string) (at string, row *pb.Visits, err error) {
 	return at, row, err
 }
 
-// VisitDays and VisitHours are the numbers of periods, up to the current one, whose visits are kept.
+// VisitDays and VisitHours are the numbers of periods, up to the current one, whose visits are
+// kept.
 const (
 	VisitDays  = visittable.Days
 	VisitHours = visittable.Hours
 )
 
-// Country is a two-letter code of ISO 3166-1 as a number, which String converts back. 0 is an unknown country.
+// Country is a two-letter code of ISO 3166-1 as a number, which String converts back. 0 is an
+// unknown country.
 type Country = visittable.Country
 
 // CountryOf returns the country with a code in upper case, or 0.
@@ -66,10 +71,10 @@ type NamedCount = visittable.NamedCount
 // MostFirst returns the names in order of decreasing count.
 func MostFirst(counts map[string]uint64) []NamedCount { return visittable.MostFirst(counts) }
 
-// SumVisits returns the visits of the links in a domain that have a tag; "" means all domains, or all links.
-// The result has the totals, the countries, the last VisitDays days and the last VisitHours hours. Earlier periods
-// may be incomplete. The sum of a tag lacks the visits that are still in the journal. It returns an *IndexError until
-// all links have been added up.
+// SumVisits returns the visits of the links in a domain that have a tag; "" means all domains,
+// or all links. The result has the totals, the countries, the last VisitDays days and the last
+// VisitHours hours. Earlier periods may be incomplete. The sum of a tag lacks the visits that
+// are still in the journal. It returns an *IndexError until all links have been added up.
 func (m *Machine) SumVisits(domain, tag string) (sum *pb.Visits, err error) {
 	return lists.SumVisits(m.db, domain, tag)
 }
@@ -77,22 +82,26 @@ func (m *Machine) SumVisits(domain, tag string) (sum *pb.Visits, err error) {
 // Misses is like SumVisits for the visits to keys without a link. It needs version 6, but no index.
 func (m *Machine) Misses(domain string) (*pb.Visits, error) { return visittable.Misses(m.db, domain) }
 
-// VisitRange is a sequence of periods. Edges has the start of each and the end of the last, in Unix seconds and as
-// multiples of VisitQuarter. Now is the current time, and WithoutBots means that the reader subtracts the bots. Of
-// returns the report of visits that are only known by day and hour.
+// VisitRange is a sequence of periods. Edges has the start of each and the end of the last, in
+// Unix seconds and as multiples of VisitQuarter. Now is the current time, and WithoutBots means
+// that the reader subtracts the bots. Of returns the report of visits that are only known by
+// day and hour.
 type VisitRange = visittable.Range
 
 // VisitCount is a number of Visits, and of the Bots among them.
 type VisitCount = visittable.Count
 
-// VisitReport has the Periods of a VisitRange, the Details of its days, and the visits of AllTime. Approximate counts
-// the visits from before version 11 that are too coarse for the range.
+// VisitReport has the Periods of a VisitRange, the Details of its days, and the visits of
+// AllTime. Approximate counts the visits from before version 11 that are too coarse for the
+// range.
 type VisitReport = visittable.Report
 
-// VisitDetails has the Countries, Referrers, Browsers and Systems of the People who came on some days in UTC.
+// VisitDetails has the Countries, Referrers, Browsers and Systems of the People who came on
+// some days in UTC.
 type VisitDetails = visittable.Details
 
-// VisitQuery selects the visits of a link, those to keys without a link, or those of many links as in SumVisits.
+// VisitQuery selects the visits of a link, those to keys without a link, or those of many links
+// as in SumVisits.
 type VisitQuery struct {
 	VisitRange
 	Link        string
@@ -115,8 +124,9 @@ func (m *Machine) ReportVisits(q VisitQuery) (VisitReport, error) {
 	return lists.ReportSum(m.db, q.Domain, q.Tag, q.VisitRange)
 }
 
-// VisitedQuery selects up to Limit links of a Domain and a Tag, with their visits in a Range of one period: the Top
-// ones, or all by key After the previous page. Closing the channel Stop ends the search for the top ones.
+// VisitedQuery selects up to Limit links of a Domain and a Tag, with their visits in a Range of
+// one period: the Top ones, or all by key After the previous page. Closing the channel Stop
+// ends the search for the top ones.
 type VisitedQuery = lists.VisitsQuery
 
 // LinkCount holds the visits of a link InRange and of AllTime.
@@ -125,12 +135,13 @@ type LinkCount = visittable.LinkCount
 // VisitedLink is a link with its visits.
 type VisitedLink = lists.VisitedLink
 
-// VisitedLinks is a page of Links with their visits InRange and of AllTime. Next is "" on the last page. If the search
-// for top links was stopped, Unranked is the most visits that a link can have which it has not seen.
+// VisitedLinks is a page of Links with their visits InRange and of AllTime. Next is "" on the
+// last page. If the search for top links was stopped, Unranked is the most visits that a link
+// can have which it has not seen.
 type VisitedLinks = lists.VisitsPage
 
-// VisitedLinks returns links with their visits, without those in the journal. It needs indexes, like List. The search
-// for the top links may read a row of each visited link.
+// VisitedLinks returns links with their visits, without those in the journal. It needs indexes,
+// like List. The search for the top links may read a row of each visited link.
 func (m *Machine) VisitedLinks(q VisitedQuery) (VisitedLinks, error) {
 	return lists.ReadVisits(m.db, q)
 }
@@ -142,7 +153,8 @@ const (
 	MaxVisitJournal = visittable.MaxJournalBytes
 )
 
-// likeAddVisits returns an AddVisits that changes as many rows as cmd, if that is a command of the journal, and else cmd.
+// likeAddVisits returns an AddVisits that changes as many rows as cmd, if that is a command of
+// the journal, and else cmd.
 func likeAddVisits(cmd *pb.Command) *pb.Command {
 	var links, domains int
 	switch op := cmd.Op.(type) {
@@ -165,8 +177,8 @@ func elementsOf(groups []*pb.VisitGroup) (n int) {
 	return n
 }
 
-// AddUpVisits returns the AddVisits with the visits of a batch, for a cluster that has no journal yet. Each key of
-// the batch must have its count and its time.
+// AddUpVisits returns the AddVisits with the visits of a batch, for a cluster that has no
+// journal yet. Each key of the batch must have its count and its time.
 func AddUpVisits(batch *pb.RecordVisits) *pb.AddVisits {
 	return visittable.AddUp(batch.Links, batch.Missed, false)
 }

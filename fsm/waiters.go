@@ -7,7 +7,8 @@ import (
 	"sync/atomic"
 )
 
-// WaitApplied waits until readers can see the entry at index. It returns an error if ctx ends before.
+// WaitApplied waits until readers can see the entry at index. It returns an error if ctx ends
+// before.
 func (m *Machine) WaitApplied(ctx context.Context, index uint64) error {
 	if m.applied.Load() >= index {
 		return nil
@@ -22,8 +23,8 @@ func (m *Machine) WaitApplied(ctx context.Context, index uint64) error {
 	}
 }
 
-// waiters holds the waiting readers, each with the index that it waits for. A reader that gives up is
-// removed, because a node that applies nothing would otherwise collect them.
+// waiters holds the waiting readers, each with the index that it waits for. A reader that gives
+// up is removed, because a node that applies nothing would otherwise collect them.
 type waiters struct {
 	mu      sync.Mutex
 	indexes map[chan struct{}]uint64

@@ -2,8 +2,8 @@ package fsm
 
 import "github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
 
-// ChangeID is the position of a link's change in the log, and the same on every node. IDs of one log can be
-// compared with Compare. String and ParseChangeID convert them to text and back.
+// ChangeID is the position of a link's change in the log, and the same on every node. IDs of
+// one log can be compared with Compare. String and ParseChangeID convert them to text and back.
 type ChangeID = changelog.ID
 
 // Through returns the ID that stands for all changes up to and including the entry at index.
@@ -22,11 +22,12 @@ const (
 	LinkDeleted = changelog.Deleted // by a command, or long after it expired
 )
 
-// Change is one change of a link: its ID, Kind and Key, and the Link right after it, or nil if it was deleted.
+// Change is one change of a link: its ID, Kind and Key, and the Link right after it, or nil if
+// it was deleted.
 type Change = changelog.Change
 
-// ChangeLog keeps the latest changes of links in memory for watchers. One goroutine calls Add, EndEntry, Cut and
-// Publish. Any goroutine may call Watch.
+// ChangeLog keeps the latest changes of links in memory for watchers. One goroutine calls Add,
+// EndEntry, Cut and Publish. Any goroutine may call Watch.
 type ChangeLog = changelog.Log
 
 // The size of a ChangeLog: 8 MiB in total, about 90,000 new links.
@@ -35,20 +36,20 @@ const changeChunkSize, changeChunksKept = 32 << 10, 256
 // NewChangeLog returns an empty log, which has all changes from the first entry on.
 func NewChangeLog() *ChangeLog { return changelog.New(changeChunkSize, changeChunksKept) }
 
-// LinkWatch reads the changes of links in order. Next returns the next ones, or a channel to wait on. After
-// returns how far it has come. It is not safe for concurrent use.
+// LinkWatch reads the changes of links in order. Next returns the next ones, or a channel to
+// wait on. After returns how far it has come. It is not safe for concurrent use.
 type LinkWatch = changelog.Watcher
 
 // ErrWatchGone means that this node no longer has all of the requested changes.
 var ErrWatchGone = changelog.ErrGone
 
-// Watch returns a LinkWatch that reads every change after the given one, once and in the order of the log. With
-// the zero ChangeID it starts with the next change. It returns ErrWatchGone if this node does not have all of
-// these changes.
+// Watch returns a LinkWatch that reads every change after the given one, once and in the order
+// of the log. With the zero ChangeID it starts with the next change. It returns ErrWatchGone if
+// this node does not have all of these changes.
 func (m *Machine) Watch(after ChangeID) (*LinkWatch, error) { return m.changes.Watch(after) }
 
-// IsOfAnotherLog reports whether the change was made in a log, or a part of one, that this cluster does not
-// have, or does not have yet.
+// IsOfAnotherLog reports whether the change was made in a log, or a part of one, that this
+// cluster does not have, or does not have yet.
 func (m *Machine) IsOfAnotherLog(id ChangeID) bool {
 	return id.Log != 0 && id.Log != changelog.Mark(m.changes)
 }

@@ -15,7 +15,8 @@ const (
 	MaxWebhookInterval = webhooks.MaxInterval
 	MaxWebhookOverlap  = webhooks.MaxOverlap
 
-	// MaxWebhookBacklog and MaxWebhookBytes limit the queue of each webhook. Notices may exceed them.
+	// MaxWebhookBacklog and MaxWebhookBytes limit the queue of each webhook. Notices may exceed
+	// them.
 	MaxWebhookBacklog = webhooks.MaxBacklog
 	MaxWebhookBytes   = webhooks.MaxBytes
 )
@@ -26,14 +27,15 @@ var (
 	ErrTooManyWebhooks = errors.New("too many webhooks")
 )
 
-// Webhooks returns the webhooks in the order of their ids, and a channel that is closed when any of them changes.
-// It includes deleted ones that still need a SweepWebhook. The caller must not modify them.
+// Webhooks returns the webhooks in the order of their ids, and a channel that is closed when
+// any of them changes. It includes deleted ones that still need a SweepWebhook. The caller must
+// not modify them.
 func (m *Machine) Webhooks() (rows []*pb.Webhook, changed <-chan struct{}) {
 	return m.webhooks.Published()
 }
 
-// WebhookEvents returns up to limit events from the head of a webhook's queue. It stops once their rows have
-// maxBytes. It may return none if the head has moved since Webhooks returned h.
+// WebhookEvents returns up to limit events from the head of a webhook's queue. It stops once
+// their rows have maxBytes. It may return none if the head has moved since Webhooks returned h.
 func (m *Machine) WebhookEvents(h *pb.Webhook, limit, maxBytes int) (events []*pb.WebhookEvent, err error) {
 	return webhooks.Events(m.db, h, limit, maxBytes)
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Work estimates how long a command takes to apply in a large state. The unit is the creation of a link,
-// about 40 us with ten million links. Commands with a total of 1,024 in one log entry delay the next entry by
-// about 50 ms at most, see BenchmarkLargestEntries.
+// Work estimates how long a command takes to apply in a large state. The unit is the creation
+// of a link, about 40 us with ten million links. Commands with a total of 1,024 in one log
+// entry delay the next entry by about 50 ms at most, see BenchmarkLargestEntries.
 func Work(cmd *pb.Command) int {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:
@@ -56,8 +56,8 @@ func Work(cmd *pb.Command) int {
 	return 1
 }
 
-// Work is like the function [Work], but includes the updates of the list indexes and webhooks that the cluster
-// has. Any goroutine may call it.
+// Work is like the function [Work], but includes the updates of the list indexes and webhooks
+// that the cluster has. Any goroutine may call it.
 func (m *Machine) Work(cmd *pb.Command) int {
 	like := likeAddVisits(cmd)
 	return Work(cmd) + (m.webhooks.Work(like)+m.indexes.Work(like))/8 + m.timelineWork(cmd)
@@ -75,6 +75,6 @@ func (m *Machine) timelineWork(cmd *pb.Command) int {
 	return visittable.MoveWork(m.db, key)
 }
 
-// SearchWork is the additional work of searching for a link by its URL, if a hundred other links have the URL
-// and none of them is equivalent.
+// SearchWork is the additional work of searching for a link by its URL, if a hundred other
+// links have the URL and none of them is equivalent.
 const SearchWork = 10

@@ -1,14 +1,16 @@
-// Package httpapi is the HTTP front end of a node. It decodes and checks requests, calls the node (package
-// cluster), and writes the responses. It keeps only what a restart may lose, such as rate limits and the visits of the
-// last second, and it knows neither raft nor the store.
+// Package httpapi is the HTTP front end of a node. It decodes and checks requests, calls the
+// node (package cluster), and writes the responses. It keeps only what a restart may lose, such
+// as rate limits and the visits of the last second, and it knows neither raft nor the store.
 //
 // # Structure
 //
-// [New] assembles a [Server] from the packages below internal, and connects them in the route table, which says who
-// may call each route. The Server itself only listens and shuts down. Each package declares the methods that it needs
-// of the node as an interface; New supplies those that a [Service] lacks.
+// [New] assembles a [Server] from the packages below internal, and connects them in the route
+// table, which says who may call each route. The Server itself only listens and shuts down.
+// Each package declares the methods that it needs of the node as an interface; New supplies
+// those that a [Service] lacks.
 //
-// Package router takes each request to its handler. The handlers, and what they share, are in four folders:
+// Package router takes each request to its handler. The handlers, and what they share, are in
+// four folders:
 //
 //	core/        the key service: keys, key spaces and codes. Start with package keys.
 //	shortener/   links, redirects, visits, domains, imports, webhooks and Shlink's API
@@ -17,55 +19,63 @@
 //
 // Packages ui and openapi serve the web page and the OpenAPI document.
 //
-// Responses use the types of package client where these encode to the same JSON. Types with times or cursors are
-// declared twice: the server writes times with exactly three decimals, and a null cursor on the last page, which
-// time.Time and string do not. TestClientTypesAreInStep compares the two declarations.
+// Responses use the types of package client where these encode to the same JSON. Types with
+// times or cursors are declared twice: the server writes times with exactly three decimals, and
+// a null cursor on the last page, which time.Time and string do not. TestClientTypesAreInStep
+// compares the two declarations.
 //
 // # Requests
 //
-//   - JSON names are case-sensitive. Duplicate names, data after the object, invalid UTF-8 and unpaired
-//     surrogates are refused. null means absent, except in a PATCH, where it is refused: there, "" and []
-//     clear a field. A body without Content-Type is treated as JSON.
+//   - JSON names are case-sensitive. Duplicate names, data after the object, invalid UTF-8 and
+//     unpaired surrogates are refused. null means absent, except in a PATCH, where it is
+//     refused: there, "" and [] clear a field. A body without Content-Type is treated as JSON.
 //   - An X-Kgs-Timeout above 30 s is refused, not lowered.
-//   - An X-Request-Id of up to 128 printable ASCII characters is returned, and appears in the logs of this
-//     node and the leader (at level debug, and with errors). Without one, a traced request uses its trace id.
-//   - Idempotency fingerprints cover the method, the path and the raw body. Join, remove and transfer are
-//     idempotent anyway: they check the key but do not use it.
-//   - POST /v1/tokens accepts no Idempotency-Key: a replay would have to return the token's secret, which is
-//     not stored. A token whose response was lost is in the list and can be revoked.
-//   - GET /v1/cluster/snapshot requires an admin, because a backup contains the secrets of the key spaces.
-//     Requests without a route get 404 or 405 whatever their token.
-//   - Connections above the limit displace idle ones, or wait. A client that sends its headers too slowly is
-//     disconnected after 10 s. One that sends its body too slowly gets 408 body_too_slow after a minute; until the
-//     body arrives, it uses no memory. Batches have less time, because each occupies one of a few slots.
+//   - An X-Request-Id of up to 128 printable ASCII characters is returned, and appears in the
+//     logs of this node and the leader (at level debug, and with errors). Without one, a traced
+//     request uses its trace id.
+//   - Idempotency fingerprints cover the method, the path and the raw body. Join, remove and
+//     transfer are idempotent anyway: they check the key but do not use it.
+//   - POST /v1/tokens accepts no Idempotency-Key: a replay would have to return the token's
+//     secret, which is not stored. A token whose response was lost is in the list and can be
+//     revoked.
+//   - GET /v1/cluster/snapshot requires an admin, because a backup contains the secrets of the
+//     key spaces. Requests without a route get 404 or 405 whatever their token.
+//   - Connections above the limit displace idle ones, or wait. A client that sends its headers
+//     too slowly is disconnected after 10 s. One that sends its body too slowly gets 408
+//     body_too_slow after a minute; until the body arrives, it uses no memory. Batches have
+//     less time, because each occupies one of a few slots.
 //
 // # Errors
 //
-//   - If the deadline passes during a read, the response is 504 timeout. For a mutation, the node's error
-//     says whether nothing happened (503) or the outcome is unknown (504). A plain deadline error counts as
-//     an unknown outcome.
+//   - If the deadline passes during a read, the response is 504 timeout. For a mutation, the
+//     node's error says whether nothing happened (503) or the outcome is unknown (504). A plain
+//     deadline error counts as an unknown outcome.
 //   - An exhausted key space is a 507 rather than a 503, because retries cannot help.
-//   - Outside the API, clients that name text/html in Accept get problems as a page with the same status. The
-//     preview is for clients that accept HTML in any form; others get 406.
+//   - Outside the API, clients that name text/html in Accept get problems as a page with the
+//     same status. The preview is for clients that accept HTML in any form; others get 406.
 //   - readyz, readyz/redirects and livez always respond in plain text.
 //
 // # Links
 //
-//   - URLs are stored byte for byte, with any percent escapes, fragments and non-ASCII text. Only redirects
-//     encode non-ASCII text, as browsers do. Unicode spaces and control characters are refused like those in ASCII.
-//   - Without Config.BaseURL, short URLs use the Host header of the request, and the scheme that the client used
-//     with the proxy. Requests work with and without the path of Config.BaseURL.
-//   - Whether a link has expired depends on this node's clock. If most other nodes disagree with that clock,
-//     their time applies.
-//   - find_if_exists finds a link with the same URL, redirect and limits, and at least the same tags. With
-//     alias or key, it only considers that link. If more than 100 links differ only in their tags, it may
-//     miss a match.
-//   - A batch has the header Idempotent-Replay if every line that reached the node was a replay. If all these lines
-//     failed with the same 503 code, the whole batch gets that 503: nothing was created, and clients should try
-//     another node. Blank lines are ignored at the end of a batch and are invalid elsewhere.
-//   - Redirects with status 301 or 308 may be cached for an hour, so updates and deletions take effect within
-//     the hour. All others, and those of links with limits, are no-store.
-//   - Redirects ignore characters that other programs attach to a link. If the rest cannot be a key, the response
-//     is 404 without a lookup. Redirects have no Referrer-Policy, because it would apply to the link's target.
+//   - URLs are stored byte for byte, with any percent escapes, fragments and non-ASCII text.
+//     Only redirects encode non-ASCII text, as browsers do. Unicode spaces and control
+//     characters are refused like those in ASCII.
+//   - Without Config.BaseURL, short URLs use the Host header of the request, and the scheme
+//     that the client used with the proxy. Requests work with and without the path of
+//     Config.BaseURL.
+//   - Whether a link has expired depends on this node's clock. If most other nodes disagree
+//     with that clock, their time applies.
+//   - find_if_exists finds a link with the same URL, redirect and limits, and at least the same
+//     tags. With alias or key, it only considers that link. If more than 100 links differ only
+//     in their tags, it may miss a match.
+//   - A batch has the header Idempotent-Replay if every line that reached the node was a
+//     replay. If all these lines failed with the same 503 code, the whole batch gets that 503:
+//     nothing was created, and clients should try another node. Blank lines are ignored at the
+//     end of a batch and are invalid elsewhere.
+//   - Redirects with status 301 or 308 may be cached for an hour, so updates and deletions take
+//     effect within the hour. All others, and those of links with limits, are no-store.
+//   - Redirects ignore characters that other programs attach to a link. If the rest cannot be a
+//     key, the response is 404 without a lookup. Redirects have no Referrer-Policy, because it
+//     would apply to the link's target.
 //   - A QR code is 400 if its modules would be smaller than a pixel.
 package httpapi

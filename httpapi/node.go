@@ -12,8 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 )
 
-// node is everything that the handlers ask of a *cluster.Node: Service, and the methods that came after the first
-// release. Adding those to Service would break its other implementations, so adapt completes them instead.
+// node is everything that the handlers ask of a *cluster.Node: Service, and the methods that
+// came after the first release. Adding those to Service would break its other implementations,
+// so adapt completes them instead.
 type node interface {
 	Service
 	basics
@@ -41,8 +42,8 @@ type node interface {
 
 var _ node = (*cluster.Node)(nil)
 
-// The parts of a node. Another Service may have any of them, but each only as a whole. A new method gets a new part,
-// and a fallback in legacyService.
+// The parts of a node. Another Service may have any of them, but each only as a whole. A new
+// method gets a new part, and a fallback in legacyService.
 type (
 	basics interface {
 		FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error
@@ -127,6 +128,7 @@ func adapt(s Service) node {
 	if n, ok := s.(node); ok {
 		return n
 	}
+
 	old := legacyService{s}
 	return struct {
 		Service
@@ -168,7 +170,8 @@ func part[T any](s Service, fallback T) T {
 	return fallback
 }
 
-// hasDomains reports whether s tells domains apart. Another Service would ignore the domain of a link or a token.
+// hasDomains reports whether s tells domains apart. Another Service would ignore the domain of
+// a link or a token.
 func hasDomains(s Service) bool {
 	_, ok := s.(domainStore)
 	return ok

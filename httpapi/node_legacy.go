@@ -14,8 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// legacyService builds the later methods of a node on those of Service. Where it cannot, it answers like a cluster
-// that is not upgraded yet. It has no TokensRequired on purpose; see tokenRulesIn.
+// legacyService builds the later methods of a node on those of Service. Where it cannot, it
+// answers like a cluster that is not upgraded yet. It has no TokensRequired on purpose; see
+// tokenRulesIn.
 type legacyService struct{ Service }
 
 var (
@@ -61,6 +62,7 @@ func (s legacyService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceCha
 	if c.Floor != 0 {
 		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node cannot raise floors")
 	}
+
 	return s.UpdateKeyspace(ctx, c.Name, c.Grow, idem)
 }
 
@@ -117,6 +119,7 @@ func (s legacyService) List(ctx context.Context, level cluster.Level, q fsm.List
 	if q.Order != fsm.ByKey || q.WithTotal || q.WithVisits {
 		return fsm.List{}, errNoIndexes
 	}
+
 	plain := fsm.LinkQuery{After: q.After, Limit: q.Limit}
 	if len(q.Tags) > 0 {
 		plain.Tag = q.Tags[0]
@@ -124,6 +127,7 @@ func (s legacyService) List(ctx context.Context, level cluster.Level, q fsm.List
 	if len(q.Texts) > 0 {
 		plain.Text, q.Texts = q.Texts[0], q.Texts[1:]
 	}
+
 	page, err := s.Links(ctx, level, plain)
 	links := slices.DeleteFunc(slices.Clone(page.Links), func(l fsm.KeyedLink) bool {
 		return !q.Matches(l.Key, l.Link)

@@ -6,10 +6,12 @@ import (
 	"slices"
 )
 
-// A wrapper such as struct{ Service } hides the TokensRequired of its node. No method of Service can answer in its
-// place, and the answer "no" would make everybody an admin. So New looks inside the wrapper, once.
+// A wrapper such as struct{ Service } hides the TokensRequired of its node. No method of
+// Service can answer in its place, and the answer "no" would make everybody an admin. So New
+// looks inside the wrapper, once.
 //
-// It takes only this question to the wrapped node. Any other call would bypass the methods of the wrapper.
+// It takes only this question to the wrapped node. Any other call would bypass the methods of
+// the wrapper.
 
 // tokenRules are the nodes inside a Service.
 type tokenRules []tokenRule
@@ -24,7 +26,8 @@ func (nodes tokenRules) TokensRequired(ctx context.Context, change bool) (bool, 
 	return false, nil
 }
 
-// tokenRulesIn returns s if it has TokensRequired, and otherwise the nodes that s wraps, at any depth.
+// tokenRulesIn returns s if it has TokensRequired, and otherwise the nodes that s wraps, at any
+// depth.
 func tokenRulesIn(s Service) (nodes tokenRules) {
 	seen := map[any]bool{} // pointers, which may form a cycle
 	var search func(v reflect.Value)
@@ -32,12 +35,14 @@ func tokenRulesIn(s Service) (nodes tokenRules) {
 		if v.Kind() == reflect.Interface {
 			v = v.Elem()
 		}
+
 		if v.Kind() == reflect.Pointer {
 			if v.IsNil() || seen[v.Interface()] {
 				return
 			}
 			seen[v.Interface()] = true
 		}
+
 		if !v.IsValid() {
 			return
 		}
@@ -45,25 +50,29 @@ func tokenRulesIn(s Service) (nodes tokenRules) {
 			nodes = append(nodes, n)
 			return
 		}
+
 		for _, field := range serviceFields(reflect.Indirect(v)) {
 			search(field)
 		}
 	}
+
 	search(reflect.ValueOf(s))
 	return nodes
 }
 
-// serviceFields returns the fields of a struct that can hold a node, exported or not. It reads no others, because
-// the wrapper may be changing them.
+// serviceFields returns the fields of a struct that can hold a node, exported or not. It reads
+// no others, because the wrapper may be changing them.
 func serviceFields(v reflect.Value) (fields []reflect.Value) {
 	if v.Kind() != reflect.Struct {
 		return nil
 	}
+
 	if !v.CanAddr() {
 		copied := reflect.New(v.Type()).Elem()
 		copied.Set(v)
 		v = copied
 	}
+
 	for _, field := range v.Fields() {
 		pointer := reflect.NewAt(field.Type(), field.Addr().UnsafePointer()) // unlike field, readable if unexported
 		if field.Kind() == reflect.Struct {

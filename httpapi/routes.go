@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
 )
 
-// The roles of the route table. Each role includes the ones above it. An editor has the routes of write, for the
-// links of all owners.
+// The roles of the route table. Each role includes the ones above it. An editor has the routes
+// of write, for the links of all owners.
 const (
 	public  = pb.Role_NO_ROLE
 	read    = pb.Role_READ

@@ -15,8 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// Connection timeouts. They bound the resources held by slow or silent clients. Work in the node is bounded
-// by the deadline of the request.
+// Connection timeouts. They bound the resources held by slow or silent clients. Work in the
+// node is bounded by the deadline of the request.
 const (
 	readHeaderTimeout = 10 * time.Second
 	readTimeout       = time.Minute                        // header and body: 16 MiB at 2.2 Mbit/s
@@ -25,10 +25,10 @@ const (
 	maxHeader         = 32 << 10 // bytes
 )
 
-// If the server closes an idle connection while a request is on its way, the client cannot know whether the
-// request had an effect. So during shutdown, connections stay open for a while, and each response asks the
-// client to close its connection: by this header in HTTP/1.1, which net/http translates to a GOAWAY in
-// HTTP/2.
+// If the server closes an idle connection while a request is on its way, the client cannot know
+// whether the request had an effect. So during shutdown, connections stay open for a while, and
+// each response asks the client to close its connection: by this header in HTTP/1.1, which
+// net/http translates to a GOAWAY in HTTP/2.
 var closeConnection = []string{"close"}
 
 // ServeHTTP implements http.Handler.
@@ -41,11 +41,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.router.ServeHTTP(w, r)
 }
 
-// Serve serves the listener until ctx is canceled, then shuts down gracefully and returns nil. During the
-// shutdown it reports not ready, calls HandOver, accepts the connections that wait and then no more, asks each
-// client to close its connection, and waits for running requests for up to the drain timeout. Then it writes the
-// last visits. Clients that retry at another node see no errors. Stop the node only after Serve has returned,
-// because running requests need it.
+// Serve serves the listener until ctx is canceled, then shuts down gracefully and returns nil.
+// During the shutdown it reports not ready, calls HandOver, accepts the connections that wait
+// and then no more, asks each client to close its connection, and waits for running requests
+// for up to the drain timeout. Then it writes the last visits. Clients that retry at another
+// node see no errors. Stop the node only after Serve has returned, because running requests
+// need it.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	return s.ServePorts(ctx, Port{Listener: listener, TLS: s.config.TLS})
 }
@@ -66,11 +67,13 @@ func (s *Server) ServePorts(ctx context.Context, ports ...Port) error {
 	defer s.visits.Finish(ctx)
 	defer tasks.Wait()
 	defer stop()
+
 	failed := make(chan error, len(ports))
 	var open []*openPort
 	for _, port := range ports {
 		open = append(open, s.start(port, failed))
 	}
+
 	select {
 	case err := <-failed:
 		for _, p := range open {
@@ -79,15 +82,18 @@ func (s *Server) ServePorts(ctx context.Context, ports ...Port) error {
 		return fmt.Errorf("httpapi: %w", err)
 	case <-ctx.Done():
 	}
+
 	s.drain.Begin()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.DrainTimeout)
 	defer cancel()
+
 	canServe := s.config.HandOver == nil || s.config.HandOver(ctx) == nil
 	s.closing.Store(true)
 	var closing sync.WaitGroup
 	for _, p := range open {
 		closing.Go(func() { s.shutDown(ctx, p, canServe) })
 	}
+
 	closing.Wait()
 	return nil
 }
@@ -118,6 +124,7 @@ func (s *Server) start(port Port, ended chan<- error) *openPort {
 	if port.Handler == nil {
 		p.server.Handler = s
 	}
+
 	p.accepting.Go(func() { ended <- serveOn(p.server, p.limited) })
 	return p
 }

@@ -60,7 +60,8 @@ type Server struct {
 	openAPI  router.Handler
 }
 
-// How many expensive requests of each kind run at the same time; further ones wait. Config.MaxBatches is another.
+// How many expensive requests of each kind run at the same time; further ones wait.
+// Config.MaxBatches is another.
 const (
 	maxReturns      = 4 // returns of many keys, each up to 16 MiB
 	maxBulks        = 2 // steps of bulk actions
@@ -70,8 +71,8 @@ const (
 	maxWebhookTests = 8 // test deliveries
 )
 
-// maxUnread limits the total size of batch responses that are still being sent. Below it, a batch releases its
-// slot before the client has read the response.
+// maxUnread limits the total size of batch responses that are still being sent. Below it, a
+// batch releases its slot before the client has read the response.
 const maxUnread = 128 << 20
 
 // capacity is what the expensive requests of a server compete for.
@@ -101,6 +102,7 @@ func New(c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
+
 	c = c.withDefaults()
 	s := &Server{
 		config:   c,
@@ -108,6 +110,7 @@ func New(c Config) (*Server, error) {
 		drain:    conns.NewDrain(),
 		capacity: newCapacity(c.MaxBatches),
 	}
+
 	if err := s.assemble(adapt(c.Service)); err != nil {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}

@@ -10,16 +10,18 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Service is the node as this package uses it, implemented by *cluster.Node. All methods are safe for
-// concurrent use. They return soon after the context is done, with an error of package cluster or fsm.
+// Service is the node as this package uses it, implemented by *cluster.Node. All methods are
+// safe for concurrent use. They return soon after the context is done, with an error of package
+// cluster or fsm.
 //
-// Features that came after the first release, such as domains and webhooks, need further methods of *cluster.Node.
-// Without those, their routes answer like a cluster that is not upgraded yet. To wrap a node and keep all features,
-// embed *cluster.Node.
+// Features that came after the first release, such as domains and webhooks, need further
+// methods of *cluster.Node. Without those, their routes answer like a cluster that is not
+// upgraded yet. To wrap a node and keep all features, embed *cluster.Node.
 //
-// A wrapper requires tokens whenever its node does, if the node is in a field whose type implements Service or one of
-// its parts when New is called. A Service that reaches its node in another way, such as a closure or a network, must
-// forward cluster.Node.TokensRequired or set Config.Auth.
+// A wrapper requires tokens whenever its node does, if the node is in a field whose type
+// implements Service or one of its parts when New is called. A Service that reaches its node in
+// another way, such as a closure or a network, must forward cluster.Node.TokensRequired or set
+// Config.Auth.
 type Service interface {
 	KeyService
 	LinkService
@@ -41,8 +43,9 @@ type KeyService interface {
 	KeyRows(ctx context.Context, l cluster.Level, used bool, space string, from cluster.KeyPlace, limit int) ([]cluster.KeyRow, error)
 }
 
-// LinkService stores links. CreateLinks returns outcomes in the order of its argument. Visits and Link also
-// return the key as it is stored, which may differ in case from the requested one.
+// LinkService stores links. CreateLinks returns outcomes in the order of its argument. Visits
+// and Link also return the key as it is stored, which may differ in case from the requested
+// one.
 type LinkService interface {
 	CreateLinks(ctx context.Context, rs []cluster.CreateRequest) []cluster.Outcome
 	UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.Idempotency) cluster.Outcome
@@ -66,8 +69,8 @@ type ClusterService interface {
 	Transfer(ctx context.Context, to string) error
 }
 
-// TokenService manages tokens. If authentication is on, Authenticate is called for every request, so it must
-// nearly always answer from memory.
+// TokenService manages tokens. If authentication is on, Authenticate is called for every
+// request, so it must nearly always answer from memory.
 type TokenService interface {
 	Authenticate(ctx context.Context, token string) (fsm.Bearer, error)
 	CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error)
@@ -75,8 +78,8 @@ type TokenService interface {
 	Tokens(ctx context.Context, l cluster.Level) ([]fsm.IdentifiedToken, error)
 }
 
-// SnapshotService writes and restores backups. The context of Backup limits only the time until its first
-// byte.
+// SnapshotService writes and restores backups. The context of Backup limits only the time until
+// its first byte.
 type SnapshotService interface {
 	Backup(ctx context.Context, w io.Writer) error
 	RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error)

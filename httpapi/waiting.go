@@ -9,7 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Waiting returns a handler that responds in place of a node that cannot start yet, with the reason.
+// Waiting returns a handler that responds in place of a node that cannot start yet, with the
+// reason.
 func Waiting(why error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()

@@ -10,12 +10,12 @@ import (
 // MaxRow is the maximum size of a row, key and value together, in bytes.
 const MaxRow = 16 << 20
 
-// Batch collects the writes of one or more log entries and commits them atomically. Its reads see its own
-// writes on top of the committed state. Only the writer's goroutine may use it. Only one batch can be open
-// at a time, and the writer must close it, committed or not.
+// Batch collects the writes of one or more log entries and commits them atomically. Its reads
+// see its own writes on top of the committed state. Only the writer's goroutine may use it.
+// Only one batch can be open at a time, and the writer must close it, committed or not.
 //
-// Errors are sticky: after the first error, reads find no rows, writes do nothing, and Commit returns the
-// error.
+// Errors are sticky: after the first error, reads find no rows, writes do nothing, and Commit
+// returns the error.
 type Batch struct {
 	db    *DB
 	s     *state
@@ -46,11 +46,13 @@ func (db *DB) NewBatch() *Batch {
 	if !db.writing.CompareAndSwap(false, true) {
 		return &Batch{err: fmt.Errorf("%w: another batch or a restore is open", ErrMisuse)}
 	}
+
 	s, err := db.acquire()
 	if err != nil {
 		db.writing.Store(false)
 		return &Batch{err: err}
 	}
+
 	b := &Batch{
 		db:      db,
 		s:       s,
@@ -59,6 +61,7 @@ func (db *DB) NewBatch() *Batch {
 		applied: *s.applied.Load(),
 		gaps:    s.gaps.forBatch(),
 	}
+
 	b.adds.Reset()
 	b.puts.Reset()
 	return b
@@ -67,9 +70,10 @@ func (db *DB) NewBatch() *Batch {
 // Put writes a row. It copies key and value.
 func (b *Batch) Put(t Table, key, value []byte) { b.set(b.pb, &b.puts, t, key, value) }
 
-// Add is Put for a row that is not in the state and has not been written in this batch. For any other row,
-// the order of the writes would be lost. Use it for rows that are rarely read in the same batch: they are
-// only indexed when a lookup asks for one of them or a scan for their table, which makes the write much cheaper.
+// Add is Put for a row that is not in the state and has not been written in this batch. For any
+// other row, the order of the writes would be lost. Use it for rows that are rarely read in the
+// same batch: they are only indexed when a lookup asks for one of them or a scan for their
+// table, which makes the write much cheaper.
 func (b *Batch) Add(t Table, key, value []byte) {
 	if b.indexed {
 		b.set(b.pb, &b.adds, t, key, value)
@@ -78,9 +82,9 @@ func (b *Batch) Add(t Table, key, value []byte) {
 	}
 }
 
-// set writes a row to a batch and adds the operation to sum. Adds and other operations have separate sums,
-// each in call order. So the chain does not depend on when the added rows were indexed, which can differ
-// between replicas: one of them may skip the read that triggers it.
+// set writes a row to a batch and adds the operation to sum. Adds and other operations have
+// separate sums, each in call order. So the chain does not depend on when the added rows were
+// indexed, which can differ between replicas: one of them may skip the read that triggers it.
 func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []byte) bool {
 	if !b.isWritable(t) {
 		return false
@@ -89,11 +93,13 @@ func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []by
 		b.fail(fmt.Errorf("%w: a row of %d bytes in %s exceeds the maximum of %d", ErrMisuse, n, t, MaxRow))
 		return false
 	}
+
 	b.key = rowKey(b.key[:0], t, key)
 	from := to.Len()
 	if b.fail(asBatch(to).Set(b.key, value, nil)) {
 		return false
 	}
+
 	b.count(to, from, sum)
 	b.gaps.put(b.key)
 	b.rowsPut++
@@ -106,8 +112,9 @@ func (b *Batch) count(in pebbleBatch, from int, sum *xxhash.Digest) {
 	b.ops++
 }
 
-// index makes the added rows of t visible to reads by merging them into a new indexed batch, below the rows
-// that were put and deleted. This happens at most once per batch; from then on, Add works like Put.
+// index makes the added rows of t visible to reads by merging them into a new indexed batch,
+// below the rows that were put and deleted. This happens at most once per batch; from then on,
+// Add works like Put.
 func (b *Batch) index(t Table) {
 	if b.err != nil || !t.isKnown() || !b.addedIn[t] {
 		return
@@ -120,7 +127,8 @@ func (b *Batch) index(t Table) {
 	b.fail(err)
 }
 
-// Delete removes a row. Deleting an absent row is allowed, and enters the chain like any other operation.
+// Delete removes a row. Deleting an absent row is allowed, and enters the chain like any other
+// operation.
 func (b *Batch) Delete(t Table, key []byte) {
 	if !b.isWritable(t) {
 		return
@@ -134,8 +142,9 @@ func (b *Batch) Delete(t Table, key []byte) {
 	b.gaps.noteDeletion(b.key)
 }
 
-// EndEntry closes the current log entry, which owns all writes since the last EndEntry, and extends the
-// chain. index must be greater than the previous one. Gaps are allowed: raft has entries of its own.
+// EndEntry closes the current log entry, which owns all writes since the last EndEntry, and
+// extends the chain. index must be greater than the previous one. Gaps are allowed: raft has
+// entries of its own.
 func (b *Batch) EndEntry(index, term uint64) {
 	if b.err != nil {
 		return
@@ -156,10 +165,10 @@ func (b *Batch) Applied() Applied { return b.applied }
 // Err returns the first error, or nil.
 func (b *Batch) Err() error { return b.err }
 
-// Commit makes all rows and the applied row visible to readers at once. It does not sync: after a crash,
-// the state contains some prefix of the commits, at least up to the last Flush, and raft replays the rest.
-// It blocks while the memtables are full. Without a closed entry it does nothing. After Commit, the batch
-// can only be closed.
+// Commit makes all rows and the applied row visible to readers at once. It does not sync: after
+// a crash, the state contains some prefix of the commits, at least up to the last Flush, and
+// raft replays the rest. It blocks while the memtables are full. Without a closed entry it does
+// nothing. After Commit, the batch can only be closed.
 func (b *Batch) Commit() error {
 	if b.ops > 0 {
 		b.fail(fmt.Errorf("%w: rows written after the last EndEntry", ErrMisuse))
@@ -176,6 +185,7 @@ func (b *Batch) Commit() error {
 	if b.fail(b.merge()) {
 		return b.err
 	}
+
 	all := b.added
 	if b.fail(b.s.gaps.beforeCommit(all)) {
 		return b.err
@@ -184,6 +194,7 @@ func (b *Batch) Commit() error {
 		b.added = nil // Pebble may still be reading it
 		return b.err
 	}
+
 	b.s.gaps.afterCommit(&b.gaps)
 	applied := b.applied
 	b.s.applied.Store(&applied)
@@ -196,11 +207,13 @@ func (b *Batch) Close() {
 	if b.db == nil {
 		return
 	}
+
 	_ = b.closeIterators()
 	_ = b.pb.Close()
 	if b.added != nil {
 		_ = b.added.Close()
 	}
+
 	b.s.unref()
 	b.db.writing.Store(false)
 	b.db = nil

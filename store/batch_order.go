@@ -9,18 +9,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 )
 
-// keyHashes are the hashes of the keys in a batch without an index. Most batches never need them, so a lookup
-// catches up with the writes.
+// keyHashes are the hashes of the keys in a batch without an index. Most batches never need
+// them, so a lookup catches up with the writes.
 type keyHashes struct {
 	seen map[uint64]struct{}
 	read int // bytes of the batch, after its header
 }
 
-// mayHave reports false if the batch has not written the key. The batch must only grow between calls.
+// mayHave reports false if the batch has not written the key. The batch must only grow between
+// calls.
 func (h *keyHashes) mayHave(b pebbleBatch, key []byte) bool {
 	if h.seen == nil {
 		h.seen = make(map[uint64]struct{}, b.Count())
 	}
+
 	all := b.Reader()
 	for r := all[h.read:]; len(r) > 0; {
 		_, written, _, _, err := r.Next()
@@ -29,6 +31,7 @@ func (h *keyHashes) mayHave(b pebbleBatch, key []byte) bool {
 		}
 		h.seen[xxhash.Sum64(written)] = struct{}{}
 	}
+
 	h.read = len(all)
 	_, ok := h.seen[xxhash.Sum64(key)]
 	return ok
@@ -49,13 +52,15 @@ type rowWrite struct {
 	deletes    bool
 }
 
-// merge leaves all writes in b.added. It sorts them by key if they are many. The memtable then finds each insert
-// position starting from the previous one, which takes half as long as a search from the top.
+// merge leaves all writes in b.added. It sorts them by key if they are many. The memtable then
+// finds each insert position starting from the previous one, which takes half as long as a
+// search from the top.
 func (b *Batch) merge() error {
 	count := int(b.added.Count() + b.pb.Count())
 	if count < sortFrom || count > sortIndexMask {
 		return asBatch(b.added).Apply(asBatch(b.pb), nil)
 	}
+
 	writes, order := make([]rowWrite, 0, count), make([]uint64, count)
 	for _, r := range [...]batchrepr.Reader{b.added.Reader(), b.pb.Reader()} {
 		for len(r) > 0 {
@@ -67,6 +72,7 @@ func (b *Batch) merge() error {
 			writes = append(writes, rowWrite{key, value, kind == pebble.InternalKeyKindDelete})
 		}
 	}
+
 	sortWrites(writes, order, 0)
 	sorted := asDB(b.s.pdb).NewBatchWithSize(b.added.Len() + b.pb.Len())
 	for _, word := range order {
@@ -80,13 +86,14 @@ func (b *Batch) merge() error {
 			return err
 		}
 	}
+
 	_ = b.added.Close()
 	b.added = sorted
 	return nil
 }
 
-// sortWrites sorts the words of writes whose keys are equal up to an offset. The words must be in the order of
-// their writes, and those of equal keys stay in it.
+// sortWrites sorts the words of writes whose keys are equal up to an offset. The words must be
+// in the order of their writes, and those of equal keys stay in it.
 func sortWrites(writes []rowWrite, order []uint64, offset int) {
 	longer := false
 	for i, word := range order {
@@ -96,6 +103,7 @@ func sortWrites(writes []rowWrite, order []uint64, offset int) {
 		order[i] = binary.BigEndian.Uint64(part[:])&^sortIndexMask | word&sortIndexMask
 		longer = longer || len(key) > offset+sortKeyBytes
 	}
+
 	slices.Sort(order)
 	for from, to := 0, 1; longer && from < len(order); from, to = to, to+1 {
 		for to < len(order) && order[to]>>sortIndexBits == order[from]>>sortIndexBits {

@@ -38,10 +38,10 @@ func (b *Batch) seek(t Table, key []byte) bool {
 	return !b.fail(it.Error()) && found
 }
 
-// keep returns an iterator that is reused for the whole batch; SetOptions makes it see the batch's latest
-// writes. Looking up an absent key takes 1 to 2.6 us this way. Pebble's IndexedBatch.Get takes 5 to 8 us,
-// because it creates an iterator per call and does not use the L6 bloom filters. keep returns nil after an
-// error.
+// keep returns an iterator that is reused for the whole batch; SetOptions makes it see the
+// batch's latest writes. Looking up an absent key takes 1 to 2.6 us this way. Pebble's
+// IndexedBatch.Get takes 5 to 8 us, because it creates an iterator per call and does not use
+// the L6 bloom filters. keep returns nil after an error.
 func (b *Batch) keep(kept *pebbleIterator, o *pebble.IterOptions) pebbleIterator {
 	if b.err != nil {
 		return nil
@@ -50,10 +50,12 @@ func (b *Batch) keep(kept *pebbleIterator, o *pebble.IterOptions) pebbleIterator
 		asIterator(*kept).SetOptions(o)
 		return *kept
 	}
+
 	it, err := newIterator(b.pb, o)
 	if b.fail(err) {
 		return nil
 	}
+
 	*kept = it
 	return it
 }
@@ -68,7 +70,8 @@ func (b *Batch) closeIterators() (err error) {
 	return err
 }
 
-// Floor returns copies of the row with the greatest key <= key among the keys with the given prefix.
+// Floor returns copies of the row with the greatest key <= key among the keys with the given
+// prefix.
 func (b *Batch) Floor(t Table, prefix, key []byte) (k, v []byte, ok bool) {
 	return nearest(b, t, prefix, func(rows *skipper, from, to []byte) bool {
 		if next := append(rowKey(nil, t, key), 0); bytes.Compare(next, to) < 0 {
@@ -97,6 +100,7 @@ func nearest(b *Batch, t Table, prefix []byte, seek func(rows *skipper, from, to
 	if it == nil {
 		return nil, nil, false
 	}
+
 	rows := skipper{it: asIterator(it), known: b.gaps.of(t), found: b.gaps.add}
 	var err error
 	if ok = seek(&rows, from, to); ok {
@@ -104,6 +108,7 @@ func nearest(b *Batch, t Table, prefix []byte, seek func(rows *skipper, from, to
 	} else {
 		err = it.Error()
 	}
+
 	b.fail(err)
 	b.passed = rows.steps
 	if !ok || err != nil {
@@ -112,33 +117,38 @@ func nearest(b *Batch, t Table, prefix []byte, seek func(rows *skipper, from, to
 	return append([]byte{}, it.Key()[1:]...), append([]byte{}, v...), true
 }
 
-// Passed returns roughly how many rows the last Floor, Ceil or Scan stepped over. Deleted rows count until
-// Pebble compacts them away or the store has learned to skip them, so replicas may return different numbers.
+// Passed returns roughly how many rows the last Floor, Ceil or Scan stepped over. Deleted rows
+// count until Pebble compacts them away or the store has learned to skip them, so replicas may
+// return different numbers.
 func (b *Batch) Passed() int { return b.passed }
 
-// Scan is DB.Scan over the batch and the state below it. fn may read and write the batch; the scan sees the
-// rows as they were when it started.
+// Scan is DB.Scan over the batch and the state below it. fn may read and write the batch; the
+// scan sees the rows as they were when it started.
 //
-// Scanning a queue from the start of its table is cheap, however many rows have been deleted there. Repeating a
-// scan that has found no row up to some key does not reach Pebble at all.
+// Scanning a queue from the start of its table is cheap, however many rows have been deleted
+// there. Repeating a scan that has found no row up to some key does not reach Pebble at all.
 func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
 	b.passed = 0
 	b.key = rowKey(rowKey(b.key[:0], t, from), t, to)
 	if to != nil && b.gaps.of(t).covers(b.key[:1+len(from)], b.key[1+len(from):]) {
 		return
 	}
+
 	o, ok := scanBounds(t, from, to)
 	if !ok {
 		return
 	}
+
 	b.index(t)
 	if b.err != nil {
 		return
 	}
+
 	it, err := newIterator(b.pb, o)
 	if b.fail(err) {
 		return
 	}
+
 	rowsPut := b.rowsPut
 	rows := skipper{
 		it:    it,
@@ -149,6 +159,7 @@ func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 			}
 		},
 	}
+
 	err = rows.scan(o.LowerBound, o.UpperBound, fn)
 	b.passed = rows.steps
 	b.fail(cmp.Or(it.Close(), err))

@@ -2,8 +2,8 @@ package store
 
 import "errors"
 
-// Cursor reads many rows of a View or Draft on one goroutine. Like a Batch, it reuses an iterator for its
-// lookups, and its errors are sticky. It must be closed before its source.
+// Cursor reads many rows of a View or Draft on one goroutine. Like a Batch, it reuses an
+// iterator for its lookups, and its errors are sticky. It must be closed before its source.
 type Cursor struct {
 	from   pebbleReader
 	lookup lookup

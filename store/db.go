@@ -11,8 +11,8 @@ import (
 
 // DB is the replicated state of one node on disk.
 //
-// Only one goroutine, that of the state machine, may use NewBatch, Batch and Restore. All other methods may
-// be called from any goroutine at any time, including during writes.
+// Only one goroutine, that of the state machine, may use NewBatch, Batch and Restore. All other
+// methods may be called from any goroutine at any time, including during writes.
 type DB struct {
 	opts  Options
 	cache pebbleCache
@@ -27,9 +27,9 @@ type DB struct {
 	tracker    *Tracker
 }
 
-// Open opens the state in o.Dir, or creates an empty one. It reads only a few files, regardless of the size
-// of the state, and removes the leftovers of an interrupted Restore. Errors: ErrLocked, ErrUnwritable,
-// ErrCorrupt, ErrVersion, or those of the file system.
+// Open opens the state in o.Dir, or creates an empty one. It reads only a few files, regardless
+// of the size of the state, and removes the leftovers of an interrupted Restore. Errors:
+// ErrLocked, ErrUnwritable, ErrCorrupt, ErrVersion, or those of the file system.
 func Open(o Options) (*DB, error) {
 	o = o.withDefaults()
 	if o.Dir == "" {
@@ -38,23 +38,26 @@ func Open(o Options) (*DB, error) {
 	if err := o.FS.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", ErrUnwritable, o.Dir, err)
 	}
+
 	lock, err := lockDir(o)
 	if err != nil {
 		return nil, err
 	}
+
 	db := &DB{opts: o, lock: lock, cache: o.newCache(), committing: make(diskLock, 1)}
 	s, err := db.openCurrent()
 	if err != nil {
 		db.cache.Unref()
 		return nil, errors.Join(err, lock.Close())
 	}
+
 	s.failure.arm(db.fatal)
 	db.current.Store(s)
 	return db, nil
 }
 
-// lockDir distinguishes a lock held by another process from a lock file that cannot be created. Only the
-// latter is an *fs.PathError.
+// lockDir distinguishes a lock held by another process from a lock file that cannot be created.
+// Only the latter is an *fs.PathError.
 func lockDir(o Options) (io.Closer, error) {
 	lock, err := o.FS.Lock(o.FS.PathJoin(o.Dir, lockName))
 	if err == nil {
@@ -79,10 +82,12 @@ func (db *DB) openCurrent() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	db.lastState.Store(max(n, firstState))
 	if !ok {
 		return db.openFirst()
 	}
+
 	path := fsys.PathJoin(dir, stateName(n))
 	if _, err := fsys.Stat(path); err != nil {
 		return nil, corrupt(dir, fmt.Errorf("%s refers to %s, which is missing: %w", pointerName, stateName(n), err))
@@ -93,22 +98,25 @@ func (db *DB) openCurrent() (*state, error) {
 	return db.openState(path, false)
 }
 
-// openFirst creates the first state, or continues a creation that was interrupted before the pointer was
-// written. It removes nothing: the pointer may have existed and been lost.
+// openFirst creates the first state, or continues a creation that was interrupted before the
+// pointer was written. It removes nothing: the pointer may have existed and been lost.
 func (db *DB) openFirst() (*state, error) {
 	fsys, dir := db.opts.FS, db.opts.Dir
 	states, err := listStates(fsys, dir)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, n := range states {
 		if n != firstState {
 			return nil, corrupt(dir, fmt.Errorf("%s exists, but %s is missing", stateName(n), pointerName))
 		}
 	}
+
 	if err := syncDir(fsys, fsys.PathDir(dir)); err != nil {
 		return nil, err
 	}
+
 	s, err := db.openState(fsys.PathJoin(dir, stateName(firstState)), true)
 	if err != nil {
 		return nil, err
@@ -119,11 +127,13 @@ func (db *DB) openFirst() (*state, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.close())
 	}
+
 	return s, nil
 }
 
-// removeLeftovers removes every state except n. It syncs the directory first: the pointer may have been
-// renamed without being durable yet, and the replaced state must not disappear before it is.
+// removeLeftovers removes every state except n. It syncs the directory first: the pointer may
+// have been renamed without being durable yet, and the replaced state must not disappear before
+// it is.
 func (db *DB) removeLeftovers(n uint64) error {
 	fsys, dir := db.opts.FS, db.opts.Dir
 	states, err := listStates(fsys, dir)
@@ -133,6 +143,7 @@ func (db *DB) removeLeftovers(n uint64) error {
 	if err := syncDir(fsys, dir); err != nil {
 		return err
 	}
+
 	for _, old := range states {
 		if old == n {
 			continue
@@ -142,12 +153,13 @@ func (db *DB) removeLeftovers(n uint64) error {
 			return fmt.Errorf("store: remove %s: %w", stateName(old), err)
 		}
 	}
+
 	return removeIfThere(fsys, fsys.PathJoin(dir, pointerTemp))
 }
 
-// Close flushes, waits for open Views and running reads, and releases the directory. The writer must have
-// stopped and closed its batch. Later calls return ErrClosed. Close always closes the DB, even if it
-// returns an error of the flush or of Pebble.
+// Close flushes, waits for open Views and running reads, and releases the directory. The writer
+// must have stopped and closed its batch. Later calls return ErrClosed. Close always closes the
+// DB, even if it returns an error of the flush or of Pebble.
 func (db *DB) Close() error {
 	flushErr := db.Flush()
 	s := db.current.Swap(nil)
@@ -162,8 +174,8 @@ func (db *DB) Close() error {
 	return errors.Join(err, db.lock.Close())
 }
 
-// Flush makes everything committed so far durable. Concurrent commits only wait while Pebble switches to a
-// new memtable.
+// Flush makes everything committed so far durable. Concurrent commits only wait while Pebble
+// switches to a new memtable.
 func (db *DB) Flush() error {
 	s, err := db.acquire()
 	if err != nil {
@@ -181,8 +193,8 @@ func (db *DB) Err() error {
 	return ErrClosed
 }
 
-// Applied returns the log position of the last Commit or Restore. Reads that start afterwards see the rows
-// up to that position. After Close it returns the zero value.
+// Applied returns the log position of the last Commit or Restore. Reads that start afterwards
+// see the rows up to that position. After Close it returns the zero value.
 func (db *DB) Applied() Applied {
 	if s := db.current.Load(); s != nil {
 		return *s.applied.Load()
@@ -203,7 +215,8 @@ func (db *DB) acquire() (*state, error) {
 	}
 }
 
-// retire releases the DB's own reference to a replaced state, and removes the state after its last reader.
+// retire releases the DB's own reference to a replaced state, and removes the state after its
+// last reader.
 func (db *DB) retire(s *state) {
 	db.retiring.Go(func() {
 		<-s.idle

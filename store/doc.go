@@ -1,15 +1,18 @@
-// Package store keeps the replicated state of one node on disk: a few tables in one Pebble database.
+// Package store keeps the replicated state of one node on disk: a few tables in one Pebble
+// database.
 //
-// One goroutine, that of the state machine, writes to it in batches of log entries. Any goroutine can read.
-// The package knows nothing about raft, HTTP or the meaning of its rows.
+// One goroutine, that of the state machine, writes to it in batches of log entries. Any
+// goroutine can read. The package knows nothing about raft, HTTP or the meaning of its rows.
 //
 // # Reading and writing
 //
 //   - A [Batch] takes the writes of log entries, and reads them on top of the committed state.
-//   - A [DB] reads the latest commit. A [View] is a snapshot for any goroutine, and can be written as a stream, which
-//     [DB.Restore] reads. A [Reader] is a faster snapshot for one goroutine.
-//   - A [Draft] is a new state that is built beside the current one, while a [Tracker] records which rows change.
-//     [Batch.Switch] and [Batch.Replace] are log entries that replace all rows.
+//   - A [DB] reads the latest commit. A [View] is a snapshot for any goroutine, and can be
+//     written as a stream, which [DB.Restore] reads. A [Reader] is a faster snapshot for one
+//     goroutine.
+//   - A [Draft] is a new state that is built beside the current one, while a [Tracker] records
+//     which rows change. [Batch.Switch] and [Batch.Replace] are log entries that replace all
+//     rows.
 //
 // # On disk
 //
@@ -26,20 +29,24 @@
 //
 // # Guarantees
 //
-//   - A batch is atomic: its rows and the applied row become visible together, and a crash keeps all of them or
-//     none. So a state contains exactly the entries up to its Applied().Index.
-//   - Commit does not wait for the disk. Pebble's WAL is off, because the raft log serves as the WAL. Flush
-//     and Close make all earlier commits durable. A Restore is durable when it returns nil.
-//   - Applied().Chain is equal on two replicas that applied the same entries with the same operations, no
-//     matter how they grouped them into batches. View.Digest is equal if and only if the rows are.
-//   - Reads never wait for writes. A View or a running Scan sees one point in time, even across a Restore.
+//   - A batch is atomic: its rows and the applied row become visible together, and a crash
+//     keeps all of them or none. So a state contains exactly the entries up to its
+//     Applied().Index.
+//   - Commit does not wait for the disk. Pebble's WAL is off, because the raft log serves as
+//     the WAL. Flush and Close make all earlier commits durable. A Restore is durable when it
+//     returns nil.
+//   - Applied().Chain is equal on two replicas that applied the same entries with the same
+//     operations, no matter how they grouped them into batches. View.Digest is equal if and
+//     only if the rows are.
+//   - Reads never wait for writes. A View or a running Scan sees one point in time, even across
+//     a Restore.
 //   - Open loads no rows into memory.
 //
 // # Crash matrix
 //
-// "Killed" means that the process is killed, or that a power loss drops unsynced data and directory entries
-// at random. Each line has a test in crash_test.go, failure_test.go, restore_test.go, draft_test.go or
-// open_test.go.
+// "Killed" means that the process is killed, or that a power loss drops unsynced data and
+// directory entries at random. Each line has a test in crash_test.go, failure_test.go,
+// restore_test.go, draft_test.go or open_test.go.
 //
 //	killed                                what the next Open finds
 //	------                                ------------------------
@@ -80,27 +87,28 @@
 //
 // Measured on 2 shared cores with 8-byte random keys and 100-byte values; see bench_test.go.
 //
-// Lookups use iterators with L6 filters instead of Pebble's Get, which does not use the bloom filters of
-// the last level: looking up an absent key takes 1.4 us instead of 8 us. A batch reuses one such iterator:
-// checking that a key is absent and putting it takes 2.6 us; IndexedBatch.Get and Set take 7.8 us. An
-// indexed batch costs 0.11 us per Put. A plain batch with a map beside it costs the same, so the indexed
-// batch stays.
+// Lookups use iterators with L6 filters instead of Pebble's Get, which does not use the bloom
+// filters of the last level: looking up an absent key takes 1.4 us instead of 8 us. A batch
+// reuses one such iterator: checking that a key is absent and putting it takes 2.6 us;
+// IndexedBatch.Get and Set take 7.8 us. An indexed batch costs 0.11 us per Put. A plain batch
+// with a map beside it costs the same, so the indexed batch stays.
 //
-// Pebble steps over deleted rows until it compacts them. A Batch and a Reader remember where they have met
-// many, in any table, and later ones seek past them. So callers can use a table as a queue, and need no cursor.
-// A DB, a View and a Cursor step over them every time, and a large store can keep millions of them.
+// Pebble steps over deleted rows until it compacts them. A Batch and a Reader remember where
+// they have met many, in any table, and later ones seek past them. So callers can use a table
+// as a queue, and need no cursor. A DB, a View and a Cursor step over them every time, and a
+// large store can keep millions of them.
 //
 // Restore writes sorted tables and ingests them: a million rows take 0.35 s, without memtables or
 // compactions.
 //
-// Memory of a whole process that has loaded a million rows and reads them at random, static binary: 220 MB
-// with the defaults, 390 MB with 32 MiB memtables and a larger cache.
+// Memory of a whole process that has loaded a million rows and reads them at random, static
+// binary: 220 MB with the defaults, 390 MB with 32 MiB memtables and a larger cache.
 //
-// According to its source, Pebble 2.1.7 handles disk errors as follows. It retries a failed flush
-// immediately and forever, while Flush blocks and, with full memtables, Commit too. After a failed manifest
-// write it calls Logger.Fatalf, by default os.Exit, and continues if that returns. A failed directory sync
-// panics on a background goroutine. The directory entry of a new manifest is synced together with the
-// marker that refers to it, so a file system that does not order these writes can keep the marker and lose
-// the manifest. failure.go and failstop.go turn the failures into ErrFailed and sync the manifest's directory
-// entry first.
+// According to its source, Pebble 2.1.7 handles disk errors as follows. It retries a failed
+// flush immediately and forever, while Flush blocks and, with full memtables, Commit too. After
+// a failed manifest write it calls Logger.Fatalf, by default os.Exit, and continues if that
+// returns. A failed directory sync panics on a background goroutine. The directory entry of a
+// new manifest is synced together with the marker that refers to it, so a file system that does
+// not order these writes can keep the marker and lose the manifest. failure.go and failstop.go
+// turn the failures into ErrFailed and sync the manifest's directory entry first.
 package store

@@ -8,13 +8,16 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// draftBatch is the size in bytes at which a Draft commits its writes, and from which Settle flushes them.
+// draftBatch is the size in bytes at which a Draft commits its writes, and from which Settle
+// flushes them.
 const draftBatch = 1 << 20
 
-// Draft is a new state that is built beside the current one, while that stays in use. Batch.Switch makes it
-// the current state. Until then, its failures affect nothing else, and a crash discards it.
+// Draft is a new state that is built beside the current one, while that stays in use.
+// Batch.Switch makes it the current state. Until then, its failures affect nothing else, and a
+// crash discards it.
 //
-// One goroutine at a time may use it. Errors are sticky, as in a Batch. It must be closed before the DB.
+// One goroutine at a time may use it. Errors are sticky, as in a Batch. It must be closed
+// before the DB.
 type Draft struct {
 	db   *DB
 	s    *state // nil after Close or a switch
@@ -30,8 +33,8 @@ type Draft struct {
 	key, row []byte // scratch
 }
 
-// NewDraft returns a Draft with the rows that the callback puts, in ascending order of table and key. Any
-// goroutine may call it.
+// NewDraft returns a Draft with the rows that the callback puts, in ascending order of table
+// and key. Any goroutine may call it.
 func (db *DB) NewDraft(rows func(put func(t Table, key, value []byte) error) error) (*Draft, error) {
 	d := &Draft{db: db}
 	var err error
@@ -44,6 +47,7 @@ func (db *DB) NewDraft(rows func(put func(t Table, key, value []byte) error) err
 	if err != nil {
 		return nil, err
 	}
+
 	d.base, d.pending = asDB(d.s.pdb).NewSnapshot(), asDB(d.s.pdb).NewIndexedBatch()
 	d.cursor.from = d.pending
 	d.shrinkCache = db.cache.Reserve(-db.opts.draftRoom())
@@ -105,7 +109,8 @@ func (d *Draft) commit() {
 	}
 }
 
-// Scan is like DB.Scan. fn may write to the Draft; the scan sees the rows as they were when it started.
+// Scan is like DB.Scan. fn may write to the Draft; the scan sees the rows as they were when it
+// started.
 func (d *Draft) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
 	d.commit()
 	if d.cursor.err != nil {
@@ -136,7 +141,8 @@ func (d *Draft) Floor(t Table, prefix, key []byte) (k, value []byte, ok bool) {
 // Err returns the first error, or nil.
 func (d *Draft) Err() error { return d.cursor.err }
 
-// Settle flushes the Draft, unless a switch would have little to write anyway. It returns the first error.
+// Settle flushes the Draft, unless a switch would have little to write anyway. It returns the
+// first error.
 func (d *Draft) Settle() error {
 	d.commit()
 	if d.cursor.err == nil && d.unflushed >= draftBatch {
@@ -161,10 +167,12 @@ func (d *Draft) detach() (s *state) {
 	return s
 }
 
-// Switch is Replace with the rows of a Draft. Its duration depends only on what was written to the Draft since
-// the last Settle. The chain covers the rows of the Draft, no matter how they got there.
+// Switch is Replace with the rows of a Draft. Its duration depends only on what was written to
+// the Draft since the last Settle. The chain covers the rows of the Draft, no matter how they
+// got there.
 //
-// It does not wait for disk space. After an error, the batch is unchanged and the Draft can only be closed.
+// It does not wait for disk space. After an error, the batch is unchanged and the Draft can
+// only be closed.
 func (b *Batch) Switch(index, term uint64, d *Draft) error {
 	if b.err != nil {
 		return b.err
@@ -175,6 +183,7 @@ func (b *Batch) Switch(index, term uint64, d *Draft) error {
 	if err := errors.Join(b.s.failure.Err(), d.Err()); err != nil {
 		return err
 	}
+
 	applied := b.applied.next(index, term, b.adds.Sum64(), b.puts.Sum64())
 	applied.Chain = chainRows(applied.Chain, d.sum)
 	d.afterWrite(asBatch(d.pending).Set(appliedKey, applied.encode(), nil))
@@ -185,10 +194,12 @@ func (b *Batch) Switch(index, term uint64, d *Draft) error {
 	if err := d.s.flush(); err != nil {
 		return err
 	}
+
 	d.s.applied.Store(&applied)
 	if err := b.db.install(b.s, d.detach()); err != nil {
 		return err
 	}
+
 	b.err = fmt.Errorf("%w: the batch is committed", ErrMisuse)
 	return nil
 }

@@ -13,8 +13,9 @@ import (
 
 // The errors of the store, for errors.Is. They also wrap their cause.
 //
-// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. While a cluster still
-// uses command version 1 or 2, package fsm puts them into replicated results, which must be equal on all nodes.
+// Do not change the texts of ErrVersion, ErrStream and the errors of a StreamReader. While a
+// cluster still uses command version 1 or 2, package fsm puts them into replicated results,
+// which must be equal on all nodes.
 var (
 	// ErrLocked: another process, or another DB in this process, has the directory open.
 	ErrLocked = errors.New("store: directory is in use by another process")
@@ -26,13 +27,14 @@ var (
 	ErrVersion = errors.New("store: written by another version of kgs; upgrade this node: run the version that wrote it, or a later one")
 	// ErrStream: a snapshot stream is truncated, damaged, or not a snapshot stream.
 	ErrStream = errors.New("store: bad snapshot stream")
-	// ErrFailed: a write failed earlier (disk full or broken), so the store accepts no more writes. Reads
-	// still work. Once the disk is repaired, open the store again, usually by restarting the node.
+	// ErrFailed: a write failed earlier (disk full or broken), so the store accepts no more
+	// writes. Reads still work. Once the disk is repaired, open the store again, usually by
+	// restarting the node.
 	ErrFailed = errors.New("store: stopped after a disk failure")
 	// ErrClosed: the DB or View is closed.
 	ErrClosed = errors.New("store: closed")
-	// ErrMisuse: the call violates the contract: rows outside a log entry, a second open batch, an index
-	// that does not increase. This is a bug in the caller; nothing was written.
+	// ErrMisuse: the call violates the contract: rows outside a log entry, a second open batch,
+	// an index that does not increase. This is a bug in the caller; nothing was written.
 	ErrMisuse = errors.New("store: misuse")
 )
 
@@ -56,8 +58,9 @@ func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// openError turns an error of pebble.Open into one that tells the operator what to do. "Does not exist"
-// means damage here: the manifest of a complete state lists a file that is missing from the directory.
+// openError turns an error of pebble.Open into one that tells the operator what to do. "Does
+// not exist" means damage here: the manifest of a complete state lists a file that is missing
+// from the directory.
 func openError(dir string, err error) error {
 	switch {
 	case isDamage(err), errors.Is(err, pebble.ErrDBDoesNotExist),

@@ -6,12 +6,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// failStopFS is the fail-stop file system of one Pebble instance: after the first failure it lets nothing more
-// reach the disk. Otherwise Pebble would retry, and a write to a manifest whose last sync failed could list
-// files that are lost. The next Open finds the state after some earlier commit.
+// failStopFS is the fail-stop file system of one Pebble instance: after the first failure it
+// lets nothing more reach the disk. Otherwise Pebble would retry, and a write to a manifest
+// whose last sync failed could list files that are lost. The next Open finds the state after
+// some earlier commit.
 //
-// A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync is never
-// retried, because the kernel may have dropped the unsynced data when it reported the error.
+// A write to a full disk is not a failure yet: it waits for space (failure.untilRoom). A sync
+// is never retried, because the kernel may have dropped the unsynced data when it reported the
+// error.
 type failStopFS struct {
 	vfs.FS
 	failure *failure
@@ -28,13 +30,16 @@ func (f *failStopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 	if err := f.failure.Err(); err != nil {
 		return nil, f.failure.refuse(err)
 	}
-	// Pebble updates its marker before it has synced the directory entry of the new manifest. After a power
-	// loss, a file system that does not order these writes could keep the marker and lose the manifest.
+
+	// Pebble updates its marker before it has synced the directory entry of the new manifest.
+	// After a power loss, a file system that does not order these writes could keep the marker
+	// and lose the manifest.
 	if strings.HasPrefix(f.FS.PathBase(name), markerPrefix) {
 		if err := syncDir(f.FS, f.FS.PathDir(name)); err != nil {
 			return nil, err
 		}
 	}
+
 	file, err := f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.Create(name, c) }))
 	if err == nil && strings.HasPrefix(f.FS.PathBase(name), manifestPrefix) {
 		return &failStopManifest{failStopDir{File: file, failure: f.failure}}, nil
@@ -100,9 +105,10 @@ func (f *failStopFS) wrap(file vfs.File, err error) (vfs.File, error) {
 	return &failStopFile{File: file, failure: f.failure}, nil
 }
 
-// failStopDir records a failed sync but reports success, because Pebble panics on a background goroutine if it
-// cannot sync a directory (atomicfs.Marker.Move). This is safe: nothing that depends on the sync reaches
-// the disk afterwards, and callers that wait for durability check the failure.
+// failStopDir records a failed sync but reports success, because Pebble panics on a background
+// goroutine if it cannot sync a directory (atomicfs.Marker.Move). This is safe: nothing that
+// depends on the sync reaches the disk afterwards, and callers that wait for durability check
+// the failure.
 type failStopDir struct {
 	vfs.File
 	failure *failure
@@ -115,9 +121,9 @@ func (f *failStopDir) Sync() error {
 	return nil
 }
 
-// failStopManifest records a failed write or sync of the manifest but reports success, like failStopDir. If Pebble
-// knew of a failed write, it would forever retry a flush that creates no file, and so never make a call that
-// can be throttled (retryPause).
+// failStopManifest records a failed write or sync of the manifest but reports success, like
+// failStopDir. If Pebble knew of a failed write, it would forever retry a flush that creates no
+// file, and so never make a call that can be throttled (retryPause).
 type failStopManifest struct {
 	failStopDir // for its Sync; the File is a failStopFile
 }

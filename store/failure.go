@@ -8,9 +8,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// failure records the first background failure of one Pebble instance. It is permanent: only a new Open can
-// tell what a failed fsync or a half-written manifest left on disk. Pebble calls set while it holds locks, so
-// the only callback of set is notify, on a new goroutine.
+// failure records the first background failure of one Pebble instance. It is permanent: only a
+// new Open can tell what a failed fsync or a half-written manifest left on disk. Pebble calls
+// set while it holds locks, so the only callback of set is notify, on a new goroutine.
 type failure struct {
 	dir       string
 	awaitRoom func(error) bool
@@ -29,12 +29,14 @@ func newFailure(dir string, awaitRoom func(error) bool) *failure {
 func (f *failure) set(cause error) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.err != nil {
 		return false
 	}
 	if isDamage(cause) {
 		cause = corrupt(f.dir, cause)
 	}
+
 	f.err = fmt.Errorf("%w: %w", ErrFailed, cause)
 	close(f.done)
 	if f.notify != nil {
@@ -43,9 +45,9 @@ func (f *failure) set(cause error) bool {
 	return true
 }
 
-// retryPause throttles Pebble after a failure, because Pebble retries the failed flush or compaction
-// immediately and forever. Each attempt starts by creating a file, and Pebble does not hold its main lock
-// then.
+// retryPause throttles Pebble after a failure, because Pebble retries the failed flush or
+// compaction immediately and forever. Each attempt starts by creating a file, and Pebble does
+// not hold its main lock then.
 const retryPause = 20 * time.Millisecond
 
 // refuse delays and rejects a write attempt after the failure.
@@ -54,8 +56,8 @@ func (f *failure) refuse(err error) error {
 	return err
 }
 
-// arm registers notify, and calls it if the failure has already happened. A state under construction is not
-// armed: its failure only affects the Restore.
+// arm registers notify, and calls it if the failure has already happened. A state under
+// construction is not armed: its failure only affects the Restore.
 func (f *failure) arm(notify func(error)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -77,8 +79,9 @@ func (f *failure) Err() error {
 	return f.err
 }
 
-// untilRoom retries a write while the disk is full and AwaitRoom returns true. After a failure it does not write. A
-// state under construction does not wait: its own files may be what fills the disk.
+// untilRoom retries a write while the disk is full and AwaitRoom returns true. After a failure
+// it does not write. A state under construction does not wait: its own files may be what fills
+// the disk.
 func (f *failure) untilRoom(write func() error) error {
 	for {
 		if err := f.Err(); err != nil {
@@ -91,7 +94,8 @@ func (f *failure) untilRoom(write func() error) error {
 }
 
 // watchFailures connects Pebble's error reports to f. On its own, Pebble v2.1.7 would
-//   - retry a failed flush immediately and forever, while Flush and, with full memtables, Commit hang;
+//   - retry a failed flush immediately and forever, while Flush and, with full memtables,
+//     Commit hang;
 //   - call Fatalf, by default os.Exit, when it cannot write the manifest or finds damage.
 //
 // Here, any of these sets f, which ends the waits and stops all further writes (see failstop.go).
@@ -115,8 +119,9 @@ func watchFailures(f *failure, p *pebble.Options, log Logger) {
 	}
 }
 
-// fatalLogger receives Pebble's log messages and drops the informational ones. Its Fatalf returns. That is
-// safe: wherever Pebble calls Fatalf for more than an invariant check, it returns the error afterwards.
+// fatalLogger receives Pebble's log messages and drops the informational ones. Its Fatalf
+// returns. That is safe: wherever Pebble calls Fatalf for more than an invariant check, it
+// returns the error afterwards.
 type fatalLogger struct {
 	f   *failure
 	log Logger

@@ -9,10 +9,11 @@ import (
 	"sort"
 )
 
-// Pebble steps over deleted and overwritten rows one by one until it compacts them. They pile up where most
-// lookups start: at the head of a queue, at the lowest unused keys, at the newest links. A million of them can lie
-// between two rows. So the store remembers where a Batch or a Reader has met many, and later ones seek past them.
-// Replicas may know different gaps; this affects only their speed.
+// Pebble steps over deleted and overwritten rows one by one until it compacts them. They pile
+// up where most lookups start: at the head of a queue, at the lowest unused keys, at the newest
+// links. A million of them can lie between two rows. So the store remembers where a Batch or a
+// Reader has met many, and later ones seek past them. Replicas may know different gaps; this
+// affects only their speed.
 
 const (
 	// maxGaps limits the gaps of one table.
@@ -90,6 +91,7 @@ func (s *gapSet) add(g gap) {
 	if !t.isKnown() || s.of(t).covers(g.from, g.to) {
 		return
 	}
+
 	i, j := s.of(t).touching(g.from, g.to)
 	for _, other := range s.of(t)[i:j] {
 		if bytes.Compare(other.from, g.from) < 0 {
@@ -100,6 +102,7 @@ func (s *gapSet) add(g gap) {
 		}
 		g.dead += other.dead
 	}
+
 	s.replace(t, i, j, g)
 }
 
@@ -126,15 +129,16 @@ func (s *gapSet) noteDeletion(key []byte) {
 
 // put splits the gap that contains a new row.
 //
-// It drops a part that probably has no dead rows. Otherwise rows that are written in key order would leave a
-// useless gap each. The first split keeps both parts, because the estimate is poor if the gap ends at the bound of
-// a lookup, far from any row.
+// It drops a part that probably has no dead rows. Otherwise rows that are written in key order
+// would leave a useless gap each. The first split keeps both parts, because the estimate is
+// poor if the gap ends at the bound of a lookup, far from any row.
 func (s *gapSet) put(key []byte) {
 	t := Table(key[0])
 	ahead := s.of(t).after(key)
 	if len(ahead) == 0 || bytes.Compare(ahead[0].from, key) > 0 {
 		return
 	}
+
 	g, next := ahead[0], successor(key)
 	below := int(math.Round(g.shareBelow(key) * float64(g.dead)))
 	parts := make([]gap, 0, 2)
@@ -146,12 +150,13 @@ func (s *gapSet) put(key []byte) {
 			parts = append(parts, part)
 		}
 	}
+
 	i := len(s.of(t)) - len(ahead)
 	s.replace(t, i, i+1, parts...)
 }
 
-// shareBelow estimates which share of the gap's dead rows lies below one of its keys. It assumes that they are
-// spread evenly.
+// shareBelow estimates which share of the gap's dead rows lies below one of its keys. It
+// assumes that they are spread evenly.
 func (g gap) shareBelow(key []byte) float64 {
 	common := 0
 	for common < len(g.from) && g.from[common] == g.to[common] {
@@ -166,7 +171,8 @@ func (g gap) shareBelow(key []byte) float64 {
 	return float64(number(key)-from) / max(float64(number(g.to)-from), 1)
 }
 
-// replace replaces the gaps [i, j) of a table. If there are too many then, it keeps the more useful half.
+// replace replaces the gaps [i, j) of a table. If there are too many then, it keeps the more
+// useful half.
 func (s *gapSet) replace(t Table, i, j int, with ...gap) {
 	g := s.tables[t]
 	if !s.owned[t] {

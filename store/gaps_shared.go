@@ -10,9 +10,9 @@ import (
 // maxMissed limits the commits that are recorded for one Reader.
 const maxMissed = 1024
 
-// sharedGaps are the gaps of the committed state. A Batch or a Reader starts with a copy, and returns what it has
-// learned. Gaps shrink before a commit and grow after it, so they are valid for a snapshot that is taken at any
-// time.
+// sharedGaps are the gaps of the committed state. A Batch or a Reader starts with a copy, and
+// returns what it has learned. Gaps shrink before a commit and grow after it, so they are valid
+// for a snapshot that is taken at any time.
 type sharedGaps struct {
 	mu         sync.Mutex
 	known      gapSet
@@ -34,6 +34,7 @@ func (s *sharedGaps) forBatch() gapSet {
 func (s *sharedGaps) beforeCommit(b pebbleBatch) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	var puts putKeys
 	for r := b.Reader(); ; {
 		kind, key, _, ok, err := r.Next()
@@ -43,6 +44,7 @@ func (s *sharedGaps) beforeCommit(b pebbleBatch) error {
 		if !ok {
 			break
 		}
+
 		if kind == pebble.InternalKeyKindSet {
 			s.known.put(key)
 			s.reported.put(key)
@@ -51,11 +53,13 @@ func (s *sharedGaps) beforeCommit(b pebbleBatch) error {
 			}
 		}
 	}
+
 	for r, missed := range s.missed {
 		if s.missed[r] = append(missed, puts); len(missed) == maxMissed {
 			delete(s.missed, r)
 		}
 	}
+
 	s.committing = true
 	return nil
 }
@@ -69,8 +73,8 @@ func (s *sharedGaps) afterCommit(batch *gapSet) {
 	s.reported, s.committing = gapSet{}, false
 }
 
-// open gives r a snapshot, and the gaps in it. What r finds is only remembered if no commit is running, because
-// the snapshot may or may not have its rows.
+// open gives r a snapshot, and the gaps in it. What r finds is only remembered if no commit is
+// running, because the snapshot may or may not have its rows.
 func (s *sharedGaps) open(r *Reader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,16 +91,19 @@ func (s *sharedGaps) open(r *Reader) {
 func (s *sharedGaps) close(r *Reader) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	missed, ok := s.missed[r]
 	delete(s.missed, r)
 	if !ok || r.found == nil {
 		return
 	}
+
 	for _, puts := range missed {
 		for _, key := range puts {
 			r.found.put(key)
 		}
 	}
+
 	s.known.addAll(r.found)
 	s.reported.addAll(r.found)
 }

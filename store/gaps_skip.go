@@ -14,7 +14,8 @@ type skipper struct {
 	steps int // over rows, dead or alive
 }
 
-// scan calls fn with the rows [from, to), which are the bounds of the iterator, until fn returns false.
+// scan calls fn with the rows [from, to), which are the bounds of the iterator, until fn
+// returns false.
 func (s *skipper) scan(from, to []byte, fn func(key, value []byte) bool) error {
 	var at []byte
 	for ok := s.first(from, to, false); ok; ok = s.first(at, to, true) {
@@ -27,8 +28,8 @@ func (s *skipper) scan(from, to []byte, fn func(key, value []byte) bool) error {
 	return s.it.Error()
 }
 
-// first moves to the first row in [from, to). to is the upper bound of the iterator. If adjacent is set, the
-// iterator is on the key just before from.
+// first moves to the first row in [from, to). to is the upper bound of the iterator. If
+// adjacent is set, the iterator is on the key just before from.
 func (s *skipper) first(from, to []byte, adjacent bool) bool {
 	s.it.ResetStats()
 	ahead, state := s.known.after(from), pebble.IterAtLimit
@@ -38,6 +39,7 @@ func (s *skipper) first(from, to []byte, adjacent bool) bool {
 		}
 		return ahead[0].from
 	}
+
 	switch {
 	case len(ahead) > 0 && bytes.Compare(limit(), from) <= 0:
 	case adjacent:
@@ -45,13 +47,16 @@ func (s *skipper) first(from, to []byte, adjacent bool) bool {
 	default:
 		state = s.it.SeekGEWithLimit(from, limit())
 	}
+
 	skipped := state == pebble.IterAtLimit
 	for state == pebble.IterAtLimit {
 		end := ahead[0].to
 		ahead = ahead[1:]
 		state = s.it.SeekGEWithLimit(end, limit())
 	}
-	// A caller that finds no row at the start of a table is polling a queue. A gap spares it the iterator.
+
+	// A caller that finds no row at the start of a table is polling a queue. A gap spares it
+	// the iterator.
 	polled := state != pebble.IterValid && len(from) == 1 && len(to) > 1
 	if state == pebble.IterValid {
 		to = s.it.Key()
@@ -75,12 +80,14 @@ func (s *skipper) last(from, to []byte) bool {
 	if bytes.Compare(limit(), to) < 0 {
 		state = s.it.SeekLTWithLimit(to, limit())
 	}
+
 	skipped := state == pebble.IterAtLimit
 	for state == pebble.IterAtLimit {
 		start := behind[len(behind)-1].from
 		behind = behind[:len(behind)-1]
 		state = s.it.SeekLTWithLimit(start, limit())
 	}
+
 	if dead := s.countSteps(); dead >= minGapRows || skipped {
 		if state == pebble.IterValid {
 			from = successor(s.it.Key())

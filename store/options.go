@@ -6,8 +6,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Logger receives the store's few messages: leftovers removed, restores, write stalls, disk failures. It
-// may be called on any goroutine while Pebble holds locks, so it must not call the store.
+// Logger receives the store's few messages: leftovers removed, restores, write stalls, disk
+// failures. It may be called on any goroutine while Pebble holds locks, so it must not call the
+// store.
 type Logger interface {
 	Infof(format string, args ...any)
 	Errorf(format string, args ...any)
@@ -19,20 +20,23 @@ type Options struct {
 	FS     vfs.FS // nil: the operating system's file system
 	Logger Logger // nil: no logging
 
-	// CacheBytes is the size of the block cache; 0: 64 MiB. In a static binary (CGO_ENABLED=0) the cache is
-	// part of the Go heap, so the garbage collector's headroom comes on top (see doc.go for measurements).
+	// CacheBytes is the size of the block cache; 0: 64 MiB. In a static binary (CGO_ENABLED=0)
+	// the cache is part of the Go heap, so the garbage collector's headroom comes on top (see
+	// doc.go for measurements).
 	CacheBytes int64
-	// MemTableBytes is the size at which a memtable is flushed; 0: an eighth of the cache, from 16 to 64 MiB,
-	// or a quarter of a cache below 64 MiB.
-	// There are at most memTablesMax memtables. Each starts at 256 KiB and doubles as needed.
+	// MemTableBytes is the size at which a memtable is flushed; 0: an eighth of the cache, from
+	// 16 to 64 MiB, or a quarter of a cache below 64 MiB. There are at most memTablesMax
+	// memtables. Each starts at 256 KiB and doubles as needed.
 	MemTableBytes uint64
 
-	// OnFatal is called once, on its own goroutine, when the store stops accepting writes (ErrFailed): the
-	// disk is full or broken, or a file is damaged. nil: only Commit and Flush report the error.
+	// OnFatal is called once, on its own goroutine, when the store stops accepting writes
+	// (ErrFailed): the disk is full or broken, or a file is damaged. nil: only Commit and Flush
+	// report the error.
 	OnFatal func(error)
 
-	// AwaitRoom is called, on any goroutine, with the error of a background write that found the disk full.
-	// It may block. If it returns true, the write is retried; if false, the write fails. nil: always false.
+	// AwaitRoom is called, on any goroutine, with the error of a background write that found
+	// the disk full. It may block. If it returns true, the write is retried; if false, the
+	// write fails. nil: always false.
 	AwaitRoom func(error) bool
 }
 
@@ -44,13 +48,14 @@ const (
 	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
 	bloomBitsPerKey      = 10
 
-	// Random keys overlap the whole next level, so every compaction rewrites it. Fewer, larger compactions
-	// save a tenth of the CPU time of an import, at the cost of one more bloom filter check per read.
+	// Random keys overlap the whole next level, so every compaction rewrites it. Fewer, larger
+	// compactions save a tenth of the CPU time of an import, at the cost of one more bloom
+	// filter check per read.
 	l0Compaction = 10
 	lBaseBytes   = 256 << 20
 
-	// Pebble's default of 12 sublevels stalls writers during a long import. A stalled writer blocks the
-	// state machine, so accept slightly slower reads instead.
+	// Pebble's default of 12 sublevels stalls writers during a long import. A stalled writer
+	// blocks the state machine, so accept slightly slower reads instead.
 	l0StopWrites = 64
 )
 
@@ -71,6 +76,7 @@ func (o Options) withDefaults() Options {
 	if o.AwaitRoom == nil {
 		o.AwaitRoom = func(error) bool { return false }
 	}
+
 	return o
 }
 
@@ -79,15 +85,17 @@ type quiet struct{}
 func (quiet) Infof(string, ...any)  {}
 func (quiet) Errorf(string, ...any) {}
 
-// newCache returns the block cache that all generations of the state share. Memtables reserve their memory
-// from it (Pebble's Cache.Reserve), so it is larger by the one memtable that always exists. Larger memtables
-// than the smallest default, and those that wait for their flush, take space from cached blocks.
+// newCache returns the block cache that all generations of the state share. Memtables reserve
+// their memory from it (Pebble's Cache.Reserve), so it is larger by the one memtable that
+// always exists. Larger memtables than the smallest default, and those that wait for their
+// flush, take space from cached blocks.
 func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
 
-// draftRoom returns the bytes by which the cache grows while there is a Draft. Its memtables, and those that the
-// scans of a restore pin, would otherwise take all of a small cache, and every lookup would read a whole filter.
+// draftRoom returns the bytes by which the cache grows while there is a Draft. Its memtables,
+// and those that the scans of a restore pin, would otherwise take all of a small cache, and
+// every lookup would read a whole filter.
 func (o Options) draftRoom() int {
 	mib := max(8*int64(o.MemTableBytes)-o.CacheBytes, 0) >> 20 // Pebble mistakes a few bytes for a released reservation
 	return int(mib << 20)
@@ -107,8 +115,10 @@ func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 		MaxOpenFiles:                512,
 		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
 	}
-	// By default, Pebble pushes a file with many deletions down to the last level at once. Visits put such files in
-	// every flush, and a Batch or Reader skips deleted rows (see gaps.go). Pebble replaces 0 with its default.
+
+	// By default, Pebble pushes a file with many deletions down to the last level at once.
+	// Visits put such files in every flush, and a Batch or Reader skips deleted rows (see
+	// gaps.go). Pebble replaces 0 with its default.
 	p.Experimental.TombstoneDenseCompactionThreshold = -1
 	for i := range p.Levels {
 		p.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBitsPerKey)

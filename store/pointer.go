@@ -43,10 +43,12 @@ func readPointer(fsys vfs.FS, dir string) (n uint64, ok bool, err error) {
 	if err != nil {
 		return 0, false, fmt.Errorf("store: read %s: %w", path, err)
 	}
+
 	b, err := io.ReadAll(io.LimitReader(f, pointerMaxLen))
 	if err = errors.Join(err, f.Close()); err != nil {
 		return 0, false, fmt.Errorf("store: read %s: %w", path, err)
 	}
+
 	name, complete := strings.CutSuffix(string(b), "\n")
 	if n, ok = parseStateName(name); !ok || !complete {
 		return 0, false, corrupt(path, fmt.Errorf("it contains %q, which is not the name of a state", b))
@@ -54,8 +56,9 @@ func readPointer(fsys vfs.FS, dir string) (n uint64, ok bool, err error) {
 	return n, true, nil
 }
 
-// writePointer makes state n the current one. On an error, renamed reports whether the switch has happened.
-// If it has, a power loss could leave either state. Otherwise, nothing has changed.
+// writePointer makes state n the current one. On an error, renamed reports whether the switch
+// has happened. If it has, a power loss could leave either state. Otherwise, nothing has
+// changed.
 func writePointer(fsys vfs.FS, dir string, n uint64) (renamed bool, err error) {
 	temp := fsys.PathJoin(dir, pointerTemp)
 	if err := writeSynced(fsys, temp, []byte(stateName(n)+"\n")); err != nil {

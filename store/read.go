@@ -7,9 +7,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// pointRead enables the bloom filters of the last level for lookups. Pebble's own Get does not use them and
-// reads a data block for every absent key: 8 us instead of 3.6 us with a million rows in memory, and a disk
-// read otherwise.
+// pointRead enables the bloom filters of the last level for lookups. Pebble's own Get does not
+// use them and reads a data block for every absent key: 8 us instead of 3.6 us with a million
+// rows in memory, and a disk read otherwise.
 var pointRead = &pebble.IterOptions{UseL6Filters: true}
 
 // lookup reads single rows of one source, and reuses its iterator. The zero value is ready to use.
@@ -59,8 +59,8 @@ func getRow(r pebbleReader, t Table, key []byte) (value []byte, ok bool, err err
 	return value, ok && err == nil, err
 }
 
-// scanBounds returns the bounds of the rows [from, to) of a table. If to is nil, the range ends with the
-// table. ok is false if the range is empty; Pebble does not accept empty ranges.
+// scanBounds returns the bounds of the rows [from, to) of a table. If to is nil, the range ends
+// with the table. ok is false if the range is empty; Pebble does not accept empty ranges.
 func scanBounds(t Table, from, to []byte) (o *pebble.IterOptions, ok bool) {
 	if to != nil && bytes.Compare(from, to) >= 0 {
 		return nil, false
@@ -78,11 +78,13 @@ func scanRows(r pebbleReader, t Table, from, to []byte, fn func(key, value []byt
 	if !ok {
 		return nil
 	}
+
 	it, err := newIterator(r, o)
 	if err != nil {
 		return err
 	}
 	defer func() { err = cmp.Or(err, it.Close()) }()
+
 	for valid := it.First(); valid; valid = it.Next() {
 		value, err := it.ValueAndErr()
 		if err != nil {
@@ -92,6 +94,7 @@ func scanRows(r pebbleReader, t Table, from, to []byte, fn func(key, value []byt
 			break
 		}
 	}
+
 	return it.Error()
 }
 
@@ -106,8 +109,8 @@ func (db *DB) Get(t Table, key []byte) (value []byte, ok bool, err error) {
 	return value, ok, readError(s.dir, err)
 }
 
-// Use is Get without the copy: value is only valid inside fn. fn is not called if the row does not exist.
-// Use returns the error of fn unchanged.
+// Use is Get without the copy: value is only valid inside fn. fn is not called if the row does
+// not exist. Use returns the error of fn unchanged.
 func (db *DB) Use(t Table, key []byte, fn func(value []byte) error) (ok bool, err error) {
 	s, err := db.acquire()
 	if err != nil {
@@ -122,9 +125,10 @@ func (db *DB) Use(t Table, key []byte, fn func(value []byte) error) (ok bool, er
 	return ok, fnErr
 }
 
-// Scan calls fn with the rows [from, to) of a table in ascending order, as of the last commit before it
-// started, until fn returns false. If to is nil, the range ends with the table. Keys come without the table
-// byte. Both slices are only valid inside fn. A long Scan delays the removal of the files it reads.
+// Scan calls fn with the rows [from, to) of a table in ascending order, as of the last commit
+// before it started, until fn returns false. If to is nil, the range ends with the table. Keys
+// come without the table byte. Both slices are only valid inside fn. A long Scan delays the
+// removal of the files it reads.
 func (db *DB) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) error {
 	s, err := db.acquire()
 	if err != nil {

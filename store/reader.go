@@ -5,8 +5,8 @@ import (
 	"errors"
 )
 
-// Reader is a snapshot for one goroutine that scans an index and looks up many rows. It does both faster than a
-// View. It must be closed, once.
+// Reader is a snapshot for one goroutine that scans an index and looks up many rows. It does
+// both faster than a View. It must be closed, once.
 type Reader struct {
 	s      *state
 	snap   pebbleReader

@@ -8,19 +8,21 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Replace ends the open entry like EndEntry and commits the batch like Commit, but keeps only the rows that
-// the callback puts: they become the whole state. Like DB.Restore, it returns nil once the new state is
-// durable and visible to reads. On an error, the old state stays in use, without any write of this batch. If
-// the disk is full, Replace waits for space as background writes do (Options.AwaitRoom), because a log entry
-// cannot be rejected. The chain covers the rows that were put.
+// Replace ends the open entry like EndEntry and commits the batch like Commit, but keeps only
+// the rows that the callback puts: they become the whole state. Like DB.Restore, it returns nil
+// once the new state is durable and visible to reads. On an error, the old state stays in use,
+// without any write of this batch. If the disk is full, Replace waits for space as background
+// writes do (Options.AwaitRoom), because a log entry cannot be rejected. The chain covers the
+// rows that were put.
 //
-// put accepts rows in ascending order of table and key. The callback may read the batch, and is called again
-// if the disk was full. After Replace, the batch can only be closed.
+// put accepts rows in ascending order of table and key. The callback may read the batch, and is
+// called again if the disk was full. After Replace, the batch can only be closed.
 func (b *Batch) Replace(index, term uint64, rows func(put func(t Table, key, value []byte) error) error) error {
 	b.EndEntry(index, term)
 	if b.err != nil {
 		return b.err
 	}
+
 	for {
 		_, err := b.db.replace(b.s, func(add addRow) (Applied, error) { return b.collect(add, rows) })
 		if err == nil {
@@ -31,12 +33,13 @@ func (b *Batch) Replace(index, term uint64, rows func(put func(t Table, key, val
 			return err
 		}
 	}
+
 	b.err = fmt.Errorf("%w: the batch is committed", ErrMisuse)
 	return nil
 }
 
-// AwaitRoom waits for disk space if building a new state has failed for lack of it. It reports whether to try
-// again.
+// AwaitRoom waits for disk space if building a new state has failed for lack of it. It reports
+// whether to try again.
 func (b *Batch) AwaitRoom(err error) bool {
 	return isDiskFull(err) && b.err == nil && b.s.failure.Err() == nil && b.db.opts.AwaitRoom(err)
 }
@@ -66,6 +69,7 @@ func (b *Batch) collect(add addRow, rows func(put func(t Table, key, value []byt
 	if err == nil {
 		err = b.err // an error of the reads
 	}
+
 	applied := b.applied
 	applied.Chain = chainRows(applied.Chain, sum.Sum64())
 	return applied, err

@@ -7,14 +7,16 @@ import (
 	"io"
 )
 
-// Restore replaces the whole state with the one in a snapshot stream (View.WriteTo) and returns its log
-// position. When it returns nil, the new state is durable and visible to all later reads. Open Views and
-// Scans keep the old state until they are closed. Restore reads r exactly to the end of the stream.
+// Restore replaces the whole state with the one in a snapshot stream (View.WriteTo) and returns
+// its log position. When it returns nil, the new state is durable and visible to all later
+// reads. Open Views and Scans keep the old state until they are closed. Restore reads r exactly
+// to the end of the stream.
 //
-// It builds a new directory beside the old one, so both need disk space for a while. On an error (truncated
-// or damaged stream, full disk), the old state is unchanged and stays in use, and the new directory is
-// removed. There is one exception: if the sync after the switch fails, a power loss could leave either state.
-// Then the store stops accepting writes (ErrFailed), and the next Open uses the state it finds.
+// It builds a new directory beside the old one, so both need disk space for a while. On an
+// error (truncated or damaged stream, full disk), the old state is unchanged and stays in use,
+// and the new directory is removed. There is one exception: if the sync after the switch fails,
+// a power loss could leave either state. Then the store stops accepting writes (ErrFailed), and
+// the next Open uses the state it finds.
 //
 // Call it on the writer's goroutine, with no batch open.
 func (db *DB) Restore(r io.Reader) (Applied, error) {
@@ -22,11 +24,13 @@ func (db *DB) Restore(r io.Reader) (Applied, error) {
 		return Applied{}, fmt.Errorf("%w: restore while a batch is open", ErrMisuse)
 	}
 	defer db.writing.Store(false)
+
 	old, err := db.acquire()
 	if err != nil {
 		return Applied{}, err
 	}
 	defer old.unref()
+
 	applied, err := db.replace(old, func(add addRow) (Applied, error) {
 		sr, err := NewStreamReader(r)
 		if err != nil {
@@ -37,6 +41,7 @@ func (db *DB) Restore(r io.Reader) (Applied, error) {
 	if err != nil {
 		return Applied{}, err
 	}
+
 	db.opts.Logger.Infof("store: restored the state of entry %d (term %d)", applied.Index, applied.Term)
 	return applied, nil
 }
@@ -47,8 +52,8 @@ type addRow = func(key, value []byte) error
 // source adds all rows of a new state and returns its log position.
 type source = func(add addRow) (Applied, error)
 
-// replace builds a new state from a source and puts it in the place of the old one, to which the caller must
-// hold a reference. The guarantees of Restore apply.
+// replace builds a new state from a source and puts it in the place of the old one, to which
+// the caller must hold a reference. The guarantees of Restore apply.
 func (db *DB) replace(old *state, from source) (Applied, error) {
 	if err := old.failure.Err(); err != nil {
 		return Applied{}, err
@@ -73,19 +78,22 @@ func (db *DB) install(old, fresh *state) error {
 		}
 		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))
 	}
+
 	if !db.current.CompareAndSwap(old, fresh) {
 		return errors.Join(ErrClosed, fresh.close())
 	}
+
 	fresh.failure.arm(db.fatal)
 	db.retire(old)
 	return nil
 }
 
-// buildState builds a complete, durable state in a new directory. It writes sorted tables without a
-// memtable, and a new Pebble instance ingests them in one atomic step. It writes the files through the
-// plain file system, because a full disk here must not stop the old state.
+// buildState builds a complete, durable state in a new directory. It writes sorted tables
+// without a memtable, and a new Pebble instance ingests them in one atomic step. It writes the
+// files through the plain file system, because a full disk here must not stop the old state.
 func (db *DB) buildState(from source) (_ *state, err error) {
-	// No number is used twice, because an abandoned state keeps the lock of its directory (see state.close).
+	// No number is used twice, because an abandoned state keeps the lock of its directory (see
+	// state.close).
 	fsys, n := db.opts.FS, db.lastState.Add(1)
 	dir := fsys.PathJoin(db.opts.Dir, stateName(n))
 	if err := fsys.RemoveAll(dir); err != nil { // left by an earlier process
@@ -125,8 +133,8 @@ func (db *DB) buildState(from source) (_ *state, err error) {
 	return fresh, syncDir(fsys, db.opts.Dir)
 }
 
-// ingest adds sorted tables to the state and reads the applied row from them. The tables are durable on
-// return.
+// ingest adds sorted tables to the state and reads the applied row from them. The tables are
+// durable on return.
 func (s *state) ingest(files []string) error {
 	if err := asDB(s.pdb).Ingest(context.Background(), files); err != nil {
 		return err

@@ -8,18 +8,19 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// tableTarget is the uncompressed size at which a restore starts the next sorted table, similar to Pebble's
-// own tables. Each table has one bloom filter, and a filter that is too large for its share of the cache is
-// read from disk on every lookup. With 64 MiB tables of short rows, that took 0.9 ms while the memtables
-// were full.
+// tableTarget is the uncompressed size at which a restore starts the next sorted table, similar
+// to Pebble's own tables. Each table has one bloom filter, and a filter that is too large for
+// its share of the cache is read from disk on every lookup. With 64 MiB tables of short rows,
+// that took 0.9 ms while the memtables were full.
 const tableTarget = 8 << 20
 
-// bottomLevel is the level of the tables of a restore, which are the only files of a new Pebble instance.
+// bottomLevel is the level of the tables of a restore, which are the only files of a new Pebble
+// instance.
 const bottomLevel = 6
 
-// writeTables writes all rows of the source to sorted tables in dir, syncs them, and returns their paths.
-// The applied row gets a table of its own at the end, because it is only known then. The error is nil only
-// if the whole source was valid.
+// writeTables writes all rows of the source to sorted tables in dir, syncs them, and returns
+// their paths. The applied row gets a table of its own at the end, because it is only known
+// then. The error is nil only if the whole source was valid.
 func (db *DB) writeTables(dir string, from source) (files []string, applied Applied, err error) {
 	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: tableOptions(db)}
 	defer func() {
@@ -27,6 +28,7 @@ func (db *DB) writeTables(dir string, from source) (files []string, applied Appl
 			_ = w.finish() // the file is removed with the directory
 		}
 	}()
+
 	if applied, err = from(w.add); err != nil {
 		return nil, applied, err
 	}
@@ -36,6 +38,7 @@ func (db *DB) writeTables(dir string, from source) (files []string, applied Appl
 	if err := w.add(appliedKey, applied.encode()); err != nil {
 		return nil, applied, err
 	}
+
 	return w.files, applied, w.finish()
 }
 
@@ -65,6 +68,7 @@ func (t *tableWriter) add(key, value []byte) error {
 		t.files = append(t.files, path)
 		t.w, t.size = sstable.NewWriter(objstorageprovider.NewFileWritable(f), t.opts), 0
 	}
+
 	if err := t.w.Set(key, value); err != nil {
 		return err
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/stack"
 )
 
-// state is one generation of the data: one directory, one Pebble instance. Restore puts a new one in its
-// place. Readers of the old state hold references to it, and its directory is removed with the last
-// reference.
+// state is one generation of the data: one directory, one Pebble instance. Restore puts a new
+// one in its place. Readers of the old state hold references to it, and its directory is
+// removed with the last reference.
 type state struct {
 	dir     string
 	pdb     pebbleReader
@@ -24,8 +24,8 @@ type state struct {
 	inPebble atomic.Int64  // running calls that may be blocked in a write stall
 }
 
-// openState opens dir. If create is set, an absent or empty directory becomes an empty state. Otherwise it
-// is damaged: a complete state has lost its files.
+// openState opens dir. If create is set, an absent or empty directory becomes an empty state.
+// Otherwise it is damaged: a complete state has lost its files.
 func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	s := &state{dir: dir, failure: f, idle: make(chan struct{})}
@@ -71,13 +71,14 @@ func (s *state) unref() {
 	}
 }
 
-// guard runs a Pebble write on its own goroutine, so that the caller gets an answer even if Pebble waits
-// for a flush that cannot succeed any more. After a failure, it is unknown whether the write took effect in
-// memory. The disk holds a prefix that may or may not include it.
+// guard runs a Pebble write on its own goroutine, so that the caller gets an answer even if
+// Pebble waits for a flush that cannot succeed any more. After a failure, it is unknown whether
+// the write took effect in memory. The disk holds a prefix that may or may not include it.
 func (s *state) guard(write func() error) error {
 	if err := s.failure.Err(); err != nil {
 		return err
 	}
+
 	done := make(chan error, 1)
 	s.inPebble.Add(1)
 	go func() {
@@ -86,6 +87,7 @@ func (s *state) guard(write func() error) error {
 		s.inPebble.Add(-1)
 		done <- err
 	}()
+
 	select {
 	case err := <-done:
 		if ferr := s.failure.Err(); ferr != nil {
@@ -102,8 +104,8 @@ func (s *state) apply(b pebbleBatch) error {
 	return s.guard(func() error { return asDB(s.pdb).Apply(asBatch(b), pebble.NoSync) })
 }
 
-// flush makes everything committed so far durable. Concurrent commits only wait while Pebble switches to a
-// new memtable.
+// flush makes everything committed so far durable. Concurrent commits only wait while Pebble
+// switches to a new memtable.
 func (s *state) flush() error {
 	var flushed <-chan struct{}
 	err := s.guard(func() (err error) {
@@ -113,6 +115,7 @@ func (s *state) flush() error {
 	if err != nil {
 		return err
 	}
+
 	select {
 	case <-flushed:
 		return s.failure.Err() // Pebble does not learn of a failed last sync, see failStopDir
@@ -121,8 +124,9 @@ func (s *state) flush() error {
 	}
 }
 
-// close closes the Pebble instance; all references must have been released. A failed instance in which a
-// writer is stuck cannot be closed. It is abandoned, which is harmless, because its failStopFS blocks all writes.
+// close closes the Pebble instance; all references must have been released. A failed instance
+// in which a writer is stuck cannot be closed. It is abandoned, which is harmless, because its
+// failStopFS blocks all writes.
 func (s *state) close() error {
 	if s.failure.Err() != nil && s.inPebble.Load() > 0 {
 		return nil

@@ -16,6 +16,7 @@ func (db *DB) Stats() (Stats, error) {
 		return Stats{}, err
 	}
 	defer s.unref()
+
 	m := asDB(s.pdb).Metrics()
 	return Stats{
 		DiskBytes:         m.DiskSpaceUsage(),

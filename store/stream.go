@@ -15,9 +15,10 @@ import (
 //	block*   u32 payload bytes (> 0), u32 rows (> 0), payload, u64 xxh of all of these
 //	trailer  u32 zero, u32 zero, u64 rows, SHA-256 of everything before it
 //
-// A payload is a sequence of rows: uvarint key length, key (with its table byte), uvarint value length,
-// value. Keys ascend through the whole stream. A block ends with the row that makes it reach blockTarget.
-// The format does not depend on Pebble. Readers read exactly to the end of the trailer.
+// A payload is a sequence of rows: uvarint key length, key (with its table byte), uvarint value
+// length, value. Keys ascend through the whole stream. A block ends with the row that makes it
+// reach blockTarget. The format does not depend on Pebble. Readers read exactly to the end of
+// the trailer.
 const (
 	streamMagic   = "kgsstate"
 	streamVersion = 1
@@ -53,6 +54,7 @@ func decodeHeader(b []byte) (Applied, error) {
 	if v := binary.BigEndian.Uint32(b[8:]); v != streamVersion {
 		return Applied{}, fmt.Errorf("%w: stream version %d, this is %d", ErrVersion, v, streamVersion)
 	}
+
 	return Applied{
 		Index: binary.BigEndian.Uint64(b[16:]),
 		Term:  binary.BigEndian.Uint64(b[24:]),
@@ -69,7 +71,8 @@ func checksumOK(b []byte) bool {
 	return binary.BigEndian.Uint64(b[len(body):]) == xxhash.Sum64(body)
 }
 
-// readFull fills b. An early end of the stream is an ErrStream; any other error is that of the reader.
+// readFull fills b. An early end of the stream is an ErrStream; any other error is that of the
+// reader.
 func readFull(r io.Reader, b []byte, what string) error {
 	_, err := io.ReadFull(r, b)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
@@ -81,8 +84,8 @@ func readFull(r io.Reader, b []byte, what string) error {
 	return nil
 }
 
-// ReadStreamHeader reads and checks the header of a stream, and nothing after it. Errors: ErrStream,
-// ErrVersion, or those of the reader.
+// ReadStreamHeader reads and checks the header of a stream, and nothing after it. Errors:
+// ErrStream, ErrVersion, or those of the reader.
 func ReadStreamHeader(r io.Reader) (Applied, error) {
 	b := make([]byte, headerSize)
 	if err := readFull(r, b, "header"); err != nil {

@@ -10,8 +10,8 @@ import (
 	"slices"
 )
 
-// VerifyStream reads a stream to its end and makes all checks of a Restore without a DB. Errors: ErrStream,
-// ErrVersion, or those of the reader.
+// VerifyStream reads a stream to its end and makes all checks of a Restore without a DB.
+// Errors: ErrStream, ErrVersion, or those of the reader.
 func VerifyStream(r io.Reader) (a Applied, rows uint64, err error) {
 	sr, err := NewStreamReader(r)
 	if err != nil {
@@ -23,9 +23,9 @@ func VerifyStream(r io.Reader) (a Applied, rows uint64, err error) {
 	return sr.applied, sr.total, nil
 }
 
-// StreamReader returns the rows of a stream and checks it on the way. A returned row is in order and has a
-// valid block checksum. The row count and the hash of the whole stream are only checked when Next returns
-// io.EOF.
+// StreamReader returns the rows of a stream and checks it on the way. A returned row is in
+// order and has a valid block checksum. The row count and the hash of the whole stream are only
+// checked when Next returns io.EOF.
 type StreamReader struct {
 	r       io.Reader
 	h       hash.Hash
@@ -52,8 +52,8 @@ func NewStreamReader(r io.Reader) (*StreamReader, error) {
 // Applied returns the log position of the state in the stream.
 func (s *StreamReader) Applied() Applied { return s.applied }
 
-// Next returns the next row; key and value are valid until the next call. It reads exactly to the end of
-// the stream, then returns io.EOF. Errors: ErrStream, or those of the reader.
+// Next returns the next row; key and value are valid until the next call. It reads exactly to
+// the end of the stream, then returns io.EOF. Errors: ErrStream, or those of the reader.
 func (s *StreamReader) Next() (t Table, key, value []byte, err error) {
 	key, value, err = s.next()
 	if err != nil {
@@ -69,11 +69,13 @@ func (s *StreamReader) next() (key, value []byte, err error) {
 			return nil, nil, err
 		}
 	}
+
 	key, rest, ok1 := cutBytes(s.payload)
 	value, rest, ok2 := cutBytes(rest)
 	if !ok1 || !ok2 || len(key) == 0 || !Table(key[0]).isKnown() || bytes.Compare(key, s.last) <= 0 {
 		return nil, nil, fmt.Errorf("%w: bad row after row %d", ErrStream, s.total)
 	}
+
 	s.payload = rest
 	s.last = append(s.last[:0], key...)
 	s.total++
@@ -83,7 +85,8 @@ func (s *StreamReader) next() (key, value []byte, err error) {
 	return key, value, nil
 }
 
-// each calls fn with every row, with the table byte in the key. The slices are only valid inside fn.
+// each calls fn with every row, with the table byte in the key. The slices are only valid
+// inside fn.
 func (s *StreamReader) each(fn func(key, value []byte) error) error {
 	for {
 		key, value, err := s.next()
@@ -105,6 +108,7 @@ func (s *StreamReader) nextBlock() error {
 	if err := readFull(s.r, head[:], "block header"); err != nil {
 		return err
 	}
+
 	size, rows := binary.BigEndian.Uint32(head[:]), binary.BigEndian.Uint32(head[4:])
 	if size == 0 && rows == 0 {
 		if err := s.trailer(); err != nil {
@@ -112,9 +116,11 @@ func (s *StreamReader) nextBlock() error {
 		}
 		return io.EOF
 	}
+
 	if size == 0 || rows == 0 || size > blockMax {
 		return fmt.Errorf("%w: block of %d bytes, %d rows", ErrStream, size, rows)
 	}
+
 	payload, err := s.readPayload(head[:], int(size))
 	s.payload, s.left = payload, rows
 	return err
@@ -148,6 +154,7 @@ func (s *StreamReader) trailer() error {
 	if err := readFull(s.r, t[:8], "trailer"); err != nil {
 		return err
 	}
+
 	want := s.h.Sum(nil)
 	if err := readFull(s.r, t[8:], "trailer"); err != nil {
 		return err
@@ -158,5 +165,6 @@ func (s *StreamReader) trailer() error {
 	if !bytes.Equal(want, t[8:]) {
 		return fmt.Errorf("%w: SHA-256 differs", ErrStream)
 	}
+
 	return nil
 }

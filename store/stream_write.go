@@ -9,7 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// StreamSize returns the exact number of bytes that WriteTo will write. It makes one pass over the keys.
+// StreamSize returns the exact number of bytes that WriteTo will write. It makes one pass over
+// the keys.
 func (v *View) StreamSize() (int64, error) {
 	size, payload := int64(headerSize+trailerSize), 0
 	err := v.rows(everyRow, func(key []byte, value pebble.LazyValue) error {
@@ -26,11 +27,13 @@ func (v *View) StreamSize() (int64, error) {
 	if payload > 0 {
 		size += int64(blockHeadSize + payload + checksumSize)
 	}
+
 	return size, nil
 }
 
-// WriteTo writes the snapshot stream (see stream.go) in blocks of about 64 KiB and returns the number of
-// bytes written. If w fails, the part written so far is not a valid stream, and readers reject it.
+// WriteTo writes the snapshot stream (see stream.go) in blocks of about 64 KiB and returns the
+// number of bytes written. If w fails, the part written so far is not a valid stream, and
+// readers reject it.
 func (v *View) WriteTo(w io.Writer) (int64, error) {
 	return v.writeRanges(w, everyRow)
 }

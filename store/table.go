@@ -2,8 +2,8 @@ package store
 
 import "fmt"
 
-// Table identifies a table. It is the first byte of each row's key, on disk and in every stream, so never
-// reuse or renumber one.
+// Table identifies a table. It is the first byte of each row's key, on disk and in every
+// stream, so never reuse or renumber one.
 type Table byte
 
 const (
@@ -81,7 +81,8 @@ func (t Table) String() string {
 	return fmt.Sprintf("table(%d)", byte(t))
 }
 
-// isKnown reports whether t is a table that callers may use; the internal table belongs to the store.
+// isKnown reports whether t is a table that callers may use; the internal table belongs to the
+// store.
 func (t Table) isKnown() bool { return t > internal && t <= lastTable }
 
 // rowKey appends the on-disk key of a row to dst.
@@ -89,8 +90,8 @@ func rowKey(dst []byte, t Table, key []byte) []byte {
 	return append(append(dst, byte(t)), key...)
 }
 
-// after returns the smallest key greater than every key with the given prefix. It always exists, because
-// row keys start with a table byte, which is never 0xff.
+// after returns the smallest key greater than every key with the given prefix. It always
+// exists, because row keys start with a table byte, which is never 0xff.
 func after(prefix []byte) []byte {
 	end := append([]byte(nil), prefix...)
 	for i := len(end) - 1; i >= 0; i-- {

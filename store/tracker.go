@@ -60,8 +60,9 @@ func (b *Batch) addChanges(to Changes) error {
 	return errors.Join(to.add(b.added), to.add(b.pb))
 }
 
-// Tracker records which rows of some tables the commits change. A DB has at most one: a new Tracker, like a
-// new state, makes the previous one lose track. One goroutine at a time may use it.
+// Tracker records which rows of some tables the commits change. A DB has at most one: a new
+// Tracker, like a new state, makes the previous one lose track. One goroutine at a time may use
+// it.
 type Tracker struct {
 	db      *DB
 	s       *state
@@ -97,8 +98,8 @@ func (t *Tracker) Next() (*View, Changes, error) {
 	return view, changes, nil
 }
 
-// UpTo returns the rows that have changed between the last View and what the open batch reads. Afterwards the
-// Tracker can only be closed.
+// UpTo returns the rows that have changed between the last View and what the open batch reads.
+// Afterwards the Tracker can only be closed.
 func (t *Tracker) UpTo(b *Batch) (Changes, error) {
 	view, changes, err := t.Next()
 	if err != nil {
@@ -126,7 +127,8 @@ func (db *DB) commit(s *state, b pebbleBatch) error {
 	return s.apply(b)
 }
 
-// diskLock is a mutex whose holder may wait for the disk. A sync.Mutex would stop the virtual time of tests.
+// diskLock is a mutex whose holder may wait for the disk. A sync.Mutex would stop the virtual
+// time of tests.
 type diskLock chan struct{}
 
 func (l diskLock) lock()   { l <- struct{}{} }

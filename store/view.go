@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// View is a snapshot of the state, unaffected by later commits and restores. Taking one costs microseconds
-// and copies nothing. Several goroutines may use it at once. It must be closed: until then, it keeps
-// superseded rows on disk, and after a Restore the whole old state.
+// View is a snapshot of the state, unaffected by later commits and restores. Taking one costs
+// microseconds and copies nothing. Several goroutines may use it at once. It must be closed:
+// until then, it keeps superseded rows on disk, and after a Restore the whole old state.
 type View struct {
 	s       *state
 	applied Applied
@@ -79,7 +79,8 @@ func (v *View) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) e
 	})
 }
 
-// Floor returns copies of the row with the greatest key <= key among the keys with the given prefix.
+// Floor returns copies of the row with the greatest key <= key among the keys with the given
+// prefix.
 func (v *View) Floor(t Table, prefix, key []byte) (k, value []byte, ok bool, err error) {
 	err = v.read(func(snap pebbleReader) (err error) {
 		k, value, ok, err = floorRow(snap, t, prefix, key)
@@ -105,8 +106,8 @@ func floorRow(from pebbleReader, t Table, prefix, key []byte) (k, value []byte, 
 // everyRow is the range of all rows of all tables, without the applied row.
 var everyRow = pebble.IterOptions{LowerBound: []byte{byte(internal) + 1}}
 
-// rows calls fn with every row of a range in order, with the table byte in the key. The value is only
-// loaded if fn asks for it. rows returns an error of fn unchanged.
+// rows calls fn with every row of a range in order, with the table byte in the key. The value
+// is only loaded if fn asks for it. rows returns an error of fn unchanged.
 func (v *View) rows(r pebble.IterOptions, fn func(key []byte, value pebble.LazyValue) error) error {
 	return v.read(func(snap pebbleReader) error {
 		it, err := newIterator(snap, &r)
@@ -135,8 +136,9 @@ func (v *View) loadedRows(r pebble.IterOptions, fn func(key, value []byte) error
 	})
 }
 
-// Digest returns a SHA-256 over all rows of all tables: two states have the same digest if and only if they
-// have the same rows. It leaves out the applied row; compare Applied for the log position.
+// Digest returns a SHA-256 over all rows of all tables: two states have the same digest if and
+// only if they have the same rows. It leaves out the applied row; compare Applied for the log
+// position.
 func (v *View) Digest() (sum [32]byte, err error) {
 	h := sha256.New()
 	var row []byte

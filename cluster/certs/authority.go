@@ -57,6 +57,7 @@ func OpenAuthority(dir string) (a *Authority, made bool, err error) {
 	case err != nil:
 		return nil, false, fmt.Errorf("the CA in %s: %w; put %s and its %s there, or name another directory for a new CA", dir, err, CAFile, caKeyFile)
 	}
+
 	signer, ok := pair.PrivateKey.(crypto.Signer)
 	if !ok || !pair.Leaf.IsCA {
 		return nil, false, fmt.Errorf("%s is no CA: put the CA's there, or name another directory for a new CA", certPath)
@@ -73,10 +74,12 @@ func newAuthority(dir string) (*Authority, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
 	}
+
 	now := time.Now()
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: "kgs CA of " + now.UTC().Format("2006-01-02 15:04:05")},
@@ -87,10 +90,12 @@ func newAuthority(dir string) (*Authority, error) {
 		MaxPathLenZero:        true,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
+
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
 	}
+
 	cert, err := x509.ParseCertificate(der)
 	if err != nil {
 		return nil, err
@@ -115,6 +120,7 @@ func (a *Authority) Issue(node string, hosts []string, life time.Duration) (expi
 	if err != nil {
 		return time.Time{}, err
 	}
+
 	now := time.Now()
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: node},
@@ -127,6 +133,7 @@ func (a *Authority) Issue(node string, hosts []string, life time.Duration) (expi
 	if template.NotAfter.After(a.cert.NotAfter) {
 		template.NotAfter = a.cert.NotAfter
 	}
+
 	for _, host := range append([]string{"localhost", "127.0.0.1", "::1"}, hosts...) {
 		if ip := net.ParseIP(host); ip == nil && !slices.Contains(template.DNSNames, host) {
 			template.DNSNames = append(template.DNSNames, host)
@@ -134,6 +141,7 @@ func (a *Authority) Issue(node string, hosts []string, life time.Duration) (expi
 			template.IPAddresses = append(template.IPAddresses, ip)
 		}
 	}
+
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
 	if err != nil {
 		return time.Time{}, err

@@ -38,10 +38,12 @@ func Verify(chain []*x509.Certificate, roots *x509.CertPool, use x509.ExtKeyUsag
 	for _, c := range chain[1:] {
 		options.Intermediates.AddCert(c)
 	}
+
 	verified, err := chain[0].Verify(options)
 	if err != nil {
 		return time.Time{}, err
 	}
+
 	for _, way := range verified { // the chain that lasts longest counts
 		if end := firstEnd(way); end.After(expires) {
 			expires = end

@@ -46,9 +46,9 @@ func Open(files Files, node string) (*Source, error) {
 	return s, err
 }
 
-// OpenSpare is Open without a CA, for a certificate that the caller can do without: it may have expired.
-// Reload still refuses to replace it by an expired one. The Source is usable even after an error: until a Reload
-// succeeds, Current returns nil and Expires the Unix epoch.
+// OpenSpare is Open without a CA, for a certificate that the caller can do without: it may have
+// expired. Reload still refuses to replace it by an expired one. The Source is usable even
+// after an error: until a Reload succeeds, Current returns nil and Expires the Unix epoch.
 func OpenSpare(cert, key string) (*Source, error) {
 	s := &Source{files: Files{Cert: cert, Key: key}, spare: true}
 	s.current.Store(&content{expires: time.Unix(0, 0)})
@@ -79,10 +79,12 @@ func (s *Source) CertFile() string { return s.files.Cert }
 func (s *Source) Reload() (changed bool, err error) {
 	s.reading.Lock()
 	defer s.reading.Unlock()
+
 	c, err := s.read()
 	if err != nil {
 		return false, err
 	}
+
 	if old := s.current.Load(); old != nil &&
 		old.pair != nil &&
 		bytes.Equal(old.cert, c.cert) &&
@@ -90,9 +92,11 @@ func (s *Source) Reload() (changed bool, err error) {
 		bytes.Equal(old.ca, c.ca) {
 		return false, nil
 	}
+
 	if err := s.parse(c); err != nil {
 		return false, err
 	}
+
 	s.current.Store(c)
 	return true, nil
 }
@@ -112,6 +116,7 @@ func (s *Source) read() (*content, error) {
 		}
 		*f.data = data
 	}
+
 	return c, nil
 }
 
@@ -121,6 +126,7 @@ func (s *Source) parse(c *content) error {
 	if err != nil {
 		return fmt.Errorf("TLS certificate %s with key %s: %w; name a certificate in PEM and the key made with it", s.files.Cert, s.files.Key, err)
 	}
+
 	c.pair = &pair
 	if s.files.CA == "" {
 		if c.expires = pair.Leaf.NotAfter; time.Now().After(c.expires) && (!s.spare || s.current.Load().pair != nil) {
@@ -128,18 +134,22 @@ func (s *Source) parse(c *content) error {
 		}
 		return nil
 	}
+
 	if c.roots, err = Roots(c.ca); err != nil {
 		return fmt.Errorf("TLS CA %s: %w", s.files.CA, err)
 	}
+
 	chain, err := chainOf(&pair)
 	if err != nil {
 		return fmt.Errorf("TLS certificate %s: %w", s.files.Cert, err)
 	}
+
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if c.expires, err = Verify(chain, c.roots, use); err != nil {
 			return fmt.Errorf("TLS certificate %s: %w; want one of the CA in %s, for clients and servers, as kgs tls init makes them", s.files.Cert, err, s.files.CA)
 		}
 	}
+
 	if id := NodeID(chain[0]); id != s.node {
 		return fmt.Errorf("TLS certificate %s is not that of node %q: it must have the one URI %s as a subject alternative name and has %v; make one with kgs tls init --nodes %s",
 			s.files.Cert, s.node, NodeURI(s.node), chain[0].URIs, s.node)

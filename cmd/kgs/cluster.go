@@ -43,6 +43,7 @@ node's --cluster-advertise. The node becomes a voter once it has caught up.`,
 			return s.Confirm(err, "%s is a member; 'kgs cluster status' shows when it has caught up", node.ID)
 		}),
 	}
+
 	cmd.Flags().StringVar(&node.HTTP, "http", "", "`URL` of the node's HTTP API")
 	cmd.Flags().BoolVar(&node.NonVoter, "non-voter", false, "keep the node as a read replica without a vote")
 	return cmd
@@ -68,6 +69,7 @@ If the cluster requires tokens, its id stays locked out. For a node that is to r
 				"To bring it back, run 'kgs cluster replace %[1]s'. Do not just start it empty: --initial-cluster could form a second cluster.", args[0])
 		}),
 	}
+
 	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if no healthy majority remains")
 	return cmd
 }
@@ -93,6 +95,7 @@ that. A node that still has its data directory needs only 'kgs cluster rejoin'.`
 				"If it still has its old data directory, run 'kgs cluster rejoin --data-dir DIR' there first.", args[0])
 		}),
 	}
+
 	cmd.Flags().BoolVar(&r.force, "force", false, "remove the old member even if no healthy majority remains")
 	return cmd
 }

@@ -74,6 +74,7 @@ says so, and burns keys as above. A damaged survivor is repaired too.`,
 			return cli.Local(inDataDir(s, r.dataDir, func(cfg cluster.Config) error { return r.run(ctx, s, cfg) }))
 		}),
 	}
+
 	cmd.Flags().StringVar(&r.dataDir, "data-dir", "", "data `DIR` of the survivor")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "recover; without it, nothing is changed")
 	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers")
@@ -129,6 +130,7 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 		return err
 	}
 	defer stopped.Close()
+
 	within := max(remote.ProbeTimeout, r.TimeoutOr(s.Cmd, remote.ProbeTimeout)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.HTTPClient(), stopped.Survivor(), within)
 	if r.knownHost != "" {
@@ -136,6 +138,7 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 			return err
 		}
 	}
+
 	isCopy := r.copy || stopped.IsCopy()
 	if ctx.Err() != nil { // the members were not really asked
 		return errors.New("interrupted; nothing was changed")
@@ -143,6 +146,7 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	if isCopy {
 		view.copy = stopped.DeclareCopy()
 	}
+
 	r.warn(s, view)
 	view.Costs = append([]backup.FloorCost{}, backup.FloorCosts(stopped.FloorCosts(r.floors.Floors))...)
 	if !r.yes {
@@ -154,17 +158,20 @@ func (r *recovery) run(ctx context.Context, s *remote.Session, cfg cluster.Confi
 	if err := stopped.Recover(r.floors.Floors); err != nil {
 		return err
 	}
+
 	view.Damage = (*damageView)(stopped.Survivor().Damage)
 	if err := stopped.Close(); err != nil {
 		return err
 	}
+
 	view.Recovered, view.Cluster = true, cmp.Or(view.copy, view.Cluster)
 	view.Steps = view.remainingSteps(stopped.Survivor())
 	return s.Out.Print(view, view.table)
 }
 
-// trustResolver counts the members whose names do not resolve as stopped. Kubernetes and Compose drop the name of a
-// stopped container, but a resolver that is down or in another network would know no member either. So it must know a host.
+// trustResolver counts the members whose names do not resolve as stopped. Kubernetes and
+// Compose drop the name of a stopped container, but a resolver that is down or in another
+// network would know no member either. So it must know a host.
 func (v survivorView) trustResolver(ctx context.Context, web *http.Client, knownHost string, within time.Duration) error {
 	lookup, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
@@ -172,7 +179,8 @@ func (v survivorView) trustResolver(ctx context.Context, web *http.Client, known
 		return fmt.Errorf("--known-host: %w; so the members cannot be asked from here", err)
 	}
 
-	// The resolver may be slow, or have only just come back. So the members get another lookup, with as much time.
+	// The resolver may be slow, or have only just come back. So the members get another lookup,
+	// with as much time.
 	var asked sync.WaitGroup
 	for i := range v.Members {
 		m := &v.Members[i]
@@ -206,6 +214,7 @@ func (v survivorView) checkMajorityLost() (err error) {
 		instead = "run 'kgs cluster rejoin' on this directory"
 		ifMajority = " If there is one, " + instead + "."
 	}
+
 	for _, m := range v.Members {
 		if m.ready {
 			return fmt.Errorf("%s at %s is ready, so the cluster has a majority without this node: %s, or add --force if that is another cluster, or --copy for a drill", m.ID, m.HTTP, instead)
@@ -220,6 +229,7 @@ func (v survivorView) checkMajorityLost() (err error) {
 		}
 		err = fmt.Errorf("%s %s; there may be a majority without this node.%s If there is none, add %s", m.ID, m.State, ifMajority, flag)
 	}
+
 	return err
 }
 
@@ -237,14 +247,15 @@ func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Surviv
 		}
 		asked.Go(func() { member.probe(ctx, web, within) })
 	}
+
 	asked.Wait()
 	slices.SortFunc(view.Members, func(a, b memberView) int { return strings.Compare(a.ID, b.ID) })
 	return view
 }
 
-// probe determines the state of a member. A member is only ready if it has a majority. Anything else that
-// accepts connections at its addresses may be the running member: its certificate may be unverifiable, it may
-// be suspended, or its HTTP port may be closed to this machine.
+// probe determines the state of a member. A member is only ready if it has a majority. Anything
+// else that accepts connections at its addresses may be the running member: its certificate may
+// be unverifiable, it may be suspended, or its HTTP port may be closed to this machine.
 func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Duration) {
 	var notReady, unresolved error
 	if m.HTTP != "" {
@@ -265,6 +276,7 @@ func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Du
 			m.State = "no answer: " + display.OneLine(err)
 		}
 	}
+
 	switch err := connect(ctx, m.Cluster, within); {
 	case err == nil:
 		m.State = "answers at its cluster address " + m.Cluster + ": stop it, and compare its last entry"
@@ -312,8 +324,9 @@ func hostOf(addr string) string {
 	return u.Host
 }
 
-// isAbsent reports whether an error of connect means that no host or process is there. Other errors mean
-// that connect could not find out, for example without a network or if the host name cannot be resolved.
+// isAbsent reports whether an error of connect means that no host or process is there. Other
+// errors mean that connect could not find out, for example without a network or if the host
+// name cannot be resolved.
 func isAbsent(err error) bool {
 	if isUnresolved(err) {
 		return false
@@ -336,6 +349,7 @@ func (v survivorView) table(t *display.Table) {
 	if v.Damage != nil {
 		t.Row("damage", v.Damage.Problem)
 	}
+
 	t.Line("")
 	t.Head("MEMBER", "VOTER", "HTTP", "CLUSTER", "STATE")
 	for _, m := range v.Members {
@@ -345,6 +359,7 @@ func (v survivorView) table(t *display.Table) {
 		}
 		t.Row(m.ID, voter, m.HTTP, m.Cluster, m.State)
 	}
+
 	t.Line("")
 	backup.RecoveryWarnings(t, v.Costs)
 	if v.Damage != nil {
@@ -357,11 +372,13 @@ func (v survivorView) table(t *display.Table) {
 	if len(v.Members) == 1 && v.Damage != nil {
 		return
 	}
+
 	t.Line("Nothing was changed. If a majority is permanently lost, run this on every survivor. Then")
 	t.Line("run it with --yes where the last entry is the newest (highest term, then highest index).")
 }
 
-// repairText says what the repair of a damaged directory costs, and for the only member what to do next.
+// repairText says what the repair of a damaged directory costs, and for the only member what to
+// do next.
 func (v survivorView) repairText(t *display.Table) {
 	alone, burns := len(v.Members) == 1, len(v.Costs) > 0
 	if v.Damage.Lossy {
@@ -370,9 +387,11 @@ func (v survivorView) repairText(t *display.Table) {
 	} else if !burns {
 		t.Line("No change is lost, and no key is burned.")
 	}
+
 	if v.Damage.Aside != "" {
 		t.Line("The damaged files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
 	}
+
 	switch {
 	case !alone && !v.Recovered:
 		t.Line("If the other members still have a majority, run 'kgs cluster rejoin' on this directory instead.")

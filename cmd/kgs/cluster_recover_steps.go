@@ -20,7 +20,8 @@ func (r *recovery) warn(s *remote.Session, v survivorView) {
 	}
 }
 
-// remainingSteps returns what an admin has to do after the recovery or the repair of this directory.
+// remainingSteps returns what an admin has to do after the recovery or the repair of this
+// directory.
 func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	steps := []string{fmt.Sprintf("Start %s as before.", v.Node)}
 	if len(v.Costs) == 0 { // only files were repaired
@@ -46,8 +47,8 @@ func (v survivorView) remainingSteps(found cluster.Survivor) []string {
 	return append(steps, "Take a backup: 'kgs snapshot save FILE'.")
 }
 
-// stepsForOthers returns how the other nodes come back. lost also has those of earlier recoveries, which may run as
-// another side, and need not know this node's address.
+// stepsForOthers returns how the other nodes come back. lost also has those of earlier
+// recoveries, which may run as another side, and need not know this node's address.
 func (v survivorView) stepsForOthers(lost []string) (steps []string) {
 	var others []string
 	address := ""

@@ -43,11 +43,13 @@ To keep a side that has stopped, and give up the other, see 'kgs help cluster re
 			}))
 		}),
 	}
+
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `DIR` of the stopped node")
 	return cmd
 }
 
-// inDataDir lets a command work on the directory of a stopped node, and leaves all files to the node's user.
+// inDataDir lets a command work on the directory of a stopped node, and leaves all files to the
+// node's user.
 func inDataDir(s *remote.Session, dataDir string, work func(cluster.Config) error) error {
 	if err := nodedir.CheckSystem(); err != nil {
 		return err

@@ -56,6 +56,7 @@ gets a valid code.`,
 		Example: `  kgs codes verify 7QK2M9XW4TBDH --keyspace gifts`,
 		Args:    cli.Args("CODE"),
 	}
+
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
 		code, err := s.Verify(ctx, keyspace, args[0])
 		if err != nil {
@@ -70,8 +71,10 @@ gets a valid code.`,
 		if code.State != client.StateValid {
 			return fmt.Errorf("the code is not valid: %s", code.State)
 		}
+
 		return nil
 	})
+
 	return cmd
 }
 
@@ -88,12 +91,14 @@ func printCode(s *remote.Session, code client.CodeState) error {
 	for _, r := range code.Redemptions {
 		shown.Redemptions = append(shown.Redemptions, use{r.Reference, r.Time})
 	}
+
 	return s.Out.Print(shown, func(t *display.Table) {
 		t.Row("code", code.Code)
 		t.Row("state", code.State)
 		if code.Take == "" {
 			return
 		}
+
 		t.Row("take", code.Take)
 		t.RowIf(code.Label != "", "label", code.Label)
 		t.RowIf(!code.ExpiresAt.IsZero(), "expires", display.Time(code.ExpiresAt))
@@ -101,6 +106,7 @@ func printCode(s *remote.Session, code client.CodeState) error {
 		for _, r := range code.Redemptions {
 			t.Row("redeemed", display.Time(r.Time)+"  "+r.Reference)
 		}
+
 		if more := int(code.Uses-code.UsesLeft) - len(code.Redemptions); more > 0 {
 			t.Row("redeemed", fmt.Sprintf("%d more; see 'kgs codes redemptions'", more))
 		}
@@ -211,6 +217,7 @@ Only its owner or an admin can revoke a batch.`,
   kgs codes revoke --take ID --keyspace gifts`,
 		Args: cli.Args("[CODE]"),
 	}
+
 	take := cmd.Flags().String("take", "", "`ID` of the batch, as 'kgs codes takes' shows it")
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) (err error) {
 		var r client.Revoked
@@ -234,6 +241,7 @@ Only its owner or an admin can revoke a batch.`,
 			shown.addRow(t, "it was revoked already")
 		})
 	})
+
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if (len(args) == 0) == (*take == "") {
 			return cli.UsageError(cmd, "want either a CODE or --take")

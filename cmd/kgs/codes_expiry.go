@@ -71,7 +71,8 @@ become valid again, unless they are redeemed or revoked.`,
 	return cmd
 }
 
-// noteExpiry says when the codes of a new batch expire, because a ttl of 6m is easily meant as six months.
+// noteExpiry says when the codes of a new batch expire, because a ttl of 6m is easily meant as
+// six months.
 func noteExpiry(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
 	// A cluster that is not fully upgraded does not report the time.
 	at := codes.ExpiresAt
@@ -87,7 +88,8 @@ func noteExpiry(s *remote.Session, codes client.Keys, terms client.CodeTerms) {
 	}
 }
 
-// describeExpiry returns a text such as "2027-01-31 12:06:00 CET, in 6 minutes", or "never" for the zero time.
+// describeExpiry returns a text such as "2027-01-31 12:06:00 CET, in 6 minutes", or "never" for
+// the zero time.
 func describeExpiry(at, now time.Time) string {
 	if at.IsZero() {
 		return "never"

@@ -28,6 +28,7 @@ func newCodesTakes(f *remote.Flags) *cobra.Command {
 		Example: `  kgs codes takes --keyspace gifts --label spring`,
 		Args:    cli.Args(),
 	}
+
 	label := cmd.Flags().String("label", "", "only batches with this `LABEL`")
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
 		head := []string{"ID", "LABEL", "[OWNER]", "[CREATED]", "EXPIRES", "USES", "ISSUED", "REDEEMED", "REDEMPTIONS", "REVOKED"}
@@ -46,6 +47,7 @@ func newCodesLabels(f *remote.Flags) *cobra.Command {
 		Example: `  kgs codes labels --keyspace gifts`,
 		Args:    cli.Args(),
 	}
+
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
 		head := []string{"LABEL", "ISSUED", "REDEEMED", "REDEMPTIONS", "REVOKED"}
 		return printList(s, "labels", s.Labels(ctx, keyspace), head, func(l client.Label) []any {
@@ -68,6 +70,7 @@ func printList[T any](s *remote.Session, name string, items iter.Seq2[T, error],
 		}
 		all = append(all, item)
 	}
+
 	return s.Out.Print(map[string]any{name: all}, func(t *display.Table) {
 		t.Head(head...)
 		for _, item := range all {
@@ -87,6 +90,7 @@ with a '.`,
   kgs codes redemptions --keyspace gifts --label spring --csv >spring.csv`,
 		Args: cli.Args(),
 	}
+
 	label := cmd.Flags().String("label", "", "only redemptions of codes with this `LABEL`")
 	to := cmd.Flags().String("to", "", "export in this `FORMAT`: csv or jsonl")
 	var asCSV bool
@@ -103,6 +107,7 @@ with a '.`,
 			return []any{r.Code, r.Reference, display.Time(r.Time), display.Time(r.UndoneAt), r.Take, display.Free(r.Label)}
 		})
 	})
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		return chooseExport(cmd, to, asCSV, f.Format)
 	}
@@ -122,7 +127,8 @@ func printEach(s *remote.Session, all iter.Seq2[client.Redemption, error], write
 	return nil
 }
 
-// exportRedemptions writes the same CSV as the API. It reads pages, so it continues at another node if one fails.
+// exportRedemptions writes the same CSV as the API. It reads pages, so it continues at another
+// node if one fails.
 func exportRedemptions(s *remote.Session, all iter.Seq2[client.Redemption, error]) error {
 	stamp := func(t time.Time) string { return timetext.Format(t.UTC(), "2006-01-02T15:04:05.000Z") }
 	w := csv.NewWriter(s.Out.W)

@@ -33,12 +33,13 @@ var (
 	dirFlags  = []string{"data-dir", "dir", "backup-dir"}
 )
 
-// setCompletions sets the completion of all flags and arguments. Without it, the shell would complete all of them
-// with file names.
+// setCompletions sets the completion of all flags and arguments. Without it, the shell would
+// complete all of them with file names.
 func setCompletions(cmd *cobra.Command) {
 	if cmd.ValidArgs == nil && cmd.ValidArgsFunction == nil {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
+
 	each := func(flag *pflag.Flag) {
 		if _, known := cmd.GetFlagCompletionFunc(flag.Name); known || slices.Contains(fileFlags, flag.Name) {
 			return
@@ -49,6 +50,7 @@ func setCompletions(cmd *cobra.Command) {
 		}
 		cli.CompleteFlag(cmd, flag.Name, how)
 	}
+
 	cmd.PersistentFlags().VisitAll(each)
 	cmd.Flags().VisitAll(each)
 	for _, member := range cmd.Commands() {

@@ -88,7 +88,8 @@ func addSettingFlags(f *remote.Flags, targets *client.DomainTargets, cmd *cobra.
 	return cmd
 }
 
-// keyspaceValue is the value of a domain's --keyspace. Unlike that of a Func, it can be read, which cli.RefuseEmpty needs.
+// keyspaceValue is the value of a domain's --keyspace. Unlike that of a Func, it can be read,
+// which cli.RefuseEmpty needs.
 type keyspaceValue struct{ of *client.DomainTargets }
 
 func (keyspaceValue) Type() string { return "NAME" }
@@ -188,8 +189,9 @@ func registerInDomain(f *remote.Flags, group *cobra.Command) *cobra.Command {
 	return f.Register(group)
 }
 
-// spanDomains makes the session cover all domains unless --domain is given. It reports whether links can have
-// another domain than the default one. It asks first, because older nodes refuse the parameter.
+// spanDomains makes the session cover all domains unless --domain is given. It reports whether
+// links can have another domain than the default one. It asks first, because older nodes refuse
+// the parameter.
 func spanDomains(ctx context.Context, s *remote.Session) (others bool, err error) {
 	if s.Cmd.Flags().Changed("domain") {
 		return true, nil

@@ -28,7 +28,8 @@ Correct the cause first, because the CA limits failures. 'kgs domains list' show
 	}
 }
 
-// certificateHeadings returns the columns for the certificates of domains. A cluster without ACME has none.
+// certificateHeadings returns the columns for the certificates of domains. A cluster without
+// ACME has none.
 func certificateHeadings(domains []client.Domain) []string {
 	if slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Certificate != nil }) {
 		return []string{"CERTIFICATE", "[EXPIRES]"}
@@ -43,7 +44,8 @@ func certificateCells(c *client.Certificate) []any {
 	return []any{c.State, display.Time(c.ExpiresAt)}
 }
 
-// explainCertificates writes a line for each certificate that has failed or must wait, and for each former host.
+// explainCertificates writes a line for each certificate that has failed or must wait, and for
+// each former host.
 func explainCertificates(t *display.Table, domains []client.Domain) {
 	var lines []string
 	explain := func(c *client.Certificate, domain string) {
@@ -56,6 +58,7 @@ func explainCertificates(t *display.Table, domains []client.Domain) {
 		}
 		lines = append(lines, display.Printable(line))
 	}
+
 	for _, d := range domains {
 		explain(d.Certificate, d.Name)
 		if d.FormerHosts == nil {
@@ -66,6 +69,7 @@ func explainCertificates(t *display.Table, domains []client.Domain) {
 			explain(&c, c.Name)
 		}
 	}
+
 	if len(lines) > 0 {
 		t.Line("\n%s", strings.Join(lines, "\n"))
 	}

@@ -17,7 +17,8 @@ const (
 	shownDomains = 3
 )
 
-// omission is what a command leaves out because, without --domain, it covers only the default domain.
+// omission is what a command leaves out because, without --domain, it covers only the default
+// domain.
 type omission struct {
 	unit string // such as "link"
 	// count returns how many the command would cover in a domain, for which c is the client.
@@ -31,12 +32,15 @@ func (o omission) note(ctx context.Context, s *remote.Session) {
 	if s.Cmd.Flags().Changed("domain") {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
+
 	domains, _ := s.KnownDomains(ctx)
 	if !slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Name == client.DefaultDomain }) {
 		return // the token has only one domain
 	}
+
 	const advice = "add --domain '*' to include them"
 	total, names := 0, []string{}
 	for _, d := range domains {
@@ -52,6 +56,7 @@ func (o omission) note(ctx context.Context, s *remote.Session) {
 			names = append(names, d.Name)
 		}
 	}
+
 	if len(names) > shownDomains {
 		names = append(names[:shownDomains], "...")
 	}

@@ -30,6 +30,7 @@ restarts the node or takes it out of a load balancer.`,
 			if redirects {
 				page = "/readyz/redirects"
 			}
+
 			shown := make([]string, len(f.Addrs))
 			for i, addr := range f.Addrs {
 				shown[i] = settings.WithoutPassword(addr)
@@ -37,6 +38,7 @@ restarts the node or takes it out of a load balancer.`,
 					return fmt.Errorf("%s is not ready: %w", shown[i], remote.ExplainNotReady(err))
 				}
 			}
+
 			return s.Out.Print(map[string]any{"ready": shown}, func(t *display.Table) {
 				for _, addr := range shown {
 					t.Row(addr, "ready")
@@ -44,6 +46,7 @@ restarts the node or takes it out of a load balancer.`,
 			})
 		}),
 	})
+
 	cmd.Flags().BoolVar(&redirects, "redirects", false, "only check that the node can redirect, like GET /readyz/redirects: it fails while the node starts or stops")
 	f.SetDefaultTimeout(cmd, remote.ProbeTimeout, "for each node")
 	return cmd

@@ -46,6 +46,7 @@ they expire is printed to stderr, and 'kgs codes update' changes it.`,
   kgs keys take -n 500 --keyspace gifts --label spring --ttl 90d >spring.txt`,
 		Args: cli.Args(),
 	}
+
 	cmd.Flags().IntVarP(&count, "count", "n", 1, "number of keys")
 	addKeyspaceFlag(f, cmd, &keyspace)
 	cmd.Flags().StringVar(&terms.Label, "label", "", "`LABEL` under which the codes are counted")
@@ -65,6 +66,7 @@ they expire is printed to stderr, and 'kgs codes update' changes it.`,
 		}
 		return printKeys(ctx, s, keys)
 	})
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		switch given := cmd.Flags().Changed; {
 		case count < 1 || count > remote.MaxTake:
@@ -78,11 +80,12 @@ they expire is printed to stderr, and 'kgs codes update' changes it.`,
 		}
 		return nil
 	}
+
 	return cmd
 }
 
-// printKeys prints keys. It returns those that it could not print to the cluster, because no one has seen
-// them.
+// printKeys prints keys. It returns those that it could not print to the cluster, because no
+// one has seen them.
 func printKeys(ctx context.Context, s *remote.Session, keys client.Keys) error {
 	var text bytes.Buffer
 	if s.Out.JSON {
@@ -94,6 +97,7 @@ func printKeys(ctx context.Context, s *remote.Session, keys client.Keys) error {
 			text.WriteString(key + "\n")
 		}
 	}
+
 	n, err := s.Out.W.Write(text.Bytes())
 	if err == nil {
 		return nil
@@ -101,12 +105,14 @@ func printKeys(ctx context.Context, s *remote.Session, keys client.Keys) error {
 	if keys.Take != "" {
 		return cli.Local(fmt.Errorf("%w; the codes are valid: revoke them with 'kgs codes revoke --take %s --keyspace %s'", err, keys.Take, keys.Keyspace))
 	}
+
 	seen := 0
 	if n > 0 && s.Out.JSON {
 		seen = len(keys.Keys)
 	} else if n > 0 {
 		seen = 1 + bytes.Count(text.Bytes()[:n], []byte("\n"))
 	}
+
 	if left := keys.Keys[min(seen, len(keys.Keys)):]; len(left) > 0 {
 		if returned, failed := s.Return(ctx, keys.Receipt, left); failed != nil {
 			return cli.Local(fmt.Errorf("%w; of the keys that were not printed, %w", err, partialReturnError(returned, len(left), failed)))
@@ -140,6 +146,7 @@ redeemable key space.`,
 			return s.Inspect(ctx, keyspace, args[0])
 		})),
 	}
+
 	addKeyspaceFlag(f, cmd, &keyspace)
 	return cmd
 }
@@ -170,6 +177,7 @@ arguments, all of its keys are returned.`,
 		Example: `  kgs keys take -n 10 --format json >taken.json
   kgs keys return --from taken.json`,
 	}
+
 	cmd.Flags().StringVar(&receipt, "receipt", "", "the `RECEIPT` that came with the keys")
 	cmd.Flags().StringVar(&from, "from", "", "`FILE` with the receipt and the keys")
 	once.register(cmd)
@@ -187,6 +195,7 @@ arguments, all of its keys are returned.`,
 		}
 		return printErr
 	})
+
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
 		switch {
 		case (receipt == "") == (from == ""):
@@ -204,6 +213,7 @@ arguments, all of its keys are returned.`,
 		}
 		return give(cmd, keys)
 	}
+
 	return cmd
 }
 
@@ -217,6 +227,7 @@ func readTaken(cmd *cobra.Command, path string) (client.Keys, error) {
 	if err != nil {
 		return taken, err
 	}
+
 	err = json.Unmarshal([]byte(text), &taken)
 	if err == nil && (taken.Receipt == "" || len(taken.Keys) == 0) {
 		err = errors.New("it has no receipt or no keys")

@@ -232,7 +232,8 @@ func (r *excludeRun) readBatch() *excludeBatch {
 	return b
 }
 
-// send excludes keys, and retries until the timeout. The client alone would give up before a cluster has restarted.
+// send excludes keys, and retries until the timeout. The client alone would give up before a
+// cluster has restarted.
 func (r *excludeRun) send(ctx context.Context, keys []string) (client.Exclusion, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()

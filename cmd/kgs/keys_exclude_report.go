@@ -18,8 +18,8 @@ import (
 // maxInvalidLines limits the invalid lines that 'kgs keys exclude' shows.
 const maxInvalidLines = 10
 
-// excludeReport prints the result of 'kgs keys exclude'. There may be millions of keys that kgs may have issued, so it
-// prints them as they arrive, and the counts at the end.
+// excludeReport prints the result of 'kgs keys exclude'. There may be millions of keys that kgs
+// may have issued, so it prints them as they arrive, and the counts at the end.
 type excludeReport struct {
 	excludeCounts
 	maybeIssued int
@@ -82,7 +82,8 @@ func (r *excludeReport) add(b *excludeBatch) error {
 	return r.out.Flush()
 }
 
-// listKey adds a key to the list of those that kgs may have issued. Flush returns the errors of its writes.
+// listKey adds a key to the list of those that kgs may have issued. Flush returns the errors of
+// its writes.
 func (r *excludeReport) listKey(key string) {
 	if r.maybeIssued == 0 {
 		r.startList()

@@ -43,12 +43,14 @@ func definitionRows(t *display.Table, k client.Keyspace) {
 			t.Row("  length", fmt.Sprintf("%d: %d keys, %d used, %d unused", l.Length, l.Size, l.Used, l.Unused))
 		}
 	}
+
 	switch {
 	case k.Grows:
 		t.Row("grows", fmt.Sprintf("to length %d when all are used", k.Length+1))
 	case k.GrowthBlocked != "":
 		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
+
 	t.RowIf(k.Standalone, "standalone", "its keys get no links, and are unique only within it")
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
 	t.RowIf(k.Restricted, "restricted", "to admins, and tokens that are limited to it")
@@ -78,6 +80,7 @@ success it never saw. Afterwards redo those of your latest successful orders.`,
 		Args:              cli.Args("NAME"),
 		ValidArgsFunction: f.CompleteFirst(completeKeyspaces),
 	}
+
 	grow := cmd.Flags().Bool("grow", false, "whether keys get one character longer when all are used")
 	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
 	restricted := cmd.Flags().Bool("restricted", false, "whether only admins, and tokens that are limited to the key space, can use it")
@@ -91,6 +94,7 @@ success it never saw. Afterwards redo those of your latest successful orders.`,
 		}
 		return changed, err
 	}))
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		changes.Grow = ifGiven(cmd.Flags(), "grow", grow)
 		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
@@ -101,6 +105,7 @@ success it never saw. Afterwards redo those of your latest successful orders.`,
 		}
 		return nil
 	}
+
 	return cmd
 }
 
@@ -139,6 +144,7 @@ that look like a name or a range, write chars: before them.`,
   kgs keyspace create pins --alphabet digits --length 6 --standalone`,
 		Args: cli.Args("NAME"),
 	}
+
 	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters and ranges")
 	cmd.Flags().IntVar(&k.Length, "length", 0, "length of the keys without prefix and check character")
 	cmd.Flags().StringVar(&k.Prefix, "prefix", "", "prefix of all keys")
@@ -164,8 +170,10 @@ that look like a name or a range, write chars: before them.`,
 		if err == nil && k.Restricted {
 			warnIfNoTokens(ctx, s)
 		}
+
 		return made, err
 	}))
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if k.Alphabet == "" || k.Length == 0 {
 			return cli.UsageError(cmd, "set --alphabet and --length, for example --alphabet crockford32 --length 10")
@@ -173,6 +181,7 @@ that look like a name or a range, write chars: before them.`,
 		if err := cli.RefuseEmpty(cmd, "blocklist"); err != nil { // a key space cannot get one later
 			return err
 		}
+
 		if blocklist != "" {
 			if k.Blocklist, err = readWords(cmd, blocklist); err != nil {
 				return cli.Local(err)
@@ -183,27 +192,33 @@ that look like a name or a range, write chars: before them.`,
 		}
 		return nil
 	}
+
 	return cmd
 }
 
-// wordsComment matches a comment. A # within a word, as in sh#t, ends only that word, because a whole list may be one line.
+// wordsComment matches a comment. A # within a word, as in sh#t, ends only that word, because a
+// whole list may be one line.
 var wordsComment = regexp.MustCompile(`(^|\s)#.*`)
 
-// readWords reads a file with one word per line. Public lists also come as JSON arrays, or with commas between the words.
+// readWords reads a file with one word per line. Public lists also come as JSON arrays, or with
+// commas between the words.
 func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 	file, _, err := cli.Open(cmd, path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
+
 	text, err := linkfile.Decode(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+
 	data, err := io.ReadAll(text)
 	if err != nil {
 		return nil, err
 	}
+
 	for line := range strings.Lines(string(data)) {
 		line = wordsComment.ReplaceAllString(line, "")
 		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t\r", r) }) {
@@ -213,6 +228,7 @@ func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 			}
 		}
 	}
+
 	return words, nil
 }
 

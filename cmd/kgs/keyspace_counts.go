@@ -56,7 +56,8 @@ names each key space that has a quarter of its keys left, or less.
 	}
 }
 
-// keyspaceListRows keeps spaces out of all cells but the last, so that scripts can find a column by its heading.
+// keyspaceListRows keeps spaces out of all cells but the last, so that scripts can find a
+// column by its heading.
 func keyspaceListRows(t *display.Table, spaces []client.Keyspace) {
 	t.Head("NAME", "ISSUED", "LEFT", "LASTS", "[LENGTH]", "SIZE", "[UNUSED]", "[USED]", "[BUFFERED]", "[LOST]", "[KEYS/S]", "[EXHAUSTED]")
 	for _, k := range spaces {
@@ -275,6 +276,7 @@ func lastsBriefly(k client.Keyspace) string {
 	case k.Rate > 0:
 		return ">100y"
 	}
+
 	return "unknown"
 }
 

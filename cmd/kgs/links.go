@@ -56,6 +56,7 @@ the nodes has the link on disk.` + expiryHelp + rulesHelp,
 			return made, once.explain(err)
 		})),
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&link.Alias, "alias", "", "the key to use instead of a generated one")
 	flags.StringVar(&link.Key, "key", "", "a `KEY` that you took with 'kgs keys take'")
@@ -141,6 +142,7 @@ func linkStatsRows(t *display.Table, stats client.LinkStats) {
 	for _, day := range stats.Days[max(0, len(stats.Days)-shownDays):] {
 		t.Row(day.Date, day.Visits)
 	}
+
 	for _, list := range []struct {
 		title string
 		names []client.NamedVisits
@@ -172,6 +174,7 @@ removes a visit limit.` + expiryHelp + rulesHelp,
   kgs links update golang --title ""`,
 		Args: cli.Args("KEY"),
 	}
+
 	flags := cmd.Flags()
 	flags.StringVar(&url, "url", "", "new target URL")
 	flags.StringVar(&title, "title", "", "new title")
@@ -196,10 +199,12 @@ removes a visit limit.` + expiryHelp + rulesHelp,
 		}
 		return link, err
 	}))
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if len(tags) == 1 && tags[0] == "" {
 			tags = nil
 		}
+
 		change.URL = ifGiven(flags, "url", &url)
 		change.Title = ifGiven(flags, "title", &title)
 		change.Owner = ifGiven(flags, "owner", &owner)
@@ -218,9 +223,11 @@ removes a visit limit.` + expiryHelp + rulesHelp,
 		if change == (client.LinkChange{}) {
 			return cli.UsageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --owner, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
 		}
+
 		change.IfVersion = ifGiven(flags, "if-version", &version)
 		return nil
 	}
+
 	return cmd
 }
 

@@ -28,6 +28,7 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 		Example: `  kgs links bulk-update golang go-doc --add-tag featured
   kgs links bulk-update --tag spring-sale --add-tag archive --ttl 720h --yes`,
 	}
+
 	b := newBulkChange(func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.UpdateLinks(ctx, b, change)
 	})
@@ -51,6 +52,7 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 		}
 		return nil
 	}
+
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
 		if len(keys) > 0 {
 			b.Keys, b.yes = &keys, true
@@ -113,7 +115,8 @@ func (v *countedValue) Set(text string) error {
 	return v.Value.Set(text)
 }
 
-// check fills in the filter, and refuses a command line that could affect more than its author meant.
+// check fills in the filter, and refuses a command line that could affect more than its author
+// meant.
 func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
 	b.Expired = ifGiven(cmd.Flags(), "expired", &b.expired)
 	for _, name := range valueFilters {
@@ -124,6 +127,7 @@ func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
 			return cli.UsageError(cmd, "--%s is empty", name)
 		}
 	}
+
 	switch filtered := b.LinkFilter != (client.LinkFilter{All: b.All}); {
 	case len(keys) > 0 && (filtered || b.All || b.DryRun || b.Cursor != ""):
 		return cli.UsageError(cmd, "keys cannot be combined with filters, --all, --dry-run or --cursor")
@@ -137,22 +141,26 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	if !b.DryRun && !b.yes && !s.Interactive() {
 		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}
+
 	counted := b.DryRun || !b.yes
 	if counted {
 		found, err := b.send(ctx, s, true)
 		if err != nil {
 			return err
 		}
+
 		fmt.Fprintf(s.Stderr, "would %s %s\n", b.verb, bulkCounts(found))
 		full := b.printDetails(s, found)
 		b.noteOtherDomains(ctx, s)
 		if b.DryRun || found.Count == 0 {
 			return b.print(s, found, full)
 		}
+
 		fmt.Fprint(s.Stderr, b.question+" [y/N] ")
 		if b.yes = cli.ReadYes(ctx, s.Cmd.InOrStdin()); !b.yes {
 			return cli.Local(errors.New("nothing was " + b.done))
 		}
+
 		if b.hasFilters { // the answer does not cover links that were created after the count
 			b.All, b.CreatedBefore = false, found.Newest.Add(time.Millisecond)
 			again, err := b.send(ctx, s, true) // an import can give new links earlier dates
@@ -165,6 +173,7 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 			}
 		}
 	}
+
 	result, err := b.send(ctx, s, false)
 	switch {
 	case err == nil && !result.Undercounted:
@@ -175,9 +184,11 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	case result.Undercounted:
 		fmt.Fprintf(s.Stderr, "%s at least %s; the count lacks links whose answer was lost\n", b.done, bulkCounts(result))
 	}
+
 	if err != nil {
 		return err
 	}
+
 	full := b.printDetails(s, result)
 	if !counted && b.Keys == nil {
 		b.noteOtherDomains(ctx, s)
@@ -200,18 +211,21 @@ func (b *bulkCommand) noteOtherDomains(ctx context.Context, s *remote.Session) {
 	}}.note(ctx, s)
 }
 
-// print prints the full result for scripts that ask for JSON. It returns an error if some links failed.
+// print prints the full result for scripts that ask for JSON. It returns an error if some links
+// failed.
 func (b *bulkCommand) print(s *remote.Session, r client.BulkResult, full any) error {
 	if b.Keys != nil && !r.Undercounted {
 		if rest := len(*b.Keys) - r.Count - r.Skipped - r.Failed; rest > 0 {
 			fmt.Fprintf(s.Stderr, "%s had no link, or nothing to change\n", display.Plural(rest, "key"))
 		}
 	}
+
 	if s.Out.JSON {
 		if err := cli.WriteJSON(s.Out.W, full); err != nil {
 			return cli.Local(err)
 		}
 	}
+
 	if r.Failed > 0 {
 		return fmt.Errorf("%s cannot be %s; the first is %s", display.Plural(r.Failed, "link"), b.done, r.Failure)
 	}

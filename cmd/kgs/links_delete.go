@@ -28,12 +28,14 @@ interrupted, run it again.
   kgs links delete --tag spring-sale --dry-run
   kgs links delete --tag spring-sale --expired --yes`,
 	}
+
 	d := &bulkCommand{
 		call:     (*client.Client).DeleteLinks,
 		verb:     "delete",
 		done:     "deleted",
 		question: "Their keys and aliases can never be used again. Delete them?",
 	}
+
 	return d.withKeysOrFilters(cmd, f, func(ctx context.Context, s *remote.Session, key string) error {
 		return s.DeleteLink(ctx, key)
 	})
@@ -55,7 +57,8 @@ func (b *bulkCommand) withKeysOrFilters(cmd *cobra.Command, f *remote.Flags, one
 	return cmd
 }
 
-// eachKey goes on after a key that has no link, or whose link belongs to another owner. verb is a past participle.
+// eachKey goes on after a key that has no link, or whose link belongs to another owner. verb is
+// a past participle.
 func eachKey(one keyCall, verb string) remote.Action {
 	done, failed := 0, 0 // a retry continues where the last attempt stopped
 	return func(ctx context.Context, s *remote.Session, keys []string) error {
@@ -72,8 +75,10 @@ func eachKey(one keyCall, verb string) remote.Action {
 			default:
 				return fmt.Errorf("%s, after %s of %d: %w", key, display.Plural(done, "link"), len(keys), err)
 			}
+
 			done++
 		}
+
 		if failed > 0 {
 			return fmt.Errorf("%s of %d were not %s", display.Plural(failed, "link"), len(keys), verb)
 		}

@@ -38,6 +38,7 @@ starts with a ', which the import removes. Any --format but csv gives JSON lines
   kgs links export --csv > links.csv`,
 		Args: cli.Args(),
 	}
+
 	cmd.Flags().StringVar(&to, "to", "jsonl", "output format: jsonl or csv")
 	f.Format.RegisterCSV(cmd, &asCSV)
 	cmd.Flags().BoolVar(&textKeys, "text-keys", false, "with --csv: start each key with ', so that spreadsheets do not change keys such as 00123")
@@ -53,6 +54,7 @@ starts with a ', which the import removes. Any --format but csv gives JSON lines
 		}
 		return nil
 	}
+
 	return cmd
 }
 
@@ -74,11 +76,13 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	if err != nil {
 		return err
 	}
+
 	out := bufio.NewWriterSize(s.Out.W, 256<<10) // about a page
 	write, flush := func(link client.Link) error { return cli.WriteJSON(out, link) }, out.Flush
 	if to == "csv" {
 		write, flush = csvExport(out, textKeys, withDomains)
 	}
+
 	bar, began := display.NewProgress(s.Stderr, -1), time.Now()
 	count, withoutHash, withoutTotal := 0, 0, 0
 	for page, err := range exportPages(ctx, s) {
@@ -86,6 +90,7 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 		if err != nil {
 			return fmt.Errorf("after %d links: %w", count, err)
 		}
+
 		for _, link := range page.Links {
 			if lacksHash(link) {
 				withoutHash++
@@ -100,13 +105,16 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 				return cli.Local(err)
 			}
 		}
+
 		if err := flush(); err != nil {
 			return cli.Local(err)
 		}
+
 		count += len(page.Links)
 		s.Printed = true
 		bar.Set(int64(count), display.LinkRate(count, began))
 	}
+
 	bar.Clear()
 	fmt.Fprintf(s.Stderr, "exported %d links\n", count)
 	if withoutHash > 0 {
@@ -118,8 +126,8 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	return nil
 }
 
-// exportColumns are the first columns of an exported CSV file. domain, total_visits, the authors and paused follow, in the order
-// in which they were added. The import reads them too.
+// exportColumns are the first columns of an exported CSV file. domain, total_visits, the
+// authors and paused follow, in the order in which they were added. The import reads them too.
 var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags", "redirect",
 	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"}
 
@@ -132,6 +140,7 @@ func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client
 		}
 		return w.Write(append(append(cells, total), later...))
 	}
+
 	_ = row("domain", "total_visits", exportColumns, "created_by", "updated_by", "paused") // flush returns the error
 	write = func(l client.Link) error {
 		if textKeys {
@@ -145,6 +154,7 @@ func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), textfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
 			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash}, textfile.Inert(l.CreatedBy), textfile.Inert(l.UpdatedBy), cellFlag(l.Paused))
 	}
+
 	flush = func() error {
 		w.Flush()
 		return errors.Join(w.Error(), out.Flush())
@@ -168,8 +178,9 @@ func cellCount(n int) string {
 	return strconv.Itoa(n)
 }
 
-// exportPages returns all links with their total visits and the hashes of their passwords. Nodes of earlier versions
-// refuse to list either. So it asks for hashes only from the first page that needs them, and for visits until a node refuses.
+// exportPages returns all links with their total visits and the hashes of their passwords.
+// Nodes of earlier versions refuse to list either. So it asks for hashes only from the first
+// page that needs them, and for visits until a node refuses.
 func exportPages(ctx context.Context, s *remote.Session) iter.Seq2[client.LinkPage, error] {
 	return func(yield func(client.LinkPage, error) bool) {
 		q := client.LinkQuery{Limit: maxPage, WithVisits: true}

@@ -39,12 +39,14 @@ Only links in the state active redirect. The others are scheduled, paused, expir
   kgs links list --query go.dev --limit 1000 --format json`,
 		Args: cli.Args(),
 	}
+
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		if !s.Out.JSON { // scripts may take the key for the whole name of a link
 			if _, err := spanDomains(ctx, s); err != nil {
 				return err
 			}
 		}
+
 		page, err := collectForOutput(ctx, s, query)
 		if err != nil {
 			return err
@@ -54,6 +56,7 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 		}
 		return err
 	})
+
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if query.Limit < 1 {
 			return cli.UsageError(cmd, "--limit %d: want 1 or more", query.Limit)
@@ -61,6 +64,7 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 		if query.Order != "" && !slices.Contains(linkOrders, query.Order) {
 			return cli.UsageError(cmd, "--order %s: want newest, updated, visits, people or key", query.Order)
 		}
+
 		tags = slices.DeleteFunc(tags, func(tag string) bool { return tag == "" })
 		query.Tags = &tags
 		query.Text = filter.Text
@@ -73,6 +77,7 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 		query.WithVisits = query.WithVisits || query.WithPeople || query.Order == client.OrderVisits
 		return nil
 	}
+
 	flags := cmd.Flags()
 	flags.IntVar(&query.Limit, "limit", 100, "maximum number of links; 'kgs links export' prints all")
 	flags.StringVar(&query.Cursor, "cursor", "", "continue after the previous list, which printed this cursor")
@@ -117,8 +122,8 @@ func addFilterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter
 	cli.CompleteFlag(cmd, "tag", f.Complete(completeTags))
 }
 
-// noOrderCodes are the errors after which a list by key may still work. An older node refuses the order as
-// invalid, and every node refuses a cursor of a list by key.
+// noOrderCodes are the errors after which a list by key may still work. An older node refuses
+// the order as invalid, and every node refuses a cursor of a list by key.
 var noOrderCodes = []string{client.CodeUpgradePending, client.CodeIndexBuilding, client.CodeDiskFull, client.CodeWrongClock, client.CodeInvalidRequest}
 
 // collectForOutput is collectPages with the default order of the output format.
@@ -126,6 +131,7 @@ func collectForOutput(ctx context.Context, s *remote.Session, query client.LinkQ
 	if query.Order != "" || s.Out.JSON {
 		return collectPages(ctx, s, query)
 	}
+
 	newest := query
 	newest.Order = client.OrderNewest
 	page, err := collectPages(ctx, s, newest)
@@ -135,6 +141,7 @@ func collectForOutput(ctx context.Context, s *remote.Session, query client.LinkQ
 	if page, err = collectPages(ctx, s, query); err == nil && query.Cursor == "" {
 		fmt.Fprintln(s.Stderr, "ordered by key: the cluster cannot list the newest first yet; --order newest says why")
 	}
+
 	return page, err
 }
 
@@ -158,6 +165,7 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 	if err != nil || s.Out.JSON {
 		return err
 	}
+
 	switch {
 	case !withVisits || len(page.Links) == 0:
 	case page.Links[0].PeopleVisits != nil:
@@ -165,6 +173,7 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 	default:
 		fmt.Fprintln(s.Stderr, "visits of all time, with bots; --order people leaves them out")
 	}
+
 	if page.Total != nil {
 		about := "about "
 		if page.TotalExact {
@@ -172,13 +181,15 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 		}
 		fmt.Fprintf(s.Stderr, "%d of %s%s\n", len(page.Links), about, display.Plural(*page.Total, "link"))
 	}
+
 	if page.NextCursor != "" {
 		fmt.Fprintf(s.Stderr, "there may be more: --cursor %s\n", page.NextCursor)
 	}
 	return nil
 }
 
-// stateOf returns the value of --state that selects a link. If several apply, it chooses like the node.
+// stateOf returns the value of --state that selects a link. If several apply, it chooses like
+// the node.
 func stateOf(link client.Link, now time.Time) string {
 	switch {
 	case !link.ExpiresAt.IsZero() && !now.Before(link.ExpiresAt):
@@ -210,6 +221,7 @@ func collectPages(ctx context.Context, s *remote.Session, query client.LinkQuery
 	all := client.LinkPage{Links: []client.Link{}}
 	var bar display.Progress // only if one request is not enough
 	defer func() { bar.Clear() }()
+
 	for want, pages := query.Limit, int64(0); ; pages++ {
 		query.Limit = min(want-len(all.Links), maxPage)
 		if query.Limit < 1 {
@@ -218,6 +230,7 @@ func collectPages(ctx context.Context, s *remote.Session, query client.LinkQuery
 		if pages == 1 {
 			bar = display.NewProgress(s.Stderr, -1)
 		}
+
 		bar.Set(pages, fmt.Sprintf("searching: %s on %d pages", display.Plural(len(all.Links), "link"), pages))
 		page, err := s.ListLinks(ctx, query)
 		if err != nil {
@@ -226,6 +239,7 @@ func collectPages(ctx context.Context, s *remote.Session, query client.LinkQuery
 		if pages == 0 {
 			all.Total, all.TotalExact, query.WithTotal = page.Total, page.TotalExact, false
 		}
+
 		all.Links = append(all.Links, page.Links...)
 		all.NextCursor, query.Cursor = page.NextCursor, page.NextCursor
 		if page.NextCursor == "" {

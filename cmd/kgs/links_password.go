@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
 )
 
-// passwordFlags say where the password of a link comes from. No flag contains it, because other users can see
-// command lines, and shells save them.
+// passwordFlags say where the password of a link comes from. No flag contains it, because other
+// users can see command lines, and shells save them.
 type passwordFlags struct {
 	ask, remove bool
 	file        string
@@ -43,6 +43,7 @@ func (p *passwordFlags) read(cmd *cobra.Command) (*string, error) {
 	default:
 		return nil, nil
 	}
+
 	if err == nil && text == "" { // an unset variable in a script must not leave the link open
 		err = errors.New("the password is empty")
 	}
@@ -71,10 +72,12 @@ func askNewPassword(cmd *cobra.Command) (string, error) {
 	if !ok || !term.IsTerminal(int(in.Fd())) {
 		return "", errors.New("--ask-password needs a terminal; --password-file - reads stdin")
 	}
+
 	first, err := readHidden(cmd, int(in.Fd()), "Password: ")
 	if err != nil || first == "" {
 		return "", err
 	}
+
 	second, err := readHidden(cmd, int(in.Fd()), "Repeat it: ")
 	if err == nil && first != second {
 		err = errors.New("the passwords differ")
@@ -82,15 +85,17 @@ func askNewPassword(cmd *cobra.Command) (string, error) {
 	return first, err
 }
 
-// readHidden reads a line without showing it. Ctrl-C ends the context but not the read, so it restores the terminal
-// itself.
+// readHidden reads a line without showing it. Ctrl-C ends the context but not the read, so it
+// restores the terminal itself.
 func readHidden(cmd *cobra.Command, fd int, prompt string) (string, error) {
 	state, err := term.GetState(fd)
 	if err != nil {
 		return "", err
 	}
+
 	fmt.Fprint(cmd.ErrOrStderr(), prompt)
 	defer fmt.Fprintln(cmd.ErrOrStderr())
+
 	var line []byte
 	done := make(chan struct{})
 	go func() {

@@ -26,6 +26,7 @@ The command counts the links, shows examples and asks first; outside a terminal 
 		Example: `  kgs links retarget https://old.example https://new.example --dry-run
   kgs links retarget https://example.com/blog https://blog.example.com --tag blog --yes`,
 	}
+
 	var from, to string
 	var last client.RetargetResult
 	b := newBulkChange(func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
@@ -35,6 +36,7 @@ The command counts the links, shows examples and asks first; outside a terminal 
 		}
 		return result.BulkResult, err
 	})
+
 	b.details = func(w io.Writer) any {
 		describeRetarget(w, last)
 		return last
@@ -48,6 +50,7 @@ The command counts the links, shows examples and asks first; outside a terminal 
 		b.All = b.All || b.LinkFilter == client.LinkFilter{} && !cmd.Flags().Changed("expired")
 		return b.check(cmd, nil)
 	}
+
 	cmd.RunE = f.Run(b.run)
 	return cmd
 }

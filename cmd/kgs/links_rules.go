@@ -42,10 +42,12 @@ func (l *ruleList) Set(text string) error {
 	if len(words) == 0 {
 		return nil
 	}
+
 	rule := client.Rule{URL: words[len(words)-1]}
 	if len(words) < 2 || !strings.Contains(rule.URL, "://") {
 		return errors.New("want conditions and then a URL, such as 'device=ios https://example.com/app'")
 	}
+
 	seen := map[string]bool{}
 	for _, word := range words[:len(words)-1] {
 		name, value, _ := strings.Cut(word, "=")
@@ -57,6 +59,7 @@ func (l *ruleList) Set(text string) error {
 			return fmt.Errorf("%s: %w", word, err)
 		}
 	}
+
 	*l = append(*l, rule)
 	return nil
 }
@@ -65,6 +68,7 @@ func setCondition(rule *client.Rule, name, value string) (err error) {
 	if value == "" {
 		return errors.New("want a condition such as device=ios")
 	}
+
 	switch name {
 	case "device":
 		rule.Device = value
@@ -84,6 +88,7 @@ func setCondition(rule *client.Rule, name, value string) (err error) {
 	default:
 		return errors.New("want device, language, country, query, from or before")
 	}
+
 	return nil
 }
 
@@ -95,12 +100,14 @@ func formatRule(rule client.Rule) string {
 			text.WriteString(name + "=" + value + " ")
 		}
 	}
+
 	add("device", rule.Device)
 	add("language", strings.Join(rule.Languages, ","))
 	add("country", strings.Join(rule.Countries, ","))
 	for _, parameter := range rule.Query {
 		add("query", strings.ReplaceAll(url.QueryEscape(parameter), "%3D", "="))
 	}
+
 	add("from", cellTime(rule.From))
 	add("before", cellTime(rule.Before))
 	return text.String() + rule.URL

@@ -59,15 +59,17 @@ At the end, it prints the --after with which to continue.`,
 			if errors.Is(err, context.Canceled) { // by the user
 				return nil
 			}
+
 			return err
 		}),
 	}
+
 	cmd.Flags().StringVar(&after, "after", "", "`ID` of a change, or a log index: print the changes after it")
 	return cmd
 }
 
-// appendLine writes v as a line of JSON, completely or not at all. A partial line, such as a full disk
-// causes, would make the next line of the file unreadable.
+// appendLine writes v as a line of JSON, completely or not at all. A partial line, such as a
+// full disk causes, would make the next line of the file unreadable.
 func appendLine(w io.Writer, v any) error {
 	var line bytes.Buffer
 	if err := cli.WriteJSON(&line, v); err != nil {

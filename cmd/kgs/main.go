@@ -1,7 +1,8 @@
-// Command kgs runs a node, runs a cluster on one machine to try it, and is the client for a running cluster.
+// Command kgs runs a node, runs a cluster on one machine to try it, and is the client for a
+// running cluster.
 //
-// A command that only calls the API and prints the answer is in this package, in a file with its name. A command
-// with machinery of its own has a package in internal:
+// A command that only calls the API and prints the answer is in this package, in a file with
+// its name. A command with machinery of its own has a package in internal:
 //
 //	serve     a node: its settings, start, reload and stop
 //	dev       a cluster of child processes
@@ -18,9 +19,9 @@
 //	settings  values from flags, the environment and a file
 //	display   tables, progress bars, the terminal
 //
-// The others have one task each: bucket accesses S3, geoip finds countries, traces exports spans, memory divides a
-// node's memory, nodedir protects a data directory, shorturl reads pasted short URLs, and interrupt handles signals.
-// Tests run commands with clitest.
+// The others have one task each: bucket accesses S3, geoip finds countries, traces exports
+// spans, memory divides a node's memory, nodedir protects a data directory, shorturl reads
+// pasted short URLs, and interrupt handles signals. Tests run commands with clitest.
 package main
 
 import (
@@ -57,7 +58,8 @@ const (
 	partMore    = "more"
 )
 
-// guesses holds what users type for a command, because the web page, the manual or other programs use these words.
+// guesses holds what users type for a command, because the web page, the manual or other
+// programs use these words.
 var guesses = map[string][]string{
 	"links":            {"url", "urls", "alias", "aliases", "redirect", "redirects"},
 	"links create":     {"shorten", "links shorten"},
@@ -93,6 +95,7 @@ First steps:
   kgs cluster status --watch          see who leads; kill that node and watch the election`,
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true}, // replaced by newCompletion
 	}
+
 	root.SetVersionTemplate(versionText() + "\n")
 	node := serve.NewCommand(root.Version)
 	for _, part := range []struct {
@@ -110,9 +113,11 @@ First steps:
 			root.AddCommand(member)
 		}
 	}
+
 	for path, words := range guesses {
 		cli.Suggest(root, path, words...)
 	}
+
 	cli.Setup(root)
 	root.SetHelpCommandGroupID(partMore)
 	setCompletions(root)

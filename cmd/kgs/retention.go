@@ -45,6 +45,7 @@ have already expired. If a shorter one would delete some at once, it needs --for
 			return s.Retention(ctx)
 		})),
 	}
+
 	cmd.Flags().StringVar(&set.KeepExpired, "set", "", "keep expired links for `DAYS`, such as 365d, or forever; at least 30d")
 	cmd.Flags().BoolVar(&force, "force", false, "delete the links that expired longer ago")
 	return cmd
@@ -70,7 +71,8 @@ func noteDeletion(ctx context.Context, s *remote.Session, link client.Link) {
 	}
 }
 
-// noteMidnight prints the moment of an expiry that was given as a date, because people expect it to include that day.
+// noteMidnight prints the moment of an expiry that was given as a date, because people expect
+// it to include that day.
 func noteMidnight(s *remote.Session) {
 	text := s.Cmd.Flag("expires-at").Value.String()
 	if at, err := timetext.ParseTime(text); err == nil && at.Equal(at.Truncate(24*time.Hour)) && !s.Out.JSON {

@@ -32,6 +32,7 @@ func newTagsList(f *remote.Flags) *cobra.Command {
 				all.Tags = append(all.Tags, page.Tags...)
 			}
 			defer tagsElsewhere(query).note(ctx, s)
+
 			return s.Out.Print(all, func(t *display.Table) {
 				t.Head("TAG", "LINKS")
 				for _, tag := range all.Tags {
@@ -40,6 +41,7 @@ func newTagsList(f *remote.Flags) *cobra.Command {
 			})
 		}),
 	}
+
 	cmd.Flags().StringVar(&query.Text, "query", "", "only tags that contain this text")
 	return cmd
 }

@@ -59,6 +59,7 @@ Keep ca.key away from the nodes: anyone who has it can add nodes to the cluster.
 			return c.run(as.Output(cmd))
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&c.dir, "dir", "", "`DIR` for the files; created if missing")
@@ -76,16 +77,19 @@ func (c tlsInit) validate() error {
 	if len(c.nodes) == 0 {
 		return errors.New("name the nodes with --nodes n1,n2,n3")
 	}
+
 	for i, node := range c.nodes {
 		if !cluster.ValidNodeID(node) || node == "ca" || slices.Contains(c.nodes[:i], node) {
 			return fmt.Errorf("--nodes: %q is invalid or repeated: want letters, digits, dots, dashes or underscores", node)
 		}
 	}
+
 	for _, host := range c.hosts {
 		if net.ParseIP(host) == nil && !hostName.MatchString(host) {
 			return fmt.Errorf("--hosts: %q: want a host name or an address, without a port", host)
 		}
 	}
+
 	if c.days < 1 || c.days > maxCertDays {
 		return fmt.Errorf("--days %d: want 1 to %d", c.days, maxCertDays)
 	}
@@ -95,7 +99,8 @@ func (c tlsInit) validate() error {
 // hostName also allows wildcards such as *.example.org.
 var hostName = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$`)
 
-// run creates the files and describes their use. It creates nothing if any of the nodes already has files.
+// run creates the files and describes their use. It creates nothing if any of the nodes already
+// has files.
 func (c tlsInit) run(out cli.Output) error {
 	for _, node := range c.nodes {
 		for _, path := range []string{certs.CertFile(c.dir, node), certs.KeyFile(c.dir, node)} {
@@ -104,14 +109,17 @@ func (c tlsInit) run(out cli.Output) error {
 			}
 		}
 	}
+
 	authority, made, err := certs.OpenAuthority(c.dir)
 	if err != nil {
 		return err
 	}
+
 	view := tlsView{CA: filepath.Join(c.dir, certs.CAFile), Expires: authority.Expires()}
 	if made {
 		view.CAKey = filepath.Join(c.dir, "ca.key")
 	}
+
 	for _, node := range c.nodes {
 		expires, err := authority.Issue(node, c.hosts, time.Duration(c.days)*24*time.Hour)
 		if err != nil {
@@ -143,10 +151,12 @@ func (v tlsView) table(t *display.Table) {
 		t.Row(v.CA, "all nodes and clients", display.Time(v.Expires))
 		t.Row(v.CAKey, "this command only; keep it away from the nodes")
 	}
+
 	for _, n := range v.Nodes {
 		t.Row(n.Cert, n.ID, display.Time(n.Expires))
 		t.Row(n.Key, n.ID+" only")
 	}
+
 	t.Line(`
 Copy %[1]s and the node's own two files to each node, and start it with
   kgs serve --node-id %[2]s ... --tls-cert %[2]s.crt --tls-key %[2]s.key --tls-ca ca.crt

@@ -40,6 +40,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
   kgs token create --role keys --name till --keyspace gifts --checkout`,
 		Args: cli.Args(),
 	}
+
 	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write, editor or admin")
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
@@ -60,6 +61,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 		}
 		return nil
 	}
+
 	return cmd
 }
 
@@ -99,6 +101,7 @@ token in DIR/admin.token. Earlier tokens stay valid.`,
 			return f.Format.Output(cmd).Print(map[string]any{"token": token}, func(t *display.Table) { t.Line("%s", token) })
 		},
 	}
+
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `DIR` of the node")
 	return cmd
 }
@@ -123,6 +126,7 @@ func tokenTable(t *display.Table, tokens []client.Token) {
 	if keyspaces {
 		head = append(head, "KEYSPACE")
 	}
+
 	t.Head(head...)
 	for _, token := range tokens {
 		cells := []any{token.ID, token.Role, display.Free(holder(token)), display.Time(token.CreatedAt), expiry(token)}

@@ -30,6 +30,7 @@ func versionOf(info *debug.BuildInfo) string {
 	if v := info.Main.Version; v != "" && v != "(devel)" {
 		return v // go install module@version
 	}
+
 	var revision, dirty string
 	for _, setting := range info.Settings {
 		switch {
@@ -39,6 +40,7 @@ func versionOf(info *debug.BuildInfo) string {
 			dirty = "-dirty"
 		}
 	}
+
 	if revision == "" {
 		return "dev"
 	}
@@ -66,6 +68,7 @@ func newVersion() *cobra.Command {
 			return as.Output(cmd).Print(v, func(t *display.Table) { t.Line("%s", versionText()) })
 		},
 	}
+
 	as.Register(cmd.Flags())
 	return cmd
 }

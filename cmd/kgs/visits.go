@@ -32,7 +32,8 @@ type visitsShow struct {
 	unknown bool
 
 	selected client.VisitQuery
-	// plain is selected with the defaults of the API, UTC and bots. Scripts rely on them, and older nodes have no others.
+	// plain is selected with the defaults of the API, UTC and bots. Scripts rely on them, and
+	// older nodes have no others.
 	plain   client.VisitQuery
 	allTime bool // countries without a range
 }
@@ -57,6 +58,7 @@ Countries need 'kgs serve --geoip', and cover all time unless you choose a range
 		Args: func(cmd *cobra.Command, keys []string) error { return v.check(cmd, keys, f.Format) },
 		RunE: f.Run(v.run),
 	}
+
 	v.register(f, cmd, "number of days or hours (default: 30 days or 24 hours)")
 	cmd.Flags().BoolVar(&v.unknown, "unknown", false, "keys without a link")
 	cmd.Flags().StringVar(&v.by, "by", client.ByDay, "`UNIT` of the rows: day, hour, country, referrer, browser or system")
@@ -78,10 +80,12 @@ func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format)
 	case !v.byTime() && v.by != byCountry && v.unknown:
 		return cli.UsageError(cmd, "unknown keys are not counted by %s: want day, hour or country", v.by)
 	}
+
 	v.allTime = v.by == byCountry && !slices.ContainsFunc([]string{"last", "since", "before"}, given)
 	if v.plain, err = v.query(cmd, format, true); err != nil {
 		return err
 	}
+
 	v.selected, err = v.query(cmd, format, v.csv || format == cli.FormatJSON || !v.byTime())
 	return err
 }
@@ -94,6 +98,7 @@ func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) 
 			report, err = older, nil
 		}
 	}
+
 	if err != nil {
 		return err
 	}
@@ -104,6 +109,7 @@ func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) 
 		defer v.elsewhere().note(ctx, s)
 	}
 	defer v.note(s, report)
+
 	switch {
 	case !v.csv:
 		return s.Out.Print(report, func(t *display.Table) { v.draw(t, report) })
@@ -114,6 +120,7 @@ func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) 
 	default:
 		_, err = s.Out.W.Write(visitcsv.Details(report.Details, v.by))
 	}
+
 	return cli.Local(err)
 }
 
@@ -143,6 +150,7 @@ func (v *visitsShow) note(s *remote.Session, report client.VisitReport) {
 		}
 		noteApproximate(s.Stderr, report.Approximate)
 	}
+
 	if v.by == byCountry && len(report.AllTime.Countries) == 0 {
 		fmt.Fprintln(s.Stderr, "No country is known. Nodes need --geoip for that, and bots are left out.")
 	}
@@ -191,12 +199,14 @@ func (v *visitsShow) draw(t *display.Table, report client.VisitReport) {
 		}
 		return
 	}
+
 	layout := time.DateOnly
 	if v.by == client.ByHour && v.selected.Zone == "" {
 		layout += " 15:04 UTC"
 	} else if v.by == client.ByHour {
 		layout += " 15:04 -07:00" // the offset tells a repeated hour apart
 	}
+
 	for _, p := range report.Periods {
 		t.Row(p.Start.Format(layout), p.Visits)
 	}
@@ -232,17 +242,20 @@ func newVisitsDelete(f *remote.Flags) *cobra.Command {
 			} else {
 				deleted, err = s.DeleteLinkVisits(ctx, keys[0])
 			}
+
 			if err != nil {
 				return err
 			}
 			if unknown {
 				defer unknownElsewhere.note(ctx, s)
 			}
+
 			return s.Out.Print(map[string]int{"deleted": deleted}, func(t *display.Table) {
 				t.Row("deleted", display.Plural(deleted, "visit"))
 			})
 		}),
 	}
+
 	cmd.Flags().BoolVar(&unknown, "unknown", false, "delete the visits to keys without a link")
 	return cmd
 }

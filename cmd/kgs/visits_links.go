@@ -33,6 +33,7 @@ func (r *linkReport) attach(f *remote.Flags, cmd *cobra.Command, read func(conte
 		}
 		return cli.Args()(cmd, args)
 	}
+
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		if _, err := spanDomains(ctx, s); err != nil {
 			return err
@@ -78,30 +79,36 @@ func (r *linkReport) print(s *remote.Session, pages visitedPages) error {
 	if isTable {
 		table.Head("KEY", "VISITS", "ALL TIME", "URL", "TITLE")
 	}
+
 	for page, err := range pages {
 		if err != nil {
 			return err
 		}
+
 		for _, l := range page.Links {
 			if approximate += l.Approximate; isTable {
 				table.Row(path.Join(l.Domain, l.Key), l.Visits, l.AllTime, display.Free(l.URL), display.Free(l.Title))
 			}
 		}
+
 		if r.csv {
 			_, err = io.WriteString(s.Out.W, header+string(visitcsv.Links(page)))
 		} else if s.Out.JSON {
 			err = cli.WriteJSON(s.Out.W, page)
 		}
+
 		if last, header = page, ""; err != nil {
 			return cli.Local(err)
 		}
 	}
+
 	if isTable {
 		if err := table.Flush(); err != nil {
 			return cli.Local(err)
 		}
 		noteRange(s.Stderr, last.Since, last.Before, last.Zone, last.WithoutBots)
 	}
+
 	noteApproximate(s.Stderr, approximate)
 	if last.Unranked > 0 {
 		fmt.Fprintf(s.Stderr, "links with up to %s may be missing; 'kgs visits links' has all\n", display.Plural(last.Unranked, "visit"))

@@ -22,7 +22,8 @@ type visitFlags struct {
 	bots, csv     bool
 }
 
-// zonedTime is a flag for a time or a date. It keeps its text, because the start of a date depends on another flag.
+// zonedTime is a flag for a time or a date. It keeps its text, because the start of a date
+// depends on another flag.
 type zonedTime string
 
 func (t *zonedTime) Type() string   { return "TIME" }
@@ -52,8 +53,8 @@ func (v *visitFlags) register(f *remote.Flags, cmd *cobra.Command, last string) 
 	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
 }
 
-// query checks the flags. Without --tz and --bots, the result asks for the local zone and leaves out bots. If plain is
-// true, it uses the defaults of the API instead.
+// query checks the flags. Without --tz and --bots, the result asks for the local zone and
+// leaves out bots. If plain is true, it uses the defaults of the API instead.
 func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q client.VisitQuery, err error) {
 	given, zone := cmd.Flags().Changed, time.UTC
 	switch {
@@ -70,14 +71,17 @@ func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q
 			return q, cli.UsageError(cmd, "--tz %s: %v", v.zone, err)
 		}
 	}
+
 	if q.Last = v.last; zone != time.UTC {
 		q.Zone = zone.String()
 	}
+
 	if v.bots {
 		q.Bots = client.IncludeBots
 	} else if given("bots") || !plain {
 		q.Bots = client.ExcludeBots
 	}
+
 	q.Since, q.Before = v.since.in(zone), v.before.in(zone)
 	return q, nil
 }

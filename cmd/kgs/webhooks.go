@@ -54,6 +54,7 @@ func readHeaders(cmd *cobra.Command, path string) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	headers := map[string]string{}
 	for line := range strings.Lines(text) {
 		name, value, ok := strings.Cut(strings.TrimSpace(line), ":")
@@ -65,11 +66,12 @@ func readHeaders(cmd *cobra.Command, path string) (map[string]string, error) {
 		}
 		headers[name] = value
 	}
+
 	return headers, nil
 }
 
-// addSecretFlag adds --secret-file to a command that has its RunE. Other users can see arguments, so no flag takes the
-// secret itself.
+// addSecretFlag adds --secret-file to a command that has its RunE. Other users can see
+// arguments, so no flag takes the secret itself.
 func addSecretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 	path := cmd.Flags().String("secret-file", "", "`FILE` with the secret, which starts with whsec_ (default: a random secret)")
 	run := cmd.RunE
@@ -119,6 +121,7 @@ If the receiver needs a header such as Authorization, put it into a file for --h
 			return s.CreateWebhook(ctx, w)
 		})),
 	}
+
 	addWebhookFlags(cmd, &w)
 	cmd.Flags().BoolVar(&w.Paused, "paused", false, "keep the events until 'kgs webhooks resume'")
 	return addSecretFlag(cmd, &w.Secret)
@@ -161,6 +164,7 @@ func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 		Short:   "Change a webhook; it keeps its backlog and secret",
 		Example: `  kgs webhooks update ID --url https://crm.example/v2/kgs --batch-size 100`,
 	}
+
 	cmd.Flags().StringVar(&w.URL, "url", "", "`URL` of the receiver")
 	addWebhookFlags(cmd, &w)
 	noHeaders := cmd.Flags().Bool("no-headers", false, "remove the headers")
@@ -178,6 +182,7 @@ func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 			Headers:        w.Headers,
 		})
 	}))
+
 	cmd.Args = cobra.MatchAll(cmd.Args, func(cmd *cobra.Command, _ []string) error {
 		if flags := []string{"url", "name", "events", "domain", "visits-interval", "batch-size", "header-file", "no-headers"}; !slices.ContainsFunc(flags, cmd.Flags().Changed) {
 			return cli.UsageError(cmd, "nothing to change: set one of --%s", strings.Join(flags, ", --"))
@@ -187,11 +192,12 @@ func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 		}
 		return nil
 	})
+
 	return cmd
 }
 
-// webhookTestTimeout is the default of --timeout for a test. The client gives a node half of the time, and a receiver
-// may take 15 s.
+// webhookTestTimeout is the default of --timeout for a test. The client gives a node half of
+// the time, and a receiver may take 15 s.
 const webhookTestTimeout = 40 * time.Second
 
 func newWebhookTest(f *remote.Flags) *cobra.Command {
@@ -209,6 +215,7 @@ that is less.`,
 		if err != nil {
 			return err
 		}
+
 		err = s.Out.Print(test, func(t *display.Table) {
 			t.Row("sent by", test.Node)
 			t.RowIf(test.Status != 0, "status", test.Status)

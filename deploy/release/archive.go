@@ -99,6 +99,7 @@ func (t tree) tarGzip(modified time.Time) ([]byte, error) {
 			Gid:     f.owner,
 			ModTime: modified,
 		}
+
 		if err := w.WriteHeader(header); err != nil {
 			return nil, err
 		}
@@ -106,9 +107,11 @@ func (t tree) tarGzip(modified time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
+
 	err := compressor.Close()
 	return out.Bytes(), err
 }
@@ -128,6 +131,7 @@ func (t tree) zip(modified time.Time) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	err := w.Close()
 	return out.Bytes(), err
 }

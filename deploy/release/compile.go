@@ -48,13 +48,16 @@ func (r *release) compileEach(platforms []platform, use func(program) error) err
 		return err
 	}
 	defer os.RemoveAll(work)
+
 	if work, err = filepath.Abs(work); err != nil {
 		return err
 	}
+
 	manual, err := r.generateManual(filepath.Join(work, "share"))
 	if err != nil {
 		return err
 	}
+
 	for _, target := range platforms {
 		log.Printf("compiling for %s/%s", target.os, target.arch)
 		p := program{platform: target, manual: manual}
@@ -68,11 +71,12 @@ func (r *release) compileEach(platforms []platform, use func(program) error) err
 			return err
 		}
 	}
+
 	return nil
 }
 
-// compile has the flags of make build, and so shares its cache. It leaves out the state of the repository, which
-// changes with untracked files.
+// compile has the flags of make build, and so shares its cache. It leaves out the state of the
+// repository, which changes with untracked files.
 func (r *release) compile(p platform, output string) ([]byte, error) {
 	_, err := r.command(p.env(), "go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -X main.version="+r.version.described, "-o", output, "./cmd/kgs")
 	if err != nil {
@@ -81,17 +85,19 @@ func (r *release) compile(p platform, output string) ([]byte, error) {
 	return os.ReadFile(output)
 }
 
-// generateManual runs the test that writes the man pages and completions. Only a test can reach the commands of
-// package main without adding the generator to the program.
+// generateManual runs the test that writes the man pages and completions. Only a test can reach
+// the commands of package main without adding the generator to the program.
 func (r *release) generateManual(dir string) (tree, error) {
 	env := []string{"GOOS=", "GOARCH=", "TZ=UTC", fmt.Sprint("SOURCE_DATE_EPOCH=", r.time.Unix()), "KGS_SHARE=" + dir}
 	if _, err := r.command(env, "go", "test", "-vet=off", "-count=1", "-run=^TestManual$", "./cmd/kgs"); err != nil {
 		return nil, err
 	}
+
 	manual, err := readTree(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range manual.names() {
 		if strings.HasPrefix(name, "man/") {
 			var page bytes.Buffer
@@ -102,6 +108,7 @@ func (r *release) generateManual(dir string) (tree, error) {
 			delete(manual, name)
 		}
 	}
+
 	return manual, nil
 }
 
@@ -114,6 +121,7 @@ func (r *release) collectLicenses(p platform) (tree, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	text := []byte("kgs contains the following Go modules, and Go's standard library, which has the license of golang.org/x/sys.\n" +
 		"'go mod download NAME@VERSION' fetches the source of a module.\n")
 	for _, line := range slices.Compact(slices.Sorted(strings.Lines(out))) {
@@ -121,16 +129,19 @@ func (r *release) collectLicenses(p platform) (tree, error) {
 		if module == "" {
 			continue
 		}
+
 		entries, err := os.ReadDir(dir)
 		if err != nil {
 			return nil, err
 		}
+
 		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
 			return e.IsDir() || !licenseFile.MatchString(e.Name())
 		})
 		if len(entries) == 0 {
 			return nil, fmt.Errorf("%s has no file that matches %s: check whether kgs may contain it", module, licenseFile)
 		}
+
 		for _, entry := range entries {
 			terms, err := os.ReadFile(filepath.Join(dir, entry.Name()))
 			if err != nil {
@@ -139,6 +150,7 @@ func (r *release) collectLicenses(p platform) (tree, error) {
 			text = fmt.Appendf(text, "\n======== %s, %s\n\n%s", module, entry.Name(), terms)
 		}
 	}
+
 	licenses := tree{"THIRD-PARTY-LICENSES": plain(text)}
 	return licenses, r.copyInto(licenses, map[string]string{"LICENSE": "LICENSE"})
 }

@@ -25,8 +25,9 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// The image has Docker's media types, because Podman ignores the health check of an OCI image. Each platform is a
-// file of its own, which every version of 'docker load' can read. push joins them.
+// The image has Docker's media types, because Podman ignores the health check of an OCI image.
+// Each platform is a file of its own, which every version of 'docker load' can read. push joins
+// them.
 const (
 	imageName  = "ghcr.io/kgs-cluster/kgs"
 	digestFile = "image.txt"
@@ -74,8 +75,9 @@ func imageRoot(p program) tree {
 	return root.withDirectories()
 }
 
-// publicCAs returns Mozilla's root certificates, for webhooks, S3 and the other services that a node calls. A PEM
-// file cannot say that a root is only trusted for older certificates, so such a root stays until Mozilla removes it.
+// publicCAs returns Mozilla's root certificates, for webhooks, S3 and the other services that a
+// node calls. A PEM file cannot say that a root is only trusted for older certificates, so such
+// a root stays until Mozilla removes it.
 func publicCAs() (text []byte) {
 	for root := range bundle.Roots() {
 		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate})...)
@@ -89,12 +91,14 @@ func (r *release) writeImage(p program) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(root)), nil
 	})
 	if err != nil {
 		return "", err
 	}
+
 	created := v1.Time{Time: r.time}
 	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
 		OS:           p.os,
@@ -109,14 +113,17 @@ func (r *release) writeImage(p program) (string, error) {
 	if image, err = mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: created, CreatedBy: "make release"}}); err != nil {
 		return "", err
 	}
+
 	tag, err := name.NewTag(imageName + ":" + r.version.imageTag())
 	if err != nil {
 		return "", err
 	}
+
 	var out bytes.Buffer
 	if err := tarball.Write(tag, image, &out); err != nil {
 		return "", err
 	}
+
 	file := fmt.Sprintf("kgs_%s_image_%s.tar", r.version, p.arch)
 	return filepath.Join(r.dir, file), r.write(file, out.Bytes())
 }
@@ -135,6 +142,7 @@ func joinImages(paths []string) (v1.ImageIndex, v1.Hash, error) {
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})
 	}
+
 	digest, err := index.Digest()
 	return index, digest, err
 }
@@ -151,7 +159,8 @@ func (r *release) writeImageDigest(paths []string) error {
 	return r.write(digestFile, fmt.Appendf(nil, "%s:%s@%s\n", imageName, r.version.imageTag(), digest))
 }
 
-// push uploads the image of the release in dir under each name, with the credentials of 'docker login'.
+// push uploads the image of the release in dir under each name, with the credentials of 'docker
+// login'.
 func push(ctx context.Context, dir string, names []string) error {
 	var tags []name.Tag
 	for _, text := range names {
@@ -161,20 +170,24 @@ func push(ctx context.Context, dir string, names []string) error {
 		}
 		tags = append(tags, tag)
 	}
+
 	recorded, err := os.ReadFile(filepath.Join(dir, digestFile))
 	if err != nil {
 		return fmt.Errorf("%w; run make release first", err)
 	}
+
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
+
 	var paths []string
 	for _, entry := range entries {
 		if is, _ := filepath.Match("kgs_*_image_*.tar", entry.Name()); is {
 			paths = append(paths, filepath.Join(dir, entry.Name()))
 		}
 	}
+
 	index, digest, err := joinImages(paths)
 	if err != nil {
 		return err
@@ -182,6 +195,7 @@ func push(ctx context.Context, dir string, names []string) error {
 	if !strings.HasSuffix(string(recorded), "@"+digest.String()+"\n") {
 		return fmt.Errorf("the images in %s are not those of its %s: run make release in an empty directory", dir, digestFile)
 	}
+
 	for _, tag := range tags {
 		if err := remote.WriteIndex(tag, index, remote.WithContext(ctx), remote.WithAuthFromKeychain(authn.DefaultKeychain)); err != nil {
 			return fmt.Errorf("push %s: %w", tag, err)

@@ -13,6 +13,7 @@ func (r *release) writeKubernetes() error {
 	if err != nil {
 		return err
 	}
+
 	const objects = "kubernetes.yaml"
 	t := tree{}
 	err = errors.Join(
@@ -28,5 +29,6 @@ func (r *release) writeKubernetes() error {
 	if err := r.write(objects, t[objects].data); err != nil {
 		return err
 	}
+
 	return r.writeArchive(fmt.Sprintf("kgs-%s.tgz", r.version), chart.under("kgs"))
 }

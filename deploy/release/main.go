@@ -4,10 +4,12 @@
 //	release packages DIR VERSION OS/ARCH...   only the archives, the .deb and the .rpm
 //	release push DIR NAME:TAG...              the image that 'release all' has written to DIR
 //
-// The files depend only on the source, the version, the time of the commit and the version of Go. So this program
-// writes every archive itself, and takes no time, owner or mode from the file system.
+// The files depend only on the source, the version, the time of the commit and the version of
+// Go. So this program writes every archive itself, and takes no time, owner or mode from the
+// file system.
 //
-// It is a module of its own, because its libraries are no dependencies of kgs. It runs in its own directory.
+// It is a module of its own, because its libraries are no dependencies of kgs. It runs in its
+// own directory.
 package main
 
 import (

@@ -29,8 +29,9 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 if [ -d /run/systemd/system ] && { [ "$1" = remove ] || [ "$1" = 0 ]; }; then systemctl disable --now kgs; fi
 `
 
-	// The .deb copies its settings into place. If they were a conffile, every change to their comments would make dpkg
-	// offer to replace a cluster's settings with those of a single node, and fail without a terminal.
+	// The .deb copies its settings into place. If they were a conffile, every change to their
+	// comments would make dpkg offer to replace a cluster's settings with those of a single
+	// node, and fail without a terminal.
 	debInstallScript = reloadScript + `if [ ! -e /etc/kgs/kgs.yaml ] && [ ! -L /etc/kgs/kgs.yaml ]; then install -D -m 644 ` + debSettings + ` /etc/kgs/kgs.yaml; fi
 `
 	debRemoveScript = reloadScript + `if [ "$1" = purge ]; then rm -f /etc/kgs/kgs.yaml; fi
@@ -53,6 +54,7 @@ func (r *release) writePackages(p program) error {
 		maps.Copy(t, p.licenses)
 		return r.writeArchive(name+".zip", t.under(top))
 	}
+
 	usr := tree{"bin/kgs": executable(p.binary)}
 	maps.Copy(usr, p.manual.under("share"))
 	maps.Copy(usr, p.licenses.under("share/doc/kgs"))
@@ -70,6 +72,7 @@ func (r *release) writePackages(p program) error {
 			return err
 		}
 	}
+
 	// It has no directories, so that unpacking it into /usr/local leaves their owners alone.
 	return r.writeArchive(name+".tar.gz", usr.under(top))
 }
@@ -81,12 +84,14 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	staged := tree{
 		"reload.sh": plain([]byte(reloadScript)),
 		"stop.sh":   plain([]byte(stopScript)),
 		"postinst":  plain([]byte(debInstallScript)),
 		"postrm":    plain([]byte(debRemoveScript)),
 	}
+
 	maps.Copy(staged, usr)
 	for name, f := range staged {
 		path := filepath.Join(dir, name)
@@ -97,13 +102,16 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 			return err
 		}
 	}
+
 	for _, packager := range []nfpm.Packager{deb.Default, rpm.DefaultRPM} {
 		info := r.packageInfo(arch, dir)
 		info.Contents = contents(dir, usr, packager == deb.Default)
 		if packager == deb.Default {
 			info.Scripts.PostInstall, info.Scripts.PostRemove = filepath.Join(dir, "postinst"), filepath.Join(dir, "postrm")
 		}
-		// Both formats mark a pre-release with a tilde, which GitHub does not keep in the name of a download.
+
+		// Both formats mark a pre-release with a tilde, which GitHub does not keep in the name
+		// of a download.
 		name := strings.ReplaceAll(packager.ConventionalFileName(info), "~", "-")
 		var out bytes.Buffer
 		if err := packager.Package(info, &out); err != nil {
@@ -113,6 +121,7 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -131,6 +140,7 @@ func (r *release) packageInfo(arch, dir string) *nfpm.Info {
 		Maintainer:      "The kgs authors <" + homepage + "/issues>",
 		DisableGlobbing: true,
 	}
+
 	info.Recommends = []string{"ca-certificates"} // for ACME, sign-in, webhooks and S3
 	reload := filepath.Join(dir, "reload.sh")
 	info.Scripts = nfpm.Scripts{PostInstall: reload, PreRemove: filepath.Join(dir, "stop.sh"), PostRemove: reload}
@@ -154,6 +164,7 @@ func contents(dir string, usr tree, debian bool) files.Contents {
 	if debian {
 		list[0].Destination, list[0].Type = debSettings, files.TypeFile
 	}
+
 	for _, name := range usr.names() {
 		destination := "/usr/" + name
 		if debian && name == zshFile {
@@ -165,5 +176,6 @@ func contents(dir string, usr tree, debian bool) files.Contents {
 			FileInfo:    &files.ContentFileInfo{Mode: fs.FileMode(usr[name].mode)},
 		})
 	}
+
 	return list
 }

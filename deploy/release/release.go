@@ -56,6 +56,7 @@ func (r *release) sourceTime() (time.Time, error) {
 		}
 		epoch = strings.TrimSpace(out)
 	}
+
 	seconds, err := strconv.ParseUint(epoch, 10, 32)
 	if err != nil {
 		return time.Time{}, fmt.Errorf("SOURCE_DATE_EPOCH is %q: want seconds since 1970", epoch)
@@ -68,13 +69,15 @@ func (r *release) buildPackages(platforms []platform) error {
 	return r.compileEach(platforms, r.writePackages)
 }
 
-// buildAll writes a whole release. It begins with the quick steps, so that a missing tool shows early.
+// buildAll writes a whole release. It begins with the quick steps, so that a missing tool shows
+// early.
 func (r *release) buildAll(platforms []platform) error {
 	for _, step := range []func() error{r.removePrevious, r.writeTypeScript, r.writePython, r.writeKubernetes} {
 		if err := step(); err != nil {
 			return err
 		}
 	}
+
 	var images []string
 	err := r.compileEach(platforms, func(p program) error {
 		if err := r.writePackages(p); err != nil || p.os != "linux" {
@@ -90,6 +93,7 @@ func (r *release) buildAll(platforms []platform) error {
 	if err := r.writeImageDigest(images); err != nil {
 		return err
 	}
+
 	return r.writeSums()
 }
 
@@ -105,6 +109,7 @@ func (r *release) removePrevious() error {
 	if !bytes.Contains(sums, []byte("  kgs-client-")) {
 		return fmt.Errorf("the %s in %s is not of a release of kgs: choose another directory", sumsFile, r.dir)
 	}
+
 	for line := range strings.Lines(string(sums)) {
 		_, name, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		if !filepath.IsLocal(name) {
@@ -114,6 +119,7 @@ func (r *release) removePrevious() error {
 			return err
 		}
 	}
+
 	return os.Remove(filepath.Join(r.dir, sumsFile))
 }
 
@@ -142,7 +148,8 @@ func (r *release) read(path string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(r.root, path))
 }
 
-// command runs a program in the root of the repository, with more variables, and returns its output.
+// command runs a program in the root of the repository, with more variables, and returns its
+// output.
 func (r *release) command(env []string, name string, args ...string) (string, error) {
 	var stderr bytes.Buffer
 	cmd := exec.Command(name, args...)

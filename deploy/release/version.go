@@ -21,12 +21,13 @@ var (
 	pythonStage = regexp.MustCompile(`^(?:(a)lpha|(b)eta|(rc))\.?(\d+)$`)
 )
 
-// parseVersion accepts a tag such as v1.2.0 or v1.2.0-rc.1, also with a suffix. Any other name, such as that of a
-// commit before the first tag, becomes 0.0.0+TIME.NAME.
+// parseVersion accepts a tag such as v1.2.0 or v1.2.0-rc.1, also with a suffix. Any other name,
+// such as that of a commit before the first tag, becomes 0.0.0+TIME.NAME.
 func parseVersion(described string, committed time.Time) (version, error) {
 	if !versionText.MatchString(described) {
 		return version{}, fmt.Errorf("the version is %q: want one like v1.2.0 or v1.2.0-rc.1", described)
 	}
+
 	v := version{described: described, numbers: "0.0.0", build: committed.UTC().Format("20060102150405.") + described}
 	if m := tagged.FindStringSubmatch(described); m != nil {
 		v.numbers = m[1]
@@ -36,6 +37,7 @@ func parseVersion(described string, committed time.Time) (version, error) {
 			v.pre, v.build = "", strings.TrimSuffix("dirty."+v.build, ".")
 		}
 	}
+
 	v.build = strings.ToLower(strings.NewReplacer("-", ".", "+", ".").Replace(v.build))
 	return v, nil
 }
@@ -48,7 +50,8 @@ func (v version) String() string {
 	return v.withBuild(v.numbers + "-" + v.pre)
 }
 
-// python returns the version as PEP 440 spells it: 1.2.0rc1+3.g1a2b3c4. Other kinds of pre-release become .dev0.
+// python returns the version as PEP 440 spells it: 1.2.0rc1+3.g1a2b3c4. Other kinds of
+// pre-release become .dev0.
 func (v version) python() string {
 	if v.pre != "" && !pythonStage.MatchString(v.pre) {
 		return v.withBuild(v.numbers + ".dev0")
@@ -56,7 +59,8 @@ func (v version) python() string {
 	return v.withBuild(v.numbers + pythonStage.ReplaceAllString(v.pre, "$1$2$3$4"))
 }
 
-// imageTag returns the version without the plus sign, which a tag cannot contain. The chart does the same.
+// imageTag returns the version without the plus sign, which a tag cannot contain. The chart
+// does the same.
 func (v version) imageTag() string { return strings.ReplaceAll(v.String(), "+", "_") }
 
 func (v version) withBuild(s string) string {

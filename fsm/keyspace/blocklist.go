@@ -11,16 +11,17 @@ const (
 	// MaxBlocklist is the maximum number of words in a blocklist.
 	MaxBlocklist = 1000
 	minWord      = 3
-	// A blocklist may block at most one key in maxBlockedOneIn. Blocked keys are leased but never issued, so
-	// they cost log entries, and they split a lease into many runs, which makes receipts long.
+	// A blocklist may block at most one key in maxBlockedOneIn. Blocked keys are leased but
+	// never issued, so they cost log entries, and they split a lease into many runs, which
+	// makes receipts long.
 	maxBlockedOneIn = 10
 )
 
 // ErrInvalidBlocklist is wrapped by every error of [CleanBlocklist].
 var ErrInvalidBlocklist = errors.New("invalid blocklist")
 
-// CleanBlocklist returns the words in lower case, sorted and without duplicates. The texts of its errors
-// are replicated; do not change them.
+// CleanBlocklist returns the words in lower case, sorted and without duplicates. The texts of
+// its errors are replicated; do not change them.
 func CleanBlocklist(s Space, words []string) ([]string, error) {
 	clean := make([]string, len(words))
 	for i, word := range words {
@@ -29,20 +30,24 @@ func CleanBlocklist(s Space, words []string) ([]string, error) {
 			return nil, fmt.Errorf("%w: %.80q: a word has %d to %d characters of A-Z a-z 0-9 _ -", ErrInvalidBlocklist, word, minWord, maxLength)
 		}
 	}
+
 	slices.Sort(clean)
 	clean = slices.Compact(clean)
 	if len(clean) > MaxBlocklist {
 		return nil, fmt.Errorf("%w: it has %d words: at most %d", ErrInvalidBlocklist, len(clean), MaxBlocklist)
 	}
+
 	var share float64
 	for _, word := range clean {
-		// The conversion prevents a fused multiply-add, so that all machines compute the same result.
+		// The conversion prevents a fused multiply-add, so that all machines compute the same
+		// result.
 		share += float64(s.shareWith(word))
 		if share > 1.0/maxBlockedOneIn {
 			return nil, fmt.Errorf("%w: with %q it blocks more than one key in %d: leave out short words, or lengthen the alphabet",
 				ErrInvalidBlocklist, word, maxBlockedOneIn)
 		}
 	}
+
 	return clean, nil
 }
 
@@ -65,8 +70,8 @@ func (s Space) shareWith(word string) (share float64) {
 	return share
 }
 
-// Blocklist finds keys that contain one of its words, ignoring case. A nil Blocklist blocks nothing. It is
-// immutable and safe for concurrent use.
+// Blocklist finds keys that contain one of its words, ignoring case. A nil Blocklist blocks
+// nothing. It is immutable and safe for concurrent use.
 type Blocklist struct {
 	words map[[minWord]byte][]string // by their first minWord characters
 }
@@ -89,11 +94,13 @@ func (b *Blocklist) Blocks(key []byte) bool {
 	if b == nil {
 		return false
 	}
+
 	var buf [maxLength]byte
 	low := buf[:0]
 	for _, c := range key {
 		low = append(low, lower(c))
 	}
+
 	for at := 0; at+minWord <= len(low); at++ {
 		for _, word := range b.words[[minWord]byte(low[at:])] {
 			if rest := low[at:]; len(word) <= len(rest) && string(rest[:len(word)]) == word {

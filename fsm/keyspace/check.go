@@ -1,10 +1,11 @@
 package keyspace
 
-// checkDigit returns the numeral of the check character, by Luhn mod N. It doubles every second numeral, starting with
-// the last, and adds up the digits of all results. The check character makes that sum a multiple of the radix.
+// checkDigit returns the numeral of the check character, by Luhn mod N. It doubles every second
+// numeral, starting with the last, and adds up the digits of all results. The check character
+// makes that sum a multiple of the radix.
 //
-// With an even radix, this detects every single wrong character. It also detects every swap of neighbours, unless they
-// are the first and the last character of the alphabet.
+// With an even radix, this detects every single wrong character. It also detects every swap of
+// neighbours, unless they are the first and the last character of the alphabet.
 func (p *Permutation) checkDigit(body string) uint64 {
 	var sum uint64
 	double := true

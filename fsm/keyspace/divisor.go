@@ -5,8 +5,8 @@ import (
 	"math/bits"
 )
 
-// divisor replaces division by a fixed number with a faster multiplication. Computing a key needs ten divisions, plus one
-// for each character.
+// divisor replaces division by a fixed number with a faster multiplication. Computing a key
+// needs ten divisions, plus one for each character.
 type divisor struct{ n, inverse uint64 }
 
 func newDivisor(n uint64) divisor { return divisor{n, math.MaxUint64 / n} }

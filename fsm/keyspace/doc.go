@@ -1,30 +1,31 @@
-// Package keyspace does the arithmetic of key spaces: it maps numbers to keys and back, and stores sets of
-// numbers as runs.
+// Package keyspace does the arithmetic of key spaces: it maps numbers to keys and back, and
+// stores sets of numbers as runs.
 //
-// The package is pure: no I/O, no clock, no randomness and no logging. The same calls return the same
-// results on every replica. The replicated state machine in package fsm depends on this. It also puts the
-// texts of errors and of [Permutation.Fault] into replicated results, so these texts must not change.
+// The package is pure: no I/O, no clock, no randomness and no logging. The same calls return
+// the same results on every replica. The replicated state machine in package fsm depends on
+// this. It also puts the texts of errors and of [Permutation.Fault] into replicated results, so
+// these texts must not change.
 //
 // # Keys are positions
 //
-// The space of 6-character base62 keys has 56.8 billion keys. As strings they would take about 400 GB on
-// every replica, so kgs never stores them. It stores positions 0, 1, 2, ... and computes the key at a
-// position:
+// The space of 6-character base62 keys has 56.8 billion keys. As strings they would take about
+// 400 GB on every replica, so kgs never stores them. It stores positions 0, 1, 2, ... and
+// computes the key at a position:
 //
 //	key(i) = FF1_K(i)
 //
-// FF1 is the format-preserving encryption of NIST SP 800-38G: a keyed permutation of the strings over an
-// alphabet. It has three useful properties:
+// FF1 is the format-preserving encryption of NIST SP 800-38G: a keyed permutation of the
+// strings over an alphabet. It has three useful properties:
 //
-//   - Two positions never give the same key, because FF1 is a bijection. There are no collisions to check
-//     for, and no retries.
-//   - A key can be mapped back to its position ([Permutation.Position]), so finding the row that holds a
-//     key needs no index.
-//   - Without the secret K, keys look random: someone who knows some of them can neither guess the next one
-//     nor tell how many there are.
+//   - Two positions never give the same key, because FF1 is a bijection. There are no
+//     collisions to check for, and no retries.
+//   - A key can be mapped back to its position ([Permutation.Position]), so finding the row
+//     that holds a key needs no index.
+//   - Without the secret K, keys look random: someone who knows some of them can neither guess
+//     the next one nor tell how many there are.
 //
-// A [Space] defines which strings are keys by an alphabet and a length. A [Permutation] is a space with a
-// secret:
+// A [Space] defines which strings are keys by an alphabet and a length. A [Permutation] is a
+// space with a secret:
 //
 //	space := keyspace.Space{Alphabet: keyspace.Base62, Length: 6}
 //	perm, err := keyspace.NewPermutation(space, secret) // 32 bytes
@@ -33,31 +34,33 @@
 //	pos, ok := perm.Position(string(key))   // 0, true
 //	keys := perm.AppendKeys(nil, 0, 10_000) // 60,000 bytes, the fast way
 //
-// A space may have a prefix and a check character. Both are added around the output of FF1 and do not
-// affect the position. Position rejects a key with a wrong check character, and Fault reports it. The check
-// character is Luhn mod N: it works with any alphabet of an even number of characters and, unlike ISO 7064,
-// needs no characters outside the alphabet.
+// A space may have a prefix and a check character. Both are added around the output of FF1 and
+// do not affect the position. Position rejects a key with a wrong check character, and Fault
+// reports it. The check character is Luhn mod N: it works with any alphabet of an even number
+// of characters and, unlike ISO 7064, needs no characters outside the alphabet.
 //
-// In a case-insensitive space, the letters of a key may be written in either case. Position accepts every
-// spelling, and [Permutation.Canonical] returns the key itself.
+// In a case-insensitive space, the letters of a key may be written in either case. Position
+// accepts every spelling, and [Permutation.Canonical] returns the key itself.
 //
-// The secret and the order of the characters in the alphabet define the permutation. Neither may change
-// once a key has been issued.
+// The secret and the order of the characters in the alphabet define the permutation. Neither
+// may change once a key has been issued.
 //
 // # Tables are runs
 //
-// Positions are generated, leased and returned in bulk, so each row of the key tables holds a [Run], the
-// half-open range [From, To). Leasing a million keys changes one or two rows instead of a million.
+// Positions are generated, leased and returned in bulk, so each row of the key tables holds a
+// [Run], the half-open range [From, To). Leasing a million keys changes one or two rows instead
+// of a million.
 //
-//   - [Set] is `unused_keys`: runs without values. Adjacent runs are merged, so a set of positions has
-//     exactly one representation.
-//   - [Table] is `used_keys`: runs that each have a value, their lease. They are never merged, because each
-//     keeps its own lease. Removing the middle of a run splits it, and both parts keep the value.
+//   - [Set] is `unused_keys`: runs without values. Adjacent runs are merged, so a set of
+//     positions has exactly one representation.
+//   - [Table] is `used_keys`: runs that each have a value, their lease. They are never merged,
+//     because each keeps its own lease. Removing the middle of a run splits it, and both parts
+//     keep the value.
 //
-// Set and Table hold no data. They implement the rules on top of [Rows], an ordered map from a run's From
-// to the run, which the caller supplies: the state machine wraps the batch of its store, the tests use a
-// B-tree. The number of Rows calls depends only on the number of rows that are added, changed or removed,
-// not on the length of the runs:
+// Set and Table hold no data. They implement the rules on top of [Rows], an ordered map from a
+// run's From to the run, which the caller supplies: the state machine wraps the batch of its
+// store, the tests use a B-tree. The number of Rows calls depends only on the number of rows
+// that are added, changed or removed, not on the length of the runs:
 //
 //	Set.Contains, Table.Find      1 call
 //	Set.Add, Table.Insert         at most 4 calls
@@ -65,21 +68,23 @@
 //	Set.Take, Table.Cut           2 calls per row taken, plus 1
 //	Table.Gaps                    1 call per row inside the range, plus 2
 //
-// A rejected call changes nothing: every method checks first and writes afterwards. The package takes no
-// locks. A Set or Table is as safe for concurrent use as its Rows. A Permutation is safe for concurrent
-// use.
+// A rejected call changes nothing: every method checks first and writes afterwards. The package
+// takes no locks. A Set or Table is as safe for concurrent use as its Rows. A Permutation is
+// safe for concurrent use.
 //
 // # Design decisions
 //
-// One implementation of FF1 serves every valid Space. A Space has fewer than 2^63 keys, so each half of the
-// Feistel network fits in a machine word, its round input in one AES block, and its round output in two
-// words. The tests contain the general FF1 (any radix, tweak and length, with math/big). It is checked
-// against NIST's nine published samples, and this implementation is checked against it.
+// One implementation of FF1 serves every valid Space. A Space has fewer than 2^63 keys, so each
+// half of the Feistel network fits in a machine word, its round input in one AES block, and its
+// round output in two words. The tests contain the general FF1 (any radix, tweak and length,
+// with math/big). It is checked against NIST's nine published samples, and this implementation
+// is checked against it.
 //
-// FF1's optional tweak is empty. It separates different uses of one secret. Here, each key space has its
-// own secret instead, and a growing key space has one for each length.
+// FF1's optional tweak is empty. It separates different uses of one secret. Here, each key
+// space has its own secret instead, and a growing key space has one for each length.
 //
-// FF1 requires at least a million strings (SP 800-38G Revision 1, which raised the earlier minimum of 100
-// after attacks on small domains), and [Space.Validate] checks this. The alphabet is limited to the 64
-// characters that need no escaping in a URL path: A-Z a-z 0-9 _ and -.
+// FF1 requires at least a million strings (SP 800-38G Revision 1, which raised the earlier
+// minimum of 100 after attacks on small domains), and [Space.Validate] checks this. The
+// alphabet is limited to the 64 characters that need no escaping in a URL path: A-Z a-z 0-9 _
+// and -.
 package keyspace

@@ -11,19 +11,21 @@ import (
 // rounds is the number of Feistel rounds of FF1 (algorithm 7, step 6).
 const rounds = 10
 
-// feistel is FF1 with an empty tweak, for the spaces that Validate accepts. The halves are numbers, not
-// numeral strings: A is below radix^u and B below radix^v, where u = floor(length/2) and v = length-u. Step
-// numbers refer to NIST SP 800-38G, algorithms 7 (encrypt) and 8 (decrypt).
+// feistel is FF1 with an empty tweak, for the spaces that Validate accepts. The halves are
+// numbers, not numeral strings: A is below radix^u and B below radix^v, where u =
+// floor(length/2) and v = length-u. Step numbers refer to NIST SP 800-38G, algorithms 7
+// (encrypt) and 8 (decrypt).
 //
-// Because radix <= 2^6 and radix^length < 2^63, a half is below 2^((63+6)/2). So it has at most 35 bits,
-// and b, its length in bytes, is at most 5. Therefore Q (step 6i) is one AES block, and PRF(P || Q), a
-// CBC-MAC (algorithm 6), is AES(AES(P) xor Q). AES(P) does not depend on the position and is computed once.
-// S (step 6iii) is the start of that single block, because d is at most 12.
+// Because radix <= 2^6 and radix^length < 2^63, a half is below 2^((63+6)/2). So it has at most
+// 35 bits, and b, its length in bytes, is at most 5. Therefore Q (step 6i) is one AES block,
+// and PRF(P || Q), a CBC-MAC (algorithm 6), is AES(AES(P) xor Q). AES(P) does not depend on the
+// position and is computed once. S (step 6iii) is the start of that single block, because d is
+// at most 12.
 type feistel struct {
 	aes cipher.Block
 
-	// AES(P) xor Q as two big-endian words, before NUM(B) is XORed into the low one. Only the low word
-	// differs between rounds, because it contains i.
+	// AES(P) xor Q as two big-endian words, before NUM(B) is XORed into the low one. Only the
+	// low word differs between rounds, because it contains i.
 	high uint64
 	low  [rounds]uint64
 
@@ -41,8 +43,8 @@ func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 		right: power(radix, v),
 	}
 	f.moduli = [2]divisor{newDivisor(f.left), newDivisor(f.right)}
-	// Step 3: b = ceil(ceil(v * log2(radix)) / 8). The inner ceil is the number of bits of the largest
-	// half, radix^v - 1.
+	// Step 3: b = ceil(ceil(v * log2(radix)) / 8). The inner ceil is the number of bits of the
+	// largest half, radix^v - 1.
 	b := (bits.Len64(f.right-1) + 7) / 8
 	f.wide = b > 4 // step 4: d = 4 * ceil(b/4) + 4
 
@@ -67,13 +69,14 @@ func encryptedHeader(block cipher.Block, radix uint64, u, length int) (high, low
 	return binary.BigEndian.Uint64(p[:8]), binary.BigEndian.Uint64(p[8:])
 }
 
-// lanes is the number of keys that are encrypted side by side. The ten rounds of one key depend on each
-// other, but the rounds of different keys do not, so the processor overlaps their AES blocks: 8 million
-// base62^6 keys/s instead of 3 million, on one core of an EPYC. More lanes are hardly faster.
+// lanes is the number of keys that are encrypted side by side. The ten rounds of one key depend
+// on each other, but the rounds of different keys do not, so the processor overlaps their AES
+// blocks: 8 million base62^6 keys/s instead of 3 million, on one core of an EPYC. More lanes
+// are hardly faster.
 const lanes = 16
 
-// scratch is the working memory of one call. It is pooled because arguments of cipher.Block, an interface,
-// escape to the heap.
+// scratch is the working memory of one call. It is pooled because arguments of cipher.Block, an
+// interface, escape to the heap.
 type scratch struct {
 	a, b  [lanes]uint64
 	block [lanes][aes.BlockSize]byte
@@ -81,7 +84,8 @@ type scratch struct {
 
 var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 
-// encrypt replaces the first count pairs (A, B) in the lanes by their ciphertexts (algorithm 7, step 6).
+// encrypt replaces the first count pairs (A, B) in the lanes by their ciphertexts (algorithm 7,
+// step 6).
 func (f *feistel) encrypt(s *scratch, count int) {
 	a, b, block := s.a[:count], s.b[:count], s.block[:count]
 	for i := range rounds {
@@ -100,8 +104,8 @@ func (f *feistel) encrypt(s *scratch, count int) {
 	}
 }
 
-// decrypt returns the plaintext of one pair (A, B) (algorithm 8, step 6): the same rounds in reverse order,
-// with subtraction.
+// decrypt returns the plaintext of one pair (A, B) (algorithm 8, step 6): the same rounds in
+// reverse order, with subtraction.
 func (f *feistel) decrypt(s *scratch, a, b uint64) (uint64, uint64) {
 	block := &s.block[0]
 	for i := rounds - 1; i >= 0; i-- {
@@ -115,6 +119,7 @@ func (f *feistel) decrypt(s *scratch, a, b uint64) (uint64, uint64) {
 		}
 		a, b = c, a // steps 6viii and 6ix
 	}
+
 	return a, b
 }
 
@@ -124,8 +129,8 @@ func (f *feistel) load(block *[aes.BlockSize]byte, low uint64) {
 	binary.BigEndian.PutUint64(block[8:], low)
 }
 
-// output returns y mod modulus, where y is the number in the first d bytes of the PRF block (steps 6iii and
-// 6iv).
+// output returns y mod modulus, where y is the number in the first d bytes of the PRF block
+// (steps 6iii and 6iv).
 func (f *feistel) output(block *[aes.BlockSize]byte, modulus divisor) uint64 {
 	y := binary.BigEndian.Uint64(block[:8])
 	if !f.wide {

@@ -9,8 +9,9 @@ import (
 // maxTableRows limits the tables of one permutation to 11 MiB. Six characters of base 62 fit.
 const maxTableRows = 1 << 18
 
-// PrecomputedBatch is the number of keys per call at which a precomputed permutation is fastest. They go
-// through each round together, so that the round's table is read from main memory only once.
+// PrecomputedBatch is the number of keys per call at which a precomputed permutation is
+// fastest. They go through each round together, so that the round's table is read from main
+// memory only once.
 const PrecomputedBatch = 1 << 17
 
 type tableScratch [2][PrecomputedBatch]uint32
@@ -20,19 +21,20 @@ var tableScratchPool = sync.Pool{New: func() any { return new(tableScratch) }}
 // tables holds the results of the steps of FF1 that depend on one half only.
 type tables struct {
 	rounds [rounds][]uint32 // for each value of B, the number that the round adds to A
-	// spelled maps each value of the longer half to its characters, the first one in the lowest byte. It is nil if keys
-	// have more than eight characters, a prefix or a check character.
+	// spelled maps each value of the longer half to its characters, the first one in the lowest
+	// byte. It is nil if keys have more than eight characters, a prefix or a check character.
 	spelled []uint32
 }
 
-// Precomputed returns the same permutation with lookup tables in place of AES, which makes AppendKeys several times as
-// fast. The tables need up to 11 MiB, and building them costs as much as computing 250,000 keys. If the space is too
-// large for tables, Precomputed returns p.
+// Precomputed returns the same permutation with lookup tables in place of AES, which makes
+// AppendKeys several times as fast. The tables need up to 11 MiB, and building them costs as
+// much as computing 250,000 keys. If the space is too large for tables, Precomputed returns p.
 func (p *Permutation) Precomputed() *Permutation {
 	f := &p.feistel
 	if p.tables != nil || f.right > maxTableRows {
 		return p
 	}
+
 	fast := *p
 	fast.tables = &tables{spelled: p.spellHalves()}
 	blocks := new([lanes][aes.BlockSize]byte)
@@ -50,8 +52,10 @@ func (p *Permutation) Precomputed() *Permutation {
 				table[from+k] = uint32(f.output(&some[k], f.moduli[i%2]))
 			}
 		}
+
 		fast.tables.rounds[i] = table
 	}
+
 	return &fast
 }
 
@@ -60,6 +64,7 @@ func (p *Permutation) spellHalves() []uint32 {
 	if p.length != p.space.Length || p.length > 8 {
 		return nil
 	}
+
 	spelled := make([]uint32, p.feistel.right)
 	for half := range spelled {
 		rest := uint64(half)
@@ -69,6 +74,7 @@ func (p *Permutation) spellHalves() []uint32 {
 			spelled[half] = spelled[half]<<8 | uint32(c)
 		}
 	}
+
 	return spelled
 }
 
@@ -76,6 +82,7 @@ func (p *Permutation) spellHalves() []uint32 {
 func (p *Permutation) lookUp(out []byte, from uint64) {
 	halves := tableScratchPool.Get().(*tableScratch)
 	defer tableScratchPool.Put(halves)
+
 	left, right := uint32(p.feistel.left), uint32(p.feistel.right)
 	high, low := uint32(from/p.feistel.right), uint32(from%p.feistel.right)
 	for len(out) > 0 {
@@ -87,6 +94,7 @@ func (p *Permutation) lookUp(out []byte, from uint64) {
 				high, low = high+1, 0
 			}
 		}
+
 		modulus, next := left, right
 		for _, table := range &p.tables.rounds {
 			addRound(a, b, table, modulus)
@@ -96,8 +104,8 @@ func (p *Permutation) lookUp(out []byte, from uint64) {
 	}
 }
 
-// addRound applies one round to all keys. Memory latency limits its speed, and a short loop lets more lookups overlap. If
-// it were inlined, the loop would keep its counter on the stack.
+// addRound applies one round to all keys. Memory latency limits its speed, and a short loop
+// lets more lookups overlap. If it were inlined, the loop would keep its counter on the stack.
 //
 //go:noinline
 func addRound(a, b, table []uint32, modulus uint32) {

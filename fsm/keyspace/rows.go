@@ -1,15 +1,15 @@
 package keyspace
 
-// Rows is the ordered storage of one table: disjoint, non-empty runs, each with a value, ordered by From.
-// The caller implements it.
+// Rows is the ordered storage of one table: disjoint, non-empty runs, each with a value,
+// ordered by From. The caller implements it.
 //
-// Each call must cost O(log rows) and see the writes before it, so the batch of a store must be readable.
-// Calls are never concurrent. There are no error results, because a replica that cannot read its own state
-// cannot continue: if the storage fails, the implementation records the first error and returns false from
-// then on, and its owner discards the batch.
+// Each call must cost O(log rows) and see the writes before it, so the batch of a store must be
+// readable. Calls are never concurrent. There are no error results, because a replica that
+// cannot read its own state cannot continue: if the storage fails, the implementation records
+// the first error and returns false from then on, and its owner discards the batch.
 type Rows[V any] interface {
-	// Floor returns the row with the greatest From <= pos. ok is false if there is none, and the Run is
-	// empty.
+	// Floor returns the row with the greatest From <= pos. ok is false if there is none, and
+	// the Run is empty.
 	Floor(pos uint64) (Run, V, bool)
 	// Ceil returns the row with the smallest From >= pos.
 	Ceil(pos uint64) (Run, V, bool)
@@ -19,9 +19,10 @@ type Rows[V any] interface {
 	Delete(from uint64)
 }
 
-// neighbours returns the row to the left of r, which must not be empty, and the row that starts where r
-// ends. A missing row is the empty Run. free is false if any row overlaps r. neighbours does not search
-// further to the right, because a store might have to step over many deleted rows before it finds one.
+// neighbours returns the row to the left of r, which must not be empty, and the row that starts
+// where r ends. A missing row is the empty Run. free is false if any row overlaps r. neighbours
+// does not search further to the right, because a store might have to step over many deleted
+// rows before it finds one.
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {
@@ -31,7 +32,8 @@ func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	return left, right, left.To <= r.From
 }
 
-// cutOut removes r from row, which contains it, and writes back what is left: nothing, one row or two.
+// cutOut removes r from row, which contains it, and writes back what is left: nothing, one row
+// or two.
 func cutOut[V any](rows Rows[V], row, r Run, v V) {
 	if row.From < r.From {
 		rows.Put(Run{row.From, r.From}, v) // replaces row

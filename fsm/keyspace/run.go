@@ -1,8 +1,8 @@
 package keyspace
 
-// Run is the half-open range of positions [From, To). It is empty unless From is less than To; [Set] and
-// [Table] reject empty runs. No run contains the position math.MaxUint64. Spaces are much smaller than
-// that.
+// Run is the half-open range of positions [From, To). It is empty unless From is less than To;
+// [Set] and [Table] reject empty runs. No run contains the position math.MaxUint64. Spaces are
+// much smaller than that.
 type Run struct{ From, To uint64 }
 
 // Len returns the number of positions in r.

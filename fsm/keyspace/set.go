@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// Set is a set of positions without values: the table `unused_keys`. Adjacent runs are merged, so no row
-// ends where the next one begins, and equal sets have equal rows.
+// Set is a set of positions without values: the table `unused_keys`. Adjacent runs are merged,
+// so no row ends where the next one begins, and equal sets have equal rows.
 type Set struct{ rows Rows[struct{}] }
 
 // NewSet returns the set stored in rows, which must be empty or written by a Set.
@@ -18,16 +18,18 @@ func (s Set) Contains(pos uint64) bool {
 	return ok && row.Contains(pos)
 }
 
-// Add adds r and merges it with adjacent rows. It returns false and changes nothing if r is empty or
-// overlaps the set.
+// Add adds r and merges it with adjacent rows. It returns false and changes nothing if r is
+// empty or overlaps the set.
 func (s Set) Add(r Run) bool {
 	if r.empty() {
 		return false
 	}
+
 	left, right, free := neighbours(s.rows, r)
 	if !free {
 		return false
 	}
+
 	merged := r
 	if !left.empty() && left.To == r.From {
 		merged.From = left.From
@@ -36,13 +38,14 @@ func (s Set) Add(r Run) bool {
 		merged.To = right.To
 		s.rows.Delete(right.From)
 	}
+
 	s.rows.Put(merged, struct{}{})
 	return true
 }
 
-// Take removes the lowest positions of the set: up to n positions in at most maxRuns runs. It returns the
-// runs in ascending order. They have fewer than n positions if the set or its first maxRuns rows have
-// fewer.
+// Take removes the lowest positions of the set: up to n positions in at most maxRuns runs. It
+// returns the runs in ascending order. They have fewer than n positions if the set or its first
+// maxRuns rows have fewer.
 func (s Set) Take(n uint64, maxRuns int) []Run { return s.TakeIn(Run{0, math.MaxUint64}, n, maxRuns) }
 
 // TakeIn is Take for the positions of the set that are in r.
@@ -62,6 +65,7 @@ func (s Set) TakeIn(r Run, n uint64, maxRuns int) []Run {
 		n -= part.Len()
 		r.From = part.To // continue here, so that the store need not step over the deleted rows again
 	}
+
 	return taken
 }
 
@@ -75,7 +79,8 @@ func (s Set) From(pos uint64) iter.Seq[Run] {
 	}
 }
 
-// next returns the first row that ends after pos. If inside is false, it only considers rows that start at or after pos.
+// next returns the first row that ends after pos. If inside is false, it only considers rows
+// that start at or after pos.
 func (s Set) next(pos uint64, inside bool) (Run, bool) {
 	if inside && pos > 0 {
 		if row, _, ok := s.rows.Floor(pos); ok && row.Contains(pos) {
@@ -86,8 +91,8 @@ func (s Set) next(pos uint64, inside bool) (Run, bool) {
 	return row, ok
 }
 
-// Remove removes r. It returns false and changes nothing if r is empty or any position of r is not in the
-// set.
+// Remove removes r. It returns false and changes nothing if r is empty or any position of r is
+// not in the set.
 func (s Set) Remove(r Run) bool {
 	if r.empty() {
 		return false

@@ -19,17 +19,17 @@ const (
 // ErrInvalidSpace is wrapped by every error of [Space.Validate].
 var ErrInvalidSpace = errors.New("invalid key space")
 
-// Space defines a key space. A key consists of Prefix, Length characters of Alphabet and, if Check is set,
-// a check character. The order of the characters in Alphabet matters: it defines the number that a string
-// represents, and so its position.
+// Space defines a key space. A key consists of Prefix, Length characters of Alphabet and, if
+// Check is set, a check character. The order of the characters in Alphabet matters: it defines
+// the number that a string represents, and so its position.
 type Space struct {
 	Alphabet string // 2 to 64 distinct characters of A-Z a-z 0-9 _ -
 	Length   int    // variable characters in a key, 1 to 64
 	Prefix   string // characters of A-Z a-z 0-9 _ -
 	Check    bool   // append a check character: Luhn mod N over the variable characters
 
-	// CaseInsensitive accepts the letters of a key in either case. The letters of Alphabet and Prefix must
-	// all have the same case; generated keys use it.
+	// CaseInsensitive accepts the letters of a key in either case. The letters of Alphabet and
+	// Prefix must all have the same case; generated keys use it.
 	CaseInsensitive bool
 }
 
@@ -74,17 +74,20 @@ func (s Space) fold(c byte) byte {
 func (s Space) hasUpper() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, upperCase) }
 func (s Space) hasLower() bool { return strings.ContainsAny(s.Alphabet+s.Prefix, lowerCase) }
 
-// Meets reports whether two spaces overlap: their keys are equally long, and at each index they accept a common
-// character. It ignores check characters, so it may report an overlap although no string is valid in both.
+// Meets reports whether two spaces overlap: their keys are equally long, and at each index they
+// accept a common character. It ignores check characters, so it may report an overlap although
+// no string is valid in both.
 func (s Space) Meets(t Space) bool {
 	if s.KeyLength() != t.KeyLength() {
 		return false
 	}
+
 	for i := range min(len(s.Prefix), len(t.Prefix)) { // most pairs differ here, and this allocates nothing
 		if lower(s.Prefix[i]) != lower(t.Prefix[i]) {
 			return false
 		}
 	}
+
 	for i := range s.KeyLength() {
 		if !strings.ContainsAny(s.acceptedAt(i), t.acceptedAt(i)) {
 			return false
@@ -93,9 +96,9 @@ func (s Space) Meets(t Space) bool {
 	return true
 }
 
-// Validate reports all faults of s in one error, which wraps [ErrInvalidSpace]. The methods of an invalid
-// Space do not panic, but their results have no meaning. The texts of the errors are replicated; do not
-// change them.
+// Validate reports all faults of s in one error, which wraps [ErrInvalidSpace]. The methods of
+// an invalid Space do not panic, but their results have no meaning. The texts of the errors are
+// replicated; do not change them.
 func (s Space) Validate() error {
 	radix, faults := s.alphabetFaults()
 	lengthOK := s.Length >= 1 && s.Length <= maxLength
@@ -120,11 +123,12 @@ func (s Space) Validate() error {
 	if len(faults) == 0 {
 		return nil
 	}
+
 	return fmt.Errorf("%w: %s", ErrInvalidSpace, strings.Join(faults, "; "))
 }
 
-// alphabetFaults returns what is wrong with the alphabet. It also returns the number of distinct valid characters, so
-// that Validate can still check the size.
+// alphabetFaults returns what is wrong with the alphabet. It also returns the number of
+// distinct valid characters, so that Validate can still check the size.
 func (s Space) alphabetFaults() (radix int, faults []string) {
 	var count [256]int
 	var unsafe, repeated []byte // each faulty character once
@@ -140,6 +144,7 @@ func (s Space) alphabetFaults() (radix int, faults []string) {
 			unsafe = append(unsafe, c)
 		}
 	}
+
 	if len(unsafe) > 0 {
 		faults = append(faults, fmt.Sprintf("alphabet contains %q: use only A-Z a-z 0-9 _ -", unsafe))
 	}
@@ -149,6 +154,7 @@ func (s Space) alphabetFaults() (radix int, faults []string) {
 	if radix < minRadix {
 		faults = append(faults, fmt.Sprintf("alphabet has %d usable characters: give at least %d", radix, minRadix))
 	}
+
 	return radix, faults
 }
 
@@ -178,8 +184,8 @@ func lengthsFor(radix uint64) (shortest, longest int) {
 	}
 }
 
-// Size returns the number of keys, radix^length. It returns 0 if there are no keys, or 2^63 or more;
-// Validate rejects both.
+// Size returns the number of keys, radix^length. It returns 0 if there are no keys, or 2^63 or
+// more; Validate rejects both.
 func (s Space) Size() uint64 {
 	if s.Alphabet == "" || s.Length < 1 {
 		return 0
@@ -187,8 +193,8 @@ func (s Space) Size() uint64 {
 	return power(uint64(len(s.Alphabet)), s.Length)
 }
 
-// Contains reports whether key has the length, the prefix and only characters of this space. It does not
-// check the check character.
+// Contains reports whether key has the length, the prefix and only characters of this space. It
+// does not check the check character.
 func (s Space) Contains(key string) bool {
 	if len(key) != s.KeyLength() {
 		return false

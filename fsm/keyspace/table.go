@@ -1,7 +1,7 @@
 package keyspace
 
-// Table is a set of disjoint runs with values: the table `used_keys`, where the value is the lease. Runs
-// are never merged, because each keeps its own lease.
+// Table is a set of disjoint runs with values: the table `used_keys`, where the value is the
+// lease. Runs are never merged, because each keeps its own lease.
 type Table[V any] struct{ rows Rows[V] }
 
 // NewTable returns the table stored in rows, which must be empty or written by a Table.
@@ -17,7 +17,8 @@ func (t Table[V]) Find(pos uint64) (Run, V, bool) {
 	return row, v, true
 }
 
-// Insert adds the row r with value v. It returns false and changes nothing if r is empty or overlaps a row.
+// Insert adds the row r with value v. It returns false and changes nothing if r is empty or
+// overlaps a row.
 func (t Table[V]) Insert(r Run, v V) bool {
 	if r.empty() {
 		return false
@@ -29,10 +30,10 @@ func (t Table[V]) Insert(r Run, v V) bool {
 	return true
 }
 
-// Cut removes r, which may span several rows. Rows that extend beyond r are shortened, or split in two
-// parts that keep the value. It returns false and changes nothing if r is empty, if a position of r is in
-// no row, or if ok returns false for the value of a row. ok is called at most once per row, in ascending
-// order, before anything changes.
+// Cut removes r, which may span several rows. Rows that extend beyond r are shortened, or split
+// in two parts that keep the value. It returns false and changes nothing if r is empty, if a
+// position of r is in no row, or if ok returns false for the value of a row. ok is called at
+// most once per row, in ascending order, before anything changes.
 func (t Table[V]) Cut(r Run, ok func(V) bool) bool {
 	rows, covered := t.covering(r, ok)
 	if !covered {
@@ -50,8 +51,8 @@ type tableRow[V any] struct {
 	value V
 }
 
-// covering returns the rows that cover r. It returns false if they do not cover all of r, or if ok rejects
-// one of them.
+// covering returns the rows that cover r. It returns false if they do not cover all of r, or if
+// ok rejects one of them.
 func (t Table[V]) covering(r Run, ok func(V) bool) ([]tableRow[V], bool) {
 	var rows []tableRow[V]
 	for next := r.From; next < r.To; {
@@ -65,14 +66,15 @@ func (t Table[V]) covering(r Run, ok func(V) bool) ([]tableRow[V], bool) {
 	return rows, len(rows) > 0
 }
 
-// Gaps returns the parts of r that no row covers, in ascending order. Generating a run of positions adds
-// only these, because keys claimed earlier are already in the table.
+// Gaps returns the parts of r that no row covers, in ascending order. Generating a run of
+// positions adds only these, because keys claimed earlier are already in the table.
 func (t Table[V]) Gaps(r Run) []Run {
 	var gaps []Run
 	next := r.From // all positions of r below next are covered or in gaps
 	if row, _, ok := t.Find(next); ok {
 		next = row.To
 	}
+
 	for next < r.To {
 		row, _, ok := t.rows.Ceil(next)
 		if !ok || row.From >= r.To {
@@ -83,5 +85,6 @@ func (t Table[V]) Gaps(r Run) []Run {
 		}
 		next = row.To
 	}
+
 	return gaps
 }

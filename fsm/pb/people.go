@@ -23,7 +23,8 @@ func (x *Link) CreatedBy() string {
 	return x.GetOwner()
 }
 
-// Attribute sets the owner and the creator of the link. It stores the creator only if the two differ.
+// Attribute sets the owner and the creator of the link. It stores the creator only if the two
+// differ.
 func (x *Link) Attribute(owner, creator string) {
 	if x.Owner, x.Creator = owner, nil; creator != owner {
 		x.Creator = &creator

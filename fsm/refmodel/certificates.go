@@ -66,6 +66,7 @@ func (m *Model) changeCertificates(op *pb.ChangeCertificates) *pb.Result {
 			Index: m.index,
 		}, len(file.Data) > 0, 64)
 	}
+
 	return code(pb.Code_INVALID)
 }
 

@@ -21,12 +21,14 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 	if op.Time < now-clockDoubt || op.Time > now+clockDoubt {
 		return code(pb.Code_CLOCKS_DIFFER)
 	}
+
 	r := &pb.Result{Next: max(op.From, "\x00")}
 	records := len(m.Records)
 	m.sweepRecords(m.sweepBy(), setClockWork/rewritten)
 	if r.Count = uint64(records - len(m.Records)); r.Count == setClockWork/rewritten {
 		return r
 	}
+
 	m.State.Clock = now
 	m.State.DueBy = min(m.State.DueBy, now)
 	m.State.DueNext = min(m.State.DueNext, now)
@@ -40,12 +42,14 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 		r.Count++
 		return true
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(m.Sessions)) {
 		row := m.Sessions[id].Row
 		if max(row.LastSeen, row.IdleSince) > m.minute() && may() {
 			row.LastSeen, row.IdleSince = min(row.LastSeen, m.minute()), min(row.IdleSince, m.minute())
 		}
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(m.Tokens)) {
 		if t := m.Tokens[id]; t.CreatedAt > now && may() {
 			m.Tokens[id] = proto.CloneOf(t)
@@ -55,14 +59,17 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 			}
 		}
 	}
+
 	if m.Staged != nil {
 		m.Staged.Row.Time = min(m.Staged.Row.Time, now)
 	}
+
 	for i, e := range m.expiring {
 		if e.at > now+idempotencyKept && may() {
 			m.expiring[i].at, m.Records[e.key].Expires = now+idempotencyKept, now+idempotencyKept
 		}
 	}
+
 	slices.SortFunc(m.expiring, expiry.compare)
 	for _, s := range m.Spaces {
 		for i, run := range s.returned {
@@ -72,9 +79,11 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 		}
 		slices.SortFunc(s.returned, returnedRun.compare)
 	}
+
 	if left <= 0 {
 		return r
 	}
+
 	r.Next = ""
 	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
 		switch {
@@ -89,11 +98,13 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 		}
 		left--
 	}
+
 	return r
 }
 
-// stampedAt returns a copy of the link without timestamps after now. It keeps the expiry, unless that is a
-// TTL: a whole number of seconds after a timestamp, but not itself a whole second.
+// stampedAt returns a copy of the link without timestamps after now. It keeps the expiry,
+// unless that is a TTL: a whole number of seconds after a timestamp, but not itself a whole
+// second.
 func stampedAt(link *pb.Link, now int64) *pb.Link {
 	to := proto.CloneOf(link)
 	to.CreatedAt, to.UpdatedAt = min(link.CreatedAt, now), min(link.UpdatedAt, now)
@@ -108,8 +119,8 @@ func stampedAt(link *pb.Link, now int64) *pb.Link {
 	return to
 }
 
-// dueBy returns the time up to which expired links are deleted. Since version 3, the clock must have
-// been past it for an hour.
+// dueBy returns the time up to which expired links are deleted. Since version 3, the clock must
+// have been past it for an hour.
 func (m *Model) dueBy() int64 {
 	s := m.State
 	if s.Version < 3 {
@@ -137,7 +148,8 @@ func (m *Model) now() int64 {
 	return m.State.Clock
 }
 
-// estimateReissued covers the records that expired at least an hour ago: their keys may have left a quarantine.
+// estimateReissued covers the records that expired at least an hour ago: their keys may have
+// left a quarantine.
 func (m *Model) estimateReissued() {
 	switch next := slices.IndexFunc(m.expiring, func(e expiry) bool { return e.at > m.State.Clock-hour }); {
 	case next > 0:

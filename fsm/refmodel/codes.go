@@ -19,7 +19,8 @@ const (
 	lostTakes    = 1_000_000
 )
 
-// Codes is what is known about the codes of one redeemable key space. Its maps name a code as it was issued.
+// Codes is what is known about the codes of one redeemable key space. Its maps name a code as
+// it was issued.
 type Codes struct {
 	LastTake    uint64
 	Suspended   bool
@@ -88,6 +89,7 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	if op.Count == 0 || op.Count > maxTake || op.Uses > maxUses || len(op.Label) > maxLabel {
 		return code(pb.Code_INVALID)
 	}
+
 	s, now := m.Space(op.Keyspace), max(m.time, 1)
 	take := &pb.Take{Owner: op.Owner, Label: op.Label, Uses: max(op.Uses, 1), CreatedAt: now, ExpiresAt: op.ExpiresAt}
 	if op.Ttl != 0 {
@@ -96,6 +98,7 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	if (op.Ttl != 0 || op.ExpiresAt != 0) && take.ExpiresAt <= m.State.Clock {
 		return code(pb.Code_LINK_TIMES)
 	}
+
 	r := &pb.Result{Count: op.Count}
 	var issued []string
 	for left := op.Count; left > 0; left = op.Count - uint64(len(issued)) {
@@ -110,6 +113,7 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 			issued, r.Grants = append(issued, s.allowedKeys(g.From, g.From+g.Count)...), append(r.Grants, g)
 		}
 	}
+
 	c := m.codesOf(s.Row.Name)
 	take.Id = max(c.LastTake+1, uint64(now)*1000)
 	c.LastTake = take.Id
@@ -118,6 +122,7 @@ func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
 	if m.since(13) {
 		r.ExpiresAt = take.ExpiresAt
 	}
+
 	for _, key := range issued {
 		c.Issued[key] = take.Id
 	}
@@ -186,29 +191,35 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 	if refused := m.refuseCodes(op.Keyspace); refused != nil {
 		return refused
 	}
+
 	named := op.Action == pb.ChangeCode_REDEEM || op.Action == pb.ChangeCode_UNDO
 	if !named && op.Action != pb.ChangeCode_REVOKE ||
 		named != (op.Reference != "") ||
 		len(op.Reference) > maxReference {
 		return code(pb.Code_INVALID)
 	}
+
 	key := ""
 	for _, s := range m.Lengths(op.Keyspace) {
 		key += s.meant(op.Code) // one length at most
 	}
+
 	if key == "" {
 		return code(pb.Code_CODE_MISTYPED)
 	}
+
 	c, now := m.codesOf(m.Space(op.Keyspace).Row.Name), max(m.time, 1)
 	take := c.Takes[c.Issued[key]]
 	if take == nil {
 		return code(pb.Code_CODE_NOT_ISSUED)
 	}
+
 	change, r := &pb.CodeChange{Code: key, Take: take.Id, Label: take.Label}, c.Redemptions[key][op.Reference]
 	done := map[pb.ChangeCode_Action]bool{pb.ChangeCode_REDEEM: r != nil, pb.ChangeCode_UNDO: r.GetUndoneAt() != 0, pb.ChangeCode_REVOKE: c.Revoked[key]}
 	if m.since(13) {
 		done[pb.ChangeCode_REVOKE] = c.isRevoked(key)
 	}
+
 	switch why := c.Refusal(key, m.State.Clock); {
 	case op.Action == pb.ChangeCode_REVOKE:
 		if take.RevokedAt == 0 {
@@ -241,6 +252,7 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 			c.Redemptions[key][op.Reference].Index = m.index
 		}
 	}
+
 	return &pb.Result{CodeChange: change, Replayed: m.since(12) && done[op.Action]}
 }
 
@@ -248,6 +260,7 @@ func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {
 	if refused := m.refuseCodes(op.Keyspace); refused != nil {
 		return refused
 	}
+
 	c := m.codesOf(m.Space(op.Keyspace).Row.Name)
 	take := c.Takes[op.Take]
 	if take == nil {
@@ -256,6 +269,7 @@ func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {
 	if op.As != "" && op.As != take.Owner {
 		return code(pb.Code_NOT_OWNER)
 	}
+
 	r := &pb.Result{Count: c.sizeOf(take), Replayed: m.since(13) && take.RevokedAt != 0}
 	if take.RevokedAt == 0 {
 		take.RevokedAt = max(m.time, 1)
@@ -275,15 +289,18 @@ func (m *Model) suspendCodes(unconfirmed between) {
 	}
 }
 
-// restoreCodes adds what only the backup knows, and suspends all key spaces if there was any, or if the log was lost.
+// restoreCodes adds what only the backup knows, and suspends all key spaces if there was any,
+// or if the log was lost.
 func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
 	lost := adopts || ahead
 	if adopts {
 		m.Codes, b.Codes = b.Codes, nil
 	}
+
 	for name, theirs := range b.Codes {
 		lost = m.codesOf(name).add(theirs) || lost
 	}
+
 	if ahead {
 		m.revokeExcluded()
 	}
@@ -300,22 +317,26 @@ func (c *Codes) add(theirs *Codes) (isNew bool) {
 			c.LastTake = max(c.LastTake, id)
 			isNew = true
 		}
+
 		own := c.Takes[id]
 		if own.RevokedAt == 0 && take.RevokedAt != 0 {
 			own.RevokedAt, isNew = take.RevokedAt, true
 		}
+
 		if own.UpdatedAt < take.UpdatedAt {
 			own.ExpiresAt = take.ExpiresAt
 			own.UpdatedAt = take.UpdatedAt
 			isNew = true
 		}
 	}
+
 	maps.Copy(c.Issued, theirs.Issued)
 	for key := range theirs.Revoked {
 		if !c.isRevoked(key) {
 			c.Revoked[key], isNew = true, true
 		}
 	}
+
 	for key, all := range theirs.Redemptions {
 		for reference, r := range all {
 			switch own := c.Redemptions[key][reference]; {
@@ -327,5 +348,6 @@ func (c *Codes) add(theirs *Codes) (isNew bool) {
 			}
 		}
 	}
+
 	return isNew
 }

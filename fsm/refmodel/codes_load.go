@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// derived maps what a number counts to that number. The rows of counts and the list by time must hold what follows
-// from the other rows.
+// derived maps what a number counts to that number. The rows of counts and the list by time
+// must hold what follows from the other rows.
 type derived map[string]uint64
 
 func (d derived) add(n uint64, what ...any) {
@@ -34,6 +34,7 @@ func (c *Codes) derive(name string, d derived) {
 	for id := range c.Takes {
 		byTake[id] = &pb.CodeCounts{}
 	}
+
 	for key, id := range c.Issued {
 		n := byTake[id]
 		n.Issued++
@@ -45,11 +46,13 @@ func (c *Codes) derive(name string, d derived) {
 			n.Revoked++
 		}
 	}
+
 	for id, n := range byTake {
 		d.addCounts(n, name)
 		d.addCounts(n, name, "label", c.Takes[id].Label)
 		d.addCounts(n, name, "take", id)
 	}
+
 	for key, all := range c.Redemptions {
 		d.add(c.Standing(key), "uses of", key)
 		for reference, r := range all {
@@ -73,6 +76,7 @@ func (l *loader) codes() error {
 	if err != nil {
 		return err
 	}
+
 	for name, c := range l.Codes {
 		c.derive(name, want)
 	}
@@ -94,9 +98,11 @@ func (l *loader) codeRow(name string, kind byte, key, value []byte, stored deriv
 			return err
 		}
 	}
+
 	if (kind == 4 || kind == 5) && c.Issued[codeAt(key)] == 0 {
 		return errors.New("its code is not issued")
 	}
+
 	switch kind {
 	case 0:
 		c.LastTake, c.Suspended = space.LastTake, space.RedemptionsLost
@@ -130,6 +136,7 @@ func (l *loader) codeRow(name string, kind byte, key, value []byte, stored deriv
 	default:
 		return errors.New("unknown row")
 	}
+
 	return nil
 }
 
@@ -149,6 +156,7 @@ func diffCodes(got, want *Model) error {
 		if !s.Row.Redeemable {
 			continue
 		}
+
 		g, w := got.codesOf(s.Row.Name), want.codesOf(s.Row.Name)
 		if g.LastTake != w.LastTake || g.Suspended != w.Suspended {
 			return fmt.Errorf("%s: last take %d, suspended %t, want %d, %t", s.Row.Name, g.LastTake, g.Suspended, w.LastTake, w.Suspended)
@@ -156,12 +164,14 @@ func diffCodes(got, want *Model) error {
 		if g.unconfirmed != w.unconfirmed {
 			return fmt.Errorf("%s: unconfirmed %+v, want %+v", s.Row.Name, g.unconfirmed, w.unconfirmed)
 		}
+
 		err := errors.Join(diffRows("take", g.Takes, w.Takes), diffMaps("take of", g.Issued, w.Issued), diffMaps("revoked", g.Revoked, w.Revoked))
 		keys := maps.Clone(g.Redemptions)
 		maps.Copy(keys, w.Redemptions)
 		for key := range keys {
 			err = errors.Join(err, diffRows("redemption of "+key, g.Redemptions[key], w.Redemptions[key]))
 		}
+
 		if err != nil {
 			return err
 		}

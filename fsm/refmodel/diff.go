@@ -19,11 +19,13 @@ func Diff(got, want *Model) error {
 	if len(got.Spaces) != len(want.Spaces) {
 		return fmt.Errorf("%d key spaces, want %d", len(got.Spaces), len(want.Spaces))
 	}
+
 	for i := range got.Spaces {
 		if err := diffSpace(got.Spaces[i], want.Spaces[i]); err != nil {
 			return err
 		}
 	}
+
 	if !maps.Equal(got.excluded, want.excluded) {
 		return fmt.Errorf("excluded keys %v, want %v", got.excluded, want.excluded)
 	}
@@ -58,6 +60,7 @@ func Diff(got, want *Model) error {
 	if err := differ("restore jobs", &pb.RestoreJobs{Jobs: got.Jobs}, &pb.RestoreJobs{Jobs: want.Jobs}); err != nil {
 		return err
 	}
+
 	return diffRequests(got, want)
 }
 
@@ -93,6 +96,7 @@ func diffSpace(got, want *Space) error {
 	if !slices.Equal(got.skipped, want.skipped) {
 		return fmt.Errorf("%s: other positions are skipped: %d, want %d", want.Row.Name, len(got.skipped), len(want.skipped))
 	}
+
 	var same [2]*pb.Used // the last pair compared: adjacent positions usually share their row
 	check := func(pos uint64) error {
 		pair := [2]*pb.Used{got.Used(pos), want.Used(pos)}
@@ -102,6 +106,7 @@ func diffSpace(got, want *Space) error {
 		}
 		return fmt.Errorf("%s: position %d is used as %v, want %v", want.Row.Name, pos, pair[0], pair[1])
 	}
+
 	for pos := uint64(0); pos < max(got.rowOf.end(), want.rowOf.end()); {
 		if err := check(pos); err != nil {
 			return err
@@ -110,6 +115,7 @@ func diffSpace(got, want *Space) error {
 		_, wantTo := want.rowOf.span(pos)
 		pos = min(gotTo, wantTo)
 	}
+
 	far := maps.Clone(got.rowOf.far)
 	maps.Copy(far, want.rowOf.far)
 	for pos := range far {
@@ -124,6 +130,7 @@ func diffRequests(got, want *Model) error {
 	if len(got.Sessions) != len(want.Sessions) {
 		return fmt.Errorf("%d sessions, want %d", len(got.Sessions), len(want.Sessions))
 	}
+
 	for id, w := range want.Sessions {
 		g := got.Sessions[id]
 		if g == nil {
@@ -139,9 +146,11 @@ func diffRequests(got, want *Model) error {
 			return err
 		}
 	}
+
 	if !slices.Equal(got.expiring, want.expiring) {
 		return fmt.Errorf("idempotency records %v, want %v", got.expiring, want.expiring)
 	}
+
 	for key, w := range want.Records {
 		g := got.Records[key]
 		if g.Print != w.Print || g.Session != w.Session || g.Seq != w.Seq || !proto.Equal(g.Result, w.Result) {

@@ -19,7 +19,8 @@ const (
 	maxDomainName  = 253
 	maxDomainURL   = 2048
 	maxDomainSpace = 64
-	// bound starts the keys of Model.Links that only record that a key has had a link in an added domain.
+	// bound starts the keys of Model.Links that only record that a key has had a link in an
+	// added domain.
 	bound = "~~"
 )
 
@@ -77,6 +78,7 @@ func (m *Model) putDomain(op *pb.PutDomain) *pb.Result {
 	case m.Space(space).Row.Standalone:
 		return code(pb.Code_STANDALONE)
 	}
+
 	m.Domains[op.Name] = row
 	told := proto.CloneOf(row)
 	if op.Name == defaultDomain {
@@ -92,17 +94,20 @@ func (m *Model) deleteDomain(name string) *pb.Result {
 	for _, t := range m.Tokens {
 		inUse = inUse || row != nil && t.Domain == name && t.Person == "" && m.valid(t)
 	}
+
 	switch {
 	case inUse:
 		return code(pb.Code_DOMAIN_IN_USE)
 	case row == nil:
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
+
 	for id, t := range m.Tokens {
 		if m.since(7) && t.Domain == name {
 			delete(m.Tokens, id)
 		}
 	}
+
 	delete(m.Domains, name)
 	delete(m.Visits, "\x00"+name)
 	return &pb.Result{Domain: row}

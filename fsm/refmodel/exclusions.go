@@ -28,7 +28,8 @@ type excludedKey struct {
 // exclusions tells for each excluded key whether it may have been issued before.
 type exclusions map[excludedKey]bool
 
-// exclusion reports whether a position is excluded, and whether it may have been issued before that.
+// exclusion reports whether a position is excluded, and whether it may have been issued before
+// that.
 func (m *Model) exclusion(s *Space, pos uint64) (excluded, issued bool) {
 	issued, excluded = m.excluded[excludedKey{s.Row.Name, s.Row.Length, pos}]
 	return excluded, issued
@@ -83,12 +84,14 @@ func (m *Model) excludeKeys(op *pb.ExcludeKeys) *pb.Result {
 		case m.excludeKey(s, key, report):
 			report.MaybeIssued = append(report.MaybeIssued, uint32(i))
 		}
+
 		seen[key] = true
 	}
 	return &pb.Result{Excluded: report}
 }
 
-// lengthOfText returns the length of which a typed text is a key, and that key. It returns nil if there is none.
+// lengthOfText returns the length of which a typed text is a key, and that key. It returns nil
+// if there is none.
 func lengthOfText(lengths []*Space, text string) (*Space, string) {
 	for _, s := range lengths {
 		if key := s.meant(text); key != "" {
@@ -139,7 +142,8 @@ func (m *Model) keysLeft(s *Space, enough uint64) (n uint64) {
 	return n
 }
 
-// takeSifted is Space.take for a length that sifts. It returns only the positions that may be granted.
+// takeSifted is Space.take for a length that sifts. It returns only the positions that may be
+// granted.
 func (m *Model) takeSifted(s *Space, count uint64) (granted []uint64) {
 	row, t := s.Row, m.tallyOf(s)
 	var runs [][2]uint64
@@ -179,8 +183,8 @@ func (m *Model) takeSifted(s *Space, count uint64) (granted []uint64) {
 	return granted
 }
 
-// nextUnused returns the first unused position from pos on. It generates positions, and starts over at the end of the
-// length. If there is none, it returns the size of the length.
+// nextUnused returns the first unused position from pos on. It generates positions, and starts
+// over at the end of the length. If there is none, it returns the size of the length.
 func (s *Space) nextUnused(pos, missing uint64) uint64 {
 	row, size := s.Row, s.Perm.Size()
 	for !s.Unused(pos) {
@@ -197,11 +201,12 @@ func (s *Space) nextUnused(pos, missing uint64) uint64 {
 			return size
 		}
 	}
+
 	return pos
 }
 
-// aboveExclusions returns the mark below which as many keys may be granted, from known on, as lie between known and mark.
-// It assumes that the excluded keys of a length are spread evenly.
+// aboveExclusions returns the mark below which as many keys may be granted, from known on, as
+// lie between known and mark. It assumes that the excluded keys of a length are spread evenly.
 func aboveExclusions(mark, known, size, excluded uint64) uint64 {
 	if excluded == 0 {
 		return mark

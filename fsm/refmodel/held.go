@@ -34,7 +34,8 @@ func (s *Space) holdLeases(before *Space) {
 	}
 }
 
-// taken is Used for somebody who wants to create a link: a held position still has its lease, and is in no buffer.
+// taken is Used for somebody who wants to create a link: a held position still has its lease,
+// and is in no buffer.
 func (s *Space) taken(pos uint64) *pb.Used {
 	for _, run := range s.held {
 		if run.from <= pos && pos < run.to {

@@ -37,6 +37,7 @@ func (m *Model) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Re
 		m.Job().Request.Attended = m.Job().Request.Attended && op.Attended
 		return &pb.Result{Restore: m.Job().Request.Restore}
 	}
+
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	m.Jobs = slices.Insert(m.Jobs, 0, &pb.RestoreJob{
 		Request:     proto.CloneOf(op),
@@ -49,6 +50,7 @@ func (m *Model) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Re
 	if m.since(7) {
 		m.Jobs[0].NextLease = m.State.NextLease
 	}
+
 	m.Jobs = m.Jobs[:min(len(m.Jobs), maxJobs)]
 	m.Staged = &Staged{Row: &pb.Staged{Restore: op.Restore, Time: m.State.Clock}}
 	return &pb.Result{Restore: op.Restore}

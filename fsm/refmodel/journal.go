@@ -56,6 +56,7 @@ func (m *Model) perLink(groups []*pb.VisitGroup) (links []*pb.LinkVisits) {
 			Browsers:  map[string]uint64{},
 			Systems:   map[string]uint64{},
 		})
+
 		sums[g.Keys[0]] = v
 		v.Visits += g.Counts[0]
 		v.Last = max(v.Last, int64(g.Quarter)*15*minute+int64(g.Latest[0]))
@@ -68,11 +69,13 @@ func (m *Model) perLink(groups []*pb.VisitGroup) (links []*pb.LinkVisits) {
 			v.Bots += g.Counts[0]
 			continue
 		}
+
 		v.Countries, v.CountryCounts = addCounts(v.Countries, v.CountryCounts, []uint32{g.Country}, g.Counts, 1)
 		v.Referrers[g.Referrer] += g.Counts[0]
 		v.Browsers[g.Browser] += g.Counts[0]
 		v.Systems[g.System] += g.Counts[0]
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(sums)) {
 		for _, names := range []map[string]uint64{sums[key].Referrers, sums[key].Browsers, sums[key].Systems} {
 			delete(names, "")
@@ -91,21 +94,25 @@ func (m *Model) recordVisits(op *pb.RecordVisits) *pb.Result {
 	if slices.ContainsFunc(m.batches, func(b batchID) bool { return b.source == op.Source && b.number >= op.Number }) {
 		return code(pb.Code_OK)
 	}
+
 	others := slices.DeleteFunc(m.batches, func(b batchID) bool { return b.source == op.Source })
 	m.batches = append([]batchID{{op.Source, op.Number}}, others[:min(len(others), 255)]...)
 	add := &pb.AddVisits{Missed: m.perLink(missed)}
 	for _, g := range missed {
 		add.Misses += g.Counts[0]
 	}
+
 	if op.Direct {
 		add.Links = m.perLink(links)
 		return m.addVisits(add)
 	}
+
 	shards := map[byte][]*pb.VisitGroup{}
 	for _, g := range links {
 		shard := byte(xxhash.Sum64String(g.Keys[0]))
 		shards[shard] = append(shards[shard], g)
 	}
+
 	for _, shard := range slices.Sorted(maps.Keys(shards)) {
 		for visits := range slices.Chunk(shards[shard], 128) {
 			m.journal = append(m.journal, journalRow{shard: shard, visits: visits})
@@ -119,6 +126,7 @@ func (m *Model) foldVisits(op *pb.FoldVisits) *pb.Result {
 	if !m.since(9) || op.Links < 1 || op.Links > 4096 {
 		return code(pb.Code_INVALID)
 	}
+
 	var taken []*pb.VisitGroup
 	var last *journalRow
 	for links := map[string]bool{}; len(m.journal) > 0 && len(links) < int(op.Links) && len(taken) < 16*int(op.Links); {
@@ -134,6 +142,7 @@ func (m *Model) foldVisits(op *pb.FoldVisits) *pb.Result {
 			taken, links[g.Keys[0]] = append(taken, g), true
 		}
 	}
+
 	links := m.perLink(taken)
 	m.addVisits(&pb.AddVisits{Links: links})
 	return &pb.Result{Count: uint64(len(links))}
@@ -192,13 +201,16 @@ func (l *loader) visitJournal() error {
 		bytes += uint64(len(key) + len(value))
 		return err
 	})
+
 	numbers := slices.Sorted(maps.Keys(rows))
 	for _, number := range numbers {
 		l.journal = append(l.journal, rows[number])
 	}
+
 	for _, count := range l.Unfolded() {
 		visits += count
 	}
+
 	if first := append(numbers, head.Next)[0]; err == nil &&
 		(head.First != first || head.Bytes != bytes || head.Visits != visits) {
 		err = fmt.Errorf("the journal starts at %d and has %d visits in %d bytes, but its head is %v", first, visits, bytes, head)

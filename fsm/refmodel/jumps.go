@@ -33,6 +33,7 @@ func (s *Space) jump(random, term uint64, version uint32) {
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
+
 	row.Jump = random
 	most := min(size/1000, maxJump)
 	least := most / 2
@@ -43,6 +44,7 @@ func (s *Space) jump(random, term uint64, version uint32) {
 		most = min(most, (size-row.HighWaterMark)/aliases*maxJumpAliases)
 		least = min(least, most/2)
 	}
+
 	if ring := s.ring(version); len(ring) > 0 {
 		at, _ := slices.BinarySearch(ring, row.Reached)
 		length := uint64(len(ring))
@@ -51,6 +53,7 @@ func (s *Space) jump(random, term uint64, version uint32) {
 		if uint64(at)+distance >= length {
 			start, passed = 0, (uint64(at)+distance)%length
 		}
+
 		fits := row.Unused+distance < length
 		switch {
 		case version < 8 ||
@@ -62,6 +65,7 @@ func (s *Space) jump(random, term uint64, version uint32) {
 			row.Reached = ring[0] + 2*jumpsPerRound*distance%length
 		}
 	}
+
 	row.Cursor = row.Reached
 	s.generateUpTo(row.Cursor)
 	s.rowOf.grow(row.Cursor)
@@ -84,8 +88,8 @@ func (s *Space) fewRuns(from, count uint64) bool {
 	return runs <= maxJumpRuns
 }
 
-// ring returns the positions at which a jump can land: the lowest ones that are unused or not generated yet. In
-// version 7 they are the lowest ones that were never leased.
+// ring returns the positions at which a jump can land: the lowest ones that are unused or not
+// generated yet. In version 7 they are the lowest ones that were never leased.
 func (s *Space) ring(version uint32) []uint64 {
 	size, most := s.Perm.Size(), int(jumpRange(s.Perm.Size()))
 	ring, pos := make([]uint64, 0, most), s.first
@@ -122,6 +126,7 @@ func (s *Space) take(count uint64) (taken []uint64) {
 		for s.first < row.HighWaterMark && !s.Unused(s.first) {
 			s.first++
 		}
+
 		for pos := max(s.first, row.Cursor); uint64(len(taken)) < count && pos < row.HighWaterMark; pos++ {
 			if !s.Unused(pos) {
 				continue
@@ -135,6 +140,7 @@ func (s *Space) take(count uint64) (taken []uint64) {
 			s.set(pos)
 			taken = append(taken, pos)
 		}
+
 		if len(taken) > before {
 			end := taken[len(taken)-1] + 1
 			s.unskip(taken[before], end)
@@ -151,11 +157,13 @@ func (s *Space) take(count uint64) (taken []uint64) {
 			pass()
 		}
 	}
+
 	slices.Sort(taken)
 	return taken
 }
 
-// aboveJumps returns a floor, counted from the start of s, plus the range of the length in which it lies.
+// aboveJumps returns a floor, counted from the start of s, plus the range of the length in
+// which it lies.
 func (s *Space) aboveJumps(floor uint64) uint64 {
 	form := described(s.Row)
 	for end := form.Size(); floor > end; end += form.Size() {
@@ -203,6 +211,7 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 	for _, s := range all {
 		size += s.Perm.Size()
 	}
+
 	tooHigh := func() bool { return floor >= size && (!grows || beyondAll(floor, all, m.Spaces)) }
 	last := all[len(all)-1].Row
 	aliases := max(last.FloorAliases, m.aliasesAhead(last))
@@ -213,6 +222,7 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 	if tooHigh() {
 		return false
 	}
+
 	for _, s := range all {
 		below := min(floor, s.Perm.Size())
 		if floor -= below; below > s.Row.Floor {
@@ -221,6 +231,7 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 			s.Row.Floor, s.Row.LeasedTo = below, max(s.Row.LeasedTo, below)
 		}
 	}
+
 	last.NextBurned, last.FloorAliases = max(last.NextBurned, floor), aliases
 	return true
 }
@@ -240,7 +251,8 @@ func (m *Model) block(s *Space, mark uint64) {
 	m.tallyOf(s).Burned += s.Row.Used - before
 }
 
-// spare frees the positions in burnt that are skipped and unused in own, unless the backup has used one of them.
+// spare frees the positions in burnt that are skipped and unused in own, unless the backup has
+// used one of them.
 func (burnt *Space) spare(own, backup *Space) {
 	spared := slices.DeleteFunc(slices.Clone(own.skipped), func(pos uint64) bool { return own.Used(pos) != nil })
 	if slices.ContainsFunc(spared, func(pos uint64) bool { return backup.Used(pos) != nil }) {

@@ -23,8 +23,8 @@ const (
 	maxLate           = 8192
 )
 
-// Space is one length of a key space. A position below the high-water mark is either used or unused. Above
-// it, only claimed aliases are used.
+// Space is one length of a key space. A position below the high-water mark is either used or
+// unused. Above it, only claimed aliases are used.
 type Space struct {
 	Row  *pb.Keyspace
 	Perm *keyspace.Permutation
@@ -50,7 +50,8 @@ func newSpace(row *pb.Keyspace, perm *keyspace.Permutation) *Space {
 	return &Space{Row: row, Perm: perm, rowOf: slots{far: map[uint64]uint32{}}, rows: []*pb.Used{nil}}
 }
 
-// Used returns the row of a used position, without the end of its run, or nil if the position is not used.
+// Used returns the row of a used position, without the end of its run, or nil if the position
+// is not used.
 func (s *Space) Used(pos uint64) *pb.Used { return s.rows[s.rowOf.get(pos)] }
 
 func (s *Space) usedBelow(mark uint64) uint64 { return s.rowOf.count(0, mark) }
@@ -104,7 +105,8 @@ func (m *Model) newRow(s *Space, p pb.Purpose) *pb.Used {
 // set assigns the position to the latest row.
 func (s *Space) set(pos uint64) { s.put(pos, uint32(len(s.rows)-1)) }
 
-// setUnused assigns all unused positions below mark to the latest row. They must have been generated.
+// setUnused assigns all unused positions below mark to the latest row. They must have been
+// generated.
 func (s *Space) setUnused(mark uint64) {
 	s.rowOf.grow(mark)
 	n := s.rowOf.fill(0, mark, uint32(len(s.rows)-1))
@@ -130,6 +132,7 @@ func (m *Model) endQuarantine(s *Space) bool {
 	if m.State.Version < 3 {
 		m.toMove = oldQuarantineRows
 	}
+
 	for ; len(s.returned) > 0 && s.returned[0].until <= m.State.Clock; m.toMove-- {
 		if m.toMove == 0 {
 			return true
@@ -144,6 +147,7 @@ func (m *Model) endQuarantine(s *Space) bool {
 		s.Row.Returned -= run.to - run.from
 		s.returned = s.returned[1:]
 	}
+
 	return false
 }
 
@@ -152,11 +156,13 @@ func (m *Model) generate(op *pb.Generate) *pb.Result {
 	if s == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
+
 	more := m.endQuarantine(s)
 	m.claim(s)
 	if s.Row.ClaimFrom != "" {
 		return code(pb.Code_OK)
 	}
+
 	ahead := s.Perm.Size() - s.Row.HighWaterMark
 	if ahead == 0 && more && m.State.Version >= 3 {
 		return code(pb.Code_OK)
@@ -164,6 +170,7 @@ func (m *Model) generate(op *pb.Generate) *pb.Result {
 	if ahead == 0 {
 		return code(pb.Code_KEYSPACE_EXHAUSTED)
 	}
+
 	count := s.generatable(op.Count)
 	to := s.Row.HighWaterMark + count
 	r := &pb.Result{Count: count - s.rowOf.count(s.Row.HighWaterMark, to)} // without the claimed ones
@@ -184,6 +191,7 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	if len(all) == 0 {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
+
 	count := min(op.Count, maxMoved)
 	var s *Space
 	for i, length := range all {
@@ -193,26 +201,31 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 			s = length
 		}
 	}
+
 	if last := all[len(all)-1]; (op.Direct || op.LastLength) && m.sifts(last) {
 		if left := m.keysLeft(last, count); left < count {
 			return &pb.Result{Code: pb.Code_NOT_ENOUGH_UNUSED, Count: last.Perm.Size() - last.Row.Used - left}
 		}
 	}
+
 	if count == 0 || s == nil || s.Row.ClaimFrom != "" {
 		return code(pb.Code_NOT_ENOUGH_UNUSED)
 	}
+
 	m.sample(s)
 	if !op.Sealed {
 		s.unseal()
 	} else if s.Row.Seal == pb.Keyspace_NO_SEAL && s.Row.Used == 0 {
 		s.Row.Seal = pb.Keyspace_SEALED
 	}
+
 	s.jump(op.Jump, m.term, m.State.Version)
 	used := m.newRow(s, pb.Purpose_LEASE)
 	used.Lease, used.Direct = m.State.NextLease, op.Direct
 	if op.Direct {
 		used.Owner = op.Owner
 	}
+
 	m.State.NextLease++
 	r := &pb.Result{}
 	var granted []uint64
@@ -221,6 +234,7 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	} else {
 		granted = s.take(count)
 	}
+
 	for _, pos := range granted {
 		if n := len(r.Grants); n > 0 && r.Grants[n-1].From+r.Grants[n-1].Count == pos {
 			r.Grants[n-1].Count++
@@ -233,6 +247,7 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 		}
 		r.Count++
 	}
+
 	all[0].handedOut(m.term, op.HandedOut)
 	if !op.Direct {
 		all[0].Row.Buffered += r.Count
@@ -247,7 +262,8 @@ func (s *Space) unseal() {
 	}
 }
 
-// handedOut removes n keys from the buffer of this term. The keys in the buffer of another term are lost.
+// handedOut removes n keys from the buffer of this term. The keys in the buffer of another term
+// are lost.
 func (s *Space) handedOut(term, n uint64) {
 	t := cmp.Or(s.Row.Tally, &pb.Tally{})
 	if term != s.Row.BufferTerm {
@@ -268,16 +284,19 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 	if op.Unseal {
 		all[0].Row.Seal = pb.Keyspace_UNSEALED
 	}
+
 	r, term, limit := &pb.Result{}, m.term, uint64(math.MaxUint64)
 	late := op.Term != 0 && m.since(3)
 	if late && op.Term >= m.term {
 		return code(pb.Code_INVALID)
 	}
+
 	if late {
 		term, limit = op.Term, maxLate
 	} else {
 		m.sample(all[0])
 	}
+
 	for _, g := range op.Grants {
 		s := all[0]
 		if g.Space != 0 {
@@ -285,11 +304,13 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 				continue
 			}
 		}
+
 		to := g.From + g.Count
 		mine := to > g.From && to <= s.Perm.Size() && g.Count <= limit
 		if mine {
 			limit -= g.Count
 		}
+
 		mine = mine && g.From >= s.Row.Floor
 		for pos := g.From; mine && pos < to; pos++ {
 			u := s.Used(pos)
@@ -299,6 +320,7 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 					!slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= u.Index })
 			}
 		}
+
 		if mine {
 			for pos := g.From; pos < to; pos++ {
 				s.put(pos, 0)
@@ -310,6 +332,7 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 			r.Count += g.Count
 		}
 	}
+
 	row := all[0].Row
 	if late {
 		all[0].handedOut(m.term, 0)
@@ -320,6 +343,7 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 		row.Lost, row.Regained = lost, row.Regained+row.Lost-lost
 		return r
 	}
+
 	all[0].handedOut(m.term, op.HandedOut)
 	row.Buffered -= min(row.Buffered, r.Count)
 	return r
@@ -334,6 +358,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	if s.Row.Redeemable {
 		return code(pb.Code_NOT_RETURNABLE)
 	}
+
 	positions := map[uint64]bool{}
 	for _, key := range op.Keys {
 		pos, ok := s.Perm.Position(key)
@@ -346,6 +371,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 				return r.Index >= s.Used(pos).Index
 			})
 		}
+
 		if !may && op.Partly {
 			continue
 		}
@@ -354,6 +380,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 		}
 		positions[pos] = true
 	}
+
 	m.newRow(s, pb.Purpose_RETURNED)
 	for pos := range positions {
 		s.set(pos)
@@ -365,6 +392,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 			m.toMove++
 		}
 	}
+
 	s.Row.Returned += uint64(len(positions))
 	if m.State.Version >= 3 {
 		m.endQuarantine(s)
@@ -392,23 +420,26 @@ func (m *Model) openReceiptOf(owner string, sealed []byte) (space uint64, grants
 	return space, grants, ok
 }
 
-// openReceipt decodes a receipt: the version, sixteen bytes of an HMAC-SHA-256 over the version and the rest, in
-// version 2 eight bytes of the SHA-256 of the owner, and the rest: the id of the key space, then lease, from and count
-// of each grant.
+// openReceipt decodes a receipt: the version, sixteen bytes of an HMAC-SHA-256 over the version
+// and the rest, in version 2 eight bytes of the SHA-256 of the owner, and the rest: the id of
+// the key space, then lease, from and count of each grant.
 func (m *Model) openReceipt(version byte, sealed, secret []byte) (space uint64, grants []*pb.Grant, tag string, ok bool) {
 	if len(sealed) < 18 || sealed[0] != version || m.State.ClusterId == "" {
 		return 0, nil, "", false
 	}
+
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte{version})
 	mac.Write(sealed[17:])
 	if !hmac.Equal(mac.Sum(nil)[:16], sealed[1:17]) {
 		return 0, nil, "", false
 	}
+
 	rest := sealed[17:]
 	if version == 2 {
 		tag, rest = string(rest[:8]), rest[8:]
 	}
+
 	var numbers []uint64
 	for len(rest) > 0 {
 		n, size := binary.Uvarint(rest)
@@ -417,9 +448,11 @@ func (m *Model) openReceipt(version byte, sealed, secret []byte) (space uint64, 
 		}
 		numbers, rest = append(numbers, n), rest[size:]
 	}
+
 	if len(numbers)%3 != 1 {
 		return 0, nil, "", false
 	}
+
 	for i := 1; i < len(numbers); i += 3 {
 		grants = append(grants, &pb.Grant{Lease: numbers[i], From: numbers[i+1], Count: numbers[i+2]})
 	}

@@ -39,10 +39,12 @@ func (l *loader) used() error {
 		if err != nil {
 			return err
 		}
+
 		to := row.To
 		if from >= to || to > s.Perm.Size() {
 			return fmt.Errorf("invalid end %d of a run", to)
 		}
+
 		used := proto.CloneOf(row)
 		used.To = 0
 		s.rows = append(s.rows, used)
@@ -52,12 +54,13 @@ func (l *loader) used() error {
 		if filled := s.rowOf.fill(from, to, uint32(len(s.rows)-1)); filled != to-from {
 			return fmt.Errorf("%d of its positions are in another row too", to-from-filled)
 		}
+
 		return nil
 	})
 }
 
-// unused checks that the runs of unused_keys are exactly the generated positions that are not used: none of
-// them is used, and the number is the same.
+// unused checks that the runs of unused_keys are exactly the generated positions that are not
+// used: none of them is used, and the number is the same.
 func (l *loader) unused() error {
 	counts := map[*Space]uint64{}
 	err := each(l.rows, store.UnusedKeys, nil, func(key, value []byte) error {
@@ -65,6 +68,7 @@ func (l *loader) unused() error {
 		if err != nil {
 			return err
 		}
+
 		to := binary.BigEndian.Uint64(value)
 		if from >= to || to > s.Row.HighWaterMark {
 			return fmt.Errorf("a run ends at %d, but only %d positions are generated", to, s.Row.HighWaterMark)
@@ -72,9 +76,11 @@ func (l *loader) unused() error {
 		if used := s.rowOf.count(from, to); used > 0 {
 			return fmt.Errorf("%d of its positions are used", used)
 		}
+
 		counts[s] += to - from
 		return nil
 	})
+
 	for _, s := range l.Spaces {
 		free := s.Row.HighWaterMark - s.usedBelow(s.Row.HighWaterMark)
 		if err == nil && (counts[s] != free || s.Row.Unused != free) {
@@ -85,6 +91,7 @@ func (l *loader) unused() error {
 			err = fmt.Errorf("%s: %d positions are used, but the counter is %d", s.Row.Name, used, s.Row.Used)
 		}
 	}
+
 	return err
 }
 
@@ -103,6 +110,7 @@ func (l *loader) quarantine() error {
 		s.returned = append(s.returned, run)
 		return nil
 	})
+
 	for _, s := range l.Spaces {
 		n := s.Row.Returned
 		for _, run := range s.returned {
@@ -112,5 +120,6 @@ func (l *loader) quarantine() error {
 			err = fmt.Errorf("%s: the counter of returned positions exceeds the quarantine rows by %d", s.Row.Name, int64(n))
 		}
 	}
+
 	return err
 }

@@ -46,10 +46,12 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	if m.State.ClusterId == "" {
 		return code(pb.Code_INVALID)
 	}
+
 	name := given.GetName()
 	if name == "" || len(name) > maxName || strings.Trim(name, keyChars) != "" {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
+
 	row := &pb.Keyspace{
 		Name:            name,
 		Alphabet:        given.Alphabet,
@@ -66,10 +68,12 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		Restricted:      given.Restricted,
 		Standalone:      given.Standalone,
 	}
+
 	words, err := keyspace.CleanBlocklist(described(row), given.Blocklist)
 	if described(row).Validate() != nil || err != nil {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
+
 	row.Blocklist = words
 	if all := m.Lengths(name); len(all) > 0 {
 		old, last := all[0].Row, m.Space(name).Row
@@ -82,10 +86,12 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 			row.Standalone != old.Standalone {
 			return code(pb.Code_KEYSPACE_EXISTS)
 		}
+
 		mark := last.HighWaterMark + last.NextBurned
 		for _, s := range all[:len(all)-1] {
 			mark += s.Perm.Size()
 		}
+
 		if m.since(7) && op.Floor > 0 {
 			if !m.raiseFloor(all, op.Floor, mayGrow(last)) {
 				return code(pb.Code_INVALID_KEYSPACE)
@@ -95,22 +101,27 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		}
 		return &pb.Result{Keyspace: m.told(last)}
 	}
+
 	if len(m.Spaces) >= maxKeyspaces {
 		return code(pb.Code_TOO_MANY_KEYSPACES)
 	}
+
 	for _, s := range m.Spaces {
 		if meet(s.Row, row) {
 			return code(pb.Code_KEYSPACES_MEET)
 		}
 	}
+
 	if m.since(3) && len(m.Spaces) > 0 {
 		row.PermutationKey = permutationKey(m.Spaces[0], row)
 	}
+
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
 	if err != nil ||
 		m.since(3) && op.Floor >= perm.Size() && (!mayGrow(row) || beyondAll(op.Floor, []*Space{newSpace(row, perm)}, m.Spaces)) {
 		return code(pb.Code_INVALID_KEYSPACE)
 	}
+
 	row.ClaimFrom = claimStart(row)
 	s := newSpace(row, perm)
 	if m.since(3) {
@@ -118,22 +129,26 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		if lost >= perm.Size() {
 			return code(pb.Code_INVALID_KEYSPACE)
 		}
+
 		if floor > 0 && losses(m.State.Recoveries).Jumps {
 			floor = s.aboveJumps(floor)
 			if floor >= perm.Size() && (!mayGrow(row) || beyondAll(floor, []*Space{s}, m.Spaces)) {
 				return code(pb.Code_INVALID_KEYSPACE)
 			}
 		}
+
 		if m.since(7) {
 			row.Floor = min(floor, perm.Size())
 		}
 		m.begin(s, max(floor, lost))
 	}
+
 	m.Spaces = append(m.Spaces, s)
 	m.State.NextKeyspace++
 	if m.since(13) {
 		row.Tally = &pb.Tally{Since: m.State.Clock, Burned: row.Used}
 	}
+
 	m.claim(s)
 	return &pb.Result{Keyspace: m.told(row), Count: 1}
 }
@@ -152,10 +167,12 @@ func (m *Model) growKeyspace(op *pb.GrowKeyspace) *pb.Result {
 	case s.Row.HighWaterMark != s.Perm.Size():
 		return code(pb.Code_INVALID)
 	}
+
 	next, why := nextOf(s, m.Spaces)
 	if next == nil {
 		return code(why)
 	}
+
 	next.Row.Id, next.Row.CreatedAt = m.State.NextKeyspace, m.State.Clock
 	m.begin(next, s.Row.NextBurned)
 	m.State.NextKeyspace++
@@ -165,11 +182,13 @@ func (m *Model) growKeyspace(op *pb.GrowKeyspace) *pb.Result {
 	return &pb.Result{Keyspace: m.told(next.Row), Count: 1}
 }
 
-// nextOf returns the next length of a key space, without id and time, or the reason why there is none.
+// nextOf returns the next length of a key space, without id and time, or the reason why there
+// is none.
 func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 	if !mayGrow(s.Row) {
 		return nil, pb.Code_KEYSPACE_EXHAUSTED
 	}
+
 	mac := hmac.New(sha256.New, s.Row.PermutationKey)
 	mac.Write([]byte("one character more"))
 	row := &pb.Keyspace{
@@ -187,15 +206,18 @@ func nextOf(s *Space, all []*Space) (*Space, pb.Code) {
 		Standalone:      s.Row.Standalone,
 		PermutationKey:  mac.Sum(nil),
 	}
+
 	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
 	if err != nil {
 		return nil, pb.Code_INVALID_KEYSPACE
 	}
+
 	for _, other := range all {
 		if meet(other.Row, row) {
 			return nil, pb.Code_KEYSPACES_MEET
 		}
 	}
+
 	row.ClaimFrom = claimStart(row)
 	return newSpace(row, perm), pb.Code_OK
 }
@@ -222,6 +244,7 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 		c := m.codesOf(s.Row.Name)
 		c.Suspended, c.unconfirmed = false, between{}
 	}
+
 	return &pb.Result{Keyspace: m.told(s.Row)}
 }
 
@@ -253,9 +276,11 @@ func patterns(row *pb.Keyspace) []string {
 	for range row.Length {
 		places = append(places, row.Alphabet)
 	}
+
 	if row.Check {
 		places = append(places, row.Alphabet)
 	}
+
 	if row.CaseInsensitive {
 		for i, chars := range places {
 			places[i] = strings.ToUpper(chars) + strings.ToLower(chars)
@@ -283,6 +308,7 @@ func (m *Model) claim(s *Space) {
 		s.Row.ClaimFrom = ""
 		return
 	}
+
 	var keys []string
 	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
 		domain, _ := splitID(key)
@@ -291,6 +317,7 @@ func (m *Model) claim(s *Space) {
 			keys = append(keys, key)
 		}
 	}
+
 	s.Row.ClaimFrom = ""
 	m.newRow(s, pb.Purpose_ALIAS)
 	var found, aliases, burned uint64
@@ -299,6 +326,7 @@ func (m *Model) claim(s *Space) {
 			s.Row.ClaimFrom = keys[i]
 			break
 		}
+
 		_, key := splitID(keys[i])
 		if pos, ok := s.Perm.Position(key); ok {
 			if found++; m.Links[keys[i]].Alias {
@@ -312,6 +340,7 @@ func (m *Model) claim(s *Space) {
 			}
 		}
 	}
+
 	if m.since(8) && s.Row.Jump == 0 && s.Row.HighWaterMark > 0 {
 		s.Row.FloorAliases = min(s.Row.FloorAliases+aliases, s.Row.Used)
 		for range burned {

@@ -18,14 +18,17 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	if !m.hasDomain(op.Domain) {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
+
 	link := madeFrom(op, m.State.Clock)
 	if op.History != nil && !m.since(10) {
 		return code(pb.Code_INVALID)
 	}
+
 	isKept := link.ExpiresAt > link.NotBefore && m.State.Clock-link.ExpiresAt < m.kept()
 	if m.neverRedirects(link) && (op.History.GetCreatedAt() == 0 || !isKept) {
 		return code(pb.Code_LINK_TIMES)
 	}
+
 	if op.FindIfExists {
 		if op.Alias+op.TakenKey == "" && !m.urlsIndexed() {
 			return code(pb.Code_URLS_NOT_INDEXED)
@@ -34,9 +37,11 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 			return &pb.Result{Key: key, Link: m.Links[key], Found: true}
 		}
 	}
+
 	if owned := m.owned()[link.Owner]; op.MaxLinks != 0 && owned >= op.MaxLinks {
 		return code(pb.Code_TOO_MANY_LINKS)
 	}
+
 	var key string
 	var refusal pb.Code
 	switch {
@@ -54,9 +59,11 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	default:
 		key, refusal = op.Generated.GetKey(), m.checkGenerated(op.Keyspace, op.Generated)
 	}
+
 	if refusal != pb.Code_OK {
 		return code(refusal)
 	}
+
 	binds := op.Alias == ""
 	for _, s := range m.Spaces {
 		pos, ok := s.Perm.Position(key)
@@ -69,6 +76,7 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 		}
 		binds = binds || ok && s.Row.CaseInsensitive
 	}
+
 	id := linkID(op.Domain, key)
 	if id != key && binds {
 		m.Links[bound+key] = &pb.Link{DeletedAt: 1}
@@ -76,6 +84,7 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 			m.Links[bound+key].Title = op.Domain
 		}
 	}
+
 	m.Links[id] = link
 	m.countLink(id, 1)
 	if total := op.History.GetTotalVisits(); total > 0 {
@@ -114,6 +123,7 @@ func madeFrom(op *pb.CreateLink, at int64) *pb.Link {
 			link.CreatedAt = h.CreatedAt
 		}
 	}
+
 	if op.Ttl != 0 {
 		link.ExpiresAt = link.CreatedAt + op.Ttl
 	}
@@ -124,13 +134,14 @@ func (m *Model) neverRedirects(link *pb.Link) bool {
 	return link.ExpiresAt != 0 && (link.ExpiresAt <= m.State.Clock || link.ExpiresAt <= link.NotBefore)
 }
 
-// urlsIndexed reports whether links can be found by their URL. The model has no index. It only simulates the
-// progress of the machine's index, which grows once per entry.
+// urlsIndexed reports whether links can be found by their URL. The model has no index. It only
+// simulates the progress of the machine's index, which grows once per entry.
 func (m *Model) urlsIndexed() bool {
 	s := m.State
 	if max(s.Version, 1) < 2 || s.UrlsIndexed && s.IndexUrlsFrom == "" {
 		return true
 	}
+
 	if m.indexed != m.index {
 		left := slices.Sorted(maps.Keys(m.Links))
 		left = slices.DeleteFunc(left, func(key string) bool { return key < s.IndexUrlsFrom })
@@ -140,12 +151,13 @@ func (m *Model) urlsIndexed() bool {
 		}
 		return s.IndexUrlsFrom == ""
 	}
+
 	return false
 }
 
-// find returns the first key, in order, of a link that is equivalent to the wanted one, or "". Since
-// version 3, links without additional tags come first. Unlike the machine, which stops after a
-// hundred links, it compares all.
+// find returns the first key, in order, of a link that is equivalent to the wanted one, or "".
+// Since version 3, links without additional tags come first. Unlike the machine, which stops
+// after a hundred links, it compares all.
 func (m *Model) find(op *pb.CreateLink, want *pb.Link) (key string) {
 	if m.State.Version >= 3 {
 		key = m.findWith(op, want, true)
@@ -160,11 +172,13 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 	} else if key := m.LinkOf(linkID(op.Domain, name)); m.Links[key] != nil {
 		keys = []string{key}
 	}
+
 	for _, key := range keys {
 		has := m.Links[key]
 		if _, own := splitID(key); m.since(6) && linkID(op.Domain, own) != key {
 			continue
 		}
+
 		does := has.DeletedAt == 0 &&
 			has.Url == want.Url &&
 			has.Owner == want.Owner &&
@@ -173,6 +187,7 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 			has.NotBefore == want.NotBefore &&
 			has.MaxVisits == want.MaxVisits &&
 			has.ForwardQuery == want.ForwardQuery
+
 		does = does &&
 			has.Paused == want.Paused &&
 			has.PasswordHash+want.PasswordHash == "" &&
@@ -180,13 +195,16 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 		for _, tag := range want.Tags {
 			does = does && slices.Contains(has.Tags, tag)
 		}
+
 		for _, tag := range has.Tags {
 			does = does && (!noOthers || slices.Contains(want.Tags, tag))
 		}
+
 		if does && (has.MaxVisits == 0 || has.Visits < has.MaxVisits) {
 			return key
 		}
 	}
+
 	return ""
 }
 
@@ -209,6 +227,7 @@ func (m *Model) visitLink(key, passwordHash string) *pb.Result {
 	case old.PasswordHash != passwordHash:
 		return &pb.Result{Key: key, Link: old}
 	}
+
 	link := proto.CloneOf(old)
 	link.Visits++
 	m.Links[key] = link
@@ -228,6 +247,7 @@ func (m *Model) sweepLinks(limit int) {
 			dues = append(dues, due{link.ExpiresAt, key})
 		}
 	}
+
 	slices.SortFunc(dues, func(a, b due) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.key, b.key)) })
 	for _, d := range dues[:min(limit, len(dues))] {
 		m.deleteLink(d.key)
@@ -239,12 +259,14 @@ func (m *Model) checkAlias(domain, written, key string) pb.Code {
 	if m.Links[linkID(domain, key)] != nil || m.State.Version >= 3 && m.Links[linkID(domain, written)] != nil {
 		return pb.Code_ALIAS_TAKEN
 	}
+
 	for _, s := range m.Spaces {
 		pos, ok := s.Perm.Position(key)
 		ok = ok && s.hasLinks() && !m.isWithheld(s, pos)
 		if _, issued := m.exclusion(s, pos); ok && issued {
 			return pb.Code_ALIAS_TAKEN
 		}
+
 		if ok && s.Used(pos) == nil && s.Row.CaseInsensitive && m.State.Version >= 3 && s.Row.ClaimFrom != "" {
 			if m.claimed != m.index {
 				m.claimed = m.index
@@ -254,10 +276,12 @@ func (m *Model) checkAlias(domain, written, key string) pb.Code {
 				return pb.Code_ALIASES_NOT_CLAIMED
 			}
 		}
+
 		if ok && s.Used(pos) != nil && !m.sharesAlias(s, pos, key) {
 			return pb.Code_ALIAS_TAKEN
 		}
 	}
+
 	return pb.Code_OK
 }
 
@@ -266,6 +290,7 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 	if s == nil {
 		return pb.Code_KEYSPACE_NOT_FOUND
 	}
+
 	pos, ok := s.Perm.Position(key)
 	switch {
 	case !ok:
@@ -273,6 +298,7 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 	case s.taken(pos) == nil || s.taken(pos).Purpose != pb.Purpose_LEASE || m.isWithheld(s, pos):
 		return pb.Code_KEY_NOT_TAKEN
 	}
+
 	switch u := s.taken(pos); {
 	case u.Term == m.term && u.Index > op.BufferedTo && !u.Direct:
 		return pb.Code_KEY_NOT_TAKEN
@@ -283,6 +309,7 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 	case m.hadLink(key):
 		return pb.Code_KEY_BOUND
 	}
+
 	return pb.Code_OK
 }
 
@@ -303,6 +330,7 @@ func (m *Model) checkGenerated(space string, g *pb.GeneratedKey) pb.Code {
 	if pos, ok := s.Perm.Position(g.GetKey()); !ok || pos != g.GetPosition() || m.folded(g.GetKey()) != g.GetKey() {
 		return pb.Code_INVALID
 	}
+
 	u := s.Used(g.GetPosition())
 	excluded, _ := m.exclusion(s, g.GetPosition())
 	if u == nil || u.Purpose != pb.Purpose_LEASE || u.Lease != g.GetLease() || m.hadLink(g.GetKey()) || excluded {
@@ -323,6 +351,7 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 	if op.IfVersion != nil && *op.IfVersion != old.Version {
 		return code(pb.Code_LINK_CHANGED)
 	}
+
 	link := proto.CloneOf(old)
 	if op.Url != nil {
 		link.Url = *op.Url
@@ -363,11 +392,13 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 	if (op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil) && m.neverRedirects(link) {
 		return code(pb.Code_LINK_TIMES)
 	}
+
 	link.UpdatedAt = m.State.Clock
 	m.attribute(link, op)
 	if m.since(5) {
 		link.Version++
 	}
+
 	m.Links[key] = link
 	return &pb.Result{Key: key, Link: link}
 }
@@ -411,15 +442,18 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 			m.addToRow(key+pastMark, splitOffPast(row))
 		}
 	}
+
 	return code(pb.Code_OK)
 }
 
-// addNames returns the trimmed sum of the counts. "" counts the rest. Before version 3, that is all names that came
-// after the first 64. From version 12 on, only the past of a link is trimmed.
+// addNames returns the trimmed sum of the counts. "" counts the rest. Before version 3, that is
+// all names that came after the first 64. From version 12 on, only the past of a link is
+// trimmed.
 func (m *Model) addNames(key string, has, add map[string]uint64) map[string]uint64 {
 	if len(add) == 0 {
 		return has
 	}
+
 	sum := map[string]uint64{}
 	maps.Copy(sum, has)
 	for _, name := range slices.Sorted(maps.Keys(add)) {
@@ -429,6 +463,7 @@ func (m *Model) addNames(key string, has, add map[string]uint64) map[string]uint
 			sum[name] += add[name]
 		}
 	}
+
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(sum)), func(name string) bool { return name == "" })
 	if m.since(3) && (!m.since(12) || strings.HasSuffix(key, pastMark)) {
 		if lost, trimmed := m.trim(sum, names, 64); trimmed {

@@ -29,6 +29,7 @@ func (l *loader) links() error {
 	if err == nil && count != l.State.Links {
 		err = fmt.Errorf("%d links, but the counter is %d", count, l.State.Links)
 	}
+
 	return err
 }
 
@@ -62,6 +63,7 @@ func (l *loader) owners() error {
 		delete(want, string(key))
 		return nil
 	})
+
 	for owner := range want {
 		if err == nil {
 			err = fmt.Errorf("owners lacks %q", owner)
@@ -78,15 +80,18 @@ func (l *loader) urls() error {
 	}); err != nil {
 		return err
 	}
+
 	return l.index(store.LinkURLs, func(key string, link *pb.Link) []string {
 		s, hash := l.State, sha256.Sum256([]byte(link.Url))
 		if link.DeletedAt != 0 || s.Version >= 2 && !s.UrlsIndexed {
 			return nil
 		}
+
 		either := []string{string(hash[:8]) + key} // the form of version 2, that of version 3, or both
 		if s.Version >= 3 {
 			either = append(either, string(hash[:8])+likeness(key, link)+key)
 		}
+
 		rows := slices.DeleteFunc(slices.Clone(either), func(row string) bool { return !stored[row] })
 		if len(rows) == 0 && (s.Version < 2 || s.IndexUrlsFrom == "" || key < s.IndexUrlsFrom) {
 			return either[:1] // otherwise, the row exists only if the link was created or changed since the index was created
@@ -102,6 +107,7 @@ func likeness(id string, link *pb.Link) string {
 		uint64(link.ExpiresAt), uint64(link.NotBefore), link.MaxVisits} {
 		numbers = binary.AppendUvarint(numbers, n)
 	}
+
 	domain, _ := splitID(id)
 	numbers = append(numbers, domain...)
 	if link.PasswordHash != "" {
@@ -110,19 +116,23 @@ func likeness(id string, link *pb.Link) string {
 	if link.Paused {
 		numbers = append(numbers, 2)
 	}
+
 	for _, r := range link.Rules {
 		numbers = append(numbers, strings.Join(slices.Concat([]string{r.Url, r.Device}, r.Languages, r.Countries, r.Query), "\x00")+"\x00"...)
 		numbers = binary.AppendVarint(binary.AppendVarint(numbers, r.From), r.Before)
 	}
+
 	hash := binary.BigEndian.AppendUint32(nil, uint32(xxhash.Sum64String(link.Owner+"\x00"+string(numbers))))
 	hash[0] |= 1 << 7
 	if len(link.Tags) == 0 {
 		return string(hash) + "\x00\x00"
 	}
+
 	set := map[string]bool{}
 	for _, tag := range link.Tags {
 		set[tag] = true
 	}
+
 	tags := strings.Join(slices.Sorted(maps.Keys(set)), "\x00")
 	return string(binary.BigEndian.AppendUint16(hash, uint16(xxhash.Sum64String(tags))))
 }
@@ -151,6 +161,7 @@ func (l *loader) index(t store.Table, rows func(key string, link *pb.Link) []str
 			want[row] = true
 		}
 	}
+
 	err := each(l.rows, t, nil, func(key, _ []byte) error {
 		if !want[string(key)] {
 			return fmt.Errorf("no link has this row")
@@ -158,6 +169,7 @@ func (l *loader) index(t store.Table, rows func(key string, link *pb.Link) []str
 		delete(want, string(key))
 		return nil
 	})
+
 	for row := range want {
 		if err == nil {
 			err = fmt.Errorf("%s lacks %q", t, row)

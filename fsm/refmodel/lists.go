@@ -21,6 +21,7 @@ func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
 	if op.Index == visitSums && m.since(6) {
 		return code(pb.Code_OK)
 	}
+
 	index := op.Index
 	if m.since(6) && index != perDomain+0x10 { // in the order of keys, the links of a domain are adjacent anyway
 		index &^= perDomain
@@ -34,6 +35,7 @@ func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
 	if !m.since(5) || !slices.Contains([]uint32{1, 2, 3, 0x10, 0x11, 0x12, 0x13, 0x21, 0x22, 0x23, 0x30}, index) {
 		return code(pb.Code_INVALID)
 	}
+
 	return code(pb.Code_OK)
 }
 
@@ -48,11 +50,13 @@ func (l *loader) lists() error {
 			}
 			return nil
 		}
+
 		build := &pb.IndexBuild{}
 		err := proto.Unmarshal(value, build)
 		if row[1]&revised == 0 && (row[1]&2 != 0 || row[1]&0x30 == 0x30) && proto.Size(build) == 0 {
 			dropped = append(dropped, row[1])
 		}
+
 		for key, link := range l.Links {
 			if row[1] != visitSums && link.DeletedAt == 0 && (build.Complete || key < build.From) {
 				l.addListRows(want, row[1], key)
@@ -63,6 +67,7 @@ func (l *loader) lists() error {
 	if err == nil && !maps.Equal(got, want) {
 		err = fmt.Errorf("%s does not match the links: %d rows, want %d", store.LinkLists, len(got), len(want))
 	}
+
 	return err
 }
 
@@ -82,11 +87,13 @@ func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
 	if edited == 0 {
 		edited = link.CreatedAt
 	}
+
 	for _, name := range [][]string{{""}, {link.Owner}, tags, tags}[scope] {
 		row := []byte{index}
 		if domain, _ := splitID(key); index&perDomain != 0 {
 			row = append(row, cmp.Or(domain, defaultDomain)+"\x00"...)
 		}
+
 		switch {
 		case scope == 3:
 			if rows[string(row)+name]++; rows[string(row)+name] == 1 && index&revised != 0 {
@@ -98,6 +105,7 @@ func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
 		case scope > 0:
 			row = append(binary.AppendUvarint(row, uint64(len(name))), name...)
 		}
+
 		if order > 0 {
 			row = binary.BigEndian.AppendUint64(row, ^[]uint64{uint64(link.CreatedAt), uint64(edited), visits, visits}[order-1])
 		}

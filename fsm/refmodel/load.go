@@ -22,19 +22,21 @@ type State interface {
 	Applied() store.Applied
 }
 
-// Load reads the state from rows in the format that package schema describes. It returns an error if they
-// contradict each other: a position is in both key tables or in neither, a counter is wrong, or an index
-// does not match its table.
+// Load reads the state from rows in the format that package schema describes. It returns an
+// error if they contradict each other: a position is in both key tables or in neither, a
+// counter is wrong, or an index does not match its table.
 //
-// If rows is a [State], the model continues after its last applied entry. Otherwise that entry has index and term 0.
+// If rows is a [State], the model continues after its last applied entry. Otherwise that entry
+// has index and term 0.
 //
-// Releases 32b1723 and 122c7a1 declared the parameter as State. Their calls still compile, but code that uses Load
-// as a func(State) must wrap it.
+// Releases 32b1723 and 122c7a1 declared the parameter as State. Their calls still compile, but
+// code that uses Load as a func(State) must wrap it.
 func Load(rows Rows) (*Model, error) {
 	l := loader{Model: New(), rows: rows}
 	if state, ok := rows.(State); ok {
 		l.Model.index, l.Model.term = state.Applied().Index, state.Applied().Term
 	}
+
 	for _, part := range []func() error{
 		l.state, l.spaces, l.used, l.unused, l.skipped, l.held, l.exclusions, l.quarantine, l.codes,
 		l.links, l.domains, l.certificates, l.tags, l.urls, l.expiries, l.visits, l.timelines, l.visitJournal, l.lists, l.owners,
@@ -44,6 +46,7 @@ func Load(rows Rows) (*Model, error) {
 			return nil, err
 		}
 	}
+
 	return l.Model, nil
 }
 
@@ -70,6 +73,7 @@ func each(rows Rows, t store.Table, row proto.Message, fn func(key, value []byte
 	if err != nil {
 		return err
 	}
+
 	return failed
 }
 
@@ -103,6 +107,7 @@ func (l *loader) staged() error {
 	if err == nil && l.Staged != nil && l.Staged.Row.Parts != parts {
 		err = fmt.Errorf("%d parts are staged, but their row says %d", parts, l.Staged.Row.Parts)
 	}
+
 	return err
 }
 
@@ -131,11 +136,13 @@ func (l *loader) sessions() error {
 	if err != nil {
 		return err
 	}
+
 	return each(l.rows, store.Requests, answers, func(key, _ []byte) error {
 		s := l.Sessions[binary.BigEndian.Uint64(key)]
 		if s == nil {
 			return fmt.Errorf("answers without their session")
 		}
+
 		open := false
 		for _, a := range answers.Answers {
 			result := &pb.Result{
@@ -144,6 +151,7 @@ func (l *loader) sessions() error {
 				Key:   a.Key,
 				Link:  &pb.Link{CreatedAt: answers.Time},
 			}
+
 			switch {
 			case a.Seq < s.Row.Answered: // its row still contains other answers
 				continue
@@ -155,8 +163,10 @@ func (l *loader) sessions() error {
 				}
 				s.Results[a.Seq] = withoutText(result)
 			}
+
 			open = true
 		}
+
 		if !open {
 			return fmt.Errorf("the row of requests of log index %d has only acknowledged answers", binary.BigEndian.Uint64(key[8:]))
 		}
@@ -178,6 +188,7 @@ func (l *loader) records() error {
 	if err != nil {
 		return err
 	}
+
 	err = each(l.rows, store.IdempotencyExpiry, nil, func(key, _ []byte) error {
 		expiring = append(expiring, expiry{int64(binary.BigEndian.Uint64(key)), string(key[8:])})
 		return nil
@@ -188,6 +199,7 @@ func (l *loader) records() error {
 	if err == nil && l.State.IdempotencyRecords != uint64(len(l.Records)) {
 		err = fmt.Errorf("%d idempotency records, but the counter is %d", len(l.Records), l.State.IdempotencyRecords)
 	}
+
 	return err
 }
 

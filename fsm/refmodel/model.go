@@ -1,8 +1,8 @@
-// Package refmodel is a reference model of the state machine in package fsm, written as simply as possible:
-// an array stores what each position of a key space is used for, and a map stores the links. There are no
-// runs and there is no store. The model shares only the permutation with the machine and defines its own
-// constants, so a mistake in one of the two becomes a difference. Tests use it to check the machine, and to
-// replay the log of a whole cluster.
+// Package refmodel is a reference model of the state machine in package fsm, written as simply
+// as possible: an array stores what each position of a key space is used for, and a map stores
+// the links. There are no runs and there is no store. The model shares only the permutation
+// with the machine and defines its own constants, so a mistake in one of the two becomes a
+// difference. Tests use it to check the machine, and to replay the log of a whole cluster.
 package refmodel
 
 import (
@@ -74,8 +74,9 @@ func New() *Model {
 	}
 }
 
-// Apply applies an entry. It returns a result without text for each command, or nil for a command that no
-// version supports. The model keeps parts of e, so the caller must not modify it.
+// Apply applies an entry. It returns a result without text for each command, or nil for a
+// command that no version supports. The model keeps parts of e, so the caller must not modify
+// it.
 func (m *Model) Apply(index, term uint64, e *pb.Entry) []*pb.Result {
 	m.lastIndex = m.index
 	m.lastTerm = m.term
@@ -92,12 +93,14 @@ func (m *Model) Apply(index, term uint64, e *pb.Entry) []*pb.Result {
 	for i, c := range e.Commands {
 		results[i] = m.request(c)
 	}
+
 	m.sweepSessions()
 	m.sweepRecords(m.sweepBy(), 2*len(e.Commands)+8)
 	m.sweepStaged()
 	if m.restored == nil {
 		m.sweepLinks(2*len(e.Commands) + 8)
 	}
+
 	m.State.IdempotencyRecords = uint64(len(m.Records))
 	if m.restored != nil {
 		m.restored()
@@ -203,9 +206,11 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 	default:
 		return nil
 	}
+
 	if len(m.excluded) > 0 && movesKeys(c) {
 		m.countExclusions()
 	}
+
 	r.Index, r.Term = m.index, m.term
 	if m.since(12) && r.Code == pb.Code_OK && isForClient(c) {
 		m.State.ChangeIndex, m.State.ChangeTerm = m.index, m.term
@@ -233,6 +238,7 @@ func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
 	if op.ClusterId == "" || len(op.ReceiptSecret) == 0 {
 		return code(pb.Code_INVALID)
 	}
+
 	var spaces []*Space
 	names := map[string]bool{}
 	for i, row := range op.Keyspaces {
@@ -240,6 +246,7 @@ func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
 		if err != nil || names[row.Name] {
 			return code(pb.Code_INVALID)
 		}
+
 		names[row.Name] = true
 		row = &pb.Keyspace{
 			Name:           row.Name,
@@ -251,12 +258,15 @@ func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
 			Id:             uint32(i + 1),
 			CreatedAt:      m.State.Clock,
 		}
+
 		spaces = append(spaces, newSpace(row, perm))
 	}
+
 	m.Spaces = spaces
 	if m.since(13) {
 		m.beginTallies()
 	}
+
 	m.State.ClusterId, m.State.ReceiptSecret = op.ClusterId, op.ReceiptSecret
 	m.State.NextKeyspace += uint32(len(spaces))
 	return code(pb.Code_OK)
@@ -274,11 +284,13 @@ func (m *Model) use(version uint32) {
 	if max(m.State.Version, 1) < 2 && version >= 2 {
 		m.State.UrlsIndexed = m.State.Links > 0
 	}
+
 	for _, s := range m.Spaces {
 		if version >= 3 && !m.since(3) && m.Space(s.Row.Name) == s {
 			s.burnNext(s.Row.HighWaterMark, margin{adoptMargin, widened(true), false}) // recoveries before version 3 did not record this
 		}
 	}
+
 	if version >= 6 && !m.since(6) && m.State.Misses > 0 {
 		m.Visits[defaultMisses] = &pb.Visits{Visits: m.State.Misses}
 	}
@@ -291,6 +303,7 @@ func (m *Model) use(version uint32) {
 	if version >= 13 {
 		m.beginTallies()
 	}
+
 	m.State.Version = max(m.State.Version, version)
 }
 

@@ -16,7 +16,8 @@ func (m *Model) lastRole() pb.Role {
 	return pb.Role_ADMIN
 }
 
-// countLike counts the sessions if op creates one, and else the other tokens. Both have the same limit.
+// countLike counts the sessions if op creates one, and else the other tokens. Both have the
+// same limit.
 func countLike(tokens map[string]*pb.Token, op *pb.CreateToken) (n int) {
 	for _, t := range tokens {
 		if (t.Person == "") == (op.Person == "") {
@@ -42,6 +43,7 @@ func (m *Model) attribute(link *pb.Link, op *pb.UpdateLink) {
 	if !m.since(11) {
 		return
 	}
+
 	link.UpdatedBy = op.By
 	if op.Owner == nil || *op.Owner == link.Owner {
 		return

@@ -16,10 +16,12 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
 		return code(pb.Code_INVALID)
 	}
+
 	for id, old := range m.Nodes {
 		m.Nodes[id] = proto.CloneOf(old)
 		m.Nodes[id].Removed = true
 	}
+
 	m.Nodes[op.Node.Id] = op.Node
 	mac := hmac.New(sha256.New, m.State.ReceiptSecret)
 	mac.Write([]byte("after a recovery"))
@@ -27,11 +29,13 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Grow {
 		m.use(2)
 	}
+
 	m.use(op.Version)
 	m.noteRecovery(nil, op.Jumps, op.AutoFloor)
 	if op.ClusterId != "" {
 		m.State.ClusterId = op.ClusterId
 	}
+
 	m.suspendCodes(between{m.committed, m.index})
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	if m.since(3) { // others may have been given the keys
@@ -44,6 +48,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 			return taken
 		})
 	}
+
 	told := &pb.Restored{Links: m.State.Links}
 	for i := 0; i < len(m.Spaces); i++ {
 		s := m.Spaces[i]
@@ -54,6 +59,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 			if op.AutoFloor && !named(s, op.Floors) {
 				g = margin{autoMargin, widened(true), op.Jumps}
 			}
+
 			s.Row.FloorAliases = max(s.Row.FloorAliases, m.aliasesAhead(s.Row))
 			mark = max(known+m.aliasesAhead(s.Row)+g.of(size), s.mark(m.Lengths(s.Row.Name), floorOf(s, op.Floor, op.Floors), op.Jumps))
 			mark = aboveExclusions(mark, known, size, m.excluded.count(s))
@@ -66,8 +72,10 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 			} else if m.since(3) {
 				s.burnNext(mark, g)
 			}
+
 			mark = min(mark, size)
 		}
+
 		s.Row.HighWaterMark, s.Row.Unused = mark, mark-s.usedBelow(mark)
 		m.block(s, mark)
 		s.unseal()
@@ -83,11 +91,12 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 			Length:        lengthTold(s, op.Grow),
 		})
 	}
+
 	return &pb.Result{Restored: told}
 }
 
-// floor returns the position in the last length of a key space for a floor that counts through all lengths. If that
-// is beyond its end, the next length is burned, too.
+// floor returns the position in the last length of a key space for a floor that counts through
+// all lengths. If that is beyond its end, the next length is burned, too.
 func (s *Space) floor(all []*Space, floor uint64) uint64 {
 	for _, older := range all {
 		if older != s {

@@ -39,8 +39,8 @@ func losses(all []*pb.Recovery) *pb.Losses {
 	return sum
 }
 
-// margin is how much is burned above what is known: keys, but at most 1/share of a length, and with jumps what they
-// can skip.
+// margin is how much is burned above what is known: keys, but at most 1/share of a length, and
+// with jumps what they can skip.
 type margin struct {
 	keys, share uint64
 	jumps       bool
@@ -58,14 +58,17 @@ func (m *Model) common(h *pb.BackupHeader) uint64 {
 	if h.ClusterId != m.State.ClusterId {
 		return 0
 	}
+
 	ours, theirs := m.State.Recoveries, h.Recoveries
 	for len(ours) > 0 && len(theirs) > 0 && proto.Equal(ours[0], theirs[0]) {
 		ours, theirs = ours[1:], theirs[1:]
 	}
+
 	until := h.Index
 	for _, r := range slices.Concat(ours[:min(len(ours), 1)], theirs[:min(len(theirs), 1)]) {
 		until = min(until, r.LastIndex)
 	}
+
 	if len(ours) > 0 && ours[0].LastTerm < h.Term { // this log had no entry of such a term at that time
 		until = min(until, h.Index-1)
 	}
@@ -109,6 +112,7 @@ func beyondAll(floor uint64, lengths, all []*Space) bool {
 	for _, s := range lengths {
 		floor -= min(floor, s.Perm.Size())
 	}
+
 	yes := true
 	for s := last; floor > 0; {
 		row := proto.CloneOf(s.Row)
@@ -120,6 +124,7 @@ func beyondAll(floor uint64, lengths, all []*Space) bool {
 		floor -= min(floor, next.Perm.Size())
 		s = next
 	}
+
 	return false
 }
 
@@ -150,16 +155,18 @@ func permutationKey(first *Space, s *pb.Keyspace) []byte {
 	return mac.Sum(nil)
 }
 
-// dropUndone deletes the answers to changes of links and of the backup's domains, and refusals, that came after the
-// common part of this log and that of the backup.
+// dropUndone deletes the answers to changes of links and of the backup's domains, and refusals,
+// that came after the common part of this log and that of the backup.
 func (m *Model) dropUndone(b *backup, adopts, ahead bool) {
 	if !m.since(3) {
 		return
 	}
+
 	common := m.common(b.header)
 	if m.since(7) && ahead && common == b.header.Index { // no recovery says where the logs part
 		common = 0
 	}
+
 	m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {
 		r := m.Records[e.key].Result
 		replaced := r.Domain != nil && (r.Domain.Name == defaultDomain || b.Domains[r.Domain.Name] != nil)

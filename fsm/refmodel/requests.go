@@ -53,11 +53,13 @@ func (m *Model) request(c *pb.Command) *pb.Result {
 	if id == nil {
 		return m.idempotent(c)
 	}
+
 	s := m.Sessions[id.Session]
 	if s == nil {
 		s = newSession(&pb.Session{})
 		m.Sessions[id.Session] = s
 	}
+
 	s.Row.LastSeen, s.Row.IdleSince = m.minute(), 0
 	s.forget(id.Answered)
 	if id.Seq < s.Row.Answered {
@@ -72,6 +74,7 @@ func (m *Model) request(c *pb.Command) *pb.Result {
 	if len(s.Results)+len(s.Created) >= maxSessionResults {
 		return m.tooMany()
 	}
+
 	r := m.idempotent(c)
 	switch {
 	case r == nil || again(r):
@@ -81,6 +84,7 @@ func (m *Model) request(c *pb.Command) *pb.Result {
 	default:
 		s.Results[id.Seq] = r
 	}
+
 	return r
 }
 
@@ -135,18 +139,21 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 	if c.Idempotency == nil {
 		return m.execute(c)
 	}
+
 	key, session, seq := c.Idempotency.Key, c.Request.GetSession(), c.Request.GetSeq()
 	if old := m.Records[key]; m.since(12) &&
 		c.GetChangeCode() != nil &&
 		(old == nil || old.Print != string(c.Idempotency.Fingerprint)) {
 		key += "\x02" + hex.EncodeToString(c.Idempotency.Fingerprint)
 	}
+
 	if old := m.Records[key]; old != nil &&
 		m.since(3) &&
 		(old.Expires <= max(m.now(), m.sweepBy()) || len(old.Result.Grants) > 0 && old.Result.Index <= m.State.ReissuedTo) {
 		delete(m.Records, key)
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool { return e.key == key })
 	}
+
 	if old := m.Records[key]; old != nil {
 		if old.Print != string(c.Idempotency.Fingerprint) {
 			return &pb.Result{Code: pb.Code_IDEMPOTENCY_MISMATCH, Index: m.index, Term: m.term}
@@ -158,14 +165,17 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 		r.Replayed = c.Request == nil || old.Session != session || old.Seq != seq
 		return r
 	}
+
 	if c.GetBeginRestore() != nil {
 		return m.execute(c)
 	}
+
 	full := m.full(c)
 	if full &&
 		(m.State.Version < 3 || c.GetDeleteLink() == nil && c.GetRevokeToken() == nil && c.GetChangeCode() == nil && c.GetRevokeTake() == nil) {
 		return m.tooMany()
 	}
+
 	r := m.execute(c)
 	if r != nil && !again(r) && !full && r.CodeChange == nil {
 		kept := r
@@ -188,6 +198,7 @@ func (m *Model) full(c *pb.Command) bool {
 	case c.GetCreateLink() != nil:
 		limit = maxCreations
 	}
+
 	if len(m.Records) >= limit {
 		m.sweepRecords(m.now(), 100)
 	}
@@ -218,6 +229,7 @@ func (m *Model) sweepSessions() {
 	if now == m.swept {
 		return
 	}
+
 	m.swept = now
 	for id, s := range m.Sessions {
 		switch {

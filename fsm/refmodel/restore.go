@@ -37,6 +37,7 @@ func (m *Model) stageBackup(op *pb.StageBackup) *pb.Result {
 	if m.Staged == nil || m.Staged.Row.Restore != op.Restore || m.Staged.Row.Parts != op.Part || m.allStaged() {
 		return code(pb.Code_NOT_STAGED)
 	}
+
 	m.Staged.Data = append(m.Staged.Data, op.Data...)
 	m.Staged.Row.Parts, m.Staged.Row.Time = op.Part+1, m.State.Clock
 	return &pb.Result{Count: op.Part + 1}
@@ -54,25 +55,29 @@ type backup struct {
 	*Model // only Spaces, Links, Visits, Domains, Codes and the journal are set
 }
 
-// readBackup reads a file in the format that package backup describes, or returns nil if it is damaged. It
-// assumes that the rows of an undamaged file are consistent.
+// readBackup reads a file in the format that package backup describes, or returns nil if it is
+// damaged. It assumes that the rows of an undamaged file are consistent.
 func readBackup(file []byte) *backup {
 	if len(file) < 16+2*sha256.Size {
 		return nil
 	}
+
 	body, sum := file[:len(file)-sha256.Size], file[len(file)-sha256.Size:]
 	if sha256.Sum256(body) != [sha256.Size]byte(sum) {
 		return nil
 	}
+
 	rows := body[16+binary.BigEndian.Uint32(body[12:]):]
 	b := &backup{header: &pb.BackupHeader{}, Model: New()}
 	if proto.Unmarshal(body[16:len(body)-len(rows)], b.header) != nil {
 		return nil
 	}
+
 	stream, err := store.NewStreamReader(bytes.NewReader(rows[sha256.Size:]))
 	if err != nil {
 		return nil
 	}
+
 	tables := tables{}
 	for {
 		t, key, value, err := stream.Next()
@@ -84,6 +89,7 @@ func readBackup(file []byte) *backup {
 		}
 		tables[t] = append(tables[t], [2][]byte{bytes.Clone(key), bytes.Clone(value)})
 	}
+
 	b.State.Links = b.header.Links
 	l := loader{b.Model, tables}
 	if l.spaces() != nil ||
@@ -97,6 +103,7 @@ func readBackup(file []byte) *backup {
 		l.domains() != nil {
 		return nil
 	}
+
 	return b
 }
 
@@ -112,7 +119,8 @@ func (t tables) Scan(table store.Table, _, _ []byte, fn func(key, value []byte) 
 	return nil
 }
 
-// restoreBackup returns the result of a restore, and sets m.restored to a function that completes it.
+// restoreBackup returns the result of a restore, and sets m.restored to a function that
+// completes it.
 func (m *Model) restoreBackup(op *pb.RestoreBackup) *pb.Result {
 	switch {
 	case !m.alone:
@@ -124,6 +132,7 @@ func (m *Model) restoreBackup(op *pb.RestoreBackup) *pb.Result {
 		m.Staged.Row.Parts != op.Parts, m.Job() != nil && !m.allStaged():
 		return code(pb.Code_NOT_STAGED)
 	}
+
 	r := m.restoreStaged(op)
 	if r.Code == pb.Code_OK {
 		m.endJob(r.Restored, pb.RestoreJob_NONE)
@@ -142,6 +151,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	if b.header.Version > max(m.State.Version, 1) {
 		return code(pb.Code_RESTORE_REFUSED)
 	}
+
 	spaces, above, adopts := slices.Clone(m.Spaces), margin{restoreMargin, marginShare, false}, !m.hasSpaces(b)
 	ahead := !adopts && m.isAhead(b.header)
 	merges := adopts && m.since(13) && !m.pristine() && m.continues(b)
@@ -152,23 +162,27 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			spaces = append(spaces, s)
 		}
 	}
+
 	if ahead {
 		if !eachHasFloor(b.Spaces, op) {
 			return code(pb.Code_RESTORE_REFUSED)
 		}
 		above = margin{adoptMargin, widened(true), op.Jumps}
 	}
+
 	if adopts {
 		if !eachHasFloor(b.Spaces, op) || !m.pristine() {
 			return code(pb.Code_RESTORE_REFUSED)
 		}
 		spaces, above = slices.Clone(b.Spaces), margin{adoptMargin, widened(op.Grow), op.Jumps}
 	}
+
 	for _, f := range op.Floors {
 		if !slices.ContainsFunc(spaces, func(s *Space) bool { return s.Row.Name == f.Keyspace }) {
 			return code(pb.Code_RESTORE_REFUSED)
 		}
 	}
+
 	told := &pb.Restored{Adopted: adopts || b.header.ClusterId != m.State.ClusterId}
 	nextID := max(m.State.NextKeyspace, b.header.NextKeyspace)
 	var next []*Space
@@ -182,6 +196,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		if theirs == nil {
 			theirs = newSpace(&pb.Keyspace{ClaimFrom: "all"}, s.Perm)
 		}
+
 		if !adopts && s != theirs { // the restore may still be refused, so work on a copy
 			own := *s
 			s = &own
@@ -189,26 +204,31 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			s.Row.NextBurned = max(s.Row.NextBurned, theirs.Row.NextBurned)
 			spaces[i] = s
 		}
+
 		s.Row.FloorAliases = max(s.Row.FloorAliases, theirs.Row.FloorAliases, m.aliasesAhead(theirs.Row))
 		size, known := s.Perm.Size(), max(s.Row.HighWaterMark, theirs.Row.HighWaterMark)
 		if merges && s == theirs && m.Space(s.Row.Name) != nil {
 			known = max(known, s.inherit((&Model{Spaces: spaces[:i]}).Space(s.Row.Name)))
 		}
+
 		reached := size
 		mark, g, auto := known, above, op.AutoFloor && !named(s, op.Floors)
 		if auto {
 			g = margin{autoMargin, widened(true), op.Jumps}
 		}
+
 		lengths := (&Model{Spaces: spaces}).Lengths(s.Row.Name)
 		if lengths[len(lengths)-1] == s {
 			if adopts || ahead || auto {
 				mark = max(s.Row.HighWaterMark+m.aliasesAhead(s.Row), theirs.Row.HighWaterMark+m.aliasesAhead(theirs.Row))
 			}
+
 			if merges {
 				mark = from + m.aliasesAhead(theirs.Row)
 			} else {
 				from = known
 			}
+
 			reached = max(mark+g.of(size), s.mark(lengths, floorOf(s, op.Floor, op.Floors), op.Jumps))
 			reached = aboveExclusions(reached, from, size, max(m.excluded.count(s), b.excluded.count(s)))
 			mark = max(reached, known)
@@ -222,6 +242,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 				over == size && !named(s, op.Floors) {
 				return code(pb.Code_RESTORE_REFUSED)
 			}
+
 			if grows {
 				grown.Row.Id, grown.Row.CreatedAt = nextID, m.State.Clock
 				m.begin(grown, s.Row.NextBurned)
@@ -235,12 +256,15 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			} else if m.since(3) {
 				s.burnNext(mark, g)
 			}
+
 			mark = min(mark, size)
 		}
+
 		burnt := m.burn(s, theirs, mark)
 		if m.since(12) && !adopts && !ahead {
 			burnt.holdLeases(s)
 		}
+
 		trusted := !adopts &&
 			!ahead &&
 			!auto &&
@@ -252,16 +276,19 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			(burnt.Row.ClaimFrom == "" || (&Model{Spaces: spaces}).Space(s.Row.Name) == s) {
 			burnt.spare(s, theirs)
 		}
+
 		if m.Job() != nil && op.Jumps && merges && s != theirs && (&Model{Spaces: spaces}).Space(s.Row.Name) == s {
 			above := *s
 			above.skipped = slices.DeleteFunc(slices.Clone(s.skipped), func(pos uint64) bool { return pos < reached })
 			burnt.spare(&above, theirs)
 		}
+
 		next = append(next, burnt)
 		firstNew := mark
 		if merges && len(burnt.skipped) > 0 {
 			firstNew = slices.Min(burnt.skipped)
 		}
+
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
 			Name:          s.Row.Name,
 			Burned:        burnt.Row.Used - theirs.Row.Used,
@@ -271,6 +298,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			Length:        lengthTold(s, op.Grow),
 		})
 	}
+
 	links, lost := m.mergeLinks(b)
 	told.Links, told.LinksLost = b.header.Links, lost
 	m.restored = func() {
@@ -287,6 +315,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		if m.State.Version < 3 {
 			m.State.Clock = max(m.State.Clock, b.header.Clock)
 		}
+
 		m.State.NextLease = max(m.State.NextLease, b.header.NextLease)
 		m.State.NextKeyspace = nextID
 		for _, id := range b.header.Barred {
@@ -294,6 +323,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 				m.Nodes[id] = &pb.Node{Id: id, Removed: true, Barred: true}
 			}
 		}
+
 		m.dropUndone(b, adopts, ahead)
 		lostBefore := losses(m.State.Recoveries).Count
 		if adopts || ahead {
@@ -302,11 +332,13 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		if merges {
 			losses(m.State.Recoveries).Count = max(lostBefore, losses(b.header.Recoveries).Count+1)
 		}
+
 		m.State.IdempotencyRecords = uint64(len(m.Records))
 		if m.State.Version >= 2 {
 			m.State.UrlsIndexed, m.State.IndexUrlsFrom = b.header.UrlsIndexed || b.header.Version < 2, b.header.IndexUrlsFrom
 		}
 	}
+
 	return &pb.Result{Restored: told}
 }
 
@@ -363,8 +395,8 @@ func (m *Model) continues(b *backup) bool {
 	})
 }
 
-// inherit gives a length of the backup the settings of the one before it. It returns how many of its positions that one
-// has burned in advance.
+// inherit gives a length of the backup the settings of the one before it. It returns how many
+// of its positions that one has burned in advance.
 func (s *Space) inherit(previous *Space) (burned uint64) {
 	s.Row.Grow = previous.Row.Grow
 	s.Row.Restricted = previous.Row.Restricted
@@ -373,7 +405,8 @@ func (s *Space) inherit(previous *Space) (burned uint64) {
 	return min(previous.Row.NextBurned, s.Perm.Size())
 }
 
-// reached returns how many positions of a length, and of the one after it, the backup has generated or burned.
+// reached returns how many positions of a length, and of the one after it, the backup has
+// generated or burned.
 func (b *backup) reached(s *Space, spaces []*Space) (here, next uint64) {
 	for _, length := range (&Model{Spaces: spaces}).Lengths(s.Row.Name) {
 		if at := slices.IndexFunc(b.header.Keyspaces, func(row *pb.Keyspace) bool {
@@ -407,6 +440,7 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	if row.Lost += row.Buffered; s == theirs { // terms of another cluster have no meaning here
 		row.BufferTerm = 0
 	}
+
 	row.Unused = 0
 	row.Used = 0
 	row.Returned = 0
@@ -415,6 +449,7 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	if s != theirs && (row.ClaimFrom != "" || theirs.Row.ClaimFrom != "") {
 		row.ClaimFrom = claimStart(row)
 	}
+
 	burnt := newSpace(row, s.Perm)
 	burnt.unseal()
 	for _, u := range theirs.rows[1:] { // the copies keep their indexes
@@ -424,6 +459,7 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 		}
 		burnt.rows = append(burnt.rows, u)
 	}
+
 	m.newRow(burnt, pb.Purpose_BLOCKED)
 	blocked := uint32(len(burnt.rows) - 1)
 	if job, row := m.Job(), burnt.rows[blocked]; job != nil {
@@ -432,6 +468,7 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 		row.Index = job.Index
 		row.Time = job.Time
 	}
+
 	burnt.rowOf.grow(mark)
 	theirs.rowOf.visit(0, s.Perm.Size(), func(from, to uint64, row uint32) { burnt.rowOf.fill(from, to, row) })
 	burnt.rowOf.fill(0, mark, blocked)
@@ -441,6 +478,7 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 		burnt.rows = append(burnt.rows, u)
 		burnt.rowOf.fill(from, to, uint32(len(burnt.rows)-1))
 	})
+
 	burnt.first = mark
 	row.Used = burnt.usedBelow(s.Perm.Size())
 	return burnt
@@ -459,6 +497,7 @@ func (m *Model) mergeLinks(b *backup) (links map[string]*pb.Link, lost uint64) {
 			lost++
 		}
 	}
+
 	for key, link := range b.Links {
 		links[key] = link
 	}

@@ -21,12 +21,14 @@ func (m *Model) setRetention(op *pb.SetRetention) *pb.Result {
 		op.ExpiredKept > longestKept && op.ExpiredKept != math.MaxInt64 {
 		return code(pb.Code_INVALID)
 	}
+
 	for _, link := range m.Links {
 		isDue := link.DeletedAt == 0 && link.ExpiresAt != 0 && m.State.Clock-link.ExpiresAt >= op.ExpiredKept
 		if isDue && op.ExpiredKept < m.kept() && !op.Force {
 			return code(pb.Code_LINKS_DUE)
 		}
 	}
+
 	m.State.ExpiredKept = op.ExpiredKept
 	return code(pb.Code_OK)
 }

@@ -2,8 +2,8 @@ package refmodel
 
 const pageSize = 1024
 
-// slots is an array with a number for each position of a key space, 0 at first. A recovery burns millions of
-// positions alike, so a page whose numbers are all equal stores only one.
+// slots is an array with a number for each position of a key space, 0 at first. A recovery
+// burns millions of positions alike, so a page whose numbers are all equal stores only one.
 type slots struct {
 	pages []page            // from position 0 on
 	far   map[uint64]uint32 // the numbers above the pages, without zeros: aliases lie anywhere

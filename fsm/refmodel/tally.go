@@ -13,7 +13,8 @@ const (
 	sampledTime  = 7 * 24 * hour
 )
 
-// tallyOf returns the tally of a length's key space. Before version 13 there is none, and changes have no effect.
+// tallyOf returns the tally of a length's key space. Before version 13 there is none, and
+// changes have no effect.
 func (m *Model) tallyOf(s *Space) *pb.Tally {
 	if t := m.Lengths(s.Row.Name)[0].Row.Tally; t != nil {
 		return t
@@ -96,7 +97,8 @@ func movesKeys(c *pb.Command) bool {
 	return c.GetCreateLink().GetAlias() != "" // it may continue the search for aliases, which burns positions
 }
 
-// tallyRestore gives the restored key spaces their tallies. All that they use beyond what was kept before is burned.
+// tallyRestore gives the restored key spaces their tallies. All that they use beyond what was
+// kept before is burned.
 func (m *Model) tallyRestore(restored []*Space, b *backup, adopts bool) {
 	if !m.since(13) {
 		return

@@ -15,8 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// In the model, Visits.Timeline has all days, as a JSON object from the names of cells to their counts. It never
-// reaches the limit of days.
+// In the model, Visits.Timeline has all days, as a JSON object from the names of cells to their
+// counts. It never reaches the limit of days.
 
 func cellName(day uint64, kind byte, name string) string {
 	return fmt.Sprint(day, " ", kind, " ", name)
@@ -39,8 +39,9 @@ func addCells(to *pb.Visits, add map[string]uint64) {
 	to.Timeline, _ = json.Marshal(sum)
 }
 
-// trim keeps at most 128 of the names, and returns the visits that they lose. If there are more, all but the first 64
-// lose the count of the most frequent name without room. Before version 12, the room is smaller and all names lose.
+// trim keeps at most 128 of the names, and returns the visits that they lose. If there are
+// more, all but the first 64 lose the count of the most frequent name without room. Before
+// version 12, the room is smaller and all names lose.
 func (m *Model) trim(counts map[string]uint64, names []string, olderRoom int) (lost uint64, trimmed bool) {
 	room, leading := olderRoom, 0
 	if m.since(12) {
@@ -49,6 +50,7 @@ func (m *Model) trim(counts map[string]uint64, names []string, olderRoom int) (l
 	if len(names) <= room {
 		return 0, false
 	}
+
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b))
 	})
@@ -62,6 +64,7 @@ func (m *Model) trim(counts map[string]uint64, names []string, olderRoom int) (l
 			delete(counts, name)
 		}
 	}
+
 	return lost, true
 }
 
@@ -89,6 +92,7 @@ func cellsOfGroup(g *pb.VisitGroup) map[string]uint64 {
 	if g.Country >= 1 && g.Country <= 26*26 {
 		country = fmt.Sprintf("%c%c", 'A'+(g.Country-1)/26, 'A'+(g.Country-1)%26)
 	}
+
 	cells := map[string]uint64{cellName(day, quarter, ""): g.Counts[0]}
 	for i, name := range []string{country, g.Referrer, g.Browser, g.System} {
 		if len(name) <= 100 {
@@ -123,7 +127,8 @@ func decodeCells(days []byte) map[string]uint64 {
 	return all
 }
 
-// timelines joins the heads in the rows of visits with their archives, and loads the pasts of links.
+// timelines joins the heads in the rows of visits with their archives, and loads the pasts of
+// links.
 func (l *loader) timelines() error {
 	for _, row := range l.Visits {
 		_, n := binary.Uvarint(row.Timeline)
@@ -139,10 +144,12 @@ func (l *loader) timelines() error {
 			l.Visits[string(key)] = &pb.Visits{}
 			return proto.Unmarshal(value, l.Visits[string(key)])
 		}
+
 		row := l.Visits[string(key[:len(key)-5])]
 		if row == nil {
 			return fmt.Errorf("the link has no visits")
 		}
+
 		addCells(row, decodeCells(value))
 		return nil
 	})

@@ -25,6 +25,7 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 		op.Checkout && (op.Keyspace == "" || op.Role != pb.Role_KEYS) {
 		return code(pb.Code_INVALID)
 	}
+
 	if !tokenID.MatchString(op.Id) ||
 		len(op.Hash) != 32 ||
 		op.Role < pb.Role_READ ||
@@ -36,12 +37,14 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 		op.Domain != "" && op.Role == pb.Role_ADMIN {
 		return code(pb.Code_INVALID)
 	}
+
 	if op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > maxTokenName) {
 		return code(pb.Code_INVALID)
 	}
 	if !m.hasDomain(op.Domain) {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
+
 	left := maps.Clone(m.Tokens)
 	maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return t.ExpiresAt != 0 && t.ExpiresAt <= m.sweepBy() })
 	if op.Person != "" {
@@ -53,6 +56,7 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if countLike(left, op) >= maxTokens {
 		return code(pb.Code_TOO_MANY_TOKENS)
 	}
+
 	t := &pb.Token{
 		Hash:      op.Hash,
 		Role:      op.Role,
@@ -63,10 +67,12 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 		Keyspace:  op.Keyspace,
 		Checkout:  op.Checkout,
 	}
+
 	t.Person = op.Person
 	if op.Ttl != 0 {
 		t.ExpiresAt = m.State.Clock + op.Ttl
 	}
+
 	left[op.Id] = t
 	m.Tokens = left
 	told := proto.CloneOf(t)
@@ -83,15 +89,18 @@ func (m *Model) revokeToken(id string) *pb.Result {
 	if t == nil {
 		return code(pb.Code_TOKEN_NOT_FOUND)
 	}
+
 	admins := 0
 	for _, other := range m.Tokens {
 		if other.Role == pb.Role_ADMIN && other.Person == "" && m.valid(other) {
 			admins++
 		}
 	}
+
 	if t.Role == pb.Role_ADMIN && t.Person == "" && m.valid(t) && admins == 1 {
 		return code(pb.Code_LAST_ADMIN)
 	}
+
 	delete(m.Tokens, id)
 	return &pb.Result{}
 }

@@ -57,21 +57,25 @@ func (m *Model) addToRow(key string, add *pb.Visits) *pb.Visits {
 			days[day] += counts[i]
 		}
 	}
+
 	row.Days, row.Counts = nil, nil
 	for _, day := range slices.Sorted(maps.Keys(days)) {
 		row.Days, row.Counts = append(row.Days, day), append(row.Counts, days[day])
 	}
+
 	row.Referrers = m.addNames(key, row.Referrers, add.Referrers)
 	row.Browsers, row.Systems = m.addNames(key, row.Browsers, add.Browsers), m.addNames(key, row.Systems, add.Systems)
 	return row
 }
 
-// splitOffPast leaves a row with its totals, its timeline, and its last two days with their hours. It returns the rest.
+// splitOffPast leaves a row with its totals, its timeline, and its last two days with their
+// hours. It returns the rest.
 func splitOffPast(row *pb.Visits) *pb.Visits {
 	day, hour := max(0, len(row.Days)-2), 0
 	if day > 0 {
 		hour, _ = slices.BinarySearch(row.Hours, row.Days[day]*24)
 	}
+
 	past := &pb.Visits{
 		Days:          row.Days[:day],
 		Counts:        row.Counts[:day],
@@ -83,6 +87,7 @@ func splitOffPast(row *pb.Visits) *pb.Visits {
 		Browsers:      row.Browsers,
 		Systems:       row.Systems,
 	}
+
 	row.Days = row.Days[day:]
 	row.Counts = row.Counts[day:]
 	row.Hours = row.Hours[hour:]
@@ -105,6 +110,7 @@ func (m *Model) addMisses(op *pb.AddVisits) {
 	if !m.since(6) || op.Misses == 0 {
 		return
 	}
+
 	count := func(key string, add *pb.Visits) {
 		row := proto.CloneOf(cmp.Or(m.Visits[key], &pb.Visits{}))
 		row.Visits, row.Bots = row.Visits+add.Visits, row.Bots+add.Bots
@@ -112,6 +118,7 @@ func (m *Model) addMisses(op *pb.AddVisits) {
 		m.addDetails(row, add)
 		m.Visits[key] = row
 	}
+
 	left := op.Misses
 	for _, add := range op.Missed {
 		key := defaultMisses
@@ -121,6 +128,7 @@ func (m *Model) addMisses(op *pb.AddVisits) {
 		count(key, add.Visits)
 		left -= min(left, add.Visits.Visits)
 	}
+
 	count(defaultMisses, &pb.Visits{Visits: left})
 }
 
@@ -143,6 +151,7 @@ func (m *Model) deleteVisits(op *pb.DeleteVisits) *pb.Result {
 	case op.As != "" && link.Owner != "" && link.Owner != op.As:
 		return code(pb.Code_NOT_OWNER)
 	}
+
 	visits := m.Visits[key].GetVisits() + m.dropUnfolded(key)
 	m.dropVisits(key)
 	return &pb.Result{Key: key, Count: visits}

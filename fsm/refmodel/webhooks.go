@@ -6,16 +6,18 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// putWebhook only answers a valid creation, so that a log with a webhook can be replayed. The model keeps neither
-// webhooks nor their events.
+// putWebhook only answers a valid creation, so that a log with a webhook can be replayed. The
+// model keeps neither webhooks nor their events.
 func (m *Model) putWebhook(op *pb.PutWebhook) *pb.Result {
 	if !m.hasDomain(op.GetDomain()) {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
+
 	var names []*pb.WebhookHeader
 	for _, header := range op.GetHeaders().GetList() {
 		names = append(names, &pb.WebhookHeader{Name: header.Name})
 	}
+
 	return &pb.Result{Webhook: &pb.Webhook{
 		Id:        op.Id,
 		Url:       op.GetUrl(),

@@ -9,8 +9,8 @@ import (
 	"hash"
 )
 
-// Every version of a backup starts with backupMagic, a u32 version and the u32 size of its header, and ends with the
-// SHA-256 of all earlier bytes.
+// Every version of a backup starts with backupMagic, a u32 version and the u32 size of its
+// header, and ends with the SHA-256 of all earlier bytes.
 const (
 	backupMagic = "kgsbackp"
 	backupStart = len(backupMagic) + 4 + 4
@@ -18,8 +18,9 @@ const (
 
 var errNoBackup = errors.New("the response is not a backup: check that the address leads to a kgs node")
 
-// backupEnd is a writer that tells whether it has been given a whole backup. HTTP cannot always tell: if a proxy
-// speaks HTTP/1.0 to the node, a response that breaks off may end like a complete one.
+// backupEnd is a writer that tells whether it has been given a whole backup. HTTP cannot always
+// tell: if a proxy speaks HTTP/1.0 to the node, a response that breaks off may end like a
+// complete one.
 type backupEnd struct {
 	start []byte // the first backupStart bytes
 	tail  []byte // the last sha256.Size bytes, which sum lacks
@@ -46,7 +47,8 @@ func (b *backupEnd) Write(p []byte) (int, error) {
 
 // check returns an error unless the backup is whole.
 func (b *backupEnd) check() error {
-	// The header is also followed by the SHA-256 of all earlier bytes, so a backup must be longer than that.
+	// The header is also followed by the SHA-256 of all earlier bytes, so a backup must be
+	// longer than that.
 	if !b.endsWithSum() || b.size <= b.headerEnd() {
 		return fmt.Errorf("the backup is incomplete or damaged: its %d bytes do not end with their checksum; try again", b.size)
 	}

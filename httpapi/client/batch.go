@@ -14,21 +14,23 @@ import (
 // MaxBatch is the maximum number of links for CreateLinks.
 const MaxBatch = 10_000
 
-// MaxBatchPasswords is how many links of a batch can have a Password. Links with a PasswordHash do not count.
+// MaxBatchPasswords is how many links of a batch can have a Password. Links with a PasswordHash
+// do not count.
 const MaxBatchPasswords = 16
 
 // BatchResult is the result for one link of a batch. Either Link or Err is set.
 type BatchResult struct {
 	Link *Link
 	Err  *Error
-	// Replay tells what happened to a link that an earlier request created; Link shows it as it was then. ""
-	// means that the link is new, or that the node is too old to tell.
+	// Replay tells what happened to a link that an earlier request created; Link shows it as it
+	// was then. "" means that the link is new, or that the node is too old to tell.
 	Replay string
-	// Replacements is how many links have been created under the ReplacementKey of this one, if Replay is
-	// ReplayDeleted. The node may know of fewer, and an old one reports none.
+	// Replacements is how many links have been created under the ReplacementKey of this one, if
+	// Replay is ReplayDeleted. The node may know of fewer, and an old one reports none.
 	Replacements int
-	// Own is set if Err is CodeAliasTaken and the link with this alias is exactly the requested one, for example
-	// because an earlier request created it. It is nil otherwise, and if the node is too old to tell.
+	// Own is set if Err is CodeAliasTaken and the link with this alias is exactly the requested
+	// one, for example because an earlier request created it. It is nil otherwise, and if the
+	// node is too old to tell.
 	Own *Link
 }
 
@@ -40,9 +42,10 @@ const (
 	ReplayUnknown   = "unknown" // the node could not find out
 )
 
-// ReplacementKey returns the idempotency key under which to create a link for the nth time after its deletion, from 1
-// on. key is the idempotency key of the first link, and deleted is its Key. Use n+1 only if link n was deleted too. A
-// later run can then continue with BatchResult.Replacements, and finds the newest link without trying the others.
+// ReplacementKey returns the idempotency key under which to create a link for the nth time
+// after its deletion, from 1 on. key is the idempotency key of the first link, and deleted is
+// its Key. Use n+1 only if link n was deleted too. A later run can then continue with
+// BatchResult.Replacements, and finds the newest link without trying the others.
 func ReplacementKey(key, deleted string, n int) string {
 	if key += "@" + deleted; n > 1 {
 		key += "@" + strconv.Itoa(n)
@@ -50,13 +53,15 @@ func ReplacementKey(key, deleted string, n int) string {
 	return key
 }
 
-// CreateLinks stores up to MaxBatch links in one request. The results are in the order of the links. A link
-// that is refused does not affect the others. A request that repeats an idempotency key must have the same
-// links in the same order. Links that have the same long Receipt send it once, unless they have an IdempotencyKey.
+// CreateLinks stores up to MaxBatch links in one request. The results are in the order of the
+// links. A link that is refused does not affect the others. A request that repeats an
+// idempotency key must have the same links in the same order. Links that have the same long
+// Receipt send it once, unless they have an IdempotencyKey.
 //
-// CreateLinks repeats the request while a retry can change the result of some link. If it has to give up and some
-// outcome is unknown, the error includes ErrOutcomeUnknown, and so does the Err of each such link. The results
-// are then nil only if no node has responded with any. Send the same links with the error's [IdempotencyKey].
+// CreateLinks repeats the request while a retry can change the result of some link. If it has
+// to give up and some outcome is unknown, the error includes ErrOutcomeUnknown, and so does the
+// Err of each such link. The results are then nil only if no node has responded with any. Send
+// the same links with the error's [IdempotencyKey].
 func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Option) ([]BatchResult, error) {
 	if len(links) == 0 {
 		return nil, nil
@@ -64,8 +69,10 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 	if len(links) > MaxBatch {
 		return nil, fmt.Errorf("client: %d links: at most %d in a batch", len(links), MaxBatch)
 	}
+
 	idempotencyKey, from := keyOrRandom(optionsOf(opts).idempotencyKey), receiptLines(links)
 	results, err := c.postBatch(ctx, links, from, idempotencyKey)
+
 	// A line mismatches if an earlier call with this idempotency key has sent its whole receipt.
 	needsReceipt := func(i int) bool {
 		return from[i] > 0 && (results[i].lacksReceiptLines() || results[i].mismatches())
@@ -74,13 +81,16 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 	for i := range results {
 		resend = resend || needsReceipt(i)
 	}
+
 	if !resend {
 		return results, err
 	}
+
 	var again []BatchResult
 	if err == nil {
 		again, err = c.postBatch(ctx, links, nil, idempotencyKey) // the other lines are repeats
 	}
+
 	for i, r := range results {
 		switch {
 		case r.Err == nil:
@@ -97,14 +107,16 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 			results[i] = again[i]
 		}
 	}
+
 	return results, err
 }
 
 // longReceipt is the length above which a receipt is sent once per batch.
 const longReceipt = 256
 
-// receiptLines returns, by the index of a link, the number of an earlier line that has its receipt. It leaves out links
-// with an idempotency key, whose line must be the same in every batch.
+// receiptLines returns, by the index of a link, the number of an earlier line that has its
+// receipt. It leaves out links with an idempotency key, whose line must be the same in every
+// batch.
 func receiptLines(links []NewLink) map[int]int {
 	from, first := map[int]int{}, map[string]int{}
 	last, line := "", 0 // spares hashing the same receipt again
@@ -121,10 +133,12 @@ func receiptLines(links []NewLink) map[int]int {
 			from[i] = line
 		}
 	}
+
 	return from
 }
 
-// lacksReceiptLines reports whether the link was refused by a node that is too old to share receipts.
+// lacksReceiptLines reports whether the link was refused by a node that is too old to share
+// receipts.
 func (r BatchResult) lacksReceiptLines() bool {
 	return r.Err != nil && strings.Contains(r.Err.Detail, `unknown field "receipt_line"`)
 }
@@ -148,6 +162,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 			return nil, fmt.Errorf("client: %w", err)
 		}
 	}
+
 	post := &call{
 		method:         http.MethodPost,
 		path:           "/v1/links/batch",
@@ -155,6 +170,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 		hold:           batchTimeout,
 		result:         new(BatchResult),
 	}
+
 	post.setBody(body.Bytes(), "application/x-ndjson")
 	var results batchResults
 	unclear := make([]bool, len(links)) // some response has left the outcome of the line open
@@ -165,8 +181,10 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 		}
 		return open
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
+
 	asked := c.ask(ctx, post)
 	_, err := asked.whole()
 	switch {
@@ -175,6 +193,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 	case results != nil: // each link without a success has its own error
 		err = nil
 	}
+
 	for i, r := range results {
 		// CreateLinks sends a line again if the node cannot share receipts.
 		if (unclear[i] || asked.lostAnswer()) && r.refusedOutsideLog() && !r.lacksReceiptLines() {
@@ -184,11 +203,12 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 			}
 		}
 	}
+
 	return results, err
 }
 
-// refusedOutsideLog reports whether the link has a lasting refusal that says nothing about other attempts. A line
-// has no log index, so only its code can show that the log has answered.
+// refusedOutsideLog reports whether the link has a lasting refusal that says nothing about
+// other attempts. A line has no log index, so only its code can show that the log has answered.
 func (r BatchResult) refusedOutsideLog() bool {
 	if r.Err == nil {
 		return false
@@ -206,18 +226,21 @@ func (r BatchResult) settled() bool { return r.Err == nil || r.Err.lasting() }
 // batchResults combines the responses to all attempts of a batch.
 type batchResults []BatchResult
 
-// add replaces the results that are not settled, and the refusals of links that this attempt may have created. It
-// returns the error of a link that needs another attempt, preferably one that may have been created.
+// add replaces the results that are not settled, and the refusals of links that this attempt
+// may have created. It returns the error of a link that needs another attempt, preferably one
+// that may have been created.
 func (all *batchResults) add(got *answer, want int) (open error) {
 	results, err := decodeBatch(got, want)
 	if err != nil {
 		return err
 	}
+
 	for i, before := range *all {
 		if now := results[i].Err; before.Err == nil || before.settled() && now != nil && !now.unclear() {
 			results[i] = before
 		}
 	}
+
 	*all = results
 	for _, r := range results {
 		switch {
@@ -228,6 +251,7 @@ func (all *batchResults) add(got *answer, want int) (open error) {
 			open = r.Err
 		}
 	}
+
 	return open
 }
 
@@ -262,6 +286,7 @@ func decodeBatch(got *answer, want int) ([]BatchResult, error) {
 			Replacements int    `json:"replacements"`
 			Own          *Link  `json:"link"`
 		}
+
 		line.Meta = meta
 		err := json.Unmarshal(data, &line)
 		result := BatchResult{Link: &line.Link, Replay: line.Replay, Replacements: line.Replacements}
@@ -270,11 +295,13 @@ func decodeBatch(got *answer, want int) ([]BatchResult, error) {
 			err = json.Unmarshal(data, result.Err)
 			result.Err.explainOldNode()
 		}
+
 		if err != nil {
 			return nil, fmt.Errorf("invalid line %d of the response: %w", len(results)+1, err)
 		}
 		results = append(results, result)
 	}
+
 	if len(results) != want {
 		return nil, fmt.Errorf("the response has %d results for %d links", len(results), want)
 	}

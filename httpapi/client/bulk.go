@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// LinkFilter selects the links of a bulk action. A link must meet all conditions that are set. A filter without
-// conditions is refused unless All is set. An empty field is no condition, so check values that come from users.
+// LinkFilter selects the links of a bulk action. A link must meet all conditions that are set.
+// A filter without conditions is refused unless All is set. An empty field is no condition, so
+// check values that come from users.
 type LinkFilter struct {
 	Tag           string    `json:"tag,omitempty"`
 	Text          string    `json:"q,omitempty"` // as in LinkQuery
@@ -41,12 +42,14 @@ type BulkResult struct {
 	Count      int    `json:"count"`       // affected links
 	Skipped    int    `json:"skipped"`     // matching links of other owners
 	NextCursor string `json:"next_cursor"` // where the action continues
-	// Undercounted is set if Count may be too low, because a response was lost or an outcome is unknown.
+	// Undercounted is set if Count may be too low, because a response was lost or an outcome is
+	// unknown.
 	Undercounted bool `json:"undercounted,omitempty"`
-	// Newest is the latest creation time among the links that a dry run counted. A CreatedBefore of one
-	// millisecond later spares the links that are created afterwards.
+	// Newest is the latest creation time among the links that a dry run counted. A
+	// CreatedBefore of one millisecond later spares the links that are created afterwards.
 	Newest time.Time `json:"newest,omitzero"`
-	// Failed counts the matching links that could not be changed. Failure gives the reason for the first.
+	// Failed counts the matching links that could not be changed. Failure gives the reason for
+	// the first.
 	Failed  int    `json:"failed,omitempty"`
 	Failure string `json:"failure,omitempty"`
 }
@@ -71,14 +74,16 @@ type bulkBody struct {
 	decode func(*answer) error // reads further members of each step; may be nil
 }
 
-// DeleteLinks deletes all links that match a filter, in steps of about a second. Config.Timeout applies to each
-// step. The deletion is not atomic: after an error, the result says how far it got. Call DeleteLinks again to
-// delete the rest; the result's cursor saves searching the same links again.
+// DeleteLinks deletes all links that match a filter, in steps of about a second. Config.Timeout
+// applies to each step. The deletion is not atomic: after an error, the result says how far it
+// got. Call DeleteLinks again to delete the rest; the result's cursor saves searching the same
+// links again.
 func (c *Client) DeleteLinks(ctx context.Context, b Bulk) (BulkResult, error) {
 	return c.bulk(ctx, "/v1/links/bulk/delete", bulkBody{Bulk: b})
 }
 
-// UpdateLinks changes all links that match a filter, in steps like DeleteLinks. Concurrent edits are kept.
+// UpdateLinks changes all links that match a filter, in steps like DeleteLinks. Concurrent
+// edits are kept.
 func (c *Client) UpdateLinks(ctx context.Context, b Bulk, change BulkChange) (BulkResult, error) {
 	return c.bulk(ctx, "/v1/links/bulk/update", bulkBody{Bulk: b, BulkChange: change})
 }
@@ -106,8 +111,10 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 	if err := call.setJSON(b); err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
+
 	var step BulkResult
 	call.result = &step
 	asked := c.ask(ctx, call)
@@ -121,10 +128,12 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		refusal.explainOldNode()
 	}
+
 	total.Undercounted = total.Undercounted || step.Undercounted || asked.mayHave || errors.Is(err, ErrOutcomeUnknown)
 	if err != nil {
 		return err
 	}
+
 	total.Count = total.Count + step.Count
 	total.Skipped = total.Skipped + step.Skipped
 	total.NextCursor = step.NextCursor

@@ -21,13 +21,14 @@ type options struct {
 	restoreProgress func(RestoreJob)
 }
 
-// WithIdempotencyKey sets the idempotency key of a mutation. All mutations with the same key within a day
-// take effect once.
+// WithIdempotencyKey sets the idempotency key of a mutation. All mutations with the same key
+// within a day take effect once.
 func WithIdempotencyKey(key string) Option {
 	return func(o *options) { o.idempotencyKey = key }
 }
 
-// WithLocalRead lets the node answer a read from its own state. That needs no leader, but may lag behind.
+// WithLocalRead lets the node answer a read from its own state. That needs no leader, but may
+// lag behind.
 func WithLocalRead() Option {
 	return func(o *options) { o.local = true }
 }
@@ -86,13 +87,15 @@ func (c *Client) mutate(ctx context.Context, method, path string, body any, opts
 	}, body, into)
 }
 
-// exchange runs a call with body as JSON, and decodes the JSON response. Both body and into may be nil.
+// exchange runs a call with body as JSON, and decodes the JSON response. Both body and into may
+// be nil.
 func (c *Client) exchange(ctx context.Context, call *call, body, into any) (Meta, error) {
 	if body != nil {
 		if err := call.setJSON(body); err != nil {
 			return Meta{}, err
 		}
 	}
+
 	call.result = into
 	got, err := c.do(ctx, call)
 	if err != nil {

@@ -26,7 +26,8 @@ type Certificate struct {
 	RetryAt   time.Time `json:"retry_at,omitzero"`
 }
 
-// RetryCertificate ends the wait after a failed order for a domain's certificate. It does not wait for the new order.
+// RetryCertificate ends the wait after a failed order for a domain's certificate. It does not
+// wait for the new order.
 func (c *Client) RetryCertificate(ctx context.Context, domain string, opts ...Option) (Domain, error) {
 	return write[Domain](ctx, c, http.MethodPost, domainPath(domain)+"/certificate/retry", struct{}{}, opts)
 }

@@ -16,18 +16,21 @@ type ClusterStatus struct {
 	Nodes     []Node `json:"nodes"`
 	Digest    Digest `json:"digest,omitzero"`
 	Clock     Clock  `json:"clock,omitzero"`
-	// NoGeoIP is set if the node does not know the countries of visitors, so that rules with countries never apply.
+	// NoGeoIP is set if the node does not know the countries of visitors, so that rules with
+	// countries never apply.
 	NoGeoIP bool `json:"no_geoip,omitempty"`
 }
 
-// Clock is the time according to the log, which decides when links and tokens expire, and according to the
-// nodes. The log's time stands still while nothing is written. If it is ahead, it must be set; see SetClock.
+// Clock is the time according to the log, which decides when links and tokens expire, and
+// according to the nodes. The log's time stands still while nothing is written. If it is ahead,
+// it must be set; see SetClock.
 type Clock struct {
 	Cluster time.Time `json:"cluster"`
 	Nodes   time.Time `json:"nodes"`
 }
 
-// Digest identifies the state of the node that responded: at the same index, all nodes have the same chain.
+// Digest identifies the state of the node that responded: at the same index, all nodes have the
+// same chain.
 type Digest struct {
 	Index uint64 `json:"index"`
 	Chain string `json:"chain"`
@@ -48,7 +51,8 @@ type Node struct {
 	ClockAheadMS  int64  `json:"clock_ahead_ms,omitempty"` // compared with Clock.Nodes
 	// OtherSide is a running node from which a recovery has parted this one, as "ID at HOST:PORT".
 	OtherSide string `json:"other_side,omitempty"`
-	// SlowWriteMS is how long its latest write to the log took if its disk is slow, and 0 otherwise.
+	// SlowWriteMS is how long its latest write to the log took if its disk is slow, and 0
+	// otherwise.
 	SlowWriteMS int64 `json:"slow_write_ms,omitempty"`
 }
 
@@ -72,9 +76,9 @@ func (c *Client) Join(ctx context.Context, node NewNode) error {
 	return err
 }
 
-// Remove removes a node from the cluster. It may fail with CodeNodeNotFound if an earlier attempt of
-// the same call succeeded but its response was lost. With force, it removes the node even if no healthy
-// majority remains; writes then wait until there is one.
+// Remove removes a node from the cluster. It may fail with CodeNodeNotFound if an earlier
+// attempt of the same call succeeded but its response was lost. With force, it removes the node
+// even if no healthy majority remains; writes then wait until there is one.
 func (c *Client) Remove(ctx context.Context, id string, force bool) error {
 	remove := idempotentCall(http.MethodDelete, "/v1/cluster/nodes/"+url.PathEscape(id))
 	remove.hold = removeTimeout
@@ -95,9 +99,9 @@ type transferred struct {
 	Leader string `json:"leader"`
 }
 
-// Transfer makes another node the leader: the node to, or any node if to is "". It returns the new leader if
-// that is known. A transfer to any node is not retried after a node may have received it, because the
-// leadership would then move twice.
+// Transfer makes another node the leader: the node to, or any node if to is "". It returns the
+// new leader if that is known. A transfer to any node is not retried after a node may have
+// received it, because the leadership would then move twice.
 func (c *Client) Transfer(ctx context.Context, to string) (leader string, err error) {
 	transfer := &call{method: http.MethodPost, path: "/v1/cluster/transfer"}
 	if to != "" {
@@ -110,9 +114,9 @@ func (c *Client) Transfer(ctx context.Context, to string) (leader string, err er
 	return result.Leader, err
 }
 
-// SetClock sets the cluster's clock back to the current time, and corrects timestamps that were written while
-// it was ahead. It returns the number of corrections. The clocks of the caller and the leader must be right.
-// The call is idempotent.
+// SetClock sets the cluster's clock back to the current time, and corrects timestamps that were
+// written while it was ahead. It returns the number of corrections. The clocks of the caller
+// and the leader must be right. The call is idempotent.
 func (c *Client) SetClock(ctx context.Context) (changed uint64, err error) {
 	for cursor := ""; ; {
 		var step struct {
@@ -126,6 +130,7 @@ func (c *Client) SetClock(ctx context.Context) (changed uint64, err error) {
 		if err != nil {
 			return changed, err
 		}
+
 		changed += step.Changed
 		if cursor = step.Next; cursor == "" {
 			return changed, nil
@@ -133,8 +138,8 @@ func (c *Client) SetClock(ctx context.Context) (changed uint64, err error) {
 	}
 }
 
-// Ready asks the first node that responds whether it can serve requests. report lists its checks, one per
-// line.
+// Ready asks the first node that responds whether it can serve requests. report lists its
+// checks, one per line.
 func (c *Client) Ready(ctx context.Context) (ready bool, report string, err error) {
 	got, err := c.do(ctx, &call{
 		method: http.MethodGet,

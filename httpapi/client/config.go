@@ -20,23 +20,24 @@ const DefaultTimeout = 15 * time.Second
 
 // Config configures a Client.
 type Config struct {
-	// Addrs are the base URLs of the nodes, such as http://127.0.0.1:8080, in the order in which they are
-	// tried. At least one is required. A plain host:port uses https if TLS is set, otherwise http.
+	// Addrs are the base URLs of the nodes, such as http://127.0.0.1:8080, in the order in
+	// which they are tried. At least one is required. A plain host:port uses https if TLS is
+	// set, otherwise http.
 	Addrs []string
 	// Token is sent as a bearer token. "": no token.
 	Token string
-	// HTTPClient provides the transport. Its Timeout is ignored, and it never follows redirects. nil: a
-	// client with up to 64 idle connections per node.
+	// HTTPClient provides the transport. Its Timeout is ignored, and it never follows
+	// redirects. nil: a client with up to 64 idle connections per node.
 	HTTPClient *http.Client
-	// TLS configures connections to https addresses, for example with a private CA; nil: Go's defaults. It is
-	// ignored if HTTPClient has a transport.
+	// TLS configures connections to https addresses, for example with a private CA; nil: Go's
+	// defaults. It is ignored if HTTPClient has a transport.
 	TLS *tls.Config
-	// Timeout limits each call, including retries. Default: DefaultTimeout. An earlier deadline of the
-	// context takes precedence.
+	// Timeout limits each call, including retries. Default: DefaultTimeout. An earlier deadline
+	// of the context takes precedence.
 	Timeout time.Duration
-	// FailFast makes calls fail at once if no address can lead to a node, for example because all refuse the
-	// connection. It applies only until the first response. Otherwise such calls are retried, because a restarting
-	// node refuses connections for a moment.
+	// FailFast makes calls fail at once if no address can lead to a node, for example because
+	// all refuse the connection. It applies only until the first response. Otherwise such calls
+	// are retried, because a restarting node refuses connections for a moment.
 	FailFast bool
 }
 
@@ -46,6 +47,7 @@ func (c Config) Validate() error {
 	if len(c.Addrs) == 0 {
 		faults = append(faults, errors.New("no address"))
 	}
+
 	for _, addr := range c.Addrs {
 		u, err := url.Parse(c.withScheme(addr))
 		if err != nil ||
@@ -56,6 +58,7 @@ func (c Config) Validate() error {
 			faults = append(faults, fmt.Errorf("address %q: want host:port, http://host:port or https://host:port", withoutPassword(addr)))
 		}
 	}
+
 	if strings.ContainsFunc(c.Token, unicode.IsControl) {
 		faults = append(faults, errors.New("the token contains a line break or another control character"))
 	}
@@ -65,8 +68,8 @@ func (c Config) Validate() error {
 	return errors.Join(faults...)
 }
 
-// withScheme turns host:port into a URL. It leaves everything else as it is, so that a mistyped scheme is
-// reported instead of being taken for a host.
+// withScheme turns host:port into a URL. It leaves everything else as it is, so that a mistyped
+// scheme is reported instead of being taken for a host.
 func (c Config) withScheme(addr string) string {
 	if _, port, err := net.SplitHostPort(strings.TrimRight(addr, "/")); err != nil || port == "" || strings.Contains(addr, ":/") {
 		return addr
@@ -94,10 +97,12 @@ func New(c Config) (*Client, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
+
 	var common http.Client
 	if c.HTTPClient != nil {
 		common = *c.HTTPClient
 	}
+
 	common.Timeout = 0 // it would interrupt long backups
 	client := &Client{
 		token:    c.Token,
@@ -105,6 +110,7 @@ func New(c Config) (*Client, error) {
 		current:  new(atomic.Uint32),
 		failFast: new(atomic.Bool),
 	}
+
 	client.failFast.Store(c.FailFast)
 	client.ordinary = new(sync.Map)
 	client.ordinary.Store("default", true)

@@ -12,8 +12,8 @@ const (
 	dialPause   = 250 * time.Millisecond // before the next address of a name is tried, as in RFC 8305
 )
 
-// dialer connects to the first address of a name that responds. net.Dialer tries each address for two seconds before
-// the next one, which is longer than many callers wait.
+// dialer connects to the first address of a name that responds. net.Dialer tries each address
+// for two seconds before the next one, which is longer than many callers wait.
 type dialer struct {
 	Lookup func(ctx context.Context, host string) (addrs []string, err error)
 	Dial   func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -29,14 +29,17 @@ func dialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 func (d dialer) Connect(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
 	defer cancel()
+
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
 	}
+
 	hosts, err := d.Lookup(ctx, cmp.Or(host, "localhost")) // like net.Dial
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
+
 	type result struct {
 		conn net.Conn
 		err  error
@@ -44,6 +47,7 @@ func (d dialer) Connect(ctx context.Context, network, addr string) (net.Conn, er
 	results := make(chan result)
 	next := time.NewTimer(0)
 	defer next.Stop()
+
 	for tried, failed := 0, 0; ; {
 		select {
 		case <-next.C:

@@ -17,12 +17,13 @@ const (
 	AllDomains    = "*"
 )
 
-// InDomain returns a client whose calls for links and tags act on a domain. It shares the connections of c.
-// Without InDomain, or with "", they act on the domain of the token, or else on the default domain.
+// InDomain returns a client whose calls for links and tags act on a domain. It shares the
+// connections of c. Without InDomain, or with "", they act on the domain of the token, or else
+// on the default domain.
 //
-// With AllDomains, lists, bulk actions and watches cover all domains that the token may use. A key then no longer
-// identifies a link, so pass [Link.Name] wherever a key is expected. A client of one domain accepts the names of
-// that domain's links, too.
+// With AllDomains, lists, bulk actions and watches cover all domains that the token may use. A
+// key then no longer identifies a link, so pass [Link.Name] wherever a key is expected. A
+// client of one domain accepts the names of that domain's links, too.
 func (c *Client) InDomain(domain string) *Client {
 	in := *c
 	in.domain = domain
@@ -61,6 +62,7 @@ func (c *call) in(domain string) *call {
 	}) {
 		return c
 	}
+
 	in := *c
 	if rest, ok := strings.CutPrefix(c.path, "/v1/links/"); ok &&
 		!(c.method == http.MethodPost && strings.HasPrefix(rest, "bulk/")) {
@@ -71,6 +73,7 @@ func (c *call) in(domain string) *call {
 	} else if domain == AllDomains && c.method == http.MethodPost && c.path == "/v1/links" {
 		return c
 	}
+
 	if domain != "" {
 		in.query = url.Values{"domain": {domain}}
 		maps.Copy(in.query, c.query)
@@ -95,8 +98,9 @@ type Domain struct {
 	Keyspace       string `json:"keyspace,omitempty"`
 
 	Certificate *Certificate `json:"certificate,omitempty"` // nil unless the cluster gets certificates from an ACME CA
-	// FormerHosts has the certificates for the hosts of former base URLs, which serve the default domain until
-	// DeleteDomain names them; nil: none. The pointer keeps Domain comparable.
+	// FormerHosts has the certificates for the hosts of former base URLs, which serve the
+	// default domain until DeleteDomain names them; nil: none. The pointer keeps Domain
+	// comparable.
 	FormerHosts *[]Certificate `json:"former_hosts,omitempty"`
 }
 
@@ -109,9 +113,11 @@ type DomainTargets struct {
 	ExpiredURL     *string `json:"expired_url,omitempty"`      // for a link that has expired or is used up
 	PausedURL      *string `json:"paused_url,omitempty"`       // for a paused link
 
-	// TryLowerCase sends visitors of a key that has never had a link to the alias in lower case: /Menu leads to "menu".
+	// TryLowerCase sends visitors of a key that has never had a link to the alias in lower
+	// case: /Menu leads to "menu".
 	TryLowerCase *bool `json:"try_lower_case,omitempty"`
-	// Keyspace is the key space of new links that name none; "" is the default one. It cannot be standalone or redeemable.
+	// Keyspace is the key space of new links that name none; "" is the default one. It cannot
+	// be standalone or redeemable.
 	Keyspace *string `json:"keyspace,omitempty"`
 }
 
@@ -149,7 +155,8 @@ func (c *Client) putDomain(ctx context.Context, method, path string, body any, o
 	return domain, err
 }
 
-// DeleteDomain deletes a domain. The error has CodeDomainInUse while it has links, tokens or webhooks.
+// DeleteDomain deletes a domain. The error has CodeDomainInUse while it has links, tokens or
+// webhooks.
 func (c *Client) DeleteDomain(ctx context.Context, name string, opts ...Option) error {
 	_, err := c.mutate(ctx, http.MethodDelete, domainPath(name), nil, opts, nil)
 	return err

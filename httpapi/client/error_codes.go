@@ -1,7 +1,8 @@
 package client
 
-// The values of [Error.Code], for [HasCode]. Their meanings never change, but newer nodes may send further codes.
-// The page /docs of a node explains them and lists the codes of each request.
+// The values of [Error.Code], for [HasCode]. Their meanings never change, but newer nodes may
+// send further codes. The page /docs of a node explains them and lists the codes of each
+// request.
 const (
 	// The request is invalid.
 	CodeInvalidRequest         = "invalid_request"

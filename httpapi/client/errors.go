@@ -17,7 +17,8 @@ import (
 )
 
 var (
-	// ErrUnreachable means that no address responded. It is wrapped together with the error of each address.
+	// ErrUnreachable means that no address responded. It is wrapped together with the error of
+	// each address.
 	ErrUnreachable = errors.New("no node could be reached")
 	// ErrOutcomeUnknown means that the mutation may or may not have taken effect.
 	ErrOutcomeUnknown = errors.New("the outcome of the request is unknown")
@@ -34,7 +35,8 @@ type Error struct {
 	Node    string `json:"-"`       // the node that responded
 	// Progress is how much of the index is built, in percent, with CodeIndexBuilding.
 	Progress int `json:"progress,omitempty"`
-	// Returned is how many keys a return took back despite the error; with CodeOutcomeUnknown, at least.
+	// Returned is how many keys a return took back despite the error; with CodeOutcomeUnknown,
+	// at least.
 	Returned int `json:"returned,omitempty"`
 	// RetryAfter is how long the node asks the client to wait; 0 if it does not say.
 	RetryAfter time.Duration `json:"-"`
@@ -61,7 +63,8 @@ func startsWith(detail, title string) bool {
 	return len(detail) >= len(title) && strings.EqualFold(detail[:len(title)], title)
 }
 
-// Retryable reports whether nothing happened and the same request may succeed later or at another node.
+// Retryable reports whether nothing happened and the same request may succeed later or at
+// another node.
 func (e *Error) Retryable() bool {
 	return e.Status == http.StatusServiceUnavailable && e.Code != "" || e.limited()
 }
@@ -76,7 +79,8 @@ func (e *Error) burdened() bool {
 	return e.limited() || e.Code == CodeBusy || e.Code == CodeIndexBuilding
 }
 
-// unclear reports whether the response leaves open whether the request took effect; see the package comment.
+// unclear reports whether the response leaves open whether the request took effect; see the
+// package comment.
 func (e *Error) unclear() bool {
 	switch e.Status {
 	case http.StatusNotImplemented, http.StatusServiceUnavailable, http.StatusInsufficientStorage:
@@ -85,7 +89,8 @@ func (e *Error) unclear() bool {
 	return e.Status >= 500
 }
 
-// fromNode reports whether a node responded, and not a proxy in front of it. A response to HEAD has no code.
+// fromNode reports whether a node responded, and not a proxy in front of it. A response to HEAD
+// has no code.
 func (e *Error) fromNode() bool { return e.Code != "" || e.Node != "" }
 
 // lasting reports whether the same address would refuse the request again.
@@ -97,14 +102,15 @@ func isFinal(err error) bool {
 	return ok && e.fromNode() && e.lasting()
 }
 
-// Is makes an error match ErrOutcomeUnknown if it has CodeOutcomeUnknown, or if it is a line of a batch that may
-// have taken effect.
+// Is makes an error match ErrOutcomeUnknown if it has CodeOutcomeUnknown, or if it is a line of
+// a batch that may have taken effect.
 func (e *Error) Is(target error) bool {
 	return target == ErrOutcomeUnknown && (e.Code == CodeOutcomeUnknown || e.Line > 0 && e.unclear())
 }
 
-// IdempotencyKey returns the idempotency key of the call that ended with ErrOutcomeUnknown, or "" if it had none.
-// If the call takes options, repeat it with [WithIdempotencyKey] to learn its outcome without a second effect.
+// IdempotencyKey returns the idempotency key of the call that ended with ErrOutcomeUnknown, or
+// "" if it had none. If the call takes options, repeat it with [WithIdempotencyKey] to learn
+// its outcome without a second effect.
 func IdempotencyKey(err error) string {
 	keyed, _ := errors.AsType[keyedError](err)
 	return keyed.key
@@ -126,8 +132,8 @@ func withKey(key string, err error) error {
 	return keyedError{err, key}
 }
 
-// HasCode reports whether err is, or wraps, an *Error with this code. If err has the errors of several nodes, one
-// of them is enough.
+// HasCode reports whether err is, or wraps, an *Error with this code. If err has the errors of
+// several nodes, one of them is enough.
 func HasCode(err error, code string) bool {
 	switch e := err.(type) {
 	case *Error:
@@ -148,13 +154,16 @@ func readError(response *http.Response, body []byte) *Error {
 			e = &Error{}
 		}
 	}
+
 	if e.Code == "" && bytes.Contains(body, []byte("HTTP request to an HTTPS server")) {
 		e.Detail = "this node serves HTTPS: use https:// in its address"
 	}
+
 	header := response.Header
 	if location := header.Get(leadsTo); e.Code == "" && location != "" {
 		e.Detail = "it redirects to " + location + ", which may be the address to use"
 	}
+
 	seconds, _ := strconv.Atoi(header.Get("Retry-After")) // 0 if absent, or a date
 	e.RetryAfter = time.Duration(max(seconds, 0)) * time.Second
 	e.Status, e.Node, e.logged = response.StatusCode, header.Get("X-Kgs-Node"), header.Get("X-Kgs-Index") != ""
@@ -176,8 +185,8 @@ func (c *call) mayHaveHappened(err error) bool {
 // wsaeconnrefused is ECONNREFUSED on Windows. No other system uses the number.
 const wsaeconnrefused = syscall.Errno(10061)
 
-// leadsNowhere reports whether err suggests a wrong address: nothing listens, the name is unknown, TLS fails, or
-// a proxy refuses the request.
+// leadsNowhere reports whether err suggests a wrong address: nothing listens, the name is
+// unknown, TLS fails, or a proxy refuses the request.
 func leadsNowhere(err error) bool {
 	var lookup *net.DNSError
 	return errors.Is(err, syscall.ECONNREFUSED) ||
@@ -194,7 +203,8 @@ func neverConnected(err error) bool {
 	return ok && (op.Op == "dial" || op.Op == "proxyconnect") || errors.As(err, new(*net.DNSError)) || leadsNowhere(err)
 }
 
-// refusedByProxy reports whether err is a lasting refusal, or a success, that does not come from a node.
+// refusedByProxy reports whether err is a lasting refusal, or a success, that does not come
+// from a node.
 func refusedByProxy(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && !e.fromNode() && e.lasting() ||

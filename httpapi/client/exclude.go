@@ -22,7 +22,8 @@ type Exclusion struct {
 
 	// InvalidExamples describes the first ten invalid texts.
 	InvalidExamples []InvalidKey `json:"invalid_examples"`
-	// MaybeIssued lists the keys that kgs may have issued before they were excluded. A repeated call lists them again.
+	// MaybeIssued lists the keys that kgs may have issued before they were excluded. A repeated
+	// call lists them again.
 	MaybeIssued []string `json:"maybe_issued"`
 }
 
@@ -33,12 +34,12 @@ type InvalidKey struct {
 	Reason string `json:"reason"`
 }
 
-// Exclude makes sure that kgs never issues these keys, for example because another system has issued them. In a
-// redeemable key space, it also revokes those that kgs has issued. It needs the role admin. Until all nodes are
-// upgraded, the error has CodeUpgradePending.
+// Exclude makes sure that kgs never issues these keys, for example because another system has
+// issued them. In a redeemable key space, it also revokes those that kgs has issued. It needs
+// the role admin. Until all nodes are upgraded, the error has CodeUpgradePending.
 //
-// Exclude sends MaxExclude keys at a time. After an error, the result covers the requests that have succeeded, and it is
-// safe to repeat the whole call.
+// Exclude sends MaxExclude keys at a time. After an error, the result covers the requests that
+// have succeeded, and it is safe to repeat the whole call.
 func (c *Client) Exclude(ctx context.Context, keyspace string, keys []string) (Exclusion, error) {
 	total := Exclusion{Keyspace: keyspace}
 	for from := 0; from < len(keys); from += MaxExclude {
@@ -61,6 +62,7 @@ func (c *Client) Exclude(ctx context.Context, keyspace string, keys []string) (E
 
 		total.add(part, from)
 	}
+
 	return total, nil
 }
 

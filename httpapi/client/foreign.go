@@ -17,8 +17,8 @@ var (
 	errForeign   = errors.New("the response is from another service: check that the address leads to a kgs node")
 )
 
-// ProxyError means that a request went to a proxy, such as the one in HTTP_PROXY, and that no node answered it.
-// The fault may be the proxy's.
+// ProxyError means that a request went to a proxy, such as the one in HTTP_PROXY, and that no
+// node answered it. The fault may be the proxy's.
 type ProxyError struct {
 	Proxy *url.URL // only its scheme and host
 	Node  *url.URL // only its scheme and host
@@ -29,7 +29,8 @@ func (e *ProxyError) Error() string { return fmt.Sprintf("through the proxy %s: 
 
 func (e *ProxyError) Unwrap() error { return e.Err }
 
-// withProxy wraps err in a ProxyError if requests to the node go through a proxy, unless the node has sent err.
+// withProxy wraps err in a ProxyError if requests to the node go through a proxy, unless the
+// node has sent err.
 func (n *node) withProxy(err error) error {
 	if refusal, ok := errors.AsType[*Error](err); ok && refusal.fromNode() {
 		return err
@@ -55,8 +56,8 @@ func (n *node) withProxy(err error) error {
 	}
 }
 
-// checkOrigin returns an error if no node has sent a successful response. A gateway may drop X-Kgs-Node, so a
-// response without it counts if it looks like a node's.
+// checkOrigin returns an error if no node has sent a successful response. A gateway may drop
+// X-Kgs-Node, so a response without it counts if it looks like a node's.
 func (c *call) checkOrigin(got *answer) error {
 	if got.header["X-Kgs-Node"] != nil {
 		return nil
@@ -64,6 +65,7 @@ func (c *call) checkOrigin(got *answer) error {
 	if strings.HasPrefix(got.header.Get("Content-Type"), "text/html") {
 		return errProxyPage
 	}
+
 	var fields map[string]json.RawMessage
 	isObject := json.NewDecoder(bytes.NewReader(got.body)).Decode(&fields) == nil // of a batch, the first line
 	var genuine bool
@@ -77,14 +79,15 @@ func (c *call) checkOrigin(got *answer) error {
 	default:
 		genuine = got.status == http.StatusNoContent
 	}
+
 	if !genuine {
 		return errForeign
 	}
 	return nil
 }
 
-// ownFields returns the JSON fields of which a node sends at least one for this result. The listed types also have
-// fields that many services send, such as code and id.
+// ownFields returns the JSON fields of which a node sends at least one for this result. The
+// listed types also have fields that many services send, such as code and id.
 func ownFields(result any) (names []string) {
 	switch result.(type) {
 	case *Keys:
@@ -104,6 +107,7 @@ func ownFields(result any) (names []string) {
 	case *RestoreJob: // also Restored
 		return []string{"backup"}
 	}
+
 	for _, field := range reflect.VisibleFields(reflect.TypeOf(result).Elem()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		names = append(names, name)

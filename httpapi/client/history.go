@@ -6,29 +6,33 @@ import (
 	"time"
 )
 
-// LinkHistory is the past of a link that moves in from another cluster or product. Only editors and admins can set it;
-// others get CodeForbidden. Until all nodes are upgraded, the error has CodeUpgradePending. In both cases no link is created.
+// LinkHistory is the past of a link that moves in from another cluster or product. Only editors
+// and admins can set it; others get CodeForbidden. Until all nodes are upgraded, the error has
+// CodeUpgradePending. In both cases no link is created.
 //
-// The new link shows these values, so its CreatedAt does not tell when the cluster got it. BatchResult.Own does not
-// compare them.
+// The new link shows these values, so its CreatedAt does not tell when the cluster got it.
+// BatchResult.Own does not compare them.
 type LinkHistory struct {
-	// CreatedAt must not be in the future. A link that has it cannot have a TTL, but may have expired within the
-	// cluster's [Client.Retention].
+	// CreatedAt must not be in the future. A link that has it cannot have a TTL, but may have
+	// expired within the cluster's [Client.Retention].
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	// UpdatedAt is the time of the last edit, from CreatedAt until now. It needs CreatedAt.
 	UpdatedAt time.Time `json:"updated_at,omitzero"`
-	// Owner is the name of a token, which need not exist, or "" for nobody. Default: the owner of the client's token.
-	// It is the only field that can be combined with NewLink.FindIfExists.
+	// Owner is the name of a token, which need not exist, or "" for nobody. Default: the owner
+	// of the client's token. It is the only field that can be combined with
+	// NewLink.FindIfExists.
 	Owner *string `json:"owner,omitempty"`
-	// CreatedBy and UpdatedBy are as in Link. Only admins can set them, and UpdatedBy needs UpdatedAt. By default the
-	// creator is the editor who sends the link, or for an admin its owner.
+	// CreatedBy and UpdatedBy are as in Link. Only admins can set them, and UpdatedBy needs
+	// UpdatedAt. By default the creator is the editor who sends the link, or for an admin its
+	// owner.
 	CreatedBy *string `json:"created_by,omitempty"`
 	UpdatedBy string  `json:"updated_by,omitempty"`
 	// Visits is the used part of NewLink.MaxVisits, and needs it. The link may be used up.
 	Visits int `json:"visits,omitempty"`
 	// TotalVisits are all visits so far. They count in totals, but for no day or country.
 	TotalVisits int `json:"total_visits,omitempty"`
-	// Generated says that NewLink.Alias was a generated key, so that Link.Alias is false. It needs NewLink.Alias.
+	// Generated says that NewLink.Alias was a generated key, so that Link.Alias is false. It
+	// needs NewLink.Alias.
 	Generated bool `json:"generated,omitempty"`
 }
 
@@ -41,8 +45,8 @@ var laterFields = map[string]string{
 	"keyspace":       "This node cannot give a domain a key space",
 }
 
-// explainOldNode turns the refusal of a node that is too old to know a field into the one that the upgraded nodes
-// of its cluster give.
+// explainOldNode turns the refusal of a node that is too old to know a field into the one that
+// the upgraded nodes of its cluster give.
 func (e *Error) explainOldNode() {
 	for field, title := range laterFields {
 		if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "`+field+`"`) {

@@ -18,14 +18,15 @@ type Keys struct {
 	Receipt  string   `json:"receipt"`           // for Return
 	Take     string   `json:"take,omitempty"`    // the id of the take, in a redeemable key space
 	Warning  string   `json:"warning,omitempty"` // set if the codes can be guessed
-	// ExpiresAt is when the codes expire. It is zero if they never do, and until the cluster uses command set 13.
+	// ExpiresAt is when the codes expire. It is zero if they never do, and until the cluster
+	// uses command set 13.
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	Meta      Meta      `json:"-"`
 }
 
-// Take takes count keys, from 1 to 100,000, of a key space; "" is the default key space. If a response is
-// lost, so are its keys, except with WithIdempotencyKey. The codes of a redeemable key space are issued only once.
-// See the package comment.
+// Take takes count keys, from 1 to 100,000, of a key space; "" is the default key space. If a
+// response is lost, so are its keys, except with WithIdempotencyKey. The codes of a redeemable
+// key space are issued only once. See the package comment.
 func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...Option) (Keys, error) {
 	o := optionsOf(opts)
 	call := &call{method: http.MethodPost, path: "/v1/keys", result: (*Keys)(nil)}
@@ -38,15 +39,18 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 	if err != nil {
 		return Keys{}, err
 	}
+
 	ordinary, _ := c.ordinary.Load(keyspace)
 	if !call.buffered || ordinary != true { // lost codes would be valid
 		call.idempotencyKey = keyOrRandom(o.idempotencyKey)
 	}
+
 	call.defaults = count == 1 && keyspace == ""
 	got, err := c.do(ctx, call)
 	if err != nil {
 		return Keys{}, err
 	}
+
 	keys, err := decodeKeys(got)
 	if now := keys.Take == ""; err == nil && ordinary != now {
 		c.ordinary.Store(keyspace, now)
@@ -83,20 +87,21 @@ type Lease struct {
 	Time  time.Time `json:"time"`
 }
 
-// Inspect returns the state of a key. The error has CodeNotInKeyspace if it cannot be a key of the key
-// space.
+// Inspect returns the state of a key. The error has CodeNotInKeyspace if it cannot be a key of
+// the key space.
 func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Option) (KeyState, error) {
 	query := url.Values{}
 	setNonEmpty(query, "keyspace", keyspace)
 	return read[KeyState](ctx, c, "/v1/keys/"+url.PathEscape(key), query, opts)
 }
 
-// Return returns keys from one receipt. returned counts the keys that went back, also if there is an error; with
-// ErrOutcomeUnknown, more may have.
+// Return returns keys from one receipt. returned counts the keys that went back, also if there
+// is an error; with ErrOutcomeUnknown, more may have.
 //
-// If a key cannot be returned, none is, with two exceptions. A node takes back more than 1,000 keys in steps, and
-// skips those that are bound or returned meanwhile. And if an older node or a proxy refuses the size of the
-// request, Return sends the keys in parts, in their order, up to the first part that fails.
+// If a key cannot be returned, none is, with two exceptions. A node takes back more than 1,000
+// keys in steps, and skips those that are bound or returned meanwhile. And if an older node or
+// a proxy refuses the size of the request, Return sends the keys in parts, in their order, up
+// to the first part that fails.
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
 	idempotencyKey := keyOrRandom(optionsOf(opts).idempotencyKey)
 	returned, err = c.returnSome(ctx, receipt, keys, idempotencyKey)
@@ -109,8 +114,8 @@ func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts
 	return returned, err
 }
 
-// smallReturn is the largest body of a return that all versions of kgs accept, in bytes. It is also nginx's default
-// limit.
+// smallReturn is the largest body of a return that all versions of kgs accept, in bytes. It is
+// also nginx's default limit.
 const smallReturn = 1 << 20
 
 func (c *Client) returnInParts(ctx context.Context, receipt string, keys []string, idempotencyKey string) (returned int, err error) {
@@ -118,6 +123,7 @@ func (c *Client) returnInParts(ctx context.Context, receipt string, keys []strin
 	for _, key := range keys {
 		longest = max(longest, len(key))
 	}
+
 	most := max(1, max(smallReturn-len(receipt)-64, smallReturn/2)/(longest+len(`"",`)))
 	partKey := idempotencyKey
 	for part := range slices.Chunk(keys, most) {
@@ -130,6 +136,7 @@ func (c *Client) returnInParts(ctx context.Context, receipt string, keys []strin
 		}
 		partKey = fmt.Sprintf("%x", sha256.Sum256([]byte(partKey))) // deterministic, so that a repeated call uses the same keys
 	}
+
 	return returned, nil
 }
 

@@ -9,8 +9,9 @@ import (
 
 // Keyspace is the state of a key space. Counts are numbers of keys.
 //
-// Issued, Left, Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size. If a node is too old to send
-// Issued and Left, the client derives them, and all of Issued is uncertain.
+// Issued, Left, Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size. If a
+// node is too old to send Issued and Left, the client derives them, and all of Issued is
+// uncertain.
 type Keyspace struct {
 	Name     string `json:"name"`
 	Alphabet string `json:"alphabet"`
@@ -23,11 +24,12 @@ type Keyspace struct {
 
 	// Issued counts the keys that callers and links have received, and have not returned.
 	Issued uint64 `json:"issued"`
-	// IssuedUncertain is the part of Issued that was used before the cluster began to count. It may include keys that
-	// were burned, blocked or claimed as aliases.
+	// IssuedUncertain is the part of Issued that was used before the cluster began to count. It
+	// may include keys that were burned, blocked or claimed as aliases.
 	IssuedUncertain uint64 `json:"issued_uncertain,omitempty"`
-	// Left counts the keys that can still be issued without growing, including Buffered. With blocked words it is an
-	// upper bound, because kgs finds such keys only when it reaches them.
+	// Left counts the keys that can still be issued without growing, including Buffered. With
+	// blocked words it is an upper bound, because kgs finds such keys only when it reaches
+	// them.
 	Left        uint64 `json:"left"`
 	Burned      uint64 `json:"burned"`   // by restores, recoveries and floors
 	Excluded    uint64 `json:"excluded"` // without those that were issued, lost or burned
@@ -43,7 +45,8 @@ type Keyspace struct {
 
 	// Rate is the number of keys that leave the key space per second, averaged over up to a week.
 	Rate float64 `json:"rate"`
-	// ExhaustedInSeconds is when the key space runs out at this rate; 0: it has; nil: not within 100 years.
+	// ExhaustedInSeconds is when the key space runs out at this rate; 0: it has; nil: not
+	// within 100 years.
 	ExhaustedInSeconds *float64    `json:"exhausted_in_seconds"`
 	Grows              bool        `json:"grows,omitempty"`           // continues with longer keys instead of running out
 	GrowthBlocked      string      `json:"growth_blocked,omitempty"`  // why it cannot grow although Grows is set
@@ -53,15 +56,16 @@ type Keyspace struct {
 	Redeemable         bool        `json:"redeemable,omitempty"`      // as in NewKeyspace
 	Standalone         bool        `json:"standalone,omitempty"`      // as in NewKeyspace
 	Codes              *CodeCounts `json:"codes,omitempty"`           // if Redeemable
-	// RedemptionsLost means that the key space refuses to redeem; see KeyspaceChanges.AcceptLostRedemptions.
+	// RedemptionsLost means that the key space refuses to redeem; see
+	// KeyspaceChanges.AcceptLostRedemptions.
 	RedemptionsLost bool `json:"redemptions_lost,omitempty"`
-	// Note says which words of the blocklist were skipped, and which key spaces this one keeps from growing. Only
-	// CreateKeyspace sets it.
+	// Note says which words of the blocklist were skipped, and which key spaces this one keeps
+	// from growing. Only CreateKeyspace sets it.
 	Note string `json:"note,omitempty"`
 }
 
-// deriveCounts sets Issued and Left if the node was too old to send them. A newer node has only zeros in these counts
-// if all keys are lost or returned, and then this changes nothing.
+// deriveCounts sets Issued and Left if the node was too old to send them. A newer node has only
+// zeros in these counts if all keys are lost or returned, and then this changes nothing.
 func (k *Keyspace) deriveCounts() {
 	if k.Size == 0 || k.Issued+k.Left+k.Burned+k.Excluded+k.BlockedKeys+k.Aliases > 0 {
 		return
@@ -107,8 +111,9 @@ func (c *Client) Keyspace(ctx context.Context, name string, opts ...Option) (Key
 	return withCounts(read[Keyspace](ctx, c, "/v1/keyspaces/"+url.PathEscape(name), nil, opts))
 }
 
-// NewKeyspace describes a key space to create. Alphabet is a name such as base62, or characters and ranges such as
-// A-Z2-7. Characters that look like a name or a range need the prefix "chars:".
+// NewKeyspace describes a key space to create. Alphabet is a name such as base62, or characters
+// and ranges such as A-Z2-7. Characters that look like a name or a range need the prefix
+// "chars:".
 type NewKeyspace struct {
 	Name      string   `json:"name"`
 	Alphabet  string   `json:"alphabet"`
@@ -117,24 +122,26 @@ type NewKeyspace struct {
 	Check     bool     `json:"check,omitempty"`
 	AnyCase   bool     `json:"case_insensitive,omitempty"` // keys match in either case; alphabet and prefix must have letters of one case only
 	Blocklist []string `json:"blocklist,omitempty"`
-	// Grow continues with longer keys when all keys are used; nil: only for the key space "default".
+	// Grow continues with longer keys when all keys are used; nil: only for the key space
+	// "default".
 	Grow *bool `json:"grow,omitempty"`
-	// Floor is for recreating a key space that was lost in a recovery or a restore. It must be a position
-	// above all keys that may have been issued.
+	// Floor is for recreating a key space that was lost in a recovery or a restore. It must be
+	// a position above all keys that may have been issued.
 	Floor uint64 `json:"floor,omitempty"`
 	// Restricted admits only admins, and tokens that are limited to the key space.
 	Restricted bool `json:"restricted,omitempty"`
 	// RequireReceipt makes NewLink.Receipt mandatory for links with a taken key.
 	RequireReceipt bool `json:"require_receipt,omitempty"`
-	// Redeemable makes the keys codes for Verify and Redeem. They cannot be returned, and get no links.
+	// Redeemable makes the keys codes for Verify and Redeem. They cannot be returned, and get
+	// no links.
 	Redeemable bool `json:"redeemable,omitempty"`
-	// Standalone allows keys of any form, even that of another key space. They get no links, and are unique only within
-	// this key space.
+	// Standalone allows keys of any form, even that of another key space. They get no links,
+	// and are unique only within this key space.
 	Standalone bool `json:"standalone,omitempty"`
 }
 
-// CreateKeyspace creates a key space, or returns the existing one if it is the same. The error has the code
-// CodeKeyspaceExists if a different key space has the name.
+// CreateKeyspace creates a key space, or returns the existing one if it is the same. The error
+// has the code CodeKeyspaceExists if a different key space has the name.
 func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Option) (Keyspace, error) {
 	created, err := write[Keyspace](ctx, c, http.MethodPost, "/v1/keyspaces", k, opts)
 	if refusal, ok := errors.AsType[*Error](err); ok {
@@ -150,8 +157,9 @@ type KeyspaceChanges struct {
 	RequireReceipt *bool `json:"require_receipt,omitempty"` // as in NewKeyspace
 	// Floor is a position below which no key is issued from now on; 0 changes nothing.
 	Floor uint64 `json:"floor,omitempty"`
-	// AcceptLostRedemptions lets a key space redeem again after a recovery, or after a restore of a backup from another
-	// log. Codes whose redemptions were lost can then be redeemed a second time.
+	// AcceptLostRedemptions lets a key space redeem again after a recovery, or after a restore
+	// of a backup from another log. Codes whose redemptions were lost can then be redeemed a
+	// second time.
 	AcceptLostRedemptions bool `json:"accept_lost_redemptions,omitempty"`
 }
 

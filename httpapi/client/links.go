@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// NewLink describes a link to create. At most one of Alias and Key may be set. If neither is set, the link gets a
-// generated key.
+// NewLink describes a link to create. At most one of Alias and Key may be set. If neither is
+// set, the link gets a generated key.
 type NewLink struct {
 	URL      string   `json:"url"`
 	Domain   string   `json:"domain,omitempty"` // default: that of the client, see InDomain
@@ -36,16 +36,17 @@ type NewLink struct {
 	ForwardQuery bool `json:"forward_query,omitempty"`
 	// Rules send some visitors to other URLs.
 	Rules []Rule `json:"rules,omitempty"`
-	// Password must be entered by visitors. PasswordHash sets it from the hash in an export instead.
+	// Password must be entered by visitors. PasswordHash sets it from the hash in an export
+	// instead.
 	Password     string `json:"password,omitempty"`
 	PasswordHash string `json:"password_hash,omitempty"`
-	// FindIfExists returns an existing link instead of a new one, if there is one with the same URL,
-	// redirect, forwarding, rules and limits, at least these tags, and no password.
+	// FindIfExists returns an existing link instead of a new one, if there is one with the same
+	// URL, redirect, forwarding, rules and limits, at least these tags, and no password.
 	FindIfExists bool `json:"find_if_exists,omitempty"`
 	// History keeps the dates, the owner and the visits that the link had elsewhere.
 	History LinkHistory `json:"history,omitzero"`
-	// IdempotencyKey is only for CreateLinks: the link is created once, even if it is sent again in a
-	// different batch.
+	// IdempotencyKey is only for CreateLinks: the link is created once, even if it is sent
+	// again in a different batch.
 	IdempotencyKey string `json:"idempotency_key,omitempty"`
 }
 
@@ -100,7 +101,8 @@ type Link struct {
 	Meta         Meta      `json:"-"`                       // of the mutation that returned the link
 
 	Paused bool `json:"paused,omitempty"`
-	// DeletesAt is when an expired link will be deleted with its statistics, see [Client.Retention]. Only reads set it.
+	// DeletesAt is when an expired link will be deleted with its statistics, see
+	// [Client.Retention]. Only reads set it.
 	DeletesAt time.Time `json:"deletes_at,omitzero"`
 
 	Rules        []Rule `json:"rules,omitempty"`
@@ -137,7 +139,8 @@ func (c *Client) DeleteLink(ctx context.Context, key string, opts ...Option) err
 	return c.deleteLink(ctx, key, nil, opts)
 }
 
-// DeleteLinkIfVersion is DeleteLink, but fails with CodeLinkChanged if the link has another Version.
+// DeleteLinkIfVersion is DeleteLink, but fails with CodeLinkChanged if the link has another
+// Version.
 func (c *Client) DeleteLinkIfVersion(ctx context.Context, key string, version uint64, opts ...Option) error {
 	return c.deleteLink(ctx, key, url.Values{"if_version": {strconv.FormatUint(version, 10)}}, opts)
 }
@@ -190,7 +193,8 @@ func (c *Client) LinkStats(ctx context.Context, key string, opts ...Option) (Lin
 	return read[LinkStats](ctx, c, linkPath(key)+"/stats", nil, opts)
 }
 
-// The orders of a list. After a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
+// The orders of a list. After a restore or an upgrade, a large cluster may fail with
+// CodeIndexBuilding.
 const (
 	OrderKey     = "key"
 	OrderNewest  = "newest"
@@ -245,15 +249,18 @@ func (q LinkQuery) values() url.Values {
 	if q.WithPasswordHashes {
 		include = append(include, "password_hashes")
 	}
+
 	for name, value := range map[string]string{"tag": q.Tag, "q": q.Text, "order": q.Order, "search": q.Search,
 		"owner": q.Owner, "state": q.State, "include": strings.Join(include, ",")} {
 		setNonEmpty(query, name, value)
 	}
+
 	for name, at := range map[string]time.Time{"created_since": q.CreatedSince, "created_before": q.CreatedBefore} {
 		if !at.IsZero() {
 			query.Set(name, at.Format(time.RFC3339Nano))
 		}
 	}
+
 	if q.Tags != nil {
 		query["tag"] = append(query["tag"], *q.Tags...)
 	}
@@ -297,9 +304,9 @@ func pageQuery(limit int, cursor string) url.Values {
 	return query
 }
 
-// Resolve returns the target of a short link without following it. It does not count as a visit.
-// If the link has a limited number of visits and the nodes require tokens, the client needs a token.
-// If it has a password, the error has CodePasswordRequired.
+// Resolve returns the target of a short link without following it. It does not count as a
+// visit. If the link has a limited number of visits and the nodes require tokens, the client
+// needs a token. If it has a password, the error has CodePasswordRequired.
 func (c *Client) Resolve(ctx context.Context, key string) (location string, err error) {
 	domain, key := splitName(c.domain, key)
 	path := "/" + url.PathEscape(key)
@@ -312,6 +319,7 @@ func (c *Client) Resolve(ctx context.Context, key string) (location string, err 
 			Node:   got.meta().Node,
 		}
 	}
+
 	if err == nil {
 		stored, _ := url.PathUnescape(got.header.Get("X-Kgs-Target")) // if the redirect has another encoding
 		return cmp.Or(stored, got.header.Get(leadsTo)), nil
@@ -319,7 +327,9 @@ func (c *Client) Resolve(ctx context.Context, key string) (location string, err 
 	if refusal, ok := errors.AsType[*Error](err); !ok || refusal.Node == "" || refusal.Retryable() {
 		return "", err
 	}
-	// A response to HEAD contains no reason. The preview does, and is not counted as a visit either.
+
+	// A response to HEAD contains no reason. The preview does, and is not counted as a visit
+	// either.
 	if _, why := c.do(ctx, &call{method: http.MethodGet, path: path + "+", resolveIn: domain}); why != nil {
 		return "", why
 	}

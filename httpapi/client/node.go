@@ -43,27 +43,29 @@ func withoutPassword(addr string) string {
 // connections wraps the transport of a node. reconnect replaces it.
 type connections struct {
 	http.RoundTripper
-	// waiting is when the oldest request since the last response was sent, in Unix nanoseconds; 0: no request
-	// is waiting.
+	// waiting is when the oldest request since the last response was sent, in Unix nanoseconds;
+	// 0: no request is waiting.
 	waiting atomic.Int64
 }
 
-// leadsTo replaces the header Location, so that http.Client neither follows redirects nor parses their
-// targets: it would fail on URLs that it does not understand.
+// leadsTo replaces the header Location, so that http.Client neither follows redirects nor
+// parses their targets: it would fail on URLs that it does not understand.
 const leadsTo = "Kgs-Client-Location"
 
 func (c *connections) RoundTrip(r *http.Request) (*http.Response, error) {
 	if key := r.Header["Idempotency-Key"]; key != nil && c.transport() != nil {
-		// net/http does not recognize this spelling. Otherwise it would retry the request itself and hide
-		// that the first attempt may have taken effect.
+		// net/http does not recognize this spelling. Otherwise it would retry the request
+		// itself and hide that the first attempt may have taken effect.
 		delete(r.Header, "Idempotency-Key")
 		r.Header["idempotency-key"] = key
 	}
+
 	c.waiting.CompareAndSwap(0, time.Now().UnixNano())
 	response, err := c.RoundTripper.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
+
 	c.waiting.Store(0)
 	if response.StatusCode/100 == 3 {
 		response.Header.Set(leadsTo, response.Header.Get("Location"))
@@ -101,14 +103,14 @@ func newTransport(config *tls.Config) *http.Transport {
 	}
 }
 
-// minSilence is how long a node must be silent before its connections are considered dead. A shorter time
-// would slow down a busy node further by reconnecting after every late response.
+// minSilence is how long a node must be silent before its connections are considered dead. A
+// shorter time would slow down a busy node further by reconnecting after every late response.
 const minSilence = 400 * time.Millisecond
 
-// reconnect makes later requests use new connections, unless used has already been replaced. The old
-// connections may be dead, or lead to a node that cannot serve requests while others behind the same address
-// can. Closing idle connections is not enough, because net/http keeps a dead HTTP/2 connection while it has
-// requests.
+// reconnect makes later requests use new connections, unless used has already been replaced.
+// The old connections may be dead, or lead to a node that cannot serve requests while others
+// behind the same address can. Closing idle connections is not enough, because net/http keeps a
+// dead HTTP/2 connection while it has requests.
 func (n *node) reconnect(used *http.Client) {
 	if transport := used.Transport.(*connections).transport(); transport != nil && n.http.Load() == used {
 		anew := *used

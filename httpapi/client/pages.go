@@ -8,15 +8,15 @@ import (
 	"sync"
 )
 
-// Links returns all links that match q, in its order. It reads pages as the loop needs them; see LinkPages. An
-// error ends the sequence.
+// Links returns all links that match q, in its order. It reads pages as the loop needs them;
+// see LinkPages. An error ends the sequence.
 func (c *Client) Links(ctx context.Context, q LinkQuery, opts ...Option) iter.Seq2[Link, error] {
 	return itemsOf(c.LinkPages(ctx, q, opts...), func(page LinkPage) []Link { return page.Links })
 }
 
-// LinkPages returns the pages of ListLinks, from q.Cursor to the last one. q.Limit is the size of a page, not a
-// limit on the total. Config.Timeout applies to each page. An error ends the sequence; the NextCursor of the
-// previous page resumes it.
+// LinkPages returns the pages of ListLinks, from q.Cursor to the last one. q.Limit is the size
+// of a page, not a limit on the total. Config.Timeout applies to each page. An error ends the
+// sequence; the NextCursor of the previous page resumes it.
 func (c *Client) LinkPages(ctx context.Context, q LinkQuery, opts ...Option) iter.Seq2[LinkPage, error] {
 	if optionsOf(opts).readAhead {
 		return c.linkPagesAhead(ctx, q, opts)
@@ -67,13 +67,14 @@ func itemsOf[P, T any](all iter.Seq2[P, error], items func(P) []T) iter.Seq2[T, 
 	}
 }
 
-// WithReadAhead makes Links and LinkPages request and decode a few pages before the loop needs them. That is
-// faster if the loop reads the whole list.
+// WithReadAhead makes Links and LinkPages request and decode a few pages before the loop needs
+// them. That is faster if the loop reads the whole list.
 func WithReadAhead() Option {
 	return func(o *options) { o.readAhead = true }
 }
 
-// pagesAhead bounds the pages that wait for the loop. Decoding a page takes about twice as long as serving it.
+// pagesAhead bounds the pages that wait for the loop. Decoding a page takes about twice as long
+// as serving it.
 const pagesAhead = 3
 
 // linkPagesAhead requests one page after the other, and decodes them concurrently.
@@ -86,6 +87,7 @@ func (c *Client) linkPagesAhead(ctx context.Context, q LinkQuery, opts []Option)
 			for range queue { // until the next request has failed
 			}
 		}()
+
 		go func(q LinkQuery) {
 			defer close(queue)
 			for more := true; more; more = q.Cursor != "" {
@@ -98,6 +100,7 @@ func (c *Client) linkPagesAhead(ctx context.Context, q LinkQuery, opts []Option)
 				q.Cursor = nextCursor(got.body)
 			}
 		}(q)
+
 		for decode := range queue {
 			if page, err := decode(); !yield(page, err) || err != nil {
 				return
@@ -106,7 +109,8 @@ func (c *Client) linkPagesAhead(ctx context.Context, q LinkQuery, opts []Option)
 	}
 }
 
-// nextCursor returns the next_cursor of a page. Nodes write it last, so it is usually enough to parse the end.
+// nextCursor returns the next_cursor of a page. Nodes write it last, so it is usually enough to
+// parse the end.
 func nextCursor(body []byte) string {
 	var page struct {
 		Next string `json:"next_cursor"`

@@ -8,8 +8,9 @@ type plainKeys struct {
 	Keys              []string // they share one string
 }
 
-// decodePlainKeys decodes a response in exactly the form that nodes write, and reports false for any other.
-// encoding/json would take several times as long as the node needs to make the keys.
+// decodePlainKeys decodes a response in exactly the form that nodes write, and reports false
+// for any other. encoding/json would take several times as long as the node needs to make the
+// keys.
 func decodePlainKeys(body []byte) (plainKeys, bool) {
 	text, starts := strings.CutPrefix(string(body), `{"keyspace":"`)
 	text, ends := strings.CutSuffix(text, "\"}\n")
@@ -28,6 +29,7 @@ func decodePlainKeys(body []byte) (plainKeys, bool) {
 		strings.ContainsAny(space+receipt, `"\`) {
 		return plainKeys{}, false
 	}
+
 	keys := make([]string, count)
 	for i := range keys {
 		rest := list[i*step:]

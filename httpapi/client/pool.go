@@ -13,9 +13,10 @@ import (
 // PoolConfig configures the size of a Pool.
 type PoolConfig struct {
 	Keyspace string // "": the default one
-	// Min and Max limit the number of keys per request. The pool holds up to two requests' keys, so a crash of
-	// the program loses up to 2*Max keys. Defaults: 100 or Max if that is less, and 10,000 or Min if that is
-	// more. The pool asks for less than Min if the key space has no more.
+	// Min and Max limit the number of keys per request. The pool holds up to two requests'
+	// keys, so a crash of the program loses up to 2*Max keys. Defaults: 100 or Max if that is
+	// less, and 10,000 or Min if that is more. The pool asks for less than Min if the key space
+	// has no more.
 	Min, Max int
 }
 
@@ -28,11 +29,12 @@ const maxPoolKeys = 100_000
 // ErrPoolClosed is returned by a closed Pool.
 var ErrPoolClosed = errors.New("the pool of keys is closed")
 
-// Pool fetches keys in advance, so that taking one takes well under a microsecond. While the keys of one
-// request are used, it fetches the next ones: as many as were used in two seconds recently. It is safe for
-// concurrent use.
+// Pool fetches keys in advance, so that taking one takes well under a microsecond. While the
+// keys of one request are used, it fetches the next ones: as many as were used in two seconds
+// recently. It is safe for concurrent use.
 //
-// A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the codes in it would be valid already.
+// A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the codes in it
+// would be valid already.
 type Pool struct {
 	client *Client
 	config PoolConfig
@@ -59,17 +61,19 @@ func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
 	return &Pool{client: c, config: config, size: config.Min}, nil
 }
 
-// Take returns a key that no one else has received or will receive. It only waits if the pool is empty.
+// Take returns a key that no one else has received or will receive. It only waits if the pool
+// is empty.
 func (p *Pool) Take(ctx context.Context) (string, error) {
 	key, _, err := p.TakeWithReceipt(ctx)
 	return key, err
 }
 
-// TakeWithReceipt is Take, and also returns the key's receipt, which some key spaces require for a link. The
-// receipt covers all keys that the pool has fetched together.
+// TakeWithReceipt is Take, and also returns the key's receipt, which some key spaces require
+// for a link. The receipt covers all keys that the pool has fetched together.
 func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	for {
 		switch {
 		case p.closed:
@@ -86,6 +90,7 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 			p.use(*p.next, time.Now())
 			continue
 		}
+
 		p.fetch()
 		fetched := p.fetching
 		p.mu.Unlock()
@@ -93,6 +98,7 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 		case <-fetched:
 		case <-ctx.Done():
 		}
+
 		p.mu.Lock()
 		if err := ctx.Err(); err != nil {
 			return "", "", err
@@ -103,8 +109,8 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 	}
 }
 
-// use switches to the fetched keys. It adapts the size of the next request to how long the previous keys
-// lasted.
+// use switches to the fetched keys. It adapts the size of the next request to how long the
+// previous keys lasted.
 func (p *Pool) use(keys Keys, now time.Time) {
 	if lasted := now.Sub(p.began); !p.began.IsZero() {
 		fit := float64(p.size) * float64(poolAhead) / float64(max(lasted, time.Millisecond))
@@ -121,16 +127,20 @@ func (p *Pool) fetch() {
 	if p.fetching != nil || p.closed {
 		return
 	}
+
 	done, size := make(chan struct{}), p.size
 	p.fetching = done
 	go func() {
 		defer close(done)
+
 		keys, asked, err := p.takeUpTo(size)
 		if keys.Take != "" {
 			err = p.refuse(keys)
 		}
+
 		p.mu.Lock()
 		defer p.mu.Unlock()
+
 		p.fetching = nil
 		p.failed = err
 		p.refused = keys.Take != ""
@@ -143,8 +153,8 @@ func (p *Pool) fetch() {
 	}()
 }
 
-// takeUpTo takes count keys. A key space refuses a request for more keys than it has left, so takeUpTo then asks
-// for half as many, down to one.
+// takeUpTo takes count keys. A key space refuses a request for more keys than it has left, so
+// takeUpTo then asks for half as many, down to one.
 func (p *Pool) takeUpTo(count int) (keys Keys, asked int, err error) {
 	for ; ; count /= 2 {
 		keys, err = p.client.Take(context.Background(), p.config.Keyspace, count) // limited by the client's timeout
@@ -163,8 +173,8 @@ func (p *Pool) refuse(codes Keys) error {
 	return &Error{Status: http.StatusConflict, Code: CodeKeyspaceRedeemable, Detail: detail}
 }
 
-// Close returns the remaining keys to the cluster and reports their number. Keys that cannot be returned are
-// lost; they are never issued again.
+// Close returns the remaining keys to the cluster and reports their number. Keys that cannot be
+// returned are lost; they are never issued again.
 func (p *Pool) Close(ctx context.Context) (returned int, err error) {
 	p.mu.Lock()
 	p.closed = true
@@ -177,11 +187,13 @@ func (p *Pool) Close(ctx context.Context) (returned int, err error) {
 			err = fmt.Errorf("client: keys of a running request are lost: %w", ctx.Err())
 		}
 	}
+
 	p.mu.Lock()
 	batches := []Keys{{Keys: p.left, Receipt: p.receipt}}
 	if p.next != nil {
 		batches = append(batches, *p.next)
 	}
+
 	p.left, p.next = nil, nil
 	p.mu.Unlock()
 	for _, b := range batches {
@@ -191,5 +203,6 @@ func (p *Pool) Close(ctx context.Context) (returned int, err error) {
 		n, failed := p.client.Return(ctx, b.Receipt, b.Keys)
 		returned, err = returned+n, errors.Join(err, failed)
 	}
+
 	return returned, err
 }

@@ -40,7 +40,8 @@ const (
 	StateValid     = "valid"
 )
 
-// CodeState is the state of a code. Of a code that is mistyped or not issued, it has only Code and State.
+// CodeState is the state of a code. Of a code that is mistyped or not issued, it has only Code
+// and State.
 type CodeState struct {
 	Code      string    `json:"code"` // as it was issued
 	State     string    `json:"state"`
@@ -89,7 +90,8 @@ type codeRequest struct {
 	Reference string `json:"reference,omitempty"`
 }
 
-// Verify returns the state of a code. It reserves nothing: only Redeem decides who gets a valid code.
+// Verify returns the state of a code. It reserves nothing: only Redeem decides who gets a valid
+// code.
 func (c *Client) Verify(ctx context.Context, keyspace, code string) (CodeState, error) {
 	var state CodeState
 	verify := &call{method: http.MethodPost, path: "/v1/codes/verify", dryRun: true}
@@ -97,15 +99,16 @@ func (c *Client) Verify(ctx context.Context, keyspace, code string) (CodeState, 
 	return state, err
 }
 
-// Redeem uses a code once. reference, such as an order id, names the redemption: a retry with it gets the same
-// success at any later time. After ErrOutcomeUnknown, repeat the call or call Undo.
+// Redeem uses a code once. reference, such as an order id, names the redemption: a retry with
+// it gets the same success at any later time. After ErrOutcomeUnknown, repeat the call or call
+// Undo.
 func (c *Client) Redeem(ctx context.Context, keyspace, code, reference string, opts ...Option) (r Redemption, err error) {
 	r.Meta, err = c.mutate(ctx, http.MethodPost, "/v1/codes/redeem", codeRequest{keyspace, code, reference}, opts, &r)
 	return r, err
 }
 
-// Undo gives a code back the use that a reference has taken. From then on that reference cannot redeem the code, even
-// if its Redeem is still on its way. The call may be repeated.
+// Undo gives a code back the use that a reference has taken. From then on that reference cannot
+// redeem the code, even if its Redeem is still on its way. The call may be repeated.
 func (c *Client) Undo(ctx context.Context, keyspace, code, reference string, opts ...Option) (u Undone, err error) {
 	u.Meta, err = c.mutate(ctx, http.MethodPost, "/v1/codes/undo", codeRequest{keyspace, code, reference}, opts, &u)
 	return u, err

@@ -18,11 +18,11 @@ const (
 	tryTimeout = 5 * time.Second
 	// batchTimeout is tryTimeout for a batch, and for the first byte of a backup.
 	batchTimeout = 30 * time.Second
-	// removeTimeout is tryTimeout for the removal of a node. The cluster waits 3 s for that node to drain its
-	// requests, and up to three times 1 s for members that hang.
+	// removeTimeout is tryTimeout for the removal of a node. The cluster waits 3 s for that
+	// node to drain its requests, and up to three times 1 s for members that hang.
 	removeTimeout = 10 * time.Second
-	// maxHedged is the largest body that is sent to a second node while the first one is silent. Larger ones
-	// would compete for a slow connection.
+	// maxHedged is the largest body that is sent to a second node while the first one is
+	// silent. Larger ones would compete for a slow connection.
 	maxHedged = 64 << 10
 )
 
@@ -33,14 +33,15 @@ type call struct {
 	body         io.ReaderAt
 	size         int64 // of body
 	contentType  string
-	// idempotencyKey is the same in all attempts. If it is "", a mutation is only retried if it has certainly
-	// not taken effect.
+	// idempotencyKey is the same in all attempts. If it is "", a mutation is only retried if it
+	// has certainly not taken effect.
 	idempotencyKey string
-	// buffered marks a take whose keys may come from the leader's memory: its idempotency key, if any, only applies
-	// to codes. Once a response may have been lost, retries go through the log, so that keys are lost only once.
+	// buffered marks a take whose keys may come from the leader's memory: its idempotency key,
+	// if any, only applies to codes. Once a response may have been lost, retries go through the
+	// log, so that keys are lost only once.
 	buffered bool
-	// defaults marks a body that only states the defaults. Leaving it out is faster, but all requests with one
-	// idempotency key must have the same body.
+	// defaults marks a body that only states the defaults. Leaving it out is faster, but all
+	// requests with one idempotency key must have the same body.
 	defaults bool
 	// dryRun marks a POST that changes nothing.
 	dryRun bool
@@ -63,8 +64,9 @@ type call struct {
 	accept func(*answer) error
 }
 
-// idempotentCall returns a call for a change that has no second effect as long as its attempts run one after the
-// other, such as a change of membership. Its idempotency key only marks it as retryable.
+// idempotentCall returns a call for a change that has no second effect as long as its attempts
+// run one after the other, such as a change of membership. Its idempotency key only marks it as
+// retryable.
 func idempotentCall(method, path string) *call {
 	return &call{method: method, path: path, idempotencyKey: keyOrRandom(""), alone: true}
 }
@@ -108,10 +110,12 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 	if len(c.query) > 0 {
 		target += "?" + c.query.Encode()
 	}
+
 	request, err := http.NewRequestWithContext(ctx, c.method, target, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	bare := c.defaults && c.idempotencyKey == ""
 	if c.size > 0 && !bare {
 		request.ContentLength = c.size
@@ -120,17 +124,20 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 		}
 		request.Body, _ = request.GetBody()
 	}
+
 	header := request.Header
 	header.Set("X-Kgs-Timeout", strconv.FormatInt(held.Milliseconds(), 10)+"ms")
 	if c.contentType != "" && !bare {
 		header.Set("Content-Type", c.contentType)
 	}
+
 	if c.idempotencyKey != "" {
 		header.Set("Idempotency-Key", c.idempotencyKey)
 		if c.buffered {
 			header.Set("Prefer", "buffered")
 		}
 	}
+
 	if c.resolveIn != "" {
 		header.Set("X-Kgs-Domain", c.resolveIn)
 	}
@@ -140,6 +147,7 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 	if token != "" {
 		header.Set("Authorization", "Bearer "+token)
 	}
+
 	return request, nil
 }
 
@@ -165,8 +173,9 @@ func (a *answer) decode(v any) error {
 type Meta struct {
 	Node  string // the node that responded
 	Index uint64 // log index; 0: not in the log
-	// Replayed means that an earlier request made the change: one with the same idempotency key, or the same
-	// redemption, undo or revocation. That may be an attempt of this call whose response was lost.
+	// Replayed means that an earlier request made the change: one with the same idempotency
+	// key, or the same redemption, undo or revocation. That may be an attempt of this call
+	// whose response was lost.
 	Replayed bool
 }
 

@@ -42,7 +42,8 @@ type RestoreJob struct {
 	CopiedBytes int64         `json:"copied_bytes"`
 	Nodes       []RestoreNode `json:"nodes,omitempty"`  // in RestorePreparing
 	Result      *Restored     `json:"result,omitempty"` // in RestoreDone
-	// Reason is set in RestoreFailed: interrupted, canceled, superseded, refused, not_prepared or revoked.
+	// Reason is set in RestoreFailed: interrupted, canceled, superseded, refused, not_prepared
+	// or revoked.
 	Reason string `json:"reason,omitempty"`
 	Detail string `json:"detail,omitempty"` // explains Reason
 }
@@ -70,7 +71,8 @@ func (j RestoreJob) Err() error {
 	}
 }
 
-// WithRestoreProgress makes Restore and WaitRestore call report with the job whenever they have asked for it.
+// WithRestoreProgress makes Restore and WaitRestore call report with the job whenever they have
+// asked for it.
 func WithRestoreProgress(report func(RestoreJob)) Option {
 	return func(o *options) { o.restoreProgress = report }
 }
@@ -81,15 +83,18 @@ func (o options) report(job RestoreJob) {
 	}
 }
 
-// StartRestore is [Client.Restore], but returns once a node has the backup. The job is already done, and has no
-// ID, if a restore with the same idempotency key has succeeded, or if some nodes do not support jobs yet.
+// StartRestore is [Client.Restore], but returns once a node has the backup. The job is already
+// done, and has no ID, if a restore with the same idempotency key has succeeded, or if some
+// nodes do not support jobs yet.
 func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (job RestoreJob, err error) {
 	o := optionsOf(opts)
 	if floor > 0 {
 		o.floors = append(o.floors, strconv.FormatUint(floor, 10))
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	got, err := c.ask(ctx, &call{
 		method:         http.MethodPut,
 		path:           snapshotPath,
@@ -109,6 +114,7 @@ func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64,
 	if got.status == http.StatusAccepted {
 		return decodeRestoreJob(got)
 	}
+
 	done := &Restored{Meta: got.meta()}
 	err = got.decode(done)
 	return RestoreJob{State: RestoreDone, Backup: done.Backup, Bytes: size, CopiedBytes: size, Result: done}, err
@@ -138,8 +144,9 @@ func (c *Client) RestoreJobs(ctx context.Context, opts ...Option) ([]RestoreJob,
 	return list.Restores, err
 }
 
-// WaitRestore returns a job once it has ended; [RestoreJob.Err] tells whether it has failed. It waits through
-// outages of up to five minutes. If it returns an error, the job may still be running.
+// WaitRestore returns a job once it has ended; [RestoreJob.Err] tells whether it has failed. It
+// waits through outages of up to five minutes. If it returns an error, the job may still be
+// running.
 func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (RestoreJob, error) {
 	for wait, heard := minRestorePoll, time.Now(); ; wait = min(2*wait, maxRestorePoll) {
 		job, err := c.RestoreJob(ctx, id)
@@ -153,6 +160,7 @@ func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (Re
 		case isFinal(err), time.Since(heard) > restoreOutage:
 			return RestoreJob{}, err
 		}
+
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
@@ -161,7 +169,8 @@ func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (Re
 	}
 }
 
-// CancelRestore ends a job without restoring anything. The error has CodeRefused if the job is already done.
+// CancelRestore ends a job without restoring anything. The error has CodeRefused if the job is
+// already done.
 func (c *Client) CancelRestore(ctx context.Context, id string) error {
 	_, err := c.mutate(ctx, http.MethodDelete, restoresPath+"/"+url.PathEscape(id), nil, nil, nil)
 	return err

@@ -5,8 +5,8 @@ import "context"
 // RetargetResult is the result of [Client.RetargetLinks] so far.
 type RetargetResult struct {
 	BulkResult
-	// AlreadyMoved counts the links that were left alone because they have the new beginning, which starts with the
-	// old one.
+	// AlreadyMoved counts the links that were left alone because they have the new beginning,
+	// which starts with the old one.
 	AlreadyMoved int               `json:"already_moved,omitempty"`
 	Examples     []RetargetExample `json:"examples,omitempty"` // up to 5, and only of a dry run
 	Failures     []RetargetFailure `json:"failures,omitempty"` // up to 100 of the links that Failed counts
@@ -27,9 +27,9 @@ type RetargetFailure struct {
 
 const maxExamples, maxFailures = 5, 100
 
-// RetargetLinks replaces the beginning of the targets of links and their rules, in steps like DeleteLinks. The filter
-// may be empty. from matches only a whole host and whole path segments. Concurrent edits are kept, and a retry
-// changes no link twice.
+// RetargetLinks replaces the beginning of the targets of links and their rules, in steps like
+// DeleteLinks. The filter may be empty. from matches only a whole host and whole path segments.
+// Concurrent edits are kept, and a retry changes no link twice.
 func (c *Client) RetargetLinks(ctx context.Context, b Bulk, from, to string) (total RetargetResult, err error) {
 	total.BulkResult, err = c.bulk(ctx, "/v1/links/bulk/retarget", bulkBody{
 		Bulk: b,

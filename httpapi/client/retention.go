@@ -8,7 +8,8 @@ import (
 // KeepForever is the KeepExpired of a cluster that never deletes expired links.
 const KeepForever = "forever"
 
-// Retention says how long a cluster keeps a link after it has expired. Then it deletes the link with its statistics.
+// Retention says how long a cluster keeps a link after it has expired. Then it deletes the link
+// with its statistics.
 type Retention struct {
 	KeepExpired string `json:"keep_expired"` // whole days from "30d", the default; or KeepForever
 }
@@ -20,8 +21,9 @@ func (c *Client) Retention(ctx context.Context, opts ...Option) (Retention, erro
 	return read[Retention](ctx, c, retentionPath, nil, opts)
 }
 
-// SetRetention sets how long the cluster keeps expired links, including those that have already expired. If a shorter
-// time would delete links at once, the error has CodeLinksDue, unless force is true.
+// SetRetention sets how long the cluster keeps expired links, including those that have already
+// expired. If a shorter time would delete links at once, the error has CodeLinksDue, unless
+// force is true.
 func (c *Client) SetRetention(ctx context.Context, r Retention, force bool, opts ...Option) (Retention, error) {
 	return write[Retention](ctx, c, http.MethodPut, retentionPath, struct {
 		Retention

@@ -15,18 +15,18 @@ const (
 	maxRounds  = 8
 	firstPause = 100 * time.Millisecond // after the first round; doubled after each round
 	maxPause   = 2 * time.Second
-	// maxSilence is how long a node may be silent in the first round before the next node is tried as well.
-	// It is longer than an election takes.
+	// maxSilence is how long a node may be silent in the first round before the next node is
+	// tried as well. It is longer than an election takes.
 	maxSilence = 3 * time.Second
-	// leastWait keeps callers with short deadlines from sending every request to every node when the nodes
-	// are busy. If it leaves no time for a second node, the call fails, and the next call starts with that
-	// node.
+	// leastWait keeps callers with short deadlines from sending every request to every node
+	// when the nodes are busy. If it leaves no time for a second node, the call fails, and the
+	// next call starts with that node.
 	leastWait = 200 * time.Millisecond
 	never     = time.Duration(math.MaxInt64)
 )
 
-// asking is a running call. It decides which node is tried next, and when, and whether the outcome is
-// unknown.
+// asking is a running call. It decides which node is tried next, and when, and whether the
+// outcome is unknown.
 type asking struct {
 	client  *Client
 	ctx     context.Context
@@ -77,20 +77,22 @@ func (c *Client) do(ctx context.Context, call *call) (*answer, error) {
 	return c.ask(ctx, call).whole()
 }
 
-// whole returns the complete response. If a node fails while sending it, or if the call does not accept it,
-// another node is tried.
+// whole returns the complete response. If a node fails while sending it, or if the call does
+// not accept it, another node is tried.
 func (a *asking) whole() (*answer, error) {
 	for {
 		t, err := a.answer()
 		if err != nil {
 			return nil, err
 		}
+
 		got := &answer{
 			status:  t.response.StatusCode,
 			header:  t.response.Header,
 			changed: !t.reads(),
 			key:     t.idempotencyKey,
 		}
+
 		if got.body, t.err = readBody(t.response); t.err == nil {
 			t.err = t.checkOrigin(got)
 		}
@@ -106,15 +108,17 @@ func (a *asking) whole() (*answer, error) {
 	}
 }
 
-// answer returns the first successful attempt and cancels the others. If a node fails, the next node is
-// tried. If it is silent, the next node is tried as well.
+// answer returns the first successful attempt and cancels the others. If a node fails, the next
+// node is tried. If it is silent, the next node is tried as well.
 func (a *asking) answer() (*try, error) {
 	wait := a.pause()
 	if wait == 0 {
 		wait = a.start()
 	}
+
 	next := time.NewTimer(wait)
 	defer next.Stop()
+
 	for ended := a.ctx.Done(); ; {
 		select {
 		case <-next.C:
@@ -150,18 +154,22 @@ func (a *asking) start() time.Duration {
 	if round == maxRounds || a.ctx.Err() != nil {
 		return never
 	}
+
 	for _, silent := range a.open {
 		a.leave(silent, nil)
 	}
+
 	if i == 0 {
 		a.current = a.client.current.Load()
 		a.first = int(a.current)
 	}
+
 	if a.call.buffered && (a.mayHave || len(a.open) > 0) {
 		keyed := *a.call
 		keyed.idempotencyKey, keyed.buffered = keyOrRandom(keyed.idempotencyKey), false
 		a.call = &keyed
 	}
+
 	t := a.client.newTry(a.ctx, a.call, (a.first+i)%len(a.errs))
 	a.tries++
 	t.number = a.tries
@@ -173,11 +181,12 @@ func (a *asking) start() time.Duration {
 	if !a.call.hedged() {
 		return never
 	}
+
 	return a.silence << round
 }
 
-// stay makes the node that has responded the client's current one. A read does not undo the move of another
-// call, because even a node that is cut off answers some reads.
+// stay makes the node that has responded the client's current one. A read does not undo the
+// move of another call, because even a node that is cut off answers some reads.
 func (a *asking) stay(t *try) {
 	if t.reads() {
 		a.client.current.CompareAndSwap(a.current, uint32(t.at))
@@ -186,8 +195,8 @@ func (a *asking) stay(t *try) {
 	}
 }
 
-// leave directs later requests elsewhere: to another node behind the same address, and to the next address
-// first. err is the reason, or nil if there has been no response yet.
+// leave directs later requests elsewhere: to another node behind the same address, and to the
+// next address first. err is the reason, or nil if there has been no response yet.
 func (a *asking) leave(t *try, err error) {
 	t.dropConnections(err)
 	if next, moved := a.client.moveOn(t.at); moved {
@@ -208,12 +217,14 @@ func (a *asking) recordFailure(t *try) error {
 	if a.errs[t.at] == nil || a.ctx.Err() == nil { // a timeout says less than an earlier error
 		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.name, t.err)
 	}
+
 	unclear := t.mayHaveHappened(t.err)
 	a.mayHave = a.mayHave || unclear
 	var refusal *Error
 	if errors.As(t.err, &refusal) && refusal.fromNode() {
 		a.client.failFast.Store(false)
 	}
+
 	a.lost = a.lost || unclear && (refusal == nil || refusal.Line == 0)
 	switch {
 	case isFinal(t.err):
@@ -231,6 +242,7 @@ func (a *asking) recordFailure(t *try) error {
 		(a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.requestedWait() > timeLeft(a.ctx)):
 		return a.giveUp()
 	}
+
 	if refusal == nil || !refusal.burdened() {
 		a.leave(t, t.err)
 	}
@@ -272,8 +284,8 @@ func (a *asking) giveUp() error {
 	return withKey(a.call.idempotencyKey, unknownIf(a.mayHave, err))
 }
 
-// joinNodeErrors joins the errors of all addresses. Those of proxies come last, so that errors.As prefers what a
-// node has said.
+// joinNodeErrors joins the errors of all addresses. Those of proxies come last, so that
+// errors.As prefers what a node has said.
 func joinNodeErrors(errs []error) error {
 	var first, last []error
 	for _, err := range errs {
@@ -283,6 +295,7 @@ func joinNodeErrors(errs []error) error {
 			first = append(first, err)
 		}
 	}
+
 	err := errors.Join(append(first, last...)...)
 	if err == nil { // the deadline passed before the first attempt
 		return ErrUnreachable

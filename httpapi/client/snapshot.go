@@ -11,10 +11,12 @@ import (
 	"time"
 )
 
-// Backups and restores can take any time, so they are limited by their context and not by Config.Timeout.
+// Backups and restores can take any time, so they are limited by their context and not by
+// Config.Timeout.
 
-// Backup writes a backup of the cluster to w. It tries the next node if one fails before the first byte.
-// It returns nil only if the backup ends with its checksum. After an error, the data written to w is unusable.
+// Backup writes a backup of the cluster to w. It tries the next node if one fails before the
+// first byte. It returns nil only if the backup ends with its checksum. After an error, the
+// data written to w is unusable.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	return c.download(ctx, nil, w, (*backupEnd).check)
 }
@@ -23,6 +25,7 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, check func(*backupEnd) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	asked := c.ask(ctx, &call{
 		method: http.MethodGet,
 		path:   snapshotPath,
@@ -31,11 +34,13 @@ func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, ch
 		stream: true,
 		hold:   batchTimeout,
 	})
+
 	for {
 		got, err := asked.answer()
 		if err != nil {
 			return err
 		}
+
 		end := newBackupEnd()
 		_, got.err = io.Copy(io.MultiWriter(end, w), got.response.Body)
 		got.response.Body.Close()
@@ -47,6 +52,7 @@ func (c *Client) download(ctx context.Context, query url.Values, w io.Writer, ch
 		case end.size > 0: // w is no longer empty
 			return got.err
 		}
+
 		if err := asked.recordFailure(got); err != nil {
 			return err
 		}
@@ -58,8 +64,8 @@ const snapshotPath = "/v1/cluster/snapshot"
 // maxBackupHeader is a little more than the largest header that a node writes, in bytes.
 const maxBackupHeader = 65 << 20
 
-// BackupHeader returns the header that a backup of the cluster would start with. It describes the log and the key spaces,
-// without their secrets.
+// BackupHeader returns the header that a backup of the cluster would start with. It describes
+// the log and the key spaces, without their secrets.
 func (c *Client) BackupHeader(ctx context.Context) ([]byte, error) {
 	var header headerBuffer
 	if err := c.download(ctx, url.Values{"only": {"header"}}, &header, (*backupEnd).checkHeader); err != nil {
@@ -113,20 +119,22 @@ func WithFloor(keyspace string, position uint64) Option {
 	return func(o *options) { o.floors = append(o.floors, fmt.Sprintf("%s=%d", keyspace, position)) }
 }
 
-// WithAutoFloor lets the cluster choose the floor of a restore for all key spaces without [WithFloor]. It assumes
-// that at most a billion keys were issued after the backup, or a tenth of a smaller key space.
+// WithAutoFloor lets the cluster choose the floor of a restore for all key spaces without
+// [WithFloor]. It assumes that at most a billion keys were issued after the backup, or a tenth
+// of a smaller key space.
 func WithAutoFloor() Option {
 	return func(o *options) { o.floors = append(o.floors, "auto") }
 }
 
-// Restore restores the backup in file into the running cluster. Afterwards, no key below the position floor
-// is issued, in any key space without its own floor ([WithFloor]); 0 means no floor. A backup from another
-// cluster needs a floor for each key space. Retries use the same idempotency key, so the backup is restored
-// only once.
+// Restore restores the backup in file into the running cluster. Afterwards, no key below the
+// position floor is issued, in any key space without its own floor ([WithFloor]); 0 means no
+// floor. A backup from another cluster needs a floor for each key space. Retries use the same
+// idempotency key, so the backup is restored only once.
 //
-// Restore starts a job and waits for it. It only sends the file again if the node that received it fails before
-// the others have a copy. If ctx ends first, Restore takes up to two more seconds to cancel the job. If that
-// fails, the job may continue, and the error is [ErrOutcomeUnknown].
+// Restore starts a job and waits for it. It only sends the file again if the node that received
+// it fails before the others have a copy. If ctx ends first, Restore takes up to two more
+// seconds to cancel the job. If that fails, the job may continue, and the error is
+// [ErrOutcomeUnknown].
 func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (Restored, error) {
 	o := optionsOf(opts)
 	key := keyOrRandom(o.idempotencyKey)
@@ -136,6 +144,7 @@ func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floo
 		if err != nil {
 			return Restored{}, err
 		}
+
 		o.report(job)
 		if !job.Ended() {
 			id := job.ID
@@ -143,6 +152,7 @@ func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floo
 				return Restored{}, withKey(key, c.abandonRestore(ctx, id, err))
 			}
 		}
+
 		if job.Result != nil {
 			return *job.Result, nil
 		}

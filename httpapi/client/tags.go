@@ -24,14 +24,16 @@ type TagPage struct {
 	NextCursor string     `json:"next_cursor"` // "" on the last page
 }
 
-// ListTags returns a page of tags. After a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
+// ListTags returns a page of tags. After a restore or an upgrade, a large cluster may fail with
+// CodeIndexBuilding.
 func (c *Client) ListTags(ctx context.Context, q TagQuery, opts ...Option) (TagPage, error) {
 	query := pageQuery(q.Limit, q.Cursor)
 	setNonEmpty(query, "q", q.Text)
 	return read[TagPage](ctx, c, "/v1/tags", query, opts)
 }
 
-// TagPages returns the pages of ListTags, from q.Cursor to the last one. An error ends the sequence.
+// TagPages returns the pages of ListTags, from q.Cursor to the last one. An error ends the
+// sequence.
 func (c *Client) TagPages(ctx context.Context, q TagQuery, opts ...Option) iter.Seq2[TagPage, error] {
 	return pages(q.Cursor, func(cursor string) (TagPage, string, error) {
 		page, err := c.ListTags(ctx, TagQuery{q.Limit, cursor, q.Text}, opts...)
@@ -39,8 +41,8 @@ func (c *Client) TagPages(ctx context.Context, q TagQuery, opts ...Option) iter.
 	})
 }
 
-// RenameTag renames a tag on all links, in steps like DeleteLinks. If the new name exists, the tags are merged.
-// Of b, only DryRun, Cursor and Progress may be set.
+// RenameTag renames a tag on all links, in steps like DeleteLinks. If the new name exists, the
+// tags are merged. Of b, only DryRun, Cursor and Progress may be set.
 func (c *Client) RenameTag(ctx context.Context, tag, to string, b Bulk) (BulkResult, error) {
 	b.Tag = tag
 	return c.bulk(ctx, "/v1/tags/rename", bulkBody{Bulk: b, To: to})

@@ -50,8 +50,9 @@ type UpdatedTake struct {
 	Meta      Meta      `json:"-"`
 }
 
-// UpdateTake changes when the codes of a take expire. Expired codes become valid again, unless they are redeemed or
-// revoked. It needs the role admin. If the whole take was revoked, the error has CodeCodeRevoked.
+// UpdateTake changes when the codes of a take expire. Expired codes become valid again, unless
+// they are redeemed or revoked. It needs the role admin. If the whole take was revoked, the
+// error has CodeCodeRevoked.
 func (c *Client) UpdateTake(ctx context.Context, keyspace, take string, changes TakeChanges, opts ...Option) (u UpdatedTake, err error) {
 	expiry := termsJSON{ExpiresAt: changes.ExpiresAt, TTL: textDuration(changes.TTL)}
 	if changes.NoExpiry && expiry != (termsJSON{}) {
@@ -68,8 +69,9 @@ func (c *Client) UpdateTake(ctx context.Context, keyspace, take string, changes 
 	return u, err
 }
 
-// Takes returns the takes of a redeemable key space, the oldest first. Unless label is "", it returns only those with
-// that label. It reads pages as the loop needs them. An error ends the sequence.
+// Takes returns the takes of a redeemable key space, the oldest first. Unless label is "", it
+// returns only those with that label. It reads pages as the loop needs them. An error ends the
+// sequence.
 func (c *Client) Takes(ctx context.Context, keyspace, label string, opts ...Option) iter.Seq2[Take, error] {
 	return codeList(ctx, c, keyspace, "takes", label, opts, func(p codePage) []Take { return p.Takes })
 }

@@ -34,8 +34,8 @@ type NewToken struct {
 	Checkout bool          // the token can only verify, redeem and undo; it needs Keyspace and the role keys
 }
 
-// CreateToken creates a token. It is not retried once a node may have received the request. A token whose
-// response was lost cannot be used, but appears in Tokens.
+// CreateToken creates a token. It is not retried once a node may have received the request. A
+// token whose response was lost cannot be used, but appears in Tokens.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 	var made Token
 	_, err := c.exchange(ctx, &call{method: http.MethodPost, path: "/v1/tokens"}, struct {
@@ -58,8 +58,8 @@ func (c *Client) Tokens(ctx context.Context, opts ...Option) ([]Token, error) {
 	return list.Tokens, err
 }
 
-// RevokeToken revokes a token permanently. id may also be the whole token. The error has CodeLastAdmin if
-// it is the last valid admin token.
+// RevokeToken revokes a token permanently. id may also be the whole token. The error has
+// CodeLastAdmin if it is the last valid admin token.
 func (c *Client) RevokeToken(ctx context.Context, id string, opts ...Option) error {
 	_, err := c.mutate(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(tokenID(id)), nil, opts, nil)
 	return err

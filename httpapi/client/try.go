@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// maxStall is how long a response may pause after it has started: three times the heartbeat interval of a Watch.
+	// maxStall is how long a response may pause after it has started: three times the heartbeat
+	// interval of a Watch.
 	maxStall = 30 * time.Second
 	// attendance is the interval between checks of a node that works on a long call.
 	attendance = 10 * time.Second
@@ -58,9 +59,9 @@ func onConnection(ctx context.Context, got *atomic.Bool) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { got.Store(true) }})
 }
 
-// send sets either response or err. err is an *Error if the node responded with a failure, or a notSentError
-// if it has certainly not received the call. If only one node may work on the call, send first checks that
-// the node responds within silence.
+// send sets either response or err. err is an *Error if the node responded with a failure, or a
+// notSentError if it has certainly not received the call. If only one node may work on the
+// call, send first checks that the node responds within silence.
 func (t *try) send(silence time.Duration) {
 	if !t.hedged() {
 		if err := t.ping(silence); err != nil {
@@ -68,12 +69,14 @@ func (t *try) send(silence time.Duration) {
 			return
 		}
 	}
+
 	held := t.nodeTimeout(t.ctx)
 	if t.alone && !t.endless {
 		defer time.AfterFunc(held+slack, func() { t.cancel(errSilent) }).Stop()
 	} else if !t.hedged() {
 		go t.attend()
 	}
+
 	var traced, sent atomic.Bool // a transport of the caller may ignore httptrace
 	traced.Store(t.http.Transport.(*connections).transport() != nil)
 	ctx := httptrace.WithClientTrace(t.ctx, &httptrace.ClientTrace{GetConn: func(string) { traced.Store(true) }})
@@ -82,6 +85,7 @@ func (t *try) send(silence time.Duration) {
 		t.err = notSentError{err}
 		return
 	}
+
 	response, err := t.http.Do(request)
 	if err != nil {
 		if t.err = t.why(err); !sent.Load() && (traced.Load() || neverConnected(err)) {
@@ -89,11 +93,13 @@ func (t *try) send(silence time.Duration) {
 		}
 		return
 	}
+
 	response.Body = &steadyBody{response.Body, t}
 	if t.success != nil && t.success(response) || t.success == nil && response.StatusCode/100 == 2 {
 		t.response = response
 		return
 	}
+
 	if body, err := readBody(response); err != nil {
 		t.err = err
 	} else {
@@ -105,21 +111,25 @@ func (t *try) send(silence time.Duration) {
 func (t *try) ping(silence time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(t.ctx, silence, errSilent)
 	defer cancel()
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, t.node.addr+"/livez", nil)
 	if err != nil {
 		return err
 	}
+
 	response, err := t.http.Do(request)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
+
 	_, err = io.Copy(io.Discard, io.LimitReader(response.Body, maxHedged)) // allows the connection to be reused
 	return err
 }
 
-// attend cancels the attempt when the node has not responded to any ping for maxStall. A single ping may
-// fail, because a node that shuts down accepts no new connections but completes running requests.
+// attend cancels the attempt when the node has not responded to any ping for maxStall. A single
+// ping may fail, because a node that shuts down accepts no new connections but completes
+// running requests.
 func (t *try) attend() {
 	for heard := time.Now(); time.Since(heard) < maxStall; {
 		select {
@@ -134,8 +144,9 @@ func (t *try) attend() {
 	t.cancel(errSilent)
 }
 
-// dropConnections makes later requests to the address use new connections, if the old ones may be dead or lead to
-// a node that cannot serve. err is the reason, or nil if there has been no response yet.
+// dropConnections makes later requests to the address use new connections, if the old ones may
+// be dead or lead to a node that cannot serve. err is the reason, or nil if there has been no
+// response yet.
 func (t *try) dropConnections(err error) {
 	if cannotServe(err) || t.connected.Load() && t.http.Transport.(*connections).silent() {
 		t.node.reconnect(t.http)

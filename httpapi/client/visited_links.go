@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// VisitedLinks are links with their visits in a range. The latest visits may be missing while the cluster is busy.
+// VisitedLinks are links with their visits in a range. The latest visits may be missing while
+// the cluster is busy.
 type VisitedLinks struct {
 	Links       []VisitedLink `json:"links"`
 	Since       time.Time     `json:"since"`
 	Before      time.Time     `json:"before"`
 	Zone        string        `json:"tz"`
 	WithoutBots bool          `json:"without_bots,omitempty"`
-	// Unranked is 0 if the top links are certain. Otherwise the search has run out of time, and a link that it has
-	// not seen can have up to this many visits.
+	// Unranked is 0 if the top links are certain. Otherwise the search has run out of time, and
+	// a link that it has not seen can have up to this many visits.
 	Unranked   int    `json:"unranked,omitempty"`
 	NextCursor string `json:"next_cursor,omitempty"` // "" on the last page
 }
@@ -35,8 +36,8 @@ type VisitedLink struct {
 	AllTime     int      `json:"all_time"` // has bots if Visits has
 }
 
-// TopLinks returns the links with the most visits in a range, among those with a tag, or all for "". limit is 1 to
-// 1000, or 0 for 10. It leaves out bots unless q asks for them.
+// TopLinks returns the links with the most visits in a range, among those with a tag, or all
+// for "". limit is 1 to 1000, or 0 for 10. It leaves out bots unless q asks for them.
 func (c *Client) TopLinks(ctx context.Context, tag string, q VisitQuery, limit int, opts ...Option) (VisitedLinks, error) {
 	query := q.valuesFor(tag)
 	if limit != 0 {
@@ -46,8 +47,9 @@ func (c *Client) TopLinks(ctx context.Context, tag string, q VisitQuery, limit i
 	return read[VisitedLinks](ctx, c, "/v1/visits/top", query, append([]Option{patient}, opts...))
 }
 
-// VisitedLinkPages returns all links with a tag, or all for "", by key and with their visits in a range. It leaves out
-// bots unless q asks for them. Config.Timeout applies to each page, and an error ends the sequence.
+// VisitedLinkPages returns all links with a tag, or all for "", by key and with their visits in
+// a range. It leaves out bots unless q asks for them. Config.Timeout applies to each page, and
+// an error ends the sequence.
 func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery, opts ...Option) iter.Seq2[VisitedLinks, error] {
 	return func(yield func(VisitedLinks, error) bool) {
 		q := q

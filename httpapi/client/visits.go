@@ -45,20 +45,22 @@ type VisitReport struct {
 	Periods  []PeriodVisits `json:"periods"` // oldest first, without gaps
 	AllTime  VisitTotals    `json:"all_time"`
 
-	// Since and Before are the range that Visits belongs to. Older nodes leave out these fields and the following ones.
+	// Since and Before are the range that Visits belongs to. Older nodes leave out these fields
+	// and the following ones.
 	Since       time.Time `json:"since,omitzero"`
 	Before      time.Time `json:"before,omitzero"`
 	Zone        string    `json:"tz,omitzero"`
 	Bots        int       `json:"bots"` // in the range; Visits includes them unless WithoutBots
 	WithoutBots bool      `json:"without_bots,omitempty"`
-	// Approximate counts the visits from before command set 11 that may belong to another period, may lie on the other
-	// side of Since or Before, or may be bots although WithoutBots is true. They are only known by day or hour in UTC.
+	// Approximate counts the visits from before command set 11 that may belong to another
+	// period, may lie on the other side of Since or Before, or may be bots although WithoutBots
+	// is true. They are only known by day or hour in UTC.
 	Approximate int          `json:"approximate,omitempty"`
 	Details     VisitDetails `json:"details,omitzero"`
 }
 
-// VisitDetails describe the visits without bots on the days in UTC that overlap with a range. Each list has the most
-// frequent name first, and is empty or adds up to Visits.
+// VisitDetails describe the visits without bots on the days in UTC that overlap with a range.
+// Each list has the most frequent name first, and is empty or adds up to Visits.
 type VisitDetails struct {
 	Since     time.Time     `json:"since"`
 	Before    time.Time     `json:"before"`
@@ -67,10 +69,11 @@ type VisitDetails struct {
 	Referrers []NamedVisits `json:"referrers"`
 	Browsers  []NamedVisits `json:"browsers"`
 	Systems   []NamedVisits `json:"systems"`
-	// Undescribed counts further visits on these days. They are from before command set 11, and include bots.
+	// Undescribed counts further visits on these days. They are from before command set 11, and
+	// include bots.
 	Undescribed int `json:"undescribed,omitempty"`
-	// Inexact has "referrer", "browser" or "system" if not all names of that kind had room. Their counts can then be
-	// too low, together by at most that of OtherNames.
+	// Inexact has "referrer", "browser" or "system" if not all names of that kind had room.
+	// Their counts can then be too low, together by at most that of OtherNames.
 	Inexact []string `json:"inexact,omitempty"`
 }
 
@@ -84,8 +87,8 @@ type PeriodVisits struct {
 type VisitTotals struct {
 	Visits int `json:"visits"` // including bots
 	Bots   int `json:"bots"`
-	// Countries has codes of ISO 3166-1 and UnknownCountry, most frequent first, without bots. It is empty if no
-	// country is known.
+	// Countries has codes of ISO 3166-1 and UnknownCountry, most frequent first, without bots.
+	// It is empty if no country is known.
 	Countries []NamedVisits `json:"countries"`
 }
 
@@ -115,8 +118,9 @@ func (r VisitReport) CountriesCSV() []byte {
 
 const unknownVisitsPath = "/v1/visits/unknown"
 
-// Visits returns the visits of the links that have a tag now, or of all links for "", in the client's domain. After
-// a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
+// Visits returns the visits of the links that have a tag now, or of all links for "", in the
+// client's domain. After a restore or an upgrade, a large cluster may fail with
+// CodeIndexBuilding.
 func (c *Client) Visits(ctx context.Context, tag string, q VisitQuery, opts ...Option) (VisitReport, error) {
 	return read[VisitReport](ctx, c, "/v1/visits", q.valuesFor(tag), opts)
 }
@@ -131,8 +135,8 @@ func (c *Client) UnknownVisits(ctx context.Context, q VisitQuery, opts ...Option
 	return read[VisitReport](ctx, c, unknownVisitsPath, q.values(), opts)
 }
 
-// DeleteLinkVisits deletes the counted visits of a link and returns their number. They still count towards its
-// MaxVisits.
+// DeleteLinkVisits deletes the counted visits of a link and returns their number. They still
+// count towards its MaxVisits.
 func (c *Client) DeleteLinkVisits(ctx context.Context, key string, opts ...Option) (int, error) {
 	return c.deleteVisits(ctx, linkPath(key)+"/visits", opts)
 }
@@ -158,6 +162,7 @@ func (q VisitQuery) values() url.Values {
 	if q.Last != 0 {
 		query.Set("last", strconv.Itoa(q.Last))
 	}
+
 	for name, at := range map[string]time.Time{"since": q.Since, "before": q.Before} {
 		if !at.IsZero() {
 			query.Set(name, at.UTC().Format(time.RFC3339Nano))

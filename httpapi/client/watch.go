@@ -42,15 +42,16 @@ const (
 type LinkHandler struct {
 	// Put is called with a link that was created or changed.
 	Put func(Link) error
-	// Delete is called with the key of a link that was deleted; for AllDomains, with its [Link.Name].
+	// Delete is called with the key of a link that was deleted; for AllDomains, with its
+	// [Link.Name].
 	Delete func(key string) error
-	// Checkpoint is called after each change has been handled, and every few seconds without one. A later watch
-	// that starts after id continues from there.
+	// Checkpoint is called after each change has been handled, and every few seconds without
+	// one. A later watch that starts after id continues from there.
 	Checkpoint func(id string) error
 }
 
-// WatchLinks is like [Client.Watch], but calls a separate function for each kind of event. Most programs should
-// use it.
+// WatchLinks is like [Client.Watch], but calls a separate function for each kind of event. Most
+// programs should use it.
 func (c *Client) WatchLinks(ctx context.Context, after string, h LinkHandler) error {
 	return c.Watch(ctx, after, func(e Event) (err error) {
 		switch {
@@ -68,15 +69,17 @@ func (c *Client) WatchLinks(ctx context.Context, after string, h LinkHandler) er
 	})
 }
 
-// Watch calls handle for each change of a link and for each LogIndex, one at a time. It starts after the event id
-// or log index given by after; with "", it starts with new changes. If a node ends the stream, is unreachable or
-// is cut off from the leader, Watch continues at the next node. Every change is delivered once, in order. While
-// streams keep ending early, it waits between attempts, up to 2 s. It has no timeout.
+// Watch calls handle for each change of a link and for each LogIndex, one at a time. It starts
+// after the event id or log index given by after; with "", it starts with new changes. If a
+// node ends the stream, is unreachable or is cut off from the leader, Watch continues at the
+// next node. Every change is delivered once, in order. While streams keep ending early, it
+// waits between attempts, up to 2 s. It has no timeout.
 //
-// Watch ends with ctx, with the first error of handle, or when a node refuses the request. The error has
-// CodeWatchGone if no node has all the changes any more, for example after a restore. In this case, list the
-// links and watch again from LinkPage.WatchAfter of the first page. If no node can be reached at the start, Watch
-// gives up after some seconds. Once it has reached a node, it keeps trying until ctx ends.
+// Watch ends with ctx, with the first error of handle, or when a node refuses the request. The
+// error has CodeWatchGone if no node has all the changes any more, for example after a restore.
+// In this case, list the links and watch again from LinkPage.WatchAfter of the first page. If
+// no node can be reached at the start, Watch gives up after some seconds. Once it has reached a
+// node, it keeps trying until ctx ends.
 func (c *Client) Watch(ctx context.Context, after string, handle func(Event) error) error {
 	w := &watching{after: after, handle: handle}
 	errs := make([]error, len(c.nodes))
@@ -91,6 +94,7 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 		case ctx.Err() != nil:
 			return ctx.Err()
 		}
+
 		if got {
 			fails, reached = 0, true
 			clear(gone)
@@ -98,11 +102,13 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 				short = 0
 			}
 		}
+
 		if HasCode(err, CodeWatchGone) {
 			gone[at] = err
 		} else if isFinal(err) {
 			return err
 		}
+
 		errs[at] = fmt.Errorf("%s: %w", c.nodes[at].name, c.nodes[at].withProxy(err))
 		fails++
 		late := fails >= maxRounds*len(c.nodes)
@@ -112,11 +118,13 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 		case late && !reached && len(gone) == 0:
 			return joinNodeErrors(errs)
 		}
+
 		select {
 		case <-time.After(backoff(min(1+short/len(c.nodes), maxRounds))):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+
 		short++
 		at = (at + 1) % len(c.nodes)
 	}
@@ -136,11 +144,13 @@ var errStale = errors.New("this node is cut off from the leader")
 func (c *Client) watchAt(ctx context.Context, at int, w *watching) (got bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	silence := c.silence(ctx)
 	get := &call{method: http.MethodGet, path: "/v1/watch", stream: true, hold: silence / 10 * 9} // lets the node report why it cannot serve
 	if w.after != "" {
 		get.query = url.Values{"after": {w.after}}
 	}
+
 	t := c.newTry(ctx, get, at)
 	defer func() {
 		t.dropConnections(err)
@@ -148,6 +158,7 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching) (got bool, er
 			c.moveOn(at)
 		}
 	}()
+
 	silent := time.AfterFunc(silence, func() { t.cancel(errSilent) })
 	t.send(never)
 	silent.Stop()
@@ -155,6 +166,7 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching) (got bool, er
 		return false, t.err
 	}
 	defer t.response.Body.Close()
+
 	lines := bufio.NewScanner(t.response.Body)
 	lines.Buffer(nil, maxEvent)
 	var event Event
@@ -168,16 +180,19 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching) (got bool, er
 		case "data":
 			data = value
 		}
+
 		if lines.Text() != "" || data == "" {
 			continue
 		}
 		if err := w.take(event, data, len(c.nodes)); err != nil {
 			return got, err
 		}
+
 		event = Event{}
 		data = ""
 		got = true
 	}
+
 	if err := lines.Err(); err != nil {
 		return got, err
 	}
@@ -209,12 +224,14 @@ func (w *watching) take(event Event, data string, nodes int) error {
 	default:
 		return nil // from a newer version
 	}
+
 	if err != nil {
 		return fmt.Errorf("invalid event %s %q: %w", event.ID, event.Kind, err)
 	}
 	if w.failed = w.handle(event); w.failed != nil {
 		return w.failed
 	}
+
 	w.after = event.ID
 	switch {
 	case event.Kind != LogIndex || event.Age < watchStale:

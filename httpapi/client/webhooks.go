@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Webhook is a receiver of events, and the state of their delivery. Times are zero if they do not apply.
+// Webhook is a receiver of events, and the state of their delivery. Times are zero if they do
+// not apply.
 type Webhook struct {
 	ID             string    `json:"id"`
 	URL            string    `json:"url"`
@@ -39,18 +40,21 @@ type Webhook struct {
 type NewWebhook struct {
 	URL  string `json:"url"`
 	Name string `json:"name,omitempty"`
-	// Events are some of link.created, link.changed, link.deleted and visits.counted; nil: the first three.
+	// Events are some of link.created, link.changed, link.deleted and visits.counted; nil: the
+	// first three.
 	Events         []string      `json:"events,omitzero"`
 	Domain         string        `json:"domain,omitempty"`     // only links of this domain cause events; "": all
 	VisitsInterval time.Duration `json:"-"`                    // 10 s to 24 h; 0: a minute
 	BatchSize      int           `json:"batch_size,omitempty"` // events per request, up to 1,000; 0: one
 	Paused         bool          `json:"paused,omitempty"`
 	Secret         string        `json:"secret,omitempty"` // "whsec_" and base64; "": a random one
-	// Headers are sent with every request, for a receiver that needs Authorization or an API key. At most four.
+	// Headers are sent with every request, for a receiver that needs Authorization or an API
+	// key. At most four.
 	Headers map[string]string `json:"headers,omitempty"`
 }
 
-// WebhookChanges are changes to the fields of NewWebhook; fields with the zero value remain unchanged.
+// WebhookChanges are changes to the fields of NewWebhook; fields with the zero value remain
+// unchanged.
 type WebhookChanges struct {
 	URL            *string       `json:"url,omitempty"`
 	Name           *string       `json:"name,omitempty"`
@@ -59,14 +63,15 @@ type WebhookChanges struct {
 	VisitsInterval time.Duration `json:"-"`
 	BatchSize      int           `json:"batch_size,omitempty"`
 	Paused         *bool         `json:"paused,omitempty"`
-	// Headers replace all headers; an empty map removes them. A webhook with headers needs this field if URL
-	// has another scheme, host or port.
+	// Headers replace all headers; an empty map removes them. A webhook with headers needs this
+	// field if URL has another scheme, host or port.
 	Headers map[string]string `json:"headers,omitzero"`
 }
 
 func webhookPath(id string) string { return "/v1/webhooks/" + url.PathEscape(id) }
 
-// CreateWebhook creates a webhook, which gets the events from now on. The result contains its secret.
+// CreateWebhook creates a webhook, which gets the events from now on. The result contains its
+// secret.
 func (c *Client) CreateWebhook(ctx context.Context, w NewWebhook, opts ...Option) (Webhook, error) {
 	return write[Webhook](ctx, c, http.MethodPost, "/v1/webhooks", struct {
 		NewWebhook
@@ -87,7 +92,8 @@ func (c *Client) Webhook(ctx context.Context, id string, opts ...Option) (Webhoo
 	return read[Webhook](ctx, c, webhookPath(id), nil, opts)
 }
 
-// UpdateWebhook changes, pauses or resumes a webhook. After any change, a failing webhook retries at once.
+// UpdateWebhook changes, pauses or resumes a webhook. After any change, a failing webhook
+// retries at once.
 func (c *Client) UpdateWebhook(ctx context.Context, id string, changes WebhookChanges, opts ...Option) (Webhook, error) {
 	return write[Webhook](ctx, c, http.MethodPatch, webhookPath(id), struct {
 		WebhookChanges
@@ -95,8 +101,8 @@ func (c *Client) UpdateWebhook(ctx context.Context, id string, changes WebhookCh
 	}{changes, textDuration(changes.VisitsInterval)}, opts)
 }
 
-// RotateWebhookSecret gives a webhook a new secret, a random one if secret is "". During overlap, requests are also
-// signed with the previous one.
+// RotateWebhookSecret gives a webhook a new secret, a random one if secret is "". During
+// overlap, requests are also signed with the previous one.
 func (c *Client) RotateWebhookSecret(ctx context.Context, id, secret string, overlap time.Duration, opts ...Option) (Webhook, error) {
 	return write[Webhook](ctx, c, http.MethodPost, webhookPath(id)+"/rotate", struct {
 		Secret  string       `json:"secret,omitempty"`
@@ -124,8 +130,9 @@ type WebhookTest struct {
 	Node       string `json:"node"` // that sent the event
 }
 
-// TestWebhook has a node send an event of the type webhook.test. A failed delivery is a result, not an error.
-// The receiver has 15 s to answer, as for real events, but at most half of the call's time: see Config.Timeout.
+// TestWebhook has a node send an event of the type webhook.test. A failed delivery is a result,
+// not an error. The receiver has 15 s to answer, as for real events, but at most half of the
+// call's time: see Config.Timeout.
 func (c *Client) TestWebhook(ctx context.Context, id string) (t WebhookTest, err error) {
 	const hold = 16 * time.Second // a receiver may take 15 s
 	_, err = c.exchange(ctx, &call{

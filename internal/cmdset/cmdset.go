@@ -1,12 +1,13 @@
 // Package cmdset names the versions of the command set by what they changed.
 //
-// Code that depends on a version uses the name of the change that it implements, so several names have the same
-// number. The numbers are stored and never change.
+// Code that depends on a version uses the name of the change that it implements, so several
+// names have the same number. The numbers are stored and never change.
 package cmdset
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// First is the version of a cluster that has never raised it, and Newest the last one that this program knows.
+// First is the version of a cluster that has never raised it, and Newest the last one that this
+// program knows.
 const (
 	First  = 1
 	Newest = 13

@@ -1,4 +1,5 @@
-// Package tempfile creates temporary files that not even a crash leaves behind, where the system allows that.
+// Package tempfile creates temporary files that not even a crash leaves behind, where the
+// system allows that.
 package tempfile
 
 import (

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// formula matches cells that a spreadsheet evaluates as a formula, and cells that Inert has changed.
+// formula matches cells that a spreadsheet evaluates as a formula, and cells that Inert has
+// changed.
 var formula = regexp.MustCompile(`^'*[-=+@＝＋－＠]`)
 
 // IsFormula reports whether Inert would put a ' at the start of the cell.
@@ -18,8 +19,8 @@ var (
 )
 
 // Inert prefixes a cell with ' if a spreadsheet would evaluate it as a formula, see
-// https://owasp.org/www-community/attacks/CSV_Injection. It does the same after each semicolon. An import
-// undoes both.
+// https://owasp.org/www-community/attacks/CSV_Injection. It does the same after each semicolon.
+// An import undoes both.
 func Inert(cell string) string {
 	if strings.Contains(cell, ";") {
 		cell = formulaAfterSemicolon.ReplaceAllString(cell, ";'$1")
@@ -46,8 +47,9 @@ func FromInertSemicolons(cell string) string {
 	return inertAfterSemicolon.ReplaceAllString(cell, ";$1")
 }
 
-// urlMark replaces a semicolon that could start a formula in a URL. No valid URL contains a space. So an import
-// never mistakes a part of a URL for the mark, and versions that do not know it refuse the row.
+// urlMark replaces a semicolon that could start a formula in a URL. No valid URL contains a
+// space. So an import never mistakes a part of a URL for the mark, and versions that do not
+// know it refuse the row.
 const urlMark = "; '"
 
 var formulaInURL = regexp.MustCompile(`;("*[-=+@＝＋－＠])`)

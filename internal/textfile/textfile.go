@@ -1,7 +1,9 @@
-// Package textfile decodes text as editors and shells save it: with a byte-order mark, in UTF-16 or UTF-32, and
-// with the line ends of any system. Every text file that kgs reads passes through it.
+// Package textfile decodes text as editors and shells save it: with a byte-order mark, in
+// UTF-16 or UTF-32, and with the line ends of any system. Every text file that kgs reads passes
+// through it.
 //
-// It also escapes the cells of the CSV files that kgs writes, so that spreadsheets do not evaluate them.
+// It also escapes the cells of the CSV files that kgs writes, so that spreadsheets do not
+// evaluate them.
 package textfile
 
 import (
@@ -20,8 +22,8 @@ import (
 
 const mark = "\ufeff"
 
-// UTF8 returns the text of r in UTF-8, without a byte-order mark. It keeps the line ends. If r is neither UTF-16
-// nor UTF-32, the result is r itself.
+// UTF8 returns the text of r in UTF-8, without a byte-order mark. It keeps the line ends. If r
+// is neither UTF-16 nor UTF-32, the result is r itself.
 func UTF8(r *bufio.Reader) io.Reader {
 	start, _ := r.Peek(4) // the next read returns the error again
 	if wide := wideEncoding(start); wide != nil {
@@ -33,8 +35,8 @@ func UTF8(r *bufio.Reader) io.Reader {
 	return r
 }
 
-// wideEncoding recognizes UTF-16 and UTF-32 in the first four bytes of a file: by a byte-order mark, or by the
-// zero bytes of ASCII characters. It returns nil for other encodings.
+// wideEncoding recognizes UTF-16 and UTF-32 in the first four bytes of a file: by a byte-order
+// mark, or by the zero bytes of ASCII characters. It returns nil for other encodings.
 func wideEncoding(start []byte) encoding.Encoding {
 	shape := bytes.Clone(start)
 	for i, b := range shape {
@@ -42,6 +44,7 @@ func wideEncoding(start []byte) encoding.Encoding {
 			shape[i] = '0'
 		}
 	}
+
 	starts := func(prefix string) bool { return bytes.HasPrefix(start, []byte(prefix)) }
 	switch shape := string(shape); {
 	case starts("\xff\xfe\x00\x00"):
@@ -53,19 +56,23 @@ func wideEncoding(start []byte) encoding.Encoding {
 	case starts("\xfe\xff"), shape == "0x0x", shape == "0x":
 		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
 	}
+
 	return nil
 }
 
-// Decode returns a whole file in UTF-8, without byte-order marks and with \n at the end of each line. It keeps the
-// bytes of a legacy code page, which do no harm in a comment; Check finds them.
+// Decode returns a whole file in UTF-8, without byte-order marks and with \n at the end of each
+// line. It keeps the bytes of a legacy code page, which do no harm in a comment; Check finds
+// them.
 func Decode(data []byte) []byte {
 	text, _ := io.ReadAll(UTF8(bufio.NewReader(bytes.NewReader(data)))) // decoders replace what is invalid
 	if !bytes.Contains(text, []byte("\n")) {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
+
 	decoded := make([]byte, 0, len(text))
 	for line := range bytes.Lines(text) {
-		// Concatenated files, such as a chain of certificates, have a mark at the start of each part.
+		// Concatenated files, such as a chain of certificates, have a mark at the start of each
+		// part.
 		line, ended := bytes.CutSuffix(bytes.TrimPrefix(line, []byte(mark)), []byte("\n"))
 		if decoded = append(decoded, bytes.TrimRight(line, "\r")...); ended {
 			decoded = append(decoded, '\n')
@@ -93,7 +100,8 @@ func KeyPair(certPath, keyPath string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-// Check refuses a decoded text that is binary or in a legacy code page, because the bytes do not tell which one it is.
+// Check refuses a decoded text that is binary or in a legacy code page, because the bytes do
+// not tell which one it is.
 func Check(text []byte) error {
 	number := 0
 	for line := range bytes.Lines(text) {

@@ -1,5 +1,5 @@
-// Package timetext parses the durations and times that users write, so that commands, settings and routes all
-// accept the same forms.
+// Package timetext parses the durations and times that users write, so that commands, settings
+// and routes all accept the same forms.
 package timetext
 
 import (
@@ -24,8 +24,8 @@ var (
 	twoNumbers = regexp.MustCompile(`[0-9.] +[0-9.]`)
 )
 
-// ParseDuration is [time.ParseDuration] with the further units d (24 hours) and w (7 days). It allows spaces
-// around units, as in "1d 12h".
+// ParseDuration is [time.ParseDuration] with the further units d (24 hours) and w (7 days). It
+// allows spaces around units, as in "1d 12h".
 func ParseDuration(text string) (time.Duration, error) {
 	if len(text) > maxDuration {
 		return 0, ErrDuration
@@ -52,8 +52,8 @@ func inHours(part string) string {
 	return strconv.FormatFloat(n, 'f', -1, 64) + "h"
 }
 
-// ParseTime parses a time in RFC 3339, or a date, which means the start of that day in UTC. It refuses a time of
-// day without a zone, because the writer's zone is unknown.
+// ParseTime parses a time in RFC 3339, or a date, which means the start of that day in UTC. It
+// refuses a time of day without a zone, because the writer's zone is unknown.
 func ParseTime(text string) (time.Time, error) {
 	layout := time.RFC3339
 	if len(text) == len(time.DateOnly) {

@@ -1,5 +1,5 @@
-// Package timezone finds time zones by name, and the start of their days. It embeds the zones, because containers and
-// Windows have no files for them.
+// Package timezone finds time zones by name, and the start of their days. It embeds the zones,
+// because containers and Windows have no files for them.
 package timezone
 
 import (
@@ -29,10 +29,12 @@ func Load(name string) (*time.Location, error) {
 			return time.FixedZone(name, seconds), nil
 		}
 	}
+
 	// "Local", and files in lower case such as "localtime", differ between machines.
 	if name == "" || name[0] < 'A' || name[0] > 'Z' || name == "Local" {
 		return nil, ErrUnknown
 	}
+
 	zone, err := time.LoadLocation(name)
 	if err != nil {
 		return nil, ErrUnknown
@@ -40,8 +42,8 @@ func Load(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// Local returns this machine's zone under a name that Load accepts. If the system does not tell the name, as on
-// Windows, that is the current offset.
+// Local returns this machine's zone under a name that Load accepts. If the system does not tell
+// the name, as on Windows, that is the current offset.
 func Local() *time.Location {
 	name, isSet := os.LookupEnv("TZ")
 	if !isSet {
@@ -50,6 +52,7 @@ func Local() *time.Location {
 	if _, below, isPath := strings.Cut(name, "zoneinfo/"); isPath {
 		name = below
 	}
+
 	for _, name := range []string{strings.TrimPrefix(name, ":"), time.Now().Format(offsetLayout)} {
 		if name == "Etc/UTC" || name == "+00:00" {
 			break
@@ -61,7 +64,8 @@ func Local() *time.Location {
 	return time.UTC
 }
 
-// StartOfDay returns the first moment of a date. That is not always midnight: some zones skip or repeat it.
+// StartOfDay returns the first moment of a date. That is not always midnight: some zones skip
+// or repeat it.
 func StartOfDay(year int, month time.Month, day int, zone *time.Location) time.Time {
 	midnight := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
 	hasBegun := func(at time.Time) bool {
@@ -72,6 +76,7 @@ func StartOfDay(year int, month time.Month, day int, zone *time.Location) time.T
 	for !hasBegun(start) {
 		start = start.Add(quarter)
 	}
+
 	for hasBegun(start.Add(-quarter)) {
 		start = start.Add(-quarter)
 	}

@@ -10,11 +10,11 @@ import (
 // MaxOverlap bounds the rounds of one kind that overlap because nodes are far apart.
 const MaxOverlap = 32
 
-// Gap returns how soon a round may follow one that is still in flight, or 0 if it should wait for the answer. work is
-// the time that a round takes besides the network's round trip.
+// Gap returns how soon a round may follow one that is still in flight, or 0 if it should wait
+// for the answer. work is the time that a round takes besides the network's round trip.
 //
-// Rounds only gain from overlapping while they travel. If they mostly wait for disks or CPUs, a few large ones
-// are faster than many small ones.
+// Rounds only gain from overlapping while they travel. If they mostly wait for disks or CPUs, a
+// few large ones are faster than many small ones.
 func Gap(roundTrip, work time.Duration) time.Duration {
 	gap := max(work, roundTrip/(MaxOverlap*3/4), time.Millisecond)
 	if gap > roundTrip/2 {
@@ -23,8 +23,8 @@ func Gap(roundTrip, work time.Duration) time.Duration {
 	return gap
 }
 
-// Work updates a moving average of Gap's work with a round that has ended. The average includes queueing, so rounds
-// that follow each other too closely widen the gap.
+// Work updates a moving average of Gap's work with a round that has ended. The average includes
+// queueing, so rounds that follow each other too closely widen the gap.
 func Work(average, took, roundTrip time.Duration) time.Duration {
 	sample := min(max(took-roundTrip, 0), 2*roundTrip+50*time.Millisecond) // one stall must not count for long
 	if average == 0 {
@@ -33,8 +33,8 @@ func Work(average, took, roundTrip time.Duration) time.Duration {
 	return average + (sample-average)/8
 }
 
-// RoundTrips estimates the network's round trip to each peer as the quickest recent answer. The zero value is ready,
-// and safe for concurrent use.
+// RoundTrips estimates the network's round trip to each peer as the quickest recent answer. The
+// zero value is ready, and safe for concurrent use.
 type RoundTrips struct {
 	mu    sync.Mutex
 	peers map[raft.ServerID]quickest
@@ -52,6 +52,7 @@ const quickestPeriod = 2 * time.Second
 func (r *RoundTrips) Observe(id raft.ServerID, took time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	q, known := r.peers[id]
 	switch {
 	case !known:
@@ -61,6 +62,7 @@ func (r *RoundTrips) Observe(id raft.ServerID, took time.Duration) {
 	default:
 		q.current = min(q.current, took)
 	}
+
 	if r.peers == nil {
 		r.peers = map[raft.ServerID]quickest{}
 	}

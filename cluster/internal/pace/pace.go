@@ -1,4 +1,5 @@
-// Package pace spaces out what a node repeats: the rounds of its tasks, and the messages in its log.
+// Package pace spaces out what a node repeats: the rounds of its tasks, and the messages in its
+// log.
 package pace
 
 import (
@@ -33,13 +34,15 @@ func tick(ctx context.Context, ticks <-chan time.Time, yield func() bool) {
 	}
 }
 
-// Messages lets each message through once a minute. The zero value is ready, and safe for concurrent use.
+// Messages lets each message through once a minute. The zero value is ready, and safe for
+// concurrent use.
 type Messages struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
-// maxMessages limits how many messages are remembered, because strangers can cause any number of them.
+// maxMessages limits how many messages are remembered, because strangers can cause any number
+// of them.
 const maxMessages = 1024
 
 // Allow reports whether the caller should log the message with this key now.
@@ -56,8 +59,8 @@ func (m *Messages) Allow(key string) bool {
 	return true
 }
 
-// Wake signals a channel with room for one value, unless a signal is pending. So any number of calls cause one more
-// round of the task that waits for it.
+// Wake signals a channel with room for one value, unless a signal is pending. So any number of
+// calls cause one more round of the task that waits for it.
 func Wake(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:

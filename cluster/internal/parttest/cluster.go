@@ -32,8 +32,8 @@ type Node struct {
 	Unreplicated   error
 }
 
-// Cluster is a cluster as its leader, Self, sees it: a Log, and members that answer a real peers.Poller. There is no
-// raft and no network. It is safe for concurrent use.
+// Cluster is a cluster as its leader, Self, sees it: a Log, and members that answer a real
+// peers.Poller. There is no raft and no network. It is safe for concurrent use.
 type Cluster struct {
 	*Log
 	Client *rpc.Client
@@ -50,13 +50,15 @@ func Address(id string) string { return id + ":1" }
 // DiskID returns the id of a node's first data directory.
 func DiskID(id string) string { return "disk of " + id }
 
-// NewCluster returns a cluster with these voters and an empty state. Every other id is a healthy node too, but no member.
+// NewCluster returns a cluster with these voters and an empty state. Every other id is a
+// healthy node too, but no member.
 func NewCluster(t *testing.T, voters ...string) *Cluster {
 	t.Helper()
 	c := &Cluster{Log: emptyLog(t), nodes: map[string]Node{}}
 	for _, id := range voters {
 		c.servers = append(c.servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(Address(id))})
 	}
+
 	c.Client = connect(t, map[rpc.Method]rpc.Handler{peers.MethodStatus: c.answer})
 	c.Peers = peers.NewPoller(peers.Config{
 		Self:         Self,
@@ -100,7 +102,8 @@ func (c *Cluster) node(id string) Node {
 	return c.nodes[id]
 }
 
-// Set changes how a node answers. The zero Node is healthy, has its first data directory, and knows all commands.
+// Set changes how a node answers. The zero Node is healthy, has its first data directory, and
+// knows all commands.
 func (c *Cluster) Set(id string, n Node) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,5 +1,6 @@
-// Package parttest has what the tests of a node's parts use instead of a whole node: a log that applies commands at
-// once, a raft, peers and a disk. All of them are in memory and work in a synctest bubble. Only tests import it.
+// Package parttest has what the tests of a node's parts use instead of a whole node: a log that
+// applies commands at once, a raft, peers and a disk. All of them are in memory and work in a
+// synctest bubble. Only tests import it.
 package parttest
 
 import (
@@ -19,7 +20,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Log is a propose.Submitter and a writes.Committer. It applies each call as one entry to a real state machine.
+// Log is a propose.Submitter and a writes.Committer. It applies each call as one entry to a
+// real state machine.
 type Log struct {
 	Machine *fsm.Machine
 
@@ -34,7 +36,8 @@ type Log struct {
 // An Interceptor answers a call whose first command is cmd. It may apply the call, and may block.
 type Interceptor func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer
 
-// NewLog returns the log of a new cluster in term 1, which uses the newest commands. All such logs begin alike.
+// NewLog returns the log of a new cluster in term 1, which uses the newest commands. All such
+// logs begin alike.
 func NewLog(t *testing.T) *Log {
 	t.Helper()
 	l := emptyLog(t)
@@ -73,6 +76,7 @@ func (l *Log) form(version uint32) {
 			Length:         6,
 		}},
 	}}})
+
 	if version > 1 {
 		l.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: version}}})
 	}
@@ -134,7 +138,8 @@ func (l *Log) FailNext(err error) {
 	})
 }
 
-// Must applies the commands as one entry, which is not intercepted. It ends the test if one is refused.
+// Must applies the commands as one entry, which is not intercepted. It ends the test if one is
+// refused.
 func (l *Log) Must(commands ...*pb.Command) (last *pb.Result) {
 	l.t.Helper()
 	l.submissions.Add(1)

@@ -59,7 +59,8 @@ func NewClient(t *testing.T, answer func(rpc.Method) (proto.Message, error), met
 	return connect(t, handlers)
 }
 
-// connect returns a client of one server, which answers for all nodes. A handler gets the identity of the dialed node.
+// connect returns a client of one server, which answers for all nodes. A handler gets the
+// identity of the dialed node.
 func connect(t *testing.T, handlers map[rpc.Method]rpc.Handler) *rpc.Client {
 	type dialed struct {
 		conn net.Conn
@@ -74,6 +75,7 @@ func connect(t *testing.T, handlers map[rpc.Method]rpc.Handler) *rpc.Client {
 			return nil, mux.Identity{}, net.ErrClosed
 		}
 	}, handlers, failure.Encode, hclog.NewNullLogger())
+
 	client := rpc.NewClient(func(_ context.Context, target string) (net.Conn, error) {
 		_, addr := mux.Split(target)
 		id, _, _ := net.SplitHostPort(addr)
@@ -85,6 +87,7 @@ func connect(t *testing.T, handlers map[rpc.Method]rpc.Handler) *rpc.Client {
 			return nil, net.ErrClosed
 		}
 	}, failure.Decode)
+
 	t.Cleanup(func() {
 		client.Close()
 		server.Close()

@@ -20,7 +20,8 @@ const Self = "n1"
 // Heartbeat is the heartbeat timeout of a Raft.
 const Heartbeat = time.Second
 
-// Raft is the only voter of its cluster, so it elects itself whenever it has no leader for Heartbeat or a little more.
+// Raft is the only voter of its cluster, so it elects itself whenever it has no leader for
+// Heartbeat or a little more.
 type Raft struct {
 	*raft.Raft
 	Logs       raft.LogStore
@@ -49,6 +50,7 @@ func NewRaft(t *testing.T, apply func()) *Raft {
 	if r.Raft, err = raft.NewRaft(c, applyFunc{apply: apply}, logs, logs, raft.NewInmemSnapshotStore(), transport); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Cleanup(func() {
 		// Like a node, wait for the answers first: raft forgets the requests in its queues.
 		if err := r.Futures.Close(time.Minute); err != nil {
@@ -56,9 +58,11 @@ func NewRaft(t *testing.T, apply func()) *Raft {
 		}
 		r.Shutdown().Error()
 	})
+
 	if err := r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: Self, Address: Self}}}).Error(); err != nil {
 		t.Fatal(err)
 	}
+
 	r.Leadership.Attach(r.Raft)
 	return r
 }
@@ -100,8 +104,8 @@ func (r *Raft) AwaitElection() (term uint64) {
 	return r.CurrentTerm()
 }
 
-// Lead runs the Leadership until the test ends, and awaits an election. w may lack any function, but has both Open
-// and Close or neither.
+// Lead runs the Leadership until the test ends, and awaits an election. w may lack any
+// function, but has both Open and Close or neither.
 func (r *Raft) Lead(w leadership.Work) (term uint64) {
 	if w.Elected == nil {
 		w.Elected = func(context.Context) {}
@@ -115,17 +119,20 @@ func (r *Raft) Lead(w leadership.Work) (term uint64) {
 	if w.StepDown == nil {
 		w.StepDown = func(uint64) {}
 	}
+
 	if w.Deposed == nil {
 		w.Deposed = func(_ context.Context, done func()) func() {
 			done()
 			return func() {}
 		}
 	}
+
 	Go(r.t, func(ctx context.Context) { r.Leadership.Run(ctx, w) })
 	return r.AwaitElection()
 }
 
-// Go runs a task until it returns or the test ends, and then waits for it. ended reports whether it has returned.
+// Go runs a task until it returns or the test ends, and then waits for it. ended reports
+// whether it has returned.
 func Go(t *testing.T, task func(context.Context)) (ended func() bool) {
 	done, signal := context.WithCancel(context.Background())
 	t.Cleanup(func() { <-done.Done() })

@@ -1,5 +1,6 @@
-// Package codec decodes log entries and encodes links exactly as package proto does, but faster. Every node
-// does both for each new link, and proto took a quarter of a follower's time for them.
+// Package codec decodes log entries and encodes links exactly as package proto does, but
+// faster. Every node does both for each new link, and proto took a quarter of a follower's time
+// for them.
 //
 // It knows only the common fields of a creation, and leaves all other messages to proto.
 package codec
@@ -39,9 +40,11 @@ func DecodeEntry(data []byte, entry *pb.Entry) error {
 		}
 		commands = append(commands, cmd)
 	}
+
 	if r.failed {
 		return proto.Unmarshal(data, entry)
 	}
+
 	err := proto.Unmarshal(header, entry)
 	entry.Commands = commands
 	return err
@@ -62,6 +65,7 @@ func decodeCreation(data []byte) *pb.Command {
 	if !isCreation(data) {
 		return nil
 	}
+
 	c, r := &creation{}, reader{rest: data}
 	for r.next() {
 		switch r.tag {
@@ -75,13 +79,15 @@ func decodeCreation(data []byte) *pb.Command {
 			r.require(c.decodeCreate(r.bytes))
 		}
 	}
+
 	if r.failed {
 		return nil
 	}
 	return &c.command
 }
 
-// isCreation reports whether a command has a CreateLink, and at most a request id and a token besides.
+// isCreation reports whether a command has a CreateLink, and at most a request id and a token
+// besides.
 func isCreation(data []byte) (found bool) {
 	for r := (reader{rest: data}); r.next(); {
 		switch r.tag {
@@ -109,6 +115,7 @@ func decodeRequest(data []byte, id *pb.RequestID) bool {
 			return false
 		}
 	}
+
 	return !r.failed
 }
 
@@ -140,6 +147,7 @@ func (c *creation) decodeCreate(data []byte) bool {
 			return false
 		}
 	}
+
 	return !r.failed
 }
 
@@ -157,6 +165,7 @@ func decodeKey(data []byte, key *pb.GeneratedKey) bool {
 			return false
 		}
 	}
+
 	return !r.failed
 }
 
@@ -194,6 +203,7 @@ func decodeLink(data []byte, link *pb.Link) bool {
 			return false
 		}
 	}
+
 	return !r.failed
 }
 
@@ -212,6 +222,7 @@ func (r *reader) next() bool {
 	if r.failed || len(r.rest) == 0 {
 		return false
 	}
+
 	tag, n := protowire.ConsumeVarint(r.rest)
 	if n > 0 {
 		r.tag, r.rest = tag, r.rest[n:]
@@ -226,6 +237,7 @@ func (r *reader) next() bool {
 			n = -1
 		}
 	}
+
 	r.require(n > 0)
 	if !r.failed {
 		r.rest = r.rest[n:]

@@ -7,8 +7,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// AppendLink appends the deterministic encoding of a link, whose texts must be valid UTF-8. The bytes enter
-// the hash chain, so they must equal those of every other build.
+// AppendLink appends the deterministic encoding of a link, whose texts must be valid UTF-8. The
+// bytes enter the hash chain, so they must equal those of every other build.
 func AppendLink(b []byte, link *pb.Link) ([]byte, error) {
 	if len(link.Rules) > 0 ||
 		link.Paused ||
@@ -17,6 +17,7 @@ func AppendLink(b []byte, link *pb.Link) ([]byte, error) {
 		len(link.ProtoReflect().GetUnknown()) > 0 {
 		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(b, link)
 	}
+
 	b = appendText(b, 1, link.Url)
 	b = appendNumber(b, 2, uint64(link.CreatedAt))
 	b = appendNumber(b, 3, uint64(link.UpdatedAt))
@@ -25,6 +26,7 @@ func AppendLink(b []byte, link *pb.Link) ([]byte, error) {
 	for _, tag := range link.Tags { // empty ones too
 		b = protowire.AppendString(append(b, byte(6<<3|delimited)), tag)
 	}
+
 	b = appendText(b, 7, link.Title)
 	b = appendNumber(b, 8, protowire.EncodeBool(link.Alias))
 	b = appendNumber(b, 9, uint64(link.ExpiresAt))

@@ -14,7 +14,8 @@ func DecodeLink(row []byte, link *pb.Link) error {
 	return proto.Unmarshal(row, link)
 }
 
-// IsLiveLink reports whether a row of the table links is well-formed and not a tombstone. It does not allocate.
+// IsLiveLink reports whether a row of the table links is well-formed and not a tombstone. It
+// does not allocate.
 func IsLiveLink(row []byte) bool {
 	r := reader{rest: row}
 	for r.next() {

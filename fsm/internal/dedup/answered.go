@@ -11,26 +11,32 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Answered returns, for each command, the stored answer that Apply would repeat for it at a time in Unix
-// milliseconds, or nil if there is none. It finds answers by idempotency key, or else by request id.
+// Answered returns, for each command, the stored answer that Apply would repeat for it at a
+// time in Unix milliseconds, or nil if there is none. It finds answers by idempotency key, or
+// else by request id.
 func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, error) {
-	// An import asks once per row, nearly always in vain, and one lookup costs much less than a view.
+	// An import asks once per row, nearly always in vain, and one lookup costs much less than a
+	// view.
 	if len(commands) == 1 && commands[0].Idempotency != nil && commands[0].GetChangeCode() == nil {
 		if _, found, err := db.Get(store.Idempotency, []byte(commands[0].Idempotency.Key)); err == nil && !found {
 			return make([]*pb.Result, 1), nil
 		}
 	}
+
 	view, err := db.View()
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
+
 	rows := view.Cursor()
 	defer rows.Close()
+
 	state := &pb.ClusterState{}
 	if err := schema.ReadRow(rows, store.Meta, schema.StateKey, state); err != nil {
 		return nil, err
 	}
+
 	results := make([]*pb.Result, len(commands))
 	sessions := map[uint64]map[uint64]answer{}
 	for i, cmd := range commands {
@@ -53,10 +59,12 @@ func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, er
 				results[i] = k.repeat(cmd)
 			}
 		}
+
 		if err != nil {
 			return nil, err
 		}
 	}
+
 	return results, nil
 }
 
@@ -67,6 +75,7 @@ func readAnswers(db *store.DB, session uint64) (map[uint64]answer, error) {
 		return nil, err
 	}
 	defer r.Close()
+
 	answers := map[uint64]answer{}
 	return answers, schema.EachRow(r, store.Requests, requestKey(session, 0), requestKey(session, math.MaxUint64), func(key, value []byte) error {
 		row := &pb.Answers{}
@@ -83,6 +92,7 @@ func eachAnswer(key []byte, row *pb.Answers, visit func(seq uint64, k answer)) e
 	if len(key) > 16 {
 		of.part = key[16]
 	}
+
 	for _, a := range row.Answers {
 		k := answer{row: of, key: a.Key}
 		if a.Key == "" {
@@ -93,5 +103,6 @@ func eachAnswer(key []byte, row *pb.Answers, visit func(seq uint64, k answer)) e
 		}
 		visit(a.Seq, k)
 	}
+
 	return nil
 }

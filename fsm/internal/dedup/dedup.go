@@ -1,9 +1,11 @@
-// Package dedup gives a retried command one effect and one answer. It keeps the tables sessions, requests, idempotency
-// and idempotency_expiry, and counts the idempotency records in the cluster's state.
+// Package dedup gives a retried command one effect and one answer. It keeps the tables
+// sessions, requests, idempotency and idempotency_expiry, and counts the idempotency records in
+// the cluster's state.
 //
-// There are two kinds of repetition. A front end retries a command after an election, with the same request id: its
-// session keeps the answer until the front end acknowledges it, and the front end must retry within [SessionIdle]. A
-// client repeats a request with the same idempotency key: a record keeps the answer for [RecordKept].
+// There are two kinds of repetition. A front end retries a command after an election, with the
+// same request id: its session keeps the answer until the front end acknowledges it, and the
+// front end must retry within [SessionIdle]. A client repeats a request with the same
+// idempotency key: a record keeps the answer for [RecordKept].
 package dedup
 
 import (
@@ -27,12 +29,14 @@ type Filter struct {
 // New returns a Filter. Call Load before using it.
 func New(tx *txn.Txn) *Filter { return &Filter{tx: tx} }
 
-// Apply returns execute(cmd). If cmd is a retry, it returns the original answer instead, and does not call execute.
+// Apply returns execute(cmd). If cmd is a retry, it returns the original answer instead, and
+// does not call execute.
 func (f *Filter) Apply(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *pb.Result {
 	id := cmd.Request
 	if id == nil {
 		return f.applyIdempotent(cmd, execute)
 	}
+
 	s := f.session(id)
 	f.forgetAnswered(s, id.Answered)
 	if id.Seq < s.row.Answered {
@@ -45,6 +49,7 @@ func (f *Filter) Apply(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *p
 	if len(s.answers) >= MaxSessionResults {
 		return f.stamped(refusal.New(pb.Code_TOO_MANY_RECORDS, "session %x has %d unanswered requests", id.Session, len(s.answers)))
 	}
+
 	result := f.applyIdempotent(cmd, execute)
 	if !isTransient(result) {
 		f.keep(s, id.Seq, cmd, result)
@@ -54,12 +59,14 @@ func (f *Filter) Apply(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *p
 
 const closedBySender = " was closed by its sender"
 
-// IsLateCopy reports whether Apply did not execute a command because its sender no longer waits for it.
+// IsLateCopy reports whether Apply did not execute a command because its sender no longer waits
+// for it.
 func IsLateCopy(r *pb.Result) bool {
 	return r.Code == pb.Code_OUTCOME_UNKNOWN && strings.HasSuffix(r.Detail, closedBySender)
 }
 
-// Recall returns the answers to an entry that was already applied, before a restart or as part of a restore.
+// Recall returns the answers to an entry that was already applied, before a restart or as part
+// of a restore.
 func (f *Filter) Recall(entry *pb.Entry) []*pb.Result {
 	results := make([]*pb.Result, len(entry.Commands))
 	for i, cmd := range entry.Commands {
@@ -79,8 +86,8 @@ func (f *Filter) Sweep(limit int) {
 	f.SweepRecords(f.tx.SweepBy(), limit)
 }
 
-// isTransient reports whether the command may be retried once the leader or an admin has fixed the cause of the refusal.
-// Such results are not stored.
+// isTransient reports whether the command may be retried once the leader or an admin has fixed
+// the cause of the refusal. Such results are not stored.
 func isTransient(r *pb.Result) bool {
 	switch r.Code {
 	case pb.Code_NOT_ENOUGH_UNUSED, pb.Code_GENERATED_KEY_BOUND, pb.Code_NOT_STAGED, pb.Code_NOT_STOPPED, pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED,

@@ -23,20 +23,23 @@ const (
 	// MaxRecords limits the number of stored idempotency keys. Each takes about 100 bytes on disk
 	// and adds 10 us to a restore.
 	MaxRecords = 11_000_000
-	// maxCreations is the limit above which no link can be created with another idempotency key. The
-	// difference to MaxRecords is reserved for other changes during an import.
+	// maxCreations is the limit above which no link can be created with another idempotency
+	// key. The difference to MaxRecords is reserved for other changes during an import.
 	maxCreations = 10_000_000
 	// oldMaxRecords is the limit in version 2 of the command set.
 	oldMaxRecords = 4_000_000
-	// sweepForRoom is the number of expired records that a command removes if the limit has been reached.
+	// sweepForRoom is the number of expired records that a command removes if the limit has
+	// been reached.
 	sweepForRoom = 100
 )
 
-// applyIdempotent applies cmd, unless its idempotency key has been used: then it returns the stored result.
+// applyIdempotent applies cmd, unless its idempotency key has been used: then it returns the
+// stored result.
 func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.Result) *pb.Result {
 	if cmd.Idempotency == nil {
 		return f.stamped(execute(cmd))
 	}
+
 	key, err := recordKey(f.tx.Batch, f.tx.State, cmd)
 	f.tx.Fail(err)
 	record := &pb.IdempotencyRecord{}
@@ -48,18 +51,23 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 	if found {
 		return f.replay(cmd, record)
 	}
+
 	remembered, refused := f.roomFor(cmd)
 	if refused != nil {
 		return f.stamped(refused)
 	}
+
 	result := f.stamped(execute(cmd))
 	if isTransient(result) || !remembered {
 		return result
 	}
-	// The table of codes answers the retry of a success. A refusal is stored, or a delayed copy could still succeed.
+
+	// The table of codes answers the retry of a success. A refusal is stored, or a delayed copy
+	// could still succeed.
 	if result.CodeChange != nil {
 		return result
 	}
+
 	record.Fingerprint = key.Fingerprint
 	stored := result
 	if isCreation(cmd, result) {
@@ -70,6 +78,7 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 			Link:  &pb.Link{CreatedAt: result.Link.CreatedAt},
 		}
 	}
+
 	record.Result, err = schema.Marshal(stored)
 	f.tx.Fail(err)
 	record.Session, record.Seq = cmd.Request.GetSession(), cmd.Request.GetSeq()
@@ -80,8 +89,9 @@ func (f *Filter) applyIdempotent(cmd *pb.Command, execute func(*pb.Command) *pb.
 	return result
 }
 
-// recordKey returns the key of a command's record. A successful change of a code leaves none, so another request could
-// take its idempotency key, and its retry would be refused. Such changes therefore add their fingerprint to the key.
+// recordKey returns the key of a command's record. A successful change of a code leaves none,
+// so another request could take its idempotency key, and its retry would be refused. Such
+// changes therefore add their fingerprint to the key.
 func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb.IdempotencyKey, error) {
 	key := cmd.Idempotency
 	if cmd.GetChangeCode() == nil || cmdset.Of(state) < cmdset.CodeReplays {
@@ -95,7 +105,8 @@ func recordKey(rows schema.Reader, state *pb.ClusterState, cmd *pb.Command) (*pb
 	return &pb.IdempotencyKey{Key: fmt.Sprintf("%s\x02%x", key.Key, key.Fingerprint), Fingerprint: key.Fingerprint}, nil
 }
 
-// isExpired reports whether a record no longer answers a request that the leader has received at a time.
+// isExpired reports whether a record no longer answers a request that the leader has received
+// at a time.
 func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) bool {
 	if version := cmdset.Of(state); version < cmdset.ExpiryByEntryTime {
 		return version >= cmdset.RecordLimits && record.ExpiresAt <= state.Clock
@@ -108,8 +119,9 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
 }
 
-// EstimateReissued sets ReissuedTo, which versions before 7 did not keep. It covers the records that are still stored
-// although a quarantine of their keys can have ended: if the clock is wrong, they become valid again.
+// EstimateReissued sets ReissuedTo, which versions before 7 did not keep. It covers the records
+// that are still stored although a quarantine of their keys can have ended: if the clock is
+// wrong, they become valid again.
 func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {
@@ -122,6 +134,7 @@ func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	if first(nil, overdue) == nil {
 		return
 	}
+
 	next := &pb.Result{Index: f.tx.Index} // records expire in the order of their entries
 	if key := first(overdue, nil); key != nil {
 		record := &pb.IdempotencyRecord{}
@@ -132,18 +145,20 @@ func (f *Filter) EstimateReissued(quarantine time.Duration) {
 	f.tx.State.ReissuedTo = next.Index - 1
 }
 
-// roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer would have to
-// be stored but there is no room for it.
+// roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer
+// would have to be stored but there is no room for it.
 func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) {
 	if cmd.GetBeginRestore() != nil { // the key is for the outcome of the job
 		return false, nil
 	}
+
 	if !f.tx.Uses(cmdset.RecordLimits) {
 		if f.tx.State.IdempotencyRecords >= oldMaxRecords {
 			refused = refusal.New(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", f.tx.State.IdempotencyRecords, RecordKept)
 		}
 		return true, refused
 	}
+
 	limit := uint64(MaxRecords)
 	if cmd.GetCreateLink() != nil {
 		limit = maxCreations
@@ -151,6 +166,7 @@ func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) 
 	if f.tx.State.IdempotencyRecords >= limit { // some records may have expired without having been swept yet
 		f.SweepRecords(f.tx.Now(), sweepForRoom)
 	}
+
 	switch {
 	case f.tx.State.IdempotencyRecords < limit:
 		return true, nil
@@ -159,6 +175,7 @@ func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) 
 	case cmd.GetDeleteLink() != nil, cmd.GetRevokeToken() != nil, cmd.GetChangeCode() != nil, cmd.GetRevokeTake() != nil: // a retry finds nothing left to do, which is harmless
 		return false, nil
 	}
+
 	return false, refusal.New(pb.Code_TOO_MANY_RECORDS, "%d, each for %s: send the request without one, or again when the oldest are forgotten",
 		f.tx.State.IdempotencyRecords, RecordKept)
 }
@@ -181,6 +198,7 @@ func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, 
 		key, _, _ := strings.Cut(cmd.Idempotency.Key, "\x01") // in the form in which the client sent it
 		return refusal.New(pb.Code_IDEMPOTENCY_MISMATCH, "%q", key), nil
 	}
+
 	result := &pb.Result{}
 	if err := proto.Unmarshal(record.Result, result); err != nil {
 		return nil, err
@@ -188,6 +206,7 @@ func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, 
 	if isCreation(cmd, result) {
 		recreated(cmd, result, result.Link.CreatedAt)
 	}
+
 	// A retry by the front end itself, for example after an election, is not a replay.
 	result.Replayed = cmd.Request == nil || record.Session != cmd.Request.Session || record.Seq != cmd.Request.Seq
 	return result, nil
@@ -207,8 +226,8 @@ func (f *Filter) forgetRecord(expiry []byte) {
 	f.tx.State.IdempotencyRecords--
 }
 
-// ForgetTakes deletes the idempotency records of requests that took keys in entries that may never have been
-// committed. The lost nodes may have issued the same keys to other callers.
+// ForgetTakes deletes the idempotency records of requests that took keys in entries that may
+// never have been committed. The lost nodes may have issued the same keys to other callers.
 func (f *Filter) ForgetTakes(committed uint64) {
 	var taken [][]byte
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
@@ -224,8 +243,8 @@ func (f *Filter) ForgetTakes(committed uint64) {
 	}
 }
 
-// RestampRecords is the part of SetClock that corrects the records that would be kept for longer than a new one. It
-// asks spend before it changes one.
+// RestampRecords is the part of SetClock that corrects the records that would be kept for
+// longer than a new one. It asks spend before it changes one.
 func (f *Filter) RestampRecords(now int64, spend func() bool) {
 	latest := now + RecordKept.Milliseconds()
 	for _, row := range f.tx.Rows(store.IdempotencyExpiry, schema.TimeKey(latest+1, nil), nil, spend) {

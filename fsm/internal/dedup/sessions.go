@@ -17,8 +17,8 @@ import (
 
 // How long results are kept, by the machine's clock, and how many.
 const (
-	// SessionIdle is how long the session of a front end is kept after its last command. It must be much
-	// longer than the deadline of any request.
+	// SessionIdle is how long the session of a front end is kept after its last command. It
+	// must be much longer than the deadline of any request.
 	SessionIdle = 10 * time.Minute
 	// MaxSessionResults limits the results kept for one session.
 	MaxSessionResults = 200_000
@@ -55,7 +55,8 @@ type answersRow struct {
 	fresh bool
 }
 
-// maxAnswersRow limits the size of a row of the requests table. Only a single large answer can exceed it.
+// maxAnswersRow limits the size of a row of the requests table. Only a single large answer can
+// exceed it.
 const maxAnswersRow = 4 << 20
 
 func (r *answersRow) key(session uint64) []byte {
@@ -82,6 +83,7 @@ func (f *Filter) Load(db *store.DB) error {
 	if err != nil {
 		return err
 	}
+
 	return schema.ScanRows(db, store.Requests, func(key []byte, row *pb.Answers) error {
 		s := f.sessions[binary.BigEndian.Uint64(key)]
 		if s == nil {
@@ -105,6 +107,7 @@ func (f *Filter) keep(s *session, seq uint64, cmd *pb.Command, result *pb.Result
 	} else {
 		size += proto.Size(result)
 	}
+
 	last := len(s.fresh) - 1
 	if last < 0 || s.fresh[last].bytes+size > maxAnswersRow || s.fresh[last].time != f.tx.State.Clock { // SetClock has changed the clock within the entry
 		last++
@@ -117,6 +120,7 @@ func (f *Filter) keep(s *session, seq uint64, cmd *pb.Command, result *pb.Result
 		})
 		f.markDirty(s)
 	}
+
 	k.row = s.fresh[last]
 	k.row.seqs = append(k.row.seqs, seq)
 	k.row.bytes += size
@@ -184,6 +188,7 @@ func (f *Filter) writeRow(s *session, of *answersRow) {
 		}
 		row.Answers = append(row.Answers, a)
 	}
+
 	f.tx.Add(store.Requests, of.key(s.id), row)
 }
 
@@ -219,6 +224,7 @@ func (f *Filter) forgetAnswered(s *session, answered uint64) {
 	if answered <= s.row.Answered {
 		return
 	}
+
 	if answered-s.row.Answered <= uint64(2*len(s.answers)+16) {
 		for seq := s.row.Answered; seq < answered; seq++ {
 			f.forget(s, seq)
@@ -230,6 +236,7 @@ func (f *Filter) forgetAnswered(s *session, answered uint64) {
 			}
 		}
 	}
+
 	s.row.Answered = answered
 	f.markDirty(s)
 }
@@ -245,13 +252,14 @@ func (f *Filter) forget(s *session, seq uint64) {
 	}
 }
 
-// sweepSessions removes idle sessions, once a minute by the machine's clock. A session is first marked as
-// idle, and removed if it is still idle SessionIdle later.
+// sweepSessions removes idle sessions, once a minute by the machine's clock. A session is first
+// marked as idle, and removed if it is still idle SessionIdle later.
 func (f *Filter) sweepSessions() {
 	now := f.minute()
 	if f.swept == now {
 		return
 	}
+
 	f.swept = now
 	for _, id := range slices.Sorted(maps.Keys(f.sessions)) {
 		s := f.sessions[id]
@@ -273,8 +281,8 @@ func requestKey(session, index uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, session), index)
 }
 
-// RestampSessions is the part of SetClock that moves sessions from the future to the machine's clock. It asks spend
-// before it changes a row.
+// RestampSessions is the part of SetClock that moves sessions from the future to the machine's
+// clock. It asks spend before it changes a row.
 func (f *Filter) RestampSessions(spend func() bool) {
 	minute := f.minute()
 	for _, id := range slices.Sorted(maps.Keys(f.sessions)) {

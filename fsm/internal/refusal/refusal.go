@@ -1,7 +1,7 @@
 // Package refusal builds the results of refused commands.
 //
-// A refusal is stored for retries, so its text enters the hash chain. Changing a text needs a new version of the
-// command set.
+// A refusal is stored for retries, so its text enters the hash chain. Changing a text needs a
+// new version of the command set.
 package refusal
 
 import (
@@ -13,7 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// New returns a refusal. Its detail follows the text of the error to which package fsm maps the code.
+// New returns a refusal. Its detail follows the text of the error to which package fsm maps the
+// code.
 func New(code pb.Code, format string, args ...any) *pb.Result {
 	return &pb.Result{Code: code, Detail: fmt.Sprintf(format, args...)}
 }
@@ -21,8 +22,9 @@ func New(code pb.Code, format string, args ...any) *pb.Result {
 // MaxDetail limits the text of a refusal, in bytes. The text is stored as long as the result.
 const MaxDetail = 1000
 
-// FixedText makes the text of a refusal identical on all builds: %q escapes what is not printable, and that
-// depends on the Unicode version of the Go release. It shortens a long text in the middle.
+// FixedText makes the text of a refusal identical on all builds: %q escapes what is not
+// printable, and that depends on the Unicode version of the Go release. It shortens a long text
+// in the middle.
 func FixedText(text string) string {
 	if from := strings.IndexByte(text, '"'); from >= 0 {
 		quoted := []byte(text[:from])
@@ -36,9 +38,11 @@ func FixedText(text string) string {
 		}
 		text = string(quoted)
 	}
+
 	if len(text) <= MaxDetail {
 		return text
 	}
+
 	const end = (MaxDetail - len("...")) / 2
 	return strings.ToValidUTF8(text[:end], "") + "..." + strings.ToValidUTF8(text[len(text)-end:], "")
 }

@@ -54,7 +54,7 @@
 //	idempotency         idempotency key                                  pb.IdempotencyRecord
 //	idempotency_expiry  time, idempotency key                            -
 //
-// The key of a link is its ID, see [LinkID]. In an index per domain, the domain and a 0 follow the index.
-// Numbers are big-endian, so that rows are ordered by number. Runs are half-open: the end is the first
-// position after the run.
+// The key of a link is its ID, see [LinkID]. In an index per domain, the domain and a 0 follow
+// the index. Numbers are big-endian, so that rows are ordered by number. Runs are half-open:
+// the end is the first position after the run.
 package schema

@@ -7,8 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Exclusion is the value of a row of excluded_keys. It says what was known about the key when it was excluded: later, the
-// other tables no longer tell whether a lease has granted the position or passed over it.
+// Exclusion is the value of a row of excluded_keys. It says what was known about the key when
+// it was excluded: later, the other tables no longer tell whether a lease has granted the
+// position or passed over it.
 type Exclusion byte
 
 // The values of an Exclusion.
@@ -18,11 +19,13 @@ const (
 	MaybeIssued
 )
 
-// ExcludedPrefixSize is the number of bytes that the keys of a length's rows in excluded_keys have in common.
+// ExcludedPrefixSize is the number of bytes that the keys of a length's rows in excluded_keys
+// have in common.
 const ExcludedPrefixSize = 4 + 1
 
-// ExcludedKey returns the key of a row of excluded_keys. id is that of the key space's first length, and nth counts its
-// lengths from 0, because one that the key space has yet to reach has no id.
+// ExcludedKey returns the key of a row of excluded_keys. id is that of the key space's first
+// length, and nth counts its lengths from 0, because one that the key space has yet to reach
+// has no id.
 func ExcludedKey(id uint32, nth int, pos uint64) []byte {
 	key := binary.BigEndian.AppendUint32(make([]byte, 0, ExcludedPrefixSize+8), id)
 	return binary.BigEndian.AppendUint64(append(key, byte(nth)), pos)
@@ -44,7 +47,8 @@ func ExcludedRow(value []byte, ok bool) Exclusion {
 // ScanFunc is the method Scan of a [Reader].
 type ScanFunc = func(t store.Table, from, to []byte, fn func(key, value []byte) bool)
 
-// ScanExcluded visits the excluded positions of a run in ascending order, until visit returns false.
+// ScanExcluded visits the excluded positions of a run in ascending order, until visit returns
+// false.
 func ScanExcluded(scan ScanFunc, id uint32, nth int, run keyspace.Run, visit func(pos uint64) bool) {
 	scan(store.ExcludedKeys, ExcludedKey(id, nth, run.From), ExcludedKey(id, nth, run.To), func(key, _ []byte) bool {
 		return visit(binary.BigEndian.Uint64(key[ExcludedPrefixSize:]))

@@ -20,8 +20,8 @@ const (
 	Dropped                   // it is empty afterwards
 )
 
-// fates is the only place that lists what backups and restores do with each table. Package restore has a rule for
-// each table that is Merged or Derived.
+// fates is the only place that lists what backups and restores do with each table. Package
+// restore has a rule for each table that is Merged or Derived.
 var fates = map[store.Table]Fate{
 	store.Keyspaces:   Merged,  // each gets a mark above the high-water marks of both sides
 	store.UsedKeys:    Merged,  // all positions below the mark are blocked; aliases stay

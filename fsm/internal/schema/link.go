@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// CreatedLink returns the link of op in its state right after creation. The result is the same if clock is its
-// CreatedAt, so a retry needs only that.
+// CreatedLink returns the link of op in its state right after creation. The result is the same
+// if clock is its CreatedAt, so a retry needs only that.
 func CreatedLink(op *pb.CreateLink, clock int64) *pb.Link {
 	link, history := op.Link, op.History
 	link.CreatedAt, link.UpdatedAt, link.DeletedAt = cmp.Or(history.GetCreatedAt(), clock), history.GetUpdatedAt(), 0
@@ -22,8 +22,9 @@ func CreatedLink(op *pb.CreateLink, clock int64) *pb.Link {
 	return link
 }
 
-// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds, or Code_OK. A paused
-// link that has expired counts as expired, because it will be deleted like any other.
+// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds, or
+// Code_OK. A paused link that has expired counts as expired, because it will be deleted like
+// any other.
 func Unusable(link *pb.Link, now int64) pb.Code {
 	expired := link.ExpiresAt != 0 && now >= link.ExpiresAt
 	switch {

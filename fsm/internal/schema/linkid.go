@@ -7,22 +7,24 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Wherever commands, results, rows and reads name a link by its "key", they mean its ID. In the default domain
-// the two are the same. In other domains the ID is "~domain/key". The tilde sorts after all characters of keys,
-// so the links of each domain are one range of the table links.
+// Wherever commands, results, rows and reads name a link by its "key", they mean its ID. In the
+// default domain the two are the same. In other domains the ID is "~domain/key". The tilde
+// sorts after all characters of keys, so the links of each domain are one range of the table
+// links.
 
 const (
 	// DomainMark starts the IDs of links outside the default domain.
 	DomainMark = "~"
-	// BoundMark starts rows of links that only record that a key has or had a link in another domain than the
-	// default one. They are tombstones, and follow all links.
+	// BoundMark starts rows of links that only record that a key has or had a link in another
+	// domain than the default one. They are tombstones, and follow all links.
 	BoundMark = "~~"
 )
 
 // DefaultDomain names the default domain where "" means no condition: in filters and tokens.
 const DefaultDomain = "default"
 
-// LinkID returns the ID of the link with this key in a domain. The default domain is "" or DefaultDomain.
+// LinkID returns the ID of the link with this key in a domain. The default domain is "" or
+// DefaultDomain.
 func LinkID(domain, key string) string {
 	if domain == "" || domain == DefaultDomain {
 		return key
@@ -65,8 +67,8 @@ const MaxKeyspaceName = 64
 
 const maxDomainURL = 2048 // bytes
 
-// IsDomainName reports whether a name has the stored form. Front ends convert other spellings, because that
-// depends on the Unicode version of the build.
+// IsDomainName reports whether a name has the stored form. Front ends convert other spellings,
+// because that depends on the Unicode version of the build.
 func IsDomainName(name string) bool {
 	for label := range strings.SplitSeq(name, ".") {
 		if label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' ||

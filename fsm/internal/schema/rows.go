@@ -17,7 +17,8 @@ import (
 // StateKey is the key of the pb.ClusterState in the table meta.
 var StateKey = []byte("state")
 
-// SpaceKey returns the key of a row of keyspaces, which is also the prefix of its rows in the key tables.
+// SpaceKey returns the key of a row of keyspaces, which is also the prefix of its rows in the
+// key tables.
 func SpaceKey(id uint32) []byte { return binary.BigEndian.AppendUint32(nil, id) }
 
 // PositionKey returns the key of the run that starts at a position.

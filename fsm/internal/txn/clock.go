@@ -12,8 +12,8 @@ import (
 // dueAfter is how far the clock must have moved on before expired links are deleted.
 const dueAfter = time.Hour
 
-// DueBy returns the time that decides which expired links are deleted. The clock reached it at least dueAfter
-// ago, so no link is lost when the clock is wrong for a moment.
+// DueBy returns the time that decides which expired links are deleted. The clock reached it at
+// least dueAfter ago, so no link is lost when the clock is wrong for a moment.
 func (tx *Txn) DueBy() int64 {
 	s := tx.State
 	if !tx.Uses(cmdset.ClockCorrection) {
@@ -33,8 +33,8 @@ func (tx *Txn) SweepBy() int64 {
 	return tx.State.Clock
 }
 
-// Now returns the time that decides whether tokens and idempotency records are valid. It is that of the entry, which
-// is right again as soon as the leader's clock is.
+// Now returns the time that decides whether tokens and idempotency records are valid. It is
+// that of the entry, which is right again as soon as the leader's clock is.
 func (tx *Txn) Now() int64 {
 	if tx.Uses(cmdset.ExpiryByEntryTime) {
 		return tx.Time
@@ -42,7 +42,8 @@ func (tx *Txn) Now() int64 {
 	return tx.State.Clock
 }
 
-// DueRows returns the first keys, up to limit, of a table that is ordered by time. They are those of time by or earlier.
+// DueRows returns the first keys, up to limit, of a table that is ordered by time. They are
+// those of time by or earlier.
 func (tx *Txn) DueRows(t store.Table, by int64, limit int) (keys [][]byte) {
 	if by < 0 {
 		return nil

@@ -1,8 +1,9 @@
-// Package txn holds what all commands of a log entry share: its position and time, the store's batch, and the row of
-// the cluster's state with its clock and version.
+// Package txn holds what all commands of a log entry share: its position and time, the store's
+// batch, and the row of the cluster's state with its clock and version.
 //
-// The machine has one Txn and reuses it for every entry. Each part of the machine keeps a pointer to it, and only the
-// applying goroutine may use it. The order of writes enters the hash chain, so it must be the same on every replica.
+// The machine has one Txn and reuses it for every entry. Each part of the machine keeps a
+// pointer to it, and only the applying goroutine may use it. The order of writes enters the
+// hash chain, so it must be the same on every replica.
 package txn
 
 import (
@@ -34,8 +35,8 @@ type Txn struct {
 	Entry
 	Batch *store.Batch
 	State *pb.ClusterState // written at the end of each entry
-	// Unpublished means that the copies for readers are older than the state. The machine publishes them after
-	// the commit.
+	// Unpublished means that the copies for readers are older than the state. The machine
+	// publishes them after the commit.
 	Unpublished bool
 
 	failed  error
@@ -45,15 +46,17 @@ type Txn struct {
 // Uses reports whether the cluster uses this version of the command set, or a newer one.
 func (tx *Txn) Uses(version uint32) bool { return cmdset.Of(tx.State) >= version }
 
-// Fail stops the machine, unless err is nil. It is mostly for damaged tables. The current command goes on, as it does
-// after an error of the batch, but nothing of its entry is committed.
+// Fail stops the machine, unless err is nil. It is mostly for damaged tables. The current
+// command goes on, as it does after an error of the batch, but nothing of its entry is
+// committed.
 func (tx *Txn) Fail(err error) { tx.failed = cmp.Or(tx.failed, err) }
 
-// Err returns the error of the batch, or else the first one that was passed to Fail. A batch with an error finds no
-// rows, which looks like damage.
+// Err returns the error of the batch, or else the first one that was passed to Fail. A batch
+// with an error finds no rows, which looks like damage.
 func (tx *Txn) Err() error { return cmp.Or(tx.Batch.Err(), tx.failed) }
 
-// Get decodes a row, or returns false if there is none. A row that cannot be decoded stops the machine, see Fail.
+// Get decodes a row, or returns false if there is none. A row that cannot be decoded stops the
+// machine, see Fail.
 func (tx *Txn) Get(t store.Table, key []byte, row proto.Message) bool {
 	value, ok := tx.Batch.Get(t, key)
 	if !ok {
@@ -92,7 +95,8 @@ func (tx *Txn) Add(t store.Table, key []byte, row proto.Message) []byte {
 	return tx.write(tx.Batch.Add, t, key, row)
 }
 
-// AddIndexRow writes a new row without a value. The hash chain tells Add from Put, so older versions keep using Put.
+// AddIndexRow writes a new row without a value. The hash chain tells Add from Put, so older
+// versions keep using Put.
 func (tx *Txn) AddIndexRow(t store.Table, key []byte) {
 	if tx.Uses(cmdset.KeptIndexes) {
 		tx.Batch.Add(t, key, nil)
@@ -112,8 +116,8 @@ func (tx *Txn) write(to func(store.Table, []byte, []byte), t store.Table, key []
 	return encoded
 }
 
-// Rows returns copies of the rows [from, to) of a table. It calls more before each row, and stops if that returns
-// false.
+// Rows returns copies of the rows [from, to) of a table. It calls more before each row, and
+// stops if that returns false.
 func (tx *Txn) Rows(t store.Table, from, to []byte, more func() bool) (rows []schema.Row) {
 	tx.Batch.Scan(t, from, to, func(key, value []byte) bool {
 		ok := more()

@@ -23,8 +23,8 @@ const (
 	// DefaultTimeout is how long a request may take.
 	DefaultTimeout = 30 * time.Second
 	dialTimeout    = 3 * time.Second
-	// maxIdle is how long an idle connection is reused. The server might be closing an older one, and the
-	// next request would fail through no fault of the server.
+	// maxIdle is how long an idle connection is reused. The server might be closing an older
+	// one, and the next request would fail through no fault of the server.
 	maxIdle = 10 * time.Second
 	// maxAnswer is the maximum size of a response in memory.
 	maxAnswer = 64 << 20
@@ -47,8 +47,8 @@ func (e *Error) Error() string {
 // Code returns the code by which a Summary counts the error.
 func (e *Error) Code() string { return e.code }
 
-// Conn is a kept-alive HTTP/1.1 connection to the first reachable address. It reconnects after errors. It is
-// not safe for concurrent use.
+// Conn is a kept-alive HTTP/1.1 connection to the first reachable address. It reconnects after
+// errors. It is not safe for concurrent use.
 type Conn struct {
 	addrs   []*url.URL
 	tls     *tls.Config
@@ -83,9 +83,9 @@ type Response struct {
 	Body   []byte
 }
 
-// Dial connects to the first reachable address. addrs are base URLs. token is optional. config is for https
-// addresses; nil: Go's defaults. timeout limits each request; 0: DefaultTimeout. When ctx ends, the
-// connection is closed.
+// Dial connects to the first reachable address. addrs are base URLs. token is optional. config
+// is for https addresses; nil: Go's defaults. timeout limits each request; 0: DefaultTimeout.
+// When ctx ends, the connection is closed.
 func Dial(ctx context.Context, addrs []string, token string, config *tls.Config, timeout time.Duration) (*Conn, error) {
 	c := &Conn{
 		token:   token,
@@ -96,6 +96,7 @@ func Dial(ctx context.Context, addrs []string, token string, config *tls.Config,
 	if config != nil {
 		c.tls = config.Clone()
 	}
+
 	c.tls.NextProtos = []string{"http/1.1"} // the only protocol that Conn supports
 	for _, addr := range addrs {
 		u, err := url.Parse(addr)
@@ -108,6 +109,7 @@ func Dial(ctx context.Context, addrs []string, token string, config *tls.Config,
 		u.Path = strings.TrimRight(u.Path, "/")
 		c.addrs = append(c.addrs, u)
 	}
+
 	return c, c.dial(ctx)
 }
 
@@ -120,6 +122,7 @@ func (c *Conn) dial(ctx context.Context) error {
 		if addr.Scheme == "https" {
 			dial = (&tls.Dialer{NetDialer: dialer, Config: c.tls}).DialContext
 		}
+
 		conn, err := dial(ctx, "tcp", addr.Host)
 		if err == nil {
 			c.conn, c.used, c.deadline = conn, time.Now(), time.Time{}
@@ -127,9 +130,11 @@ func (c *Conn) dial(ctx context.Context) error {
 			c.unwatch = context.AfterFunc(ctx, func() { conn.Close() })
 			return nil
 		}
+
 		failed = errors.Join(failed, err)
 		c.at = (c.at + 1) % len(c.addrs)
 	}
+
 	return &Error{code: "connection", detail: failed.Error()}
 }
 
@@ -144,22 +149,26 @@ func (c *Conn) Close() error {
 	return conn.Close()
 }
 
-// Do sends a request and returns the response with any status. Without a response, the error is an *Error.
+// Do sends a request and returns the response with any status. Without a response, the error is
+// an *Error.
 func (c *Conn) Do(ctx context.Context, r Request) (Response, error) {
 	now := time.Now()
 	if c.conn != nil && now.Sub(c.used) > maxIdle {
 		_ = c.Close() // it was idle
 	}
+
 	if c.conn == nil {
 		if err := c.dial(ctx); err != nil {
 			return Response{}, err
 		}
 	}
+
 	answer, err := c.exchange(r, now)
 	if err == nil {
 		c.used = now
 		return answer, nil
 	}
+
 	_ = c.Close() // a late response must not be taken for the next one
 	code := "connection"
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -176,15 +185,18 @@ func (c *Conn) exchange(r Request, now time.Time) (Response, error) {
 			return Response{}, err
 		}
 	}
+
 	c.write(r)
 	if _, err := c.conn.Write(c.out); err != nil {
 		return Response{}, err
 	}
+
 	c.asked.Method = r.Method
 	answer, err := http.ReadResponse(c.in, &c.asked)
 	if err != nil {
 		return Response{}, err
 	}
+
 	c.body.Reset()
 	if _, err := c.body.ReadFrom(io.LimitReader(answer.Body, maxAnswer+1)); err != nil {
 		return Response{}, err
@@ -195,6 +207,7 @@ func (c *Conn) exchange(r Request, now time.Time) (Response, error) {
 	if answer.Close {
 		_ = c.Close() // as the server does
 	}
+
 	return Response{answer.StatusCode, answer.Header, c.body.Bytes()}, nil
 }
 
@@ -211,6 +224,7 @@ func (c *Conn) write(r Request) {
 			b = append(append(b, field.name...), field.value...)
 		}
 	}
+
 	if r.Method != http.MethodGet {
 		b = strconv.AppendInt(append(b, "\r\nContent-Length: "...), int64(len(r.Body)), 10)
 	}

@@ -9,8 +9,8 @@ import (
 // maxKey is the length of the longest key that Keys can store.
 const maxKey = 15
 
-// Keys are the keys of links to read. Each takes 16 bytes without pointers, so even ten million do not slow
-// down the generator.
+// Keys are the keys of links to read. Each takes 16 bytes without pointers, so even ten million
+// do not slow down the generator.
 type Keys struct {
 	mu   sync.Mutex
 	keys []key
@@ -53,13 +53,13 @@ func (k *Keys) add(texts [][]byte) error {
 
 func (k *Keys) at(i int) []byte { return k.keys[i].text[:k.keys[i].length] }
 
-// DefaultSkew is the default skew of reads. With a million links, the most popular one gets 12% of the reads
-// and the first hundred get 53%.
+// DefaultSkew is the default skew of reads. With a million links, the most popular one gets 12%
+// of the reads and the first hundred get 53%.
 const DefaultSkew = 1.1
 
-// chooser returns a function that draws indexes below n: with a Zipf distribution of exponent skew, which
-// must be above 1, or uniformly if skew is 0. The popular keys are spread over the store, because keys are
-// indexed in the order of creation and not of storage.
+// chooser returns a function that draws indexes below n: with a Zipf distribution of exponent
+// skew, which must be above 1, or uniformly if skew is 0. The popular keys are spread over the
+// store, because keys are indexed in the order of creation and not of storage.
 func chooser(n int, skew float64, random *rand.Rand) func() int {
 	if skew == 0 {
 		return func() int { return random.IntN(n) }

@@ -45,7 +45,8 @@ type Kind struct {
 	Latency    Latency `json:"latency_ms"`
 }
 
-// Code returns the code by which a Summary counts an error: the result of its Code method, or "error".
+// Code returns the code by which a Summary counts an error: the result of its Code method, or
+// "error".
 func Code(err error) string {
 	var coded interface{ Code() string }
 	if errors.As(err, &coded) {
@@ -54,16 +55,16 @@ func Code(err error) string {
 	return "error"
 }
 
-// The histograms contain nanoseconds from a microsecond to ten minutes, with three significant figures.
-// Longer times count as ten minutes.
+// The histograms contain nanoseconds from a microsecond to ten minutes, with three significant
+// figures. Longer times count as ten minutes.
 const (
 	shortest = int64(time.Microsecond)
 	longest  = int64(10 * time.Minute)
 	figures  = 3
 )
 
-// record collects the results of all clients. It has a few shards instead of one per client, because
-// thousands of histograms would not fit in the CPU cache.
+// record collects the results of all clients. It has a few shards instead of one per client,
+// because thousands of histograms would not fit in the CPU cache.
 type record struct {
 	config Config
 	began  time.Time
@@ -95,9 +96,11 @@ func (r *record) add(client int, done Done, took time.Duration, now time.Time, e
 	s := &r.shards[client%len(r.shards)]
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if now.After(s.last) {
 		s.last = now
 	}
+
 	if err != nil {
 		s.errors[Code(err)]++
 		if s.first == "" {
@@ -105,6 +108,7 @@ func (r *record) add(client int, done Done, took time.Duration, now time.Time, e
 		}
 		return
 	}
+
 	_ = s.kinds[done.Kind].RecordValue(min(max(int64(took), shortest), longest)) // always in range
 	s.items += int64(done.Items)
 }
@@ -115,6 +119,7 @@ func (r *record) summary(now time.Time) Summary {
 	for i := range kinds {
 		kinds[i] = hdrhistogram.New(shortest, longest, figures)
 	}
+
 	sum := Summary{Clients: r.config.Clients, TargetRate: r.config.Rate, Errors: map[string]int64{}}
 	end := now
 	for i := range r.shards {
@@ -123,17 +128,21 @@ func (r *record) summary(now time.Time) Summary {
 		for k, h := range s.kinds {
 			kinds[k].Merge(h)
 		}
+
 		sum.Items += s.items
 		if now.IsZero() && s.last.After(end) {
 			end = s.last
 		}
+
 		for code, n := range s.errors {
 			sum.Errors[code] += n
 			sum.Failed += n
 		}
+
 		sum.FirstError = cmp.Or(sum.FirstError, s.first)
 		s.mu.Unlock()
 	}
+
 	all := kinds[0]
 	sum.Seconds = max(end.Sub(r.began).Seconds(), 1e-9)
 	if len(r.config.Kinds) > 0 {
@@ -143,6 +152,7 @@ func (r *record) summary(now time.Time) Summary {
 			sum.Kinds = append(sum.Kinds, Kind{r.config.Kinds[i], h.TotalCount(), float64(h.TotalCount()) / sum.Seconds, latency(h)})
 		}
 	}
+
 	sum.Operations, sum.Latency = all.TotalCount(), latency(all)
 	sum.Rate, sum.ItemRate = float64(sum.Operations)/sum.Seconds, float64(sum.Items)/sum.Seconds
 	return sum

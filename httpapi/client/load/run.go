@@ -25,14 +25,15 @@ type Config struct {
 	Warmup time.Duration
 	// Kinds are the names of the kinds of operations, if there are several.
 	Kinds []string
-	// Connect creates the worker of a client, numbered from 0 to Clients-1. ctx is the context of the run.
+	// Connect creates the worker of a client, numbered from 0 to Clients-1. ctx is the context
+	// of the run.
 	Connect func(ctx context.Context, client int) (Worker, error)
 }
 
 // Worker performs the operations of one client, one at a time.
 type Worker interface {
-	// Do performs one operation. It must be possible to call it again after an error. ctx ends only if the
-	// whole run is canceled.
+	// Do performs one operation. It must be possible to call it again after an error. ctx ends
+	// only if the whole run is canceled.
 	Do(ctx context.Context) (Done, error)
 	Close() error
 }
@@ -61,6 +62,7 @@ func (c Config) Validate() error {
 	if c.Connect == nil {
 		faults = append(faults, errors.New("no Connect function"))
 	}
+
 	return errors.Join(faults...)
 }
 
@@ -75,7 +77,8 @@ type Run struct {
 	done    chan struct{}
 }
 
-// maxConnecting limits how many clients connect at the same time, because a server's backlog is limited too.
+// maxConnecting limits how many clients connect at the same time, because a server's backlog is
+// limited too.
 const maxConnecting = 64
 
 // Start connects all clients and starts the run. It ends when Wait returns, or soon after ctx ends.
@@ -83,20 +86,24 @@ func Start(ctx context.Context, config Config) (*Run, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
+
 	r := &Run{config: config, workers: make([]Worker, config.Clients), done: make(chan struct{})}
 	if err := r.connect(ctx); err != nil {
 		r.close()
 		return nil, err
 	}
+
 	r.began = time.Now().Add(config.Warmup)
 	r.record = newRecord(config, r.began)
 	if config.Rate > 0 {
 		r.tickets.Store(-int64(config.Rate * config.Warmup.Seconds()))
 	}
+
 	var running sync.WaitGroup
 	for i := range r.workers {
 		running.Go(func() { r.drive(ctx, i) })
 	}
+
 	go func() {
 		running.Wait()
 		if ctx.Err() != nil {
@@ -117,6 +124,7 @@ func (r *Run) connect(ctx context.Context) error {
 		if ctx.Err() != nil || failed.Load() != nil {
 			break
 		}
+
 		dialing.Go(func() {
 			defer func() { <-slots }()
 			w, err := r.config.Connect(ctx, i)
@@ -127,6 +135,7 @@ func (r *Run) connect(ctx context.Context) error {
 			r.workers[i] = w
 		})
 	}
+
 	dialing.Wait()
 	if err := failed.Load(); err != nil {
 		return *err
@@ -142,8 +151,8 @@ func (r *Run) close() {
 	}
 }
 
-// A client pauses after a failed operation, twice as long after each further failure. This keeps the number
-// of errors low and does not flood a server in trouble.
+// A client pauses after a failed operation, twice as long after each further failure. This
+// keeps the number of errors low and does not flood a server in trouble.
 const (
 	firstPause = time.Millisecond
 	maxPause   = 250 * time.Millisecond
@@ -157,6 +166,7 @@ func (r *Run) drive(ctx context.Context, client int) {
 		if !more {
 			return
 		}
+
 		done, err := r.workers[client].Do(ctx)
 		now := time.Now()
 		if ctx.Err() != nil {
@@ -169,13 +179,14 @@ func (r *Run) drive(ctx context.Context, client int) {
 			pause = firstPause
 			continue
 		}
+
 		sleep(ctx, pause)
 		pause = min(2*pause, maxPause)
 	}
 }
 
-// next waits until the next operation is due. It returns the time from which to measure latency. more is
-// false when the run is over.
+// next waits until the next operation is due. It returns the time from which to measure
+// latency. more is false when the run is over.
 func (r *Run) next(ctx context.Context) (due time.Time, more bool) {
 	now := time.Now()
 	if r.config.Rate == 0 {
@@ -184,15 +195,18 @@ func (r *Run) next(ctx context.Context) (due time.Time, more bool) {
 		}
 		return now, ctx.Err() == nil
 	}
+
 	if r.isOver(now) { // checked before taking a ticket, so that the rest counts as unsent
 		return now, false
 	}
+
 	n := r.tickets.Add(1) - 1
 	due = r.began.Add(time.Duration(float64(n) / r.config.Rate * 1e9))
 	if (r.config.Count > 0 && n >= r.config.Count) || r.isOver(due) {
 		r.tickets.Add(-1)
 		return due, false
 	}
+
 	sleep(ctx, due.Sub(now))
 	return due, ctx.Err() == nil
 }

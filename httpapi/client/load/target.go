@@ -15,13 +15,13 @@ import (
 
 // Target is a running kgs cluster.
 type Target struct {
-	// Addrs are base URLs. Clients start with different addresses in turn, and use the next one if an address
-	// is unreachable.
+	// Addrs are base URLs. Clients start with different addresses in turn, and use the next one
+	// if an address is unreachable.
 	Addrs []string
 	Token string      // "": none
 	TLS   *tls.Config // for https addresses; nil: Go's defaults
-	// Idempotency adds an Idempotency-Key to each change. Keys are then issued through the log instead of
-	// from the leader's memory.
+	// Idempotency adds an Idempotency-Key to each change. Keys are then issued through the log
+	// instead of from the leader's memory.
 	Idempotency bool
 	// Timeout limits each request; 0: DefaultTimeout.
 	Timeout time.Duration
@@ -36,8 +36,8 @@ type Operation interface {
 	check(answer Response) (items int, err error)
 }
 
-// Connect returns a function for Config.Connect whose workers perform one kind of operation. It calls create
-// for each client.
+// Connect returns a function for Config.Connect whose workers perform one kind of operation. It
+// calls create for each client.
 func (t Target) Connect(create func() Operation) func(context.Context, int) (Worker, error) {
 	return t.ConnectMix([]Share{{1, create}})
 }
@@ -48,8 +48,8 @@ type Share struct {
 	Make   func() Operation
 }
 
-// ConnectMix returns a function for Config.Connect whose workers choose each operation at random by weight.
-// shares must be in the order of Config.Kinds.
+// ConnectMix returns a function for Config.Connect whose workers choose each operation at
+// random by weight. shares must be in the order of Config.Kinds.
 func (t Target) ConnectMix(shares []Share) func(context.Context, int) (Worker, error) {
 	return func(ctx context.Context, client int) (Worker, error) {
 		first := client % len(t.Addrs)
@@ -58,6 +58,7 @@ func (t Target) ConnectMix(shares []Share) func(context.Context, int) (Worker, e
 		if err != nil {
 			return nil, err
 		}
+
 		w := &worker{Conn: conn, idempotency: t.Idempotency, visitors: t.Visitors}
 		total := 0.0
 		for _, s := range shares {
@@ -84,6 +85,7 @@ func (w *worker) Do(ctx context.Context) (Done, error) {
 			kind++
 		}
 	}
+
 	var r Request
 	w.operations[kind].request(&r)
 	if w.idempotency && r.Method != http.MethodGet {
@@ -92,10 +94,12 @@ func (w *worker) Do(ctx context.Context) (Done, error) {
 	if len(w.visitors) > 0 && r.Method == http.MethodGet {
 		r.Header = w.visitors[rand.IntN(len(w.visitors))]
 	}
+
 	answer, err := w.Conn.Do(ctx, r)
 	if err != nil {
 		return Done{}, err
 	}
+
 	items, err := w.operations[kind].check(answer)
 	return Done{kind, items}, err
 }
@@ -203,6 +207,7 @@ func (o *createBatch) check(answer Response) (int, error) {
 	if answer.Status != http.StatusOK {
 		return 0, refusal(answer)
 	}
+
 	o.keys = o.keys[:0]
 	for line := range bytes.Lines(answer.Body) {
 		key, err := createdKey(line)
@@ -211,20 +216,22 @@ func (o *createBatch) check(answer Response) (int, error) {
 		}
 		o.keys = append(o.keys, key)
 	}
+
 	if len(o.keys) != o.size {
 		return 0, wrongAnswer("%d lines for %d links", len(o.keys), o.size)
 	}
 	return o.size, o.made(o.keys)
 }
 
-// createdKey returns the key in a line of a batch's response. It avoids parsing the JSON if the key is its
-// first member.
+// createdKey returns the key in a line of a batch's response. It avoids parsing the JSON if the
+// key is its first member.
 func createdKey(line []byte) ([]byte, error) {
 	if rest, ok := bytes.CutPrefix(line, []byte(`{"key":"`)); ok {
 		if end := bytes.IndexByte(rest, '"'); end > 0 {
 			return rest[:end], nil
 		}
 	}
+
 	var link struct {
 		Key    string
 		Status int
@@ -235,6 +242,7 @@ func createdKey(line []byte) ([]byte, error) {
 	if link.Key == "" {
 		return nil, refusal(Response{Status: link.Status, Body: line})
 	}
+
 	return []byte(link.Key), nil
 }
 
@@ -274,8 +282,9 @@ const (
 	progressEvery = 200 * time.Millisecond
 )
 
-// MakeLinks creates count links for ReadLinks and returns their keys. It regularly calls progress with the
-// number of links so far. It replaces failed batches as long as others succeed.
+// MakeLinks creates count links for ReadLinks and returns their keys. It regularly calls
+// progress with the number of links so far. It replaces failed batches as long as others
+// succeed.
 func (t Target) MakeLinks(ctx context.Context, urls *URLs, count int, progress func(made int)) (*Keys, error) {
 	keys := &Keys{keys: make([]key, 0, count)}
 	for keys.Len() < count {
@@ -289,6 +298,7 @@ func (t Target) MakeLinks(ctx context.Context, urls *URLs, count int, progress f
 		if err != nil {
 			return nil, err
 		}
+
 		run.Watch(progressEvery, func(Summary) { progress(keys.Len()) })
 		if s := run.Wait(); ctx.Err() != nil {
 			return nil, ctx.Err()
@@ -296,5 +306,6 @@ func (t Target) MakeLinks(ctx context.Context, urls *URLs, count int, progress f
 			return nil, fmt.Errorf("after %d links: %s", made, s.FirstError)
 		}
 	}
+
 	return keys, nil
 }

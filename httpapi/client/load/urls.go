@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 )
 
-// URLs provides URLs for new links. It is safe for concurrent use. After the last URL it starts again and
-// adds a number as a parameter, so that all URLs are different.
+// URLs provides URLs for new links. It is safe for concurrent use. After the last URL it starts
+// again and adds a number as a parameter, so that all URLs are different.
 type URLs struct {
 	lines  []string
 	quoted [][]byte // as JSON strings without the closing quote
@@ -34,6 +34,7 @@ func NewURLs(lines []string) *URLs {
 		}
 		u.quoted, u.marks = append(u.quoted, quoted.Bytes()[:quoted.Len()-2]), append(u.marks, mark)
 	}
+
 	return u
 }
 
@@ -46,6 +47,7 @@ func ReadURLs(in io.Reader) (*URLs, error) {
 			lines = append(lines, line)
 		}
 	}
+
 	if err := scanner.Err(); err != nil {
 		return nil, err
 	}

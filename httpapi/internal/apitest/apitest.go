@@ -1,5 +1,6 @@
-// Package apitest runs the handlers of one package on a fake node, without the router and the other packages. Tests of
-// roles, parameters and the OpenAPI document need the route table, and so belong to package httpapi.
+// Package apitest runs the handlers of one package on a fake node, without the router and the
+// other packages. Tests of roles, parameters and the OpenAPI document need the route table, and
+// so belong to package httpapi.
 package apitest
 
 import (
@@ -50,7 +51,8 @@ func (n Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer,
 	return n.Authenticate(ctx, token)
 }
 
-// New returns an API without routes at https://kgs.example. If the node has Roles, requests need a token.
+// New returns an API without routes at https://kgs.example. If the node has Roles, requests
+// need a token.
 func New(t *testing.T, node *fakenode.Node) *API {
 	t.Helper()
 	own, badSite := site.New(Complete(node), site.Config{BaseURL: "https://kgs.example"})
@@ -86,6 +88,7 @@ func (a *API) Do(r *http.Request, headers ...string) Response {
 		name, value, _ := strings.Cut(header, ": ")
 		r.Header.Add(name, value)
 	}
+
 	response := Response{ResponseRecorder: httptest.NewRecorder(), t: a.t}
 	c := a.echo.NewContext(r, response)
 	a.echo.Router().Find(r.Method, echo.GetPath(r), c)

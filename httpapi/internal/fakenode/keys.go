@@ -17,10 +17,12 @@ func (n *Node) TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Key
 	if err := n.enter(ctx, "TakeKeys", r); err != nil {
 		return cluster.Keys{}, err
 	}
+
 	keys := cluster.Keys{Keyspace: "default", Length: 6, Receipt: []byte(cmp.Or(n.Receipt, Receipt))}
 	if r.Keyspace != "" {
 		keys.Keyspace = r.Keyspace
 	}
+
 	outcome := n.once(r.Idempotency, func() cluster.Outcome {
 		n.next += r.Count
 		o := cluster.Outcome{Count: n.next}
@@ -32,9 +34,11 @@ func (n *Node) TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Key
 	if outcome.Err != nil {
 		return cluster.Keys{Replayed: outcome.Replayed}, outcome.Err
 	}
+
 	for i := outcome.Count - r.Count; i < outcome.Count; i++ {
 		keys.Bytes = fmt.Appendf(keys.Bytes, "k%05x", i)
 	}
+
 	keys.Index, keys.Replayed = outcome.Index, outcome.Replayed
 	return keys, nil
 }
@@ -81,6 +85,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r cluster.KeyspaceRequest, id
 	if err := n.enter(ctx, "CreateKeyspace", r, idem); err != nil {
 		return cluster.CreatedKeyspace{}, err
 	}
+
 	outcome := n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 9} })
 	made := cluster.CreatedKeyspace{
 		New:      true,
@@ -98,6 +103,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r cluster.KeyspaceRequest, id
 			RequireReceipt:  r.RequireReceipt,
 		},
 	}
+
 	for _, s := range n.Spaces {
 		if s.Name == r.Name {
 			made.New, made.Stats = false, s

@@ -34,10 +34,12 @@ func (n *Node) create(c *pb.CreateLink) cluster.Outcome {
 		key = fmt.Sprintf("g%05d", n.next)
 		n.next++
 	}
+
 	c.Link.CreatedAt, c.Link.Alias = Now.UnixMilli(), c.Alias != ""
 	if n.Stored == nil {
 		n.Stored = map[string]*pb.Link{}
 	}
+
 	n.Stored[key] = c.Link
 	return cluster.Outcome{Key: key, Link: c.Link, Index: 11}
 }
@@ -58,6 +60,7 @@ func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.I
 		if u.SetTags {
 			link.Tags = u.Tags
 		}
+
 		link.UpdatedAt = Now.UnixMilli() + 1
 		return cluster.Outcome{Key: key, Link: link, Index: 12}
 	})
@@ -67,6 +70,7 @@ func (n *Node) VisitLink(ctx context.Context, key string) cluster.Outcome {
 	if err := n.enter(ctx, "VisitLink", key, nil); err != nil {
 		return cluster.Outcome{Err: err}
 	}
+
 	key = n.keyOf(key)
 	link, ok := n.Stored[key]
 	if !ok {
@@ -75,6 +79,7 @@ func (n *Node) VisitLink(ctx context.Context, key string) cluster.Outcome {
 	if err := fsm.Unusable(link, time.Now().UnixMilli()); err != nil {
 		return cluster.Outcome{Err: err}
 	}
+
 	link.Visits++
 	return cluster.Outcome{Key: key, Link: link, Index: 14}
 }
@@ -83,6 +88,7 @@ func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 	if err := n.enter(ctx, "AddVisits", v); err != nil {
 		return err
 	}
+
 	n.Misses += v.Misses
 	for _, add := range v.Links {
 		if n.Visited == nil {
@@ -93,6 +99,7 @@ func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 		}
 		fsm.MergeVisits(n.Visited[add.Key], add.Visits)
 	}
+
 	return nil
 }
 
@@ -163,7 +170,8 @@ func (n *Node) Counts(ctx context.Context, l cluster.Level) (cluster.Counts, err
 	return cluster.Counts{Links: 77, Misses: n.Misses}, n.enter(ctx, "Counts", l)
 }
 
-// Links returns one link with a cursor, then an empty last page. With Endless, there is no last page.
+// Links returns one link with a cursor, then an empty last page. With Endless, there is no last
+// page.
 func (n *Node) Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error) {
 	page := cluster.LinkPage{Index: 14}
 	if err := n.enter(ctx, "Links", l, q); err != nil || q.After != "" && !n.Endless {

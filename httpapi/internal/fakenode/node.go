@@ -1,5 +1,5 @@
-// Package fakenode is a node for tests of the HTTP layers. It returns what the test puts into its fields and
-// records the calls.
+// Package fakenode is a node for tests of the HTTP layers. It returns what the test puts into
+// its fields and records the calls.
 package fakenode
 
 import (
@@ -87,9 +87,11 @@ func (n *Node) enter(ctx context.Context, method string, args ...any) error {
 func (n *Node) once(idem *cluster.Idempotency, do func() cluster.Outcome) cluster.Outcome {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	if !n.Idempotent || idem == nil {
 		return do()
 	}
+
 	if r, ok := n.record[idem.Key]; ok {
 		if r.fingerprint != string(idem.Fingerprint) {
 			return cluster.Outcome{Err: fsm.ErrIdempotencyMismatch}
@@ -97,9 +99,11 @@ func (n *Node) once(idem *cluster.Idempotency, do func() cluster.Outcome) cluste
 		r.outcome.Replayed = true
 		return r.outcome
 	}
+
 	if n.record == nil {
 		n.record = map[string]recorded{}
 	}
+
 	r := recorded{string(idem.Fingerprint), do()}
 	n.record[idem.Key] = r
 	return r.outcome

@@ -40,10 +40,12 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request cluster.R
 	if err := n.enter(ctx, "RestoreBackup", string(file), request); err != nil {
 		return cluster.RestoreResult{}, err
 	}
+
 	var idem *cluster.Idempotency
 	if request.IdempotencyKey != "" {
 		idem = &cluster.Idempotency{Key: request.IdempotencyKey + request.Owner}
 	}
+
 	outcome := n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 15} })
 	return cluster.RestoreResult{
 		Backup: &pb.BackupHeader{ClusterId: "c-old", Index: 5, Term: 2, Time: Now.UnixMilli()},

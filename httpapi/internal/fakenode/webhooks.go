@@ -7,7 +7,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WebhookID is the id of the node's only webhook. Its URL has no host, so test deliveries go nowhere.
+// WebhookID is the id of the node's only webhook. Its URL has no host, so test deliveries go
+// nowhere.
 const WebhookID = "wh_k3tq7mzp2a"
 
 func webhook() *pb.Webhook {

@@ -1,5 +1,5 @@
-// Package openapi builds the OpenAPI document from openapi.yaml, the route table and the kinds of problems. Its only
-// state is the finished document.
+// Package openapi builds the OpenAPI document from openapi.yaml, the route table and the kinds
+// of problems. Its only state is the finished document.
 package openapi
 
 import (
@@ -28,8 +28,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
-// NewHandler returns the handler of GET /openapi.json, for a service below the path prefix. It builds the document
-// for the first request, so routes may include the handler itself.
+// NewHandler returns the handler of GET /openapi.json, for a service below the path prefix. It
+// builds the document for the first request, so routes may include the handler itself.
 func NewHandler(routes func() []router.Route, version, prefix string) router.Handler {
 	once := sync.OnceValues(func() (ui.Asset, error) { return build(routes(), version, prefix) })
 	return func(_ context.Context, c echo.Context) error {
@@ -41,19 +41,21 @@ func NewHandler(routes func() []router.Route, version, prefix string) router.Han
 	}
 }
 
-// document is the OpenAPI document as it is maintained. It leaves out what the route table and package problem
-// define; build adds it: the role for each operation, the codes that every operation may return, and the
-// responses for these codes.
+// document is the OpenAPI document as it is maintained. It leaves out what the route table and
+// package problem define; build adds it: the role for each operation, the codes that every
+// operation may return, and the responses for these codes.
 //
 //go:embed openapi.yaml
 var document []byte
 
-// build builds the document as JSON, for routes below prefix. Its members keep the order of the source.
+// build builds the document as JSON, for routes below prefix. Its members keep the order of the
+// source.
 func build(routes []router.Route, version, prefix string) (ui.Asset, error) {
 	var source yaml.Node
 	if err := yaml.Unmarshal(document, &source); err != nil {
 		return ui.Asset{}, fmt.Errorf("openapi.yaml: %w", err)
 	}
+
 	doc := copied(source.Content[0])
 	expand(doc)
 	set(member(doc, "info"), "version", version)
@@ -69,6 +71,7 @@ func build(routes []router.Route, version, prefix string) (ui.Asset, error) {
 				paths = append(paths, previewPath)
 			}
 		}
+
 		for _, path := range paths {
 			for _, method := range methods {
 				if op := member(member(member(doc, "paths"), path), strings.ToLower(method)); op != nil {
@@ -77,6 +80,7 @@ func build(routes []router.Route, version, prefix string) (ui.Asset, error) {
 			}
 		}
 	}
+
 	schema := member(member(components, "schemas"), "Problem")
 	set(member(member(schema, "properties"), "code"), "enum", codesIn(problem.Kinds))
 	set(schema, "description", member(schema, "description").Value+"\n\n"+listKinds(problem.Kinds))
@@ -102,24 +106,29 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 		role = access.RoleName(r.Role)
 		security = []any{map[string]any{"bearer": []string{role}}, map[string]any{"apiKey": []string{role}}}
 	}
+
 	set(op, "x-role", role)
 	set(op, "security", security)
 	if name := domainParameters[r.Reach]; name != "" {
 		add(op, "parameters", reference("parameters", name))
 	}
+
 	add(op, "parameters", reference("parameters", "X-Kgs-Timeout"))
 	all := []string{"X-Kgs-Node"}
 	if paths.IsAPI(r.Path) {
 		all = append(all, "X-Content-Type-Options", "Referrer-Policy")
 	}
+
 	written := texts(member(op, "x-headers")) // headers named in the source
 	if !r.IsPublic() && !slices.Contains(written, "Cache-Control") {
 		all = append(all, "Cache-Control")
 	}
+
 	responses := member(op, "responses")
 	for i := 1; i < len(responses.Content); i += 2 {
 		setHeaders(responses.Content[i], append(all, written...))
 	}
+
 	var answered []string
 	for _, group := range byStatus(codesOf(op, r), paths.IsShlink(r.Path)) {
 		status := strconv.Itoa(group[0].Status)
@@ -127,6 +136,7 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 		if member(responses, status) != nil { // readyz, which responds in plain text
 			continue
 		}
+
 		headers := written
 		switch group[0].Status {
 		case http.StatusUnauthorized:
@@ -138,16 +148,19 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 		case http.StatusServiceUnavailable, http.StatusTooManyRequests:
 			headers = append(slices.Clone(written), "Retry-After")
 		}
+
 		name := strings.Join(append(codesIn(group), headers...), ".") // equal for equal responses, so that operations can share them
 		if paths.IsShlink(r.Path) {
 			name += ".shlink"
 		} else if !paths.IsAPI(r.Path) {
 			name += ".page"
 		}
+
 		set(responses, status, reference("responses", name))
 		if member(refusals, name) != nil {
 			continue
 		}
+
 		set(refusals, name, refusal(group))
 		setHeaders(member(refusals, name), append([]string{"X-Kgs-Node", "X-Content-Type-Options", "Referrer-Policy", "Cache-Control"}, headers...))
 		if !paths.IsAPI(r.Path) {
@@ -156,11 +169,12 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 				map[string]any{"description": "Sent with HTML pages.", "schema": map[string]any{"type": "string"}})
 		}
 	}
+
 	set(op, "x-codes", answered)
 }
 
-// codesOf returns the problem codes of an operation: those that follow from its route, and those named in the
-// source.
+// codesOf returns the problem codes of an operation: those that follow from its route, and
+// those named in the source.
 func codesOf(op *yaml.Node, r router.Route) []string {
 	codes := []string{"invalid_request"} // invalid X-Kgs-Timeout
 	if !r.IsPublic() {                   // authentication may involve the leader
@@ -171,6 +185,7 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 			codes = append(codes, "disk_full", "wrong_clock", "upgrade_pending", "cross_origin")
 		}
 	}
+
 	if !pb.Role_READ.Includes(r.Role) || strings.HasPrefix(r.Path, "/v1/keys") { // checkouts and restricted key spaces
 		codes = append(codes, "forbidden")
 	}
@@ -186,12 +201,14 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 	if r.IsLimited() {
 		codes = append(codes, "too_many_requests")
 	}
+
 	if body := member(op, "requestBody"); body != nil && !r.IsPublic() { // redirects read no body
 		codes = append(codes, "body_too_slow")
 		if member(member(body, "content"), "application/octet-stream") == nil {
 			codes = append(codes, "body_too_large", "unsupported_media_type")
 		}
 	}
+
 	codes = append(codes, texts(member(op, "x-codes"))...)
 	for _, parameter := range member(op, "parameters").Content {
 		if strings.HasSuffix(member(parameter, "$ref").Value, "/Idempotency-Key") {
@@ -201,7 +218,8 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 	return codes
 }
 
-// byStatus groups the kinds with these codes by status. For Shlink's API, it uses the statuses of that API.
+// byStatus groups the kinds with these codes by status. For Shlink's API, it uses the statuses
+// of that API.
 func byStatus(codes []string, forShlink bool) (groups [][]*problem.Kind) {
 	for _, k := range problem.Kinds {
 		if !slices.Contains(codes, k.Code) {

@@ -35,8 +35,8 @@ func expand(n *yaml.Node) {
 	}
 }
 
-// copied returns n with aliases replaced by copies, so that an addition to one operation does not show up in
-// others.
+// copied returns n with aliases replaced by copies, so that an addition to one operation does
+// not show up in others.
 func copied(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -70,8 +70,9 @@ func texts(n *yaml.Node) []string {
 	return respond.List(n.Content, func(element *yaml.Node) string { return element.Value })
 }
 
-// nodeOf returns the node for a string, an int, or a list or map of such values. It sorts the members of a map.
-// Node.Encode would write the value as text and parse that, which takes ten times as long.
+// nodeOf returns the node for a string, an int, or a list or map of such values. It sorts the
+// members of a map. Node.Encode would write the value as text and parse that, which takes ten
+// times as long.
 func nodeOf(value any) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.SequenceNode}
 	switch value := value.(type) {
@@ -97,6 +98,7 @@ func nodeOf(value any) *yaml.Node {
 	default:
 		panic(fmt.Sprintf("openapi: no node for a %T", value))
 	}
+
 	return n
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 )
 
-// auditing logs the calls of a handler. Requests that are refused before they reach a handler are not logged:
-// their token may be made up.
+// auditing logs the calls of a handler. Requests that are refused before they reach a handler
+// are not logged: their token may be made up.
 func (rt *Router) auditing(h Handler) Handler {
 	return func(ctx context.Context, c echo.Context) error {
 		defer rt.audit(c) // also if the response is cut off
@@ -30,6 +30,7 @@ func (rt *Router) audit(c echo.Context) {
 	if access.Guarded(c) {
 		who, _, _ = fsm.ParseToken(access.Token(c.Request().Header))
 	}
+
 	status, index := c.Response().Status, c.Response().Header().Get("X-Kgs-Index")
 	if !c.Response().Committed { // the handler panicked
 		status = http.StatusInternalServerError
@@ -37,6 +38,7 @@ func (rt *Router) audit(c echo.Context) {
 	if machine := rt.node.Machine(); machine != nil && index == "" && status < 300 {
 		index = strconv.FormatUint(machine.Applied(), 10) // membership changes return no index, but have been applied
 	}
+
 	r := c.Request()
 	path := loggedPath(r)
 	if r.URL.RawQuery != "" { // has details such as force or floor
@@ -45,8 +47,8 @@ func (rt *Router) audit(c echo.Context) {
 	rt.AuditLog.Info("admin action", "token", who, "from", rt.Site.ClientName(r), "method", r.Method, "path", path, "status", status, "index", index)
 }
 
-// loggedPath is the request's path for a log: on one line, and without secrets, because users mistake a whole
-// token for its id.
+// loggedPath is the request's path for a log: on one line, and without secrets, because users
+// mistake a whole token for its id.
 func loggedPath(r *http.Request) string { return withoutSecrets(r.URL.EscapedPath()) }
 
 var tokenSecret = regexp.MustCompile(`(kgs_[\w-]{8}_)[\w-]+`)

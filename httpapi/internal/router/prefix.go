@@ -11,12 +11,14 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// withoutPrefix removes the path of the base URL from a request, unless the proxy has already done so. It keeps
-// "/go" alone, which may be the short link of the key "go"; see package redirect.
+// withoutPrefix removes the path of the base URL from a request, unless the proxy has already
+// done so. It keeps "/go" alone, which may be the short link of the key "go"; see package
+// redirect.
 func (rt *Router) withoutPrefix(r *http.Request) *http.Request {
 	if rt.prefix == "" {
 		return r
 	}
+
 	path, found := strings.CutPrefix(r.URL.Path, rt.prefix)
 	if !found ||
 		path != "" && path[0] != '/' ||
@@ -24,9 +26,11 @@ func (rt *Router) withoutPrefix(r *http.Request) *http.Request {
 		rt.startsRoute(r.URL.Path) {
 		return r
 	}
+
 	if path == "/unlock" && paths.IsKey(rt.prefix[1:]) && request.MediaType(r.Header) == request.FormType {
 		return r // the password of the link "go" must not reach the target of the link "unlock"
 	}
+
 	below := paths.With(r, cmp.Or(path, "/"))
 	if raw, found := strings.CutPrefix(r.URL.RawPath, (&url.URL{Path: rt.prefix}).EscapedPath()); found {
 		below.URL.RawPath = raw
@@ -34,8 +38,8 @@ func (rt *Router) withoutPrefix(r *http.Request) *http.Request {
 	return below
 }
 
-// routesBelow returns the first two segments of the routes that start with prefix themselves, such as
-// "/v1/links" for "/v1". Most prefixes have none.
+// routesBelow returns the first two segments of the routes that start with prefix themselves,
+// such as "/v1/links" for "/v1". Most prefixes have none.
 func routesBelow(prefix string, routes []Route) (starts []string) {
 	for _, r := range routes {
 		if rest, found := strings.CutPrefix(r.Path, prefix+"/"); found && prefix != "" {

@@ -36,22 +36,23 @@ func (r Route) IsLimited() bool {
 	return strings.HasPrefix(r.Path, "/v1/") || paths.IsShlink(r.Path) && !r.IsPublic()
 }
 
-// isTraced reports whether the route has spans. Health checks and scrapes have none, because no one looks for
-// them.
+// isTraced reports whether the route has spans. Health checks and scrapes have none, because no
+// one looks for them.
 func (r Route) isTraced() bool { return r.IsLimited() || r.Path == "/:key" }
 
-// isAudited reports whether calls of the route are logged: changes by admins, and backups, because they contain
-// the secrets of the key spaces.
+// isAudited reports whether calls of the route are logged: changes by admins, and backups,
+// because they contain the secrets of the key spaces.
 func (r Route) isAudited() bool {
 	return r.Role == pb.Role_ADMIN && (r.Method != http.MethodGet || r.Path == "/v1/cluster/snapshot")
 }
 
-// checkQuery refuses parameters that a route under /v1 would otherwise ignore, because that would change the meaning
-// of the request. Bodies are decoded just as strictly.
+// checkQuery refuses parameters that a route under /v1 would otherwise ignore, because that
+// would change the meaning of the request. Bodies are decoded just as strictly.
 func (r Route) checkQuery(req *http.Request) error {
 	if req.URL.RawQuery == "" || !strings.HasPrefix(r.Path, "/v1/") {
 		return nil
 	}
+
 	names := slices.Clip(r.Params)
 	if r.Reach >= access.OneDomain {
 		names = append(names, "domain")
@@ -59,19 +60,23 @@ func (r Route) checkQuery(req *http.Request) error {
 	if !request.IsMutation(req) {
 		names = append(names, "consistency")
 	}
+
 	query, err := request.Query(req)
 	if err != nil {
 		return err
 	}
+
 	given, known := slices.Sorted(maps.Keys(query)), "this route has none"
 	if len(names) > 0 {
 		known = "want " + strings.Join(names, ", ")
 	}
+
 	for _, name := range given {
 		if !slices.Contains(names, name) {
 			return problem.Invalidf("unknown parameter %.80q: %s", name, known).About(strings.TrimSuffix(name, "[]"))
 		}
 	}
+
 	for _, name := range given {
 		if len(query[name]) > 1 && name != "floor" && name != "tag" {
 			return problem.Invalidf("parameter %s is given twice", name)
@@ -80,6 +85,7 @@ func (r Route) checkQuery(req *http.Request) error {
 			return problem.Invalidf("parameter %s is too long", name).About(name)
 		}
 	}
+
 	_, err = request.ParseLevel(req) // also for routes that always return this node's view
 	return err
 }

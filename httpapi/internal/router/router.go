@@ -1,8 +1,10 @@
-// Package router takes a request to the handler of its route, and does what all routes have in common.
+// Package router takes a request to the handler of its route, and does what all routes have in
+// common.
 //
 // Each request passes these steps in order:
 //
-//  1. The path loses the prefix of the base URL, repeated slashes at its start and any attached text, and selects a [Route].
+//  1. The path loses the prefix of the base URL, repeated slashes at its start and any attached
+//     text, and selects a [Route].
 //  2. The request gets its id, its span and its deadline. Long paths and headers are refused.
 //  3. Package access checks its token, its role and the rate limit.
 //  4. Unknown and long parameters are refused, and package access determines the domain.
@@ -54,8 +56,8 @@ type Router struct {
 	prefix      string   // the path of the base URL, such as "/go"
 	belowPrefix []string // see routesBelow
 
-	// The API and the keys have a router each. A common one would treat GET /v1/keys, which is an invalid method, as a
-	// redirect for the key "v1/keys".
+	// The API and the keys have a router each. A common one would treat GET /v1/keys, which is
+	// an invalid method, as a redirect for the key "v1/keys".
 	api, keys *echo.Echo
 }
 
@@ -70,6 +72,7 @@ func New(node Node, routes []Route, c Config) *Router {
 			keys = append(keys, r)
 		}
 	}
+
 	rt.belowPrefix = routesBelow(rt.prefix, api)
 	unrouted := rt.Metrics.ForRoute("", "none")
 	rt.api, rt.keys = rt.newEcho(api, unrouted), rt.newEcho(keys, unrouted)

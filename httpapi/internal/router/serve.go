@@ -22,8 +22,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// newEcho builds an echo instance. It wraps each handler once, because echo's middleware builds its chain
-// for every request.
+// newEcho builds an echo instance. It wraps each handler once, because echo's middleware builds
+// its chain for every request.
 func (rt *Router) newEcho(routes []Route, unrouted *metrics.Route) *echo.Echo {
 	e := echo.New()
 	e.HTTPErrorHandler = func(err error, c echo.Context) { // only called for requests without a route
@@ -31,6 +31,7 @@ func (rt *Router) newEcho(routes []Route, unrouted *metrics.Route) *echo.Echo {
 		rt.writeProblem(c, notRouted(c, err))
 		rt.finish(unrouted, c, start)
 	}
+
 	for _, r := range routes {
 		if r.isAudited() {
 			r.Handler = rt.auditing(r.Handler)
@@ -40,6 +41,7 @@ func (rt *Router) newEcho(routes []Route, unrouted *metrics.Route) *echo.Echo {
 			e.Add(http.MethodHead, r.Path, rt.wrap(http.MethodHead, r))
 		}
 	}
+
 	return e
 }
 
@@ -55,8 +57,8 @@ func notRouted(c echo.Context, err error) error {
 	return err
 }
 
-// sameDepth reports whether the path has as many segments as its route. Echo lets the last parameter of a
-// route match the whole rest of the path.
+// sameDepth reports whether the path has as many segments as its route. Echo lets the last
+// parameter of a route match the whole rest of the path.
 func sameDepth(c echo.Context) bool {
 	return strings.Count(c.Path(), "/") == strings.Count(echo.GetPath(c.Request()), "/")
 }
@@ -68,6 +70,7 @@ func (rt *Router) wrap(method string, r Route) echo.HandlerFunc {
 	if !r.isTraced() {
 		tracer = nil
 	}
+
 	return func(c echo.Context) error {
 		start := time.Now()
 		rt.Metrics.Running.Inc()
@@ -84,8 +87,8 @@ func (rt *Router) wrap(method string, r Route) echo.HandlerFunc {
 	}
 }
 
-// call checks that the client may send the request, then runs the handler with the request's deadline. It
-// turns a panic into an error.
+// call checks that the client may send the request, then runs the handler with the request's
+// deadline. It turns a panic into an error.
 func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 	r := c.Request()
 	if !sameDepth(c) || len(r.URL.Path) > request.MaxValue && paths.IsAPI(r.URL.Path) {
@@ -94,12 +97,15 @@ func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 	if err := request.CheckHeaders(r); err != nil {
 		return err
 	}
+
 	timeout, err := request.Timeout(r.Header)
 	if err != nil {
 		return err
 	}
+
 	ctx := request.WithTimeout(c, start, timeout)
 	defer ctx.Release()
+
 	defer func() {
 		if fault := recover(); fault != nil {
 			if fault == http.ErrAbortHandler { // the handler aborts the response
@@ -112,12 +118,14 @@ func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 			err = fmt.Errorf("panic: %v\n%s", fault, debug.Stack())
 		}
 	}()
+
 	if err := rt.Access.Admit(ctx, c, to.Role, to.IsLimited()); err != nil {
 		return err
 	}
 	if err := to.checkQuery(r); err != nil {
 		return err
 	}
+
 	if !to.IsPublic() { // protected responses must not be cached
 		c.Response().Header()["Cache-Control"] = respond.NoStore
 		if err := rt.Access.EnterKeyspace(ctx, c); err != nil {
@@ -127,6 +135,7 @@ func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 			return err
 		}
 	}
+
 	if request.IsMutation(r) {
 		return to.Handler(access.WithToken(ctx, c), c)
 	}
@@ -143,22 +152,25 @@ func (rt *Router) finish(m *metrics.Route, c echo.Context, start time.Time) {
 	}
 }
 
-// writeProblem responds with the problem for err. If a response has been started, err can only mean that the
-// client did not receive it, because all other errors occur earlier.
+// writeProblem responds with the problem for err. If a response has been started, err can only
+// mean that the client did not receive it, because all other errors occur earlier.
 func (rt *Router) writeProblem(c echo.Context, err error) {
 	r := c.Request()
 	if c.Response().Committed {
 		rt.Log.Debug("answer not sent", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
 		return
 	}
+
 	p := request.Problem(r, err)
 	if p.Kind == problem.Internal {
 		rt.Log.Error("request failed", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
 	}
+
 	rt.Metrics.Problems.WithLabelValues(p.Kind.Code).Inc()
 	if rt.Redirect.SendElsewhere(c, p.Kind) {
 		return
 	}
+
 	header := c.Response().Header()
 	respond.SetProblemHeaders(header, p)
 	var buf bytes.Buffer
@@ -172,6 +184,7 @@ func (rt *Router) writeProblem(c echo.Context, err error) {
 	default:
 		err = strictjson.Encode(&buf, p.Body())
 	}
+
 	if err != nil {
 		rt.Log.Error("problem not encoded", "error", err)
 	}

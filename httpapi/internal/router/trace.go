@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 )
 
-// maxRequestID is the maximum length of an X-Request-Id. Ids with characters other than printable ASCII are
-// ignored too.
+// maxRequestID is the maximum length of an X-Request-Id. Ids with characters other than
+// printable ASCII are ignored too.
 const maxRequestID = 128
 
 func givenRequestID(header http.Header) string {
@@ -29,14 +29,15 @@ func givenRequestID(header http.Header) string {
 	return values[0]
 }
 
-// identify gives the request the id chosen by its client, or else that of its trace, and starts its span.
-// span is nil without a tracer.
+// identify gives the request the id chosen by its client, or else that of its trace, and starts
+// its span. span is nil without a tracer.
 func identify(c echo.Context, tracer trace.Tracer, method, route string) (span trace.Span) {
 	r := c.Request()
 	id := givenRequestID(r.Header)
 	if id == "" && tracer == nil {
 		return nil
 	}
+
 	ctx := r.Context()
 	if tracer != nil {
 		ctx = propagation.TraceContext{}.Extract(ctx, propagation.HeaderCarrier(r.Header))
@@ -47,6 +48,7 @@ func identify(c echo.Context, tracer trace.Tracer, method, route string) (span t
 		}
 		span.SetAttributes(attribute.String("kgs.request_id", id))
 	}
+
 	c.Response().Header()["X-Request-Id"] = []string{id}
 	c.SetRequest(r.WithContext(cluster.WithRequestID(ctx, id)))
 	return span

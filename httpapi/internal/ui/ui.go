@@ -1,5 +1,5 @@
-// Package ui serves the web page and the API documentation from the files in the folder static. It never asks the node:
-// the page uses the API like any other client.
+// Package ui serves the web page and the API documentation from the files in the folder static.
+// It never asks the node: the page uses the API like any other client.
 package ui
 
 import (
@@ -15,15 +15,15 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
-// files are the files of the page at /ui/: plain HTML, CSS and JavaScript modules without a build step. The
-// page uses relative URLs, so it also works below a path of a proxy, and it sends requests only to its own
-// server.
+// files are the files of the page at /ui/: plain HTML, CSS and JavaScript modules without a
+// build step. The page uses relative URLs, so it also works below a path of a proxy, and it
+// sends requests only to its own server.
 //
 //go:embed static
 var files embed.FS
 
-// policy is the Content-Security-Policy of the page. It allows resources and requests of its own origin
-// only: no inline scripts, no HTML from strings, no framing.
+// policy is the Content-Security-Policy of the page. It allows resources and requests of its
+// own origin only: no inline scripts, no HTML from strings, no framing.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
@@ -34,8 +34,8 @@ type Asset struct {
 	contentType string // Content-Type
 }
 
-// contentTypes are the content types of the files. The type table of the operating system may lack .js, and
-// because of nosniff the page would then run no scripts.
+// contentTypes are the content types of the files. The type table of the operating system may
+// lack .js, and because of nosniff the page would then run no scripts.
 var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
 	".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
@@ -57,9 +57,11 @@ var assets = func() map[string]Asset {
 		}
 		assets[entry.Name()] = NewAsset(data, contentTypes[path.Ext(entry.Name())])
 	}
+
 	if err != nil {
 		panic(err) // impossible: the files are embedded
 	}
+
 	assets[""], docsAsset = assets["index.html"], assets["docs.html"]
 	delete(assets, "index.html") // each page has only one URL
 	delete(assets, "docs.html")

@@ -13,7 +13,8 @@ import (
 
 const (
 	blanks = " \t\r\n"
-	// spaces are trimmed from cells. Some are invisible: they come from web pages and word processors.
+	// spaces are trimmed from cells. Some are invisible: they come from web pages and word
+	// processors.
 	spaces = blanks + "\u00a0\u200b\u200c\u200d\u2060\u202f\ufeff"
 )
 
@@ -54,8 +55,8 @@ func checkScheme(target string) error {
 	return nil
 }
 
-// timeLayouts are the accepted time formats. None of them is ambiguous: among dates in digits, only those
-// with dots may begin with the day. A time without a zone is in UTC.
+// timeLayouts are the accepted time formats. None of them is ambiguous: among dates in digits,
+// only those with dots may begin with the day. A time without a zone is in UTC.
 var timeLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04",
 	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z07", "2006-01-02 15:04:05 Z0700", "2006-01-02 15:04:05 UTC",
@@ -78,6 +79,7 @@ func timeOf(cell string) (time.Time, error) {
 			return time.UnixMilli(n).UTC(), nil
 		}
 	}
+
 	for _, layout := range timeLayouts {
 		if at, err := time.Parse(layout, cell); err == nil {
 			return at, nil
@@ -94,24 +96,26 @@ func limitTimeOf(cell string) (time.Time, error) {
 	return timeOf(cell)
 }
 
-// number matches a whole number. It may have thousands separators, or one or two zeros as decimals. It does
-// not match 1.000, which can mean 1 or 1,000.
+// number matches a whole number. It may have thousands separators, or one or two zeros as
+// decimals. It does not match 1.000, which can mean 1 or 1,000.
 var number = regexp.MustCompile(`^(\d+|\d{1,3}(?:[, '’\x{a0}\x{202f}]\d{3})+)(?:[.,]0{1,2})?$`)
 
 var noDigit = regexp.MustCompile(`\D`)
 
-// exponent matches scientific notation. countOf accepts it only if it shows all digits: a spreadsheet also
-// shows 100,400 as 1.00E+05.
+// exponent matches scientific notation. countOf accepts it only if it shows all digits: a
+// spreadsheet also shows 100,400 as 1.00E+05.
 var exponent = regexp.MustCompile(`^(\d)[.,](\d+)[eE]\+?0*(\d+)$`)
 
 func countOf(cell string) (int, error) {
 	if n, err := strconv.Atoi(cell); err == nil {
 		return n, nil
 	}
+
 	var sums struct{ Total *int } // Shlink's visitsSummary
 	if strings.HasPrefix(cell, "{") && json.Unmarshal([]byte(cell), &sums) == nil && sums.Total != nil {
 		return *sums.Total, nil
 	}
+
 	if parts := number.FindStringSubmatch(cell); parts != nil {
 		cell = noDigit.ReplaceAllString(parts[1], "")
 	} else if parts := exponent.FindStringSubmatch(cell); parts != nil {
@@ -119,6 +123,7 @@ func countOf(cell string) (int, error) {
 			cell = parts[1] + parts[2]
 		}
 	}
+
 	n, err := strconv.Atoi(cell)
 	if err != nil {
 		return 0, errCount
@@ -217,10 +222,12 @@ func jsonTags(cell string) (tags []string, ok bool) {
 	if json.Unmarshal([]byte(cell), &tags) == nil {
 		return tags, true
 	}
+
 	var named []struct{ Name string }
 	if json.Unmarshal([]byte(cell), &named) != nil {
 		return nil, false
 	}
+
 	tags = nil
 	for _, tag := range named {
 		tags = append(tags, tag.Name)
@@ -228,7 +235,8 @@ func jsonTags(cell string) (tags []string, ok bool) {
 	return tags, true
 }
 
-// JoinTags returns a cell from which an import reads the same tags, whatever characters they contain.
+// JoinTags returns a cell from which an import reads the same tags, whatever characters they
+// contain.
 func JoinTags(tags []string) string {
 	cell := strings.Join(tags, tagSeparator)
 	if slices.Equal(splitTags(cell, tagSeparator), tags) {

@@ -43,8 +43,8 @@ var wrappers = []string{"attributes.", "fields.", "node.", "data."}
 // metaPrefix starts the members in which Shlink puts the limits of a link.
 const metaPrefix = "meta."
 
-// columnsOf maps names to fields. If format is "", it detects the product. flagAlias says that the values of alias
-// are known to be booleans. ok is false if no column has URLs.
+// columnsOf maps names to fields. If format is "", it detects the product. flagAlias says that
+// the values of alias are known to be booleans. ok is false if no column has URLs.
 func (m *mapping) columnsOf(names []string, format string, flagAlias bool) (c *columns, ok bool) {
 	c = m.columnsIn("", names, format, flagAlias)
 	for _, prefix := range wrappers {
@@ -65,6 +65,7 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 		name = strings.TrimPrefix(strings.TrimPrefix(strings.Trim(name, spaces), wrapper), metaPrefix)
 		has[name], has[normal(name)] = i+1, i+1
 	}
+
 	delete(has, "")
 	isExport := has["url"] > 0 &&
 		(flagAlias || has["key"] > 0 && (has["alias"] > 0 || has["has_password"] > 0 && has["password_hash"] > 0))
@@ -72,6 +73,7 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 	if c.product = productOf(has, format); format == "" && (isExport || withoutKeys) {
 		c.product = generic // although a column such as domain, note or clicks gives an export the signs of another product
 	}
+
 	c.choose(m)
 	c.export, c.flagAlias = c.product == generic && isExport, flagAlias
 	if has["password"] > 0 {
@@ -81,12 +83,15 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 		c.offer(has[fieldCreator]-1, fieldCreator, true)
 		c.offer(has[fieldUpdater]-1, fieldUpdater, true)
 	}
+
 	for name, field := range c.product.fields {
 		c.offer(has[name]-1, field, false)
 	}
+
 	for _, known := range knownNames {
 		c.offer(has[known.name]-1, known.field, known.added)
 	}
+
 	c.ruleCode = has["code"] > 0 &&
 		c.fields[has["code"]-1] == fieldCode &&
 		slices.ContainsFunc(ruleNames, func(name string) bool { return has[name] > 0 })
@@ -96,6 +101,7 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 			c.about[at].derived = true
 		}
 	}
+
 	if at := c.column(fieldURL); at >= 0 && c.has(fieldCustom) && normal(names[at]) == "link" && !c.about[at].chosen {
 		c.fields[at] = fieldShort // an export of Bitly from which the destinations were removed
 	}
@@ -163,7 +169,8 @@ func (c *columns) label(column int) string {
 	return "column " + strconv.Itoa(column+1)
 }
 
-// cell returns the tidy cell of a field. It is "" if no column has the field, or if the row ends before that column.
+// cell returns the tidy cell of a field. It is "" if no column has the field, or if the row
+// ends before that column.
 func (c *columns) cell(cells []string, field string) string {
 	if at := c.column(field); at >= 0 && at < len(cells) {
 		return c.tidy(field, cells[at])
@@ -171,7 +178,8 @@ func (c *columns) cell(cells []string, field string) string {
 	return ""
 }
 
-// tidy trims a cell. It also undoes Inert, or turns NULL into an empty cell, depending on who wrote the file.
+// tidy trims a cell. It also undoes Inert, or turns NULL into an empty cell, depending on who
+// wrote the file.
 func (c *columns) tidy(field, cell string) string {
 	switch {
 	case c.verbatim:
@@ -181,6 +189,7 @@ func (c *columns) tidy(field, cell string) string {
 	case field != fieldTitle && field != fieldOwner:
 		cell = strings.Trim(cell, blanks)
 	}
+
 	inert := !c.typed && c.product.inert
 	if (cell == "NULL" || cell == `\N`) && !(inert && (c.exact || field == fieldTitle || field == fieldTags)) { // written by a database
 		return ""
@@ -188,20 +197,22 @@ func (c *columns) tidy(field, cell string) string {
 	if inert && field == fieldURL {
 		return textfile.FromInertURL(cell)
 	}
+
 	if inert && (c.exact || c.product == generic && c.has(fieldShort)) { // an export of kgs, perhaps without its keys
 		cell = textfile.FromInertSemicolons(cell)
 		if field == fieldKey {
 			return strings.TrimPrefix(cell, "'")
 		}
 	}
+
 	if inert || c.rejected {
 		return textfile.FromInert(cell)
 	}
 	return cell
 }
 
-// tags returns the tags in a cell. Each product has its own separators. For kgs it is the semicolon, but
-// tables written by hand may use others in cells without a semicolon.
+// tags returns the tags in a cell. Each product has its own separators. For kgs it is the
+// semicolon, but tables written by hand may use others in cells without a semicolon.
 func (c *columns) tags(cell string) []string {
 	if c.product == generic && (c.exact || strings.Contains(cell, ";")) {
 		return splitTags(cell, tagSeparator)

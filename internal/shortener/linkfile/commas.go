@@ -15,8 +15,8 @@ var (
 	date       = regexp.MustCompile(`^\d{4}[-/]\d\d`)
 	mail       = regexp.MustCompile(`^[\w.+-]+@[\w-]+\.[\w.-]+`)
 	fileName   = regexp.MustCompile(`(?i)\.(jpe?g|png|gif|svg|webp|pdf|xml|txt|zip|mp4)$`)
-	// urlRest matches text that can only continue a URL: an escape, a parameter, the name of a page, or that
-	// of a file in a folder.
+	// urlRest matches text that can only continue a URL: an escape, a parameter, the name of a
+	// page, or that of a file in a folder.
 	urlRest = regexp.MustCompile(`(?i)%[0-9a-f]{2}|[?&][^=&]+=|\.(html?|php|aspx?|jsp)\b|/.*\.\w{2,4}$`)
 )
 
@@ -29,7 +29,8 @@ func hasCells(lines [][]byte) bool {
 	return len(lines) > 0 && slices.ContainsFunc([]byte(commas), func(comma byte) bool { return isTable(lines, comma) })
 }
 
-// isTable reports whether the lines are table rows with this separator, and not URLs that contain it.
+// isTable reports whether the lines are table rows with this separator, and not URLs that
+// contain it.
 func isTable(lines [][]byte, comma byte) bool {
 	sure, perhaps, padded := 0, 0, 0
 	for _, line := range lines {
@@ -44,6 +45,7 @@ func isTable(lines [][]byte, comma byte) bool {
 			}
 		}
 	}
+
 	return sure*4 >= len(lines) || sure+perhaps == len(lines) || sure > 0 && sure+perhaps+padded == len(lines)
 }
 
@@ -57,6 +59,7 @@ func cellsIn(line string, comma byte) int {
 	if comma == '\t' || strings.HasPrefix(line, `"`) || slices.ContainsFunc(cells[1:], startsURL.MatchString) {
 		return 2
 	}
+
 	head, rest, _ := strings.Cut(line, string(comma))
 	switch {
 	case !startsURL.MatchString(head):
@@ -68,5 +71,6 @@ func cellsIn(line string, comma byte) int {
 	case strings.ContainsAny(head, "?#") || strings.ContainsAny(rest, "/?&=%#") || fileName.MatchString(rest):
 		return 1
 	}
+
 	return 2
 }

@@ -35,12 +35,14 @@ func Decode(r io.Reader) (*bufio.Reader, error) {
 		raw = bufio.NewReaderSize(unpacked, bufferSize)
 		start, _ = raw.Peek(headSize)
 	}
+
 	if name := binaryFormat(start); name != "" {
 		if strings.HasPrefix(name, "compressed") || strings.HasSuffix(name, "archive") {
 			return nil, fmt.Errorf("the file is %s: unpack it first", name)
 		}
 		return nil, fmt.Errorf("the file is %s: save it as CSV or as text", name)
 	}
+
 	text := bufio.NewReaderSize(textfile.UTF8(raw), bufferSize)
 	start = sample(text)
 	if bytes.IndexByte(start, '\n') < 0 && bytes.IndexByte(start, '\r') >= 0 {
@@ -50,8 +52,8 @@ func Decode(r io.Reader) (*bufio.Reader, error) {
 	return text, checkUTF8(bufio.NewReader(bytes.NewReader(start)))
 }
 
-// sample returns the start of r, up to sampleLines lines, without consuming it. The result does not depend on
-// how many bytes each read returns.
+// sample returns the start of r, up to sampleLines lines, without consuming it. The result does
+// not depend on how many bytes each read returns.
 func sample(r *bufio.Reader) []byte {
 	for n, lines := 1, 0; ; n++ {
 		start, err := r.Peek(n)
@@ -72,16 +74,18 @@ func (c *crReader) Read(p []byte) (int, error) {
 	return copy(p, bytes.ReplaceAll(p[:n], []byte("\r"), []byte("\n"))), err
 }
 
-// rightPerWrong is the minimum number of valid characters for each invalid one in a UTF-8 text. ASCII
-// characters do not count.
+// rightPerWrong is the minimum number of valid characters for each invalid one in a UTF-8 text.
+// ASCII characters do not count.
 const rightPerWrong = 10
 
-// checkUTF8 refuses a text in a legacy code page, because the bytes do not tell which one it is. In a UTF-8 text
-// with a few invalid characters, only the affected rows are refused. It leaves read errors to Next.
+// checkUTF8 refuses a text in a legacy code page, because the bytes do not tell which one it
+// is. In a UTF-8 text with a few invalid characters, only the affected rows are refused. It
+// leaves read errors to Next.
 func checkUTF8(text *bufio.Reader) error {
 	if isRejects(sample(text)) {
 		return nil
 	}
+
 	right, wrong, line := 0, 0, 1 // line stops at the first invalid character
 	for r, size, err := text.ReadRune(); err == nil; r, size, err = text.ReadRune() {
 		switch {
@@ -99,20 +103,21 @@ func checkUTF8(text *bufio.Reader) error {
 			text.Discard(size)
 		}
 	}
+
 	if wrong*rightPerWrong <= right {
 		return nil
 	}
 	return fmt.Errorf("line %d is not valid UTF-8: save the file as UTF-8, which spreadsheets call CSV UTF-8", line)
 }
 
-// isRejects reports whether the file contains rejected rows. Some may have been rejected for invalid
-// characters.
+// isRejects reports whether the file contains rejected rows. Some may have been rejected for
+// invalid characters.
 func isRejects(start []byte) bool {
 	return bytes.HasPrefix(start, []byte(reasonColumn)) || bytes.HasPrefix(start, []byte(`{"`+reasonColumn))
 }
 
-// CheckEncoding reads a whole file. It returns an error if the file has a wrong encoding that Open cannot
-// detect from its start.
+// CheckEncoding reads a whole file. It returns an error if the file has a wrong encoding that
+// Open cannot detect from its start.
 func CheckEncoding(r io.Reader) error {
 	raw := bufio.NewReaderSize(r, bufferSize)
 	if isWorkbook(raw) {
@@ -147,6 +152,7 @@ func binaryFormat(start []byte) string {
 			return f.name
 		}
 	}
+
 	if bzip2Start.Match(start) {
 		return "compressed with bzip2"
 	}
@@ -156,6 +162,7 @@ func binaryFormat(start []byte) string {
 	if !bytes.HasPrefix(start, []byte("PK\x03\x04")) {
 		return ""
 	}
+
 	for _, f := range []struct{ part, name string }{
 		{"opendocument.spreadsheet", "an OpenDocument spreadsheet (.ods)"},
 		{"word/", "a Word document (.docx)"},
@@ -166,6 +173,7 @@ func binaryFormat(start []byte) string {
 			return f.name
 		}
 	}
+
 	return "a ZIP archive"
 }
 

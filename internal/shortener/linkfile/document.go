@@ -12,9 +12,9 @@ import (
 	"strings"
 )
 
-// document reads rows from JSON documents, one after the other: the objects with a URL, at any depth, and the URLs
-// of a plain list. It looks at each object as a whole. A row is converted with all that it contains; any other
-// object is entered, and its lists are streamed.
+// document reads rows from JSON documents, one after the other: the objects with a URL, at any
+// depth, and the URLs of a plain list. It looks at each object as a whole. A row is converted
+// with all that it contains; any other object is entered, and its lists are streamed.
 type document struct {
 	objects *objects
 	in      *window
@@ -51,7 +51,8 @@ type level struct {
 	paging       bool   // its members may describe a page of results
 	surroundings surroundings
 
-	// An object that could have been a row turns out to be one without a URL, unless it contains rows.
+	// An object that could have been a row turns out to be one without a URL, unless it
+	// contains rows.
 	unread     *Row
 	rowsBefore int
 	outside    []string // its members that belong to no row, also nested ones
@@ -74,19 +75,21 @@ var jsonStart = regexp.MustCompile(`^\s*(\{\s*["}]|\[\s*[\[{"\]])`)
 
 func isJSON(start []byte) bool { return jsonStart.Match(start) }
 
-// openJSON reads JSON lines in the format of kgs one by one, so that a malformed line does not affect the
-// others. It reads everything else as documents.
+// openJSON reads JSON lines in the format of kgs one by one, so that a malformed line does not
+// affect the others. It reads everything else as documents.
 func (m *mapping) openJSON(l *lineReader, start []byte) source {
 	s := &objects{m: m}
 	line, _, _ := bytes.Cut(bytes.TrimLeft(start, blanks), []byte("\n"))
 	if isRejects(line) {
 		m.excuseNames()
 	}
+
 	if line[0] == '{' && json.Valid(line) && (m.Format == "" || m.Format == "jsonl") {
 		if o, err := s.read(line); err == nil && (o.verbatim && o.hasURL() || len(o.names) == 0) {
 			return jsonLines{l, s}
 		}
 	}
+
 	d := &document{objects: s, in: &window{r: l.r, line: l.line + 1}, open: []level{{paging: true}}}
 	d.d = json.NewDecoder(d.in)
 	d.d.UseNumber()
@@ -124,6 +127,7 @@ func (d *document) step() error {
 	if top.isObject && top.member == "" {
 		return d.token(nil)
 	}
+
 	if top.isObject && !isInside(top.member) {
 		if !top.listed {
 			return d.token(nil)
@@ -131,6 +135,7 @@ func (d *document) step() error {
 		d.addOutside(join(top.path, top.member))
 		return d.skip()
 	}
+
 	text, line, depth := d.in.nextObject()
 	if len(d.open)-1+depth > maxDepth {
 		return errDeep
@@ -138,6 +143,7 @@ func (d *document) step() error {
 	if line == 0 {
 		return d.token(nil)
 	}
+
 	row := Row{Line: line, Fault: errLarge}
 	unread, said := &row, surroundings{}
 	var source bytes.Buffer
@@ -155,13 +161,16 @@ func (d *document) step() error {
 		default:
 			row.Fault = d.objects.noURLError(o)
 		}
+
 		if err == nil {
 			said = d.objects.m.surroundingsOf(o)
 		}
 	}
+
 	if err := d.token(unread); err != nil {
 		return err
 	}
+
 	d.top().surroundings.add(said)
 	return nil
 }
@@ -188,7 +197,8 @@ func isPager(o object) bool {
 		slices.Contains([]string{"active label url", "active label page url"}, strings.Join(slices.Sorted(slices.Values(o.names)), " "))
 }
 
-// isRow reports whether an object is a row. Unless it is in a list, it may be a page that has a URL of its own.
+// isRow reports whether an object is a row. Unless it is in a list, it may be a page that has a
+// URL of its own.
 func (d *document) isRow(o object, text []byte) bool {
 	if !o.hasURL() {
 		return false
@@ -223,15 +233,18 @@ func (d *document) add(o object, row Row) error {
 	if err := d.skip(); err != nil {
 		return err
 	}
+
 	top := d.top()
 	if len(top.waiting) > maxWaiting {
 		return errWaiting
 	}
+
 	d.rows += len(top.waiting) + 1
 	d.objects.convert(o, &row)
 	if row.Fault == nil {
 		top.surroundings.check(d.objects.m, &row)
 	}
+
 	d.ready = append(append(d.ready, top.waiting...), row)
 	top.hasRows, top.waiting = true, nil
 	return nil
@@ -245,6 +258,7 @@ func (d *document) token(unread *Row) error {
 	if err != nil {
 		return err
 	}
+
 	switch text, isText := token.(string); {
 	case token == json.Delim(']') || token == json.Delim('}'):
 		return d.leave()
@@ -264,6 +278,7 @@ func (d *document) token(unread *Row) error {
 			d.pages.add(path, fmt.Sprint(token))
 		}
 	}
+
 	top.member = ""
 	return nil
 }
@@ -279,6 +294,7 @@ func (d *document) enter(isObject bool, unread *Row) error {
 	if len(d.open) > maxDepth {
 		return errDeep
 	}
+
 	top := d.top()
 	l := level{isObject: isObject, path: join(top.path, top.member), unread: unread, rowsBefore: d.rows}
 	l.surroundings = top.surroundings
@@ -288,6 +304,7 @@ func (d *document) enter(isObject bool, unread *Row) error {
 	if l.paging = isPage || top.paging && !l.listed; isPage {
 		d.pages.begin()
 	}
+
 	top.member = ""
 	d.open = append(d.open, l)
 	return nil
@@ -302,12 +319,14 @@ func (d *document) leave() error {
 		d.addOutside(l.outsideNames()...)
 		return nil
 	}
+
 	switch fault := l.unread.Fault; {
 	case fault == errLarge || fault == errMembers:
 		return fault
 	case d.advice == nil && errors.Is(fault, errNoColumn):
 		d.advice = fmt.Errorf("line %d: %w", l.unread.Line, fault)
 	}
+
 	switch {
 	case top.hasRows:
 		d.ready, d.rows = append(d.ready, *l.unread), d.rows+1
@@ -317,6 +336,7 @@ func (d *document) leave() error {
 		}
 		top.waiting = append(top.waiting, *l.unread)
 	}
+
 	return nil
 }
 
@@ -344,6 +364,7 @@ func (d *document) end() error {
 	if d.rows == 0 {
 		return cmp.Or(d.advice, io.EOF)
 	}
+
 	if names := d.top().outsideNames(); len(names) > 0 {
 		for _, name := range names {
 			if m.isIgnored(name) {
@@ -352,6 +373,7 @@ func (d *document) end() error {
 		}
 		m.note("ignored outside the links: " + joinNames(names))
 	}
+
 	if m.last != nil {
 		if text := d.pages.note(d.rows, m.last.product); text != "" {
 			m.note(text)

@@ -33,7 +33,8 @@ type draft struct {
 
 var errNoURL = errors.New("the row has no URL")
 
-// convert sets the link or the fault of a row. If the row has several short codes, the further links go to m.more.
+// convert sets the link or the fault of a row. If the row has several short codes, the further
+// links go to m.more.
 func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	m.bind(c)
 	d := draft{m: m, c: c, cells: cells}
@@ -43,9 +44,11 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	if row.Fault != nil {
 		return
 	}
+
 	for _, text := range d.notes {
 		m.count(row.Line, text)
 	}
+
 	row.Link, row.basis, row.Rest = d.link, d.basis, d.rest()
 	for _, code := range d.codes.further {
 		more := *row
@@ -56,8 +59,8 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	}
 }
 
-// rest returns Row.Rest. It leaves out a password, of which no fast hash may be stored, and what changes from one export
-// of a link to the next.
+// rest returns Row.Rest. It leaves out a password, of which no fast hash may be stored, and
+// what changes from one export of a link to the next.
 func (d *draft) rest() (cells []string) {
 	for i, cell := range d.cells {
 		switch d.c.fields[i] {
@@ -72,6 +75,7 @@ func (d *draft) rest() (cells []string) {
 				continue
 			}
 		}
+
 		space := " "
 		if cell = textfile.FromInert(strings.Trim(cell, spaces)); strings.IndexAny(cell, "[{") == 0 { // JSON may be indented
 			space = ""
@@ -80,6 +84,7 @@ func (d *draft) rest() (cells []string) {
 			cells = append(cells, normal(d.c.label(i))+"="+strings.Join(strings.Fields(cell), space))
 		}
 	}
+
 	slices.Sort(cells)
 	return cells
 }
@@ -95,16 +100,19 @@ func (d *draft) fill() error {
 	if err := cmp.Or(d.checkURL(), d.addUTM()); err != nil {
 		return err
 	}
+
 	d.pauseByStatus()
 	if d.link.Paused && !d.c.export {
 		d.addNote(notePaused)
 	}
+
 	d.addTargets()
 	d.includeLastDay()
 	fault := cmp.Or(d.setCodes(), d.setHistory())
 	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {
 		fault = errLocked
 	}
+
 	d.judge()
 	if d.stops != nil {
 		return errors.New(strings.Join(d.stops, "; "))
@@ -133,16 +141,19 @@ func (d *draft) setAll(added bool) error {
 		if at >= len(d.cells) || d.c.about[at].added != added {
 			continue
 		}
+
 		field := d.c.fields[at]
 		cell := d.c.tidy(field, d.cells[at])
 		if cell == "" {
 			continue
 		}
+
 		t := d.m.tallyOf(d.c, at)
 		t.offerExample(cell)
 		if added {
 			d.keepBasis()
 		}
+
 		if err := d.set(at, field, cell); err != nil {
 			if !t.secret {
 				return fmt.Errorf("%s %q: %w, or use %s", clip(t.Name), clip(cell), err, ignoreFlag(t.Name))
@@ -153,7 +164,8 @@ func (d *draft) setAll(added bool) error {
 	return nil
 }
 
-// keepBasis must precede every change to the link that earlier releases did not make, see Row.Basis.
+// keepBasis must precede every change to the link that earlier releases did not make, see
+// Row.Basis.
 func (d *draft) keepBasis() {
 	if d.basis == nil {
 		d.basis = new(d.link)
@@ -177,7 +189,8 @@ func (d *draft) isFailed(field, cell string) bool {
 	return isErrorCell(cell) && !d.c.verbatim && d.m.takes(d.c, field) && (!d.c.exact || field == fieldPassword)
 }
 
-// includeLastDay lets a link work on the day that a table names as its end. The column expires_at means what it does in the API.
+// includeLastDay lets a link work on the day that a table names as its end. The column
+// expires_at means what it does in the API.
 func (d *draft) includeLastDay() {
 	end := d.link.ExpiresAt.AddDate(0, 0, 1)
 	if d.link.ExpiresAt.IsZero() ||
@@ -198,10 +211,12 @@ func (d *draft) set(at int, field, cell string) (err error) {
 	if d.isFailed(field, cell) {
 		return errFormula
 	}
+
 	link := &d.link
 	if field == fieldCode && d.c.ruleCode && redirectStatus.MatchString(cell) {
 		field = fieldRedirect
 	}
+
 	switch field {
 	case fieldURL:
 		link.URL = cell
@@ -237,10 +252,12 @@ func (d *draft) set(at int, field, cell string) (err error) {
 	default:
 		d.codes.set(d.c, field, cell)
 	}
+
 	return err
 }
 
-// tidyLink gives a link its default domain, and a title that the API accepts. It reports whether it has shortened that.
+// tidyLink gives a link its default domain, and a title that the API accepts. It reports
+// whether it has shortened that.
 func (m *mapping) tidyLink(link *client.NewLink) (shortened bool) {
 	link.Domain = cmp.Or(link.Domain, m.Domain)
 	link.Title = strings.Map(spaceForControl, link.Title)

@@ -47,8 +47,8 @@ type Field struct {
 	Name    string // as in Options.Map
 	Meaning string
 
-	// The names of columns that have this field in any product, in normal form. If a file has several, the first one
-	// wins. names must not change, see Row.Basis: new ones go to added.
+	// The names of columns that have this field in any product, in normal form. If a file has
+	// several, the first one wins. names must not change, see Row.Basis: new ones go to added.
 	names, added string
 }
 

@@ -132,7 +132,8 @@ func (m *mapping) rivalOf(c *candidate, above []*candidate) *candidate {
 			return other
 		}
 
-		// A narrow row above a name for the URLs is a title, so only a lost restriction is a reason to ask.
+		// A narrow row above a name for the URLs is a title, so only a lost restriction is a
+		// reason to ask.
 		isTitle := !isAsWide && c.has(fieldURL)
 		for i, means := range other.means {
 			isOpen := i >= len(c.means) || !c.means[i] || c.fields[i] == "" && other.fields[i] != ""
@@ -259,12 +260,13 @@ func filledColumns(p preview, try string) map[byte]map[int]bool {
 			}
 		}
 	}
+
 	return filled
 }
 
-// widthOf returns the number of cells in some columns, or in all if none is given. It leaves out
-// empty cells, and labels such as "Website:" before their values. The first column of a table counts
-// even if its cell is empty, because a column of row numbers has no name.
+// widthOf returns the number of cells in some columns, or in all if none is given. It leaves
+// out empty cells, and labels such as "Website:" before their values. The first column of a
+// table counts even if its cell is empty, because a column of row numbers has no name.
 func widthOf(cells []string, columns map[int]bool) (width int) {
 	counts := func(column int) bool { return len(columns) == 0 || columns[column] }
 	beforeValue := false

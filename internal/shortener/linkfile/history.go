@@ -10,8 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// past is what a row says about the history of its link. A value that cannot be read gets a note and stops no row,
-// because the link works without it. The exception are the visits of a link with a limit.
+// past is what a row says about the history of its link. A value that cannot be read gets a
+// note and stops no row, because the link works without it. The exception are the visits of a
+// link with a limit.
 type past struct {
 	created, updated time.Time
 	owner            string
@@ -62,6 +63,7 @@ func (p *past) set(d *draft, at int, field, cell string) {
 			p.total = n
 		}
 	}
+
 	p.matters = p.matters || cell != "0"
 	if err != nil && d.m.KeepHistory {
 		d.addNote(fmt.Sprintf("%q is not kept: %v", clip(d.c.label(at)), err))
@@ -76,14 +78,15 @@ func pastTimeOf(cell string, now time.Time) (time.Time, error) {
 	return at, err
 }
 
-// setHistory gives the link its history. If that cannot be kept, a visit limit shrinks by its used part, so that the
-// import gives nobody further visits.
+// setHistory gives the link its history. If that cannot be kept, a visit limit shrinks by its
+// used part, so that the import gives nobody further visits.
 func (d *draft) setHistory() error {
 	p, link := &d.past, &d.link
 	used := p.visits
 	if !d.c.export && !d.c.has(fieldVisits) { // only kgs tells the two apart
 		used = p.total
 	}
+
 	switch {
 	case link.MaxVisits <= 0:
 		used = 0
@@ -92,12 +95,14 @@ func (d *draft) setHistory() error {
 	case d.c.product != generic && !d.c.has(fieldVisits) && !d.c.has(fieldTotal):
 		d.addNote("the visit limit starts again, because the file does not say how much of it is used")
 	}
+
 	if !d.m.KeepHistory {
 		if p.matters {
 			d.m.note(noteNoHistory)
 		}
 		return d.shrinkLimit(used)
 	}
+
 	link.History = client.LinkHistory{
 		CreatedAt:   p.created,
 		Visits:      used,
@@ -113,16 +118,19 @@ func (d *draft) setHistory() error {
 	if !p.created.IsZero() && (p.updated.After(p.created) || d.c.export && p.updated.Equal(p.created)) {
 		link.History.UpdatedAt = p.updated
 	}
+
 	// JSON omits an empty owner.
 	if p.owner != "" ||
 		d.c.export && !p.created.IsZero() && (d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)) {
 		link.History.Owner = new(p.owner)
 	}
+
 	d.setAuthors()
 	return nil
 }
 
-// setAuthors keeps who created and changed the link. It names the creator only if that is not the owner.
+// setAuthors keeps who created and changed the link. It names the creator only if that is not
+// the owner.
 func (d *draft) setAuthors() {
 	p, history := &d.past, &d.link.History
 	if !d.m.KeepAuthors {
@@ -131,7 +139,9 @@ func (d *draft) setAuthors() {
 		}
 		return
 	}
-	// Exports of earlier releases name neither, so an empty creator means nobody only beside an updater.
+
+	// Exports of earlier releases name neither, so an empty creator means nobody only beside an
+	// updater.
 	if p.creator+p.updater != "" && p.creator != cmp.Or(d.m.Owner, p.owner) {
 		history.CreatedBy = new(p.creator)
 	}

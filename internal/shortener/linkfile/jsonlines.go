@@ -43,8 +43,8 @@ func (j jsonLines) convert(text []byte, row *Row) {
 
 func (jsonLines) Header() []byte { return nil }
 
-// Reject inserts the reason as the first member of the line. If the line is not an object with members, the
-// reason gets a line of its own before it.
+// Reject inserts the reason as the first member of the line. If the line is not an object with
+// members, the reason gets a line of its own before it.
 func (jsonLines) Reject(row Row, reason string) []byte {
 	line := jsonLine(map[string]string{reasonColumn: reason})
 	text := withoutReason(row.Source)

@@ -23,11 +23,13 @@ func (d *draft) judge() {
 		if cell = strings.Trim(cell, spaces); cell == "" {
 			continue
 		}
+
 		t := d.m.tallyOf(d.c, i)
 		t.offerExample(cell)
 		if isAmong(t.Name, d.c.product.harmless) {
 			continue
 		}
+
 		switch r := d.riskIn(t.Name, cell, 0); {
 		case r != nil && (d.saysPaused(i) || r.field == fieldDisabled && d.link.Paused):
 		case r != nil:
@@ -60,6 +62,7 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 	if depth == maxDepth || len(name) > maxPath {
 		return riskDeep
 	}
+
 	for member, raw := range parts([]byte(value)) {
 		inner := name
 		if value[0] == '{' {
@@ -70,6 +73,7 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 			found = cmp.Or(found, d.riskIn(inner, strings.Trim(cellOf(raw), spaces), depth+1))
 		}
 	}
+
 	return found
 }
 
@@ -113,6 +117,7 @@ func (d *draft) passesStart(value string) (isPast bool) {
 	if at, err := timeOf(value); err == nil {
 		return at.Before(d.m.Now)
 	}
+
 	day, _, _ := strings.Cut(strings.NewReplacer("-", "/", ".", "/").Replace(value), " ")
 	for _, layout := range []string{"1/2/2006", "2/1/2006", "1/2/06", "2/1/06", "2/Jan/06", "2006/1/2", "20060102"} {
 		if at, err := time.Parse(layout, day); err == nil {
@@ -121,19 +126,22 @@ func (d *draft) passesStart(value string) (isPast bool) {
 			}
 		}
 	}
+
 	year := yearIn.FindString(value)
 	return isPast || year != "" && year < strconv.Itoa(d.m.Now.Year())
 }
 
 var yearIn = regexp.MustCompile(`\b(19|20)\d\d\b`)
 
-// passesCount passes a number of visits, unless the link has a limit and no other column says how much of it is used.
+// passesCount passes a number of visits, unless the link has a limit and no other column says
+// how much of it is used.
 func (d *draft) passesCount(value string) bool {
 	n, err := countOf(value)
 	return err != nil || n <= 0 || d.link.MaxVisits == 0 || d.c.has(fieldVisits) || d.c.has(fieldTotal)
 }
 
-// passesDomain passes a domain if the links go to one domain anyway, or if another column tells that of the row.
+// passesDomain passes a domain if the links go to one domain anyway, or if another column tells
+// that of the row.
 func (d *draft) passesDomain(value string) bool {
 	isDomain := !isUnset(value) && strings.ContainsAny(value, ".0123456789") // a name or an id, and not the host of a show
 	if isDomain && !d.m.keepsDomains(d.c) {

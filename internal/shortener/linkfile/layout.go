@@ -95,8 +95,9 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
 }
 
-// findTable returns the layout of a table and the number of lines before its first row. It returns a nil
-// layout for a list of URLs, and an error if the text is a table that cannot be read. header may be nil.
+// findTable returns the layout of a table and the number of lines before its first row. It
+// returns a nil layout for a list of URLs, and an error if the text is a table that cannot be
+// read. header may be nil.
 func (m *mapping) findTable(p preview, try string, header *candidate) (t *layout, skip int, err error) {
 	var rows [][]byte
 	if header != nil {
@@ -172,7 +173,8 @@ func (m *mapping) checkTable(t *layout, rows [][]byte) error {
 	return m.columnError(t.columns, cells, t.checkURLs(cells))
 }
 
-// splitAll returns the cells of rows, without the reasons of rejected ones. Malformed rows have none.
+// splitAll returns the cells of rows, without the reasons of rejected ones. Malformed rows have
+// none.
 func (t *layout) splitAll(rows [][]byte) (all [][]string) {
 	for _, row := range rows {
 		if t.reasons {
@@ -184,8 +186,9 @@ func (t *layout) splitAll(rows [][]byte) (all [][]string) {
 	return all
 }
 
-// isNarrow reports whether only one column has a name although the rows have more cells after it. Then the
-// line may be the title of a table. Columns before the named one do not count: they may number the rows.
+// isNarrow reports whether only one column has a name although the rows have more cells after
+// it. Then the line may be the title of a table. Columns before the named one do not count:
+// they may number the rows.
 func (t *layout) isNarrow(rows [][]byte) bool {
 	isNamed := func(name string) bool { return strings.Trim(name, spaces) != "" }
 	named := slices.IndexFunc(t.names, isNamed)
@@ -225,8 +228,9 @@ var (
 	digits    = regexp.MustCompile(`^\d*$`)
 )
 
-// headless reads a line as the first row of a table that a database wrote without a header row. It returns
-// nil if the line cannot be one. Below a text, which may be a header with unknown names, it needs a timestamp.
+// headless reads a line as the first row of a table that a database wrote without a header row.
+// It returns nil if the line cannot be one. Below a text, which may be a header with unknown
+// names, it needs a timestamp.
 func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
 	for _, p := range products {
 		if p.headless == nil || m.Format != "" && m.Format != p.name {
@@ -263,6 +267,7 @@ func (t *layout) findDialect(p preview) {
 	if t.product == generic || bytes.IndexByte(t.headerRow, '"') >= 0 || !databaseHeader.Match(t.headerRow) {
 		return
 	}
+
 	matches := func(cell *regexp.Regexp) bool {
 		return slices.ContainsFunc(p.lines, func(line []byte) bool {
 			if t.reasons {
@@ -288,7 +293,8 @@ var (
 	errNarrowHeader = errors.New("the rows have more columns than the header: name them, as in url,title; or, if each line is one URL, remove the header and use --from urls")
 )
 
-// guessTable distinguishes a table without a header row from a list of URLs, for which it returns nil.
+// guessTable distinguishes a table without a header row from a list of URLs, for which it
+// returns nil.
 func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 	first := slices.IndexFunc(p.lines, hasURL)
 	if first < 0 {
@@ -327,14 +333,15 @@ func (m *mapping) guessTable(p preview, try string) (*layout, error) {
 	return nil, errNoHeader
 }
 
-// withTitles returns the layout of a table that contains only URLs and titles. It returns nil if the titles
-// could be short codes.
+// withTitles returns the layout of a table that contains only URLs and titles. It returns nil
+// if the titles could be short codes.
 func (m *mapping) withTitles(lines [][]byte, comma byte) *layout {
 	t := layout{dialect: dialect{comma: comma}}
 	var ok bool
 	if t.columns, ok = m.columnsOf([]string{fieldURL, fieldTitle}, "csv", false); !ok {
 		return nil
 	}
+
 	areTitles := false
 	for _, line := range lines {
 		cells, err := t.split(line)
@@ -343,6 +350,7 @@ func (m *mapping) withTitles(lines [][]byte, comma byte) *layout {
 		}
 		areTitles = areTitles || len(cells) == 2 && strings.ContainsAny(strings.Trim(cells[1], spaces), " ")
 	}
+
 	if !areTitles {
 		return nil
 	}

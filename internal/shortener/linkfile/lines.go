@@ -28,10 +28,12 @@ func (l *lineReader) skipBlank() ([]byte, error) {
 			_, err := l.r.Peek(1)
 			return nil, err
 		}
+
 		skip := len(start)
 		if text := bytes.TrimLeft(start, blanks); len(text) > 0 {
 			skip = bytes.LastIndexByte(start[:len(start)-len(text)], '\n') + 1
 		}
+
 		l.line += bytes.Count(start[:skip], []byte("\n"))
 		l.r.Discard(skip)
 		if skip < len(start) {
@@ -55,9 +57,9 @@ func (l *lineReader) nextRow() (Row, error) {
 	return row, nil
 }
 
-// nextText returns the next line that is not blank, without surrounding white space. The result is valid
-// until the next call. If the line is too long, it returns the start of the line and errLongLine, and the
-// next call continues after the line.
+// nextText returns the next line that is not blank, without surrounding white space. The result
+// is valid until the next call. If the line is too long, it returns the start of the line and
+// errLongLine, and the next call continues after the line.
 func (l *lineReader) nextText() ([]byte, error) {
 	for {
 		text, err := l.nextLine()
@@ -73,6 +75,7 @@ func (l *lineReader) nextLine() ([]byte, error) {
 	if len(text) == 0 && err != nil {
 		return nil, err
 	}
+
 	l.line++
 	if errors.Is(err, bufio.ErrBufferFull) {
 		text = bytes.Clone(text)
@@ -85,6 +88,7 @@ func (l *lineReader) nextLine() ([]byte, error) {
 	} else if len(bytes.TrimRight(text, "\r\n")) > MaxLine {
 		err = errLongLine
 	}
+
 	if err == io.EOF { // the last line may lack a newline
 		err = nil
 	}

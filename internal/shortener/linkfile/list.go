@@ -28,9 +28,11 @@ func (m *mapping) openList(l *lineReader, p preview) (source, error) {
 			urls++
 		}
 	}
+
 	if urls*4 < len(p.lines) {
 		return nil, errors.New("the file is a text with a few links: want one URL per line")
 	}
+
 	if len(p.lines) > 1 && !hasURL(p.lines[0]) && !hostName.Match(p.lines[0]) && hasURL(p.lines[1]) {
 		for range p.at[0] + 1 {
 			l.nextLine()
@@ -60,9 +62,9 @@ var (
 	htmlTag    = regexp.MustCompile(`^[^?#]*</?[a-zA-Z]`)
 )
 
-// pastedURL removes what was copied along with a URL, such as quotes, brackets and commas. It does not remove
-// a full stop, which may belong to the URL, as in /wiki/Apple_Inc. Elsewhere the user has to decide, so the
-// full stop is an error.
+// pastedURL removes what was copied along with a URL, such as quotes, brackets and commas. It
+// does not remove a full stop, which may belong to the URL, as in /wiki/Apple_Inc. Elsewhere
+// the user has to decide, so the full stop is an error.
 func pastedURL(text string) (string, error) {
 	if strings.LastIndex(text, "://") > len("https") && twoURLs.MatchString(text) {
 		return text, errTwoURLs
@@ -70,10 +72,12 @@ func pastedURL(text string) (string, error) {
 	if isBare(text) {
 		return text, checkScheme(text)
 	}
+
 	target := unwrap(text)
 	if target == "" {
 		return "", errNoURL
 	}
+
 	switch isWiki := strings.Contains(target, "/wiki/"); {
 	case strings.HasSuffix(target, "…") && !isWiki:
 		return target, errCut
@@ -97,7 +101,8 @@ func isBare(text string) bool {
 // bullet matches what people and programs write before the items of a list.
 var bullet = regexp.MustCompile(`^([-*•·>]|\d{1,4}[.)])\s+`)
 
-// maxWrapped is twice the length of the longest URL. unwrap counts the brackets again for each one that it removes.
+// maxWrapped is twice the length of the longest URL. unwrap counts the brackets again for each
+// one that it removes.
 const maxWrapped = 4096
 
 // unwrap removes the bullet, quotes, brackets, commas and semicolons around a URL.
@@ -109,6 +114,7 @@ func unwrap(text string) string {
 		if len(text) > maxWrapped {
 			return text
 		}
+
 		for _, pair := range []string{`""`, "''", "<>", "()", "[]", "{}", "“”", "‘’", "„“", "«»", "``"} {
 			runes := []rune(pair)
 			open, close := string(runes[0]), string(runes[1])
@@ -122,6 +128,7 @@ func unwrap(text string) string {
 				text = strings.TrimPrefix(inner, open)
 			}
 		}
+
 		if text == before {
 			return text
 		}

@@ -7,9 +7,10 @@ import (
 	"strings"
 )
 
-// unmangled returns the short code of a row, given the one that its cell shows. Spreadsheets convert some
-// codes to numbers, dates, truth values or formulas, but the short URL still contains the original. If the
-// two differ in any other way, somebody changed the code on purpose.
+// unmangled returns the short code of a row, given the one that its cell shows. Spreadsheets
+// convert some codes to numbers, dates, truth values or formulas, but the short URL still
+// contains the original. If the two differ in any other way, somebody changed the code on
+// purpose.
 func unmangled(shown, short string) string {
 	code := short[strings.LastIndexByte(short, '/')+1:] // the base URL may have a path
 	if code != "" &&
@@ -60,11 +61,13 @@ func isDateOf(shown, code string) bool {
 	if !dateCode.MatchString(code) || !shownDate.MatchString(shown) {
 		return false
 	}
+
 	in, out := strings.ToLower(month.FindString(code)), strings.ToLower(month.FindString(shown))
 	parts := numbers.FindAllString(code, -1)
 	if in != "" && in != out || in == "" && len(parts) < 2 {
 		return false
 	}
+
 	isPart := func(number string) bool {
 		n, _ := strconv.Atoi(number)
 		return slices.ContainsFunc(parts, func(part string) bool {

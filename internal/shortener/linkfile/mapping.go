@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// mapping turns the rows of one file into links, whatever their format, and reports what happens to each column.
+// mapping turns the rows of one file into links, whatever their format, and reports what
+// happens to each column.
 type mapping struct {
 	Options
 	report
@@ -36,6 +37,7 @@ func newMapping(o Options) (*mapping, error) {
 		missing: map[string]string{},
 		risks:   map[string]*risk{},
 	}
+
 	m.report = report{byName: map[string]*tally{}, noted: map[string]bool{}}
 	if m.Now.IsZero() {
 		m.Now = time.Now()
@@ -43,6 +45,7 @@ func newMapping(o Options) (*mapping, error) {
 	if o.Format != "" && !slices.Contains(Formats, o.Format) {
 		return nil, fmt.Errorf("%s: want %s", o.Format, strings.Join(Formats, ", "))
 	}
+
 	takenBy := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(o.Map)) {
 		field, flag := fieldNamed(o.Map[name]), "--map "+shellWord(name+"="+o.Map[name])
@@ -58,6 +61,7 @@ func newMapping(o Options) (*mapping, error) {
 		m.missing[normal(name)] = flag
 		takenBy[field] = name
 	}
+
 	for _, name := range o.Ignore {
 		flag := "--ignore " + shellWord(name)
 		if m.mapped[normal(name)] != "" {
@@ -76,7 +80,8 @@ func (m *mapping) isIgnored(name string) bool {
 	return len(m.ignored) > 0 && isWithin(name, func(name string) bool { return m.ignored[name] })
 }
 
-// isWithin reports whether is holds for the normal form of a name, or for that of one of its parents.
+// isWithin reports whether is holds for the normal form of a name, or for that of one of its
+// parents.
 func isWithin(name string, is func(string) bool) bool {
 	for name = normal(name); !is(name); {
 		dot := strings.LastIndexByte(name, '.')
@@ -122,7 +127,8 @@ func (m *mapping) checkNames() error {
 	return fmt.Errorf("%s: the file has no such column, only %s", flags, joinNames(names))
 }
 
-// checkColumns is checkNames for the header of a table. It does not know yet which members the cells have.
+// checkColumns is checkNames for the header of a table. It does not know yet which members the
+// cells have.
 func (m *mapping) checkColumns() error {
 	for name := range m.missing {
 		parent, _, isNested := strings.Cut(name, ".")
@@ -135,8 +141,8 @@ func (m *mapping) checkColumns() error {
 	return nil
 }
 
-// excuseNames is for a file of rejected rows, which is imported with the options of the original file, but may have
-// fewer members.
+// excuseNames is for a file of rejected rows, which is imported with the options of the
+// original file, but may have fewer members.
 func (m *mapping) excuseNames() {
 	clear(m.missing)
 	m.isRejects = true
@@ -153,6 +159,7 @@ func (m *mapping) bind(c *columns) {
 	if m.last = c; c.bound {
 		return
 	}
+
 	c.bound = true
 	for i, name := range c.names {
 		m.markFound(c.label(i))
@@ -160,6 +167,7 @@ func (m *mapping) bind(c *columns) {
 			m.tallyOf(c, i)
 		}
 	}
+
 	m.guessed = m.guessed || c.product == generic && !c.export && !c.verbatim
 	m.sawCodes = m.sawCodes || c.namesCodes()
 	if !m.KeepCodes && !c.exact && c.hasCodes() {

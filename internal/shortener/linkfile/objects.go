@@ -19,8 +19,8 @@ const (
 
 var errMembers = fmt.Errorf("a JSON object has more than %d members: want a list of objects, one for each link", maxMembers)
 
-// objects reads JSON objects like the rows of a table. A nested member is a column called parent.member. A list stays
-// one cell.
+// objects reads JSON objects like the rows of a table. A nested member is a column called
+// parent.member. A list stays one cell.
 type objects struct {
 	m      *mapping
 	shapes map[string]*columns // by the names of the members
@@ -58,6 +58,7 @@ func (s *objects) read(text []byte) (object, error) {
 			}
 		}
 	}
+
 	add("", text)
 	if len(names) > maxMembers {
 		return o, errMembers
@@ -68,6 +69,7 @@ func (s *objects) read(text []byte) (object, error) {
 	if o.columns = s.shapes[string(s.shape)]; o.columns == nil {
 		o.columns = s.columnsOf(names, flagAlias)
 	}
+
 	return o, nil
 }
 
@@ -133,13 +135,15 @@ func (s *objects) noURLError(o object) error {
 			return errCodeMap
 		}
 	}
+
 	if len(names) == 0 {
 		return errNoURL
 	}
 	return s.m.columnError(o.columns, [][]string{o.cells}, noColumnError(names...))
 }
 
-// parts returns the names and values of the members of an object, or the elements of a list. text must be valid JSON.
+// parts returns the names and values of the members of an object, or the elements of a list.
+// text must be valid JSON.
 func parts(text []byte) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		rest := text[1:]
@@ -149,6 +153,7 @@ func parts(text []byte) iter.Seq2[string, []byte] {
 			rest = rest[len(value):]
 			return value
 		}
+
 		for value := next(); len(value) > 0; value = next() {
 			name := ""
 			if text[0] == '{' {
@@ -161,7 +166,8 @@ func parts(text []byte) iter.Seq2[string, []byte] {
 	}
 }
 
-// valueEnd returns the length of the value at the start of valid JSON, or 0 at the end of a list or an object.
+// valueEnd returns the length of the value at the start of valid JSON, or 0 at the end of a
+// list or an object.
 func valueEnd(text []byte) int {
 	if !strings.ContainsRune(`"[{`, rune(text[0])) {
 		return bytes.IndexAny(text, ",]}"+blanks)
@@ -176,7 +182,8 @@ type nesting struct {
 	inString, escaped bool
 }
 
-// scan continues with more text. It returns the length of the part that belongs to the value, and whether that ends it.
+// scan continues with more text. It returns the length of the part that belongs to the value,
+// and whether that ends it.
 func (n *nesting) scan(text []byte) (length int, ended bool) {
 	for i, b := range text {
 		switch {

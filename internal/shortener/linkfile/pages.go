@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// pages finds out from the members around the rows whether an API has more of them. A file can have several pages, so
-// the last one decides.
+// pages finds out from the members around the rows whether an API has more of them. A file can
+// have several pages, so the last one decides.
 type pages struct {
 	count    int
 	next     string // the member that points to a further page

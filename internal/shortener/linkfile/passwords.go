@@ -11,21 +11,23 @@ var (
 	// hashStart matches the hashes that kgs can verify, and cryptStart any in that notation.
 	hashStart  = regexp.MustCompile(`^\$(2[aby]|argon2\w+)\$`)
 	cryptStart = regexp.MustCompile(`^\$[\w-]{1,20}\$\S{8,}`)
-	// notPlain matches what nobody types as a password: a digest in hexadecimal or Base64, alone or with the name of its
-	// algorithm and a salt, and a mask.
+	// notPlain matches what nobody types as a password: a digest in hexadecimal or Base64,
+	// alone or with the name of its algorithm and a salt, and a mask.
 	notPlain = regexp.MustCompile(`^(\S*[:$}.|]\S*[[:xdigit:]]{16,}\S*|\S*[:$}][\w+/.=-]{20,}\S*|[\w+/-]{20,}\S*[:$]\S*|\*?[[:xdigit:]]{32,}|[\w+/-]{21,}={1,2}|[\w+/-]{43,}|[*•●]{3,}|[xX]{4,}|(?i:[<\[(]?(redacted|hidden|filtered|encrypted|protected)[>\])]?))$`)
 
 	errLocked      = errors.New("the link has a password that is not in the file; add it as password")
 	errForeignHash = errors.New("kgs can only verify bcrypt and Argon2 hashes: put the password into a column password instead")
 )
 
-// setPassword reads a column that has the password, its hash (Kutt's table), or only whether there is one (Kutt's API).
+// setPassword reads a column that has the password, its hash (Kutt's table), or only whether
+// there is one (Kutt's API).
 func (d *draft) setPassword(at int, field, cell string) error {
 	c, trimmed := d.c, strings.Trim(cell, spaces)
 	set, notFlag := flagOf(trimmed)
 	if c.verbatim && field == fieldPassword && cell != "true" && cell != "false" && cell != "0" {
 		notFlag = errFlag
 	}
+
 	switch {
 	case field == fieldLocked || notFlag == nil:
 		d.locked = d.locked || set || field == fieldLocked && !isUnset(cell)
@@ -50,5 +52,6 @@ func (d *draft) setPassword(at int, field, cell string) error {
 	default: // tables are padded, and nobody sees a space at the end of a cell
 		d.link.Password = strings.Trim(d.cells[at], spaces)
 	}
+
 	return nil
 }

@@ -8,14 +8,15 @@ var (
 	// deadWords say that a link may not work.
 	deadWords = wordSet("disabled deactivated inactive expired paused stopped suspended blocked banned deleted removed revoked archived trash trashed unpublished draft private protected " +
 		"deaktiviert inaktiv abgelaufen gesperrt pausiert gelöscht désactivé inactif expiré desactivado inactivo caducado desativado inativo expirado disattivato scaduto inactief verlopen")
-	// pausedWords are the deadWords that leave no doubt that a link is off and still has its code. An archived link
-	// redirects in some products.
+	// pausedWords are the deadWords that leave no doubt that a link is off and still has its
+	// code. An archived link redirects in some products.
 	pausedWords = wordSet("disabled deactivated inactive paused suspended deaktiviert inaktiv pausiert désactivé inactif desactivado inactivo desativado inativo disattivato inactief")
 	// statusNames are the names, in normal form, of a status that cannot be that of something else.
 	statusNames = wordSet("status state linkstatus linkstate urlstatus")
 )
 
-// setEnabled reads a flag or a status. Only in a column that the user has mapped does an unknown word mean off.
+// setEnabled reads a flag or a status. Only in a column that the user has mapped does an
+// unknown word mean off.
 func (d *draft) setEnabled(at int, cell string) error {
 	switch {
 	case isBlank(cell), isLive(cell):
@@ -27,8 +28,8 @@ func (d *draft) setEnabled(at int, cell string) error {
 	return nil
 }
 
-// saysPaused reports whether a cell is a status such as paused, in a column without a field. Other values in such a
-// column are left to judge.
+// saysPaused reports whether a cell is a status such as paused, in a column without a field.
+// Other values in such a column are left to judge.
 func (d *draft) saysPaused(at int) bool {
 	return d.c.fields[at] == "" && !d.c.about[at].ignored &&
 		pausedWords[strings.ToLower(strings.Trim(d.cells[at], spaces))] && statusNames[normal(d.c.names[at])]

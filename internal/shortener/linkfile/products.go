@@ -2,16 +2,17 @@ package linkfile
 
 import "slices"
 
-// product is what we know of the files of a link shortener, beyond the names in Fields and risks. All names are in
-// normal form.
+// product is what we know of the files of a link shortener, beyond the names in Fields and
+// risks. All names are in normal form.
 type product struct {
 	name string
-	// Each of signs is a set of columns that identifies the product. A name that is not in normal form must
-	// occur in exactly this spelling.
+	// Each of signs is a set of columns that identifies the product. A name that is not in
+	// normal form must occur in exactly this spelling.
 	signs [][]string
 	// fields are names with another meaning than in Fields. They must not change, see Row.Basis.
 	fields map[string]string
-	// harmless are columns that look as if they could change a link, but do not. A name includes its nested members.
+	// harmless are columns that look as if they could change a link, but do not. A name
+	// includes its nested members.
 	harmless []string
 	// redirects are columns that send some visitors elsewhere, in a way that cannot be imported.
 	redirects []string
@@ -42,9 +43,9 @@ var products = []*product{
 		fields: map[string]string{"note": fieldTitle},
 	},
 	{
-		// The web client's export, the importer's CSV (github.com/shlinkio/shlink-importer) and the table
-		// short_urls. Older exports of the web client separate tags with commas, and contain the short code
-		// only as part of the short URL.
+		// The web client's export, the importer's CSV (github.com/shlinkio/shlink-importer) and
+		// the table short_urls. Older exports of the web client separate tags with commas, and
+		// contain the short code only as part of the short URL.
 		name:       "shlink",
 		separators: "|,",
 		forwards:   true,
@@ -122,7 +123,8 @@ func productOf(has map[string]int, format string) *product {
 // ruleNames are columns of a list of redirect rules, such as source,target,code.
 var ruleNames = []string{"source", "sourceurl", "from", "regex"}
 
-// derivedNames are members of a kgs link that follow from the others, or mean nothing in another cluster.
+// derivedNames are members of a kgs link that follow from the others, or mean nothing in
+// another cluster.
 var derivedNames = []string{"version", "visitsleft", "deletesat"}
 
 // ownMembers are the members of a kgs link in JSON.

@@ -8,8 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// Rejects writes refused rows in the format of their file, each with its reason. Open reads the result like the
-// original file, and ignores the reasons.
+// Rejects writes refused rows in the format of their file, each with its reason. Open reads the
+// result like the original file, and ignores the reasons.
 type Rejects struct {
 	source source
 	w      io.Writer
@@ -18,8 +18,8 @@ type Rejects struct {
 	line   int
 }
 
-// Rejects returns a writer of the refused rows of f. It writes nothing to w before the first row. Another goroutine
-// may call Next meanwhile.
+// Rejects returns a writer of the refused rows of f. It writes nothing to w before the first
+// row. Another goroutine may call Next meanwhile.
 func (f *File) Rejects(w io.Writer) *Rejects { return &Rejects{source: f.source, w: w} }
 
 // Add writes a row. reason has one line. If several links of a row are
@@ -45,9 +45,10 @@ func (r *Rejects) Extension() string {
 	return ".csv"
 }
 
-// inertRow keeps a spreadsheet from evaluating the cells of a rejected row, as Inert does. People correct that file in
-// a spreadsheet, although the original may have been a list or a workbook, in which the same cell was text. If marked
-// is true, a cell that starts with ' already has its mark.
+// inertRow keeps a spreadsheet from evaluating the cells of a rejected row, as Inert does.
+// People correct that file in a spreadsheet, although the original may have been a list or a
+// workbook, in which the same cell was text. If marked is true, a cell that starts with '
+// already has its mark.
 func inertRow(record []byte, comma byte, marked bool) []byte {
 	var row []byte
 	for len(record) > 0 {
@@ -61,5 +62,6 @@ func inertRow(record []byte, comma byte, marked bool) []byte {
 		}
 		row = append(row, cell...)
 	}
+
 	return row
 }

@@ -65,6 +65,7 @@ func (m *mapping) tallyOf(c *columns, column int) *tally {
 	if about.tally != nil {
 		return about.tally
 	}
+
 	name, field := c.label(column), c.fields[column]
 	t := m.byName[name+"="+field]
 	if t == nil {
@@ -81,6 +82,7 @@ func (m *mapping) tallyOf(c *columns, column int) *tally {
 			m.note("the file has more columns than can be listed, or their names are too long")
 		}
 	}
+
 	about.tally = t
 	return t
 }
@@ -127,8 +129,8 @@ func (r *report) count(line int, text string) {
 	}
 }
 
-// takeNotes returns the notes since its last call. It lists ignored columns only once there are rows, whose values
-// decide that.
+// takeNotes returns the notes since its last call. It lists ignored columns only once there are
+// rows, whose values decide that.
 func (m *mapping) takeNotes(hasRows bool) []string {
 	var ignored []string
 	for _, t := range m.tallies {
@@ -136,10 +138,12 @@ func (m *mapping) takeNotes(hasRows bool) []string {
 			ignored, t.listed = append(ignored, t.Name), true
 		}
 	}
+
 	notes := m.notes
 	if len(ignored) > 0 {
 		notes = append(notes, fmt.Sprintf("format %s; ignored columns: %s", m.last.format(), joinNames(ignored)))
 	}
+
 	for _, c := range m.counts {
 		if c.rows == 1 {
 			notes = append(notes, fmt.Sprintf("in line %d, %s", c.first, c.text))
@@ -147,6 +151,7 @@ func (m *mapping) takeNotes(hasRows bool) []string {
 			notes = append(notes, fmt.Sprintf("in %d rows from line %d on, %s", c.rows, c.first, c.text))
 		}
 	}
+
 	m.notes, m.counts = nil, nil
 	return notes
 }

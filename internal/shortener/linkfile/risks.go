@@ -18,8 +18,8 @@ type risk struct {
 
 var words = regexp.MustCompile
 
-// only returns a pattern for a name, or a part of a nested one, that has one of the terms and says nothing else.
-// So it tells "Start date" from "Start page".
+// only returns a pattern for a name, or a part of a nested one, that has one of the terms and
+// says nothing else. So it tells "Start date" from "Start page".
 func only(terms string) string {
 	const before = `is|has|still|link|url|short|redirect|campaign|offer|promo(tion)?|sale|deal|discount|coupon|voucher|access`
 	const after = `date|time|at|on|after|in|days|hours|minutes|seconds|utc|id|optional|required|incl(usive)?|gmt|ces?t|[ep][sd]?t|[ymd]+|n`
@@ -45,8 +45,8 @@ var (
 	riskDeep     = &risk{what: "anything, because it is nested too deep"}
 )
 
-// risks has only names that leave little doubt: people's tables have columns of every kind, and a guess refuses all
-// their rows. The first match decides.
+// risks has only names that leave little doubt: people's tables have columns of every kind, and
+// a guess refuses all their rows. The first match decides.
 var risks = []*risk{
 	riskPassword,
 	{"when the link ends", fieldExpires, words(`expir|(valid|active|available|live|good) ?(to|thru|through|until|till|days)\b|g(ü|ue?)ltig bis|ablaufdatum|läuft ab|caduc|vencim|scadenz|` +
@@ -83,7 +83,8 @@ func (m *mapping) riskOf(name string) *risk {
 	return found
 }
 
-// wordsOf returns the words of a name in lower case: meta.maxURLVisits2 becomes "meta . max url visits 2".
+// wordsOf returns the words of a name in lower case: meta.maxURLVisits2 becomes "meta . max url
+// visits 2".
 func wordsOf(name string) string {
 	name = wordStart.ReplaceAllString(name[max(0, len(name)-maxPath):], "$1$3 $2$4")
 	return strings.ToLower(strings.Join(word.FindAllString(name, -1), " "))
@@ -101,7 +102,8 @@ func passesEnd(_ *draft, value string) bool {
 	return isUnset(value) || !dateIn.MatchString(value) && !isErrorCell(value)
 }
 
-// passesStatus passes all but the words for off. Others, such as done, draft and private, describe somebody's work.
+// passesStatus passes all but the words for off. Others, such as done, draft and private,
+// describe somebody's work.
 func passesStatus(_ *draft, value string) bool {
 	word := strings.ToLower(value)
 	return isLive(word) || !isFlag(word) && (!deadWords[word] || word == "draft" || word == "private")

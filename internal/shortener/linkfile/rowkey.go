@@ -15,20 +15,23 @@ import (
 	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
-// RowsInMemory is how many distinct rows are counted in memory. Further ones go to a temporary file.
+// RowsInMemory is how many distinct rows are counted in memory. Further ones go to a temporary
+// file.
 const RowsInMemory = 1 << 18
 
 const rowKeyBytes = 12 // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
 
 const sharedBytes = 2 // of the two keys of a row
 
-// RowKeys derives a row's idempotency key from its content and the number of identical rows before it. So the key is
-// the same in every run, even if rows are reordered. A row with an alias needs none. The command line and the web page
-// derive the same keys, so each recognizes the rows that the other has imported.
+// RowKeys derives a row's idempotency key from its content and the number of identical rows
+// before it. So the key is the same in every run, even if rows are reordered. A row with an
+// alias needs none. The command line and the web page derive the same keys, so each recognizes
+// the rows that the other has imported.
 //
-// Before [cmdset.WholeRows], the key covered only the link, and a cluster may still remember the row under that former key.
-// So a row gets a pair of keys, "kgs-row:FORMER:KEY", of which the node chooses one with [ChooseRowKey].
-// The search for former keys takes about a fifth of that node's time in an import.
+// Before [cmdset.WholeRows], the key covered only the link, and a cluster may still remember
+// the row under that former key. So a row gets a pair of keys, "kgs-row:FORMER:KEY", of which
+// the node chooses one with [ChooseRowKey]. The search for former keys takes about a fifth of
+// that node's time in an import.
 type RowKeys struct {
 	salt        string
 	paired      bool
@@ -37,8 +40,8 @@ type RowKeys struct {
 
 const pairPrefix = "kgs-row:"
 
-// NewRowKeys returns the keys for one run on a cluster that uses a version of the command set, or 0 if that is unknown. Runs with
-// the same salt get the same keys.
+// NewRowKeys returns the keys for one run on a cluster that uses a version of the command set,
+// or 0 if that is unknown. Runs with the same salt get the same keys.
 func NewRowKeys(salt string, commands uint32) *RowKeys {
 	return &RowKeys{salt: salt, paired: commands == 0 || commands >= cmdset.WholeRows}
 }
@@ -51,26 +54,31 @@ func (k *RowKeys) Of(link client.NewLink, rest []string) (string, error) {
 	if link.Password != "" {
 		link.Password = "yes" // the cluster stores the key, which must not be a fast hash of the password
 	}
+
 	hash := sha256.New()
 	encoder := json.NewEncoder(hash)
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(link); err != nil {
 		return "", err
 	}
+
 	io.WriteString(hash, k.salt)
 	sum := hash.Sum(nil)
 	former, err := k.links.key(sum)
 	if err != nil || !k.paired {
 		return former, err
 	}
+
 	encoder.Encode(rest) // strings always encode
-	// The same start keeps the two keys of a row close to each other in a node's table, and a sorted batch sorted.
+	// The same start keeps the two keys of a row close to each other in a node's table, and a
+	// sorted batch sorted.
 	key, err := k.rows.key(hash.Sum(sum[:sharedBytes]))
 	return pairPrefix + former + ":" + key, err
 }
 
-// ChooseRowKey returns the key of a pair under which to create its link: the former one only if the cluster remembers that, and
-// not the other. It keeps the ending of a [client.ReplacementKey], and returns any other key unchanged.
+// ChooseRowKey returns the key of a pair under which to create its link: the former one only if
+// the cluster remembers that, and not the other. It keeps the ending of a
+// [client.ReplacementKey], and returns any other key unchanged.
 func ChooseRowKey(pair string, remembers func(key string) bool) string {
 	keys, isPair := strings.CutPrefix(pair, pairPrefix)
 	former, whole, hasBoth := strings.Cut(keys, ":")
@@ -111,11 +119,13 @@ func (k *rowCounter) repeats(row uint64) (int, error) {
 	if k.seen == nil {
 		k.seen = map[uint64]int{}
 	}
+
 	n, known := k.seen[row]
 	if known || len(k.seen) < RowsInMemory {
 		k.seen[row]++
 		return n, nil
 	}
+
 	if k.more == nil {
 		file, err := tempfile.New("kgs-import-")
 		if err != nil {
@@ -151,15 +161,18 @@ func (c *countFile) add(number uint64) (before int, err error) {
 		if _, err := c.file.ReadAt(slot[:], int64(at*countSize)); err != nil && err != io.EOF {
 			return 0, err
 		}
+
 		count := binary.LittleEndian.Uint64(slot[8:])
 		if count > 0 && binary.LittleEndian.Uint64(slot[:]) != number {
 			continue
 		}
+
 		if count == 0 {
 			if c.used++; c.used > countSlots/16*15 {
 				return 0, errors.New("the file has too many rows: split it")
 			}
 		}
+
 		binary.LittleEndian.PutUint64(slot[:], number)
 		binary.LittleEndian.PutUint64(slot[8:], count+1)
 		_, err := c.file.WriteAt(slot[:], int64(at*countSize))

@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// RulesCell returns redirect rules as a cell of JSON. It escapes semicolons, after which a spreadsheet could find a
-// formula.
+// RulesCell returns redirect rules as a cell of JSON. It escapes semicolons, after which a
+// spreadsheet could find a formula.
 func RulesCell(rules []client.Rule) string {
 	if len(rules) == 0 {
 		return ""
@@ -46,6 +46,7 @@ func rulesOf(cell string) (rules []client.Rule, err error) {
 	if err != nil {
 		return nil, fmt.Errorf(`want a JSON list like [{"device":"ios","url":"https://example.com/"}]: %w`, err)
 	}
+
 	for _, r := range list {
 		r.Rule.From, r.Rule.Before = time.Time(r.From), time.Time(r.Before)
 		rules = append(rules, r.Rule)
@@ -58,8 +59,9 @@ var rulesStart = regexp.MustCompile(`(?s)^\[?\s*\{`)
 
 var errCountries = errors.New(`want a JSON object like {"DE":"https://example.com/"}`)
 
-// setTarget reads a cell with redirect rules, or with the target for some devices or countries. Any table can have a
-// column called rules, ios or geo, so a cell that is something else is left to judge.
+// setTarget reads a cell with redirect rules, or with the target for some devices or countries.
+// Any table can have a column called rules, ios or geo, so a cell that is something else is
+// left to judge.
 func (d *draft) setTarget(at int, field, cell string) (err error) {
 	var rules []client.Rule
 	switch {
@@ -73,6 +75,7 @@ func (d *draft) setTarget(at int, field, cell string) (err error) {
 	default:
 		d.foreign = append(d.foreign, at)
 	}
+
 	if rules != nil {
 		if d.targets == nil {
 			d.targets = map[string][]client.Rule{}
@@ -87,6 +90,7 @@ func countryRules(cell string) (rules []client.Rule, err error) {
 	if cell[0] != '{' || len(cell) > MaxLine || !json.Valid([]byte(cell)) {
 		return nil, errCountries
 	}
+
 	for country, raw := range parts([]byte(cell)) {
 		target := cellOf(raw)
 		at := slices.IndexFunc(rules, func(r client.Rule) bool { return r.URL == target })
@@ -100,10 +104,12 @@ func countryRules(cell string) (rules []client.Rule, err error) {
 			rules = append(rules, client.Rule{URL: target, Countries: []string{country}})
 		}
 	}
+
 	return rules, nil
 }
 
-// addTargets adds the rules for devices and countries. The first rule that matches wins, so the specific ones come first.
+// addTargets adds the rules for devices and countries. The first rule that matches wins, so the
+// specific ones come first.
 func (d *draft) addTargets() {
 	if d.targets == nil {
 		return

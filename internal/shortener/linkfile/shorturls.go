@@ -60,8 +60,8 @@ func (s *codes) isEmpty() bool {
 	return s.key == "" && s.alias == "" && s.code == "" && s.short == "" && len(s.custom) == 0
 }
 
-// isFlagAlias reports whether a word for yes or no in the column alias says whether the key is an alias, as in an
-// export of kgs. Such a file may have lost some of its columns.
+// isFlagAlias reports whether a word for yes or no in the column alias says whether the key is
+// an alias, as in an export of kgs. Such a file may have lost some of its columns.
 func (c *columns) isFlagAlias(word string) bool {
 	switch {
 	case c.typed:
@@ -82,6 +82,7 @@ func (d *draft) setCodes() error {
 	if code != "" {
 		code = unmangled(code, short)
 	}
+
 	d.setDomain(host)
 	if d.link.Alias = cmp.Or(s.key, s.alias); c.exact && s.key != "" {
 		d.link.Alias = unmangled(s.key, short)
@@ -93,17 +94,20 @@ func (d *draft) setCodes() error {
 		d.m.KeepCodes && d.link.Alias == "" && s.isRoot(code, short, d.m.firstHost) {
 		return errRoot
 	}
+
 	if !d.m.KeepCodes {
 		old := cmp.Or(short, code, strings.Join(s.custom, ""))
 		d.m.lostCodes = d.m.lostCodes || d.link.Alias == "" && old != "" && !strings.Contains(old, " ") // an address may be a street
 		return nil
 	}
+
 	if len(s.custom) > 0 {
 		return d.setCustom(host, cmp.Or(code, short))
 	}
 	if d.link.Alias != "" && code != "" && code != d.link.Alias {
 		d.stop(c.column(fieldCode), riskCode)
 	}
+
 	switch d.link.Alias = cmp.Or(d.link.Alias, code, short); {
 	case d.link.Alias == "" && c.product != generic:
 		return errNoCode
@@ -115,32 +119,37 @@ func (d *draft) setCodes() error {
 	case short != "" && short != d.link.Alias && !strings.HasSuffix(short, "/"+d.link.Alias): // somebody has changed the code
 		d.addNote(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s", clip(c.label(c.column(fieldShort))), mapFlag(c.label(c.column(fieldShort)), fieldCustom)))
 	}
+
 	return nil
 }
 
-// isRoot reports whether a row is about the address of a domain without any path. host is that of an earlier row.
+// isRoot reports whether a row is about the address of a domain without any path. host is that
+// of an earlier row.
 func (s *codes) isRoot(code, short, host string) bool {
 	return code == rootCode ||
 		code == "" && len(s.custom) == 0 && (short == rootCode || s.short == host && strings.Contains(host, ".") || short == "" && (s.short != "" || s.code != ""))
 }
 
-// setDomain takes the domain of a row from its own cell, or else from the host of its short URL. An empty cell is the
-// default domain.
+// setDomain takes the domain of a row from its own cell, or else from the host of its short
+// URL. An empty cell is the default domain.
 func (d *draft) setDomain(host string) {
 	s, c := &d.codes, d.c
 	if len(s.custom) > 0 {
 		custom, _ := s.split(s.custom[0])
 		host = cmp.Or(custom, host)
 	}
+
 	if d.m.firstHost = cmp.Or(d.m.firstHost, host); !d.m.keepsDomains(c) {
 		if host != "" && host != d.m.firstHost && !c.exact {
 			d.m.note(noteOneDomain)
 		}
 		return
 	}
+
 	if c.exact || c.export {
 		host = ""
 	}
+
 	at := c.column(fieldDomain)
 	switch {
 	case at >= 0 && c.about[at].added:
@@ -150,17 +159,20 @@ func (d *draft) setDomain(host string) {
 	default:
 		d.link.Domain = host
 	}
+
 	if d.basis != nil {
 		d.basis.Domain = host
 	}
 }
 
-// setCustom gives each short URL of a row a link. own is the code that the product has generated, on host.
+// setCustom gives each short URL of a row a link. own is the code that the product has
+// generated, on host.
 func (d *draft) setCustom(host, own string) error {
 	s := &d.codes
 	if len(s.custom) > maxCodes {
 		return errManyCodes
 	}
+
 	var all []place
 	add := func(host, alias string) {
 		p := place{d.link.Domain, alias}
@@ -171,15 +183,18 @@ func (d *draft) setCustom(host, own string) error {
 			all = append(all, p)
 		}
 	}
+
 	add("", d.link.Alias)
 	for _, short := range s.custom {
 		add(s.split(short))
 	}
+
 	if len(all) > 0 && own != "" && host != "" && host == d.c.product.host {
 		d.addNote(fmt.Sprintf("only the custom short code is kept: the generated one belongs to %s", host))
 	} else {
 		add(host, own)
 	}
+
 	switch {
 	case len(all) == 0:
 		return errNoCode
@@ -188,13 +203,15 @@ func (d *draft) setCustom(host, own string) error {
 	case len(all) > 1:
 		d.addNote("each of several short codes gets a link of its own")
 	}
+
 	d.link.Domain = all[0].domain
 	d.link.Alias = all[0].alias
 	s.further = all[1:]
 	return nil
 }
 
-// isOwnCode reports whether a value repeats a short URL or a short code that the row has in a known column.
+// isOwnCode reports whether a value repeats a short URL or a short code that the row has in a
+// known column.
 func (d *draft) isOwnCode(value string) bool {
 	s := &d.codes
 	host, code := s.split(value)
@@ -210,8 +227,8 @@ func (d *draft) isOwnCode(value string) bool {
 		})
 }
 
-// split returns the host and the code of a short URL, which may lack its scheme or host. A single word is a code,
-// even with dots, unless it is the domain of the row.
+// split returns the host and the code of a short URL, which may lack its scheme or host. A
+// single word is a code, even with dots, unless it is the domain of the row.
 func (s *codes) split(short string) (host, code string) {
 	_, rest, hasScheme := strings.Cut(short, "://")
 	if !hasScheme {

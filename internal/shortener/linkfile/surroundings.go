@@ -38,7 +38,8 @@ func surroundingsOfName(name string) (s surroundings) {
 	return s
 }
 
-// surroundingsOf reads the members of an object that is no row. A number is no flag here: it may count rows.
+// surroundingsOf reads the members of an object that is no row. A number is no flag here: it
+// may count rows.
 func (m *mapping) surroundingsOf(o object) (s surroundings) {
 	for i, name := range o.names {
 		switch cell := o.cells[i]; {
@@ -56,7 +57,8 @@ func (m *mapping) surroundingsOf(o object) (s surroundings) {
 	return s
 }
 
-// check pauses the links of a row if that is said around it, and refuses the row if they would lose anything else.
+// check pauses the links of a row if that is said around it, and refuses the row if they would
+// lose anything else.
 func (s surroundings) check(m *mapping, row *Row) {
 	switch {
 	case s.off != "":

@@ -32,8 +32,9 @@ type layout struct {
 	wrapped   bool   // each row is quoted as a single cell
 }
 
-// tableRows reads the records of a table. It finds the end of each record itself, so that a quote that is
-// never closed affects only its own line and not the rest of the file. encoding/csv then splits the record.
+// tableRows reads the records of a table. It finds the end of each record itself, so that a
+// quote that is never closed affects only its own line and not the rest of the file.
+// encoding/csv then splits the record.
 type tableRows struct {
 	layout
 	m     *mapping
@@ -71,6 +72,7 @@ func (t *tableRows) nextRecord() (Row, error) {
 	if first.err != nil && first.err != errLongLine {
 		return Row{}, first.err
 	}
+
 	row := Row{Line: first.line, Fault: first.err}
 	if first.err == nil {
 		record, lines := t.whole()
@@ -84,9 +86,10 @@ func (t *tableRows) nextRecord() (Row, error) {
 			}
 			return row, nil
 		}
-		// A stray quote may have joined several records. Reject only the first line, and parse the others
-		// again.
+		// A stray quote may have joined several records. Reject only the first line, and parse
+		// the others again.
 	}
+
 	t.ahead = t.ahead[1:]
 	row.Source = t.withoutReason(first.text)
 	return row, nil
@@ -101,9 +104,10 @@ func (t *tableRows) line(i int) fileLine {
 	return t.ahead[i]
 }
 
-// unwrapRow removes the quotes around a row that is quoted as a single cell. Spreadsheets save a row like
-// this if they did not recognise the separator when they opened the file. They do so for all rows, or only
-// for those that contain quotes or the separator that they know. A comma alone can be part of a URL.
+// unwrapRow removes the quotes around a row that is quoted as a single cell. Spreadsheets save
+// a row like this if they did not recognise the separator when they opened the file. They do so
+// for all rows, or only for those that contain quotes or the separator that they know. A comma
+// alone can be part of a URL.
 func (t *tableRows) unwrapRow(line []byte) []byte {
 	row := unquoted(line)
 	if len(row) == len(line) || len(t.fields) < 2 || !t.wrapped && t.comma == ',' && !bytes.ContainsAny(row, `";`) {
@@ -128,8 +132,8 @@ func unquoted(line []byte) []byte {
 	return append(bytes.ReplaceAll(inner, []byte(`""`), []byte(`"`)), line[len(text):]...)
 }
 
-// whole returns the record that begins with the next line, and its number of lines: 0 if a quote is not
-// closed within MaxLine.
+// whole returns the record that begins with the next line, and its number of lines: 0 if a
+// quote is not closed within MaxLine.
 func (t *tableRows) whole() (record []byte, lines int) {
 	quotes := quoting{comma: t.comma}
 	for i := 0; ; i++ {
@@ -148,38 +152,44 @@ func (t *tableRows) whole() (record []byte, lines int) {
 	}
 }
 
-// isRule reports whether a record is the line that Markdown and database shells draw below a header.
+// isRule reports whether a record is the line that Markdown and database shells draw below a
+// header.
 func isRule(record []byte) bool {
 	return len(bytes.TrimLeft(record, "-+|:"+blanks)) == 0 && bytes.Contains(record, []byte("--"))
 }
 
-// cells returns the cells of a record, at most one for each column. Spreadsheets omit empty cells at the end of a
-// row, or write additional ones.
+// cells returns the cells of a record, at most one for each column. Spreadsheets omit empty
+// cells at the end of a row, or write additional ones.
 func (t *tableRows) cells(record []byte) ([]string, error) {
 	if text := bytes.TrimRight(record, "\r\n"); !t.plain &&
 		bytes.IndexByte(text, '\r') >= 0 &&
 		bytes.IndexByte(text, '"') < 0 {
 		return nil, errLineBreak
 	}
+
 	reason := ""
 	if t.reasons {
 		end := fieldEnd(record, t.comma)
 		reason, record = string(record[:end]), record[end:]
 	}
+
 	cells, err := t.split(record)
 	if err != nil {
 		return nil, err
 	}
+
 	isFilled := func(cell string) bool { return strings.Trim(cell, spaces) != "" }
 	if !slices.ContainsFunc(cells, isFilled) || isRule(record) {
 		return nil, errEmptyRow
 	}
+
 	if line := string(bytes.TrimRight(record, "\r\n")); len(t.fields) == 1 &&
 		len(cells) > 1 &&
 		cellsIn(line, t.comma) == 0 &&
 		line[0] != '"' {
 		return []string{line}, nil // a URL with commas
 	}
+
 	if len(cells) == 1 && t.hasOtherComma(record) {
 		return nil, t.otherCommaError()
 	}
@@ -190,6 +200,7 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 		(!bytes.HasSuffix(record, []byte("\n")) || strings.Contains(reason, errCutOff.Error())) {
 		return nil, errCutOff
 	}
+
 	cells = cells[:min(len(cells), len(t.fields))]
 	if at := t.column(fieldURL); t.comma == ',' && at+1 < len(cells) && isCut(cells[at], cells[at+1]) {
 		return nil, errCutURL
@@ -209,7 +220,8 @@ func (t *layout) otherCommaError() error {
 	return fmt.Errorf("the row uses another separator than the header, %q", t.comma)
 }
 
-// isCut reports whether two cells are one URL that contains a comma, between coordinates or in a parameter.
+// isCut reports whether two cells are one URL that contains a comma, between coordinates or in
+// a parameter.
 func isCut(target, next string) bool {
 	return (strings.Contains(next, "=") || strings.Contains(target, "@")) && cutURL.MatchString(target+","+next)
 }
@@ -225,11 +237,13 @@ func (d *dialect) split(record []byte) ([]string, error) {
 		}
 		return cells, nil
 	}
+
 	record = d.unescape(record)
 	cells, err := d.strict(record)
 	if err == nil {
 		return cells, nil
 	}
+
 	d.record.Reset(record)
 	lax := d.newReader()
 	lax.LazyQuotes = true // a cell may contain quotes that are not doubled
@@ -242,6 +256,7 @@ func (d *dialect) split(record []byte) ([]string, error) {
 	if malformed, ok := errors.AsType[*csv.ParseError](err); ok {
 		err = malformed.Err
 	}
+
 	return nil, err
 }
 
@@ -301,7 +316,8 @@ func (t *tableRows) prefixed(cell string, rest []byte) []byte {
 	return append(append(line[:len(line)-1], rest...), '\n')
 }
 
-// withoutReason returns a record without its line ending and without the reason for which it was rejected.
+// withoutReason returns a record without its line ending and without the reason for which it
+// was rejected.
 func (t *tableRows) withoutReason(record []byte) []byte {
 	if record = bytes.TrimRight(record, "\r\n"); !t.reasons {
 		return record

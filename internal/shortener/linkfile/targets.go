@@ -10,7 +10,8 @@ import (
 )
 
 var (
-	// asides matches the names of columns whose URLs are not targets: pictures, notes, and the references of an API.
+	// asides matches the names of columns whose URLs are not targets: pictures, notes, and the
+	// references of an API.
 	asides = words(`\b(image|img|picture|photo|logo|(fav)?icon|avatar|thumb(nail)?|cover|screenshot|qr( ?code)?|referr?er|visited|webhook)s?( (url|link|src|\d+))*($| \.)|` +
 		`\b(note|comment|description|remark|notiz|bemerkung|kommentar|beschreibung)s?( \d+)?($| \.)|\b(self|user|author|creator|owner) \.|(^|\. )self$|^links \. (\w+ \. )?href$`)
 	linkStart = regexp.MustCompile(`^(www\.|[a-z\d-]+(\.[a-z\d-]+)*\.[a-z]{2,}/)\S+$`)
@@ -41,8 +42,8 @@ func isSamePage(a, b string) bool {
 // isSettled reports whether the user has named the column of targets.
 func (c *columns) isSettled() bool { return c.about[c.column(fieldURL)].chosen }
 
-// checkURLs refuses a table if another column could have the targets. For the files of products, and for rows after
-// the preview, judge refuses single rows instead.
+// checkURLs refuses a table if another column could have the targets. For the files of
+// products, and for rows after the preview, judge refuses single rows instead.
 func (t *layout) checkURLs(rows [][]string) error {
 	hasRival, hasTargets := false, false
 	for _, cells := range rows {

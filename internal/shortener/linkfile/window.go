@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// window is the input of a JSON decoder, into which a document can look ahead. It also counts lines.
+// window is the input of a JSON decoder, into which a document can look ahead. It also counts
+// lines.
 type window struct {
 	r    io.Reader
 	text []byte // from start on
@@ -51,8 +52,8 @@ func (w *window) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// nextObject looks at the next value. If that is an object, it returns its line, its depth, and its text, which is nil
-// unless the object ends within maxHeld bytes. Otherwise line is 0.
+// nextObject looks at the next value. If that is an object, it returns its line, its depth, and
+// its text, which is nil unless the object ends within maxHeld bytes. Otherwise line is 0.
 func (w *window) nextObject() (text []byte, line, depth int) {
 	from := 0
 	for ; ; from++ {
@@ -63,9 +64,11 @@ func (w *window) nextObject() (text []byte, line, depth int) {
 			break
 		}
 	}
+
 	if w.text[from] != '{' {
 		return nil, 0, 0
 	}
+
 	line = w.line + bytes.Count(w.text[:from], []byte("\n"))
 	var n nesting
 	for end := from; end < len(w.text) || w.fill(); {

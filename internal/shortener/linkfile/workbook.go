@@ -12,7 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shortener/linkfile/internal/xlsx"
 )
 
-// A sheet of a workbook is read as the CSV that a spreadsheet would save, so that all rules for tables apply to it.
+// A sheet of a workbook is read as the CSV that a spreadsheet would save, so that all rules for
+// tables apply to it.
 
 const (
 	zipMagic = "PK\x03\x04"
@@ -25,34 +26,40 @@ func isWorkbook(r *bufio.Reader) bool {
 	return string(start) == zipMagic || string(start) == oleMagic
 }
 
-// openWorkbook opens the sheet that is selected if it has links, and otherwise the first one that has.
+// openWorkbook opens the sheet that is selected if it has links, and otherwise the first one
+// that has.
 func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
 	book, err := readWorkbook(r, o.Stop)
 	if err != nil {
 		return nil, err
 	}
+
 	sheets := slices.DeleteFunc(book.Sheets, (*xlsx.Sheet).IsEmpty)
 	visible := slices.DeleteFunc(slices.Clone(sheets), func(s *xlsx.Sheet) bool { return s.Hidden })
 	if at := slices.IndexFunc(visible, func(s *xlsx.Sheet) bool { return s.Active }); at > 0 {
 		visible = slices.Concat(visible[at:at+1], visible[:at], visible[at+1:])
 	}
+
 	var first error
 	for _, sheet := range visible {
 		t, err := scanSheet(sheet)
 		if err != nil {
 			return nil, err
 		}
+
 		f, err := t.open(o)
 		if err == nil {
 			f.m.notes = slices.Concat([]string{fmt.Sprintf("the links are those of the sheet %q%s", sheet.Name, otherSheets(sheets, sheet))}, t.notes(), f.m.notes)
 			return f, nil
 		}
+
 		err = fmt.Errorf("sheet %q: %w%s", sheet.Name, err, otherSheets(sheets, sheet))
 		if t.urls > 1 { // the user probably means this one; a cover sheet may have a single URL
 			return nil, err
 		}
 		first = cmp.Or(first, err)
 	}
+
 	return nil, cmp.Or(first, fmt.Errorf("the workbook has no visible sheet with data%s", otherSheets(sheets, nil)))
 }
 
@@ -67,6 +74,7 @@ func readWorkbook(r *bufio.Reader, stop func() error) (*xlsx.Workbook, error) {
 	case strings.Contains(name, ".xlsx"): // so it seems from its start
 		name = "a ZIP archive"
 	}
+
 	book, err := xlsx.Open(r, stop)
 	if errors.Is(err, xlsx.ErrNotWorkbook) {
 		err = fmt.Errorf("the file is %s: want .xlsx, CSV, JSON or a list of URLs", name)
@@ -86,6 +94,7 @@ func otherSheets(sheets []*xlsx.Sheet, read *xlsx.Sheet) string {
 			names = append(names, fmt.Sprintf("%.40q", s.Name))
 		}
 	}
+
 	if len(names) == 0 {
 		return ""
 	}
@@ -107,17 +116,20 @@ func scanSheet(sheet *xlsx.Sheet) (*sheetTable, error) {
 		if t.rows++; t.rows == 1 || left < t.left {
 			t.left = left
 		}
+
 		t.right = max(t.right, len(row.Cells))
 		if row.Hidden {
 			t.hidden.rows++
 			t.hidden.first = cmp.Or(t.hidden.first, row.Number)
 		}
+
 		for _, cell := range row.Cells {
 			if cell.Link != "" || isWebURL(cell.Text) {
 				t.urls++
 			}
 		}
 	})
+
 	t.urls = max(t.urls, sheet.Hyperlinks())
 	return t, err
 }
@@ -135,18 +147,20 @@ const (
 	anyColumn = -2
 )
 
-// open reads the start of the sheet to learn which column has the URLs, because only there does a hyperlink replace
-// the text of its cell. If the texts alone do not tell, the hyperlinks may.
+// open reads the start of the sheet to learn which column has the URLs, because only there does
+// a hyperlink replace the text of its cell. If the texts alone do not tell, the hyperlinks may.
 func (t *sheetTable) open(o Options) (*File, error) {
 	if t.rows == 1 && t.urls == 0 {
 		return nil, ErrNoLinks
 	}
+
 	probe, err := Open(t.text(noColumn), o)
 	if err != nil || len(probe.Columns()) == 0 {
 		if probe, err = Open(t.text(anyColumn), o); err != nil {
 			return nil, err
 		}
 	}
+
 	text := t.text(anyColumn)
 	if table, ok := probe.source.(*tableRows); ok {
 		text.urlColumn, text.harmless = table.positions()
@@ -154,6 +168,7 @@ func (t *sheetTable) open(o Options) (*File, error) {
 	if row, err := probe.Next(); err == nil { // a title or a header may have a hyperlink too
 		text.firstLine = row.Line
 	}
+
 	f, err := Open(text, o)
 	if err == nil {
 		f.sheet = text
@@ -167,7 +182,8 @@ func (t *sheetTable) text(urlColumn int) *sheetText {
 	return text
 }
 
-// positions returns where the rows of a table have their URL, and for each cell whether the link is the same without it.
+// positions returns where the rows of a table have their URL, and for each cell whether the
+// link is the same without it.
 func (t *tableRows) positions() (url int, harmless []bool) {
 	if url = t.column(fieldURL); t.reasons {
 		url, harmless = url+1, []bool{true}

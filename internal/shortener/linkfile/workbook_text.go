@@ -47,6 +47,7 @@ func (s *sheetText) write(row xlsx.Row) {
 	for s.line++; s.line < row.Number; s.line++ {
 		s.pending.WriteByte('\n')
 	}
+
 	for i := range s.right - s.left {
 		if i > 0 {
 			s.pending.WriteByte(',')
@@ -60,6 +61,7 @@ func (s *sheetText) write(row xlsx.Row) {
 		}
 		s.pending.WriteString(text)
 	}
+
 	s.pending.WriteByte('\n')
 }
 
@@ -79,6 +81,7 @@ func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
 		}
 		return cell.Link
 	}
+
 	if cell.Link != "" || cell.LinkUnknown || cell.Converted || cell.Uncomputed {
 		cell.Link = fmt.Sprintf("%.200s", cell.Link) // the buffer bounds only the texts
 		s.doubts = append(s.doubts, doubt{s.line, column, cell})
@@ -93,6 +96,7 @@ func (s *sheetText) check(m *mapping, row *Row) {
 		if d.line < row.Line {
 			continue
 		}
+
 		name := fmt.Sprint(xlsx.ColumnName(s.left+d.column), d.line)
 		switch {
 		case d.Uncomputed && (d.column >= len(s.harmless) || !s.harmless[d.column]):
@@ -117,8 +121,8 @@ func isCutLink(link string) bool { return utf8.RuneCountInString(link) == 255 }
 // bareURL matches a URL without its scheme, but not a mere name such as Node.js.
 var bareURL = regexp.MustCompile(`^(www\.\S+|[\w-]+(\.[\w-]+)*\.[a-zA-Z]{2,}/\S*)$`)
 
-// isLabelOf reports whether a text stands for its hyperlink. Otherwise it is another URL: a cell keeps its hyperlink
-// when somebody edits its text.
+// isLabelOf reports whether a text stands for its hyperlink. Otherwise it is another URL: a
+// cell keeps its hyperlink when somebody edits its text.
 func isLabelOf(text, link string) bool {
 	if bareURL.MatchString(text) && strings.Contains(plainURL(link), strings.Trim(plainURL("://"+text), ":/")) {
 		return true
@@ -133,7 +137,8 @@ func isWebURL(text string) bool {
 	return found && (strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "http"))
 }
 
-// plainURL returns a URL without the differences that spreadsheets cause: escapes, the case of the host, a last / or #.
+// plainURL returns a URL without the differences that spreadsheets cause: escapes, the case of
+// the host, a last / or #.
 func plainURL(text string) string {
 	scheme, rest, _ := strings.Cut(unescaped(text), "://")
 	end := strings.IndexAny(rest+"/", "/?#")

@@ -1,8 +1,8 @@
 // Package tagname gives tags that look the same one spelling.
 //
-// Front ends clean a tag before it enters the log. The state machine stores tags as they come, because Unicode tables
-// differ between Go releases. So links from earlier versions may have tags that are not clean, and a filter names both
-// the tag as typed and its clean form.
+// Front ends clean a tag before it enters the log. The state machine stores tags as they come,
+// because Unicode tables differ between Go releases. So links from earlier versions may have
+// tags that are not clean, and a filter names both the tag as typed and its clean form.
 package tagname
 
 import (
@@ -14,8 +14,9 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Clean returns the spelling of a new tag: composed (NFC), without the invisible characters that copying adds, and
-// with one plain space between words. It keeps the case. The result may be empty, or not printable.
+// Clean returns the spelling of a new tag: composed (NFC), without the invisible characters
+// that copying adds, and with one plain space between words. It keeps the case. The result may
+// be empty, or not printable.
 func Clean(tag string) string {
 	if isPlain(tag) || !utf8.ValidString(tag) {
 		return tag
@@ -35,7 +36,8 @@ func isPlain(tag string) bool {
 	return !strings.ContainsFunc(tag, func(r rune) bool { return r <= ' ' || r >= utf8.RuneSelf })
 }
 
-// Spellings returns the tags that a filter means: the one that was typed, and its clean form if that is another tag.
+// Spellings returns the tags that a filter means: the one that was typed, and its clean form if
+// that is another tag.
 func Spellings(typed string) []string {
 	if clean := Clean(typed); clean != typed && clean != "" {
 		return []string{typed, clean}
@@ -60,8 +62,8 @@ func cleanAll(tags []string) (clean []string) {
 	return clean
 }
 
-// IsPrintable reports whether a tag has only visible characters, plain spaces, and the invisible characters that
-// scripts and emoji need.
+// IsPrintable reports whether a tag has only visible characters, plain spaces, and the
+// invisible characters that scripts and emoji need.
 func IsPrintable(tag string) bool {
 	return utf8.ValidString(tag) && !strings.ContainsFunc(tag, func(r rune) bool {
 		return !unicode.IsPrint(r) && !unicode.Is(shaping, r)

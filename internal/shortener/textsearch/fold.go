@@ -7,8 +7,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// optional are the marks that writers add or leave out. Other marks, such as the vowels of Indic scripts and the
-// voicing marks of Japanese, make a different word.
+// optional are the marks that writers add or leave out. Other marks, such as the vowels of
+// Indic scripts and the voicing marks of Japanese, make a different word.
 var optional = &unicode.RangeTable{R16: []unicode.Range16{
 	{Lo: 0x0300, Hi: 0x036f, Stride: 1}, // accents
 	{Lo: 0x0591, Hi: 0x05bd, Stride: 1}, // Hebrew points
@@ -65,6 +65,7 @@ func (s *Search) fold() {
 		}
 		to, rest = s.appendParts(to, r), rest[size:]
 	}
+
 	if norm.NFC.QuickSpan(to) < len(to) { // compose, so that a syllable does not match a part of another one
 		s.value, s.spare = norm.NFC.Append(s.value[:0], to...), to
 	} else {

@@ -1,7 +1,8 @@
-// Package textsearch finds a text in URLs, titles and tags as people read them. It decodes percent escapes and
-// Punycode, and ignores case, accents, width and invisible characters.
+// Package textsearch finds a text in URLs, titles and tags as people read them. It decodes
+// percent escapes and Punycode, and ignores case, accents, width and invisible characters.
 //
-// Its results depend on the Unicode tables of the Go release, so the state machine must not use it to apply a command.
+// Its results depend on the Unicode tables of the Go release, so the state machine must not use
+// it to apply a command.
 package textsearch
 
 import (
@@ -37,8 +38,8 @@ func New(text string) *Search {
 	return s
 }
 
-// In reports whether value contains the text, either as it is written or as it is read. It does not allocate if value
-// is ASCII without Punycode, also after decoding.
+// In reports whether value contains the text, either as it is written or as it is read. It does
+// not allocate if value is ASCII without Punycode, also after decoding.
 func (s *Search) In(value []byte) bool {
 	plain := s.load(value)
 	switch {
@@ -65,8 +66,8 @@ func (s *Search) read(lowest byte) {
 	}
 }
 
-// decodePluses turns the pluses in the query of a URL into spaces, and reports whether there are any. A value with a
-// space is no URL.
+// decodePluses turns the pluses in the query of a URL into spaces, and reports whether there
+// are any. A value with a space is no URL.
 func (s *Search) decodePluses() (found bool) {
 	_, query, _ := bytes.Cut(s.value, []byte("?"))
 	if len(query) == 0 || bytes.IndexByte(s.value, ' ') >= 0 {
@@ -82,14 +83,15 @@ func (s *Search) decodePluses() (found bool) {
 
 var punycodePrefix = []byte("xn--")
 
-// load copies a value to s.value, with A-Z in lower case. It reports whether there is nothing to decode or fold.
+// load copies a value to s.value, with A-Z in lower case. It reports whether there is nothing
+// to decode or fold.
 func (s *Search) load(value []byte) (plain bool) {
 	s.value = append(s.value[:0], value...)
 	return lowerASCII(s.value) && bytes.IndexByte(s.value, '%') < 0 && !bytes.Contains(s.value, punycodePrefix)
 }
 
-// lowerASCII puts A-Z in lower case, and reports whether the text is ASCII. It takes eight bytes at a time, because a
-// search passes every link through it.
+// lowerASCII puts A-Z in lower case, and reports whether the text is ASCII. It takes eight
+// bytes at a time, because a search passes every link through it.
 func lowerASCII(text []byte) (ascii bool) {
 	const ones, tops = 0x0101010101010101, 0x8080808080808080
 	var seen uint64
@@ -100,6 +102,7 @@ func lowerASCII(text []byte) (ascii bool) {
 		binary.LittleEndian.PutUint64(text, word|(fromA&^afterZ&^word&tops)>>2)
 		seen |= word
 	}
+
 	for i, c := range text {
 		if seen |= uint64(c); 'A' <= c && c <= 'Z' {
 			text[i] = c + 'a' - 'A'
@@ -128,7 +131,8 @@ func isHex(c byte) bool { return '0' <= c && c <= '9' || 'a' <= c && c <= 'f' }
 // maxLabel is the longest part of a host name between two dots.
 const maxLabel = 63
 
-// decodeHosts decodes the parts of host names that are in Punycode, also those in the query of a URL.
+// decodeHosts decodes the parts of host names that are in Punycode, also those in the query of
+// a URL.
 func (s *Search) decodeHosts() {
 	rest, to := s.value, s.spare[:0]
 	for {
@@ -145,5 +149,6 @@ func (s *Search) decodeHosts() {
 		}
 		rest, to = rest[end:], append(append(to, rest[:at]...), label...)
 	}
+
 	s.value, s.spare = append(to, rest...), s.value
 }

@@ -1,5 +1,6 @@
-// Package visitcsv writes the CSV files of reports that contain texts of users or visitors, for the API and the command
-// line. No cell is a formula, and each row names the range that it covers.
+// Package visitcsv writes the CSV files of reports that contain texts of users or visitors, for
+// the API and the command line. No cell is a formula, and each row names the range that it
+// covers.
 package visitcsv
 
 import (

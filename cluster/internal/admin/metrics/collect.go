@@ -86,10 +86,12 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	for space, b := range c.keys.Buffers() {
 		buffers[space] = b.Stats()
 	}
+
 	rows, err := c.machine.Keyspaces()
 	if err != nil {
 		return
 	}
+
 	for _, stats := range keyrequests.Usages(c.machine, rows, buffers, c.now()) {
 		b := buffers[stats.Name]
 		sendUsage(ch, stats)
@@ -106,6 +108,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 			redemptions.send(ch, float64(counts.GetRedemptions()), stats.Name)
 			redemptionsLost.send(ch, oneIf(stats.Codes.RedemptionsLost), stats.Name)
 		}
+
 		// Followers export these too: a counter that fell to 0 would look like a restart.
 		bufferLeases.send(ch, float64(b.Leases), stats.Name)
 		handedOut.send(ch, float64(b.Total), stats.Name)
@@ -113,6 +116,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 			keysBuffered.send(ch, 0, stats.Name)
 			continue
 		}
+
 		keysBuffered.send(ch, float64(b.Available), stats.Name)
 		bufferTarget.send(ch, float64(b.Target), stats.Name)
 	}

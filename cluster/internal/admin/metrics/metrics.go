@@ -1,5 +1,5 @@
-// Package metrics defines the metrics of a node, which docs/reference/metrics.md lists. It only reads: most values are
-// computed during a scrape.
+// Package metrics defines the metrics of a node, which docs/reference/metrics.md lists. It only
+// reads: most values are computed during a scrape.
 package metrics
 
 import (
@@ -44,8 +44,8 @@ type Sources struct {
 	Divergence prometheus.Collector
 }
 
-// Register registers the metrics of a node. After unregister, the process can open the node again with the same
-// registry.
+// Register registers the metrics of a node. After unregister, the process can open the node
+// again with the same registry.
 func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	all := slices.Concat(s.gauges(), s.counters(), s.Proposer.Collectors())
 	all = append(all, s.Leadership.Collector(), s.Delays.Counts, s.Divergence,
@@ -67,6 +67,7 @@ func (s Sources) gauges() []prometheus.Collector {
 			Help:      help,
 		}, value))
 	}
+
 	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 {
 		return oneIf(!slices.ContainsFunc(s.Health.Ready(), func(c health.Check) bool { return !c.OK }))
 	})
@@ -128,6 +129,7 @@ func (s Sources) gauges() []prometheus.Collector {
 		}
 		return float64(state.Links)
 	})
+
 	journal := func(value func(*pb.VisitJournal) float64) func() float64 {
 		return func() float64 {
 			head, err := s.Dir.Machine.VisitJournal()
@@ -137,6 +139,7 @@ func (s Sources) gauges() []prometheus.Collector {
 			return value(head)
 		}
 	}
+
 	gauge("visit_journal_visits", "Visits in the journal. Lists, tags and webhooks do not have them yet.",
 		journal(func(j *pb.VisitJournal) float64 { return float64(j.Visits) }))
 	gauge("visit_journal_bytes", "Size of the journal of visits. At 128 MiB, redirects wait for it.",
@@ -153,6 +156,7 @@ func (s Sources) counters() []prometheus.Collector {
 			prometheus.CounterOpts{Namespace: "kgs", Name: name, Help: help, ConstLabels: labels},
 			func() float64 { return float64(value()) }))
 	}
+
 	counter("leader_changes_total", "Times this node saw leadership move to a different node.", nil, s.Router.Changes)
 	counter("keys_unanswered_total", "Upper bound of the keys that were lost with a leader's answer to this node, which then requested others.", nil, s.Router.Unanswered)
 	counter("chain_checks_total", "Log entries at which this node compared its state with the leader's.", nil, s.Dir.Machine.Compared)

@@ -11,15 +11,16 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// DeclareCopy makes Recover give the node a new cluster id, which it returns. The copy and its original then
-// refuse each other like any two clusters.
+// DeclareCopy makes Recover give the node a new cluster id, which it returns. The copy and its
+// original then refuse each other like any two clusters.
 func (s *Stopped) DeclareCopy() (cluster string) {
 	s.copy = identity.RandomID()
 	return s.copy
 }
 
-// IsCopy reports whether the directory's original runs at the node's address, or did when the node last started.
-// With TLS, it can only see that the node there has a certificate for the same id.
+// IsCopy reports whether the directory's original runs at the node's address, or did when the
+// node last started. With TLS, it can only see that the node there has a certificate for the
+// same id.
 func (s *Stopped) IsCopy() bool {
 	id := s.dir.ID
 	at := slices.IndexFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == s.node })

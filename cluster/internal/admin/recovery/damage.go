@@ -19,10 +19,11 @@ import (
 // Damage describes what Stopped.Recover repairs in a data directory.
 type Damage struct {
 	Problem string
-	// Lossy means that acknowledged writes may be lost. Recover then burns keys, even on the only member.
+	// Lossy means that acknowledged writes may be lost. Recover then burns keys, even on the
+	// only member.
 	Lossy bool
-	// Nameless means that the directory does not say whose it is. It is taken for that of the only member that it
-	// knows, but could belong to a node that was removed.
+	// Nameless means that the directory does not say whose it is. It is taken for that of the
+	// only member that it knows, but could belong to a node that was removed.
 	Nameless bool
 	// Aside is the folder with the replaced files, once Recover has replaced any.
 	Aside string
@@ -36,8 +37,8 @@ type damaged struct {
 	name  *identity.Name // nil if the identity is intact
 }
 
-// openOrExamine opens the state and the log. If they, the snapshots or the identity are damaged, it prepares
-// their repair. nameErr is why the identity cannot be read, or nil.
+// openOrExamine opens the state and the log. If they, the snapshots or the identity are
+// damaged, it prepares their repair. nameErr is why the identity cannot be read, or nil.
 func (s *Stopped) openOrExamine(nameErr error) error {
 	d := s.dir
 	problem := s.openIntact(nameErr)
@@ -52,6 +53,7 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 		!errors.Is(problem, store.ErrCorrupt):
 		return problem
 	}
+
 	plan, err := d.PlanRepair()
 	if err != nil {
 		return err
@@ -59,12 +61,14 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 	if plan.ReplacesState {
 		problem = fmt.Errorf("%s is damaged; the repair rebuilds it from the log", d.Path("state"))
 	}
+
 	text := d.Pinned.Explain(errors.Join(nameErr, problem)).Error()
 	s.damage = &damaged{
 		plan:   plan,
 		files:  problem != nil,
 		Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)},
 	}
+
 	s.damage.Lossy = problem != nil && plan.Lossy
 	if row := plan.Only(); nameErr != nil && row == nil {
 		return fmt.Errorf("this is one of several members, and nothing says which: %w", nameErr)
@@ -73,10 +77,12 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 		s.damage.name = &identity.Name{Node: row.Id, Disk: row.DiskId, Cluster: plan.Cluster}
 		s.damage.Nameless = true
 	}
+
 	if d.ID == nil && plan.Shared { // a removed node knows the same members, but not what they did afterwards
 		s.damage.Lossy = true
 		s.damage.Problem += "; if this is the directory of a former member, it lacks all later changes"
 	}
+
 	d.Logs = plan.Log
 	d.Stable = plan.Log
 	s.last = plan.Base
@@ -88,8 +94,8 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 	return err
 }
 
-// addPeers adds the members that the identity remembers. They may have joined in entries that are lost, and be a
-// majority that still runs.
+// addPeers adds the members that the identity remembers. They may have joined in entries that
+// are lost, and be a majority that still runs.
 func (s *Stopped) addPeers() {
 	peers := s.dir.ID.Addresses()
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
@@ -101,7 +107,8 @@ func (s *Stopped) addPeers() {
 	}
 }
 
-// openIntact opens the directory like a start, but creates no log in one that has lost its identity too.
+// openIntact opens the directory like a start, but creates no log in one that has lost its
+// identity too.
 func (s *Stopped) openIntact(nameErr error) error {
 	d := s.dir
 	if nameErr != nil {
@@ -109,6 +116,7 @@ func (s *Stopped) openIntact(nameErr error) error {
 			return err
 		}
 	}
+
 	if err := d.Open(); err != nil {
 		return err
 	}
@@ -118,8 +126,8 @@ func (s *Stopped) openIntact(nameErr error) error {
 	return repair.ReadState(d.DB) // Open reads few rows, and the only member has no other repair
 }
 
-// checkDisk returns an error if the only member has another disk than its state says. Earlier versions wrote
-// a new identity when they started without one.
+// checkDisk returns an error if the only member has another disk than its state says. Earlier
+// versions wrote a new identity when they started without one.
 func (s *Stopped) checkDisk() error {
 	d := s.dir
 	row, err := d.Machine.Node(s.node)
@@ -133,6 +141,7 @@ func (s *Stopped) checkDisk() error {
 		row.DiskId == d.ID.Name().Disk {
 		return nil
 	}
+
 	return fmt.Errorf("%s does not belong to the state beside it", d.Path(identity.NameFile))
 }
 

@@ -7,8 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// latestSpaces returns the key spaces as a recovery will find them. After a crash, the state on disk may lack many leases
-// that the log has. If a damaged log cannot be applied, the state's key spaces are the best estimate.
+// latestSpaces returns the key spaces as a recovery will find them. After a crash, the state on
+// disk may lack many leases that the log has. If a damaged log cannot be applied, the state's
+// key spaces are the best estimate.
 func (s *Stopped) latestSpaces() []*pb.Keyspace {
 	d := s.dir
 	entries := func(yield func(fsm.LogEntry) bool) {

@@ -20,8 +20,9 @@ import (
 // other nodes, and retires the keys that they may have issued in entries that this node does not
 // have. A crash leaves both entries or none.
 //
-// Recover also repairs the Damage that Survivor reports. If the node is the only member and has lost no entry, it
-// does nothing else, unless there is a floor. With a floor, the node wins against every node that it leaves behind.
+// Recover also repairs the Damage that Survivor reports. If the node is the only member and has
+// lost no entry, it does nothing else, unless there is a floor. With a floor, the node wins
+// against every node that it leaves behind.
 func (s *Stopped) Recover(floors fsm.Floors) error {
 	d := s.dir
 	self := raft.Server{ID: raft.ServerID(s.node)}
@@ -33,32 +34,38 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 			lost[string(server.ID)] = string(server.Address)
 		}
 	}
+
 	switch {
 	case self.Address == "":
 		return fmt.Errorf("%w: %s is no member of the cluster any more", failure.ErrRefused, self.ID)
 	case s.damage == nil && !s.burns(floors):
 		return fmt.Errorf("%w: %s is the only member already; start it, or add --floor auto if its disk was rolled back", failure.ErrRefused, self.ID)
 	}
+
 	if err := floors.Fit(s.spaces); err != nil {
 		return fmt.Errorf("%w: %w", failure.ErrRefused, err)
 	}
+
 	if s.damage != nil && s.damage.name != nil {
 		if err := d.RestoreName(s.damage.name); err != nil {
 			return err
 		}
 	}
+
 	if err := d.ID.WithdrawRejoin(); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if s.copy == "" && isClone(d.ID) {
 		s.DeclareCopy()
 	}
+
 	if !s.burns(floors) {
 		if !s.damage.files {
 			return nil
 		}
 		return s.finishRepair()
 	}
+
 	row := &pb.Node{Id: s.node, DiskId: d.ID.Name().Disk, Cluster: string(self.Address), Http: s.http[s.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
 		Node:      row,
@@ -70,9 +77,11 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 		Jumps:     s.settings.Jumps,
 		ClusterId: s.copy,
 	}}}
+
 	if err := d.Replay(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
+
 	committed, chain := d.Machine.Position()
 	command, err := proto.Marshal(&pb.Entry{
 		CheckIndex: committed,
@@ -85,15 +94,18 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err != nil {
 		return err
 	}
+
 	term := s.term + termLeap
 	var entries []*raft.Log
 	for index := s.logEnd + 1; index <= s.last.Index; index++ { // raft allows no gap
 		entries = append(entries, &raft.Log{Index: index, Term: term, Type: raft.LogNoop})
 	}
+
 	alone := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{self}})
 	if err := d.Stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
+
 	entries = append(entries, &raft.Log{Index: s.last.Index + 1, Term: term, Type: raft.LogConfiguration, Data: alone})
 	for round := range uint64(d.ID.RecoveryRounds()) {
 		entries = append(entries, &raft.Log{
@@ -103,9 +115,11 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 			Data:  command,
 		})
 	}
+
 	if err := d.Logs.StoreLogs(entries); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
+
 	if err := d.ID.Recover(identity.Recovery{
 		From:    s.last,
 		Floor:   floors.String() != "",
@@ -114,6 +128,7 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	}); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
+
 	if s.damage != nil {
 		return s.finishRepair()
 	}
@@ -145,7 +160,8 @@ func (s *Stopped) wasJoining() bool {
 // and its own could contain different entries with the same term and index.
 const termLeap = 1_000_000
 
-// FloorCosts estimates what Recover burns with these floors. It returns nil if Recover burns nothing.
+// FloorCosts estimates what Recover burns with these floors. It returns nil if Recover burns
+// nothing.
 func (s *Stopped) FloorCosts(floors fsm.Floors) []fsm.FloorCost {
 	if !s.burns(floors) {
 		return nil

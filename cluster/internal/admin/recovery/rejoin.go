@@ -31,9 +31,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A data directory that is damaged, old or removed has lost votes and entries that its node promised to keep. So
-// the node returns as a new member with the same id: the leader removes the old one, unless that would cost the
-// majority, and adds the new one as a non-voter. Only then is the data set aside (identity.File.Replace).
+// A data directory that is damaged, old or removed has lost votes and entries that its node
+// promised to keep. So the node returns as a new member with the same id: the leader removes
+// the old one, unless that would cost the majority, and adds the new one as a non-voter. Only
+// then is the data set aside (identity.File.Replace).
 
 const (
 	rejoinTimeout  = 30 * time.Second       // for finding a member that takes this node back
@@ -54,8 +55,8 @@ type Member struct {
 	Now           func() time.Time
 }
 
-// Rejoin has the cluster replace the member, and moves its data to a subdirectory. It returns the addresses that
-// the node must then join. After an error, the data is where it was.
+// Rejoin has the cluster replace the member, and moves its data to a subdirectory. It returns
+// the addresses that the node must then join. After an error, the data is where it was.
 func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 	if _, err := identity.Read(m.Dir.Files, m.Dir.Path); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("no node has used %s: nothing is damaged; start this node without --wipe-and-rejoin", m.Dir.Path)
@@ -79,8 +80,8 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 	return nil, err
 }
 
-// rejoin does the work of Rejoin. Unless an admin has requested it for this directory, it refuses an intact member:
-// a setting may have been meant for another node.
+// rejoin does the work of Rejoin. Unless an admin has requested it for this directory, it
+// refuses an intact member: a setting may have been meant for another node.
 func rejoin(ctx context.Context, m Member, id *identity.File, requested bool) error {
 	damage, err := examine(ctx, m, id)
 	switch {
@@ -136,8 +137,8 @@ func errNotTakenBack(why error) error {
 		"if no majority of intact nodes is left, stop all nodes and run kgs cluster recover on them", why)
 }
 
-// examine returns why the directory cannot be a member, or nil. It reads all of it, and returns err if it cannot
-// do so for a reason other than damage.
+// examine returns why the directory cannot be a member, or nil. It reads all of it, and returns
+// err if it cannot do so for a reason other than damage.
 func examine(ctx context.Context, m Member, id *identity.File) (damage, err error) {
 	if err := refuseClone(id); err != nil {
 		return nil, err
@@ -145,15 +146,18 @@ func examine(ctx context.Context, m Member, id *identity.File) (damage, err erro
 	if verdict := id.Verdict(); verdict != nil {
 		return verdict, nil
 	}
+
 	d, closeDir := m.dir(ctx, id)
 	defer func() {
 		if err := closeDir(); damage == nil {
 			damage = err
 		}
 	}()
+
 	if err := d.GuardDisk(); err != nil {
 		return nil, err
 	}
+
 	damage = readAll(d, id.Name().Replaces != "")
 	if isObstacle(damage) || ctx.Err() != nil {
 		return nil, errors.Join(damage, ctx.Err())
@@ -180,52 +184,60 @@ func (m Member) dir(ctx context.Context, id *identity.File) (_ *datadir.Dir, clo
 	}
 }
 
-// issuedApart returns floors above all keys of a node that may have served on the losing side of a recovery. The cluster
-// would otherwise reach those keys later.
+// issuedApart returns floors above all keys of a node that may have served on the losing side
+// of a recovery. The cluster would otherwise reach those keys later.
 func issuedApart(ctx context.Context, m Member, id *identity.File, damage error) (floors []*pb.Floor, err error) {
 	verdict, ok := errors.AsType[*identity.Refusal](damage)
 	if !ok || verdict.Reason != identity.OtherLineage || verdict.Winner != nil && !verdict.Changed {
 		return nil, nil
 	}
+
 	d, closeDir := m.dir(ctx, id)
 	defer closeDir()
+
 	for _, step := range []func() error{d.GuardDisk, d.Open, d.Replay} {
 		if err := step(); err != nil {
 			return nil, err
 		}
 	}
+
 	lengths, err := d.Machine.Keyspaces()
 	generated := map[string]uint64{}
 	for _, row := range lengths {
 		generated[row.Name] += row.HighWaterMark
 	}
+
 	for name, position := range generated {
 		floors = append(floors, &pb.Floor{Keyspace: name, Position: position})
 	}
 	return floors, err
 }
 
-// readAll opens the state and the log, and reads every row and every entry. Unless the directory is fresh, it is
-// an error if there are none.
+// readAll opens the state and the log, and reads every row and every entry. Unless the
+// directory is fresh, it is an error if there are none.
 func readAll(d *datadir.Dir, fresh bool) (err error) {
 	defer func() {
 		if fault := recover(); fault != nil { // raft panics at an entry that it cannot read
 			err = fmt.Errorf("%w: %v", raftlog.ErrCorrupt, fault)
 		}
 	}()
+
 	if err := d.Open(); err != nil {
 		return err
 	}
+
 	known, err := raft.HasExistingState(d.Logs, d.Stable, d.Snapshots)
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
+
 	if !known {
 		if fresh {
 			return nil
 		}
 		return errors.New("the state is gone")
 	}
+
 	if err := (&Stopped{dir: d, http: map[string]string{}}).readLog(); err != nil {
 		return err
 	}
@@ -235,8 +247,9 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 	return d.Fault()
 }
 
-// findRemoval returns a member's word that the directory was removed, or nil. A node that was off has not heard of it.
-// Without one, it returns the card of a member that serves, if there is any.
+// findRemoval returns a member's word that the directory was removed, or nil. A node that was
+// off has not heard of it. Without one, it returns the card of a member that serves, if there
+// is any.
 func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal error) {
 	port := m.port(identity.Card{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
 	defer port.Close()
@@ -259,8 +272,9 @@ func findRemoval(m Member, own identity.Card) (serving *identity.Card, removal e
 	return serving, nil
 }
 
-// awaitCluster returns why an intact directory is replaced. It waits for a member that can tell, because the keys of a
-// directory from another side must be burned, and all nodes may be starting at once.
+// awaitCluster returns why an intact directory is replaced. It waits for a member that can
+// tell, because the keys of a directory from another side must be burned, and all nodes may be
+// starting at once.
 func awaitCluster(ctx context.Context, m Member, own identity.Card) (reason, err error) {
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
@@ -315,6 +329,7 @@ func askToReplace(ctx context.Context, m Member, id *identity.File, next identit
 					return fmt.Errorf("%w: %w", failure.ErrRefused, occupied)
 				}
 			}
+
 			if answer == nil {
 				m.Dir.Log.Info("the cluster has replaced this node", "through", addr)
 			}
@@ -340,10 +355,13 @@ func askOnce(ctx context.Context, m Member, addr string, self identity.Card, req
 		return nil
 	})
 	defer port.Close()
+
 	client := peers.NewClient(port, failure.Decode)
 	defer client.Close()
+
 	ctx, cancel := context.WithTimeout(ctx, port.DialTimeout()+peers.AskTimeout)
 	defer cancel()
+
 	err = peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
 	if refusal := theirs.Load(); refusal != nil && (refusal.Sure || refusal.Reason == identity.Barred) {
 		why = refusal.Reason

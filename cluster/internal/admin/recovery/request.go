@@ -10,8 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// RequestRejoin marks the directory of a stopped node, so that its next start calls Rejoin. It returns the node's id.
-// It asks no other node, because only the start has the node's addresses and certificates.
+// RequestRejoin marks the directory of a stopped node, so that its next start calls Rejoin. It
+// returns the node's id. It asks no other node, because only the start has the node's addresses
+// and certificates.
 func RequestRejoin(dir datadir.Config) (node string, err error) {
 	name, err := identity.Read(dir.Files, dir.Path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -51,7 +52,8 @@ func remembersPeers(dir datadir.Config, node string) bool {
 	return len(id.Addresses()) > 0 || len(id.Lost()) > 0
 }
 
-// isOnlyMember reports whether the log lists no other member. It is false if the log is too damaged to tell.
+// isOnlyMember reports whether the log lists no other member. It is false if the log is too
+// damaged to tell.
 func isOnlyMember(dir datadir.Config) bool {
 	s, err := Open(dir, Settings{})
 	if err != nil {

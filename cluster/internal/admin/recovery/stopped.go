@@ -1,6 +1,6 @@
-// Package recovery holds the tools for a node that is not running. Stopped.Recover continues with one node after a
-// majority was lost for good, and repairs the only member of a cluster. Rejoin has a cluster replace a member whose
-// data directory is damaged.
+// Package recovery holds the tools for a node that is not running. Stopped.Recover continues
+// with one node after a majority was lost for good, and repairs the only member of a cluster.
+// Rejoin has a cluster replace a member whose data directory is damaged.
 package recovery
 
 import (
@@ -24,8 +24,8 @@ import (
 )
 
 // Stopped is the data directory of a node that is not running. With it, one node can continue
-// alone after a majority of the nodes was lost for good, or after its own log was. Package cluster has an alias
-// for it, so every exported method is public API.
+// alone after a majority of the nodes was lost for good, or after its own log was. Package
+// cluster has an alias for it, so every exported method is public API.
 type Stopped struct {
 	dir      *datadir.Dir
 	node     string // its id
@@ -70,7 +70,8 @@ type SurvivorMember struct {
 	Voter             bool
 }
 
-// Open opens and locks a data directory. It changes nothing, except that it completes what a crash has interrupted.
+// Open opens and locks a data directory. It changes nothing, except that it completes what a
+// crash has interrupted.
 func Open(dir datadir.Config, settings Settings) (*Stopped, error) {
 	id, nameErr := identity.Read(dir.Files, dir.Path)
 	dir.Node = id.Node
@@ -96,6 +97,7 @@ func (s *Stopped) open(nameErr error) (err error) {
 	default:
 		err = nameErr
 	}
+
 	if err != nil {
 		return err
 	}
@@ -105,6 +107,7 @@ func (s *Stopped) open(nameErr error) (err error) {
 	if len(s.members.Servers) == 0 {
 		return fmt.Errorf("%s has no state: this node never was a member of a cluster", d.Path())
 	}
+
 	return nil
 }
 
@@ -131,9 +134,11 @@ func (s *Stopped) readEntries() error {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
+
 	for _, row := range rows {
 		s.http[row.Id] = row.Http
 	}
+
 	s.addSpaces(spaces...)
 	hooks, _ := d.Machine.Webhooks()
 	s.webhooks = len(hooks) > 0
@@ -144,6 +149,7 @@ func (s *Stopped) readEntries() error {
 		} else if err != nil {
 			return fmt.Errorf("log entry %d: %w", index, err)
 		}
+
 		switch entry.Type {
 		case raft.LogConfiguration:
 			var err error
@@ -155,13 +161,16 @@ func (s *Stopped) readEntries() error {
 				return fmt.Errorf("%w: entry %d: %w", raftlog.ErrCorrupt, index, err)
 			}
 		}
+
 		s.last = raftlog.Position{Index: index, Term: entry.Term}
 	}
+
 	s.logEnd = s.last.Index
 	// A state received from another node may be ahead of the log.
 	if applied := d.DB.Applied(); applied.Index > s.last.Index {
 		s.last = raftlog.Position{Index: applied.Index, Term: max(applied.Term, s.last.Term)}
 	}
+
 	voted, err := d.Stable.GetUint64(raftlog.CurrentTermKey)
 	s.term = max(voted, s.last.Term)
 	return err
@@ -172,6 +181,7 @@ func (s *Stopped) readCommands(data []byte) error {
 	if err := proto.Unmarshal(data, &entry); err != nil {
 		return err
 	}
+
 	for _, c := range entry.Commands {
 		if node := c.GetPutNode().GetNode(); node != nil {
 			s.http[node.Id] = node.Http
@@ -182,6 +192,7 @@ func (s *Stopped) readCommands(data []byte) error {
 		s.addSpaces(c.GetInitCluster().GetKeyspaces()...)
 		s.webhooks = s.webhooks || c.GetPutWebhook() != nil
 	}
+
 	return nil
 }
 
@@ -203,14 +214,17 @@ func (s *Stopped) Survivor() Survivor {
 			found.Redeemable = append(found.Redeemable, space.Name)
 		}
 	}
+
 	if s.damage != nil {
 		found.Damage = new(s.damage.Damage)
 	}
+
 	if s.damage != nil && s.damage.name != nil {
 		found.Cluster = s.damage.name.Cluster
 	} else {
 		found.Cluster = s.dir.ID.Name().Cluster
 	}
+
 	for _, server := range s.members.Servers {
 		found.Members = append(found.Members, SurvivorMember{
 			ID:      string(server.ID),
@@ -219,6 +233,7 @@ func (s *Stopped) Survivor() Survivor {
 			Voter:   server.Suffrage == raft.Voter,
 		})
 	}
+
 	if s.dir.ID != nil {
 		found.Lost = slices.DeleteFunc(slices.Sorted(maps.Keys(s.dir.ID.Lost())), s.isMember)
 	}

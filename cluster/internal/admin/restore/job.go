@@ -52,6 +52,7 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 		}
 		return Started{Result: &done}, nil
 	}
+
 	h := u.header
 	op := &pb.BeginRestore{
 		Restore:   identity.RandomID(),
@@ -65,6 +66,7 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 		Jumps:     r.cfg.Issuer.Jumps(),
 		AutoFloor: u.floors.Auto,
 	}
+
 	op.Token = writes.Token(ctx)
 	running, _ := r.cfg.Machine.RunningRestore()
 	u.repeated = u.key != nil && u.key.Key == running.GetIdempotency().GetKey()
@@ -75,6 +77,7 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 		}
 		return Started{}, err
 	}
+
 	if result.Restored != nil {
 		return Started{Result: &Result{
 			Backup:   h,
@@ -83,25 +86,28 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 			Replayed: result.Replayed,
 		}}, nil
 	}
+
 	u.job, u.repeated = result.Restore, result.Restore != op.Restore
 	r.attending.Store(&u.job)
 	job, _, err := r.findJob(u.job)
 	return Started{Job: Job{RestoreJob: job}}, err
 }
 
-// stageJob writes the missing parts of the backup to the log, until the job has all of them or has ended.
-// Another node may do the same for a repeated request. timeout is for each part.
+// stageJob writes the missing parts of the backup to the log, until the job has all of them or
+// has ended. Another node may do the same for a repeated request. timeout is for each part.
 func (r *Runner) stageJob(ctx context.Context, u *upload, timeout time.Duration) error {
 	for {
 		job, _ := r.cfg.Machine.RunningRestore()
 		if job.ID() != u.job || job.Preparing() {
 			return nil
 		}
+
 		data, err := u.Part(job.Staged, int64(job.Request.PartSize))
 		if err == nil {
 			op := &pb.StageBackup{Restore: u.job, Part: job.Staged, Data: data, Job: true}
 			_, err = r.writeWithin(ctx, timeout, &pb.Command{Op: &pb.Command_StageBackup{StageBackup: op}})
 		}
+
 		switch {
 		case err == nil, errors.Is(err, fsm.ErrNotStaged):
 		case errors.Is(err, fsm.ErrOutcomeUnknown) && job.Staged+1 == job.Parts(): // the leader may already be switching
@@ -114,7 +120,8 @@ func (r *Runner) stageJob(ctx context.Context, u *upload, timeout time.Duration)
 	}
 }
 
-// findJob returns a job that this node has applied, and a channel that is closed when it may have changed.
+// findJob returns a job that this node has applied, and a channel that is closed when it may
+// have changed.
 func (r *Runner) findJob(id string) (fsm.RestoreJob, <-chan struct{}, error) {
 	jobs, changed := r.cfg.Machine.RestoreJobs()
 	at := slices.IndexFunc(jobs, func(j fsm.RestoreJob) bool { return j.ID() == id })
@@ -136,6 +143,7 @@ func (r *Runner) awaitJob(ctx context.Context, id string) (fsm.RestoreJob, error
 		if !job.Running() && r.cfg.Machine.WaitApplied(ctx, job.EndIndex) == nil {
 			return job, failureOf(job)
 		}
+
 		select {
 		case <-changed:
 			continue
@@ -148,6 +156,7 @@ func (r *Runner) awaitJob(ctx context.Context, id string) (fsm.RestoreJob, error
 		case <-ctx.Done():
 		case <-r.ctx.Done():
 		}
+
 		return job, unknownRestore(id)
 	}
 }

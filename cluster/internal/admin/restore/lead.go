@@ -18,13 +18,15 @@ import (
 )
 
 const (
-	// The leader asks the members about a job at intervals that grow from minRestorePoll to maxRestorePoll.
+	// The leader asks the members about a job at intervals that grow from minRestorePoll to
+	// maxRestorePoll.
 	minRestorePoll = 2 * time.Millisecond
 	maxRestorePoll = 250 * time.Millisecond
-	// restoreSilence is how long the leader waits for a node that has stopped attending or preparing.
+	// restoreSilence is how long the leader waits for a node that has stopped attending or
+	// preparing.
 	restoreSilence = 10 * time.Second
-	// restorePatience is how long the leader waits for a majority that makes no progress, and for a minority
-	// that does.
+	// restorePatience is how long the leader waits for a majority that makes no progress, and
+	// for a minority that does.
 	restorePatience = 10 * time.Minute
 )
 
@@ -54,11 +56,12 @@ func (r *Runner) askMembers(ctx context.Context, id string) []restoringMember {
 			m.steps = a.Status.Applied
 		}
 	}
+
 	return members
 }
 
-// restoreWatch decides when a leader completes or aborts a job. Safety does not depend on it: a node that is
-// not ready only takes longer to apply the restore.
+// restoreWatch decides when a leader completes or aborts a job. Safety does not depend on it: a
+// node that is not ready only takes longer to apply the restore.
 type restoreWatch struct {
 	leader   string
 	attended time.Time // when a member last attended the job
@@ -89,10 +92,12 @@ func (w *restoreWatch) prepared(now time.Time, members []restoringMember) (bool,
 		if m.Node == w.leader {
 			leader = m
 		}
+
 		vote := 0
 		if m.voter {
 			vote = 1
 		}
+
 		switch voters += vote; {
 		case m.Percent == 100:
 			ready += vote
@@ -103,6 +108,7 @@ func (w *restoreWatch) prepared(now time.Time, members []restoringMember) (bool,
 			working = true
 		}
 	}
+
 	switch {
 	case leader.Problem != "" || failed > 0 && voters-failed <= voters/2:
 		return false, errors.New(strings.Join(problems, "; "))
@@ -114,11 +120,12 @@ func (w *restoreWatch) prepared(now time.Time, members []restoringMember) (bool,
 	case now.Sub(w.active) > restorePatience:
 		return false, fmt.Errorf("%d of %d voters are ready, and no node has made progress for %s; see `kgs cluster status`", ready, voters, restorePatience)
 	}
+
 	return false, nil
 }
 
-// Lead completes or aborts each job while this node leads, until ctx ends. It must not run as one of the leader's
-// tasks, because a restore restarts them.
+// Lead completes or aborts each job while this node leads, until ctx ends. It must not run as
+// one of the leader's tasks, because a restore restarts them.
 func (r *Runner) Lead(ctx context.Context) { r.forEachJob(ctx, r.lead) }
 
 // lead returns when the job has ended.
@@ -131,6 +138,7 @@ func (r *Runner) lead(ctx context.Context, id string) {
 			r.logOutcome(id)
 			return
 		}
+
 		if term, err := r.cfg.Leadership.Leading(); err == nil {
 			if term != watched {
 				watch, watched = newRestoreWatch(r.cfg.Self, time.Now()), term
@@ -140,6 +148,7 @@ func (r *Runner) lead(ctx context.Context, id string) {
 				wait = maxRestorePoll
 			}
 		}
+
 		await.Sleep(ctx, wait)
 	}
 }
@@ -160,9 +169,11 @@ func (r *Runner) advance(ctx context.Context, job fsm.RestoreJob, watch *restore
 	default:
 		return nil
 	}
+
 	if !job.Preparing() {
 		return nil
 	}
+
 	ready, err := watch.prepared(time.Now(), members)
 	if err != nil {
 		return abort(pb.RestoreJob_NOT_PREPARED, err)
@@ -170,8 +181,10 @@ func (r *Runner) advance(ctx context.Context, job fsm.RestoreJob, watch *restore
 	if refusal := r.cfg.Disks.Refusal(); !ready || refusal != nil {
 		return refusal
 	}
+
 	proposing, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
+
 	a := r.cfg.LeaderWrites.ProposePaused(proposing, job.Command())
 	switch {
 	case errors.Is(a.Err, failure.ErrRevoked):

@@ -14,8 +14,8 @@ import (
 const (
 	// prepareTick is how often a node that is ready to switch merges the latest changes.
 	prepareTick = 100 * time.Millisecond
-	// A node is ready to switch after a round of at most readyRows changes, or after maxCatchUps rounds if
-	// writes arrive too fast for that.
+	// A node is ready to switch after a round of at most readyRows changes, or after
+	// maxCatchUps rounds if writes arrive too fast for that.
 	readyRows   = 5000
 	maxCatchUps = 20
 )
@@ -28,8 +28,8 @@ type preparing struct {
 	problem string
 }
 
-// forEachJob calls work with the running restore job, and again if that has changed. work must return once the
-// job or ctx has ended.
+// forEachJob calls work with the running restore job, and again if that has changed. work must
+// return once the job or ctx has ended.
 func (r *Runner) forEachJob(ctx context.Context, work func(ctx context.Context, id string)) {
 	for ctx.Err() == nil {
 		job, changed := r.cfg.Machine.RunningRestore()
@@ -56,6 +56,7 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 		return
 	}
 	defer r.cfg.Machine.DiscardPreparation()
+
 	p, start := preparing{job: id}, time.Now()
 	report := func() {
 		copied := p
@@ -71,6 +72,7 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 		}
 		return errors.Join(ctx.Err(), r.cfg.Dir.Disk.RoomFor(0))
 	}
+
 	err := r.cfg.Dir.Disk.RoomFor(int64(job.Request.Size))
 	for round := 0; err == nil && ctx.Err() == nil; round++ {
 		var rows int
@@ -85,6 +87,7 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 		await.Sleep(ctx, prepareTick)
 		err = r.cfg.Dir.Disk.RoomFor(0) // full disks stop all changes, and without changes nothing calls progress
 	}
+
 	if ctx.Err() == nil && !errors.Is(err, fsm.ErrNotStaged) {
 		r.cfg.Log.Error("cannot prepare the restore", "restore", id, "reason", err)
 		p.percent, p.problem = 0, strings.ToValidUTF8(err.Error(), "?")

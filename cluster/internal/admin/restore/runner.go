@@ -1,9 +1,9 @@
-// Package restore takes a backup from a client to the point where all nodes switch to it. Package fsm defines what a
-// restore does, and why it never causes a key to be issued twice.
+// Package restore takes a backup from a client to the point where all nodes switch to it.
+// Package fsm defines what a restore does, and why it never causes a key to be issued twice.
 //
-// Any node can accept a backup. It verifies the file, records a job, and writes the file to the log in parts. Every
-// node then builds the new state in the background. Whichever node leads proposes the switch when they are ready,
-// or aborts the job.
+// Any node can accept a backup. It verifies the file, records a job, and writes the file to the
+// log in parts. Every node then builds the new state in the background. Whichever node leads
+// proposes the switch when they are ready, or aborts the job.
 package restore
 
 import (
@@ -88,22 +88,23 @@ const (
 	backupPart = 256 << 10
 	// stageTimeout bounds the wait for one part to be applied.
 	stageTimeout = 30 * time.Second
-	// restoreTimeout limits the wait for the restore itself, in which a node may rewrite its state. The state
-	// machine remembers request ids for much longer.
+	// restoreTimeout limits the wait for the restore itself, in which a node may rewrite its
+	// state. The state machine remembers request ids for much longer.
 	restoreTimeout = 4 * time.Minute
-	// restoreRoom is the disk space that a restore needs, as a multiple of the backup's size: for the log, the
-	// staged parts and the new state.
+	// restoreRoom is the disk space that a restore needs, as a multiple of the backup's size:
+	// for the log, the staged parts and the new state.
 	restoreRoom = 4
 )
 
-// Restore restores a backup, and waits for the outcome. The job fails if ctx ends before the leader has decided to
-// switch.
+// Restore restores a backup, and waits for the outcome. The job fails if ctx ends before the
+// leader has decided to switch.
 func (r *Runner) Restore(ctx context.Context, backup io.Reader, request Request) (Result, error) {
 	u, err := r.receive(ctx, backup, request)
 	if err != nil {
 		return Result{}, err
 	}
 	defer u.close()
+
 	started, err := r.begin(ctx, u, true)
 	if err == nil && started.Result == nil {
 		err = r.stageJob(ctx, u, stageTimeout)
@@ -114,6 +115,7 @@ func (r *Runner) Restore(ctx context.Context, backup io.Reader, request Request)
 	if started.Result != nil {
 		return *started.Result, nil
 	}
+
 	job, err := r.awaitJob(ctx, u.job)
 	if err != nil {
 		return Result{}, err
@@ -127,8 +129,8 @@ func (r *Runner) writeWithin(ctx context.Context, timeout time.Duration, cmd *pb
 	return r.cfg.Writes.WriteOne(ctx, cmd)
 }
 
-// asNotApplied turns an unknown outcome into a failure. It is for commands that restore nothing, even if
-// they were applied.
+// asNotApplied turns an unknown outcome into a failure. It is for commands that restore
+// nothing, even if they were applied.
 func asNotApplied(err error) error {
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
 		return failure.ErrNoLeader
@@ -139,22 +141,25 @@ func asNotApplied(err error) error {
 // Started is the answer of Start: either a job or a result.
 type Started struct {
 	Job Job
-	// Result is set if no job was needed: an earlier restore with the idempotency key has succeeded, or the
-	// cluster restored at once because not all its nodes support jobs yet.
+	// Result is set if no job was needed: an earlier restore with the idempotency key has
+	// succeeded, or the cluster restored at once because not all its nodes support jobs yet.
 	Result *Result
 }
 
-// Start returns as soon as the backup is verified and a job is recorded. Stage then writes the backup to the log.
+// Start returns as soon as the backup is verified and a job is recorded. Stage then writes the
+// backup to the log.
 func (r *Runner) Start(ctx context.Context, backup io.Reader, request Request) (Started, error) {
 	u, err := r.receive(ctx, backup, request)
 	if err != nil {
 		return Started{}, err
 	}
+
 	started, err := r.begin(ctx, u, false)
 	if err != nil || started.Result != nil {
 		u.close()
 		return started, err
 	}
+
 	select {
 	case r.uploads <- u:
 		return started, nil
@@ -175,6 +180,7 @@ func (r *Runner) Jobs(ctx context.Context) []Job {
 			nodes = append(nodes, m.Progress)
 		}
 	}
+
 	rows, _ := r.cfg.Machine.RestoreJobs()
 	jobs := make([]Job, len(rows))
 	for i, row := range rows {
@@ -190,6 +196,7 @@ func (r *Runner) Cancel(ctx context.Context, id string) (found bool, err error) 
 	if err := r.cfg.Reads.CatchUp(ctx); err != nil {
 		return false, err
 	}
+
 	job, _, err := r.findJob(id)
 	if job.Running() {
 		if _, err := r.cfg.Writes.WriteOne(ctx, abortRestore(id, pb.RestoreJob_CANCELED, "an admin canceled the restore")); !errors.Is(err, fsm.ErrNotStaged) {
@@ -197,6 +204,7 @@ func (r *Runner) Cancel(ctx context.Context, id string) (found bool, err error) 
 		}
 		job, _, err = r.findJob(id) // it has just ended
 	}
+
 	if job.GetRestored() != nil {
 		return true, fmt.Errorf("%w: the backup is already restored", failure.ErrRefused)
 	}

@@ -34,8 +34,8 @@ func (u *upload) close() {
 	u.runner.uploading.Unlock()
 }
 
-// lockUpload admits one upload at a time. It waits for the previous one unless its job is running, because the
-// upload of a job that has just ended may still be writing a part.
+// lockUpload admits one upload at a time. It waits for the previous one unless its job is
+// running, because the upload of a job that has just ended may still be writing a part.
 func (r *Runner) lockUpload(ctx context.Context) error {
 	wait := 5 * time.Second
 	running, _ := r.cfg.Machine.RunningRestore()
@@ -55,6 +55,7 @@ func (r *Runner) receive(ctx context.Context, backup io.Reader, request Request)
 	if err := r.lockUpload(ctx); err != nil {
 		return nil, err
 	}
+
 	u := &upload{floors: request.Floors, runner: r, Spool: r.cfg.Dir.NewSpool()}
 	verified, err := u.Fill(backup)
 	if err == nil {
@@ -64,6 +65,7 @@ func (r *Runner) receive(ctx context.Context, backup io.Reader, request Request)
 		u.close()
 		return nil, err
 	}
+
 	u.header, u.key = verified.Header, r.idempotencyKey(verified, request)
 	return u, nil
 }
@@ -73,13 +75,16 @@ func (r *Runner) idempotencyKey(backup fsm.Backup, request Request) *pb.Idempote
 	if request.IdempotencyKey == "" {
 		return nil
 	}
+
 	fingerprint := binary.BigEndian.AppendUint64(bytes.Clone(backup.SHA256[:]), request.Floors.Others)
 	for _, f := range request.Floors.Named {
 		fingerprint = binary.BigEndian.AppendUint64(append(fingerprint, f.Keyspace...), f.Position)
 	}
+
 	if request.Floors.Auto {
 		fingerprint = append(fingerprint, "auto"...)
 	}
+
 	sum := sha256.Sum256(fingerprint)
 	key := &pb.IdempotencyKey{Key: request.IdempotencyKey, Fingerprint: sum[:16]}
 	if request.Owner != "" && r.cfg.Machine.Version() >= cmdset.OwnedRestores { // older nodes do not add the owner to a retry

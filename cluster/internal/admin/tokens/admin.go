@@ -28,9 +28,9 @@ import (
 
 // If tokens are required and there is no valid admin token, at first or because all have
 // expired, the leader creates one. So does any node whose data directory contains a file
-// admin.token.request: an operator who can write there may have an admin token. Only the data directory
-// of that node contains the token's text. The node writes it before it proposes the token,
-// to a file whose name says that the token may not exist yet, and renames the file once
+// admin.token.request: an operator who can write there may have an admin token. Only the data
+// directory of that node contains the token's text. The node writes it before it proposes the
+// token, to a file whose name says that the token may not exist yet, and renames the file once
 // the state has the token:
 //
 //	killed                             when the node starts again
@@ -71,6 +71,7 @@ func (a Admin) Run(ctx context.Context) {
 				err = a.ensure(ctx, requested)
 			}
 		}
+
 		switch {
 		case err == nil:
 			unfinished, logged = false, ""
@@ -104,7 +105,9 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 	if err != nil {
 		return err
 	}
-	// Look for any admin first. If the pending token is still unknown after that, the admin is another one.
+
+	// Look for any admin first. If the pending token is still unknown after that, the admin is
+	// another one.
 	now := a.Now().UnixMilli()
 	_, err = a.Leadership.Leading()
 	leads := err == nil
@@ -125,11 +128,13 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 			return err
 		}
 	}
+
 	if requested {
 		err = a.createRequested(ctx, text)
 	} else {
 		_, err = a.Proposer.SubmitOwn(ctx, createAdminToken(text))
 	}
+
 	if err != nil {
 		return err
 	}
@@ -140,20 +145,24 @@ func createAdminToken(text string) *pb.Command {
 	return Create(text, &pb.CreateToken{Role: pb.Role_ADMIN, Name: adminTokenName})
 }
 
-// createRequested creates an admin token. If the cluster has fsm.MaxTokens, it makes room by revoking the
-// token that the request file names, because the operator has no admin token with which to do that.
+// createRequested creates an admin token. If the cluster has fsm.MaxTokens, it makes room by
+// revoking the token that the request file names, because the operator has no admin token with
+// which to do that.
 func (a Admin) createRequested(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()
+
 	_, err := a.Writes.WriteOne(ctx, createAdminToken(text))
 	if !errors.Is(err, fsm.ErrTooManyTokens) {
 		return err
 	}
+
 	path := a.Dir.Path(tokenRequestFile)
 	content, err := textfile.Read(a.path(tokenRequestFile))
 	if err != nil {
 		return err
 	}
+
 	id := strings.TrimSpace(string(content))
 	if parsed, _, ok := fsm.ParseToken(id); ok {
 		id = parsed
@@ -161,10 +170,12 @@ func (a Admin) createRequested(ctx context.Context, text string) error {
 	if !a.Dir.Machine.HasToken(id, a.Now().UnixMilli()) { // the error omits the content, which may be a secret
 		return fmt.Errorf("the cluster has %d tokens: write one that may be revoked, or its id, into %s", fsm.MaxTokens, path)
 	}
+
 	revoked, err := a.Writes.WriteOne(ctx, revoke(id))
 	if err != nil {
 		return err
 	}
+
 	a.Audit.Info("token revoked to make room for an admin token", "id", id, "index", revoked.Index)
 	_, err = a.Writes.WriteOne(ctx, createAdminToken(text))
 	return err
@@ -176,10 +187,12 @@ func (a Admin) show(pending, text string) error {
 	if err := removeToken(a.path(tokenRequestFile)); err != nil {
 		return err
 	}
+
 	path := a.Dir.Path(adminTokenFile)
 	if err := errors.Join(os.Rename(pending, a.path(adminTokenFile)), disk.SyncDir(vfs.Default, filepath.Dir(pending))); err != nil {
 		return err
 	}
+
 	a.Audit.Info("admin token created", "id", id, "index", a.Dir.Machine.Applied())
 	if a.Show != nil {
 		a.Show(text, path)
@@ -202,7 +215,8 @@ func readToken(path string) (string, error) {
 	return text, nil
 }
 
-// writeToken writes a file that only its owner can read. It bypasses Disk, which has no permissions.
+// writeToken writes a file that only its owner can read. It bypasses Disk, which has no
+// permissions.
 func writeToken(path, text string) error {
 	if err := removeToken(path); err != nil { // an existing file would keep its permissions
 		return err

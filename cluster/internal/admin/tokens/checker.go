@@ -13,7 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// Checker checks the tokens of requests against this node's state. It makes sure that the state is recent enough.
+// Checker checks the tokens of requests against this node's state. It makes sure that the state
+// is recent enough.
 type Checker struct {
 	Setting   bool // whether this node is set to require tokens
 	IsNew     bool // at its start, the state did not list this node as a member yet
@@ -33,6 +34,7 @@ func (c *Checker) Authenticate(ctx context.Context, token string) (fsm.Bearer, e
 	if err := c.awaitRecent(ctx); err != nil {
 		return fsm.Bearer{}, err
 	}
+
 	bearer, known := c.Machine.Authenticate(token, c.Now().UnixMilli())
 	if known {
 		return bearer, nil
@@ -40,6 +42,7 @@ func (c *Checker) Authenticate(ctx context.Context, token string) (fsm.Bearer, e
 	if err := c.Reads.CatchUp(ctx); err != nil {
 		return fsm.Bearer{}, err
 	}
+
 	bearer, _ = c.Machine.Authenticate(token, c.Now().UnixMilli())
 	return bearer, nil
 }
@@ -55,9 +58,9 @@ func (c *Checker) AuthenticateChange(ctx context.Context, token string) (fsm.Bea
 	return c.Authenticate(ctx, token)
 }
 
-// Required reports whether requests need a token. After a start, the node's state may predate the cluster's
-// decision, so the node catches up first. Once is enough: the cluster cannot start to require tokens while this
-// member does not.
+// Required reports whether requests need a token. After a start, the node's state may predate
+// the cluster's decision, so the node catches up first. Once is enough: the cluster cannot
+// start to require tokens while this member does not.
 func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	if c.KnownRequired() {
 		return true, nil
@@ -72,13 +75,14 @@ func (c *Checker) Required(ctx context.Context, change bool) (bool, error) {
 	if full, _ := c.Disk.Fullness(); full != "" {
 		return false, fmt.Errorf("%w on %s", failure.ErrDiskFull, full)
 	}
+
 	err := c.Reads.CatchUpAfterStart(ctx)
 	return c.Machine.TokensRequired(), err
 }
 
 // awaitRecent waits until this node's state is recent enough to authorize reads. It waits only
-// briefly, except on a new node, which replays the log from the beginning and so sees tokens that were
-// revoked long ago.
+// briefly, except on a new node, which replays the log from the beginning and so sees tokens
+// that were revoked long ago.
 func (c *Checker) awaitRecent(ctx context.Context) error {
 	if c.IsNew && !c.Progress.EverCaughtUp() {
 		return c.Reads.CatchUpAfterStart(ctx)
@@ -107,7 +111,8 @@ func (c *Checker) KnownRequired() bool {
 	return c.Setting || c.Machine.TokensRequired()
 }
 
-// checkJoined returns the reason why the cluster does not let this node join, as an error for its clients.
+// checkJoined returns the reason why the cluster does not let this node join, as an error for
+// its clients.
 func (c *Checker) checkJoined() error {
 	if reason := c.Lifecycle.Outside(); reason != "" && !c.Progress.EverCaughtUp() { // only a member can catch up
 		return fmt.Errorf("%w: %s", failure.ErrNoLeader, reason)

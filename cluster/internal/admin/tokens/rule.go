@@ -14,10 +14,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Each node has a setting for whether it requires tokens. The replicated state has such a flag too, which
-// makes every node require them. The leader sets the flag once all members require tokens, and clears it
-// once none does. So a node that is added without the setting still requires tokens, and a rolling restart
-// can change the setting.
+// Each node has a setting for whether it requires tokens. The replicated state has such a flag
+// too, which makes every node require them. The leader sets the flag once all members require
+// tokens, and clears it once none does. So a node that is added without the setting still
+// requires tokens, and a rolling restart can change the setting.
 
 // ruleTick is how often the leader checks the other members' setting while its own differs
 // from what the cluster remembers.
@@ -32,14 +32,17 @@ type Rule struct {
 	Proposer   propose.Submitter
 }
 
-// Run changes the flag when the members' settings agree. It returns once the flag is this node's setting.
+// Run changes the flag when the members' settings agree. It returns once the flag is this
+// node's setting.
 func (r Rule) Run(ctx context.Context) {
 	for r.Machine.Version() < cmdset.RequiredTokens && ctx.Err() == nil { // the members may not know the command
 		_ = r.Machine.WaitApplied(ctx, r.Machine.Applied()+1)
 	}
+
 	if r.Required && r.Machine.TokensRequired() {
 		return
 	}
+
 	warned := false
 	for members := range r.Peers.Watch(ctx, ruleTick) {
 		on, off := settings(members)
@@ -48,7 +51,8 @@ func (r Rule) Run(ctx context.Context) {
 			r.Log.Warn("only some nodes require tokens, and anybody who reaches the others is an admin; restart those with --auth on", "nodes", strings.Join(off, ","))
 			warned = true
 		}
-		// Only the leader changes the flag, and its own setting is fixed. So nothing is left to do once they agree.
+		// Only the leader changes the flag, and its own setting is fixed. So nothing is left to
+		// do once they agree.
 		if r.Required == required || len(on)+len(off) == len(members) && !mixed && r.set(ctx) {
 			return
 		}
@@ -68,8 +72,8 @@ func (r Rule) set(ctx context.Context) bool {
 	return err == nil
 }
 
-// settings returns the members that are set to require tokens, and those that are not. It omits those that
-// have not answered.
+// settings returns the members that are set to require tokens, and those that are not. It omits
+// those that have not answered.
 func settings(members []peers.Member) (on, off []string) {
 	for _, m := range members {
 		switch {

@@ -1,6 +1,6 @@
-// Package tokens is a node's work on access tokens, which the state machine stores. Checker checks the token of a
-// request. Admin creates an admin token when there is none. Rule records in the replicated state whether the cluster
-// requires tokens.
+// Package tokens is a node's work on access tokens, which the state machine stores. Checker
+// checks the token of a request. Admin creates an admin token when there is none. Rule records
+// in the replicated state whether the cluster requires tokens.
 package tokens
 
 import (
@@ -8,7 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Create completes op with the id and hash of a token from fsm.NewToken, and returns it as a command.
+// Create completes op with the id and hash of a token from fsm.NewToken, and returns it as a
+// command.
 func Create(text string, op *pb.CreateToken) *pb.Command {
 	id, hash, _ := fsm.ParseToken(text)
 	op.Id, op.Hash = id, hash[:]

@@ -1,9 +1,10 @@
-// Package clocks finds out whether this node's clock is wrong, and keeps a wrong one out of the log.
+// Package clocks finds out whether this node's clock is wrong, and keeps a wrong one out of the
+// log.
 //
-// The leader stamps each log entry with its time, and the replicated clock never goes back. A single entry
-// from a leader whose clock is a year ahead would expire links permanently. So each node compares its
-// clock with those of the voters. If a majority agrees on another time, the node's clock is wrong, and the
-// node acts as follows:
+// The leader stamps each log entry with its time, and the replicated clock never goes back. A
+// single entry from a leader whose clock is a year ahead would expire links permanently. So
+// each node compares its clock with those of the voters. If a majority agrees on another time,
+// the node's clock is wrong, and the node acts as follows:
 //
 //   - If it leads, it refuses commands and transfers leadership. It still returns its buffered
 //     keys, in an entry without a timestamp.
@@ -13,9 +14,9 @@
 // Every majority contains a node with a correct clock, so some node can always lead. If no majority
 // agrees, as in a cluster of two, no clock counts as wrong.
 //
-// The node also compares its wall clock with the monotonic clock, so it notices a jump before it stamps
-// the next entry. A jump may be correct, for example after a suspend. The node therefore asks the voters
-// again before it acts.
+// The node also compares its wall clock with the monotonic clock, so it notices a jump before
+// it stamps the next entry. A jump may be correct, for example after a suspend. The node
+// therefore asks the voters again before it acts.
 package clocks
 
 import (
@@ -47,8 +48,8 @@ const (
 	minJump     = 10 * time.Second
 )
 
-// Clock tracks the clocks of this node and the voters. It stores each as its offset: how far it is ahead of
-// the steady clock.
+// Clock tracks the clocks of this node and the voters. It stores each as its offset: how far it
+// is ahead of the steady clock.
 type Clock struct {
 	node    string
 	own     func() time.Time
@@ -94,8 +95,8 @@ func (c *Clock) steady() time.Time { return c.started.Round(0).Add(time.Since(c.
 
 func (c *Clock) offsetOf(t time.Time) time.Duration { return t.Round(0).Sub(c.steady()) }
 
-// judgeOffsets returns the range of acceptable offsets, given those of the other voters. The range is never
-// empty, because any two majorities overlap.
+// judgeOffsets returns the range of acceptable offsets, given those of the other voters. The
+// range is never empty, because any two majorities overlap.
 func judgeOffsets(offsets []time.Duration, majority int) view {
 	v := view{low: math.MinInt64, high: math.MaxInt64}
 	slices.Sort(offsets)
@@ -108,14 +109,15 @@ func judgeOffsets(offsets []time.Duration, majority int) view {
 	return v
 }
 
-// read returns this node's time and, if its clock is wrong, how far it is ahead of the majority. After a
-// jump, sure is false until the voters have been asked again.
+// read returns this node's time and, if its clock is wrong, how far it is ahead of the
+// majority. After a jump, sure is false until the voters have been asked again.
 func (c *Clock) read() (now time.Time, wrong time.Duration, sure bool) {
 	now = c.own()
 	v := c.view.Load()
 	if v == nil {
 		return now, 0, true
 	}
+
 	offset := c.offsetOf(now)
 	if offset < v.low || offset > v.high {
 		wrong = offset - v.right
@@ -167,9 +169,9 @@ func Describe(d time.Duration) string {
 	return d.Round(time.Second).String() + " ahead of"
 }
 
-// EntryTime returns the timestamp of the next entry, in Unix milliseconds. If this clock may be wrong, it
-// returns 0, which leaves the replicated clock unchanged, and an error. The entry may then only return
-// keys.
+// EntryTime returns the timestamp of the next entry, in Unix milliseconds. If this clock may be
+// wrong, it returns 0, which leaves the replicated clock unchanged, and an error. The entry may
+// then only return keys.
 func (c *Clock) EntryTime() (ms int64, refusal error) {
 	now, wrong, sure := c.read()
 	switch {
@@ -213,6 +215,7 @@ func (c *Clock) judge(others []raft.ServerID, voters int) {
 			agree++
 		}
 	}
+
 	c.mu.Unlock()
 	majority := voters/2 + 1
 	v := judgeOffsets(offsets, majority)

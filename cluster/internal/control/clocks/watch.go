@@ -17,7 +17,8 @@ type Cluster struct {
 	Machine *fsm.Machine
 	Peers   *peers.Poller
 	Log     hclog.Logger
-	// StepDown transfers leadership if this node leads, and reports whether it has to stay because no other can.
+	// StepDown transfers leadership if this node leads, and reports whether it has to stay
+	// because no other can.
 	StepDown func(ctx context.Context) (stuck bool)
 }
 
@@ -27,6 +28,7 @@ func (c *Clock) compare(ctx context.Context, poller *peers.Poller) {
 	if err != nil {
 		return
 	}
+
 	var others []raft.ServerID
 	for _, m := range voters {
 		if string(m.ID) == c.node {
@@ -36,11 +38,12 @@ func (c *Clock) compare(ctx context.Context, poller *peers.Poller) {
 			c.hear(m.ID, m.Status.Clock, m.Asked, m.Answered)
 		}
 	}
+
 	c.judge(others, len(voters))
 }
 
-// Verify checks a new leader's clock before it stamps an entry. The voters have just elected it, so it
-// waits only briefly for their answers.
+// Verify checks a new leader's clock before it stamps an entry. The voters have just elected
+// it, so it waits only briefly for their answers.
 func (c *Clock) Verify(ctx context.Context, poller *peers.Poller) {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
@@ -62,16 +65,19 @@ func (c *Clock) Run(ctx context.Context, cluster Cluster) {
 				cluster.Log.Info("this node's clock is right again")
 			}
 		}
+
 		if remark := c.Remark(cluster.Machine); (remark != "") != ahead {
 			if ahead = !ahead; ahead {
 				cluster.Log.Warn(remark)
 			}
 		}
+
 		c.stuck.Store(wrong && cluster.StepDown(ctx))
 		wait := pollInterval
 		if wrong || !c.isSure() {
 			wait = pollSoon
 		}
+
 		select {
 		case <-time.After(wait):
 		case <-c.jumped:

@@ -45,16 +45,19 @@ const (
 	silent evidence = "no heartbeat from the leader"
 )
 
-// probe looks for evidence. It waits a little, because the voters do not all get theirs at the same time.
+// probe looks for evidence. It waits a little, because the voters do not all get theirs at the
+// same time.
 func (d *Detector) probe(ctx context.Context, leader forward.Ref) evidence {
 	limit := d.wait(probeTimeout, 2)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
 		if d.cfg.Transport.Silence() >= d.cfg.Heartbeat {
 			return silent
 		}
-		// The port alone is no proof: a firewall or a DNS failure blocks new connections while the existing ones work.
+		// The port alone is no proof: a firewall or a DNS failure blocks new connections while
+		// the existing ones work.
 		if !d.cfg.Disconnects.recently(leader.ID) {
 			continue
 		}
@@ -62,6 +65,7 @@ func (d *Detector) probe(ctx context.Context, leader forward.Ref) evidence {
 			return found
 		}
 	}
+
 	return ""
 }
 
@@ -73,7 +77,8 @@ type portProbe struct {
 	err   error
 }
 
-// shareProbe calls probePort, or waits for the call in progress. So another voter's question costs no second round trip.
+// shareProbe calls probePort, or waits for the call in progress. So another voter's question
+// costs no second round trip.
 func (d *Detector) shareProbe(ctx context.Context, leader forward.Ref, limit time.Duration) (evidence, error) {
 	d.mu.Lock()
 	if p := d.dial; p != nil && p.term == leader.Term {
@@ -81,18 +86,21 @@ func (d *Detector) shareProbe(ctx context.Context, leader forward.Ref, limit tim
 		<-p.done
 		return p.found, p.err
 	}
+
 	p := &portProbe{term: leader.Term, done: make(chan struct{})}
 	d.dial = p
 	d.mu.Unlock()
 	p.found, p.err = d.probePort(ctx, leader, limit)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	d.dial = nil
 	close(p.done)
 	return p.found, p.err
 }
 
-// probePort finds a leader dead if its port refuses connections, or belongs to a restarted process that does not lead.
+// probePort finds a leader dead if its port refuses connections, or belongs to a restarted
+// process that does not lead.
 func (d *Detector) probePort(ctx context.Context, leader forward.Ref, limit time.Duration) (evidence, error) {
 	conn, err := d.cfg.Dial(leader.Addr, limit)
 	if err != nil {

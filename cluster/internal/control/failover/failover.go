@@ -1,13 +1,15 @@
-// Package failover starts one election as soon as the leader is gone. It remembers closed connections and the result
-// of its last probe, and only reads the log.
+// Package failover starts one election as soon as the leader is gone. It remembers closed
+// connections and the result of its last probe, and only reads the log.
 //
-// A process that dies closes its connections and its port, so followers replace it immediately. A machine that
-// vanishes closes neither, and looks like one that has stalled. It counts as gone after one heartbeat timeout of
-// silence. Raft alone would take up to three, and wait for the slowest follower.
+// A process that dies closes its connections and its port, so followers replace it immediately.
+// A machine that vanishes closes neither, and looks like one that has stalled. It counts as
+// gone after one heartbeat timeout of silence. Raft alone would take up to three, and wait for
+// the slowest follower.
 //
-// A follower with either kind of evidence asks the other voters. It starts an election only if a majority of all voters
-// finds the leader gone, so a firewall between two nodes cannot depose a healthy leader. The voter with the longest
-// log goes first, and of equal ones a slow disk goes last. The others follow in turn if it does not win.
+// A follower with either kind of evidence asks the other voters. It starts an election only if
+// a majority of all voters finds the leader gone, so a firewall between two nodes cannot depose
+// a healthy leader. The voter with the longest log goes first, and of equal ones a slow disk
+// goes last. The others follow in turn if it does not win.
 //
 // The package also gives elections the time that slow disks need.
 package failover
@@ -106,6 +108,7 @@ func (d *Detector) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+
 		leader, ok := d.leader()
 		if ok &&
 			leader.Term > stood &&
@@ -116,7 +119,8 @@ func (d *Detector) Run(ctx context.Context) {
 	}
 }
 
-// nextLook returns how soon the leader may have been silent for too long, or other voters may agree that it has.
+// nextLook returns how soon the leader may have been silent for too long, or other voters may
+// agree that it has.
 func (d *Detector) nextLook() time.Duration {
 	if left := d.cfg.Heartbeat - d.cfg.Transport.Silence(); left > 0 {
 		return left
@@ -127,7 +131,8 @@ func (d *Detector) nextLook() time.Duration {
 	return d.cfg.Heartbeat
 }
 
-// leader returns the other node that leads the current term. Raft's own timer may already have made it forget that node.
+// leader returns the other node that leads the current term. Raft's own timer may already have
+// made it forget that node.
 func (d *Detector) leader() (_ forward.Ref, ok bool) {
 	last := d.cfg.Router.Last()
 	return last, last.ID != "" && last.ID != d.cfg.Node && last.Term == d.cfg.Raft.CurrentTerm()
@@ -161,8 +166,8 @@ func (s survivor) diskRank() int {
 	return 0
 }
 
-// campaign waits for this node's turn and starts an election, if a majority finds the leader gone. It
-// reports whether it started one.
+// campaign waits for this node's turn and starts an election, if a majority finds the leader
+// gone. It reports whether it started one.
 func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 	servers, err := d.cfg.Peers.Servers(peers.IsVoter)
 	if err != nil {
@@ -171,9 +176,11 @@ func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 	if !slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == d.cfg.Node }) {
 		return false
 	}
+
 	answers := make(chan survivor, len(servers))
 	asking, cancel := context.WithTimeout(ctx, d.wait(askTimeout, 6))
 	defer cancel()
+
 	waiting := 1
 	for _, s := range servers {
 		if id := string(s.ID); id != d.cfg.Node && id != leader.ID {
@@ -187,20 +194,24 @@ func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 			}()
 		}
 	}
+
 	found := d.probe(ctx, leader) // while the questions travel
 	if found == "" {
 		return false
 	}
+
 	answers <- survivor{d.cfg.Node, d.verdict(leader, true)}
 	agree := agreeing(answers, waiting, len(servers)/2+1, d.wait(stragglerWait, 1))
 	if len(agree) <= len(servers)/2 {
 		return false
 	}
+
 	turn, fit := d.turnAmong(agree)
 	return fit && d.stand(ctx, leader, turn, found)
 }
 
-// stand starts an election in this node's turn, unless there is a leader by then. It reports whether it started one.
+// stand starts an election in this node's turn, unless there is a leader by then. It reports
+// whether it started one.
 func (d *Detector) stand(ctx context.Context, leader forward.Ref, turn int, found evidence) bool {
 	for {
 		term, vacant := d.awaitTurn(ctx, leader, turn)
@@ -210,6 +221,7 @@ func (d *Detector) stand(ctx context.Context, leader forward.Ref, turn int, foun
 		if found == silent && term == leader.Term && d.cfg.Transport.Silence() < d.cfg.Heartbeat {
 			return false // the leader is back
 		}
+
 		d.cfg.Log.Warn(string(found)+": starting an election", "leader", leader.ID, "term", leader.Term)
 		electing, cancel := context.WithTimeout(d.cfg.Router.Current().Context(), askTimeout) // raft's main loop may have other work
 		started := d.cfg.Transport.ElectNow(electing, term)
@@ -221,7 +233,8 @@ func (d *Detector) stand(ctx context.Context, leader forward.Ref, turn int, foun
 	}
 }
 
-// awaitTurn gives the voters before this one time to win. It returns the current term, and whether there is still no successor.
+// awaitTurn gives the voters before this one time to win. It returns the current term, and
+// whether there is still no successor.
 func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (term uint64, vacant bool) {
 	syncs := min(electionSyncs*d.cfg.Writes.Speed().Write, 2*d.cfg.Raft.ReloadableConfig().ElectionTimeout)
 	delay := d.wait(turnDelay, 4) + syncs // a vote may need a new connection
@@ -241,9 +254,9 @@ func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) (t
 	return term, false
 }
 
-// agreeing collects up to waiting answers, and returns the voters that find the leader gone. Once they are
-// a majority, it still waits briefly for the rest: two nodes with different sets of answers might both go
-// first.
+// agreeing collects up to waiting answers, and returns the voters that find the leader gone.
+// Once they are a majority, it still waits briefly for the rest: two nodes with different sets
+// of answers might both go first.
 func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Duration) (agree []survivor) {
 	var enough <-chan time.Time
 	for ; waiting > 0; waiting-- {
@@ -259,6 +272,7 @@ func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Du
 			enough = time.After(stragglers)
 		}
 	}
+
 	return agree
 }
 
@@ -278,9 +292,9 @@ func (d *Detector) turnAmong(agree []survivor) (turn int, fit bool) {
 	return turn, turn >= 0
 }
 
-// verdict returns this node's answer to a GoneRequest. Once the leader is gone, every caller gets the
-// same answer, although entries may still arrive in the log. Otherwise two voters could rank the
-// candidates differently and split the vote.
+// verdict returns this node's answer to a GoneRequest. Once the leader is gone, every caller
+// gets the same answer, although entries may still arrive in the log. Otherwise two voters
+// could rank the candidates differently and split the vote.
 func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneResponse {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -313,8 +327,9 @@ func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.Gone
 	return d.verdict(leader, gone), nil
 }
 
-// isReplacing reports whether this node has found the leader gone, and the election has begun. Its verdict must
-// not change, or a voter that asks late would leave it out of the ranking and go first too.
+// isReplacing reports whether this node has found the leader gone, and the election has begun.
+// Its verdict must not change, or a voter that asks late would leave it out of the ranking and
+// go first too.
 func (d *Detector) isReplacing(leader forward.Ref) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -7,15 +7,16 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// Raft gives each election the same time. If the disks need more, every election times out, for ever.
+// Raft gives each election the same time. If the disks need more, every election times out, for
+// ever.
 
 const (
 	// electionSyncs is how many syncs an election may take. It needs six in a row: two for the
 	// candidate's ballot, and two each for a voter's term and vote.
 	electionSyncs = 8
 
-	// maxSlowElection limits the time that slow disks get. Raft uses the same timeout for a transfer
-	// of leadership, which must end within leadership.StuckAfter.
+	// maxSlowElection limits the time that slow disks get. Raft uses the same timeout for a
+	// transfer of leadership, which must end within leadership.StuckAfter.
 	maxSlowElection = 5 * time.Second
 	// maxElection limits the doubling. It suffices for syncs of 2 s.
 	maxElection = 12 * time.Second
@@ -53,8 +54,8 @@ func electionTimeout(configured, slowWrite time.Duration, failed int) time.Durat
 	return max(timeout, configured)
 }
 
-// setElectionTimeout may undo a concurrent change by upkeep.TuneLog, or be undone by it. Both repeat
-// their change until raft has it.
+// setElectionTimeout may undo a concurrent change by upkeep.TuneLog, or be undone by it. Both
+// repeat their change until raft has it.
 func (d *Detector) setElectionTimeout(timeout time.Duration) {
 	config := d.cfg.Raft.ReloadableConfig()
 	if config.ElectionTimeout == timeout {

@@ -11,8 +11,8 @@ import (
 // stallAfter is how long a healthy state machine may take for one batch of entries.
 const stallAfter = 3 * time.Second
 
-// TimedFSM notices when a state machine hangs. Raft does not: it keeps storing and acknowledging entries, and
-// counts them as applied once it has queued them.
+// TimedFSM notices when a state machine hangs. Raft does not: it keeps storing and
+// acknowledging entries, and counts them as applied once it has queued them.
 type TimedFSM struct {
 	raft.BatchingFSM
 	began atomic.Pointer[time.Time] // nil between batches

@@ -28,8 +28,9 @@ var delayWarnings = map[string]string{
 // minDelayLimit keeps Run cheap if the heartbeat timeout is short.
 const minDelayLimit = 250 * time.Millisecond
 
-// Delays counts and logs the usual causes of needless elections: a slow disk, late heartbeats, and a process that
-// gets no CPU time. It only observes, and never changes what raft does. It is safe for concurrent use.
+// Delays counts and logs the usual causes of needless elections: a slow disk, late heartbeats,
+// and a process that gets no CPU time. It only observes, and never changes what raft does. It
+// is safe for concurrent use.
 type Delays struct {
 	Counts *prometheus.CounterVec
 
@@ -38,8 +39,8 @@ type Delays struct {
 	warned pace.Messages // by cause
 }
 
-// NewDelays returns a monitor of delays that exceed half of raft's heartbeat timeout, so that it warns before they
-// cause an election.
+// NewDelays returns a monitor of delays that exceed half of raft's heartbeat timeout, so that
+// it warns before they cause an election.
 func NewDelays(heartbeatTimeout time.Duration, log hclog.Logger) *Delays {
 	d := &Delays{limit: max(heartbeatTimeout/2, minDelayLimit), log: log}
 	d.Counts = prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -59,8 +60,8 @@ func (d *Delays) report(cause string, took time.Duration, args ...any) {
 	}
 }
 
-// Run detects pauses of the process until ctx ends, by measuring how late a timer fires. It sleeps for the
-// limit, so it notices every pause of twice that length, and some shorter ones.
+// Run detects pauses of the process until ctx ends, by measuring how late a timer fires. It
+// sleeps for the limit, so it notices every pause of twice that length, and some shorter ones.
 func (d *Delays) Run(ctx context.Context) { d.run(ctx, time.After) }
 
 func (d *Delays) run(ctx context.Context, after func(time.Duration) <-chan time.Time) {

@@ -42,6 +42,7 @@ func judgeDisks(self string, voters []peers.Member) diskView {
 			fit++
 		}
 	}
+
 	switch {
 	case len(full) == 0:
 		return diskView{}
@@ -91,8 +92,9 @@ func (d *Disks) Refusal() error {
 	return nil
 }
 
-// CheckSpace returns an error if this node's log cannot store an entry. That is ErrNotLeader until it is known who
-// else can lead, because a failed write would make raft give up leadership.
+// CheckSpace returns an error if this node's log cannot store an entry. That is ErrNotLeader
+// until it is known who else can lead, because a failed write would make raft give up
+// leadership.
 func (d *Disks) CheckSpace() error {
 	if _, completelyFull := d.cfg.Disk.Fullness(); completelyFull {
 		return cmp.Or(d.Refusal(), failure.ErrNotLeader)
@@ -100,8 +102,8 @@ func (d *Disks) CheckSpace() error {
 	return nil
 }
 
-// Admit returns an error if a call must not be written to the log. Returning keys and aborting a restore are
-// allowed as long as there is any space.
+// Admit returns an error if a call must not be written to the log. Returning keys and aborting
+// a restore are allowed as long as there is any space.
 func (d *Disks) Admit(c *propose.Call) error {
 	if err := d.CheckSpace(); err != nil || c.ReturnsKeys() || c.AbortsRestore() {
 		return err
@@ -113,6 +115,7 @@ func (d *Disks) Admit(c *propose.Call) error {
 func (d *Disks) Run(ctx context.Context) {
 	tick := time.NewTicker(diskTick)
 	defer tick.Stop()
+
 	for {
 		select {
 		case <-tick.C:
@@ -120,14 +123,17 @@ func (d *Disks) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+
 		if d.cfg.Raft.State() != raft.Leader { // a leader that does not serve yet needs the view too
 			d.view.Store(nil)
 			continue
 		}
+
 		voters, err := d.cfg.Peers.Poll(ctx, peers.IsVoter)
 		if err != nil {
 			continue
 		}
+
 		view := judgeDisks(d.cfg.Self, voters)
 		d.view.Store(&view)
 		if view.move {

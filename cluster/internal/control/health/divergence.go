@@ -28,8 +28,8 @@ type DivergenceConfig struct {
 	Log     hclog.Logger
 }
 
-// Divergence lets the other members report a node whose state differs from the leader's. That node exits long before
-// the next scrape of its own metrics, so it tells them first.
+// Divergence lets the other members report a node whose state differs from the leader's. That
+// node exits long before the next scrape of its own metrics, so it tells them first.
 //
 // It is a prometheus.Collector, and safe for concurrent use.
 type Divergence struct {
@@ -49,7 +49,8 @@ func NewDivergence(cfg DivergenceConfig) *Divergence {
 	return &Divergence{cfg: cfg, reports: map[string]divergenceReport{}}
 }
 
-// Announce tells the other members that this node has diverged. It waits for them for at most peers.AskTimeout.
+// Announce tells the other members that this node has diverged. It waits for them for at most
+// peers.AskTimeout.
 func (d *Divergence) Announce() {
 	ctx, cancel := context.WithTimeout(context.Background(), peers.AskTimeout)
 	defer cancel()

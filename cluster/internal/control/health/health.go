@@ -1,11 +1,12 @@
-// Package health defines when a node is healthy (P13). Readiness, the cluster's status, metrics, removals, promotions
-// and transfers all use its checks. Other nodes get the result with this node's status; see peers.Member.
+// Package health defines when a node is healthy (P13). Readiness, the cluster's status,
+// metrics, removals, promotions and transfers all use its checks. Other nodes get the result
+// with this node's status; see peers.Member.
 //
-// A healthy node has no fault of its own, such as a full disk or a wrong clock. And it makes progress: a follower
-// applies what is committed and can call the leader, and a leader commits.
+// A healthy node has no fault of its own, such as a full disk or a wrong clock. And it makes
+// progress: a follower applies what is committed and can call the leader, and a leader commits.
 //
-// Besides the Monitor, which makes these checks, Disks reacts to full disks, Delays warns about a slow machine or
-// network, and Divergence reports members whose state is wrong.
+// Besides the Monitor, which makes these checks, Disks reacts to full disks, Delays warns about
+// a slow machine or network, and Divergence reports members whose state is wrong.
 package health
 
 import (
@@ -123,6 +124,7 @@ func (m *Monitor) Ready() []Check {
 		},
 		m.checkCaughtUp(age),
 	}
+
 	switch {
 	case leader == m.Node:
 		checks = append(checks, Check{
@@ -133,6 +135,7 @@ func (m *Monitor) Ready() []Check {
 	case leader != "" && !leading:
 		checks = append(checks, m.checkContact(leader))
 	}
+
 	return checks
 }
 
@@ -191,6 +194,7 @@ func (m *Monitor) checkContact(leader string) Check {
 			Detail:     fmt.Sprintf("it cannot call the leader; check the firewall: %v", err),
 		}
 	}
+
 	silence := m.Reads.Silence()
 	return Check{
 		Name:   "leader-contact",
@@ -207,7 +211,8 @@ func (m *Monitor) checkJoined() Check {
 	return c
 }
 
-// checkCaughtUp checks that the node has applied everything acknowledged before its start, and lags little now.
+// checkCaughtUp checks that the node has applied everything acknowledged before its start, and
+// lags little now.
 func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 	lag := m.Lag()
 	c := Check{
@@ -228,6 +233,7 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 	if c.OK && age >= patience(m.Heartbeat) {
 		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old, because log entries arrive or are applied late; check its network and disk", age.Round(time.Millisecond))
 	}
+
 	return c
 }
 
@@ -239,8 +245,9 @@ func (m *Monitor) Problem() string {
 	return ""
 }
 
-// verdict returns the first fault of the node itself among the checks, and why it makes no progress. An election alone
-// makes no node unhealthy: if it takes too long, the state gets old.
+// verdict returns the first fault of the node itself among the checks, and why it makes no
+// progress. An election alone makes no node unhealthy: if it takes too long, the state gets
+// old.
 func verdict(checks []Check) (fault, stall string) {
 	election := ""
 	for _, c := range checks {
@@ -258,6 +265,7 @@ func verdict(checks []Check) (fault, stall string) {
 			stall = cmp.Or(stall, election, c.Detail)
 		}
 	}
+
 	return fault, stall
 }
 
@@ -277,7 +285,8 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	s.WriteMs = new(speed.Write.Milliseconds())
 	s.SlowDisk = speed.IsSlow()
 
-	// An idle disk cannot show that it has recovered, so old writes must not keep the node unhealthy.
+	// An idle disk cannot show that it has recovered, so old writes must not keep the node
+	// unhealthy.
 	if speed.IsSlow() && speed.Write > tooSlow && m.Writes.wroteWithin(patience(m.Heartbeat)) {
 		stall := "disk too slow: " + describeWrite(speed)
 		if s.Stall != "" { // it may have another cause
@@ -287,8 +296,8 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	}
 }
 
-// AvoidsLeadership reports whether another node should be elected if possible. A node that is not fit
-// to lead leaves the election to others for a while.
+// AvoidsLeadership reports whether another node should be elected if possible. A node that is
+// not fit to lead leaves the election to others for a while.
 func (m *Monitor) AvoidsLeadership() bool {
 	if m.checkDisk().OK && !m.Stopping() && m.Dir.Stall() == nil && m.Applies.Stall() == nil && m.Clock.Wrong() == 0 {
 		return false

@@ -24,8 +24,9 @@ const (
 	brokenAfter = 3               // calls in a row without an answer; a pause of this process costs only one
 )
 
-// Links finds out which voters this node can call. Raft only shows that the leader can call the others. But requests
-// need the opposite direction, and the next election needs the links between followers.
+// Links finds out which voters this node can call. Raft only shows that the leader can call the
+// others. But requests need the opposite direction, and the next election needs the links
+// between followers.
 type Links struct {
 	Self      raft.ServerID
 	Heartbeat time.Duration // raft's heartbeat timeout
@@ -53,6 +54,7 @@ type link struct {
 func (l *Links) Run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
+
 	for ctx.Err() == nil {
 		leader := l.Router.Current()
 		voters, _ := l.Peers.Servers(peers.IsVoter) // none if the node is stopping
@@ -65,6 +67,7 @@ func (l *Links) Run(ctx context.Context) {
 			if s.ID == l.Self || !votes && !needed {
 				continue
 			}
+
 			to := known[s.ID]
 			if to == nil || to.Server != s {
 				to = &link{Member: peers.Member{Server: s}}
@@ -72,12 +75,14 @@ func (l *Links) Run(ctx context.Context) {
 			if leader.ID == string(s.ID) && to.term != leader.Term { // it may have been down until just now
 				to.term, to.missed = leader.Term, 0
 			}
+
 			l.links[s.ID] = to
 			if !to.calling && (needed || !follows(to.Member, leader) || time.Since(to.Asked) >= callRarely) {
 				to.calling = true
 				calls.Go(func() { l.call(ctx, s, to, leader) })
 			}
 		}
+
 		l.mu.Unlock()
 		await.Sleep(leader.Context(), callOften)
 	}
@@ -173,7 +178,8 @@ func (l *Links) SlowestWrite() time.Duration {
 	return slowest
 }
 
-// LeftOut reports whether the cluster may be working without this node: a voter has a leader, or refuses it.
+// LeftOut reports whether the cluster may be working without this node: a voter has a leader,
+// or refuses it.
 func (l *Links) LeftOut() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

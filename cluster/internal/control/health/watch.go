@@ -9,7 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// strandedAfter is how long a node that has started waits for a majority before it asks for visitors all the same.
+// strandedAfter is how long a node that has started waits for a majority before it asks for
+// visitors all the same.
 const strandedAfter = 10 * time.Second
 
 // waitingCommit is a leader's commit index while later entries wait.
@@ -18,7 +19,8 @@ type waitingCommit struct {
 	since time.Time
 }
 
-// Run follows what takes time to tell, and logs when the node stops making progress. It returns when ctx ends.
+// Run follows what takes time to tell, and logs when the node stops making progress. It returns
+// when ctx ends.
 func (m *Monitor) Run(ctx context.Context, log hclog.Logger) {
 	stalled := false
 	for range pace.Ticks(ctx, time.Second) {
@@ -27,6 +29,7 @@ func (m *Monitor) Run(ctx context.Context, log hclog.Logger) {
 			m.watchStart(log)
 			continue
 		}
+
 		_, stall := verdict(m.Ready())
 		switch {
 		case stall != "" && !stalled && !m.Stopping():
@@ -55,8 +58,9 @@ func (m *Monitor) CommitStall() time.Duration {
 	return 0
 }
 
-// watchStart notices that the node has started while its cluster has no majority. It may be the last one that
-// redirects. A node that is only misconfigured must not pass, or a rolling update would go on to the next one.
+// watchStart notices that the node has started while its cluster has no majority. It may be the
+// last one that redirects. A node that is only misconfigured must not pass, or a rolling update
+// would go on to the next one.
 func (m *Monitor) watchStart(log hclog.Logger) {
 	if !m.Links.LeftOut() {
 		m.leftOut = 0

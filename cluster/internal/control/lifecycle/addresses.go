@@ -6,9 +6,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// addresses knows where members are that raft's configuration has elsewhere. Changing the configuration needs a
-// leader, and electing one may need these addresses. They are used only after a greeting has missed the member
-// at its configured address and has found it there.
+// addresses knows where members are that raft's configuration has elsewhere. Changing the
+// configuration needs a leader, and electing one may need these addresses. They are used only
+// after a greeting has missed the member at its configured address and has found it there.
 type addresses struct {
 	mu      sync.Mutex
 	claims  map[string]string // by id, where a member is said to be
@@ -25,17 +25,20 @@ const maxMoved = 8
 func (a *addresses) hear(card identity.Card, members map[string]string) (news bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	note := func(id, addr string) {
 		if members[id] != "" && addr != "" && addr != a.claims[id] {
 			news = news || addr != members[id] || a.detours[id] != detour{}
 			a.claims[id] = addr
 		}
 	}
+
 	for id, addr := range card.Moved {
 		if _, found := a.detours[id]; !found {
 			note(id, addr)
 		}
 	}
+
 	note(card.NodeID, card.Address)
 	return news
 }
@@ -69,13 +72,14 @@ func (l *Loop) Resolve(id, addr string) string {
 	return addr
 }
 
-// IsElsewhere reports whether a member, which may be this node, is known not to be at its configured address.
+// IsElsewhere reports whether a member, which may be this node, is known not to be at its
+// configured address.
 func (l *Loop) IsElsewhere(id, configured string) bool {
 	return id == l.id && configured != l.Address || l.Resolve(id, configured) != configured
 }
 
-// Vacated returns what the configuration has for a member between giving up its address and getting another one.
-// Dialing it fails at once.
+// Vacated returns what the configuration has for a member between giving up its address and
+// getting another one. Dialing it fails at once.
 func Vacated(id string) string { return "(" + id + " is moving)" }
 
 // detoursFor returns the detours that are still needed, for other nodes.

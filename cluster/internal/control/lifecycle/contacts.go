@@ -39,12 +39,12 @@ func (c *contact) accepted() bool { return c.answered() && c.err == nil }
 // slowly is the interval between two greetings of a node while all is well.
 const slowly = time.Second
 
-// quickly returns the interval between two greetings otherwise. It is shorter than the time for which a founder
-// listens for callers.
+// quickly returns the interval between two greetings otherwise. It is shorter than the time for
+// which a founder listens for callers.
 func (l *Loop) quickly() time.Duration { return min(200*time.Millisecond, l.Heartbeat*3/4) }
 
-// Hurry makes the node greet everybody, and keep at it until a leader that is gone would be missed. Raft takes up
-// to three heartbeat timeouts for that.
+// Hurry makes the node greet everybody, and keep at it until a leader that is gone would be
+// missed. Raft takes up to three heartbeat timeouts for that.
 func (l *Loop) Hurry() {
 	l.hurry.Store(time.Now().Add(4 * l.Heartbeat).UnixNano())
 	l.Nudge()
@@ -72,7 +72,8 @@ func (l *Loop) pause(f Facts) time.Duration {
 	return l.quickly()
 }
 
-// probe begins the greetings that are due. Each has its own goroutine, so that a silent node delays no other.
+// probe begins the greetings that are due. Each has its own goroutine, so that a silent node
+// delays no other.
 func (l *Loop) probe(ctx context.Context, f Facts) {
 	wanted := map[string]bool{}
 	add := func(id, addr string, counts bool) *contact {
@@ -82,6 +83,7 @@ func (l *Loop) probe(ctx context.Context, f Facts) {
 		}
 		return l.contacts[target]
 	}
+
 	ask := l.askAsMember(f)
 	switch {
 	case l.state == New:
@@ -101,6 +103,7 @@ func (l *Loop) probe(ctx context.Context, f Facts) {
 	default:
 		l.addMembers(f, add)
 	}
+
 	maps.DeleteFunc(l.contacts, func(target string, _ *contact) bool { return !wanted[target] })
 	for _, c := range l.contacts {
 		if !l.isDue(c, f) {
@@ -132,6 +135,7 @@ func (l *Loop) isDue(c *contact, f Facts) bool {
 	case l.state != Member, l.hurries(), !f.HasLeader && !c.accepted():
 		return since >= l.quickly()
 	}
+
 	return since >= slowly && (unsettled || !c.accepted() || c.committed != f.Committed)
 }
 

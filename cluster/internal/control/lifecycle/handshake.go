@@ -20,6 +20,7 @@ func (l *Loop) card(f Facts) identity.Card {
 			Damaged:   true,
 		}
 	}
+
 	c.MemberAt, c.MemberTerm = at.Index, at.Term
 	c.Changed, c.Applied = l.Roster.Changed()
 	c.Process = l.process
@@ -31,8 +32,9 @@ func (l *Loop) card(f Facts) identity.Card {
 	return c
 }
 
-// isInUse reports whether a recovered node serves and has changes. Builds before command set 12 that have a leader
-// stop for every recovery that is not Untried, so only such a one, or a chosen one, may say that it is not.
+// isInUse reports whether a recovered node serves and has changes. Builds before command set 12
+// that have a leader stop for every recovery that is not Untried, so only such a one, or a
+// chosen one, may say that it is not.
 func isInUse(c identity.Card) bool { return c.Serves && c.Applied.Index > c.Lineage.From.Index }
 
 // Judge returns why this node refuses the peer of a meeting, or nil.
@@ -58,7 +60,8 @@ func (l *Loop) Judge(m identity.Meeting) *identity.Refusal {
 	}, m)
 }
 
-// knownAddresses returns the addresses of the members, and of the nodes that a recovery has left behind.
+// knownAddresses returns the addresses of the members, and of the nodes that a recovery has
+// left behind.
 func (l *Loop) knownAddresses(f Facts) map[string]string {
 	known := map[string]string{}
 	maps.Copy(known, l.File.Lost())
@@ -66,8 +69,8 @@ func (l *Loop) knownAddresses(f Facts) map[string]string {
 	return known
 }
 
-// Met draws the conclusions from a handshake, however it has ended. If raft is to use the connection, Met waits
-// until the node is admitted. An error closes the connection.
+// Met draws the conclusions from a handshake, however it has ended. If raft is to use the
+// connection, Met waits until the node is admitted. An error closes the connection.
 func (l *Loop) Met(m identity.Meeting) error {
 	f := l.Node.Facts()
 	self := l.card(f)
@@ -76,9 +79,11 @@ func (l *Loop) Met(m identity.Meeting) error {
 		l.Nudge()
 		return nil // one side has refused already
 	}
+
 	if self.Damaged || m.Peer.Damaged {
 		return nil
 	}
+
 	l.noteOtherSide(self, f, m)
 	if l.isExpected(self, m) {
 		defer l.Nudge()
@@ -90,12 +95,14 @@ func (l *Loop) Met(m identity.Meeting) error {
 	if !m.Raft || !m.Agreed() {
 		return nil
 	}
+
 	if !self.HasLog() && m.Peer.ClusterID != "" {
 		defer l.Nudge()
 		if err := l.File.Follow(m.Peer); err != nil {
 			return err
 		}
 	}
+
 	if m.Found() {
 		l.followers.Store(m.Wanted, func(index uint64) { l.File.Holds(&m.Peer, index) })
 	}
@@ -110,7 +117,8 @@ func (l *Loop) concede(self identity.Card, f Facts, m identity.Meeting) *identit
 	return identity.Concede(self, f.Members, m)
 }
 
-// learn notes what a node of this cluster has shown. What a caller says is only a reason to greet it.
+// learn notes what a node of this cluster has shown. What a caller says is only a reason to
+// greet it.
 func (l *Loop) learn(self identity.Card, f Facts, m identity.Meeting) {
 	peer, known := m.Peer, l.knownAddresses(f)
 	switch {
@@ -133,8 +141,8 @@ func (l *Loop) learn(self identity.Card, f Facts, m identity.Meeting) {
 	}
 }
 
-// Follower returns the function that records which committed index a member has acknowledged. Get it before the
-// request, because the member may be replaced in the meantime.
+// Follower returns the function that records which committed index a member has acknowledged.
+// Get it before the request, because the member may be replaced in the meantime.
 func (l *Loop) Follower(id string) (holds func(index uint64)) {
 	if holds, ok := l.followers.Load(id); ok {
 		return holds.(func(uint64))

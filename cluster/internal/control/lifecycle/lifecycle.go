@@ -31,7 +31,8 @@ type Config struct {
 	File   *identity.File
 	Roster *identity.Roster
 	Node   Node
-	// Greet makes a handshake with a target (mux.At) and hangs up. The error is nil if both sides agree.
+	// Greet makes a handshake with a target (mux.At) and hangs up. The error is nil if both
+	// sides agree.
 	Greet func(target string) (identity.Meeting, error)
 
 	Address     string            // that the node advertises
@@ -47,8 +48,9 @@ type Node interface {
 	Facts() Facts
 	// Status asks a target for its status.
 	Status(ctx context.Context, target string) (*pb.StatusResponse, error)
-	// Join asks a member to add this node, or to record its new address if it moves. The target "" is this node.
-	// It returns the cluster's id, or an error that is ErrUnwelcome if asking again cannot help.
+	// Join asks a member to add this node, or to record its new address if it moves. The target
+	// "" is this node. It returns the cluster's id, or an error that is ErrUnwelcome if asking
+	// again cannot help.
 	Join(ctx context.Context, target string, moves bool) (cluster string, err error)
 	// Found makes the initial nodes the members of a new cluster.
 	Found() error
@@ -104,7 +106,8 @@ type Loop struct {
 	reported map[string]report // by message
 }
 
-// NewLoop returns the loop of a node that starts. The node must be complete before Run, and before any handshake.
+// NewLoop returns the loop of a node that starts. The node must be complete before Run, and
+// before any handshake.
 func NewLoop(cfg Config) *Loop {
 	return &Loop{
 		Config:    cfg,
@@ -144,11 +147,13 @@ func (l *Loop) loop(ctx context.Context) error {
 	l.listens = time.Now().Add(l.Heartbeat + rand.N(l.Heartbeat/10)) // random like raft's timeout, which it stands in for
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for {
 		f := l.Node.Facts()
 		if err := l.step(f); err != nil {
 			return err
 		}
+
 		l.probe(ctx, f)
 		l.admit()
 		l.reportOtherSide()
@@ -171,6 +176,7 @@ func (l *Loop) step(f Facts) (end error) {
 	if verdict != nil && verdict.Winner == nil && (f.Alone || verdict.Reason == identity.OtherLineage) { // the latter is an older build's
 		verdict = verdict.WithCaution()
 	}
+
 	switch {
 	case verdict != nil && verdict.Reason == identity.Removed:
 		l.enter(Removed)
@@ -186,6 +192,7 @@ func (l *Loop) step(f Facts) (end error) {
 	default:
 		end = l.stepNew()
 	}
+
 	if end == nil {
 		end = l.rejection(f)
 	}
@@ -207,12 +214,12 @@ func (l *Loop) enter(next State) {
 	}
 }
 
-// patience is how long the peers must keep a node out before it ends. By then, a member that refused because it
-// lagged has caught up.
+// patience is how long the peers must keep a node out before it ends. By then, a member that
+// refused because it lagged has caught up.
 const patience = 2 * time.Second
 
-// rejection returns an error once the peers have kept this node out for long enough. Unlike a verdict, that may
-// change: an admin can remove the old member, or correct the settings.
+// rejection returns an error once the peers have kept this node out for long enough. Unlike a
+// verdict, that may change: an admin can remove the old member, or correct the settings.
 func (l *Loop) rejection(f Facts) error {
 	var firm, alien error
 	allAlien := true
@@ -220,6 +227,7 @@ func (l *Loop) rejection(f Facts) error {
 		if !c.counts {
 			continue
 		}
+
 		refusal := c.meeting.Theirs
 		allAlien = allAlien && refusal != nil && refusal.Reason == identity.OtherCluster
 		switch {
@@ -235,9 +243,11 @@ func (l *Loop) rejection(f Facts) error {
 			firm = c.err
 		}
 	}
+
 	if firm == nil && allAlien && !f.Alone { // a single one may just have the address of a lost member
 		firm = alien
 	}
+
 	switch {
 	case firm == nil:
 		l.rejected = time.Time{}
@@ -249,8 +259,9 @@ func (l *Loop) rejection(f Facts) error {
 	return nil
 }
 
-// admit lets the node take part in raft once everybody who could object has been greeted. It waits no longer for
-// silent nodes than raft would, unless the node is about to lead alone after a recovery.
+// admit lets the node take part in raft once everybody who could object has been greeted. It
+// waits no longer for silent nodes than raft would, unless the node is about to lead alone
+// after a recovery.
 func (l *Loop) admit() {
 	if isClosed(l.admitted) {
 		return
@@ -280,7 +291,8 @@ func (l *Loop) awaitAdmission(done <-chan struct{}) error {
 	return errEnded
 }
 
-// MayLead waits until a node that raft has elected may serve. It returns false if it never may, or ctx is done.
+// MayLead waits until a node that raft has elected may serve. It returns false if it never may,
+// or ctx is done.
 func (l *Loop) MayLead(ctx context.Context) bool {
 	if l.awaitAdmission(ctx.Done()) != nil {
 		return false
@@ -295,7 +307,8 @@ func (l *Loop) MayLead(ctx context.Context) bool {
 	return true
 }
 
-// Outside returns why the cluster does not let this node join, or "" if it does or has not answered.
+// Outside returns why the cluster does not let this node join, or "" if it does or has not
+// answered.
 func (l *Loop) Outside() string {
 	if reason := l.outside.Load(); reason != nil {
 		return *reason

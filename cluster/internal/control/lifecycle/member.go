@@ -11,8 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 )
 
-// addMembers adds the contacts of a member. It is one of them itself: if another process answers at its
-// configured address, it is a clone.
+// addMembers adds the contacts of a member. It is one of them itself: if another process
+// answers at its configured address, it is a clone.
 func (l *Loop) addMembers(f Facts, add func(id, addr string, counts bool) *contact) {
 	missing := false
 	for id, addr := range f.Members {
@@ -21,12 +21,14 @@ func (l *Loop) addMembers(f Facts, add func(id, addr string, counts bool) *conta
 			missing = true
 		}
 	}
+
 	for id, addr := range l.File.Lost() {
 		if f.Members[id] != "" { // the id has joined again elsewhere; a lost node at this address will call back
 			id = ""
 		}
 		add(id, addr, false)
 	}
+
 	if missing || len(f.Members) != 1 && !f.HasLeader { // a member that has moved may not know where the others are now
 		for _, addr := range l.Join {
 			add("", addr, false)
@@ -34,8 +36,8 @@ func (l *Loop) addMembers(f Facts, add func(id, addr string, counts bool) *conta
 	}
 }
 
-// askAsMember returns a function that looks for a node at each address where it may be. If this node has moved,
-// it then asks that node to record the new address.
+// askAsMember returns a function that looks for a node at each address where it may be. If this
+// node has moved, it then asks that node to record the new address.
 func (l *Loop) askAsMember(f Facts) func(ctx context.Context, id, addr string) answer {
 	moves := l.moves(f) && f.HasLeader
 	return func(ctx context.Context, id, addr string) answer {
@@ -50,6 +52,7 @@ func (l *Loop) askAsMember(f Facts) func(ctx context.Context, id, addr string) a
 				return a
 			}
 		}
+
 		if moves && (through == "" || f.Members[id] != "") {
 			_, a.failed = l.Node.Join(ctx, through, true)
 		}
@@ -57,7 +60,8 @@ func (l *Loop) askAsMember(f Facts) func(ctx context.Context, id, addr string) a
 	}
 }
 
-// search tries the other addresses of a member that the first greeting has not found at its configured one.
+// search tries the other addresses of a member that the first greeting has not found at its
+// configured one.
 func (l *Loop) search(ctx context.Context, a answer, id, configured string) answer {
 	tried := []string{"", configured}
 	for _, addr := range []string{l.addresses.claim(id), l.Initial[id], l.File.Addresses()[id]} {
@@ -69,13 +73,15 @@ func (l *Loop) search(ctx context.Context, a answer, id, configured string) answ
 			a = next
 		}
 	}
+
 	if a.err == nil && l.addresses.noteFound(id, configured, a.meeting.Dialed) {
 		l.Log.Info("a member has moved", "node", id, "from", configured, "to", a.meeting.Dialed)
 	}
 	return a
 }
 
-// moves reports whether the cluster has yet to record this node's address. If an admin changes that later, it stays.
+// moves reports whether the cluster has yet to record this node's address. If an admin changes
+// that later, it stays.
 func (l *Loop) moves(f Facts) bool {
 	at := f.Members[l.id]
 	return f.CaughtUp && at != "" && at != l.Address && (!l.placed || at == Vacated(l.id))
@@ -83,10 +89,12 @@ func (l *Loop) moves(f Facts) bool {
 
 // stepMember keeps the file in step with the members.
 func (l *Loop) stepMember(f Facts) {
-	// The state of a joiner can be ahead of its log, whose members may still be those from before a recovery.
+	// The state of a joiner can be ahead of its log, whose members may still be those from
+	// before a recovery.
 	if !f.CaughtUp || f.Stored <= l.File.Card().Lineage.From.Index {
 		return
 	}
+
 	l.File.Retain(f.Members)
 	l.placed = l.placed || f.Members[l.id] == l.Address
 	for _, c := range l.contacts {
@@ -94,7 +102,9 @@ func (l *Loop) stepMember(f Facts) {
 			l.report(hclog.Warn, "the cluster has this node at "+f.Members[l.id]+", and does not record its address "+l.Address, c.failed)
 		}
 	}
-	// A copy from before a change of the members might be a majority by itself, and then outgrow any index.
+
+	// A copy from before a change of the members might be a majority by itself, and then
+	// outgrow any index.
 	members := fmt.Sprint(slices.Sorted(maps.Keys(f.Members)))
 	if len(f.Members) < 2 || members == l.members {
 		return
@@ -103,6 +113,7 @@ func (l *Loop) stepMember(f Facts) {
 		l.report(hclog.Warn, "cannot record this start in the data directory", err)
 		return
 	}
+
 	l.members = members
 	l.greetNow() // they call back
 }

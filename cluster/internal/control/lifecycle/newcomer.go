@@ -15,11 +15,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/identity"
 )
 
-// A node that has lost its disk looks like a new one, and starts with the settings that it has always had. So the
-// first initial node, by id, forms a cluster only if all others are new and have the same list, and if no
-// existing cluster has called it for one heartbeat timeout. The others wait for the first leader. If the cluster
-// exists, an initial node joins it, even with another list: the members keep theirs until they restart. If the node
-// was a member, they refuse it until an admin has removed its old disk.
+// A node that has lost its disk looks like a new one, and starts with the settings that it has
+// always had. So the first initial node, by id, forms a cluster only if all others are new and
+// have the same list, and if no existing cluster has called it for one heartbeat timeout. The
+// others wait for the first leader. If the cluster exists, an initial node joins it, even with
+// another list: the members keep theirs until they restart. If the node was a member, they
+// refuse it until an admin has removed its old disk.
 
 func (l *Loop) askAsNew(ctx context.Context, id, addr string) answer {
 	a := l.greet(id, addr)
@@ -29,7 +30,8 @@ func (l *Loop) askAsNew(ctx context.Context, id, addr string) answer {
 	return a
 }
 
-// stepNew forms the cluster, or finds that it exists. It returns an error if the settings rule out both.
+// stepNew forms the cluster, or finds that it exists. It returns an error if the settings rule
+// out both.
 func (l *Loop) stepNew() error {
 	var missing, mistake error
 	for _, id := range slices.Sorted(maps.Keys(l.Initial)) {
@@ -53,6 +55,7 @@ func (l *Loop) stepNew() error {
 			mistake = fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list", id, c.status.InitialCluster, l.InitialList)
 		}
 	}
+
 	switch founder := slices.Min(slices.Collect(maps.Keys(l.Initial))); {
 	case mistake != nil && founder == l.id:
 		return mistake
@@ -66,6 +69,7 @@ func (l *Loop) stepNew() error {
 	case !time.Now().Before(l.listens):
 		return l.formCluster()
 	}
+
 	return nil
 }
 
@@ -86,17 +90,18 @@ func (l *Loop) formCluster() error {
 	return nil
 }
 
-// isExpected reports whether a cluster has called this empty initial node as a member with another disk. A caller
-// that the list has at another address belongs to a cluster that this host has left.
+// isExpected reports whether a cluster has called this empty initial node as a member with
+// another disk. A caller that the list has at another address belongs to a cluster that this
+// host has left.
 func (l *Loop) isExpected(self identity.Card, m identity.Meeting) bool {
 	listed, known := l.Initial[m.Peer.NodeID]
 	return !self.HasLog() && len(l.Initial) > 0 && m.Dialed == "" && m.Wanted == l.id && m.Peer.Address != "" &&
 		m.Theirs != nil && m.Theirs.Reason == identity.Occupied && (!known || listed == m.Peer.Address)
 }
 
-// hasFoundedAgain reports whether another cluster has called this node as a member after it has founded one by
-// itself. It has then started without its data, and before anybody could call it. A caller with this node's
-// id is a copy that looks at its former address.
+// hasFoundedAgain reports whether another cluster has called this node as a member after it has
+// founded one by itself. It has then started without its data, and before anybody could call
+// it. A caller with this node's id is a copy that looks at its former address.
 func (l *Loop) hasFoundedAgain(self identity.Card, f Facts, m identity.Meeting) bool {
 	isLoneFounder := len(l.Initial) == 1 && f.Alone && self.Lineage.Count == 0
 	isCalled := m.Dialed == "" && m.Wanted == l.id && m.Peer.NodeID != l.id && m.Peer.HasLog()
@@ -131,15 +136,18 @@ func (l *Loop) askToJoin(ctx context.Context, _, addr string) answer {
 	if a.err != nil {
 		return a
 	}
+
 	select {
 	case l.asking <- struct{}{}:
 		defer func() { <-l.asking }()
 	case <-ctx.Done():
 		return a
 	}
+
 	if l.joined.Load() || l.Node.Facts().Stored > 0 {
 		return a
 	}
+
 	cluster, err := l.Node.Join(ctx, mux.At(a.meeting.Peer.NodeID, addr), false)
 	if a.failed = err; err == nil {
 		a.failed = l.File.Adopt(cluster)
@@ -151,12 +159,14 @@ func (l *Loop) askToJoin(ctx context.Context, _, addr string) answer {
 	return a
 }
 
-// isInCluster reports whether a peer has been part of a cluster. The first release shows only its cluster's id.
+// isInCluster reports whether a peer has been part of a cluster. The first release shows only
+// its cluster's id.
 func isInCluster(peer identity.Card) bool {
 	return peer.HasLog() || peer.Process == 0 && peer.ClusterID != ""
 }
 
-// isFailedHandshake reports whether something has accepted a greeting, but has not answered like a node.
+// isFailedHandshake reports whether something has accepted a greeting, but has not answered
+// like a node.
 func isFailedHandshake(err error) bool {
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return false
@@ -181,6 +191,7 @@ func (l *Loop) stepJoining() error {
 			why = c.err
 		}
 	}
+
 	if cluster := l.File.Name().Cluster; why != nil && level == hclog.Info && cluster != "" {
 		level, why = hclog.Warn, fmt.Errorf("%w; this node waits for cluster %s; to form a new cluster instead, stop all nodes, and only then empty their data directories", why, cluster)
 	}

@@ -33,7 +33,8 @@ func (l *Loop) noteOtherSide(self identity.Card, f Facts, m identity.Meeting) {
 	}
 }
 
-// OtherSide returns a running node from which a recovery has parted this one, as "ID at HOST:PORT", or "".
+// OtherSide returns a running node from which a recovery has parted this one, as "ID at
+// HOST:PORT", or "".
 func (l *Loop) OtherSide() string {
 	last := l.otherSide.Load()
 	if last == nil || time.Since(last.at) > sightingLasts {
@@ -50,8 +51,8 @@ func (l *Loop) reportOtherSide() {
 	}
 }
 
-// deferToOtherSide gives a side that would win the time for an election. When both start together, the faster one
-// would otherwise accept changes that are then lost, or win by them.
+// deferToOtherSide gives a side that would win the time for an election. When both start
+// together, the faster one would otherwise accept changes that are then lost, or win by them.
 func (l *Loop) deferToOtherSide(ctx context.Context) {
 	if until := l.defersUntil.Load(); until != nil {
 		select {

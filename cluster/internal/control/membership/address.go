@@ -16,7 +16,8 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// probeJoiner checks that the joining node answers at its address, and asks it for the missing fields of the request.
+// probeJoiner checks that the joining node answers at its address, and asks it for the missing
+// fields of the request.
 func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) error {
 	status, err := m.cfg.OwnStatus(), error(nil)
 	if r.Id != m.cfg.Self || r.Cluster != m.cfg.Address {
@@ -26,10 +27,12 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.Itself {
 		status, err = m.cfg.OwnStatus(), nil
 	}
+
 	fix := "start it with --join first"
 	if r.Listens {
 		fix = "set its --cluster-addr, or --cluster-advertise, to an address that the other nodes can reach"
 	}
+
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("%w: %s has not answered yet", failure.ErrBusy, r.Cluster)
@@ -40,11 +43,13 @@ func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) err
 	case status.Node != r.Id:
 		return fmt.Errorf("%w: the node at %s is %s, not %s; correct the id or the address", failure.ErrRefused, r.Cluster, status.Node, r.Id)
 	}
+
 	r.Disk, r.Commands, r.Http = status.Disk, status.Commands, cmp.Or(r.Http, status.Http)
 	return nil
 }
 
-// checkReplaced returns an error if the member to replace is running at its address: then a copy of it has asked.
+// checkReplaced returns an error if the member to replace is running at its address: then a
+// copy of it has asked.
 func (m *Manager) checkReplaced(ctx context.Context, r *clusterpb.JoinRequest, at string) error {
 	if at == "" || at == r.Cluster {
 		return nil
@@ -63,6 +68,7 @@ func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) 
 	if err != nil {
 		return "", err
 	}
+
 	for _, s := range servers {
 		if string(s.ID) == r.Id {
 			at = string(s.Address)
@@ -74,8 +80,9 @@ func (m *Manager) checkAddress(r *clusterpb.JoinRequest) (at string, err error) 
 	return at, nil
 }
 
-// vacate frees the address to which a member moves, if the member that has it is known to be elsewhere. Raft allows
-// no address twice, so members that have swapped theirs would otherwise wait for each other.
+// vacate frees the address to which a member moves, if the member that has it is known to be
+// elsewhere. Raft allows no address twice, so members that have swapped theirs would otherwise
+// wait for each other.
 func (m *Manager) vacate(ctx context.Context, r *clusterpb.JoinRequest) error {
 	return m.changeAlone(ctx, func() (func(uint64) error, error) {
 		servers, err := m.cfg.Peers.Servers(peers.All)
@@ -85,6 +92,7 @@ func (m *Manager) vacate(ctx context.Context, r *clusterpb.JoinRequest) error {
 		if err != nil || i < 0 || !m.cfg.Lifecycle.IsElsewhere(string(servers[i].ID), r.Cluster) {
 			return nil, err
 		}
+
 		id := servers[i].ID
 		return func(term uint64) error {
 			return m.reconfigure(term, func() raft.IndexFuture { // a voter stays one

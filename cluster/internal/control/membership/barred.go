@@ -10,14 +10,15 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A node that an admin removes may have been stolen, with its certificate. So where tokens are required, its id is
-// barred: the other nodes refuse it, whatever its data directory, until an admin readmits it. In the meantime, a node
-// with an empty directory keeps asking. Without tokens, anybody who reaches the cluster is an admin, and a
-// removed node joins again by itself, as does one that was removed because it was dead. A stray counts as removed by
-// an admin.
+// A node that an admin removes may have been stolen, with its certificate. So where tokens are
+// required, its id is barred: the other nodes refuse it, whatever its data directory, until an
+// admin readmits it. In the meantime, a node with an empty directory keeps asking. Without
+// tokens, anybody who reaches the cluster is an admin, and a removed node joins again by
+// itself, as does one that was removed because it was dead. A stray counts as removed by an
+// admin.
 
-// needsReadmission reports whether a node that an admin adds is barred. It then checks the address, so that a
-// mistyped request does not lift the ban.
+// needsReadmission reports whether a node that an admin adds is barred. It then checks the
+// address, so that a mistyped request does not lift the ban.
 func (m *Manager) needsReadmission(ctx context.Context, r *clusterpb.JoinRequest) (bool, error) {
 	if row, err := m.cfg.Machine.Node(r.Id); err != nil || !row.GetBarred() {
 		return false, err

@@ -16,7 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Client asks the leader for changes on behalf of an admin or of a joining node. It runs on any member.
+// Client asks the leader for changes on behalf of an admin or of a joining node. It runs on any
+// member.
 type Client struct {
 	Local      *Manager
 	Router     *forward.Router
@@ -33,6 +34,7 @@ func (c *Client) Add(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if err := c.Reads.CatchUp(ctx); err != nil {
 		return err
 	}
+
 	barred, err := c.Local.needsReadmission(ctx, r)
 	if barred {
 		err = c.Readmit(ctx, r.Id)
@@ -40,6 +42,7 @@ func (c *Client) Add(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = c.Join(ctx, mux.Identity{}, r)
 	return err
 }
@@ -116,11 +119,13 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 	if err := validateJoin(r); err != nil {
 		return nil, err
 	}
+
 	if r.Listens && r.Id == c.Router.Current().ID { // the leader cannot tell whether others reach its new address
 		if err := c.Local.probeJoiner(ctx, r); err != nil {
 			return nil, err
 		}
 	}
+
 	floors := r.Floors
 	r.Floors = nil // the leader need not raise them too
 	response := &clusterpb.JoinResponse{}
@@ -130,6 +135,7 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 	if err != nil {
 		return response, err
 	}
+
 	return response, c.raiseFloors(ctx, r.Id, floors)
 }
 

@@ -17,8 +17,9 @@ const (
 	deadTimeout = 15 * time.Second // of one removal
 )
 
-// RemoveDead removes members that have not answered for the given time, one at a time. It counts
-// failed probes instead of elapsed time, so that a new or paused leader does not remove a healthy member.
+// RemoveDead removes members that have not answered for the given time, one at a time. It
+// counts failed probes instead of elapsed time, so that a new or paused leader does not remove
+// a healthy member.
 func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 	missed := map[raft.ServerID]time.Duration{}
 	await.Sleep(ctx, deadTick) // each probe stands for the time before it
@@ -29,6 +30,7 @@ func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 				voters++
 			}
 		}
+
 		removed := false
 		for _, member := range members {
 			s := member.Server
@@ -36,6 +38,7 @@ func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 				delete(missed, s.ID)
 				continue
 			}
+
 			missed[s.ID] += deadTick
 			if missed[s.ID] < after || removed || s.Suffrage == raft.Voter && voters <= deadVoters {
 				continue
@@ -44,6 +47,7 @@ func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 				m.cfg.Log.Warn("a dead node is not removed", "node", s.ID, "silent", missed[s.ID], "reason", err)
 				continue
 			}
+
 			m.cfg.Log.Warn("a dead node was removed", "node", s.ID, "silent", missed[s.ID])
 			m.deadRemoved.Add(1)
 			delete(missed, s.ID)

@@ -22,9 +22,9 @@ const (
 
 // Departure is a member's side of its own removal.
 //
-// A node acknowledges a write only after it has applied it, and a removed node receives no more entries.
-// Its requests in flight would never finish. So the leader first asks the member to drain its requests,
-// and removes it when it is done, or after a timeout.
+// A node acknowledges a write only after it has applied it, and a removed node receives no more
+// entries. Its requests in flight would never finish. So the leader first asks the member to
+// drain its requests, and removes it when it is done, or after a timeout.
 type Departure struct {
 	self   string
 	router *forward.Router
@@ -35,8 +35,8 @@ type Departure struct {
 	once    sync.Once
 }
 
-// NewDeparture returns the Departure of a node. leave makes the process drain its requests and call AwaitRemoval;
-// it is nil if the process has no requests to drain.
+// NewDeparture returns the Departure of a node. leave makes the process drain its requests and
+// call AwaitRemoval; it is nil if the process has no requests to drain.
 func NewDeparture(self string, router *forward.Router, leave func(), log hclog.Logger) *Departure {
 	return &Departure{self: self, router: router, leave: leave, log: log, drained: make(chan struct{})}
 }
@@ -49,6 +49,7 @@ func (d *Departure) Drain(ctx context.Context, from mux.Identity, r *clusterpb.R
 	if d.leave == nil {
 		return &clusterpb.RemoveResponse{}, nil
 	}
+
 	d.log.Info("leaving the cluster")
 	d.leave()
 	select {
@@ -59,8 +60,8 @@ func (d *Departure) Drain(ctx context.Context, from mux.Identity, r *clusterpb.R
 	}
 }
 
-// AwaitRemoval reports that the requests are drained. It then calls removed until that returns an error, or until
-// the removal has timed out.
+// AwaitRemoval reports that the requests are drained. It then calls removed until that returns
+// an error, or until the removal has timed out.
 func (d *Departure) AwaitRemoval(ctx context.Context, removed func() error) error {
 	d.once.Do(func() { close(d.drained) })
 	ctx, cancel := context.WithTimeout(ctx, removalTimeout)

@@ -19,8 +19,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Founder is the leader's task that writes the first state of a new cluster. Package lifecycle has decided before
-// whether a node founds a cluster or joins one.
+// Founder is the leader's task that writes the first state of a new cluster. Package lifecycle
+// has decided before whether a node founds a cluster or joins one.
 type Founder struct {
 	ID         *identity.File
 	Keyspace   keyspace.Space // the first one
@@ -51,6 +51,7 @@ func (f Founder) Form(ctx context.Context, term uint64) bool {
 			said = err.Error()
 			f.Log.Warn("the new cluster is not set up yet", "reason", err)
 		}
+
 		// Without disk space on a majority, another leader would fail too. An unknown outcome
 		// becomes known on this node.
 		if errors.Is(err, failure.ErrDiskFull) || errors.Is(err, fsm.ErrOutcomeUnknown) {
@@ -68,10 +69,12 @@ func (f Founder) formOnce(ctx context.Context) error {
 	if f.Machine.ClusterID() != "" {
 		return nil
 	}
+
 	id := f.ID.Name().Cluster
 	if id == "" {
 		id = identity.RandomID()
 	}
+
 	secrets := make([]byte, 64)
 	rand.Read(secrets)
 	first := &pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
@@ -84,6 +87,7 @@ func (f Founder) formOnce(ctx context.Context) error {
 			Length:         uint32(f.Keyspace.Length),
 		}},
 	}}}
+
 	members, err := f.firstMembers(ctx)
 	if err != nil {
 		return err
@@ -91,6 +95,7 @@ func (f Founder) formOnce(ctx context.Context) error {
 	if _, err = f.Proposer.SubmitOwn(ctx, first, members...); err != nil {
 		return err
 	}
+
 	f.Upgrader.Try(ctx) // before any node is ready, so that the first client can use every feature
 	return nil
 }

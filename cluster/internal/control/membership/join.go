@@ -21,15 +21,18 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if _, err := m.cfg.Leadership.Leading(); err != nil {
 		return err
 	}
+
 	if r.Listens {
 		if err := m.vacate(ctx, r); err != nil {
 			return err
 		}
 	}
+
 	at, err := m.checkAddress(r)
 	if err != nil {
 		return err
 	}
+
 	moves := at != "" && at != r.Cluster && r.Replaces == ""
 	if r.Disk == "" || moves || r.Listens { // the request may be from an admin, but only the node itself knows its disk
 		if row, err := m.cfg.Machine.Node(r.Id); err == nil && at == r.Cluster { // a repeated join
@@ -39,9 +42,11 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 			return err
 		}
 	}
+
 	if err := m.checkVersion(r); err != nil {
 		return err
 	}
+
 	if r.Replaces != "" {
 		if err := m.checkReplaced(ctx, r, at); err != nil {
 			return err
@@ -50,11 +55,13 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 			return err
 		}
 	}
+
 	return m.changeAlone(ctx, func() (func(uint64) error, error) {
 		at, err := m.checkAddress(r)
 		if err != nil {
 			return nil, err
 		}
+
 		old, err := m.cfg.Machine.Node(r.Id)
 		if err != nil {
 			return nil, err
@@ -65,10 +72,12 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 		if r.NonVoter && m.isVoter(r.Id) {
 			return nil, fmt.Errorf("%w: %s is a voter; to make it a non-voter, remove it, then start it with an empty data directory and --non-voter", failure.ErrRefused, r.Id)
 		}
+
 		row := &pb.Node{Id: r.Id, DiskId: r.Disk, Http: r.Http, Cluster: r.Cluster, NonVoter: r.NonVoter}
 		if at != "" { // keep what the admin did not specify
 			row.Http, row.NonVoter = cmp.Or(row.Http, old.GetHttp()), row.NonVoter || old.GetNonVoter()
 		}
+
 		return func(term uint64) error {
 			if old.GetBarred() { // when tokens were still required
 				if _, err := m.cfg.Proposer.SubmitOwn(m.ctx, readmission(r.Id)); err != nil {

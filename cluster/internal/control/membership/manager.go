@@ -1,14 +1,15 @@
-// Package membership decides who is a member of the cluster and who may vote. On the leader, it changes raft's
-// configuration, and the table of nodes through the log.
+// Package membership decides who is a member of the cluster and who may vote. On the leader, it
+// changes raft's configuration, and the table of nodes through the log.
 //
-// A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed only
-// if a healthy majority remains. The Founder lists the first members, and each Registrar keeps its node's row up to date.
-// The Upgrader enables newer commands once all members support them.
+// A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A
+// member is removed only if a healthy majority remains. The Founder lists the first members,
+// and each Registrar keeps its node's row up to date. The Upgrader enables newer commands once
+// all members support them.
 //
-// The leader checks and makes one change of the members at a time: two removals that each leave a healthy
-// majority may together leave none. It makes the change only in the term in which it was checked, because
-// another leader may have made changes in between. (Raft could compare the index of the last configuration,
-// but GetConfiguration does not return it.)
+// The leader checks and makes one change of the members at a time: two removals that each leave
+// a healthy majority may together leave none. It makes the change only in the term in which it
+// was checked, because another leader may have made changes in between. (Raft could compare the
+// index of the last configuration, but GetConfiguration does not return it.)
 package membership
 
 import (
@@ -90,12 +91,14 @@ func New(ctx context.Context, cfg Config) *Manager {
 	return &Manager{cfg: cfg, ctx: ctx, changing: ctxlock.New()}
 }
 
-// changeAlone makes the change that check returns; nil means none. Once begun, the change continues even
-// if ctx ends, and no other one begins until raft has answered. Raft would not accept it anyway.
+// changeAlone makes the change that check returns; nil means none. Once begun, the change
+// continues even if ctx ends, and no other one begins until raft has answered. Raft would not
+// accept it anyway.
 func (m *Manager) changeAlone(ctx context.Context, check func() (change func(term uint64) error, err error)) error {
 	if m.changing.Lock(ctx) != nil {
 		return fmt.Errorf("%w: another change of the members is under way", failure.ErrBusy)
 	}
+
 	var change func(uint64) error
 	term, err := m.cfg.Leadership.Leading()
 	if err == nil { // if the change could not be written, this node would stop
@@ -111,12 +114,14 @@ func (m *Manager) changeAlone(ctx context.Context, check func() (change func(ter
 		m.changing.Unlock()
 		return err
 	}
+
 	done := make(chan error, 1)
 	go func() {
 		err := change(term)
 		m.changing.Unlock()
 		done <- err
 	}()
+
 	select {
 	case err := <-done:
 		return err
@@ -125,12 +130,13 @@ func (m *Manager) changeAlone(ctx context.Context, check func() (change func(ter
 	}
 }
 
-// reconfigure changes raft's configuration. It returns once a majority has committed the change, or when this
-// node no longer leads.
+// reconfigure changes raft's configuration. It returns once a majority has committed the
+// change, or when this node no longer leads.
 func (m *Manager) reconfigure(term uint64, ask func() raft.IndexFuture) error {
 	if now, err := m.cfg.Leadership.Leading(); err != nil || now != term {
 		return failure.ErrNotLeader
 	}
+
 	var change raft.IndexFuture
 	err := m.cfg.Futures.AwaitUntil(m.ctx, func() raft.Future {
 		change = ask()
@@ -143,6 +149,7 @@ func (m *Manager) reconfigure(term uint64, ask func() raft.IndexFuture) error {
 	if errors.Is(err, context.Canceled) || change != nil && change.Index() != 0 {
 		return fsm.ErrOutcomeUnknown // it is in the log, or raft may still append it
 	}
+
 	refused := failure.FromRaft(err)
 	switch {
 	case errors.Is(err, raft.ErrRaftShutdown):

@@ -29,8 +29,9 @@ type applicant struct {
 	good int    // number of successful checks in a row
 }
 
-// Promote gives non-voters a vote once they have caught up and are stable. It judges each answer as it arrives:
-// a busy leader would soon be more than promoteLag ahead of one that had to wait for slower members.
+// Promote gives non-voters a vote once they have caught up and are stable. It judges each
+// answer as it arrives: a busy leader would soon be more than promoteLag ahead of one that had
+// to wait for slower members.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
 	for range pace.Ticks(ctx, promoteTick) {
@@ -41,6 +42,7 @@ func (m *Manager) Promote(ctx context.Context) {
 			if err != nil || row == nil {
 				continue
 			}
+
 			a, ok := known[s.ID]
 			if !ok || a.disk != row.DiskId {
 				a = applicant{disk: row.DiskId, from: m.cfg.Machine.Applied()}
@@ -48,6 +50,7 @@ func (m *Manager) Promote(ctx context.Context) {
 			if a.good++; m.checkFitToVote(m.cfg.Peers.Ask(ctx, s), a) != nil {
 				a.good = 0
 			}
+
 			if a.good < promoteChecks {
 				now[s.ID] = a
 			} else if err := m.promote(ctx, s, a); err != nil {
@@ -56,6 +59,7 @@ func (m *Manager) Promote(ctx context.Context) {
 				m.cfg.Log.Info("node promoted to voter", "node", s.ID)
 			}
 		}
+
 		known = now
 	}
 }
@@ -88,6 +92,7 @@ func (m *Manager) checkFitToVote(member peers.Member, a applicant) error {
 func (m *Manager) promote(ctx context.Context, s raft.Server, a applicant) error {
 	ctx, cancel := context.WithTimeout(ctx, promoteTimeout)
 	defer cancel()
+
 	return m.changeAlone(ctx, func() (func(uint64) error, error) {
 		servers, err := m.cfg.Peers.Servers(peers.All)
 		if err != nil {
@@ -99,6 +104,7 @@ func (m *Manager) promote(ctx context.Context, s raft.Server, a applicant) error
 		if err := m.checkFitToVote(m.cfg.Peers.Ask(ctx, s), a); err != nil {
 			return nil, err
 		}
+
 		return func(term uint64) error {
 			return m.reconfigure(term, func() raft.IndexFuture {
 				return m.cfg.Raft.AddVoter(s.ID, s.Address, 0, changeTimeout)

@@ -31,8 +31,8 @@ type Registrar struct {
 // registerRetry is the pause after a failed attempt to register.
 const registerRetry = 200 * time.Millisecond
 
-// Register records this node's data directory and addresses in the table of nodes. It first waits until this node
-// has the initial state of the cluster.
+// Register records this node's data directory and addresses in the table of nodes. It first
+// waits until this node has the initial state of the cluster.
 func (r Registrar) Register(ctx context.Context) {
 	for ctx.Err() == nil && r.Reads.AwaitFormed(ctx) != nil {
 		await.Sleep(ctx, registerRetry)
@@ -51,9 +51,11 @@ func (r Registrar) Register(ctx context.Context) {
 func (r Registrar) registerOnce(ctx context.Context) error {
 	try, done := context.WithTimeout(ctx, peers.AskTimeout)
 	defer done()
+
 	if err := r.Reads.CatchUp(try); err != nil {
 		return err
 	}
+
 	if err := r.ID.Adopt(r.Machine.ClusterID()); err != nil {
 		if errors.Is(err, identity.ErrOtherCluster) {
 			err = fmt.Errorf("%w; if kgs cluster recover --copy was interrupted, repeat it", err)
@@ -61,12 +63,15 @@ func (r Registrar) registerOnce(ctx context.Context) error {
 		r.Fail(err)
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
+
 	old, err := r.Machine.Node(r.ID.Name().Node)
 	if err != nil {
 		return err
 	}
+
 	row := &pb.Node{
 		Id:       r.ID.Name().Node,
 		DiskId:   r.ID.Name().Disk,
@@ -77,6 +82,7 @@ func (r Registrar) registerOnce(ctx context.Context) error {
 	if proto.Equal(old, row) {
 		return nil
 	}
+
 	_, err = r.Writes.WriteOne(ctx, putNode(row))
 	return err
 }

@@ -43,6 +43,7 @@ func (m *Manager) remove(ctx context.Context, r removal) error {
 		if err != nil || r.disk != "" && (row == nil || row.Removed || row.DiskId != r.disk) {
 			return nil, err
 		}
+
 		member, err := m.checkRemoval(ctx, r)
 		if err != nil {
 			return nil, err
@@ -53,6 +54,7 @@ func (m *Manager) remove(ctx context.Context, r removal) error {
 		if itself = r.id == m.cfg.Self; itself {
 			return nil, nil
 		}
+
 		return func(term uint64) error { return m.removeMember(term, r, member) }, nil
 	})
 	if err != nil || !itself {
@@ -61,6 +63,7 @@ func (m *Manager) remove(ctx context.Context, r removal) error {
 	if err := m.cfg.Transfers.To(ctx, ""); err != nil {
 		return err
 	}
+
 	return failure.ErrNotLeader
 }
 
@@ -71,6 +74,7 @@ func (m *Manager) checkRemoval(ctx context.Context, r removal) (member *raft.Ser
 	if err != nil {
 		return nil, err
 	}
+
 	var left []raft.Server // voters
 	for _, s := range servers {
 		if s.ID == raft.ServerID(r.id) {
@@ -79,12 +83,14 @@ func (m *Manager) checkRemoval(ctx context.Context, r removal) (member *raft.Ser
 			left = append(left, s)
 		}
 	}
+
 	if member == nil {
 		return nil, nil
 	}
 	if r.stray {
 		return nil, fmt.Errorf("%w: %s has joined meanwhile", failure.ErrRefused, r.id)
 	}
+
 	if r.dead {
 		if err := m.checkDead(ctx, *member, len(left)); err != nil {
 			return nil, err
@@ -105,6 +111,7 @@ func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) erro
 			return err
 		}
 	}
+
 	op := &pb.RemoveNode{Id: r.id, Barred: r.admin && m.barsRemoved()}
 	_, err := m.cfg.Proposer.SubmitOwn(m.ctx, &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: op}})
 	switch {
@@ -114,6 +121,7 @@ func (m *Manager) removeMember(term uint64, r removal, member *raft.Server) erro
 	case member != nil:
 		return fmt.Errorf("%w: %s is no longer a member, but this is not recorded yet: %v", fsm.ErrOutcomeUnknown, r.id, err)
 	}
+
 	return err
 }
 
@@ -126,11 +134,13 @@ func (m *Manager) checkMajority(ctx context.Context, r removal, left []raft.Serv
 	if r.force {
 		return nil
 	}
+
 	members := make([]peers.Member, len(left))
 	var asked sync.WaitGroup
 	for i, s := range left {
 		asked.Go(func() { members[i] = m.awaitLevel(ctx, s) })
 	}
+
 	asked.Wait()
 	var sick []string
 	for i, problem := range peers.Problems(members, m.cfg.Self) {
@@ -138,6 +148,7 @@ func (m *Manager) checkMajority(ctx context.Context, r removal, left []raft.Serv
 			sick = append(sick, fmt.Sprintf("%s: %v", left[i].ID, problem))
 		}
 	}
+
 	if len(left)-len(sick) < len(left)/2+1 {
 		return fmt.Errorf("%w: %d voters would remain, %d of them unhealthy (%s): without %s there is no healthy majority, and writes would wait; repair or remove the unhealthy nodes first, or use force",
 			failure.ErrRefused, len(left), len(sick), strings.Join(sick, "; "), r.id)
@@ -151,8 +162,8 @@ const (
 	storeTick   = 100 * time.Millisecond
 )
 
-// awaitLevel asks a voter for its status, and gives it a moment to catch up. It does not wait for the voter to notice
-// that it lags: the very next write may need it.
+// awaitLevel asks a voter for its status, and gives it a moment to catch up. It does not wait
+// for the voter to notice that it lags: the very next write may need it.
 func (m *Manager) awaitLevel(ctx context.Context, s raft.Server) peers.Member {
 	committed := m.cfg.Raft.CommitIndex()
 	for start := time.Now(); ; await.Sleep(ctx, storeTick) {
@@ -169,8 +180,8 @@ func (m *Manager) awaitLevel(ctx context.Context, s raft.Server) peers.Member {
 // leaveTimeout is how long a member may take to drain its requests.
 const leaveTimeout = 3 * time.Second
 
-// askToLeave asks a member to drain its requests, which could not finish after its removal. The removal
-// proceeds even if the member does not answer.
+// askToLeave asks a member to drain its requests, which could not finish after its removal. The
+// removal proceeds even if the member does not answer.
 func (m *Manager) askToLeave(ctx context.Context, member raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()

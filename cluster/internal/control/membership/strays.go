@@ -12,11 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A join and a removal each take two log entries: one for raft's configuration, and one for the table of nodes. If
-// only the first is committed, the table lists a node that raft does not. If that node has no log, it can still ask to
-// join. Otherwise it is a stray: it takes itself for a member, and would wait for a leader forever.
+// A join and a removal each take two log entries: one for raft's configuration, and one for the
+// table of nodes. If only the first is committed, the table lists a node that raft does not. If
+// that node has no log, it can still ask to join. Otherwise it is a stray: it takes itself for
+// a member, and would wait for a leader forever.
 
-// A stray is removed after strayChecks checks in a row. Until then, a retry of the request may finish the change.
+// A stray is removed after strayChecks checks in a row. Until then, a retry of the request may
+// finish the change.
 const (
 	strayTick   = 5 * time.Second
 	strayChecks = 3
@@ -40,6 +42,7 @@ func (m *Manager) RemoveStrays(ctx context.Context) {
 				m.cfg.Log.Warn("node not removed", "node", row.Id, "reason", err)
 			}
 		}
+
 		checks = now
 	}
 }

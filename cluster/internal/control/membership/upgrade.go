@@ -66,6 +66,7 @@ func (u *Upgrader) raise(ctx context.Context, members []peers.Member) {
 		}
 		common = min(common, peers.Commands(m.Status))
 	}
+
 	if common <= u.cfg.Machine.Version() {
 		return
 	}
@@ -77,8 +78,8 @@ func (u *Upgrader) raise(ctx context.Context, members []peers.Member) {
 // olderBeat is how often nodes of version 2, whose timeout is 300 ms, hear from a leader.
 const olderBeat = 50 * time.Millisecond
 
-// HeartbeatOlderNodes sends extra heartbeats while the cluster may have nodes of version 2, so that their
-// shorter timeout causes no election during an upgrade.
+// HeartbeatOlderNodes sends extra heartbeats while the cluster may have nodes of version 2, so
+// that their shorter timeout causes no election during an upgrade.
 func (u *Upgrader) HeartbeatOlderNodes(ctx context.Context) {
 	for u.cfg.Machine.Version() < cmdset.LongHeartbeats && ctx.Err() == nil {
 		_ = await.Until(ctx, func() error { return u.cfg.Futures.Verify(u.cfg.Raft.VerifyLeader) }) // sends a heartbeat to each member

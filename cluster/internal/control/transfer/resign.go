@@ -15,9 +15,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// A sick leader keeps sending heartbeats, so nobody replaces it. It cannot use raft's transfer either: that needs its
-// log and raft's main loop, which may be what hangs. So it stops its heartbeats, and asks a voter to start an election.
-// Like any deposed leader, it then returns its keys through the new one.
+// A sick leader keeps sending heartbeats, so nobody replaces it. It cannot use raft's transfer
+// either: that needs its log and raft's main loop, which may be what hangs. So it stops its
+// heartbeats, and asks a voter to start an election. Like any deposed leader, it then returns
+// its keys through the new one.
 
 const (
 	// A leader may be stuck for the longer of these two, and slow for half as long.
@@ -35,7 +36,8 @@ type symptoms struct {
 	outrun  bool      // at the last poll, its disk was slow and the others were much faster
 }
 
-// ResignWhenSick ends each term in which other voters would lead much better than this node. It returns when ctx ends.
+// ResignWhenSick ends each term in which other voters would lead much better than this node. It
+// returns when ctx ends.
 func (m *Mover) ResignWhenSick(ctx context.Context) {
 	patience := max(resignAfter, resignHeartbeats*m.cfg.Raft.ReloadableConfig().HeartbeatTimeout)
 	var seen symptoms
@@ -53,7 +55,8 @@ func (m *Mover) ResignWhenSick(ctx context.Context) {
 		why, voters := m.diagnose(ctx, &seen, patience)
 		switch {
 		case why != nil && knowLaterTerm(voters, term):
-			// Raft has not noticed that it was replaced. Another election would depose the new leader.
+			// Raft has not noticed that it was replaced. Another election would depose the new
+			// leader.
 			_ = m.resign(ctx, term, why, raft.Server{})
 		case why != nil:
 			// Without a successor, or if this fails, the followers notice the silence.
@@ -95,7 +98,8 @@ func (m *Mover) diagnose(ctx context.Context, seen *symptoms, patience time.Dura
 	return nil, nil
 }
 
-// resign ends the term without waiting for this node's disk, and returns nil once the successor leads.
+// resign ends the term without waiting for this node's disk, and returns nil once the successor
+// leads.
 func (m *Mover) resign(ctx context.Context, term uint64, why *leadership.Reason, successor raft.Server) error {
 	if !m.cfg.Leadership.IsElected(term) || !m.cfg.Transport.Mute(term) {
 		return fsm.ErrOutcomeUnknown
@@ -160,7 +164,8 @@ func (m *Mover) voters(ctx context.Context) []peers.Member {
 	return voters
 }
 
-// slowestWrite returns the longest time that a voter without a fault has taken for its latest write.
+// slowestWrite returns the longest time that a voter without a fault has taken for its latest
+// write.
 func slowestWrite(voters []peers.Member) time.Duration {
 	var slowest time.Duration
 	for _, v := range voters {
@@ -171,9 +176,10 @@ func slowestWrite(voters []peers.Member) time.Duration {
 	return slowest
 }
 
-// canReplace reports whether another leader would do better than a stuck one. That takes healthy voters that have
-// applied as much as the leader, and form a majority with it. If the majority needs a voter that lags, each election
-// would only restart the snapshot for that voter.
+// canReplace reports whether another leader would do better than a stuck one. That takes
+// healthy voters that have applied as much as the leader, and form a majority with it. If the
+// majority needs a voter that lags, each election would only restart the snapshot for that
+// voter.
 func canReplace(leader string, voters []peers.Member) bool {
 	var applied uint64
 	for _, v := range voters {
@@ -191,8 +197,8 @@ func canReplace(leader string, voters []peers.Member) bool {
 	return fit > 0 && fit+1 > len(voters)/2
 }
 
-// othersSuffice reports whether a majority can elect a leader and commit without this node: healthy voters that are
-// fit, and can call each other.
+// othersSuffice reports whether a majority can elect a leader and commit without this node:
+// healthy voters that are fit, and can call each other.
 func (m *Mover) othersSuffice(voters []peers.Member, fit func(peers.Member) bool) bool {
 	var able []peers.Member
 	for _, v := range voters {
@@ -208,7 +214,8 @@ func (m *Mover) hasLog(v peers.Member) bool {
 	return v.Status.LastLog+2*pace.MaxOverlap >= m.cfg.Raft.CommitIndex()
 }
 
-// areFaster reports whether this node's latest write is slow, and a majority would be much faster without it.
+// areFaster reports whether this node's latest write is slow, and a majority would be much
+// faster without it.
 func (m *Mover) areFaster(voters []peers.Member) bool {
 	own := m.cfg.Health.Writes.Speed().Write
 
@@ -223,8 +230,8 @@ func (m *Mover) othersAreFaster(ctx context.Context) bool {
 	return m.cfg.Health.Writes.Speed().Write >= health.SlowWrite && m.areFaster(m.voters(ctx))
 }
 
-// leaveUncallable transfers leadership because the followers cannot forward requests. The log still works, and the
-// next leader cannot reach this node, so the keys go back first.
+// leaveUncallable transfers leadership because the followers cannot forward requests. The log
+// still works, and the next leader cannot reach this node, so the keys go back first.
 func (m *Mover) leaveUncallable(ctx context.Context, term uint64) {
 	if !m.othersSuffice(m.voters(ctx), func(v peers.Member) bool {
 		return slices.Contains(v.Status.CannotCall, m.cfg.Node)

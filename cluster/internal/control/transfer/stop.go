@@ -14,12 +14,13 @@ const (
 	leaderStopTimeout = 4 * time.Second
 )
 
-// AwaitLeaderStop is for a follower that closes. The leader needs a majority to return its buffered keys, even when
-// all nodes are stopped at once. So the follower checks briefly whether the leader is stopping too, and if so,
-// waits for it.
+// AwaitLeaderStop is for a follower that closes. The leader needs a majority to return its
+// buffered keys, even when all nodes are stopped at once. So the follower checks briefly
+// whether the leader is stopping too, and if so, waits for it.
 func (m *Mover) AwaitLeaderStop() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()
+
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, stopPoll) {
 		leader, waited := m.cfg.Router.Current(), time.Since(began) > stoppedTogether
 		switch leader.ID {
@@ -31,6 +32,7 @@ func (m *Mover) AwaitLeaderStop() {
 			}
 			continue
 		}
+
 		status, err := m.cfg.Peers.StatusAt(ctx, mux.At(leader.ID, leader.Addr))
 		gone := err != nil && time.Since(began) > stoppedTogether // until then, a successor may turn up that stops, too
 		if gone || waited && !status.GetStopping() {

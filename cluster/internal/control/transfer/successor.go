@@ -16,9 +16,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 )
 
-// Raft chooses the target of a transfer by its log, even if it is unreachable. A transfer to a voter whose
-// replication is backing off fails, and the next one can leave raft stuck (see leadership.StuckAfter). So the
-// leader probes the voters first.
+// Raft chooses the target of a transfer by its log, even if it is unreachable. A transfer to a
+// voter whose replication is backing off fails, and the next one can leave raft stuck (see
+// leadership.StuckAfter). So the leader probes the voters first.
 
 // occasion is why leadership moves. It decides who may lead if no voter is healthy.
 type occasion int
@@ -42,10 +42,12 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 		defer cancel()
 		ctx = bound
 	}
+
 	servers, err := m.cfg.Peers.Servers(peers.All)
 	if err != nil {
 		return raft.Server{}, failure.FromRaft(err)
 	}
+
 	var voters []raft.Server
 	known, votes := false, false
 	for _, s := range servers {
@@ -54,6 +56,7 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 			voters, votes = append(voters, s), votes || to == "" || string(s.ID) == to
 		}
 	}
+
 	switch {
 	case votes:
 	case to == "":
@@ -63,6 +66,7 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 	default:
 		return raft.Server{}, fmt.Errorf("%w: %s", failure.ErrUnknownNode, to)
 	}
+
 	for start := time.Now(); ; await.Sleep(ctx, successorPoll) {
 		found := slices.DeleteFunc(m.candidates(ctx, voters, why), func(c candidate) bool {
 			return to != "" && string(c.ID) != to
@@ -89,6 +93,7 @@ func (m *Mover) candidates(ctx context.Context, voters []raft.Server, why occasi
 		}
 		found = append(found, c)
 	}
+
 	return found
 }
 
@@ -119,6 +124,7 @@ func choose(found []candidate, why occasion) (raft.Server, error) {
 			}
 		}
 	}
+
 	if best = cmp.Or(best, sound, full); best == nil {
 		return raft.Server{}, fmt.Errorf("%w: no voter can take leadership over (%s)", failure.ErrRefused, strings.Join(reasons, "; "))
 	}
@@ -141,9 +147,9 @@ func better(a, b *candidate) *candidate {
 	return a
 }
 
-// transferAgain is the wait after a failed transfer before the next one to the same node. Raft must have
-// tried to replicate to that node by then, which its backoff delays by up to 10.24 s. Otherwise the flag
-// "transfer in progress" could stay set (see leadership.StuckAfter).
+// transferAgain is the wait after a failed transfer before the next one to the same node. Raft
+// must have tried to replicate to that node by then, which its backoff delays by up to 10.24 s.
+// Otherwise the flag "transfer in progress" could stay set (see leadership.StuckAfter).
 const transferAgain = raftnet.Timeout + 11*time.Second
 
 // checkLastTransfer returns an error if a transfer to the node has failed within transferAgain.

@@ -1,8 +1,9 @@
 // Package transfer moves leadership to another voter without losing a key.
 //
-// The leader chooses a successor, pauses, returns its buffered keys through the log, and then has raft transfer.
-// If it still leads afterwards, it serves again. A leader that is too sick for that resigns, and returns its keys
-// through its successor. That cannot be the only way: a node that stops may have no successor, or no time to wait for it.
+// The leader chooses a successor, pauses, returns its buffered keys through the log, and then
+// has raft transfer. If it still leads afterwards, it serves again. A leader that is too sick
+// for that resigns, and returns its keys through its successor. That cannot be the only way: a
+// node that stops may have no successor, or no time to wait for it.
 package transfer
 
 import (
@@ -75,6 +76,7 @@ func (m *Mover) To(ctx context.Context, to string) error {
 	if to == m.cfg.Node {
 		return nil
 	}
+
 	successor, err := m.successor(ctx, to, planned)
 	if err != nil {
 		return err
@@ -91,6 +93,7 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 		m.cfg.Leadership.Unpause()
 		return failure.ErrNotLeader
 	}
+
 	var begun await.Claim // taken when raft's transfer begins, or by a caller who gives up before that
 	done := make(chan error, 1)
 	m.cfg.Spawn(func(ctx context.Context) { done <- m.transfer(ctx, term, successor, &begun) })
@@ -105,9 +108,10 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 	}
 }
 
-// transfer returns the buffered keys and transfers leadership, unless the caller has given up by then.
-// Even if raft reports a failure, it may have told the other node to start an election. Only an entry
-// that this node commits afterwards in the same term shows that it still leads.
+// transfer returns the buffered keys and transfers leadership, unless the caller has given up
+// by then. Even if raft reports a failure, it may have told the other node to start an
+// election. Only an entry that this node commits afterwards in the same term shows that it
+// still leads.
 func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
 	slow, err := m.returnKeys(ctx, term)
 	if !m.cfg.Leadership.IsElected(term) || m.cfg.Leadership.HasResigned(term) {
@@ -130,6 +134,7 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 		m.cfg.Leadership.AwaitEnd(term)
 		return nil
 	}
+
 	m.cfg.Issuer.Resume(term)
 	if m.cfg.Leadership.AwaitCommit(ctx) != nil || !m.cfg.Leadership.IsElected(term) {
 		return fsm.ErrOutcomeUnknown
@@ -137,8 +142,9 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 	return fmt.Errorf("%w: leadership stays with %s: %v", failure.ErrRefused, m.cfg.Node, err)
 }
 
-// returnKeys returns the buffered keys of the term, unless the disk is so slow that the node should resign instead. From
-// then on, the node issues no keys until Resume or a new term. One slow write suffices here, since leadership moves anyway.
+// returnKeys returns the buffered keys of the term, unless the disk is so slow that the node
+// should resign instead. From then on, the node issues no keys until Resume or a new term. One
+// slow write suffices here, since leadership moves anyway.
 func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
 	waiting, hurry := context.WithCancelCause(ctx)
 	defer hurry(nil)
@@ -171,6 +177,7 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, leadership.StuckAfter)
 	defer cancel()
 	defer m.cfg.Transport.StayAwake()()
+
 	failed := m.cfg.Leadership.ExpectTransfer()
 	err := m.cfg.Futures.AwaitUntil(ctx, func() raft.Future {
 		return m.cfg.Raft.LeadershipTransferToServer(to.ID, to.Address)
@@ -181,6 +188,7 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 		}
 		return nil
 	}
+
 	failed()
 	m.failedTransfers.Store(to.ID, time.Now())
 	m.cfg.Log.Warn("the leadership transfer failed", "to", to.ID, "reason", err)
@@ -190,8 +198,9 @@ func (m *Mover) transferInRaft(ctx context.Context, to raft.Server) error {
 	return err
 }
 
-// awaitSuccessor waits briefly for the end of the election; raft's transfer ends at its start. If this node exited
-// in between, the followers would find their leader dead, and start a second election.
+// awaitSuccessor waits briefly for the end of the election; raft's transfer ends at its start.
+// If this node exited in between, the followers would find their leader dead, and start a
+// second election.
 func (m *Mover) awaitSuccessor(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.Raft.ReloadableConfig().HeartbeatTimeout)
 	defer cancel()
@@ -219,6 +228,7 @@ func (m *Mover) OnClose(ctx context.Context) error {
 		}
 		await.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
 	}
+
 	to, chosen := m.successor(ctx, "", leaving)
 	if err := m.cfg.Issuer.Release(ctx, term, true); err != nil {
 		m.cfg.Log.Warn("buffered keys are lost", "reason", err)
@@ -229,7 +239,8 @@ func (m *Mover) OnClose(ctx context.Context) error {
 	return m.transferInRaft(ctx, to)
 }
 
-// BeforeServing transfers leadership from a node that was elected but cannot serve, and so has no keys.
+// BeforeServing transfers leadership from a node that was elected but cannot serve, and so has
+// no keys.
 func (m *Mover) BeforeServing(ctx context.Context) error {
 	to, err := m.successor(ctx, "", sick)
 	if err != nil {

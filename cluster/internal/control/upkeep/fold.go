@@ -16,13 +16,14 @@ const (
 	roundPeriod = time.Minute
 	// calmAfter is the time without new rows after which waiting for more saves nothing.
 	calmAfter = 2 * time.Second
-	// From this age or size of the journal on, the leader folds twice as many links at once, and without pauses.
+	// From this age or size of the journal on, the leader folds twice as many links at once,
+	// and without pauses.
 	urgentLag   = roundPeriod * 3 / 2
 	urgentBytes = fsm.MaxVisitJournal / 2
 )
 
-// FoldVisits moves the visits in the journal to their links. While visits keep arriving, it does so in rounds, so that
-// all visits of a link since the last round share one write.
+// FoldVisits moves the visits in the journal to their links. While visits keep arriving, it
+// does so in rounds, so that all visits of a link since the last round share one write.
 func (t *Tasks) FoldVisits(ctx context.Context) {
 	var r round
 	for ctx.Err() == nil {
@@ -32,11 +33,13 @@ func (t *Tasks) FoldVisits(ctx context.Context) {
 			await.Sleep(ctx, foldTick)
 			continue
 		}
+
 		fold := &pb.FoldVisits{Links: foldLinks}
 		urgent := journal.Bytes >= urgentBytes || fsm.VisitLag(journal, t.Now()) >= urgentLag
 		if urgent {
 			fold.Links *= 2
 		}
+
 		if t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: fold}}) != nil {
 			await.Sleep(ctx, foldTick)
 		} else if !urgent {
@@ -45,8 +48,8 @@ func (t *Tasks) FoldVisits(ctx context.Context) {
 	}
 }
 
-// round folds the rows that the journal had at its start. The zero value starts at once, so changes of the leader
-// cannot put it off.
+// round folds the rows that the journal had at its start. The zero value starts at once, so
+// changes of the leader cannot put it off.
 type round struct {
 	end, next      uint64 // VisitJournal.Next at the start, and when it last changed
 	started, grown time.Time

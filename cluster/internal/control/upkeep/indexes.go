@@ -14,8 +14,8 @@ const (
 	// indexTick is how often the leader checks for new indexes.
 	indexTick = 100 * time.Millisecond
 
-	// While nobody else writes, one log entry has several steps of a build. That nearly halves their
-	// cost: they write each tag's count once, and their sorted rows lie closer together.
+	// While nobody else writes, one log entry has several steps of a build. That nearly halves
+	// their cost: they write each tag's count once, and their sorted rows lie closer together.
 	maxSteps = 16
 	// longEntry is how long such an entry should take. The next writer may have to wait for it.
 	longEntry = 200 * time.Millisecond
@@ -31,8 +31,9 @@ func IndexCommand(index uint32) *pb.Command {
 	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
 }
 
-// BuildIndexes builds the indexes that an upgrade or a restore has left missing and those that reads have started,
-// under this leader or an earlier one. Then it drops those that an upgrade has replaced.
+// BuildIndexes builds the indexes that an upgrade or a restore has left missing and those that
+// reads have started, under this leader or an earlier one. Then it drops those that an upgrade
+// has replaced.
 func (t *Tasks) BuildIndexes(ctx context.Context) {
 	t.afterChanges(ctx, indexTick, t.buildAll)
 }
@@ -87,8 +88,9 @@ func nextSteps(steps int, took time.Duration) int {
 	return max(min(fit, 2*steps, maxSteps), 1)
 }
 
-// awaitMembers pauses if a member has not applied a log index. Raft commits what the members have stored, so a slower
-// one would fall behind for the whole build, and stop being ready. The limit keeps one sick member from stopping it.
+// awaitMembers pauses if a member has not applied a log index. Raft commits what the members
+// have stored, so a slower one would fall behind for the whole build, and stop being ready. The
+// limit keeps one sick member from stopping it.
 func (t *Tasks) awaitMembers(ctx context.Context, index uint64, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

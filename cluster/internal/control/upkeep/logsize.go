@@ -23,11 +23,12 @@ const (
 	logSizeInterval = 2 * time.Second
 )
 
-// TuneLog decides how many entries stay in raft's log after a snapshot. applied returns the totals of this process.
+// TuneLog decides how many entries stay in raft's log after a snapshot. applied returns the
+// totals of this process.
 //
-// Raft counts its log in entries, but an entry holds one command or a thousand. So the limit follows their size:
-// many small ones, so that a follower that was away for minutes still catches up from the log, or few large ones,
-// so that the log stays small.
+// Raft counts its log in entries, but an entry holds one command or a thousand. So the limit
+// follows their size: many small ones, so that a follower that was away for minutes still
+// catches up from the log, or few large ones, so that the log stays small.
 func TuneLog(ctx context.Context, r *raft.Raft, applied func() (entries, bytes uint64), log hclog.Logger) {
 	growth := logGrowth{{}}
 	for range pace.Ticks(ctx, logSizeInterval) {
@@ -53,10 +54,12 @@ func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, sn
 	if err != nil {
 		return // raft will say so
 	}
+
 	last := r.LastIndex()
 	if last < taken.Index+r.ReloadableConfig().SnapshotThreshold {
 		return
 	}
+
 	for ctx.Err() == nil {
 		if r.AppliedIndex() >= last && snapshot() == nil {
 			return
@@ -65,8 +68,9 @@ func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, sn
 	}
 }
 
-// logGrowth holds samples of how much this process has applied, oldest first. The size of the newest entries
-// alone would not do: a few small ones after an import or a restore would keep gigabytes in the log.
+// logGrowth holds samples of how much this process has applied, oldest first. The size of the
+// newest entries alone would not do: a few small ones after an import or a restore would keep
+// gigabytes in the log.
 type logGrowth []logTotal
 
 type logTotal struct{ entries, bytes uint64 }
@@ -94,8 +98,8 @@ func (g logGrowth) size(count uint64) uint64 {
 	return count * (last.bytes - first.bytes) / (last.entries - first.entries)
 }
 
-// keptEntries returns how many entries to retain. It returns a power of two, so that the limit rarely
-// changes.
+// keptEntries returns how many entries to retain. It returns a power of two, so that the limit
+// rarely changes.
 func (g logGrowth) keptEntries() uint64 {
 	kept := uint64(minKeptEntries)
 	for kept < maxKeptEntries && g.size(2*kept) <= raftnet.MinRetained {

@@ -22,8 +22,9 @@ type share struct {
 
 func newShare(p Proposer) *share { return &share{proposer: p, seen: p.Submissions()} }
 
-// yield ends a step that has made one submission. If anybody else has written since the step before, it pauses for
-// as long as this step took, which leaves them half of the time. Otherwise the task goes on at once.
+// yield ends a step that has made one submission. If anybody else has written since the step
+// before, it pauses for as long as this step took, which leaves them half of the time.
+// Otherwise the task goes on at once.
 func (s *share) yield(ctx context.Context, began time.Time) (paused bool) {
 	submissions := s.proposer.Submissions()
 	isAlone := submissions == s.seen+1

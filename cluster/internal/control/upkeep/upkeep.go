@@ -1,11 +1,11 @@
 // Package upkeep runs the background work of a node.
 //
-// The leader's Tasks are too large for one log entry. Each proposes one short step at a time, and normally leaves
-// half of the time or more to other writes, if there are any. The state machine records their progress, so the next
-// leader continues them.
+// The leader's Tasks are too large for one log entry. Each proposes one short step at a time,
+// and normally leaves half of the time or more to other writes, if there are any. The state
+// machine records their progress, so the next leader continues them.
 //
-// Every node also limits the size of its log (TuneLog), and records the visits that it saved at its last stop
-// (VisitFiles).
+// Every node also limits the size of its log (TuneLog), and records the visits that it saved at
+// its last stop (VisitFiles).
 package upkeep
 
 import (
@@ -37,7 +37,8 @@ func (t *Tasks) Propose(ctx context.Context, cmd *pb.Command) error {
 	return err
 }
 
-// afterChanges calls work at each tick, unless it has reported true and the state's revision is still the same.
+// afterChanges calls work at each tick, unless it has reported true and the state's revision is
+// still the same.
 func (t *Tasks) afterChanges(ctx context.Context, tick time.Duration, work func(context.Context) (done bool)) {
 	for done := uint64(0); ctx.Err() == nil; await.Sleep(ctx, tick) {
 		if revision := t.Machine.Revision(); revision != done && work(ctx) {
@@ -49,8 +50,8 @@ func (t *Tasks) afterChanges(ctx context.Context, tick time.Duration, work func(
 // claimTick is how often the leader checks for new key spaces.
 const claimTick = time.Second
 
-// ClaimAliases marks existing aliases as used in each new key space that contains them. It runs in the
-// background, so that the first request for that key space does not have to wait for it.
+// ClaimAliases marks existing aliases as used in each new key space that contains them. It runs
+// in the background, so that the first request for that key space does not have to wait for it.
 func (t *Tasks) ClaimAliases(ctx context.Context) {
 	t.afterChanges(ctx, claimTick, t.claimAll)
 }
@@ -61,6 +62,7 @@ func (t *Tasks) claimAll(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
+
 	share := newShare(t.Proposer)
 	for _, row := range rows {
 		for {
@@ -76,6 +78,7 @@ func (t *Tasks) claimAll(ctx context.Context) bool {
 			share.yield(ctx, start)
 		}
 	}
+
 	return true
 }
 
@@ -100,6 +103,7 @@ func (t *Tasks) SweepWebhooks(ctx context.Context) {
 			}
 			share.yield(ctx, start)
 		}
+
 		select {
 		case <-changed:
 		case <-time.After(soonest):
@@ -119,6 +123,7 @@ func nextSweep(h *pb.Webhook, now time.Time) (op *pb.SweepWebhook, wait time.Dur
 			return &pb.SweepWebhook{Id: h.Id, Period: p.Number}, 0
 		}
 	}
+
 	if h.Deleted || h.Swept < h.Head {
 		return &pb.SweepWebhook{Id: h.Id}, 0
 	}

@@ -26,10 +26,12 @@ const (
 	replayRetry     = time.Second
 )
 
-// VisitFiles are the files visits-* in a data directory. They hold the visits that a node could not write to the log
-// before it stopped, for example because the other nodes had stopped first. The next start writes them.
+// VisitFiles are the files visits-* in a data directory. They hold the visits that a node could
+// not write to the log before it stopped, for example because the other nodes had stopped
+// first. The next start writes them.
 //
-// A batch counts once, however often it is written. So a file is simply removed after its last batch was accepted.
+// A batch counts once, however often it is written. So a file is simply removed after its last
+// batch was accepted.
 type VisitFiles struct {
 	FS   vfs.FS
 	Dir  string
@@ -42,6 +44,7 @@ func (f VisitFiles) Save(batches []*pb.RecordVisits) error {
 	if full, completelyFull := f.Disk.Fullness(); completelyFull { // a few megabytes may use the reserve
 		return fmt.Errorf("%w on %s", disk.ErrFull, full)
 	}
+
 	paths, err := f.list()
 	if err != nil {
 		return err
@@ -49,6 +52,7 @@ func (f VisitFiles) Save(batches []*pb.RecordVisits) error {
 	if len(paths) >= maxVisitFiles {
 		return fmt.Errorf("the visits of %d earlier stops still wait in %s", len(paths), f.Dir)
 	}
+
 	var data bytes.Buffer
 	for _, batch := range batches {
 		if _, err := protodelim.MarshalTo(&data, batch); err != nil {
@@ -69,23 +73,27 @@ func (f VisitFiles) list() (paths []string, err error) {
 	return paths, err
 }
 
-// Replay records the batches of all files that exist now. It retries until they are accepted, or ctx ends.
+// Replay records the batches of all files that exist now. It retries until they are accepted,
+// or ctx ends.
 func (f VisitFiles) Replay(ctx context.Context, record func(context.Context, *pb.RecordVisits) error) {
 	paths, err := f.list()
 	if err != nil {
 		f.Log.Warn("cannot look for visits from before the last stop; the next start tries again", "error", err)
 	}
+
 	for _, path := range paths {
 		if strings.HasSuffix(path, ".tmp") { // see disk.ReplaceFile
 			f.Log.Warn("visits from before the last stop are lost, because their file was not completed", "file", path)
 			f.remove(path)
 			continue
 		}
+
 		data, err := disk.ReadFile(f.FS, path)
 		if err != nil {
 			f.Log.Warn("cannot read visits from before the last stop; the next start tries again", "file", path, "error", err)
 			continue
 		}
+
 		switch err := replay(ctx, bytes.NewReader(data), record); {
 		case ctx.Err() != nil:
 			return
@@ -113,6 +121,7 @@ func replay(ctx context.Context, file *bytes.Reader, record func(context.Context
 		if len(batch.Links)+len(batch.Missed) == 0 { // each zero byte decodes as such a batch
 			return errors.New("a batch has no visits")
 		}
+
 		for {
 			attempt, cancel := context.WithTimeout(ctx, replayTimeout)
 			err := record(attempt, batch)

@@ -1,8 +1,8 @@
 // Package await lets requests wait cheaply and with a deadline.
 //
-// Under load, many requests wait for the same thing, so they share the cost: a Batcher combines them into one
-// log entry or RPC, Rounds into one read index, and a SharedTimer gives them one timer. Futures makes sure that nobody
-// waits for a raft that has shut down.
+// Under load, many requests wait for the same thing, so they share the cost: a Batcher combines
+// them into one log entry or RPC, Rounds into one read index, and a SharedTimer gives them one
+// timer. Futures makes sure that nobody waits for a raft that has shut down.
 package await
 
 import (
@@ -21,8 +21,8 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// MaxRequestTime limits how long a request waits. It is a little more than the longest deadline that
-// clients may set.
+// MaxRequestTime limits how long a request waits. It is a little more than the longest deadline
+// that clients may set.
 const MaxRequestTime = 35 * time.Second
 
 // Deadline returns the deadline of ctx, or else the time after MaxRequestTime.
@@ -35,8 +35,8 @@ func Deadline(ctx context.Context) time.Time {
 
 type noWaitKey struct{}
 
-// NoWait marks a request that must not wait for keys: the leader refuses it with failure.ErrWouldWait instead. If
-// wanted is false, it returns ctx.
+// NoWait marks a request that must not wait for keys: the leader refuses it with
+// failure.ErrWouldWait instead. If wanted is false, it returns ctx.
 func NoWait(ctx context.Context, wanted bool) context.Context {
 	if !wanted {
 		return ctx
@@ -47,8 +47,8 @@ func NoWait(ctx context.Context, wanted bool) context.Context {
 // IsNoWait reports whether NoWait has marked the request.
 func IsNoWait(ctx context.Context) bool { return ctx.Value(noWaitKey{}) != nil }
 
-// Claim decides the race between a worker that begins a request and a caller that gives up on it. If the
-// caller wins, it knows that the request had no effect.
+// Claim decides the race between a worker that begins a request and a caller that gives up on
+// it. If the caller wins, it knows that the request had no effect.
 type Claim struct{ taken atomic.Bool }
 
 // Take reports true to its first caller only.

@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// Batcher combines the items that arrive while earlier batches are in flight. When idle, it sends an
-// item immediately, and under load the batches grow by themselves.
+// Batcher combines the items that arrive while earlier batches are in flight. When idle, it
+// sends an item immediately, and under load the batches grow by themselves.
 type Batcher[T any] struct {
 	queue    chan T
 	inFlight atomic.Int32 // batches in flight
@@ -28,16 +28,18 @@ type Limits struct {
 	InFlight int // batches in flight
 	Count    int // commands, or requests for keys, in one batch
 	Bytes    int // size of one batch
-	// OnlyFull holds back a partial batch while others are in flight. Otherwise many small batches take the
-	// place of a few large ones, although the cost of a batch hardly depends on its size.
+	// OnlyFull holds back a partial batch while others are in flight. Otherwise many small
+	// batches take the place of a few large ones, although the cost of a batch hardly depends
+	// on its size.
 	OnlyFull bool
-	// Gap returns how soon a batch may overlap those in flight. If nodes are far apart, up to pace.MaxOverlap extra
-	// batches do so; see pace.Gap. It may be nil.
+	// Gap returns how soon a batch may overlap those in flight. If nodes are far apart, up to
+	// pace.MaxOverlap extra batches do so; see pace.Gap. It may be nil.
 	Gap func() time.Duration
 }
 
-// NewBatcher starts a batcher that ends with ctx. Items that are still queued then are not answered, so their
-// callers need deadlines. flush must call its second argument once the batch is answered.
+// NewBatcher starts a batcher that ends with ctx. Items that are still queued then are not
+// answered, so their callers need deadlines. flush must call its second argument once the batch
+// is answered.
 func NewBatcher[T any](ctx context.Context, limits Limits, size func(T) (int, int), flush func([]T, func())) *Batcher[T] {
 	b := &Batcher[T]{
 		queue:   make(chan T, limits.Queued),
@@ -73,6 +75,7 @@ func (b *Batcher[T]) Queued() int { return len(b.queue) }
 
 func (b *Batcher[T]) run(ctx context.Context) {
 	defer close(b.stopped)
+
 	var carried *T // taken from the queue, but did not fit into the last batch
 	for {
 		overlaps := false
@@ -85,6 +88,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				return
 			}
 		}
+
 		batch, count, bytes := []T(nil), 0, 0
 		take := func(item T) bool {
 			c, size := b.size(item)
@@ -109,10 +113,12 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				return
 			}
 		}
+
 		var gapEnd <-chan time.Time
 		if b.limits.OnlyFull && b.inFlight.Load() > 0 {
 			gapEnd = b.gapEnd()
 		}
+
 		for more := true; more; {
 			select {
 			case item := <-b.queue:
@@ -120,6 +126,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				continue
 			default:
 			}
+
 			if !b.limits.OnlyFull ||
 				overlaps ||
 				b.inFlight.Load() == 0 ||
@@ -127,6 +134,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				bytes >= b.limits.Bytes {
 				break
 			}
+
 			select {
 			case item := <-b.queue:
 				more = take(item)
@@ -137,13 +145,15 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				more = false
 			}
 		}
+
 		b.inFlight.Add(1)
 		b.sent = time.Now()
 		b.flush(batch, b.end)
 	}
 }
 
-// gapEnd fires when the next batch may overlap those in flight. It is nil if the batch must wait for an answer.
+// gapEnd fires when the next batch may overlap those in flight. It is nil if the batch must
+// wait for an answer.
 func (b *Batcher[T]) gapEnd() <-chan time.Time {
 	if b.limits.Gap != nil && int(b.inFlight.Load()) < b.limits.InFlight+pace.MaxOverlap {
 		if gap := b.limits.Gap(); gap > 0 {

@@ -40,12 +40,12 @@ func (f *Futures) Await(request func() raft.Future) error {
 	return future.Error()
 }
 
-// Bind makes the future fail with raft.ErrRaftShutdown if Close gets no answer. That happens if the disk has hung or
-// ended raft's main goroutine.
+// Bind makes the future fail with raft.ErrRaftShutdown if Close gets no answer. That happens if
+// the disk has hung or ended raft's main goroutine.
 func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
 
-// failOn makes the future fail with raft.ErrRaftShutdown once end is closed. Raft has an exported field for this,
-// but in an unexported type (future.go).
+// failOn makes the future fail with raft.ErrRaftShutdown once end is closed. Raft has an
+// exported field for this, but in an unexported type (future.go).
 func failOn(future raft.Future, end chan struct{}) {
 	if field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh"); field.CanSet() {
 		field.Set(reflect.ValueOf(end))
@@ -83,8 +83,9 @@ func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	return future.Error()
 }
 
-// EndVerifications fails all pending calls of Verify. It must follow each change of the configuration: raft keeps
-// waiting for the majority of the old voters, which may never answer again.
+// EndVerifications fails all pending calls of Verify. It must follow each change of the
+// configuration: raft keeps waiting for the majority of the old voters, which may never answer
+// again.
 func (f *Futures) EndVerifications() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -92,8 +93,8 @@ func (f *Futures) EndVerifications() {
 	f.verifying = make(chan struct{})
 }
 
-// Begin reports whether the caller may send a request to raft. If so, it must Bind the future, and call End
-// after the answer.
+// Begin reports whether the caller may send a request to raft. If so, it must Bind the future,
+// and call End after the answer.
 func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -118,7 +119,8 @@ func (f *Futures) signalIdle() {
 	}
 }
 
-// Close rejects further requests and waits for the remaining answers. After the timeout, their requests fail.
+// Close rejects further requests and waits for the remaining answers. After the timeout, their
+// requests fail.
 func (f *Futures) Close(timeout time.Duration) error {
 	f.mu.Lock()
 	if !f.closed {
@@ -127,6 +129,7 @@ func (f *Futures) Close(timeout time.Duration) error {
 		defer f.EndVerifications()
 		f.signalIdle()
 	}
+
 	f.mu.Unlock()
 	select {
 	case <-f.idle:

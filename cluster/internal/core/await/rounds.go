@@ -10,9 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// Rounds lets all waiting readers share one answer. A reader joins the next round, not the current one,
-// so that its answer is not older than its question. etcd's LinearizableReadLoop does the same. The zero
-// value is ready to use.
+// Rounds lets all waiting readers share one answer. A reader joins the next round, not the
+// current one, so that its answer is not older than its question. etcd's LinearizableReadLoop
+// does the same. The zero value is ready to use.
 type Rounds struct {
 	// Gap lets rounds overlap if nodes are far apart; see pace.Gap. It may be nil.
 	Gap func() time.Duration
@@ -30,18 +30,20 @@ type round struct {
 	err   error
 }
 
-// Do returns the answer of a round that begins after the call. ask needs its own timeout, because it serves many
-// readers.
+// Do returns the answer of a round that begins after the call. ask needs its own timeout,
+// because it serves many readers.
 func (r *Rounds) Do(ctx context.Context, ask func() (uint64, error)) (uint64, error) {
 	r.mu.Lock()
 	if r.next == nil {
 		r.next = &round{done: make(chan struct{})}
 	}
+
 	joined := r.next
 	if !r.running {
 		r.running = true
 		go r.run(ask)
 	}
+
 	r.mu.Unlock()
 	select {
 	case <-joined.done:
@@ -72,6 +74,7 @@ func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
 	if r.overlapping.Add(1) <= pace.MaxOverlap && r.Gap != nil {
 		gap = r.Gap()
 	}
+
 	finish := func() {
 		current.index, current.err = ask()
 		r.overlapping.Add(-1)
@@ -81,6 +84,7 @@ func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
 		finish()
 		return
 	}
+
 	go finish()
 	select {
 	case <-current.done:

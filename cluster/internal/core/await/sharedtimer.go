@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// To wait on a context costs a timer and an entry in each parent context, which is a tenth of the leader's work for a
-// new link. Nearly all answers arrive quickly. So a caller first waits for the next shared tick, and only then on its
-// context.
+// To wait on a context costs a timer and an entry in each parent context, which is a tenth of
+// the leader's work for a new link. Nearly all answers arrive quickly. So a caller first waits
+// for the next shared tick, and only then on its context.
 
 // sharedTick is the longest wait for a tick.
 const sharedTick = 50 * time.Millisecond
 
-// SharedTimer is a timer that many callers share. It only runs while callers wait. The zero value is ready to use.
+// SharedTimer is a timer that many callers share. It only runs while callers wait. The zero
+// value is ready to use.
 type SharedTimer struct {
 	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }
@@ -30,8 +31,8 @@ func (s *SharedTimer) tick() <-chan struct{} {
 	}
 }
 
-// Await waits for an answer. It returns false if ctx ends first. It keeps a deadline exactly, but notices a
-// cancellation only at the next tick.
+// Await waits for an answer. It returns false if ctx ends first. It keeps a deadline exactly,
+// but notices a cancellation only at the next tick.
 func (s *SharedTimer) Await(ctx context.Context, answered <-chan struct{}) bool {
 	if end, ok := ctx.Deadline(); !ok || time.Until(end) > sharedTick {
 		select {

@@ -1,8 +1,9 @@
 // Package failure defines the errors of a request, and whether the caller may retry.
 //
-// Two questions decide what happens to a failed attempt: whether another one can succeed (Retryable), and
-// whether this one may have taken effect (MaybeDone). A write that may have reached the log is never
-// reported as failed. Errors keep their text and both properties when they travel to another node.
+// Two questions decide what happens to a failed attempt: whether another one can succeed
+// (Retryable), and whether this one may have taken effect (MaybeDone). A write that may have
+// reached the log is never reported as failed. Errors keep their text and both properties when
+// they travel to another node.
 package failure
 
 import (
@@ -33,14 +34,16 @@ var (
 )
 
 var (
-	// ErrWouldWait means that the request would have to wait for keys, but is marked with await.NoWait. It had no effect.
+	// ErrWouldWait means that the request would have to wait for keys, but is marked with
+	// await.NoWait. It had no effect.
 	ErrWouldWait = fmt.Errorf("%w: no keys at once", ErrBusy)
-	// ErrQueueTimeout means that the request was still in a queue at its deadline, so it had no effect.
+	// ErrQueueTimeout means that the request was still in a queue at its deadline, so it had no
+	// effect.
 	ErrQueueTimeout = fmt.Errorf("%w: no turn came before the deadline", ErrBusy)
 )
 
-// UnknownOutcomeError means that the deadline has passed, and the request may have reached the log. A retry with the
-// same idempotency key has no second effect.
+// UnknownOutcomeError means that the deadline has passed, and the request may have reached the
+// log. A retry with the same idempotency key has no second effect.
 type UnknownOutcomeError struct {
 	Request string // id of the request, as in the logs
 }
@@ -68,7 +71,8 @@ func MaybeDone(err error) bool {
 	return errors.Is(err, fsm.ErrOutcomeUnknown) || errors.Is(err, rpc.ErrNoAnswer)
 }
 
-// FromRaft translates an error of raft. Unless the entry was certainly not appended, the outcome is unknown.
+// FromRaft translates an error of raft. Unless the entry was certainly not appended, the
+// outcome is unknown.
 func FromRaft(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):

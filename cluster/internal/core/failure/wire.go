@@ -9,7 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// wireErrors are the errors that errors.Is still matches after an RPC. The index is the code on the wire.
+// wireErrors are the errors that errors.Is still matches after an RPC. The index is the code on
+// the wire.
 var wireErrors = []error{
 	1:  ErrNotLeader,
 	2:  fsm.ErrOutcomeUnknown,

@@ -13,8 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Leader is the node that leads: this one (localLeader in package cluster), or another one (remoteLeader). Each call is
-// one attempt and ends with its context. The Router decides whether another attempt follows.
+// Leader is the node that leads: this one (localLeader in package cluster), or another one
+// (remoteLeader). Each call is one attempt and ends with its context. The Router decides
+// whether another attempt follows.
 type Leader interface {
 	// Propose commits the commands, and returns an answer for each.
 	Propose(ctx context.Context, commands []*pb.Command) []propose.Answer
@@ -63,8 +64,8 @@ func (r Ref) AwaitChange(ctx context.Context) {
 	}
 }
 
-// attemptContext ends with its request, or when the leader changes. Joining two contexts is costly, so it does that
-// only at the first call of Done.
+// attemptContext ends with its request, or when the leader changes. Joining two contexts is
+// costly, so it does that only at the first call of Done.
 type attemptContext struct {
 	context.Context
 	leader context.Context
@@ -78,6 +79,7 @@ type attemptContext struct {
 func (t *attemptContext) Done() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if t.both == nil {
 		both, cancel := context.WithCancel(t.Context)
 		stop := context.AfterFunc(t.leader, cancel)
@@ -89,6 +91,7 @@ func (t *attemptContext) Done() <-chan struct{} {
 			t.end()
 		}
 	}
+
 	return t.both.Done()
 }
 

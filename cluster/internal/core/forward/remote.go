@@ -52,13 +52,14 @@ func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 	return r
 }
 
-// gap is pace.Gap for requests that take two round trips: to the leader, and from there to a majority.
+// gap is pace.Gap for requests that take two round trips: to the leader, and from there to a
+// majority.
 func (r *remoteLeader) gap() time.Duration {
 	return 2 * pace.Gap(r.router.cfg.RoundTrips.To(raft.ServerID(r.id)), 0)
 }
 
-// rpcQueue holds requests of one kind to a leader. While RPCs are in flight, requests wait and share the
-// next one. Those that must wait for keys then go to bySpace.
+// rpcQueue holds requests of one kind to a leader. While RPCs are in flight, requests wait and
+// share the next one. Those that must wait for keys then go to bySpace.
 type rpcQueue[T any] struct {
 	*await.Batcher[T]
 	bySpace *spaceQueue[T]
@@ -130,6 +131,7 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 			later[space] = append(later[space], i)
 		}
 	}
+
 	calls := map[string]*propose.Call{}
 	for space, indexes := range later {
 		waiting := make([]*pb.Command, len(indexes))
@@ -142,6 +144,7 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 		}
 		calls[space] = c
 	}
+
 	for space, c := range calls {
 		for i, a := range c.Wait(ctx, &r.router.timer) {
 			answers[later[space][i]] = a
@@ -183,6 +186,7 @@ func (r *remoteLeader) sendBatch(calls []*propose.Call, noWait bool) error {
 	if len(calls) == 0 {
 		return nil
 	}
+
 	request := &clusterpb.ProposeRequest{AtOnce: noWait}
 	var until deadlines
 	for _, c := range calls {
@@ -192,14 +196,17 @@ func (r *remoteLeader) sendBatch(calls []*propose.Call, noWait bool) error {
 			request.Origins = append(request.Origins, c.Origin)
 		}
 	}
+
 	response := &clusterpb.ProposeResponse{}
 	if err := r.call(until.last, until.leaderDeadline(noWait), peers.MethodPropose, request, response); err != nil {
 		return err
 	}
+
 	answers := response.Answers
 	if len(answers) != len(request.Commands) {
 		return fmt.Errorf("%w: %d answers to %d commands", rpc.ErrNoAnswer, len(answers), len(request.Commands))
 	}
+
 	for _, c := range calls {
 		own := make([]propose.Answer, len(c.Commands))
 		for i := range own {
@@ -210,6 +217,7 @@ func (r *remoteLeader) sendBatch(calls []*propose.Call, noWait bool) error {
 		answers = answers[len(c.Commands):]
 		c.Finish(own)
 	}
+
 	return nil
 }
 
@@ -223,8 +231,8 @@ func answerOf(a *clusterpb.ProposeAnswer) propose.Answer {
 	return propose.Answer{Err: failure.FromCode(uint16(a.Error), a.Detail)}
 }
 
-// call makes an RPC, which ends when the leader changes. This node waits until deadline, and the leader until
-// leaderDeadline.
+// call makes an RPC, which ends when the leader changes. This node waits until deadline, and
+// the leader until leaderDeadline.
 func (r *remoteLeader) call(deadline, leaderDeadline time.Time, m rpc.Method, request, response proto.Message) error {
 	current := r.router.Current()
 	if current.Leader != Leader(r) {

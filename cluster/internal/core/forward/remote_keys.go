@@ -30,11 +30,12 @@ type takeCall struct {
 
 func (c *takeCall) size() (int, int) { return 1, c.count }
 
-// TakeKeys requests keys together with other callers. If the answer is lost, so are the keys: no other
-// caller gets them.
+// TakeKeys requests keys together with other callers. If the answer is lost, so are the keys:
+// no other caller gets them.
 func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
 	ctx, answered := r.router.traceForward(ctx, r.id)
 	defer answered()
+
 	c := &takeCall{
 		space:    space,
 		count:    count,
@@ -42,6 +43,7 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 		deadline: await.Deadline(ctx),
 		done:     make(chan struct{}),
 	}
+
 	err := r.takes.Add(ctx, c)
 	for err == nil {
 		if err = c.wait(ctx, &r.router.timer); err == nil {
@@ -52,6 +54,7 @@ func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([
 			err = r.takes.bySpace.add(ctx, space, c)
 		}
 	}
+
 	if failure.MaybeDone(err) {
 		r.router.unanswered.Add(uint64(count))
 	}
@@ -70,8 +73,9 @@ func (c *takeCall) wait(ctx context.Context, timer *await.SharedTimer) error {
 	return rpc.ErrNoAnswer
 }
 
-// sendTakes answers the calls with one RPC, in which it merges requests for the same key space. If the
-// leader has too few keys for a merged request, it gives none. Then the requests are retried separately.
+// sendTakes answers the calls with one RPC, in which it merges requests for the same key space.
+// If the leader has too few keys for a merged request, it gives none. Then the requests are
+// retried separately.
 func (r *remoteLeader) sendTakes(calls []*takeCall, noWait bool) {
 	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
@@ -82,8 +86,8 @@ func (r *remoteLeader) sendTakes(calls []*takeCall, noWait bool) {
 	}
 }
 
-// takeBatch answers the calls, and returns those that must be retried instead. It merges consecutive calls into
-// requests of at most maxMerged keys.
+// takeBatch answers the calls, and returns those that must be retried instead. It merges
+// consecutive calls into requests of at most maxMerged keys.
 func (r *remoteLeader) takeBatch(calls []*takeCall, maxMerged int, noWait bool) (again []*takeCall) {
 	request := &clusterpb.TakeRequest{AtOnce: noWait}
 	var groups [][]*takeCall // one for each of request.Takes
@@ -102,11 +106,13 @@ func (r *remoteLeader) takeBatch(calls []*takeCall, maxMerged int, noWait bool) 
 			groups = append(groups, calls[i:i+1])
 		}
 	}
+
 	response := &clusterpb.TakeResponse{}
 	err := r.call(until.last, until.leaderDeadline(noWait), peers.MethodTake, request, response)
 	if err == nil && len(response.Answers) != len(groups) {
 		err = fmt.Errorf("%w: %d answers to %d requests", rpc.ErrNoAnswer, len(response.Answers), len(groups))
 	}
+
 	for i, group := range groups {
 		refused := err
 		if err == nil {
@@ -123,6 +129,7 @@ func (r *remoteLeader) takeBatch(calls []*takeCall, maxMerged int, noWait bool) 
 				refused = distribute(a, group)
 			}
 		}
+
 		for _, c := range group {
 			if c.err = refused; !noWait {
 				c.err = until.errorFor(refused, c.deadline)
@@ -130,6 +137,7 @@ func (r *remoteLeader) takeBatch(calls []*takeCall, maxMerged int, noWait bool) 
 			close(c.done)
 		}
 	}
+
 	return again
 }
 
@@ -144,17 +152,21 @@ func distribute(a *clusterpb.TakeAnswer, calls []*takeCall) error {
 		left[i] = keybuf.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count}
 		total += g.Count
 	}
+
 	for _, c := range calls {
 		wanted += uint64(c.count)
 	}
+
 	length := uint64(len(a.Keys)) / max(total, 1)
 	if length == 0 || uint64(len(a.Keys)) != length*total || total != wanted {
 		return fmt.Errorf("%w: %d bytes of %d keys, %d were asked for", rpc.ErrNoAnswer, len(a.Keys), total, wanted)
 	}
+
 	keys := a.Keys
 	for i, g := range left {
 		left[i].Keys, keys = keys[:g.Count*length:g.Count*length], keys[g.Count*length:]
 	}
+
 	for _, c := range calls {
 		c.grants = c.inline[:0]
 		for need := uint64(c.count); need > 0; {
@@ -166,5 +178,6 @@ func distribute(a *clusterpb.TakeAnswer, calls []*takeCall) error {
 			}
 		}
 	}
+
 	return nil
 }

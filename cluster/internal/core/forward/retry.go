@@ -10,15 +10,16 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// retryable is failure.Retryable, but also reports true for a request that was still queued when the leader changed.
+// retryable is failure.Retryable, but also reports true for a request that was still queued
+// when the leader changed.
 func (r Ref) retryable(err error) bool {
 	return failure.Retryable(err) || errors.Is(err, failure.ErrBusy) && r.ctx.Err() != nil
 }
 
-// Retry calls attempt for the current leader, and for the next one after an election, until
-// the result is final or ctx ends. So front ends hold requests while there is no leader. The context
-// of an attempt also ends when its leader does. If no attempt succeeds in time, the error is
-// ErrNoLeader, or fsm.ErrOutcomeUnknown if one may have succeeded.
+// Retry calls attempt for the current leader, and for the next one after an election, until the
+// result is final or ctx ends. So front ends hold requests while there is no leader. The
+// context of an attempt also ends when its leader does. If no attempt succeeds in time, the
+// error is ErrNoLeader, or fsm.ErrOutcomeUnknown if one may have succeeded.
 func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, to Ref) error) error {
 	unknown := false
 	for {
@@ -33,6 +34,7 @@ func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, to
 			}
 			unknown = unknown || failure.MaybeDone(err)
 		}
+
 		switch {
 		case ctx.Err() == nil && r.ctx.Err() == nil:
 			to.AwaitChange(ctx)
@@ -53,12 +55,14 @@ func (r *Router) Forward(ctx context.Context, commands []*pb.Command, answers []
 	for i := range pending {
 		pending[i] = i
 	}
+
 	unknown := make([]bool, len(commands)) // whether an attempt may have succeeded
 	err := r.Retry(ctx, func(ctx context.Context, to Ref) error {
 		attempted := make([]*pb.Command, len(pending))
 		for i, at := range pending {
 			attempted[i] = commands[at]
 		}
+
 		var again []int
 		var last error
 		for i, a := range to.Propose(ctx, attempted) {
@@ -70,9 +74,11 @@ func (r *Router) Forward(ctx context.Context, commands []*pb.Command, answers []
 				answers[at].Err = failure.UnknownOutcome(commands[at])
 			}
 		}
+
 		pending = again
 		return last
 	})
+
 	for _, at := range pending {
 		switch {
 		case unknown[at]:

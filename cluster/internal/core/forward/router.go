@@ -1,10 +1,12 @@
-// Package forward takes requests to the leader, wherever it is. It owns what this node knows about who leads,
-// and the queues of requests to another node. It touches neither the log nor the state machine.
+// Package forward takes requests to the leader, wherever it is. It owns what this node knows
+// about who leads, and the queues of requests to another node. It touches neither the log nor
+// the state machine.
 //
-// A Router gives callers the same interface for this node and for another one, and retries through elections. It
-// distinguishes requests that certainly failed from those that may have succeeded. Requests to another node share RPCs,
-// which the Server there answers. A request that must wait for keys would delay all others in its RPC. So the leader
-// refuses it, and the router retries it in an RPC for its key space alone.
+// A Router gives callers the same interface for this node and for another one, and retries
+// through elections. It distinguishes requests that certainly failed from those that may have
+// succeeded. Requests to another node share RPCs, which the Server there answers. A request
+// that must wait for keys would delay all others in its RPC. So the leader refuses it, and the
+// router retries it in an RPC for its key space alone.
 package forward
 
 import (
@@ -32,7 +34,8 @@ type Config struct {
 	RoundTrips *pace.RoundTrips // may be nil
 	Tracer     trace.Tracer     // may be nil
 
-	// KeyspaceOfNew returns the key space in which a new link will probably wait for its key. It may be nil.
+	// KeyspaceOfNew returns the key space in which a new link will probably wait for its key.
+	// It may be nil.
 	KeyspaceOfNew func(*pb.CreateLink) string
 }
 
@@ -58,8 +61,8 @@ func NewRouter(ctx context.Context, cfg Config) *Router {
 	return r
 }
 
-// electionTick is the interval between refreshes while there is no leader: raft reports new leaders, but
-// not new terms.
+// electionTick is the interval between refreshes while there is no leader: raft reports new
+// leaders, but not new terms.
 const electionTick = 50 * time.Millisecond
 
 // Run follows raft's observations until ctx ends.
@@ -71,6 +74,7 @@ func (r *Router) Run(ctx context.Context) {
 	})
 	r.cfg.Raft.RegisterObserver(observer)
 	defer r.cfg.Raft.DeregisterObserver(observer)
+
 	for {
 		r.refresh()
 		wait := r.cfg.Lease / 3 // only so that SinceRefresh reveals a paused process
@@ -126,12 +130,12 @@ func (r *Router) Last() Ref { return *cmp.Or(r.last.Load(), r.ref.Load()) }
 // Current returns the leader as known now.
 func (r *Router) Current() Ref { return *r.ref.Load() }
 
-// SinceRefresh returns how long ago the router last asked raft for the leader. This is at most a third of the lease,
-// unless the process was paused.
+// SinceRefresh returns how long ago the router last asked raft for the leader. This is at most
+// a third of the lease, unless the process was paused.
 func (r *Router) SinceRefresh() time.Duration { return time.Since(time.Unix(0, r.refreshed.Load())) }
 
-// leaderAt returns the leader with this id and address. It is only called when the leader changes, so
-// requests need not ask whether this node leads.
+// leaderAt returns the leader with this id and address. It is only called when the leader
+// changes, so requests need not ask whether this node leads.
 func (r *Router) leaderAt(id, addr string) Leader {
 	if id == r.cfg.Node {
 		return r.cfg.Local

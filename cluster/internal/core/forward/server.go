@@ -32,6 +32,7 @@ type Server struct {
 func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
 	ctx, answered := s.traceReceived(ctx, "propose", from, r.Origins)
 	defer answered()
+
 	answers := s.Leader.Propose(await.NoWait(ctx, r.AtOnce), r.Commands)
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
 	applied := false
@@ -44,20 +45,23 @@ func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.Pr
 			response.Answers[i], applied = &clusterpb.ProposeAnswer{Result: a.Result}, true
 		}
 	}
+
 	if applied { // the other node must apply them before it answers its clients
 		s.Transport.SendCommit(raft.ServerID(from.NodeID))
 	}
 	return response, nil
 }
 
-// Take answers the requests for keys in one RPC. Requests that must wait for keys run concurrently, so they do not
-// block each other.
+// Take answers the requests for keys in one RPC. Requests that must wait for keys run
+// concurrently, so they do not block each other.
 func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
 	ctx, answered := s.traceReceived(await.NoWait(ctx, r.AtOnce), "take", from, r.Origins)
 	defer answered()
+
 	if len(r.Takes) > MaxTakes {
 		return nil, fmt.Errorf("%w: %d requests at once", failure.ErrRefused, len(r.Takes))
 	}
+
 	response := &clusterpb.TakeResponse{Answers: make([]*clusterpb.TakeAnswer, len(r.Takes))}
 	var slow sync.WaitGroup
 	for i, take := range r.Takes {
@@ -74,6 +78,7 @@ func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeR
 			response.Answers[i] = takeAnswer(grants, err)
 		})
 	}
+
 	slow.Wait()
 	return response, nil
 }

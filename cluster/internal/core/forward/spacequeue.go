@@ -15,8 +15,9 @@ const (
 	minSpaceCalls = 64 // calls that a key space may queue even if the queue is full
 )
 
-// spaceQueue groups calls by key space. Those that arrive while an RPC for their key space is in flight
-// share the next one. It holds the calls that got failure.ErrWouldWait, so its RPCs may take as long as they need.
+// spaceQueue groups calls by key space. Those that arrive while an RPC for their key space is
+// in flight share the next one. It holds the calls that got failure.ErrWouldWait, so its RPCs
+// may take as long as they need.
 type spaceQueue[T any] struct {
 	maxCount int
 	maxBytes int
@@ -70,11 +71,12 @@ func (q *spaceQueue[T]) run(space string) {
 	}
 }
 
-// next returns the calls for the next RPC. It drops those whose callers have given up, because their keys
-// would be lost.
+// next returns the calls for the next RPC. It drops those whose callers have given up, because
+// their keys would be lost.
 func (q *spaceQueue[T]) next(space string) (group []T) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	calls, count, bytes := q.waiting[space], 0, 0
 	for len(calls) > 0 {
 		first := calls[0]
@@ -88,14 +90,15 @@ func (q *spaceQueue[T]) next(space string) (group []T) {
 		calls = calls[1:]
 		q.count--
 	}
+
 	if q.waiting[space] = calls; group == nil {
 		delete(q.waiting, space)
 	}
 	return group
 }
 
-// answerMargin is the most time that the leader reserves for its answer to travel. If the answer "no keys"
-// arrived after the caller's deadline, the outcome would be unknown.
+// answerMargin is the most time that the leader reserves for its answer to travel. If the
+// answer "no keys" arrived after the caller's deadline, the outcome would be unknown.
 const answerMargin = 200 * time.Millisecond
 
 // deadlines are the first and last deadline of the calls in one RPC.
@@ -110,8 +113,8 @@ func (d *deadlines) add(t time.Time) {
 	}
 }
 
-// leaderDeadline returns the deadline for the leader. In an RPC that waits for keys, it is early enough for the
-// answer to reach the caller with the first deadline.
+// leaderDeadline returns the deadline for the leader. In an RPC that waits for keys, it is
+// early enough for the answer to reach the caller with the first deadline.
 func (d *deadlines) leaderDeadline(noWait bool) time.Time {
 	if noWait {
 		return d.last
@@ -119,8 +122,8 @@ func (d *deadlines) leaderDeadline(noWait bool) time.Time {
 	return d.first.Add(-min(answerMargin, time.Until(d.first)/10))
 }
 
-// errorFor returns the error for a caller with this deadline. If the RPC timed out because of another caller's earlier
-// deadline, that is ErrWouldWait, so the caller retries.
+// errorFor returns the error for a caller with this deadline. If the RPC timed out because of
+// another caller's earlier deadline, that is ErrWouldWait, so the caller retries.
 func (d *deadlines) errorFor(err error, deadline time.Time) error {
 	if errors.Is(err, failure.ErrBusy) && deadline.Sub(d.first) > answerMargin {
 		return failure.ErrWouldWait

@@ -11,8 +11,8 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// The id of a request (WithRequestID) is sent to the leader, which logs it at level debug. With Config.Tracer,
-// a request has these spans below that of the front end:
+// The id of a request (WithRequestID) is sent to the leader, which logs it at level debug. With
+// Config.Tracer, a request has these spans below that of the front end:
 //
 //	forward            on the node of the front end, unless it leads
 //	  propose or take  on the leader
@@ -39,6 +39,7 @@ func (r *Router) origin(ctx context.Context) *clusterpb.Origin {
 	if id == "" {
 		return nil
 	}
+
 	o := &clusterpb.Origin{Request: id}
 	if r.cfg.Tracer == nil {
 		return o
@@ -67,6 +68,7 @@ func (s *Server) traceReceived(ctx context.Context, name string, from mux.Identi
 	if len(origins) == 0 {
 		return ctx, noop
 	}
+
 	var spans []trace.Span
 	var parents []context.Context
 	for _, o := range origins {
@@ -76,19 +78,23 @@ func (s *Server) traceReceived(ctx context.Context, name string, from mux.Identi
 		if s.Tracer == nil || len(o.Trace) != tracedBytes {
 			continue
 		}
+
 		remote := trace.NewSpanContext(trace.SpanContextConfig{
 			TraceID:    trace.TraceID(o.Trace[:16]),
 			SpanID:     trace.SpanID(o.Trace[16:24]),
 			TraceFlags: trace.TraceFlags(o.Trace[24]),
 			Remote:     true,
 		})
+
 		parent, span := s.Tracer.Start(trace.ContextWithSpanContext(ctx, remote), name, trace.WithSpanKind(trace.SpanKindServer),
 			trace.WithAttributes(attribute.String("kgs.from", from.NodeID), attribute.String("kgs.request_id", o.Request)))
 		spans, parents = append(spans, span), append(parents, parent)
 	}
+
 	if len(spans) == 0 {
 		return ctx, noop
 	}
+
 	return propose.WithParents(ctx, parents), func() {
 		for _, span := range spans {
 			span.End()

@@ -6,8 +6,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder for a key space's keys of one length, given by its permutation. It caches the last
-// encoder: each request with an idempotency key needs one, and creating one decrypts all reserved words.
+// encoder returns the encoder for a key space's keys of one length, given by its permutation.
+// It caches the last encoder: each request with an idempotency key needs one, and creating one
+// decrypts all reserved words.
 func (is *Issuer) encoder(name string, space uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	e := is.cached.Load()
 	if e == nil || e.Perm != perm || e.Space != space {
@@ -33,8 +34,8 @@ func (is *Issuer) lastEncoder(space string) (keybuf.Encoder, error) {
 	return is.encoder(space, id, perm), nil
 }
 
-// grantEncoder returns the encoder for the grants of one lease. This node must have applied the lease. Until then, the
-// key space may grow, or a restore may replace its permutation.
+// grantEncoder returns the encoder for the grants of one lease. This node must have applied the
+// lease. Until then, the key space may grow, or a restore may replace its permutation.
 func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
 	var id uint32
 	if len(grants) > 0 {

@@ -20,9 +20,9 @@ type Demand struct {
 // usable returns how many unused keys of the last length the lease can get.
 func (d Demand) usable(last *pb.Keyspace) uint64 { return last.Unused - min(last.Unused, d.Unusable) }
 
-// Generate makes sure that a direct lease finds enough unused keys, unless other callers take them first. At the end of
-// the key space, that includes those in the buffer. If there are too few and the key space cannot grow, the error is
-// fsm.ErrKeyspaceExhausted.
+// Generate makes sure that a direct lease finds enough unused keys, unless other callers take
+// them first. At the end of the key space, that includes those in the buffer. If there are too
+// few and the key space cannot grow, the error is fsm.ErrKeyspaceExhausted.
 func (is *Issuer) Generate(ctx context.Context, d Demand) error {
 	_, err := is.generateFor(ctx, d, true)
 	if errors.Is(err, fsm.ErrOutcomeUnknown) { // the caller's lease had no effect
@@ -41,10 +41,11 @@ func (is *Issuer) Generate(ctx context.Context, d Demand) error {
 	return is.useLastKeys(ctx, b, d, short)
 }
 
-// generateFor generates keys until the newest length meets the demand, and returns the number of its usable keys.
-// One Generate may create fewer keys than requested. When all keys are generated, the key space grows: immediately if
-// whole is set, otherwise after the last keys were leased. This may take many log entries. A transfer of leadership
-// waits for at most one of them.
+// generateFor generates keys until the newest length meets the demand, and returns the number
+// of its usable keys. One Generate may create fewer keys than requested. When all keys are
+// generated, the key space grows: immediately if whole is set, otherwise after the last keys
+// were leased. This may take many log entries. A transfer of leadership waits for at most one
+// of them.
 func (is *Issuer) generateFor(ctx context.Context, d Demand, whole bool) (usable uint64, err error) {
 	for !is.cfg.Leadership.Paused() {
 		perm, id, err := is.cfg.Machine.Space(d.Keyspace)
@@ -81,7 +82,8 @@ func (is *Issuer) generate(ctx context.Context, space string, count uint64) erro
 	return err
 }
 
-// GrowCommand returns the command that makes a key space continue with keys that are longer than those of the row.
+// GrowCommand returns the command that makes a key space continue with keys that are longer
+// than those of the row.
 func GrowCommand(row *pb.Keyspace) *pb.Command {
 	return &pb.Command{Op: &pb.Command_GrowKeyspace{GrowKeyspace: &pb.GrowKeyspace{Keyspace: row.Name, FromLength: row.Length}}}
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// WithoutKeys calls propose while the buffer of a key space has none of the keys, and leases none. propose gets the term
-// in which that holds. Takes go on meanwhile, unless the buffer had one of the keys and is now empty.
+// WithoutKeys calls propose while the buffer of a key space has none of the keys, and leases
+// none. propose gets the term in which that holds. Takes go on meanwhile, unless the buffer had
+// one of the keys and is now empty.
 func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, propose func(term uint64)) error {
 	space = SpaceName(space)
 	if is.cfg.Machine.IsRedeemable(space) { // it has no buffer

@@ -64,8 +64,9 @@ type termBuffers struct {
 // New returns an issuer that is closed.
 func New(cfg Config) *Issuer { return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}} }
 
-// Open begins a term, after its barrier. It opens the buffer of the default key space. There may be a thousand other
-// key spaces, so their buffers open at their first request. The goroutines that fill the buffers stop with ctx.
+// Open begins a term, after its barrier. It opens the buffer of the default key space. There
+// may be a thousand other key spaces, so their buffers open at their first request. The
+// goroutines that fill the buffers stop with ctx.
 func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
 	is.startSeal()
 	is.mu.Lock()
@@ -78,8 +79,8 @@ func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup
 	is.Prefill()
 }
 
-// Prefill opens the default buffer before anybody asks for a key, unless a new cluster cannot seal leases yet.
-// Call it again once the cluster has raised its version.
+// Prefill opens the default buffer before anybody asks for a key, unless a new cluster cannot
+// seal leases yet. Call it again once the cluster has raised its version.
 func (is *Issuer) Prefill() {
 	if is.cfg.Stopping() { // the other nodes may be stopping too, and then nobody takes the keys back
 		return
@@ -92,7 +93,8 @@ func (is *Issuer) Prefill() {
 	}
 }
 
-// Close ends the term: it empties all buffers, and wakes the callers that wait for keys. See Leftovers.
+// Close ends the term: it empties all buffers, and wakes the callers that wait for keys. See
+// Leftovers.
 func (is *Issuer) Close() {
 	is.mu.Lock()
 	defer is.mu.Unlock()
@@ -121,15 +123,18 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	if is.cfg.Machine.IsRedeemable(space) { // the log would refuse its leases
 		return nil, fmt.Errorf("%w: %q is redeemable, so it has no buffer", failure.ErrRefused, space)
 	}
+
 	keys, err := is.lastEncoder(space)
 	if err != nil {
 		return nil, err
 	}
+
 	b := is.buffers[space]
 	if b == nil || b.Encoder.Perm != keys.Perm { // the key space has grown, or a restore has replaced it
 		b = is.bufferFor(space, keys).Inherit(b)
 		is.buffers[space] = b
 	}
+
 	b.Open(open.term, time.Now())
 	open.buffers[space] = b
 	open.fillers.Go(func() { is.fill(open.ctx, open.term, space, b) })
@@ -161,8 +166,9 @@ func (is *Issuer) bufferOf(space string) (*keybuf.Buffer, error) {
 	return is.openBuffer(space)
 }
 
-// Buffer sizes of all key spaces but the default one. A buffer starts at spaceBufferInitial keys, and grows up to an
-// equal share of Config.BufferMax. That share is kept between spaceBufferMinShare and spaceBufferMax.
+// Buffer sizes of all key spaces but the default one. A buffer starts at spaceBufferInitial
+// keys, and grows up to an equal share of Config.BufferMax. That share is kept between
+// spaceBufferMinShare and spaceBufferMax.
 const (
 	spaceBufferInitial  = 100
 	spaceBufferMax      = 10_000

@@ -8,12 +8,14 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Every lease carries the leader's random number, and a key space that sees a new one jumps ahead (see package fsm).
-// The number is only in memory, so a node that starts from a copy of its disk draws another one.
+// Every lease carries the leader's random number, and a key space that sees a new one jumps
+// ahead (see package fsm). The number is only in memory, so a node that starts from a copy of
+// its disk draws another one.
 
-// DrawJump sets the number for the leases of a term. Call it before the leader forms a new cluster, whose first term
-// need not jump: there is no earlier history. After a transfer or a resignation (handedOver), the leader continues
-// with the number of its predecessor, so only key spaces that the predecessor did not use still jump.
+// DrawJump sets the number for the leases of a term. Call it before the leader forms a new
+// cluster, whose first term need not jump: there is no earlier history. After a transfer or a
+// resignation (handedOver), the leader continues with the number of its predecessor, so only
+// key spaces that the predecessor did not use still jump.
 func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 	is.jump.Store(is.nextJump(term, handedOver))
 }

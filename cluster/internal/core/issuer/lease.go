@@ -22,6 +22,7 @@ const fillRetry = 50 * time.Millisecond
 func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) {
 	tick := time.NewTicker(time.Second) // updates the target
 	defer tick.Stop()
+
 	logged := "" // last logged reason for missing keys
 	for {
 		for more := true; more; {
@@ -32,15 +33,18 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 				}
 				continue
 			}
+
 			if ctx.Err() != nil {
 				return
 			}
+
 			why := err.Error()
 			if errors.Is(err, fsm.ErrKeyspaceExhausted) {
 				why = fsm.ErrKeyspaceExhausted.Error() // without the requested count
 			} else if errors.Is(err, failure.ErrDiskFull) || errors.Is(err, failure.ErrClock) {
 				b.FailWaits(err)
 			}
+
 			if full, _ := is.cfg.Disk.Fullness(); full != "" || errors.Is(err, failure.ErrDiskFull) {
 				await.Sleep(ctx, disk.RetryInterval) // the disk guard has logged this
 			} else if !is.cfg.Leadership.Paused() && why != logged {
@@ -59,17 +63,19 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 	}
 }
 
-// refill leases keys if the buffer needs some. more tells the caller to call it again. It abandons a lease
-// whose outcome is unknown, or that was applied in another term.
+// refill leases keys if the buffer needs some. more tells the caller to call it again. It
+// abandons a lease whose outcome is unknown, or that was applied in another term.
 func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (more bool, err error) {
 	// A transfer waits for a lease in progress, so that it can return its keys too.
 	if err := b.Leasing.Lock(ctx); err != nil {
 		return false, err
 	}
 	defer b.Leasing.Unlock()
+
 	if is.cfg.Leadership.Paused() {
 		return true, failure.ErrNotLeader
 	}
+
 	count, handedOut := b.NextRefill(time.Now())
 	var result *pb.Result
 	switch {
@@ -89,26 +95,31 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	default:
 		return false, nil
 	}
+
 	if err != nil {
 		if !errors.Is(err, fsm.ErrOutcomeUnknown) {
 			b.Unreport(handedOut)
 		}
 		return true, err
 	}
+
 	if result.Term != term {
 		return true, failure.ErrNotLeader
 	}
 	if count == 0 {
 		return true, nil
 	}
+
 	keys, err := is.grantEncoder(space, result.Grants)
 	if err != nil {
 		return true, err
 	}
+
 	incoming := make([]keyspace.Run, len(result.Grants))
 	for i, g := range result.Grants {
 		incoming[i] = keyspace.Run{From: g.From, To: g.From + g.Count}
 	}
+
 	b.RecordLease(term, result.Index, keys.Space, incoming)
 	if len(incoming) > 0 && !b.Add(term, keys, result.Grants[0].Lease, incoming...) {
 		return true, failure.ErrNotLeader
@@ -122,6 +133,7 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 	if err != nil {
 		return keybuf.Supply{}
 	}
+
 	last := rows[len(rows)-1]
 	s := keybuf.Supply{
 		Version: is.cfg.Machine.Version(),
@@ -129,6 +141,7 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 		Grow:    last.GetGrow(),
 		OwnGrow: last.Grow != nil,
 	}
+
 	for _, row := range rows {
 		s.Unused += row.Unused
 	}
@@ -175,8 +188,9 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 	}
 }
 
-// proposeInTerm proposes a command that moves keys. It has no timeout, because a slow lease still commits,
-// and giving up on it would lose its keys. The wait ends with the term at the latest.
+// proposeInTerm proposes a command that moves keys. It has no timeout, because a slow lease
+// still commits, and giving up on it would lose its keys. The wait ends with the term at the
+// latest.
 func (is *Issuer) proposeInTerm(ctx context.Context, cmd *pb.Command) propose.Answer {
 	commands := []*pb.Command{cmd}
 	return is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands))[0]

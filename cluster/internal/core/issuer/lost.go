@@ -9,13 +9,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// lostDelay is the pause before each attempt of CountLost. It keeps the entry out of the way of the first requests
-// after an election.
+// lostDelay is the pause before each attempt of CountLost. It keeps the entry out of the way of
+// the first requests after an election.
 const lostDelay = time.Second
 
-// CountLost makes the log count the keys that earlier leaders have left in their buffers. The state machine does so at
-// a key space's first lease or release in a term, and an idle key space has neither. CountLost returns when all are
-// counted, or when ctx ends.
+// CountLost makes the log count the keys that earlier leaders have left in their buffers. The
+// state machine does so at a key space's first lease or release in a term, and an idle key
+// space has neither. CountLost returns when all are counted, or when ctx ends.
 func (is *Issuer) CountLost(ctx context.Context) {
 	for done := false; !done && ctx.Err() == nil; {
 		await.Sleep(ctx, lostDelay)
@@ -26,13 +26,14 @@ func (is *Issuer) CountLost(ctx context.Context) {
 	}
 }
 
-// proposeEmptyReleases proposes an empty release for each key space with keys in a buffer of an earlier term. It reports
-// whether there was none.
+// proposeEmptyReleases proposes an empty release for each key space with keys in a buffer of an
+// earlier term. It reports whether there was none.
 func (is *Issuer) proposeEmptyReleases(ctx context.Context) (none bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {
 		return false
 	}
+
 	rows, err := is.cfg.Machine.Keyspaces()
 	var commands []*pb.Command
 	for _, row := range rows {
@@ -40,11 +41,14 @@ func (is *Issuer) proposeEmptyReleases(ctx context.Context) (none bool) {
 			commands = append(commands, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: row.Name}}})
 		}
 	}
+
 	if len(commands) == 0 {
 		return err == nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
+
 	is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands)) // the next attempt sees in the rows what has failed
 	return false
 }

@@ -9,9 +9,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Only a cluster that has never issued a key can adopt another one's backup. After a crash, nobody knows which
-// keys of a buffer were issued. So the leaders of a new cluster fill the default buffer with sealed leases, and
-// break the seal in the log before they hand out the first key.
+// Only a cluster that has never issued a key can adopt another one's backup. After a crash,
+// nobody knows which keys of a buffer were issued. So the leaders of a new cluster fill the
+// default buffer with sealed leases, and break the seal in the log before they hand out the
+// first key.
 
 // The states of Issuer.seal.
 const (
@@ -29,8 +30,8 @@ func (is *Issuer) startSeal() {
 	is.seal.Store(state)
 }
 
-// sealsLease returns the value for Lease.Sealed. It must read the version before the seal, because breakSeal changes
-// the seal before it reads the version.
+// sealsLease returns the value for Lease.Sealed. It must read the version before the seal,
+// because breakSeal changes the seal before it reads the version.
 func (is *Issuer) sealsLease(space string) bool {
 	return is.cfg.Machine.Version() >= cmdset.SealedLeases && is.isSealed(space) && is.seal.Load() == sealIntact
 }
@@ -40,8 +41,8 @@ func (is *Issuer) isSealed(space string) bool {
 	return is.seal.Load() != sealBroken && SpaceName(space) == fsm.DefaultKeyspace
 }
 
-// breakSeal records in the log that keys may be issued from now on. That happens once per cluster, so even a request
-// marked with await.NoWait waits for it.
+// breakSeal records in the log that keys may be issued from now on. That happens once per
+// cluster, so even a request marked with await.NoWait waits for it.
 func (is *Issuer) breakSeal(ctx context.Context) error {
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
 	if is.cfg.Machine.Version() >= cmdset.SealedLeases { // otherwise no lease was sealed, and none will be

@@ -46,8 +46,9 @@ func forCaller(err error, b *keybuf.Buffer, count int) error {
 	return &shortage{left: uint64(b.Stats().Available), asked: uint64(count), noGrowth: short.noGrowth}
 }
 
-// useLastKeys ends the shortage of a lease for one caller, if the buffer has the missing keys: it gives them back to the
-// log. Otherwise it returns the shortage, with the buffer counted in. The caller holds Leasing.
+// useLastKeys ends the shortage of a lease for one caller, if the buffer has the missing keys:
+// it gives them back to the log. Otherwise it returns the shortage, with the buffer counted in.
+// The caller holds Leasing.
 func (is *Issuer) useLastKeys(ctx context.Context, b *keybuf.Buffer, d Demand, short *shortage) error {
 	row, err := is.cfg.Machine.Keyspace(d.Keyspace) // another caller may have emptied the buffer since
 	if err != nil {

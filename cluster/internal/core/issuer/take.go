@@ -12,7 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// TakeBuffered takes keys if this node leads and its buffer has them. It never waits. See Take for l.
+// TakeBuffered takes keys if this node leads and its buffer has them. It never waits. See Take
+// for l.
 func (is *Issuer) TakeBuffered(space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, ok bool) {
 	b, err := is.bufferOf(space)
 	if err != nil || is.isSealed(space) {
@@ -35,21 +36,25 @@ func popNoWait(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, err
 	return grants, err
 }
 
-// Take takes keys from the buffer, and waits if it has too few. l is nil to hand them to a client of this
-// node, keybuf.ToPeer to hand them to another node, or a loan if unused keys will be put back.
+// Take takes keys from the buffer, and waits if it has too few. l is nil to hand them to a
+// client of this node, keybuf.ToPeer to hand them to another node, or a loan if unused keys
+// will be put back.
 func (is *Issuer) Take(ctx context.Context, space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, err error) {
 	b, err := is.bufferOf(space)
 	if err != nil {
 		return nil, err
 	}
+
 	if is.isSealed(space) {
 		if err := is.breakSeal(ctx); err != nil {
 			return nil, err
 		}
 	}
+
 	if b.Exhausted() {
 		b.RetryExhausted(is.supply(space), time.Now())
 	}
+
 	switch {
 	case await.IsNoWait(ctx):
 		grants, err = popNoWait(b, count, l)
@@ -60,6 +65,7 @@ func (is *Issuer) Take(ctx context.Context, space string, count int, l *keybuf.L
 	default:
 		grants, err = is.takeDirect(ctx, b, space, count, l)
 	}
+
 	is.reportIssued(space, grants, l)
 	return grants, err
 }
@@ -74,8 +80,8 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, l *keybuf.Lo
 	}
 }
 
-// Lend takes keys for new links. The caller must repay the loan if it is Active. If the key space has fewer keys
-// left, Lend returns those together with the error.
+// Lend takes keys for new links. The caller must repay the loan if it is Active. If the key
+// space has fewer keys left, Lend returns those together with the error.
 func (is *Issuer) Lend(ctx context.Context, l *keybuf.Loan, count int) ([]keybuf.Grant, error) {
 	grants, err := is.Take(ctx, l.Keyspace, count, l)
 	if count > 1 && errors.Is(err, fsm.ErrKeyspaceExhausted) {
@@ -98,8 +104,9 @@ func (is *Issuer) takeLast(ctx context.Context, space string, count int, l *keyb
 	return b.PopUpTo(count, l)
 }
 
-// Holds reports whether a key in used_keys was never issued, so that no caller may bind it: it is held in
-// this leader's buffer, or blocked. knownTo is the log index of the buffer's latest lease.
+// Holds reports whether a key in used_keys was never issued, so that no caller may bind it: it
+// is held in this leader's buffer, or blocked. knownTo is the log index of the buffer's latest
+// lease.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
@@ -108,15 +115,18 @@ func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, 
 	if err != nil {
 		return false, false, 0, err
 	}
+
 	perm, length, pos, ok, err := is.cfg.Machine.Locate(space, key)
 	if err != nil || !ok {
 		return false, false, 0, nil // the state machine will refuse it
 	}
+
 	held, knownTo, err = b.Holds(length, pos)
 	return held, is.encoder(space, length, perm).Blocks(pos), knownTo, err
 }
 
-// noKeys returns the error for a caller who got no keys because the outcome of a log entry is unknown.
+// noKeys returns the error for a caller who got no keys because the outcome of a log entry is
+// unknown.
 func noKeys(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return failure.ErrBusy

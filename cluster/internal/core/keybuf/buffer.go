@@ -96,8 +96,9 @@ func New(keys Encoder, initial, minKeys, maxKeys int) *Buffer {
 	}
 }
 
-// Inherit copies the statistics and the newest lease of the buffer that this one replaces, if there is one. The term
-// may go on, and without that lease, Holds would not cover the keys that clients have taken.
+// Inherit copies the statistics and the newest lease of the buffer that this one replaces, if
+// there is one. The term may go on, and without that lease, Holds would not cover the keys that
+// clients have taken.
 func (b *Buffer) Inherit(old *Buffer) *Buffer {
 	if old != nil {
 		old.mu.Lock()
@@ -196,15 +197,18 @@ func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 func (b *Buffer) Undrain() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.drained.term == 0 {
 		return false
 	}
+
 	b.term = b.drained.term
 	b.chunks = b.drained.chunks
 	b.drained = drained{}
 	for _, c := range b.chunks {
 		b.available += int(c.Count)
 	}
+
 	b.wake()
 	return true
 }
@@ -215,6 +219,7 @@ func (b *Buffer) reset() {
 	for l := range b.lent {
 		b.countHandedOut(l.count)
 	}
+
 	b.lent, b.onLoan = nil, 0
 	b.term = 0
 	b.incoming = nil

@@ -6,9 +6,10 @@ import (
 	"sort"
 )
 
-// chunks are the keys in a buffer, ordered by length, lease and position. That is the order in which they arrive, and
-// in which they are issued. Keys that clients have returned one by one make a chunk each, so there may be a million.
-// No method that serves a request looks at all of them.
+// chunks are the keys in a buffer, ordered by length, lease and position. That is the order in
+// which they arrive, and in which they are issued. Keys that clients have returned one by one
+// make a chunk each, so there may be a million. No method that serves a request looks at all of
+// them.
 type chunks []Grant
 
 // indexFor returns the index at which a grant belongs.
@@ -41,8 +42,9 @@ func (cs chunks) ofLength(space uint32) chunks {
 	return cs[:sort.Search(len(cs), func(i int) bool { return cs[i].Space > space })]
 }
 
-// lengthWith returns the index of the first chunk of the shortest length that has n keys. All keys of a request have
-// the same length. If no length has that many, it returns -1 and the most that one has.
+// lengthWith returns the index of the first chunk of the shortest length that has n keys. All
+// keys of a request have the same length. If no length has that many, it returns -1 and the
+// most that one has.
 func (cs chunks) lengthWith(n int) (start, most int) {
 	count := 0
 	for i := range cs {
@@ -57,14 +59,16 @@ func (cs chunks) lengthWith(n int) (start, most int) {
 	return -1, most
 }
 
-// findConsecutive may look at searchChunks chunks, and at searchPerKey more for each key of the request.
+// findConsecutive may look at searchChunks chunks, and at searchPerKey more for each key of the
+// request.
 const (
 	searchChunks = 1000
 	searchPerKey = 16
 )
 
-// findConsecutive returns the index of a chunk that begins n consecutive keys of the same length. It searches from
-// start, and returns start if it finds none. Consecutive keys make a short receipt, because it lists each run.
+// findConsecutive returns the index of a chunk that begins n consecutive keys of the same
+// length. It searches from start, and returns start if it finds none. Consecutive keys make a
+// short receipt, because it lists each run.
 func (cs chunks) findConsecutive(start, n int) int {
 	first, count := start, 0
 	for i := start; i < min(len(cs), start+searchChunks+searchPerKey*n) && cs[i].Space == cs[start].Space; i++ {
@@ -88,6 +92,7 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 			end++
 		}
 	}
+
 	if empty := end - start; empty > 0 {
 		copy(all[empty:], all[:start]) // the caller has just searched these; far more chunks may follow
 		clear(all[:empty])
@@ -97,14 +102,16 @@ func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
 }
 
 const (
-	// With maxRestoredChunks chunks, restore adds no more, because that would move them all. The keys stay used then.
-	// Exclusions can make a chunk of each key, so the limit is above the 10,000 keys that a small key space buffers.
+	// With maxRestoredChunks chunks, restore adds no more, because that would move them all.
+	// The keys stay used then. Exclusions can make a chunk of each key, so the limit is above
+	// the 10,000 keys that a small key space buffers.
 	maxRestoredChunks = 1 << 14
 	// restore joins chunks up to maxJoinedKeys keys.
 	maxJoinedKeys = 1000
 )
 
-// restore adds keys that were lent, and joins them to an adjacent chunk if it can. It reports whether there was room.
+// restore adds keys that were lent, and joins them to an adjacent chunk if it can. It reports
+// whether there was room.
 func (cs *chunks) restore(g Grant) bool {
 	all, at := *cs, cs.indexFor(g)
 	switch {
@@ -121,5 +128,6 @@ func (cs *chunks) restore(g Grant) bool {
 	default:
 		return false
 	}
+
 	return true
 }

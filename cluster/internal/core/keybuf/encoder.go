@@ -63,6 +63,7 @@ func (e Encoder) allowed(g Grant) iter.Seq[Grant] {
 			g.Keys = g.Keys[length:]
 			n = 0
 		}
+
 		if g.Count > 0 {
 			yield(g)
 		}

@@ -10,8 +10,8 @@ import "github.com/kgs-cluster/kgs/fsm/keyspace"
 // still have the keys that they were given before it.
 type knownLease struct{ term, index uint64 }
 
-// RecordLease records the lease at a log index. Call it before any of its keys is handed out. incoming are the positions
-// that Add will add next.
+// RecordLease records the lease at a log index. Call it before any of its keys is handed out.
+// incoming are the positions that Add will add next.
 func (b *Buffer) RecordLease(term, index uint64, space uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -33,21 +33,25 @@ func (b *Buffer) trimIncoming(from, to uint64) {
 	}
 }
 
-// Holds reports whether a key has not been handed out: it is in the buffer, on its way there or back to the
-// log, or lent. The answer is valid for leases of this term up to the log index knownTo.
+// Holds reports whether a key has not been handed out: it is in the buffer, on its way there or
+// back to the log, or lent. The answer is valid for leases of this term up to the log index
+// knownTo.
 func (b *Buffer) Holds(space uint32, pos uint64) (held bool, knownTo uint64, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.term == 0 {
 		return false, 0, ErrNotLeader
 	}
 	if b.known.term == b.term {
 		knownTo = b.known.index
 	}
+
 	held = b.chunks.holds(space, pos) || b.outgoing.holds(space, pos)
 	for _, run := range b.incoming {
 		held = held || b.incomingSpace == space && run.Contains(pos)
 	}
+
 	held = held || b.isLent(space, pos)
 	return held, knownTo, nil
 }

@@ -9,7 +9,8 @@ import "slices"
 //   - The key was in at most one log entry, and the outcome of that entry is known.
 //   - Nobody was told the key: a refusal does not contain it.
 //   - Until it returns, the buffer holds it. So a client that guesses the key cannot use it.
-//   - A buffer that was closed or drained in the meantime, or has surrendered its keys, does not take it back.
+//   - A buffer that was closed or drained in the meantime, or has surrendered its keys, does
+//     not take it back.
 
 // Loan is a set of keys that were taken for new links and may return to the buffer.
 type Loan struct {
@@ -27,8 +28,9 @@ func (l *Loan) Active() bool { return l.buffer != nil }
 // Repay ends the loan and returns the keys in back to the buffer.
 func (l *Loan) Repay(back []Grant) { l.buffer.repay(l, back) }
 
-// ToPeer is passed instead of a loan for keys that another node requested. They do not come back. If this leader is
-// deposed, the answer may be lost, and the other node asks the next leader.
+// ToPeer is passed instead of a loan for keys that another node requested. They do not come
+// back. If this leader is deposed, the answer may be lost, and the other node asks the next
+// leader.
 var ToPeer = &Loan{}
 
 // lend records the grants as those of the loan. The caller holds the lock.
@@ -44,9 +46,11 @@ func (b *Buffer) lend(l *Loan, grants []Grant) {
 func (b *Buffer) repay(l *Loan, back []Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if _, ok := b.lent[l]; !ok {
 		return
 	}
+
 	delete(b.lent, l)
 	b.onLoan -= l.count
 	if b.unmet > 0 {
@@ -55,12 +59,14 @@ func (b *Buffer) repay(l *Loan, back []Grant) {
 	if l.final {
 		back = nil
 	}
+
 	left := 0
 	for _, g := range back {
 		if b.chunks.restore(g) {
 			left += int(g.Count)
 		}
 	}
+
 	b.countHandedOut(l.count - left)
 	b.unconfirmed += uint64(l.Unconfirmed)
 	if b.available += left; left > 0 {

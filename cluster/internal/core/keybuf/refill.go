@@ -12,25 +12,28 @@ const (
 	targetSeconds = 10
 	// ChunkKeys is how many keys are encoded before callers can take them.
 	ChunkKeys = 8192
-	// firstChunkKeys is the size of the first of several chunks. Callers wait for it after an election, and a full
-	// chunk takes milliseconds.
+	// firstChunkKeys is the size of the first of several chunks. Callers wait for it after an
+	// election, and a full chunk takes milliseconds.
 	firstChunkKeys = 256
-	// hotRate is the number of keys per second from which a precomputed permutation is worth its memory.
+	// hotRate is the number of keys per second from which a precomputed permutation is worth
+	// its memory.
 	hotRate = 500_000
-	// hotKeys is how many keys must be taken at that rate before the permutation is precomputed. Encoding that many
-	// keys takes as long as precomputing it.
+	// hotKeys is how many keys must be taken at that rate before the permutation is
+	// precomputed. Encoding that many keys takes as long as precomputing it.
 	hotKeys = 250_000
 )
 
-// NextRefill returns how many keys the next lease should bring, or 0 if there are enough, and how many
-// keys were handed out since the last report. After many keys, the caller should report them even
-// without a lease, because a crash counts all unreported keys as lost.
+// NextRefill returns how many keys the next lease should bring, or 0 if there are enough, and
+// how many keys were handed out since the last report. After many keys, the caller should
+// report them even without a lease, because a crash counts all unreported keys as lost.
 func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.term == 0 {
 		return 0, 0
 	}
+
 	if elapsed := now.Sub(b.measuredAt).Seconds(); elapsed > 0.1 {
 		b.rate += (float64(b.taken)/elapsed - b.rate) * min(1, elapsed/targetSeconds*2)
 		b.target = min(max(int(b.rate*targetSeconds), b.target*3/4, b.min), b.max)
@@ -42,6 +45,7 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 			b.hot = hotPermutation{}
 		}
 	}
+
 	count = max(b.target-b.available-b.onLoan, 0)
 	enough := false
 	if !b.exhausted.at.IsZero() {
@@ -55,14 +59,17 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 	} else if b.available > b.target/2 || b.resting {
 		count, enough = 0, true
 	}
+
 	if count == 0 && b.exhausted.at.IsZero() {
 		b.refillErr = nil // no lease follows that could clear it; the next request starts one
 	}
+
 	due := b.reportDue
 	b.reportDue = false
 	if enough && !due && b.handedOut <= uint64(b.max)/2 {
 		return 0, 0
 	}
+
 	handedOut, b.handedOut, b.unconfirmed = b.handedOut, 0, 0
 	return count, handedOut
 }
@@ -134,9 +141,11 @@ func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
 	if burst < hotKeys || term == 0 {
 		return perm
 	}
+
 	fast := perm.Precomputed()
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.term == term {
 		b.hot = hotPermutation{perm, fast}
 	}
@@ -146,9 +155,11 @@ func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
 func (b *Buffer) push(term uint64, g Grant) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.term != term {
 		return false
 	}
+
 	b.trimIncoming(g.From, g.From+g.Count)
 	b.chunks.add(g)
 	b.available += int(g.Count)
@@ -164,9 +175,11 @@ func (b *Buffer) push(term uint64, g Grant) bool {
 func (b *Buffer) RecordDirect(term, keys uint64, grants []Grant, l *Loan) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.term != term {
 		return
 	}
+
 	switch l {
 	case nil:
 	case ToPeer:
@@ -175,6 +188,7 @@ func (b *Buffer) RecordDirect(term, keys uint64, grants []Grant, l *Loan) {
 		b.lend(l, grants)
 		keys -= min(keys, uint64(l.count))
 	}
+
 	b.handedOut += keys
 	b.inTerm.keys += keys
 	b.requestRefill()
@@ -201,8 +215,8 @@ type Supply struct {
 	Grow, OwnGrow   bool // the setting to grow, and whether the key space has that setting at all
 }
 
-// ExhaustedRetry is the interval between leases from an exhausted key space whose supply has not changed. They are
-// needed because keys leave quarantine only when a lease looks for them.
+// ExhaustedRetry is the interval between leases from an exhausted key space whose supply has
+// not changed. They are needed because keys leave quarantine only when a lease looks for them.
 const ExhaustedRetry = 10 * time.Second
 
 // Exhaust is FailWaits for an exhausted key space. There are no more leases until RetryExhausted.

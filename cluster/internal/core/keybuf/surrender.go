@@ -2,12 +2,12 @@ package keybuf
 
 import "github.com/kgs-cluster/kgs/fsm/pb"
 
-// A buffer can give its keys back to the log while it stays open: before some of them are excluded, or because a request
-// that leases directly needs the last keys of the key space. Callers of Take wait meanwhile. Unlike Drain, this needs no
-// pause of the leader.
+// A buffer can give its keys back to the log while it stays open: before some of them are
+// excluded, or because a request that leases directly needs the last keys of the key space.
+// Callers of Take wait meanwhile. Unlike Drain, this needs no pause of the leader.
 
-// Surrender takes all keys out of the buffer, and returns them for a release. Keys that are lent will not come back. The
-// caller holds Leasing until it has called EndSurrender.
+// Surrender takes all keys out of the buffer, and returns them for a release. Keys that are
+// lent will not come back. The caller holds Leasing until it has called EndSurrender.
 func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -24,7 +24,8 @@ func (b *Buffer) Surrender() []*pb.Grant {
 	return grants
 }
 
-// EndSurrender forgets the surrendered keys, or takes them back if they were certainly not released.
+// EndSurrender forgets the surrendered keys, or takes them back if they were certainly not
+// released.
 func (b *Buffer) EndSurrender(takeBack bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -40,7 +41,8 @@ func (b *Buffer) EndSurrender(takeBack bool) {
 	b.requestRefill()
 }
 
-// Rest stops refills until a caller lacks keys. Otherwise the buffer would lease the surrendered keys again at once.
+// Rest stops refills until a caller lacks keys. Otherwise the buffer would lease the
+// surrendered keys again at once.
 func (b *Buffer) Rest() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -21,7 +21,8 @@ type Returned struct {
 	Last  *pb.Result // the result of the last command; nil if it is unknown
 }
 
-// Return takes back keys. It splits many keys into several log entries, so that others can write in between.
+// Return takes back keys. It splits many keys into several log entries, so that others can
+// write in between.
 func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
 	keys := len(op.Keys)
 	whole := keys <= fsm.MaxReturn && len(op.Receipt) <= maxWholeReceipt
@@ -31,14 +32,17 @@ func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.Idempo
 	if err := h.Reads.CatchUp(ctx); err != nil {
 		return Returned{Err: err}
 	}
+
 	parts, err := h.Machine.ReturnParts(op)
 	if err != nil {
 		return Returned{Err: err}
 	}
+
 	first := h.returnPart(ctx, parts[0], idem)
 	if first.Err != nil || first.Count >= keys { // a replayed answer from a version that did not split requests
 		return first
 	}
+
 	// Finish even if the caller gives up, because it could not tell which keys are left.
 	done := make(chan Returned, 1)
 	h.Spawn(func(context.Context) {
@@ -46,6 +50,7 @@ func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.Idempo
 		defer cancel()
 		done <- h.returnOthers(ctx, first, keys, parts, idem)
 	})
+
 	select {
 	case all := <-done:
 		return all
@@ -65,6 +70,7 @@ func (h *Handler) returnOthers(ctx context.Context, all Returned, keys int, part
 		leftOut = cmp.Or(leftOut, r.Last.Detail)
 		all = Returned{Count: all.Count + r.Count, Last: r.Last}
 	}
+
 	if all.Count < keys {
 		all.Err = fmt.Errorf("%w: %s; the other %d keys were returned", fsm.ErrNotReturnable, leftOut, all.Count)
 	}

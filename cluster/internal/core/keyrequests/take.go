@@ -1,6 +1,6 @@
-// Package keyrequests serves a client's requests for keys on the node that the client has reached: it takes keys,
-// signs their receipts, and returns and excludes keys. It holds no keys itself. They come from the leader's issuer, or from
-// the log.
+// Package keyrequests serves a client's requests for keys on the node that the client has
+// reached: it takes keys, signs their receipts, and returns and excludes keys. It holds no keys
+// itself. They come from the leader's issuer, or from the log.
 //
 // Usage computes how much of a key space is used, and when it runs out.
 package keyrequests
@@ -61,8 +61,9 @@ func (h *Handler) Take(ctx context.Context, space string, count int) (grants []k
 	return grants, err
 }
 
-// TakeOnce takes keys with an idempotency key. It leases them directly from the log, which records the
-// positions, so that a retry gets the same keys. The result is that of the last lease.
+// TakeOnce takes keys with an idempotency key. It leases them directly from the log, which
+// records the positions, so that a retry gets the same keys. The result is that of the last
+// lease.
 func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) (grants []keybuf.Grant, r *pb.Result, err error) {
 	for n, left := 0, count; left > 0; n++ { // lease again if the lease has reached a limit, or had reserved words
 		lease := &pb.Lease{Keyspace: space, Count: left, Direct: true, Owner: owner}
@@ -70,7 +71,8 @@ func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owne
 		if leased, r, err = h.lease(ctx, space, &pb.Command{Idempotency: partKey(idem, n), Op: &pb.Command_Lease{Lease: lease}}); err != nil {
 			return nil, nil, err
 		}
-		// On a retry, a stored lease may have more keys than are missing, if the record of the previous one has expired.
+		// On a retry, a stored lease may have more keys than are missing, if the record of the
+		// previous one has expired.
 		grants = keybuf.First(keybuf.SameLength(grants, leased), count)
 		left = count - keybuf.CountKeys(grants)
 	}
@@ -103,6 +105,7 @@ func (h *Handler) Receipt(space uint32, grants []keybuf.Grant, owner string) []b
 			receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From, Count: g.Count})
 		}
 	}
+
 	seal := receipt.SealOwned
 	if h.Machine.Version() < cmdset.OwnedReceipts {
 		seal = receipt.SealFor

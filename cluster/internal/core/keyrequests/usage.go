@@ -42,13 +42,14 @@ type KeyspaceStats struct {
 	Excluded    uint64 // excluded keys that were not issued, lost or burned
 	BlockedKeys uint64 // keys that leases have passed over for a blocked word
 	Aliases     uint64
-	// IssuedUncertain is the part of Issued that was used before the cluster began to count. It may include keys that
-	// were burned, blocked or claimed as aliases.
+	// IssuedUncertain is the part of Issued that was used before the cluster began to count. It
+	// may include keys that were burned, blocked or claimed as aliases.
 	IssuedUncertain uint64
 
 	// Rate is the number of keys that leave the key space per second, averaged over up to a week.
 	Rate float64
-	// Exhausted is the time until Left is 0 at that rate, and at least a nanosecond; 0 if it is over 100 years.
+	// Exhausted is the time until Left is 0 at that rate, and at least a nanosecond; 0 if it is
+	// over 100 years.
 	Exhausted time.Duration
 
 	Standalone bool // as in KeyspaceRequest
@@ -71,7 +72,8 @@ type LengthStats struct {
 	Size, Unused, Used uint64
 }
 
-// Usages returns the statistics of the key spaces with these rows, in the order of their first rows.
+// Usages returns the statistics of the key spaces with these rows, in the order of their first
+// rows.
 func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats, now time.Time) []KeyspaceStats {
 	lengths := map[string][]*pb.Keyspace{}
 	for _, row := range rows {
@@ -86,8 +88,8 @@ func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats
 	return stats
 }
 
-// Usage returns the statistics of the key space with these lengths. b describes the leader's buffer. Read it before the
-// rows, which then have all leases that it knows.
+// Usage returns the statistics of the key space with these lengths. b describes the leader's
+// buffer. Read it before the rows, which then have all leases that it knows.
 func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time) KeyspaceStats {
 	row := lengths[len(lengths)-1]
 	s := KeyspaceStats{
@@ -103,6 +105,7 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time
 		Buffered:        uint64(b.Available),
 		Standalone:      row.Standalone,
 	}
+
 	for _, row := range lengths {
 		length := LengthStats{Length: int(row.Length), Size: 1, Unused: row.Unused, Used: row.Used}
 		for range row.Length {
@@ -114,22 +117,26 @@ func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time
 		s.Used += row.Used
 		s.Regained += row.Regained
 	}
+
 	s.Generated = s.Unused + s.Used
 	if codes, err := m.Codes(row.Name); err == nil {
 		s.Codes, _ = codes.Space() // an error of the store shows up elsewhere soon enough
 	}
+
 	if err := cmp.Or(m.Growth(row), propose.CheckSupported(m, issuer.GrowCommand(row))); err == nil {
 		s.Grows = true
 	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
 		s.GrowthBlocked = err.Error()
 	}
+
 	lengths = withoutOldBuffer(lengths, m.AppliedTerm())
 	s.setCounts(fsm.CountKeys(lengths, unreported(lengths[0], b), now.UnixMilli()))
 	return s
 }
 
-// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does so a second or more
-// after the election (Issuer.CountLost). Until then the keys would count as left, even those that callers have received.
+// withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does
+// so a second or more after the election (Issuer.CountLost). Until then the keys would count as
+// left, even those that callers have received.
 func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	if lengths[0].Buffered == 0 || lengths[0].BufferTerm >= term {
 		return lengths
@@ -141,8 +148,8 @@ func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 	return append([]*pb.Keyspace{first}, lengths[1:]...)
 }
 
-// unreported returns how many keys the leader has handed out that a row still counts as buffered. The leader reports
-// them once a second.
+// unreported returns how many keys the leader has handed out that a row still counts as
+// buffered. The leader reports them once a second.
 func unreported(first *pb.Keyspace, b keybuf.Stats) uint64 {
 	if b.Term != first.BufferTerm {
 		return 0
@@ -185,7 +192,8 @@ func forecast(left uint64, rate float64) time.Duration {
 // maxForecast limits how far ahead KeyspaceStats.Exhausted looks.
 const maxForecast = 100 * 365 * 24 * time.Hour
 
-// LeaderBuffers returns the statistics of the leader's buffers, or none if the leader is unreachable.
+// LeaderBuffers returns the statistics of the leader's buffers, or none if the leader is
+// unreachable.
 func LeaderBuffers(ctx context.Context, leader forward.Ref, poller *peers.Poller) map[string]keybuf.Stats {
 	if leader.ID == "" {
 		return nil

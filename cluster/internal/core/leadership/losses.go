@@ -88,7 +88,8 @@ func (l raftLogger) Error(msg string, args ...any) {
 // Collector returns the metric that counts losses of leadership by reason.
 func (l *Leadership) Collector() prometheus.Collector { return l.losses.counts }
 
-// ExpectTransfer makes the next loss of leadership count as planned, unless the caller calls failed first.
+// ExpectTransfer makes the next loss of leadership count as planned, unless the caller calls
+// failed first.
 func (l *Leadership) ExpectTransfer() (failed func()) {
 	l.losses.pending.CompareAndSwap(nil, byTransfer)
 	return func() { l.losses.pending.CompareAndSwap(byTransfer, nil) }

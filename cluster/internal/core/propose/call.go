@@ -30,7 +30,8 @@ func (a Answer) Get() (*pb.Result, error) {
 	return a.Result, fsm.ResultError(a.Result)
 }
 
-// Call is a group of commands that one request waits for. It is queued for a log entry, or for an RPC to the leader.
+// Call is a group of commands that one request waits for. It is queued for a log entry, or for
+// an RPC to the leader.
 type Call struct {
 	Commands []*pb.Command
 	Deadline time.Time         // when the caller gives up
@@ -43,7 +44,8 @@ type Call struct {
 	done    chan struct{}
 }
 
-// NewCall returns a call with the deadline of ctx. bytes is how much of a log entry the commands count for.
+// NewCall returns a call with the deadline of ctx. bytes is how much of a log entry the
+// commands count for.
 func NewCall(ctx context.Context, commands []*pb.Command, bytes int) *Call {
 	return &Call{Commands: commands, bytes: bytes, Deadline: await.Deadline(ctx), done: make(chan struct{})}
 }
@@ -83,8 +85,8 @@ func (c *Call) AbortsRestore() bool {
 	return len(c.Commands) == 1 && c.Commands[0].GetAbortRestore() != nil
 }
 
-// DropUnencodable fails the calls with a command that protobuf cannot encode because of invalid UTF-8,
-// and returns the others.
+// DropUnencodable fails the calls with a command that protobuf cannot encode because of invalid
+// UTF-8, and returns the others.
 func DropUnencodable(calls []*Call) []*Call {
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		for _, cmd := range c.Commands {
@@ -97,8 +99,8 @@ func DropUnencodable(calls []*Call) []*Call {
 	})
 }
 
-// Wait returns the answers. If ctx ends first, the call leaves its queue. If it was already sent, the
-// outcome is unknown, because the commands may be in the log.
+// Wait returns the answers. If ctx ends first, the call leaves its queue. If it was already
+// sent, the outcome is unknown, because the commands may be in the log.
 func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
 	if timer.Await(ctx, c.done) {
 		return c.answers
@@ -106,6 +108,7 @@ func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
 	if c.claim.Take() {
 		return FailAll(len(c.Commands), failure.ErrQueueTimeout)
 	}
+
 	if context.Cause(ctx) == rpc.ErrCallerGone { // the leader still needs the answers, to put unused keys back
 		select {
 		case <-c.done:

@@ -1,10 +1,11 @@
-// Package propose puts commands into raft's log and returns their results. It owns the queue in front of
-// the log, and only reads the state machine.
+// Package propose puts commands into raft's log and returns their results. It owns the queue in
+// front of the log, and only reads the state machine.
 //
-// A log entry costs two syncs, however many commands it has. So the leader's Proposer combines all calls that
-// wait into one entry (group commit). A caller learns one of three things about each command: its result, that
-// it certainly was not proposed, or that its outcome is unknown. In the last case the caller may retry it:
-// RequestIDs gives each command an id, by which the state machine executes it only once.
+// A log entry costs two syncs, however many commands it has. So the leader's Proposer combines
+// all calls that wait into one entry (group commit). A caller learns one of three things about
+// each command: its result, that it certainly was not proposed, or that its outcome is unknown.
+// In the last case the caller may retry it: RequestIDs gives each command an id, by which the
+// state machine executes it only once.
 package propose
 
 import (
@@ -83,14 +84,17 @@ func New(ctx context.Context, cfg Config) *Proposer {
 		Buckets:   raftmetrics.CountBuckets,
 		Help:      "Commands in each log entry that this node proposed.",
 	})
+
 	p.took = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "kgs",
 		Name:      "entry_duration_seconds",
 		Buckets:   raftmetrics.SecondsBuckets,
 		Help:      "From the proposal of a log entry by this node to its application.",
 	})
-	// Raft's main loop does nothing else while it writes an entry. If the next one were waiting, the loop would write it
-	// too before it noticed that the first is committed, and the callers of the first would wait for another sync.
+
+	// Raft's main loop does nothing else while it writes an entry. If the next one were
+	// waiting, the loop would write it too before it noticed that the first is committed, and
+	// the callers of the first would wait for another sync.
 	limits := await.Limits{
 		Queued:   MaxQueuedCalls,
 		InFlight: maxEntriesInFlight,
@@ -101,6 +105,7 @@ func New(ctx context.Context, cfg Config) *Proposer {
 	if cfg.Network != nil {
 		limits.Gap = p.gap
 	}
+
 	p.batcher = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) {
 		p.appendEntry(ClaimWaiting(calls), done)
 	})
@@ -128,11 +133,12 @@ func (p *Proposer) Collectors() []prometheus.Collector {
 // Queued returns how many calls wait for the next log entry.
 func (p *Proposer) Queued() int { return p.batcher.Queued() }
 
-// Submissions returns how often Submit and SubmitOwn have been called with commands, including calls that still wait.
+// Submissions returns how often Submit and SubmitOwn have been called with commands, including
+// calls that still wait.
 func (p *Proposer) Submissions() uint64 { return p.submissions.Load() }
 
-// SubmitOwn proposes commands of the leader itself in one log entry, and returns the result of the first. The commands
-// need no request ids, because they are never retried.
+// SubmitOwn proposes commands of the leader itself in one log entry, and returns the result of
+// the first. The commands need no request ids, because they are never retried.
 func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, ownTimeout)
 	defer cancel()
@@ -176,8 +182,8 @@ func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes in
 	return c
 }
 
-// appendEntry appends the commands of the calls as one log entry, in their order. Once it is committed, raft passes it
-// to [fsm.Raft.ApplyBatch] on every node.
+// appendEntry appends the commands of the calls as one log entry, in their order. Once it is
+// committed, raft passes it to [fsm.Raft.ApplyBatch] on every node.
 func (p *Proposer) appendEntry(calls []*Call, done func()) {
 	now, refusal := p.cfg.Time()
 	calls = slices.DeleteFunc(calls, func(c *Call) bool {
@@ -194,19 +200,23 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 		done()
 		return
 	}
+
 	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
 	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
 	for _, c := range calls {
 		entry.Commands = append(entry.Commands, c.Commands...)
 	}
+
 	if len(entry.Commands) == 1 {
 		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0])) // it may be the command that raises the version
 	}
+
 	data, err := proto.Marshal(entry)
 	if err != nil {
 		p.appendEntry(DropUnencodable(calls), done)
 		return
 	}
+
 	if !p.cfg.Futures.Begin() {
 		for _, c := range calls {
 			c.Fail(failure.ErrStopped)
@@ -214,6 +224,7 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 		done()
 		return
 	}
+
 	p.commands.Observe(float64(len(entry.Commands)))
 	start := time.Now()
 	future := p.cfg.Raft.Apply(data, enqueueTimeout)
@@ -231,6 +242,7 @@ func (p *Proposer) answer(calls []*Call, entry raft.ApplyFuture, start time.Time
 	if err == nil {
 		p.observe(time.Since(start))
 	}
+
 	for _, c := range calls {
 		c.spans.end(p.cfg.Tracer, start, commands, err)
 		if err != nil {

@@ -8,15 +8,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The state machine can forget the results of a session up to its oldest command in progress. A slow command
-// would make it remember all later ones, so these continue in a new session.
+// The state machine can forget the results of a session up to its oldest command in progress. A
+// slow command would make it remember all later ones, so these continue in a new session.
 const (
 	maxHeldBack    = 8192 // a new session begins once a slow command holds back this many results
 	maxOldSessions = 64   // with this many unfinished sessions, the newest grows up to fsm.MaxSessionResults
 )
 
-// RequestIDs numbers the commands of this process. It tracks up to which number all are finished, so that the
-// state machine can forget their results.
+// RequestIDs numbers the commands of this process. It tracks up to which number all are
+// finished, so that the state machine can forget their results.
 type RequestIDs struct {
 	heldBack int // maxHeldBack, except in tests
 
@@ -44,10 +44,12 @@ func newIDSession() *idSession {
 func (r *RequestIDs) Assign(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if len(r.newest.finished) >= r.heldBack && len(r.old) < maxOldSessions {
 		r.old = append(r.old, r.newest)
 		r.newest = newIDSession()
 	}
+
 	ended := slices.IndexFunc(r.old, func(s *idSession) bool { return s.answered == s.next })
 	if ended >= 0 && len(commands) > 0 { // a last command in this session tells the state machine
 		r.old[ended].assign(commands[:1])

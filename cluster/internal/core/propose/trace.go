@@ -11,7 +11,8 @@ import (
 
 type parentsKey struct{}
 
-// WithParents returns the context of a call that serves several traced requests. Each gets its own spans.
+// WithParents returns the context of a call that serves several traced requests. Each gets its
+// own spans.
 func WithParents(ctx context.Context, parents []context.Context) context.Context {
 	return context.WithValue(ctx, parentsKey{}, parents)
 }

@@ -10,16 +10,18 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 )
 
-// The age of a follower's state is the time since it was last known to contain every committed entry. The last
-// contact with the leader is no measure of that: heartbeats carry no commit index, and committed entries may not
-// be applied yet. A read index would be exact, but costs a round trip.
+// The age of a follower's state is the time since it was last known to contain every committed
+// entry. The last contact with the leader is no measure of that: heartbeats carry no commit
+// index, and committed entries may not be applied yet. A read index would be exact, but costs a
+// round trip.
 //
-// So a follower uses the commit index in appends, which the leader sends regularly even without writes. The leader
-// marks an append as partial if its index may not cover all committed entries. Take two consecutive appends A and B
-// that are not partial. The leader reads the commit index for B after the follower has received A. Once the follower
-// has applied that index, it has everything that was committed when A arrived. Neither a slow network nor a paused
-// process can make the age too low. Nor can a leader that was deposed without knowing it: B is partial unless a
-// majority has followed the leader since A arrived.
+// So a follower uses the commit index in appends, which the leader sends regularly even without
+// writes. The leader marks an append as partial if its index may not cover all committed
+// entries. Take two consecutive appends A and B that are not partial. The leader reads the
+// commit index for B after the follower has received A. Once the follower has applied that
+// index, it has everything that was committed when A arrived. Neither a slow network nor a
+// paused process can make the age too low. Nor can a leader that was deposed without knowing
+// it: B is partial unless a majority has followed the leader since A arrived.
 
 // freshness tracks the age of a follower's state.
 type freshness struct {
@@ -33,7 +35,8 @@ type freshness struct {
 	pendingAt    time.Time // becomes currentAt once pendingIndex is applied
 }
 
-// advance records that the state has everything that was committed at the given time. It never moves back.
+// advance records that the state has everything that was committed at the given time. It never
+// moves back.
 func (f *freshness) advance(at time.Time) {
 	now := int64(at.Sub(f.start))
 	for last := f.currentAt.Load(); last < now && !f.currentAt.CompareAndSwap(last, now); last = f.currentAt.Load() {
@@ -44,18 +47,22 @@ func (f *freshness) age() time.Duration {
 	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }
 
-// observe updates the age from an append that arrives at now. applied reports whether the state includes a log index.
+// observe updates the age from an append that arrives at now. applied reports whether the state
+// includes a log index.
 func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, applied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if req.Term < f.term {
 		return // raft refuses it
 	}
+
 	if req.Term > f.term {
 		f.term = req.Term
 		f.lastAppend = time.Time{}
 		f.pendingIndex = 0
 	}
+
 	if f.pendingIndex != 0 && applied(f.pendingIndex) {
 		f.advance(f.pendingAt)
 		f.pendingIndex = 0
@@ -63,11 +70,13 @@ func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, appli
 	if raftnet.IsPartial(req) {
 		return
 	}
+
 	previous := f.lastAppend
 	f.lastAppend = now
 	if f.pendingIndex != 0 || previous.IsZero() || req.LeaderCommitIndex == 0 {
 		return
 	}
+
 	if applied(req.LeaderCommitIndex) {
 		f.advance(previous)
 	} else {
@@ -91,8 +100,9 @@ func (r *Reader) hasApplied(index uint64) bool {
 	return err == nil && r.cfg.Machine.Applied() >= command
 }
 
-// StepDown sets the age when this node stops serving as the leader of a term. The lease does not limit
-// that age: a leader notices the end of its term late if its disk hangs, it is paused, or old answers arrive.
+// StepDown sets the age when this node stops serving as the leader of a term. The lease does
+// not limit that age: a leader notices the end of its term late if its disk hangs, it is
+// paused, or old answers arrive.
 func (r *Reader) StepDown(term uint64) {
 	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
 	if until, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term); known {
@@ -100,8 +110,9 @@ func (r *Reader) StepDown(term uint64) {
 	}
 }
 
-// Age returns how far this node's state may lag: it has every change that was acknowledged more than age ago. leading
-// reports whether this node is the leader. Age does not allocate, because every redirect calls it.
+// Age returns how far this node's state may lag: it has every change that was acknowledged more
+// than age ago. leading reports whether this node is the leader. Age does not allocate, because
+// every redirect calls it.
 func (r *Reader) Age() (age time.Duration, leading bool) {
 	if r.cfg.Leadership.Serves() {
 		return 0, true

@@ -15,18 +15,21 @@ func (r *Reader) ReadIndex(ctx context.Context) (uint64, error) {
 	return r.rounds.Do(ctx, r.confirmedIndex)
 }
 
-// confirmedIndex returns the read index as the leader. The order of its steps makes it safe: First it reads
-// the commit index. What this node has applied is not enough, because a follower may have applied more and
-// answered from it. Then a majority confirms that this node still leads, in the same term.
+// confirmedIndex returns the read index as the leader. The order of its steps makes it safe:
+// First it reads the commit index. What this node has applied is not enough, because a follower
+// may have applied more and answered from it. Then a majority confirms that this node still
+// leads, in the same term.
 //
-// VerifyLeader does not prove this. It also counts answers to heartbeats that were sent before the call, so
-// a process that was paused, or whose answers took long, would confirm itself. confirmedIndex calls it only
-// because it sends a heartbeat to every peer. The transport decides which answers count.
+// VerifyLeader does not prove this. It also counts answers to heartbeats that were sent before
+// the call, so a process that was paused, or whose answers took long, would confirm itself.
+// confirmedIndex calls it only because it sends a heartbeat to every peer. The transport
+// decides which answers count.
 func (r *Reader) confirmedIndex() (uint64, error) {
 	term, err := r.cfg.Leadership.Leading()
 	if err != nil {
 		return 0, err
 	}
+
 	round := r.cfg.Transport.BeginRound()
 	index, err := r.lastCommand(r.cfg.Raft.CommitIndex())
 	if err != nil {
@@ -38,16 +41,17 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	if !r.confirmed(term, round) {
 		return 0, failure.ErrNotLeader
 	}
-	// ServesIn is not enough: it may take a while to notice that leadership was lost and won again, and
-	// another leader may have written in between.
+
+	// ServesIn is not enough: it may take a while to notice that leadership was lost and won
+	// again, and another leader may have written in between.
 	if !r.cfg.Leadership.ServesIn(term) || !r.cfg.Leadership.IsElected(term) {
 		return 0, failure.ErrNotLeader
 	}
 	return index, nil
 }
 
-// lastCommand returns the newest entry up to index that the state machine applies. A reader would wait forever for one
-// of raft's own entries.
+// lastCommand returns the newest entry up to index that the state machine applies. A reader
+// would wait forever for one of raft's own entries.
 func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	for ; index > r.cfg.Machine.Applied() && !r.cfg.Transport.InSnapshot(index); index-- { // the log may lack what is in a snapshot
 		var entry raft.Log
@@ -61,8 +65,8 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	return r.cfg.Machine.Applied(), nil
 }
 
-// confirmed reports whether a majority confirms the round in the term within a heartbeat timeout. After
-// that, the leader has lost its lease.
+// confirmed reports whether a majority confirms the round in the term within a heartbeat
+// timeout. After that, the leader has lost its lease.
 func (r *Reader) confirmed(term, round uint64) bool {
 	servers, err := r.cfg.Peers.Servers(peers.All)
 	if err != nil {

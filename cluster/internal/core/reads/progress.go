@@ -19,21 +19,26 @@ const (
 
 // Progress tracks whether a node has caught up since its start. Create it with NewProgress.
 //
-// The state on disk is that of the last flush. Before there is a leader, raft does not know which of the later log
-// entries are committed. So a node that has just started may know less than it has acknowledged. It has caught up
-// once it has applied a read index that it requested after its start. Until then:
+// The state on disk is that of the last flush. Before there is a leader, raft does not know
+// which of the later log entries are committed. So a node that has just started may know less
+// than it has acknowledged. It has caught up once it has applied a read index that it requested
+// after its start. Until then:
 //
-//   - It checks peers against its whole log, and believes a peer that has more of the log (package identity).
-//   - Local reads wait, but only briefly after the start, so that redirects work without a majority (AwaitStart).
-//   - Checks of tokens wait in the same way. For changes, and on a new node, they wait until their deadline.
+//   - It checks peers against its whole log, and believes a peer that has more of the log
+//     (package identity).
+//   - Local reads wait, but only briefly after the start, so that redirects work without a
+//     majority (AwaitStart).
+//   - Checks of tokens wait in the same way. For changes, and on a new node, they wait until
+//     their deadline.
 //   - It does not refuse a command because of the version of the command set.
 //   - It does not check its own row in the table of nodes.
 //   - It is not ready.
 //
 // Before it reports a link as missing or deleted, a node always asks the leader.
 //
-// To shorten the gap, a starting node first applies all entries that it knows to be committed. Each entry names an
-// earlier one that is committed, and package datadir records the commit index for the last ones.
+// To shorten the gap, a starting node first applies all entries that it knows to be committed.
+// Each entry names an earlier one that is committed, and package datadir records the commit
+// index for the last ones.
 type Progress struct {
 	caughtUp, ever atomic.Bool
 	behind         chan struct{} // signaled by FallBehind
@@ -53,8 +58,8 @@ func (p *Progress) CaughtUp() bool { return p.caughtUp.Load() }
 // EverCaughtUp reports whether the node has caught up at some time since its start.
 func (p *Progress) EverCaughtUp() bool { return p.ever.Load() }
 
-// FallBehind records that the log has rejected entries, for example because of a full disk. The node must catch
-// up again: it lags, although it is in contact with the leader.
+// FallBehind records that the log has rejected entries, for example because of a full disk. The
+// node must catch up again: it lags, although it is in contact with the leader.
 func (p *Progress) FallBehind() {
 	p.caughtUp.Store(false)
 	pace.Wake(p.behind)
@@ -79,11 +84,13 @@ func (p *Progress) endWait() {
 	}
 }
 
-// Run catches up after the start, and again whenever the node has fallen behind. It calls caughtUp each time.
+// Run catches up after the start, and again whenever the node has fallen behind. It calls
+// caughtUp each time.
 func (r *Reader) Run(ctx context.Context, caughtUp func()) {
 	p := r.cfg.Progress
 	timer := time.AfterFunc(time.Until(r.cfg.Started.Add(startTimeout)), p.endWait)
 	defer timer.Stop()
+
 	for ctx.Err() == nil {
 		asked := time.Now()
 		try, cancel := context.WithTimeout(ctx, peers.AskTimeout)
@@ -93,6 +100,7 @@ func (r *Reader) Run(ctx context.Context, caughtUp func()) {
 			await.Sleep(ctx, catchUpRetry)
 			continue
 		}
+
 		r.fresh.advance(asked) // until now, the age may have been a guess, or unknown
 		p.caughtUp.Store(true)
 		p.ever.Store(true)
@@ -106,9 +114,9 @@ func (r *Reader) Run(ctx context.Context, caughtUp func()) {
 	}
 }
 
-// CatchUpIfBehind waits until this node has applied everything that was acknowledged before the call.
-// It only asks the leader if this node may be behind: if it has not caught up, or has not heard
-// from the leader for a heartbeat timeout.
+// CatchUpIfBehind waits until this node has applied everything that was acknowledged before the
+// call. It only asks the leader if this node may be behind: if it has not caught up, or has not
+// heard from the leader for a heartbeat timeout.
 func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
@@ -123,7 +131,8 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	return r.awaitApplied(ctx, index)
 }
 
-// CatchUpAfterStart is CatchUp for a request that cannot wait for Run. After a success, EverCaughtUp is true.
+// CatchUpAfterStart is CatchUp for a request that cannot wait for Run. After a success,
+// EverCaughtUp is true.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {

@@ -1,11 +1,12 @@
-// Package reads knows how fresh this node's state is, and makes it fresh enough for a read. It only reads the log
-// and the state machine. Every node answers reads from its own state.
+// Package reads knows how fresh this node's state is, and makes it fresh enough for a read. It
+// only reads the log and the state machine. Every node answers reads from its own state.
 //
-// A linearizable read first gets a read index from the leader, and waits until this node has applied it (CatchUp).
-// All waiting reads share one round, in which a majority confirms the leader (ReadIndex). No clock is involved.
+// A linearizable read first gets a read index from the leader, and waits until this node has
+// applied it (CatchUp). All waiting reads share one round, in which a majority confirms the
+// leader (ReadIndex). No clock is involved.
 //
-// A local read does not wait for the leader. Age bounds how old its answer may be. Progress tracks whether a
-// node has caught up since its start.
+// A local read does not wait for the leader. Age bounds how old its answer may be. Progress
+// tracks whether a node has caught up since its start.
 package reads
 
 import (

@@ -23,10 +23,11 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	return true
 }
 
-// ProposePaused proposes a restore, or a floor, as the leader. It issues no keys meanwhile: first it returns all buffered
-// keys through the log, and only then proposes the restore, which names the term. The buffers are filled
-// again once the leader has restarted its work, after a barrier. So no key that was leased before the
-// restore is issued after it, whatever the outcome of the proposal.
+// ProposePaused proposes a restore, or a floor, as the leader. It issues no keys meanwhile:
+// first it returns all buffered keys through the log, and only then proposes the restore, which
+// names the term. The buffers are filled again once the leader has restarted its work, after a
+// barrier. So no key that was leased before the restore is issued after it, whatever the
+// outcome of the proposal.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
 	if !l.Leadership.Pause() {
 		return propose.Answer{Err: failure.ErrNotLeader} // a transfer is in progress, so another node may lead soon
@@ -35,6 +36,7 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		l.Leadership.Unpause()
 		return propose.Answer{Err: failure.ErrRevoked}
 	}
+
 	term, err := l.Leadership.Leading() // the pause ends with this term, or when the leader restarts its work
 	if err != nil {
 		l.Leadership.Unpause()
@@ -45,11 +47,13 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		return propose.Answer{Err: failure.ErrNotLeader} // not proposed yet
 	}
 	defer l.Leadership.Restart(term)
+
 	cmd = proto.CloneOf(cmd) // an earlier attempt may still be sending the original
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {
 		op.Term, op.Grow = term, l.Machine.Version() >= cmdset.Growth
 	}
+
 	a := l.Proposer.Submit(ctx, []*pb.Command{cmd}, proto.Size(cmd))[0]
 	if a.Err == nil && a.Result.Code == pb.Code_NOT_STOPPED {
 		return propose.Answer{Err: failure.ErrNotLeader} // another term has begun

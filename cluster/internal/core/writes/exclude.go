@@ -8,8 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// proposeExclusion proposes an ExcludeKeys once the buffer has none of its keys. Every later lease follows it in the log,
-// so none of the keys is handed out afterwards, whatever the outcome of the proposal.
+// proposeExclusion proposes an ExcludeKeys once the buffer has none of its keys. Every later
+// lease follows it in the log, so none of the keys is handed out afterwards, whatever the
+// outcome of the proposal.
 func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) (a propose.Answer) {
 	op := cmd.GetExcludeKeys()
 	err := l.Issuer.WithoutKeys(ctx, op.Keyspace, op.Keys, func(term uint64) {

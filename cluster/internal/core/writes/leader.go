@@ -23,8 +23,8 @@ type Leader struct {
 	Now        func() time.Time
 }
 
-// Propose adds keys to new links that need one, and proposes the commands. It retries those whose refusal
-// is transient. If this node does not lead, the answers are failure.ErrNotLeader.
+// Propose adds keys to new links that need one, and proposes the commands. It retries those
+// whose refusal is transient. If this node does not lead, the answers are failure.ErrNotLeader.
 func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if _, err := l.Leadership.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)
@@ -36,9 +36,11 @@ func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}
 	defer l.Issuer.Leave()
+
 	if len(commands) == 1 && commands[0].GetExcludeKeys() != nil {
 		return []propose.Answer{l.proposeExclusion(ctx, commands[0])}
 	}
+
 	answers := l.submit(ctx, commands, false)
 	for done := (retries{}); ; {
 		again, searching := l.selectRetries(ctx, commands, answers, &done)
@@ -55,7 +57,8 @@ func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.
 	}
 }
 
-// submit proposes the commands with the keys that they need, and returns unused keys to the buffers.
+// submit proposes the commands with the keys that they need, and returns unused keys to the
+// buffers.
 func (l *Leader) submit(ctx context.Context, commands []*pb.Command, again bool) []propose.Answer {
 	p := l.prepare(ctx, commands, again)
 	answers := p.answers(l.Proposer.Submit(ctx, p.accepted(), p.bytes))
@@ -70,18 +73,20 @@ const (
 	// maxKeyRetries limits how often a link gets another generated key because the previous one was
 	// bound in the meantime.
 	maxKeyRetries = 3
-	// maxSearches limits the retries of a command that searches the links: for a URL while URLs are being indexed, or
-	// for an alias while older ones are being claimed. Each retry continues the search, and delays the other requests
-	// in its RPC.
+	// maxSearches limits the retries of a command that searches the links: for a URL while URLs
+	// are being indexed, or for an alias while older ones are being claimed. Each retry
+	// continues the search, and delays the other requests in its RPC.
 	maxSearches = 10
 )
 
-// isSearching reports whether a command was refused because its search through the links is not finished.
+// isSearching reports whether a command was refused because its search through the links is not
+// finished.
 func isSearching(r *pb.Result) bool {
 	return r.Code == pb.Code_URLS_NOT_INDEXED || r.Code == pb.Code_ALIASES_NOT_CLAIMED
 }
 
-// selectRetries returns the indexes of the commands to retry, and whether any of them continues a search.
+// selectRetries returns the indexes of the commands to retry, and whether any of them continues
+// a search.
 func (l *Leader) selectRetries(ctx context.Context, commands []*pb.Command, answers []propose.Answer, done *retries) (again []int, searching bool) {
 	for i, a := range answers {
 		if a.Err != nil {
@@ -94,6 +99,7 @@ func (l *Leader) selectRetries(ctx context.Context, commands []*pb.Command, answ
 			searching = searching || isSearching(a.Result)
 		}
 	}
+
 	if searching {
 		done.searches++
 	} else {

@@ -16,12 +16,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// maxCommandBytes limits one command. It is more than any request of a front end needs, and less than
-// the maximum size of a row in the store.
+// maxCommandBytes limits one command. It is more than any request of a front end needs, and
+// less than the maximum size of a row in the store.
 const maxCommandBytes = 8 << 20
 
-// prepare checks the commands and adds the keys. A link that may already exist gets no key, because it probably needs
-// none. If it turns out not to exist, it gets a key on the retry, for which again is set.
+// prepare checks the commands and adds the keys. A link that may already exist gets no key,
+// because it probably needs none. If it turns out not to exist, it gets a key on the retry, for
+// which again is set.
 func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool) *prepared {
 	commands = l.nameKeyspaces(commands)
 	p := &prepared{original: commands, commands: commands}
@@ -34,6 +35,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 		if search {
 			p.bytes += fsm.SearchWork * workBytes
 		}
+
 		switch {
 		case cmd.Op == nil: // in the log, it would stop every node that does not know it
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: the leader %s does not know this command; it runs an older version", failure.ErrRefused, l.Node)})
@@ -73,6 +75,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 			keyless = append(keyless, i)
 		}
 	}
+
 	// Borrow from the key spaces in a fixed order, so that calls cannot block each other.
 	spaceAt := func(i int) string { return issuer.SpaceName(commands[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(keyless, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })
@@ -84,11 +87,13 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 		l.addKeys(ctx, p, space, keyless[:count])
 		keyless = keyless[count:]
 	}
+
 	return p
 }
 
-// nameKeyspaces returns the commands, with a copy of each new link that gets the key space of its domain. The leader
-// decides that, because a front end may not have applied the last change of the domain yet.
+// nameKeyspaces returns the commands, with a copy of each new link that gets the key space of
+// its domain. The leader decides that, because a front end may not have applied the last change
+// of the domain yet.
 func (l *Leader) nameKeyspaces(commands []*pb.Command) []*pb.Command {
 	named := prepared{original: commands, commands: commands}
 	for i, cmd := range commands {
@@ -110,14 +115,15 @@ func (l *Leader) mayExist(url string) bool {
 	return err == nil && found
 }
 
-// addKeys adds keys to the links with these indexes, which are in the same key space. If fewer keys are
-// left, it refuses the remaining links.
+// addKeys adds keys to the links with these indexes, which are in the same key space. If fewer
+// keys are left, it refuses the remaining links.
 func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links []int) {
 	loan := &keybuf.Loan{Keyspace: space}
 	grants, err := l.Issuer.Lend(ctx, loan, len(links))
 	if loan.Active() {
 		p.loans = append(p.loans, loan)
 	}
+
 	keyed := make([]keyedLink, len(links))
 	for _, g := range grants {
 		keys := string(g.Keys)
@@ -134,6 +140,7 @@ func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links [
 			keys = keys[length:]
 		}
 	}
+
 	for _, i := range links {
 		p.refuse(i, propose.Answer{Err: err})
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// prepared holds the commands of a call as they go into the log: with a key for each new link that needs
-// one, and without tokens.
+// prepared holds the commands of a call as they go into the log: with a key for each new link
+// that needs one, and without tokens.
 type prepared struct {
 	original []*pb.Command // not modified, because an earlier attempt may still be sending them
 	commands []*pb.Command
@@ -26,8 +26,9 @@ type prepared struct {
 const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
-	// workBytes converts fsm.Work to bytes. A short command that is slow to apply counts as a large one,
-	// because it delays later entries. An entry still has room for MaxEntryCommands new links with keys.
+	// workBytes converts fsm.Work to bytes. A short command that is slow to apply counts as a
+	// large one, because it delays later entries. An entry still has room for MaxEntryCommands
+	// new links with keys.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 
@@ -114,7 +115,8 @@ func (p *prepared) answers(accepted []propose.Answer) []propose.Answer {
 	return p.refused
 }
 
-// addJump replaces a front end's lease by a copy with the leader's jump number, and without the token.
+// addJump replaces a front end's lease by a copy with the leader's jump number, and without the
+// token.
 func (p *prepared) addJump(i int, jump uint64) {
 	from, original := p.original[i], p.original[i].GetLease()
 	op := &pb.Lease{
@@ -143,12 +145,14 @@ func (p *prepared) putBack(answers []propose.Answer) {
 			if cmd == p.original[i] || op.GetGenerated() == nil || issuer.SpaceName(op.Keyspace) != l.Keyspace {
 				continue
 			}
+
 			if !keyUnused(answers[i], op.Generated.Key) {
 				if answers[i].Err != nil {
 					l.Unconfirmed++
 				}
 				continue
 			}
+
 			key := op.Generated
 			if last := len(back) - 1; last >= 0 &&
 				back[last].Lease == key.Lease &&
@@ -165,12 +169,13 @@ func (p *prepared) putBack(answers []propose.Answer) {
 				})
 			}
 		}
+
 		l.Repay(back)
 	}
 }
 
-// keyUnused reports whether the key of a new link was certainly not used: the command was not proposed,
-// found another link, or was refused before the key mattered.
+// keyUnused reports whether the key of a new link was certainly not used: the command was not
+// proposed, found another link, or was refused before the key mattered.
 func keyUnused(a propose.Answer, key string) bool {
 	if a.Err != nil {
 		return !errors.Is(a.Err, fsm.ErrOutcomeUnknown)

@@ -12,11 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// A leader refuses some commands without the log, for example because no key is left. But the command may be a retry of
-// one that the log has answered (P5). So the front end looks for a stored answer before it passes such a refusal on.
-// This needs no log entry, so it also works while the leader accepts none.
+// A leader refuses some commands without the log, for example because no key is left. But the
+// command may be a retry of one that the log has answered (P5). So the front end looks for a
+// stored answer before it passes such a refusal on. This needs no log entry, so it also works
+// while the leader accepts none.
 
-// recallAnswers replaces refusals that did not come from the log with the stored answers, where there are any.
+// recallAnswers replaces refusals that did not come from the log with the stored answers, where
+// there are any.
 func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var refused []*pb.Command
 	var at []int
@@ -25,14 +27,17 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 			refused, at = append(refused, commands[i]), append(at, i)
 		}
 	}
+
 	if len(refused) == 0 {
 		return
 	}
+
 	var stored []*pb.Result
 	err := w.cfg.Reads.CatchUp(ctx)
 	if err == nil {
 		stored, err = w.cfg.Machine.Answered(refused, w.cfg.Now().UnixMilli())
 	}
+
 	for j, i := range at {
 		switch _, refusal := answers[i].Get(); {
 		case err == nil && stored[j] != nil:
@@ -43,7 +48,8 @@ func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answ
 	}
 }
 
-// mayBeAnswered reports whether it is worth looking for a stored answer to cmd, whose latest attempt ended with a.
+// mayBeAnswered reports whether it is worth looking for a stored answer to cmd, whose latest
+// attempt ended with a.
 func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool {
 	switch {
 	case a.Err == nil:
@@ -56,25 +62,28 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool 
 	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, failure.ErrBusy)
 }
 
-// recallTimeout limits how long a node with a completely full disk tries to catch up. If it lacks entries, it cannot
-// store them.
+// recallTimeout limits how long a node with a completely full disk tries to catch up. If it
+// lacks entries, it cannot store them.
 const recallTimeout = 200 * time.Millisecond
 
-// recallOrRefuse answers commands on a node that cannot write: retries with their stored answers, and all others
-// with the refusal. An old state is good enough to find an answer, but not to accept a token, which may have been
-// revoked since.
+// recallOrRefuse answers commands on a node that cannot write: retries with their stored
+// answers, and all others with the refusal. An old state is good enough to find an answer, but
+// not to accept a token, which may have been revoked since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, func(cmd *pb.Command) bool { return cmd.Idempotency != nil }) {
 		return answers
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, recallTimeout)
 	defer cancel()
+
 	current := w.cfg.Reads.CatchUp(ctx) == nil // the first attempt may have gone through another node
 	now := w.cfg.Now().UnixMilli()
 	if id := Token(ctx); id != "" && !(current && w.cfg.Machine.HasToken(id, now)) {
 		return answers
 	}
+
 	stored, _ := w.cfg.Machine.Answered(commands, now) // after an error, the refusal remains
 	for i, result := range stored {
 		if result != nil {

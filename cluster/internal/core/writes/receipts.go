@@ -12,12 +12,12 @@ import (
 // longReceipt is the size in bytes above which a receipt does not go into the log with a link.
 const longReceipt = 2 * fsm.ReceiptSize
 
-// invalidReceipt replaces a long receipt that does not prove the key. The log refuses it with the same error, and
-// remembers that for an idempotency key.
+// invalidReceipt replaces a long receipt that does not prove the key. The log refuses it with
+// the same error, and remembers that for an idempotency key.
 var invalidReceipt = []byte{0}
 
-// shortenReceipts replaces the long receipt of each new link with one that covers only its key. It changes the
-// commands, but copies their operations, which the caller may still use.
+// shortenReceipts replaces the long receipt of each new link with one that covers only its key.
+// It changes the commands, but copies their operations, which the caller may still use.
 func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) error {
 	proofs, current := proofs{machine: w.cfg.Machine}, false
 	for _, cmd := range commands {
@@ -25,6 +25,7 @@ func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) er
 		if len(op.GetReceipt()) <= longReceipt {
 			continue
 		}
+
 		short := proofs.open(op).For(op.TakenKey)
 		if short == nil && !current { // this node may not know the key space or the secret yet
 			if err := w.cfg.Reads.CatchUp(ctx); err != nil {
@@ -33,15 +34,18 @@ func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) er
 			proofs.opened, current = nil, true
 			short = proofs.open(op).For(op.TakenKey)
 		}
+
 		if short == nil {
 			short = invalidReceipt
 		}
 		cmd.Op = &pb.Command_CreateLink{CreateLink: withReceipt(op, short)}
 	}
+
 	return nil
 }
 
-// proofs opens each receipt of a batch once. Links that share a receipt share its memory, so the address identifies it.
+// proofs opens each receipt of a batch once. Links that share a receipt share its memory, so
+// the address identifies it.
 type proofs struct {
 	machine *fsm.Machine
 	opened  map[proofKey]*fsm.Proof // nil for an invalid receipt

@@ -38,9 +38,11 @@ func helloOf(c Identity, wanted string) *pb.Hello {
 	if c.Lineage.Count > 0 {
 		h.Lineage = encodeLineage(c.Lineage)
 	}
+
 	for _, l := range c.Ancestors {
 		h.Ancestors = append(h.Ancestors, encodeLineage(l))
 	}
+
 	if h.Lost = c.Lost; len(h.Lost) > 0 && proto.Size(h) > maxHandshakeSize-2*maxReason { // a refusal must still fit
 		h.Lost = nil
 	}
@@ -67,9 +69,11 @@ func identityOf(h *pb.Hello) Identity {
 		Changed:      raftlog.Position{Index: h.GetChangeIndex(), Term: h.GetChangeTerm()},
 		Applied:      raftlog.Position{Index: h.GetAppliedChangeIndex(), Term: h.GetAppliedChangeTerm()},
 	}
+
 	for _, l := range h.GetAncestors() {
 		c.Ancestors = append(c.Ancestors, decodeLineage(l))
 	}
+
 	if c.Process != 0 && h.ChangeIndex == nil && !c.Lineage.Untried { // a build before command set 12
 		c.Changed = identity.UnknownChange
 	}

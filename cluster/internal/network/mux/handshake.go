@@ -35,8 +35,8 @@ const (
 )
 
 // RefusedError: one side refused the connection of the other. Retrying only helps after
-// something has changed on one of them. Package cluster has an alias for it, so every exported field and method
-// is public API.
+// something has changed on one of them. Package cluster has an alias for it, so every exported
+// field and method is public API.
 type RefusedError struct {
 	Addr   string // of the other side
 	Reason string
@@ -67,17 +67,20 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 	if err == nil {
 		err = readMessage(conn, &welcome)
 	}
+
 	switch {
 	case err != nil && m.cfg.TLS != nil:
 		return met, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
 	case err != nil:
 		return met, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
+
 	met.Theirs = decodeRefusal(welcome.Refusal, welcome.Unsure, welcome.Ground)
 	if welcome.Hello == nil && met.Theirs != nil { // it does not say who it is
 		met.Theirs.Reason = identity.Unjudged
 		return met, refusedError(addr, met)
 	}
+
 	peer := identityOf(welcome.Hello)
 	if err := m.checkCertificate(conn, peer); err != nil {
 		var verdict pb.Verdict
@@ -85,6 +88,7 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 		_ = writeMessage(conn, nil, &verdict) // the connection ends anyway
 		return identity.Meeting{}, &RefusedError{Addr: addr, Reason: verdict.Refusal, Err: err}
 	}
+
 	met.Peer = peer
 	met.Ours = m.cfg.Check(met)
 	if met.Ours != nil && met.Ours.Reason == identity.WrongNode && met.Theirs != nil {
@@ -96,6 +100,7 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 			return met, fmt.Errorf("handshake with %s: %w", addr, err)
 		}
 	}
+
 	return met, m.conclude(conn, addr, met)
 }
 
@@ -137,25 +142,30 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 	if m.cfg.TLS == nil && isTLS(head[:]) {
 		return 0, peer, refuseTLS(conn, head[:])
 	}
+
 	if version := head[len(magic)-1]; string(head[:len(magic)-1]) == protocolName &&
 		version > protocolVersion &&
 		version <= 'Z' {
 		return 0, peer, m.refuseVersion(conn, version)
 	}
+
 	kind = Kind(head[len(magic)])
 	if string(head[:len(magic)]) != magic || m.queues[kind] == nil {
 		return 0, peer, errNotKGS
 	}
+
 	var hello pb.Hello
 	if err := readMessage(conn, &hello); err != nil {
 		return 0, peer, err
 	}
+
 	peer = identityOf(&hello)
 	addr := conn.RemoteAddr().String()
 	if err := m.checkCertificate(conn, peer); err != nil {
 		refused := &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
 		return 0, peer, errors.Join(refused, writeMessage(conn, nil, &pb.Welcome{Refusal: refused.Reason}))
 	}
+
 	met := identity.Meeting{Peer: peer, Raft: kind == Raft, Wanted: hello.Wanted}
 	met.Ours = m.cfg.Check(met)
 	welcome := &pb.Welcome{Hello: helloOf(m.cfg.Self(), "")}
@@ -163,6 +173,7 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 	if err := writeMessage(conn, nil, welcome); err != nil {
 		return 0, peer, err
 	}
+
 	if met.Ours == nil {
 		var verdict pb.Verdict
 		if err := readMessage(conn, &verdict); err != nil {
@@ -209,10 +220,12 @@ func readMessage(conn io.Reader, m proto.Message) error {
 	if _, err := io.ReadFull(conn, size[:]); err != nil {
 		return err
 	}
+
 	n := binary.BigEndian.Uint16(size[:])
 	if n > maxHandshakeSize {
 		return errNotKGS
 	}
+
 	body := make([]byte, n)
 	if _, err := io.ReadFull(conn, body); err != nil {
 		return err

@@ -56,14 +56,16 @@ type Config struct {
 	Network   Dialer
 	Advertise string // its own address, host:port, for raft.StreamLayer.Addr
 	Self      func() Identity
-	// Check is called by both sides, and returns why this one refuses the other, or nil. It is called
-	// concurrently and must not block.
+	// Check is called by both sides, and returns why this one refuses the other, or nil. It is
+	// called concurrently and must not block.
 	Check func(identity.Meeting) *identity.Refusal
-	// Met is called by both sides after Check, with the refusals. An error closes the connection. nil: not called.
+	// Met is called by both sides after Check, with the refusals. An error closes the
+	// connection. nil: not called.
 	Met func(identity.Meeting) error
 	// Resolve returns the address that Dial uses for a target with an id. nil: that of the target.
 	Resolve func(id, addr string) string
-	// Ready is closed when the other functions may be called. Until then, connections wait. nil: at once.
+	// Ready is closed when the other functions may be called. Until then, connections wait.
+	// nil: at once.
 	Ready <-chan struct{}
 	// Ended is called when the other side closes a raft connection that it had opened. It must
 	// not block. nil: not called.
@@ -139,6 +141,7 @@ func (m *Mux) acceptLoop() {
 				continue
 			}
 		}
+
 		select {
 		case m.slots <- struct{}{}:
 		default:
@@ -149,10 +152,12 @@ func (m *Mux) acceptLoop() {
 			}
 			m.slots <- struct{}{} // does not block for long: the displaced handshake fails on its closed connection
 		}
+
 		tracked, err := m.track(conn)
 		if err != nil {
 			return // closed
 		}
+
 		shaken := m.beginHandshake(tracked) // register it here, because displace may need it before the goroutine runs
 		m.wg.Go(func() {
 			defer func() { <-m.slots }()
@@ -174,12 +179,14 @@ func (m *Mux) receive(conn *trackedConn, shaken func()) {
 	if err == nil {
 		kind, peer, err = m.answerHandshake(stream)
 	}
+
 	shaken()
 	if err != nil {
 		m.logRefusal(conn.RemoteAddr(), peer, err)
 		conn.Close()
 		return
 	}
+
 	if kind == Raft && !m.raft.adopt(conn) {
 		conn.Close()
 		return
@@ -187,6 +194,7 @@ func (m *Mux) receive(conn *trackedConn, shaken func()) {
 	if kind == Raft && m.cfg.Ended != nil {
 		conn.ended = sync.OnceFunc(func() { m.cfg.Ended(peer) })
 	}
+
 	select {
 	case m.queues[kind] <- accepted{stream, peer}:
 	case <-time.After(time.Until(deadline)):
@@ -232,6 +240,7 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 		}
 		return
 	}
+
 	refused, ok := errors.AsType[*RefusedError](err)
 	if !ok {
 		m.cfg.Logger.Debug("handshake failed", "remote", remote, "error", err)
@@ -276,15 +285,18 @@ func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Con
 	if !m.awaitReady() {
 		return nil, met, net.ErrClosed
 	}
+
 	deadline := time.Now().Add(timeout)
 	raw, err := m.cfg.Network.Dial(addr, timeout)
 	if err != nil {
 		return nil, met, err
 	}
+
 	conn, err := m.track(raw)
 	if err != nil {
 		return nil, met, err
 	}
+
 	var stream net.Conn
 	if err = conn.SetDeadline(deadline); err == nil {
 		stream, err = m.secure(conn, addr, true)
@@ -299,6 +311,7 @@ func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Con
 		conn.Close()
 		return nil, met, err
 	}
+
 	return stream, met, nil
 }
 
@@ -333,11 +346,13 @@ func (m *Mux) Close() error {
 	if conns == nil {
 		return nil
 	}
+
 	close(m.closed)
 	err := m.cfg.Listener.Close()
 	for conn := range conns {
 		conn.Conn.Close()
 	}
+
 	m.wg.Wait()
 	return err
 }

@@ -65,7 +65,8 @@ func (e *tlsError) Error() string {
 
 func (e *tlsError) Unwrap() []error { return []error{e.kind, e.detail} }
 
-// IsTLSMismatch reports whether a dial has reached a node whose TLS settings do not fit those of this one.
+// IsTLSMismatch reports whether a dial has reached a node whose TLS settings do not fit those
+// of this one.
 func IsTLSMismatch(err error) bool {
 	e, ok := errors.AsType[*tlsError](err)
 	return ok && e.kind != errHandshake
@@ -77,6 +78,7 @@ func (m *Mux) secure(conn *trackedConn, addr string, dialed bool) (net.Conn, err
 	if m.cfg.TLS == nil {
 		return conn, nil
 	}
+
 	own, roots := m.cfg.TLS.Current()
 	config := &tls.Config{
 		MinVersion:             tls.VersionTLS13,
@@ -92,6 +94,7 @@ func (m *Mux) secure(conn *trackedConn, addr string, dialed bool) (net.Conn, err
 		secured := tls.Client(conn, config)
 		return secured, explainTLS(addr, secured.Handshake())
 	}
+
 	secured := tls.Server(conn, config)
 	err := secured.Handshake()
 	if plain := (tls.RecordHeaderError{}); errors.As(err, &plain) && string(plain.RecordHeader[:len(magic)]) == magic {
@@ -131,6 +134,7 @@ func explainTLS(addr string, err error) error {
 	case errors.As(err, &op) && op.Op == "remote error":
 		return &tlsError{addr, errNotAccepted, op.Err}
 	}
+
 	return &tlsError{addr, errHandshake, err}
 }
 
@@ -151,8 +155,8 @@ func (m *Mux) checkCertificate(conn net.Conn, peer Identity) error {
 	}
 }
 
-// CertifiedID returns the node id in the certificate that is shown at addr, or "". It is for callers that have no
-// certificates, and verifies nothing: the result must grant no right.
+// CertifiedID returns the node id in the certificate that is shown at addr, or "". It is for
+// callers that have no certificates, and verifies nothing: the result must grant no right.
 func CertifiedID(network Dialer, addr string, timeout time.Duration) (id string) {
 	conn, err := network.Dial(addr, timeout)
 	if err != nil {

@@ -29,8 +29,9 @@ const (
 	MethodDiverged
 )
 
-// StatusTimeout limits a request for a node's status. It is short, because transfers and the cluster's
-// status wait for silent members. A dial that takes longer goes on, and serves the next request.
+// StatusTimeout limits a request for a node's status. It is short, because transfers and the
+// cluster's status wait for silent members. A dial that takes longer goes on, and serves the
+// next request.
 const StatusTimeout = time.Second
 
 // AskTimeout limits one question to another node.
@@ -39,7 +40,8 @@ const AskTimeout = 2 * time.Second
 // ErrUnencodable means that a request could not be encoded, and so was not sent.
 var ErrUnencodable = errors.New("a message that protobuf cannot encode")
 
-// NewClient returns a client that dials through the cluster port. decode turns a handler's answer into its error.
+// NewClient returns a client that dials through the cluster port. decode turns a handler's
+// answer into its error.
 func NewClient(port *mux.Mux, decode func([]byte) error) *rpc.Client {
 	return rpc.NewClient(func(_ context.Context, target string) (net.Conn, error) {
 		conn, _, err := port.Dial(mux.RPC, target, port.DialTimeout())

@@ -10,7 +10,8 @@ import (
 // rumorAge is for how long others may still say that they cannot call a node that has just started.
 const rumorAge = 3 * time.Second
 
-// CannotCall reports whether the member says that it cannot call the other one, which has answered this node.
+// CannotCall reports whether the member says that it cannot call the other one, which has
+// answered this node.
 func (m Member) CannotCall(other Member) bool {
 	uptime := other.Status.GetUptimeMs() // older builds say 0
 	justStarted := 0 < uptime && uptime < rumorAge.Milliseconds()
@@ -20,13 +21,15 @@ func (m Member) CannotCall(other Member) bool {
 // IsCutFrom reports whether calls fail in either direction.
 func (m Member) IsCutFrom(other Member) bool { return m.CannotCall(other) || other.CannotCall(m) }
 
-// Problems returns Member.Problem for each member. In addition, the voters that remain healthy can all call each
-// other, so any majority of them can elect a leader. A broken link counts against the follower that has most of them.
+// Problems returns Member.Problem for each member. In addition, the voters that remain healthy
+// can all call each other, so any majority of them can elect a leader. A broken link counts
+// against the follower that has most of them.
 func Problems(members []Member, leader string) []error {
 	problems := make([]error, len(members))
 	for i, m := range members {
 		problems[i] = m.Problem()
 	}
+
 	counts := func(i int) bool { return problems[i] == nil && IsVoter(members[i].Server) }
 	for {
 		worst, most := -1, []string(nil)
@@ -41,6 +44,7 @@ func Problems(members []Member, leader string) []error {
 				worst, most = i, broken
 			}
 		}
+
 		if worst < 0 {
 			return problems
 		}

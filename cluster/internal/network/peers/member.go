@@ -18,14 +18,15 @@ type Member struct {
 	raft.Server
 	Status *clusterpb.StatusResponse // nil unless it has answered
 	Err    error                     // why it has not answered
-	// Unreplicated is why this node's raft cannot send entries to a member that has answered, or nil. Only the
-	// leader can tell.
+	// Unreplicated is why this node's raft cannot send entries to a member that has answered,
+	// or nil. Only the leader can tell.
 	Unreplicated error
 
 	Asked, Answered time.Time
 }
 
-// Problem returns nil if the member is healthy: it has no fault, and makes progress. Package health defines both.
+// Problem returns nil if the member is healthy: it has no fault, and makes progress. Package
+// health defines both.
 func (m Member) Problem() error {
 	if err := cmp.Or(m.Fault(), m.Unreplicated); err != nil {
 		return err
@@ -36,7 +37,8 @@ func (m Member) Problem() error {
 	return nil
 }
 
-// Fault returns the part of Problem that another leader would not cure. Under a sick leader, no member makes progress.
+// Fault returns the part of Problem that another leader would not cure. Under a sick leader, no
+// member makes progress.
 func (m Member) Fault() error {
 	if m.Err == nil && m.Status.Fault != "" {
 		return errors.New(m.Status.Fault)
@@ -58,7 +60,8 @@ func All(raft.Server) bool { return true }
 // IsVoter selects the members that vote.
 func IsVoter(s raft.Server) bool { return s.Suffrage == raft.Voter }
 
-// Commands returns the newest version of the command set that a node supports. Nodes of version 1 report 0.
+// Commands returns the newest version of the command set that a node supports. Nodes of version
+// 1 report 0.
 func Commands(message interface{ GetCommands() uint32 }) uint32 {
 	return max(message.GetCommands(), 1)
 }

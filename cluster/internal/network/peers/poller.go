@@ -23,8 +23,9 @@ type Config struct {
 	Unreplicated func(raft.ServerID) error        // see Member.Unreplicated
 }
 
-// Poller asks members for their status. It keeps no answers: tasks raise versions and remove members on their
-// strength, and even one from half a second ago may be that of another process.
+// Poller asks members for their status. It keeps no answers: tasks raise versions and remove
+// members on their strength, and even one from half a second ago may be that of another
+// process.
 type Poller struct{ cfg Config }
 
 // NewPoller returns the Poller of a node.
@@ -63,8 +64,8 @@ func (p *Poller) Ask(ctx context.Context, s raft.Server) Member {
 	return m
 }
 
-// Poll asks the selected members concurrently, and returns them in raft's order. It waits for the slowest, so the
-// other answers may be up to StatusTimeout old.
+// Poll asks the selected members concurrently, and returns them in raft's order. It waits for
+// the slowest, so the other answers may be up to StatusTimeout old.
 func (p *Poller) Poll(ctx context.Context, selected Filter) ([]Member, error) {
 	servers, err := p.Servers(selected)
 	return p.AskAll(ctx, servers), err

@@ -132,6 +132,7 @@ func (s *sink) newTarget(m metric) target {
 	case countKind:
 		histogram.Buckets = CountBuckets
 	}
+
 	switch {
 	case m.kind == gaugeKind:
 		g := prometheus.NewGauge(prometheus.GaugeOpts(opts))
@@ -148,6 +149,7 @@ func (s *sink) newTarget(m metric) target {
 			h.WithLabelValues(s.peer(labels)).Observe(v * scale)
 		}}
 	}
+
 	h := prometheus.NewHistogram(histogram)
 	return target{h, func(v float64, _ []metrics.Label) { h.Observe(v * scale) }}
 }

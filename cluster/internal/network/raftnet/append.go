@@ -11,8 +11,9 @@ import (
 
 var errDeposed = errors.New("this node no longer leads in the term of the entries")
 
-// AppendEntries sends a heartbeat, or the entries that the peer's pipeline has not sent yet. When it returns, args
-// contains the entries that the answer is about, which may be fewer or more than raft has put there.
+// AppendEntries sends a heartbeat, or the entries that the peer's pipeline has not sent yet.
+// When it returns, args contains the entries that the answer is about, which may be fewer or
+// more than raft has put there.
 //
 // It only sends entries if this node still leads in the term of the request. Raft reads the
 // entries from the log after their predecessor, and may do so long after this node was deposed.
@@ -22,14 +23,17 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if IsHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
 	}
+
 	t.unreachable.await(id, args.Term, 0)
 	if len(args.Entries) == 0 {
 		return t.appendEmpty(id, target, args, resp)
 	}
+
 	t.extend(id, args) // it reads the log too, so the check of the term must follow it
 	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}
+
 	err := inParts(args, resp, func(part *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 		return t.appendNext(id, target, part, resp)
 	})
@@ -39,7 +43,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	return err
 }
 
-// appendNext uses the pipeline's answer if that has sent the next entry, and otherwise sends the request.
+// appendNext uses the pipeline's answer if that has sent the next entry, and otherwise sends
+// the request.
 func (t *Transport) appendNext(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	return skipStale(func() error {
 		acked, err := t.pipelines.awaitAck(id, args.Term, args.PrevLogEntry)
@@ -57,7 +62,8 @@ func (t *Transport) appendNext(id raft.ServerID, target raft.ServerAddress, args
 	})
 }
 
-// appendAside sends an append on another connection than the pipeline, so that it does not wait behind entries.
+// appendAside sends an append on another connection than the pipeline, so that it does not wait
+// behind entries.
 func (t *Transport) appendAside(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	return skipStale(func() error {
 		a, err := t.beginAppend(id, args)
@@ -79,7 +85,8 @@ type attempt struct {
 	holds   func(index uint64) // see Hooks.Follower; may be nil
 }
 
-// beginAppend is called just before any append is written to a connection. If it succeeds, endAppend must follow.
+// beginAppend is called just before any append is written to a connection. If it succeeds,
+// endAppend must follow.
 //
 // It limits the commit index to the last entry sent. Raft's followers commit up to the leader's
 // commit index or the end of their own log, instead of the last entry that they have compared
@@ -106,10 +113,12 @@ func (t *Transport) endAppend(a *attempt, resp *raft.AppendEntriesResponse, err 
 	if a.claimed {
 		defer t.endClaim(id, IsPartial(args))
 	}
+
 	t.unreachable.note(id, args.Term, err)
 	if err != nil {
 		return
 	}
+
 	t.RoundTrips.Observe(id, time.Since(a.start))
 	if !IsHeartbeat(args) {
 		raftmetrics.ObserveAppend(string(id), a.start)
@@ -117,6 +126,7 @@ func (t *Transport) endAppend(a *attempt, resp *raft.AppendEntriesResponse, err 
 	if resp.Success && a.holds != nil {
 		a.holds(args.LeaderCommitIndex)
 	}
+
 	if resp.Term == args.Term {
 		t.quorum.add(id, confirmation{args.Term, a.round})
 		if leads := t.leads.Load(); leads != nil && (*leads)(args.Term) { // this node counts for the majority too
@@ -125,8 +135,8 @@ func (t *Transport) endAppend(a *attempt, resp *raft.AppendEntriesResponse, err 
 	}
 }
 
-// commitIn returns the commit index, or 0 unless this node leads in the term: entries that another leader has
-// committed may differ from those that a follower has from this one.
+// commitIn returns the commit index, or 0 unless this node leads in the term: entries that
+// another leader has committed may differ from those that a follower has from this one.
 func (t *Transport) commitIn(term uint64) uint64 {
 	if commit := t.commit.Load(); commit != nil {
 		return (*commit)(term)

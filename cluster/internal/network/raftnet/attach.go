@@ -21,7 +21,8 @@ type Hooks struct {
 	KnowsCommitted func(term uint64) bool
 	// Appended is called with each append of a leader, except heartbeats, before raft receives it.
 	Appended func(*raft.AppendEntriesRequest)
-	// Follower is called before each append. Its result is called with a committed index that the follower holds.
+	// Follower is called before each append. Its result is called with a committed index that
+	// the follower holds.
 	Follower func(id string) (holds func(index uint64))
 }
 
@@ -126,8 +127,8 @@ func (t *Transport) AwaitRound(ctx context.Context, self raft.ServerID, servers 
 	return t.quorum.await(ctx, self, servers, confirmation{term, round})
 }
 
-// FollowedUntil returns the latest time at which a majority of the voters is known to have followed this
-// node in the term. No later leader has committed anything before that time.
+// FollowedUntil returns the latest time at which a majority of the voters is known to have
+// followed this node in the term. No later leader has committed anything before that time.
 func (t *Transport) FollowedUntil(self raft.ServerID, servers []raft.Server, term uint64) (_ time.Time, known bool) {
 	return t.followed.until(servers, term, self)
 }
@@ -163,6 +164,7 @@ func (t *Transport) storing(entries []*raft.Log) {
 // Wait returns when all calls in the background have ended, after Close.
 func (t *Transport) Wait() { t.calls.Wait() }
 
-// Mute stops all appends and heartbeats of the term. The followers then elect a leader, and raft steps down
-// when its lease expires. Mute reports whether it is the first call for the term.
+// Mute stops all appends and heartbeats of the term. The followers then elect a leader, and
+// raft steps down when its lease expires. Mute reports whether it is the first call for the
+// term.
 func (t *Transport) Mute(term uint64) bool { return t.muted.Swap(term) != term }

@@ -8,11 +8,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// unreachablePeers makes raft send entries to an unreachable peer as soon as the peer is back. After each
-// failed append, raft doubles its backoff, up to 10 s (replicateTo in replication.go). Meanwhile
-// the peer gets heartbeats but no entries. It serves old links, and if another node stops, no
-// write can be committed. So an append to an unreachable peer waits instead of failing: until one
-// of the heartbeats, which raft always sends, has arrived.
+// unreachablePeers makes raft send entries to an unreachable peer as soon as the peer is back.
+// After each failed append, raft doubles its backoff, up to 10 s (replicateTo in
+// replication.go). Meanwhile the peer gets heartbeats but no entries. It serves old links, and
+// if another node stops, no write can be committed. So an append to an unreachable peer waits
+// instead of failing: until one of the heartbeats, which raft always sends, has arrived.
 type unreachablePeers struct {
 	// wanted reports whether this node still leads in the term and the peer is a member. nil: no
 	// append waits.
@@ -63,8 +63,10 @@ func (a *unreachablePeers) await(id raft.ServerID, term uint64, limit time.Durat
 	if last.term != term || wanted == nil {
 		return
 	}
+
 	tick := time.NewTicker(awayTick)
 	defer tick.Stop()
+
 	for start := time.Now(); (*wanted)(id, term) && (limit == 0 || time.Since(start) < limit); {
 		select {
 		case <-last.back:

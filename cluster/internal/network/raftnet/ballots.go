@@ -6,13 +6,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A voter stores the term and then its vote, with two syncs each. Raft does not expect that to take long.
+// A voter stores the term and then its vote, with two syncs each. Raft does not expect that to
+// take long.
 
 // voteAttempts is how often a candidate waits for a voter for Timeout.
 const voteAttempts = 3
 
-// Stable returns the stable store for raft to use. While raft stores a term or a vote, the transport
-// answers heartbeats for it. Otherwise a slow voter would cost the winner its majority.
+// Stable returns the stable store for raft to use. While raft stores a term or a vote, the
+// transport answers heartbeats for it. Otherwise a slow voter would cost the winner its
+// majority.
 func (t *Transport) Stable(stable raft.StableStore) raft.StableStore {
 	return watchedStable{stable, t}
 }

@@ -26,6 +26,7 @@ func (n node) votersID(candidate []byte, last raftlog.Position) []byte {
 		}
 		voter = []byte(s.ID)
 	}
+
 	if voter == nil || !n.logEnd().Before(last) {
 		return candidate
 	}

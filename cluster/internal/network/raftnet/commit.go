@@ -7,10 +7,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Followers derive the age of their state from the commit index in appends. So the leader sends its
-// latest commit index, and marks the append if more entries may be committed than it says. Followers
-// rely on getting the unmarked appends one after the other, so only one of them is in flight at a time.
-// An append that timed out may still arrive, so the leader then marks all appends until the peer answers.
+// Followers derive the age of their state from the commit index in appends. So the leader sends
+// its latest commit index, and marks the append if more entries may be committed than it says.
+// Followers rely on getting the unmarked appends one after the other, so only one of them is in
+// flight at a time. An append that timed out may still arrive, so the leader then marks all
+// appends until the peer answers.
 
 // partial is that mark. It takes the place of the leader's address, which raft only reads if the
 // header does not contain it. Older nodes never set it.
@@ -29,6 +30,7 @@ func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequ
 	if commit == nil || knowsCommitted == nil || IsHeartbeat(args) {
 		return false
 	}
+
 	_, overlaps := t.unmarked.LoadOrStore(id, nil)
 	unsure := overlaps || t.unreachable.has(id, args.Term) || !t.followedSinceUnmarked(id, args)
 	committed := (*commit)(args.Term) // last, because it checks that this node still leads
@@ -40,6 +42,7 @@ func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequ
 		//lint:ignore SA1019 see IsPartial
 		args.Leader = partial
 	}
+
 	return !overlaps
 }
 
@@ -51,10 +54,10 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 	t.unmarked.Delete(id)
 }
 
-// followedSinceUnmarked reports whether a majority has followed this node since the peer received the last
-// unmarked append. If not, a later leader may already have committed entries at that time. The peer itself
-// counts, because it ignores the append if it knows a later term. So with three voters, the leader and the peer
-// are enough.
+// followedSinceUnmarked reports whether a majority has followed this node since the peer
+// received the last unmarked append. If not, a later leader may already have committed entries
+// at that time. The peer itself counts, because it ignores the append if it knows a later term.
+// So with three voters, the leader and the peer are enough.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

@@ -10,17 +10,19 @@ import (
 // anonymous is the header of the requests that the transport makes up itself.
 var anonymous = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 
-// answerWhileWriting answers a heartbeat in raft's place while its main loop writes to the disk, and reports whether
-// it did. Otherwise slow disks on the followers would depose the leader, and no successor could do better.
+// answerWhileWriting answers a heartbeat in raft's place while its main loop writes to the
+// disk, and reports whether it did. Otherwise slow disks on the followers would depose the
+// leader, and no successor could do better.
 //
-// Unlike raft's fast path, it changes nothing. The answer only says that this node knows of no later term, and raft
-// publishes a term before it votes in it.
+// Unlike raft's fast path, it changes nothing. The answer only says that this node knows of no
+// later term, and raft publishes a term before it votes in it.
 func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	r := t.raft.Load()
 	if !ok || !IsHeartbeat(request) || !t.writing.Load() || r == nil || r.CurrentTerm() > request.Term {
 		return false
 	}
+
 	t.heard.Store(new(time.Now()))
 	rpc.Respond(&raft.AppendEntriesResponse{
 		RPCHeader: anonymous,
@@ -40,8 +42,9 @@ func (t *Transport) Silence() time.Duration {
 	return silence
 }
 
-// Connect makes sure, in the background, that a connection to the voter is open. A new one would add two or three round
-// trips to an election. It sends a pre-vote for term 0, which changes nothing.
+// Connect makes sure, in the background, that a connection to the voter is open. A new one
+// would add two or three round trips to an election. It sends a pre-vote for term 0, which
+// changes nothing.
 func (t *Transport) Connect(to raft.Server) {
 	t.calls.Go(func() {
 		_ = skipStale(func() error { // if it fails, the election dials
@@ -50,7 +53,8 @@ func (t *Transport) Connect(to raft.Server) {
 	})
 }
 
-// HandOver asks a voter to start an election. Unlike raft's transfer, it does not need this node's main loop.
+// HandOver asks a voter to start an election. Unlike raft's transfer, it does not need this
+// node's main loop.
 func (t *Transport) HandOver(to raft.Server) error {
 	return t.TimeoutNow(to.ID, to.Address, &raft.TimeoutNowRequest{RPCHeader: anonymous}, &raft.TimeoutNowResponse{})
 }
@@ -58,20 +62,23 @@ func (t *Transport) HandOver(to raft.Server) error {
 // HandedOver reports whether a leader has asked this node to succeed it since the last call.
 func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 
-// ElectNow makes raft start an election immediately, like a leader that transfers its leadership.
-// It returns false if this node may not be elected, the term is over, or raft did not take the request before ctx ended.
+// ElectNow makes raft start an election immediately, like a leader that transfers its
+// leadership. It returns false if this node may not be elected, the term is over, or raft did
+// not take the request before ctx ended.
 func (t *Transport) ElectNow(ctx context.Context, term uint64) bool {
 	if r := t.raft.Load(); r != nil {
 		if !t.supports(r.LastIndex()) {
 			return false
 		}
-		// Raft may be storing another candidate's term, and this node would depose the winner. Raft ignores a heartbeat
-		// of term 0, but takes it only after that write.
+
+		// Raft may be storing another candidate's term, and this node would depose the winner.
+		// Raft ignores a heartbeat of term 0, but takes it only after that write.
 		if !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous}) || r.CurrentTerm() != term {
 			return false
 		}
-		// A candidate whose pre-vote has failed would go on waiting for its timer (runCandidate in raft.go). A
-		// heartbeat from nobody makes it a follower again.
+
+		// A candidate whose pre-vote has failed would go on waiting for its timer (runCandidate
+		// in raft.go). A heartbeat from nobody makes it a follower again.
 		if r.State() == raft.Candidate && !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous, Term: term}) {
 			return false
 		}

@@ -6,14 +6,15 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft takes its own snapshots on one goroutine and installs received ones on another, and treats the one that ends
-// last as the newest (setLastSnapshot). If that is the older one, the node forgets where its log continues. It then
-// rejects the entries that follow, and every snapshot between the two. So a node never takes and installs a
-// snapshot at the same time.
+// Raft takes its own snapshots on one goroutine and installs received ones on another, and
+// treats the one that ends last as the newest (setLastSnapshot). If that is the older one, the
+// node forgets where its log continues. It then rejects the entries that follow, and every
+// snapshot between the two. So a node never takes and installs a snapshot at the same time.
 
 var errInstalling = errors.New("a snapshot from another node is being installed")
 
-// FSM returns the machine for raft to use. Its snapshots never overlap with the installation of a received one.
+// FSM returns the machine for raft to use. Its snapshots never overlap with the installation of
+// a received one.
 func (t *Transport) FSM(machine raft.BatchingFSM) raft.BatchingFSM {
 	return exclusiveFSM{machine, t.snapshotting}
 }
@@ -23,7 +24,8 @@ type exclusiveFSM struct {
 	snapshotting chan struct{}
 }
 
-// Snapshot cannot wait for an installation, which needs raft's FSM goroutine too. Raft tries again at its next interval.
+// Snapshot cannot wait for an installation, which needs raft's FSM goroutine too. Raft tries
+// again at its next interval.
 func (f exclusiveFSM) Snapshot() (raft.FSMSnapshot, error) {
 	snapshot, err := f.BatchingFSM.Snapshot()
 	if err != nil {
@@ -43,7 +45,8 @@ type exclusiveSnapshot struct {
 	snapshotting chan struct{}
 }
 
-// Release is the last step of raft's takeSnapshot, after it has recorded the snapshot and compacted the log.
+// Release is the last step of raft's takeSnapshot, after it has recorded the snapshot and
+// compacted the log.
 func (s exclusiveSnapshot) Release() {
 	s.FSMSnapshot.Release()
 	<-s.snapshotting

@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// followed tracks until when each peer is known to have followed this node. It records when an answered
-// append was sent, because the answer may take any time.
+// followed tracks until when each peer is known to have followed this node. It records when an
+// answered append was sent, because the answer may take any time.
 type followed struct {
 	mu     sync.Mutex
 	newest map[raft.ServerID]answeredAppend
@@ -31,11 +31,12 @@ func (f *followed) add(peer raft.ServerID, term uint64, sent time.Time) {
 	}
 }
 
-// until returns the latest time at which a majority of the voters is known to have been in the term. The
-// present nodes count as being in it now.
+// until returns the latest time at which a majority of the voters is known to have been in the
+// term. The present nodes count as being in it now.
 func (f *followed) until(servers []raft.Server, term uint64, present ...raft.ServerID) (_ time.Time, known bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	times := make([]time.Time, 0, 8) // on the stack
 	voters := 0
 	for _, s := range servers {
@@ -49,10 +50,12 @@ func (f *followed) until(servers []raft.Server, term uint64, present ...raft.Ser
 			times = append(times, last.sent)
 		}
 	}
+
 	majority := voters/2 + 1
 	if len(times) < majority {
 		return time.Time{}, false
 	}
+
 	slices.SortFunc(times, time.Time.Compare)
 	return times[len(times)-majority], true
 }

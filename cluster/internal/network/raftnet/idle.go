@@ -16,8 +16,9 @@ import (
 // committed. Until there are new entries, the parked append is sent in place of each heartbeat. It
 // tells the follower that its state is still current, which a heartbeat does not.
 //
-// The leader's heartbeats may be too rare for a follower with a shorter heartbeat timeout. So followers
-// state their timeout, and calls are only parked for those that wait at least as long as the leader.
+// The leader's heartbeats may be too rare for a follower with a shorter heartbeat timeout. So
+// followers state their timeout, and calls are only parked for those that wait at least as long
+// as the leader.
 
 // parkLimit bounds the time between two appends to a peer, however long the heartbeat timeout is.
 const parkLimit = 2 * time.Second
@@ -38,12 +39,12 @@ type parkedAppend struct {
 	overdue *time.Timer // ends the call unless heartbeats are answered
 }
 
-// limit returns how long a call stays parked without an answered heartbeat. Then it reaches the peer
-// on another connection, before the peer starts an election.
+// limit returns how long a call stays parked without an answered heartbeat. Then it reaches the
+// peer on another connection, before the peer starts an election.
 func (i *idlePeers) limit() time.Duration { return min(time.Duration(i.timeout.Load())/3, parkLimit) }
 
-// stateTimeout adds this node's heartbeat timeout to the answer to an empty append. It takes the place
-// of the node's address, which raft does not read in answers.
+// stateTimeout adds this node's heartbeat timeout to the answer to an empty append. It takes
+// the place of the node's address, which raft does not read in answers.
 func (t *Transport) stateTimeout(rpc *raft.RPC) {
 	from, to := make(chan raft.RPCResponse, 1), rpc.RespChan
 	rpc.RespChan = from
@@ -59,8 +60,8 @@ func (t *Transport) stateTimeout(rpc *raft.RPC) {
 	}()
 }
 
-// heartbeatsSuffice reports whether the peer that answered has at least this node's heartbeat timeout.
-// Older nodes do not state theirs.
+// heartbeatsSuffice reports whether the peer that answered has at least this node's heartbeat
+// timeout. Older nodes do not state theirs.
 func (i *idlePeers) heartbeatsSuffice(resp *raft.AppendEntriesResponse) bool {
 	timeout, err := time.ParseDuration(string(resp.Addr))
 	return err == nil && int64(timeout) >= i.timeout.Load()
@@ -119,20 +120,24 @@ func (i *idlePeers) wakeAll() {
 	clear(i.parked)
 }
 
-// appendEmpty sends an append without entries, and parks the call if the peer then knows everything.
+// appendEmpty sends an append without entries, and parks the call if the peer then knows
+// everything.
 func (t *Transport) appendEmpty(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if err := skipStale(func() error { return t.pipelines.send(id, target, args, resp) }); err != nil || !resp.Success {
 		return err
 	}
+
 	if !t.idle.heartbeatsSuffice(resp) {
 		if IsPartial(args) { // the mark stays until other voters answer, and their heartbeats are too rare for this peer
 			t.idle.interrupt()
 		}
 		return nil
 	}
+
 	if args.LeaderCommitIndex < args.PrevLogEntry || IsPartial(args) || !t.waitWhileIdle(id, args) {
 		return nil
 	}
+
 	// Raft renews the leader's lease when this call succeeds, so the old answer is not enough.
 	return t.appendNext(id, target, args, resp)
 }
@@ -144,9 +149,11 @@ func (t *Transport) waitWhileIdle(id raft.ServerID, args *raft.AppendEntriesRequ
 		return false
 	}
 	defer t.idle.wake(id, p)
+
 	if wanted := t.unreachable.wanted.Load(); wanted == nil || !(*wanted)(id, args.Term) {
 		return false
 	}
+
 	select {
 	case <-p.woken:
 	case <-p.overdue.C:
@@ -160,17 +167,20 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 		if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 			t.idle.wake(id, p) // raft only stops the heartbeats once the call has returned
 		}
+
 		request := p.request
 		err := t.appendAside(id, target, &request, resp)
 		if err == nil && resp.Success {
 			p.overdue.Reset(t.idle.limit())
 			return nil
 		}
+
 		t.idle.wake(id, p) // raft finds out what the peer lacks
 		if err != nil {
 			return err
 		}
-		// The peer may only have lost entries, but raft takes a refused heartbeat for the end of its term.
+		// The peer may only have lost entries, but raft takes a refused heartbeat for the end
+		// of its term.
 	}
 	return t.appendAside(id, target, args, resp)
 }

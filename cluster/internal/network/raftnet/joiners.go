@@ -7,14 +7,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft believes the latest member list that it has, and knows members only by id. So while a node that reuses an id
-// catches up, old lists give it the vote of an earlier member. The transport withholds its votes and its requests for
-// votes. But an only voter needs neither, so raft is shown such a list without that vote.
+// Raft believes the latest member list that it has, and knows members only by id. So while a
+// node that reuses an id catches up, old lists give it the vote of an earlier member. The
+// transport withholds its votes and its requests for votes. But an only voter needs neither, so
+// raft is shown such a list without that vote.
 
 // Electorate says who may take part in elections.
 type Electorate struct {
 	Self raft.ServerID
-	// Supports reports whether this node may vote for a candidate, or for itself, whose log ends at the index.
+	// Supports reports whether this node may vote for a candidate, or for itself, whose log
+	// ends at the index.
 	Supports func(lastIndex uint64) bool
 }
 
@@ -26,8 +28,9 @@ func (t *Transport) supports(lastIndex uint64) bool {
 	return e == nil || e.Supports(lastIndex)
 }
 
-// withoutSoleVote returns an encoded member list without any voter if this node is its only one, and otherwise the
-// same list. If it comes from another leader, such a list is always an old one.
+// withoutSoleVote returns an encoded member list without any voter if this node is its only
+// one, and otherwise the same list. If it comes from another leader, such a list is always an
+// old one.
 func (t *Transport) withoutSoleVote(list []byte) []byte {
 	e := t.electorate.Load()
 	if e == nil {
@@ -43,8 +46,8 @@ func (t *Transport) withoutSoleVote(list []byte) []byte {
 	return raft.EncodeConfiguration(members)
 }
 
-// HideSoleVote returns the log for a raft whose log or snapshot ends at lastIndex. Stored entries stay as they are.
-// Call started once raft has read its member lists.
+// HideSoleVote returns the log for a raft whose log or snapshot ends at lastIndex. Stored
+// entries stay as they are. Call started once raft has read its member lists.
 func (t *Transport) HideSoleVote(log raft.LogStore, lastIndex uint64) (_ raft.LogStore, started func()) {
 	l := &joinerLog{LogStore: log, transport: t}
 	l.hidesOnRead.Store(!t.supports(lastIndex))
@@ -65,8 +68,8 @@ func (l *joinerLog) GetLog(index uint64, entry *raft.Log) error {
 	return err
 }
 
-// StoreLogs stores copies of member lists, and changes raft's own. A follower adopts those afterwards
-// (appendEntries in raft.go), while a leader never reads them again.
+// StoreLogs stores copies of member lists, and changes raft's own. A follower adopts those
+// afterwards (appendEntries in raft.go), while a leader never reads them again.
 func (l *joinerLog) StoreLogs(entries []*raft.Log) error {
 	stored := entries
 	for i, entry := range entries {

@@ -23,7 +23,8 @@ const (
 // accepted within partsTime. Appends soon fill a part, except on a link that is too narrow for one.
 const raftBatch = 64
 
-// entryOverhead stands for what an entry costs besides its data, in memory and in the time to apply it.
+// entryOverhead stands for what an entry costs besides its data, in memory and in the time to
+// apply it.
 const entryOverhead = 512
 
 // sizeOf returns how many bytes an entry counts for.
@@ -77,6 +78,7 @@ func inParts(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, 
 			last := args.Entries[sent-1]
 			part.PrevLogEntry, part.PrevLogTerm = last.Index, last.Term
 		}
+
 		part.Entries = args.Entries[sent:]
 		offered := firstPart(part.Entries)
 		part.Entries = part.Entries[:offered]
@@ -85,16 +87,19 @@ func inParts(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, 
 		if err != nil && sent > 0 {
 			break // the next request will report it
 		}
+
 		*resp = answer
 		if err != nil || !answer.Success {
 			return err
 		}
+
 		if sent += len(part.Entries); sent == len(args.Entries) ||
 			len(part.Entries) < offered ||
 			time.Since(start) > partsTime {
 			break
 		}
 	}
+
 	args.Entries = args.Entries[:sent]
 	return nil
 }

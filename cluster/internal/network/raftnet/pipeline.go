@@ -12,18 +12,19 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Raft sends an entry only after the leader has written it, and after the follower has answered the previous
-// append. So a commit would wait for two disks in a row, and for somebody else's round trip. A pipeline sends new
-// entries at once (Raft dissertation, 10.2.1 and 10.2.2).
+// Raft sends an entry only after the leader has written it, and after the follower has answered
+// the previous append. So a commit would wait for two disks in a row, and for somebody else's
+// round trip. A pipeline sends new entries at once (Raft dissertation, 10.2.1 and 10.2.2).
 //
-// Raft's bookkeeping does not change. It asks to send the entries later, and then gets the follower's answer without
-// another round trip. So an entry counts for the leader only once it is in its log, and for a follower only when
-// raft asks.
+// Raft's bookkeeping does not change. It asks to send the entries later, and then gets the
+// follower's answer without another round trip. So an entry counts for the leader only once it
+// is in its log, and for a follower only when raft asks.
 //
-// This is safe, because a pipeline only sends early what raft will send anyway: entries that this node created as
-// the leader of their term, after their predecessor. If the leader then fails to write an entry, or crashes, no other
-// entry has the same index and term: raft steps down after a failed write, and no node leads twice in a term. A
-// follower that accepts an append has the leader's log up to its end, whatever became of earlier appends.
+// This is safe, because a pipeline only sends early what raft will send anyway: entries that
+// this node created as the leader of their term, after their predecessor. If the leader then
+// fails to write an entry, or crashes, no other entry has the same index and term: raft steps
+// down after a failed write, and no node leads twice in a term. A follower that accepts an
+// append has the leader's log up to its end, whatever became of earlier appends.
 
 // tailBytes bounds the newest entries that are kept for pipelines. A peer that lags more is served
 // from the log; see extend.
@@ -42,7 +43,8 @@ type pipelines struct {
 	weight int                         // the sum of sizeOf in tail
 }
 
-// pipeline is a connection that carries the appends of one term to one peer, in order. It ends at its first error.
+// pipeline is a connection that carries the appends of one term to one peer, in order. It ends
+// at its first error.
 type pipeline struct {
 	id     raft.ServerID
 	target raft.ServerAddress
@@ -72,10 +74,12 @@ func newPipelines(t *Transport) *pipelines {
 	return &pipelines{t: t, peers: map[raft.ServerID]*pipeline{}}
 }
 
-// storing sends the entries that this node is about to write, if it has just created them as the leader.
+// storing sends the entries that this node is about to write, if it has just created them as
+// the leader.
 func (ps *pipelines) storing(entries []*raft.Log) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	leads := ps.t.commitIn(entries[0].Term) > 0
 	for _, e := range entries {
 		// Raft adopts a member list even if it cannot write it, so only raft may send one.
@@ -85,6 +89,7 @@ func (ps *pipelines) storing(entries []*raft.Log) {
 			ps.keep(new(*e)) // e is part of a future, which holds the results
 		}
 	}
+
 	for id, p := range ps.peers {
 		if len(p.calls) == 0 && !ps.t.unreachable.isWanted(id, p.term) {
 			p.end(errDeposed)
@@ -106,7 +111,8 @@ func (ps *pipelines) keep(e *raft.Log) {
 	}
 }
 
-// after returns up to most entries of the term that follow an index, if the tail and the log still have them.
+// after returns up to most entries of the term that follow an index, if the tail and the log
+// still have them.
 func (ps *pipelines) after(term, index uint64, most int) []*raft.Log {
 	if len(ps.tail) == 0 ||
 		ps.tail[0].Term != term ||
@@ -132,8 +138,9 @@ func (ps *pipelines) batchAfter(id raft.ServerID, term, index uint64) int {
 	return p.batch
 }
 
-// windows returns how many appends with entries, and how many without, may be in flight. The peer syncs its log for
-// each of the former, so more than it can write in a round trip would only queue up.
+// windows returns how many appends with entries, and how many without, may be in flight. The
+// peer syncs its log for each of the former, so more than it can write in a round trip would
+// only queue up.
 func (ps *pipelines) windows(p *pipeline) (loaded, empty int) {
 	roundTrip := ps.t.RoundTrips.To(p.id)
 	loaded, empty = 1, 1
@@ -151,15 +158,18 @@ func (ps *pipelines) advance(p *pipeline) {
 	if p.err != nil || p.sent.Index == 0 {
 		return
 	}
+
 	loaded, empty := ps.windows(p)
 	var entries []*raft.Log
 	if p.loaded == 0 || p.loaded < loaded && !ps.isLate(p, p.calls[0]) {
 		entries = ps.after(p.term, p.sent.Index, p.batch)
 	}
+
 	awaited := p.confirm || p.told < p.wants && p.wants <= p.sent.Index
 	if len(entries) == 0 && (!awaited || len(p.calls)-p.loaded >= empty) {
 		return
 	}
+
 	if commit := ps.t.commitIn(p.term); commit > 0 && ps.t.unreachable.isWanted(p.id, p.term) {
 		p.push(&raft.AppendEntriesRequest{
 			RPCHeader:         p.header,
@@ -179,6 +189,7 @@ func (p *pipeline) push(request *raft.AppendEntriesRequest) *appendCall {
 		last:    raftlog.Position{Index: request.PrevLogEntry, Term: request.PrevLogTerm},
 		queued:  time.Now(),
 	}
+
 	if n := len(request.Entries); n > 0 {
 		c.last = raftlog.Position{Index: request.Entries[n-1].Index, Term: request.Entries[n-1].Term}
 		p.loaded++
@@ -186,6 +197,7 @@ func (p *pipeline) push(request *raft.AppendEntriesRequest) *appendCall {
 	if !p.refused && c.last.Index > p.sent.Index {
 		p.sent = c.last
 	}
+
 	p.told, p.confirm = max(p.told, min(request.LeaderCommitIndex, c.last.Index)), false
 	p.calls = append(p.calls, c)
 	select {
@@ -200,12 +212,14 @@ func (p *pipeline) push(request *raft.AppendEntriesRequest) *appendCall {
 func (ps *pipelines) answer(p *pipeline) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	c := p.calls[0]
 	p.calls, c.answered = slices.Delete(p.calls, 0, 1), true
 	if len(c.request.Entries) > 0 {
 		p.loaded--
 		p.work = pace.Work(p.work, time.Since(c.queued), ps.t.RoundTrips.To(p.id))
 	}
+
 	if p.refused = !c.response.Success || c.response.Term != p.term; p.refused {
 		p.sent = raftlog.Position{}
 		p.acked = 0
@@ -213,12 +227,14 @@ func (ps *pipelines) answer(p *pipeline) {
 	} else if p.acked = max(p.acked, c.last.Index); p.acked > p.sent.Index {
 		p.sent = c.last
 	}
+
 	if !p.refused && time.Since(c.queued) < partsTime {
 		p.batch = max(p.batch, 2*len(c.request.Entries))
 	}
 	if !p.refused && p.loaded > 2 && p.merged <= c.last.Index && ps.isLate(p, c) {
 		ps.merge(p, c.last)
 	}
+
 	ps.advance(p)
 	p.answered.Broadcast()
 }
@@ -228,8 +244,8 @@ func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
 	return time.Since(c.queued) >= 2*ps.t.RoundTrips.To(p.id)
 }
 
-// merge sends the entries in flight again, as one append. A peer whose disk has turned slow then syncs once instead of
-// once for each call, and answers the calls from its log.
+// merge sends the entries in flight again, as one append. A peer whose disk has turned slow
+// then syncs once instead of once for each call, and answers the calls from its log.
 func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
 	entries := ps.after(p.term, acked.Index, int(p.sent.Index-acked.Index))
 	if p.merged = p.sent.Index; len(entries) > 0 {
@@ -248,6 +264,7 @@ func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
 func (ps *pipelines) send(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	p := ps.peers[id]
 	switch {
 	case ps.peers == nil:
@@ -261,6 +278,7 @@ func (ps *pipelines) send(id raft.ServerID, target raft.ServerAddress, args *raf
 		p = ps.open(id, target, args)
 		ps.peers[id] = p
 	}
+
 	c := p.push(args)
 	ps.advance(p)
 	for !c.answered {
@@ -269,19 +287,22 @@ func (ps *pipelines) send(id raft.ServerID, target raft.ServerAddress, args *raf
 		}
 		p.answered.Wait() // the connection has deadlines
 	}
+
 	*resp = c.response
 	return nil
 }
 
-// awaitAck returns up to where the peer has accepted the log in the term. If the entry after index is in flight, it
-// waits for that answer first, but not for later ones.
+// awaitAck returns up to where the peer has accepted the log in the term. If the entry after
+// index is in flight, it waits for that answer first, but not for later ones.
 func (ps *pipelines) awaitAck(id raft.ServerID, term, index uint64) (acked uint64, err error) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	p := ps.peers[id]
 	if p == nil || p.term != term || p.err != nil {
 		return 0, nil
 	}
+
 	for p.acked <= index && index < p.sent.Index {
 		if p.err != nil {
 			return 0, p.err
@@ -291,8 +312,8 @@ func (ps *pipelines) awaitAck(id raft.ServerID, term, index uint64) (acked uint6
 	return p.acked, nil
 }
 
-// tell sends the commit index to a peer that waits for an entry, to answer a client. Raft would tell it only with
-// the next entries, or after a while.
+// tell sends the commit index to a peer that waits for an entry, to answer a client. Raft would
+// tell it only with the next entries, or after a while.
 func (ps *pipelines) tell(id raft.ServerID) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -302,8 +323,8 @@ func (ps *pipelines) tell(id raft.ServerID) {
 	}
 }
 
-// confirm sends an append to each distant voter, for a read round. Raft's next heartbeat would first wait for the
-// answer to its last one.
+// confirm sends an append to each distant voter, for a read round. Raft's next heartbeat would
+// first wait for the answer to its last one.
 func (ps *pipelines) confirm(servers []raft.Server) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()

@@ -10,10 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// AppendEntriesPipeline keeps raft from pipelining by itself. It would bypass the guards of AppendEntries, and a
-// follower that rejects one append could be cut off forever: pipelineDecode returns, decodeResponses waits for somebody
-// to take the next answer, and pipelineSend waits for decodeResponses (raft#612, raft#614, pyroscope#5518;
-// TestRaftFollowerDiskFails). Our pipelines use the same kind of connection, but read it until they close it.
+// AppendEntriesPipeline keeps raft from pipelining by itself. It would bypass the guards of
+// AppendEntries, and a follower that rejects one append could be cut off forever:
+// pipelineDecode returns, decodeResponses waits for somebody to take the next answer, and
+// pipelineSend waits for decodeResponses (raft#612, raft#614, pyroscope#5518;
+// TestRaftFollowerDiskFails). Our pipelines use the same kind of connection, but read it until
+// they close it.
 func (t *Transport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
 	return nil, raft.ErrPipelineReplicationNotSupported
 }
@@ -40,6 +42,7 @@ func (ps *pipelines) open(id raft.ServerID, target raft.ServerAddress, first *ra
 		end:    end,
 		batch:  raftBatch,
 	}
+
 	p.answered.L = &ps.mu
 	ps.t.calls.Go(func() {
 		ps.run(ctx, p)

@@ -48,6 +48,7 @@ func (a *readQuorum) add(from raft.ServerID, answer confirmation) {
 func (a *readQuorum) majority(self raft.ServerID, servers []raft.Server, want confirmation) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	voters, answered := 0, 0
 	for _, s := range servers {
 		if s.Suffrage != raft.Voter {
@@ -58,6 +59,7 @@ func (a *readQuorum) majority(self raft.ServerID, servers []raft.Server, want co
 			answered++
 		}
 	}
+
 	return answered > voters/2
 }
 

@@ -69,12 +69,14 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 		return answer, err
 	}
 	defer cancel()
+
 	before := r.applied()
 	spool, err := r.snaps.Receive(ctx, raftlog.Position{Index: request.LastLogIndex, Term: request.LastLogTerm}, rpc.Reader, request.Size)
 	if err != nil {
 		return answer, err
 	}
 	defer spool.Remove()
+
 	select {
 	case t.snapshotting <- struct{}{}:
 		defer func() { <-t.snapshotting }()
@@ -83,10 +85,12 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 	case <-t.closed:
 		return answer, raft.ErrTransportShutdown
 	}
+
 	if now := r.applied(); now != before && now > request.LastLogIndex {
 		return answer, fmt.Errorf("the log has reached index %d in the meantime", now) // raft would go back to the snapshot
 	}
 	defer spool.Offer()()
+
 	request.Configuration = t.withoutSoleVote(request.Configuration)
 	answers := make(chan raft.RPCResponse, 1)
 	select {
@@ -94,9 +98,11 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 	case <-t.closed:
 		return answer, raft.ErrTransportShutdown
 	}
+
 	select {
 	case answer = <-answers:
-		// At a shutdown, raft answers while the machine may still be restoring. The next start settles it.
+		// At a shutdown, raft answers while the machine may still be restoring. The next start
+		// settles it.
 		if answer.Error != nil && !errors.Is(answer.Error, raft.ErrRaftShutdown) {
 			answer.Error = errors.Join(answer.Error, spool.Withdraw())
 		}
@@ -131,9 +137,9 @@ func (l patientLayer) Accept() (net.Conn, error) {
 	return &requestConn{Conn: conn}, nil
 }
 
-// requestConn fails permanently if the other side sends nothing for Timeout in the middle
-// of a request. A request begins with the first read after an answer. In a pipeline it may begin earlier,
-// but snapshots never use one.
+// requestConn fails permanently if the other side sends nothing for Timeout in the middle of a
+// request. A request begins with the first read after an answer. In a pipeline it may begin
+// earlier, but snapshots never use one.
 type requestConn struct {
 	net.Conn
 	begun  bool

@@ -63,6 +63,7 @@ func (s *retention) begin(to raft.ServerID, snapshot uint64, bytes int64) (end f
 	k := &retainedLog{from: snapshot, passed: s.logged.Load(), most: max(uint64(bytes), MinRetained)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.kept[to] = k
 	s.keeps.Store(true)
 	s.sends[to]++
@@ -89,15 +90,19 @@ func (s *retention) acknowledged(by raft.ServerID, entries []*raft.Log) {
 	if len(entries) == 0 || !s.keeps.Load() {
 		return
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	k := s.kept[by]
 	if k == nil || k.until.IsZero() {
 		return
 	}
+
 	for _, e := range entries {
 		k.passed += uint64(len(e.Data))
 	}
+
 	k.from = max(k.from, entries[len(entries)-1].Index)
 	k.until = time.Now().Add(retainAfter)
 }
@@ -157,11 +162,13 @@ func (l retainingLog) DeleteRange(first, last uint64) error {
 
 // InstallSnapshot sends a snapshot to a lagging node.
 //
-// Raft does not know what the pipeline has sent, and a peer that is past the snapshot would go back to it. So an empty
-// append first asks whether the peer has the snapshot's last entry. A refusal also stops the pipeline.
+// Raft does not know what the pipeline has sent, and a peer that is past the snapshot would go
+// back to it. So an empty append first asks whether the peer has the snapshot's last entry. A
+// refusal also stops the pipeline.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	t.unreachable.await(id, args.Term, awaySnapshot)
 	defer t.retention.begin(id, args.LastLogIndex, args.Size)()
+
 	if t.commitIn(args.Term) > 0 {
 		question := &raft.AppendEntriesRequest{
 			RPCHeader:    args.RPCHeader,
@@ -169,6 +176,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 			PrevLogEntry: args.LastLogIndex,
 			PrevLogTerm:  args.LastLogTerm,
 		}
+
 		var answer raft.AppendEntriesResponse
 		if err := skipStale(func() error {
 			return t.pipelines.send(id, target, question, &answer)
@@ -179,6 +187,7 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	} else if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}
+
 	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, paced{data, t.retention.pace})
 }
 

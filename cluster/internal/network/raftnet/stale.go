@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Raft keeps idle connections forever, and only notices that the peer has closed one when a call on it
-// fails. It does not repeat a request for a vote or a transfer. So a restart of the peer, however long
-// ago, would cost an election.
+// Raft keeps idle connections forever, and only notices that the peer has closed one when a
+// call on it fails. It does not repeat a request for a vote or a transfer. So a restart of the
+// peer, however long ago, would cost an election.
 
 // staleWithin is the longest time in which a call fails on a connection that the peer has closed.
 const staleWithin = time.Second

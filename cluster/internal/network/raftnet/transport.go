@@ -1,10 +1,12 @@
-// Package raftnet is raft's network transport. It works around faults in hashicorp/raft (docs/testing/hazards.md),
-// pipelines entries to followers while the leader writes them, and sends snapshots without slowing down clients.
+// Package raftnet is raft's network transport. It works around faults in hashicorp/raft
+// (docs/testing/hazards.md), pipelines entries to followers while the leader writes them, and
+// sends snapshots without slowing down clients.
 //
-// Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per heartbeat. Large
-// appends are split and small ones extended, entries for an unreachable peer wait until it is back, and the log that
-// the receiver of a snapshot needs next is retained. The transport also knows whether a majority still follows this
-// leader, which linearizable reads rely on.
+// Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per
+// heartbeat. Large appends are split and small ones extended, entries for an unreachable peer
+// wait until it is back, and the log that the receiver of a snapshot needs next is retained.
+// The transport also knows whether a majority still follows this leader, which linearizable
+// reads rely on.
 package raftnet
 
 import (
@@ -22,7 +24,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// poolSize is the number of idle connections that raft keeps per peer, for heartbeats, votes and the next pipeline.
+// poolSize is the number of idle connections that raft keeps per peer, for heartbeats, votes
+// and the next pipeline.
 const poolSize = 4
 
 // Timeout is the time limit of one RPC of raft.
@@ -103,14 +106,16 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 			Timeout:         timeout,
 		}),
 	}
+
 	t.TimeoutScale /= 2 // raft rounds down, so a snapshot of 511 KiB would get the time for 256
 	t.pipelines = newPipelines(t)
 	t.installs.Go(t.receive) // starts the other goroutines of installs
 	return t
 }
 
-// memberAddress returns the address under which the stream layer connects to this member and to no other node. Raft
-// credits each answer to the member that it has dialed, and never checks who answered.
+// memberAddress returns the address under which the stream layer connects to this member and to
+// no other node. Raft credits each answer to the member that it has dialed, and never checks
+// who answered.
 func memberAddress(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(mux.At(string(id), string(addr)))
 }
@@ -130,6 +135,7 @@ type waitingRequest struct {
 func (t *Transport) receive() {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
+
 	var waiting []waitingRequest
 	for {
 		var next waitingRequest
@@ -138,6 +144,7 @@ func (t *Transport) receive() {
 			next, to = waiting[0], t.requests
 			t.adjust(next.Command)
 		}
+
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
 			if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && t.receiver.Load() != nil {
@@ -178,8 +185,8 @@ func (r waitingRequest) giveUp() {
 	r.Respond(nil, errNotTaken)
 }
 
-// adjust corrects requests that raft would judge wrongly. It removes from an append what the snapshot
-// contains, so that raft does not compare that with the log (see truncate.go).
+// adjust corrects requests that raft would judge wrongly. It removes from an append what the
+// snapshot contains, so that raft does not compare that with the log (see truncate.go).
 func (t *Transport) adjust(request any) {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:

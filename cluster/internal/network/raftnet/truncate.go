@@ -26,7 +26,8 @@ import (
 // The second problem also affects a node's own snapshots. Their last entry is deleted with the
 // others once enough entries follow it, even if those are never committed. A new leader that
 // asked for it was told "not found", went back to older entries, and finally sent a snapshot
-// older than the node's own. The same happens if the leader repeats entries whose answers were lost.
+// older than the node's own. The same happens if the leader repeats entries whose answers were
+// lost.
 
 // RestoringFSM calls restored after each restored snapshot.
 type RestoringFSM struct {
@@ -57,8 +58,9 @@ func (t *Transport) TruncateAfterSnapshot(snaps *snapshots.Store, log raft.LogSt
 // SetSnapshot records the end of the newest snapshot that the machine contains.
 func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
 
-// beginsWithin reports whether an append follows an entry of the snapshot that ends there. The leader has the same
-// entries up to that end, because they are committed, unless their terms prove otherwise.
+// beginsWithin reports whether an append follows an entry of the snapshot that ends there. The
+// leader has the same entries up to that end, because they are committed, unless their terms
+// prove otherwise.
 func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 	fits := func(index, term uint64) bool { return term == end.Term || index < end.Index && term < end.Term }
 	return r.PrevLogEntry <= end.Index && fits(r.PrevLogEntry, r.PrevLogTerm) &&
@@ -67,8 +69,9 @@ func beginsWithin(r *raft.AppendEntriesRequest, end raftlog.Position) bool {
 		})
 }
 
-// installed returns the end of the newest snapshot if raft knows of it too, and otherwise nil. An installation can
-// fail after the machine has the snapshot. Raft must then receive it again, or it would look for the entries.
+// installed returns the end of the newest snapshot if raft knows of it too, and otherwise nil.
+// An installation can fail after the machine has the snapshot. Raft must then receive it again,
+// or it would look for the entries.
 func (t *Transport) installed() *raftlog.Position {
 	end, r := t.snapshot.Load(), t.raft.Load()
 	if end != nil && r != nil && r.AppliedIndex() < end.Index {

@@ -55,6 +55,7 @@ func (c *Client) Call(ctx context.Context, addr string, m Method, payload []byte
 	if frameHeader+len(payload) > maxFrame {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, errFrameTooLong)
 	}
+
 	timeout := maxTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline))
@@ -63,12 +64,14 @@ func (c *Client) Call(ctx context.Context, addr string, m Method, payload []byte
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+
 	conn, err := c.connection(ctx, addr)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", ErrNotSent, err)
 		c.failed(addr, err)
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
+
 	answer, err := conn.call(ctx, m, timeout, payload)
 	if err != nil {
 		c.failed(addr, err)
@@ -90,7 +93,8 @@ func (c *Client) failed(addr string, err error) {
 	}
 }
 
-// ResetBackoff makes the next call to addr dial again, instead of failing with the error of the last dial.
+// ResetBackoff makes the next call to addr dial again, instead of failing with the error of the
+// last dial.
 func (c *Client) ResetBackoff(addr string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -155,15 +159,18 @@ func (c *Client) connection(ctx context.Context, addr string) (*clientConn, erro
 func (c *Client) lookup(addr string) (*clientConn, chan struct{}, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.ctx.Err() != nil {
 		return nil, nil, errConnClosed
 	}
+
 	p := c.peers[addr]
 	if p == nil {
 		c.makeRoom()
 		p = &peer{}
 		c.peers[addr] = p
 	}
+
 	switch {
 	case p.conn != nil:
 		return p.conn, nil, nil
@@ -172,6 +179,7 @@ func (c *Client) lookup(addr string) (*clientConn, chan struct{}, error) {
 	case p.err != nil && time.Now().Before(p.retryAt):
 		return nil, nil, p.err
 	}
+
 	p.dialing = make(chan struct{})
 	c.wg.Go(func() { c.connect(addr, p) })
 	return nil, p.dialing, nil
@@ -192,9 +200,11 @@ func (c *Client) makeRoom() {
 func (c *Client) connect(addr string, p *peer) {
 	ctx, cancel := context.WithTimeout(c.ctx, dialTimeout)
 	defer cancel()
+
 	conn, err := c.dial(ctx, addr)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	close(p.dialing)
 	p.dialing = nil
 	switch {

@@ -57,6 +57,7 @@ func newClientConn(conn net.Conn, decode func([]byte) error, wg *sync.WaitGroup,
 		broken:  make(chan struct{}),
 		pending: make(map[uint64]*pendingCall),
 	}
+
 	wg.Go(func() { c.fail(writeFrames(conn, c.queue, c.broken)) })
 	wg.Go(func() {
 		c.fail(c.read())
@@ -74,6 +75,7 @@ func (c *clientConn) call(ctx context.Context, m Method, timeout time.Duration, 
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
 	defer c.forget(id)
+
 	request := &frame{
 		id:        id,
 		kind:      byte(m),
@@ -81,6 +83,7 @@ func (c *clientConn) call(ctx context.Context, m Method, timeout time.Duration, 
 		prefix:    uint32(max(timeout.Milliseconds(), 1)),
 		payload:   payload,
 	}
+
 	request.begin = func() bool { return c.begin(call) }
 	select {
 	case c.queue <- request:
@@ -89,6 +92,7 @@ func (c *clientConn) call(ctx context.Context, m Method, timeout time.Duration, 
 	case <-c.broken:
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, c.err)
 	}
+
 	select {
 	case answer := <-call.answer:
 		return c.result(answer)
@@ -164,12 +168,14 @@ func (c *clientConn) read() error {
 		if err != nil {
 			return err
 		}
+
 		c.mu.Lock()
 		call := c.pending[answer.id]
 		delete(c.pending, answer.id)
 		if len(c.pending) == 0 {
 			c.asked.Store(0) // mu is held, so a later call has not been written yet
 		}
+
 		c.mu.Unlock()
 		if call != nil {
 			call.answer <- answer
@@ -182,12 +188,14 @@ func (c *clientConn) fail(err error) {
 	if err == nil {
 		err = errConnClosed
 	}
+
 	c.mu.Lock()
 	first := c.err == nil
 	if first {
 		c.err = err
 		close(c.broken)
 	}
+
 	c.mu.Unlock()
 	if first {
 		c.conn.Close()

@@ -88,6 +88,7 @@ func (f *frame) writeTo(w *bufio.Writer) error {
 	if _, err := w.Write(head[:n]); err != nil {
 		return err
 	}
+
 	_, err := w.Write(f.payload)
 	return err
 }
@@ -98,6 +99,7 @@ func readFrame(r *bufio.Reader) (frame, error) {
 	if err != nil {
 		return frame{}, err
 	}
+
 	length := binary.BigEndian.Uint32(head)
 	f := frame{id: binary.BigEndian.Uint64(head[4:]), kind: head[12]}
 	if length > maxFrame {
@@ -109,6 +111,7 @@ func readFrame(r *bufio.Reader) (frame, error) {
 	if _, err := r.Discard(frameHeader); err != nil {
 		return frame{}, err
 	}
+
 	f.payload, err = readPayload(r, int(length)-(frameHeader-4))
 	return f, err
 }

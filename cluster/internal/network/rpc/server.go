@@ -76,6 +76,7 @@ func (s *Server) start(conn net.Conn, from mux.Identity) {
 // serve handles a connection until it fails, and waits for its handlers.
 func (s *Server) serve(conn net.Conn, from mux.Identity) {
 	defer context.AfterFunc(s.ctx, func() { conn.Close() })()
+
 	ctx, cancel := context.WithCancelCause(s.ctx)
 	queue := make(chan *frame, queueSize)
 	var wg sync.WaitGroup
@@ -86,6 +87,7 @@ func (s *Server) serve(conn net.Conn, from mux.Identity) {
 		cancel(ErrCallerGone)
 		conn.Close()
 	}
+
 	wg.Go(func() { end(writeFrames(conn, queue, ctx.Done())) })
 	slots := make(chan struct{}, maxHandlers)
 	r := bufio.NewReaderSize(conn, bufferSize)
@@ -98,11 +100,13 @@ func (s *Server) serve(conn net.Conn, from mux.Identity) {
 			end(err)
 			break
 		}
+
 		select {
 		case slots <- struct{}{}:
 		case <-ctx.Done():
 			continue // the next read fails
 		}
+
 		wg.Go(func() {
 			answer := s.answer(ctx, from, request)
 			<-slots
@@ -112,6 +116,7 @@ func (s *Server) serve(conn net.Conn, from mux.Identity) {
 			}
 		})
 	}
+
 	wg.Wait()
 }
 
@@ -120,10 +125,12 @@ func (s *Server) answer(ctx context.Context, from mux.Identity, request frame) *
 	timeout := time.Duration(binary.BigEndian.Uint32(request.payload)) * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, min(timeout, maxTimeout))
 	defer cancel()
+
 	payload, err := []byte(nil), fmt.Errorf("unknown method %d", request.kind)
 	if h := s.handlers[Method(request.kind)]; h != nil {
 		payload, err = h(ctx, from, request.payload[4:])
 	}
+
 	answer := &frame{id: request.id, kind: statusOK, payload: payload}
 	if err == nil && answer.length() > maxFrame {
 		err = errFrameTooLong

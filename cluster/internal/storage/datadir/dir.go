@@ -1,5 +1,6 @@
-// Package datadir owns a node's data directory: its identity, its state, raft's log and its snapshots. It opens
-// them in order, refuses a directory whose parts contradict each other, and records why a node cannot continue.
+// Package datadir owns a node's data directory: its identity, its state, raft's log and its
+// snapshots. It opens them in order, refuses a directory whose parts contradict each other, and
+// records why a node cannot continue.
 //
 // A running node has a Dir, and so do the tools for a stopped one (package recovery).
 package datadir
@@ -33,7 +34,8 @@ type Config struct {
 	CacheBytes     int64  // for blocks of the state's files
 	LinkCacheBytes int64  // for the rows of links
 	Files          vfs.FS
-	// OpenLog is nil on the operating system's disk. Only there is a directory pinned, converted and repaired.
+	// OpenLog is nil on the operating system's disk. Only there is a directory pinned,
+	// converted and repaired.
 	OpenLog func(dir string) (raftlog.Log, error)
 	Log     hclog.Logger
 	Fatal   func(error) // called once, when the node cannot continue
@@ -65,8 +67,8 @@ type Dir struct {
 // New returns a directory without opening it. ctx must end before Close is called.
 func New(ctx context.Context, cfg Config) *Dir { return &Dir{cfg: cfg, ctx: ctx} }
 
-// Path returns the path of a file in the directory as the admin knows it. Pinned.Path turns it into one for
-// package os.
+// Path returns the path of a file in the directory as the admin knows it. Pinned.Path turns it
+// into one for package os.
 func (d *Dir) Path(name ...string) string {
 	if len(name) == 0 {
 		return d.cfg.Path
@@ -79,7 +81,8 @@ func (d *Dir) Files() vfs.FS { return d.cfg.Files }
 
 func (d *Dir) onOSDisk() bool { return d.cfg.OpenLog == nil }
 
-// Attach tells the log's guard that raft runs. voteName is what raft stores as a vote for this node.
+// Attach tells the log's guard that raft runs. voteName is what raft stores as a vote for this
+// node.
 func (d *Dir) Attach(r *raft.Raft, voteName []byte) {
 	d.voteName = voteName
 	d.running.Store(r)
@@ -136,6 +139,7 @@ func (d *Dir) Open() (err error) {
 	if d.Snapshots, err = snapshots.New(d.cfg.Files, d.Path("snapshots"), d.DB); err != nil {
 		return fmt.Errorf("snapshots: %w", err)
 	}
+
 	d.Snapshots.Room = d.Disk.RoomFor
 	if err := d.Snapshots.Recover(d.Machine); err != nil {
 		return err
@@ -157,6 +161,7 @@ func (d *Dir) openMachine(files vfs.FS) (err error) {
 	if d.Machine, err = fsm.New(d.DB); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
+
 	d.Machine.LimitLinkCache(d.cfg.LinkCacheBytes)
 	return nil
 }
@@ -186,6 +191,7 @@ func (d *Dir) Close() error {
 			err = nil
 		}
 	}
+
 	if d.endLogs != nil {
 		err = errors.Join(err, d.endLogs())
 	}
@@ -195,6 +201,7 @@ func (d *Dir) Close() error {
 	if !errors.Is(err, raftlog.ErrStalled) {
 		err = errors.Join(err, d.Pinned.Close())
 	}
+
 	return errors.Join(err, d.unlockNameless())
 }
 
@@ -209,8 +216,8 @@ func (d *Dir) RefusePeersFile() error {
 	return nil
 }
 
-// pin creates the directory if it is missing, and ties its file system to it. Code that bypasses that must pass
-// its paths through Pinned.Path.
+// pin creates the directory if it is missing, and ties its file system to it. Code that
+// bypasses that must pass its paths through Pinned.Path.
 func (d *Dir) pin() (err error) {
 	if !d.onOSDisk() || d.Pinned != nil {
 		return nil
@@ -225,7 +232,8 @@ func (d *Dir) pin() (err error) {
 	return nil
 }
 
-// WatchPath stops the node when its path leads to another directory, which the next start would use.
+// WatchPath stops the node when its path leads to another directory, which the next start would
+// use.
 func (d *Dir) WatchPath(ctx context.Context) {
 	if err := d.Pinned.Watch(ctx); err != nil {
 		d.Fail(err)

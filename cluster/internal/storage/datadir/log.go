@@ -13,12 +13,12 @@ import (
 
 func (d *Dir) logDir() string { return d.Pinned.Path(d.Path("raft")) }
 
-// hadLog reports whether the identity proves that there was a log. A node learns its cluster only after
-// PrepareLog.
+// hadLog reports whether the identity proves that there was a log. A node learns its cluster
+// only after PrepareLog.
 func (d *Dir) hadLog() bool { return d.ID != nil && d.ID.Name().Cluster != "" }
 
-// findLog refuses a directory that has lost all files of its log, before anything is created in it. Other
-// disks need not have files; checkLog covers them.
+// findLog refuses a directory that has lost all files of its log, before anything is created in
+// it. Other disks need not have files; checkLog covers them.
 func (d *Dir) findLog() error {
 	if !d.onOSDisk() || !d.hadLog() {
 		return nil
@@ -36,14 +36,17 @@ func (d *Dir) openLog() error {
 	if d.onOSDisk() {
 		open = raftlog.OpenFile
 	}
+
 	log, err := open(d.logDir())
 	if err != nil {
 		return err
 	}
+
 	d.format = raftlog.Format(log)
 	if ended, ok := log.(interface{ Torn() int64 }); ok && ended.Torn() > 0 {
 		d.cfg.Log.Warn("the raft log ends with an incomplete write, as after a crash; it is ignored", "bytes", ended.Torn())
 	}
+
 	d.Logs, d.Stable, d.endLogs = raftlog.Guard(log, raftlog.Config{
 		OnStall: func(err error) {
 			d.stalled.Store(&err)
@@ -67,6 +70,7 @@ func (d *Dir) openLog() error {
 		},
 		Disk: d.Disk,
 	})
+
 	// The cache serves entries to followers without the disk.
 	d.Logs, err = raft.NewLogCache(128, d.Logs)
 	return err
@@ -81,18 +85,21 @@ func (d *Dir) checkLog() error {
 	case err != nil && !raftlog.IsUnset(err):
 		return fmt.Errorf("log: %w", err)
 	}
+
 	first, err1 := d.Logs.FirstIndex()
 	last, err2 := d.Logs.LastIndex()
 	snapshot, err3 := d.Snapshots.Newest()
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
+
 	var newest raft.Log
 	if last > 0 {
 		if err := d.Logs.GetLog(last, &newest); err != nil {
 			return fmt.Errorf("log: %w", err)
 		}
 	}
+
 	applied, end := d.Machine.Applied(), max(last, snapshot.Index)
 	switch {
 	case newest.Term > term: // raft stores a term before its entries
@@ -104,6 +111,7 @@ func (d *Dir) checkLog() error {
 	case end == 0:
 		return fmt.Errorf("%w: the state is at index %d, but the raft log is gone", raftlog.ErrCorrupt, applied)
 	}
+
 	received, err := d.Snapshots.ReceivedUpTo() // a state from another node may be ahead of the log
 	if err == nil && received < applied {
 		err = fmt.Errorf("%w: it ends at index %d, and the state is at %d", raftlog.ErrCorrupt, end, applied)
@@ -122,13 +130,15 @@ func logFormat(commands uint32) int {
 	return 1
 }
 
-// PrepareLog makes the changes to a checked log that only a starting node may make. It stores a term, so that
-// checkLog can tell this log from a new one. And it converts the log, but only to the format of the cluster's
-// command set, because an admin may still downgrade to any build that knows it.
+// PrepareLog makes the changes to a checked log that only a starting node may make. It stores a
+// term, so that checkLog can tell this log from a new one. And it converts the log, but only to
+// the format of the cluster's command set, because an admin may still downgrade to any build
+// that knows it.
 func (d *Dir) PrepareLog() error {
 	if _, err := d.Stable.GetUint64(raftlog.CurrentTermKey); raftlog.IsUnset(err) {
 		return d.Stable.SetUint64(raftlog.CurrentTermKey, 0)
 	}
+
 	format := logFormat(d.Machine.Version())
 	if !d.onOSDisk() || d.format >= format {
 		return nil
@@ -136,6 +146,7 @@ func (d *Dir) PrepareLog() error {
 	if err := d.endLogs(); err != nil {
 		return err
 	}
+
 	switch err := raftlog.Convert(d.logDir(), format, d.Disk.RoomFor); {
 	case errors.Is(err, raftlog.ErrCorrupt):
 		return err

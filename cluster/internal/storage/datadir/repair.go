@@ -26,7 +26,8 @@ func (d *Dir) ReplaceLostNote() error {
 	return err
 }
 
-// CanRepair reports whether the directory has a state, on a disk whose log package repair can replace.
+// CanRepair reports whether the directory has a state, on a disk whose log package repair can
+// replace.
 func (d *Dir) CanRepair() bool {
 	_, err := d.cfg.Files.Stat(d.Path("state", "CURRENT-STATE"))
 	return d.onOSDisk() && err == nil
@@ -50,7 +51,8 @@ func (d *Dir) unlockNameless() (err error) {
 	return err
 }
 
-// RequireLog returns an error if raft's log is missing. Open would create one in a directory without an identity.
+// RequireLog returns an error if raft's log is missing. Open would create one in a directory
+// without an identity.
 func (d *Dir) RequireLog() error {
 	exists, err := raftlog.Exists(d.logDir())
 	if err == nil && !exists {
@@ -59,7 +61,8 @@ func (d *Dir) RequireLog() error {
 	return err
 }
 
-// PlanRepair closes the log, and works out a new one from the state and from what is left. It changes no file.
+// PlanRepair closes the log, and works out a new one from the state and from what is left. It
+// changes no file.
 func (d *Dir) PlanRepair() (*repair.Plan, error) {
 	if end := d.endLogs; end != nil {
 		d.endLogs = nil
@@ -67,14 +70,17 @@ func (d *Dir) PlanRepair() (*repair.Plan, error) {
 			return nil, err
 		}
 	}
+
 	plan, err := d.examine(d.cfg.Files)
 	if !errors.Is(err, store.ErrCorrupt) {
 		return plan, err
 	}
+
 	d.Machine = nil // an empty state in memory stands in for the damaged one
 	if plan, err = d.examine(vfs.NewMem()); err != nil {
 		return nil, fmt.Errorf("%s is damaged, and without it, %w", d.Path("state"), err)
 	}
+
 	plan.ReplacesState = true
 	return plan, nil
 }
@@ -92,7 +98,8 @@ func (d *Dir) examine(files vfs.FS) (*repair.Plan, error) {
 	return repair.Examine(d.repairDir())
 }
 
-// Repair writes the log of a plan to the disk, and returns the folder with the files that it has replaced.
+// Repair writes the log of a plan to the disk, and returns the folder with the files that it
+// has replaced.
 func (d *Dir) Repair(plan *repair.Plan) (aside string, err error) {
 	if aside, err = plan.Install(d.repairDir()); err != nil {
 		return "", d.Pinned.Explain(err)
@@ -114,6 +121,7 @@ func (d *Dir) RestoreName(name *identity.Name) (err error) {
 	if err := errors.Join(err, d.unlockNameless()); err != nil {
 		return err
 	}
+
 	d.ID, err = identity.Open(d.cfg.Files, d.cfg.Path, name.Node)
 	return err
 }

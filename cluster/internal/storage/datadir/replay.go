@@ -22,6 +22,7 @@ func (d *Dir) Replay() error {
 	if err := errors.Join(err1, err2); err != nil || last == 0 {
 		return err
 	}
+
 	committed, err := d.committedBefore(last, max(first, d.Machine.Applied()+1))
 	if err != nil {
 		return err
@@ -29,6 +30,7 @@ func (d *Dir) Replay() error {
 	if noted, err := d.Stable.GetUint64(raftlog.CommittedKey); err == nil { // an error means that there is no note
 		committed = max(committed, min(noted, last))
 	}
+
 	var entries []fsm.LogEntry
 	size := 0
 	apply := func() error {
@@ -36,6 +38,7 @@ func (d *Dir) Replay() error {
 		entries, size = nil, 0
 		return err
 	}
+
 	for index := max(first, d.Machine.Applied()+1); index <= committed; index++ {
 		var entry raft.Log
 		if err := d.Logs.GetLog(index, &entry); err != nil {
@@ -44,6 +47,7 @@ func (d *Dir) Replay() error {
 		if entry.Type != raft.LogCommand {
 			continue
 		}
+
 		entries = append(entries, fsm.LogEntry{Index: index, Term: entry.Term, Data: entry.Data})
 		if size += len(entry.Data); len(entries) == replayEntries || size > replayBytes {
 			if err := apply(); err != nil {
@@ -51,6 +55,7 @@ func (d *Dir) Replay() error {
 			}
 		}
 	}
+
 	return apply()
 }
 

@@ -52,7 +52,8 @@ func (w spoolWriter) Write(p []byte) (int, error) {
 	return w.file.Write(p)
 }
 
-// Part reads a part of the file into a new buffer: an earlier attempt may still be sending the last one.
+// Part reads a part of the file into a new buffer: an earlier attempt may still be sending the
+// last one.
 func (s *Spool) Part(number uint64, size int64) ([]byte, error) {
 	f, err := s.fs.Open(s.path)
 	if err != nil {

@@ -15,6 +15,7 @@ func ReplaceFile(fs vfs.FS, path string, data []byte) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = f.Write(data)
 	err = errors.Join(err, f.Sync(), f.Close())
 	if err != nil {
@@ -39,6 +40,7 @@ func MakeDir(fs vfs.FS, dir string) error {
 			}
 		}
 	}
+
 	if err := fs.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
@@ -72,8 +74,8 @@ func ReadFile(fs vfs.FS, path string) ([]byte, error) {
 	return data.Bytes(), errors.Join(err, f.Close())
 }
 
-// Size returns the size of a file, or of all files below a directory. It skips those that it cannot read,
-// because they may just have been deleted.
+// Size returns the size of a file, or of all files below a directory. It skips those that it
+// cannot read, because they may just have been deleted.
 func Size(fs vfs.FS, path string) (bytes int64) {
 	info, err := fs.Stat(path)
 	if err != nil {

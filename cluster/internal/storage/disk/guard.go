@@ -125,6 +125,7 @@ func (g *Guard) measure() level {
 	usage, err := g.fs.GetDiskUsage(g.dir)
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if err == nil {
 		g.known = true
 		g.reserve = int64(min(maxReserve, usage.TotalBytes/4))
@@ -136,6 +137,7 @@ func (g *Guard) measure() level {
 			g.noRoom = time.Time{}
 		}
 	}
+
 	g.judge()
 	return g.level
 }
@@ -147,16 +149,19 @@ func (g *Guard) judge() {
 	if g.level != levelRoomy {
 		wanted += g.reserve / 4
 	}
+
 	switch {
 	case !g.noRoom.IsZero() && time.Since(g.noRoom) < DoubtTime, g.known && g.free < g.reserve/2:
 		level = levelCompletelyFull
 	case g.known && g.free < wanted:
 		level = levelFull
 	}
+
 	old := g.level
 	if g.level = level; level == old {
 		return
 	}
+
 	if old == levelRoomy {
 		g.log.Warn("the disk is full: this node accepts no commands until there is free space again", "free", g.free, "needed", g.reserve)
 	} else if level == levelRoomy {
@@ -170,8 +175,8 @@ func (g *Guard) describe() string {
 	return fmt.Sprintf("%s: %d bytes free, needs %d", g.node, max(g.free, 0), g.reserve)
 }
 
-// Fullness returns a description of a full disk, or "" if there is enough space. If completelyFull is
-// set, the log accepts no commands.
+// Fullness returns a description of a full disk, or "" if there is enough space. If
+// completelyFull is set, the log accepts no commands.
 func (g *Guard) Fullness() (text string, completelyFull bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -195,21 +200,24 @@ func (g *Guard) Reserve() int64 {
 	return g.reserve
 }
 
-// Admit rejects commands for the log on a completely full disk. It accepts raft's own entries, which take
-// some bytes per election: so even if all disks are full, the cluster still has a leader, and
-// reads work.
+// Admit rejects commands for the log on a completely full disk. It accepts raft's own entries,
+// which take some bytes per election: so even if all disks are full, the cluster still has a
+// leader, and reads work.
 func (g *Guard) Admit(entries []*raft.Log) error {
 	commands, bytes := false, 0
 	for _, e := range entries {
 		commands = commands || e.Type == raft.LogCommand
 		bytes += len(e.Data)
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	left := g.free - int64(bytes)
 	if commands && (g.level == levelCompletelyFull || g.known && left < g.reserve/2) {
 		return fmt.Errorf("%w on %s", ErrFull, g.describe())
 	}
+
 	g.free = left
 	return nil
 }
@@ -261,11 +269,13 @@ func (g *Guard) takeBallast() {
 	if !known || g.ballast.Load() || time.Now().Before(g.tryAgain) {
 		return
 	}
+
 	g.tryAgain = time.Now().Add(ballastRetry)
 	f, err := g.fs.Create(filepath.Join(g.dir, ballastFile), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return
 	}
+
 	err = errors.Join(f.Preallocate(0, size), f.Close())
 	g.ballast.Store(true)
 	if err != nil {

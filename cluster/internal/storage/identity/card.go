@@ -6,13 +6,14 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Card is what a node says about itself in a handshake. Builds before command set 7 send only the first five
-// fields.
+// Card is what a node says about itself in a handshake. Builds before command set 7 send only
+// the first five fields.
 type Card struct {
 	ClusterID string // "" until the node knows its cluster
 	NodeID    string
 	DiskID    string
-	// MemberAt and MemberTerm are the position of the node's state if that lists this disk, even as removed.
+	// MemberAt and MemberTerm are the position of the node's state if that lists this disk,
+	// even as removed.
 	MemberAt, MemberTerm uint64
 
 	Process      uint64   // random for each process, and never 0
@@ -46,8 +47,8 @@ func (c Card) Incarnation() uint64 {
 // maxIncarnations is how many incarnations a card lists.
 const maxIncarnations = 32
 
-// nextIncarnations appends an incarnation. Its upper half counts, so that incarnations ascend, and its lower
-// half tells apart those of two copies.
+// nextIncarnations appends an incarnation. Its upper half counts, so that incarnations ascend,
+// and its lower half tells apart those of two copies.
 func nextIncarnations(past []uint64, random uint32) []uint64 {
 	next := (Card{Incarnations: past}.Incarnation()>>32+1)<<32 | uint64(random)
 	return append(slices.Clone(past[max(len(past)+1-maxIncarnations, 0):]), next)

@@ -1,8 +1,8 @@
 // Package identity answers one question: who is this node, and who is the one at the other end?
 //
-// Raft is safe only while each member keeps its promises: its vote, and the entries that it has acknowledged.
-// It knows members by id and address, and an admin can give both to a node that has promised nothing. So in kgs
-// a member is five things:
+// Raft is safe only while each member keeps its promises: its vote, and the entries that it has
+// acknowledged. It knows members by id and address, and an admin can give both to a node that
+// has promised nothing. So in kgs a member is five things:
 //
 //	cluster       random, drawn by the node that forms the cluster
 //	lineage       the recovery from which it descends, if any
@@ -12,16 +12,19 @@
 //
 // An address is none of them. It is only a hint where to dial.
 //
-// In the handshake of every connection, both nodes show a [Card]. [Judge] decides whether to accept the other
-// one, and [Concede] whether the meeting proves that this node must stop permanently. Both are pure functions. A
-// [File] stores what they need after a restart, and a [Roster] reads the members from the log.
+// In the handshake of every connection, both nodes show a [Card]. [Judge] decides whether to
+// accept the other one, and [Concede] whether the meeting proves that this node must stop
+// permanently. Both are pure functions. A [File] stores what they need after a restart, and a
+// [Roster] reads the members from the log.
 //
 // # Evidence
 //
-// A node keeps a [Mark] for each other member: its latest incarnation, and a committed index that it holds. A
-// data directory that lacks either is an old copy. Marks come only from connections that this node has dialed to
-// reach the member. A clone can call anybody and claim anything, but nobody calls it while its original answers.
-// So it cannot make the original look old.
+// A node keeps a [Mark] for each other member: its latest incarnation, and a committed index
+// that it holds. A data directory that lacks either is an old copy. Marks come only from
+// connections that this node has dialed to reach the member. A clone can call anybody and claim
+// anything, but nobody calls it while its original answers. So it cannot make the original look
+// old.
 //
-// An old copy goes unnoticed if every node that has seen newer data is down, or was rolled back as well.
+// An old copy goes unnoticed if every node that has seen newer data is down, or was rolled back
+// as well.
 package identity

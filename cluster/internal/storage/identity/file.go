@@ -18,8 +18,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// The files of the identity in a data directory. Older builds rewrite NameFile without the fields that they do
-// not know, so everything else is in historyFile. That file repeats the name, and so replaces a lost NameFile.
+// The files of the identity in a data directory. Older builds rewrite NameFile without the
+// fields that they do not know, so everything else is in historyFile. That file repeats the
+// name, and so replaces a lost NameFile.
 const (
 	NameFile    = "node.json"
 	historyFile = "history.json"
@@ -99,8 +100,8 @@ var ErrNameless = errors.New("the only member of a cluster is repaired by kgs cl
 
 var errDamaged = errors.New("damaged")
 
-// Read returns the name of a data directory without locking it. The error is fs.ErrNotExist if no node has used
-// the directory.
+// Read returns the name of a data directory without locking it. The error is fs.ErrNotExist if
+// no node has used the directory.
 func Read(files vfs.FS, dir string) (Name, error) {
 	h, _, err := read(files, dir)
 	return h.Name, err
@@ -111,6 +112,7 @@ func read(files vfs.FS, dir string) (h history, named Name, err error) {
 	if planned, ok := replacement(files, dir); ok {
 		return history{Name: planned}, named, nil // the name of the directory is about to be this one
 	}
+
 	named, err = readJSON[Name](files, dir, NameFile)
 	h, unread := readJSON[history](files, dir, historyFile)
 	for _, err := range []error{err, unread} {
@@ -118,6 +120,7 @@ func read(files vfs.FS, dir string) (h history, named Name, err error) {
 			return h, named, fmt.Errorf("data directory: %w", err)
 		}
 	}
+
 	switch {
 	case err == nil && h.Disk != named.Disk: // of a replaced directory, only the addresses are still of use
 		h = history{Name: named, Peers: h.addresses()}
@@ -131,6 +134,7 @@ func read(files vfs.FS, dir string) (h history, named Name, err error) {
 	default:
 		return h, named, err
 	}
+
 	return h, named, nil
 }
 
@@ -169,6 +173,7 @@ func (f *File) load(node string) (err error) {
 	if _, unread := readJSON[history](f.fs, f.dir, historyFile); errors.Is(unread, errDamaged) {
 		f.Damage = unread
 	}
+
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.now.Name = Name{Node: node, Disk: RandomID()}
@@ -179,16 +184,19 @@ func (f *File) load(node string) (err error) {
 	case f.now.Node != node:
 		return fmt.Errorf("data directory %s belongs to node %q, but this node is %q: correct the node id or the directory", f.dir, f.now.Node, node)
 	}
+
 	if planned, ok := replacement(f.fs, f.dir); ok {
 		return f.moveAside(planned)
 	}
 	return nil
 }
 
-// update makes a change once it is on the disk, together with all earlier ones. change is called twice.
+// update makes a change once it is on the disk, together with all earlier ones. change is
+// called twice.
 func (f *File) update(change func(*history) error) error {
 	f.saving.Lock()
 	defer f.saving.Unlock()
+
 	f.mu.Lock()
 	next, dirty := f.now, f.dirty
 	next.Peers, f.dirty = maps.Clone(next.Peers), false
@@ -200,12 +208,15 @@ func (f *File) update(change func(*history) error) error {
 	if err == nil && next.Name != f.named {
 		err = f.write(NameFile, next.Name)
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if err != nil {
 		f.dirty = f.dirty || dirty
 		return err
 	}
+
 	f.named = next.Name
 	return change(&f.now)
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// What a node records about itself is on the disk before it shows on its card. What it records about others
-// counts at once, and reaches the disk with the next Sync.
+// What a node records about itself is on the disk before it shows on its card. What it records
+// about others counts at once, and reaches the disk with the next Sync.
 
 // peer is what a node remembers of another member.
 type peer struct {
@@ -60,13 +60,15 @@ func (f *File) Adopt(cluster string) error {
 	return f.update(func(h *history) error { return h.adopt(cluster) })
 }
 
-// Follow records cluster and lineage of the node from which this one is about to get its first entries.
+// Follow records cluster and lineage of the node from which this one is about to get its first
+// entries.
 func (f *File) Follow(leader Card) error {
 	lineage := leader.Lineage
 	lineage.Untried = false
 	if own := f.Card(); own.ClusterID == leader.ClusterID && own.Lineage == lineage && f.Followed() {
 		return nil
 	}
+
 	return f.update(func(h *history) error {
 		h.Lineage = lineage
 		h.Ancestors = leader.Ancestors
@@ -78,7 +80,8 @@ func (f *File) Follow(leader Card) error {
 	})
 }
 
-// Followed reports whether the log was copied from another node, so that it may list an earlier member with this id.
+// Followed reports whether the log was copied from another node, so that it may list an earlier
+// member with this id.
 func (f *File) Followed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -102,8 +105,8 @@ func (f *File) Found() error {
 	})
 }
 
-// Expected records that a member of a cluster has called this empty node as one of its own. From now on, the
-// node forms no cluster, and joins no other one.
+// Expected records that a member of a cluster has called this empty node as one of its own.
+// From now on, the node forms no cluster, and joins no other one.
 func (f *File) Expected(by Card) error {
 	if f.Name().Cluster == by.ClusterID && f.Addresses()[by.NodeID] == by.Address {
 		return nil
@@ -132,12 +135,14 @@ func (f *File) note(change func(*history) bool) (changed bool) {
 	return changed
 }
 
-// Condemn records a verdict against this node, and the member that has told it. The first verdict stays.
+// Condemn records a verdict against this node, and the member that has told it. The first
+// verdict stays.
 func (f *File) Condemn(verdict *Refusal, by Card) {
 	f.note(func(h *history) bool {
 		if h.Verdict != nil {
 			return false
 		}
+
 		h.Verdict = &Refusal{
 			Reason:  verdict.Reason,
 			Text:    verdict.Text,
@@ -149,6 +154,7 @@ func (f *File) Condemn(verdict *Refusal, by Card) {
 		if by.NodeID != h.Node && by.Address != "" {
 			h.put(by.NodeID, peer{Addr: by.Address}) // it can take this node back
 		}
+
 		return true
 	})
 }
@@ -167,8 +173,8 @@ func (h *history) put(id string, p peer) {
 	h.Peers[id] = p
 }
 
-// Witness records a member that this node has found at addr and has accepted. It reports whether the member has a
-// new incarnation.
+// Witness records a member that this node has found at addr and has accepted. It reports
+// whether the member has a new incarnation.
 func (f *File) Witness(member Card, addr string) (news bool) {
 	f.note(func(h *history) bool {
 		old := h.Peers[member.NodeID]
@@ -209,9 +215,9 @@ func (p *peer) raise(process uint64, shown Mark) bool {
 // cardAge is the longest time between the making of a card and its judgment.
 const cardAge = 5 * time.Second
 
-// Mark returns what the node with this card must have. It is nothing if this very process has just raised the
-// mark, possibly after it made the card. Later the mark counts again: a virtual machine can be rolled back with its
-// processes.
+// Mark returns what the node with this card must have. It is nothing if this very process has
+// just raised the mark, possibly after it made the card. Later the mark counts again: a virtual
+// machine can be rolled back with its processes.
 func (f *File) Mark(of Card) Mark {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -233,7 +239,8 @@ func (f *File) Knows(member Card) bool {
 // lostFor is how long after a recovery the survivor looks for the lost nodes.
 const lostFor = 30 * 24 * time.Hour
 
-// Retain forgets all nodes but the members. It forgets a lost one once a member has its address, or after lostFor.
+// Retain forgets all nodes but the members. It forgets a lost one once a member has its
+// address, or after lostFor.
 func (f *File) Retain(members map[string]string) {
 	f.note(func(h *history) bool {
 		before := len(h.Peers) + len(h.Lost)

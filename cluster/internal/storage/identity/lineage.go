@@ -18,8 +18,8 @@ type Lineage struct {
 	Chosen uint64 `json:"chosen,omitempty"`
 	// Untried: the survivor has not led yet. Builds before command set 12 rank lineages by it.
 	Untried bool `json:"untried,omitempty"`
-	// Drill is only inherited. Builds before command set 13 set it in a recovered copy instead of giving that a
-	// new cluster id, so it counts as part of the id.
+	// Drill is only inherited. Builds before command set 13 set it in a recovered copy instead
+	// of giving that a new cluster id, so it counts as part of the id.
 	Drill uint64 `json:"branch,omitempty"`
 }
 
@@ -43,7 +43,8 @@ const maxAncestors = 16
 // UnknownChange is Card.Changed of a node that cannot tell. It counts as a change after every fork.
 var UnknownChange = raftlog.Position{Index: math.MaxUint64}
 
-// recovery returns the node's recovery with this count, or the zero value if the card does not list it.
+// recovery returns the node's recovery with this count, or the zero value if the card does not
+// list it.
 func (c Card) recovery(count uint64) Lineage {
 	for _, l := range append(slices.Clip(c.Ancestors), c.Lineage) {
 		if l.Count == count {
@@ -53,7 +54,8 @@ func (c Card) recovery(count uint64) Lineage {
 	return Lineage{}
 }
 
-// fork returns the last entry that two lineages can share, or zero if their cards do not reach back that far.
+// fork returns the last entry that two lineages can share, or zero if their cards do not reach
+// back that far.
 func fork(a, b Card) raftlog.Position {
 	var shared uint64 // recoveries
 	for _, l := range append(slices.Clip(a.Ancestors), a.Lineage) {

@@ -27,6 +27,7 @@ func (f *File) Recover(r Recovery) error {
 			maps.Copy(lost, r.Lost)
 			h.Lost, h.LostAt = lost, now
 		}
+
 		for range rounds {
 			if h.Lineage.Count > 0 {
 				h.Ancestors = append(slices.Clone(h.Ancestors[max(len(h.Ancestors)+1-maxAncestors, 0):]), h.Lineage)
@@ -40,6 +41,7 @@ func (f *File) Recover(r Recovery) error {
 				Drill:   h.Lineage.Drill,
 			}
 		}
+
 		switch {
 		case r.Cluster != "":
 			h.Cluster, h.Lost = r.Cluster, nil
@@ -48,13 +50,15 @@ func (f *File) Recover(r Recovery) error {
 		case r.Floor:
 			h.Lineage.Chosen++
 		}
+
 		h.Peers, h.Verdict = nil, nil
 		return nil
 	})
 }
 
-// RecoveryRounds returns for how many recoveries the next one counts. Each burns keys. A node that has yielded must
-// first burn as many as the other side has, or it would continue with the very keys that the other side has issued.
+// RecoveryRounds returns for how many recoveries the next one counts. Each burns keys. A node
+// that has yielded must first burn as many as the other side has, or it would continue with the
+// very keys that the other side has issued.
 func (f *File) RecoveryRounds() int {
 	own := f.Card().Lineage.Count
 	switch verdict := f.Verdict(); {
@@ -78,8 +82,8 @@ func (f *File) Tried() error {
 	return nil
 }
 
-// Lost returns the addresses of the members that a recovery has left behind, by id. A copy has none. The caller
-// must not change the map.
+// Lost returns the addresses of the members that a recovery has left behind, by id. A copy has
+// none. The caller must not change the map.
 func (f *File) Lost() map[string]string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -29,7 +29,8 @@ const (
 	NotJoined    Reason = "not-joined"    // it is no member, and the connection is raft's
 	OldCopy      Reason = "old-copy"
 
-	// Unjudged is the reason of refusals that say nothing about the other node, such as those of a node that ends.
+	// Unjudged is the reason of refusals that say nothing about the other node, such as those
+	// of a node that ends.
 	Unjudged Reason = "unjudged"
 )
 
@@ -49,7 +50,8 @@ type Refusal struct {
 func (r *Refusal) Error() string { return r.Text }
 
 // Plain returns the text for an admin. A removal is an ordinary event, so it is not called a
-// conflict. Text must still do that, because the first builds tell refusals apart by their beginning.
+// conflict. Text must still do that, because the first builds tell refusals apart by their
+// beginning.
 func (r *Refusal) Plain() string {
 	if r.Reason != Removed {
 		return r.Text
@@ -57,7 +59,8 @@ func (r *Refusal) Plain() string {
 	return strings.TrimPrefix(r.Text, fsm.ErrNodeConflict.Error()+": ")
 }
 
-// WithCaution returns a copy of a verdict that warns against wiping a node that may have served apart.
+// WithCaution returns a copy of a verdict that warns against wiping a node that may have served
+// apart.
 func (r Refusal) WithCaution() *Refusal {
 	if !strings.Contains(r.Text, "only copy") { // a verdict may have been stored by an older build
 		r.Text += onlyCopy
@@ -90,15 +93,17 @@ func refuse(reason Reason, sure bool, format string, args ...any) *Refusal {
 // Bar returns the refusal of a barred node.
 func Bar(id string) *Refusal { return refuse(Barred, false, "kgs cluster replace %s", id) }
 
-// Superseded returns the refusal of a removed directory whose id has joined again. Such a directory has no more right
-// than an empty one to displace that member, so an admin must decide.
+// Superseded returns the refusal of a removed directory whose id has joined again. Such a
+// directory has no more right than an empty one to displace that member, so an admin must
+// decide.
 func Superseded(id, cluster string, sure bool) *Refusal {
 	return refuse(Removed, sure, "%s was removed from cluster %s, and has joined again with another data directory; use that one, or if it is lost, run kgs cluster replace %[1]s; then %[3]s",
 		id, cluster, rejoin)
 }
 
-// Refounded returns the verdict against a first node that has founded a cluster although the caller's expects it.
-// A recovery lifts it, because the caller may be a forgotten node of a former cluster.
+// Refounded returns the verdict against a first node that has founded a cluster although the
+// caller's expects it. A recovery lifts it, because the caller may be a forgotten node of a
+// former cluster.
 func Refounded(self, caller Card) *Refusal {
 	verdict := refuse(OtherCluster, true, "%s at %s expects %s in cluster %s, but %[3]s has founded cluster %[5]s, "+
 		"and has the only copy of the changes that it has accepted. Start it with its right data directory. "+
@@ -109,8 +114,8 @@ func Refounded(self, caller Card) *Refusal {
 	return verdict
 }
 
-// Parse returns the refusal that an older build has sent as a mere text. It is never a verdict, because older
-// builds take a clone's word.
+// Parse returns the refusal that an older build has sent as a mere text. It is never a verdict,
+// because older builds take a clone's word.
 func Parse(text string, sure bool) *Refusal {
 	r := &Refusal{Reason: Unjudged, Text: text, Sure: sure}
 	for _, reason := range []Reason{OtherCluster, Barred, Occupied} {

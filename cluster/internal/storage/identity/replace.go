@@ -12,15 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 )
 
-// A data directory that cannot be a member again becomes an empty one with a new disk id. It may be a mount
-// point, so its content moves, into a subdirectory:
+// A data directory that cannot be a member again becomes an empty one with a new disk id. It
+// may be a mount point, so its content moves, into a subdirectory:
 //
-//  1. Successor writes the new name to planFile. It keeps an earlier one, which the cluster may know.
+//  1. Successor writes the new name to planFile. It keeps an earlier one, which the cluster may
+//     know.
 //  2. The caller asks the cluster to replace the member. Until it has, nothing else changes.
-//  3. Replace adds the subdirectory to planFile, moves the data there, and renames planFile to NameFile. After a
-//     crash in between, Open completes this.
+//  3. Replace adds the subdirectory to planFile, moves the data there, and renames planFile to
+//     NameFile. After a crash in between, Open completes this.
 //
-// An admin can request all this for the node's next start. The request is in planFile, so step 3 ends it.
+// An admin can request all this for the node's next start. The request is in planFile, so step
+// 3 ends it.
 
 const planFile = "rejoin.json"
 
@@ -81,8 +83,8 @@ func (f *File) Successor() (Name, error) {
 	return next, f.write(planFile, next)
 }
 
-// Replace moves the data to a subdirectory, whose path it returns, and gives the directory the name that
-// Successor has returned.
+// Replace moves the data to a subdirectory, whose path it returns, and gives the directory the
+// name that Successor has returned.
 func (f *File) Replace(next Name, now time.Time) (aside string, err error) {
 	next.Aside = "damaged-" + now.UTC().Format("20060102T150405.000Z")
 	if err := errors.Join(f.Sync(), f.write(planFile, next)); err != nil {
@@ -102,7 +104,9 @@ func (f *File) moveAside(next Name) error {
 	if err := disk.MakeDir(f.fs, aside); err != nil {
 		return err
 	}
-	// The history stays for its addresses. The copy keeps the old data from ever passing for a member.
+
+	// The history stays for its addresses. The copy keeps the old data from ever passing for a
+	// member.
 	old, err := readJSON[history](f.fs, f.dir, historyFile)
 	if err == nil {
 		err = f.write(filepath.Join(next.Aside, historyFile), old)
@@ -110,23 +114,28 @@ func (f *File) moveAside(next Name) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errDamaged) {
 		return err
 	}
+
 	names := data
 	if named, _ := readJSON[Name](f.fs, f.dir, NameFile); named != next { // a power loss may leave both ends of the last rename
 		names = append([]string{NameFile}, data...)
 	}
+
 	for _, name := range names {
 		if err := f.fs.Rename(filepath.Join(f.dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
+
 	for _, dir := range []string{aside, f.dir} { // the data must be there before it is gone from here
 		if err := disk.SyncDir(f.fs, dir); err != nil {
 			return err
 		}
 	}
+
 	if err := f.fs.Rename(filepath.Join(f.dir, planFile), filepath.Join(f.dir, NameFile)); err != nil {
 		return err
 	}
+
 	f.named, f.now, f.dirty = next, history{Name: next, Peers: old.addresses()}, true
 	if err := disk.SyncDir(f.fs, f.dir); err != nil {
 		return err

@@ -14,9 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Roster knows which disk belongs to which member, according to the whole log. Raft also counts votes using the
-// latest configuration in its log, committed or not. The state alone is not sufficient: it lags behind the log,
-// after a crash by a lot. It is safe for concurrent use.
+// Roster knows which disk belongs to which member, according to the whole log. Raft also counts
+// votes using the latest configuration in its log, committed or not. The state alone is not
+// sufficient: it lags behind the log, after a crash by a lot. It is safe for concurrent use.
 type Roster struct {
 	db      *store.DB
 	machine *fsm.Machine
@@ -41,8 +41,9 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 	return &Roster{db: db, machine: machine, log: log}
 }
 
-// stateRow returns the row of an id in the state, or nil, and the position of that state. It needs a view: with a row
-// that is newer than its position, a node would claim to have been a member before it joined, and count as removed.
+// stateRow returns the row of an id in the state, or nil, and the position of that state. It
+// needs a view: with a row that is newer than its position, a node would claim to have been a
+// member before it joined, and count as removed.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {
@@ -58,8 +59,9 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 	return row, at, proto.Unmarshal(value, row)
 }
 
-// MemberAt returns the position of the state if that lists the directory, and otherwise zero. A directory that is
-// listed as removed counts too: with zero, its peers would take it for a new one, and advise to remove its successor.
+// MemberAt returns the position of the state if that lists the directory, and otherwise zero. A
+// directory that is listed as removed counts too: with zero, its peers would take it for a new
+// one, and advise to remove its successor.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
 	if row, at, err := r.stateRow(name.Node); err == nil && row.GetDiskId() == name.Disk {
 		return at
@@ -71,6 +73,7 @@ func (r *Roster) MemberAt(name Name) raftlog.Position {
 func (r *Roster) Row(id string) (Row, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	row, applied, err := r.stateRow(id)
 	if err == nil {
 		err = r.follow(r.log, applied.Index)
@@ -78,6 +81,7 @@ func (r *Roster) Row(id string) (Row, error) {
 	if err != nil {
 		return Row{}, err
 	}
+
 	at := applied
 	for _, c := range r.changes {
 		if next := fsm.NodeAfter(id, row, c.cmd); next != row {
@@ -87,10 +91,11 @@ func (r *Roster) Row(id string) (Row, error) {
 	return r.rowOf(row, at, at == applied), nil
 }
 
-// Supports reports whether the node with this file may vote for a candidate whose log ends at lastIndex. A member
-// list from before its admission gives it no vote. Its state may be ahead of its log, and know of the admission
-// first. But then a candidate with such a list lacks entries of that state, which no leader may.
-// joins says that the settings make it a joiner, in case the file has forgotten that.
+// Supports reports whether the node with this file may vote for a candidate whose log ends at
+// lastIndex. A member list from before its admission gives it no vote. Its state may be ahead
+// of its log, and know of the admission first. But then a candidate with such a list lacks
+// entries of that state, which no leader may. joins says that the settings make it a joiner, in
+// case the file has forgotten that.
 func (r *Roster) Supports(f *File, joins bool, lastIndex uint64) bool {
 	if joins || f.Followed() {
 		if row, err := r.Row(f.Name().Node); err != nil || row.Disk != "" && row.Disk != f.Name().Disk {
@@ -100,8 +105,8 @@ func (r *Roster) Supports(f *File, joins bool, lastIndex uint64) bool {
 	return lastIndex >= r.db.Applied().Index
 }
 
-// Changed returns the last entry with a change for a client, in the log and in the state. In doubt, the former is a
-// later entry and the latter an earlier one.
+// Changed returns the last entry with a change for a client, in the log and in the state. In
+// doubt, the former is a later entry and the latter an earlier one.
 func (r *Roster) Changed() (stored, applied raftlog.Position) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -143,8 +148,8 @@ type appliedRow struct {
 	revision uint64
 }
 
-// Recheck judges the disk of a peer again, by the state alone. The leader calls it for each request, because a
-// removed node may keep using the connections that it has.
+// Recheck judges the disk of a peer again, by the state alone. The leader calls it for each
+// request, because a removed node may keep using the connections that it has.
 func (r *Roster) Recheck(peer Card) error {
 	revision := r.machine.Revision()
 	cached, _ := r.applied.Load(peer.NodeID)
@@ -157,9 +162,11 @@ func (r *Roster) Recheck(peer Card) error {
 		last = appliedRow{row, at, revision}
 		r.applied.Store(peer.NodeID, last)
 	}
+
 	if last.row.DiskId == peer.DiskID && !last.row.Removed {
 		return nil
 	}
+
 	k := Knowledge{Row: r.rowOf(last.row, last.at, true), Leads: true}
 	if refusal := judgeDisk(Card{ClusterID: r.machine.ClusterID()}, k, Meeting{Peer: peer}); refusal != nil {
 		return refusal
@@ -173,6 +180,7 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 	if err != nil {
 		return err
 	}
+
 	var entry raft.Log
 	if r.read.Index > applied { // a new leader may have replaced the entries that were read
 		err := log.GetLog(r.read.Index, &entry)
@@ -185,9 +193,11 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 			r.changes = nil
 		}
 	}
+
 	for len(r.changes) > 0 && r.changes[0].at.Index <= applied {
 		r.changes = r.changes[1:]
 	}
+
 	for index := max(r.read.Index, applied) + 1; index <= last; index++ {
 		entry = raft.Log{}
 		if err := log.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
@@ -195,6 +205,7 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 		} else if err != nil {
 			return err
 		}
+
 		r.read = raftlog.Position{Index: index, Term: entry.Term}
 		if entry.Type != raft.LogCommand {
 			continue
@@ -202,9 +213,11 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 		if hasChange(entry.Data) {
 			r.changed = r.read
 		}
+
 		for _, cmd := range nodeCommands(entry.Data) {
 			r.changes = append(r.changes, membership{r.read, cmd})
 		}
 	}
+
 	return nil
 }

@@ -22,8 +22,9 @@ var (
 	}
 )
 
-// nodeCommands returns the commands of an encoded log entry that may change the table of nodes. It decodes no
-// others: each handshake reads all entries that wait to be applied, which under load are thousands of links.
+// nodeCommands returns the commands of an encoded log entry that may change the table of nodes.
+// It decodes no others: each handshake reads all entries that wait to be applied, which under
+// load are thousands of links.
 func nodeCommands(entry []byte) (commands []*pb.Command) {
 	for number, encoded := range messages(entry) {
 		if number != commandsField {
@@ -42,7 +43,8 @@ func nodeCommands(entry []byte) (commands []*pb.Command) {
 	return commands
 }
 
-// hasChange reports whether an encoded log entry has a change for a client. Under load, the first command is one.
+// hasChange reports whether an encoded log entry has a change for a client. Under load, the
+// first command is one.
 func hasChange(entry []byte) bool {
 	for number, encoded := range messages(entry) {
 		if cmd := new(pb.Command); number == commandsField &&
@@ -54,8 +56,8 @@ func hasChange(entry []byte) bool {
 	return false
 }
 
-// messages yields the length-delimited fields of an encoded message. It stops at damage, which the state machine
-// reports.
+// messages yields the length-delimited fields of an encoded message. It stops at damage, which
+// the state machine reports.
 func messages(data []byte) iter.Seq2[protowire.Number, []byte] {
 	return func(yield func(protowire.Number, []byte) bool) {
 		for rest := data; len(rest) > 0; {

@@ -19,7 +19,8 @@ type Meeting struct {
 // Agreed reports whether neither node has refused the other.
 func (m Meeting) Agreed() bool { return m.Ours == nil && m.Theirs == nil }
 
-// Found reports whether this node has dialed the very node that it met. Only such a meeting is evidence.
+// Found reports whether this node has dialed the very node that it met. Only such a meeting is
+// evidence.
 func (m Meeting) Found() bool { return m.Dialed != "" && m.Wanted == m.Peer.NodeID }
 
 // Row is what a node's log says about an id.
@@ -56,6 +57,7 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	if m.Dialed != "" {
 		answers = peer
 	}
+
 	switch {
 	case self.ClusterID == peer.ClusterID && self.isOtherCluster(peer):
 		return refuse(OtherCluster, true, "a recovery drill has made separate clusters of %s and %s", self.NodeID, peer.NodeID)
@@ -73,9 +75,11 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	case self.IsOtherSide(peer):
 		return judgeLineage(self, k, m)
 	}
+
 	if refusal := judgeDisk(self, k, m); refusal != nil {
 		return refusal
 	}
+
 	// An older build shows no incarnations. It may be a member until all are upgraded.
 	if !peer.Damaged && (peer.Process != 0 || k.Upgraded) && peer.lacks(k.Mark) {
 		return oldCopy(peer.NodeID, k.Mark)
@@ -83,8 +87,8 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	return nil
 }
 
-// oldCopy returns the refusal of a node that lacks what is in the mark. One witness is enough to prove that, even
-// against a majority that was rolled back together and has served since.
+// oldCopy returns the refusal of a node that lacks what is in the mark. One witness is enough
+// to prove that, even against a majority that was rolled back together and has served since.
 func oldCopy(id string, mark Mark) *Refusal {
 	refusal := refuse(OldCopy, true, "%s has an old copy of its data directory, which lacks its later votes and log entries. "+
 		"If a majority was rolled back, it may have the only copy of changes since then, which kgs cluster recover --floor auto keeps. "+
@@ -120,11 +124,12 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	case m.Raft:
 		return refuse(NotJoined, false, "%s has not joined again since its removal", peer.NodeID)
 	}
+
 	return nil
 }
 
-// Concede returns the verdict against this node that a meeting proves, or nil. Only a recovery lifts a
-// verdict. members has the addresses in the node's log, by id.
+// Concede returns the verdict against this node that a meeting proves, or nil. Only a recovery
+// lifts a verdict. members has the addresses in the node's log, by id.
 func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	ours, theirs := cmp.Or(m.Ours, &Refusal{}), cmp.Or(m.Theirs, &Refusal{})
 	switch {
@@ -151,5 +156,6 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date
 		return oldCopy(self.NodeID, theirs.Mark)
 	}
+
 	return nil
 }

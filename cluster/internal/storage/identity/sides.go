@@ -6,13 +6,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// A recovery forks the log. If the nodes that it has left behind run again, the cluster has two sides. A chosen side
-// wins. Otherwise the one that has written more since the fork wins, and in a tie the earlier one.
+// A recovery forks the log. If the nodes that it has left behind run again, the cluster has two
+// sides. A chosen side wins. Otherwise the one that has written more since the fork wins, and
+// in a tie the earlier one.
 //
-// Each node decides alone, from two cards, while both sides go on writing. One side still keeps its majority,
-// because a node compares all that it has stored with only what the peer has applied. Suppose that both sides had lost
-// their majorities. Each side's last committed change is stored on a majority, and so on a node that has yielded to a
-// committed change of the other side. Then each side would have written more than the other.
+// Each node decides alone, from two cards, while both sides go on writing. One side still keeps
+// its majority, because a node compares all that it has stored with only what the peer has
+// applied. Suppose that both sides had lost their majorities. Each side's last committed change
+// is stored on a majority, and so on a node that has yielded to a committed change of the other
+// side. Then each side would have written more than the other.
 
 // IsOtherSide reports whether a recovery has parted two nodes of one cluster.
 func (c Card) IsOtherSide(peer Card) bool {
@@ -26,8 +28,9 @@ func (c Card) isOtherCluster(peer Card) bool {
 	return c.HasLog() && peer.HasLog() && c.Lineage.Drill != peer.Lineage.Drill
 }
 
-// written returns how many log entries lie between a fork and a side's last change, or 0 if it has no change of its
-// own. A later term at an earlier index has replaced entries that the survivor has kept.
+// written returns how many log entries lie between a fork and a side's last change, or 0 if it
+// has no change of its own. A later term at an earlier index has replaced entries that the
+// survivor has kept.
 func written(fork, change raftlog.Position) uint64 {
 	switch {
 	case change.Index > fork.Index:
@@ -58,9 +61,10 @@ func (c Card) losesTo(peer Card, change raftlog.Position) bool {
 	return ours < theirs
 }
 
-// yieldsTo reports whether the node must stop for a member that is on another side. An earlier side must have a
-// leader: single lost nodes with newer entries than the survivor's are what every recovery expects. So must an old
-// build, which would otherwise stop for this node at the same time.
+// yieldsTo reports whether the node must stop for a member that is on another side. An earlier
+// side must have a leader: single lost nodes with newer entries than the survivor's are what
+// every recovery expects. So must an old build, which would otherwise stop for this node at the
+// same time.
 func (c Card) yieldsTo(peer Card) bool {
 	needsNoLeader := peer.Lineage.after(c.Lineage) && !peer.OldRule
 	return c.losesTo(peer, peer.Applied) && (peer.Serves || needsNoLeader)
@@ -85,8 +89,8 @@ func judgeLineage(self Card, k Knowledge, m Meeting) *Refusal {
 	return refusal
 }
 
-// isInPlace reports whether this node has dialed the peer as a present or lost member, and has found it at that
-// member's address, or elsewhere with all that the member had.
+// isInPlace reports whether this node has dialed the peer as a present or lost member, and has
+// found it at that member's address, or elsewhere with all that the member had.
 func isInPlace(k Knowledge, m Meeting) bool {
 	if !m.Found() || k.Address == "" {
 		return false

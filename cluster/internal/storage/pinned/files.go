@@ -76,8 +76,8 @@ func (f files) GetDiskUsage(name string) (vfs.DiskUsage, error) {
 	return at(f, name, f.FS.GetDiskUsage)
 }
 
-// Lock uses the name as it is, because Pebble recognizes the locks of its own process by their names. It
-// fails unless the name leads into the directory before and afterwards.
+// Lock uses the name as it is, because Pebble recognizes the locks of its own process by their
+// names. It fails unless the name leads into the directory before and afterwards.
 func (f files) Lock(name string) (io.Closer, error) {
 	if err := f.dir.Check(); err != nil {
 		return nil, &fs.PathError{Op: "lock", Path: name, Err: err}

@@ -1,10 +1,11 @@
-// Package pinned ties a process to the directory that it has opened, whatever is mounted, renamed or linked
-// over its path later. Otherwise a node that started before its volume was mounted would write the files of
-// an empty state into the volume.
+// Package pinned ties a process to the directory that it has opened, whatever is mounted,
+// renamed or linked over its path later. Otherwise a node that started before its volume was
+// mounted would write the files of an empty state into the volume.
 //
-// On Linux, paths are resolved through /proc/self/fd, which leads to the open directory itself. This works
-// for libraries that take only a path, and costs nothing once a file is open. Without /proc, Path checks
-// the directory at each call instead, which does not cover the time until its result is used.
+// On Linux, paths are resolved through /proc/self/fd, which leads to the open directory itself.
+// This works for libraries that take only a path, and costs nothing once a file is open.
+// Without /proc, Path checks the directory at each call instead, which does not cover the time
+// until its result is used.
 package pinned
 
 import (
@@ -44,6 +45,7 @@ func Open(path string) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d := &Dir{path: filepath.Clean(path), file: file}
 	if d.info, err = file.Stat(); err != nil {
 		return nil, errors.Join(err, file.Close())
@@ -54,6 +56,7 @@ func Open(path string) (*Dir, error) {
 	if handle := fmt.Sprintf("/proc/self/fd/%d", file.Fd()); d.isAt(handle + "/.") {
 		d.handle = handle
 	}
+
 	return d, nil
 }
 
@@ -62,12 +65,14 @@ func (d *Dir) isAt(path string) bool {
 	return err == nil && os.SameFile(info, d.info)
 }
 
-// Path returns the path under which the operating system finds name, a path in the directory that begins
-// like the one given to Open. Other names stay as they are. The result is valid until Close.
+// Path returns the path under which the operating system finds name, a path in the directory
+// that begins like the one given to Open. Other names stay as they are. The result is valid
+// until Close.
 func (d *Dir) Path(name string) string {
 	if d == nil {
 		return name
 	}
+
 	rel, err := filepath.Rel(d.path, name)
 	switch {
 	case err != nil || !filepath.IsLocal(rel):
@@ -77,10 +82,12 @@ func (d *Dir) Path(name string) string {
 	case d.handle == "":
 		return name
 	}
+
 	return d.handle + "/" + rel
 }
 
-// Check returns ErrReplaced if the path leads elsewhere now. Other errors of the file system prove nothing.
+// Check returns ErrReplaced if the path leads elsewhere now. Other errors of the file system
+// prove nothing.
 func (d *Dir) Check() error {
 	if d == nil {
 		return nil

@@ -14,8 +14,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// ballot is the term and the vote of a log of format 3. It is one value in raft-boltdb, which can only store one
-// key per transaction: a vote must be stored entirely or not at all. It has a checksum, because bbolt has none.
+// ballot is the term and the vote of a log of format 3. It is one value in raft-boltdb, which
+// can only store one key per transaction: a vote must be stored entirely or not at all. It has
+// a checksum, because bbolt has none.
 type ballot struct {
 	Progress progress          // with this ballot; the first one has the number 0
 	Values   map[string][]byte // by raft's keys
@@ -39,7 +40,8 @@ func (b *ballot) storeIn(db Log) error {
 	return db.Set(ballotKey, seal(data))
 }
 
-// readBallot returns the ballot in a file, or nil if the file is missing or empty. It changes nothing.
+// readBallot returns the ballot in a file, or nil if the file is missing or empty. It changes
+// nothing.
 func readBallot(path string) (b *ballot, err error) {
 	err = viewBolt(path, func(tx *bbolt.Tx) error {
 		if bucket := tx.Bucket(ballotBucket); bucket != nil {
@@ -86,27 +88,32 @@ func openBallots(path string, last *ballot) (*ballots, error) {
 	return b, nil
 }
 
-// set stores values, all or none. batch is the last one of the write-ahead log. A commit takes two syncs, so
-// there is none if nothing changes: raft stores the same term again at its start and when a candidate loses.
+// set stores values, all or none. batch is the last one of the write-ahead log. A commit takes
+// two syncs, so there is none if nothing changes: raft stores the same term again at its start
+// and when a candidate loses.
 func (b *ballots) set(values map[string][]byte, batch uint64) error {
 	b.writing.Lock()
 	defer b.writing.Unlock()
+
 	last := b.last.Load()
 	next := &ballot{progress{
 		Log:    last.Progress.Log,
 		Batch:  batch,
 		Ballot: last.Progress.Ballot + 1,
 	}, map[string][]byte{}}
+
 	maps.Copy(next.Values, last.Values)
 	for key, value := range values {
 		next.Values[key] = bytes.Clone(value)
 	}
+
 	if maps.EqualFunc(next.Values, last.Values, bytes.Equal) {
 		return nil
 	}
 	if err := next.storeIn(b.db); err != nil {
 		return err
 	}
+
 	b.last.Store(next)
 	return nil
 }

@@ -37,6 +37,7 @@ func openBoltFile(path string) (*boltLog, error) {
 	if err := viewBolt(path, func(*bbolt.Tx) error { return syncMetaPages(path) }); err != nil {
 		return nil, err
 	}
+
 	db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions()})
 	if err != nil {
 		return nil, openError(path, err)
@@ -47,6 +48,7 @@ func openBoltFile(path string) (*boltLog, error) {
 	if err := disk.SyncDir(vfs.Default, filepath.Dir(path)); err != nil { // bbolt syncs the file, but not its directory entry
 		return nil, errors.Join(err, db.Close())
 	}
+
 	return &boltLog{Log: db, path: path}, nil
 }
 
@@ -80,12 +82,14 @@ func viewBolt(path string, view func(*bbolt.Tx) error) error {
 	if err := checkBoltSize(path, info.Size()); err != nil {
 		return err
 	}
+
 	options := boltOptions()
 	options.ReadOnly = true // takes bbolt's lock without searching for free pages
 	db, err := bbolt.Open(path, 0, options)
 	if err != nil {
 		return openError(path, err)
 	}
+
 	if err = checkBoltTree(path); err != nil {
 		err = fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
 	} else {
@@ -112,10 +116,12 @@ func checkEnds(db *raftboltdb.BoltStore) error {
 	if err != nil {
 		return err
 	}
+
 	last, err := db.LastIndex()
 	if err != nil {
 		return err
 	}
+
 	for _, index := range []uint64{first, last} {
 		if index == 0 {
 			continue
@@ -128,5 +134,6 @@ func checkEnds(db *raftboltdb.BoltStore) error {
 			return fmt.Errorf("entry %d contains index %d", index, entry.Index)
 		}
 	}
+
 	return nil
 }

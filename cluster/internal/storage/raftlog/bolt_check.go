@@ -57,25 +57,30 @@ func checkBoltTree(path string) (err error) {
 		return err
 	}
 	defer file.Close()
+
 	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
+
 	data, err := mmap(file, int(info.Size()))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, munmap(data)) }()
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // for this goroutine: an unreadable disk block is a SIGBUS
+
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w: %v", errBadPage, r)
 		}
 	}()
+
 	t := &boltTree{data: data}
 	if err := t.readMeta(); err != nil {
 		return err
 	}
+
 	t.seen = make([]bool, t.pages)
 	return t.page(t.root, nil, nil, 0)
 }
@@ -87,6 +92,7 @@ func (t *boltTree) readMeta() error {
 	if err != nil {
 		return err
 	}
+
 	var newest uint64
 	le := binary.LittleEndian
 	for _, at := range []int64{0, size} {
@@ -94,14 +100,15 @@ func (t *boltTree) readMeta() error {
 			t.root, t.pages, newest = le.Uint64(m[16:]), le.Uint64(m[40:]), le.Uint64(m[48:])
 		}
 	}
+
 	if t.pageSize = uint64(size); t.pages > uint64(len(t.data))/t.pageSize {
 		return fmt.Errorf("%w: the metadata is damaged, or the file is truncated after %d bytes", errBadPage, len(t.data))
 	}
 	return nil
 }
 
-// boltPageSize returns the page size of a file, which is that of the machine that created it. If the first meta
-// page is damaged, it searches for the second one, like bbolt.
+// boltPageSize returns the page size of a file, which is that of the machine that created it.
+// If the first meta page is damaged, it searches for the second one, like bbolt.
 func boltPageSize(file io.ReaderAt) (int64, error) {
 	for at := int64(0); at <= boltMaxPage; at = max(2*at, boltMinPage) {
 		if m := metaAt(file, at); m != nil {
@@ -132,11 +139,13 @@ func (t *boltTree) page(id uint64, low, high []byte, depth int) error {
 	if id < 2 || id >= t.pages || depth > boltMaxDepth {
 		return fmt.Errorf("%w: %d of %d", errBadPage, id, t.pages)
 	}
+
 	head := t.data[id*t.pageSize:][:boltPageHead]
 	end := id + 1 + uint64(binary.LittleEndian.Uint32(head[12:]))
 	if binary.LittleEndian.Uint64(head) != id || end > t.pages {
 		return fmt.Errorf("%w: %d", errBadPage, id)
 	}
+
 	for i := id; i < end; i++ {
 		if t.seen[i] {
 			return fmt.Errorf("%w: %d is referred to twice", errBadPage, i)
@@ -152,11 +161,13 @@ func (t *boltTree) elements(data []byte, id uint64, low, high []byte, depth int)
 	if len(data) < boltPageHead {
 		return fmt.Errorf("%w: %d", errBadPage, id)
 	}
+
 	flags, count := le.Uint16(data[8:]), int(le.Uint16(data[10:]))
 	if flags != boltBranchPage && flags != boltLeafPage || boltPageHead+count*boltElement > len(data) ||
 		flags == boltBranchPage && count == 0 {
 		return fmt.Errorf("%w: %d has flags %#x and %d elements", errBadPage, id, flags, count)
 	}
+
 	var keys, values [][]byte
 	for i := range count {
 		at := boltPageHead + i*boltElement
@@ -165,10 +176,12 @@ func (t *boltTree) elements(data []byte, id uint64, low, high []byte, depth int)
 		if flags == boltLeafPage {
 			position, keySize, valueSize = le.Uint32(e[4:]), le.Uint32(e[8:]), le.Uint32(e[12:])
 		}
+
 		from := uint64(at) + uint64(position)
 		if keySize == 0 || from+uint64(keySize)+uint64(valueSize) > uint64(len(data)) {
 			return fmt.Errorf("%w: %d, element %d has no key, or is out of bounds", errBadPage, id, i)
 		}
+
 		key := data[from:][:keySize]
 		if i == 0 && bytes.Compare(key, low) < 0 ||
 			i > 0 && bytes.Compare(key, keys[i-1]) <= 0 ||
@@ -177,6 +190,7 @@ func (t *boltTree) elements(data []byte, id uint64, low, high []byte, depth int)
 		}
 		keys, values = append(keys, key), append(values, data[from+uint64(keySize):][:valueSize])
 	}
+
 	for i := range count {
 		e := data[boltPageHead+i*boltElement:][:boltElement]
 		var err error
@@ -194,10 +208,12 @@ func (t *boltTree) elements(data []byte, id uint64, low, high []byte, depth int)
 		default:
 			err = t.row(keys[i], values[i])
 		}
+
 		if err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 

@@ -37,23 +37,28 @@ type boltLog struct {
 func (l *boltLog) write(do func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.failed != nil {
 		return l.failed
 	}
+
 	if l.metaPages != nil {
 		if err := l.note(writeMetaPages(l.path, l.metaPages)); err != nil {
 			return err
 		}
 		l.metaPages = nil
 	}
+
 	err := do()
 	if !isSync(err) {
 		return err
 	}
+
 	metaPages, unread := readMetaPages(l.path) // immediately, while they are still in the page cache
 	if unread != nil {
 		return l.note(unread)
 	}
+
 	l.metaPages = metaPages
 	return l.note(err)
 }

@@ -24,10 +24,12 @@ func OpenFile(dir string) (Log, error) {
 	case found.any() && !found.entries:
 		return nil, errMissing(filepath.Join(dir, dirName))
 	}
+
 	log, err := openStore(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	err = writeNote(dir)
 	if err == nil && !found.any() { // a crash before this leaves a log of format 2
 		err = log.pair(dir)
@@ -49,13 +51,14 @@ func Format(log Log) int {
 	return 3
 }
 
-// openFirstFormat opens a log of format 1. A write-ahead log beside it is the copy of an interrupted Move,
-// unless it knows more: then FileName was replaced, and is not the log.
+// openFirstFormat opens a log of format 1. A write-ahead log beside it is the copy of an
+// interrupted Move, unless it knows more: then FileName was replaced, and is not the log.
 func openFirstFormat(dir string, found traces) (Log, error) {
 	log, err := openBolt(dir)
 	if err != nil {
 		return nil, err
 	}
+
 	replaced := found.ballots || found.mark
 	if found.entries && !replaced {
 		if other, err := openWAL(vfs.Default, dir, 0); err == nil { // a copy that was being removed may have gaps
@@ -67,6 +70,7 @@ func openFirstFormat(dir string, found traces) (Log, error) {
 			replaced = copied > last
 		}
 	}
+
 	if replaced {
 		return nil, errors.Join(fmt.Errorf("%w: %s is older than the files beside it", ErrCorrupt, log.path), log.Close())
 	}
@@ -85,8 +89,8 @@ func openStore(dir string) (*store, error) {
 	return s, nil
 }
 
-// OpenWAL opens or creates a log of format 2, without the note, in any file system. bbolt only runs on that of
-// the operating system. See wal.OpenSized for segmentSize.
+// OpenWAL opens or creates a log of format 2, without the note, in any file system. bbolt only
+// runs on that of the operating system. See wal.OpenSized for segmentSize.
 func OpenWAL(files vfs.FS, dir string, segmentSize int64) (Log, error) {
 	s, _, err := openEntries(files, dir, segmentSize)
 	if err != nil {
@@ -98,13 +102,15 @@ func OpenWAL(files vfs.FS, dir string, segmentSize int64) (Log, error) {
 	return s, nil
 }
 
-// openEntries opens or creates the write-ahead log, and checks it against the mark, which it also returns.
+// openEntries opens or creates the write-ahead log, and checks it against the mark, which it
+// also returns.
 func openEntries(files vfs.FS, dir string, segmentSize int64) (*store, progress, error) {
 	path := filepath.Join(dir, markName)
 	seen, err := readMark(files, path)
 	if err != nil {
 		return nil, seen, err
 	}
+
 	exists, err := wal.Exists(files, filepath.Join(dir, dirName))
 	if err != nil {
 		return nil, seen, err
@@ -112,10 +118,12 @@ func openEntries(files vfs.FS, dir string, segmentSize int64) (*store, progress,
 	if !exists && seen != (progress{}) {
 		return nil, seen, errMissing(filepath.Join(dir, dirName))
 	}
+
 	log, err := openWAL(files, dir, segmentSize)
 	if err != nil {
 		return nil, seen, err
 	}
+
 	s := &store{Log: log}
 	if seen != (progress{}) {
 		err = s.reaches(seen, path)
@@ -126,6 +134,7 @@ func openEntries(files vfs.FS, dir string, segmentSize int64) (*store, progress,
 	if err != nil {
 		return nil, seen, errors.Join(err, log.Close())
 	}
+
 	return s, seen, nil
 }
 

@@ -126,11 +126,13 @@ func (g *guardedLog) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
 	}
+
 	must := g.mustStore(entries[0])
 	if err := g.cfg.Disk.Admit(entries); err != nil && !must {
 		g.unhide(entries[0].Index)
 		return err
 	}
+
 	err := g.store(entries)
 	if must && disk.IsFull(err) {
 		err = g.store(entries) // the ballast was released, so there is space now
@@ -152,6 +154,7 @@ func (g *guardedLog) store(entries []*raft.Log) error {
 				from = view.from
 				before = &logView{from: from} // a rollback does not restore it, because raft no longer believes in it
 			}
+
 			last, err := g.inner.LastIndex()
 			if err == nil && before == nil {
 				before, err = g.suffix(from, last)
@@ -159,6 +162,7 @@ func (g *guardedLog) store(entries []*raft.Log) error {
 			if err != nil {
 				return err
 			}
+
 			g.view.Store(before)
 			if last >= from {
 				if err := g.inner.DeleteRange(from, last); err != nil {
@@ -177,6 +181,7 @@ func (g *guardedLog) store(entries []*raft.Log) error {
 	if !started {
 		g.unhide(first)
 	}
+
 	return err
 }
 
@@ -204,6 +209,7 @@ func (g *guardedLog) suffix(from, last uint64) (*logView, error) {
 		}
 		view.entries = append(view.entries, entry)
 	}
+
 	return view, nil
 }
 
@@ -212,15 +218,18 @@ func (g *guardedLog) restore(before *logView) error {
 	if before.lost {
 		return errSuffixLost
 	}
+
 	last, err := g.inner.LastIndex()
 	if err != nil {
 		return err
 	}
+
 	if last >= before.from {
 		if err := g.inner.DeleteRange(before.from, last); err != nil {
 			return err
 		}
 	}
+
 	if len(before.entries) == 0 {
 		return nil
 	}
@@ -235,6 +244,7 @@ func (g *guardedLog) DeleteRange(from, to uint64) error {
 	if err != nil {
 		return err
 	}
+
 	for lo := from; lo <= to; lo += g.chunk {
 		remove := func() error { return g.inner.DeleteRange(lo, min(lo+g.chunk-1, to)) }
 		// A rollback is unnecessary: a snapshot covers the prefix, even if only part of it was
@@ -252,14 +262,17 @@ func (g *guardedLog) DeleteRange(from, to uint64) error {
 func (g *guardedLog) truncate(from, to uint64) (uint64, uint64, error) {
 	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()
+
 	if err := g.acquire(deadline.C); err != nil {
 		return 0, 0, err
 	}
 	defer func() { <-g.slot }()
+
 	first, err := g.FirstIndex()
 	if err != nil {
 		return 0, 0, err
 	}
+
 	last, err := g.LastIndex()
 	if err != nil {
 		return 0, 0, err
@@ -271,6 +284,7 @@ func (g *guardedLog) truncate(from, to uint64) (uint64, uint64, error) {
 		g.view.Store(&logView{from: from, hidden: true})
 		return 1, 0, nil
 	}
+
 	return max(from, first), to, nil
 }
 
@@ -279,9 +293,11 @@ func (g *guardedLog) truncate(from, to uint64) (uint64, uint64, error) {
 func (g *guardedLog) run(w *logWrite) (started bool, err error) {
 	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()
+
 	if err := g.acquire(deadline.C); err != nil {
 		return false, err
 	}
+
 	w.result = make(chan error, 1)
 	go g.execute(w)
 	select {
@@ -290,6 +306,7 @@ func (g *guardedLog) run(w *logWrite) (started bool, err error) {
 		return true, err
 	case <-deadline.C:
 	}
+
 	g.mu.Lock()
 	if w.settled {
 		g.mu.Unlock()
@@ -298,6 +315,7 @@ func (g *guardedLog) run(w *logWrite) (started bool, err error) {
 		return true, err
 	}
 	defer g.mu.Unlock()
+
 	w.abandoned, g.stalled = true, true
 	g.watch.stall(ErrStalled)
 	return true, ErrStalled
@@ -314,6 +332,7 @@ func (g *guardedLog) acquire(deadline <-chan time.Time) error {
 	if stalled {
 		return ErrStalled
 	}
+
 	select {
 	case g.slot <- struct{}{}:
 		return nil
@@ -336,10 +355,12 @@ func (g *guardedLog) execute(w *logWrite) {
 		}
 		err = ErrStalled
 	}
+
 	undoErr := err
 	if !errors.Is(err, wal.ErrNotSynced) {
 		undoErr = w.undo()
 	}
+
 	for ; undoErr != nil; undoErr = w.undo() {
 		if errors.Is(undoErr, errSuffixLost) || errors.Is(undoErr, wal.ErrNotSynced) {
 			g.end(fmt.Errorf("raft log: %w", undoErr))
@@ -353,6 +374,7 @@ func (g *guardedLog) execute(w *logWrite) {
 		case <-time.After(undoRetry):
 		}
 	}
+
 	g.settle(w, false)
 	w.result <- err
 }
@@ -362,9 +384,11 @@ func (g *guardedLog) execute(w *logWrite) {
 func (g *guardedLog) settle(w *logWrite, inTime bool) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if inTime && w.abandoned {
 		return false
 	}
+
 	w.settled = true
 	if w.truncates {
 		g.view.Store(nil)
@@ -373,6 +397,7 @@ func (g *guardedLog) settle(w *logWrite, inTime bool) bool {
 		g.stalled = false
 		g.watch.unstall()
 	}
+
 	<-g.slot
 	return true
 }
@@ -382,14 +407,17 @@ func (g *guardedLog) close(closeInner func() error) error {
 	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()
 	defer g.watch.stop()
+
 	err := g.acquire(deadline.C)
 	if errors.Is(err, errClosed) {
 		return nil
 	}
+
 	g.closeOnce.Do(func() { close(g.closed) })
 	if err != nil && g.endError() == nil {
 		return err
 	}
+
 	done := make(chan error, 1)
 	go func() { done <- closeInner() }() // bbolt waits for a write of the stable store
 	select {

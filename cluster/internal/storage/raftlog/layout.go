@@ -54,6 +54,7 @@ func findTraces(files vfs.FS, dir string) (found traces, err error) {
 		}
 		return 0
 	}
+
 	first := size(FileName)
 	found.bolt, found.note = first > maxNote, first > 0 && first <= maxNote
 	found.ballots, found.mark = size(ballotName) > 0, size(markName) > 0

@@ -21,13 +21,13 @@ type progress struct {
 
 // mark is a file with the progress after the last write.
 //
-// Both stores take damage to their last write for a crash, and silently go back to the write before.
-// A lost last segment or a page of zeros even looks as if nothing had been written. The mark
-// tells these cases apart.
+// Both stores take damage to their last write for a crash, and silently go back to the write
+// before. A lost last segment or a page of zeros even looks as if nothing had been written. The
+// mark tells these cases apart.
 //
-// It is written after each sync of a store, and is never synced itself. So it is never ahead of intact
-// stores. It is exact after the process has ended, and may be some seconds old after a power loss.
-// A mark that is missing or damaged proves nothing, and is ignored.
+// It is written after each sync of a store, and is never synced itself. So it is never ahead of
+// intact stores. It is exact after the process has ended, and may be some seconds old after a
+// power loss. A mark that is missing or damaged proves nothing, and is ignored.
 type mark struct {
 	mu   sync.Mutex
 	file vfs.File // nil if it is closed, or there was no space for it

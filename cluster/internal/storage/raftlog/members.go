@@ -24,10 +24,12 @@ func (g *guardedLog) mustStore(first *raft.Log) bool {
 	if first.Type == raft.LogConfiguration && g.cfg.Leads() {
 		return true
 	}
+
 	view := g.view.Load()
 	if view == nil || !view.hidden || view.from != first.Index {
 		return false
 	}
+
 	last, err := g.inner.LastIndex()
 	for index := view.from; err == nil && index <= last; index++ {
 		var entry raft.Log

@@ -13,8 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
 )
 
-// Convert changes the closed log in a directory to format 2 or 3, unless it has a later one. If it fails or is
-// interrupted, the log has the same content in one of the formats. See Move for room.
+// Convert changes the closed log in a directory to format 2 or 3, unless it has a later one. If
+// it fails or is interrupted, the log has the same content in one of the formats. See Move for
+// room.
 func Convert(dir string, format int, room func(bytes int64) error) error {
 	if err := Move(dir, room); err != nil || format < 3 {
 		return err
@@ -29,21 +30,25 @@ func Convert(dir string, format int, room func(bytes int64) error) error {
 // moveBytes is about the size of the batches of CopyEntries.
 const moveBytes = 4 << 20
 
-// Move changes a log of format 1 to format 2. If it fails or is interrupted, the log has not changed.
-// After it, older programs cannot use the log. room returns an error if there is no space for that many bytes.
+// Move changes a log of format 1 to format 2. If it fails or is interrupted, the log has not
+// changed. After it, older programs cannot use the log. room returns an error if there is no
+// space for that many bytes.
 func Move(dir string, room func(bytes int64) error) error {
 	found, err := findTraces(vfs.Default, dir)
 	if err != nil || !found.bolt {
 		return err
 	}
+
 	from, err := openFirstFormat(dir, found)
 	if err != nil {
 		return err
 	}
+
 	path := filepath.Join(dir, dirName)
 	if err := os.RemoveAll(path); err != nil { // of an earlier try
 		return errors.Join(err, from.Close())
 	}
+
 	to, err := openWAL(vfs.Default, dir, 0)
 	if err != nil {
 		return errors.Join(err, from.Close())
@@ -51,8 +56,10 @@ func Move(dir string, room func(bytes int64) error) error {
 	if err := errors.Join(copyLog(from, to, room), from.Close(), to.Close()); err != nil {
 		return errors.Join(err, os.RemoveAll(path))
 	}
+
 	if err = writeNote(dir); err != nil {
-		// The node goes on with the old log, unless the note has replaced it. A stale copy could pass for a newer log.
+		// The node goes on with the old log, unless the note has replaced it. A stale copy
+		// could pass for a newer log.
 		if found, unknown := findTraces(vfs.Default, dir); unknown == nil && found.bolt {
 			err = errors.Join(err, os.RemoveAll(path))
 		}
@@ -70,6 +77,7 @@ func copyLog(from Log, to *wal.Log, room func(int64) error) error {
 			return err
 		}
 	}
+
 	candidate, err := from.Get(voteCandidateKey)
 	if err == nil {
 		err = to.Set(voteCandidateKey, candidate)
@@ -77,6 +85,7 @@ func copyLog(from Log, to *wal.Log, room func(int64) error) error {
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return err
 	}
+
 	first, err1 := from.FirstIndex()
 	last, err2 := from.LastIndex()
 	if err := errors.Join(err1, err2); err != nil || last == 0 {
@@ -85,8 +94,8 @@ func copyLog(from Log, to *wal.Log, room func(int64) error) error {
 	return CopyEntries(from, to, first, last, room)
 }
 
-// CopyEntries copies the entries from first to last in batches. Before each batch, it calls room with the size of all
-// batches so far.
+// CopyEntries copies the entries from first to last in batches. Before each batch, it calls
+// room with the size of all batches so far.
 func CopyEntries(from, to raft.LogStore, first, last uint64, room func(bytes int64) error) error {
 	var batch []*raft.Log
 	size, total := 0, int64(0)
@@ -95,10 +104,12 @@ func CopyEntries(from, to raft.LogStore, first, last uint64, room func(bytes int
 		if err := from.GetLog(index, entry); err != nil {
 			return fmt.Errorf("entry %d: %w", index, err)
 		}
+
 		batch = append(batch, entry)
 		if size += len(entry.Data) + len(entry.Extensions); size < moveBytes && index < last {
 			continue
 		}
+
 		total += int64(size)
 		if err := room(total); err != nil {
 			return err
@@ -108,5 +119,6 @@ func CopyEntries(from, to raft.LogStore, first, last uint64, room func(bytes int
 		}
 		batch, size = nil, 0
 	}
+
 	return nil
 }

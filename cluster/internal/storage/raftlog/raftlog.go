@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrCorrupt: the log is damaged or lost. Entries that the node has acknowledged may be lost, so it must
-// neither vote nor append any more.
+// ErrCorrupt: the log is damaged or lost. Entries that the node has acknowledged may be lost,
+// so it must neither vote nor append any more.
 var ErrCorrupt = errors.New("the raft log of this node is damaged" + Advice)
 
 // Advice ends the message about damage to raft's files.
@@ -23,8 +23,8 @@ const (
 	deadAfter     = time.Minute     // after this, a write or its rollback is considered stuck, and the node should exit
 )
 
-// Config is what Guard needs of its node. All fields are required. The callbacks run under a lock: they must
-// neither block nor call into raft or the log.
+// Config is what Guard needs of its node. All fields are required. The callbacks run under a
+// lock: they must neither block nor call into raft or the log.
 type Config struct {
 	OnStall   func(error)   // writes hang or fail, and the log accepts no more
 	OnRecover func()        // writes work again, or may be retried

@@ -30,16 +30,19 @@ func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	if view.lost {
 		return ErrStalled
 	}
+
 	i := sort.Search(len(view.entries), func(i int) bool { return view.entries[i].Index >= index })
 	if i == len(view.entries) || view.entries[i].Index != index {
 		return raft.ErrLogNotFound
 	}
+
 	*entry = *view.entries[i]
 	return nil
 }
 
-// read reads a stored entry, and stops the node if it cannot. Raft would only log the error and retry:
-// a leader would keep leading, and the follower that needs the entry would never catch up.
+// read reads a stored entry, and stops the node if it cannot. Raft would only log the error and
+// retry: a leader would keep leading, and the follower that needs the entry would never catch
+// up.
 func (g *guardedLog) read(index uint64, entry *raft.Log) error {
 	err := g.inner.GetLog(index, entry)
 	switch {
@@ -50,6 +53,7 @@ func (g *guardedLog) read(index uint64, entry *raft.Log) error {
 	default:
 		err = fmt.Errorf("cannot read the raft log; check the disk and restart the node: %w", err)
 	}
+
 	select {
 	case <-g.closed:
 	default:
@@ -88,10 +92,12 @@ func (g *guardedLog) LastIndex() (uint64, error) {
 	if n := len(view.entries); n > 0 {
 		return view.entries[n-1].Index, nil
 	}
+
 	first, err := g.inner.FirstIndex()
 	if err != nil || first == 0 || first >= view.from {
 		return 0, err
 	}
+
 	last, err := g.inner.LastIndex() // may belong to an append in progress, or be hidden or below the view
 	return min(last, view.from-1), err
 }

@@ -20,12 +20,14 @@ type Remains struct {
 	Ends    bool       // nothing suggests that there were entries after Last
 }
 
-// Salvage reads as much as it can of the closed log in a directory, whichever of its files are damaged or missing.
+// Salvage reads as much as it can of the closed log in a directory, whichever of its files are
+// damaged or missing.
 func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
 	found, err := findTraces(vfs.Default, dir)
 	if err != nil {
 		return Remains{}, err
 	}
+
 	if found.bolt {
 		log, err := openFirstFormat(dir, found)
 		if err == nil {
@@ -36,10 +38,12 @@ func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
 			return Remains{}, err
 		}
 	}
+
 	seen, err := readMark(vfs.Default, filepath.Join(dir, markName))
 	if err != nil {
 		return Remains{}, err
 	}
+
 	last, err := readBallot(filepath.Join(dir, ballotName))
 	if err != nil && !errors.Is(err, ErrCorrupt) {
 		return Remains{}, err
@@ -50,10 +54,12 @@ func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
 	if seen.Batch < last.Progress.Batch {
 		seen = last.Progress
 	}
+
 	read, err := wal.Salvage(vfs.Default, filepath.Join(dir, dirName), seen.Log, keep)
 	if err != nil {
 		return Remains{}, err
 	}
+
 	remains := Remains{Entries: read.Entries, Last: read.Last}
 	// Beside a bbolt file, the write-ahead log may be a partial copy.
 	remains.Ends = !read.Open && !found.bolt && (seen == progress{} || seen.Log == read.ID && seen.Batch <= read.Batch)
@@ -81,6 +87,7 @@ func salvageBolt(log Log, keep func(*raft.Log) bool) (Remains, error) {
 	if err := errors.Join(err1, err2); err != nil {
 		return Remains{}, err
 	}
+
 	remains := Remains{Last: last, Ends: true}      // opening has read the last entry
 	remains.Term, _ = log.GetUint64(CurrentTermKey) // 0 after an error
 	for index := max(first, 1); index <= last; index++ {

@@ -13,16 +13,17 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
 )
 
-// store is a log of format 2 or 3. Its parts testify for each other: the write-ahead log says that there is a
-// ballot, the ballot says which write-ahead log it belongs to and how long that was, and the mark says how far
-// both have come.
+// store is a log of format 2 or 3. Its parts testify for each other: the write-ahead log says
+// that there is a ballot, the ballot says which write-ahead log it belongs to and how long that
+// was, and the mark says how far both have come.
 type store struct {
 	*wal.Log
 	ballots *ballots // nil in format 2
 	mark    *mark
 }
 
-// reaches checks that the write-ahead log is the one that a file has seen, and has not lost its end since.
+// reaches checks that the write-ahead log is the one that a file has seen, and has not lost its
+// end since.
 func (s *store) reaches(seen progress, witness string) error {
 	switch id, batch := s.Progress(); {
 	case id != seen.Log:
@@ -47,25 +48,29 @@ func (s *store) openBallots(dir string, seen progress) error {
 	case last.Progress.Ballot < seen.Ballot:
 		return fmt.Errorf("%w: %s has lost its latest term or vote", ErrCorrupt, path)
 	}
+
 	if err := s.reaches(last.Progress, path); err != nil || !s.Paired() { // without the record, pair was interrupted
 		return err
 	}
+
 	s.ballots, err = openBallots(path, last)
 	return err
 }
 
-// pair changes format 2 to format 3. The record in the write-ahead log decides: until it is there, term and vote
-// in the write-ahead log count, and any program may change them.
+// pair changes format 2 to format 3. The record in the write-ahead log decides: until it is
+// there, term and vote in the write-ahead log count, and any program may change them.
 func (s *store) pair(dir string) error {
 	if s.ballots != nil {
 		return nil
 	}
+
 	first := &ballot{s.progress(), map[string][]byte{}}
 	for _, key := range [][]byte{CurrentTermKey, VoteTermKey, voteCandidateKey} {
 		if value, err := s.Log.Get(key); err == nil { // the only error is that there is none
 			first.Values[string(key)] = value
 		}
 	}
+
 	path := filepath.Join(dir, ballotName)
 	err := createBallots(path, first)
 	if err == nil {

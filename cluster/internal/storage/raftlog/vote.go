@@ -39,8 +39,9 @@ type voteStore struct {
 
 // SetUint64 stores a number. The term of a vote is stored later, with the candidate.
 //
-// A candidate only stores a term to begin an election, and then votes for itself (electSelf in raft.go). That
-// vote may delay its requests to the others, so it is stored with the term, and raft's own write changes nothing.
+// A candidate only stores a term to begin an election, and then votes for itself (electSelf in
+// raft.go). That vote may delay its requests to the others, so it is stored with the term, and
+// raft's own write changes nothing.
 func (s *voteStore) SetUint64(key []byte, value uint64) error {
 	if bytes.Equal(key, VoteTermKey) {
 		s.term = value

@@ -84,11 +84,14 @@ func (w *stallWatch) result(err error) {
 	if err == nil && !w.failing.Load() || w.lacksRoom(err) {
 		return
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.failing.Swap(err != nil) == (err != nil) || w.stalls > 0 {
 		return
 	}
+
 	if err != nil {
 		w.cfg.OnStall(fmt.Errorf("raft log: a write failed: %w", err))
 	} else {
@@ -116,6 +119,7 @@ func (w *stallWatch) during() (over func()) {
 			w.stall(ErrStalled)
 		}
 	})
+
 	return func() {
 		timer.Stop()
 		mu.Lock()
@@ -161,6 +165,7 @@ func (s *guardedStable) write(write func() error) error {
 		if err == nil {
 			return nil
 		}
+
 		if !disk.IsFull(err) {
 			if s.watch.cfg.RaftRuns() {
 				s.watch.cfg.OnDead(fmt.Errorf("cannot store raft's term and vote: %w", err))
@@ -168,6 +173,7 @@ func (s *guardedStable) write(write func() error) error {
 			}
 			return err
 		}
+
 		if !s.disk.Await(err) {
 			runtime.Goexit()
 		}

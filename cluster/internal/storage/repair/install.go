@@ -24,13 +24,14 @@ const (
 	newDir   = "new"
 )
 
-// Install writes the new files and switches to them. It returns the name of the folder with the old ones. The state
-// must not have changed since Examine, except by entries of p.Log.
+// Install writes the new files and switches to them. It returns the name of the folder with the
+// old ones. The state must not have changed since Examine, except by entries of p.Log.
 func (p *Plan) Install(d Dir) (aside string, err error) {
 	files, draft := vfs.Default, filepath.Join(d.Path, draftDir)
 	if err := files.RemoveAll(draft); err != nil {
 		return "", err
 	}
+
 	snaps, err := snapshots.New(files, filepath.Join(draft, newDir, snapshotsDir), d.DB)
 	if err == nil && p.Base.Index > 0 {
 		err = snaps.Note(p.Base, p.Members)
@@ -47,6 +48,7 @@ func (p *Plan) Install(d Dir) (aside string, err error) {
 	if err := move(files, draft, filepath.Join(d.Path, readyDir)); err != nil {
 		return "", err
 	}
+
 	return Finish(files, d.Path)
 }
 
@@ -64,13 +66,15 @@ func (p *Plan) writeLog(dir string) (err error) {
 	return raftlog.CopyEntries(p.Log, log, p.Base.Index+1, last, func(int64) error { return nil })
 }
 
-// Finish completes a repair whose new files are complete, and returns the name of the folder with the old ones. It
-// returns "" if there is no such repair. Call it before anything reads the state, the log or the snapshots.
+// Finish completes a repair whose new files are complete, and returns the name of the folder
+// with the old ones. It returns "" if there is no such repair. Call it before anything reads
+// the state, the log or the snapshots.
 func Finish(files vfs.FS, dir string) (aside string, err error) {
 	ready := filepath.Join(dir, readyDir)
 	if _, err := files.Stat(ready); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
+
 	for _, name := range []string{logDir, snapshotsDir, stateDir} {
 		fresh, path := filepath.Join(ready, newDir, name), filepath.Join(dir, name)
 		if _, err := files.Stat(fresh); errors.Is(err, fs.ErrNotExist) {
@@ -83,13 +87,15 @@ func Finish(files vfs.FS, dir string) (aside string, err error) {
 			return "", err
 		}
 	}
+
 	if err := files.Remove(filepath.Join(ready, newDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
 	return SetAside(files, dir, readyDir, "damaged")
 }
 
-// SetAside renames an entry of dir to the first free name of the form prefix-N, and returns that name.
+// SetAside renames an entry of dir to the first free name of the form prefix-N, and returns
+// that name.
 func SetAside(files vfs.FS, dir, name, prefix string) (string, error) {
 	for n := 1; ; n++ {
 		aside := fmt.Sprintf("%s-%d", prefix, n)

@@ -11,9 +11,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// members finds the members although raft's latest configuration may be lost. It takes the newest one that is
-// left, and corrects it by the rows of the table of nodes that are newer. A node gets its row before it becomes
-// a member, and loses it afterwards, so this errs toward too many.
+// members finds the members although raft's latest configuration may be lost. It takes the
+// newest one that is left, and corrects it by the rows of the table of nodes that are newer. A
+// node gets its row before it becomes a member, and loses it afterwards, so this errs toward
+// too many.
 type members struct {
 	config raft.Configuration
 	index  uint64 // of config
@@ -67,5 +68,6 @@ func (m *members) result() (raft.Configuration, map[string]*pb.Node) {
 			config.Servers = append(config.Servers, server)
 		}
 	}
+
 	return config, m.rows
 }

@@ -1,11 +1,14 @@
-// Package repair rebuilds raft's files for a node whose state is intact, and which has no cluster to copy them from.
+// Package repair rebuilds raft's files for a node whose state is intact, and which has no
+// cluster to copy them from.
 //
-// The state needs nothing of the log up to its own index. So the new files are a snapshot note at that index, and
-// the readable entries after it. [Examine] collects them in memory and changes nothing. If entries may be missing,
-// the caller appends a recovery, which burns the keys that they may have issued. [Plan.Install] then switches to
-// the new files in one step, so the node never starts from a shorter log without that recovery.
+// The state needs nothing of the log up to its own index. So the new files are a snapshot note
+// at that index, and the readable entries after it. [Examine] collects them in memory and
+// changes nothing. If entries may be missing, the caller appends a recovery, which burns the
+// keys that they may have issued. [Plan.Install] then switches to the new files in one step, so
+// the node never starts from a shorter log without that recovery.
 //
-// An empty state replaces a damaged one in the same step, if the log still begins with the cluster's first entry.
+// An empty state replaces a damaged one in the same step, if the log still begins with the
+// cluster's first entry.
 package repair
 
 import (
@@ -62,26 +65,31 @@ func Examine(d Dir) (*Plan, error) {
 	if err := ReadState(d.DB); err != nil {
 		return nil, err
 	}
+
 	at := d.DB.Applied()
 	p := &Plan{
 		Cluster: d.Machine.ClusterID(),
 		Base:    raftlog.Position{Index: at.Index, Term: at.Term},
 		Log:     raft.NewInmemStore(),
 	}
+
 	note, flushed, err := snapshots.Salvage(vfs.Default, filepath.Join(d.Path, snapshotsDir))
 	if err != nil {
 		return nil, err
 	}
+
 	remains, err := raftlog.Salvage(filepath.Join(d.Path, logDir), func(e *raft.Log) bool {
 		return e.Index > at.Index && e.Term >= at.Term || e.Type == raft.LogConfiguration
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	members, err := newMembers(d.Machine, note)
 	if err != nil {
 		return nil, err
 	}
+
 	complete, err := p.fill(remains, members)
 	switch {
 	case err != nil:
@@ -91,6 +99,7 @@ func Examine(d Dir) (*Plan, error) {
 	case p.Cluster == "":
 		return nil, fmt.Errorf("the state is empty, and the log lacks the start of the cluster; %w", ErrStateLost)
 	}
+
 	p.Members, p.Rows = members.result()
 	rows := 0 // Machine.Nodes leaves out those of removed nodes
 	if err := d.DB.Scan(store.Nodes, nil, nil, func(_, _ []byte) bool {
@@ -99,6 +108,7 @@ func Examine(d Dir) (*Plan, error) {
 	}); err != nil {
 		return nil, err
 	}
+
 	p.Shared = max(rows, len(p.Rows)) > 1
 	p.Lossy = !remains.Ends || complete != remains.Last
 	if p.Lossy || len(p.Members.Servers) > 1 { // with other members, a lost batch may have replaced entries
@@ -107,7 +117,8 @@ func Examine(d Dir) (*Plan, error) {
 	return p, nil
 }
 
-// dropChecks removes from the entries the hash of the state before them, which cannot match behind a gap.
+// dropChecks removes from the entries the hash of the state before them, which cannot match
+// behind a gap.
 func (p *Plan) dropChecks() error {
 	last, err := p.Log.LastIndex()
 	for index := p.Base.Index + 1; index <= last && err == nil; index++ {
@@ -123,6 +134,7 @@ func (p *Plan) dropChecks() error {
 		e.Data, err = proto.Marshal(&commands)
 		err = errors.Join(err, p.Log.StoreLog(&e))
 	}
+
 	return err
 }
 
@@ -137,9 +149,11 @@ func ReadState(db *store.DB) (err error) {
 	return err
 }
 
-// fill stores the entries after the state and the term in p.Log. It returns the index before the first gap.
+// fill stores the entries after the state and the term in p.Log. It returns the index before
+// the first gap.
 //
-// Entries behind a gap are used too: they hold links, and leases without which too few keys would be burned.
+// Entries behind a gap are used too: they hold links, and leases without which too few keys
+// would be burned.
 func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64, err error) {
 	last := p.Base
 	complete = last.Index
@@ -152,22 +166,27 @@ func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64,
 		if e.Index <= last.Index || e.Term < last.Term {
 			continue
 		}
+
 		for _, c := range commands.Commands {
 			p.Cluster = cmp.Or(c.GetRecoverCluster().GetClusterId(), p.Cluster, c.GetInitCluster().GetClusterId())
 			members.read(e.Index, c)
 		}
+
 		if e.Index == complete+1 {
 			complete++
 		}
+
 		var entries []*raft.Log
 		for index := last.Index + 1; index < e.Index; index++ { // raft allows no gap
 			entries = append(entries, &raft.Log{Index: index, Term: e.Term, Type: raft.LogNoop})
 		}
+
 		if err := p.Log.StoreLogs(append(entries, &e)); err != nil {
 			return 0, err
 		}
 		last = raftlog.Position{Index: e.Index, Term: e.Term}
 	}
+
 	return complete, p.Log.SetUint64(raftlog.CurrentTermKey, max(remains.Term, last.Term)+1) // nobody knows the vote any more
 }
 
@@ -182,8 +201,9 @@ func (p *Plan) Only() *pb.Node {
 	return nil
 }
 
-// Renote replaces a lost snapshot note of a cluster's only member, and reports whether it has done so. Raft cannot
-// start if its log begins after the newest note, although the state has everything in between.
+// Renote replaces a lost snapshot note of a cluster's only member, and reports whether it has
+// done so. Raft cannot start if its log begins after the newest note, although the state has
+// everything in between.
 func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
@@ -191,10 +211,12 @@ func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, 
 	if err := errors.Join(err1, err2, err3); err != nil || first <= note.Index+1 || first > machine.Applied()+1 {
 		return false, err
 	}
+
 	members, err := newMembers(machine, note)
 	if err != nil {
 		return false, err
 	}
+
 	for index := first; index <= min(last, machine.Applied()); index++ { // raft reads the later ones itself
 		var e raft.Log
 		err := log.GetLog(index, &e)
@@ -205,6 +227,7 @@ func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, 
 			return false, err
 		}
 	}
+
 	// With other members, the rows do not tell who votes.
 	found, _ := members.result()
 	if !slices.EqualFunc(found.Servers, []string{node}, func(s raft.Server, id string) bool {
@@ -212,6 +235,7 @@ func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, 
 	}) {
 		return false, nil
 	}
+
 	at := db.Applied()
 	return true, snaps.Note(raftlog.Position{Index: at.Index, Term: at.Term}, found)
 }

@@ -28,11 +28,13 @@ func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Rea
 	if err := errors.Join(s.isNewest(end.Index), s.Room(2*size)); err != nil {
 		return nil, err
 	}
+
 	k := &Received{store: s, path: s.path(fmt.Sprintf("arriving-%016x", rand.Uint64()), ".data"), End: end, Size: size}
 	f, err := s.fs.Create(k.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return nil, err
 	}
+
 	n, err := io.Copy(checkedWriter{f, func(p []byte) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -45,6 +47,7 @@ func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Rea
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return nil, errors.Join(err, k.Remove())
 	}
+
 	return k, nil
 }
 
@@ -60,10 +63,10 @@ func (s *Store) Offered() *Received { return s.offered.Load() }
 // Remove deletes the file unless raft has installed the snapshot.
 func (k *Received) Remove() error { return k.store.removeIfThere(k.path) }
 
-// Withdraw deletes a snapshot that raft has failed to install. Raft makes the note visible before the
-// machine restores the stream, and leaves it there after an error. The node would then refuse older
-// snapshots, drop the notes that its log follows, and start from a state that it never had. The leader
-// got no acknowledgement, and raft has not deleted any entries.
+// Withdraw deletes a snapshot that raft has failed to install. Raft makes the note visible
+// before the machine restores the stream, and leaves it there after an error. The node would
+// then refuse older snapshots, drop the notes that its log follows, and start from a state that
+// it never had. The leader got no acknowledgement, and raft has not deleted any entries.
 //
 // The note stays if the state may have been replaced before the error. No restore may be running.
 func (k *Received) Withdraw() error {
@@ -104,10 +107,12 @@ func (k *sink) ReadFrom(r io.Reader) (int64, error) {
 	if err := k.store.fs.Rename(arrived.path, k.data()); err != nil {
 		return 0, err
 	}
+
 	f, err := k.store.fs.Open(k.data())
 	if err != nil {
 		return 0, errors.Join(err, k.store.fs.Remove(k.data()))
 	}
+
 	k.file = f
 	k.note.Received = true
 	k.note.Size = arrived.Size

@@ -12,13 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 )
 
-// Salvage returns the newest readable note in dir whose stream is not waiting to be restored, and the index that
-// the state had then. It returns zero values if there is none, and changes nothing.
+// Salvage returns the newest readable note in dir whose stream is not waiting to be restored,
+// and the index that the state had then. It returns zero values if there is none, and changes
+// nothing.
 func Salvage(files vfs.FS, dir string) (meta raft.SnapshotMeta, applied uint64, err error) {
 	names, err := files.List(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return meta, 0, err
 	}
+
 	slices.Sort(names)
 	s := &Store{fs: files, dir: dir}
 	for _, name := range slices.Backward(names) {
@@ -30,6 +32,7 @@ func Salvage(files vfs.FS, dir string) (meta raft.SnapshotMeta, applied uint64, 
 			return n.SnapshotMeta, n.Applied, err
 		}
 	}
+
 	return meta, 0, nil
 }
 

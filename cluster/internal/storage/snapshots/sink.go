@@ -27,6 +27,7 @@ func (k *sink) Write(p []byte) (int, error) {
 	if err := k.store.Room(int64(len(p))); err != nil {
 		return 0, err
 	}
+
 	if k.file == nil {
 		f, err := k.store.fs.Create(k.data(), vfs.WriteCategoryUnspecified)
 		if err != nil {
@@ -34,17 +35,19 @@ func (k *sink) Write(p []byte) (int, error) {
 		}
 		k.file, k.note.Received = f, true
 	}
+
 	n, err := k.file.Write(p)
 	k.note.Size += int64(n)
 	return n, err
 }
 
-// Close makes the snapshot visible: it syncs the stream and its name first, then writes the note. A note
-// without its stream would pass for restored.
+// Close makes the snapshot visible: it syncs the stream and its name first, then writes the
+// note. A note without its stream would pass for restored.
 func (k *sink) Close() error {
 	if k.done {
 		return nil
 	}
+
 	k.done = true
 	if k.file != nil {
 		// Restoring the stream takes about the same amount of space again.
@@ -52,8 +55,8 @@ func (k *sink) Close() error {
 			return errors.Join(err, k.store.fs.Remove(k.data()))
 		}
 	} else {
-		// The store does not rely on its caller to keep snapshots from overlapping. Received ones were
-		// compared in Create.
+		// The store does not rely on its caller to keep snapshots from overlapping. Received
+		// ones were compared in Create.
 		if err := k.store.isNewest(k.note.Index); err != nil {
 			return err
 		}
@@ -63,6 +66,7 @@ func (k *sink) Close() error {
 		}
 		k.note.ReceivedUpTo = received
 	}
+
 	data, err := json.Marshal(k.note)
 	if err != nil {
 		return err
@@ -73,6 +77,7 @@ func (k *sink) Close() error {
 	if k.file == nil {
 		k.store.Took(raftlog.Position{Index: k.note.Index, Term: k.note.Term})
 	}
+
 	return k.store.dropOld(k.note.ID)
 }
 

@@ -31,7 +31,8 @@ import (
 // entries that it already contains.
 //
 // A snapshot received from another node is a complete stream. It stays in a file until the
-// machine has restored it. From then on, its note is sufficient. If the restore fails, both are deleted.
+// machine has restored it. From then on, its note is sufficient. If the restore fails, both are
+// deleted.
 //
 //	DIR/ID.json   the note, made visible by rename
 //	DIR/ID.data   the stream of a received snapshot, complete if the note exists
@@ -87,10 +88,12 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 	if err := s.isNewest(index); err != nil {
 		return nil, err
 	}
+
 	id, err := s.newID(index, term)
 	if err != nil {
 		return nil, err
 	}
+
 	return &sink{store: s, note: note{Applied: s.db.Applied().Index, SnapshotMeta: raft.SnapshotMeta{ // not flushed yet
 		Version:            version,
 		ID:                 id,
@@ -101,9 +104,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 	}}}, nil
 }
 
-// newID returns an id that sorts after those of earlier snapshots with the same index and term. Recover
-// compares the machine with the last note. An earlier snapshot may hold a later state, so its note must
-// not be the last.
+// newID returns an id that sorts after those of earlier snapshots with the same index and term.
+// Recover compares the machine with the last note. An earlier snapshot may hold a later state,
+// so its note must not be the last.
 func (s *Store) newID(index, term uint64) (string, error) {
 	notes, err := s.notes()
 	prefix, last := fmt.Sprintf("%020d-%020d-", index, term), uint64(0)
@@ -146,8 +149,8 @@ func (s *Store) Newest() (raft.SnapshotMeta, error) {
 	return notes[len(notes)-1].SnapshotMeta, nil
 }
 
-// ReceivedUpTo returns the highest applied index of a state that came from another node, or 0. Up to
-// this index, the state may be ahead of the log.
+// ReceivedUpTo returns the highest applied index of a state that came from another node, or 0.
+// Up to this index, the state may be ahead of the log.
 func (s *Store) ReceivedUpTo() (index uint64, err error) {
 	notes, err := s.notes()
 	for _, n := range notes {
@@ -165,6 +168,7 @@ func (s *Store) notes() ([]note, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	slices.Sort(names)
 	var notes []note
 	for _, name := range names {
@@ -178,6 +182,7 @@ func (s *Store) notes() ([]note, error) {
 		}
 		notes = append(notes, n)
 	}
+
 	return notes, nil
 }
 
@@ -199,6 +204,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if n.Received {
 		if f, err := s.fs.Open(s.path(id, ".data")); err == nil {
 			return &n.SnapshotMeta, &closeOnce{File: f}, nil
@@ -206,6 +212,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 			return nil, nil, err
 		}
 	}
+
 	view, err := s.db.View()
 	if err != nil {
 		return nil, nil, err
@@ -216,6 +223,7 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if n.Size, err = view.StreamSize(); err != nil {
 		return nil, nil, errors.Join(err, view.Close())
 	}
+
 	return &n.SnapshotMeta, newViewReader(view), nil
 }
 
@@ -231,14 +239,16 @@ func (c *closeOnce) Close() error {
 	return c.err
 }
 
-// Recover restores the newest snapshot if a crash prevented this after its receipt. If that fails, it
-// drops the snapshot, provided that the state contains the previous one. This is safe: the node has not
-// acknowledged the snapshot, and raft has not deleted any log entries that follow the previous one.
+// Recover restores the newest snapshot if a crash prevented this after its receipt. If that
+// fails, it drops the snapshot, provided that the state contains the previous one. This is
+// safe: the node has not acknowledged the snapshot, and raft has not deleted any log entries
+// that follow the previous one.
 func (s *Store) Recover(m *fsm.Machine) error {
 	notes, err := s.notes()
 	if err != nil || len(notes) == 0 {
 		return err
 	}
+
 	newest := notes[len(notes)-1]
 	if m.Applied() >= newest.Applied {
 		return nil
@@ -246,10 +256,12 @@ func (s *Store) Recover(m *fsm.Machine) error {
 	if _, err := s.fs.Stat(s.path(newest.ID, ".data")); !newest.Received || errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: the state is at index %d, but was flushed at %d", ErrDamaged, m.Applied(), newest.Applied)
 	}
+
 	_, stream, err := s.Open(newest.ID)
 	if err != nil {
 		return err
 	}
+
 	if err := errors.Join(m.Restore(stream), stream.Close()); err != nil {
 		if len(notes) == 1 ||
 			m.Applied() < notes[len(notes)-2].Applied ||
@@ -259,6 +271,7 @@ func (s *Store) Recover(m *fsm.Machine) error {
 		}
 		return s.drop(newest.ID)
 	}
+
 	return nil
 }
 
@@ -274,8 +287,8 @@ func (s *Store) drop(id string) error {
 	return s.removeIfThere(s.path(id, ".data"))
 }
 
-// DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after the machine
-// has restored that snapshot: then the state that replaces the stream is durable.
+// DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after
+// the machine has restored that snapshot: then the state that replaces the stream is durable.
 func (s *Store) DropRestored() error {
 	notes, err := s.notes()
 	if err != nil || len(notes) == 0 {
@@ -296,6 +309,7 @@ func (s *Store) dropOld(keep string) error {
 	if err != nil {
 		return err
 	}
+
 	for i, n := range notes {
 		if n.ID == keep {
 			continue
@@ -307,6 +321,7 @@ func (s *Store) dropOld(keep string) error {
 			err = errors.Join(err, s.removeIfThere(s.path(n.ID, ".data")))
 		}
 	}
+
 	return err
 }
 
@@ -315,18 +330,22 @@ func (s *Store) clean() error {
 	if err := s.dropOld(""); err != nil {
 		return err
 	}
+
 	notes, err := s.notes()
 	if err != nil {
 		return err
 	}
+
 	known := map[string]bool{}
 	for _, n := range notes {
 		known[n.ID+".json"], known[n.ID+".data"] = true, true
 	}
+
 	names, err := s.fs.List(s.dir)
 	if err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		if !known[name] {
 			err = errors.Join(err, s.fs.Remove(filepath.Join(s.dir, name)))

@@ -49,8 +49,8 @@ type batch struct {
 	pairs     bool
 }
 
-// newBatch begins a batch with entries of this size. The first one of a segment contains all stable values. The
-// caller holds writing.
+// newBatch begins a batch with entries of this size. The first one of a segment contains all
+// stable values. The caller holds writing.
 func (l *Log) newBatch(size int) *batch {
 	b := &batch{data: make([]byte, batchHead, 1<<10+size)}
 	if l.end >= l.size {
@@ -95,6 +95,7 @@ func (b *batch) add(e *raft.Log) {
 	if len(b.entries) == 0 {
 		b.first = e.Index
 	}
+
 	b.entries = append(b.entries, position{at: uint32(at), size: uint32(size)})
 }
 
@@ -132,10 +133,12 @@ func readBatch(data []byte, id, number uint64) (*batch, error) {
 	if len(data) < batchHead || order.Uint64(data) != id || order.Uint64(data[8:]) != number {
 		return nil, nil
 	}
+
 	size := order.Uint32(data[16:])
 	if size < batchHead || uint64(size) > uint64(len(data)) || order.Uint32(data[20:]) != batchSum(data[:size]) {
 		return nil, nil
 	}
+
 	b := &batch{data: data[:size:size]}
 	for at := batchHead; at < len(b.data); {
 		record := b.data[at:]
@@ -150,6 +153,7 @@ func readBatch(data []byte, id, number uint64) (*batch, error) {
 		}
 		at += len(record)
 	}
+
 	return b, nil
 }
 
@@ -181,6 +185,7 @@ func (b *batch) read(record []byte, at int) error {
 	default:
 		return fmt.Errorf("%w: a record of kind %d", ErrDamaged, kind)
 	}
+
 	return nil
 }
 
@@ -190,11 +195,13 @@ func decodeEntry(record []byte) (raft.Log, error) {
 		order.Uint32(record[4:]) != crc32.Checksum(record[8:], table) {
 		return raft.Log{}, fmt.Errorf("%w: the checksum is wrong", ErrDamaged)
 	}
+
 	content, rest := record[recordHead:entryHead], record[entryHead:]
 	extensions := order.Uint32(content[25:])
 	if uint64(extensions) > uint64(len(rest)) {
 		return raft.Log{}, fmt.Errorf("%w: the extensions are too long", ErrDamaged)
 	}
+
 	e := raft.Log{Index: order.Uint64(content), Term: order.Uint64(content[8:]), Type: raft.LogType(content[16])}
 	if at := int64(order.Uint64(content[17:])); at != 0 {
 		e.AppendedAt = time.Unix(0, at)
@@ -205,5 +212,6 @@ func decodeEntry(record []byte) (raft.Log, error) {
 	if len(rest) > int(extensions) {
 		e.Data = rest[extensions:]
 	}
+
 	return e, nil
 }

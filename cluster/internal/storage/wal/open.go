@@ -31,8 +31,8 @@ func Exists(files vfs.FS, dir string) (bool, error) {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, suffix) }), err
 }
 
-// OpenSized opens the log in a directory, which must exist, or creates one. No other process may use the
-// directory. A new segment begins after size bytes; 0 is the default.
+// OpenSized opens the log in a directory, which must exist, or creates one. No other process
+// may use the directory. A new segment begins after size bytes; 0 is the default.
 func OpenSized(fs vfs.FS, dir string, size int64) (*Log, error) {
 	l := &Log{fs: fs, dir: dir, size: cmp.Or(size, segmentSize), next: 1, values: map[string][]byte{}}
 	names, err := l.list()
@@ -42,6 +42,7 @@ func OpenSized(fs vfs.FS, dir string, size int64) (*Log, error) {
 	if len(names) == 0 {
 		return l, l.create()
 	}
+
 	for i, name := range names {
 		if err := l.load(uint32(i), name, i == len(names)-1); err != nil {
 			for _, s := range l.segments {
@@ -59,6 +60,7 @@ func (l *Log) list() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var names []string
 	for _, name := range all {
 		switch {
@@ -70,6 +72,7 @@ func (l *Log) list() ([]string, error) {
 			}
 		}
 	}
+
 	slices.Sort(names)
 	return names, nil
 }
@@ -90,6 +93,7 @@ func (l *Log) load(ordinal uint32, name string, last bool) error {
 	if err != nil {
 		return fmt.Errorf("%w: a file with an unknown name", ErrDamaged)
 	}
+
 	path := filepath.Join(l.dir, name)
 	data, err := disk.ReadFile(l.fs, path)
 	if err != nil {
@@ -104,10 +108,12 @@ func (l *Log) load(ordinal uint32, name string, last bool) error {
 	if first != l.next {
 		return fmt.Errorf("%w: batch %d is missing", ErrDamaged, l.next)
 	}
+
 	file, err := l.fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
+
 	s := newSegment(ordinal, path, file)
 	l.segments = append(l.segments, s)
 	at, before := 0, 0 // the end of the last batch and that of the one before
@@ -125,6 +131,7 @@ func (l *Log) load(ordinal uint32, name string, last bool) error {
 		l.apply(b, s, int64(at))
 		at, before = at+len(b.data), at
 	}
+
 	if at == 0 {
 		return fmt.Errorf("%w: batch %d is not complete", ErrDamaged, first)
 	}
@@ -146,12 +153,13 @@ func (l *Log) follows(b *batch) error {
 	return nil
 }
 
-// endAt ends the log in the last segment, whose last batch begins at from and ends at to. What follows is
-// a batch that was not completed. But if there is a later one, that batch was complete once.
+// endAt ends the log in the last segment, whose last batch begins at from and ends at to. What
+// follows is a batch that was not completed. But if there is a later one, that batch was
+// complete once.
 //
-// The process before may have ended before the last batch was on the disk, or because the disk failed. So
-// the batch is written again. The remains of the next one stay until the first write, because the caller
-// may yet find that they are a damaged batch, and refuse the log.
+// The process before may have ended before the last batch was on the disk, or because the disk
+// failed. So the batch is written again. The remains of the next one stay until the first
+// write, because the caller may yet find that they are a damaged batch, and refuse the log.
 func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 	id := order.AppendUint64(nil, l.id)
 	rest := data[to:]
@@ -164,12 +172,14 @@ func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 			at += skip
 		}
 	}
+
 	if _, err := s.file.WriteAt(data[from:to], int64(from)); err != nil {
 		return err
 	}
 	if err := s.file.SyncData(); err != nil {
 		return err
 	}
+
 	l.torn = int64(len(bytes.TrimRight(rest, "\x00")))
 	l.end, l.remains, l.filled = int64(to), int64(to)+l.torn, int64(len(data))
 	return disk.SyncDir(l.fs, l.dir)

@@ -21,19 +21,21 @@ type Remains struct {
 	Entries   []raft.Log // those that keep has chosen, in ascending order; there may be gaps
 	Last      uint64     // index of the last entry, chosen or not
 	Values    map[string][]byte
-	// Open means that something unreadable follows the last entry, which may have been more entries.
+	// Open means that something unreadable follows the last entry, which may have been more
+	// entries.
 	Open bool
 
 	keep func(*raft.Log) bool
 }
 
-// Salvage reads every entry of a log that has a valid checksum, even behind damage. It changes nothing. id is
-// the log's id if the caller knows it, or 0.
+// Salvage reads every entry of a log that has a valid checksum, even behind damage. It changes
+// nothing. id is the log's id if the caller knows it, or 0.
 func Salvage(files vfs.FS, dir string, id uint64, keep func(*raft.Log) bool) (*Remains, error) {
 	names, err := files.List(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+
 	slices.Sort(names)
 	r := &Remains{Values: map[string][]byte{}, Open: true, keep: keep}
 	for _, name := range names {
@@ -49,10 +51,12 @@ func Salvage(files vfs.FS, dir string, id uint64, keep func(*raft.Log) bool) (*R
 		}
 		r.readSegment(data)
 	}
+
 	return r, nil
 }
 
-// findID returns the id of a segment, or 0 if none of its batches is complete. The first header may be damaged.
+// findID returns the id of a segment, or 0 if none of its batches is complete. The first header
+// may be damaged.
 func findID(data []byte, hint uint64) uint64 {
 	ids := []uint64{hint}
 	if len(data) >= batchHead {
@@ -61,6 +65,7 @@ func findID(data []byte, hint uint64) uint64 {
 			ids = append(ids, order.Uint64(second))
 		}
 	}
+
 	for _, id := range ids {
 		for rest := skipTo(data, id); len(rest) > 0; rest = skipTo(rest[1:], id) {
 			if completeBatch(rest, id) != nil {
@@ -98,27 +103,31 @@ func (r *Remains) readSegment(data []byte) {
 			data = rest
 			continue
 		}
+
 		number := order.Uint64(data[8:])
 		r.Open, r.Batch = r.Open || number != r.Batch+1, number
 		if b.truncates {
 			r.truncate(b.from)
 		}
+
 		for _, at := range b.entries {
 			entry, _ := decodeEntry(data[at.at:][:at.size]) // readBatch has checked it
 			r.add(entry)
 			r.Open = false
 		}
+
 		maps.Copy(r.Values, b.values)
 		data = data[len(b.data):]
 	}
 }
 
-// readDamaged reads the entries of a damaged batch, as far as the sizes of its records lead. At the end of a
-// segment, zeros are no damage.
+// readDamaged reads the entries of a damaged batch, as far as the sizes of its records lead. At
+// the end of a segment, zeros are no damage.
 func (r *Remains) readDamaged(data []byte, atEnd bool) {
 	if atEnd && len(bytes.TrimRight(data, "\x00")) == 0 {
 		return
 	}
+
 	r.Open = true
 	for rest := data[min(batchHead, len(data)):]; len(rest) >= recordHead; {
 		size := uint64(order.Uint32(rest))
@@ -132,7 +141,8 @@ func (r *Remains) readDamaged(data []byte, atEnd bool) {
 	}
 }
 
-// add adds an entry. It replaces those from its index on, because the record that says so may be lost.
+// add adds an entry. It replaces those from its index on, because the record that says so may
+// be lost.
 func (r *Remains) add(entry raft.Log) {
 	r.truncate(entry.Index)
 	if r.Last = entry.Index; r.keep(&entry) {

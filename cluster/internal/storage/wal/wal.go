@@ -1,8 +1,8 @@
 // Package wal stores raft's log and its stable values in one write-ahead log.
 //
-// The log is a sequence of numbered batches in segment files. Each write of raft is one batch, so it
-// costs one write and one sync, and takes effect as a whole or not at all. That includes the
-// replacement of entries by those of a newer leader. See batch.go for the format.
+// The log is a sequence of numbered batches in segment files. Each write of raft is one batch,
+// so it costs one write and one sync, and takes effect as a whole or not at all. That includes
+// the replacement of entries by those of a newer leader. See batch.go for the format.
 //
 // A segment that only contains deleted entries is removed. Each segment begins with a copy of the
 // stable values, so no value is lost with it.
@@ -32,9 +32,9 @@ var (
 	errNotFound = errors.New("not found") // raft compares the text
 )
 
-// Log is raft's log and its stable store. A write is on the disk when it returns nil. After an error,
-// the log in memory is unchanged, but the next process may find the write. Only a deletion may have taken
-// effect all the same, if it could not remove the files.
+// Log is raft's log and its stable store. A write is on the disk when it returns nil. After an
+// error, the log in memory is unchanged, but the next process may find the write. Only a
+// deletion may have taken effect all the same, if it could not remove the files.
 type Log struct {
 	fs   vfs.FS
 	dir  string
@@ -94,15 +94,18 @@ func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 		l.mu.RUnlock()
 		return raft.ErrLogNotFound
 	}
+
 	at := l.entries[index-l.first]
 	s := l.segments[at.segment-l.segments[0].ordinal]
 	s.users.Add(1)
 	l.mu.RUnlock()
 	defer s.release()
+
 	record := make([]byte, at.size)
 	if _, err := s.file.ReadAt(record, int64(at.at)); err != nil && err != io.EOF {
 		return fmt.Errorf("read entry %d: %w", index, err)
 	}
+
 	got, err := decodeEntry(record)
 	if err == nil && got.Index != index {
 		err = fmt.Errorf("%w: it contains entry %d", ErrDamaged, got.Index)
@@ -110,6 +113,7 @@ func (l *Log) GetLog(index uint64, entry *raft.Log) error {
 	if err != nil {
 		return fmt.Errorf("entry %d in %s: %w", index, s.path, err)
 	}
+
 	*entry = got
 	return nil
 }
@@ -139,8 +143,9 @@ func (l *Log) last() uint64 {
 	return l.first + uint64(len(l.entries)) - 1
 }
 
-// Progress returns the id of the log and the number of its last batch, which is on the disk. The number never
-// decreases. The log cannot tell a lost end from one that was never written, but a caller that retains the number can.
+// Progress returns the id of the log and the number of its last batch, which is on the disk.
+// The number never decreases. The log cannot tell a lost end from one that was never written,
+// but a caller that retains the number can.
 func (l *Log) Progress() (id, batch uint64) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -154,7 +159,8 @@ func (l *Log) Paired() bool {
 	return l.paired
 }
 
-// Torn returns how many bytes Open has found behind the last complete batch. They are not part of the log.
+// Torn returns how many bytes Open has found behind the last complete batch. They are not part
+// of the log.
 func (l *Log) Torn() int64 { return l.torn }
 
 // Get returns a stable value.
@@ -172,16 +178,20 @@ func (l *Log) Get(key []byte) ([]byte, error) {
 func (l *Log) Close() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
+
 	if l.failed == errClosed {
 		return nil
 	}
+
 	l.failed = errClosed
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	var err error
 	for _, s := range l.segments {
 		err = errors.Join(err, s.release())
 	}
+
 	l.entries = nil
 	return err
 }

@@ -20,8 +20,8 @@ import (
 var (
 	// segmentSize is the default size from which on a new segment begins.
 	segmentSize int64 = 16 << 20
-	// zerosAhead is how far zeros are written ahead of the log. While the file does not grow, a sync
-	// writes no metadata.
+	// zerosAhead is how far zeros are written ahead of the log. While the file does not grow, a
+	// sync writes no metadata.
 	zerosAhead int64 = 256 << 10
 )
 
@@ -31,13 +31,15 @@ var storeLogsMetric = []string{"raft", "boltdb", "storeLogs"}
 // StoreLog stores one entry, like StoreLogs.
 func (l *Log) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs stores consecutive entries. They replace everything from the index of the first one on. If
-// they do not follow the last entry directly, they replace the whole log, because a snapshot covers it.
+// StoreLogs stores consecutive entries. They replace everything from the index of the first one
+// on. If they do not follow the last entry directly, they replace the whole log, because a
+// snapshot covers it.
 func (l *Log) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
 	}
 	defer metrics.MeasureSince(storeLogsMetric, time.Now())
+
 	size := 0
 	for i, e := range entries {
 		if e.Index != entries[0].Index+uint64(i) {
@@ -45,8 +47,10 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 		}
 		size += entryHead + len(e.Extensions) + len(e.Data)
 	}
+
 	l.writing.Lock()
 	defer l.writing.Unlock()
+
 	b := l.newBatch(size)
 	if last := l.last(); last > 0 && entries[0].Index != last+1 {
 		from := entries[0].Index
@@ -55,6 +59,7 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 		}
 		b.truncate(from)
 	}
+
 	for _, e := range entries {
 		b.add(e)
 	}
@@ -93,11 +98,12 @@ func (l *Log) Pair() error {
 	return l.append(b)
 }
 
-// DeleteRange deletes the entries from first to last, which must be the start or the end of the log. After a
-// power loss, some entries of a deleted start may be there again.
+// DeleteRange deletes the entries from first to last, which must be the start or the end of the
+// log. After a power loss, some entries of a deleted start may be there again.
 func (l *Log) DeleteRange(first, last uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
+
 	switch end := l.last(); {
 	case l.failed != nil:
 		return l.failed
@@ -125,6 +131,7 @@ func (l *Log) DeleteRange(first, last uint64) error {
 		l.first = last + 1
 		l.mu.Unlock()
 	}
+
 	return l.removeSegments()
 }
 
@@ -133,22 +140,26 @@ func (l *Log) append(b *batch) error {
 	if l.failed != nil {
 		return l.failed
 	}
+
 	b.finish(l.id, l.next)
 	if l.end >= l.size {
 		err := l.createSegment(b)
 		l.doubtful = err != nil
 		return err
 	}
+
 	data, end := b.data, l.end+int64(len(b.data))
 	filled := max(end, l.filled)
 	if zeros := min(zerosAhead, l.size/4); end > l.filled && int64(len(data)) < zeros {
 		data = append(data, make([]byte, zeros)...)
 		filled += zeros
 	}
+
 	tail := l.segments[len(l.segments)-1]
 	if err := l.eraseRemains(tail); err != nil {
 		return err
 	}
+
 	_, err := tail.file.WriteAt(data, l.end)
 	if disk.IsFull(err) && len(data) > len(b.data) { // the batch may fit without the zeros
 		filled = end
@@ -161,13 +172,14 @@ func (l *Log) append(b *batch) error {
 		l.filled, l.doubtful = l.end, true
 		return err
 	}
+
 	l.apply(b, tail, l.end)
 	l.end, l.filled = end, filled
 	return nil
 }
 
-// eraseRemains erases a torn write before the next one begins. If that one were torn too, the two could add up to
-// the first, which the log has already reported as absent.
+// eraseRemains erases a torn write before the next one begins. If that one were torn too, the
+// two could add up to the first, which the log has already reported as absent.
 func (l *Log) eraseRemains(tail *segment) error {
 	if l.remains <= l.end {
 		return nil
@@ -178,8 +190,8 @@ func (l *Log) eraseRemains(tail *segment) error {
 	return l.synced(tail.file.SyncData())
 }
 
-// synced handles the result of a sync. For lack of space, it may fail again and again, and the data are written
-// again.
+// synced handles the result of a sync. For lack of space, it may fail again and again, and the
+// data are written again.
 func (l *Log) synced(err error) error {
 	if err != nil && !disk.IsFull(err) {
 		l.failed = fmt.Errorf("%w: %w", ErrNotSynced, err)
@@ -197,8 +209,8 @@ func (l *Log) syncDir() error {
 	return errors.Join(l.synced(dir.Sync()), dir.Close())
 }
 
-// createSegment writes the first batch of a new segment. The file gets its name when the batch is on the disk.
-// So a segment without one is damaged.
+// createSegment writes the first batch of a new segment. The file gets its name when the batch
+// is on the disk. So a segment without one is damaged.
 func (l *Log) createSegment(b *batch) error {
 	path := filepath.Join(l.dir, segmentName(l.next))
 	tmp := path + ".tmp"
@@ -206,6 +218,7 @@ func (l *Log) createSegment(b *batch) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = file.Write(b.data)
 	if err == nil {
 		err = l.synced(file.Sync())
@@ -222,10 +235,12 @@ func (l *Log) createSegment(b *batch) error {
 	if file, err = l.fs.OpenReadWrite(path, vfs.WriteCategoryUnspecified); err != nil {
 		return err
 	}
+
 	ordinal := uint32(0)
 	if n := len(l.segments); n > 0 {
 		ordinal = l.segments[n-1].ordinal + 1
 	}
+
 	s := newSegment(ordinal, path, file)
 	l.mu.Lock()
 	l.segments = append(l.segments, s)
@@ -240,22 +255,26 @@ func (l *Log) createSegment(b *batch) error {
 func (l *Log) apply(b *batch, s *segment, at int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if b.truncates && len(l.entries) > 0 {
 		l.entries = l.entries[:min(max(b.from, l.first)-l.first, uint64(len(l.entries)))]
 	}
 	if len(l.entries) == 0 {
 		l.first = b.first
 	}
+
 	for _, e := range b.entries {
 		l.entries = append(l.entries, position{segment: s.ordinal, at: uint32(at) + e.at, size: e.size})
 	}
+
 	maps.Copy(l.values, b.values)
 	l.paired = l.paired || b.pairs
 	l.next++
 	l.doubtful, l.remains = false, 0
 }
 
-// removeSegments removes the segments before the first entry, the oldest first. The caller holds writing.
+// removeSegments removes the segments before the first entry, the oldest first. The caller
+// holds writing.
 func (l *Log) removeSegments() error {
 	if l.removed {
 		if err := l.syncDir(); err != nil {
@@ -263,20 +282,25 @@ func (l *Log) removeSegments() error {
 		}
 		l.removed = false
 	}
+
 	for len(l.segments) > 1 && (len(l.entries) == 0 || l.entries[0].segment > l.segments[0].ordinal) {
 		oldest := l.segments[0]
 		if err := l.fs.Remove(oldest.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
+
 		l.removed = true
 		l.mu.Lock()
 		l.segments = slices.Clone(l.segments[1:])
 		l.mu.Unlock()
-		// Synced one by one: if a power loss brought back an older one only, batches would seem to be missing.
+
+		// Synced one by one: if a power loss brought back an older one only, batches would seem
+		// to be missing.
 		if err := errors.Join(oldest.release(), l.syncDir()); err != nil {
 			return err
 		}
 		l.removed = false
 	}
+
 	return nil
 }

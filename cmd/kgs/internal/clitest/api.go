@@ -41,8 +41,8 @@ const Status = `{"cluster_id":"c1","leader":"n1","term":3,"nodes":[` +
 	`{"id":"n1","role":"leader","http":"http://h1:1","cluster":"h1:2","healthy":true,"applied_index":110,"last_contact_ms":0},` +
 	`{"id":"n3","role":"follower","http":"","cluster":"h3:2","healthy":false,"problem":"gone","applied_index":0,"last_contact_ms":0}]}`
 
-// AnswerInTurn is a handler that sends one body after the other; "" means no_leader. It calls end when the
-// last one is requested again.
+// AnswerInTurn is a handler that sends one body after the other; "" means no_leader. It calls
+// end when the last one is requested again.
 func AnswerInTurn(end func(), bodies ...string) http.HandlerFunc {
 	var asked atomic.Int64
 	return func(w http.ResponseWriter, r *http.Request) {

@@ -1,4 +1,5 @@
-// Package clitest runs commands of kgs inside a test, against a fake API or a real node, and checks their output.
+// Package clitest runs commands of kgs inside a test, against a fake API or a real node, and
+// checks their output.
 package clitest
 
 import (

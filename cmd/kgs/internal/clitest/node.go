@@ -48,6 +48,7 @@ func (p Program) Start(t *testing.T, args []string) *Node {
 			t.Errorf("the node at %s has ended with exit code %d\n%s", n.URL, code, &n.Log)
 		}
 	})
+
 	t.Cleanup(n.Stop)
 	return n
 }
@@ -68,8 +69,8 @@ func (n *Node) AwaitReady() {
 	})
 }
 
-// AwaitNewestCommands waits until the cluster uses the newest command set. A new cluster is ready before that
-// if a node has answered late.
+// AwaitNewestCommands waits until the cluster uses the newest command set. A new cluster is
+// ready before that if a node has answered late.
 func (n *Node) AwaitNewestCommands() {
 	n.t.Helper()
 	c := NewClient(n.t, n.URL)

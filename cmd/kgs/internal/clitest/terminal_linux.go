@@ -26,6 +26,7 @@ func NewTerminal(t *testing.T, columns uint16) *Terminal {
 	if err != nil {
 		t.Skip(err)
 	}
+
 	number, err := unix.IoctlGetInt(int(master.Fd()), unix.TIOCGPTN)
 	if err == nil {
 		err = unix.IoctlSetPointerInt(int(master.Fd()), unix.TIOCSPTLCK, 0)
@@ -36,10 +37,12 @@ func NewTerminal(t *testing.T, columns uint16) *Terminal {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	tty, err := os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Skip(err)
 	}
+
 	s := &Terminal{master: master, TTY: tty, ended: make(chan struct{})}
 	go func() {
 		defer close(s.ended)

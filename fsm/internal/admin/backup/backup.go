@@ -1,6 +1,7 @@
 // Package backup writes, reads and verifies backup files. It only reads the store.
 //
-// A backup that passes [Verify] can be restored without stopping the machine or leaving tables that contradict each other.
+// A backup that passes [Verify] can be restored without stopping the machine or leaving tables
+// that contradict each other.
 package backup
 
 import (
@@ -19,8 +20,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// ErrInvalid means that the data is not a complete, undamaged backup of a known version. Its text is part of a
-// replicated refusal, so it must not change.
+// ErrInvalid means that the data is not a complete, undamaged backup of a known version. Its
+// text is part of a replicated refusal, so it must not change.
 var ErrInvalid = errors.New("not a sound backup")
 
 // The format of a backup file, version 1. Integers are big-endian.
@@ -30,16 +31,17 @@ var ErrInvalid = errors.New("not a sound backup")
 //	rows     the tables for which schema.Fate.InBackup is true, as a stream of the store with its own checksums
 //	trailer  SHA-256 of everything before it; nothing follows
 //
-// Later versions must keep the first 16 bytes and the trailer: package client checks downloads by them.
+// Later versions must keep the first 16 bytes and the trailer: package client checks downloads
+// by them.
 //
-// A backup holds what a restore needs, not the whole state: no members, no requests, no receipt secret. It
-// does contain the secrets of the key spaces.
+// A backup holds what a restore needs, not the whole state: no members, no requests, no receipt
+// secret. It does contain the secrets of the key spaces.
 const (
 	magic         = "kgsbackp"
 	formatVersion = 1
 	headSize      = 8 + 4 + 4
-	// maxHeader leaves room for the most key spaces with the longest blocklists: before version 3 of the
-	// command set, the header included the blocklists.
+	// maxHeader leaves room for the most key spaces with the longest blocklists: before version
+	// 3 of the command set, the header included the blocklists.
 	maxHeader = 64 << 20
 )
 
@@ -52,14 +54,17 @@ func Write(db *store.DB, w io.Writer, now int64) (*pb.BackupHeader, error) {
 		return nil, err
 	}
 	defer view.Close()
+
 	header, err := headerOf(view, now)
 	if err != nil {
 		return nil, err
 	}
+
 	encoded, err := schema.Marshal(header)
 	if err != nil {
 		return nil, err
 	}
+
 	sum := sha256.New()
 	both := io.MultiWriter(w, sum)
 	head := append(make([]byte, 0, headSize), magic...)
@@ -70,10 +75,12 @@ func Write(db *store.DB, w io.Writer, now int64) (*pb.BackupHeader, error) {
 	if _, err := both.Write(append(head, headSum[:]...)); err != nil {
 		return nil, err
 	}
+
 	tables := slices.DeleteFunc(schema.Tables(), func(t store.Table) bool { return !schema.FateOf(t).InBackup() })
 	if _, err := view.WriteTables(both, tables...); err != nil {
 		return nil, err
 	}
+
 	_, err = w.Write(sum.Sum(nil))
 	return header, err
 }
@@ -83,6 +90,7 @@ func headerOf(view *store.View, now int64) (*pb.BackupHeader, error) {
 	if err := schema.GetRow(view, store.Meta, schema.StateKey, state); err != nil {
 		return nil, err
 	}
+
 	h := &pb.BackupHeader{
 		ClusterId:     state.ClusterId,
 		Index:         view.Applied().Index,
@@ -99,12 +107,14 @@ func headerOf(view *store.View, now int64) (*pb.BackupHeader, error) {
 		DomainLinks:   state.DomainLinks,
 		ExpiredKept:   state.ExpiredKept,
 	}
+
 	spacesErr := schema.EachRow(view, store.Keyspaces, nil, nil, func(_, value []byte) error {
 		row := &pb.Keyspace{}
 		err := proto.Unmarshal(value, row)
 		h.Keyspaces = append(h.Keyspaces, inHeader(row, state.Version))
 		return err
 	})
+
 	nodesErr := schema.EachRow(view, store.Nodes, nil, nil, func(key, value []byte) error {
 		row := &pb.Node{}
 		err := proto.Unmarshal(value, row)
@@ -116,8 +126,8 @@ func headerOf(view *store.View, now int64) (*pb.BackupHeader, error) {
 	return h, errors.Join(spacesErr, nodesErr)
 }
 
-// inHeader returns the form in which a backup's header holds the row of a key space, given the version of the
-// command set that the cluster uses.
+// inHeader returns the form in which a backup's header holds the row of a key space, given the
+// version of the command set that the cluster uses.
 func inHeader(row *pb.Keyspace, version uint32) *pb.Keyspace {
 	row = spacerow.WithoutSecret(row)
 	if version >= cmdset.ShortHeaders {

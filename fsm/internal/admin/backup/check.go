@@ -21,8 +21,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// checker checks the rows of a backup in their order, so that a restore can neither stop the machine nor
-// leave it with contradicting tables.
+// checker checks the rows of a backup in their order, so that a restore can neither stop the
+// machine nor leave it with contradicting tables.
 type checker struct {
 	header  *pb.BackupHeader
 	spaces  []*checkedSpace
@@ -77,6 +77,7 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 			err = fmt.Errorf("no table of a backup")
 		}
 	}
+
 	if err != nil {
 		return fmt.Errorf("%w: %s, row %x: %w", ErrInvalid, t, key, err)
 	}
@@ -88,10 +89,12 @@ func (c *checker) keyspace(key, value []byte) error {
 	if err := proto.Unmarshal(value, row); err != nil {
 		return err
 	}
+
 	perm, err := spacerow.Permutation(row)
 	if err != nil {
 		return err
 	}
+
 	switch size := perm.Size(); {
 	case string(key) != string(schema.SpaceKey(row.Id)) || row.Id >= c.header.NextKeyspace:
 		return fmt.Errorf("key space %d is out of place", row.Id)
@@ -130,10 +133,12 @@ func (c *checker) usedKeys(key, value []byte) error {
 	if len(key) != len(schema.PositionKey(0, 0)) {
 		return fmt.Errorf("a key of %d bytes", len(key))
 	}
+
 	s := c.space(binary.BigEndian.Uint32(key))
 	if s == nil {
 		return fmt.Errorf("no such key space")
 	}
+
 	run := keyspace.Run{From: binary.BigEndian.Uint64(key[4:]), To: row.To}
 	mark := s.row.HighWaterMark
 	switch {
@@ -142,6 +147,7 @@ func (c *checker) usedKeys(key, value []byte) error {
 	case run.To > mark && run.Len() > 1: // only aliases are used before they are generated
 		return fmt.Errorf("positions %d to %d are above the high-water mark %d", run.From, run.To, mark)
 	}
+
 	s.next = run.To
 	s.used += run.Len()
 	if run.To <= mark {
@@ -183,6 +189,7 @@ func (c *checker) link(key, value []byte) error {
 	if len(key) == 0 {
 		return fmt.Errorf("a link without a key")
 	}
+
 	if link.DeletedAt == 0 {
 		c.links++
 		c.domains.link(key)
@@ -215,6 +222,7 @@ func (c *checker) end() error {
 	if c.expire != 0 {
 		return fmt.Errorf("%w: %s is not as its links say", ErrInvalid, store.LinkExpiry)
 	}
+
 	for i, s := range c.spaces {
 		if !proto.Equal(inHeader(s.row, c.header.Version), c.header.Keyspaces[i]) {
 			return fmt.Errorf("%w: key space %q is not as its header says", ErrInvalid, s.row.Name)

@@ -35,6 +35,7 @@ func Open(r io.Reader) (*Reader, error) {
 	if err := readFull(b.r, head, "head"); err != nil {
 		return nil, err
 	}
+
 	version, size := binary.BigEndian.Uint32(head[8:]), binary.BigEndian.Uint32(head[12:])
 	switch {
 	case string(head[:8]) != magic:
@@ -44,6 +45,7 @@ func Open(r io.Reader) (*Reader, error) {
 	case size > maxHeader:
 		return nil, fmt.Errorf("%w: a header of %d bytes", ErrInvalid, size)
 	}
+
 	rest, err := io.ReadAll(io.LimitReader(b.r, int64(size)+sha256.Size)) // ReadAll allocates as it reads, in case size is wrong
 	if err != nil {
 		return nil, err
@@ -51,11 +53,13 @@ func Open(r io.Reader) (*Reader, error) {
 	if len(rest) < int(size)+sha256.Size {
 		return nil, fmt.Errorf("%w: it ends within the head", ErrInvalid)
 	}
+
 	head = append(head, rest...)
 	body, want := head[:headSize+size], [sha256.Size]byte(head[headSize+size:])
 	if sha256.Sum256(body) != want {
 		return nil, fmt.Errorf("%w: SHA-256 of the head differs", ErrInvalid)
 	}
+
 	b.Header = &pb.BackupHeader{}
 	if err := proto.Unmarshal(body[headSize:], b.Header); err != nil {
 		return nil, fmt.Errorf("%w: header: %w", ErrInvalid, err)
@@ -63,12 +67,14 @@ func Open(r io.Reader) (*Reader, error) {
 	if v := b.Header.Version; v > cmdset.Newest {
 		return nil, fmt.Errorf("%w: its cluster used commands of version %d, this program knows %d: use the version that wrote it, or a later one", ErrInvalid, v, cmdset.Newest)
 	}
+
 	b.check = newChecker(b.Header)
 	return b, nil
 }
 
-// Next returns the next row, which is valid until the following call. After the last row it checks the
-// trailer and the counts in the header, and returns io.EOF. It returns ErrInvalid or an error of the reader.
+// Next returns the next row, which is valid until the following call. After the last row it
+// checks the trailer and the counts in the header, and returns io.EOF. It returns ErrInvalid or
+// an error of the reader.
 func (b *Reader) Next() (t store.Table, key, value []byte, err error) {
 	if b.rows == nil {
 		if b.rows, err = store.NewStreamReader(b.r); err != nil {
@@ -78,6 +84,7 @@ func (b *Reader) Next() (t store.Table, key, value []byte, err error) {
 			return 0, nil, nil, fmt.Errorf("%w: its rows are of log index %d, its header of %d", ErrInvalid, at.Index, b.Header.Index)
 		}
 	}
+
 	t, key, value, err = b.rows.Next()
 	if err == io.EOF {
 		return 0, nil, nil, b.end()
@@ -100,6 +107,7 @@ func (b *Reader) end() error {
 	if [sha256.Size]byte(trailer) != [sha256.Size]byte(want) {
 		return fmt.Errorf("%w: SHA-256 differs", ErrInvalid)
 	}
+
 	if n, err := io.ReadFull(b.whole, trailer[:1]); n > 0 {
 		return fmt.Errorf("%w: something follows its end", ErrInvalid)
 	} else if err != io.EOF {
@@ -140,8 +148,8 @@ func Inspect(r io.Reader) (*pb.BackupHeader, error) {
 	return b.Header, nil
 }
 
-// Verify reads the whole backup. It checks every checksum and every row, and that the rows match the
-// counts in the header. It returns ErrInvalid or an error of r.
+// Verify reads the whole backup. It checks every checksum and every row, and that the rows
+// match the counts in the header. It returns ErrInvalid or an error of r.
 func Verify(r io.Reader) (Info, error) {
 	b, err := Open(r)
 	if err != nil {

@@ -1,5 +1,6 @@
-// Package certificates keeps the table certificates: what the cluster has got from an ACME CA, the settings of the nodes
-// that can order, and the lock that lets one of them do so. It does not look into certificates or keys.
+// Package certificates keeps the table certificates: what the cluster has got from an ACME CA,
+// the settings of the nodes that can order, and the lock that lets one of them do so. It does
+// not look into certificates or keys.
 //
 // The rows contain private keys. No result of a command and no backup has any part of them.
 package certificates
@@ -44,7 +45,8 @@ type Set struct {
 	Clients      map[string]*pb.CertificateClient // by node id
 }
 
-// Table is the table in memory. Any goroutine may call Published, and only the applying one the other methods.
+// Table is the table in memory. Any goroutine may call Published, and only the applying one the
+// other methods.
 type Table struct {
 	tx        *txn.Txn
 	rows      Set // a change replaces a map, because readers share it
@@ -62,6 +64,7 @@ func (t *Table) Load(db *store.DB) error {
 		if len(key) == 0 || key[0] > clientRow {
 			return schema.ErrDamaged
 		}
+
 		var row proto.Message = rows.Lock
 		switch name := string(key[1:]); key[0] {
 		case certificateRow:
@@ -71,8 +74,10 @@ func (t *Table) Load(db *store.DB) error {
 		case clientRow:
 			row = add(rows.Clients, name)
 		}
+
 		return proto.Unmarshal(value, row)
 	})
+
 	t.rows, t.changed = rows, true
 	return err
 }
@@ -99,6 +104,7 @@ func (t *Table) Change(op *pb.ChangeCertificates) *pb.Result {
 	if !t.tx.Uses(cmdset.Certificates) || proto.Size(op) > maxChange {
 		return refusal.New(pb.Code_INVALID, "a change of certificates with %d bytes", proto.Size(op))
 	}
+
 	holds := op.Holder != 0 && op.Holder == t.rows.Lock.Holder
 	switch lock := op.GetLock(); {
 	case op.GetClient().GetNode() != "":
@@ -116,6 +122,7 @@ func (t *Table) Change(op *pb.ChangeCertificates) *pb.Result {
 	case op.GetFile().GetPath() != "":
 		return t.putFile(op.GetFile())
 	}
+
 	return refusal.New(pb.Code_INVALID, "a change of certificates that names no row")
 }
 
@@ -123,6 +130,7 @@ func (t *Table) lock(holder uint64, op *pb.LockCertificates) *pb.Result {
 	if op.Release {
 		holder = 0
 	}
+
 	old := t.rows.Lock
 	t.rows.Lock = &pb.CertificateLock{
 		Holder:   holder,
@@ -131,6 +139,7 @@ func (t *Table) lock(holder uint64, op *pb.LockCertificates) *pb.Result {
 		Time:     t.tx.Time,
 		RestedAt: cmp.Or(op.RestedAt, old.RestedAt),
 	}
+
 	t.tx.Put(store.Certificates, []byte{lockRow}, t.rows.Lock)
 	t.changed = true
 	return &pb.Result{}
@@ -166,6 +175,7 @@ func write[Row proto.Message](t *Table, rows *map[string]Row, kind byte, name st
 	if _, exists := (*rows)[name]; keep && !exists && len(*rows) >= limit {
 		return refusal.New(pb.Code_INVALID, "the table of certificates has room for %d such rows", limit)
 	}
+
 	key := append([]byte{kind}, name...)
 	*rows, t.changed = maps.Clone(*rows), true
 	if keep {
@@ -175,5 +185,6 @@ func write[Row proto.Message](t *Table, rows *map[string]Row, kind byte, name st
 		delete(*rows, name)
 		t.tx.Batch.Delete(store.Certificates, key)
 	}
+
 	return &pb.Result{}
 }

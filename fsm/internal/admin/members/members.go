@@ -1,5 +1,6 @@
-// Package members keeps the table nodes: the addresses and data directories of the members, and which nodes are removed
-// or barred. Who votes is part of raft's configuration, not of this table.
+// Package members keeps the table nodes: the addresses and data directories of the members, and
+// which nodes are removed or barred. Who votes is part of raft's configuration, not of this
+// table.
 package members
 
 import (
@@ -11,8 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Put records a node's addresses. A node id is tied to one data directory until the node is removed: a
-// node with an emptied directory has lost the votes and log entries that it acknowledged.
+// Put records a node's addresses. A node id is tied to one data directory until the node is
+// removed: a node with an emptied directory has lost the votes and log entries that it
+// acknowledged.
 func Put(tx *txn.Txn, op *pb.PutNode) *pb.Result {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a node needs an id")
@@ -40,8 +42,8 @@ func Remove(tx *txn.Txn, op *pb.RemoveNode) *pb.Result {
 	return &pb.Result{}
 }
 
-// removedNode returns the row of a node after its removal, or old if nothing changes. A node without a row can be
-// barred, too, because it may not have registered yet.
+// removedNode returns the row of a node after its removal, or old if nothing changes. A node
+// without a row can be barred, too, because it may not have registered yet.
 func removedNode(old *pb.Node, op *pb.RemoveNode) *pb.Node {
 	switch {
 	case op.Barred && old == nil && op.Id != "":
@@ -54,7 +56,8 @@ func removedNode(old *pb.Node, op *pb.RemoveNode) *pb.Node {
 	return node
 }
 
-// Readmit lets a barred node join again. It changes nothing if the node is not barred, so it can be repeated.
+// Readmit lets a barred node join again. It changes nothing if the node is not barred, so it
+// can be repeated.
 func Readmit(tx *txn.Txn, op *pb.ReadmitNode) *pb.Result {
 	node := nodeRow(tx, op.Id)
 	if node == nil {
@@ -99,6 +102,7 @@ func After(id string, row *pb.Node, cmd *pb.Command) *pb.Node {
 		row = proto.CloneOf(row)
 		row.Barred = false
 	}
+
 	recovered := cmd.GetRecoverCluster().GetNode()
 	if recovered.GetId() == id {
 		return recovered

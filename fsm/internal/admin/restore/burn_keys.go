@@ -19,7 +19,8 @@ type burnedSpace struct {
 	used uint64 // number of positions in the rows
 }
 
-// fillUsed writes the backup's rows of used_keys, and blocks their positions unless they are aliases.
+// fillUsed writes the backup's rows of used_keys, and blocks their positions unless they are
+// aliases.
 func (f *filler) fillUsed(t store.Table) error {
 	used := &pb.Used{}
 	return f.eachBackupRow(t, func(key, value []byte) error {
@@ -33,21 +34,25 @@ func (f *filler) fillUsed(t store.Table) error {
 	})
 }
 
-// burn raises the mark of a key space. Below it, there are only the backup's rows and blocked rows between them.
+// burn raises the mark of a key space. Below it, there are only the backup's rows and blocked
+// rows between them.
 func (e *edit) burn(planned *plannedSpace) {
 	id, mark := planned.row.Id, planned.row.HighWaterMark
 	if e.burned[id] == nil {
 		e.burned[id] = &burnedSpace{used: planned.backed}
 	}
+
 	s := e.burned[id]
 	if mark == s.mark {
 		return
 	}
+
 	blockUpTo := func(to uint64) {
 		if to > s.gap {
 			e.setUsed(schema.PositionKey(id, s.gap), e.now.blocked(to))
 		}
 	}
+
 	e.rows.Scan(store.UsedKeys, schema.PositionKey(id, s.mark), schema.PositionKey(id, mark), func(key, value []byte) bool {
 		if _, backed := e.base.Get(store.UsedKeys, key); backed {
 			run := e.runOf(key, value)
@@ -58,6 +63,7 @@ func (e *edit) burn(planned *plannedSpace) {
 		}
 		return e.ok() && e.now.step()
 	})
+
 	blockUpTo(mark)
 	s.mark = mark
 }
@@ -72,13 +78,16 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 	e.holdLease(key, value, ok)
 }
 
-// mergeUsed merges a current row of used_keys. Above the mark, a position that only this cluster uses is blocked.
+// mergeUsed merges a current row of used_keys. Above the mark, a position that only this
+// cluster uses is blocked.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	// If the key spaces are adopted, the row is of another permutation: a sealed lease, or the restore will be refused.
-	// A restore without a job has always merged it anyway, and must keep its hash.
+	// If the key spaces are adopted, the row is of another permutation: a sealed lease, or the
+	// restore will be refused. A restore without a job has always merged it anyway, and must
+	// keep its hash.
 	if e.undone.adopted && e.now.job != nil {
 		return
 	}
+
 	id := binary.BigEndian.Uint32(key)
 	s := e.burned[id]
 	if s == nil {
@@ -91,6 +100,7 @@ func (e *edit) mergeUsed(key, value []byte, exists bool) {
 	if _, backed := e.base.Get(store.UsedKeys, key); backed {
 		return
 	}
+
 	var row *pb.Used
 	if exists {
 		row = &pb.Used{}

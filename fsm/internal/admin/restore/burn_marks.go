@@ -20,12 +20,13 @@ type plannedSpace struct {
 	spares bool           // its skipped keys may stay unused
 	spared []keyspace.Run // those that do
 
-	// reached is the position below which another history may have issued keys. It is only set for a related backup.
+	// reached is the position below which another history may have issued keys. It is only set
+	// for a related backup.
 	reached uint64
 }
 
-// continueSpace returns the new row of a key space of this cluster, with the higher of the two high-water marks.
-// Keys that remain in a leader's buffer are lost.
+// continueSpace returns the new row of a key space of this cluster, with the higher of the two
+// high-water marks. Keys that remain in a leader's buffer are lost.
 func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
@@ -34,6 +35,7 @@ func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 		row.Unused, row.Used = 0, max(own.Unused+own.Used, backed.GetUnused()+backed.GetUsed())
 		row.FloorAliases = max(own.FloorAliases, burn.FloorAliases(backed))
 	}
+
 	raiseExclusions(row, backed)
 	row.NextBurned = max(own.NextBurned, backed.GetNextBurned())
 	row.Lost += row.Buffered
@@ -55,8 +57,9 @@ func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// setMarks adds the key spaces to the plan. It burns each up to its known high-water mark plus margin, or
-// up to its floor if that is higher. If that uses up a key space, it adds its next length.
+// setMarks adds the key spaces to the plan. It burns each up to its known high-water mark plus
+// margin, or up to its floor if that is higher. If that uses up a key space, it adds its next
+// length.
 func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 	p.nextKeyspace = max(p.now.state.NextKeyspace, p.backup.Header.NextKeyspace)
 	for i := 0; i < len(rows) && p.refused == nil; i++ {
@@ -72,6 +75,7 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {
 				p.refused = p.floors.RefuseUnreachable(row, rows)
 			}
+
 			grown := mark >= size && p.growTo(row, &rows)
 			if !named || !grown && !p.now.uses(cmdset.FloorsBeyondGrowth) { // a floor for all key spaces may use up one of them by mistake
 				p.refused = p.floors.RefuseExhausting(row.Name, before+size)
@@ -81,6 +85,7 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 				row.NextBurned = max(row.NextBurned, base.NextBurned)
 			}
 		}
+
 		s := p.addSpace(row, min(mark, size), known, size)
 		if p.related { // otherwise each backup that an admin tries would cost the last leader's jump
 			s.spares, s.reached = p.now.job != nil && p.jumps && reached < known, reached
@@ -116,14 +121,15 @@ func (p *plan) addSpace(row *pb.Keyspace, mark, known, size uint64) *plannedSpac
 	if p.grow {
 		report.Length = row.Length
 	}
+
 	s := &plannedSpace{row: row, report: report}
 	p.spaces = append(p.spaces, s)
 	p.result.Keyspaces = append(p.result.Keyspaces, report)
 	return s
 }
 
-// count completes the row and the report. used is the number of positions in the draft's used_keys, which still
-// include the spared ones.
+// count completes the row and the report. used is the number of positions in the draft's
+// used_keys, which still include the spared ones.
 func (s *plannedSpace) count(used uint64) {
 	s.row.Unused = schema.CountPositions(s.spared)
 	s.row.Skipped = s.row.Unused
@@ -131,7 +137,8 @@ func (s *plannedSpace) count(used uint64) {
 	s.report.Burned = s.row.Used - s.backed
 	s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 
-	// The admin compares the reported mark with how far the other history got, so no new key may lie below it.
+	// The admin compares the reported mark with how far the other history got, so no new key
+	// may lie below it.
 	s.report.HighWaterMark = s.row.HighWaterMark
 	if s.reached > 0 && len(s.spared) > 0 {
 		s.report.HighWaterMark = s.spared[0].From

@@ -26,8 +26,8 @@ type current struct {
 
 func (c current) inBackground() bool { return c.tx == nil }
 
-// blocked returns the row of used_keys for burned positions up to end. It names the entry that began the job, which a
-// preparation knows, or else the restore's own entry.
+// blocked returns the row of used_keys for burned positions up to end. It names the entry that
+// began the job, which a preparation knows, or else the restore's own entry.
 func (c current) blocked(end uint64) *pb.Used {
 	if j := c.job; j != nil {
 		return &pb.Used{
@@ -49,7 +49,8 @@ func (c current) blocked(end uint64) *pb.Used {
 	}
 }
 
-// tombstone returns the row for a link that the restore removes. It has the time of the same entry as blocked.
+// tombstone returns the row for a link that the restore removes. It has the time of the same
+// entry as blocked.
 func (c current) tombstone(link *pb.Link) *pb.Link {
 	at := c.state.Clock
 	if c.job != nil {
@@ -60,8 +61,9 @@ func (c current) tombstone(link *pb.Link) *pb.Link {
 
 func (c current) uses(version uint32) bool { return cmdset.Of(c.state) >= version }
 
-// isBehind reports whether a backup of this cluster is ahead of the log. For a job, that is decided when it starts:
-// staging adds entries, and clients add leases, but neither brings back the entries that were lost.
+// isBehind reports whether a backup of this cluster is ahead of the log. For a job, that is
+// decided when it starts: staging adds entries, and clients add leases, but neither brings back
+// the entries that were lost.
 func (c current) isBehind(h *pb.BackupHeader) bool {
 	if c.job.GetNextLease() != 0 && (h.Index >= c.job.Index || h.NextLease > c.job.NextLease) {
 		return true
@@ -72,7 +74,8 @@ func (c current) isBehind(h *pb.BackupHeader) bool {
 // step counts work that reads no current rows. If it returns false, rows has an error.
 func (c current) step() bool { return !c.inBackground() || c.paced.step() }
 
-// hasSpaces reports whether this cluster has all of these key spaces with the same keys at the same positions.
+// hasSpaces reports whether this cluster has all of these key spaces with the same keys at the
+// same positions.
 func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 	for _, row := range rows {
 		own := find(c.spaces, row.Id)
@@ -88,8 +91,9 @@ func (c current) hasSpaces(rows []*pb.Keyspace) bool {
 	return true
 }
 
-// isPristine reports whether this cluster has never issued a key or created a link. The leader returns the keys
-// in its buffer just before it proposes a restore, so in the background only links count.
+// isPristine reports whether this cluster has never issued a key or created a link. The leader
+// returns the keys in its buffer just before it proposes a restore, so in the background only
+// links count.
 func (c current) isPristine() bool {
 	if c.hasUsedKeys() && !c.inBackground() {
 		return false

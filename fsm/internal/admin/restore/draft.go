@@ -17,8 +17,9 @@ import (
 // errReplanned means that a draft cannot be updated to the current plan.
 var errReplanned = errors.New("the plan of the restore has changed")
 
-// draft is the state after a restore while it is being built. Its rows depend only on the job, the backup and the
-// state of the last update, not on earlier states. So replicas get the same rows, whenever they start.
+// draft is the state after a restore while it is being built. Its rows depend only on the job,
+// the backup and the state of the last update, not on earlier states. So replicas get the same
+// rows, whenever they start.
 type draft struct {
 	rows *store.Draft
 
@@ -49,6 +50,7 @@ func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
 		burned:   map[uint32]*burnedSpace{},
 		excluded: map[lengthID]uint64{},
 	}
+
 	d.rows, err = db.NewDraft(func(put putFunc) error {
 		f := &filler{d, p, put}
 		for _, t := range schema.Tables() {
@@ -69,6 +71,7 @@ func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
 	if err := d.change(p, (*edit).addCurrent); err != nil {
 		return nil, errors.Join(err, d.rows.Close())
 	}
+
 	return d, nil
 }
 
@@ -88,7 +91,8 @@ func copyTable(from schema.Reader, t store.Table, put putFunc) (err error) {
 	return errors.Join(err, from.Err())
 }
 
-// addCurrent merges the current used_keys and links into those of the backup, and decides the doubtful records.
+// addCurrent merges the current used_keys and links into those of the backup, and decides the
+// doubtful records.
 func (e *edit) addCurrent() {
 	e.now.rows.Scan(store.UsedKeys, nil, nil, func(key, value []byte) bool {
 		e.mergeUsed(key, value, true)
@@ -109,6 +113,7 @@ func (d *draft) update(p *plan, before schema.Reader, changes store.Changes) err
 	if !d.fits(p) {
 		return errReplanned
 	}
+
 	err := d.change(p, func(e *edit) {
 		e.before = before
 		for _, t := range followedTables() {
@@ -118,10 +123,12 @@ func (d *draft) update(p *plan, before schema.Reader, changes store.Changes) err
 			}
 		}
 	})
+
 	return errors.Join(err, before.Err())
 }
 
-// fits reports whether the plan undoes and keeps the same as the draft, and burns at least the same positions.
+// fits reports whether the plan undoes and keeps the same as the draft, and burns at least the
+// same positions.
 func (d *draft) fits(p *plan) bool {
 	for id, has := range d.burned {
 		if !slices.ContainsFunc(p.spaces, func(s *plannedSpace) bool {
@@ -134,19 +141,23 @@ func (d *draft) fits(p *plan) bool {
 	return u.adopted == d.undone.adopted && u.after == d.undone.after && p.keepsLeases() == d.holds
 }
 
-// change burns the positions that the plan demands, calls merge, and completes the counts of the plan.
+// change burns the positions that the plan demands, calls merge, and completes the counts of
+// the plan.
 func (d *draft) change(p *plan, merge func(*edit)) error {
 	e := &edit{draft: d, plan: p, base: d.rows.Base()}
 	for _, s := range p.spaces {
 		e.burn(s)
 	}
+
 	merge(e)
 	if !p.now.inBackground() {
 		e.findSpared()
 	}
+
 	for _, s := range p.spaces {
 		s.count(d.burned[s.row.Id].used)
 	}
+
 	p.result.Links, p.result.LinksLost = p.backup.Header.Links, d.lost
 	return errors.Join(e.err, e.base.Close(), p.now.rows.Err(), d.rows.Err())
 }

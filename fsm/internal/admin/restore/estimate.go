@@ -17,8 +17,9 @@ type Estimate struct {
 	LostLog bool // the backup's log is not this cluster's, so the changes that followed the backup are unknown
 }
 
-// NewEstimate plans a restore job from two headers: now describes the cluster, and h the backup. It returns a refusal
-// if the restore would be refused. The restore can still be refused for reasons that the headers do not show.
+// NewEstimate plans a restore job from two headers: now describes the cluster, and h the
+// backup. It returns a refusal if the restore would be refused. The restore can still be
+// refused for reasons that the headers do not show.
 func NewEstimate(now, h *pb.BackupHeader, floors burn.Floors) (Estimate, *pb.Result) {
 	state := &pb.ClusterState{
 		ClusterId:    now.ClusterId,
@@ -27,6 +28,7 @@ func NewEstimate(now, h *pb.BackupHeader, floors burn.Floors) (Estimate, *pb.Res
 		NextKeyspace: now.NextKeyspace,
 		Recoveries:   now.Recoveries,
 	}
+
 	p := &plan{
 		now: current{
 			rows:   noRows{},
@@ -41,6 +43,7 @@ func NewEstimate(now, h *pb.BackupHeader, floors burn.Floors) (Estimate, *pb.Res
 		jumps:  true,
 		result: &pb.Restored{},
 	}
+
 	p.decide(withStandInSecrets(h.Keyspaces))
 	if p.refused != nil {
 		return Estimate{}, p.refused
@@ -66,11 +69,13 @@ func (p *plan) costs() []burn.Cost {
 		}
 		after = append(after, row)
 	}
+
 	return burn.Compare(before, after)
 }
 
-// withStandInSecrets returns copies of the rows of a header, which has no secrets. All secrets derive from that of the
-// first key space, and the millisecond of its creation identifies it well enough for an estimate.
+// withStandInSecrets returns copies of the rows of a header, which has no secrets. All secrets
+// derive from that of the first key space, and the millisecond of its creation identifies it
+// well enough for an estimate.
 func withStandInSecrets(rows []*pb.Keyspace) []*pb.Keyspace {
 	copies := make([]*pb.Keyspace, len(rows))
 	for i, row := range rows {

@@ -14,8 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore keeps the exclusions of both the cluster and the backup. If both have a key, the cluster's row wins. A
-// cluster that adopts a backup has no exclusions, because their positions would be those of other permutations.
+// A restore keeps the exclusions of both the cluster and the backup. If both have a key, the
+// cluster's row wins. A cluster that adopts a backup has no exclusions, because their positions
+// would be those of other permutations.
 
 // lengthID names a length as the rows of excluded_keys do.
 type lengthID struct {
@@ -74,8 +75,8 @@ func (c current) hasExclusions() bool {
 	return slices.ContainsFunc(c.spaces, func(row *pb.Keyspace) bool { return len(row.Tally.GetExclusions()) > 0 })
 }
 
-// raiseExclusions makes the planned row of a key space count at least the exclusions that the backup has, so that the
-// margin covers them. finishTallies replaces the counts.
+// raiseExclusions makes the planned row of a key space count at least the exclusions that the
+// backup has, so that the margin covers them. finishTallies replaces the counts.
 func raiseExclusions(row, backed *pb.Keyspace) {
 	for nth, theirs := range backed.GetTally().GetExclusions() {
 		if own := tally.Exclusions(row.Tally, nth).GetRows(); row.Tally != nil && theirs.Rows > own {
@@ -136,8 +137,9 @@ func (e *edit) recountExclusions(lengths []*plannedSpace) {
 	}
 }
 
-// countClaimed returns how many of the excluded positions above the high-water mark are used, because one side of a merge
-// has claimed them for aliases. Writes wait meanwhile, so it scans the table that has fewer rows there.
+// countClaimed returns how many of the excluded positions above the high-water mark are used,
+// because one side of a merge has claimed them for aliases. Writes wait meanwhile, so it scans
+// the table that has fewer rows there.
 func (e *edit) countClaimed(id lengthID, row *pb.Keyspace, excluded uint64) (n uint64) {
 	count := func(t store.Table, key []byte) bool {
 		if _, ok := e.rows.Get(t, key); ok {

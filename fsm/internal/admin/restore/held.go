@@ -7,8 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Callers may have printed keys that have no link yet. The restore blocks them in used_keys like all others, so they
-// never become unused. But it copies their leases to held_keys, which lets each still get its first link.
+// Callers may have printed keys that have no link yet. The restore blocks them in used_keys
+// like all others, so they never become unused. But it copies their leases to held_keys, which
+// lets each still get its first link.
 
 // keepsLeases reports whether the current links and tombstones show which keys have had a link.
 func (p *plan) keepsLeases() bool {

@@ -70,11 +70,13 @@ func (r *Restorer) Begin(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Result
 	if op.Restore == "" || op.Size == 0 || op.PartSize == 0 {
 		return refusal.New(pb.Code_INVALID, "a restore without an id or without a size")
 	}
+
 	for _, job := range r.jobs {
 		if job.Request.Restore == op.Restore {
 			return &pb.Result{Restore: op.Restore}
 		}
 	}
+
 	if job := r.running(); key != nil && job.GetIdempotency() != nil && job.Idempotency.Key == key.Key {
 		if !bytes.Equal(job.Idempotency.Fingerprint, key.Fingerprint) {
 			return refusal.New(pb.Code_IDEMPOTENCY_MISMATCH, "the running restore has this key")
@@ -86,6 +88,7 @@ func (r *Restorer) Begin(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Result
 		}
 		return &pb.Result{Restore: job.ID()}
 	}
+
 	r.supersede()
 	job := &pb.RestoreJob{
 		Request:     op,
@@ -98,6 +101,7 @@ func (r *Restorer) Begin(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Result
 	if r.tx.Uses(cmdset.RolledBackLogs) {
 		job.NextLease = r.tx.State.NextLease
 	}
+
 	r.jobs = append([]*pb.RestoreJob{job}, r.jobs[:min(len(r.jobs), maxJobs-1)]...)
 	r.putJobs()
 	r.staged = &pb.Staged{Restore: op.Restore, Time: r.tx.State.Clock}
@@ -142,7 +146,8 @@ func (r *Restorer) endJob(restored *pb.Restored, failure pb.RestoreJob_Failure, 
 	r.putJobs()
 }
 
-// AbortAfterRecovery ends the running job, if there is one, because the lost nodes may have canceled or completed it.
+// AbortAfterRecovery ends the running job, if there is one, because the lost nodes may have
+// canceled or completed it.
 func (r *Restorer) AbortAfterRecovery() {
 	if r.running().Running() {
 		r.fail(pb.RestoreJob_SUPERSEDED, "the cluster was recovered")

@@ -48,7 +48,8 @@ func (e *edit) removeLink(key, value []byte) {
 	}
 }
 
-// compareLink looks up a current row of links in the backup. It returns the link if the restore removes it.
+// compareLink looks up a current row of links in the backup. It returns the link if the restore
+// removes it.
 func (e *edit) compareLink(key, value []byte) (lost *pb.Link, backed bool) {
 	theirs, backed := e.base.Get(store.Links, key)
 	if backed && (bytes.Equal(theirs, value) || e.liveLink(theirs) != nil) {
@@ -92,9 +93,9 @@ func (f *filler) fillDomains(t store.Table) error {
 	})
 }
 
-// finishDomains keeps the domains that only this cluster has, without links, even beyond domains.Max. Otherwise
-// their hosts would start to serve the links of the default domain, and their tokens and webhooks would be valid
-// for the next user of the name.
+// finishDomains keeps the domains that only this cluster has, without links, even beyond
+// domains.Max. Otherwise their hosts would start to serve the links of the default domain, and
+// their tokens and webhooks would be valid for the next user of the name.
 func (e *edit) finishDomains(t store.Table) {
 	e.now.rows.Scan(t, nil, nil, func(name, value []byte) bool {
 		if !e.undone.domains[string(name)] && string(name) != schema.DefaultDomain {

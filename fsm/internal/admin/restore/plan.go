@@ -16,7 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// plan holds the decisions of a restore. They follow from the start of the backup and from the current state.
+// plan holds the decisions of a restore. They follow from the start of the backup and from the
+// current state.
 type plan struct {
 	now    current
 	backup *backup.Reader
@@ -47,23 +48,27 @@ func newPlan(now current, op *pb.RestoreBackup) (p *plan, err error) {
 		jumps:  op.Jumps,
 		result: &pb.Restored{},
 	}
+
 	if err := copyTable(now.rows, store.Keyspaces, func(_ store.Table, _, value []byte) error {
 		return appendKeyspace(&p.now.spaces, value)
 	}); err != nil {
 		return nil, err
 	}
+
 	if p.backup, err = backup.Open(&stagedReader{rows: now.rows, parts: op.Parts}); err != nil {
 		return nil, err
 	}
 	if err := p.advance(); err != nil {
 		return nil, err
 	}
+
 	var backed []*pb.Keyspace
 	if err := p.eachBackupRow(store.Keyspaces, func(_, value []byte) error {
 		return appendKeyspace(&backed, value)
 	}); err != nil {
 		return nil, err
 	}
+
 	p.decide(backed)
 	for _, s := range p.spaces {
 		s.backed = find(backed, s.row.Id).GetUsed()
@@ -95,8 +100,8 @@ func (p *plan) eachBackupRow(t store.Table, visit func(key, value []byte) error)
 	return nil
 }
 
-// decide determines whether a backup with these key spaces may be restored, and up to which position each key
-// space is burned. If the backup may not be restored, it sets p.refused.
+// decide determines whether a backup with these key spaces may be restored, and up to which
+// position each key space is burned. If the backup may not be restored, it sets p.refused.
 func (p *plan) decide(backed []*pb.Keyspace) {
 	own, header := p.now.state.ClusterId, p.backup.Header
 	p.result.Adopted = header.ClusterId != own || !p.now.hasSpaces(backed)
@@ -105,6 +110,7 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 	if p.ahead {
 		above = burn.AdoptedMargin(true).WithJumps(p.jumps)
 	}
+
 	switch {
 	case header.Version > cmdset.Of(p.now.state):
 		p.refused = refuseTooNew(header, cmdset.Of(p.now.state))
@@ -142,7 +148,8 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 // replacesSpaces reports whether the key spaces of the backup take the place of this cluster's.
 func (p *plan) replacesSpaces() bool { return p.result.Adopted && !p.related }
 
-// refuseUnrelated refuses a backup with other permutations than those of a cluster that is not pristine.
+// refuseUnrelated refuses a backup with other permutations than those of a cluster that is not
+// pristine.
 func (c current) refuseUnrelated(h *pb.BackupHeader) *pb.Result {
 	reason := "this cluster has issued keys of its own"
 	if c.uses(cmdset.RelatedBackups) {
@@ -160,8 +167,8 @@ func find(rows []*pb.Keyspace, id uint32) *pb.Keyspace {
 	return nil
 }
 
-// RefuseEarly checks the header of a backup against the state at a log index. It returns a refusal if a restore would
-// certainly be refused. spaces are the cluster's key spaces.
+// RefuseEarly checks the header of a backup against the state at a log index. It returns a
+// refusal if a restore would certainly be refused. spaces are the cluster's key spaces.
 func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState, spaces []*pb.Keyspace, index uint64) *pb.Result {
 	version := cmdset.Of(state)
 	if h.Version > version {
@@ -170,6 +177,7 @@ func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState,
 	if version >= cmdset.RelatedBackups {
 		floors = withoutOwnFloors(floors, spaces, h.Keyspaces)
 	}
+
 	ahead := h.ClusterId == state.ClusterId && version >= cmdset.Recoveries && lostlog.IsAhead(h, state, index)
 	if h.ClusterId != state.ClusterId || ahead {
 		if refused := floors.RefuseIncomplete(h, state, ahead); refused != nil {

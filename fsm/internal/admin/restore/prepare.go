@@ -34,24 +34,28 @@ func (p *preparation) close() {
 	*p = preparation{}
 }
 
-// Prepare builds the draft of the running job, or updates it with the changes since the previous call. It returns
-// roughly how many rows it has read. Now and then it calls progress with an estimate from 0 to 99, and stops if that
-// returns an error. After an error, the next call starts over.
+// Prepare builds the draft of the running job, or updates it with the changes since the
+// previous call. It returns roughly how many rows it has read. Now and then it calls progress
+// with an estimate from 0 to 99, and stops if that returns an error. After an error, the next
+// call starts over.
 func (r *Restorer) Prepare(progress func(percent int) error) (rows int, err error) {
 	p := r.takePreparation()
 	if p == nil {
 		return 0, ErrNotStaged
 	}
 	defer func() { r.prepared <- p }()
+
 	job, _ := r.RunningJob()
 	if !job.Preparing() {
 		return 0, ErrNotStaged
 	}
+
 	if p.isFor(job.RestoreJob) {
 		rows, err = p.catchUp(progress)
 	} else {
 		rows, err = p.start(r.db, job, progress)
 	}
+
 	if errors.Is(err, store.ErrLostTrack) || errors.Is(err, errReplanned) {
 		rows, err = p.start(r.db, job, progress)
 	}
@@ -61,6 +65,7 @@ func (r *Restorer) Prepare(progress func(percent int) error) (rows int, err erro
 	if err != nil || p.draft == nil {
 		p.close()
 	}
+
 	return rows, err
 }
 
@@ -72,7 +77,8 @@ func (r *Restorer) Discard() {
 	}
 }
 
-// takePreparation returns nil while the entry that ends the job has the preparation. That entry closes it.
+// takePreparation returns nil while the entry that ends the job has the preparation. That entry
+// closes it.
 func (r *Restorer) takePreparation() *preparation {
 	select {
 	case p := <-r.prepared:
@@ -88,12 +94,15 @@ func (p *preparation) start(db *store.DB, job Job, progress func(int) error) (_ 
 	if p.tracker, p.view, err = db.Track(followedTables()...); err != nil {
 		return 0, err
 	}
+
 	rows := &pacedRows{Cursor: p.view.Cursor(), progress: progress}
 	defer rows.Close()
+
 	next, err := rows.planFor(job, p.view.Applied().Index)
 	if err != nil || next.refused != nil {
 		return 0, err
 	}
+
 	p.job = job
 	p.draft, err = newDraft(db, next)
 	return rows.steps, err
@@ -105,14 +114,18 @@ func (p *preparation) catchUp(progress func(int) error) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	old := p.view
 	defer old.Close()
+
 	if p.view = view; view.Applied() == old.Applied() {
 		return 0, nil
 	}
+
 	before, rows := old.Cursor(), &pacedRows{Cursor: view.Cursor(), progress: func(int) error { return progress(99) }}
 	defer before.Close()
 	defer rows.Close()
+
 	next, err := rows.planFor(p.job, view.Applied().Index)
 	if err != nil {
 		return 0, err
@@ -146,6 +159,7 @@ func (p *pacedRows) planFor(job Job, index uint64) (*plan, error) {
 		job:   job.RestoreJob,
 		paced: p,
 	}, &pb.Staged{}
+
 	err := errors.Join(schema.ReadRow(p, store.Meta, schema.StateKey, now.state), schema.ReadRow(p, store.Meta, stagedKey, staged))
 	if err != nil {
 		return nil, err
@@ -153,6 +167,7 @@ func (p *pacedRows) planFor(job Job, index uint64) (*plan, error) {
 	if staged.Restore != job.ID() || staged.Parts != job.Parts() {
 		return nil, ErrNotStaged
 	}
+
 	p.allParts, p.allRows = staged.Parts, now.state.Links+2*now.state.IdempotencyRecords
 	return newPlan(now, job.Command().GetRestoreBackup())
 }

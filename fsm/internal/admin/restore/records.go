@@ -13,16 +13,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// undone selects the idempotency records that a restore drops. They belong to changes of links and domains
-// that the restore undoes, or to key spaces that it replaces with those of the backup. A client that repeats such
-// a change wants it to be made again.
+// undone selects the idempotency records that a restore drops. They belong to changes of links
+// and domains that the restore undoes, or to key spaces that it replaces with those of the
+// backup. A client that repeats such a change wants it to be made again.
 type undone struct {
 	adopted     bool   // all key spaces come from the backup
 	after       uint64 // changes after this log index are undone
 	first, last int64  // earliest and latest expiry of the dropped records
 
-	// A backup ends with its domains, so a draft copies the records before it knows them. It checks the doubtful
-	// records again afterwards.
+	// A backup ends with its domains, so a draft copies the records before it knows them. It
+	// checks the doubtful records again afterwards.
 	domains  map[string]bool // the backup's domains that have been read so far
 	doubtful map[string]bool // keys of the records that were kept because their domain was not among them
 }
@@ -39,6 +39,7 @@ func (u *undone) has(key []byte, record *pb.IdempotencyRecord) (bool, error) {
 		u.doubtful[string(key)] = true
 		return false, nil
 	}
+
 	return result.Key != "" ||
 		result.Domain != nil ||
 		u.adopted && result.Keyspace != nil ||
@@ -60,6 +61,7 @@ func (p *plan) selectUndone() undone {
 	if p.now.uses(cmdset.RolledBackLogs) && p.ahead && u.after == p.backup.Header.Index { // the log was rolled back, and nobody knows how far
 		u.after = 0
 	}
+
 	return u
 }
 
@@ -95,7 +97,8 @@ func (f *filler) fillExpiry(t store.Table) error {
 	})
 }
 
-// followRecord replaces an idempotency record and its expiry row by the current ones, unless they are undone.
+// followRecord replaces an idempotency record and its expiry row by the current ones, unless
+// they are undone.
 func (e *edit) followRecord(_ store.Table, key []byte) {
 	record := &pb.IdempotencyRecord{}
 	if old, had := e.rows.Delete(store.Idempotency, key); had {
@@ -103,10 +106,12 @@ func (e *edit) followRecord(_ store.Table, key []byte) {
 		e.rows.Delete(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, key))
 		e.records--
 	}
+
 	value, ok := e.now.rows.Get(store.Idempotency, key)
 	if !ok {
 		return
 	}
+
 	e.note(proto.Unmarshal(value, record))
 	drop, err := e.undone.has(key, record)
 	e.note(err)

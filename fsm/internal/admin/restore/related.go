@@ -12,11 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A backup is related to this cluster if both have the same first key space, with the same secret. That is so for all
-// backups of a lost cluster, once a new one has adopted one of them. The positions of both sides then mean the same keys,
-// so the restore merges them like a backup that is ahead of the log.
+// A backup is related to this cluster if both have the same first key space, with the same
+// secret. That is so for all backups of a lost cluster, once a new one has adopted one of them.
+// The positions of both sides then mean the same keys, so the restore merges them like a backup
+// that is ahead of the log.
 
-// mustMerge reports whether a backup with these key spaces is related, and adopting it would forget something.
+// mustMerge reports whether a backup with these key spaces is related, and adopting it would
+// forget something.
 func (c current) mustMerge(backed []*pb.Keyspace) bool {
 	isRelated := len(backed) > 0 && c.hasSpaces(backed[:1])
 	return c.uses(cmdset.RelatedBackups) && isRelated && (c.hasUsedKeys() || c.hasExclusions() || !c.isPristine())
@@ -56,8 +58,9 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	p.setMarks(rows, burn.AdoptedMargin(true).WithJumps(p.jumps))
 }
 
-// continueLength gives a length that only the backup has what it would have inherited if this cluster had grown: the
-// settings, and the positions that earlier floors have burned in advance.
+// continueLength gives a length that only the backup has what it would have inherited if this
+// cluster had grown: the settings, and the positions that earlier floors have burned in
+// advance.
 func continueLength(row, previous *pb.Keyspace) {
 	row.Grow = previous.Grow
 	row.Restricted = previous.Restricted
@@ -78,8 +81,9 @@ func lastLength(rows []*pb.Keyspace, name string) *pb.Keyspace {
 	return nil
 }
 
-// refuseDiverged refuses a related backup unless the key spaces of one side continue those of the other. Rows of
-// keys and codes name their key space by its id, so an id cannot stand for two.
+// refuseDiverged refuses a related backup unless the key spaces of one side continue those of
+// the other. Rows of keys and codes name their key space by its id, so an id cannot stand for
+// two.
 func (c current) refuseDiverged(backed []*pb.Keyspace) *pb.Result {
 	for i := range min(len(backed), len(c.spaces)) {
 		own, theirs := c.spaces[i], backed[i]
@@ -105,9 +109,10 @@ func withoutOwnFloors(floors burn.Floors, own, backed []*pb.Keyspace) burn.Floor
 	return floors
 }
 
-// marginBase returns the row above whose high-water mark the margin of a length lies. For a related backup, that is the
-// length as the backup has it: the margin covers what the other side has issued since, and this cluster's log covers the
-// rest. So the margins of several backups overlap, and do not add up.
+// marginBase returns the row above whose high-water mark the margin of a length lies. For a
+// related backup, that is the length as the backup has it: the margin covers what the other
+// side has issued since, and this cluster's log covers the rest. So the margins of several
+// backups overlap, and do not add up.
 func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 	if !p.related {
 		return row
@@ -117,7 +122,8 @@ func (p *plan) marginBase(row *pb.Keyspace, rows []*pb.Keyspace) *pb.Keyspace {
 		return proto.CloneOf(theirs)
 	}
 
-	// The other side may have added this length later, after positions that it had burned in advance.
+	// The other side may have added this length later, after positions that it had burned in
+	// advance.
 	var reached uint64
 	for _, theirs := range backed {
 		if theirs.Name == row.Name {

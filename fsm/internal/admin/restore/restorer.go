@@ -14,12 +14,12 @@ import (
 // ErrNotStaged means that the running job, if there is one, does not have its whole backup.
 var ErrNotStaged = errors.New("the backup is no longer staged: another restore started, or this one waited too long")
 
-// Listener is told about a restore in its entry, before the state is replaced. It gets the time of the backup, and
-// whether the backup is ahead of the log.
+// Listener is told about a restore in its entry, before the state is replaced. It gets the time
+// of the backup, and whether the backup is ahead of the log.
 type Listener func(backupTime int64, lostLog bool)
 
-// Restorer applies the commands of restores. Any goroutine may call Jobs and RunningJob, one at a time Prepare and
-// Discard, and only the applying one the other methods.
+// Restorer applies the commands of restores. Any goroutine may call Jobs and RunningJob, one at
+// a time Prepare and Discard, and only the applying one the other methods.
 type Restorer struct {
 	db       *store.DB
 	tx       *txn.Txn
@@ -64,10 +64,12 @@ func (r *Restorer) Publish() {
 	if !r.unpublished {
 		return
 	}
+
 	jobs := make([]Job, len(r.jobs))
 	for i, row := range r.jobs {
 		jobs[i].RestoreJob = row
 	}
+
 	if job := r.running(); job.Running() {
 		jobs[0] = job
 	}
@@ -77,7 +79,8 @@ func (r *Restorer) Publish() {
 	r.unpublished = false
 }
 
-// Jobs returns the latest jobs, newest first, and a channel that is closed when they may have changed.
+// Jobs returns the latest jobs, newest first, and a channel that is closed when they may have
+// changed.
 func (r *Restorer) Jobs() ([]Job, <-chan struct{}) {
 	p := r.published.Load()
 	return p.jobs, p.replaced

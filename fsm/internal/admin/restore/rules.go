@@ -86,7 +86,8 @@ func (e *edit) followRow(t store.Table, key []byte) {
 	}
 }
 
-// finishNodes writes the current nodes, and bars those that the backup bars and this cluster does not know.
+// finishNodes writes the current nodes, and bars those that the backup bars and this cluster
+// does not know.
 func (e *edit) finishNodes(t store.Table) {
 	for _, id := range e.backup.Header.Barred {
 		e.put(t, []byte(id), &pb.Node{Id: id, Removed: true, Barred: true})
@@ -97,7 +98,8 @@ func (e *edit) finishNodes(t store.Table) {
 // finishJournal keeps the backup's visits away from webhooks.
 func (e *edit) finishJournal(store.Table) { e.note(visittable.MarkRestored(e.rows)) }
 
-// finishMeta writes the jobs, the sources of visits and the state of the cluster. The row of the staged backup is dropped.
+// finishMeta writes the jobs, the sources of visits and the state of the cluster. The row of
+// the staged backup is dropped.
 func (e *edit) finishMeta(t store.Table) {
 	e.followRow(t, jobsKey)
 	e.followRow(t, visittable.SourcesKey)
@@ -105,6 +107,7 @@ func (e *edit) finishMeta(t store.Table) {
 	if !e.now.uses(cmdset.ClockCorrection) {
 		state.Clock = max(state.Clock, h.Clock)
 	}
+
 	state.NextLease = max(state.NextLease, h.NextLease)
 	state.NextKeyspace = e.nextKeyspace
 	state.Links, state.DomainLinks = h.Links, h.DomainLinks
@@ -115,6 +118,7 @@ func (e *edit) finishMeta(t store.Table) {
 	} else if (e.result.Adopted || e.ahead) && e.now.uses(cmdset.Recoveries) {
 		lostlog.Record(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)
 	}
+
 	if e.now.uses(cmdset.LazyURLIndex) {
 		state.UrlsIndexed, state.IndexUrlsFrom = h.UrlsIndexed || h.Version < cmdset.LazyURLIndex, h.IndexUrlsFrom
 	}

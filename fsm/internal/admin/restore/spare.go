@@ -12,12 +12,13 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore job of this cluster's own backup spares the keys that jumps have skipped: this log shows that nobody
-// ever had them. The draft blocks them like all others, and the entry that completes the job frees them. For a
-// related backup, it spares those that lie above the margin.
+// A restore job of this cluster's own backup spares the keys that jumps have skipped: this log
+// shows that nobody ever had them. The draft blocks them like all others, and the entry that
+// completes the job frees them. For a related backup, it spares those that lie above the
+// margin.
 
-// maxSpared limits the runs that one restore frees, because writes wait meanwhile. Aliases split the skipped
-// positions into runs. Further ones are burned.
+// maxSpared limits the runs that one restore frees, because writes wait meanwhile. Aliases
+// split the skipped positions into runs. Further ones are burned.
 const maxSpared = 8192
 
 // maySpare reports whether nothing suggests that another history has issued keys of a length.
@@ -45,8 +46,8 @@ func (e *edit) findSpared() {
 	}
 }
 
-// sparedOf returns the first runs of positions that are skipped, unused and not below from. It returns none if the
-// backup has used one of them, which then is of another history.
+// sparedOf returns the first runs of positions that are skipped, unused and not below from. It
+// returns none if the backup has used one of them, which then is of another history.
 func (e *edit) sparedOf(id uint32, from uint64, most int) (spared []keyspace.Run) {
 	e.now.rows.Scan(store.SkippedKeys, schema.SpaceKey(id), schema.SpaceKey(id+1), func(key, value []byte) bool {
 		rest, _, _ := schema.UnusedRow(key, value, true)
@@ -55,15 +56,18 @@ func (e *edit) sparedOf(id uint32, from uint64, most int) (spared []keyspace.Run
 				spared = append(spared, keyspace.Run{From: start, To: to})
 			}
 		}
+
 		e.now.rows.Scan(store.UsedKeys, schema.PositionKey(id, rest.From), schema.PositionKey(id, rest.To), func(key, value []byte) bool {
 			alias := e.runOf(key, value)
 			keep(alias.From)
 			rest.From = alias.To
 			return len(spared) < most
 		})
+
 		keep(rest.To)
 		return len(spared) < most
 	})
+
 	for _, run := range spared {
 		key, row := e.rowAt(id, run.From)
 		if _, backed := e.base.Get(store.UsedKeys, key); backed || row.To < run.To {
@@ -102,12 +106,14 @@ func (e *edit) unblockSpared(store.Table) {
 					break
 				}
 			}
+
 			e.rows.Delete(store.UsedKeys, key)
 			if binary.BigEndian.Uint64(key[4:]) < run.From {
 				before := proto.CloneOf(blocked)
 				before.To = run.From
 				e.put(store.UsedKeys, key, before)
 			}
+
 			if key = schema.PositionKey(id, run.To); run.To < blocked.To {
 				e.put(store.UsedKeys, key, blocked)
 			}

@@ -13,15 +13,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// stagedKept is how long a staged backup waits for its next part or for the restore, by the machine's clock.
+// stagedKept is how long a staged backup waits for its next part or for the restore, by the
+// machine's clock.
 const stagedKept = 10 * time.Minute
 
 var stagedKey = []byte("staged")
 
 func partKey(part uint64) []byte { return binary.BigEndian.AppendUint64(nil, part) }
 
-// Stage stores one part of a backup. It refuses a part that does not follow the stored ones: another
-// restore has started, or this one waited too long.
+// Stage stores one part of a backup. It refuses a part that does not follow the stored ones:
+// another restore has started, or this one waited too long.
 func (r *Restorer) Stage(op *pb.StageBackup) *pb.Result {
 	if op.Restore == "" || len(op.Data) == 0 {
 		return refusal.New(pb.Code_INVALID, "a part without a restore or without data")
@@ -33,6 +34,7 @@ func (r *Restorer) Stage(op *pb.StageBackup) *pb.Result {
 	if r.staged.GetRestore() != op.Restore || r.staged.Parts != op.Part || r.running().Preparing() {
 		return refusal.New(pb.Code_NOT_STAGED, "part %d of %s", op.Part, op.Restore)
 	}
+
 	r.tx.Batch.Put(store.Staging, partKey(op.Part), op.Data)
 	r.staged.Parts, r.staged.Time = op.Part+1, r.tx.State.Clock
 	r.tx.Put(store.Meta, stagedKey, r.staged)
@@ -50,7 +52,8 @@ func (r *Restorer) dropStaged() {
 	}
 }
 
-// Sweep deletes a staged backup that has been waiting for too long. For a job, the leader decides that.
+// Sweep deletes a staged backup that has been waiting for too long. For a job, the leader
+// decides that.
 func (r *Restorer) Sweep() {
 	if r.staged != nil && !r.running().Running() && r.tx.State.Clock-r.staged.Time > stagedKept.Milliseconds() {
 		r.dropStaged()
@@ -77,12 +80,14 @@ func (r *stagedReader) Read(p []byte) (int, error) {
 		r.next++
 		r.part = append(r.part[:0], part...)
 	}
+
 	n := copy(p, r.part)
 	r.part = r.part[n:]
 	return n, nil
 }
 
-// Restamp is the part of SetClock that moves the time of the last staged part from the future to now.
+// Restamp is the part of SetClock that moves the time of the last staged part from the future
+// to now.
 func (r *Restorer) Restamp(now int64) {
 	if r.staged != nil && r.staged.Time > now {
 		r.staged.Time = now

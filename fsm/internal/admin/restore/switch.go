@@ -12,8 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Complete applies RestoreBackup. It decides whether the backup can be restored, and counts what the restore changes.
-// If it succeeds, Pending becomes true. It waits for a running Prepare, which is faster than starting over.
+// Complete applies RestoreBackup. It decides whether the backup can be restored, and counts
+// what the restore changes. If it succeeds, Pending becomes true. It waits for a running
+// Prepare, which is faster than starting over.
 func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 	job := r.running()
 	switch {
@@ -26,12 +27,14 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 		r.staged.Parts != op.Parts, job.Running() && !job.Preparing():
 		return refusal.New(pb.Code_NOT_STAGED, "%s, %d parts", op.Restore, op.Parts)
 	}
+
 	s := &switchover{db: r.db, tx: r.tx, job: job.RestoreJob, op: op}
 	err := s.makePlan()
 	if err == nil && s.plan.refused != nil {
 		r.fail(pb.RestoreJob_REFUSED, s.plan.refused.Detail)
 		return s.plan.refused
 	}
+
 	if err == nil {
 		if r.switching == nil {
 			r.switching = <-r.prepared
@@ -40,6 +43,7 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 			err = s.build()
 		}
 	}
+
 	if errors.Is(err, backup.ErrInvalid) {
 		r.fail(pb.RestoreJob_REFUSED, "the staged backup is damaged")
 		if r.tx.Uses(cmdset.FixedTexts) {
@@ -47,6 +51,7 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 		}
 		return refusal.New(pb.Code_INVALID, "%v", err)
 	}
+
 	if err != nil {
 		r.tx.Fail(err)
 		return &pb.Result{}
@@ -54,6 +59,7 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 	if job.Running() {
 		r.endJob(s.plan.result, pb.RestoreJob_NONE, "")
 	}
+
 	r.pending = s
 	r.listener(s.plan.backup.Header.Time, s.plan.ahead)
 	return &pb.Result{Restored: s.plan.result}
@@ -62,8 +68,8 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 // Pending reports whether the current entry restores a backup. Then Switch must end it.
 func (r *Restorer) Pending() bool { return r.pending != nil }
 
-// Switch ends the entry, commits the batch, and puts the restored state in the place of the current one. It waits for
-// disk space, because a log entry cannot be rejected.
+// Switch ends the entry, commits the batch, and puts the restored state in the place of the
+// current one. It waits for disk space, because a log entry cannot be rejected.
 func (r *Restorer) Switch() error {
 	s := r.pending
 	r.pending = nil
@@ -106,7 +112,8 @@ func (s *switchover) makePlan() (err error) {
 	return err
 }
 
-// usePreparation updates the prepared draft to the current entry, and reports whether that was possible.
+// usePreparation updates the prepared draft to the current entry, and reports whether that was
+// possible.
 func (s *switchover) usePreparation() bool {
 	if !s.isFor(s.job) {
 		return false
@@ -151,10 +158,13 @@ func (s *switchover) install() error {
 	if s.job != nil {
 		return s.tx.Batch.Switch(s.tx.Index, s.tx.Term, rows)
 	}
-	// Without a job, the hash chain covers the rows in their order instead of their sum. Only a copy computes that.
+
+	// Without a job, the hash chain covers the rows in their order instead of their sum. Only a
+	// copy computes that.
 	if err := rows.Settle(); err != nil {
 		return err
 	}
+
 	return s.tx.Batch.Replace(s.tx.Index, s.tx.Term, func(put putFunc) error {
 		for _, t := range schema.Tables() {
 			if err := copyTable(rows, t, put); err != nil {

@@ -17,7 +17,8 @@ const (
 
 func isSession(row *pb.Token) bool { return row.Person != "" }
 
-// makeRoom deletes what has expired, and refuses a new token or session if there are still too many.
+// makeRoom deletes what has expired, and refuses a new token or session if there are still too
+// many.
 func (t *Table) makeRoom(op *pb.CreateToken) *pb.Result {
 	t.sweep(t.tx.SweepBy())
 	isFull := func() bool { return len(t.rows)-t.sessions >= Max }
@@ -28,6 +29,7 @@ func (t *Table) makeRoom(op *pb.CreateToken) *pb.Result {
 	if isFull() {
 		t.sweep(t.tx.Now())
 	}
+
 	switch {
 	case !isFull():
 		return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// The text of a token is "kgs_", an id that finds its row, "_" and a secret. The row contains the secret's
-// SHA-256. A plain hash is sufficient because nobody can guess 32 random bytes.
+// The text of a token is "kgs_", an id that finds its row, "_" and a secret. The row contains
+// the secret's SHA-256. A plain hash is sufficient because nobody can guess 32 random bytes.
 const (
 	prefix     = "kgs_"
 	idLength   = 8

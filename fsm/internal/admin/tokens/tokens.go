@@ -1,10 +1,11 @@
-// Package tokens keeps the table tokens, and authenticates clients. It also sets the field TokensRequired of the
-// cluster's state.
+// Package tokens keeps the table tokens, and authenticates clients. It also sets the field
+// TokensRequired of the cluster's state.
 //
-// A token that has expired has no effect: it counts neither towards Max nor as an admin token. A later Create deletes
-// its row. Revoking a token deletes its row at once.
+// A token that has expired has no effect: it counts neither towards Max nor as an admin token.
+// A later Create deletes its row. Revoking a token deletes its row at once.
 //
-// A session is the token of a person who has signed in. Sessions have their own limits, and are never admin tokens.
+// A session is the token of a person who has signed in. Sessions have their own limits, and are
+// never admin tokens.
 package tokens
 
 import (
@@ -33,7 +34,8 @@ const (
 	MaxTTL = 100 * 365 * 24 * time.Hour
 )
 
-// Table is the table tokens in memory. It belongs to the applying goroutine, but any goroutine may call Published.
+// Table is the table tokens in memory. It belongs to the applying goroutine, but any goroutine
+// may call Published.
 type Table struct {
 	tx         *txn.Txn
 	needDomain func(name string) *pb.Result
@@ -83,12 +85,14 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 	case t.rows[op.Id] != nil:
 		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
 	}
+
 	if refused := t.needDomain(op.Domain); refused != nil {
 		return refused
 	}
 	if refused := t.makeRoom(op); refused != nil {
 		return refused
 	}
+
 	row := &pb.Token{
 		Hash:      op.Hash,
 		Role:      op.Role,
@@ -99,12 +103,14 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 		Keyspace:  op.Keyspace,
 		Checkout:  op.Checkout,
 	}
+
 	if row.Person = op.Person; isSession(row) {
 		t.sessions++
 	}
 	if op.Ttl > 0 {
 		row.ExpiresAt = t.tx.State.Clock + op.Ttl
 	}
+
 	t.tx.Put(store.Tokens, []byte(op.Id), row)
 	t.rows[op.Id] = row
 	t.tx.Unpublished = true
@@ -157,7 +163,8 @@ func (t *Table) Require(op *pb.RequireTokens) *pb.Result {
 	return &pb.Result{}
 }
 
-// isAdmin does not count sessions: they end soon, and nobody gets a new one while the identity provider is down.
+// isAdmin does not count sessions: they end soon, and nobody gets a new one while the identity
+// provider is down.
 func isAdmin(row *pb.Token, clock int64) bool {
 	return row.Role == pb.Role_ADMIN && !isSession(row) && !isExpired(row, clock)
 }
@@ -172,7 +179,8 @@ func hasAdmin(tokens map[string]*pb.Token, except string, clock int64) bool {
 	return false
 }
 
-// Restamp is the part of SetClock that moves tokens from the future to now. It asks spend before it writes a row.
+// Restamp is the part of SetClock that moves tokens from the future to now. It asks spend
+// before it writes a row.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	for _, id := range slices.Sorted(maps.Keys(t.rows)) {
 		row := t.rows[id]
@@ -200,8 +208,8 @@ func (t *Table) RefuseDomainDeletion(domain string) *pb.Result {
 	return refusal.New(pb.Code_DOMAIN_IN_USE, "%s has tokens (%d), such as %s; revoke them first", domain, len(valid), valid[0])
 }
 
-// DropDomain deletes the sessions and tokens of a deleted domain. The tokens have expired, but perhaps only by a wrong
-// clock, and would then be valid again for the next user of the name.
+// DropDomain deletes the sessions and tokens of a deleted domain. The tokens have expired, but
+// perhaps only by a wrong clock, and would then be valid again for the next user of the name.
 func (t *Table) DropDomain(domain string) {
 	if t.tx.Uses(cmdset.ExpiryByEntryTime) {
 		for _, id := range t.find(func(row *pb.Token) bool { return row.Domain == domain }) {

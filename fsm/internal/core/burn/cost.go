@@ -18,8 +18,8 @@ type Cost struct {
 	GrownLeft uint64 // number of keys that are left in that length
 }
 
-// Costs estimates what a recovery, or the restore of another cluster's backup, burns with these floors. rows are
-// the key spaces of the survivor or of the backup.
+// Costs estimates what a recovery, or the restore of another cluster's backup, burns with these
+// floors. rows are the key spaces of the survivor or of the backup.
 func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 	burned := WithFloorAliases(rows...)
 	var lastID uint32
@@ -44,8 +44,8 @@ func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
 	return Compare(rows, burned)
 }
 
-// Compare returns the cost for each key space of before. after has the same rows with their new high-water marks and
-// numbers of unused keys, and the lengths that are added.
+// Compare returns the cost for each key space of before. after has the same rows with their new
+// high-water marks and numbers of unused keys, and the lengths that are added.
 func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 	for _, row := range before {
 		if _, last := spacerow.Offset(row, before); !last {
@@ -67,8 +67,8 @@ func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 	return costs
 }
 
-// keysLeft returns the number of keys of a length that are unused or not generated yet, without the share of excluded ones.
-// rows are those of all key spaces.
+// keysLeft returns the number of keys of a length that are unused or not generated yet, without
+// the share of excluded ones. rows are those of all key spaces.
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))

@@ -1,14 +1,16 @@
 // Package burn decides how many keys a restore or a recovery burns.
 //
-// To burn a key is to block its position for good, because somebody may have the key although this cluster's log does
-// not say so. All positions below a mark are burned. The mark is the highest known high-water mark plus a [Margin], or
-// the floor that the operator has named ([Floors]) if that is higher. Floors and margins count positions through all
-// lengths of a key space, so a mark can lie in a length that does not exist yet.
+// To burn a key is to block its position for good, because somebody may have the key although
+// this cluster's log does not say so. All positions below a mark are burned. The mark is the
+// highest known high-water mark plus a [Margin], or the floor that the operator has named
+// ([Floors]) if that is higher. Floors and margins count positions through all lengths of a key
+// space, so a mark can lie in a length that does not exist yet.
 //
-// Leases and jumps step over aliases, so each alias lets them reach one position further. Floors, and the margin for a
-// lost log, therefore add the number of aliases above the high-water mark. All of these count, because they may be
-// clustered: imported links lie where their old keys were issued. The addition never exhausts a length that has more free
-// keys than the margin. Leases also pass over excluded keys, so the mark rises by their share.
+// Leases and jumps step over aliases, so each alias lets them reach one position further.
+// Floors, and the margin for a lost log, therefore add the number of aliases above the
+// high-water mark. All of these count, because they may be clustered: imported links lie where
+// their old keys were issued. The addition never exhausts a length that has more free keys than
+// the margin. Leases also pass over excluded keys, so the mark rises by their share.
 //
 // Package restore applies the marks to the restored state, and package keytable to the current one.
 package burn
@@ -29,13 +31,15 @@ const (
 	ownKeys = 100_000
 	// AdoptedKeys is the margin if another cluster, or lost log entries, may have issued more keys.
 	AdoptedKeys = 10_000_000
-	// autoKeys is the margin if the floor is automatic. It assumes that lost entries have leased no more keys than this.
+	// autoKeys is the margin if the floor is automatic. It assumes that lost entries have
+	// leased no more keys than this.
 	autoKeys = 1_000_000_000
 	// marginShare limits the margin of a small key space to 1/marginShare of its positions.
 	marginShare = 100
 )
 
-// Margin is the number of positions burned above the high-water mark, but at most 1/share of a key space.
+// Margin is the number of positions burned above the high-water mark, but at most 1/share of a
+// key space.
 type Margin struct {
 	positions, share uint64
 	jumps            bool // add the positions that jumps can skip
@@ -50,12 +54,14 @@ func (m Margin) Of(size uint64) uint64 {
 	return keys
 }
 
-// OwnMargin returns the margin for a cluster that restores its own backup and has lost no log entries.
+// OwnMargin returns the margin for a cluster that restores its own backup and has lost no log
+// entries.
 func OwnMargin() Margin { return Margin{positions: ownKeys, share: marginShare} }
 
-// AdoptedMargin returns the margin for key spaces from which another cluster, or lost log entries, may have issued more
-// keys. If key spaces can grow, it is up to a tenth of a key space. Leaders generate a hundredth at a time, so that
-// covers several such steps and the largest request.
+// AdoptedMargin returns the margin for key spaces from which another cluster, or lost log
+// entries, may have issued more keys. If key spaces can grow, it is up to a tenth of a key
+// space. Leaders generate a hundredth at a time, so that covers several such steps and the
+// largest request.
 func AdoptedMargin(grow bool) Margin {
 	if grow {
 		return Margin{positions: AdoptedKeys, share: marginShare / 10}
@@ -77,19 +83,20 @@ func (m Margin) Widened(auto bool) Margin {
 	return m
 }
 
-// AboveJumps adds to a floor the positions that jumps may have skipped below it, so that an admin only has to
-// count keys. The floor counts from the first position of the row's length.
+// AboveJumps adds to a floor the positions that jumps may have skipped below it, so that an
+// admin only has to count keys. The floor counts from the first position of the row's length.
 func AboveJumps(floor uint64, row *pb.Keyspace) uint64 {
 	return jump.Above(floor, spacerow.Space(row).Size(), uint64(len(row.Alphabet)))
 }
 
-// FloorAliases returns the number of aliases that a floor must add for a length. These are the aliases above its
-// high-water mark, now or before an earlier burn, whichever are more.
+// FloorAliases returns the number of aliases that a floor must add for a length. These are the
+// aliases above its high-water mark, now or before an earlier burn, whichever are more.
 func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases adds to a floor the aliases that the rows of a key space have recorded. A floor of 0 stays 0.
+// AboveAliases adds to a floor the aliases that the rows of a key space have recorded. A floor
+// of 0 stays 0.
 func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	for _, row := range rows {
 		if row.Name == space && floor > 0 {
@@ -109,12 +116,14 @@ func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
 	return copies
 }
 
-// NextLength returns the row of the length after row, or a refusal if the key space cannot grow. The new row has no id
-// and no creation time, and its first row.NextBurned positions are burned. all holds the rows of all key spaces.
+// NextLength returns the row of the length after row, or a refusal if the key space cannot
+// grow. The new row has no id and no creation time, and its first row.NextBurned positions are
+// burned. all holds the rows of all key spaces.
 func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	if refused := spacerow.RefuseGrowth(row, all); refused != nil {
 		return nil, refused
 	}
+
 	next := &pb.Keyspace{
 		Name:            row.Name,
 		Alphabet:        row.Alphabet,
@@ -130,13 +139,14 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 		Restricted:      row.Restricted,
 		Standalone:      row.Standalone,
 	}
+
 	BeginAt(next, row.NextBurned)
 	next.ClaimFrom = spacerow.ClaimStart(next)
 	return next, nil
 }
 
-// BeginAt burns the positions of a new row below mark. If the mark lies beyond the row's last position, the
-// rest counts in the next length.
+// BeginAt burns the positions of a new row below mark. If the mark lies beyond the row's last
+// position, the rest counts in the next length.
 func BeginAt(row *pb.Keyspace, mark uint64) {
 	if mark > 0 {
 		SpillOver(row, mark, AdoptedMargin(true))
@@ -145,9 +155,9 @@ func BeginAt(row *pb.Keyspace, mark uint64) {
 	}
 }
 
-// SpillOver carries a mark that reaches the end of a length over to the next one, which need not exist yet. It sets
-// row.NextBurned, where the next length will start. Each call adds at least a margin, because each loss of entries may
-// hide more issued keys.
+// SpillOver carries a mark that reaches the end of a length over to the next one, which need
+// not exist yet. It sets row.NextBurned, where the next length will start. Each call adds at
+// least a margin, because each loss of entries may hide more issued keys.
 func SpillOver(row *pb.Keyspace, mark uint64, m Margin) {
 	next := spacerow.Space(row)
 	if size := next.Size(); mark >= size {

@@ -1,21 +1,25 @@
-// Package codes issues, redeems and revokes the codes of redeemable key spaces, such as vouchers. It owns the table
-// codes.
+// Package codes issues, redeems and revokes the codes of redeemable key spaces, such as
+// vouchers. It owns the table codes.
 //
-// A take is a batch of codes that one request has issued. They share their terms: a label, a number of uses and an
-// expiry. A reference is the caller's name for a redemption, such as an order id. The function validity decides whether a
-// code can be redeemed, for both [Table.Change] and [Reader.Verify].
+// A take is a batch of codes that one request has issued. They share their terms: a label, a
+// number of uses and an expiry. A reference is the caller's name for a redemption, such as an
+// order id. The function validity decides whether a code can be redeemed, for both
+// [Table.Change] and [Reader.Verify].
 //
-// A code is issued if its position lies in a run of a take, and it has no blocked word. Only Take writes runs, so
-// nothing that happens to used_keys, such as a floor or a restore, can issue a code or make one invalid. A code has no
-// row of its own until it is redeemed, undone or revoked. Excluding a code that is issued revokes it.
+// A code is issued if its position lies in a run of a take, and it has no blocked word. Only
+// Take writes runs, so nothing that happens to used_keys, such as a floor or a restore, can
+// issue a code or make one invalid. A code has no row of its own until it is redeemed, undone
+// or revoked. Excluding a code that is issued revokes it.
 //
 // # A code never becomes valid again by itself
 //
-// All changes are monotonic. A revocation is permanent. A reference goes from unknown to redeemed to undone, or directly
-// to undone. A code expires by the machine's clock, which only an admin can turn back. Only an admin can change
-// the expiry of a take, too. Each such change has a later time than the one before, and the latest one counts.
+// All changes are monotonic. A revocation is permanent. A reference goes from unknown to
+// redeemed to undone, or directly to undone. A code expires by the machine's clock, which only
+// an admin can turn back. Only an admin can change the expiry of a take, too. Each such change
+// has a later time than the one before, and the latest one counts.
 //
-// Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and adds what only the backup
-// knows ([Merger]). If log entries were lost, they may have redeemed codes. The key space is then suspended: it refuses
-// new redemptions until an admin accepts the loss.
+// Two states can therefore be merged without conflicts. A restore keeps the cluster's rows, and
+// adds what only the backup knows ([Merger]). If log entries were lost, they may have redeemed
+// codes. The key space is then suspended: it refuses new redemptions until an admin accepts the
+// loss.
 package codes

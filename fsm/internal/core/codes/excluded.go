@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// RevokeExcluded revokes the issued codes among the keys of an ExcludeKeys, given its result. The others need nothing:
-// no later take has their positions.
+// RevokeExcluded revokes the issued codes among the keys of an ExcludeKeys, given its result.
+// The others need nothing: no later take has their positions.
 func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -28,8 +28,8 @@ func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	}
 }
 
-// RevokeExcluded revokes the codes that one side of the merge has issued and the other has excluded. It follows Finish.
-// rows are those of all key spaces.
+// RevokeExcluded revokes the codes that one side of the merge has issued and the other has
+// excluded. It follows Finish. rows are those of all key spaces.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
 		if row.Redeemable {
@@ -41,7 +41,8 @@ func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	return m.ledger.err
 }
 
-// revokeExcludedOf is RevokeExcluded for one length. first is the row of the key space's first length.
+// revokeExcludedOf is RevokeExcluded for one length. first is the row of the key space's first
+// length.
 func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
 	perm, err := spacerow.Permutation(row)
 	if err != nil {

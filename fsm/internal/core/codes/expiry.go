@@ -5,9 +5,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// UpdateTake changes when the codes of a take expire. If they have expired, they become valid again.
+// UpdateTake changes when the codes of a take expire. If they have expired, they become valid
+// again.
 //
-// It refuses a revoked take, because a success would suggest that its codes are valid until the new time.
+// It refuses a revoked take, because a success would suggest that its codes are valid until the
+// new time.
 func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -37,8 +39,8 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 	return &pb.Result{Count: take.Counts.GetIssued(), ExpiresAt: expiresAt}
 }
 
-// setExpiry changes the expiry of a take. It returns false, and changes nothing, unless updatedAt is later than the
-// take's last change.
+// setExpiry changes the expiry of a take. It returns false, and changes nothing, unless
+// updatedAt is later than the take's last change.
 func (l *ledger) setExpiry(space uint32, take *pb.Take, expiresAt, updatedAt int64) bool {
 	if updatedAt <= take.UpdatedAt {
 		return false

@@ -13,14 +13,15 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// source is a readable state: a batch, the draft of a restore, or a view. It records errors instead of returning them.
+// source is a readable state: a batch, the draft of a restore, or a view. It records errors
+// instead of returning them.
 type source interface {
 	Get(t store.Table, key []byte) ([]byte, bool)
 	Floor(t store.Table, prefix, key []byte) (k, value []byte, ok bool)
 }
 
-// ledger reads and writes the rows, and keeps their counts consistent. The rules are in Table. Rows with counts stay in
-// memory until flush, so that an entry writes each of them once.
+// ledger reads and writes the rows, and keeps their counts consistent. The rules are in Table.
+// Rows with counts stay in memory until flush, so that an entry writes each of them once.
 type ledger struct {
 	rows     source
 	put, add func(key, value []byte) // add requires that the row does not exist
@@ -80,7 +81,8 @@ func (l *ledger) encode(row proto.Message) []byte {
 	return l.scratch
 }
 
-// counted returns a row that has counts, or an empty one if it does not exist. If change is set, flush will write it.
+// counted returns a row that has counts, or an empty one if it does not exist. If change is
+// set, flush will write it.
 func counted[T any, M interface {
 	*T
 	proto.Message
@@ -94,6 +96,7 @@ func counted[T any, M interface {
 		}
 		l.open[id] = o
 	}
+
 	if change && !o.changed {
 		o.changed, l.changed = true, append(l.changed, o)
 	}
@@ -191,16 +194,19 @@ func (l *ledger) code(id codeID) *issuedCode {
 		}
 		l.runs.add(in)
 	}
+
 	take := l.take(id.space, in.take)
 	if take == nil {
 		return nil
 	}
+
 	c := &issuedCode{codeID: id, run: in, take: take, use: &pb.CodeUse{}}
 	c.hasRow = in.mayHaveRow(id.pos) && l.read(id.key(useRows), c.use)
 	return c
 }
 
-// redemption returns the row of a reference, or nil if the reference has neither redeemed the code nor been undone.
+// redemption returns the row of a reference, or nil if the reference has neither redeemed the
+// code nor been undone.
 func (l *ledger) redemption(c *issuedCode, reference string) *pb.Redemption {
 	if !c.hasRow {
 		return nil
@@ -234,7 +240,8 @@ func (l *ledger) redeem(c *issuedCode, reference string, r *pb.Redemption) {
 	l.add(c.timeKey(r.Time, reference), append(binary.BigEndian.AppendUint64(l.scratch[:0], c.take.Id), c.take.Label...))
 }
 
-// undo marks a reference as undone. r is its redemption, which must not be undone yet, or nil if it has none.
+// undo marks a reference as undone. r is its redemption, which must not be undone yet, or nil
+// if it has none.
 func (l *ledger) undo(c *issuedCode, reference string, r *pb.Redemption, at int64) {
 	if r != nil {
 		l.count(c.space, c.take, func(n *pb.CodeCounts) {
@@ -261,8 +268,8 @@ func (l *ledger) revoke(c *issuedCode) bool {
 	return true
 }
 
-// skippedTakeIDs is the number of ids that a key space skips after log entries were lost. Ids are timestamps, so this
-// only matters if a wrong clock has moved them ahead.
+// skippedTakeIDs is the number of ids that a key space skips after log entries were lost. Ids
+// are timestamps, so this only matters if a wrong clock has moved them ahead.
 const skippedTakeIDs = 1_000_000
 
 // suspend makes a key space refuse new redemptions.

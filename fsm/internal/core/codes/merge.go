@@ -12,14 +12,16 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore keeps the cluster's rows. While it reads the backup, it sets aside as pending the rows that may be newer than
-// the cluster's. Such rows only exist if log entries were lost. The entry that completes the restore merges them.
+// A restore keeps the cluster's rows. While it reads the backup, it sets aside as pending the
+// rows that may be newer than the cluster's. Such rows only exist if log entries were lost. The
+// entry that completes the restore merges them.
 //
-// Replicas read the backup at different times, so one may have more pending rows than another. Changes are monotonic, so
-// merging the additional rows has no effect.
+// Replicas read the backup at different times, so one may have more pending rows than another.
+// Changes are monotonic, so merging the additional rows has no effect.
 
-// PendingKey returns the key under which a draft keeps a row of the backup for Merger. It returns nil if the row adds
-// nothing to the current state. Pending rows sort after all others, in the order of the backup.
+// PendingKey returns the key under which a draft keeps a row of the backup for Merger. It
+// returns nil if the row adds nothing to the current state. Pending rows sort after all others,
+// in the order of the backup.
 func PendingKey(now schema.Reader, key, value []byte) []byte {
 	if key[0] < takeRows || key[0] > redemptionRows { // counts and the index by time are derived from the other rows
 		return nil
@@ -79,8 +81,9 @@ func NewMerger(draft *store.Draft) *Merger {
 // maxOpenRows bounds the memory of a merge.
 const maxOpenRows = 10_000
 
-// Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a row was new, which proves
-// that entries were lost. spaces has the id of each key space's first length.
+// Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a
+// row was new, which proves that entries were lost. spaces has the id of each key space's first
+// length.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(key, value []byte) bool {
 		if slices.Contains(spaces, spaceOf(key[1:])) && m.merge(key[1:], value) {
@@ -92,11 +95,13 @@ func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 		}
 		return m.ledger.err == nil
 	})
+
 	if logLost {
 		for _, space := range spaces {
 			m.ledger.suspend(space)
 		}
 	}
+
 	m.ledger.flush()
 	return m.ledger.err
 }
@@ -110,17 +115,20 @@ func (m *Merger) merge(key, value []byte) bool {
 		theirs.Id = binary.BigEndian.Uint64(key[prefixSize:])
 		return m.mergeTake(spaceOf(key), theirs)
 	}
+
 	at, reference := decodeID(key, prefixSize)
 	if key[0] == runRows {
 		theirs := &pb.CodeRun{}
 		l.fail(proto.Unmarshal(value, theirs))
-		// If both sides have issued a position, the cluster's take wins, and the codes of the backup's run stay invalid.
+		// If both sides have issued a position, the cluster's take wins, and the codes of the
+		// backup's run stay invalid.
 		free := theirs.To > at.pos && l.runBefore(codeID{at.space, at.length, theirs.To - 1}).To <= at.pos
 		if free {
 			l.addRun(at, theirs)
 		}
 		return free
 	}
+
 	c := l.code(at)
 	if c == nil {
 		return false
@@ -128,6 +136,7 @@ func (m *Merger) merge(key, value []byte) bool {
 	if key[0] == useRows {
 		return isFinal(key, value) && l.revoke(c)
 	}
+
 	theirs := &pb.Redemption{}
 	l.fail(proto.Unmarshal(value, theirs))
 	return m.mergeRedemption(c, reference, theirs)

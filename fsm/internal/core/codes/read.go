@@ -80,19 +80,22 @@ type Redemption struct {
 	Label           string
 }
 
-// Verify returns the state of a code, given as a person typed it. Codes expire by the machine's clock.
+// Verify returns the state of a code, given as a person typed it. Codes expire by the machine's
+// clock.
 func (r Reader) Verify(text string) (s State, err error) {
 	text, _ = Respell(r.lengths, text)
 	at, code, refused := locate(r.lengths, text)
 	if refused != nil {
 		return State{Code: code, Refusal: refused.Code}, nil
 	}
+
 	s = State{Code: code, Refusal: pb.Code_CODE_NOT_ISSUED}
 	err = r.view(func(rows *viewRows, l *ledger) {
 		c := l.code(at)
 		if c == nil {
 			return
 		}
+
 		state := &pb.ClusterState{}
 		l.fail(schema.ReadRow(rows, store.Meta, schema.StateKey, state))
 		s.Take, s.UsesLeft, s.Refusal = c.take, usesLeft(c.take, c.use), validity(c.take, c.use, state.Clock)
@@ -101,6 +104,7 @@ func (r Reader) Verify(text string) (s State, err error) {
 		if want == 0 {
 			return
 		}
+
 		rows.Scan(store.Codes, at.key(redemptionRows), codeID{at.space, at.length, at.pos + 1}.key(redemptionRows), func(key, value []byte) bool {
 			row := &pb.Redemption{}
 			l.fail(proto.Unmarshal(value, row))
@@ -111,11 +115,13 @@ func (r Reader) Verify(text string) (s State, err error) {
 			return uint64(len(s.Redemptions)) < want && scanned < maxScanned
 		})
 	})
+
 	slices.SortStableFunc(s.Redemptions, func(a, b Redemption) int { return cmp.Compare(a.Time, b.Time) })
 	return s, err
 }
 
-// HasRedeemed reports whether a reference has redeemed a typed code, even if the redemption was undone.
+// HasRedeemed reports whether a reference has redeemed a typed code, even if the redemption was
+// undone.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	text, _ = Respell(r.lengths, text)
 	at, _, refused := locate(r.lengths, text)
@@ -127,8 +133,8 @@ func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	return row.Time != 0, err
 }
 
-// ValidShare returns an upper bound of the chance that a guessed code is valid. It counts expired codes too, and
-// assumes that all have the shortest length.
+// ValidShare returns an upper bound of the chance that a guessed code is valid. It counts
+// expired codes too, and assumes that all have the shortest length.
 func (r Reader) ValidShare() (float64, error) {
 	row, err := r.Space()
 	n := row.Counts
@@ -143,8 +149,8 @@ type Query struct {
 	Limit int
 }
 
-// page passes rows of one kind to add, which reports whether it has added the row. It returns where the next page
-// starts, or "". If few rows match, a page ends before it is full.
+// page passes rows of one kind to add, which reports whether it has added the row. It returns
+// where the next page starts, or "". If few rows match, a page ends before it is full.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
 	space, added, scanned := r.lengths[0].ID, 0, 0
 	err = r.view(func(rows *viewRows, l *ledger) {
@@ -159,6 +165,7 @@ func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) 
 			return true
 		})
 	})
+
 	return next, err
 }
 

@@ -10,8 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The kinds of rows, with the rest of their key and their value. The kind is the first byte of the key. A key space is
-// identified by the id of its first length. The order matters: a Merger needs takes before runs, and runs before uses.
+// The kinds of rows, with the rest of their key and their value. The kind is the first byte of
+// the key. A key space is identified by the id of its first length. The order matters: a Merger
+// needs takes before runs, and runs before uses.
 const (
 	spaceRows      byte = iota // key space                                pb.CodeSpace
 	labelRows                  // key space, label                         pb.CodeCounts
@@ -70,6 +71,7 @@ func Check(key, value []byte) error {
 	if len(key) < prefixSize {
 		return errMalformed
 	}
+
 	var row proto.Message
 	var fits bool
 	switch rest := len(key) - prefixSize; key[0] {
@@ -90,6 +92,7 @@ func Check(key, value []byte) error {
 			return nil
 		}
 	}
+
 	if !fits {
 		return errMalformed
 	}
@@ -98,8 +101,8 @@ func Check(key, value []byte) error {
 
 var errMalformed = errors.New("a malformed row")
 
-// locate returns the id and the canonical spelling of a code. Its refusals do not quote the text, because codes are
-// secrets and errors end up in logs.
+// locate returns the id and the canonical spelling of a code. Its refusals do not quote the
+// text, because codes are secrets and errors end up in logs.
 func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refused *pb.Result) {
 	in, meant := spacerow.Locate(lengths, text)
 	pos, ok := in.Perm.Position(meant)
@@ -113,9 +116,9 @@ func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refu
 	return codeID{lengths[0].ID, in.ID, pos}, code, nil
 }
 
-// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the reason why not. Redeeming and
-// verifying share these rules. The replicated clock stands still without writes, so Node.VerifyCode must advance it for
-// every rule that depends on it.
+// validity returns Code_OK if a code can be redeemed at the given time, and otherwise the
+// reason why not. Redeeming and verifying share these rules. The replicated clock stands still
+// without writes, so Node.VerifyCode must advance it for every rule that depends on it.
 func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	switch {
 	case use.Revoked || take.RevokedAt != 0:
@@ -128,7 +131,8 @@ func validity(take *pb.Take, use *pb.CodeUse, clock int64) pb.Code {
 	return pb.Code_OK
 }
 
-// usesLeft returns how often a code can still be redeemed. After a merge, it may have more redemptions than uses.
+// usesLeft returns how often a code can still be redeemed. After a merge, it may have more
+// redemptions than uses.
 func usesLeft(take *pb.Take, use *pb.CodeUse) uint64 {
 	return take.Uses - min(take.Uses, use.Redemptions)
 }

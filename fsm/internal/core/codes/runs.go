@@ -12,8 +12,8 @@ type run struct {
 	length uint32
 	keyspace.Run
 	take uint64
-	// touched has one bit per position, which is set if the code has a row. It is nil unless this process has applied the
-	// take.
+	// touched has one bit per position, which is set if the code has a row. It is nil unless
+	// this process has applied the take.
 	touched []uint64
 }
 
@@ -35,8 +35,8 @@ const (
 	maxTouchedWords = 1 << 20 // 8 MiB, for 67 million codes
 )
 
-// runCache saves the two lookups that would dominate a redemption: of the code's run, and of its row. It may differ
-// between replicas.
+// runCache saves the two lookups that would dominate a redemption: of the code's run, and of
+// its row. It may differ between replicas.
 type runCache struct {
 	runs  []run // sorted by length and first position
 	words int   // the total size of their bitmaps

@@ -14,9 +14,9 @@ const separators = "-_"
 
 var dropSeparators = strings.NewReplacer("-", "", "_", "")
 
-// Respell returns the canonical spelling of a code that a person has typed. If the text is no code, it returns the
-// closest reading and false, so that a refusal can name the real mistake. It never checks whether a code is issued, so
-// one text cannot test several guesses.
+// Respell returns the canonical spelling of a code that a person has typed. If the text is no
+// code, it returns the closest reading and false, so that a refusal can name the real mistake.
+// It never checks whether a code is issued, so one text cannot test several guesses.
 //
 // Commands must not call it, because Unicode's tables differ between builds.
 func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
@@ -26,17 +26,21 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 	if code, ok := canonical(lengths, text); ok {
 		return code, true
 	}
+
 	form := lengths[0].Perm.Space()
 	text = strings.Map(normalizeRune, norm.NFKC.String(text))
 	body, ok := cutPrefix(text, form.Prefix)
 	if !ok {
 		return text, false
 	}
+
 	body = strings.Map(func(r rune) rune { return toAlphabet(form.Alphabet, r) }, body)
 	if code, ok := canonical(lengths, form.Prefix+body); ok {
 		return code, true
 	}
-	// The alphabet may contain separators. Dropping them is only safe if the rest is as long as the longest codes.
+
+	// The alphabet may contain separators. Dropping them is only safe if the rest is as long as
+	// the longest codes.
 	if code, ok := canonical(lengths[len(lengths)-1:], form.Prefix+dropSeparators.Replace(body)); ok {
 		return code, true
 	}
@@ -52,7 +56,8 @@ func canonical(lengths []spacerow.Length, text string) (code string, ok bool) {
 	return code, ok
 }
 
-// normalizeRune maps dashes and digits to ASCII, and drops other punctuation and invisible characters.
+// normalizeRune maps dashes and digits to ASCII, and drops other punctuation and invisible
+// characters.
 func normalizeRune(r rune) rune {
 	switch {
 	case r == '_':
@@ -87,8 +92,9 @@ func cutPrefix(text, prefix string) (body string, ok bool) {
 	return text, true
 }
 
-// toAlphabet maps r to the character of the alphabet that it stands for, such as O to 0. If there is none or more than
-// one, it returns r. It drops separators that are not in the alphabet.
+// toAlphabet maps r to the character of the alphabet that it stands for, such as O to 0. If
+// there is none or more than one, it returns r. It drops separators that are not in the
+// alphabet.
 func toAlphabet(alphabet string, r rune) rune {
 	if strings.ContainsRune(alphabet, r) {
 		return r
@@ -96,10 +102,12 @@ func toAlphabet(alphabet string, r rune) rune {
 	if strings.ContainsRune(separators, r) {
 		return -1
 	}
+
 	var cases string
 	if alphabet == strings.ToUpper(alphabet) || alphabet == strings.ToLower(alphabet) {
 		cases = string([]rune{r, unicode.ToUpper(r), unicode.ToLower(r)})
 	}
+
 	for _, alike := range []string{cases, "0Oo", "1IiLl"} {
 		at := strings.IndexAny(alphabet, alike)
 		if strings.ContainsRune(alike, r) && at >= 0 && at == strings.LastIndexAny(alphabet, alike) {

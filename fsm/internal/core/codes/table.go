@@ -25,8 +25,8 @@ const (
 type Keys interface {
 	// CodeLengths returns the lengths of a redeemable key space, or a refusal.
 	CodeLengths(name string) ([]spacerow.Length, *pb.Result)
-	// LeaseCodes leases up to count positions of the last length. spans are the grants together with the leased positions
-	// that have a blocked word, so they are far fewer runs.
+	// LeaseCodes leases up to count positions of the last length. spans are the grants together
+	// with the leased positions that have a blocked word, so they are far fewer runs.
 	LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run)
 	// Redeemable returns the ids of the first lengths of all redeemable key spaces.
 	Redeemable() []uint32
@@ -66,11 +66,12 @@ func (t *Table) EndEntry() {
 	t.tx.Fail(t.ledger.err)
 }
 
-// now returns the timestamp for rows. It uses the entry's time, because the machine's clock stays ahead after a leader's
-// clock was wrong.
+// now returns the timestamp for rows. It uses the entry's time, because the machine's clock
+// stays ahead after a leader's clock was wrong.
 func (t *Table) now() int64 { return max(t.tx.Time, 1) }
 
-// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too few keys.
+// Take issues a batch of codes. It refuses with NOT_ENOUGH_UNUSED if the last length has too
+// few keys.
 func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	lengths, refused := t.keys.CodeLengths(op.Keyspace)
 	if refused != nil {
@@ -79,6 +80,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	if op.Count == 0 || op.Count > MaxTake || op.Uses > MaxUses || len(op.Label) > MaxLabel {
 		return refusal.New(pb.Code_INVALID, "a take is beyond its limits")
 	}
+
 	space, last := lengths[0].ID, lengths[len(lengths)-1]
 	terms := &pb.Take{
 		Owner:     op.Owner,
@@ -93,16 +95,20 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	if (op.Ttl != 0 || op.ExpiresAt != 0) && terms.ExpiresAt <= t.tx.State.Clock {
 		return &pb.Result{Code: pb.Code_LINK_TIMES}
 	}
+
 	result, spans := t.lease(op, last)
 	if result.Code != pb.Code_OK || t.tx.Err() != nil {
 		return result
 	}
-	// The id is based on the time in microseconds, so that it is not reused after a rollback of the log.
+
+	// The id is based on the time in microseconds, so that it is not reused after a rollback of
+	// the log.
 	terms.Id = max(t.ledger.space(space, false).LastTake+1, uint64(t.now())*1000)
 	result.Take = t.ledger.addTake(space, terms, result.Count).Id
 	if t.tx.Uses(cmdset.TakeExpiry) {
 		result.ExpiresAt = terms.ExpiresAt
 	}
+
 	for _, span := range spans {
 		t.ledger.addRun(codeID{space, last.ID, span.From}, &pb.CodeRun{To: span.To, Take: result.Take})
 		t.ledger.runs.add(run{last.ID, span, result.Take, make([]uint64, (span.Len()+63)/64)})
@@ -110,8 +116,8 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	return result
 }
 
-// lease leases the positions for a take. One lease may get too few, because it reaches a limit. Before version 13, it also
-// grants keys with blocked words, which the next round replaces.
+// lease leases the positions for a take. One lease may get too few, because it reaches a limit.
+// Before version 13, it also grants keys with blocked words, which the next round replaces.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result, spans []keyspace.Run) {
 	sifted := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
@@ -134,6 +140,7 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result
 			result.Count += countAllowed(last, g)
 		}
 	}
+
 	return result, spans
 }
 
@@ -157,20 +164,24 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
 	if op.Action < 0 ||
 		op.Action > pb.ChangeCode_REVOKE ||
 		(op.Reference == "") != (op.Action == pb.ChangeCode_REVOKE) ||
 		len(op.Reference) > MaxReference {
 		return refusal.New(pb.Code_INVALID, "a change of a code with a wrong action or reference")
 	}
+
 	at, code, refused := locate(lengths, op.Code)
 	if refused != nil {
 		return refused
 	}
+
 	c := t.ledger.code(at)
 	if c == nil {
 		return &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
+
 	change := &pb.CodeChange{Code: code, Take: c.take.Id, Label: c.take.Label}
 	replayed := t.tx.Uses(cmdset.CodeReplays) && t.isDone(op, c)
 	switch op.Action {
@@ -183,6 +194,7 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	case pb.ChangeCode_REVOKE:
 		t.ledger.revoke(c)
 	}
+
 	return &pb.Result{CodeChange: change, Replayed: replayed}
 }
 
@@ -195,8 +207,8 @@ func (t *Table) isDone(op *pb.ChangeCode, c *issuedCode) bool {
 	return r != nil && (op.Action == pb.ChangeCode_REDEEM || r.UndoneAt != 0)
 }
 
-// redeem uses a code once. It looks up the reference first, so that a retry succeeds even if the code has expired, been
-// revoked or been used up since.
+// redeem uses a code once. It looks up the reference first, so that a retry succeeds even if
+// the code has expired, been revoked or been used up since.
 func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) pb.Code {
 	if r := t.ledger.redemption(c, op.Reference); r.GetUndoneAt() != 0 {
 		return pb.Code_REDEMPTION_UNDONE
@@ -206,23 +218,27 @@ func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) 
 		change.Time, change.UsesLeft = r.Time, r.UsesLeft
 		return pb.Code_OK
 	}
+
 	if why := validity(c.take, c.use, t.tx.State.Clock); why != pb.Code_OK {
 		return why
 	}
 	if t.ledger.space(c.space, false).RedemptionsLost {
 		return pb.Code_REDEMPTIONS_LOST
 	}
+
 	change.Time, change.UsesLeft = t.now(), usesLeft(c.take, c.use)-1
 	r := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
 	if t.tx.Uses(cmdset.UnconfirmedRedemptions) {
 		r.Index = t.tx.Index
 	}
+
 	t.ledger.redeem(c, op.Reference, r)
 	t.listener(pb.WebhookEvent_CODE_REDEEMED, op, change)
 	return pb.Code_OK
 }
 
-// undo cancels a redemption. It also records an unknown reference, because its redemption may still be in flight.
+// undo cancels a redemption. It also records an unknown reference, because its redemption may
+// still be in flight.
 func (t *Table) undo(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) {
 	r := t.ledger.redemption(c, op.Reference)
 	first := r.GetUndoneAt() == 0
@@ -241,6 +257,7 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
 	take := t.ledger.take(lengths[0].ID, op.Take)
 	if take == nil {
 		return refusal.New(pb.Code_TAKE_NOT_FOUND, "%d", op.Take)
@@ -248,13 +265,14 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	if op.As != "" && op.As != take.Owner {
 		return &pb.Result{Code: pb.Code_NOT_OWNER}
 	}
+
 	isFirst := t.ledger.revokeTake(lengths[0].ID, take, t.now())
 	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: !isFirst && t.tx.Uses(cmdset.RevokeReplays)}
 }
 
-// SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log may be lost. It also
-// marks the redemptions after the last entry that is known to be committed: the lost nodes may have given their uses to
-// other references.
+// SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log
+// may be lost. It also marks the redemptions after the last entry that is known to be
+// committed: the lost nodes may have given their uses to other references.
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
@@ -265,7 +283,8 @@ func (t *Table) SuspendAll() {
 	}
 }
 
-// isUnconfirmed reports whether SuspendAll has marked a redemption. Higher indexes come from another cluster's backup.
+// isUnconfirmed reports whether SuspendAll has marked a redemption. Higher indexes come from
+// another cluster's backup.
 func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 	return space.UnconfirmedAfter < r.Index && r.Index < space.UnconfirmedBefore
 }

@@ -1,15 +1,18 @@
 // Package jump computes where the leases of a new term begin. It is pure arithmetic.
 //
-// If all disks of a cluster are rolled back, the cluster forgets its latest leases. It would continue at the same
-// position as the lost history, and issue the same keys again. So each term first skips a random number of positions. The
-// two histories then issue different keys, until one catches up with the start of the other.
+// If all disks of a cluster are rolled back, the cluster forgets its latest leases. It would
+// continue at the same position as the lost history, and issue the same keys again. So each
+// term first skips a random number of positions. The two histories then issue different keys,
+// until one catches up with the start of the other.
 //
-// Jumps cannot only go forward: a lost log with enough elections could then have issued any key, and no margin of a
-// restore would be safe. So jumps wrap around in a [Ring], which consists of the lowest [Range] free positions. Leases
-// continue from where the jump lands, so at most Range free positions lie below them.
+// Jumps cannot only go forward: a lost log with enough elections could then have issued any
+// key, and no margin of a restore would be safe. So jumps wrap around in a [Ring], which
+// consists of the lowest [Range] free positions. Leases continue from where the jump lands, so
+// at most Range free positions lie below them.
 //
-// This gives the bound that margins rely on. A history that never has more than n additional keys in use stays within n +
-// Range positions of its start, however often it jumps, leases and releases.
+// This gives the bound that margins rely on. A history that never has more than n additional
+// keys in use stays within n + Range positions of its start, however often it jumps, leases and
+// releases.
 package jump
 
 import "math"
@@ -21,7 +24,8 @@ const (
 	maxStep = 1_000_000_000
 	// stepsPerRing is the number of steps in a full ring.
 	stepsPerRing = 50
-	// maxAliases limits the expected number of aliases that one jump passes, because each costs a row.
+	// maxAliases limits the expected number of aliases that one jump passes, because each costs
+	// a row.
 	maxAliases = 2048
 )
 
@@ -30,9 +34,10 @@ func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
 func step(size uint64) uint64 { return min(size/share, maxStep) }
 
-// Distance turns a random number into the length of a jump. The jump can land anywhere in a full ring, except within a
-// hundredth of the ring from its start: a history without an election issues its keys there. Jumps are shorter if the
-// ungenerated positions contain many aliases.
+// Distance turns a random number into the length of a jump. The jump can land anywhere in a
+// full ring, except within a hundredth of the ring from its start: a history without an
+// election issues its keys there. Jumps are shorter if the ungenerated positions contain many
+// aliases.
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
 	most := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
 	least := min(step(size), most) / 2
@@ -53,8 +58,8 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	return min(distance, min(ungenerated/aliases, maxStep)*maxAliases)
 }
 
-// Above adds to a floor the Range of the key length in which the floor lies. The floor counts from the start of a length
-// with size positions. Each further length has radix times as many.
+// Above adds to a floor the Range of the key length in which the floor lies. The floor counts
+// from the start of a length with size positions. Each further length has radix times as many.
 func Above(floor, size, radix uint64) uint64 {
 	for rest := floor; rest > size && step(size) < maxStep; size *= radix {
 		rest -= size

@@ -17,27 +17,31 @@ type Ring struct {
 	MaxRuns int
 }
 
-// Land returns the position that a jump reaches: it starts at from, and passes distance positions of the ring. from must
-// not be above Frontier. If it is above the ring, the jump starts at the ring's first position.
+// Land returns the position that a jump reaches: it starts at from, and passes distance
+// positions of the ring. from must not be above Frontier. If it is above the ring, the jump
+// starts at the ring's first position.
 //
-// If the ring is empty, Land returns from. If it would have to read more than MaxRuns, it derives another position of the
-// ring from distance.
+// If the ring is empty, Land returns from. If it would have to read more than MaxRuns, it
+// derives another position of the ring from distance.
 func (r Ring) Land(from, distance uint64) uint64 {
 	free := r.Free + (r.Size - r.Frontier)
 	length := min(Range(r.Size), free)
 	if length == 0 {
 		return from
 	}
+
 	distance %= length
 	beyond := free - length // free positions above the ring
 	counted, ok := r.count(from, distance+beyond+1)
 	if !ok {
 		return r.fallback(distance, length)
 	}
+
 	rest, read := distance, 0
 	if ahead := max(counted, beyond) - beyond; ahead <= distance {
 		from, rest = 0, distance-ahead
 	}
+
 	for run := range r.Runs(from) {
 		if read++; r.exceeds(read) {
 			return r.fallback(distance, length)
@@ -47,12 +51,14 @@ func (r Ring) Land(from, distance uint64) uint64 {
 		}
 		rest -= run.Len()
 	}
+
 	return r.Frontier + rest
 }
 
-// fallback returns a position within a ring of this length, and reads at most one run. It prefers a position above
-// Frontier, where all are free. Otherwise it picks one less than length above the lowest free position. That one may be
-// in use, but it cannot lie beyond the ring.
+// fallback returns a position within a ring of this length, and reads at most one run. It
+// prefers a position above Frontier, where all are free. Otherwise it picks one less than
+// length above the lowest free position. That one may be in use, but it cannot lie beyond the
+// ring.
 func (r Ring) fallback(distance, length uint64) uint64 {
 	if r.Free+distance >= length {
 		for lowest := range r.Runs(0) {
@@ -64,8 +70,8 @@ func (r Ring) fallback(distance, length uint64) uint64 {
 
 func (r Ring) exceeds(runs int) bool { return r.MaxRuns > 0 && runs > r.MaxRuns }
 
-// count returns the number of free positions at or above from. It stops once it has counted enough. ok is false if it
-// would have to read more than MaxRuns.
+// count returns the number of free positions at or above from. It stops once it has counted
+// enough. ok is false if it would have to read more than MaxRuns.
 func (r Ring) count(from, enough uint64) (n uint64, ok bool) {
 	n, read := r.Size-r.Frontier, 0
 	for run := range r.Runs(from) {

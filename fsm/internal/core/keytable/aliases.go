@@ -17,18 +17,21 @@ import (
 const (
 	// claimStep is the number of links that one command searches for aliases to claim.
 	claimStep = 10_000
-	// maxClaimed is the number of aliases that one command claims; claiming takes longer than searching.
+	// maxClaimed is the number of aliases that one command claims; claiming takes longer than
+	// searching.
 	maxClaimed = 1000
 )
 
-// claimAlias moves an alias to used_keys in every key space to which it belongs. written is the caller's spelling, and
-// alias its canonical form. A refusal changes nothing, but it may have advanced the search of claimExisting.
+// claimAlias moves an alias to used_keys in every key space to which it belongs. written is the
+// caller's spelling, and alias its canonical form. A refusal changes nothing, but it may have
+// advanced the search of claimExisting.
 func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	id := schema.LinkID(domain, alias)
 	if t.tx.Batch.Has(store.Links, []byte(id)) ||
 		written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && t.tx.Batch.Has(store.Links, []byte(schema.LinkID(domain, written))) {
 		return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
 	}
+
 	type claim struct {
 		space *space
 		pos   uint64
@@ -39,16 +42,19 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 		if !spacerow.HasLinks(s.row) { // first, because many standalone key spaces can have the same form
 			continue
 		}
+
 		pos, ok := s.perm.Position(alias)
 		if !ok {
 			continue
 		}
+
 		switch t.exclusionAt(s, pos) {
 		case schema.NeverIssued: // nobody has the key or will get it, even if a lease has passed over it
 			continue
 		case schema.MaybeIssued:
 			return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
 		}
+
 		_, used, taken := t.used(s).Find(pos)
 		if !taken && s.row.ClaimFrom != "" && s.row.CaseInsensitive && t.tx.Uses(cmdset.OneAliasPerKey) {
 			if !t.claimOncePerEntry(s) {
@@ -56,6 +62,7 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 			}
 			_, used, taken = t.used(s).Find(pos)
 		}
+
 		if taken && t.canShare(s, used, alias) {
 			continue
 		}
@@ -64,6 +71,7 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 		}
 		claims = append(claims, claim{s, pos})
 	}
+
 	for _, c := range claims {
 		t.sample(c.space)
 		t.claim(c.space, c.pos)
@@ -83,17 +91,17 @@ func (t *Tables) claim(s *space, pos uint64) {
 	s.dirty = true
 }
 
-// canShare reports whether a new alias may use a position that an alias in another domain has claimed. In a
-// case-insensitive key space, that alias must exist in its canonical form. Otherwise it could be an older spelling in the
-// same domain, which no lookup would find.
+// canShare reports whether a new alias may use a position that an alias in another domain has
+// claimed. In a case-insensitive key space, that alias must exist in its canonical form.
+// Otherwise it could be an older spelling in the same domain, which no lookup would find.
 func (t *Tables) canShare(s *space, used *pb.Used, alias string) bool {
 	return t.tx.Uses(cmdset.Domains) &&
 		used.Purpose == pb.Purpose_ALIAS &&
 		(!s.row.CaseInsensitive || t.hadLink([]byte(alias)))
 }
 
-// claimOncePerEntry calls claimExisting on behalf of a new alias, unless the entry has done so already. It reports
-// whether all links have been searched.
+// claimOncePerEntry calls claimExisting on behalf of a new alias, unless the entry has done so
+// already. It reports whether all links have been searched.
 func (t *Tables) claimOncePerEntry(s *space) (done bool) {
 	if !t.claimed {
 		t.claimExisting(s)
@@ -102,20 +110,24 @@ func (t *Tables) claimOncePerEntry(s *space) (done bool) {
 	return s.row.ClaimFrom == ""
 }
 
-// claimExisting searches the links for keys that belong to a new key space, and claims them. Each call continues where
-// the last one stopped. The keys are aliases, because key spaces do not overlap. After a restore, the search also finds
-// generated keys, but those are in used_keys already.
+// claimExisting searches the links for keys that belong to a new key space, and claims them.
+// Each call continues where the last one stopped. The keys are aliases, because key spaces do
+// not overlap. After a restore, the search also finds generated keys, but those are in
+// used_keys already.
 func (t *Tables) claimExisting(s *space) {
 	if !spacerow.HasLinks(s.row) {
 		s.row.ClaimFrom, s.dirty = "", true
 		return
 	}
+
 	var end []byte
 	if prefix := []byte(s.row.Prefix); len(prefix) > 0 && !s.row.CaseInsensitive {
 		prefix[len(prefix)-1]++ // the next character
 		end = prefix
 	}
-	// Only the first search extends the burned range. A length that has jumped has issued keys, so that search is over.
+
+	// Only the first search extends the burned range. A length that has jumped has issued keys,
+	// so that search is over.
 	covers := s.row.HighWaterMark > 0 && s.row.Jump == 0 && t.tx.Uses(cmdset.CoveredAliases)
 	var found, aliases []uint64
 	seen, next := 0, ""
@@ -124,6 +136,7 @@ func (t *Tables) claimExisting(s *space) {
 			next = string(id)
 			return false
 		}
+
 		seen++
 		_, key := schema.SplitID(string(id))
 		if pos, ok := s.perm.Position(key); ok {
@@ -140,14 +153,17 @@ func (t *Tables) claimExisting(s *space) {
 	if end != nil && next == "" && t.tx.Uses(cmdset.Domains) { // IDs in other domains do not start with the prefix
 		t.tx.Batch.Scan(store.Links, []byte(max(s.row.ClaimFrom, schema.DomainMark)), []byte(schema.BoundMark), visit)
 	}
+
 	for _, pos := range found {
 		if _, _, taken := t.used(s).Find(pos); !taken && t.exclusionAt(s, pos) == schema.NotExcluded {
 			t.claim(s, pos)
 		}
 	}
+
 	if covers {
 		t.coverAliases(s, aliases)
 	}
+
 	s.row.ClaimFrom = next
 	s.dirty = true
 }

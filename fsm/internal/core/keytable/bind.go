@@ -12,14 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Assign returns the key of a new link, or a refusal. It claims an alias. For any other key, it checks that the key is
-// leased and never had a link. The caller must then create the link.
+// Assign returns the key of a new link, or a refusal. It claims an alias. For any other key, it
+// checks that the key is leased and never had a link. The caller must then create the link.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 	if op.Alias == "" {
 		if refused := cmp.Or(t.refuseRedeemable(op.Keyspace), t.refuseStandalone(op.Keyspace)); refused != nil {
 			return "", refused
 		}
 	}
+
 	switch {
 	case op.Alias != "":
 		key = t.folding.Canonical(op.Alias)
@@ -33,13 +34,15 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 		key = op.Generated.GetKey()
 		refused = t.bindGenerated(op.Keyspace, op.Generated)
 	}
+
 	if refused == nil && schema.LinkID(op.Domain, key) != key && (op.Alias == "" || t.folding.Has(key)) {
 		t.markBound(op.Domain, key)
 	}
 	return key, refused
 }
 
-// NeedForLinks returns a refusal unless name is "" or the name of a key space whose keys can get links.
+// NeedForLinks returns a refusal unless name is "" or the name of a key space whose keys can
+// get links.
 func (t *Tables) NeedForLinks(name string) *pb.Result {
 	return cmp.Or(t.Need(name), t.refuseRedeemable(name), t.refuseStandalone(name))
 }
@@ -52,18 +55,22 @@ func (t *Tables) refuseStandalone(name string) *pb.Result {
 	return nil
 }
 
-// bindTaken binds a key that the caller took before. It refuses one that cannot have been issued to the caller.
+// bindTaken binds a key that the caller took before. It refuses one that cannot have been
+// issued to the caller.
 func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	s, refused := t.lengthFor(op.Keyspace, key)
 	if refused != nil {
 		return refused
 	}
+
 	pos, ok := s.perm.Position(key)
 	if !ok {
 		return refusal.New(pb.Code_NOT_IN_KEYSPACE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
 	}
+
 	_, row, ok := t.used(s).Find(pos)
-	// The leader has checked that the key is not in its buffer. That check misses leases that reached the buffer later.
+	// The leader has checked that the key is not in its buffer. That check misses leases that
+	// reached the buffer later.
 	notIssued := ok && !row.Direct && row.Term == t.tx.Term && row.Index > op.BufferedTo
 	if ok && row.Purpose == pb.Purpose_BLOCKED {
 		row, ok = t.leaseBeforeRestore(s, pos)
@@ -78,18 +85,20 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	if t.isBound(s, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
+
 	t.bind(s, pos, key)
 	return nil
 }
 
-// leaseBeforeRestore returns the lease that a blocked position had before a restore, if the restore has recorded it.
+// leaseBeforeRestore returns the lease that a blocked position had before a restore, if the
+// restore has recorded it.
 func (t *Tables) leaseBeforeRestore(s *space, pos uint64) (*pb.Used, bool) {
 	run, row, ok := schema.UsedRow(t.tx.Batch.Floor(store.HeldKeys, schema.SpaceKey(s.row.Id), schema.PositionKey(s.row.Id, pos)))
 	return row, ok && run.Contains(pos)
 }
 
-// checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although the key space
-// requires it.
+// checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although
+// the key space requires it.
 func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
 		if lengths := t.lengths[s.row.Name]; !lengths[len(lengths)-1].row.RequireReceipt {
@@ -97,6 +106,7 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *p
 		}
 		return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
 	}
+
 	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
 	if granted, ok := receipts.LeaseOf(receipt, pos); err != nil ||
 		!ok ||
@@ -107,8 +117,8 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *p
 	return nil
 }
 
-// bindGenerated binds a key from the leader's buffer. It refuses one that is not, or no longer, part of the lease
-// that the leader named, and one that was excluded since.
+// bindGenerated binds a key from the leader's buffer. It refuses one that is not, or no longer,
+// part of the lease that the leader named, and one that was excluded since.
 func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	s, refused := t.lengthFor(space, key.GetKey())
 	if refused != nil {
@@ -117,11 +127,13 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	if !s.hasKeyAt(key.GetPosition(), key.GetKey()) || t.folding.Canonical(key.GetKey()) != key.GetKey() {
 		return refusal.New(pb.Code_INVALID, "%q is not the key at position %d of %q", key.GetKey(), key.GetPosition(), s.row.Name)
 	}
+
 	row := t.usedAt(s, key.GetPosition())
 	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
 		t.isBound(s, key.GetPosition(), key.GetKey()) || t.exclusionAt(s, key.GetPosition()) != schema.NotExcluded {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
 	}
+
 	t.bind(s, key.GetPosition(), key.GetKey())
 	return nil
 }
@@ -132,10 +144,12 @@ func (s *space) hasKeyAt(pos uint64, key string) bool {
 	return pos < s.perm.Size() && string(s.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// All domains share the key tables. A leased key gets one link, in one domain. An alias takes its position out
-// of circulation for all of them, but other domains can still have the same alias.
+// All domains share the key tables. A leased key gets one link, in one domain. An alias takes
+// its position out of circulation for all of them, but other domains can still have the same
+// alias.
 
-// markBound records that a key has a link outside the default domain. The title of the mark names that domain.
+// markBound records that a key has a link outside the default domain. The title of the mark
+// names that domain.
 func (t *Tables) markBound(domain, key string) {
 	mark := &pb.Link{DeletedAt: 1}
 	if t.tx.Uses(cmdset.MarkedDomains) {
@@ -145,14 +159,15 @@ func (t *Tables) markBound(domain, key string) {
 	t.hasBoundMarks = true
 }
 
-// hadLink reports whether a key has or had a link in the default domain, or was passed to markBound.
+// hadLink reports whether a key has or had a link in the default domain, or was passed to
+// markBound.
 func (t *Tables) hadLink(key []byte) bool {
 	return t.tx.Batch.Has(store.Links, key) ||
 		t.hasBoundMarks && t.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
-// usedAt returns the used_keys row of a position, or nil. It caches the last row, because consecutive links usually get
-// their keys from the same lease.
+// usedAt returns the used_keys row of a position, or nil. It caches the last row, because
+// consecutive links usually get their keys from the same lease.
 func (t *Tables) usedAt(s *space, pos uint64) *pb.Used {
 	if t.lastLease.space != s || !t.lastLease.run.Contains(pos) {
 		run, row, ok := t.used(s).Find(pos)

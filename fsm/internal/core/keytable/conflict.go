@@ -11,7 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// refuseDifferent refuses to create a key space again if the request differs from the one that exists.
+// refuseDifferent refuses to create a key space again if the request differs from the one that
+// exists.
 func (t *Tables) refuseDifferent(lengths []*space, wanted *pb.Keyspace) *pb.Result {
 	found := differences(lengths[0].row, lengths[len(lengths)-1].row, wanted)
 	switch {
@@ -23,8 +24,8 @@ func (t *Tables) refuseDifferent(lengths []*space, wanted *pb.Keyspace) *pb.Resu
 	return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q has %s", wanted.Name, strings.Join(found, "; "))
 }
 
-// differences describes the settings in which a key space, with these first and last lengths, is not the wanted one. It
-// uses the names of the HTTP API.
+// differences describes the settings in which a key space, with these first and last lengths,
+// is not the wanted one. It uses the names of the HTTP API.
 func differences(first, last, wanted *pb.Keyspace) (found []string) {
 	compare := func(setting string, has, want any) {
 		if has != want {
@@ -56,8 +57,8 @@ func differences(first, last, wanted *pb.Keyspace) (found []string) {
 	return found
 }
 
-// refuseOverlap refuses a new key space that could share a key with another one: all links are in one table, so the key
-// could be issued to two callers.
+// refuseOverlap refuses a new key space that could share a key with another one: all links are
+// in one table, so the key could be issued to two callers.
 func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
 	for _, s := range t.spaces {
 		if !spacerow.Overlap(s.row, row) {

@@ -24,7 +24,8 @@ func (t *Tables) beginNewTallies() {
 	}
 }
 
-// tally returns the tally of the key space, for a change. Before version 13, the change is discarded.
+// tally returns the tally of the key space, for a change. Before version 13, the change is
+// discarded.
 func (s *space) tally() *pb.Tally {
 	if s.first.row.Tally == nil {
 		return &pb.Tally{}

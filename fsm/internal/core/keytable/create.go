@@ -30,6 +30,7 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
 	if lengths := t.lengths[row.Name]; lengths != nil {
 		if refused := t.refuseDifferent(lengths, row); refused != nil {
 			return refused
@@ -44,21 +45,25 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 		}
 		return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
 	}
+
 	if len(t.spaces) >= MaxSpaces {
 		return refusal.New(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxSpaces)
 	}
 	if refused := t.refuseOverlap(row); refused != nil {
 		return refused
 	}
+
 	if t.tx.Uses(cmdset.Recoveries) {
 		if refused := t.continueLost(row, op.Floor); refused != nil {
 			return refused
 		}
 	}
+
 	s, err := newSpace(row)
 	if err != nil {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
+
 	t.addSpace(s)
 	t.beginNewTallies()
 	t.blockBelow(s)
@@ -66,22 +71,27 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
 }
 
-// continueLost protects against an identical key space that was created in lost log entries. It gives the new one the
-// same permutation, and burns the positions that the lost one may have issued.
+// continueLost protects against an identical key space that was created in lost log entries. It
+// gives the new one the same permutation, and burns the positions that the lost one may have
+// issued.
 func (t *Tables) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(t.spaces) > 0 {
 		row.PermutationKey = permutationKey(t.spaces[0].row.PermutationKey, row)
 	}
+
 	floor, refused := t.effectiveFloor(row, row, floor, spacerow.Grows(row))
 	if refused != nil {
 		return refused
 	}
-	// A key space that was created after one recovery may have been lost in the next, so each adds a margin.
+
+	// A key space that was created after one recovery may have been lost in the next, so each
+	// adds a margin.
 	losses, size := lostlog.Losses(t.tx.State.Recoveries), spacerow.Space(row).Size()
 	recoveries := losses.Count
 	if !t.tx.Uses(cmdset.MarginPerRecovery) {
 		recoveries = min(recoveries, 1)
 	}
+
 	skipped := recoveries * burn.AdoptedMargin(true).WithJumps(losses.Jumps).Widened(losses.AutoFloor).Of(size)
 	switch {
 	case skipped >= size && t.tx.Uses(cmdset.Jumps):
@@ -89,9 +99,11 @@ func (t *Tables) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	case skipped >= size:
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space needs more than %d keys: choose longer ones", recoveries, recoveries*burn.AdoptedKeys)
 	}
+
 	if t.tx.Uses(cmdset.RaisedFloors) {
 		row.Floor = min(floor, size)
 	}
+
 	burn.BeginAt(row, max(floor, skipped))
 	return nil
 }
@@ -113,15 +125,18 @@ func permutationKey(secret []byte, row *pb.Keyspace) []byte {
 	return key
 }
 
-// newKeyspace validates a requested key space and returns its row. It does not compare it with the existing ones.
+// newKeyspace validates a requested key space and returns its row. It does not compare it with
+// the existing ones.
 func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	if t.tx.State.ClusterId == "" {
 		return nil, refusal.New(pb.Code_INVALID, "a key space before there is a cluster")
 	}
+
 	name := given.GetName()
 	if name == "" || len(name) > MaxName || strings.Trim(name, keyspace.Base62+"_-") != "" {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "name %.80q: want 1 to %d characters of A-Z a-z 0-9 _ -", name, MaxName)
 	}
+
 	row := &pb.Keyspace{
 		Name:            name,
 		Alphabet:        given.Alphabet,
@@ -138,13 +153,16 @@ func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 		Restricted:      given.Restricted,
 		Standalone:      given.Standalone,
 	}
+
 	if err := spacerow.Space(row).Validate(); err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
+
 	words, err := keyspace.CleanBlocklist(spacerow.Space(row), given.Blocklist)
 	if err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
+
 	row.Blocklist, row.ClaimFrom = words, spacerow.ClaimStart(row)
 	return row, nil
 }
@@ -163,6 +181,7 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 			Id:             t.tx.State.NextKeyspace + uint32(i),
 			CreatedAt:      t.tx.State.Clock,
 		}
+
 		s, err := newSpace(row)
 		if err != nil {
 			return refusal.New(pb.Code_INVALID, "%v", err)
@@ -170,9 +189,11 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 		if slices.ContainsFunc(spaces[:i], func(other *space) bool { return other.row.Name == row.Name }) {
 			return refusal.New(pb.Code_INVALID, "two key spaces are called %q", row.Name)
 		}
+
 		s.dirty = true
 		spaces[i] = s
 	}
+
 	t.tx.State.NextKeyspace += uint32(len(spaces))
 	t.setSpaces(spaces)
 	t.beginNewTallies()

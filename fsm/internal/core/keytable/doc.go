@@ -1,13 +1,15 @@
-// Package keytable moves keys between unused and used, so that no key is issued twice. Start reading at [Tables.Lease].
+// Package keytable moves keys between unused and used, so that no key is issued twice. Start
+// reading at [Tables.Lease].
 //
-// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys, excluded_keys and quarantine, and
-// assigns the ids of leases and key spaces. In the table links it only looks up keys, and marks those that are bound in
-// other domains.
+// The package owns the tables keyspaces, unused_keys, used_keys, skipped_keys, excluded_keys
+// and quarantine, and assigns the ids of leases and key spaces. In the table links it only
+// looks up keys, and marks those that are bound in other domains.
 //
 // # States of a key
 //
-// A key is identified by its position in the key space's permutation (package keyspace). The tables store
-// runs of positions. A position is in unused_keys, in used_keys, or not generated yet:
+// A key is identified by its position in the key space's permutation (package keyspace). The
+// tables store runs of positions. A position is in unused_keys, in used_keys, or not generated
+// yet:
 //
 //	ungenerated --Generate--> unused --Lease--> used(lease)
 //
@@ -17,49 +19,57 @@
 //
 // # Terms
 //
-//   - A length is the part of a key space whose keys have the same number of characters. Each has its own permutation.
+//   - A length is the part of a key space whose keys have the same number of characters. Each
+//     has its own permutation.
 //   - The high-water mark of a length is its first position that has not been generated.
-//   - A lease moves a batch of positions to used_keys, and never expires. It fills the leader's buffer. A direct lease
-//     serves a single request instead.
+//   - A lease moves a batch of positions to used_keys, and never expires. It fills the leader's
+//     buffer. A direct lease serves a single request instead.
 //   - A grant is a run of a lease whose keys may be issued.
 //   - To bind a key is to create its link.
-//   - An alias is a name that a user chose for a link. If it is also a key, claiming it marks its position as used.
-//   - To burn a position is to block it forever. A restore or recovery burns up to the high-water mark plus a margin,
-//     or up to the admin's floor. See package burn.
+//   - An alias is a name that a user chose for a link. If it is also a key, claiming it marks
+//     its position as used.
+//   - To burn a position is to block it forever. A restore or recovery burns up to the
+//     high-water mark plus a margin, or up to the admin's floor. See package burn.
 //
 // # Rules
 //
-//   - A lease takes the lowest unused positions at or above a cursor. The first lease of a new leader moves the
-//     cursor a random distance, in case all disks were rolled back unnoticed.
-//   - A deleted link leaves a tombstone. Its key or alias stays used forever: it can be neither reused for a
-//     new link nor returned.
-//   - If an alias is also a key of some key space, the entry that creates the link marks the alias as used
-//     there, even if the key has not been generated yet.
-//   - A redeemable key space holds vouchers (package codes). They are never buffered, and aliases ignore them.
-//   - No string can be a key of two key spaces, because all links are in one table. A new key space that
-//     overlaps with another one is refused. A standalone key space is exempt: its keys get no links, and aliases
-//     ignore it.
-//   - A lease passes over excluded keys and those with a blocked word: it moves them to used_keys, but does not grant
-//     them. An excluded key that was never issued can still become an alias.
-//   - A new key space claims the existing aliases that are among its keys. If there are many links, Generate
-//     continues the search, and generates nothing until it is complete. Until then, a case-insensitive key space
-//     also accepts no new alias, because an older one could differ only in case. A restore repeats the search,
-//     unless both the cluster and the backup had completed it.
-//   - A key space grows by one character when all its keys have been generated. Because it never
-//     grows earlier, floors and margins can count positions through all its lengths. A lease contains keys
-//     of one length. The default key space grows unless told otherwise; others only grow if told to, because
-//     a ten-character voucher should stay that long.
-//   - Returned keys stay in quarantine for 25 hours by the replicated clock. Later commands for keys of the
-//     same key space move them to unused_keys. Lease and Generate do so even if they are refused. Apart from
-//     this and similar background work, a refused command changes nothing.
-//   - A command does a limited amount of work: a Generate or Lease that would touch too many rows or
-//     positions moves fewer keys than requested.
-//   - The permutation key of a new key space is derived from that of the first key space and from the form
-//     of its keys, and from its name if it is standalone. So if its creation is lost and repeated, the same keys
-//     are at the same positions. After a recovery, a new key space does not issue its first keys.
-//   - A malformed command is refused, not treated as fatal, because it would stop every node for good. Key
-//     tables that contradict each other stop the machine (schema.ErrDamaged), because continuing could issue a key
-//     twice.
-//   - The count of lost keys is an upper bound. When a new leader first leases keys, all keys that the old one has
-//     neither released nor reported as handed out count as lost. A deposed leader can correct the count later.
+//   - A lease takes the lowest unused positions at or above a cursor. The first lease of a new
+//     leader moves the cursor a random distance, in case all disks were rolled back unnoticed.
+//   - A deleted link leaves a tombstone. Its key or alias stays used forever: it can be neither
+//     reused for a new link nor returned.
+//   - If an alias is also a key of some key space, the entry that creates the link marks the
+//     alias as used there, even if the key has not been generated yet.
+//   - A redeemable key space holds vouchers (package codes). They are never buffered, and
+//     aliases ignore them.
+//   - No string can be a key of two key spaces, because all links are in one table. A new key
+//     space that overlaps with another one is refused. A standalone key space is exempt: its
+//     keys get no links, and aliases ignore it.
+//   - A lease passes over excluded keys and those with a blocked word: it moves them to
+//     used_keys, but does not grant them. An excluded key that was never issued can still
+//     become an alias.
+//   - A new key space claims the existing aliases that are among its keys. If there are many
+//     links, Generate continues the search, and generates nothing until it is complete. Until
+//     then, a case-insensitive key space also accepts no new alias, because an older one could
+//     differ only in case. A restore repeats the search, unless both the cluster and the backup
+//     had completed it.
+//   - A key space grows by one character when all its keys have been generated. Because it
+//     never grows earlier, floors and margins can count positions through all its lengths. A
+//     lease contains keys of one length. The default key space grows unless told otherwise;
+//     others only grow if told to, because a ten-character voucher should stay that long.
+//   - Returned keys stay in quarantine for 25 hours by the replicated clock. Later commands for
+//     keys of the same key space move them to unused_keys. Lease and Generate do so even if
+//     they are refused. Apart from this and similar background work, a refused command changes
+//     nothing.
+//   - A command does a limited amount of work: a Generate or Lease that would touch too many
+//     rows or positions moves fewer keys than requested.
+//   - The permutation key of a new key space is derived from that of the first key space and
+//     from the form of its keys, and from its name if it is standalone. So if its creation is
+//     lost and repeated, the same keys are at the same positions. After a recovery, a new key
+//     space does not issue its first keys.
+//   - A malformed command is refused, not treated as fatal, because it would stop every node
+//     for good. Key tables that contradict each other stop the machine (schema.ErrDamaged),
+//     because continuing could issue a key twice.
+//   - The count of lost keys is an upper bound. When a new leader first leases keys, all keys
+//     that the old one has neither released nor reported as handed out count as lost. A deposed
+//     leader can correct the count later.
 package keytable

@@ -13,8 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// An excluded key has a row in excluded_keys for ever, and leases pass over it (sift.go). Its position stays where it is
-// in the other tables. Moving it to used_keys, like an alias, would split unused_keys into millions of runs.
+// An excluded key has a row in excluded_keys for ever, and leases pass over it (sift.go). Its
+// position stays where it is in the other tables. Moving it to used_keys, like an alias, would
+// split unused_keys into millions of runs.
 
 const (
 	// MaxExclude is the maximum number of keys in one ExcludeKeys.
@@ -30,7 +31,8 @@ type place struct {
 	pos   uint64
 }
 
-// Exclude makes sure that no later lease grants the keys. The leader has taken them out of its buffer.
+// Exclude makes sure that no later lease grants the keys. The leader has taken them out of its
+// buffer.
 func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
 	switch {
@@ -71,7 +73,8 @@ func reachableLengths(lengths []*space) []spacerow.Length {
 	return all
 }
 
-// locateAll returns the places of the keys in ascending order, each once. It reports the texts that have none.
+// locateAll returns the places of the keys in ascending order, each once. It reports the texts
+// that have none.
 func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []place {
 	shortest := lengths[0].Perm.Space().Length
 	places := make([]place, 0, len(keys))
@@ -94,7 +97,8 @@ func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []
 	return slices.CompactFunc(places, func(a, b place) bool { return a.nth == b.nth && a.pos == b.pos })
 }
 
-// exclude adds the row of a key, unless it has one or is an alias. An alias never becomes unused, so it needs none.
+// exclude adds the row of a key, unless it has one or is an alias. An alias never becomes
+// unused, so it needs none.
 func (t *Tables) exclude(lengths []*space, p place) (mark schema.Exclusion, added bool) {
 	first := lengths[0]
 	key := schema.ExcludedKey(first.row.Id, p.nth, p.pos)
@@ -141,7 +145,8 @@ func (t *Tables) exclusionAt(s *space, pos uint64) schema.Exclusion {
 	return schema.ExcludedRow(t.tx.Batch.Get(store.ExcludedKeys, schema.ExcludedKey(s.first.row.Id, s.nth, pos)))
 }
 
-// eachExcluded visits the excluded positions of a run in ascending order, until visit returns false.
+// eachExcluded visits the excluded positions of a run in ascending order, until visit returns
+// false.
 func (t *Tables) eachExcluded(s *space, run keyspace.Run, visit func(pos uint64) bool) {
 	if s.exclusions() != nil {
 		schema.ScanExcluded(t.tx.Batch.Scan, s.first.row.Id, s.nth, run, visit)
@@ -157,7 +162,8 @@ func (t *Tables) countExcluded(s *space, run keyspace.Run) (n uint64) {
 	return n
 }
 
-// IsExcluded reports whether a position in the nth length of a key space is excluded. id is that of its first length.
+// IsExcluded reports whether a position in the nth length of a key space is excluded. id is
+// that of its first length.
 func IsExcluded(rows schema.Reader, id uint32, nth int, pos uint64) bool {
 	_, ok := rows.Get(store.ExcludedKeys, schema.ExcludedKey(id, nth, pos))
 	return ok

@@ -8,14 +8,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// When all keys of a key space have been generated, it can grow: it continues with keys that are one
-// character longer. Each length has its own row, id, permutation and rows in the key tables. Unused and
-// returned keys of the older lengths are leased first.
+// When all keys of a key space have been generated, it can grow: it continues with keys that
+// are one character longer. Each length has its own row, id, permutation and rows in the key
+// tables. Unused and returned keys of the older lengths are leased first.
 //
-// The permutation key of a length is derived from that of the previous length. So a cluster that lost the
-// entry of a growth, in a recovery or by restoring an older backup, gets the same keys at the same
-// positions when it grows again, and the positions burned there stay burned. With a random permutation key,
-// any key could be issued twice.
+// The permutation key of a length is derived from that of the previous length. So a cluster
+// that lost the entry of a growth, in a recovery or by restoring an older backup, gets the same
+// keys at the same positions when it grows again, and the positions burned there stay burned.
+// With a random permutation key, any key could be issued twice.
 
 // Grow adds the next length, but only once all keys of the last length have been generated: floors
 // and margins count positions through all lengths of a key space.
@@ -30,10 +30,12 @@ func (t *Tables) Grow(op *pb.GrowKeyspace) *pb.Result {
 	if s.row.HighWaterMark < s.perm.Size() {
 		return refusal.New(pb.Code_INVALID, "of %q not all keys are generated", s.row.Name)
 	}
+
 	grown, refused := t.grow(s)
 	if refused != nil {
 		return refused
 	}
+
 	t.claimExisting(grown)
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(grown.row), Count: 1}
 }
@@ -59,11 +61,13 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
 	if op.Floor > 0 {
 		if refused := t.raiseFloor(t.lengths[s.row.Name], op.Floor, op.GetGrow() || op.Grow == nil && spacerow.Grows(s.row)); refused != nil {
 			return refused
 		}
 	}
+
 	if op.Grow != nil {
 		s.row.Grow = op.Grow
 		s.dirty = true
@@ -76,6 +80,7 @@ func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
 		s.row.RequireReceipt = *op.RequireReceipt
 		s.dirty = true
 	}
+
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(s.row)}
 }
 

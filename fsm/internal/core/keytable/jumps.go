@@ -12,18 +12,20 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Leases take the lowest unused positions at or above a cursor. Each lease carries a random number that the leader drew
-// for its term. A new number moves the cursor by a distance that package jump derives from it. Without jumps, the cursor
-// stays at 0.
+// Leases take the lowest unused positions at or above a cursor. Each lease carries a random
+// number that the leader drew for its term. A new number moves the cursor by a distance that
+// package jump derives from it. Without jumps, the cursor stays at 0.
 //
-// The positions that a jump passes stay in unused_keys. The table skipped_keys lists those that were never leased. They
-// are the only unused positions that a restore does not burn.
+// The positions that a jump passes stay in unused_keys. The table skipped_keys lists those that
+// were never leased. They are the only unused positions that a restore does not burn.
 
-// maxJumpRuns limits the runs that a jump reads, because it delays all writes. Each returned key can add a run.
+// maxJumpRuns limits the runs that a jump reads, because it delays all writes. Each returned
+// key can add a run.
 const maxJumpRuns = 4096
 
-// GenerateAhead returns how many positions to generate when a key space of this size runs low. A small key space
-// generates only a hundredth at a time, because a restore burns what was generated.
+// GenerateAhead returns how many positions to generate when a key space of this size runs low.
+// A small key space generates only a hundredth at a time, because a restore burns what was
+// generated.
 func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 
 // jump moves the cursor, unless it has already been moved for this random number.
@@ -38,10 +40,12 @@ func (t *Tables) jump(s *space, random uint64) {
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
+
 	size, distance := s.perm.Size(), jump.Distance
 	if !t.tx.Uses(cmdset.WideJumps) {
 		distance = jump.ShortDistance
 	}
+
 	to := t.ring(s).Land(row.Reached, distance(random, size, size-row.HighWaterMark, spacerow.ClaimedAhead(row)))
 	if to > row.LeasedTo {
 		t.generateUpTo(s, to)
@@ -50,13 +54,14 @@ func (t *Tables) jump(s *space, random uint64) {
 		row.Skipped += run.Len()
 		row.LeasedTo = to
 	}
+
 	row.Jump = random
 	row.Cursor = to
 	row.Reached = to
 }
 
-// ring returns the positions at which a jump can land. Version 7 of the command set excludes positions that were ever
-// leased, so there each released buffer moves the ring up.
+// ring returns the positions at which a jump can land. Version 7 of the command set excludes
+// positions that were ever leased, so there each released buffer moves the ring up.
 func (t *Tables) ring(s *space) jump.Ring {
 	if !t.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: t.skipped(s).From}
@@ -70,19 +75,20 @@ func (t *Tables) ring(s *space) jump.Ring {
 	}
 }
 
-// rewind makes the next jump count from the start of a released buffer, not from its end. Otherwise the jump could land
-// in that buffer, whose keys may have been issued before a rollback.
+// rewind makes the next jump count from the start of a released buffer, not from its end.
+// Otherwise the jump could land in that buffer, whose keys may have been issued before a
+// rollback.
 func (t *Tables) rewind(s *space, returned keyspace.Run) {
 	if t.tx.Uses(cmdset.JumpsAmongUnused) && returned.From >= s.row.Cursor {
 		s.row.Reached = min(s.row.Reached, returned.From)
 	}
 }
 
-// takeUnused removes up to count positions from unused_keys, which must have that many. It returns them in ascending
-// order, and separately those that a jump had skipped.
+// takeUnused removes up to count positions from unused_keys, which must have that many. It
+// returns them in ascending order, and separately those that a jump had skipped.
 //
-// If too few lie above the cursor, it generates more. The leader would not, because it counts skipped positions as
-// unused. At the end of the length, the cursor wraps around to 0.
+// If too few lie above the cursor, it generates more. The leader would not, because it counts
+// skipped positions as unused. At the end of the length, the cursor wraps around to 0.
 func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Run) {
 	row := s.row
 	take := func() (short bool) {
@@ -96,6 +102,7 @@ func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Ru
 	if !take() {
 		return runs, skipped
 	}
+
 	t.generateSome(s, max(count, GenerateAhead(s.perm.Size())))
 	if take() && (row.HighWaterMark == s.perm.Size() || len(runs) == 0) {
 		row.Cursor, row.Reached = 0, 0
@@ -104,7 +111,8 @@ func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Ru
 	return joinRuns(runs), skipped
 }
 
-// advancePast records that a lease has taken all unused positions in a run. It returns those that a jump had skipped.
+// advancePast records that a lease has taken all unused positions in a run. It returns those
+// that a jump had skipped.
 func (t *Tables) advancePast(s *space, run keyspace.Run) (skipped []keyspace.Run) {
 	if s.row.Jump != 0 {
 		s.row.Reached = max(s.row.Reached, run.To)

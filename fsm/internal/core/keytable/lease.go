@@ -14,8 +14,8 @@ import (
 const (
 	// MaxLease is the maximum number of keys that one Lease or Generate moves.
 	MaxLease = 100_000_000
-	// maxGenerateRuns limits the rows that one Generate is expected to write. Each claimed alias among its positions
-	// splits a run of unused_keys.
+	// maxGenerateRuns limits the rows that one Generate is expected to write. Each claimed
+	// alias among its positions splits a run of unused_keys.
 	maxGenerateRuns = 1024
 	// MaxLeaseRuns limits the rows that one Lease writes: claimed aliases fragment unused_keys.
 	MaxLeaseRuns = 1024
@@ -27,6 +27,7 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
 	more := t.endQuarantine(s)
 	if s.row.ClaimFrom != "" {
 		t.claimExisting(s)
@@ -34,6 +35,7 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 			return &pb.Result{}
 		}
 	}
+
 	if s.row.HighWaterMark == s.perm.Size() {
 		if more && t.tx.Uses(cmdset.EntryBudgets) {
 			return &pb.Result{} // the next Generate continues with the quarantine
@@ -50,7 +52,8 @@ func (t *Tables) generateSome(s *space, count uint64) (added uint64) {
 	return t.generateUpTo(s, s.row.HighWaterMark+min(count, ungenerated, MaxLease, maxGenerateRuns*spacing))
 }
 
-// generateUpTo raises the high-water mark to at least mark, and returns the number of new unused positions.
+// generateUpTo raises the high-water mark to at least mark, and returns the number of new
+// unused positions.
 func (t *Tables) generateUpTo(s *space, mark uint64) (added uint64) {
 	run := keyspace.Run{From: s.row.HighWaterMark, To: max(mark, s.row.HighWaterMark)}
 	for _, gap := range t.used(s).Gaps(run) { // skip aliases that were claimed before
@@ -63,8 +66,8 @@ func (t *Tables) generateUpTo(s *space, mark uint64) (added uint64) {
 	return added
 }
 
-// Lease moves positions from unused_keys to used_keys, and returns them as grants. Only then may a leader hand out
-// their keys.
+// Lease moves positions from unused_keys to used_keys, and returns them as grants. Only then
+// may a leader hand out their keys.
 func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
 	if refused = cmp.Or(refused, t.refuseRedeemable(op.Keyspace)); refused != nil {
@@ -104,10 +107,12 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) (*pb.Result, moved) {
 	return result, m
 }
 
-// isForOneCaller reports whether the keys of a lease go to a single request, which has no use for a part of them.
+// isForOneCaller reports whether the keys of a lease go to a single request, which has no use
+// for a part of them.
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
-// lengthToLease returns the length from which a lease takes its keys. A buffer uses up the shorter lengths first.
+// lengthToLease returns the length from which a lease takes its keys. A buffer uses up the
+// shorter lengths first.
 func lengthToLease(lengths []*space, op *pb.Lease, count uint64) *space {
 	if !isForOneCaller(op) {
 		for _, s := range lengths {
@@ -119,7 +124,8 @@ func lengthToLease(lengths []*space, op *pb.Lease, count uint64) *space {
 	return lengths[len(lengths)-1]
 }
 
-// refuseLease refuses a lease that would get too few keys. It decides before anything moves, so a refusal costs no key.
+// refuseLease refuses a lease that would get too few keys. It decides before anything moves, so
+// a refusal costs no key.
 func (t *Tables) refuseLease(s *space, op *pb.Lease, count uint64) *pb.Result {
 	if isForOneCaller(op) && t.sifts(s) {
 		if left := t.keysLeft(s, count); left < count {
@@ -128,6 +134,7 @@ func (t *Tables) refuseLease(s *space, op *pb.Lease, count uint64) *pb.Result {
 			return refused
 		}
 	}
+
 	if count == 0 || count > s.row.Unused {
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
 	}
@@ -183,7 +190,8 @@ func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) 
 	return moved{runs: runs, spans: runs, granted: runs, skipped: skipped}
 }
 
-// recordMove updates the counters of a length after a lease, and watches the runs that were never leased before.
+// recordMove updates the counters of a length after a lease, and watches the runs that were
+// never leased before.
 func (t *Tables) recordMove(s *space, direct bool, m moved) {
 	for _, run := range m.skipped {
 		t.watch(s, direct, run)
@@ -214,8 +222,9 @@ func grantsOf(s *space, lease uint64, runs []keyspace.Run) *pb.Result {
 	return result
 }
 
-// accountBuffer subtracts handedOut from the count of keys in the leader's buffer. In a new term, it first counts what
-// the previous leader left as lost. s is the first length, whose row has the counts for the whole key space.
+// accountBuffer subtracts handedOut from the count of keys in the leader's buffer. In a new
+// term, it first counts what the previous leader left as lost. s is the first length, whose row
+// has the counts for the whole key space.
 func (t *Tables) accountBuffer(s *space, handedOut uint64) {
 	s.dirty = true
 	if s.row.BufferTerm != t.tx.Term {
@@ -227,7 +236,8 @@ func (t *Tables) accountBuffer(s *space, handedOut uint64) {
 	s.row.Buffered -= min(handedOut, s.row.Buffered)
 }
 
-// Release moves positions that a leader has leased for its buffer, and not handed out, back to unused_keys.
+// Release moves positions that a leader has leased for its buffer, and not handed out, back to
+// unused_keys.
 func (t *Tables) Release(op *pb.Release) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
 	if refused != nil {
@@ -239,6 +249,7 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 	if op.Term != 0 && t.tx.Uses(cmdset.LateRelease) {
 		return t.releaseLate(lengths, op)
 	}
+
 	t.sample(lengths[0])
 	result := &pb.Result{}
 	for _, g := range op.Grants {
@@ -248,6 +259,7 @@ func (t *Tables) Release(op *pb.Release) *pb.Result {
 			result.Grants = append(result.Grants, g)
 		}
 	}
+
 	t.accountBuffer(lengths[0], op.HandedOut)
 	buffered := &lengths[0].row.Buffered
 	*buffered -= min(result.Count, *buffered)

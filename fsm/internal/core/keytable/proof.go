@@ -9,8 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Proof is a verified receipt. A receipt lists every run of its keys, and can be hundreds of kilobytes long. A Proof
-// derives short receipts for some of the keys, so that commands need not carry the whole one.
+// Proof is a verified receipt. A receipt lists every run of its keys, and can be hundreds of
+// kilobytes long. A Proof derives short receipts for some of the keys, so that commands need
+// not carry the whole one.
 type Proof struct {
 	receipt receipts.Receipt // with its grants in ascending order
 	perm    *keyspace.Permutation
@@ -18,7 +19,8 @@ type Proof struct {
 	secret  []byte
 }
 
-// OpenProof verifies a receipt that owner presents to create links. It returns nil if the receipt is invalid.
+// OpenProof verifies a receipt that owner presents to create links. It returns nil if the
+// receipt is invalid.
 func (s *Spaces) OpenProof(owner string, secret, sealed []byte) *Proof {
 	receipt, err := receipts.OpenAny(owner, secret, sealed)
 	if err != nil {

@@ -21,20 +21,22 @@ const (
 	// idempotency keys are kept, so the replayed result of an old request never contains keys that
 	// another caller has by now.
 	Quarantine = dedup.RecordKept + time.Hour
-	// maxQuarantineRows limits the runs that one entry moves out of quarantine. The limit rises by one for each run that
-	// the entry puts into quarantine, so that no backlog can build up.
+	// maxQuarantineRows limits the runs that one entry moves out of quarantine. The limit rises
+	// by one for each run that the entry puts into quarantine, so that no backlog can build up.
 	maxQuarantineRows = 512
 	// oldQuarantineRows is the limit for one command before version 3.
 	oldQuarantineRows = 64
 )
 
-// Return moves keys into quarantine. By default it returns either all keys or none; with op.Partly it
-// skips those that cannot be returned, and the result's detail gives the reason for the first one.
+// Return moves keys into quarantine. By default it returns either all keys or none; with
+// op.Partly it skips those that cannot be returned, and the result's detail gives the reason
+// for the first one.
 func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	receipt, err := receipts.OpenOwn(op.As, t.tx.State.ReceiptSecret, op.Receipt)
 	if err != nil {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "%v", err)
 	}
+
 	s := spaceByID(t.spaces, receipt.Space)
 	if s == nil {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "its key space is gone")
@@ -42,6 +44,7 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	if s.row.Redeemable {
 		return refusal.New(pb.Code_NOT_RETURNABLE, "%q is redeemable: revoke its codes instead", s.row.Name)
 	}
+
 	positions := make([]uint64, 0, len(op.Keys))
 	var firstRefusal *pb.Result
 	for _, key := range op.Keys {
@@ -55,6 +58,7 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 			firstRefusal = refused
 		}
 	}
+
 	slices.Sort(positions)
 	runs := make([]keyspace.Run, len(positions))
 	for i, pos := range positions {
@@ -63,9 +67,11 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 		}
 		runs[i] = keyspace.Run{From: pos, To: pos + 1}
 	}
+
 	for _, run := range joinRuns(runs) {
 		t.quarantine(s, run)
 	}
+
 	if t.tx.Uses(cmdset.EntryBudgets) {
 		t.endQuarantine(s)
 	}
@@ -78,10 +84,12 @@ func (t *Tables) checkReturn(s *space, receipt receipts.Receipt, key string) (ui
 	if !ok {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
 	}
+
 	lease, ok := receipts.LeaseOf(receipt, pos)
 	if !ok {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not of this receipt", key)
 	}
+
 	row := t.usedAt(s, pos)
 	if row.GetPurpose() == pb.Purpose_BLOCKED {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was burned by a restore", key)
@@ -89,6 +97,7 @@ func (t *Tables) checkReturn(s *space, receipt receipts.Receipt, key string) (ui
 	if row == nil || row.Lease != lease || row.Purpose != pb.Purpose_LEASE {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
 	}
+
 	// A retry gets a new receipt after a recovery, but a lost entry may have bound the key.
 	if t.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(t.tx.State) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
@@ -99,6 +108,7 @@ func (t *Tables) checkReturn(s *space, receipt receipts.Receipt, key string) (ui
 	if t.isBound(s, pos, t.folding.Canonical(key)) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)
 	}
+
 	return pos, nil
 }
 
@@ -119,16 +129,19 @@ func (t *Tables) endQuarantine(s *space) (more bool) {
 	if s.row.Returned == 0 {
 		return false
 	}
+
 	limit := oldQuarantineRows
 	if t.tx.Uses(cmdset.EntryBudgets) {
 		limit = maxQuarantineRows - t.moved
 	}
+
 	seen := 0
 	over := t.tx.Rows(store.Quarantine, schema.SpaceKey(s.row.Id), quarantineKey(s.row.Id, t.tx.State.Clock+1, 0), func() bool {
 		more = seen == limit
 		seen++
 		return !more
 	})
+
 	for _, row := range over {
 		t.tx.Batch.Delete(store.Quarantine, row.Key)
 		run := quarantinedRun(row)
@@ -142,6 +155,7 @@ func (t *Tables) endQuarantine(s *space) (more bool) {
 		s.row.Returned -= run.Len()
 		t.countFreed(s, run)
 	}
+
 	t.moved += len(over)
 	return more
 }
@@ -158,8 +172,9 @@ func (t *Tables) burnQuarantine(s *space, blocked *pb.Used) {
 	s.row.Returned = 0
 }
 
-// Restamp shortens the quarantines that began while the clock was ahead, as if they had begun now. It is a step of
-// SetClock. It calls spend before each row, and leaves the row unchanged if that returns false.
+// Restamp shortens the quarantines that began while the clock was ahead, as if they had begun
+// now. It is a step of SetClock. It calls spend before each row, and leaves the row unchanged
+// if that returns false.
 func (t *Tables) Restamp(now int64, spend func() bool) {
 	latest := now + Quarantine.Milliseconds()
 	for _, s := range t.spaces {

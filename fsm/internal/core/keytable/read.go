@@ -31,17 +31,20 @@ func (t *Tables) Publish() {
 	if t.readers != nil {
 		return
 	}
+
 	p := &Spaces{
 		Lengths:    make(map[string][]spacerow.Length, len(t.lengths)),
 		Folding:    t.folding,
 		byID:       map[uint32]spacerow.Length{},
 		blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
 	}
+
 	var perms []*keyspace.Permutation
 	for _, s := range t.spaces {
 		if !s.row.Standalone { // its keys are only looked up by its name
 			perms = append(perms, s.perm)
 		}
+
 		row, length := s.row, s.length()
 		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
 		p.byID[row.Id], p.blocklists[s.perm] = length, s.blocklist
@@ -56,6 +59,7 @@ func (t *Tables) Publish() {
 			Standalone:      row.Standalone,
 		})
 	}
+
 	p.Speller = spacerow.NewSpeller(perms, spacerow.NewIndex(perms))
 	t.readers = p
 	t.published.Store(p)
@@ -77,8 +81,8 @@ func (s *Spaces) Name(id uint32) string {
 // Blocklist returns the blocklist of the key space that has this permutation.
 func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist { return s.blocklists[perm] }
 
-// Obstacles returns the key spaces that keep another one from growing, because they overlap with its next length. last is
-// the row of its last length.
+// Obstacles returns the key spaces that keep another one from growing, because they overlap
+// with its next length. last is the row of its last length.
 func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	next := spacerow.Space(last)
 	next.Length++
@@ -94,8 +98,9 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	return rows
 }
 
-// HasLink reports whether a key has a link in any domain. used is the key's row of used_keys, or nil. Usually the mark of
-// markBound names the domain. HasLink only searches all domains if the mark names none, or the key may be an alias.
+// HasLink reports whether a key has a link in any domain. used is the key's row of used_keys,
+// or nil. Usually the mark of markBound names the domain. HasLink only searches all domains if
+// the mark names none, or the key may be an alias.
 func HasLink(rows schema.Reader, id uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
 	read := func(t store.Table, key []byte, row proto.Message) {
 		err = cmp.Or(err, schema.ReadRow(rows, t, key, row))
@@ -109,6 +114,7 @@ func HasLink(rows schema.Reader, id uint32, key string, used *pb.Used, domains i
 		err = cmp.Or(err, proto.Unmarshal(value, link))
 		return link.DeletedAt == 0
 	}
+
 	mark, space := &pb.Link{}, &pb.Keyspace{}
 	read(store.Links, []byte(schema.BoundMark+key), mark)
 	read(store.Keyspaces, schema.SpaceKey(id), space)
@@ -121,11 +127,12 @@ func HasLink(rows schema.Reader, id uint32, key string, used *pb.Used, domains i
 			}
 		}
 	}
+
 	return has, cmp.Or(err, rows.Err())
 }
 
-// Lookup returns the row of used_keys for a position of the length with this id. If there is none, it reports
-// whether the position is unused.
+// Lookup returns the row of used_keys for a position of the length with this id. If there is
+// none, it reports whether the position is unused.
 func Lookup(view *store.View, id uint32, pos uint64) (used *pb.Used, unused bool, err error) {
 	if used, err = viewUsed(view, id, pos); used != nil || err != nil {
 		return used, false, err

@@ -10,7 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Recover burns all keys that are unused, or that the lost nodes may have generated. It returns a report for each length.
+// Recover burns all keys that are unused, or that the lost nodes may have generated. It returns
+// a report for each length.
 func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace) {
 	for i := 0; i < len(t.spaces); i++ { // recoveryMark may add lengths to t.spaces
 		s := t.spaces[i]
@@ -23,13 +24,15 @@ func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace)
 	return reports
 }
 
-// recoveryMark returns the position below which keys may have been issued. If that covers the whole length and op.Grow is
-// set, it tries to add the next length. If none is added, the row records where the next length must start.
+// recoveryMark returns the position below which keys may have been issued. If that covers the
+// whole length and op.Grow is set, it tries to add the next length. If none is added, the row
+// records where the next length must start.
 func (t *Tables) recoveryMark(s *space, op *pb.RecoverCluster) uint64 {
 	size, mark := s.perm.Size(), s.row.HighWaterMark
 	if _, last := spacerow.Offset(s.row, rowsOf(t.spaces)); !last {
 		return mark
 	}
+
 	t.recordAliases(s)
 	floors := burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}
 	mark, margin := floors.Mark(s.row, rowsOf(t.spaces), burn.AdoptedMargin(op.Grow).WithJumps(op.Jumps), op.Jumps, cmdset.Of(t.tx.State))
@@ -41,6 +44,7 @@ func (t *Tables) recoveryMark(s *space, op *pb.RecoverCluster) uint64 {
 	if !grown && t.tx.Uses(cmdset.Recoveries) {
 		burn.SpillOver(s.row, mark, margin)
 	}
+
 	return min(mark, size)
 }
 
@@ -56,6 +60,7 @@ func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 		t.used(s).Insert(gap, blocked)
 		t.countBurned(s, gap)
 	}
+
 	s.row.HighWaterMark = mark
 	s.row.LeasedTo = mark
 	s.row.Unused = 0
@@ -72,8 +77,9 @@ func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 	}
 }
 
-// BurnBeyondUsedUp runs at the upgrade to version 3. For each exhausted key space, it burns the start of the next length.
-// Lost entries may have issued keys there, and older recoveries did not record that.
+// BurnBeyondUsedUp runs at the upgrade to version 3. For each exhausted key space, it burns the
+// start of the next length. Lost entries may have issued keys there, and older recoveries did
+// not record that.
 func (t *Tables) BurnBeyondUsedUp() {
 	for _, lengths := range t.lengths {
 		if s := lengths[len(lengths)-1]; s.row.HighWaterMark == s.perm.Size() {

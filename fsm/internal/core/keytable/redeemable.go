@@ -9,8 +9,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Only LeaseCodes leases the keys of a redeemable key space, so no buffer gets them. They are never returned or bound
-// to links. Aliases ignore such a key space: a refused alias would tell anybody that a code is issued.
+// Only LeaseCodes leases the keys of a redeemable key space, so no buffer gets them. They are
+// never returned or bound to links. Aliases ignore such a key space: a refused alias would tell
+// anybody that a code is issued.
 
 // CodeLengths returns the lengths of a redeemable key space, or a refusal.
 func (t *Tables) CodeLengths(name string) ([]spacerow.Length, *pb.Result) {
@@ -31,8 +32,9 @@ func (t *Tables) CodeLengths(name string) ([]spacerow.Length, *pb.Result) {
 // Redeemable returns the ids of the first lengths of all redeemable key spaces.
 func (t *Tables) Redeemable() []uint32 { return spacerow.Redeemable(rowsOf(t.spaces)) }
 
-// LeaseCodes leases up to count positions for a batch of codes, and generates them first if necessary. The key space must
-// exist. spans are the grants together with the leased positions that have a blocked word.
+// LeaseCodes leases up to count positions for a batch of codes, and generates them first if
+// necessary. The key space must exist. spans are the grants together with the leased positions
+// that have a blocked word.
 func (t *Tables) LeaseCodes(op *pb.TakeCodes, count uint64) (_ *pb.Result, spans []keyspace.Run) {
 	lengths, _ := t.lengthsOf(op.Keyspace)
 	if s := lengths[len(lengths)-1]; s.row.Unused < count || s.row.ClaimFrom != "" {

@@ -16,8 +16,8 @@ func (t *Tables) unused(s *space) keyspace.Set {
 	return keyspace.NewSet(unusedRows{t.tx.Batch, store.UnusedKeys, s.row.Id})
 }
 
-// skipped returns the table skipped_keys of one key space: the positions that jumps have passed and that were never
-// leased. Aliases may have been claimed among them.
+// skipped returns the table skipped_keys of one key space: the positions that jumps have passed
+// and that were never leased. Aliases may have been claimed among them.
 func (t *Tables) skipped(s *space) keyspace.Set {
 	return keyspace.NewSet(unusedRows{t.tx.Batch, store.SkippedKeys, s.row.Id})
 }
@@ -94,8 +94,8 @@ func (r usedRows) Delete(from uint64) {
 	r.t.tx.Batch.Delete(store.UsedKeys, schema.PositionKey(r.space, from))
 }
 
-// forgetLease drops the cached lease row if it starts at from: every change of a row writes or deletes
-// it at its first position.
+// forgetLease drops the cached lease row if it starts at from: every change of a row writes or
+// deletes it at its first position.
 func (r usedRows) forgetLease(from uint64) {
 	if last := &r.t.lastLease; last.space != nil && last.space.row.Id == r.space && last.run.From == from {
 		*last = leaseRow{}

@@ -6,12 +6,14 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A lease sifts its positions if some must not be issued, because they are excluded or have a blocked word. It moves
-// whole runs to used_keys, but grants only the other positions. Buffers, receipts, codes and replayed answers all come
-// from the grants, so none of them has to know about exclusions.
+// A lease sifts its positions if some must not be issued, because they are excluded or have a
+// blocked word. It moves whole runs to used_keys, but grants only the other positions. Buffers,
+// receipts, codes and replayed answers all come from the grants, so none of them has to know
+// about exclusions.
 
 const (
-	// maxPassed limits the positions that one lease passes over, because it reads a row for each excluded one.
+	// maxPassed limits the positions that one lease passes over, because it reads a row for
+	// each excluded one.
 	maxPassed = 100_000
 	// siftStep is the number of keys that a sieve encodes at a time.
 	siftStep = 4096
@@ -22,8 +24,8 @@ func (t *Tables) sifts(s *space) bool {
 	return t.tx.Uses(cmdset.Exclusions) && (s.blocklist != nil || s.exclusions() != nil)
 }
 
-// moveSifted is moveToUsed for a length that sifts. It goes on until count positions are granted, the length has none
-// left, or it reaches a limit of one command.
+// moveSifted is moveToUsed for a length that sifts. It goes on until count positions are
+// granted, the length has none left, or it reaches a limit of one command.
 func (t *Tables) moveSifted(s *space, count uint64, row *pb.Used) (m moved) {
 	sieve := sieve{tables: t, space: s, missing: count, patience: maxPassed}
 	for !sieve.isDone() {
@@ -46,8 +48,8 @@ func (t *Tables) moveSifted(s *space, count uint64, row *pb.Used) (m moved) {
 	return m
 }
 
-// nextUnused returns the unused run at which a lease continues. Like takeUnused, it generates positions if there are
-// none above the cursor, and wraps around at the end of the length.
+// nextUnused returns the unused run at which a lease continues. Like takeUnused, it generates
+// positions if there are none above the cursor, and wraps around at the end of the length.
 func (t *Tables) nextUnused(s *space, missing uint64) (_ keyspace.Run, ok bool) {
 	for t.tx.Err() == nil {
 		for run := range t.unused(s).From(s.row.Cursor) {
@@ -66,7 +68,8 @@ func (t *Tables) nextUnused(s *space, missing uint64) (_ keyspace.Run, ok bool) 
 	return keyspace.Run{}, false
 }
 
-// keysLeft returns how many free positions of a length a lease can grant. The number is exact if it is below enough.
+// keysLeft returns how many free positions of a length a lease can grant. The number is exact
+// if it is below enough.
 func (t *Tables) keysLeft(s *space, enough uint64) uint64 {
 	size := s.perm.Size()
 	free := size - s.row.Used
@@ -104,8 +107,8 @@ type sieve struct {
 
 func (v *sieve) isDone() bool { return v.missing == 0 || v.excluded+v.blocked >= v.patience }
 
-// sift looks at the positions of a run in ascending order until the sieve is done. It returns the first position that
-// it has not looked at.
+// sift looks at the positions of a run in ascending order until the sieve is done. It returns
+// the first position that it has not looked at.
 func (v *sieve) sift(run keyspace.Run) (end uint64) {
 	end = run.From
 	v.tables.eachExcluded(v.space, run, func(excluded uint64) bool {

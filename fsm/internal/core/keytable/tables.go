@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Tables applies the commands for keys and key spaces. It belongs to the applying goroutine, but any goroutine may
-// call Published.
+// Tables applies the commands for keys and key spaces. It belongs to the applying goroutine,
+// but any goroutine may call Published.
 type Tables struct {
 	tx *txn.Txn
 
@@ -82,6 +82,7 @@ func (t *Tables) Load(db *store.DB) error {
 	if err != nil {
 		return err
 	}
+
 	t.setSpaces(spaces)
 	t.front, t.lastLease = front{}, leaseRow{}
 	t.watched, t.hasBoundMarks = nil, false
@@ -105,7 +106,8 @@ func (t *Tables) EndEntry() {
 	}
 }
 
-// Folding returns the case-insensitive key spaces, including those that the current batch has added.
+// Folding returns the case-insensitive key spaces, including those that the current batch has
+// added.
 func (t *Tables) Folding() spacerow.Folding { return t.folding }
 
 func newSpace(row *pb.Keyspace) (*space, error) {
@@ -134,8 +136,8 @@ func (t *Tables) lastLength(name string) (*space, *pb.Result) {
 	return lengths[len(lengths)-1], nil
 }
 
-// lengthFor returns the length of a key space whose keys are as long as key. If there is none, it returns the last
-// length.
+// lengthFor returns the length of a key space whose keys are as long as key. If there is none,
+// it returns the last length.
 func (t *Tables) lengthFor(name, key string) (*space, *pb.Result) {
 	lengths, refused := t.lengthsOf(name)
 	if refused != nil {
@@ -188,6 +190,7 @@ func (t *Tables) setSpaces(spaces []*space) {
 		t.lengths[s.row.Name] = lengths
 		s.first, s.nth = lengths[0], len(lengths)-1
 	}
+
 	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(linkable)
 }
 

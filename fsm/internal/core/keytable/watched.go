@@ -12,9 +12,10 @@ const (
 	maxWatchedRun = 1 << 22 // positions, one bit each: 512 KiB
 )
 
-// watchedRun is a bitmap of the keys in a leased run that have, or had, a link. It saves a lookup in the store for each
-// new link. The bitmap is complete: no key had a link when the run was first leased, and bind records every link since.
-// It stays valid if the keys are released and leased again.
+// watchedRun is a bitmap of the keys in a leased run that have, or had, a link. It saves a
+// lookup in the store for each new link. The bitmap is complete: no key had a link when the run
+// was first leased, and bind records every link since. It stays valid if the keys are released
+// and leased again.
 type watchedRun struct {
 	space  *space
 	direct bool // whether the lease was direct
@@ -22,20 +23,22 @@ type watchedRun struct {
 	bound  []uint64 // one bit for each position; nil if none has a link
 }
 
-// watch starts recording the links of a run that has just been leased for the first time. Replicas may watch
-// different runs: this affects only their speed.
+// watch starts recording the links of a run that has just been leased for the first time.
+// Replicas may watch different runs: this affects only their speed.
 func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
 	if run.From >= run.To || run.Len() > maxWatchedRun || s.row.Standalone {
 		return
 	}
-	// A stream of small leases, such as those for idempotent requests, must not displace the runs of
-	// the leader's buffer. So leases of one kind get at most half of the slots.
+
+	// A stream of small leases, such as those for idempotent requests, must not displace the
+	// runs of the leader's buffer. So leases of one kind get at most half of the slots.
 	sameKind, oldest := 0, 0
 	for i, w := range slices.Backward(t.watched) {
 		if w.direct == direct && (w.direct || w.space == s) {
 			sameKind, oldest = sameKind+1, i
 		}
 	}
+
 	if sameKind == maxWatched/2 {
 		t.watched = slices.Delete(t.watched, oldest, oldest+1)
 	} else if len(t.watched) == maxWatched {
@@ -44,7 +47,8 @@ func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
 	t.watched = append(t.watched, watchedRun{space: s, direct: direct, run: run})
 }
 
-// bind records that the key at position pos of a space has a link. The key may belong to other spaces, too.
+// bind records that the key at position pos of a space has a link. The key may belong to other
+// spaces, too.
 func (t *Tables) bind(in *space, pos uint64, key string) {
 	t.bindPosition(in, pos)
 	for _, i := range t.index.Candidates(key) {
@@ -83,6 +87,7 @@ func (t *Tables) anyBound(s *space, g *pb.Grant) bool {
 	if s.row.Standalone {
 		return false
 	}
+
 	var keys []byte
 	length := s.perm.Space().KeyLength()
 	for i := range g.Count {
@@ -99,6 +104,7 @@ func (t *Tables) anyBound(s *space, g *pb.Grant) bool {
 			return true
 		}
 	}
+
 	return false
 }
 

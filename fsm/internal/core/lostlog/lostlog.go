@@ -1,8 +1,10 @@
-// Package lostlog records where a cluster's log has lost entries. It owns the field Recoveries of the cluster's state.
+// Package lostlog records where a cluster's log has lost entries. It owns the field Recoveries
+// of the cluster's state.
 //
-// The end of a log can be lost in two ways. A recovery continues with one node, whose log may be shorter than those of
-// the others. Or a new cluster restores the backup of a cluster that kept running afterwards. The lost entries may have
-// issued keys and created links. So the state records each such break in the log, and backups include the breaks.
+// The end of a log can be lost in two ways. A recovery continues with one node, whose log may
+// be shorter than those of the others. Or a new cluster restores the backup of a cluster that
+// kept running afterwards. The lost entries may have issued keys and created links. So the
+// state records each such break in the log, and backups include the breaks.
 package lostlog
 
 import (
@@ -14,8 +16,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Record adds a break at the current entry to state. backup holds the breaks of a restored backup, if any. The break gets
-// the entry's time, because the machine's clock stands still while it is ahead.
+// Record adds a break at the current entry to state. backup holds the breaks of a restored
+// backup, if any. The break gets the entry's time, because the machine's clock stands still
+// while it is ahead.
 func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	last := tx.Last
 	r := &pb.Recovery{Index: tx.Index, Time: tx.Time, LastIndex: last.Index, LastTerm: last.Term}
@@ -29,8 +32,9 @@ func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, a
 	state.Recoveries = append(state.Recoveries, r)
 }
 
-// RecordOther is Record for a cluster that has lost nothing itself, but merges a backup of another log. Only the end of that
-// log counts as lost, so several backups of one cluster count once.
+// RecordOther is Record for a cluster that has lost nothing itself, but merges a backup of
+// another log. Only the end of that log counts as lost, so several backups of one cluster count
+// once.
 func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	count := max(Losses(state.Recoveries).Count, Losses(backup).Count+1)
 	Record(tx, state, backup, jumps, autoFloor)
@@ -53,28 +57,33 @@ func LastRecovery(state *pb.ClusterState) uint64 {
 	return 0
 }
 
-// SharedUntil returns the last index, at most the backup's, up to which this cluster and the backup can have the same
-// log. It also compares terms: the survivor of a recovery may have had uncommitted entries that a later leader replaced.
+// SharedUntil returns the last index, at most the backup's, up to which this cluster and the
+// backup can have the same log. It also compares terms: the survivor of a recovery may have had
+// uncommitted entries that a later leader replaced.
 func SharedUntil(state *pb.ClusterState, h *pb.BackupHeader) uint64 {
 	if h.ClusterId != state.ClusterId {
 		return 0
 	}
+
 	until := h.Index
 	for i := range max(len(state.Recoveries), len(h.Recoveries)) {
 		own, theirs := recoveryAt(state.Recoveries, i), recoveryAt(h.Recoveries, i)
 		if own.GetIndex() == theirs.GetIndex() && own.GetTime() == theirs.GetTime() {
 			continue
 		}
+
 		for _, r := range []*pb.Recovery{own, theirs} {
 			if r != nil {
 				until = min(until, r.LastIndex)
 			}
 		}
+
 		if own != nil && h.Term > own.LastTerm {
 			until = min(until, h.Index-1)
 		}
 		break
 	}
+
 	return until
 }
 
@@ -85,14 +94,14 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 	return nil
 }
 
-// IsAhead reports whether a backup of this cluster contains entries that are missing from its log up to index. If so, the
-// entries written after the backup are lost too.
+// IsAhead reports whether a backup of this cluster contains entries that are missing from its
+// log up to index. If so, the entries written after the backup are lost too.
 func IsAhead(h *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
 	return h.Index > index || h.NextLease > state.NextLease || SharedUntil(state, h) < h.Index
 }
 
-// Mark returns a hash that identifies this log in the IDs of changes. It differs between clusters, and changes with each
-// break. It is 0 before version 3 of the command set.
+// Mark returns a hash that identifies this log in the IDs of changes. It differs between
+// clusters, and changes with each break. It is 0 before version 3 of the command set.
 func Mark(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0

@@ -1,5 +1,6 @@
-// Package receipts seals and opens receipts, which prove which keys a caller was given. To seal a receipt is to encode it
-// and authenticate it with the cluster's secret. To open it is to verify and decode it.
+// Package receipts seals and opens receipts, which prove which keys a caller was given. To seal
+// a receipt is to encode it and authenticate it with the cluster's secret. To open it is to
+// verify and decode it.
 package receipts
 
 import (
@@ -21,9 +22,10 @@ type Receipt struct {
 // Grant is a run [From, From+Count) of positions of one lease.
 type Grant struct{ Lease, From, Count uint64 }
 
-// The sealed form of a receipt: a version byte; the first 16 bytes of an HMAC-SHA-256 of the rest, keyed with
-// the cluster's secret; then varints: the space, followed by lease, from and count of each grant. In version 2,
-// the first 8 bytes of the SHA-256 of the owner's name come before the varints.
+// The sealed form of a receipt: a version byte; the first 16 bytes of an HMAC-SHA-256 of the
+// rest, keyed with the cluster's secret; then varints: the space, followed by lease, from and
+// count of each grant. In version 2, the first 8 bytes of the SHA-256 of the owner's name come
+// before the varints.
 const (
 	plainVersion = 1
 	ownedVersion = 2
@@ -52,6 +54,7 @@ func (r Receipt) seal(version byte, tag, dst, secret []byte) []byte {
 		dst = binary.AppendUvarint(dst, g.From)
 		dst = binary.AppendUvarint(dst, g.Count)
 	}
+
 	mac := computeMAC(secret, version, dst[start+headerSize:])
 	copy(dst[start+1:], mac[:])
 	return dst
@@ -110,9 +113,11 @@ func decode(body []byte) (Receipt, error) {
 		}
 		numbers, body = append(numbers, v), body[n:]
 	}
+
 	if len(numbers)%3 != 1 {
 		return Receipt{}, ErrInvalid
 	}
+
 	r := Receipt{Space: uint32(numbers[0])}
 	for i := 1; i < len(numbers); i += 3 {
 		r.Grants = append(r.Grants, Grant{numbers[i], numbers[i+1], numbers[i+2]})
@@ -130,8 +135,9 @@ func LeaseOf(r Receipt, pos uint64) (uint64, bool) {
 	return 0, false
 }
 
-// SealOwned seals the receipt of an owner; "" means no owner. Only the owner can return keys with it, but
-// everybody who has it can create links under them. It needs version 4 of the command set.
+// SealOwned seals the receipt of an owner; "" means no owner. Only the owner can return keys
+// with it, but everybody who has it can create links under them. It needs version 4 of the
+// command set.
 func (r Receipt) SealOwned(owner string, dst, secret []byte) []byte {
 	if owner == "" {
 		return r.Seal(dst, secret)
@@ -145,8 +151,8 @@ func tagOf(owner string) [tagSize]byte {
 	return [tagSize]byte(sum[:])
 }
 
-// OpenAny opens a receipt that owner presents to create a link. It accepts the receipts of other owners too, except those
-// from SealFor.
+// OpenAny opens a receipt that owner presents to create a link. It accepts the receipts of
+// other owners too, except those from SealFor.
 func OpenAny(owner string, secret, sealed []byte) (Receipt, error) {
 	if r, _, err := openOwned(secret, sealed); err == nil {
 		return r, nil
@@ -172,8 +178,8 @@ func ownedSecret(secret []byte, owner string) []byte {
 	return bytes.Join([][]byte{secret, []byte(owner)}, []byte{0})
 }
 
-// SealFor is SealOwned for clusters that use a version of the command set before 4. Only the owner can use
-// such a receipt.
+// SealFor is SealOwned for clusters that use a version of the command set before 4. Only the
+// owner can use such a receipt.
 func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 	return r.Seal(dst, ownedSecret(secret, owner))
 }

@@ -7,11 +7,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// A key of a case-insensitive key space has several spellings. The key tables store its position, the link
-// tables its canonical form, so the key of a new link is made canonical first. A lookup tries the spelling as
-// given first, then the canonical form. This way it still finds links that are older than the key space.
+// A key of a case-insensitive key space has several spellings. The key tables store its
+// position, the link tables its canonical form, so the key of a new link is made canonical
+// first. A lookup tries the spelling as given first, then the canonical form. This way it still
+// finds links that are older than the key space.
 
-// Folding holds the permutations of the case-insensitive key spaces. It is immutable. The zero value has none.
+// Folding holds the permutations of the case-insensitive key spaces. It is immutable. The zero
+// value has none.
 type Folding struct {
 	perms []*keyspace.Permutation
 	index Index
@@ -28,7 +30,8 @@ func NewFolding(all []*keyspace.Permutation) Folding {
 // IsEmpty reports whether no key space is case-insensitive.
 func (f Folding) IsEmpty() bool { return len(f.perms) == 0 }
 
-// Canonical returns the canonical form of an ID, or the ID itself if its key belongs to no case-insensitive key space.
+// Canonical returns the canonical form of an ID, or the ID itself if its key belongs to no
+// case-insensitive key space.
 func (f Folding) Canonical(id string) string {
 	domain, key := schema.SplitID(id)
 	if canonical, ok := f.fold(key); ok {
@@ -43,7 +46,8 @@ func (f Folding) Has(key string) bool {
 	return ok
 }
 
-// fold returns the canonical form of a key. At most one key space has the key, because key spaces do not overlap.
+// fold returns the canonical form of a key. At most one key space has the key, because key
+// spaces do not overlap.
 func (f Folding) fold(key string) (canonical string, ok bool) {
 	for _, i := range f.index.Candidates(key) {
 		if canonical, ok := f.perms[i].Canonical(key); ok {

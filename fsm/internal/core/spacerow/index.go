@@ -6,8 +6,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Index narrows up to a thousand key spaces down to the few that may contain a string, by its length and prefix. The zero
-// value is empty.
+// Index narrows up to a thousand key spaces down to the few that may contain a string, by its
+// length and prefix. The zero value is empty.
 type Index struct {
 	prefixLengths map[int][]int    // by the length of keys
 	spaces        map[string][]int // by indexKey
@@ -27,8 +27,8 @@ func NewIndex(perms []*keyspace.Permutation) Index {
 	return x
 }
 
-// Candidates returns the permutations that may contain the key, as ascending indexes into the list given to NewIndex. The
-// caller must not modify the result.
+// Candidates returns the permutations that may contain the key, as ascending indexes into the
+// list given to NewIndex. The caller must not modify the result.
 func (x Index) Candidates(key string) (indexes []int) {
 	var buf [64]byte
 	for _, n := range x.prefixLengths[len(key)] {

@@ -1,6 +1,7 @@
 // Package spacerow interprets the rows of the table keyspaces.
 //
-// A key space has one row for each length of its keys. The rows share its name, and their ids grow with the length.
+// A key space has one row for each length of its keys. The rows share its name, and their ids
+// grow with the length.
 package spacerow
 
 import (
@@ -53,8 +54,8 @@ func ClaimStart(row *pb.Keyspace) string {
 	return "-" // the lowest character that a key can have
 }
 
-// ClaimedAhead returns the number of used positions above the high-water mark. They are aliases, which a restore may
-// have blocked.
+// ClaimedAhead returns the number of used positions above the high-water mark. They are
+// aliases, which a restore may have blocked.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
 	return max(row.GetUnused()+row.GetUsed(), row.GetHighWaterMark()) - row.GetHighWaterMark()
 }
@@ -80,17 +81,19 @@ func Grows(row *pb.Keyspace) bool {
 	return row.Name == Default
 }
 
-// RefuseGrowth returns a refusal if a key space cannot grow, and otherwise nil. last is the row of its last length, and
-// all holds the rows of all key spaces.
+// RefuseGrowth returns a refusal if a key space cannot grow, and otherwise nil. last is the row
+// of its last length, and all holds the rows of all key spaces.
 func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	if !Grows(last) {
 		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "%q does not grow", last.Name)
 	}
+
 	next := Space(last)
 	next.Length++
 	if err := next.Validate(); err != nil {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%q cannot grow: %v", last.Name, err)
 	}
+
 	for _, other := range all {
 		if !last.Standalone && !other.Standalone && Space(other).Meets(next) {
 			return refusal.New(pb.Code_KEYSPACES_MEET, "%q cannot grow to length %d: a key of it could be one of %q", last.Name, next.Length, other.Name)
@@ -104,11 +107,12 @@ func Overlap(a, b *pb.Keyspace) bool {
 	return !a.Standalone && !b.Standalone && Space(a).Meets(Space(b))
 }
 
-// HasLinks reports whether the keys of a key space can become links. Aliases ignore all other key spaces.
+// HasLinks reports whether the keys of a key space can become links. Aliases ignore all other
+// key spaces.
 func HasLinks(row *pb.Keyspace) bool { return !row.Redeemable && !row.Standalone }
 
-// FuturePermutations returns the permutations of the lengths to which a key space is set to grow, shortest first. last is
-// the row of its last length.
+// FuturePermutations returns the permutations of the lengths to which a key space is set to
+// grow, shortest first. last is the row of its last length.
 func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 	form, secret := Space(last), last.PermutationKey
 	for Grows(last) {
@@ -130,8 +134,8 @@ func NextPermutationKey(key []byte) []byte {
 	return mac.Sum(nil)[:keyspace.CipherKeySize]
 }
 
-// MaySeal reports whether a key space is known to have issued no key. A sealed lease keeps it so, because the leader
-// hands out none of its keys until it has unsealed the key space.
+// MaySeal reports whether a key space is known to have issued no key. A sealed lease keeps it
+// so, because the leader hands out none of its keys until it has unsealed the key space.
 func MaySeal(row *pb.Keyspace) bool {
 	return row.Seal == pb.Keyspace_SEALED || row.Seal == pb.Keyspace_NO_SEAL && row.Used == 0
 }

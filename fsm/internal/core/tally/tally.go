@@ -1,9 +1,11 @@
-// Package tally says how many keys a key space has issued, how many are left, and how fast they go. It is pure
-// arithmetic on the rows of a key space's lengths, the first of which holds the [pb.Tally].
+// Package tally says how many keys a key space has issued, how many are left, and how fast they
+// go. It is pure arithmetic on the rows of a key space's lengths, the first of which holds the
+// [pb.Tally].
 //
-// The tally counts the used positions that nobody has received: burned ones, aliases, and those that leases have passed
-// over. The rows count buffered, lost and returned keys. All other used positions are issued. So the counts add up to the
-// size by construction, and data from before the tally only makes the issued keys an upper bound.
+// The tally counts the used positions that nobody has received: burned ones, aliases, and those
+// that leases have passed over. The rows count buffered, lost and returned keys. All other used
+// positions are issued. So the counts add up to the size by construction, and data from before
+// the tally only makes the issued keys an upper bound.
 package tally
 
 import (
@@ -24,14 +26,15 @@ type Counts struct {
 	Blocked  uint64
 	Aliases  uint64
 
-	// Uncertain is the part of Issued from before the tally began. It may include burned and blocked keys, and aliases.
+	// Uncertain is the part of Issued from before the tally began. It may include burned and
+	// blocked keys, and aliases.
 	Uncertain uint64
 	// Rate is the number of keys that leave per second, averaged over up to a week.
 	Rate float64
 }
 
-// Count returns the counts of a key space at a time in Unix milliseconds. unreported is the number of keys that the
-// leader has handed out, but that the rows still count as buffered.
+// Count returns the counts of a key space at a time in Unix milliseconds. unreported is the
+// number of keys that the leader has handed out, but that the rows still count as buffered.
 func Count(lengths []*pb.Keyspace, unreported uint64, now int64) Counts {
 	first := lengths[0]
 	t := first.Tally
@@ -82,9 +85,9 @@ func Begin(lengths []*pb.Keyspace, now int64) *pb.Tally {
 	return t
 }
 
-// AfterRestore returns the tally of a key space whose lengths a restore has replaced. A restore issues nothing, so the
-// positions that it has added to used_keys are burned, and so are those that were in quarantine. The caller must count
-// the exclusions again.
+// AfterRestore returns the tally of a key space whose lengths a restore has replaced. A restore
+// issues nothing, so the positions that it has added to used_keys are burned, and so are those
+// that were in quarantine. The caller must count the exclusions again.
 func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
 	t := proto.CloneOf(before[0].Tally)
 	if t == nil {
@@ -103,7 +106,8 @@ func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
 	return t
 }
 
-// Exclusions returns the counts of the nth length, from 0. It returns nil if that length has no excluded keys.
+// Exclusions returns the counts of the nth length, from 0. It returns nil if that length has no
+// excluded keys.
 func Exclusions(t *pb.Tally, nth int) *pb.Exclusions {
 	if all := t.GetExclusions(); nth < len(all) && all[nth].Rows > 0 {
 		return all[nth]
@@ -111,7 +115,8 @@ func Exclusions(t *pb.Tally, nth int) *pb.Exclusions {
 	return nil
 }
 
-// AddExclusions counts new rows of excluded_keys for the nth length. ahead is how many of their positions are not used.
+// AddExclusions counts new rows of excluded_keys for the nth length. ahead is how many of their
+// positions are not used.
 func AddExclusions(t *pb.Tally, nth int, rows, ahead uint64) {
 	for len(t.Exclusions) <= nth {
 		t.Exclusions = append(t.Exclusions, &pb.Exclusions{})

@@ -6,7 +6,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The rate comes from samples in the replicated state, so it covers every kind of take and survives elections.
+// The rate comes from samples in the replicated state, so it covers every kind of take and
+// survives elections.
 
 // Times in milliseconds.
 const (
@@ -15,8 +16,8 @@ const (
 	week   = 28 * period
 )
 
-// consumed returns the positions that make up the trend. Burns and exclusions are single acts of an admin, so they
-// are not among them.
+// consumed returns the positions that make up the trend. Burns and exclusions are single acts
+// of an admin, so they are not among them.
 func (c Counts) consumed() uint64 { return c.Issued + c.Lost + c.Blocked + c.Aliases }
 
 // IsSampleDue reports whether a tally lacks the sample of the current period. t may be nil.
@@ -24,8 +25,8 @@ func IsSampleDue(t *pb.Tally, now int64) bool {
 	return t != nil && (len(t.Samples) == 0 || t.Samples[len(t.Samples)-1].Time != startOfPeriod(now))
 }
 
-// Sample records how many positions a key space has consumed. Call it before the first command of a period consumes any.
-// A period without a sample thus had no demand.
+// Sample records how many positions a key space has consumed. Call it before the first command
+// of a period consumes any. A period without a sample thus had no demand.
 func Sample(t *pb.Tally, lengths []*pb.Keyspace, now int64) {
 	start := startOfPeriod(now)
 
@@ -39,7 +40,8 @@ func Sample(t *pb.Tally, lengths []*pb.Keyspace, now int64) {
 	t.Samples = append(t.Samples, &pb.Sample{Time: start, Consumed: consumed})
 }
 
-// rate returns the positions consumed per second in the last week, or since the tally began if that is later.
+// rate returns the positions consumed per second in the last week, or since the tally began if
+// that is later.
 func rate(t *pb.Tally, consumed uint64, now int64) float64 {
 	from := max(startOfPeriod(now)-week+period, min(t.Since, now))
 	at := slices.IndexFunc(t.Samples, func(s *pb.Sample) bool { return s.Time >= startOfPeriod(from) })

@@ -13,9 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ID is the position of a link's change in the log. It is the same on every node: the index of the log
-// entry and the number of the change within the entry, from 0. The last change of an entry has no number, so
-// its ID, which is just the index, also stands for everything up to that entry.
+// ID is the position of a link's change in the log. It is the same on every node: the index of
+// the log entry and the number of the change within the entry, from 0. The last change of an
+// entry has no number, so its ID, which is just the index, also stands for everything up to
+// that entry.
 type ID struct {
 	Index uint64
 	N     uint32 // lastChange if it has no number
@@ -68,7 +69,8 @@ const (
 	Deleted      // by a command, or long after it expired
 )
 
-// Change is one change of a link. Link is its state right after the change, or nil if it was deleted.
+// Change is one change of a link. Link is its state right after the change, or nil if it was
+// deleted.
 type Change struct {
 	ID   ID
 	Kind Kind
@@ -76,11 +78,12 @@ type Change struct {
 	Link *pb.Link
 }
 
-// Log keeps the latest changes of links in memory for watchers. A slow reader never blocks the applying
-// goroutine. If the changes that it needs next have been dropped, it gets ErrGone.
+// Log keeps the latest changes of links in memory for watchers. A slow reader never blocks the
+// applying goroutine. If the changes that it needs next have been dropped, it gets ErrGone.
 //
-// The applying goroutine appends changes to chunks of bytes without holding the lock. Publish makes them
-// visible to readers, once per call of Apply, after the commit. Published bytes never change.
+// The applying goroutine appends changes to chunks of bytes without holding the lock. Publish
+// makes them visible to readers, once per call of Apply, after the commit. Published bytes
+// never change.
 type Log struct {
 	chunk, keep int // size of a chunk in bytes, number of chunks kept
 
@@ -107,8 +110,8 @@ const (
 	maxHeader   = 1 + binary.MaxVarintLen64 + 3*binary.MaxVarintLen32
 )
 
-// New returns an empty log, which has all changes from the first entry on. It keeps them in chunks of chunkSize
-// bytes, and drops the oldest chunk when it has more than keep.
+// New returns an empty log, which has all changes from the first entry on. It keeps them in
+// chunks of chunkSize bytes, and drops the oldest chunk when it has more than keep.
 func New(chunkSize, keep int) *Log {
 	return &Log{chunk: chunkSize, keep: keep, floor: Through(0)}
 }
@@ -125,12 +128,14 @@ func (c *Log) Add(index uint64, kind Kind, key string, row []byte) {
 	if c.entry.Index != index {
 		c.entry = ID{Index: index}
 	}
+
 	if need := maxHeader + len(key) + len(row); cap(c.tail.data)-len(c.tail.data) < need {
 		if len(c.tail.data) > 0 {
 			c.full = append(c.full, c.tail)
 		}
 		c.tail.data = make([]byte, 0, max(c.chunk, need))
 	}
+
 	c.latest = len(c.tail.data)
 	data := append(c.tail.data, byte(kind))
 	data = binary.AppendUvarint(data, index)
@@ -148,7 +153,8 @@ func (c *Log) EndEntry(index uint64) {
 	}
 }
 
-// Cut drops all changes up to the entry at index. A watcher that has not read them yet gets ErrGone.
+// Cut drops all changes up to the entry at index. A watcher that has not read them yet gets
+// ErrGone.
 func (c *Log) Cut(index uint64) {
 	clear(c.full)
 	c.full = c.full[:0]
@@ -164,6 +170,7 @@ func (c *Log) Cut(index uint64) {
 func (c *Log) Publish(index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.upto = index
 	if !c.noted {
 		return
@@ -172,15 +179,18 @@ func (c *Log) Publish(index uint64) {
 		c.first += uint64(len(c.chunks)) + 1 // + 1, so that a reader that waits in an empty log notices it, too
 		c.chunks, c.floor = nil, Through(c.cutAt)
 	}
+
 	c.chunks = append(c.chunks[:max(len(c.chunks)-1, 0)], c.full...)
 	if len(c.tail.data) > 0 {
 		c.chunks = append(c.chunks, c.tail)
 	}
+
 	if over := len(c.chunks) - c.keep; over > 0 {
 		c.floor = c.chunks[over-1].last
 		c.chunks = slices.Delete(c.chunks, 0, over)
 		c.first += uint64(over)
 	}
+
 	clear(c.full)
 	c.full = c.full[:0]
 	c.noted = false
@@ -191,7 +201,8 @@ func (c *Log) Publish(index uint64) {
 	}
 }
 
-// Mark returns the identifier of the log. Mark and SetMark are not methods, because package fsm makes Log public.
+// Mark returns the identifier of the log. Mark and SetMark are not methods, because package fsm
+// makes Log public.
 func Mark(c *Log) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

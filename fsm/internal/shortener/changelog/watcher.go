@@ -18,13 +18,14 @@ type Watcher struct {
 	at    int    // offset in it
 }
 
-// Watch returns a Watcher that reads every change after the given one, once and in the order of the
-// log. With the zero ID it starts with the next change. It returns ErrGone if this node
-// does not have all of these changes: a node has only the latest ones, and only those since it started
-// or its state was replaced.
+// Watch returns a Watcher that reads every change after the given one, once and in the order of
+// the log. With the zero ID it starts with the next change. It returns ErrGone if this node
+// does not have all of these changes: a node has only the latest ones, and only those since it
+// started or its state was replaced.
 func (c *Log) Watch(after ID) (*Watcher, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if after == (ID{}) {
 		after = Through(c.upto)
 	}
@@ -34,6 +35,7 @@ func (c *Log) Watch(after ID) (*Watcher, error) {
 	if after.Compare(c.floor) < 0 {
 		return nil, c.gone(after)
 	}
+
 	after.Log = c.mark
 	return &Watcher{log: c, after: after, chunk: c.first}, nil
 }
@@ -45,14 +47,15 @@ func (c *Log) gone(after ID) error {
 // After returns the ID up to which Next has returned all changes.
 func (w *Watcher) After() ID { return w.after }
 
-// Next returns the next changes. If there are none yet, it returns a channel that is closed when there are.
-// It returns ErrGone if the next changes have been dropped.
+// Next returns the next changes. If there are none yet, it returns a channel that is closed
+// when there are. It returns ErrGone if the next changes have been dropped.
 func (w *Watcher) Next() (changes []Change, more <-chan struct{}, err error) {
 	for {
 		data, more, err := w.take()
 		if err != nil || more != nil {
 			return nil, more, err
 		}
+
 		for len(data) > 0 {
 			var next Change
 			if next, data, err = w.decode(data); err != nil {
@@ -62,6 +65,7 @@ func (w *Watcher) Next() (changes []Change, more <-chan struct{}, err error) {
 				changes, w.after = append(changes, next), next.ID
 			}
 		}
+
 		if len(changes) > 0 {
 			return changes, nil, nil
 		}
@@ -73,15 +77,18 @@ func (w *Watcher) take() (data []byte, more <-chan struct{}, err error) {
 	c := w.log
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if w.after.Log == 0 { // the cluster has switched to version 3 since the watch started
 		w.after.Log = c.mark
 	}
+
 	if w.chunk < c.first {
 		if w.after.Compare(c.floor) < 0 {
 			return nil, nil, c.gone(w.after)
 		}
 		w.chunk, w.at = c.first, 0
 	}
+
 	for ; w.chunk < c.first+uint64(len(c.chunks)); w.chunk, w.at = w.chunk+1, 0 {
 		next := c.chunks[w.chunk-c.first]
 		if data = next.data[w.at:]; len(data) > 0 && w.after.Compare(next.last) < 0 {
@@ -92,6 +99,7 @@ func (w *Watcher) take() (data []byte, more <-chan struct{}, err error) {
 			break // the last chunk may still grow
 		}
 	}
+
 	if w.after.Compare(Through(c.upto)) < 0 {
 		w.after.Index, w.after.N = c.upto, lastChange
 	}
@@ -110,20 +118,24 @@ func (w *Watcher) decode(data []byte) (c Change, rest []byte, err error) {
 		data = data[size:]
 		return n
 	}
+
 	text := func() []byte {
 		n := number()
 		t := data[:n]
 		data = data[n:]
 		return t
 	}
+
 	c.ID = ID{number(), uint32(number()), w.after.Log}
 	if head&lastOfEntry != 0 {
 		c.ID.N = lastChange
 	}
+
 	key, row := text(), text()
 	if c.ID.Compare(w.after) <= 0 {
 		return c, data, nil
 	}
+
 	c.Kind, c.Key = Kind(head&^lastOfEntry), string(key)
 	if c.Kind != Deleted {
 		c.Link = &pb.Link{}

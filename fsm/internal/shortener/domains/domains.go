@@ -1,5 +1,5 @@
-// Package domains keeps the table domains: the host names under which links are served, with their numbers of links.
-// It also maintains the field DomainLinks of the cluster's state.
+// Package domains keeps the table domains: the host names under which links are served, with
+// their numbers of links. It also maintains the field DomainLinks of the cluster's state.
 package domains
 
 import (
@@ -20,7 +20,8 @@ import (
 // Max limits the domains besides the default one: every node keeps them in memory.
 const Max = 1000
 
-// Table is the table domains in memory. Any goroutine may call Published, and only the applying one the other methods.
+// Table is the table domains in memory. Any goroutine may call Published, and only the applying
+// one the other methods.
 type Table struct {
 	tx        *txn.Txn
 	needSpace func(name string) *pb.Result
@@ -29,7 +30,8 @@ type Table struct {
 	published atomic.Pointer[Set]
 }
 
-// New returns a Table that has yet to be loaded. needSpace refuses a key space from which links cannot get their keys.
+// New returns a Table that has yet to be loaded. needSpace refuses a key space from which links
+// cannot get their keys.
 func New(tx *txn.Txn, needSpace func(name string) *pb.Result) *Table {
 	return &Table{tx: tx, needSpace: needSpace}
 }

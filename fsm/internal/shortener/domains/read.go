@@ -42,7 +42,8 @@ func (t *Table) Publish() {
 // Published returns the domains without taking a lock, or nil if there are none.
 func (t *Table) Published() *Set { return t.published.Load() }
 
-// Read returns the row of a domain with its number of links. It is empty if there is no such domain.
+// Read returns the row of a domain with its number of links. It is empty if there is no such
+// domain.
 func Read(r *store.Reader, name string) (*pb.Domain, error) {
 	row, state := &pb.Domain{}, &pb.ClusterState{}
 	err := cmp.Or(schema.GetRow(r, store.Domains, []byte(name), row), schema.GetRow(r, store.Meta, schema.StateKey, state))
@@ -57,6 +58,7 @@ func List(db *store.DB) ([]*pb.Domain, error) {
 		return nil, err
 	}
 	defer r.Close()
+
 	first, failed := Read(r, schema.DefaultDomain)
 	rows := []*pb.Domain{first}
 	err = r.Scan(store.Domains, nil, nil, func(name, value []byte) bool {

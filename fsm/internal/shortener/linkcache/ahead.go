@@ -6,11 +6,13 @@ import (
 	"sync/atomic"
 )
 
-// A scan reads about 50 links in the time of one lookup. So a step at most doubles the cost of the misses before it.
+// A scan reads about 50 links in the time of one lookup. So a step at most doubles the cost of
+// the misses before it.
 const (
 	stepRows   = 1024
 	stepMisses = 16
-	// A step that adds fewer than usefulRows was not worth its time, so the next one waits for idleMisses.
+	// A step that adds fewer than usefulRows was not worth its time, so the next one waits for
+	// idleMisses.
 	usefulRows = 32
 	idleMisses = 512
 )
@@ -35,19 +37,20 @@ func (a *readAhead) resume() {
 	a.stopped.Store(false)
 }
 
-// Scan calls visit with the stored rows from a key on, in order, until visit returns false. The row of a key whose
-// link no longer exists is nil.
+// Scan calls visit with the stored rows from a key on, in order, until visit returns false. The
+// row of a key whose link no longer exists is nil.
 type Scan func(from []byte, visit func(key, row []byte) bool) error
 
-// ReadAhead counts a miss of an existing link. While the cache has room, every few misses load the next links in
-// the order of their keys. So links that are followed only once, like those of a mailing, are soon hits as well, and
-// a node without visitors loads nothing.
+// ReadAhead counts a miss of an existing link. While the cache has room, every few misses load
+// the next links in the order of their keys. So links that are followed only once, like those
+// of a mailing, are soon hits as well, and a node without visitors loads nothing.
 func (c *Cache) ReadAhead(scan Scan) error {
 	a := &c.ahead
 	if a.stopped.Load() || a.misses.Add(1) < stepMisses || !a.stepping.TryLock() {
 		return nil
 	}
 	defer a.stepping.Unlock()
+
 	version, from := c.version.Load(), a.from
 	a.from = nil // after the last link comes the first
 	read, added := 0, 0
@@ -66,5 +69,6 @@ func (c *Cache) ReadAhead(scan Scan) error {
 	} else { // the misses during this step count towards the next one
 		a.misses.Store(min(a.misses.Load()-stepMisses, stepMisses))
 	}
+
 	return err
 }

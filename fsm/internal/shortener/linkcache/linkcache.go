@@ -11,16 +11,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Cache holds the encoded rows of links. A hit takes a tenth of the time of a lookup in the store. The cache
-// takes memory as rows arrive, up to its limit. Its rows contain no pointers, so they cost the garbage collector no
-// time. The zero value is ready to use.
+// Cache holds the encoded rows of links. A hit takes a tenth of the time of a lookup in the
+// store. The cache takes memory as rows arrive, up to its limit. Its rows contain no pointers,
+// so they cost the garbage collector no time. The zero value is ready to use.
 //
-// The cache never serves a row that differs from the store. The applying goroutine ensures this: before it
-// changes a row in the store it calls Forget or ForgetAll, and once the change is visible it calls Settle.
-// In between, Put accepts nothing. A reader that misses gets the cache's version before it reads the store;
-// Put ignores its row if the version has changed since, because the row may have changed as well. So a hit
-// is never older than what another reader has found in the store, and after a change has been acknowledged
-// no reader sees the old row.
+// The cache never serves a row that differs from the store. The applying goroutine ensures
+// this: before it changes a row in the store it calls Forget or ForgetAll, and once the change
+// is visible it calls Settle. In between, Put accepts nothing. A reader that misses gets the
+// cache's version before it reads the store; Put ignores its row if the version has changed
+// since, because the row may have changed as well. So a hit is never older than what another
+// reader has found in the store, and after a change has been acknowledged no reader sees the
+// old row.
 //
 // The cache only holds rows of existing links. Creating a link therefore needs no call of
 // Forget: there was no row before.
@@ -39,7 +40,8 @@ const (
 
 var seed = maphash.MakeSeed()
 
-// shardOf returns the shard of a key's hash, and the part of the hash that identifies the key there.
+// shardOf returns the shard of a key's hash, and the part of the hash that identifies the key
+// there.
 func (c *Cache) shardOf(hash uint64) (*shard, uint32) {
 	return &c.shards[hash%shardCount], idOf(hash)
 }
@@ -53,8 +55,8 @@ func (c *Cache) shardLimit() int64 {
 	return min(cmp.Or(c.limit.Load(), defaultLimit)/shardCount, maxShard)
 }
 
-// Get decodes the cached row of a key into the empty link and reports whether there was one. If not, the caller passes
-// version to Put after reading the row from the store.
+// Get decodes the cached row of a key into the empty link and reports whether there was one. If
+// not, the caller passes version to Put after reading the row from the store.
 func (c *Cache) Get(key string, link *pb.Link) (ok bool, version uint64, err error) {
 	s, id := c.shardOf(maphash.String(seed, key))
 	s.mu.Lock()
@@ -86,18 +88,22 @@ func (c *Cache) Stats() (stats Stats) {
 	return stats
 }
 
-// Put offers a row that was read from the store after Get returned version. It reports whether the row was added.
+// Put offers a row that was read from the store after Get returned version. It reports whether
+// the row was added.
 func (c *Cache) Put(key, row []byte, version uint64) bool {
 	if len(key) > math.MaxUint8 || len(row) > maxRow {
 		return false
 	}
+
 	s, id := c.shardOf(maphash.Bytes(seed, key))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	// Check under mu: Forget changes the version first and then takes mu.
 	if version%2 == 1 || c.version.Load() != version {
 		return false
 	}
+
 	limit := c.shardLimit()
 	if s.isFull(limit) {
 		c.ahead.stop()

@@ -21,11 +21,11 @@ type shard struct {
 	hits, misses uint64
 }
 
-// rows stores entries in chunks, and finds them by the hash of their key. Of two keys with the same hash, it keeps
-// the later one.
+// rows stores entries in chunks, and finds them by the hash of their key. Of two keys with the
+// same hash, it keeps the later one.
 //
-// It replaces entries by the CLOCK algorithm: when there is no room, a hand moves to the next chunk, and evicts the
-// entries that have not been read since its last visit.
+// It replaces entries by the CLOCK algorithm: when there is no room, a hand moves to the next
+// chunk, and evicts the entries that have not been read since its last visit.
 type rows struct {
 	at     map[uint32]uint32 // by hash: chunk*chunkSize + offset
 	chunks [][]byte
@@ -34,7 +34,8 @@ type rows struct {
 	used   int64 // bytes of the entries in at
 }
 
-// entry starts with a flag that says whether it was read, and the lengths of the key and the row that follow.
+// entry starts with a flag that says whether it was read, and the lengths of the key and the
+// row that follow.
 type entry []byte
 
 const entryHeader = 1 + 1 + 2
@@ -62,7 +63,8 @@ func (r *rows) find(id uint32) entry {
 	return r.chunks[at/chunkSize][at%chunkSize:]
 }
 
-// drop removes the entry with this hash, if there is one. The next sweep of its chunk frees the space.
+// drop removes the entry with this hash, if there is one. The next sweep of its chunk frees the
+// space.
 func (r *rows) drop(id uint32) {
 	if e := r.find(id); e != nil {
 		r.used -= int64(e.size())
@@ -74,7 +76,8 @@ func (r *rows) size() int64 { return int64(len(r.chunks))*chunkSize + int64(len(
 
 func (r *rows) isFull(limit int64) bool { return len(r.chunks) > 0 && r.size()+chunkSize > limit }
 
-// put adds an entry, unless the key has one or a sweep of one chunk makes no room. So it never takes long.
+// put adds an entry, unless the key has one or a sweep of one chunk makes no room. So it never
+// takes long.
 func (r *rows) put(id uint32, key, row []byte, limit int64) (added bool) {
 	if e := r.find(id); e != nil {
 		if bytes.Equal(e.key(), key) {
@@ -82,6 +85,7 @@ func (r *rows) put(id uint32, key, row []byte, limit int64) (added bool) {
 		}
 		r.drop(id)
 	}
+
 	size := entryHeader + len(key) + len(row)
 	if !r.fits(size) {
 		r.makeRoom(limit)
@@ -89,6 +93,7 @@ func (r *rows) put(id uint32, key, row []byte, limit int64) (added bool) {
 			return false
 		}
 	}
+
 	chunk := r.chunks[r.head]
 	r.at[id] = position(r.head, len(chunk))
 	r.used += int64(size)
@@ -101,8 +106,9 @@ func (r *rows) fits(size int) bool {
 	return len(r.chunks) > 0 && len(r.chunks[r.head])+size <= chunkSize
 }
 
-// makeRoom moves the head to a new or a swept chunk. While dropped entries take half of the space, it reuses that.
-// Otherwise a single link that changes all the time would fill the cache.
+// makeRoom moves the head to a new or a swept chunk. While dropped entries take half of the
+// space, it reuses that. Otherwise a single link that changes all the time would fill the
+// cache.
 func (r *rows) makeRoom(limit int64) {
 	sparse := r.used < int64(len(r.chunks))*chunkSize/2
 	switch {
@@ -116,7 +122,8 @@ func (r *rows) makeRoom(limit int64) {
 	}
 }
 
-// sweep moves the entries of a chunk together. If evict is true, it only keeps those that were read.
+// sweep moves the entries of a chunk together. If evict is true, it only keeps those that were
+// read.
 func (r *rows) sweep(n int, evict bool) {
 	chunk := r.chunks[n]
 	kept := chunk[:0]
@@ -134,5 +141,6 @@ func (r *rows) sweep(n int, evict bool) {
 		}
 		offset += size
 	}
+
 	r.chunks[n] = kept
 }

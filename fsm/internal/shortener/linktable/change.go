@@ -20,15 +20,18 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	if refused := checkRulesAndPassword(op.Rules, op.GetPasswordHash()); refused != nil {
 		return refused
 	}
+
 	old := link
 	if link = updated(old, op, t.tx.State.Clock); op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil {
 		if refused := t.checkTimes(link); refused != nil {
 			return refused
 		}
 	}
+
 	if t.tx.Uses(cmdset.LinkVersions) {
 		link.Version++
 	}
+
 	t.attribute(link, op)
 	t.changeIndexes(key, old, link)
 	t.parts.Indexes.Update(key, old, link)
@@ -36,8 +39,9 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	return &pb.Result{Key: key, Link: link}
 }
 
-// linkFor returns the link that a command is about. It refuses the command if as is not its owner, or if the command
-// was meant for another version of the link. "" and nil are no conditions.
+// linkFor returns the link that a command is about. It refuses the command if as is not its
+// owner, or if the command was meant for another version of the link. "" and nil are no
+// conditions.
 func (t *Table) linkFor(key, as string, version *uint64) (*pb.Link, *pb.Result) {
 	link := t.tx.Link(key)
 	switch {
@@ -72,6 +76,7 @@ func updated(link *pb.Link, op *pb.UpdateLink, clock int64) *pb.Link {
 	if op.SetTags {
 		link.Tags = op.Tags
 	}
+
 	link.UpdatedAt = clock
 	return link
 }

@@ -25,18 +25,22 @@ func (t *Table) Create(op *pb.CreateLink) *pb.Result {
 	if refused := checkRulesAndPassword(op.Link.Rules, op.Link.PasswordHash); refused != nil {
 		return refused
 	}
+
 	link := schema.CreatedLink(op, t.tx.State.Clock)
 	if refused := t.checkNew(link, op.History); refused != nil {
 		return refused
 	}
+
 	if op.FindIfExists {
 		if found := t.find(op, link); found != nil {
 			return found
 		}
 	}
+
 	if op.MaxLinks != 0 && t.owners.links[link.Owner] >= op.MaxLinks {
 		return refusal.New(pb.Code_TOO_MANY_LINKS, "%s has %d", link.Owner, t.owners.links[link.Owner])
 	}
+
 	key, refused := t.parts.Keys.Assign(op)
 	if refused != nil {
 		return refused
@@ -45,6 +49,7 @@ func (t *Table) Create(op *pb.CreateLink) *pb.Result {
 		key = id
 		t.parts.Domains.CountLinks(id, 1)
 	}
+
 	t.put(changelog.Created, key, link)
 	t.addIndexes(key, link)
 	t.parts.Indexes.Update(key, nil, link)
@@ -56,8 +61,8 @@ func (t *Table) Create(op *pb.CreateLink) *pb.Result {
 	return &pb.Result{Key: key, Link: link}
 }
 
-// find returns an existing link that is equivalent to the wanted one, or nil. If the command names an alias or a
-// taken key, only the link with that key is considered.
+// find returns an existing link that is equivalent to the wanted one, or nil. If the command
+// names an alias or a taken key, only the link with that key is considered.
 func (t *Table) find(op *pb.CreateLink, want *pb.Link) *pb.Result {
 	if key := op.Alias + op.TakenKey; key != "" { // at most one of the two is set
 		return t.urls.FindAmong(want, t.storedKey(schema.LinkID(op.Domain, key)))
@@ -65,8 +70,9 @@ func (t *Table) find(op *pb.CreateLink, want *pb.Link) *pb.Result {
 	return t.urls.Find(op.Domain, want)
 }
 
-// checkNew refuses a new link that would never redirect. If it has existed elsewhere, it is only refused once this
-// cluster would no longer keep it, because its owner can still extend it.
+// checkNew refuses a new link that would never redirect. If it has existed elsewhere, it is
+// only refused once this cluster would no longer keep it, because its owner can still extend
+// it.
 func (t *Table) checkNew(link *pb.Link, history *pb.LinkHistory) *pb.Result {
 	switch {
 	case history != nil && !t.tx.Uses(cmdset.LinkHistories):

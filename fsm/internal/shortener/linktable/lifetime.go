@@ -24,7 +24,8 @@ func (t *Table) checkTimes(link *pb.Link) *pb.Result {
 	return nil
 }
 
-// Visit counts a visit, unless the link has reached its visit limit or the visitor has not unlocked it.
+// Visit counts a visit, unless the link has reached its visit limit or the visitor has not
+// unlocked it.
 func (t *Table) Visit(op *pb.VisitLink) *pb.Result {
 	key := t.storedKey(op.Key)
 	link, refused := t.linkFor(key, "", nil)
@@ -34,6 +35,7 @@ func (t *Table) Visit(op *pb.VisitLink) *pb.Result {
 	if code := schema.Unusable(link, t.tx.State.Clock); code != pb.Code_OK {
 		return refusal.New(code, "%s", key)
 	}
+
 	if link.MaxVisits != 0 && link.PasswordHash == op.PasswordHash {
 		link.Visits++
 		if schema.IsUsedUp(link) && t.tx.Uses(cmdset.URLFingerprints) {
@@ -44,6 +46,7 @@ func (t *Table) Visit(op *pb.VisitLink) *pb.Result {
 		}
 		t.put(changelog.Changed, key, link)
 	}
+
 	return &pb.Result{Key: key, Link: link}
 }
 

@@ -8,7 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Budget limits the work of one SetClock: reading a link costs 1, rewriting a row costs RewriteCost.
+// Budget limits the work of one SetClock: reading a link costs 1, rewriting a row costs
+// RewriteCost.
 type Budget struct {
 	Left      int
 	Rewritten uint64 // rows
@@ -20,8 +21,8 @@ const RewriteCost = 10
 // IsSpent reports whether the command has done enough.
 func (b *Budget) IsSpent() bool { return b.Left <= 0 }
 
-// Spend reserves the cost of rewriting a row. It returns false when the command has done enough; the next one
-// continues.
+// Spend reserves the cost of rewriting a row. It returns false when the command has done
+// enough; the next one continues.
 func (b *Budget) Spend() bool {
 	if b.IsSpent() {
 		return false
@@ -31,8 +32,8 @@ func (b *Budget) Spend() bool {
 	return true
 }
 
-// Restamp sets the timestamps of links that are later than now back to now, starting at a key. It returns the key to
-// continue at, or "" at the end.
+// Restamp sets the timestamps of links that are later than now back to now, starting at a key.
+// It returns the key to continue at, or "" at the end.
 func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 	type change struct {
 		key       string
@@ -44,6 +45,7 @@ func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 			next = string(key)
 			return false
 		}
+
 		old := &pb.Link{}
 		if !t.tx.Decode(value, old) {
 			return false
@@ -51,9 +53,11 @@ func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 		if link := restamped(old, now); link != nil && budget.Spend() {
 			changes = append(changes, change{string(key), old, link})
 		}
+
 		budget.Left--
 		return true
 	})
+
 	for _, c := range changes {
 		if c.link.ExpiresAt != c.old.ExpiresAt {
 			t.changeIndexes(c.key, c.old, c.link)
@@ -64,14 +68,15 @@ func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 	return next
 }
 
-// restamped returns a copy of the link in which timestamps later than now are now, or nil if there are none.
-// An expiry time that was set as a date stays the same. One that was set as a TTL moves with the timestamp.
-// The row does not say which of the two it was, but the milliseconds do: TTLs and dates are whole seconds,
-// and timestamps are not.
+// restamped returns a copy of the link in which timestamps later than now are now, or nil if
+// there are none. An expiry time that was set as a date stays the same. One that was set as a
+// TTL moves with the timestamp. The row does not say which of the two it was, but the
+// milliseconds do: TTLs and dates are whole seconds, and timestamps are not.
 func restamped(link *pb.Link, now int64) *pb.Link {
 	if link.DeletedAt != 0 || link.CreatedAt <= now && link.UpdatedAt <= now {
 		return nil
 	}
+
 	link = proto.CloneOf(link)
 	expires := link.ExpiresAt
 	for _, stamp := range []*int64{&link.CreatedAt, &link.UpdatedAt} {
@@ -83,5 +88,6 @@ func restamped(link *pb.Link, now int64) *pb.Link {
 		}
 		*stamp = now
 	}
+
 	return link
 }

@@ -1,7 +1,9 @@
-// Package linktable applies the commands that create, change, visit and delete links. It keeps the tables links,
-// link_tags, link_expiry and owners, and tells the other parts of the machine about each change that concerns them.
+// Package linktable applies the commands that create, change, visit and delete links. It keeps
+// the tables links, link_tags, link_expiry and owners, and tells the other parts of the machine
+// about each change that concerns them.
 //
-// A deleted link leaves a tombstone, so its key never names another link. Only the applying goroutine may use a Table.
+// A deleted link leaves a tombstone, so its key never names another link. Only the applying
+// goroutine may use a Table.
 package linktable
 
 import (

@@ -31,16 +31,19 @@ func (t *Table) RecordVisits(op *pb.RecordVisits) *pb.Result {
 	case !op.Direct && t.parts.Journal.IsFull():
 		return refusal.New(pb.Code_TOO_MANY_RECORDS, "the journal of visits is full")
 	}
+
 	t.parts.Journal.Accept(op.Source, op.Number)
 	withTimelines := t.tx.Uses(cmdset.VisitRanges)
 	if op.Direct {
 		return t.addVisits(visittable.AddUp(op.Links, op.Missed, withTimelines))
 	}
+
 	t.parts.Journal.Append(op.Links)
 	return t.addVisits(visittable.AddUp(nil, op.Missed, withTimelines))
 }
 
-// FoldVisits moves the oldest visits from the journal to their links. Those of deleted links are dropped.
+// FoldVisits moves the oldest visits from the journal to their links. Those of deleted links
+// are dropped.
 func (t *Table) FoldVisits(op *pb.FoldVisits) *pb.Result {
 	switch {
 	case !t.tx.Uses(cmdset.VisitJournal):
@@ -68,7 +71,8 @@ func (t *Table) addVisits(op *pb.AddVisits) *pb.Result {
 	return &pb.Result{}
 }
 
-// addToLinks adds visits to the rows and indexes of the links that exist. If notify is true, webhooks count them too.
+// addToLinks adds visits to the rows and indexes of the links that exist. If notify is true,
+// webhooks count them too.
 func (t *Table) addToLinks(adds []*pb.LinkVisits, notify bool) {
 	for i, l := range t.readVisited(adds) {
 		add := adds[i].Visits
@@ -85,8 +89,9 @@ func (t *Table) addToLinks(adds []*pb.LinkVisits, notify bool) {
 	}
 }
 
-// readVisited returns the rows for each element of adds. It reads one table after the other, in key order and
-// without writes in between, so that the store's iterator only moves forward and keeps its files open.
+// readVisited returns the rows for each element of adds. It reads one table after the other, in
+// key order and without writes in between, so that the store's iterator only moves forward and
+// keeps its files open.
 func (t *Table) readVisited(adds []*pb.LinkVisits) []*visited {
 	links, distinct, byKey := make([]*visited, len(adds)), make([]*visited, 0, len(adds)), make(map[string]*visited, len(adds))
 	for i, add := range adds {
@@ -96,11 +101,13 @@ func (t *Table) readVisited(adds []*pb.LinkVisits) []*visited {
 			byKey[key], distinct = links[i], append(distinct, links[i])
 		}
 	}
+
 	slices.SortFunc(distinct, func(a, b *visited) int { return strings.Compare(a.key, b.key) })
 	for _, l := range distinct {
 		row, ok := t.tx.Batch.Get(store.LinkVisits, []byte(l.key))
 		l.row, l.exists = slices.Clone(row), ok && !visittable.IsMissKey(l.key) // a deleted link has no row
 	}
+
 	needed := !t.tx.Uses(cmdset.VisitDetails) || t.parts.Indexes.HasVisits()
 	for _, l := range distinct {
 		if needed || !l.exists {
@@ -111,8 +118,8 @@ func (t *Table) readVisited(adds []*pb.LinkVisits) []*visited {
 	return links
 }
 
-// DeleteVisits deletes the visits of a link, or the misses of a domain. It leaves Link.Visits as it is,
-// so a link that has reached its limit stays used up.
+// DeleteVisits deletes the visits of a link, or the misses of a domain. It leaves Link.Visits
+// as it is, so a link that has reached its limit stays used up.
 func (t *Table) DeleteVisits(op *pb.DeleteVisits) *pb.Result {
 	switch {
 	case !t.tx.Uses(cmdset.VisitDetails):
@@ -120,11 +127,13 @@ func (t *Table) DeleteVisits(op *pb.DeleteVisits) *pb.Result {
 	case op.Missed:
 		return t.parts.Visits.DeleteMisses(op.Key)
 	}
+
 	key := t.storedKey(op.Key)
 	link, refused := t.linkFor(key, op.As, nil)
 	if refused != nil {
 		return refused
 	}
+
 	row, _ := t.tx.Batch.Get(store.LinkVisits, []byte(key))
 	total, err := visittable.Total(row)
 	t.tx.Fail(err)

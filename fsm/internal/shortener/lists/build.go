@@ -15,8 +15,9 @@ import (
 // BuildStep limits the rows that one BuildIndex reads and writes.
 const BuildStep = 4000
 
-// Incomplete returns the indexes that need more BuildIndex commands, the most urgent first. A cluster of this version
-// builds the kept ones, then those that reads have started, then the sums, and then deletes the replaced ones.
+// Incomplete returns the indexes that need more BuildIndex commands, the most urgent first. A
+// cluster of this version builds the kept ones, then those that reads have started, then the
+// sums, and then deletes the replaced ones.
 func Incomplete(db *store.DB, version uint32) (indexes []uint32, err error) {
 	started, err := readStarted(db)
 	keeps := version >= cmdset.KeptIndexes
@@ -25,6 +26,7 @@ func Incomplete(db *store.DB, version uint32) (indexes []uint32, err error) {
 			indexes = append(indexes, uint32(x))
 		}
 	}
+
 	var replaced []uint32
 	for _, x := range started {
 		if keeps && x.isReplaced() {
@@ -33,6 +35,7 @@ func Incomplete(db *store.DB, version uint32) (indexes []uint32, err error) {
 			indexes = append(indexes, uint32(x.index))
 		}
 	}
+
 	if at := slices.Index(indexes, uint32(visitSums)); at >= 0 {
 		indexes = append(slices.Delete(indexes, at, at+1), uint32(visitSums))
 	}
@@ -48,7 +51,8 @@ func isComplete(started []startedIndex, id index) bool {
 	return found && started[at].build.Complete
 }
 
-// Keep starts the indexes that every cluster has, if they are missing. Without links they are complete at once.
+// Keep starts the indexes that every cluster has, if they are missing. Without links they are
+// complete at once.
 func (ix *Indexes) Keep() {
 	for _, id := range kept {
 		if _, found := find(ix.started, id); !found {
@@ -59,8 +63,8 @@ func (ix *Indexes) Keep() {
 	}
 }
 
-// start keeps the indexes in the order in which a restart loads them, because the order of writes enters the hash
-// chain.
+// start keeps the indexes in the order in which a restart loads them, because the order of
+// writes enters the hash chain.
 func (ix *Indexes) start(id index) startedIndex {
 	at, found := find(ix.started, id)
 	if !found {
@@ -69,14 +73,16 @@ func (ix *Indexes) start(id index) startedIndex {
 	return ix.started[at]
 }
 
-// Build starts an index if necessary, and adds the next links to it. From version 9 on, it adds them to all indexes
-// that have come equally far, so that an upgrade or a restore reads the links once. From version 12 on, the sums
-// are built apart: they read all visits, and lists must not wait for that.
+// Build starts an index if necessary, and adds the next links to it. From version 9 on, it adds
+// them to all indexes that have come equally far, so that an upgrade or a restore reads the
+// links once. From version 12 on, the sums are built apart: they read all visits, and lists
+// must not wait for that.
 func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 	id := index(op.Index)
 	if !id.exists() || !ix.tx.Uses(id.since()) {
 		return refusal.New(pb.Code_INVALID, "no index %d", op.Index)
 	}
+
 	keeps := ix.tx.Uses(cmdset.KeptIndexes)
 	if keeps {
 		ix.Keep() // a restore has dropped them
@@ -85,10 +91,12 @@ func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 			return &pb.Result{}
 		}
 	}
+
 	x := ix.start(id)
 	if x.build.Complete {
 		return &pb.Result{}
 	}
+
 	ix.advance(slices.DeleteFunc(slices.Clone(ix.started), func(other startedIndex) bool {
 		apart := ix.tx.Uses(cmdset.SumBacklogs) && (id == visitSums || other.index == visitSums)
 		return other != x &&
@@ -153,12 +161,14 @@ func (ix *Indexes) cacheCounts(isBuilding bool) {
 	}
 }
 
-// drop deletes the next rows of a replaced index. It does nothing while lists may still need the index.
+// drop deletes the next rows of a replaced index. It does nothing while lists may still need
+// the index.
 func (ix *Indexes) drop(id index) {
 	at, found := find(ix.started, id)
 	if !found || slices.ContainsFunc(kept, func(x index) bool { return !isComplete(ix.started, x) }) {
 		return
 	}
+
 	ix.WriteTagCounts() // or they would bring rows back
 	x, left := ix.started[at], BuildStep
 	ix.tx.Batch.Scan(store.LinkLists, []byte{byte(id)}, []byte{byte(id) + 1}, func(row, _ []byte) bool {
@@ -166,11 +176,13 @@ func (ix *Indexes) drop(id index) {
 		left--
 		return left > 0
 	})
+
 	x.build.Reset()
 	if left == 0 { // it covers no link from now on
 		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
 		return
 	}
+
 	ix.tx.Batch.Delete(store.LinkLists, x.buildKey())
 	ix.started, ix.tx.Unpublished = slices.Delete(ix.started, at, at+1), true
 }

@@ -6,11 +6,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// maxCachedCounts limits a countCache to a few MiB. Each tag has one count for all links, and one in each domain.
+// maxCachedCounts limits a countCache to a few MiB. Each tag has one count for all links, and
+// one in each domain.
 const maxCachedCounts = 1 << 15
 
-// countCache has copies of rows of tagCounts. Each step of a build changes the counts of nearly the same tags, and would
-// read them again. A nil cache keeps nothing.
+// countCache has copies of rows of tagCounts. Each step of a build changes the counts of nearly
+// the same tags, and would read them again. A nil cache keeps nothing.
 type countCache map[string]uint64
 
 // get returns a count, or 0 if it has no row.
@@ -23,8 +24,8 @@ func (c countCache) get(batch *store.Batch, row string) uint64 {
 	return count
 }
 
-// set must be called for each change of a count. A full cache keeps the rows that it has, because frequent tags tend
-// to come first.
+// set must be called for each change of a count. A full cache keeps the rows that it has,
+// because frequent tags tend to come first.
 func (c countCache) set(row string, count uint64) {
 	_, isCached := c[row]
 	if isCached || c != nil && len(c) < maxCachedCounts {

@@ -5,8 +5,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/domains"
 )
 
-// In key order, the links of a domain are a range of each list. Other orders and the counts of tags have a second
-// index, with the flag perDomain.
+// In key order, the links of a domain are a range of each list. Other orders and the counts of
+// tags have a second index, with the flag perDomain.
 
 // linksIn returns the number of links in a domain, or of all links for "".
 func (r reader) linksIn(domain string) (uint64, error) {
@@ -17,7 +17,8 @@ func (r reader) linksIn(domain string) (uint64, error) {
 	return row.Links, err
 }
 
-// narrowDomain returns "" for the default domain while it has all links, so that it needs no indexes of its own.
+// narrowDomain returns "" for the default domain while it has all links, so that it needs no
+// indexes of its own.
 func (r reader) narrowDomain(domain string) string {
 	if domain == schema.DefaultDomain && r.state.DomainLinks == 0 {
 		return ""

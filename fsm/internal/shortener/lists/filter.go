@@ -28,14 +28,15 @@ const (
 
 var stateCodes = map[LinkState]pb.Code{Active: pb.Code_OK, Scheduled: pb.Code_LINK_NOT_YET, Expired: pb.Code_LINK_EXPIRED, UsedUp: pb.Code_LINK_USED_UP, Paused: pb.Code_LINK_PAUSED}
 
-// LinkFilter selects the links that meet all its conditions. A zero field is no condition. Times are in Unix
-// milliseconds.
+// LinkFilter selects the links that meet all its conditions. A zero field is no condition.
+// Times are in Unix milliseconds.
 type LinkFilter struct {
 	Keys  []string // one of these keys
 	Tags  []string // all of these tags, each as it is or in the spelling of new tags
 	Texts []string // each of these in the key, URL, title or a tag, ignoring case, accents and escapes
 	Owner string
-	// Domain is a name or schema.DefaultDomain. It limits where the conditions apply, and does not count as one.
+	// Domain is a name or schema.DefaultDomain. It limits where the conditions apply, and does
+	// not count as one.
 	Domain string
 
 	CreatedSince, CreatedBefore int64
@@ -95,12 +96,14 @@ func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error
 	if l.Domain != "" && !schema.InDomain(string(key), l.Domain) {
 		return nil, false, nil
 	}
+
 	key = key[bytes.IndexByte(key, '/')+1:] // without the domain
 	for i := range l.texts {
 		if deleted, found, err := l.texts[i].check(key, row); !found {
 			return nil, deleted, err
 		}
 	}
+
 	link = &pb.Link{}
 	if err := codec.DecodeLink(row, link); err != nil || !l.accepts(link) {
 		return nil, false, err
@@ -108,8 +111,8 @@ func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error
 	return link, false, nil
 }
 
-// linkSearch looks for a text in encoded links. Most links do not match, and decoding them would take most of
-// the time of a search.
+// linkSearch looks for a text in encoded links. Most links do not match, and decoding them
+// would take most of the time of a search.
 type linkSearch struct {
 	*textsearch.Search
 	all bool // the text is empty
@@ -120,7 +123,8 @@ func newLinkSearch(text string) linkSearch { return linkSearch{textsearch.New(te
 // Field numbers of pb.Link.
 const linkURLField, linkDeletedField, linkTagsField, linkTitleField = 1, 4, 6, 7
 
-// check reports whether a row is a tombstone, and whether its key, URL, title or a tag contains the text.
+// check reports whether a row is a tombstone, and whether its key, URL, title or a tag contains
+// the text.
 func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
 	match = s.all || s.In(key)
 	for len(row) > 0 {
@@ -132,6 +136,7 @@ func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
 		if n < 0 {
 			return false, false, fmt.Errorf("link %q: %w", key, protowire.ParseError(n))
 		}
+
 		switch field {
 		case linkDeletedField: // only encoded if it is not 0
 			return true, false, nil
@@ -141,5 +146,6 @@ func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
 		}
 		row = row[n:]
 	}
+
 	return false, match, nil
 }

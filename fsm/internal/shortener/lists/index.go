@@ -11,10 +11,11 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A build goes through the links in key order. Changes update an index if its build has passed their link. The
-// table also holds the progress of the builds: a restore drops both together.
+// A build goes through the links in key order. Changes update an index if its build has passed
+// their link. The table also holds the progress of the builds: a restore drops both together.
 //
-// From version 9 on, every cluster has the indexes in kept. Any other index exists only once BuildIndex has named it.
+// From version 9 on, every cluster has the indexes in kept. Any other index exists only once
+// BuildIndex has named it.
 
 // Order is the order of a list. Links of equal rank are ordered by key. The values are stored.
 type Order uint8
@@ -69,9 +70,10 @@ const (
 	visitSums index = 0xa0 // the table visit_sums
 
 	perDomain index = 0x40 // flag: each domain has its own lists or counts
-	// revised is the flag of the indexes that replace those without it in version 9. A revised list has only the
-	// links that have been edited, or visited. The others are in the same order as in another list, see rest.
-	// Revised tagCounts also count the tags, and the links by their number of tags.
+	// revised is the flag of the indexes that replace those without it in version 9. A revised
+	// list has only the links that have been edited, or visited. The others are in the same
+	// order as in another list, see rest. Revised tagCounts also count the tags, and the links
+	// by their number of tags.
 	revised index = 0x08
 
 	newest  = index(ByNewest)
@@ -79,8 +81,9 @@ const (
 	visited = index(ByVisits) | revised
 )
 
-// kept are the indexes that every cluster has. They serve all lists. The remaining ones only speed up the lists of
-// a domain, and those of an owner by key, or order by people. They would double the rows of a link.
+// kept are the indexes that every cluster has. They serve all lists. The remaining ones only
+// speed up the lists of a domain, and those of an owner by key, or order by people. They would
+// double the rows of a link.
 var kept = []index{
 	ofAll | newest, ofAll | edited, ofAll | visited,
 	ofOwner | newest, ofOwner | edited, ofOwner | visited,
@@ -91,7 +94,8 @@ var kept = []index{
 func (x index) scope() index { return x &^ (perDomain | 0xf) }
 func (x index) order() Order { return Order(x & 0x7) }
 
-// exists is false for all links and for tags by key: the tables links and link_tags are these lists.
+// exists is false for all links and for tags by key: the tables links and link_tags are these
+// lists.
 func (x index) exists() bool {
 	if x&revised != 0 {
 		return (x &^ revised).isReplaced() || x.scope() < tagCounts && x.order() == ByPeople
@@ -132,7 +136,8 @@ func (x index) since() uint32 {
 
 func (x index) buildKey() []byte { return []byte{0, byte(x)} }
 
-// appendPrefix appends the start of the rows in the list of an owner or a tag, or the key of a tag's count.
+// appendPrefix appends the start of the rows in the list of an owner or a tag, or the key of a
+// tag's count.
 func (x index) appendPrefix(b []byte, domain, name string) []byte {
 	b = append(b, byte(x))
 	if x&perDomain != 0 {
@@ -150,7 +155,8 @@ func (x index) appendPrefix(b []byte, domain, name string) []byte {
 // Tags are UTF-8, so these names of counts follow all tags.
 const (
 	allTags = "\xff" // the number of tags
-	// linksByTags is followed by a number of tags, in one byte. It counts the links that have so many.
+	// linksByTags is followed by a number of tags, in one byte. It counts the links that have
+	// so many.
 	linksByTags = "\xff\xff"
 )
 
@@ -211,8 +217,8 @@ func (x index) in(domain string) index {
 	return x
 }
 
-// mostWrites returns how many rows of the index a command may write. No existing link has more tags than
-// mostTags.
+// mostWrites returns how many rows of the index a command may write. No existing link has more
+// tags than mostTags.
 func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 	rows := func(tags int) int {
 		if x.scope() <= ofOwner {
@@ -223,6 +229,7 @@ func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 		}
 		return tags
 	}
+
 	switch op := cmd.Op.(type) {
 	case *pb.Command_CreateLink:
 		switch history := op.CreateLink.GetHistory(); {
@@ -246,6 +253,7 @@ func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 			return rows(mostTags) * len(op.AddVisits.GetLinks())
 		}
 	}
+
 	return 0
 }
 

@@ -17,7 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Indexes writes the table link_lists. Any goroutine may call Work, and only the applying one the other methods.
+// Indexes writes the table link_lists. Any goroutine may call Work, and only the applying one
+// the other methods.
 type Indexes struct {
 	tx          *txn.Txn
 	sums        *visittable.Ledger  // of the table visit_sums, which Indexes builds and updates like one of its own
@@ -101,7 +102,8 @@ func (ix *Indexes) visits(key string) visittable.Count {
 	return visits
 }
 
-// Update updates the indexes for a changed link. old is nil for a new link, and link for a deleted one.
+// Update updates the indexes for a changed link. old is nil for a new link, and link for a
+// deleted one.
 func (ix *Indexes) Update(key string, old, link *pb.Link) {
 	before, after := newListed(key, old, visittable.Count{}), newListed(key, link, visittable.Count{})
 	if old != nil {
@@ -111,6 +113,7 @@ func (ix *Indexes) Update(key string, old, link *pb.Link) {
 		before.visits = ix.visits(key)
 		after.visits = before.visits
 	}
+
 	for _, x := range ix.started {
 		switch {
 		case !x.covers(key):
@@ -157,6 +160,7 @@ func (ix *Indexes) replaceRows(x index, before, after *listed) {
 		}
 		return rows
 	}
+
 	old, rows := rowsOf(before), rowsOf(after)
 	for _, row := range old {
 		if x.scope() == tagCounts {
@@ -165,6 +169,7 @@ func (ix *Indexes) replaceRows(x index, before, after *listed) {
 			ix.tx.Batch.Delete(store.LinkLists, []byte(row))
 		}
 	}
+
 	for _, row := range rows {
 		if x.scope() == tagCounts {
 			ix.tagChanges[row]++
@@ -196,10 +201,12 @@ func (ix *Indexes) changeCount(row string, change int64) {
 	} else {
 		ix.tx.Batch.Put(store.LinkLists, []byte(row), binary.AppendUvarint(nil, count))
 	}
+
 	x, nameAt := index(row[0]), 1
 	if x&perDomain != 0 {
 		nameAt = strings.IndexByte(row, 0) + 1
 	}
+
 	switch {
 	case strings.HasPrefix(row, linksByTagsPrefix):
 		ix.linksByTags[row[len(linksByTagsPrefix)]] = count
@@ -224,7 +231,8 @@ func (ix *Indexes) HasVisits() bool {
 	})
 }
 
-// AddVisits updates the indexes for a link that gets more visits. link may be nil unless HasVisits is true.
+// AddVisits updates the indexes for a link that gets more visits. link may be nil unless
+// HasVisits is true.
 func (ix *Indexes) AddVisits(key string, link *pb.Link, before visittable.Count, add *pb.Visits) {
 	ix.relistVisited(key, link, before, visittable.Count{Visits: before.Visits + add.Visits, Bots: before.Bots + add.Bots})
 	if ix.isSummed(key) {

@@ -1,8 +1,9 @@
-// Package lists returns pages of links and tags, and keeps their indexes in the table link_lists. It reads the tables
-// of links, visits, owners and domains.
+// Package lists returns pages of links and tags, and keeps their indexes in the table
+// link_lists. It reads the tables of links, visits, owners and domains.
 //
-// [Indexes] follows the changes of links on the applying goroutine. The functions that take a store.DB read one
-// snapshot, on any goroutine, and their work is bounded however many links there are.
+// [Indexes] follows the changes of links on the applying goroutine. The functions that take a
+// store.DB read one snapshot, on any goroutine, and their work is bounded however many links
+// there are.
 package lists
 
 import (
@@ -24,8 +25,8 @@ type KeyedLink struct {
 }
 
 const (
-	// maxVisited limits the number of links that are searched for one page. If few links match Text, pages
-	// are short or even empty, but have a cursor.
+	// maxVisited limits the number of links that are searched for one page. If few links match
+	// Text, pages are short or even empty, but have a cursor.
 	maxVisited = 20_000
 	// maxLookedUp replaces maxVisited in other orders than by key, which read the links at random.
 	maxLookedUp = 5000
@@ -45,7 +46,8 @@ type Query struct {
 	WithVisits, WithTotal bool
 }
 
-// Page is a page of links. If few candidates match, it can be short or empty although more pages follow.
+// Page is a page of links. If few candidates match, it can be short or empty although more
+// pages follow.
 type Page struct {
 	Links []KeyedLink
 	Next  string // "" on the last page
@@ -65,17 +67,19 @@ type listing struct {
 	folding spacerow.Folding
 }
 
-// Read returns a page of links. Its work is bounded, however many links there are. It returns an *IndexError if
-// it needs an index that is not complete.
+// Read returns a page of links. Its work is bounded, however many links there are. It returns
+// an *IndexError if it needs an index that is not complete.
 func Read(db *store.DB, folding spacerow.Folding, q Query) (Page, error) {
 	if q.Order > ByPeople {
 		return Page{}, fmt.Errorf("fsm: unknown order %d", q.Order)
 	}
+
 	r, err := newReader(db)
 	if err != nil {
 		return Page{}, err
 	}
 	defer r.Close()
+
 	q.Domain = r.narrowDomain(q.Domain)
 	l := &listing{q, r, q.searches(), folding}
 	var list Page
@@ -90,10 +94,12 @@ func (l *listing) fill(list *Page) error {
 	if err != nil {
 		return err
 	}
+
 	most := maxVisited
 	if l.Order != ByKey {
 		most = maxLookedUp
 	}
+
 	list.Next, err = l.search(s, l.After, most, func(key []byte, link *pb.Link) bool {
 		if len(list.Links) == l.Limit {
 			return false
@@ -111,14 +117,15 @@ func (l *listing) fill(list *Page) error {
 			list.Visits[i], list.Bots[i] = total.Visits, total.Bots
 		}
 	}
+
 	if l.WithTotal && err == nil {
 		list.Total, list.Exact, err = l.total(s)
 	}
 	return err
 }
 
-// search offers up to most links of a source to take, as nil if they do not match, until take refuses one. It
-// returns the position after which to continue, or "" at the end.
+// search offers up to most links of a source to take, as nil if they do not match, until take
+// refuses one. It returns the position after which to continue, or "" at the end.
 func (l *listing) search(s source, after string, most int, take func(key []byte, link *pb.Link) bool) (next string, err error) {
 	left, last := most*tombstonesPerLink, []byte(nil)
 	var failed error
@@ -130,10 +137,12 @@ func (l *listing) search(s source, after string, most int, take func(key []byte,
 				link = nil
 			}
 		}
+
 		if err != nil || left <= 0 || !deleted && !take(key, link) {
 			next, failed = string(last), err
 			return false
 		}
+
 		if last = append(last[:0], position...); deleted {
 			left--
 		} else {
@@ -141,6 +150,7 @@ func (l *listing) search(s source, after string, most int, take func(key []byte,
 		}
 		return true
 	})
+
 	return next, cmp.Or(err, failed)
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// reader reads one snapshot. It bypasses the cache, so that a long list does not evict the links that
-// redirects need.
+// reader reads one snapshot. It bypasses the cache, so that a long list does not evict the
+// links that redirects need.
 type reader struct {
 	*store.Reader
 	state *pb.ClusterState
@@ -58,8 +58,8 @@ func (r reader) checkComplete(x index) error {
 	}
 }
 
-// current returns the index to read for x, and an *IndexError unless it is complete. A replaced index serves until
-// the leader drops it.
+// current returns the index to read for x, and an *IndexError unless it is complete. A replaced
+// index serves until the leader drops it.
 func (r reader) current(x index) (index, error) {
 	err := r.checkComplete(x)
 	if errors.Is(err, ErrBuilding) && x.isReplaced() && cmdset.Of(r.state) >= cmdset.KeptIndexes {
@@ -75,12 +75,14 @@ type source struct {
 	rest  *source // of a revised list
 }
 
-// chooseSource returns the list of the query's rarest tag, else that of its owner, else that of all links.
+// chooseSource returns the list of the query's rarest tag, else that of its owner, else that of
+// all links.
 func (l *listing) chooseSource() (source, error) {
 	s := source{index: index(l.Order)}
 	if l.Order == ByPeople { // it came after version 9
 		s.index |= revised
 	}
+
 	tags, err := l.listedTags()
 	switch {
 	case err != nil || len(l.Keys) > 0:
@@ -101,9 +103,11 @@ func (l *listing) chooseSource() (source, error) {
 	case l.Owner != "":
 		s.index, s.name = s.index|ofOwner, l.Owner
 	}
+
 	if l.Order != ByKey {
 		s.index = s.index.in(l.Domain)
 	}
+
 	s, err = l.open(s.index, s.name)
 	if l.MayScan && l.Order == ByKey && errors.Is(err, ErrBuilding) {
 		return source{}, nil
@@ -111,8 +115,8 @@ func (l *listing) chooseSource() (source, error) {
 	return s, err
 }
 
-// listedTags returns the tags whose lists have all links of the query. A tag that is in use in two spellings has no
-// such list.
+// listedTags returns the tags whose lists have all links of the query. A tag that is in use in
+// two spellings has no such list.
 func (l *listing) listedTags() (tags []string, err error) {
 	for _, typed := range l.Tags {
 		used, err := l.spellings(typed)
@@ -126,11 +130,13 @@ func (l *listing) listedTags() (tags []string, err error) {
 	return tags, nil
 }
 
-// open returns a list. While that of a domain, or of an owner by key, is being built, a wider one serves.
+// open returns a list. While that of a domain, or of an owner by key, is being built, a wider
+// one serves.
 func (l *listing) open(x index, name string) (s source, err error) {
 	if s = (source{index: x, name: name}); !x.exists() {
 		return s, nil
 	}
+
 	s.index, err = l.current(x)
 	if missing, ok := errors.AsType[*IndexError](err); ok && missing.Started {
 		if x == ofOwner {
@@ -142,15 +148,18 @@ func (l *listing) open(x index, name string) (s source, err error) {
 			}
 		}
 	}
+
 	if err != nil || s.index&revised == 0 {
 		return s, err
 	}
+
 	rest, err := l.open(s.index.rest(), name)
 	s.rest = &rest
 	return s, err
 }
 
-// candidate receives a row of links, and reports whether it wants more. The slices are only valid in the call.
+// candidate receives a row of links, and reports whether it wants more. The slices are only
+// valid in the call.
 type candidate func(position, key, row []byte) bool
 
 // each visits the candidates after a position, in order.
@@ -165,8 +174,9 @@ func (l *listing) each(s source, after string, visit candidate) error {
 	return l.eachInDomain(s, from, visit)
 }
 
-// eachMerged is each for a revised list and its rest. The rest also has the links of the revised list, at a later
-// position, where isAt sorts them out. So all pages together read each link at most twice.
+// eachMerged is each for a revised list and its rest. The rest also has the links of the
+// revised list, at a later position, where isAt sorts them out. So all pages together read each
+// link at most twice.
 func (l *listing) eachMerged(s source, from string, visit candidate) error {
 	more := true
 	relay := func(position, key, row []byte) bool {
@@ -183,6 +193,7 @@ func (l *listing) eachMerged(s source, from string, visit candidate) error {
 			return visit(buffer, key, row)
 		})
 	}
+
 	var failed error
 	err := l.eachFrom(s, from, "", func(position, key, row []byte) bool {
 		row = slices.Clone(row)
@@ -190,6 +201,7 @@ func (l *listing) eachMerged(s source, from string, visit candidate) error {
 		from = string(successor(position))
 		return failed == nil && more && relay(position, key, row)
 	})
+
 	if err = cmp.Or(err, failed); err != nil || !more {
 		return err
 	}
@@ -213,6 +225,7 @@ func (l *listing) eachInDomain(s source, from string, visit candidate) error {
 	if s.index.order() != ByKey {
 		return l.eachFrom(s, from, "", visit)
 	}
+
 	more := true
 	for _, ids := range idRanges(l.Domain) {
 		if !more || from >= ids.to {
@@ -226,20 +239,24 @@ func (l *listing) eachInDomain(s source, from string, visit candidate) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
-// eachFrom visits the candidates from a position on. It stops before the position end, unless that is "".
+// eachFrom visits the candidates from a position on. It stops before the position end, unless
+// that is "".
 func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 	if s.index == ofAll {
 		return l.Scan(store.Links, []byte(from), []byte(end), func(key, row []byte) bool {
 			return visit(key, key, row)
 		})
 	}
+
 	table, prefix, keyAt := store.LinkLists, string(s.index.appendPrefix(nil, l.Domain, s.name)), rankSize
 	if s.index == ofTag {
 		table, prefix = store.LinkTags, string(schema.TagKey(s.name, ""))
 	}
+
 	to := rank(0) + "\xff" // keys are UTF-8, which has no such byte
 	switch s.index.order() {
 	case ByKey:
@@ -250,9 +267,11 @@ func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 			from = max(from, rank(uint64(l.CreatedBefore-1)))
 		}
 	}
+
 	if end != "" {
 		to = min(to, end)
 	}
+
 	var failed error
 	err := l.Scan(table, []byte(prefix+from), []byte(prefix+to), func(indexed, _ []byte) bool {
 		position := indexed[len(prefix):]
@@ -272,6 +291,7 @@ func (l *listing) eachKey(after string, visit candidate) error {
 			key = l.folding.Canonical(key)
 			row, ok, err = l.Get(store.Links, []byte(key))
 		}
+
 		row = slices.Clone(row)
 		link, visits := &pb.Link{}, visittable.Count{}
 		if err == nil && l.Order != ByKey {
@@ -285,6 +305,7 @@ func (l *listing) eachKey(after string, visit candidate) error {
 			found[position] = schema.Row{Key: []byte(key), Value: row}
 		}
 	}
+
 	for _, position := range slices.Sorted(maps.Keys(found)) {
 		if !visit([]byte(position), found[position].Key, found[position].Value) {
 			break

@@ -23,9 +23,10 @@ type ranking struct {
 	most    uint64          // the visits that it can have
 }
 
-// rank needs no index for each range, which every visit would have to update. It goes through the links by their
-// visits of all time, which no range exceeds, and stops once those are too few for a place (Fagin's threshold
-// algorithm). If that takes too many links, as after an import or a mailing, it scans the table of visits.
+// rank needs no index for each range, which every visit would have to update. It goes through
+// the links by their visits of all time, which no range exceeds, and stops once those are too
+// few for a place (Fagin's threshold algorithm). If that takes too many links, as after an
+// import or a mailing, it scans the table of visits.
 func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter) (VisitsPage, error) {
 	r := &ranking{VisitsQuery: q, counter: counter, seen: map[string]bool{}, least: 1}
 	if decided, err := l.offerMostVisited(r, s); decided || err != nil {
@@ -40,8 +41,9 @@ func (l *listing) rank(s source, q VisitsQuery, counter *visittable.LinkCounter)
 	return VisitsPage{Links: r.top}, nil
 }
 
-// offerMostVisited offers the first links of a list by visits, and reports whether no other link can have a place.
-// The list has their totals, so only a link that gets a place needs to be read.
+// offerMostVisited offers the first links of a list by visits, and reports whether no other
+// link can have a place. The list has their totals, so only a link that gets a place needs to
+// be read.
 func (l *listing) offerMostVisited(r *ranking, s source) (decided bool, err error) {
 	prefix := string(s.index.appendPrefix(nil, l.Domain, s.name))
 	decided = true
@@ -70,7 +72,8 @@ func (l *listing) offerMostVisited(r *ranking, s source) (decided bool, err erro
 	return decided, cmp.Or(err, failed)
 }
 
-// scanVisits offers the links in a range of IDs that the ranking has not seen, as long as one can have a place.
+// scanVisits offers the links in a range of IDs that the ranking has not seen, as long as one
+// can have a place.
 func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool, err error) {
 	var failed error
 	err = l.eachVisited(tag, ids, func(key, row []byte) bool {
@@ -87,11 +90,13 @@ func (l *listing) scanVisits(r *ranking, tag string, ids idRange) (stopped bool,
 		}
 		return failed == nil
 	})
+
 	return stopped, cmp.Or(err, failed)
 }
 
-// eachVisited visits the rows of visits in a range of IDs. Unless most links have the tag, it looks up only the rows of
-// its links, which may be empty. Otherwise the time would go to busier links that cannot have a place.
+// eachVisited visits the rows of visits in a range of IDs. Unless most links have the tag, it
+// looks up only the rows of its links, which may be empty. Otherwise the time would go to
+// busier links that cannot have a place.
 func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byte) bool) error {
 	counts, _ := l.current(tagCounts.in(l.Domain)) // incomplete counts only cost time
 	links, failed := l.tagCount(counts, l.Domain, tag)
@@ -101,6 +106,7 @@ func (l *listing) eachVisited(tag string, ids idRange, visit func(key, row []byt
 	if tag == "" || links > l.state.Links/2 {
 		return l.Scan(store.LinkVisits, []byte(ids.from), []byte(ids.to), visit)
 	}
+
 	keyAt := len(schema.TagKey(tag, ""))
 	err := l.Scan(store.LinkTags, schema.TagKey(tag, ids.from), schema.TagKey(tag, ids.to), func(tagged, _ []byte) bool {
 		var row []byte
@@ -116,10 +122,12 @@ func (l *listing) offerRow(r *ranking, key, row []byte) error {
 	if err != nil || r.score(count) < r.least {
 		return err
 	}
+
 	row, ok, err := l.Get(store.Links, key)
 	if !ok {
 		return err
 	}
+
 	link, _, err := l.match(key, row)
 	if link != nil {
 		r.offer(VisitedLink{KeyedLink{string(key), link}, count})

@@ -30,8 +30,8 @@ type VisitsQuery struct {
 	visittable.Range
 	Domain, Tag string // "" is no condition
 	Limit       int
-	// Top selects the links with the most visits in the range. Otherwise all links follow each other by key, from
-	// After on.
+	// Top selects the links with the most visits in the range. Otherwise all links follow each
+	// other by key, from After on.
 	Top   bool
 	After string
 	// Stop ends a long search for the top links when it is closed. It may be nil.
@@ -48,27 +48,31 @@ type VisitedLink struct {
 type VisitsPage struct {
 	Links []VisitedLink
 	Next  string // as in Page; "" for Top
-	// Unranked is 0 if the top links are certain. Otherwise the search was stopped, and this is the most
-	// visits that one of the remaining links can have.
+	// Unranked is 0 if the top links are certain. Otherwise the search was stopped, and this is
+	// the most visits that one of the remaining links can have.
 	Unranked uint64
 }
 
-// ReadVisits returns links with their visits, without those in the journal. The work for a page is bounded like that
-// of Read. The search for the top links may read a row of each visited link.
+// ReadVisits returns links with their visits, without those in the journal. The work for a page
+// is bounded like that of Read. The search for the top links may read a row of each visited
+// link.
 func ReadVisits(db *store.DB, q VisitsQuery) (VisitsPage, error) {
 	r, err := newReader(db)
 	if err != nil {
 		return VisitsPage{}, err
 	}
 	defer r.Close()
+
 	l := &listing{Query: Query{LinkFilter: LinkFilter{Domain: r.narrowDomain(q.Domain)}}, reader: r}
 	if l.texts = l.searches(); q.Tag != "" {
 		l.Tags = []string{q.Tag}
 	}
+
 	read := l.countByKey
 	if q.Top {
 		l.Order, read = ByVisits, l.rank
 	}
+
 	s, err := l.chooseSource()
 	if err != nil {
 		return VisitsPage{}, err
@@ -89,5 +93,6 @@ func (l *listing) countByKey(s source, q VisitsQuery, counter *visittable.LinkCo
 		}
 		return failed == nil
 	})
+
 	return page, cmp.Or(err, failed)
 }

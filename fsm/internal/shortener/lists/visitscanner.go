@@ -11,8 +11,8 @@ import (
 // readAhead is the number of rows that visitScanner reads at once.
 const readAhead = 128
 
-// visitScanner returns the visits of links in key order. It scans their table, which is much cheaper than a lookup for
-// each link. The table must not change meanwhile.
+// visitScanner returns the visits of links in key order. It scans their table, which is much
+// cheaper than a lookup for each link. The table must not change meanwhile.
 type visitScanner struct {
 	tx    *txn.Txn
 	ahead []keyedCount

@@ -1,8 +1,8 @@
-// Package retention decides how long expired links are kept. It maintains the field ExpiredKept of the cluster's
-// state, and reads the table link_expiry.
+// Package retention decides how long expired links are kept. It maintains the field ExpiredKept
+// of the cluster's state, and reads the table link_expiry.
 //
-// The table is ordered by expiry, not by the time of deletion. So a new period applies to all links at once, and
-// changes no row of theirs.
+// The table is ordered by expiry, not by the time of deletion. So a new period applies to all
+// links at once, and changes no row of theirs.
 package retention
 
 import (
@@ -38,8 +38,8 @@ func Of(state *pb.ClusterState) Period { return cmp.Or(Period(state.ExpiredKept)
 // IsValid reports whether a cluster can use the period.
 func (p Period) IsValid() bool { return p == Forever || Default <= p && p <= Longest }
 
-// Cutoff returns the latest expiry of the links that are no longer kept at a time. Both are in Unix milliseconds.
-// The result is negative for Forever.
+// Cutoff returns the latest expiry of the links that are no longer kept at a time. Both are in
+// Unix milliseconds. The result is negative for Forever.
 func (p Period) Cutoff(now int64) int64 { return max(now, 0) - int64(p) }
 
 // DeletesAt returns when a link is no longer kept, in Unix milliseconds, or 0 if never.
@@ -56,6 +56,7 @@ func Set(tx *txn.Txn, op *pb.SetRetention) *pb.Result {
 	if !period.IsValid() || !tx.Uses(cmdset.KeptLinks) {
 		return refusal.New(pb.Code_INVALID, "a retention of %d ms", period)
 	}
+
 	if period < Of(tx.State) && !op.Force {
 		switch due := len(tx.DueRows(store.LinkExpiry, period.Cutoff(tx.State.Clock), maxCounted)); {
 		case due == maxCounted:
@@ -64,12 +65,13 @@ func Set(tx *txn.Txn, op *pb.SetRetention) *pb.Result {
 			return refusal.New(pb.Code_LINKS_DUE, "%d", due)
 		}
 	}
+
 	tx.State.ExpiredKept, tx.Unpublished = op.ExpiredKept, true
 	return &pb.Result{}
 }
 
-// Restored returns the field ExpiredKept after a restore. The longer period wins, so that the restore is not followed
-// by the deletion of links that either side has kept.
+// Restored returns the field ExpiredKept after a restore. The longer period wins, so that the
+// restore is not followed by the deletion of links that either side has kept.
 func Restored(state *pb.ClusterState, backup *pb.BackupHeader) int64 {
 	if !Period(backup.ExpiredKept).IsValid() {
 		return state.ExpiredKept

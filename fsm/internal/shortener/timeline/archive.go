@@ -15,13 +15,15 @@ const (
 	maxHead = 1024
 	// rowDays is the number of days in a row of an archive. The first one is a multiple of it.
 	rowDays = 16
-	// maxRows limits the rows of an owner. The oldest ones go, whatever their age, so that a wrong clock cannot expire
-	// them. 400 days touch 26 rows, and the others leave room for days in the future.
+	// maxRows limits the rows of an owner. The oldest ones go, whatever their age, so that a
+	// wrong clock cannot expire them. 400 days touch 26 rows, and the others leave room for
+	// days in the future.
 	maxRows = 30
 )
 
-// Head is the part of a stored timeline that is in the row of its owner: a day as a varint, and the timeline from that
-// day on. Earlier days are in the archive. The day is 0 if there are none, and an empty Head has no visits.
+// Head is the part of a stored timeline that is in the row of its owner: a day as a varint, and
+// the timeline from that day on. Earlier days are in the archive. The day is 0 if there are
+// none, and an empty Head has no visits.
 type Head []byte
 
 func (h Head) split() (from uint32, recent Timeline) {
@@ -45,8 +47,8 @@ func (h Head) Valid() bool {
 	return len(h) == 0 || recent != nil && recent.Valid() && len(early) == 0
 }
 
-// Archive is the place of the earlier days of some timelines. An owner is a key that is no start of another one
-// once 0xff follows it.
+// Archive is the place of the earlier days of some timelines. An owner is a key that is no
+// start of another one once 0xff follows it.
 type Archive struct {
 	Table           store.Table
 	Room, OlderRoom Room // for the names of a day: from version 12 on, and before
@@ -70,15 +72,18 @@ func ValidRow(key, value []byte) bool {
 	return first%rowDays == 0 && Timeline(value).Valid() && len(early)+len(late) == 0
 }
 
-// Add changes a timeline, and returns its new head. It also returns the change that remains within the limits of names.
+// Add changes a timeline, and returns its new head. It also returns the change that remains
+// within the limits of names.
 func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ Head, applied Timeline) {
 	if len(change) == 0 {
 		return head, nil
 	}
+
 	applied, room := change, a.Room
 	if !tx.Uses(cmdset.LeadingNames) {
 		room = a.OlderRoom
 	}
+
 	limit := func(sum Timeline) Timeline {
 		limited, changed := sum.Limited(room)
 		if changed {
@@ -86,6 +91,7 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 		}
 		return limited
 	}
+
 	from, recent := head.split()
 	late, change := change.cut(from)
 	if recent = limit(recent.Plus(change)); len(recent) > maxHead {
@@ -97,12 +103,14 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 			}
 		}
 	}
+
 	a.addToRows(tx, owner, late, limit)
 	return append(binary.AppendUvarint(make(Head, 0, 5+len(recent)), uint64(from)), recent...), applied
 }
 
-// firstToKeep returns the day from which a large head stays. A few days that a wrong clock has put in the future stay
-// as well, or all visits until then would go to the large rows of the archive.
+// firstToKeep returns the day from which a large head stays. A few days that a wrong clock has
+// put in the future stay as well, or all visits until then would go to the large rows of the
+// archive.
 func firstToKeep(recent Timeline, today uint32) uint32 {
 	const mostAhead = 4
 	var ahead []uint32
@@ -132,6 +140,7 @@ func (a Archive) addToRows(tx *txn.Txn, owner string, change Timeline, limit fun
 			tx.Batch.Delete(a.Table, key)
 		}
 	}
+
 	if grown {
 		a.keepLatest(tx, owner, maxRows)
 	}
@@ -169,8 +178,8 @@ func (a Archive) Whole(tx *txn.Txn, owner string, head Head) (t Timeline, rows i
 	return append(t, recent...), rows
 }
 
-// Read visits the parts of a timeline that have the days from first to last. They may have other days too, and are
-// only valid during the call.
+// Read visits the parts of a timeline that have the days from first to last. They may have
+// other days too, and are only valid during the call.
 func (a Archive) Read(r *store.Reader, owner string, head Head, first, last uint32, visit func(Timeline)) error {
 	from, recent := head.split()
 	visit(recent)

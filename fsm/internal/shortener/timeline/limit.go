@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// Room limits the number of names of one kind. If there are more, their counts lose that of the most frequent name
-// without room. So frequent names displace rare ones, no matter which came first (Misra and Gries, 1982; for sums of
-// counts: Agarwal et al., Mergeable Summaries, 2012).
+// Room limits the number of names of one kind. If there are more, their counts lose that of the
+// most frequent name without room. So frequent names displace rare ones, no matter which came
+// first (Misra and Gries, 1982; for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
 //
-// The Leading names are exempt, so a name is exact if it was among them whenever room ran out. No name loses more
-// than one in Names-Leading+1 of all visits.
+// The Leading names are exempt, so a name is exact if it was among them whenever room ran out.
+// No name loses more than one in Names-Leading+1 of all visits.
 type Room struct{ Names, Leading int }
 
 // Trim lowers counts until at most r.Names are above 0. Of equal counts, the earlier one leads.
@@ -29,18 +29,21 @@ func (r Room) Trim(counts []uint64) {
 	}
 }
 
-// Limited returns t without negative counts, and with the referrers, browsers and systems of each day trimmed. Empty
-// names and countries keep their counts.
+// Limited returns t without negative counts, and with the referrers, browsers and systems of
+// each day trimmed. Empty names and countries keep their counts.
 //
-// The count of a name is never too high, and that lets a sum subtract a link whose names it has displaced: it
-// stops at 0, and the rest comes off the people without a name, who are not stored.
+// The count of a name is never too high, and that lets a sum subtract a link whose names it has
+// displaced: it stops at 0, and the rest comes off the people without a name, who are not
+// stored.
 func (t Timeline) Limited(room Room) (_ Timeline, changed bool) {
 	for _, cells := range t.Days {
 		changed = changed || !cells.fit(room.Names)
 	}
+
 	if !changed {
 		return t, false
 	}
+
 	limited := make(Timeline, 0, len(t))
 	for day, cells := range t.Days {
 		if !cells.fit(room.Names) {
@@ -68,6 +71,7 @@ func (c Cells) fit(names int) bool {
 			return false
 		}
 	}
+
 	return true
 }
 
@@ -78,9 +82,11 @@ func (c Cells) limited(room Room) (kept Cells) {
 			byKind[key[0]] = append(byKind[key[0]], uint64(count))
 		}
 	}
+
 	for _, counts := range byKind[Referrer:] {
 		room.Trim(counts)
 	}
+
 	for key, count := range c.all {
 		if counts := byKind[key[0]]; displaceable(key) && count > 0 {
 			count, byKind[key[0]] = int64(counts[0]), counts[1:]

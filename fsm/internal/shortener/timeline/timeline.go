@@ -1,9 +1,11 @@
-// Package timeline stores when visits happened and where they came from: people and bots by quarter of an hour, and
-// the countries, referrers, browsers and systems of people by day in UTC. Every time zone is a whole number of quarters
-// away from UTC, so a timeline serves the days of each.
+// Package timeline stores when visits happened and where they came from: people and bots by
+// quarter of an hour, and the countries, referrers, browsers and systems of people by day in
+// UTC. Every time zone is a whole number of quarters away from UTC, so a timeline serves the
+// days of each.
 //
-// A [Timeline] stays encoded while it is added to others. An [Archive] keeps the latest days in the row of their owner,
-// so a link with few visits needs no other row, and a fold never rewrites the whole history of a busy one.
+// A [Timeline] stays encoded while it is added to others. An [Archive] keeps the latest days in
+// the row of their owner, so a link with few visits needs no other row, and a fold never
+// rewrites the whole history of a busy one.
 package timeline
 
 import (
@@ -18,13 +20,14 @@ import (
 // QuartersPerDay is the number of quarters of an hour in a day of UTC.
 const QuartersPerDay = 96
 
-// Timeline is a sequence of days in ascending order. A day is its number since 1970, the length of its cells, and the
-// cells in the order of their keys. A cell is the length of its key, the key, and a count. Numbers are varints.
-// Counts are never 0, and are negative only in a change. No function modifies a Timeline.
+// Timeline is a sequence of days in ascending order. A day is its number since 1970, the length
+// of its cells, and the cells in the order of their keys. A cell is the length of its key, the
+// key, and a count. Numbers are varints. Counts are never 0, and are negative only in a change.
+// No function modifies a Timeline.
 type Timeline []byte
 
-// Kind is the first byte of a key, which a name follows. The values are stored. Lower ones stand for the people in
-// each quarter of the day, and then for the bots.
+// Kind is the first byte of a key, which a name follows. The values are stored. Lower ones
+// stand for the people in each quarter of the day, and then for the bots.
 type Kind byte
 
 // The kinds of details. An empty name is unknown, or for Referrer a direct visit.
@@ -171,6 +174,7 @@ func (t Timeline) Plus(other Timeline) Timeline {
 	} else if len(other) == 0 {
 		return t
 	}
+
 	sum, cells := make(Timeline, 0, len(t)+len(other)), make([]byte, 0, 512)
 	for len(t) > 0 && len(other) > 0 {
 		day, own, rest := t.first()
@@ -184,6 +188,7 @@ func (t Timeline) Plus(other Timeline) Timeline {
 			sum, t, other = appendDay(sum, day, cells), rest, otherRest
 		}
 	}
+
 	return append(append(sum, t...), other...)
 }
 
@@ -235,16 +240,18 @@ func (t Timeline) Valid() bool {
 			}
 			last = key
 		}
+
 		if last == nil || int64(day) <= lastDay {
 			return false
 		}
 		lastDay = int64(day)
 	}
+
 	return true
 }
 
-// Sum adds up many timelines. It only merges parts of similar sizes, like a merge sort, so many small ones do not
-// copy a large one each time. The zero value is empty.
+// Sum adds up many timelines. It only merges parts of similar sizes, like a merge sort, so many
+// small ones do not copy a large one each time. The zero value is empty.
 type Sum struct {
 	last    Timeline
 	earlier []Timeline // in decreasing size

@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// urlKey returns the key of a row in link_urls. Every link can have such a row, so the hash is short. It is
-// taken from a cryptographic hash, because many collisions would slow down Find.
+// urlKey returns the key of a row in link_urls. Every link can have such a row, so the hash is
+// short. It is taken from a cryptographic hash, because many collisions would slow down Find.
 func urlKey(url, key string) []byte {
 	sum := sha256.Sum256([]byte(url))
 	return append(append(make([]byte, 0, urlHashSize+len(key)), sum[:urlHashSize]...), key...)
@@ -22,10 +22,11 @@ func urlKey(url, key string) []byte {
 
 const urlHashSize = 8 // bytes
 
-// fingerprintKey is urlKey with a fingerprint between the URL's hash and the link's key, so that Find can
-// skip links that differ. The fingerprint consists of two hashes: one of the fields that isEquivalent compares
-// for equality, and one of the tags. Rows of version 2 have no fingerprint until a command looks for their
-// URL. The first bit tells the two apart: it is set in a fingerprint, but never in a key, which is ASCII.
+// fingerprintKey is urlKey with a fingerprint between the URL's hash and the link's key, so
+// that Find can skip links that differ. The fingerprint consists of two hashes: one of the
+// fields that isEquivalent compares for equality, and one of the tags. Rows of version 2 have
+// no fingerprint until a command looks for their URL. The first bit tells the two apart: it is
+// set in a fingerprint, but never in a key, which is ASCII.
 func fingerprintKey(link *pb.Link, key string) []byte {
 	kind := uint64(status(link)) << 2
 	if link.ForwardQuery {
@@ -34,11 +35,13 @@ func fingerprintKey(link *pb.Link, key string) []byte {
 	if schema.IsUsedUp(link) {
 		kind |= 2
 	}
+
 	equal := append(make([]byte, 0, 64), link.Owner...)
 	equal = append(equal, 0)
 	for _, n := range [...]uint64{kind, uint64(link.ExpiresAt), uint64(link.NotBefore), link.MaxVisits} {
 		equal = binary.AppendUvarint(equal, n)
 	}
+
 	domain, _ := schema.SplitID(key)
 	equal = append(equal, domain...)
 	if link.PasswordHash != "" {
@@ -47,12 +50,14 @@ func fingerprintKey(link *pb.Link, key string) []byte {
 	if link.Paused {
 		equal = append(equal, 2)
 	}
+
 	equal = appendRules(equal, link.Rules)
 	var tags uint64
 	if len(link.Tags) > 0 {
 		distinct := slices.Compact(slices.Sorted(slices.Values(link.Tags)))
 		tags = xxhash.Sum64String(strings.Join(distinct, "\x00"))
 	}
+
 	url := sha256.Sum256([]byte(link.Url))
 	row := append(make([]byte, 0, urlHashSize+equalHashSize+tagsHashSize+len(key)), url[:urlHashSize]...)
 	row = binary.BigEndian.AppendUint32(row, fingerprintBit<<24|uint32(xxhash.Sum64(equal)))
@@ -65,7 +70,8 @@ const (
 	fingerprintBit = 0x80
 )
 
-// appendRules adds rules to the input of a fingerprint. It avoids protobuf, whose encoding is not canonical.
+// appendRules adds rules to the input of a fingerprint. It avoids protobuf, whose encoding is
+// not canonical.
 func appendRules(to []byte, rules []*pb.Rule) []byte {
 	for _, r := range rules {
 		for _, text := range slices.Concat([]string{r.Url, r.Device}, r.Languages, r.Countries, r.Query) {

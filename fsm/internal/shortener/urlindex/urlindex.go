@@ -1,5 +1,6 @@
-// Package urlindex keeps the table link_urls, with which find_if_exists finds a link by its URL. It also maintains
-// the fields UrlsIndexed and IndexUrlsFrom of the cluster's state, and reads the tables links and link_tags.
+// Package urlindex keeps the table link_urls, with which find_if_exists finds a link by its
+// URL. It also maintains the fields UrlsIndexed and IndexUrlsFrom of the cluster's state, and
+// reads the tables links and link_tags.
 package urlindex
 
 import (
@@ -17,12 +18,13 @@ const (
 	// maxFound limits the number of links that a find_if_exists compares.
 	maxFound = 100
 
-	// indexStep is the number of links that one entry adds to the URL index, and the number of old index
-	// rows that one entry rewrites.
+	// indexStep is the number of links that one entry adds to the URL index, and the number of
+	// old index rows that one entry rewrites.
 	indexStep = 5000
 )
 
-// Index is the URL index during one log entry. It counts the work that the entry has spent on older links.
+// Index is the URL index during one log entry. It counts the work that the entry has spent on
+// older links.
 type Index struct {
 	tx      *txn.Txn
 	indexed bool // the entry has indexed its share of older URLs
@@ -43,8 +45,8 @@ func IsComplete(state *pb.ClusterState) bool {
 	return cmdset.Of(state) < cmdset.LazyURLIndex || state.UrlsIndexed && state.IndexUrlsFrom == ""
 }
 
-// addOlderLinks adds links that are older than the URL index to it, up to indexStep per entry. It reports
-// whether the index is complete.
+// addOlderLinks adds links that are older than the URL index to it, up to indexStep per entry.
+// It reports whether the index is complete.
 func (x *Index) addOlderLinks() (done bool) {
 	if IsComplete(x.tx.State) {
 		return true
@@ -52,6 +54,7 @@ func (x *Index) addOlderLinks() (done bool) {
 	if x.indexed {
 		return false
 	}
+
 	seen, next := 0, ""
 	var rows [][]byte
 	x.tx.Batch.Scan(store.Links, []byte(x.tx.State.IndexUrlsFrom), nil, func(key, value []byte) bool {
@@ -59,6 +62,7 @@ func (x *Index) addOlderLinks() (done bool) {
 			next = string(key)
 			return false
 		}
+
 		seen++
 		link := &pb.Link{}
 		if !x.tx.Decode(value, link) {
@@ -69,20 +73,24 @@ func (x *Index) addOlderLinks() (done bool) {
 		}
 		return true
 	})
+
 	for _, row := range rows {
 		x.tx.Batch.Put(store.LinkURLs, row, nil)
 	}
+
 	x.tx.State.UrlsIndexed, x.tx.State.IndexUrlsFrom = true, next
 	x.indexed, x.tx.Unpublished = true, true
 	return next == ""
 }
 
-// Find returns an existing link that is equivalent to the wanted one, or nil. An equivalent link has the same
-// domain, URL, owner, redirect status, query forwarding, rules and limits. It has at least the wanted tags and no
-// password, and has not reached its visit limit. It is paused only if the wanted one is.
+// Find returns an existing link that is equivalent to the wanted one, or nil. An equivalent
+// link has the same domain, URL, owner, redirect status, query forwarding, rules and limits. It
+// has at least the wanted tags and no password, and has not reached its visit limit. It is
+// paused only if the wanted one is.
 //
-// Among several links Find prefers those with exactly the wanted tags, and then the first in key order.
-// If more than maxFound links differ only in their tags, it may miss those with additional ones.
+// Among several links Find prefers those with exactly the wanted tags, and then the first in
+// key order. If more than maxFound links differ only in their tags, it may miss those with
+// additional ones.
 func (x *Index) Find(domain string, want *pb.Link) *pb.Result {
 	if !x.addOlderLinks() {
 		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}
@@ -90,10 +98,12 @@ func (x *Index) Find(domain string, want *pb.Link) *pb.Result {
 	if !x.tx.Uses(cmdset.URLFingerprints) {
 		return x.FindAmong(want, x.keysOf(urlKey(want.Url, ""), urlHashSize)...)
 	}
+
 	known, done := x.renewRows(want.Url)
 	if !known {
 		return nil
 	}
+
 	start := schema.LinkID(domain, "")
 	row := bytes.TrimSuffix(fingerprintKey(want, start), []byte(start))
 	candidates := func(prefix []byte) []string { // the fingerprints of two domains can collide
@@ -101,6 +111,7 @@ func (x *Index) Find(domain string, want *pb.Link) *pb.Result {
 			return schema.DomainOf(id) != schema.DomainOf(start)
 		})
 	}
+
 	found := x.FindAmong(want, candidates(row)...)
 	if found == nil && x.tagsExist(want.Tags) {
 		found = x.FindAmong(want, candidates(row[:len(row)-tagsHashSize])...)
@@ -119,7 +130,8 @@ func (x *Index) tagsExist(tags []string) bool {
 	})
 }
 
-// FindAmong returns the first of the links with these keys that is equivalent to the wanted one, or nil.
+// FindAmong returns the first of the links with these keys that is equivalent to the wanted
+// one, or nil.
 func (x *Index) FindAmong(want *pb.Link, keys ...string) *pb.Result {
 	for _, key := range keys {
 		if link := x.tx.Link(key); link != nil && isEquivalent(link, want) {
@@ -129,8 +141,8 @@ func (x *Index) FindAmong(want *pb.Link, keys ...string) *pb.Result {
 	return nil
 }
 
-// keysOf returns the link keys of up to maxFound rows of the URL index with the prefix, in order. at is the
-// offset of the link's key in a row.
+// keysOf returns the link keys of up to maxFound rows of the URL index with the prefix, in
+// order. at is the offset of the link's key in a row.
 func (x *Index) keysOf(prefix []byte, at int) (keys []string) {
 	x.tx.Batch.Scan(store.LinkURLs, prefix, after(prefix), func(row, _ []byte) bool {
 		keys = append(keys, string(row[min(at, len(row)):])) // a manipulated backup may contain a row that is too short
@@ -140,8 +152,8 @@ func (x *Index) keysOf(prefix []byte, at int) (keys []string) {
 	return keys
 }
 
-// renewRows rewrites the index rows of a URL that version 2 wrote, up to indexStep per entry. known reports
-// whether any link has the URL, done whether no old rows are left.
+// renewRows rewrites the index rows of a URL that version 2 wrote, up to indexStep per entry.
+// known reports whether any link has the URL, done whether no old rows are left.
 func (x *Index) renewRows(url string) (known, done bool) {
 	prefix, left := urlKey(url, ""), indexStep-x.renewed
 	var keys []string
@@ -152,6 +164,7 @@ func (x *Index) renewRows(url string) (known, done bool) {
 		keys = append(keys, string(row[urlHashSize:]))
 		return len(keys) <= left
 	})
+
 	done = len(keys) <= left
 	for _, key := range keys[:min(left, len(keys))] {
 		x.tx.Batch.Delete(store.LinkURLs, urlKey(url, key))
@@ -211,8 +224,8 @@ func Has(db *store.DB, url string) (found bool, err error) {
 	return found, err
 }
 
-// after returns the first key after all that have a prefix, or nil. A scan without this bound would step over the
-// deleted rows of other URLs.
+// after returns the first key after all that have a prefix, or nil. A scan without this bound
+// would step over the deleted rows of other URLs.
 func after(prefix []byte) []byte {
 	for i, b := range slices.Backward(prefix) {
 		if b != 0xff {

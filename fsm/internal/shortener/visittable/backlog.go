@@ -12,15 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A sum can have a megabyte of history, and a link with a dozen visits touches most of its rows. So from version 12 on,
-// an entry only appends its change to the backlog of the sum, as a tally and a timeline. Readers add the backlog. When
-// it is full, all its changes share one write of the sum.
+// A sum can have a megabyte of history, and a link with a dozen visits touches most of its
+// rows. So from version 12 on, an entry only appends its change to the backlog of the sum, as a
+// tally and a timeline. Readers add the backlog. When it is full, all its changes share one
+// write of the sum.
 
 const (
 	maxBacklog = 512 << 10 // bytes
 	// changeOverhead is added to the size of each change. It limits a backlog to 256 rows.
 	changeOverhead = 2 << 10
-	// backlogFactor is the most room for each byte in the row of a sum, which grows with the sum's history.
+	// backlogFactor is the most room for each byte in the row of a sum, which grows with the
+	// sum's history.
 	backlogFactor = 256
 )
 
@@ -57,8 +59,9 @@ func (b *backlog) decode(row []byte) error {
 	return nil
 }
 
-// backlogOf returns the backlog of a sum, or a new one. The room of that is pseudo-random, or sums with similar traffic
-// would all be rewritten by the same entry. Its numbers follow those of earlier ones, so scans meet no deleted rows.
+// backlogOf returns the backlog of a sum, or a new one. The room of that is pseudo-random, or
+// sums with similar traffic would all be rewritten by the same entry. Its numbers follow those
+// of earlier ones, so scans meet no deleted rows.
 func (l *Ledger) backlogOf(sum string) (b backlog) {
 	if row, ok := l.tx.Batch.Get(store.VisitSums, backlogKey(sum)); ok {
 		l.tx.Fail(b.decode(row))
@@ -82,6 +85,7 @@ func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline
 		l.tx.Batch.Put(store.VisitSums, backlogKey(sum), b.encode())
 		return
 	}
+
 	var all timeline.Sum
 	all.Add(days)
 	if b.first < b.next {
@@ -94,6 +98,7 @@ func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline
 		})
 		l.tx.Batch.Delete(store.VisitSums, backlogKey(sum))
 	}
+
 	l.addToSum(sum, appendTally(nil, tally), all.Total())
 }
 

@@ -14,7 +14,8 @@ const Quarter = 15 * time.Minute
 
 const quartersPerHour = uint32(time.Hour / Quarter)
 
-// ValidGroups reports whether each key of the groups has a time and at least one visit. The other functions require this.
+// ValidGroups reports whether each key of the groups has a time and at least one visit. The
+// other functions require this.
 func ValidGroups(groups []*pb.VisitGroup) bool {
 	return !slices.ContainsFunc(groups, func(g *pb.VisitGroup) bool {
 		return len(g.Counts) != len(g.Keys) || len(g.Latest) != len(g.Keys) || slices.Contains(g.Counts, 0)
@@ -73,6 +74,7 @@ func (links byLink) add(groups []*pb.VisitGroup, withTimelines bool) (elements i
 			if withTimelines && (i == 0 || g.Counts[i] != g.Counts[i-1]) {
 				days = timeline.Of(g, Country(g.Country).String(), g.Counts[i])
 			}
+
 			sum.timeline.Add(days)
 			v := &sum.visits
 			tallyGroup(v, g, g.Counts[i])
@@ -83,6 +85,7 @@ func (links byLink) add(groups []*pb.VisitGroup, withTimelines bool) (elements i
 				addKnownName(&v.Systems, g.System, g.Counts[i])
 			}
 		}
+
 		elements += len(g.Keys)
 	}
 	return elements
@@ -105,8 +108,8 @@ func (links byLink) sorted() []*pb.LinkVisits {
 	return sorted
 }
 
-// AddUp returns the command that adds groups directly to the rows of their links and domains. With timelines, it is
-// not for the log.
+// AddUp returns the command that adds groups directly to the rows of their links and domains.
+// With timelines, it is not for the log.
 func AddUp(links, missed []*pb.VisitGroup, withTimelines bool) *pb.AddVisits {
 	byKey, byDomain := byLink{}, byLink{}
 	byKey.add(links, withTimelines)
@@ -125,6 +128,7 @@ func splitOff(groups []*pb.VisitGroup, link string) (own, others []*pb.VisitGrou
 			others = append(others, g)
 			continue
 		}
+
 		taken, left := emptyLike(g), emptyLike(g)
 		for i, key := range g.Keys {
 			if key == link {
@@ -133,6 +137,7 @@ func splitOff(groups []*pb.VisitGroup, link string) (own, others []*pb.VisitGrou
 				copyElement(left, g, i)
 			}
 		}
+
 		if own = append(own, taken); len(left.Keys) > 0 {
 			others = append(others, left)
 		}

@@ -19,14 +19,15 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Adding visits to a link reads and writes several rows, and takes about as long as the redirect did. So a batch of
-// visits first goes to the table visit_journal, which reads no link. The leader folds the journal into the links
-// later, at its own pace.
+// Adding visits to a link reads and writes several rows, and takes about as long as the
+// redirect did. So a batch of visits first goes to the table visit_journal, which reads no
+// link. The leader folds the journal into the links later, at its own pace.
 //
-// The hash of a link selects one of 256 shards, and a batch adds a row to each shard that it touches. So all visits
-// of a link are in one short range: a reader finds them there, and a fold merges those of many batches into one write.
-// For each domain, the table also has the tally of all its visits in the journal. That keeps totals current.
-// From version 11 on, their quarters follow the tally as a timeline.
+// The hash of a link selects one of 256 shards, and a batch adds a row to each shard that it
+// touches. So all visits of a link are in one short range: a reader finds them there, and a
+// fold merges those of many batches into one write. For each domain, the table also has the
+// tally of all its visits in the journal. That keeps totals current. From version 11 on, their
+// quarters follow the tally as a timeline.
 
 const (
 	// MaxJournalBytes bounds the journal. An element of a group takes 12 bytes or more.
@@ -95,6 +96,7 @@ func (j *Journal) Load(db *store.DB) error {
 		})
 		err = cmp.Or(err, failed)
 	}
+
 	return err
 }
 
@@ -126,6 +128,7 @@ func (j *Journal) Append(groups []*pb.VisitGroup) {
 			j.head.Next++
 		}
 	}
+
 	if j.head.Next > had {
 		added := byDomain{}
 		added.add(groups)
@@ -149,6 +152,7 @@ func splitByShard(groups []*pb.VisitGroup) *[shards][]*pb.JournalRow {
 				o.room = rowElements
 				o.from = nil
 			}
+
 			if o.from != g {
 				row := rows[shard][len(rows[shard])-1]
 				o.from, o.to = g, emptyLike(g)
@@ -158,10 +162,12 @@ func splitByShard(groups []*pb.VisitGroup) *[shards][]*pb.JournalRow {
 				o.to.Counts = make([]uint64, 0, expected)
 				o.to.Latest = make([]uint32, 0, expected)
 			}
+
 			copyElement(o.to, g, i)
 			o.room--
 		}
 	}
+
 	return &rows
 }
 
@@ -169,16 +175,19 @@ func (j *Journal) put(key []byte, row *pb.JournalRow) {
 	j.head.Bytes += uint64(len(key) + len(j.tx.Put(store.VisitJournal, key, row)))
 }
 
-// Take removes rows until it has the visits of some links, and returns these in key order. It begins with the shard of
-// the oldest row. It returns either visits that a restore has brought back, or none of them.
+// Take removes rows until it has the visits of some links, and returns these in key order. It
+// begins with the shard of the oldest row. It returns either visits that a restore has brought
+// back, or none of them.
 func (j *Journal) Take(links int) (visits []*pb.LinkVisits, restored bool) {
 	if j.head.First == j.head.Next {
 		return nil, false
 	}
+
 	end := j.head.Next
 	if restored = j.head.First < j.head.Restored; restored {
 		end = j.head.Restored
 	}
+
 	taken, domains, elements := make(byLink, links+rowElements), byDomain{}, 0
 	enough := func() bool { return len(taken) >= links || elements >= elementsPerLink*links }
 	for !enough() && j.tx.Batch.Err() == nil {
@@ -186,6 +195,7 @@ func (j *Journal) Take(links int) (visits []*pb.LinkVisits, restored bool) {
 		if !oldest.exists || oldest.number >= end {
 			break
 		}
+
 		j.oldest[shard] = rowStamp{}
 		j.tx.Batch.Scan(store.VisitJournal, shardKey(shard, oldest.number), shardKey(shard, j.head.Next), func(key, value []byte) bool {
 			row, err := decodeRow(value)
@@ -201,6 +211,7 @@ func (j *Journal) Take(links int) (visits []*pb.LinkVisits, restored bool) {
 			return true
 		})
 	}
+
 	j.finish(domains, minus)
 	return taken.sorted(), restored
 }
@@ -214,12 +225,14 @@ func (j *Journal) oldestShard() (shard byte, oldest rowStamp) {
 	return shard, oldest
 }
 
-// Drop removes the visits of a link, and returns their number. Rows that become empty stay until they are folded.
+// Drop removes the visits of a link, and returns their number. Rows that become empty stay
+// until they are folded.
 func (j *Journal) Drop(link string) (visits uint64) {
 	shard, dropped := shardOf(link), byDomain{}
 	if !j.oldest[shard].exists {
 		return 0
 	}
+
 	j.tx.Batch.Scan(store.VisitJournal, shardKey(shard, j.oldest[shard].number), shardKey(shard, j.head.Next), func(key, value []byte) bool {
 		row, own, err := splitRow(value, link)
 		j.tx.Fail(err)
@@ -230,14 +243,17 @@ func (j *Journal) Drop(link string) (visits uint64) {
 		}
 		return true
 	})
+
 	if len(dropped) == 0 {
 		return 0
 	}
+
 	j.finish(dropped, minus)
 	return dropped[schema.DomainOf(link)].tally.Visits
 }
 
-// splitRow returns the visits of a link in an encoded row, and the row without them if there are any.
+// splitRow returns the visits of a link in an encoded row, and the row without them if there
+// are any.
 func splitRow(value []byte, link string) (row *pb.JournalRow, own []*pb.VisitGroup, err error) {
 	if !bytes.Contains(value, []byte(link)) { // much faster than decoding
 		return nil, nil, nil
@@ -258,6 +274,7 @@ func (j *Journal) finish(changes byDomain, sign uint64) {
 			// Visits that were appended before the upgrade have no quarters to subtract.
 			quarters, _ = timeline.Timeline(quarters).Plus(changes[domain].timeline(sign)).Limited(timeline.Room{})
 		}
+
 		addTally(sum, &changes[domain].tally, sign)
 		if sum.Visits == 0 {
 			j.tx.Batch.Delete(store.VisitJournal, domainKey(domain))
@@ -266,6 +283,7 @@ func (j *Journal) finish(changes byDomain, sign uint64) {
 		}
 		j.head.Visits += sign * changes[domain].tally.Visits
 	}
+
 	j.head.First, j.head.Since = j.head.Next, 0
 	if _, oldest := j.oldestShard(); oldest.exists {
 		j.head.First, j.head.Since = oldest.number, oldest.time

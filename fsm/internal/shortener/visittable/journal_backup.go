@@ -25,6 +25,7 @@ func (c *JournalCheck) Row(key, value []byte) error {
 	if c.stated == nil {
 		c.stated, c.actual = byDomain{}, byDomain{}
 	}
+
 	switch {
 	case len(key) == 1 && key[0] == headRow:
 		return proto.Unmarshal(value, &c.head)
@@ -39,6 +40,7 @@ func (c *JournalCheck) Row(key, value []byte) error {
 	case len(key) != shardKeySize || key[0] != shardRow || numberOf(key) < c.head.First || numberOf(key) >= c.head.Next:
 		return errors.New("it is out of place")
 	}
+
 	row, err := decodeRow(value)
 	for _, g := range row.Groups {
 		for _, link := range g.Keys {
@@ -47,6 +49,7 @@ func (c *JournalCheck) Row(key, value []byte) error {
 			}
 		}
 	}
+
 	c.actual.add(row.Groups)
 	c.bytes += uint64(len(key) + len(value))
 	return err

@@ -27,7 +27,8 @@ func OfLink(db *store.DB, link string) (*pb.Visits, error) {
 	return visits, err
 }
 
-// readLink returns the row of a link plus its past and its visits in the journal. The timeline of those is separate.
+// readLink returns the row of a link plus its past and its visits in the journal. The timeline
+// of those is separate.
 func readLink(r *store.Reader, link string) (*pb.Visits, timeline.Timeline, error) {
 	visits, past := &pb.Visits{}, &pb.Visits{}
 	head, err := JournalHead(r)
@@ -36,12 +37,14 @@ func readLink(r *store.Reader, link string) (*pb.Visits, timeline.Timeline, erro
 	if err != nil || head.Visits == 0 {
 		return visits, nil, err
 	}
+
 	unfolded := byLink{link: {}}
 	err = schema.EachRow(r, store.VisitJournal, shardKey(shardOf(link), head.First), shardKey(shardOf(link), head.Next), func(_, value []byte) error {
 		_, own, err := splitRow(value, link)
 		unfolded.add(own, true)
 		return err
 	})
+
 	more := unfolded[link]
 	if more.visits.Visits > 0 {
 		Merge(visits, &more.visits)

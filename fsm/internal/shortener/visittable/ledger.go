@@ -1,8 +1,10 @@
-// Package visittable counts visits. It keeps the table link_visits, with a row for each link and for the unknown keys of each
-// domain, and the table visit_sums, with their sums by tag and domain. Visits reach both through the [Journal].
+// Package visittable counts visits. It keeps the table link_visits, with a row for each link
+// and for the unknown keys of each domain, and the table visit_sums, with their sums by tag and
+// domain. Visits reach both through the [Journal].
 //
-// These rows are bounded: they keep the latest days and hours, and the most frequent referrers, browsers and systems.
-// From version 11 on, each also has a timeline, from which a [Report] gets its periods and details.
+// These rows are bounded: they keep the latest days and hours, and the most frequent referrers,
+// browsers and systems. From version 11 on, each also has a timeline, from which a [Report]
+// gets its periods and details.
 package visittable
 
 import (
@@ -21,7 +23,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// The archives of timelines. A sum has room for more names than a link, because it has those of many.
+// The archives of timelines. A sum has room for more names than a link, because it has those of
+// many.
 var (
 	ofLinks = timeline.Archive{Table: store.VisitArchive, Room: roomForNames, OlderRoom: timeline.Room{Names: 32}}
 	ofSums  = timeline.Archive{
@@ -31,7 +34,8 @@ var (
 	}
 )
 
-// Ledger writes the tables link_visits, visit_archive and visit_sums. It belongs to the applying goroutine.
+// Ledger writes the tables link_visits, visit_archive and visit_sums. It belongs to the
+// applying goroutine.
 type Ledger struct {
 	tx        *txn.Txn
 	changes   map[string][]byte        // of the current entry: encoded tallies by the key of their sum
@@ -45,8 +49,9 @@ type Ledger struct {
 // New returns a Ledger that has yet to be loaded.
 func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
 
-// AddToRow returns an encoded row of link_visits with more visits, and the visits that it had. It replaces
-// add.Timeline with the change of the row's timeline, which also has the names that were displaced.
+// AddToRow returns an encoded row of link_visits with more visits, and the visits that it had.
+// It replaces add.Timeline with the change of the row's timeline, which also has the names that
+// were displaced.
 func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	if l.tx.Uses(cmdset.VisitDetails) {
 		return l.addToRow(key, value, add)
@@ -61,11 +66,13 @@ func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before C
 		l.tx.Fail(fmt.Errorf("table %s: %w", store.LinkVisits, err))
 		return value, before
 	}
+
 	if before = (Count{row.Visits, row.Bots}); l.tx.Uses(cmdset.FrequentNames) {
 		mergeVisits(row, add, addOlderNames)
 	} else {
 		mergeVisits(row, add, addFirstNames)
 	}
+
 	value, err := schema.Marshal(row)
 	l.tx.Fail(err)
 	return value, before
@@ -83,7 +90,8 @@ func (l *Ledger) Delete(key string) {
 	l.tx.Batch.Delete(store.LinkVisits, []byte(key))
 }
 
-// MoveWork estimates the work of adding the timeline of a link to sums, or of subtracting it, in the unit of fsm.Work.
+// MoveWork estimates the work of adding the timeline of a link to sums, or of subtracting it,
+// in the unit of fsm.Work.
 func MoveWork(rows schema.Getter, link string) int {
 	const mostVisits = 25_000                               // with more, a timeline hardly grows
 	value, _, _ := rows.Get(store.LinkVisits, []byte(link)) // applying the command reports any damage
@@ -147,6 +155,7 @@ func scanRow(row []byte) (total Count, head timeline.Head, err error) {
 		}
 		return nil
 	})
+
 	return total, head, err
 }
 
@@ -162,6 +171,7 @@ func Check(value []byte, version uint32) error {
 	if len(row.Timeline) > 0 && version < cmdset.VisitRanges || !timeline.Head(row.Timeline).Valid() {
 		return errTimeline
 	}
+
 	for _, h := range histogramsOf(row) {
 		if version >= cmdset.VisitDetails && !h.valid() {
 			return fmt.Errorf("%d hours or countries with %d counts, or in disorder", len(*h.keys), len(*h.counts))

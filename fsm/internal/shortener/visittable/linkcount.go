@@ -37,8 +37,9 @@ func (c *LinkCounter) Count(link string) (LinkCount, error) {
 	return count, cmp.Or(err, failed)
 }
 
-// CountRow is Count for a link with its row of link_visits. If the row shows that the link has fewer than least visits
-// in the range, it only returns those of all time, which is much faster.
+// CountRow is Count for a link with its row of link_visits. If the row shows that the link has
+// fewer than least visits in the range, it only returns those of all time, which is much
+// faster.
 func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCount, error) {
 	own, err := c.skim(value)
 	if err != nil || own.total.Visits < least || !own.needsPast && own.inRange < least {
@@ -47,6 +48,7 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 	if err := c.row.decode(value); err != nil {
 		return LinkCount{}, err
 	}
+
 	row, to := &c.row.counts, c.to
 	if own.needsPast {
 		value, _, err := c.from.Get(store.VisitArchive, pastKey(link))
@@ -58,18 +60,21 @@ func (c *LinkCounter) CountRow(link string, value []byte, least uint64) (LinkCou
 		}
 		addPast(row, &c.past.counts)
 	}
+
 	clear(to.days)
 	clear(to.hours)
 	to.report.Periods[0], to.report.Approximate = Count{}, 0
 	if n := len(row.Days); n > 0 && row.Days[n-1] >= to.first {
 		err = ofLinks.Read(c.from, link, row.Timeline, to.first, to.last, to.count)
 	}
+
 	report := to.finish(row)
 	return LinkCount{report.Periods[0], own.total, report.Approximate}, err
 }
 
-// MayReach reports false if a row of link_visits certainly has fewer than least visits of all time. It looks only at
-// the first field, which is the total in every row that has one, and so rules out most links at almost no cost.
+// MayReach reports false if a row of link_visits certainly has fewer than least visits of all
+// time. It looks only at the first field, which is the total in every row that has one, and so
+// rules out most links at almost no cost.
 func MayReach(row []byte, least uint64) bool {
 	const visitsField = 1
 	number, kind, n := protowire.ConsumeTag(row)
@@ -105,6 +110,7 @@ func (c *LinkCounter) skim(value []byte) (s skimmed, err error) {
 		}
 		return nil
 	})
+
 	first, _ := binary.Uvarint(days)
 	for dated := uint64(0); ; {
 		day, n := binary.Uvarint(days)

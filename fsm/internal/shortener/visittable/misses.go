@@ -15,8 +15,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Misses are visits to keys without a link. Each domain counts them in a row of link_visits, under a key that no
-// link has. Before version 6 there was only ClusterState.Misses, which no backup contains.
+// Misses are visits to keys without a link. Each domain counts them in a row of link_visits,
+// under a key that no link has. Before version 6 there was only ClusterState.Misses, which no
+// backup contains.
 
 const missMark = "\x00"
 
@@ -32,12 +33,14 @@ func (l *Ledger) AdoptMisses() {
 	}
 }
 
-// AddMisses counts the misses of a command. Those of a domain that does not exist count for the default one.
+// AddMisses counts the misses of a command. Those of a domain that does not exist count for the
+// default one.
 func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) {
 	l.tx.State.Misses += op.Misses
 	if op.Misses == 0 || !l.tx.Uses(cmdset.VisitDetails) {
 		return
 	}
+
 	adds, left := map[string]*pb.Visits{schema.DefaultDomain: {}}, op.Misses
 	for _, add := range op.Missed {
 		if add.Visits == nil {
@@ -51,6 +54,7 @@ func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) {
 		to.Timeline = timeline.Timeline(to.Timeline).Plus(add.Visits.Timeline)
 		left -= min(left, add.Visits.Visits)
 	}
+
 	adds[schema.DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
 	for _, domain := range slices.Sorted(maps.Keys(adds)) {
 		value, _ := l.tx.Batch.Get(store.LinkVisits, missKey(domain))
@@ -83,6 +87,7 @@ func Misses(db *store.DB, domain string) (*pb.Visits, error) {
 		return nil, err
 	}
 	defer r.Close()
+
 	sum := &pb.Visits{}
 	err = eachDomain(r, store.LinkVisits, missKey(""), domain, func(_, value []byte) error {
 		row := &pb.Visits{}

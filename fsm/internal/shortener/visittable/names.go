@@ -48,11 +48,13 @@ func keepFrequent(counts map[string]uint64, room timeline.Room) {
 	if _, hasRest := counts[""]; len(counts) <= room.Names || hasRest && len(counts) == room.Names+1 {
 		return
 	}
+
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(name string) bool { return name == "" })
 	kept := make([]uint64, len(names))
 	for i, name := range names {
 		kept[i] = counts[name]
 	}
+
 	room.Trim(kept)
 	for i, name := range names {
 		counts[""] += counts[name] - kept[i]
@@ -62,8 +64,8 @@ func keepFrequent(counts map[string]uint64, room timeline.Room) {
 	}
 }
 
-// addFirstNames is addNames before version 3: the names that came first stay. The order is alphabetical, so
-// that the same ones are left out on every replica.
+// addFirstNames is addNames before version 3: the names that came first stay. The order is
+// alphabetical, so that the same ones are left out on every replica.
 func addFirstNames(to *map[string]uint64, add map[string]uint64) {
 	for _, name := range slices.Sorted(maps.Keys(add)) {
 		count := add[name]

@@ -7,12 +7,14 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// The days, hours, countries and names of a link grow to several kilobytes, which a visit should not rewrite. So from
-// version 12 on, they move to the link's past from time to time: a pb.Visits in visit_archive. Readers add the two.
-// The link's own row keeps the totals, the timeline and the latest days. All its days are later than those of the past.
+// The days, hours, countries and names of a link grow to several kilobytes, which a visit
+// should not rewrite. So from version 12 on, they move to the link's past from time to time: a
+// pb.Visits in visit_archive. Readers add the two. The link's own row keeps the totals, the
+// timeline and the latest days. All its days are later than those of the past.
 
 const (
-	// maxOpen is the number of days, hours, countries and referrers beyond which a row keeps only openDays.
+	// maxOpen is the number of days, hours, countries and referrers beyond which a row keeps
+	// only openDays.
 	maxOpen = 32
 	// openDays leaves room for yesterday, or for a day that a wrong clock has put in the future.
 	openDays = 2
@@ -22,7 +24,8 @@ const (
 
 func pastKey(link string) []byte { return append([]byte(link), pastMark) }
 
-// needsClosing reports whether a row has days or names that belong in the past. first was its first day before the change.
+// needsClosing reports whether a row has days or names that belong in the past. first was its
+// first day before the change.
 func (r *visitRow) needsClosing(first uint32) bool {
 	if max(len(r.names[0]), len(r.names[1]), len(r.names[2])) > roomForNames.Names {
 		return true
@@ -32,7 +35,8 @@ func (r *visitRow) needsClosing(first uint32) bool {
 		(v.Days[0] < first || len(v.Days)+len(v.Hours)+len(v.Countries)+len(r.names[0]) > maxOpen)
 }
 
-// closeDays moves the countries and names of a row to the past, and the days and hours before its open days.
+// closeDays moves the countries and names of a row to the past, and the days and hours before
+// its open days.
 func (l *Ledger) closeDays(link string, row *visitRow) {
 	v, past := &row.counts, l.readPast(link)
 	closed := &pb.Visits{
@@ -45,6 +49,7 @@ func (l *Ledger) closeDays(link string, row *visitRow) {
 		daysOf(v).moveTo(daysOf(closed), open)
 		hoursOf(v).moveTo(hoursOf(closed), open*24)
 	}
+
 	countriesOf(v).moveTo(countriesOf(closed), lastCountry+1)
 	clear(row.names[:])
 	l.merge(past, closed, roomForNames)

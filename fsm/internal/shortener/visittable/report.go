@@ -22,7 +22,8 @@ func (c Count) People() uint64 { return c.Visits - min(c.Bots, c.Visits) }
 
 // Range is a sequence of periods. Its times are in Unix seconds.
 type Range struct {
-	// Edges has the start of each period, and the end of the last. They ascend, and are multiples of a Quarter.
+	// Edges has the start of each period, and the end of the last. They ascend, and are
+	// multiples of a Quarter.
 	Edges []int64
 	// Now tells which days and hours are still complete.
 	Now int64
@@ -32,24 +33,27 @@ type Range struct {
 
 // Report has the visits in a Range.
 //
-// Visits from before version 11 are only known by day or hour in UTC, and the bots among them not at all. They count
-// in the period that has at least half of their day or hour.
+// Visits from before version 11 are only known by day or hour in UTC, and the bots among them
+// not at all. They count in the period that has at least half of their day or hour.
 type Report struct {
 	AllTime *pb.Visits // without its timeline
 	Periods []Count
-	// Approximate is the number of earlier visits that may belong to another period or lie on the other side of an
-	// end of the range. For a range WithoutBots, it includes those that may be bots.
+	// Approximate is the number of earlier visits that may belong to another period or lie on
+	// the other side of an end of the range. For a range WithoutBots, it includes those that
+	// may be bots.
 	Approximate uint64
 	Details     Details
 }
 
-// Details describe the people who came in the days of UTC that overlap with a range. The name "" is unknown, or for
-// referrers a direct visit. People whose name had no room are missing in the map of its kind.
+// Details describe the people who came in the days of UTC that overlap with a range. The name
+// "" is unknown, or for referrers a direct visit. People whose name had no room are missing in
+// the map of its kind.
 type Details struct {
 	Since, Before                           int64 // Unix seconds
 	People                                  uint64
 	Countries, Referrers, Browsers, Systems map[string]uint64
-	// Undescribed is the number of visits on these days that are from before version 11, including bots.
+	// Undescribed is the number of visits on these days that are from before version 11,
+	// including bots.
 	Undescribed uint64
 }
 
@@ -77,6 +81,7 @@ func newReporter(span Range) *reporter {
 		Browsers:  map[string]uint64{},
 		Systems:   map[string]uint64{},
 	}
+
 	return r
 }
 
@@ -93,6 +98,7 @@ func (r *reporter) count(t timeline.Timeline) {
 		if day < r.first || day > r.last {
 			continue
 		}
+
 		var total uint64
 		cells.Quarters(func(quarter uint32, bot bool, count uint64) {
 			quarter += day * timeline.QuartersPerDay
@@ -105,6 +111,7 @@ func (r *reporter) count(t timeline.Timeline) {
 				}
 			}
 		})
+
 		r.days[day] += total
 	}
 }
@@ -138,6 +145,7 @@ func (r *reporter) finish(row *pb.Visits) Report {
 			r.place(int64(hour)*hourLength, int64(hour+1)*hourLength, count-r.hours[hour])
 		}
 	}
+
 	for day, count := range daysOf(row).all {
 		if day < r.first || day > r.last || int64(day) <= r.Now/dayLength-Days || count <= r.days[day] {
 			continue
@@ -148,6 +156,7 @@ func (r *reporter) finish(row *pb.Visits) Report {
 		}
 		r.place(start, end, count-r.days[day])
 	}
+
 	return r.report
 }
 
@@ -157,12 +166,14 @@ func (r *reporter) place(start, end int64, count uint64) {
 	if end <= r.Edges[0] || start >= r.Edges[len(r.Edges)-1] {
 		return
 	}
+
 	var shared int64
 	if i, ok := r.period((start + end) / 2); ok {
 		if shared = min(end, r.Edges[i+1]) - max(start, r.Edges[i]); 2*shared >= end-start {
 			r.report.Periods[i].Visits += count
 		}
 	}
+
 	if shared < end-start || r.WithoutBots && r.report.AllTime.Bots > 0 {
 		r.report.Approximate += count
 	}

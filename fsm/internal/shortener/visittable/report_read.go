@@ -18,10 +18,12 @@ func ReportLink(db *store.DB, link string, span Range) (Report, error) {
 		return Report{}, err
 	}
 	defer r.Close()
+
 	row, unfolded, err := readLink(r, link)
 	if err != nil {
 		return Report{}, err
 	}
+
 	to := newReporter(span)
 	to.describe(unfolded)
 	err = ofLinks.Read(r, link, row.Timeline, to.first, to.last, to.describe)
@@ -35,6 +37,7 @@ func ReportMisses(db *store.DB, domain string, span Range) (Report, error) {
 		return Report{}, err
 	}
 	defer r.Close()
+
 	sum, to := &pb.Visits{}, newReporter(span)
 	err = eachDomain(r, store.LinkVisits, missKey(""), domain, func(key, value []byte) error {
 		row := &pb.Visits{}
@@ -45,7 +48,8 @@ func ReportMisses(db *store.DB, domain string, span Range) (Report, error) {
 	return to.finish(sum), err
 }
 
-// ReportSum returns the visits in a range of a sum, as in EachSum. The details lack the visits in the journal.
+// ReportSum returns the visits in a range of a sum, as in EachSum. The details lack the visits
+// in the journal.
 func ReportSum(r *store.Reader, domain, tag string, span Range) (Report, error) {
 	to := newReporter(span)
 	var ignored pb.Visits
@@ -69,6 +73,7 @@ func ReportSum(r *store.Reader, domain, tag string, span Range) (Report, error) 
 			return err
 		}))
 	}
+
 	err = cmp.Or(err, EachSum(r, domain, []string{tag}, func(_ string, sum *pb.Visits) error {
 		to.finish(sum)
 		return nil

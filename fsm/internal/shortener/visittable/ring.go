@@ -10,17 +10,18 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Before version 9 there was no journal of visits that could merge their changes of sums. Instead, an entry wrote all
-// these changes as one row of a ring in visit_sums. A change of a sum with no pending changes is marked as the first.
-// When that one is overwritten, all pending changes of the sum are settled: added to its row.
+// Before version 9 there was no journal of visits that could merge their changes of sums.
+// Instead, an entry wrote all these changes as one row of a ring in visit_sums. A change of a
+// sum with no pending changes is marked as the first. When that one is overwritten, all pending
+// changes of the sum are settled: added to its row.
 
 const (
 	ringRows = 128
 	// Changes beyond these sizes in bytes go directly to their rows.
 	maxRingRow, maxRingChange = 32 << 10, 512
 
-	// A row of the ring is a sequence of protobuf fields with these numbers. Each holds the key of a sum with
-	// its length, and a tally.
+	// A row of the ring is a sequence of protobuf fields with these numbers. Each holds the key
+	// of a sum with its length, and a tally.
 	firstChange, laterChange protowire.Number = 1, 2
 )
 
@@ -41,6 +42,7 @@ func readRing(r *store.Reader, wanted func(key []byte) bool) (g ring, err error)
 	if len(head) == 0 {
 		return g, err
 	}
+
 	g.oldest = int(head[0])
 	for i := 0; i < ringRows && err == nil; i++ {
 		row, _, failed := r.Get(store.VisitSums, ringKey((g.oldest+i)%ringRows))
@@ -51,6 +53,7 @@ func readRing(r *store.Reader, wanted func(key []byte) bool) (g ring, err error)
 			}
 		}))
 	}
+
 	return g, err
 }
 
@@ -76,15 +79,18 @@ func (l *Ledger) writeToRing(keys []string) {
 			l.addToSum(key, tally, nil)
 			continue
 		}
+
 		kind := laterChange
 		if l.ring.pending[key] == nil {
 			kind = firstChange
 		}
+
 		l.ring.pending[key] = append(l.ring.pending[key], tally...)
 		row = protowire.AppendTag(row, kind, protowire.BytesType)
 		row = binary.AppendUvarint(row, uint64(protowire.SizeBytes(len(key))+len(tally)))
 		row = append(protowire.AppendString(row, key), tally...)
 	}
+
 	l.tx.Batch.Put(store.VisitSums, ringKey(l.ring.oldest), row)
 	l.ring.oldest = (l.ring.oldest + 1) % ringRows
 	l.tx.Batch.Put(store.VisitSums, ringHead, []byte{byte(l.ring.oldest)})

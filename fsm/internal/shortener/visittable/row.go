@@ -16,8 +16,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// visitRow is a decoded row of link_visits. Package proto decodes and encodes maps by reflection, which would
-// take most of the time of counting a visit. So visitRow handles the three maps of names itself.
+// visitRow is a decoded row of link_visits. Package proto decodes and encodes maps by
+// reflection, which would take most of the time of counting a visit. So visitRow handles the
+// three maps of names itself.
 type visitRow struct {
 	counts pb.Visits   // all other fields
 	names  [3]nameList // referrers, browsers, systems
@@ -33,22 +34,26 @@ type countedName struct {
 	count uint64
 }
 
-// addToRow is AddToRow without decoding the maps of names. It reads the batch, so value must be a copy.
+// addToRow is AddToRow without decoding the maps of names. It reads the batch, so value must be
+// a copy.
 func (l *Ledger) addToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	row := &l.row
 	if err := row.decode(value); err != nil {
 		l.tx.Fail(err)
 		return value, before
 	}
+
 	before = Count{row.counts.Visits, row.counts.Bots}
 	var first uint32
 	if len(row.counts.Days) > 0 {
 		first = row.counts.Days[0]
 	}
+
 	room, hasPast := olderRoom, l.tx.Uses(cmdset.ClosedDays) && !IsMissKey(key)
 	if hasPast {
 		room.Names = math.MaxInt // only the past knows which names lead
 	}
+
 	l.merge(row, add, room)
 	row.counts.Timeline, add.Timeline = ofLinks.Add(l.tx, key, row.counts.Timeline, add.Timeline)
 	if hasPast && row.needsClosing(first) {
@@ -90,9 +95,11 @@ func (r *visitRow) decode(value []byte) error {
 		r.names[i] = append(r.names[i], name)
 		return err
 	})
+
 	if err = cmp.Or(err, proto.Unmarshal(r.rest, &r.counts)); err != nil {
 		return fmt.Errorf("table %s: %w", store.LinkVisits, err)
 	}
+
 	for _, h := range [...]histogram{hoursOf(&r.counts), countriesOf(&r.counts)} {
 		if !h.valid() { // backups before version 6 are not checked for this
 			*h.keys, *h.counts = nil, nil
@@ -114,17 +121,20 @@ func decodeName(entry []byte) (n countedName, err error) {
 	return n, err
 }
 
-// eachField visits the fields of an encoded message. content is the field without its tag and length.
+// eachField visits the fields of an encoded message. content is the field without its tag and
+// length.
 func eachField(message []byte, visit func(number protowire.Number, field, content []byte) error) error {
 	for len(message) > 0 {
 		number, kind, tag := protowire.ConsumeTag(message)
 		if tag < 0 {
 			return protowire.ParseError(tag)
 		}
+
 		n := protowire.ConsumeFieldValue(number, kind, message[tag:])
 		if n < 0 {
 			return protowire.ParseError(n)
 		}
+
 		content := message[tag : tag+n]
 		if kind == protowire.BytesType {
 			content, _ = protowire.ConsumeBytes(content)
@@ -142,6 +152,7 @@ func (l nameList) with(add map[string]uint64, room timeline.Room) nameList {
 	if len(add) > 128 { // too many for a linear search
 		return l.frequent(add, room)
 	}
+
 	had := len(l)
 	for name, count := range add {
 		if len(name) > maxName {
@@ -153,9 +164,11 @@ func (l nameList) with(add map[string]uint64, room timeline.Room) nameList {
 			l = append(l, countedName{[]byte(name), count})
 		}
 	}
+
 	if len(l) > had && len(l) > room.Names {
 		return l.frequent(nil, room)
 	}
+
 	l[had:].sort()
 	return l
 }

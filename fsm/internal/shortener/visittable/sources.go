@@ -9,8 +9,9 @@ import (
 // SourcesKey is the key of the pb.VisitSources in the table meta. A restore keeps that row.
 var SourcesKey = []byte("visit sources")
 
-// maxSources is the number of sources that are remembered. No clock expires them, so a front end may repeat a batch
-// after any time, unless this many other processes have recorded visits meanwhile.
+// maxSources is the number of sources that are remembered. No clock expires them, so a front
+// end may repeat a batch after any time, unless this many other processes have recorded visits
+// meanwhile.
 const maxSources = 256
 
 // Has reports whether a batch has been accepted before.

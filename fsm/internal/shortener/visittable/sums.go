@@ -14,12 +14,12 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// The table visit_sums has a tally for each domain, and for each tag in each domain: the sum of the visits of
-// the links that belong to it now. Package lists builds it like one of its indexes. An entry collects its changes, and
-// writes each sum once.
+// The table visit_sums has a tally for each domain, and for each tag in each domain: the sum of
+// the visits of the links that belong to it now. Package lists builds it like one of its
+// indexes. An entry collects its changes, and writes each sum once.
 
-// Like a link, a sum keeps a fixed number of days, whatever their age, so that a wrong clock cannot expire them.
-// The extra ones leave room for days in the future.
+// Like a link, a sum keeps a fixed number of days, whatever their age, so that a wrong clock
+// cannot expire them. The extra ones leave room for days in the future.
 const maxSumDays = Days + 32
 
 // appendSumKey appends the key of a sum. The tag "" stands for all links.
@@ -66,11 +66,12 @@ func (l *Ledger) AddToSums(key string, link *pb.Link, visits *pb.Visits) {
 	l.changeSums(key, sumsOf(link), visits, plus)
 }
 
-// Work returns the total work of all calls of MoveSums that found visits to move. Only differences within one entry
-// are the same on all replicas.
+// Work returns the total work of all calls of MoveSums that found visits to move. Only
+// differences within one entry are the same on all replicas.
 func (l *Ledger) Work() int { return l.work }
 
-// changeSums adds visits to the sums of some tags in the domain of a link, or subtracts them. Their timeline is no head.
+// changeSums adds visits to the sums of some tags in the domain of a link, or subtracts them.
+// Their timeline is no head.
 func (l *Ledger) changeSums(link string, tags []string, visits *pb.Visits, sign uint64) {
 	change := l.zero()
 	addTally(change, visits, sign)
@@ -79,6 +80,7 @@ func (l *Ledger) changeSums(link string, tags []string, visits *pb.Visits, sign 
 	if sign == minus && len(tags) > 0 {
 		days = days.Negated()
 	}
+
 	for _, tag := range tags {
 		key = appendSumKey(key[:0], tag, schema.DomainOf(link))
 		l.changes[string(key)] = append(l.changes[string(key)], tally...)
@@ -94,8 +96,8 @@ func (l *Ledger) changeSums(link string, tags []string, visits *pb.Visits, sign 
 	}
 }
 
-// MoveSums moves all visits of a link from the sums of old to those of link. It returns its work, in rows
-// of an index.
+// MoveSums moves all visits of a link from the sums of old to those of link. It returns its
+// work, in rows of an index.
 func (l *Ledger) MoveSums(key string, old, link *pb.Link) (work int) {
 	without := func(a, b *pb.Link) []string {
 		others := sumsOf(b)
@@ -105,10 +107,12 @@ func (l *Ledger) MoveSums(key string, old, link *pb.Link) (work int) {
 	if len(from)+len(to) == 0 {
 		return 0
 	}
+
 	value, ok := l.tx.Batch.Get(store.LinkVisits, []byte(key))
 	if !ok {
 		return 1
 	}
+
 	var row visitRow
 	l.tx.Fail(row.decode(value))
 	addPast(&row.counts, &l.readPast(key).counts)
@@ -128,11 +132,13 @@ func (l *Ledger) WriteSums() {
 	}
 	defer clear(l.changes)
 	defer clear(l.timelines)
+
 	keys := slices.Sorted(maps.Keys(l.changes))
 	if !l.tx.Uses(cmdset.VisitJournal) {
 		l.writeToRing(keys)
 		return
 	}
+
 	for _, key := range keys {
 		var days timeline.Timeline
 		if sum := l.timelines[key]; sum != nil {
@@ -146,7 +152,8 @@ func (l *Ledger) WriteSums() {
 	}
 }
 
-// addToSum adds encoded tallies, and the change of its timeline, to the row of a sum. A sum without visits has no row.
+// addToSum adds encoded tallies, and the change of its timeline, to the row of a sum. A sum
+// without visits has no row.
 func (l *Ledger) addToSum(key string, tallies []byte, days timeline.Timeline) {
 	sum := l.zero()
 	row, _ := l.tx.Batch.Get(store.VisitSums, []byte(key))
@@ -157,6 +164,7 @@ func (l *Ledger) addToSum(key string, tallies []byte, days timeline.Timeline) {
 		l.tx.Batch.Delete(store.VisitSums, []byte(key))
 		return
 	}
+
 	daysOf(sum).trim(0, maxSumDays)
 	l.expireHours(sum)
 	head, _ = ofSums.Add(l.tx, sumOwner(key), slices.Clone(head), days) // the next lookup overwrites row

@@ -11,13 +11,14 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// EachSum visits the sums of tags in a domain; "" means all links, or all domains. Only the sum of all links
-// includes the visits in the journal, which does not know tags.
+// EachSum visits the sums of tags in a domain; "" means all links, or all domains. Only the sum
+// of all links includes the visits in the journal, which does not know tags.
 func EachSum(r *store.Reader, domain string, tags []string, visit func(tag string, sum *pb.Visits) error) error {
 	pending, err := pendingByTag(r, domain, tags)
 	if err != nil {
 		return err
 	}
+
 	for _, tag := range tags {
 		sum := &pb.Visits{}
 		err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, func(key, row []byte) error {
@@ -29,12 +30,14 @@ func EachSum(r *store.Reader, domain string, tags []string, visit func(tag strin
 		if err = cmp.Or(err, addEncoded(sum, pending[tag])); err != nil {
 			return err
 		}
+
 		dropNegative(daysOf(sum))
 		dropNegative(hoursOf(sum))
 		if err := visit(tag, sum); err != nil {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -52,11 +55,13 @@ func pendingByTag(r *store.Reader, domain string, tags []string) (map[string][]b
 	for _, tag := range tags {
 		pending[tag] = nil
 	}
+
 	ring, err := readRing(r, func(key []byte) bool {
 		tag, n := protowire.ConsumeBytes(key[1:])
 		_, wanted := pending[string(tag)]
 		return wanted && n > 0 && (domain == "" || domain == string(key[1+n:]))
 	})
+
 	for key, tallies := range ring.pending {
 		tag, _ := protowire.ConsumeString([]byte(key[1:]))
 		pending[tag] = append(pending[tag], tallies...)
@@ -64,7 +69,8 @@ func pendingByTag(r *store.Reader, domain string, tags []string) (map[string][]b
 	return pending, err
 }
 
-// dropNegative removes periods that had expired in a sum when a link that still had them was subtracted.
+// dropNegative removes periods that had expired in a sum when a link that still had them was
+// subtracted.
 func dropNegative(h histogram) {
 	for i, count := range slices.Backward(*h.counts) {
 		if int64(count) < 0 {
@@ -73,7 +79,8 @@ func dropNegative(h histogram) {
 	}
 }
 
-// domainRows returns the range of the keys that consist of a prefix and a domain, or any domain for "".
+// domainRows returns the range of the keys that consist of a prefix and a domain, or any domain
+// for "".
 func domainRows(prefix []byte, domain string) (from, to []byte) {
 	from = append(slices.Clip(prefix), domain...)
 	if domain == "" {

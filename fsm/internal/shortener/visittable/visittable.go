@@ -16,7 +16,8 @@ const (
 	Hours = 8 * 24
 )
 
-// Country is a two-letter code of ISO 3166-1 as a number. 0 is an unknown country. The values are stored.
+// Country is a two-letter code of ISO 3166-1 as a number. 0 is an unknown country. The values
+// are stored.
 type Country uint32
 
 const lastCountry = 26 * 26
@@ -108,15 +109,16 @@ func (h histogram) moveTo(to histogram, end uint32) {
 	*h.keys, *h.counts = (*h.keys)[at:], (*h.counts)[at:]
 }
 
-// expireHours drops the hours that are no longer kept. It goes by Txn.DueBy, so a clock that is wrong for a moment
-// deletes nothing. For the same reason it leaves room for hours in the future.
+// expireHours drops the hours that are no longer kept. It goes by Txn.DueBy, so a clock that is
+// wrong for a moment deletes nothing. For the same reason it leaves room for hours in the
+// future.
 func (l *Ledger) expireHours(v *pb.Visits) {
 	hoursOf(v).trim(uint32(max(0, l.tx.State.DueBy/time.Hour.Milliseconds()-Hours)), 2*Hours)
 }
 
-// A tally is the part of a pb.Visits that can be subtracted again: totals, days, hours and countries. Its
-// arithmetic wraps around, so a tally can be negative. Encoded, it is a sequence of varints, and the
-// concatenation of tallies is their sum.
+// A tally is the part of a pb.Visits that can be subtracted again: totals, days, hours and
+// countries. Its arithmetic wraps around, so a tally can be negative. Encoded, it is a sequence
+// of varints, and the concatenation of tallies is their sum.
 
 // The signs for addTally.
 const plus, minus uint64 = 1, 1<<64 - 1
@@ -161,7 +163,8 @@ func addEncoded(to *pb.Visits, b []byte) (err error) {
 	return err
 }
 
-// addRow adds the tally at the start of a row, if there is one, and returns the timeline that follows it.
+// addRow adds the tally at the start of a row, if there is one, and returns the timeline that
+// follows it.
 func addRow(to *pb.Visits, b []byte) (rest []byte, err error) {
 	next := func() uint64 {
 		value, n := binary.Varint(b)
@@ -181,5 +184,6 @@ func addRow(to *pb.Visits, b []byte) (rest []byte, err error) {
 			}
 		}
 	}
+
 	return b, err
 }

@@ -13,22 +13,23 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Each webhook has a queue of events in the replicated state. The entry that changes a link also queues the event,
-// and the entry that records its delivery removes it. Package changelog would not do: it holds a few megabytes, and
-// is empty after a restart.
+// Each webhook has a queue of events in the replicated state. The entry that changes a link
+// also queues the event, and the entry that records its delivery removes it. Package changelog
+// would not do: it holds a few megabytes, and is empty after a restart.
 //
-// A full queue drops new events, not old ones. So an abandoned webhook stops adding rows, and the notice of the gap
-// takes the place of the missing events.
+// A full queue drops new events, not old ones. So an abandoned webhook stops adding rows, and
+// the notice of the gap takes the place of the missing events.
 
 const (
 	// MaxBacklog and MaxBytes limit the queue of each webhook. Notices may exceed them.
 	MaxBacklog = 1_000_000
 	MaxBytes   = 256 << 20
 
-	// reopenPercent is how far a full queue must drain before it takes events again. Without this margin, a slow
-	// receiver would get a notice after each event.
+	// reopenPercent is how far a full queue must drain before it takes events again. Without
+	// this margin, a slow receiver would get a notice after each event.
 	reopenPercent = 90
-	// lostSequences is how many numbers skipLost skips if the sequence is already ahead of the clock.
+	// lostSequences is how many numbers skipLost skips if the sequence is already ahead of the
+	// clock.
 	lostSequences = 1_000_000_000
 	// sweepStep is the number of discarded events that one command deletes.
 	sweepStep = 1000
@@ -60,7 +61,8 @@ func (t *Table) QueueChange(kind changelog.Kind, key string, row []byte) {
 	}
 }
 
-// QueueCode queues a redemption or its undo for the webhooks that want it. Codes belong to no domain.
+// QueueCode queues a redemption or its undo for the webhooks that want it. Codes belong to no
+// domain.
 func (t *Table) QueueCode(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *pb.CodeChange) {
 	for _, h := range t.all {
 		if h.Types&(1<<kind) != 0 {
@@ -121,9 +123,10 @@ func (t *Table) discardBacklog(h *webhook) {
 	}
 }
 
-// skipLost skips the sequence numbers that a lost part of the log may have used, because the receiver would ignore
-// events that have them. That part may have skipped numbers itself, so the new ones follow the time in microseconds,
-// which grows faster than any sequence and stays exact in JSON until 2255.
+// skipLost skips the sequence numbers that a lost part of the log may have used, because the
+// receiver would ignore events that have them. That part may have skipped numbers itself, so
+// the new ones follow the time in microseconds, which grows faster than any sequence and stays
+// exact in JSON until 2255.
 func (t *Table) skipLost(h *webhook) {
 	if now := uint64(max(t.tx.Time, 0)) * 1000; now > h.Sequence {
 		h.Sequence = now // no higher, so that a later recovery from an older state still skips past it
@@ -132,9 +135,10 @@ func (t *Table) skipLost(h *webhook) {
 	}
 }
 
-// AnnounceRestore tells all receivers that the current entry restores a backup. Webhooks belong to the cluster, like
-// tokens: a restore keeps them, and a backup has none, so a staging cluster never calls the receivers of production.
-// lostLog says that the backup is ahead of the log.
+// AnnounceRestore tells all receivers that the current entry restores a backup. Webhooks belong
+// to the cluster, like tokens: a restore keeps them, and a backup has none, so a staging
+// cluster never calls the receivers of production. lostLog says that the backup is ahead of the
+// log.
 func (t *Table) AnnounceRestore(backupTime int64, lostLog bool) {
 	for _, h := range t.all {
 		if h.Deleted {
@@ -148,8 +152,8 @@ func (t *Table) AnnounceRestore(backupTime int64, lostLog bool) {
 	}
 }
 
-// AnnounceRecovery tells all receivers that the end of the log may be lost. It pauses the webhooks, because the
-// recovered node may be a copy of one whose cluster still runs.
+// AnnounceRecovery tells all receivers that the end of the log may be lost. It pauses the
+// webhooks, because the recovered node may be a copy of one whose cluster still runs.
 func (t *Table) AnnounceRecovery() {
 	for _, h := range t.all {
 		if h.Deleted {
@@ -170,10 +174,12 @@ func (t *Table) Sweep(op *pb.SweepWebhook) *pb.Result {
 	if h == nil {
 		return refusal.New(pb.Code_WEBHOOK_NOT_FOUND, "%s", op.Id)
 	}
+
 	h.dirty = true
 	for end := min(h.Head, h.Swept+sweepStep); h.Swept < end; h.Swept++ {
 		t.tx.Batch.Delete(store.Webhooks, eventKey(h.Id, h.Swept))
 	}
+
 	if len(h.Periods) > 0 && h.Periods[0].Number == op.Period {
 		t.queueVisits(h)
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Events returns up to limit events from the head of a webhook's queue. It stops once their rows have
-// maxBytes. It may return none if the head has moved since Published returned h.
+// Events returns up to limit events from the head of a webhook's queue. It stops once their
+// rows have maxBytes. It may return none if the head has moved since Published returned h.
 func Events(db *store.DB, h *pb.Webhook, limit, maxBytes int) (events []*pb.WebhookEvent, err error) {
 	var failed error
 	err = db.Scan(store.Webhooks, eventKey(h.Id, h.Head), eventKey(h.Id, min(h.Tail, h.Head+uint64(limit))), func(key, value []byte) bool {
@@ -27,8 +27,8 @@ func Events(db *store.DB, h *pb.Webhook, limit, maxBytes int) (events []*pb.Webh
 	return events, errors.Join(err, failed)
 }
 
-// RecordDelivery records the outcome of a request: it removes the delivered events, or counts the failure and
-// stores when to retry. Repeating the command changes nothing.
+// RecordDelivery records the outcome of a request: it removes the delivered events, or counts
+// the failure and stores when to retry. Repeating the command changes nothing.
 func (t *Table) RecordDelivery(op *pb.RecordDelivery) *pb.Result {
 	h, refused := t.get(op.Id)
 	switch {
@@ -48,6 +48,7 @@ func (t *Table) RecordDelivery(op *pb.RecordDelivery) *pb.Result {
 			h.Pause = pb.Webhook_BY_RECEIVER
 		}
 	}
+
 	return &pb.Result{}
 }
 
@@ -58,9 +59,11 @@ func (t *Table) dequeue(h *webhook, head uint64) {
 		t.tx.Batch.Delete(store.Webhooks, key)
 		return true
 	})
+
 	if h.Swept == h.Head {
 		h.Swept = head
 	}
+
 	next := &pb.WebhookEvent{}
 	t.tx.Get(store.Webhooks, eventKey(h.Id, head), next)
 	h.Delivered += head - h.Head

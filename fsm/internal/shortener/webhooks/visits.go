@@ -7,8 +7,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A webhook that wants visits sums them in one row for each link and period. When the period is over, the leader
-// proposes SweepWebhook until all these rows have become events.
+// A webhook that wants visits sums them in one row for each link and period. When the period is
+// over, the leader proposes SweepWebhook until all these rows have become events.
 
 const (
 	linksPerEvent = 250
@@ -46,6 +46,7 @@ func (h *webhook) openPeriod(now int64) uint64 {
 			(last.To-last.From == h.Interval || n == maxPeriods) {
 			return last.Number
 		}
+
 		if n == maxPeriods {
 			last.From = min(last.From, from)
 			last.To = max(last.To, to)
@@ -53,6 +54,7 @@ func (h *webhook) openPeriod(now int64) uint64 {
 			return last.Number
 		}
 	}
+
 	h.PeriodCount++
 	h.Periods, h.dirty = append(h.Periods, &pb.WebhookPeriod{Number: h.PeriodCount, From: from, To: to}), true
 	return h.PeriodCount
@@ -76,6 +78,7 @@ func (t *Table) queueVisits(h *webhook) {
 		t.tx.Batch.Delete(store.Webhooks, key)
 		return ok
 	})
+
 	if p.Next == "" {
 		h.Periods = h.Periods[1:]
 	}

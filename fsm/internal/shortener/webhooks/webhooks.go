@@ -1,9 +1,10 @@
-// Package webhooks keeps the table webhooks: each webhook's settings, its queue of events, and when a failed delivery
-// is retried.
+// Package webhooks keeps the table webhooks: each webhook's settings, its queue of events, and
+// when a failed delivery is retried.
 //
-// It sends nothing. The leader reads the head of a queue with [Events], sends it, and proposes RecordDelivery. After a
-// success, the events leave the queue. After a failure they stay, and the row holds the number of failures and the time
-// of the retry, so a new leader continues where the old one stopped.
+// It sends nothing. The leader reads the head of a queue with [Events], sends it, and proposes
+// RecordDelivery. After a success, the events leave the queue. After a failure they stay, and
+// the row holds the number of failures and the time of the retry, so a new leader continues
+// where the old one stopped.
 package webhooks
 
 import (
@@ -46,8 +47,8 @@ func rowKey(rows byte, id string) []byte {
 	return append(append(append(make([]byte, 0, 48), rows), id...), 0)
 }
 
-// Table holds the settings and the progress of the webhooks in memory. Any goroutine may call Published and Work, and
-// only the applying one the other methods.
+// Table holds the settings and the progress of the webhooks in memory. Any goroutine may call
+// Published and Work, and only the applying one the other methods.
 type Table struct {
 	tx          *txn.Txn
 	needDomain  func(name string) *pb.Result
@@ -99,6 +100,7 @@ func (t *Table) Publish() {
 	if !t.unpublished {
 		return
 	}
+
 	p := &published{replaced: make(chan struct{})}
 	for _, h := range t.all {
 		if h.copy == nil {
@@ -106,14 +108,16 @@ func (t *Table) Publish() {
 		}
 		p.rows = append(p.rows, h.copy)
 	}
+
 	if old := t.published.Swap(p); old != nil {
 		close(old.replaced)
 	}
 	t.unpublished = false
 }
 
-// Published returns the webhooks in the order of their ids, and a channel that is closed when any of them changes.
-// It includes deleted ones that still need a SweepWebhook. The caller must not modify them.
+// Published returns the webhooks in the order of their ids, and a channel that is closed when
+// any of them changes. It includes deleted ones that still need a SweepWebhook. The caller must
+// not modify them.
 func (t *Table) Published() (rows []*pb.Webhook, changed <-chan struct{}) {
 	p := t.published.Load()
 	return p.rows, p.replaced
@@ -147,31 +151,36 @@ func (t *Table) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 		len(op.Secret) == 0 {
 		return nil, refusal.New(pb.Code_INVALID, "a webhook needs a new id, a URL and a secret")
 	}
+
 	count := 0
 	for _, other := range t.all {
 		if !other.Deleted {
 			count++
 		}
 	}
+
 	if count >= Max {
 		return nil, refusal.New(pb.Code_TOO_MANY_WEBHOOKS, "a cluster can have %d; delete one first", Max)
 	}
+
 	h = &webhook{Webhook: &pb.Webhook{Id: op.Id, CreatedAt: clock, Interval: time.Minute.Milliseconds(), BatchSize: 1}}
 	t.all = slices.Insert(t.all, at, h)
 	return h, nil
 }
 
-// Put adds or changes a webhook. The result has the secret only if the command has set it, and the headers without
-// their values.
+// Put adds or changes a webhook. The result has the secret only if the command has set it, and
+// the headers without their values.
 func (t *Table) Put(op *pb.PutWebhook) *pb.Result {
 	if op.Interval != nil && (*op.Interval < MinInterval.Milliseconds() || *op.Interval > MaxInterval.Milliseconds()) ||
 		op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > MaxBatch) ||
 		op.Overlap < 0 || op.Overlap > MaxOverlap.Milliseconds() || proto.Size(op) > maxSettings {
 		return refusal.New(pb.Code_INVALID, "a setting of the webhook is out of range")
 	}
+
 	if refused := t.needDomain(op.GetDomain()); refused != nil {
 		return refused
 	}
+
 	h, refused := t.get(op.Id)
 	if op.Create {
 		h, refused = t.add(op, t.tx.State.Clock)
@@ -179,10 +188,12 @@ func (t *Table) Put(op *pb.PutWebhook) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
 	h.change(op, t.tx.State.Clock)
 	if op.Discard {
 		t.discardBacklog(h)
 	}
+
 	row := proto.CloneOf(h.Webhook)
 	row.Secret, row.OldSecret = op.Secret, nil
 	for _, header := range row.Headers {
@@ -202,11 +213,13 @@ func (h *webhook) change(op *pb.PutWebhook, clock int64) {
 	if op.Headers != nil {
 		h.Headers = op.Headers.List
 	}
+
 	if op.GetPaused() {
 		h.Pause = pb.Webhook_BY_ADMIN
 	} else if op.Paused != nil {
 		h.Pause = pb.Webhook_RUNNING
 	}
+
 	if len(op.Secret) > 0 {
 		if !bytes.Equal(op.Secret, h.Secret) { // repeating a rotation must not drop the secret that the receiver has
 			h.OldSecret, h.Secret, h.OldSecretUntil = h.Secret, op.Secret, clock+op.Overlap
@@ -215,6 +228,7 @@ func (h *webhook) change(op *pb.PutWebhook, clock int64) {
 			h.OldSecret, h.OldSecretUntil = nil, 0
 		}
 	}
+
 	h.Revision++
 	h.Failures = 0
 	h.RetryAt = 0
@@ -227,6 +241,7 @@ func (t *Table) Delete(op *pb.DeleteWebhook) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+
 	h.Webhook, h.dirty = &pb.Webhook{
 		Id:      h.Id,
 		Deleted: true,
@@ -250,9 +265,9 @@ func (t *Table) Work(cmd *pb.Command) int {
 	return 0
 }
 
-// Restamp is the part of SetClock that moves timestamps from the future to now. It asks spend before it changes a
-// row. It leaves the queued events as they are, because a receiver may have seen them. The leader ends periods that
-// lie too far ahead.
+// Restamp is the part of SetClock that moves timestamps from the future to now. It asks spend
+// before it changes a row. It leaves the queued events as they are, because a receiver may have
+// seen them. The leader ends periods that lie too far ahead.
 func (t *Table) Restamp(now int64, spend func() bool) {
 	overlap := now + MaxOverlap.Milliseconds()
 	for _, h := range t.all {

@@ -1,4 +1,5 @@
-// Package txntest lets the tests of one part of the machine apply log entries without the other parts.
+// Package txntest lets the tests of one part of the machine apply log entries without the other
+// parts.
 package txntest
 
 import (

@@ -1,5 +1,5 @@
-// Package backup serves the routes that download a backup, upload one for a restore, and follow or cancel restores. A
-// transfer may take any time, as long as it makes progress.
+// Package backup serves the routes that download a backup, upload one for a restore, and follow
+// or cancel restores. A transfer may take any time, as long as it makes progress.
 package backup
 
 import (
@@ -33,7 +33,8 @@ type Node interface {
 	RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error)
 }
 
-// Handler serves /v1/cluster/snapshot and /v1/cluster/restores. All fields must be set. It is safe for concurrent use.
+// Handler serves /v1/cluster/snapshot and /v1/cluster/restores. All fields must be set. It is
+// safe for concurrent use.
 type Handler struct {
 	Node      Node
 	Access    *access.Checker
@@ -41,11 +42,12 @@ type Handler struct {
 	Log       hclog.Logger
 }
 
-// maxStall is how long a transfer may make no progress. The total time is unlimited, because the size of a
-// backup is.
+// maxStall is how long a transfer may make no progress. The total time is unlimited, because
+// the size of a backup is.
 const maxStall = time.Minute
 
-// Save is GET /v1/cluster/snapshot: a backup, or its header. The request's deadline only applies to its first byte.
+// Save is GET /v1/cluster/snapshot: a backup, or its header. The request's deadline only
+// applies to its first byte.
 func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 	write := h.Node.Backup
 	switch only := c.QueryParam("only"); only {
@@ -123,18 +125,20 @@ func newBackupJSON(h *pb.BackupHeader) backupJSON {
 	return backupJSON{h.GetClusterId(), h.GetIndex(), h.GetTerm(), strictjson.FormatTime(h.GetTime())}
 }
 
-// Restore is PUT /v1/cluster/snapshot. X-Kgs-Timeout does not apply; the node limits the time of each
-// step.
+// Restore is PUT /v1/cluster/snapshot. X-Kgs-Timeout does not apply; the node limits the time
+// of each step.
 func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
 	req, err := readRestore(c)
 	if err != nil {
 		return err
 	}
+
 	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	body := &backupBody{body: c.Request().Body, control: http.NewResponseController(c.Response())}
 	answer := respond.DeadlineOf(c)
 	answer.Clear()
@@ -146,6 +150,7 @@ func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
 		started.Result = new(cluster.RestoreResult)
 		*started.Result, err = h.Node.RestoreBackup(unbounded, body, req)
 	}
+
 	answer.Within(maxStall)
 	if body.err != nil && body.err != io.EOF {
 		return request.BodyError(body.err)
@@ -153,10 +158,12 @@ func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	result := started.Result
 	if result == nil {
 		return respond.JSON(c, http.StatusAccepted, newRestoreJobJSON(started.Job))
 	}
+
 	respond.MarkMutation(c.Response().Header(), result.Index, result.Replayed)
 	return respond.JSON(c, http.StatusOK, newRestoredJSON(*result))
 }
@@ -165,6 +172,7 @@ func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
 	if r.IdempotencyKey, err = request.IdempotencyKey(c.Request().Header); err != nil {
 		return r, err
 	}
+
 	r.Owner = access.Bearer(c).Owner
 	for _, floor := range c.QueryParams()["floor"] {
 		if floor == "" {
@@ -174,12 +182,13 @@ func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
 			return r, problem.Invalidf("%v", err)
 		}
 	}
+
 	return r, nil
 }
 
-// backupBody sets a new deadline for each read and remembers the error that ended the body. After the end
-// it sets no deadline: net/http then waits for the client to disconnect, and would mistake an expired
-// deadline for that.
+// backupBody sets a new deadline for each read and remembers the error that ended the body.
+// After the end it sets no deadline: net/http then waits for the client to disconnect, and
+// would mistake an expired deadline for that.
 type backupBody struct {
 	body    io.Reader
 	control *http.ResponseController
@@ -206,10 +215,12 @@ func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 		LinksLost: r.Restored.LinksLost,
 		Keyspaces: []client.RestoredKeyspace{},
 	}
+
 	last := map[string]*pb.RestoredKeyspace{} // the last length of each key space
 	for _, k := range r.Restored.Keyspaces {
 		last[k.Name] = k
 	}
+
 	for _, k := range r.Restored.Keyspaces {
 		answer.Keyspaces = append(answer.Keyspaces, client.RestoredKeyspace{
 			Name:          k.Name,
@@ -222,6 +233,7 @@ func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 			answer.Warnings = append(answer.Warnings, warnings(r.Restored.Adopted, h, k)...)
 		}
 	}
+
 	return answer
 }
 

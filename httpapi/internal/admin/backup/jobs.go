@@ -40,6 +40,7 @@ func newRestoreJobJSON(job cluster.RestoreJob) restoreJobJSON {
 		Bytes:       r.Size,
 		CopiedBytes: min(job.Staged*uint64(r.PartSize), r.Size),
 	}
+
 	switch {
 	case job.Preparing():
 		answer.State = client.RestorePreparing
@@ -51,9 +52,11 @@ func newRestoreJobJSON(job cluster.RestoreJob) restoreJobJSON {
 	case !job.Running():
 		answer.State, answer.Reason, answer.Detail = client.RestoreFailed, strings.ToLower(job.Failure.String()), job.Detail
 	}
+
 	if !job.Running() {
 		answer.EndedAt = strictjson.FormatTime(job.EndTime)
 	}
+
 	for _, n := range job.Nodes {
 		answer.Nodes = append(answer.Nodes, client.RestoreNode{ID: n.Node, Percent: n.Percent, Problem: n.Problem})
 	}

@@ -1,5 +1,5 @@
-// Package members serves the routes that show and change the cluster's members, its leader and its clock. Its only
-// state is the poller that all streams of /v1/cluster/watch share.
+// Package members serves the routes that show and change the cluster's members, its leader and
+// its clock. Its only state is the poller that all streams of /v1/cluster/watch share.
 package members
 
 import (
@@ -83,6 +83,7 @@ func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
 		Digest:    client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)},
 		NoGeoIP:   !geoIP,
 	}
+
 	for _, n := range status.Nodes {
 		answer.Nodes = append(answer.Nodes, client.Node{
 			ID:            n.ID,
@@ -100,6 +101,7 @@ func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
 			SlowWriteMS:   n.SlowWrite.Milliseconds(),
 		})
 	}
+
 	if c := status.Clock; !c.Cluster.IsZero() {
 		answer.Clock = &clockJSON{strictjson.FormatTime(c.Cluster.UnixMilli()), strictjson.FormatTime(c.Nodes.UnixMilli())}
 	}
@@ -124,6 +126,7 @@ func (h *Handler) Join(ctx context.Context, c echo.Context) error {
 	if err := h.node.Join(ctx, join); err != nil {
 		return err
 	}
+
 	return respond.Member(c, "id", join.ID)
 }
 
@@ -137,6 +140,7 @@ func checkJoin(join cluster.JoinRequest) error {
 	if host, port, err := net.SplitHostPort(join.Cluster); err != nil || host == "" || port == "" {
 		return problem.Invalidf("cluster %.80q: want host:port", join.Cluster)
 	}
+
 	if join.HTTP != "" {
 		if u, err := url.Parse(join.HTTP); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
 			return problem.Invalidf("http %.80q: want a URL", join.HTTP)
@@ -151,7 +155,8 @@ func isNodeID(id string) bool {
 		strings.Trim(id, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz._-") == ""
 }
 
-// changedNode returns the id in the path of an idempotent change. It checks an Idempotency-Key but does not use it.
+// changedNode returns the id in the path of an idempotent change. It checks an Idempotency-Key
+// but does not use it.
 func changedNode(c echo.Context) (id string, err error) {
 	_, err = request.IdempotencyKey(c.Request().Header)
 	if id = request.PathParam(c, "id"); err == nil && !isNodeID(id) {
@@ -193,6 +198,7 @@ func (h *Handler) Transfer(ctx context.Context, c echo.Context) error {
 	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
 		return err
 	}
+
 	var to string
 	if _, err := request.DecodeOptional(c, strictjson.String("to", &to)); err != nil {
 		return err
@@ -203,25 +209,28 @@ func (h *Handler) Transfer(ctx context.Context, c echo.Context) error {
 	if err := h.node.Transfer(ctx, to); err != nil {
 		return err
 	}
-	// Another node than the chosen one may win the election. Counts waits until this node knows the winner.
-	// The transfer is done, so errors do not matter.
+
+	// Another node than the chosen one may win the election. Counts waits until this node knows
+	// the winner. The transfer is done, so errors do not matter.
 	if _, err := h.node.Counts(ctx, cluster.Linearizable); err == nil || to == "" {
 		if status, err := h.node.Status(ctx); err == nil && status.Leader != "" {
 			to = status.Leader
 		}
 	}
+
 	return respond.JSON(c, http.StatusOK, struct {
 		Leader string `json:"leader,omitempty"`
 	}{to})
 }
 
-// SetClock is PUT /v1/cluster/clock. If the change takes too long for one request, the response contains a
-// cursor to continue from.
+// SetClock is PUT /v1/cluster/clock. If the change takes too long for one request, the response
+// contains a cursor to continue from.
 func (h *Handler) SetClock(ctx context.Context, c echo.Context) error {
 	var text, cursor string
 	if err := request.DecodeIdempotent(c, strictjson.NullIsAbsent, strictjson.Time("time", &text), strictjson.String("cursor", &cursor)); err != nil {
 		return err
 	}
+
 	now, err := strictjson.ParseTime("time", &text)
 	if err != nil {
 		return err
@@ -229,14 +238,17 @@ func (h *Handler) SetClock(ctx context.Context, c echo.Context) error {
 	if *now == 0 {
 		return problem.Invalidf("field \"time\": want the current time")
 	}
+
 	from, err := request.DecodeCursor(cursor)
 	if err != nil {
 		return err
 	}
+
 	set, err := h.node.SetClock(ctx, time.UnixMilli(*now), from)
 	if err != nil {
 		return err
 	}
+
 	respond.MarkMutation(c.Response().Header(), set.Index, false)
 	return respond.JSON(c, http.StatusOK, struct {
 		Changed uint64  `json:"changed"`

@@ -13,26 +13,29 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// watchPeriod is the interval at which the cluster's state is read, and so the minimum time between two
-// events of a type.
+// watchPeriod is the interval at which the cluster's state is read, and so the minimum time
+// between two events of a type.
 const watchPeriod = time.Second
 
-// Watch is GET /v1/cluster/watch: server-sent events with this node's view of the cluster. The event
-// `cluster` has the data of GET /v1/cluster, `keyspaces` that of GET /v1/keyspaces. Both are sent at the
-// start and after each change.
+// Watch is GET /v1/cluster/watch: server-sent events with this node's view of the cluster. The
+// event `cluster` has the data of GET /v1/cluster, `keyspaces` that of GET /v1/keyspaces. Both
+// are sent at the start and after each change.
 func (h *Handler) Watch(_ context.Context, c echo.Context) error {
 	leave, err := h.stream.Enter(c)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	stream := h.stream.Begin(c)
 	if stream == nil {
 		return nil
 	}
 	defer stream.End()
+
 	seen := h.watch.enter()
 	defer h.watch.leave()
+
 	var sent view
 	for out := []byte(": \n\n"); ; out = nil { // sent at once, to show that the stream works
 		now, changed := seen.latest()
@@ -61,8 +64,8 @@ func appendEvent(dst []byte, name string, old, data []byte) []byte {
 	return append(dst, '\n') // data ends with a newline itself
 }
 
-// watch reads the cluster's state in one goroutine for all streams, because each read contacts every node.
-// Without streams there is no goroutine.
+// watch reads the cluster's state in one goroutine for all streams, because each read contacts
+// every node. Without streams there is no goroutine.
 type watch struct {
 	node  Node
 	geoIP bool
@@ -126,11 +129,12 @@ func (w *watch) run(ctx context.Context, seen *poller) {
 	}
 }
 
-// read reads both at the same time, because a node that does not respond may delay either one for a full
-// period. The key spaces are this node's view, which needs no leader.
+// read reads both at the same time, because a node that does not respond may delay either one
+// for a full period. The key spaces are this node's view, which needs no leader.
 func (w *watch) read(ctx context.Context) view {
 	ctx, cancel := context.WithTimeout(ctx, watchPeriod)
 	defer cancel()
+
 	var now view
 	var asked sync.WaitGroup
 	asked.Go(func() {
@@ -138,11 +142,13 @@ func (w *watch) read(ctx context.Context) view {
 			now.cluster = jsonLine(newStatusJSON(status, w.geoIP))
 		}
 	})
+
 	asked.Go(func() {
 		if spaces, err := w.node.Keyspaces(ctx, cluster.Local); err == nil {
 			now.keyspaces = jsonLine(keys.NewSpacesJSON(spaces))
 		}
 	})
+
 	asked.Wait()
 	return now
 }
@@ -159,6 +165,7 @@ func jsonLine(v any) []byte {
 func (s *poller) set(now view) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if now.cluster == nil {
 		now.cluster = s.last.cluster
 	}
@@ -168,6 +175,7 @@ func (s *poller) set(now view) {
 	if bytes.Equal(now.cluster, s.last.cluster) && bytes.Equal(now.keyspaces, s.last.keyspaces) {
 		return
 	}
+
 	s.last = now
 	close(s.changed)
 	s.changed = make(chan struct{})

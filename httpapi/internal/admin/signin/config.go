@@ -15,25 +15,29 @@ const DefaultTTL = 12 * time.Hour
 
 const minTTL, maxTTL = time.Minute, 30 * 24 * time.Hour
 
-// Config describes an OpenID Connect provider, and who gets in through it. It should be the same on all nodes.
+// Config describes an OpenID Connect provider, and who gets in through it. It should be the
+// same on all nodes.
 type Config struct {
 	Issuer       string // https, or http on loopback
 	ClientID     string
 	ClientSecret string // "": a public client
-	// PageURL is the address of /ui/ in people's browsers. The provider must know it as a redirect URI.
+	// PageURL is the address of /ui/ in people's browsers. The provider must know it as a
+	// redirect URI.
 	PageURL string
-	// Roles are rules such as group:staff=write, domain:example.org=read or email:ann@example.org=editor@go.example.org.
-	// A person gets the highest role among the rules that match, and no session without one.
+	// Roles are rules such as group:staff=write, domain:example.org=read or
+	// email:ann@example.org=editor@go.example.org. A person gets the highest role among the
+	// rules that match, and no session without one.
 	Roles []string
-	// GroupsClaim is the claim with a person's groups, or a path such as realm_access.roles. Default: groups.
+	// GroupsClaim is the claim with a person's groups, or a path such as realm_access.roles.
+	// Default: groups.
 	GroupsClaim string
-	// Scopes are requested in addition to openid, email, profile and, if a rule needs it, groups. A minus sign
-	// removes one of the last three, as in -groups.
+	// Scopes are requested in addition to openid, email, profile and, if a rule needs it,
+	// groups. A minus sign removes one of the last three, as in -groups.
 	Scopes []string
 	// TrustEmail accepts an address if the provider does not say whether it is verified.
 	TrustEmail bool
-	// AlwaysTrustEmail accepts even an address that the provider calls unverified. People who can choose their
-	// address can then take the role and the links of anybody else.
+	// AlwaysTrustEmail accepts even an address that the provider calls unverified. People who
+	// can choose their address can then take the role and the links of anybody else.
 	AlwaysTrustEmail bool
 	SessionTTL       time.Duration     // 1 minute to 30 days; default: 12 hours
 	Transport        http.RoundTripper // reaches the provider; nil: http.DefaultTransport
@@ -54,16 +58,19 @@ func (c Config) Validate() error {
 	if len(c.Roles) == 0 {
 		faults = append(faults, errors.New("roles: nobody could sign in; want rules such as group:staff=write"))
 	}
+
 	for _, text := range c.Roles {
 		if _, err := parseRule(text); err != nil {
 			faults = append(faults, fmt.Errorf("roles %q: %w", text, err))
 		}
 	}
+
 	for _, scope := range c.scopeChanges() {
 		if scope[0] == '-' && scope != "-email" && scope != "-profile" && scope != "-groups" {
 			faults = append(faults, fmt.Errorf("scopes %q: only email, profile and groups can be removed", scope))
 		}
 	}
+
 	if c.SessionTTL != 0 && (c.SessionTTL < minTTL || c.SessionTTL > maxTTL) {
 		faults = append(faults, fmt.Errorf("session-ttl %s: want 1m to 30d", c.SessionTTL))
 	}

@@ -15,8 +15,9 @@ import (
 // errStale means that a code cannot be redeemed, or not with this verifier.
 var errStale = errors.New("the code has expired, was used, or belongs to another sign-in")
 
-// exchange redeems a code. Until one way to send the client secret has worked, it tries both. Package oauth2 would do
-// that too, but report only the second refusal, which says that the first attempt has spent the code.
+// exchange redeems a code. Until one way to send the client secret has worked, it tries both.
+// Package oauth2 would do that too, but report only the second refusal, which says that the
+// first attempt has spent the code.
 func (d *discovery) exchange(ctx context.Context, code, verifier string) (*oauth2.Token, error) {
 	try := func(style oauth2.AuthStyle) (*oauth2.Token, error) {
 		config := *d.oauth
@@ -28,14 +29,17 @@ func (d *discovery) exchange(ctx context.Context, code, verifier string) (*oauth
 		d.style.Store(int32(style))
 		return token, nil
 	}
+
 	if known := oauth2.AuthStyle(d.style.Load()); known != oauth2.AuthStyleAutoDetect {
 		return try(known)
 	}
+
 	token, first := try(oauth2.AuthStyleInHeader)
 	refused, ok := errors.AsType[*codeError](first)
 	if !ok {
 		return token, first
 	}
+
 	token, second := try(oauth2.AuthStyleInParams)
 	switch {
 	case second == nil || second.Error() == first.Error():

@@ -18,7 +18,8 @@ type claims map[string]any
 
 // person is who has signed in.
 type person struct {
-	// owner owns the person's links. It never derives from what people can choose, such as their name.
+	// owner owns the person's links. It never derives from what people can choose, such as
+	// their name.
 	owner  string
 	name   string // for display only
 	email  string // verified, in lower case; "" if there is none
@@ -40,7 +41,9 @@ func (c Config) personOf(said claims) person {
 		c.AlwaysTrustEmail {
 		p.email = cleanEmail(said.text("email"))
 	}
-	// Anybody can create a private Google account for an address, and keep it after losing the address.
+
+	// Anybody can create a private Google account for an address, and keep it after losing the
+	// address.
 	if c.Issuer != google || said.text("hd") != "" {
 		_, p.domain, _ = strings.Cut(p.email, "@")
 	}
@@ -48,6 +51,7 @@ func (c Config) personOf(said claims) person {
 		sum := sha256.Sum256([]byte(c.Issuer + "\x00" + said.text("sub")))
 		p.owner = "person-" + hex.EncodeToString(sum[:10])
 	}
+
 	p.name = cmp.Or(cleanName(said.text("name")), cleanName(said.text("preferred_username")), p.owner)
 	return p
 }
@@ -69,8 +73,8 @@ func (c claims) find(name string) any {
 	return nil
 }
 
-// withholds reports whether the provider says that it has left out a claim (OpenID Connect Core, 5.6.2). Entra ID does
-// that with more than 200 groups.
+// withholds reports whether the provider says that it has left out a claim (OpenID Connect
+// Core, 5.6.2). Entra ID does that with more than 200 groups.
 func (c claims) withholds(name string) bool {
 	return c.find("_claim_names."+name) != nil ||
 		name == "groups" && (c["hasgroups"] == true || c["hasgroups"] == "true")
@@ -90,7 +94,8 @@ func (c claims) complete(more claims) {
 	}
 }
 
-// namesIn returns the groups in a claim: one name or number, a list of them, or the keys of an object.
+// namesIn returns the groups in a claim: one name or number, a list of them, or the keys of an
+// object.
 func namesIn(claim any) (names []string) {
 	switch claim := claim.(type) {
 	case string:
@@ -109,8 +114,8 @@ func namesIn(claim any) (names []string) {
 	return names
 }
 
-// cleanEmail returns an address in lower case, or "" unless it is plain ASCII with one @. Other letters can look like
-// ASCII, or become ASCII in lower case.
+// cleanEmail returns an address in lower case, or "" unless it is plain ASCII with one @. Other
+// letters can look like ASCII, or become ASCII in lower case.
 func cleanEmail(address string) string {
 	local, domain, _ := strings.Cut(address, "@")
 	if local == "" || !hostName.MatchString(domain) || strings.ContainsFunc(local, func(r rune) bool {

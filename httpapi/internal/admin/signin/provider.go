@@ -24,7 +24,8 @@ const (
 	maxResponse     = 1 << 20 // bytes
 )
 
-// provider talks to the identity provider. It first does so when somebody signs in, so a node starts without it.
+// provider talks to the identity provider. It first does so when somebody signs in, so a node
+// starts without it.
 type provider struct {
 	Config
 	rules  []rule
@@ -51,7 +52,8 @@ func newProvider(c Config, log hclog.Logger) *provider {
 	return p
 }
 
-// guardedTransport keeps secrets off plain HTTP, also after a redirect, and limits the size of responses.
+// guardedTransport keeps secrets off plain HTTP, also after a redirect, and limits the size of
+// responses.
 type guardedTransport struct{ http.RoundTripper }
 
 func (t guardedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -69,6 +71,7 @@ func (p *provider) discover(ctx context.Context) (*discovery, error) {
 	if d := p.latest.Load(); d != nil && time.Since(d.at) < discoveryKept {
 		return d, nil
 	}
+
 	found, err := oidc.NewProvider(oidc.ClientContext(ctx, p.client), p.Issuer)
 	if err != nil {
 		return nil, fmt.Errorf("discovery: %w", err)
@@ -76,16 +79,19 @@ func (p *provider) discover(ctx context.Context) (*discovery, error) {
 	if address := found.Endpoint().AuthURL; !isSecure(address) { // the page goes there
 		return nil, fmt.Errorf("discovery: authorization_endpoint %q: want https", address)
 	}
+
 	var offered struct {
 		Scopes []string `json:"scopes_supported"`
 	}
 	if err := found.Claims(&offered); err != nil {
 		return nil, fmt.Errorf("discovery: %w", err)
 	}
+
 	scopes := []string{oidc.ScopeOpenID, "email", "profile"}
 	if groupsCanRaise(p.rules, grant{}) && slices.Contains(offered.Scopes, "groups") { // other providers refuse this scope
 		scopes = append(scopes, "groups")
 	}
+
 	for _, scope := range p.scopeChanges() {
 		if unwanted, ok := strings.CutPrefix(scope, "-"); ok {
 			scopes = slices.DeleteFunc(scopes, func(s string) bool { return s == unwanted })
@@ -93,6 +99,7 @@ func (p *provider) discover(ctx context.Context) (*discovery, error) {
 			scopes = append(scopes, scope)
 		}
 	}
+
 	d := &discovery{
 		Provider: found,
 		at:       time.Now(),
@@ -107,11 +114,13 @@ func (p *provider) discover(ctx context.Context) (*discovery, error) {
 	if p.ClientSecret == "" {
 		d.style.Store(int32(oauth2.AuthStyleInParams))
 	}
+
 	p.latest.Store(d)
 	return d, nil
 }
 
-// nonceOf derives the nonce from the verifier. So a stolen code is useless even if the provider ignores PKCE.
+// nonceOf derives the nonce from the verifier. So a stolen code is useless even if the provider
+// ignores PKCE.
 func nonceOf(verifier string) string {
 	sum := sha256.Sum256([]byte("nonce\x00" + verifier))
 	return base64.RawURLEncoding.EncodeToString(sum[:])
@@ -132,11 +141,13 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 	if err != nil {
 		return nil, err
 	}
+
 	ctx = oidc.ClientContext(ctx, p.client)
 	token, err := d.exchange(ctx, code, verifier)
 	if err != nil {
 		return nil, err
 	}
+
 	raw, _ := token.Extra("id_token").(string)
 	id, err := d.Verifier(&oidc.Config{ClientID: p.ClientID}).Verify(ctx, raw)
 	switch {
@@ -147,6 +158,7 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 	case id.Subject == "":
 		return nil, errors.New("ID token: no subject")
 	}
+
 	var said claims
 	if err := id.Claims(&said); err != nil {
 		return nil, fmt.Errorf("ID token: %w", err)
@@ -154,20 +166,23 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 	return said, p.addUserInfo(ctx, d, token, said)
 }
 
-// addUserInfo completes the claims of an ID token, because some providers put the address or the groups only into the
-// user info. It fails only if the person might get another owner or role without them.
+// addUserInfo completes the claims of an ID token, because some providers put the address or
+// the groups only into the user info. It fails only if the person might get another owner or
+// role without them.
 func (p *provider) addUserInfo(ctx context.Context, d *discovery, token *oauth2.Token, said claims) error {
 	hasEmail := said["email"] != nil
 	settled := hasEmail && (said["email_verified"] != nil || p.AlwaysTrustEmail) // or the user info may call it unverified
 	if d.UserInfoEndpoint() == "" || settled && (said.find(p.GroupsClaim) != nil || !groupsCanRaise(p.rules, grant{})) {
 		return nil
 	}
+
 	info, err := d.UserInfo(ctx, oauth2.StaticTokenSource(token))
 	if err == nil && info.Subject == said.text("sub") { // OpenID Connect Core, 5.3.2
 		var more claims
 		err = info.Claims(&more)
 		said.complete(more)
 	}
+
 	switch {
 	case err == nil:
 	case p.lacksGroups(said) && !said.withholds(p.GroupsClaim):
@@ -177,10 +192,12 @@ func (p *provider) addUserInfo(ctx context.Context, d *discovery, token *oauth2.
 	default:
 		return fmt.Errorf("the ID token lacks email or email_verified, and the user info fails: %w", err)
 	}
+
 	return nil
 }
 
-// lacksGroups reports whether the claims have no groups, although one could give the person a higher role.
+// lacksGroups reports whether the claims have no groups, although one could give the person a
+// higher role.
 func (p *provider) lacksGroups(said claims) bool {
 	return said.find(p.GroupsClaim) == nil && groupsCanRaise(p.rules, grantOf(p.rules, p.personOf(said)))
 }

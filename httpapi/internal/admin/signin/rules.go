@@ -40,6 +40,7 @@ func parseRule(text string) (r rule, err error) {
 	if at < 0 || !slices.Contains([]string{"group", "domain", "email"}, kind) {
 		return r, errors.New("want group:NAME=ROLE, domain:NAME=ROLE or email:ADDRESS=ROLE")
 	}
+
 	r.kind, r.name = kind, strings.TrimSpace(rest[:at])
 	role, domain, limited := strings.Cut(strings.TrimSpace(rest[at+1:]), "@")
 	r.role, err = access.ParseRole(role)
@@ -60,6 +61,7 @@ func parseRule(text string) (r rule, err error) {
 	case kind != "group":
 		r.name = strings.ToLower(r.name)
 	}
+
 	return r, nil
 }
 
@@ -73,8 +75,8 @@ func (r rule) matches(p person) bool {
 	return p.email == r.name
 }
 
-// grantOf returns the highest grant among the rules that match, and the first among equal ones. Its role is
-// pb.Role_NO_ROLE if none matches.
+// grantOf returns the highest grant among the rules that match, and the first among equal ones.
+// Its role is pb.Role_NO_ROLE if none matches.
 func grantOf(rules []rule, p person) (best grant) {
 	for _, r := range rules {
 		if r.matches(p) && r.exceeds(best) {

@@ -1,10 +1,12 @@
-// Package signin lets people sign in through OpenID Connect, with the code flow and PKCE. They get a session: a token
-// that expires soon. The package keeps nothing about a sign-in, so each step can reach another node.
+// Package signin lets people sign in through OpenID Connect, with the code flow and PKCE. They
+// get a session: a token that expires soon. The package keeps nothing about a sign-in, so each
+// step can reach another node.
 //
 //  1. The page calls Start, keeps the state and the verifier in its tab, and goes to the provider.
-//  2. The provider sends the browser back to the page, with a code. The page checks the state, so that nobody can sign
-//     the person in to another account.
-//  3. The page calls Finish with the code and the verifier, and gets the token in the body of the response.
+//  2. The provider sends the browser back to the page, with a code. The page checks the state,
+//     so that nobody can sign the person in to another account.
+//  3. The page calls Finish with the code and the verifier, and gets the token in the body of
+//     the response.
 //
 // So there are no cookies, no URL contains a token, and no node redirects.
 package signin
@@ -70,6 +72,7 @@ func New(node Node, own *site.Site, checker *access.Checker, c *Config, log, aud
 	if c == nil {
 		return h
 	}
+
 	config := *c
 	config.GroupsClaim, config.SessionTTL = cmp.Or(c.GroupsClaim, "groups"), cmp.Or(c.SessionTTL, DefaultTTL)
 	h.provider = newProvider(config, log)
@@ -96,6 +99,7 @@ func (h *Handler) Start(ctx context.Context, c echo.Context) error {
 		State    string `json:"state"`
 		Verifier string `json:"verifier"`
 	}{State: rand.Text(), Verifier: oauth2.GenerateVerifier()}
+
 	err := h.ask(ctx, c, func(ctx context.Context) (err error) {
 		answer.URL, err = h.provider.address(ctx, answer.State, answer.Verifier)
 		return err
@@ -103,29 +107,34 @@ func (h *Handler) Start(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	c.Response().Header()["Cache-Control"] = respond.NoStore
 	return respond.JSON(c, http.StatusOK, answer)
 }
 
-// ask runs requests to the provider. Anybody can cause them, so the response has the provider's reason for a refusal,
-// and only the log says why anything else failed.
+// ask runs requests to the provider. Anybody can cause them, so the response has the provider's
+// reason for a refusal, and only the log says why anything else failed.
 func (h *Handler) ask(ctx context.Context, c echo.Context, requests func(context.Context) error) error {
 	if h.provider == nil {
 		return problem.NotFound.Errorf("sign-in is not set up on node %s: start every node with --oidc-issuer", h.node.ID())
 	}
+
 	release, err := h.running.Take(ctx, h.access.Client(c))
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	ctx, cancel := context.WithTimeout(c.Request().Context(), providerTimeout)
 	defer cancel()
+
 	if err = requests(ctx); err == nil {
 		return nil
 	}
 	if c.Request().Context().Err() == nil {
 		h.provider.log.Warn("a sign-in through the identity provider has failed", "reason", fmt.Sprintf("%.1000v", err))
 	}
+
 	refused, hasReason := errors.AsType[*codeError](err)
 	switch stale := errors.Is(err, errStale); {
 	case stale && hasReason:
@@ -135,6 +144,7 @@ func (h *Handler) ask(ctx context.Context, c echo.Context, requests func(context
 	case hasReason:
 		return problem.ProviderFailed.Errorf("it answers %s; an admin finds that in the log of node %s", refused.public(), h.node.ID())
 	}
+
 	return problem.ProviderFailed.Errorf("try again later; the log of node %s has the reason", h.node.ID())
 }
 
@@ -144,6 +154,7 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var said claims
 	err = h.ask(ctx, c, func(ctx context.Context) (err error) {
 		said, err = h.provider.redeem(ctx, code, verifier)
@@ -152,6 +163,7 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	p := h.provider.personOf(said)
 	g := grantOf(h.provider.rules, p)
 	audit := h.audit.With("owner", p.owner, "person", p.name, "from", h.site.ClientName(c.Request()))
@@ -163,17 +175,21 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 				"ask an admin to make it send only the groups that are assigned to this application", p.name)
 		}
 	}
+
 	if g.role == pb.Role_NO_ROLE {
 		audit.Info("sign-in refused: no rule matches", "email", cleanName(said.text("email")), "verified", p.email != "", "groups", fmt.Sprintf("%.2000s", fmt.Sprintf("%q", p.groups)))
 		return refusal(p, said)
 	}
+
 	if g.domain != "" { // the host of the base URL means the default domain
 		if g.domain, err = h.access.AllowedDomain(c, g.domain); err != nil {
 			return err
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(c.Request().Context(), createTimeout)
 	defer cancel()
+
 	made, err := h.node.CreateToken(ctx, cluster.TokenRequest{
 		Role:   g.role,
 		Domain: g.domain,
@@ -184,6 +200,7 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	audit.Info("signed in", "token", made.ID, "role", access.RoleName(g.role), "domain", g.domain, "index", made.Index)
 	c.Response().Header()["Cache-Control"] = respond.NoStore
 	respond.MarkMutation(c.Response().Header(), made.Index, false)
@@ -195,7 +212,8 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 
 var verifierForm = regexp.MustCompile(`^[\w.~-]{43,128}$`) // RFC 7636, 4.1
 
-// decodeCode also logs the error that a provider has sent instead of a code, because only the browser has seen it.
+// decodeCode also logs the error that a provider has sent instead of a code, because only the
+// browser has seen it.
 func (h *Handler) decodeCode(c echo.Context) (code, verifier string, err error) {
 	var reason string
 	_, err = request.Decode(c, strictjson.NullIsAbsent, strictjson.String("code", &code), strictjson.String("verifier", &verifier), strictjson.String("error", &reason))

@@ -1,4 +1,5 @@
-// Package tokens serves the routes that create, list and revoke tokens. Package access checks the tokens of requests.
+// Package tokens serves the routes that create, list and revoke tokens. Package access checks
+// the tokens of requests.
 package tokens
 
 import (
@@ -71,15 +72,18 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if len(c.Request().Header["Idempotency-Key"]) > 0 {
 		return problem.IdempotencyUnsupported.Errorf("the token's secret is not stored, so a repeated request could not return it; send no Idempotency-Key, and revoke a token whose response was lost")
 	}
+
 	req, err := decodeToken(c)
 	if err != nil {
 		return err
 	}
+
 	if req.Domain != "" {
 		if req.Domain, err = h.Access.AllowedDomain(c, req.Domain); err != nil {
 			return err
 		}
 	}
+
 	made, err := h.Node.CreateToken(ctx, req)
 	if err != nil {
 		return err
@@ -87,6 +91,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if made.Row.Keyspace != req.Keyspace || made.Row.Checkout != req.Checkout { // another Service has ignored it; nobody learns the secret
 		return problem.NotSupported.Errorf("this node cannot limit a token to a key space or a checkout")
 	}
+
 	respond.MarkMutation(c.Response().Header(), made.Index, false)
 	answer := newTokenJSON(made.ID, made.Row)
 	answer.Token = made.Text
@@ -135,6 +140,7 @@ func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 	if r.TTL, err = timetext.ParseDuration(ttl); err != nil || r.TTL < minTokenTTL || r.TTL > fsm.MaxTokenTTL {
 		return r, problem.Invalidf("ttl %.40q: want %s to %s, such as 30d", ttl, minTokenTTL, fsm.MaxTokenTTL)
 	}
+
 	return r, nil
 }
 
@@ -165,6 +171,7 @@ func (h *Handler) Self(_ context.Context, c echo.Context) error {
 		Keyspace string `json:"keyspace,omitempty"`
 		Checkout bool   `json:"checkout,omitempty"`
 	}{access.Guarded(c), access.Bearer(c).Person, access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain, access.Bearer(c).Keyspace, access.Bearer(c).Checkout}
+
 	if b := access.Bearer(c); access.Guarded(c) {
 		answer.Role, answer.Owner = access.RoleName(b.Role), b.Owner
 	}

@@ -1,5 +1,6 @@
-// Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable key spaces, and that
-// change their expiry. Package keys issues them. Its only state is each client's budget of wrong guesses.
+// Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable
+// key spaces, and that change their expiry. Package keys issues them. Its only state is each
+// client's budget of wrong guesses.
 //
 // Codes are bearer secrets, so they never appear in URLs or in errors.
 package codes
@@ -54,8 +55,8 @@ func New(node Node, checker *access.Checker, guesses *Guesses) *Handler {
 	return &Handler{node, checker, guesses}
 }
 
-// maxTyped is the length in bytes at which a typed code is truncated. Every code fits, even with a dash and invisible
-// marks after each character.
+// maxTyped is the length in bytes at which a typed code is truncated. Every code fits, even
+// with a dash and invisible marks after each character.
 const maxTyped = 1024
 
 // codeRequest is the body of a request about a code.
@@ -65,7 +66,8 @@ type codeRequest struct {
 	code                *string // nil if absent
 }
 
-// decode reads the key space, the code and any further fields from the body, and checks access to the key space.
+// decode reads the key space, the code and any further fields from the body, and checks access
+// to the key space.
 func (h *Handler) decode(ctx context.Context, c echo.Context, more ...strictjson.Field) (r codeRequest, err error) {
 	fields := append(more, strictjson.String("keyspace", &r.keyspace), strictjson.String("code", &r.code))
 	if r.body, err = request.Decode(c, strictjson.NullIsAbsent, fields...); err != nil {
@@ -81,6 +83,7 @@ func (h *Handler) decode(ctx context.Context, c echo.Context, more ...strictjson
 		typed := strings.Join(strings.Fields(*r.code), "")
 		*r.code = strings.ToValidUTF8(typed[:min(len(typed), maxTyped)], "?")
 	}
+
 	return r, keys.CheckSpaceName(r.keyspace)
 }
 
@@ -138,10 +141,12 @@ func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
 	if r.code == nil {
 		return errNoCode
 	}
+
 	who := h.guesses.budget(h.access.Client(c), r.keyspace)
 	if err := h.admit(ctx, who, r); err != nil {
 		return err
 	}
+
 	s, err := h.node.VerifyCode(ctx, r.keyspace, *r.code)
 	if err != nil {
 		return err
@@ -149,6 +154,7 @@ func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
 	if s.Refusal == pb.Code_CODE_NOT_ISSUED {
 		h.charge(who, r.keyspace)
 	}
+
 	return respond.JSON(c, http.StatusOK, stateJSON{
 		cmp.Or(s.Code, *r.code), states[s.Refusal], s.Take.GetId(), s.Take.GetLabel(), strictjson.OptionalTime(s.Take.GetExpiresAt()),
 		s.Take.GetUses(), s.UsesLeft, respond.List(s.Redemptions, newUseJSON), s.Suspended,
@@ -161,10 +167,12 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	if err != nil {
 		return nil, err
 	}
+
 	who := h.guesses.budget(h.access.Client(c), r.keyspace)
 	if err := h.admit(ctx, who, r); err != nil {
 		return nil, err
 	}
+
 	op := &pb.ChangeCode{Action: action, Keyspace: r.keyspace, Code: *r.code, Reference: r.reference}
 	change, outcome := h.node.ChangeCode(ctx, op, idem)
 	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) ||
@@ -174,11 +182,13 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	if errors.Is(outcome.Err, fsm.ErrRedemptionUnconfirmed) {
 		return nil, outcome.Err // an index would tell the client that no earlier attempt took effect
 	}
+
 	return change, respond.MarkOutcome(c, outcome)
 }
 
-// seemsNotIssued looks a code up in this node's local state, after a change with an unknown outcome. Without it, a client
-// could guess for free: it would disconnect before each response, and find its hits in the list of redemptions.
+// seemsNotIssued looks a code up in this node's local state, after a change with an unknown
+// outcome. Without it, a client could guess for free: it would disconnect before each response,
+// and find its hits in the list of redemptions.
 func (h *Handler) seemsNotIssued(ctx context.Context, r codeRequest) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 	defer cancel()
@@ -219,10 +229,12 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	done, err := h.change(ctx, c, r, pb.ChangeCode_UNDO)
 	if err != nil {
 		return err
 	}
+
 	return respond.JSON(c, http.StatusOK, client.Undone{
 		Code:      done.Code,
 		Reference: r.reference,
@@ -243,10 +255,12 @@ func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	case take != nil:
 		return h.revokeTake(ctx, c, r, *take)
 	}
+
 	done, err := h.change(ctx, c, r, pb.ChangeCode_REVOKE)
 	if err != nil {
 		return err
 	}
+
 	return respond.JSON(c, http.StatusOK, client.Revoked{
 		Code:    done.Code,
 		Take:    strconv.FormatUint(done.Take, 10),
@@ -259,14 +273,17 @@ func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest,
 	if err != nil {
 		return err
 	}
+
 	idem, err := access.Idempotency(c, r.body)
 	if err != nil {
 		return err
 	}
+
 	op := &pb.RevokeTake{Keyspace: r.keyspace, Take: id}
 	if !access.Has(c, pb.Role_ADMIN) {
 		op.As = access.Bearer(c).Owner
 	}
+
 	outcome := h.node.RevokeTake(ctx, op, idem)
 	if err = respond.MarkOutcome(c, outcome); errors.Is(err, fsm.ErrNotOwner) {
 		return problem.Forbidden.Errorf("only the owner of a take and admins can revoke it")

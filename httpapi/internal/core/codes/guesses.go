@@ -15,8 +15,9 @@ import (
 const (
 	// guessBurst is how long a client takes to earn a full budget of guesses.
 	guessBurst = 10 * time.Second
-	// fullPrice is the highest price of a wrong guess under an adaptive limit. The price falls with the chance of a hit
-	// and is rounded down, so guesses are free below an exposure of 1/fullPrice.
+	// fullPrice is the highest price of a wrong guess under an adaptive limit. The price falls
+	// with the chance of a hit and is rounded down, so guesses are free below an exposure of
+	// 1/fullPrice.
 	fullPrice = 1000
 )
 
@@ -27,8 +28,8 @@ type Guesses struct {
 	limited  prometheus.Counter
 }
 
-// NewGuesses lets each client guess perSecond codes. An adaptive limit applies to each key space separately, and rises
-// as the share of valid codes falls.
+// NewGuesses lets each client guess perSecond codes. An adaptive limit applies to each key
+// space separately, and rises as the share of valid codes falls.
 func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *Guesses {
 	if adaptive {
 		perSecond *= fullPrice
@@ -52,13 +53,15 @@ func (h *Handler) price(space string) int {
 	return int(fullPrice * min(1, keys.Exposure(h.node.Machine(), space)))
 }
 
-// charge counts a wrong guess. Mistyped codes do not count, because anybody can recognize them offline.
+// charge counts a wrong guess. Mistyped codes do not count, because anybody can recognize them
+// offline.
 func (h *Handler) charge(who limits.Client, space string) {
 	h.guesses.budgets.ChargeN(who, time.Now(), h.price(space))
 }
 
-// admit refuses a client that has guessed too often. It refuses valid codes too, or the client could keep guessing.
-// Concurrent requests can overdraw the budget, and the client then waits that much longer.
+// admit refuses a client that has guessed too often. It refuses valid codes too, or the client
+// could keep guessing. Concurrent requests can overdraw the budget, and the client then waits
+// that much longer.
 func (h *Handler) admit(ctx context.Context, who limits.Client, r codeRequest) error {
 	ok, wait := h.guesses.budgets.Peek(who, time.Now())
 	if ok {

@@ -98,6 +98,7 @@ func (h *Handler) Redemptions(ctx context.Context, c echo.Context) error {
 	case format == "csv" && c.QueryParam("limit") != "":
 		return problem.Invalidf("limit: a CSV file has all redemptions").About("limit")
 	}
+
 	codes, q, err := h.openList(ctx, c)
 	if err != nil {
 		return err
@@ -105,6 +106,7 @@ func (h *Handler) Redemptions(ctx context.Context, c echo.Context) error {
 	if format == "csv" {
 		return h.sendCSV(c, q)
 	}
+
 	list, next, err := codes.Redemptions(q)
 	if err != nil {
 		return err
@@ -133,14 +135,17 @@ func (h *Handler) sendCSV(c echo.Context, q fsm.CodeQuery) error {
 		if err != nil {
 			return err
 		}
+
 		for _, item := range list {
 			r := newRedemptionJSON(item)
 			_ = file.Write([]string{r.Time, textfile.Inert(r.Code), textfile.Inert(r.Reference), textfile.Inert(r.Label),
 				strconv.FormatUint(r.Take, 10), strconv.FormatUint(r.UsesLeft, 10), r.UndoneAt})
 		}
+
 		if !w.Committed {
 			respond.Attach(c, respond.TypeCSV, name+"-redemptions.csv")
 		}
+
 		file.Flush()
 		deadline.Within(maxStall)
 		if _, err := w.Write(buf.Bytes()); err != nil || q.From == "" || c.Request().Method == http.MethodHead {

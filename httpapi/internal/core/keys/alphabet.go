@@ -12,15 +12,17 @@ import (
 
 const (
 	literalPrefix = "chars:" // the characters after it are taken literally
-	// longestName is the length up to which a text may be a misspelled name, rather than a list of characters.
+	// longestName is the length up to which a text may be a misspelled name, rather than a list
+	// of characters.
 	longestName = 15
 )
 
-// parseAlphabet returns the characters of an alphabet. The text has one of three forms: a name such as base58, characters
-// and ranges such as a-z0-9_, or "chars:" followed by literal characters.
+// parseAlphabet returns the characters of an alphabet. The text has one of three forms: a name
+// such as base58, characters and ranges such as a-z0-9_, or "chars:" followed by literal
+// characters.
 //
-// A key space is permanent, so an ambiguous text is refused. The state machine only sees the result, so these rules can
-// change without a new version of the command set.
+// A key space is permanent, so an ambiguous text is refused. The state machine only sees the
+// result, so these rules can change without a new version of the command set.
 func parseAlphabet(text string) (string, error) {
 	if chars, ok := strings.CutPrefix(text, literalPrefix); ok {
 		return chars, nil
@@ -28,6 +30,7 @@ func parseAlphabet(text string) (string, error) {
 	if named, ok := keyspace.Alphabets[text]; ok || text == "" {
 		return named, nil
 	}
+
 	chars, fault := expandRanges(text)
 	switch {
 	case strings.Trim(text, keyChars) != "":
@@ -37,6 +40,7 @@ func parseAlphabet(text string) (string, error) {
 	case fault == "":
 		return chars, nil
 	}
+
 	advice := "want " + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") + ", or characters and ranges such as A-Z2-7"
 	if strings.Trim(text, keyChars) == "" && firstDuplicate(text) == 0 {
 		advice += fmt.Sprintf("; for exactly these %d characters, write %s%s", len(text), literalPrefix, text)
@@ -61,6 +65,7 @@ func expandRanges(text string) (chars, fault string) {
 			all = append(all, from)
 		}
 	}
+
 	if c := firstDuplicate(string(all)); c != 0 {
 		return "", fmt.Sprintf("repeats %q", c)
 	}
@@ -102,12 +107,12 @@ func class(c byte) int {
 	return other
 }
 
-// orderedName matches names whose letters happen to be in order: a capitalized word, a size such as 62 or b58, ranges
-// without their hyphens, and a few words.
+// orderedName matches names whose letters happen to be in order: a capitalized word, a size
+// such as 62 or b58, ranges without their hyphens, and a few words.
 var orderedName = regexp.MustCompile(`^([A-Z][a-z]{2,}\d*|[A-Za-z]?[1-9]\d|(?i:az|af|09)+|(?i:any|bin|bits?|int)\d*)$`)
 
-// looksLikeName reports whether a text is more likely a word than a list of characters. People list letters in
-// alphabetical order, and the letters of a word are rarely in that order.
+// looksLikeName reports whether a text is more likely a word than a list of characters. People
+// list letters in alphabetical order, and the letters of a word are rarely in that order.
 func looksLikeName(text string) bool {
 	if len(text) > longestName {
 		return false

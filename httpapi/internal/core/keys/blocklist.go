@@ -11,9 +11,9 @@ import (
 // shortestWord is the shortest word that keyspace.CleanBlocklist accepts.
 const shortestWord = 3
 
-// parseBlocklist prepares a list for keyspace.CleanBlocklist. It drops the words that the key space cannot use, and
-// describes them in note. Published lists need this: they contain phrases, other scripts, and more words than a key space
-// can store. s must be valid.
+// parseBlocklist prepares a list for keyspace.CleanBlocklist. It drops the words that the key
+// space cannot use, and describes them in note. Published lists need this: they contain
+// phrases, other scripts, and more words than a key space can store. s must be valid.
 func parseBlocklist(s keyspace.Space, grows bool, list []string) (words []string, note string) {
 	var short, impossible []string
 	longest := fullyGrown(s) // an admin can let it grow later
@@ -28,6 +28,7 @@ func parseBlocklist(s keyspace.Space, grows bool, list []string) (words []string
 			words = append(words, strings.ToLower(word))
 		}
 	}
+
 	slices.Sort(words)
 	words = slices.Compact(words)
 	var covered, long []string
@@ -37,6 +38,7 @@ func parseBlocklist(s keyspace.Space, grows bool, list []string) (words []string
 	if len(words) > keyspace.MaxBlocklist && !grows {
 		words, long = partition(words, func(word string) bool { return canContain(s, word) })
 	}
+
 	notes := slices.Concat(
 		describeSkipped(impossible, "that no key can contain"),
 		describeSkipped(short, fmt.Sprintf("of fewer than %d characters, which keys may contain", shortestWord)),

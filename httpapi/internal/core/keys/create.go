@@ -18,7 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// maxWords limits the blocklist of a request. It exceeds keyspace.MaxBlocklist, which applies after parseBlocklist.
+// maxWords limits the blocklist of a request. It exceeds keyspace.MaxBlocklist, which applies
+// after parseBlocklist.
 const maxWords = 10 * keyspace.MaxBlocklist
 
 // CreateSpace is POST /v1/keyspaces. It responds with 201, or with 200 if the same key space exists
@@ -72,13 +73,15 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 	if err == nil && len(r.Name) > fsm.MaxKeyspaceName {
 		err = problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
 	}
+
 	return r, body, err
 }
 
-// resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words that it has skipped.
+// resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words
+// that it has skipped.
 //
-// Earlier releases took both literally, and setup scripts send the same request again after an upgrade. So if the key
-// space exists and matches the literal reading, that reading applies.
+// Earlier releases took both literally, and setup scripts send the same request again after an
+// upgrade. So if the key space exists and matches the literal reading, that reading applies.
 func (h *Handler) resolveKeyspace(ctx context.Context, raw cluster.KeyspaceRequest) (parsed cluster.KeyspaceRequest, note string, err error) {
 	parsed, note, fault := interpret(raw)
 	if old, ok := interpretLiterally(raw); ok &&
@@ -91,6 +94,7 @@ func (h *Handler) resolveKeyspace(ctx context.Context, raw cluster.KeyspaceReque
 			return parsed, "", err
 		}
 	}
+
 	if fault != nil {
 		return parsed, "", problem.InvalidKeyspace.Errorf("%v", fault)
 	}

@@ -60,8 +60,8 @@ func (h *Handler) Exclude(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, h.newExclusionJSON(space, keys, report))
 }
 
-// withoutLongTexts returns a copy in which long texts are empty. They still count as invalid, so that one stray
-// line does not stop the exclusion of a file.
+// withoutLongTexts returns a copy in which long texts are empty. They still count as invalid,
+// so that one stray line does not stop the exclusion of a file.
 func withoutLongTexts(keys []string) []string {
 	short := make([]string, len(keys))
 	for i, text := range keys {

@@ -8,7 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// growthNotes names the key spaces that cannot grow because their longer keys could be keys of this one.
+// growthNotes names the key spaces that cannot grow because their longer keys could be keys of
+// this one.
 func (h *Handler) growthNotes(ctx context.Context, created cluster.KeyspaceStats) (notes []string) {
 	if created.Standalone {
 		return nil

@@ -1,5 +1,6 @@
-// Package keys serves the routes that issue, return, exclude and inspect keys, and those that manage key spaces. Start
-// reading at [Handler.Take], which decodes a request and passes it to [cluster.Node.TakeKeys].
+// Package keys serves the routes that issue, return, exclude and inspect keys, and those that
+// manage key spaces. Start reading at [Handler.Take], which decodes a request and passes it to
+// [cluster.Node.TakeKeys].
 package keys
 
 import (
@@ -50,16 +51,18 @@ type Handler struct {
 
 const (
 	maxTake = 100_000 // keys per request
-	// maxReceipt is the maximum length of a receipt in a header. Clients refuse long headers: Node.js allows 16 KiB.
+	// maxReceipt is the maximum length of a receipt in a header. Clients refuse long headers:
+	// Node.js allows 16 KiB.
 	maxReceipt = 12_000
-	// maxTextKeys is the number of keys whose receipt fits into that header even if a tenth of the key space is blocked.
-	// Each blocked key splits a run, and a receipt lists all runs.
+	// maxTextKeys is the number of keys whose receipt fits into that header even if a tenth of
+	// the key space is blocked. Each blocked key splits a run, and a receipt lists all runs.
 	maxTextKeys = 10_000
 	// maxReturnBody fits maxTake keys of the maximum length, each from a different lease.
 	maxReturnBody = 16 << 20
 )
 
-// longReceiptWarning replaces a receipt that is too long for its header, as in a key space with many excluded keys.
+// longReceiptWarning replaces a receipt that is too long for its header, as in a key space with
+// many excluded keys.
 const longReceiptWarning = "the receipt of these keys is too long for a header: to get one, take fewer keys or accept application/json"
 
 // Take is POST /v1/keys.
@@ -68,18 +71,22 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	// The token may have been revoked while the body was in transit. For all other changes, the leader checks it again.
+
+	// The token may have been revoked while the body was in transit. For all other changes, the
+	// leader checks it again.
 	if access.Guarded(c) && request.BodyWasLate(c) {
 		if err := h.Access.Check(ctx, c, pb.Role_KEYS); err != nil {
 			return err
 		}
 	}
+
 	take := cluster.TakeRequest{Count: 1, Owner: access.Bearer(c).Owner}
 	if len(body) > 0 {
 		if err := decodeTake(body, &take); err != nil {
 			return err
 		}
 	}
+
 	if take.Keyspace, err = h.Access.Keyspace(ctx, c, take.Keyspace); err != nil {
 		return err
 	}
@@ -89,6 +96,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	if take.Idempotency, err = access.Idempotency(c, body); err != nil {
 		return err
 	}
+
 	take.Buffered = take.Idempotency != nil && request.Prefers(c.Request().Header, "buffered")
 	text := prefersText(c.Request().Header)
 	if text && take.Count > maxTextKeys {
@@ -96,6 +104,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
+
 	keys, err := h.Node.TakeKeys(ctx, take)
 	header := c.Response().Header()
 	respond.MarkMutation(header, keys.Index, keys.Replayed)
@@ -107,11 +116,14 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	case keys.Take == 0 && take.Terms != cluster.CodeTerms{}: // a custom httpapi.Service may ignore the terms
 		return fsm.ErrNotRedeemable
 	}
+
 	if keys.Length <= 0 || len(keys.Bytes) == 0 || len(keys.Bytes)%keys.Length != 0 {
 		return errors.New("the node returned an incomplete key")
 	}
+
 	buf := respond.GetBuffer()
 	defer respond.PutBuffer(buf)
+
 	buf.Grow(len(keys.Bytes) + 3*keys.Count() + 2*len(keys.Receipt) + len(keys.Keyspace) + 64)
 	guessable := keys.Take != 0 && Exposure(h.Node.Machine(), keys.Keyspace) > 1
 	if text {
@@ -124,26 +136,30 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		if keys.ExpiresAt != 0 {
 			header["X-Kgs-Expires-At"] = []string{strictjson.FormatTime(keys.ExpiresAt)}
 		}
+
 		if base64.RawURLEncoding.EncodedLen(len(keys.Receipt)) <= maxReceipt {
 			header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(keys.Receipt)}
 		} else if keys.Take == 0 { // codes need no receipt
 			header["X-Kgs-Warning"] = []string{longReceiptWarning}
 		}
+
 		buf.Write(appendEach(buf.AvailableBuffer(), keys, "\n"))
 		return respond.Bytes(c, http.StatusCreated, respond.TypeText, buf.Bytes())
 	}
+
 	buf.Write(appendKeysJSON(buf.AvailableBuffer(), keys, guessable))
 	return respond.Bytes(c, http.StatusCreated, respond.TypeJSON, buf.Bytes())
 }
 
-// wantsCodes reports whether a request asks for codes. One that sets a label, uses or an expiry always does, even if
-// this node does not know the key space yet.
+// wantsCodes reports whether a request asks for codes. One that sets a label, uses or an expiry
+// always does, even if this node does not know the key space yet.
 func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
 	m := h.Node.Machine()
 	return take.Terms != cluster.CodeTerms{} || m != nil && m.IsRedeemable(take.Keyspace)
 }
 
-// checkTextReceipt refuses to take more than maxTextKeys keys as text from a key space with blocked words.
+// checkTextReceipt refuses to take more than maxTextKeys keys as text from a key space with
+// blocked words.
 func (h *Handler) checkTextReceipt(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err == nil && space.Blocked > 0 && space.Codes == nil { // codes need no receipt
@@ -170,11 +186,12 @@ func decodeTake(body []byte, take *cluster.TakeRequest) error {
 	if err == nil {
 		err = CheckSpaceName(take.Keyspace)
 	}
+
 	return err
 }
 
-// appendKeysJSON avoids encoding/json because this is the most performance-critical response. Names of key
-// spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping.
+// appendKeysJSON avoids encoding/json because this is the most performance-critical response.
+// Names of key spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping.
 func appendKeysJSON(dst []byte, keys cluster.Keys, guessable bool) []byte {
 	dst = append(dst, `{"keyspace":"`...)
 	dst = append(dst, keys.Keyspace...)
@@ -191,6 +208,7 @@ func appendKeysJSON(dst []byte, keys cluster.Keys, guessable bool) []byte {
 	if guessable {
 		dst = append(dst, `","warning":"`+guessableWarning...)
 	}
+
 	return append(dst, "\"}\n"...)
 }
 
@@ -208,19 +226,21 @@ func appendEach(dst []byte, keys cluster.Keys, separator string) []byte {
 		}
 		dst = dst[:at]
 	}
+
 	for ; len(rest) > 0; rest = rest[length:] {
 		dst = append(append(dst, rest[:length]...), separator...)
 	}
 	return dst
 }
 
-// prefersText reports whether Accept names text/plain before JSON. It only considers the order, not quality
-// values. All other requests get JSON.
+// prefersText reports whether Accept names text/plain before JSON. It only considers the order,
+// not quality values. All other requests get JSON.
 func prefersText(header http.Header) bool {
 	values := header["Accept"]
 	if len(values) == 0 {
 		return false
 	}
+
 	for accepted := range strings.SplitSeq(values[0], ",") {
 		accepted, _, _ = strings.Cut(accepted, ";")
 		switch strings.ToLower(strings.TrimSpace(accepted)) {
@@ -230,6 +250,7 @@ func prefersText(header http.Header) bool {
 			return false
 		}
 	}
+
 	return false
 }
 
@@ -239,6 +260,7 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if size := c.Request().ContentLength; size < 0 || size > request.MaxBody {
 		release, err := h.Returns.Take(ctx, h.Access.Client(c))
 		if err != nil {
@@ -247,10 +269,12 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 		defer release()
 		sent = request.PacedBody(c, sent)
 	}
+
 	body, err := request.ReadJSONFrom(c, sent)
 	if err != nil {
 		return err
 	}
+
 	var sealed *string
 	var keys []string
 	err = strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("receipt", &sealed), strictjson.Strings("keys", &keys).AtMost(maxTake))
@@ -263,10 +287,12 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	if at := slices.IndexFunc(keys, func(key string) bool { return len(key) > paths.MaxKey }); at >= 0 { // keep long texts out of the log
 		return problem.NotInKeyspace.Errorf("%.80q", keys[at])
 	}
+
 	receipt, err := DecodeReceipt(*sealed)
 	if err != nil {
 		return err
 	}
+
 	if limit := access.Bearer(c).Keyspace; limit != "" { // the first key suffices: a receipt covers one key space
 		if _, err := h.Node.Key(ctx, cluster.Linearizable, limit, keys[0]); errors.Is(err, fsm.ErrRedeemable) {
 			return problem.NotReturnable.Errorf("%s is redeemable: revoke its codes instead", limit)
@@ -274,17 +300,21 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
+
 	space := h.Node.Machine().KeyspaceOfReceipt(access.Bearer(c).Owner, receipt)
 	if _, err := h.Access.Keyspace(ctx, c, space); err != nil {
 		return err
 	}
+
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
 	}
+
 	for i, typed := range keys {
 		keys[i] = h.Node.Machine().RespellKey(space, typed)
 	}
+
 	outcome := h.Node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
 	if err = respond.MarkOutcome(c, outcome); err != nil && outcome.Count > 0 {
 		return request.Problem(c.Request(), err).WithReturned(outcome.Count)
@@ -305,8 +335,8 @@ type keyJSON struct {
 	Excluded bool       `json:"excluded,omitempty"`
 }
 
-// leaseJSON is the lease of a used key. The id is a string because it may exceed the integers that JavaScript
-// represents exactly.
+// leaseJSON is the lease of a used key. The id is a string because it may exceed the integers
+// that JavaScript represents exactly.
 type leaseJSON struct {
 	ID    uint64 `json:"id,string"`
 	Node  string `json:"node"`
@@ -327,14 +357,17 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 	if !paths.IsKey(key) {
 		return problem.NotInKeyspace.Errorf("%.80q", key)
 	}
+
 	space, err := h.Access.Keyspace(ctx, c, c.QueryParam("keyspace"))
 	if err != nil {
 		return err
 	}
+
 	state, err := h.Node.Key(ctx, request.Level(c), space, key)
 	if err != nil {
 		return err
 	}
+
 	answer := keyJSON{
 		Key:      state.Key,
 		Keyspace: cmp.Or(state.Keyspace, space, fsm.DefaultKeyspace),
@@ -342,6 +375,7 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 		Link:     state.Link,
 		Excluded: state.Excluded,
 	}
+
 	switch {
 	case state.Row != nil:
 		answer.State, answer.Purpose, answer.Lease = "used", purpose(state.Row), newLeaseJSON(state.Row)

@@ -44,6 +44,7 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 		Restricted:     k.Restricted,
 		Standalone:     k.Standalone,
 	}
+
 	j.Issued, j.IssuedUncertain, j.Left = k.Issued, k.IssuedUncertain, k.Left
 	j.Burned = k.Burned
 	j.Excluded = k.Excluded
@@ -52,11 +53,13 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 	if k.Codes != nil {
 		j.Redeemable, j.Codes, j.RedemptionsLost = true, new(CountsJSON(k.Codes.Counts)), k.Codes.RedemptionsLost
 	}
+
 	if len(k.Lengths) > 1 {
 		for _, l := range k.Lengths {
 			j.Lengths = append(j.Lengths, client.Length(l))
 		}
 	}
+
 	if k.Exhausted > 0 {
 		j.ExhaustedInSeconds = new(k.Exhausted.Truncate(time.Microsecond).Seconds())
 	}
@@ -126,15 +129,18 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 	if change.Name == fsm.DefaultKeyspace && strictjson.Value(change.Restricted) {
 		return problem.Invalidf("restricted: links need the key space default; create another one to restrict").About("restricted")
 	}
+
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
 	}
+
 	changed, err := h.Node.ChangeKeyspace(ctx, change, idem)
 	return respondKeyspace(c, changed, "", err)
 }
 
-// rowJSON is a row of unused_keys or used_keys: a range of positions, not the keys at these positions.
+// rowJSON is a row of unused_keys or used_keys: a range of positions, not the keys at these
+// positions.
 type rowJSON struct {
 	Length  int        `json:"length,omitempty"` // the length of the keys
 	From    uint64     `json:"from_position"`
@@ -166,10 +172,12 @@ func (h *Handler) keyRows(ctx context.Context, c echo.Context, used bool) error 
 	if err != nil {
 		return err
 	}
+
 	cursor, err := request.DecodeCursor(query.Get("cursor"))
 	if err != nil {
 		return err
 	}
+
 	var from cluster.KeyPlace
 	if cursor != "" {
 		length, position, found := strings.Cut(cursor, ".")
@@ -184,6 +192,7 @@ func (h *Handler) keyRows(ctx context.Context, c echo.Context, used bool) error 
 			return request.ErrCursor
 		}
 	}
+
 	name := request.PathParam(c, "name")
 	rows, err := h.Node.KeyRows(ctx, request.Level(c), used, name, from, limit+1) // one more shows whether there is a next page
 	if err != nil {
@@ -198,6 +207,7 @@ func newRowPage(name string, rows []cluster.KeyRow, limit int) rowPage {
 		page.Next = request.NewCursor(fmt.Sprintf("%d.%d", rows[limit].Length, rows[limit].From))
 		rows = rows[:limit]
 	}
+
 	for _, row := range rows {
 		j := rowJSON{Length: row.Length, From: row.From, To: row.To, Count: row.Len()}
 		if row.Used != nil {

@@ -19,8 +19,8 @@ type termFields struct {
 	expiresAt, ttl *string
 }
 
-// parse validates the terms. Only the state machine checks that the expiry is in the future, so that a late retry still
-// gets the original response.
+// parse validates the terms. Only the state machine checks that the expiry is in the future, so
+// that a late retry still gets the original response.
 func (f termFields) parse() (t cluster.CodeTerms, err error) {
 	if f.uses != nil && (*f.uses < 1 || *f.uses > fsm.MaxUses) {
 		return t, problem.Invalidf("uses %d: want 1 to %d", *f.uses, fsm.MaxUses).About("uses")
@@ -28,6 +28,7 @@ func (f termFields) parse() (t cluster.CodeTerms, err error) {
 	if f.expiresAt != nil && f.ttl != nil {
 		return t, problem.Invalidf("give either expires_at or ttl, not both")
 	}
+
 	expires, err := strictjson.ParseTime("expires_at", f.expiresAt)
 	if err != nil {
 		return t, err
@@ -35,6 +36,7 @@ func (f termFields) parse() (t cluster.CodeTerms, err error) {
 	if t.TTL, err = strictjson.ParseTTL(f.ttl); err != nil {
 		return t, err
 	}
+
 	t.Label, t.Uses, t.ExpiresAt = f.label, uint64(strictjson.Value(f.uses)), strictjson.Value(expires)
 	return t, CheckText("label", f.label, fsm.MaxLabel)
 }

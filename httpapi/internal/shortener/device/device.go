@@ -1,7 +1,8 @@
-// Package device finds the operating system in a User-Agent. Redirect rules and statistics both use it, so they agree.
+// Package device finds the operating system in a User-Agent. Redirect rules and statistics both
+// use it, so they agree.
 //
-// It looks for single words, because apps follow no grammar: "(iPhone; CPU iPhone OS 18_1", "iPhone14,2", "iOS/18.1" and
-// "com.example.ios" all name the same system.
+// It looks for single words, because apps follow no grammar: "(iPhone; CPU iPhone OS 18_1",
+// "iPhone14,2", "iOS/18.1" and "com.example.ios" all name the same system.
 package device
 
 import "strings"
@@ -44,7 +45,8 @@ var clues = func() map[string]clue {
 		// These also name the system that they imitate or are built on.
 		{harmony: "openharmony", {"KaiOS", Mobile}: "kaios", {"Windows Phone", Mobile}: "iemobile"},
 		{android: "android", iOS: "iphone ipad ipod ipodtouch iphoneos ipados"},
-		// Phones and their apps have these names too. The devices themselves may name Windows or Linux.
+		// Phones and their apps have these names too. The devices themselves may name Windows
+		// or Linux.
 		{
 			{"BlackBerry", Mobile}: "blackberry",
 			{"Tizen", Other}:       "tizen",
@@ -77,6 +79,7 @@ var clues = func() map[string]clue {
 			}
 		}
 	}
+
 	return all
 }()
 
@@ -102,6 +105,7 @@ func Of(userAgent string) Device {
 	case word == "" && has("iOS/"):
 		return iOS
 	}
+
 	return best
 }
 
@@ -120,6 +124,7 @@ func firstClue(text string) (word string, device Device) {
 			word, best = text[start:end], c
 		}
 	}
+
 	return word, best.Device
 }
 

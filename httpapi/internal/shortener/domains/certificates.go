@@ -20,7 +20,8 @@ import (
 
 // Certificates gets the certificates of the domains from a CA.
 type Certificates interface {
-	// Certificate returns the state of a domain's certificate, or nil if the cluster gets none. It must not wait.
+	// Certificate returns the state of a domain's certificate, or nil if the cluster gets none.
+	// It must not wait.
 	Certificate(domain string) *client.Certificate
 	// RetryCertificate ends the wait after a failed order for the host name of a certificate.
 	RetryCertificate(ctx context.Context, name string) error
@@ -89,18 +90,22 @@ func (h *Handler) RetryCertificate(ctx context.Context, c echo.Context) error {
 	if _, err := access.Idempotency(c, nil); err != nil { // a retry does no harm, so the key is not stored
 		return err
 	}
+
 	name, err := h.Access.AllowedDomain(c, request.PathParam(c, "name"))
 	if err != nil {
 		return err
 	}
+
 	host := name
 	if h.isFormerHost(host) {
 		name = fsm.DefaultDomain
 	}
+
 	row, err := h.Access.FindDomain(ctx, cluster.Linearizable, name)
 	if err != nil {
 		return err
 	}
+
 	certificate := h.certificateOf(host)
 	if certificate == nil {
 		return errNoACME
@@ -111,14 +116,15 @@ func (h *Handler) RetryCertificate(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, h.newDomainJSON(c.Request(), row))
 }
 
-// Ask is GET /v1/tls/ask. It tells a proxy whether it should get a certificate for a host name. It needs no token,
-// because Caddy sends none.
+// Ask is GET /v1/tls/ask. It tells a proxy whether it should get a certificate for a host name.
+// It needs no token, because Caddy sends none.
 func (h *Handler) Ask(ctx context.Context, c echo.Context) error {
 	c.Response().Header()["Cache-Control"] = respond.NoStore
 	name, err := weburl.DomainName(c.QueryParam("domain"))
 	if err != nil {
 		return err
 	}
+
 	if !h.Site.Serves(name) {
 		if name == fsm.DefaultDomain {
 			return problem.DomainNotFound.Errorf("want a host name")

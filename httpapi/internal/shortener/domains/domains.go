@@ -1,5 +1,5 @@
-// Package domains serves the routes that list, add, change and delete domains. Package site finds the domain of a
-// visitor, and package access that of an API request.
+// Package domains serves the routes that list, add, change and delete domains. Package site
+// finds the domain of a visitor, and package access that of an API request.
 package domains
 
 import (
@@ -151,7 +151,8 @@ func (h *Handler) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDo
 // WantTarget describes the members that set the targets of a domain.
 const WantTarget = `a URL, or "" for none`
 
-// Put checks and proposes a decoded command. targets are the fields that its URLs were decoded from.
+// Put checks and proposes a decoded command. targets are the fields that its URLs were decoded
+// from.
 func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, targets []strictjson.Field, idem *cluster.Idempotency) (*pb.Domain, error) {
 	r := c.Request()
 	name, err := h.Site.DomainName(r, put.Name)
@@ -167,6 +168,7 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 	if h.Access.IsRepeat(idem) {
 		r = site.AsRepeat(r)
 	}
+
 	for _, f := range targets {
 		target := strictjson.Value(*f.Into.(**string))
 		if target == "" {
@@ -179,6 +181,7 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 			return nil, problem.InvalidURL.Errorf("%s: the URL points to the domain itself", f.Name).About(f.Name)
 		}
 	}
+
 	put.Name = name
 	row, outcome := h.Node.PutDomain(ctx, put, idem)
 	return row, respond.MarkOutcome(c, outcome)
@@ -190,10 +193,12 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	idem, err := access.Idempotency(c, nil)
 	if err != nil {
 		return err
 	}
+
 	outcome := h.Node.DeleteDomain(ctx, name, idem)
 	if errors.Is(outcome.Err, fsm.ErrDomainNotFound) && h.isFormerHost(name) {
 		outcome.Err = h.Certificates.(hostKeeper).DeleteFormerHost(ctx, name)

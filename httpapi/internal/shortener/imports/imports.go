@@ -1,8 +1,9 @@
 // Package imports reads a file of links for a client without a parser, such as the web page.
 //
-// It creates nothing and keeps nothing. It answers with the lines that 'kgs links import' would send to
-// POST /v1/links/batch, from the same parser and with the same idempotency keys. The client shows them, and then sends
-// them to any node. So an import outlives the node that has read its file.
+// It creates nothing and keeps nothing. It answers with the lines that 'kgs links import' would
+// send to POST /v1/links/batch, from the same parser and with the same idempotency keys. The
+// client shows them, and then sends them to any node. So an import outlives the node that has
+// read its file.
 package imports
 
 import (
@@ -45,13 +46,15 @@ type Handler struct {
 	Creator func(echo.Context) linkjson.Creator // of the links in a batch
 }
 
-// serve receives a file and reads it once, so that a fault anywhere in it is refused before the response starts.
+// serve receives a file and reads it once, so that a fault anywhere in it is refused before the
+// response starts.
 func (h *Handler) serve(ctx context.Context, c echo.Context, answer func(*upload, *summary) error) error {
 	release, err := h.Files.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	u, err := receive(c)
 	if err != nil {
 		return err
@@ -59,11 +62,14 @@ func (h *Handler) serve(ctx context.Context, c echo.Context, answer func(*upload
 	if err := h.complete(c, u); err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeoutCause(c.Request().Context(), maxTime, errSlow)
 	defer cancel()
+
 	if u.file, err = unpack(ctx, u.file); err != nil {
 		return err
 	}
+
 	s, err := u.survey(ctx)
 	if err != nil {
 		return err
@@ -74,8 +80,9 @@ func (h *Handler) serve(ctx context.Context, c echo.Context, answer func(*upload
 // statusTimeout is how long complete waits for the other nodes.
 const statusTimeout = 2 * time.Second
 
-// complete sets the options that depend on the token and the cluster, as the command does. In doubt it keeps the
-// history: a refused row can be imported again, but a link without its history keeps its alias.
+// complete sets the options that depend on the token and the cluster, as the command does. In
+// doubt it keeps the history: a refused row can be imported again, but a link without its
+// history keeps its alias.
 func (h *Handler) complete(c echo.Context, u *upload) error {
 	by, o := h.Creator(c), &u.options
 	if o.Owner != "" && !by.IsEditor {
@@ -90,11 +97,12 @@ func (h *Handler) complete(c echo.Context, u *upload) error {
 	return nil
 }
 
-// answerGrace is how long a client may wait before it reads a response. It must then read at request.BodyRate.
+// answerGrace is how long a client may wait before it reads a response. It must then read at
+// request.BodyRate.
 const answerGrace = 30 * time.Second
 
-// stream responds with what write produces. If that fails, it breaks the connection, so that the response does not
-// look complete.
+// stream responds with what write produces. If that fails, it breaks the connection, so that
+// the response does not look complete.
 func stream(c echo.Context, contentType []string, write func(io.Writer) error) error {
 	c.Response().Header()["Content-Type"] = contentType
 	c.Response().WriteHeader(http.StatusOK)

@@ -35,8 +35,9 @@ var (
 	errSlow     = tooLarge("reading the file takes more than %v", maxTime)
 )
 
-// readAtMost reads all of r, and returns tooLong if that is more than limit bytes. It allocates the expected size at
-// once, because growing would double the memory; if that is negative, the limit.
+// readAtMost reads all of r, and returns tooLong if that is more than limit bytes. It allocates
+// the expected size at once, because growing would double the memory; if that is negative, the
+// limit.
 func readAtMost(r io.Reader, expected, limit int64, tooLong error) ([]byte, error) {
 	if expected < 0 || expected > limit {
 		expected = limit
@@ -49,7 +50,8 @@ func readAtMost(r io.Reader, expected, limit int64, tooLong error) ([]byte, erro
 	return data.Bytes(), err
 }
 
-// unpack removes gzip, and refuses a file that would grow too large. The parser streams, and has no such limits.
+// unpack removes gzip, and refuses a file that would grow too large. The parser streams, and
+// has no such limits.
 func unpack(ctx context.Context, file []byte) ([]byte, error) {
 	for layers := 0; bytes.HasPrefix(file, []byte("\x1f\x8b")); layers++ {
 		if layers == maxGzip {
@@ -67,16 +69,19 @@ func unpack(ctx context.Context, file []byte) ([]byte, error) {
 	return file, checkArchive(file)
 }
 
-// checkArchive adds up the sizes that a ZIP archive declares. Package zip fails if a part is longer. The parser
-// explains other faults, such as too many parts, for each of which package zip would allocate an entry.
+// checkArchive adds up the sizes that a ZIP archive declares. Package zip fails if a part is
+// longer. The parser explains other faults, such as too many parts, for each of which package
+// zip would allocate an entry.
 func checkArchive(file []byte) error {
 	if !bytes.HasPrefix(file, []byte("PK")) || bytes.Count(file, []byte("PK\x01\x02")) > maxParts {
 		return nil
 	}
+
 	archive, _ := zip.NewReader(bytes.NewReader(file), int64(len(file)))
 	if archive == nil {
 		return nil
 	}
+
 	left := uint64(maxText)
 	for _, part := range archive.File {
 		if part.UncompressedSize64 > left {

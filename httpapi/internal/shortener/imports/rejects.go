@@ -19,16 +19,19 @@ func (h *Handler) Rejects(ctx context.Context, c echo.Context) error {
 		if s.Fault != "" {
 			return problem.Invalidf("%s", s.Fault)
 		}
+
 		for i := range u.refused {
 			if i < 0 || i >= s.rows {
 				return problem.Invalidf("refused: row %d: want 0 to %d", i, s.rows-1)
 			}
 		}
+
 		ctx := c.Request().Context()
 		f, err := u.open(ctx)
 		if err != nil {
 			return refusal(ctx, err)
 		}
+
 		c.Response().Header().Set("Content-Disposition", `attachment; filename="rejects`+f.Rejects(nil).Extension()+`"`)
 		return stream(c, respond.TypeText, func(w io.Writer) error {
 			rejects := f.Rejects(w)

@@ -29,10 +29,12 @@ func (h *Handler) Rows(ctx context.Context, c echo.Context) error {
 		if len(u.refused) > 0 {
 			return problem.Invalidf("refused is only for /v1/imports/rejects")
 		}
+
 		head, err := json.Marshal(s)
 		if err != nil {
 			return err
 		}
+
 		return stream(c, respond.TypeJSON, func(w io.Writer) error {
 			w.Write(append(head[:len(head)-1], `,"rows":[`+"\n"...)) // w keeps its first error
 			if s.Fault == "" {
@@ -53,8 +55,10 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 	if err != nil {
 		return err
 	}
+
 	keys := linkfile.NewRowKeys(u.salt, u.commands)
 	defer keys.Close()
+
 	return eachRow(ctx, f, func(i int, row linkfile.Row) (err error) {
 		out := rowJSON{Line: row.Line}
 		if row.Fault != nil {
@@ -68,6 +72,7 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 			}
 			out.Link = &row.Link
 		}
+
 		if i > 0 {
 			io.WriteString(w, ",") // w keeps its first error
 		}
@@ -75,16 +80,19 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 	})
 }
 
-// check makes those checks of a batch that need no leader. It only informs a preview: the batch decides.
+// check makes those checks of a batch that need no leader. It only informs a preview: the batch
+// decides.
 func (h *Handler) check(c echo.Context, link client.NewLink) error {
 	line, err := json.Marshal(link)
 	if err != nil {
 		return err
 	}
+
 	create, err := linkjson.DecodeCreate(h.Site, h.Creator(c), line, c.Request())
 	if err != nil {
 		return err
 	}
+
 	domain, err := h.Access.DomainOfNew(c, create.Domain)
 	if err == nil && domain != "" && h.Node.DomainSet().Get(domain) == nil {
 		return problem.DomainNotFound.Errorf("%s; an admin can add it with 'kgs domains add'", domain)

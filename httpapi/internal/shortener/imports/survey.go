@@ -43,9 +43,11 @@ func (u *upload) survey(ctx context.Context) (*summary, error) {
 	} else if err != nil {
 		return nil, refusal(ctx, err)
 	}
+
 	for _, column := range columns {
 		s.Columns = append(s.Columns, columnJSON(column))
 	}
+
 	for _, field := range linkfile.Fields {
 		s.Fields = append(s.Fields, fieldJSON{field.Name, field.Meaning})
 	}
@@ -56,10 +58,12 @@ func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error
 	if err := linkfile.CheckEncoding(readerOf(ctx, u.file)); err != nil {
 		return nil, err
 	}
+
 	f, err := u.open(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	var first error // the fault of the first row
 	size, after := 0, 0
 	err = eachRow(ctx, f, func(i int, row linkfile.Row) error {
@@ -77,10 +81,12 @@ func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error
 	if err != nil && after > 0 && !strings.HasPrefix(err.Error(), "line ") {
 		err = fmt.Errorf("after line %d: %w", after, err)
 	}
+
 	columns := f.Columns()
 	if _, undecided := errors.AsType[*linkfile.ColumnError](first); undecided && err == nil && len(columns) == 0 {
 		err = first // no line of JSON had a URL
 	}
+
 	s.Format, s.Notes = f.Format(), append(s.Notes, f.Notes()...)
 	s.Guessed = f.IsGuessed()
 	if err == nil {

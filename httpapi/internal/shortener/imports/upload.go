@@ -39,10 +39,12 @@ func receive(c echo.Context) (*upload, error) {
 	if kind != "multipart/form-data" || params["boundary"] == "" {
 		return nil, problem.UnsupportedMediaType.Errorf("want multipart/form-data with the part file, as from curl -F file=@links.csv")
 	}
+
 	body, err := request.BoundedBody(c, maxFile+maxOptions+maxFraming)
 	if err != nil {
 		return nil, errLarge
 	}
+
 	body = request.PacedBody(c, body)
 	parts, err := readParts(multipart.NewReader(body, params["boundary"]), c.Request().ContentLength)
 	if err == nil {
@@ -51,11 +53,13 @@ func receive(c echo.Context) (*upload, error) {
 	if err != nil {
 		return nil, request.BodyError(err)
 	}
+
 	_ = http.NewResponseController(c.Response()).SetReadDeadline(time.Time{}) // it would cancel the request's context
 	file, ok := parts["file"]
 	if !ok {
 		return nil, problem.Invalidf("the part file is missing")
 	}
+
 	u := &upload{file: file, options: linkfile.Options{KeepHistory: true}}
 	if options, ok := parts["options"]; ok {
 		err = u.decodeOptions(options)
@@ -73,6 +77,7 @@ func readParts(form *multipart.Reader, size int64) (map[string][]byte, error) {
 		} else if err != nil {
 			return nil, err
 		}
+
 		name := part.FormName()
 		switch _, repeated := parts[name]; {
 		case repeated:
@@ -84,6 +89,7 @@ func readParts(form *multipart.Reader, size int64) (map[string][]byte, error) {
 		default:
 			err = problem.Invalidf("unknown part %.80q: want file and options", name)
 		}
+
 		if err != nil {
 			return nil, err
 		}
@@ -109,6 +115,7 @@ func (u *upload) decodeOptions(data []byte) error {
 	if max(len(o.Domain), len(o.Owner), len(u.salt)) > maxRepeated {
 		return problem.Invalidf("domain, owner and idempotency_key: at most %d bytes each", maxRepeated)
 	}
+
 	return nil
 }
 
@@ -138,7 +145,8 @@ func eachRow(ctx context.Context, f *linkfile.File, visit func(int, linkfile.Row
 	}
 }
 
-// refusal returns the problem for an error of reading the file. The parser may hide the end of ctx behind another error.
+// refusal returns the problem for an error of reading the file. The parser may hide the end of
+// ctx behind another error.
 func refusal(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

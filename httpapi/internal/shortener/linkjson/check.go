@@ -48,8 +48,8 @@ func checkTitle(title string) error {
 
 const maxPassword = 128 // characters
 
-// Unhashed stands for the hash in a decoded request until the caller replaces it. So no command ever contains a
-// password.
+// Unhashed stands for the hash in a decoded request until the caller replaces it. So no command
+// ever contains a password.
 const Unhashed = "?"
 
 // checkPassword checks the password or its hash. Its errors quote neither.
@@ -71,13 +71,14 @@ func (f *Fields) checkPassword() error {
 	case f.password != nil:
 		f.hash = new("")
 	}
+
 	return nil
 }
 
 const maxVisits = 1_000_000_000
 
-// CheckLimits parses the limits. The state machine checks whether they are in the future, so that a replay
-// gets the original response.
+// CheckLimits parses the limits. The state machine checks whether they are in the future, so
+// that a replay gets the original response.
 func (f *Fields) CheckLimits() (err error) {
 	if f.ExpiresAt != nil && f.TTL != nil {
 		return problem.Invalidf("give either expires_at or ttl, not both")
@@ -88,11 +89,13 @@ func (f *Fields) CheckLimits() (err error) {
 	if f.Starts, err = strictjson.ParseTime("not_before", f.notBefore); err != nil {
 		return err
 	}
+
 	if ttl, err := strictjson.ParseTTL(f.TTL); err != nil {
 		return err
 	} else if ttl > 0 {
 		f.Lifetime = new(ttl.Milliseconds())
 	}
+
 	f.Visits, err = CheckMaxVisits("max_visits", f.MaxVisits)
 	return err
 }

@@ -1,5 +1,5 @@
-// Package linkjson converts links between JSON and the form in the log. It checks every field that a client can write,
-// so that all routes accept the same links.
+// Package linkjson converts links between JSON and the form in the log. It checks every field
+// that a client can write, so that all routes accept the same links.
 package linkjson
 
 import (
@@ -16,8 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Fields are the fields of a link that clients can write; nil if absent. Other packages decode their own formats into
-// the exported ones.
+// Fields are the fields of a link that clients can write; nil if absent. Other packages decode
+// their own formats into the exported ones.
 type Fields struct {
 	URL, Title     *string
 	Tags           *[]string
@@ -44,7 +44,8 @@ type Fields struct {
 	rules []*pb.Rule
 }
 
-// parsedLimits are the limits of a link; nil if absent, 0 for none. Times and the lifetime are in milliseconds.
+// parsedLimits are the limits of a link; nil if absent, 0 for none. Times and the lifetime are
+// in milliseconds.
 type parsedLimits struct {
 	Expires, Lifetime, Starts *int64
 	Visits                    *uint64
@@ -75,14 +76,17 @@ func (f *Fields) Check(own *site.Site, r *http.Request) error {
 			return err
 		}
 	}
+
 	if f.redirect != nil {
 		if err := checkRedirect(*f.redirect); err != nil {
 			return err
 		}
 	}
+
 	if err := checkTitle(strictjson.Value(f.Title)); err != nil {
 		return err
 	}
+
 	if f.Tags != nil {
 		tags, err := CleanTags(*f.Tags)
 		if err != nil {
@@ -90,9 +94,11 @@ func (f *Fields) Check(own *site.Site, r *http.Request) error {
 		}
 		f.Tags = &tags
 	}
+
 	if err := f.checkPassword(); err != nil {
 		return err
 	}
+
 	var err error
 	if f.rules, err = DecodeRules(strictjson.Value(f.rawRules), decodeRule, own, r); err != nil {
 		return err
@@ -128,12 +134,14 @@ func DecodeCreate(own *site.Site, by Creator, body []byte, r *http.Request, more
 		strictjson.String("receipt", &f.receipt),
 		strictjson.Custom("history", &f.history, "an object"),
 		strictjson.Bool("find_if_exists", &f.FindIfExists)), more...)
+
 	if err := strictjson.Decode(body, strictjson.NullIsAbsent, fields...); err != nil {
 		return nil, err
 	}
 	if err := f.Check(own, r); err != nil {
 		return nil, err
 	}
+
 	create, err := f.NewLink(by)
 	if err == nil && f.history != nil {
 		err = by.addHistory(create, f.history)
@@ -155,6 +163,7 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 	if strictjson.Value(f.FindIfExists) && f.Lifetime != nil {
 		return nil, problem.Invalidf("find_if_exists cannot be combined with ttl: use expires_at")
 	}
+
 	var receipt []byte
 	if f.receipt != nil {
 		if f.key == nil {
@@ -165,6 +174,7 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 			return nil, err
 		}
 	}
+
 	return &pb.CreateLink{
 		Receipt:      receipt,
 		Domain:       strictjson.Value(f.Domain),
@@ -204,10 +214,12 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 	if err := f.Check(own, r); err != nil {
 		return nil, err
 	}
+
 	update := f.Changes()
 	if update == nil {
 		return nil, problem.Invalidf("nothing to change: give at least one of url, title, tags, owner, redirect, expires_at, ttl, not_before, max_visits, paused, forward_query, rules and password")
 	}
+
 	update.IfVersion = version
 	return update, nil
 }
@@ -226,6 +238,7 @@ func (f *Fields) Changes() *pb.UpdateLink {
 		f.parsedLimits == (parsedLimits{}) {
 		return nil
 	}
+
 	update := &pb.UpdateLink{
 		Url:          f.URL,
 		Title:        f.Title,
@@ -246,5 +259,6 @@ func (f *Fields) Changes() *pb.UpdateLink {
 	if f.Tags != nil {
 		update.SetTags, update.Tags = true, *f.Tags
 	}
+
 	return update
 }

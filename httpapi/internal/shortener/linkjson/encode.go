@@ -58,6 +58,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 		Tags:      link.GetTags(),
 		Version:   link.GetVersion(),
 	}
+
 	j.Domain, j.Key = fsm.SplitID(key)
 	j.UpdatedAt = strictjson.OptionalTime(link.GetUpdatedAt())
 	j.ExpiresAt = strictjson.OptionalTime(link.GetExpiresAt())
@@ -69,6 +70,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {
 		j.Visits, j.VisitsLeft = &link.Visits, new(VisitsLeft(link))
 	}
+
 	return j
 }
 
@@ -79,6 +81,7 @@ func Append(own *site.Site, buf *bytes.Buffer, r *http.Request, key string, link
 	if !isPlain(short) || !isPlain(link.GetUrl()) || !fsm.InDomain(key, fsm.DefaultDomain) || hasOptionalFields(link) {
 		return strictjson.Encode(buf, New(own, r, key, link))
 	}
+
 	dst := buf.AvailableBuffer()
 	dst = append(append(dst, `{"key":"`...), key...) // consists of keyChars
 	dst = append(append(dst, `","short_url":"`...), short...)
@@ -117,8 +120,8 @@ func RedirectStatus(link *pb.Link) int {
 	return int(link.GetRedirect())
 }
 
-// VisitsLeft returns how often a link with a visit limit can still be followed. A limit can be lowered below the visits
-// so far.
+// VisitsLeft returns how often a link with a visit limit can still be followed. A limit can be
+// lowered below the visits so far.
 func VisitsLeft(link *pb.Link) uint64 { return link.MaxVisits - min(link.Visits, link.MaxVisits) }
 
 // IsLimited reports whether the link is paused, or has limits that may prevent a redirect.

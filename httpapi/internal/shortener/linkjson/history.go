@@ -27,12 +27,13 @@ type Creator struct {
 	Clock    interface{ Now() time.Time }
 }
 
-// addHistory decodes and checks the member history of a new link. If it has nothing but an owner, the command gets no
-// history, so that every version of the command set accepts it.
+// addHistory decodes and checks the member history of a new link. If it has nothing but an
+// owner, the command gets no history, so that every version of the command set accepts it.
 func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
 	if !by.IsEditor {
 		return problem.Forbidden.Errorf("history: only an editor or an admin can set the dates, the owner and the visits of a link").About("history")
 	}
+
 	var created, updated, owner, creator, updater *string
 	h := &pb.LinkHistory{}
 	err := strictjson.Decode(raw, strictjson.NullIsAbsent,
@@ -49,6 +50,7 @@ func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
 			access.CheckOwner("owner", strictjson.Value(owner)), access.CheckOwner("created_by", strictjson.Value(creator)),
 			access.CheckOwner("updated_by", strictjson.Value(updater)))
 	}
+
 	if err == nil && strictjson.Value(updater) != "" && h.UpdatedAt == 0 {
 		err = problem.Invalidf("updated_by needs updated_at")
 	}
@@ -62,10 +64,12 @@ func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
 	if owner != nil && *owner != by.Owner { // the token's limit is not that of the other owner
 		create.Link.Owner, create.MaxLinks = *owner, 0
 	}
+
 	return by.attribute(create.Link, creator, updater)
 }
 
-// attribute sets who has created and changed a link with a history. An editor cannot put a link in another's name.
+// attribute sets who has created and changed a link with a history. An editor cannot put a link
+// in another's name.
 func (by Creator) attribute(link *pb.Link, creator, updater *string) error {
 	switch {
 	case !by.IsAdmin && (creator != nil || updater != nil):
@@ -81,8 +85,8 @@ func (by Creator) attribute(link *pb.Link, creator, updater *string) error {
 
 const wantCount = "a whole number from 0"
 
-// parsePast parses a time that must not be in the future. A time that passes once always passes, so a replay gets the
-// original response.
+// parsePast parses a time that must not be in the future. A time that passes once always
+// passes, so a replay gets the original response.
 func (by Creator) parsePast(name string, text *string, into *int64) error {
 	at, err := strictjson.ParseTime(name, text)
 	if *into = strictjson.Value(at); *into == 0 {

@@ -56,6 +56,7 @@ func decodeRule(raw json.RawMessage) (*pb.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	start, badStart := strictjson.ParseTime("from", from)
 	end, badEnd := strictjson.ParseTime("before", before)
 	rule.From, rule.Before = strictjson.Value(start), strictjson.Value(end)
@@ -67,6 +68,7 @@ func DecodeRules(raw []json.RawMessage, decode func(json.RawMessage) (*pb.Rule, 
 	if len(raw) > fsm.MaxRules {
 		return nil, problem.Invalidf("rules: at most %d", fsm.MaxRules)
 	}
+
 	for i := range raw {
 		rule, err := decode(raw[i])
 		if err != nil {
@@ -77,14 +79,17 @@ func DecodeRules(raw []json.RawMessage, decode func(json.RawMessage) (*pb.Rule, 
 		}
 		list = append(list, rule)
 	}
+
 	if values, _ := fsm.MeasureRules(list); values > fsm.MaxRuleValues {
 		return nil, problem.Invalidf("rules: at most %d languages, countries and query parameters in all rules together, not %d", fsm.MaxRuleValues, values)
 	}
+
 	for i, rule := range list {
 		if err := rules.Normalize(rule); err != nil {
 			return nil, inRule(i, problem.Invalidf("%v", err))
 		}
 	}
+
 	if _, bytes := fsm.MeasureRules(list); bytes > fsm.MaxRuleBytes {
 		return nil, problem.Invalidf("rules: at most %d bytes together, not %d: use fewer rules or shorter URLs", fsm.MaxRuleBytes, bytes)
 	}

@@ -8,11 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 )
 
-// CleanTags returns the tags for a link: clean, in their order and without duplicates. The limit applies before that.
+// CleanTags returns the tags for a link: clean, in their order and without duplicates. The
+// limit applies before that.
 func CleanTags(tags []string) ([]string, error) { return checkTags(tags, tagname.Clean) }
 
-// FilterTags is CleanTags for tags that select links. It keeps a spelling that an earlier version may have stored; a
-// filter also matches its clean form.
+// FilterTags is CleanTags for tags that select links. It keeps a spelling that an earlier
+// version may have stored; a filter also matches its clean form.
 func FilterTags(tags []string) ([]string, error) {
 	return checkTags(tags, func(tag string) string {
 		if checkTag(tag) == nil {
@@ -26,6 +27,7 @@ func checkTags(tags []string, spell func(string) string) (checked []string, err 
 	if len(tags) > MaxTags {
 		return nil, problem.Invalidf("tags: at most %d", MaxTags).About("tags")
 	}
+
 	for _, typed := range tags {
 		tag := spell(typed)
 		if tag == "" && typed != "" {
@@ -38,6 +40,7 @@ func checkTags(tags []string, spell func(string) string) (checked []string, err 
 			checked = append(checked, tag)
 		}
 	}
+
 	return checked, nil
 }
 

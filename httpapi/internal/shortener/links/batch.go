@@ -44,11 +44,13 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	default:
 		return problem.UnsupportedMediaType.Errorf("want application/x-ndjson")
 	}
+
 	release, err := h.Batches.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	b, err := h.readBatch(c)
 	isRepeat := func(r cluster.CreateRequest) bool { return h.Access.IsRepeat(r.Idempotency) }
 	if missing := access.MissingDomain(c); missing != nil &&
@@ -64,6 +66,7 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	if err := h.refuseRestricted(ctx, c, b); err != nil {
 		return err
 	}
+
 	var outcomes []cluster.Outcome
 	if len(b.requests) > 0 {
 		outcomes = h.createLinks(ctx, b.requests)
@@ -74,23 +77,28 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	if err := commonRefusal(outcomes); err != nil {
 		return err
 	}
+
 	markBatch(c.Response().Header(), outcomes)
 	buf := respond.GetBuffer()
 	defer respond.PutBuffer(buf)
+
 	if err := h.writeBatch(buf, c.Request(), b, outcomes, h.findExisting(ctx, b.requests, outcomes)); err != nil {
 		return err
 	}
+
 	size := int64(buf.Len())
 	defer h.Unread.Add(-size)
+
 	if h.Unread.Add(size) { // below the budget, a slow reader keeps no slot
 		release()
 	}
+
 	respond.DeadlineOf(c).Within(answerGrace + time.Duration(size)*time.Second/request.BodyRate)
 	return respond.Bytes(c, http.StatusOK, respond.TypeNDJSON, buf.Bytes())
 }
 
-// refuseRestricted turns the requests for key spaces that are closed to the client into faults. It may wait for the
-// leader, so it must follow readBatch, during which the deadline can pass.
+// refuseRestricted turns the requests for key spaces that are closed to the client into faults.
+// It may wait for the leader, so it must follow readBatch, during which the deadline can pass.
 func (h *Handler) refuseRestricted(ctx context.Context, c echo.Context, b *batch) error {
 	rest, kept := b.requests, b.requests[:0]
 	for i, fault := range b.faults {
@@ -107,6 +115,7 @@ func (h *Handler) refuseRestricted(ctx context.Context, c echo.Context, b *batch
 		}
 		rest = rest[1:]
 	}
+
 	b.requests = kept
 	return nil
 }
@@ -118,10 +127,12 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	body, err := request.BoundedBody(c, request.MaxBatchBody)
 	if err != nil {
 		return nil, err
 	}
+
 	b, receipts := &batch{}, receiptLines{}
 	by := h.Creator(c)
 	began := time.Now()
@@ -143,14 +154,17 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 			}
 			req.Idempotency = access.LineIdempotency(r, by.Owner, lineKey, access.WithDomain(c, l.data))
 		}
+
 		if l.err != nil && h.Access.IsRepeat(req.Idempotency) {
 			req.Create, l.err = linkjson.DecodeCreate(h.Site, by, l.data, site.AsRepeat(r), extras...)
 		}
+
 		if l.err == nil {
 			l.err = receipts.share(len(b.faults)+1, req.Create, receiptLine)
 		} else {
 			receipts.salvage(len(b.faults)+1, l.data)
 		}
+
 		if l.err == nil {
 			req.Create.Domain, l.err = h.Access.DomainOfNew(c, req.Create.Domain)
 		}
@@ -160,6 +174,7 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 		if l.err == nil {
 			l.err = b.notePassword(req.Create.Link, l.data)
 		}
+
 		b.faults = append(b.faults, l.err)
 		if l.err == nil {
 			b.requests = append(b.requests, req)
@@ -168,12 +183,13 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	if err != nil {
 		return nil, request.BodyError(err)
 	}
+
 	request.BodyRead(c, began)
 	return b, nil
 }
 
-// commonRefusal returns the error of a batch that the node refused as a whole, for example without a leader.
-// It is nil if any line has a result of its own.
+// commonRefusal returns the error of a batch that the node refused as a whole, for example
+// without a leader. It is nil if any line has a result of its own.
 func commonRefusal(outcomes []cluster.Outcome) error {
 	var common *problem.Error
 	for _, o := range outcomes {
@@ -186,13 +202,15 @@ func commonRefusal(outcomes []cluster.Outcome) error {
 		}
 		common = p
 	}
+
 	if common == nil {
 		return nil
 	}
 	return common
 }
 
-// markBatch sets the headers of a batch: the log index of its last line, and whether all lines were replays.
+// markBatch sets the headers of a batch: the log index of its last line, and whether all lines
+// were replays.
 func markBatch(header http.Header, outcomes []cluster.Outcome) {
 	var index uint64
 	replayed := len(outcomes) > 0
@@ -218,10 +236,12 @@ func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outco
 				continue
 			}
 		}
+
 		p := request.Problem(r, fault)
 		if p.Kind == problem.Internal {
 			h.Log.Error("a line of a batch failed", "line", i+1, "error", fault)
 		}
+
 		answer := p.Body()
 		answer.Line = i + 1
 		if before.link != nil {
@@ -231,6 +251,7 @@ func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outco
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -250,8 +271,8 @@ func (h *Handler) appendCreated(buf *bytes.Buffer, r *http.Request, outcome clus
 	}{linkjson.New(h.Site, r, outcome.Key, outcome.Link), replay})
 }
 
-// existingLink describes a link that already existed when a line of a batch asked for it. The response includes it, so
-// that a client that repeats a batch need not look up each link.
+// existingLink describes a link that already existed when a line of a batch asked for it. The
+// response includes it, so that a client that repeats a batch need not look up each link.
 type existingLink struct {
 	replayJSON
 	// The link with the line's alias, if it is exactly the requested one.
@@ -276,11 +297,14 @@ func (h *Handler) findExisting(ctx context.Context, requests []cluster.CreateReq
 			keys, of = append(keys, fsm.LinkID(requests[i].Create.Domain, requests[i].Create.Alias)), append(of, i)
 		}
 	}
+
 	if len(keys) == 0 {
 		return existing
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
+
 	err := h.Node.FindLinks(ctx, keys, func(n int, key string, link *pb.Link) {
 		if i := of[n]; outcomes[i].Err == nil {
 			existing[i].Replay = fate(outcomes[i].Link, link)
@@ -291,6 +315,7 @@ func (h *Handler) findExisting(ctx context.Context, requests []cluster.CreateReq
 	if err != nil {
 		h.Log.Debug("a batch does not say what became of earlier links", "error", err)
 	}
+
 	for _, i := range of {
 		if idem := requests[i].Idempotency; existing[i].Replay == "deleted" && idem != nil && ctx.Err() == nil {
 			_, key := fsm.SplitID(outcomes[i].Key)
@@ -300,7 +325,8 @@ func (h *Handler) findExisting(ctx context.Context, requests []cluster.CreateReq
 	return existing
 }
 
-// fate returns what has happened to a link since its creation. now is its current row, or nil if there is none.
+// fate returns what has happened to a link since its creation. now is its current row, or nil
+// if there is none.
 func fate(created, now *pb.Link) string {
 	switch {
 	case now == nil, now.CreatedAt != created.GetCreatedAt(): // after a restore, the key may belong to another link
@@ -311,7 +337,8 @@ func fate(created, now *pb.Link) string {
 	return "unchanged"
 }
 
-// isRequested reports whether link is exactly what create would produce, apart from its owner and its history.
+// isRequested reports whether link is exactly what create would produce, apart from its owner
+// and its history.
 func isRequested(link *pb.Link, create *pb.CreateLink) bool {
 	want := create.Link
 	return link.Url == want.Url &&

@@ -25,9 +25,9 @@ var (
 	errManyLines = problem.BodyTooLarge.Errorf("more than %d lines", maxLines)
 )
 
-// readLines calls visit for each line in order, without blank lines at the end. Lines end with \n or \r\n;
-// the last one may end with the input. Only one line is in memory at a time. readLines returns errManyLines
-// or the reader's error.
+// readLines calls visit for each line in order, without blank lines at the end. Lines end with
+// \n or \r\n; the last one may end with the input. Only one line is in memory at a time.
+// readLines returns errManyLines or the reader's error.
 func readLines(input io.Reader, visit func(line)) error {
 	reader := bufio.NewReaderSize(input, maxLine+2) // fits maxLine bytes and \r\n
 	count, blanks := 0, 0
@@ -36,6 +36,7 @@ func readLines(input io.Reader, visit func(line)) error {
 		if err != nil && err != io.EOF {
 			return err
 		}
+
 		atEnd := err == io.EOF
 		next := checkLine(data, long)
 		if next.err == errBlankLine {
@@ -49,6 +50,7 @@ func readLines(input io.Reader, visit func(line)) error {
 			}
 			visit(next)
 		}
+
 		if atEnd {
 			return nil
 		}

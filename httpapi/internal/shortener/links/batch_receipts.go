@@ -9,11 +9,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// maxReceipt is how many bytes a receipt may add to a line. It fits that of 100,000 keys of which no two are adjacent.
+// maxReceipt is how many bytes a receipt may add to a line. It fits that of 100,000 keys of
+// which no two are adjacent.
 const maxReceipt = 2 << 20
 
-// receiptLines has the receipts of a batch by line. A receipt may be long, so a line can name an earlier one in
-// receipt_line instead of repeating its receipt.
+// receiptLines has the receipts of a batch by line. A receipt may be long, so a line can name
+// an earlier one in receipt_line instead of repeating its receipt.
 type receiptLines map[int]lineReceipt
 
 type lineReceipt struct {
@@ -21,7 +22,8 @@ type lineReceipt struct {
 	err    error // why it cannot be decoded
 }
 
-// share gives the link of a line the receipt of the line from, unless that is nil, and keeps it for later lines.
+// share gives the link of a line the receipt of the line from, unless that is nil, and keeps it
+// for later lines.
 func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
 	if from != nil {
 		r, ok := rs[*from]
@@ -35,13 +37,15 @@ func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
 		}
 		create.Receipt = r.sealed
 	}
+
 	if create.Receipt != nil {
 		rs[line] = lineReceipt{sealed: create.Receipt}
 	}
 	return nil
 }
 
-// salvage keeps the receipt of a line that is refused, so that the lines that name it do not fail too.
+// salvage keeps the receipt of a line that is refused, so that the lines that name it do not
+// fail too.
 func (rs receiptLines) salvage(line int, data []byte) {
 	if in := receiptIn(data); in.Text != "" {
 		sealed, err := keys.DecodeReceipt(in.Text)
@@ -57,7 +61,8 @@ type receiptFields struct {
 	Line int    `json:"receipt_line"`
 }
 
-// receiptIn returns these fields of a line that has not been checked. Those that it cannot read are zero.
+// receiptIn returns these fields of a line that has not been checked. Those that it cannot read
+// are zero.
 func receiptIn(data []byte) (fields receiptFields) {
 	if bytes.Contains(data, []byte(`"receipt`)) {
 		_ = json.Unmarshal(data, &fields) // the line's own decoding reports the error

@@ -52,15 +52,16 @@ type bulkRequest struct {
 	concerns func(fsm.KeyedLink) bool // a further condition, or nil
 	dryRun   bool
 	after    string // the key after which the step starts
-	// cleaned is set if the action means the clean form of its tag. The cursor says so, because the steps of an action
-	// change which spellings are in use.
+	// cleaned is set if the action means the clean form of its tag. The cursor says so, because
+	// the steps of an action change which spellings are in use.
 	cleaned bool
 }
 
 const cleanedMark = "." // starts a cursor; base64 does not have it
 
-// bulkAction returns the change for this version of a link, on behalf of an owner, or of an editor if as is "". It
-// returns nil if the link needs no change, and an error if it cannot be changed.
+// bulkAction returns the change for this version of a link, on behalf of an owner, or of an
+// editor if as is "". It returns nil if the link needs no change, and an error if it cannot be
+// changed.
 type bulkAction func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error)
 
 // runBulk runs one step and responds with its result.
@@ -95,6 +96,7 @@ func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest,
 		return nil, err
 	}
 	defer release()
+
 	req.filter.Domain = access.Domain(c)
 	deadline, _ := ctx.Deadline()
 	step := &bulkStep{
@@ -105,8 +107,9 @@ func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest,
 		by:          access.Bearer(c).Owner,
 		end:         time.Now().Add(min(bulkTime, time.Until(deadline)/2)),
 	}
-	// An error would tell the client that nothing happened. So a step that has changed links reports its progress
-	// instead. If the cause persists, the next step reports it.
+
+	// An error would tell the client that nothing happened. So a step that has changed links
+	// reports its progress instead. If the cause persists, the next step reports it.
 	if err = step.run(ctx); err != nil {
 		if step.Count == 0 {
 			return nil, err
@@ -115,6 +118,7 @@ func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest,
 			return nil, problem.OutcomeUnknown.Errorf("only some links were changed; repeat the request")
 		}
 	}
+
 	step.Undercounted = errors.Is(err, fsm.ErrOutcomeUnknown)
 	return step, nil
 }
@@ -140,6 +144,7 @@ func (b *bulkStep) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+
 		left, limit = left-limit, bulkPage
 		changes, next := b.choose(page)
 		if b.dryRun {
@@ -152,6 +157,7 @@ func (b *bulkStep) run(ctx context.Context) error {
 		} else if len(changes) == bulkEntry && next == page.Links[bulkEntry-1].Key {
 			limit = bulkEntry // all candidates are chosen, so more would only be read twice
 		}
+
 		b.after = next
 		throttle(ctx, began)
 		if next == "" || time.Now().After(b.end) {
@@ -171,7 +177,8 @@ func (b *bulkStep) read(ctx context.Context, filter fsm.LinkFilter, limit int) (
 	})
 }
 
-// choose returns the changes for one log entry, or all of the page in a dry run. next is the cursor after them.
+// choose returns the changes for one log entry, or all of the page in a dry run. next is the
+// cursor after them.
 func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next string) {
 	for i, l := range page.Links {
 		if len(changes) == bulkEntry && !b.dryRun {
@@ -180,6 +187,7 @@ func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next str
 		if b.concerns != nil && !b.concerns(l) {
 			continue
 		}
+
 		if b.as != "" && l.Link.Owner != "" && l.Link.Owner != b.as { // the log checks this again
 			b.Skipped++
 		} else if change, err := b.action(b.as, l); err != nil {
@@ -194,7 +202,8 @@ func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next str
 	return changes, page.Next
 }
 
-// change applies the changes. Links that were edited after they were read are read and matched again.
+// change applies the changes. Links that were edited after they were read are read and matched
+// again.
 func (b *bulkStep) change(ctx context.Context, changes []cluster.LinkChange) (err error) {
 	for try := 1; len(changes) > 0; try++ {
 		again := b.filter
@@ -229,7 +238,8 @@ func (b *bulkStep) propose(ctx context.Context, changes []cluster.LinkChange, ma
 	return again, err
 }
 
-// send deletes unconditionally while links have no versions, because bulk deletions must work during an upgrade.
+// send deletes unconditionally while links have no versions, because bulk deletions must work
+// during an upgrade.
 func (b *bulkStep) send(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
 	outcomes := b.handler.Node.ChangeLinks(ctx, changes)
 	if changes[0].Delete == nil || slices.ContainsFunc(outcomes, func(o cluster.Outcome) bool {
@@ -243,8 +253,8 @@ func (b *bulkStep) send(ctx context.Context, changes []cluster.LinkChange) []clu
 	return b.handler.Node.ChangeLinks(ctx, changes)
 }
 
-// throttle pauses for as long as the work since began took. This leaves about half of the time to other
-// clients, however fast the cluster is.
+// throttle pauses for as long as the work since began took. This leaves about half of the time
+// to other clients, however fast the cluster is.
 func throttle(ctx context.Context, began time.Time) {
 	select {
 	case <-time.After(min(time.Since(began), bulkTime/4)):

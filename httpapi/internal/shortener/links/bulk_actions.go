@@ -42,9 +42,11 @@ func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 		strictjson.Bool("paused", &edit.paused),
 		strictjson.Time("expires_at", &f.ExpiresAt),
 		strictjson.Duration("ttl", &f.TTL))
+
 	if err = cmp.Or(err, access.CheckNewOwner(c, "set_owner", edit.owner), f.CheckLimits()); err != nil {
 		return err
 	}
+
 	edit.expires, edit.lives = f.Expires, f.Lifetime
 	if err := edit.check(req.filter.Now); err != nil {
 		return err
@@ -72,6 +74,7 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 		strictjson.String("state", &f.state),
 		strictjson.Bool("expired", &expired),
 		strictjson.Bool("all", &all))...)
+
 	switch {
 	case err != nil:
 		return r, err
@@ -82,6 +85,7 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 	case tag != nil:
 		f.tags = append(f.tags, *tag)
 	}
+
 	if r.filter, err = h.linkFilter(f, c.Request()); err != nil {
 		return r, err
 	}
@@ -94,6 +98,7 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 	if all != (r.filter.Conditions() == 0) && (all || r.concerns == nil) {
 		return r, problem.Invalidf(`give either a filter (keys, tag, tags, q, search, owner, created_since, created_before, state, expired) or "all": true`)
 	}
+
 	return r, nil
 }
 
@@ -118,9 +123,11 @@ func (h *Handler) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err
 	case r.filter.Keys != nil:
 		return problem.Invalidf("give either keys or a search for short URLs, not both")
 	}
+
 	for i := 0; i < len(keys) && err == nil; i++ {
 		keys[i], err = h.Access.LinkID(c, keys[i])
 	}
+
 	r.filter.Keys = keys
 	return err
 }
@@ -138,6 +145,7 @@ func (e *bulkEdit) check(now int64) (err error) {
 	if e.add, err = linkjson.CleanTags(e.add); err != nil {
 		return err
 	}
+
 	e.remove, err = linkjson.FilterTags(e.remove)
 	switch both := slices.IndexFunc(e.add, func(tag string) bool { return slices.Contains(e.remove, tag) }); {
 	case err != nil:
@@ -149,16 +157,19 @@ func (e *bulkEdit) check(now int64) (err error) {
 	case strictjson.Value(e.expires) != 0 && *e.expires <= now:
 		return fsm.ErrLinkTimes
 	}
+
 	return nil
 }
 
-// removes reports whether the edit removes a tag of a link. It keeps the clean form if it renames a tag to that.
+// removes reports whether the edit removes a tag of a link. It keeps the clean form if it
+// renames a tag to that.
 func (e *bulkEdit) removes(tag string) bool {
 	named := func(typed string) bool { return typed == tag || !e.exact && tagname.IsIn(typed, []string{tag}) }
 	return slices.ContainsFunc(e.remove, named) && !slices.Contains(e.add, tag)
 }
 
-// action is a bulkAction. New tags take the place of the first removed one, so a renamed tag stays where it was.
+// action is a bulkAction. New tags take the place of the first removed one, so a renamed tag
+// stays where it was.
 func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, error) {
 	old := l.Link.Tags
 	at := slices.IndexFunc(old, e.removes)
@@ -168,6 +179,7 @@ func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, erro
 	if at < 0 {
 		at = len(old)
 	}
+
 	added := slices.DeleteFunc(slices.Clone(e.add), func(tag string) bool { return slices.Contains(old, tag) })
 	tags := slices.Insert(slices.DeleteFunc(slices.Clone(old), e.removes), at, added...)
 	switch {
@@ -180,6 +192,7 @@ func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, erro
 		(e.expires == nil || *e.expires == l.Link.ExpiresAt):
 		return nil, nil
 	}
+
 	return &cluster.LinkChange{Update: &pb.UpdateLink{
 		Key:       l.Key,
 		As:        as,

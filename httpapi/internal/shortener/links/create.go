@@ -13,8 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// createLinks is Node.CreateLinks for people: it reads taken keys as they were typed, and says why an alias without a
-// link, or a key space that the client did not name, is refused. The log does none of that, because its effects and texts are replicated.
+// createLinks is Node.CreateLinks for people: it reads taken keys as they were typed, and says
+// why an alias without a link, or a key space that the client did not name, is refused. The log
+// does none of that, because its effects and texts are replicated.
 func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequest) []cluster.Outcome {
 	m := h.Node.Machine()
 	for _, r := range requests {
@@ -22,10 +23,12 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 			r.Create.TakenKey = m.Respell(r.Create.TakenKey)
 		}
 	}
+
 	outcomes := h.Node.CreateLinks(ctx, requests)
 	if m == nil || len(outcomes) != len(requests) {
 		return outcomes
 	}
+
 	for i, o := range outcomes {
 		if !errors.Is(o.Err, fsm.ErrAliasTaken) {
 			outcomes[i].Err = explainKeyspace(m, requests[i].Create, o.Err)
@@ -36,6 +39,7 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 		}
 		outcomes[i].Err = explainAlias(m, fsm.LinkID(requests[i].Create.Domain, requests[i].Create.Alias), o.Err)
 	}
+
 	return outcomes
 }
 
@@ -64,8 +68,8 @@ func explainAlias(m *fsm.Machine, id string, refusal error) error {
 // keyspaceFaults are the refusals that another key space would avoid.
 var keyspaceFaults = []error{fsm.ErrKeyspaceExhausted, fsm.ErrKeyspaceNotFound, fsm.ErrStandalone, fsm.ErrRedeemable}
 
-// explainKeyspace adds to the refusal of a key space that the link's domain has chosen it. It returns other errors, and nil,
-// as they are.
+// explainKeyspace adds to the refusal of a key space that the link's domain has chosen it. It
+// returns other errors, and nil, as they are.
 func explainKeyspace(m *fsm.Machine, create *pb.CreateLink, err error) error {
 	if err == nil || m.KeyspaceOfNew(create) == create.Keyspace {
 		return err

@@ -1,12 +1,13 @@
-// Package links serves the routes that create, read, change, delete, list and watch links, one at a time or many at
-// once. Package linkjson decodes and encodes a link.
+// Package links serves the routes that create, read, change, delete, list and watch links, one
+// at a time or many at once. Package linkjson decodes and encodes a link.
 //
-// A batch creates up to 10,000 links, one per line, and answers each line separately. With the idempotency key K, line
-// i (from 1) has the key K#i and a fingerprint of its own bytes. So the same batch can be sent again, and a corrected
-// line can be sent under a new key without affecting the others.
+// A batch creates up to 10,000 links, one per line, and answers each line separately. With the
+// idempotency key K, line i (from 1) has the key K#i and a fingerprint of its own bytes. So the
+// same batch can be sent again, and a corrected line can be sent under a new key without
+// affecting the others.
 //
-// A bulk action changes all links that match a filter. Each request is one bounded step, and the only state is the
-// client's cursor, so any node can continue the action.
+// A bulk action changes all links that match a filter. Each request is one bounded step, and
+// the only state is the client's cursor, so any node can continue the action.
 package links
 
 import (
@@ -43,8 +44,8 @@ type Node interface {
 	SetRetention(ctx context.Context, op *pb.SetRetention, idem *cluster.Idempotency) cluster.Outcome
 }
 
-// Handler serves /v1/links, /v1/tags, /v1/watch and /v1/cluster/retention. All fields must be set. It is safe for
-// concurrent use.
+// Handler serves /v1/links, /v1/tags, /v1/watch and /v1/cluster/retention. All fields must be
+// set. It is safe for concurrent use.
 type Handler struct {
 	Node    Node
 	Site    *site.Site

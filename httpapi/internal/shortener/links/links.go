@@ -32,6 +32,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	link := linkjson.New(h.Site, c.Request(), outcome.Key, outcome.Link)
 	c.Response().Header()["Location"] = []string{weburl.Location(link.ShortURL)}
 	status := http.StatusCreated
@@ -56,6 +57,7 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 	if err := h.Access.CheckKeyspaceOfNew(ctx, c, create.Keyspace); err != nil {
 		return cluster.Outcome{}, err
 	}
+
 	outcomes := h.createLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
 	if len(outcomes) != 1 {
 		return cluster.Outcome{}, errOutcomes
@@ -98,7 +100,8 @@ func (h *Handler) Get(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, h.asRead(c.Request(), key, link))
 }
 
-// asRead returns a link as a read shows it. Unlike the response to a change, that may depend on the time.
+// asRead returns a link as a read shows it. Unlike the response to a change, that may depend on
+// the time.
 func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Link {
 	j := linkjson.New(h.Site, r, key, link)
 	if expires := link.GetExpiresAt(); expires != 0 && expires <= h.Node.Now().UnixMilli() {
@@ -107,7 +110,8 @@ func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Li
 	return j
 }
 
-// Find returns the link whose key is in the path. Unlike a change, it forgives the typing errors that a key space allows.
+// Find returns the link whose key is in the path. Unlike a change, it forgives the typing
+// errors that a key space allows.
 func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *pb.Link, err error) {
 	level, err := request.ParseLevel(c.Request())
 	if err != nil {
@@ -116,6 +120,7 @@ func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *p
 	if key, err = access.PathLinkID(c); err != nil {
 		return "", nil, err
 	}
+
 	at, link, err := h.Node.Link(ctx, level, key)
 	if errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted) {
 		domain, typed := fsm.SplitID(key)
@@ -137,12 +142,13 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
 }
 
-// UpdateWith applies the changes that decode returns for the body. If decode returns nil, it only looks up the
-// link.
+// UpdateWith applies the changes that decode returns for the body. If decode returns nil, it
+// only looks up the link.
 func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.UpdateLink, error)) (key string, link *pb.Link, err error) {
 	if key, err = access.PathLinkID(c); err != nil {
 		return "", nil, err
 	}
+
 	update, body, idem, err := readChange(h, c, decode)
 	if err != nil {
 		return "", nil, err
@@ -153,6 +159,7 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	if err := access.CheckNewOwner(c, "owner", update.Owner); err != nil {
 		return "", nil, err
 	}
+
 	err = rules.CheckLanguages(update.Rules, func() ([]*pb.Rule, error) {
 		_, old, err := h.Node.Link(ctx, cluster.Linearizable, key)
 		return old.GetRules(), err
@@ -163,6 +170,7 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	if err := h.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
 		return "", nil, err
 	}
+
 	update.Key, update.As, update.By = key, access.Actor(c), access.Bearer(c).Owner
 	outcome := h.Node.UpdateLink(ctx, update, idem)
 	return outcome.Key, outcome.Link, respond.MarkOutcome(c, outcome)
@@ -174,11 +182,13 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	condition := c.QueryParam("if_version")
 	idem, err := access.Idempotency(c, []byte(condition))
 	if err != nil {
 		return err
 	}
+
 	var outcome cluster.Outcome
 	if !c.QueryParams().Has("if_version") {
 		outcome = h.Node.DeleteLink(ctx, access.Actor(c), key, idem)
@@ -191,5 +201,6 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 			IfVersion: &version,
 		}, Idempotency: idem}})[0]
 	}
+
 	return respond.Deleted(c, outcome)
 }

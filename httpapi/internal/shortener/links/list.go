@@ -38,11 +38,13 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	q.Domain = access.Domain(c)
 	list, err := h.findLinks(ctx, request.Level(c), q)
 	if err != nil {
 		return err
 	}
+
 	page := linkPage{Links: make([]linkjson.Link, len(list.Links)), Next: newListCursor(q.Order, list.Next)}
 	withPeople := strings.Contains(c.QueryParam("include"), "people")
 	withHashes := strings.Contains(c.QueryParam("include"), "password_hashes")
@@ -57,9 +59,11 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 			page.Links[i].PasswordHash = exportedHash(c, l.Link)
 		}
 	}
+
 	if q.WithTotal {
 		page.Total, page.Exact = &list.Total, &list.Exact
 	}
+
 	respond.MarkMutation(c.Response().Header(), list.Index, false)
 	return respond.JSON(c, http.StatusOK, page)
 }
@@ -76,6 +80,7 @@ func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 	if q.After, err = decodeListCursor(q.Order, query.Get("cursor")); err != nil {
 		return q, err
 	}
+
 	for part := range strings.SplitSeq(query.Get("include"), ",") {
 		switch {
 		case part == "total":
@@ -87,6 +92,7 @@ func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 			return q, problem.Invalidf("include %.40q: want total, visits, people or password_hashes, or several with commas", part)
 		}
 	}
+
 	q.LinkFilter, err = h.linkFilter(filterParams(query), r)
 	return q, err
 }
@@ -117,8 +123,9 @@ func decodeListCursor(order fsm.Order, cursor string) (string, error) {
 // maxEmptyPages bounds how many empty pages of the service one request reads.
 const maxEmptyPages = 10
 
-// findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages. If few links
-// match, the service may return empty pages before the last one. Index and total are those of the first.
+// findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages.
+// If few links match, the service may return empty pages before the last one. Index and total
+// are those of the first.
 func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
 	list, err := h.Node.List(ctx, level, q)
 	isFirst := q.After == ""
@@ -131,6 +138,7 @@ func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.List
 		list.Bots = more.Bots
 		list.Next = more.Next
 	}
+
 	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {
 		list.Total, list.Exact = uint64(len(list.Links)), true
 	}
@@ -154,6 +162,7 @@ func filterParams(query url.Values) filterFields {
 			*into = &query[name][0]
 		}
 	}
+
 	if strictjson.Value(f.text) == "" {
 		f.text = nil
 	}
@@ -163,8 +172,8 @@ func filterParams(query url.Values) filterFields {
 	return f
 }
 
-// linkFilter refuses empty conditions. They usually come from an unset variable, and ignoring them would select
-// more links than the client meant.
+// linkFilter refuses empty conditions. They usually come from an unset variable, and ignoring
+// them would select more links than the client meant.
 func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter, err error) {
 	if err := cmp.Or(checkCondition("q", in.text), checkCondition("search", in.search), checkCondition("owner", in.owner),
 		readCreated("created_since", in.since, &f.CreatedSince), readCreated("created_before", in.before, &f.CreatedBefore)); err != nil {
@@ -176,10 +185,12 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 	if in.text != nil {
 		f.Texts = []string{*in.text}
 	}
+
 	words := slices.Compact(slices.Sorted(strings.FieldsSeq(strictjson.Value(in.search))))
 	if len(words) == 0 && in.search != nil {
 		return f, problem.Invalidf("search: want at least one word, or leave it out")
 	}
+
 	for _, word := range words {
 		if key, ok := h.Site.IDOfShortURL(word, r); ok {
 			f.Keys = append(f.Keys, key)
@@ -187,6 +198,7 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 			f.Texts = append(f.Texts, word)
 		}
 	}
+
 	f.Owner, f.Now = strictjson.Value(in.owner), h.Node.Now().UnixMilli()
 	f.Tags, err = linkjson.FilterTags(in.tags)
 	return f, err

@@ -19,19 +19,23 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// hashPassword replaces a hash that is unhashed with that of the password in body, a valid JSON object.
+// hashPassword replaces a hash that is unhashed with that of the password in body, a valid JSON
+// object.
 //
-// It also replaces the fingerprint in idem, because a fast hash of the body would let anyone with the log try
-// passwords quickly. The new one covers the rest of the body and the slow hash. A retry must arrive at the same hash on
-// any node, so the salt is then derived from the idempotency key and the rest of the request.
+// It also replaces the fingerprint in idem, because a fast hash of the body would let anyone
+// with the log try passwords quickly. The new one covers the rest of the body and the slow
+// hash. A retry must arrive at the same hash on any node, so the salt is then derived from the
+// idempotency key and the rest of the request.
 func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
 	if strictjson.Value(hash) != linkjson.Unhashed {
 		return nil
 	}
+
 	text, rest, err := cutPassword(body)
 	if err != nil {
 		return err
 	}
+
 	r, rest := c.Request(), access.WithDomain(c, rest)
 	var salt password.Salt
 	if idem == nil {
@@ -40,6 +44,7 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 		sum := sha256.Sum256(append(access.Fingerprint(r, rest), idem.Key...))
 		copy(salt[:], sum[:])
 	}
+
 	if err := h.Hashing.Run(ctx, h.Access.Client(c), func() { *hash = password.Hash(text, salt) }); err != nil {
 		return err
 	}
@@ -91,8 +96,8 @@ func (h *Handler) hashPasswords(ctx context.Context, c echo.Context, b *batch) e
 	return nil
 }
 
-// exportedHash returns the hash of a link's password if the client may change the link, and "" otherwise. People
-// reuse passwords, so a hash is worth more than the link that it protects.
+// exportedHash returns the hash of a link's password if the client may change the link, and ""
+// otherwise. People reuse passwords, so a hash is worth more than the link that it protects.
 func exportedHash(c echo.Context, link *pb.Link) string {
 	if access.Has(c, pb.Role_EDITOR) ||
 		access.Has(c, pb.Role_WRITE) && (link.Owner == "" || link.Owner == access.Bearer(c).Owner) {

@@ -51,6 +51,7 @@ func (h *Handler) Retarget(ctx context.Context, c echo.Context) error {
 	if !req.dryRun {
 		t.result.Examples = nil // they may not have been applied
 	}
+
 	return respond.JSON(c, http.StatusOK, t.result)
 }
 
@@ -84,6 +85,7 @@ func (t *retargeting) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, e
 		}
 		return nil, err
 	}
+
 	if example.Link = name; len(t.result.Examples) < maxExamples {
 		t.result.Examples = append(t.result.Examples, example)
 	}
@@ -98,6 +100,7 @@ func (t *retargeting) fill(update *pb.UpdateLink, link *pb.Link) (first client.R
 		}
 		update.Url = new(first.To)
 	}
+
 	for i, rule := range link.Rules {
 		if t.move.Locate(rule.Url) != weburl.ToMove {
 			continue
@@ -112,6 +115,7 @@ func (t *retargeting) fill(update *pb.UpdateLink, link *pb.Link) (first client.R
 		update.Rules[i], first = proto.CloneOf(rule), cmp.Or(first, target)
 		update.Rules[i].Url = target.To
 	}
+
 	if _, bytes := fsm.MeasureRules(update.Rules); bytes > fsm.MaxRuleBytes {
 		return first, fmt.Errorf("its rules would have more than %d bytes", fsm.MaxRuleBytes)
 	}

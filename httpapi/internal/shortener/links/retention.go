@@ -38,19 +38,23 @@ func (h *Handler) SetRetention(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
 	}
+
 	var text string
 	var force bool
 	if err := strictjson.Decode(body, strictjson.NullIsWrong, strictjson.String("keep_expired", &text), strictjson.Bool("force", &force)); err != nil {
 		return err
 	}
+
 	kept, err := parseRetention(text)
 	if err != nil {
 		return err
 	}
+
 	err = respond.MarkOutcome(c, h.Node.SetRetention(ctx, &pb.SetRetention{ExpiredKept: int64(kept), Force: force}, idem))
 	if errors.Is(err, fsm.ErrLinksDue) {
 		return fmt.Errorf("%w; to delete them, repeat with force", err)

@@ -34,10 +34,12 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 	if err = cmp.Or(err, checkCondition("q", filterParams(query).text)); err != nil {
 		return err
 	}
+
 	after, err := base64.RawURLEncoding.DecodeString(query.Get("cursor"))
 	if err != nil || len(after) > linkjson.MaxTag*utf8.UTFMax {
 		return request.ErrCursor
 	}
+
 	counts, next, err := h.Node.TagCounts(ctx, request.Level(c), fsm.TagQuery{
 		Domain: access.Domain(c),
 		After:  string(after),
@@ -47,6 +49,7 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	tags := respond.List(counts, func(tag fsm.NamedCount) client.TagCount {
 		return client.TagCount{Tag: tag.Name, Links: int(tag.Count)}
 	})
@@ -81,6 +84,7 @@ func (h *Handler) replaceTag(ctx context.Context, c echo.Context, req bulkReques
 	if err := edit.check(0); err != nil {
 		return err
 	}
+
 	if req.after == "" {
 		stored, err := h.StoredTag(ctx, edit.remove[0])
 		if err != nil {
@@ -88,15 +92,18 @@ func (h *Handler) replaceTag(ctx context.Context, c echo.Context, req bulkReques
 		}
 		req.cleaned = stored != edit.remove[0]
 	}
+
 	if req.cleaned {
 		edit.remove[0] = cmp.Or(tagname.Clean(tag), tag)
 	}
+
 	req.filter.Tags = edit.remove
 	return h.runBulk(ctx, c, req, edit.action)
 }
 
-// StoredTag returns the one tag that is meant when a tag is renamed or deleted: the typed one if a link has it, else
-// its clean form. A filter matches both, but the list of tags shows them as two.
+// StoredTag returns the one tag that is meant when a tag is renamed or deleted: the typed one
+// if a link has it, else its clean form. A filter matches both, but the list of tags shows them
+// as two.
 func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 	spellings := tagname.Spellings(typed)
 	if len(spellings) == 1 {
@@ -111,8 +118,9 @@ func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
 	return spellings[1], nil
 }
 
-// RetagStep is one step of a bulk action that removes stored tags and adds others. It covers the links with this tag
-// whose keys are greater than after. next is "" if it has reached the last one.
+// RetagStep is one step of a bulk action that removes stored tags and adds others. It covers
+// the links with this tag whose keys are greater than after. next is "" if it has reached the
+// last one.
 func (h *Handler) RetagStep(ctx context.Context, c echo.Context, tag, after string, remove, add []string) (result BulkResult, next string, err error) {
 	edit := bulkEdit{remove: remove, add: add, exact: true}
 	step, err := h.stepBulk(ctx, c, bulkRequest{filter: fsm.LinkFilter{Tags: []string{tag}}, after: after}, edit.action)

@@ -15,11 +15,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Watch is GET /v1/watch: link changes as server-sent events, in log order, as this node applies them.
-// Event ids are positions in the log, so clients can continue after any event, on any node.
+// Watch is GET /v1/watch: link changes as server-sent events, in log order, as this node
+// applies them. Event ids are positions in the log, so clients can continue after any event, on
+// any node.
 //
-//   - index, first and every few seconds: this node's position in the log, and the milliseconds since it
-//     heard from the leader
+//   - index, first and every few seconds: this node's position in the log, and the milliseconds
+//     since it heard from the leader
 //   - created, changed: the link right after the change
 //   - deleted: the link's key and domain
 //   - gone, always last: the following changes are not available here; the data is a problem
@@ -28,23 +29,28 @@ func (h *Handler) Watch(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	leave, err := h.Stream.Enter(c)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	watch, err := h.Node.WatchLinks(ctx, after)
 	if err != nil {
 		return err
 	}
+
 	stream := h.Stream.Begin(c)
 	if stream == nil {
 		return nil
 	}
 	defer stream.End()
+
 	domain := access.Domain(c)
 	out := respond.GetBuffer()
 	defer respond.PutBuffer(out)
+
 	h.appendIndex(out, watch.After())
 	for beat, on := false, true; on; out.Reset() {
 		changes, more, err := watch.Next()
@@ -53,6 +59,7 @@ func (h *Handler) Watch(ctx context.Context, c echo.Context) error {
 				err = h.appendChange(out, c.Request(), change)
 			}
 		}
+
 		switch {
 		case err != nil:
 			p := problem.From(err)
@@ -70,13 +77,16 @@ func (h *Handler) Watch(ctx context.Context, c echo.Context) error {
 			h.appendIndex(out, watch.After())
 			beat = false
 		}
+
 		if out.Len() > 0 && !stream.Send(out.Bytes()) {
 			return nil
 		}
+
 		var due bool
 		due, on = stream.Wait(more)
 		beat = beat || due
 	}
+
 	return nil
 }
 
@@ -87,8 +97,9 @@ var closedChannel = func() chan struct{} {
 	return c
 }()
 
-// watchAfter returns the last event that the client has seen; the zero value starts with new changes. The
-// header takes precedence, because a browser that reconnects sends it along with the original query.
+// watchAfter returns the last event that the client has seen; the zero value starts with new
+// changes. The header takes precedence, because a browser that reconnects sends it along with
+// the original query.
 func watchAfter(r *http.Request) (after fsm.ChangeID, err error) {
 	query := r.URL.Query()
 	name, text := "Last-Event-ID", r.Header.Get("Last-Event-ID")
@@ -98,6 +109,7 @@ func watchAfter(r *http.Request) (after fsm.ChangeID, err error) {
 		}
 		name, text = "after", query.Get("after")
 	}
+
 	after, ok := fsm.ParseChangeID(text)
 	if !ok {
 		return after, problem.Invalidf("%s %.80q: want an event id, or a log index from X-Kgs-Index", name, text)
@@ -122,6 +134,7 @@ func (h *Handler) appendChange(out *bytes.Buffer, r *http.Request, change fsm.Ch
 			Index  uint64 `json:"index"`
 		}{key, domain, change.ID.Index})
 	}
+
 	out.WriteByte('\n') // ends the event, after the line of data
 	return err
 }

@@ -23,7 +23,8 @@ const (
 	Formats = "a hash that kgs exported (" + prefix + "...), or a bcrypt hash with a cost of at most 12"
 )
 
-// Other parameters are refused, because they would let the author of a link choose how much work a visit causes.
+// Other parameters are refused, because they would let the author of a link choose how much
+// work a visit causes.
 var (
 	argon2Hash = regexp.MustCompile(`^` + regexp.QuoteMeta(prefix) + `([A-Za-z0-9+/]{22})\$([A-Za-z0-9+/]{43})$`)
 	bcryptHash = regexp.MustCompile(`^\$2[aby]\$(0[4-9]|1[0-2])\$[A-Za-z0-9./]{53}$`)

@@ -25,8 +25,8 @@ func isResolving(r *http.Request) bool {
 	return (r.Method == http.MethodHead || strings.HasSuffix(r.URL.Path, "+")) && r.Header["X-Kgs-Timeout"] != nil
 }
 
-// visitedDomain returns the domain in which a public route looks for its key. Programs get the same domain as in
-// the API, and a page can show the QR codes of all domains.
+// visitedDomain returns the domain in which a public route looks for its key. Programs get the
+// same domain as in the API, and a page can show the QR codes of all domains.
 func (h *Handler) visitedDomain(ctx context.Context, c echo.Context, set *fsm.DomainSet) (string, error) {
 	r := c.Request()
 	if r.URL.RawQuery != "" && strings.HasPrefix(c.Path(), "/:key/qr") && c.QueryParam("domain") != "" {
@@ -46,11 +46,12 @@ func (h *Handler) visitedDomain(ctx context.Context, c echo.Context, set *fsm.Do
 		err := h.Access.Check(ctx, c, pb.Role_READ) // a revoked token must not fall back to the default domain
 		return access.Bearer(c).Domain, err
 	}
+
 	return "", nil
 }
 
-// visitedLink finds the link that a visitor means by a key. The lookup may make this node catch up and learn of
-// the visitor's domain; it is then repeated.
+// visitedLink finds the link that a visitor means by a key. The lookup may make this node catch
+// up and learn of the visitor's domain; it is then repeated.
 func (h *Handler) visitedLink(ctx context.Context, c echo.Context, key string) (id string, link *pb.Link, err error) {
 	set := h.node.DomainSet()
 	for again := true; ; again = false {
@@ -67,13 +68,14 @@ func (h *Handler) visitedLink(ctx context.Context, c echo.Context, key string) (
 	}
 }
 
-// SendElsewhere redirects a visitor who has found no working link to their domain's target for that case, and reports
-// whether there is one.
+// SendElsewhere redirects a visitor who has found no working link to their domain's target for
+// that case, and reports whether there is one.
 func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
 	r, set := c.Request(), h.node.DomainSet()
 	if set == nil || request.IsMutation(r) || paths.IsAPI(r.URL.Path) || isResolving(r) {
 		return false
 	}
+
 	row := set.Get(cmp.Or(h.Site.HostDomain(c, set), fsm.DefaultDomain))
 	switch {
 	case why == problem.NotFound && r.URL.Path != "/":
@@ -86,11 +88,12 @@ func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
 	case why == problem.LinkPaused:
 		return h.sendTo(c, row.GetPausedUrl())
 	}
+
 	return false
 }
 
-// serveDomainRoot handles GET / if that depends on the domain. Load balancers check the default domain, so it only
-// redirects browsers. Other domains do not lead visitors to the web page.
+// serveDomainRoot handles GET / if that depends on the domain. Load balancers check the default
+// domain, so it only redirects browsers. Other domains do not lead visitors to the web page.
 func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
 	set, byBrowser := h.node.DomainSet(), request.PrefersPage(c.Request().Header)
 	domain := h.Site.HostDomain(c, set)
@@ -105,8 +108,8 @@ func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
 	return false, nil
 }
 
-// sendTo redirects to a target of the visitor's domain, and reports whether there is one. The response is not cached,
-// because the key may get a link, or its link may work again.
+// sendTo redirects to a target of the visitor's domain, and reports whether there is one. The
+// response is not cached, because the key may get a link, or its link may work again.
 func (h *Handler) sendTo(c echo.Context, target string) bool {
 	if placeholder.MatchString(target) {
 		r := c.Request()
@@ -116,6 +119,7 @@ func (h *Handler) sendTo(c echo.Context, target string) bool {
 			return false
 		}
 	}
+
 	if target != "" {
 		header := c.Response().Header()
 		header["Location"], header["Cache-Control"] = []string{weburl.Location(target)}, respond.NoStore
@@ -124,8 +128,8 @@ func (h *Handler) sendTo(c echo.Context, target string) bool {
 	return target != ""
 }
 
-// Root is GET /: a redirect to the page for browsers. Other clients, such as monitors, get the response of
-// /readyz/redirects.
+// Root is GET /: a redirect to the page for browsers. Other clients, such as monitors, get the
+// response of /readyz/redirects.
 func (h *Handler) Root(ctx context.Context, c echo.Context) error {
 	header := c.Response().Header()
 	header["Vary"], header["Cache-Control"] = []string{"Accept"}, respond.NoStore
@@ -135,6 +139,7 @@ func (h *Handler) Root(ctx context.Context, c echo.Context) error {
 	if !request.PrefersPage(c.Request().Header) {
 		return h.Health.RedirectsReady(ctx, c)
 	}
+
 	to := "ui/"
 	if path, _, _ := strings.Cut(c.Request().RequestURI, "?"); h.Site.Prefix() != "" && !strings.HasSuffix(path, "/") { // "/go"
 		to = path[strings.LastIndexByte(path, '/')+1:] + "/ui/"

@@ -1,13 +1,16 @@
-// Package redirect serves the visitors of short links: the redirect, the preview, the QR code, the form for a password,
-// and problems as pages. It owns the budgets for misses and for wrong passwords.
+// Package redirect serves the visitors of short links: the redirect, the preview, the QR code,
+// the form for a password, and problems as pages. It owns the budgets for misses and for wrong
+// passwords.
 //
-// Its routes need no token, and answer from this node's own state, on followers as well. Short keys can be guessed, and
-// each answer reveals whether a key has a link. So all routes share one lookup, which charges misses to the visitor's
-// address. Previews and QR codes are refused whenever the redirect would be, except for the QR code of a scheduled link.
-// They do not count as visits.
+// Its routes need no token, and answer from this node's own state, on followers as well. Short
+// keys can be guessed, and each answer reveals whether a key has a link. So all routes share
+// one lookup, which charges misses to the visitor's address. Previews and QR codes are refused
+// whenever the redirect would be, except for the QR code of a scheduled link. They do not count
+// as visits.
 //
-// A link is 404 before its not_before, so that its target stays hidden, and 410 once it has expired or reached its
-// visit limit. The log enforces that limit. HEAD counts no visit, and bots use up none.
+// A link is 404 before its not_before, so that its target stays hidden, and 410 once it has
+// expired or reached its visit limit. The log enforces that limit. HEAD counts no visit, and
+// bots use up none.
 package redirect
 
 import (

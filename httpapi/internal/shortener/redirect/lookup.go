@@ -23,15 +23,16 @@ import (
 )
 
 // lookUp returns the link for a key, with the key as stored, if it currently redirects. If
-// isVisit is true, the log counts a visit of a link with limited visits, unless the request comes from a crawler
-// or a prefetching browser. All lookups by key that need no token must use lookUp, because each reveals whether
-// the key has a link, and short keys can be guessed.
+// isVisit is true, the log counts a visit of a link with limited visits, unless the request
+// comes from a crawler or a prefetching browser. All lookups by key that need no token must use
+// lookUp, because each reveals whether the key has a link, and short keys can be guessed.
 func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisit bool) (at string, link *pb.Link, err error) {
 	if h.missLimits != nil {
 		if err := h.limitMisses(c.Request()); err != nil {
 			return key, nil, err
 		}
 	}
+
 	typed := key
 	at, link, err = h.visitedLink(ctx, c, key)
 	if neverExisted(err) {
@@ -40,18 +41,22 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 			at, link, err = h.visitedLink(ctx, c, key)
 		}
 	}
+
 	if neverExisted(err) { // the leader has confirmed that no alias has this spelling
 		if meant := h.node.Machine().Respell(key); meant != key {
 			at, link, err = h.visitedLink(ctx, c, meant)
 		}
 	}
+
 	if neverExisted(err) {
 		at, link, err = h.tryLowerCase(at, err, typed, key)
 	}
+
 	h.markAge(c.Response().Header())
 	if err == nil && linkjson.IsLimited(link) {
 		link, err = h.checkLimits(ctx, at, link, isVisit, c.Request())
 	}
+
 	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) {
 		if h.missLimits != nil {
 			h.missLimits.Charge(limits.ClientAt(h.Site.ClientAddress(c.Request())), time.Now())
@@ -65,8 +70,9 @@ func neverExisted(err error) bool {
 	return err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted)
 }
 
-// tryLowerCase finds the first of these keys that is an alias in lower case, if the domain of the ID missed asks for
-// that. Otherwise it returns missed and miss. This node has just caught up to confirm the miss, so its own state decides.
+// tryLowerCase finds the first of these keys that is an alias in lower case, if the domain of
+// the ID missed asks for that. Otherwise it returns missed and miss. This node has just caught
+// up to confirm the miss, so its own state decides.
 func (h *Handler) tryLowerCase(missed string, miss error, keys ...string) (at string, link *pb.Link, err error) {
 	domain, _ := fsm.SplitID(missed)
 	m := h.node.Machine()
@@ -86,23 +92,27 @@ func (h *Handler) tryLowerCase(missed string, miss error, keys ...string) (at st
 	return missed, nil, miss
 }
 
-// checkLimits returns the link if it currently redirects. If its visits are limited and isVisit is true, the log
-// counts this one. HEAD requests, previews, uninvited bots and visitors who still need a password do not count.
+// checkLimits returns the link if it currently redirects. If its visits are limited and isVisit
+// is true, the log counts this one. HEAD requests, previews, uninvited bots and visitors who
+// still need a password do not count.
 func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, h.node.Now().UnixMilli()) != nil && !h.Health.Leaderless() {
-		// The limit may have been changed through another node. Without a leader, the local state decides.
+		// The limit may have been changed through another node. Without a leader, the local
+		// state decides.
 		if _, fresh, err := h.node.Link(ctx, cluster.Linearizable, key); err == nil {
 			link = fresh
 		} else if errors.Is(err, fsm.ErrLinkNotFound) {
 			return nil, err
 		}
 	}
+
 	if err := fsm.Unusable(link, h.node.Now().UnixMilli()); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, fsm.LinkName(key))
 	}
 	if link.MaxVisits == 0 || !isVisit || link.PasswordHash != "" || h.Visits.IsUninvited(r) {
 		return link, nil
 	}
+
 	outcome := h.node.VisitLink(ctx, key)
 	return outcome.Link, outcome.Err
 }
@@ -117,19 +127,23 @@ func (h *Handler) markAge(header http.Header) {
 // missBurst is how long an address takes to earn a full burst of misses.
 const missBurst = 10 * time.Second
 
-// limitMisses refuses a redirect if its address has requested too many keys without a link, because short
-// keys can be guessed. A miss costs one token. A hit costs nothing, so many users can share an address.
+// limitMisses refuses a redirect if its address has requested too many keys without a link,
+// because short keys can be guessed. A miss costs one token. A hit costs nothing, so many users
+// can share an address.
 //
-// While the address has less than one token, all its redirects are refused before the lookup. If hits were
-// still served, a refusal would mean "no link" just like a 404, and guessing would cost nothing. Refusals
-// cost nothing. As soon as one token is available again, redirects are served until the next miss. So users
-// who share an address with someone who keeps guessing are affected, but only as long as that goes on.
+// While the address has less than one token, all its redirects are refused before the lookup.
+// If hits were still served, a refusal would mean "no link" just like a 404, and guessing would
+// cost nothing. Refusals cost nothing. As soon as one token is available again, redirects are
+// served until the next miss. So users who share an address with someone who keeps guessing are
+// affected, but only as long as that goes on.
 //
-// Concurrent guesses may all pass the check with the same last token. All of them are answered and charged,
-// so the budget becomes negative and the address has to wait longer. The alternative, charging before the
-// lookup and refunding hits, would refuse hits that happen to run at the same time.
+// Concurrent guesses may all pass the check with the same last token. All of them are answered
+// and charged, so the budget becomes negative and the address has to wait longer. The
+// alternative, charging before the lookup and refunding hits, would refuse hits that happen to
+// run at the same time.
 //
-// Paths that cannot be a key, such as /wp-login.php, reveal nothing. They are neither charged nor refused.
+// Paths that cannot be a key, such as /wp-login.php, reveal nothing. They are neither charged
+// nor refused.
 func (h *Handler) limitMisses(r *http.Request) error {
 	ok, wait := h.missLimits.Peek(limits.ClientAt(h.Site.ClientAddress(r)), time.Now())
 	if ok {

@@ -65,8 +65,8 @@ type previewPage struct {
 	Visits              uint64 // remaining; 0: no limit
 }
 
-// preview is GET /{key}+: a page that shows the target, unless visits are limited. Its button leads to the
-// short link, so that the visit is counted.
+// preview is GET /{key}+: a page that shows the target, unless visits are limited. Its button
+// leads to the short link, so that the visit is counted.
 func (h *Handler) preview(ctx context.Context, c echo.Context, key string) error {
 	r := c.Request()
 	if !acceptsPage(r.Header) {
@@ -92,10 +92,12 @@ func (h *Handler) showPreview(c echo.Context, id string, link *pb.Link) error {
 	if (link.ForwardQuery || len(link.Rules) > 0) && r.URL.RawQuery != "" {
 		page.Key = weburl.WithQuery(page.Key, r.URL.RawQuery)
 	}
+
 	var buf bytes.Buffer
 	if err := pages.ExecuteTemplate(&buf, "preview", page); err != nil {
 		return err
 	}
+
 	header := c.Response().Header()
 	header["Cache-Control"] = respond.NoStore
 	header["Content-Security-Policy"] = pagePolicy
@@ -117,6 +119,7 @@ func newPreviewPage(short, key, to string, link *pb.Link) previewPage {
 			p.Host = target.Host
 		}
 	}
+
 	if link.ExpiresAt != 0 {
 		p.Expires = new(time.UnixMilli(link.ExpiresAt).UTC())
 	}
@@ -144,8 +147,8 @@ func escapeBidi(text string) string {
 
 var bidiControls = regexp.MustCompile(`[\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
-// pageTexts replace the details of a problem on its page. They never repeat the URL, because its author could
-// use it to mislead readers.
+// pageTexts replace the details of a problem on its page. They never repeat the URL, because
+// its author could use it to mislead readers.
 var pageTexts = map[*problem.Kind]string{
 	problem.NotFound:     "There is no page at this address.",
 	problem.LinkNotFound: "It may have been deleted or mistyped. Upper and lower case matter.",
@@ -155,26 +158,29 @@ var pageTexts = map[*problem.Kind]string{
 	problem.LinkUsedUp:   "It could only be used a limited number of times. Ask the person who sent you the link for a new one.",
 }
 
-// AppendProblemPage writes a problem as an HTML page, and sets the page's policy. err is the error that p came from;
-// it decides whether the page is the form for a password.
+// AppendProblemPage writes a problem as an HTML page, and sets the page's policy. err is the
+// error that p came from; it decides whether the page is the form for a password.
 func AppendProblemPage(buf *bytes.Buffer, header http.Header, p *problem.Error, err error) error {
 	if locked, ok := errors.AsType[formError](err); ok {
 		header["Content-Security-Policy"] = formPolicy
 		return pages.ExecuteTemplate(buf, "password", locked.form)
 	}
+
 	header["Content-Security-Policy"] = pagePolicy
 	text, ok := pageTexts[p.Kind]
 	if !ok {
 		text = p.Detail
 	}
+
 	return pages.ExecuteTemplate(buf, "problem", struct {
 		Status      int
 		Title, Text string
 	}{p.Kind.Status, p.Kind.Title, text})
 }
 
-// Robots is GET /robots.txt. It allows short links. Otherwise search engines would list them as bare URLs,
-// since they could see neither the target nor a noindex, and chat programs would show no previews.
+// Robots is GET /robots.txt. It allows short links. Otherwise search engines would list them as
+// bare URLs, since they could see neither the target nor a noindex, and chat programs would
+// show no previews.
 func Robots(_ context.Context, c echo.Context) error {
 	c.Response().Header()["Cache-Control"] = []string{"public, max-age=86400"}
 	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("User-agent: *\nDisallow: /v1/\nDisallow: /rest/\nDisallow: /ui/\n"))

@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
-// placeholder matches what Shlink replaces in the targets of a domain. Clients may have escaped the braces. A host
-// cannot contain one, so a visitor never chooses the site.
+// placeholder matches what Shlink replaces in the targets of a domain. Clients may have escaped
+// the braces. A host cannot contain one, so a visitor never chooses the site.
 var placeholder = regexp.MustCompile(`/?(\{|%7[Bb])(DOMAIN|ORIGINAL_PATH)(\}|%7[Dd])`)
 
 // originalPath returns the escaped path of a request as it was before the router shortened it.
@@ -21,8 +21,9 @@ func originalPath(r *http.Request) string {
 	return r.URL.EscapedPath()
 }
 
-// fillIn replaces the placeholders in a target. In its query, it escapes the values. Elsewhere, a slash before the
-// placeholder merges with that of the path. fillIn returns "" if the values are too long for a URL.
+// fillIn replaces the placeholders in a target. In its query, it escapes the values. Elsewhere,
+// a slash before the placeholder merges with that of the path. fillIn returns "" if the values
+// are too long for a URL.
 func fillIn(target, domain, path string) string {
 	beforeFragment, _, _ := strings.Cut(target, "#")
 	beforeQuery, _, _ := strings.Cut(beforeFragment, "?")
@@ -42,9 +43,11 @@ func fillIn(target, domain, path string) string {
 		if target[start] == '/' && !strings.HasPrefix(value, "/") {
 			start++
 		}
+
 		filled.WriteString(target[done:start])
 		filled.WriteString(value)
 		done = end
 	}
+
 	return filled.String() + target[done:]
 }

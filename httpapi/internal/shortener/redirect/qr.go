@@ -31,14 +31,15 @@ const (
 // qrDrawings is part of the ETag. Increase it whenever the image for the same link changes.
 const qrDrawings = 1
 
-// QRCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link exists, so it
-// may be cached as long as a permanent redirect. A scheduled or paused link has one too, because flyers are printed in
-// advance.
+// QRCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link
+// exists, so it may be cached as long as a permanent redirect. A scheduled or paused link has
+// one too, because flyers are printed in advance.
 func (h *Handler) QRCode(ctx context.Context, c echo.Context) error {
 	return h.drawQR(ctx, c, c.Request().URL.Query())
 }
 
-// ShlinkQRCode is GET /{key}/qr-code, where Shlink had QR codes before version 5. Invalid options are ignored.
+// ShlinkQRCode is GET /{key}/qr-code, where Shlink had QR codes before version 5. Invalid
+// options are ignored.
 func (h *Handler) ShlinkQRCode(ctx context.Context, c echo.Context) error {
 	size, err := strconv.Atoi(c.QueryParam("size"))
 	if err != nil {
@@ -56,16 +57,19 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 	if !paths.IsKey(key) {
 		return problem.LinkNotFound.Errorf("%.80q", key)
 	}
+
 	r := c.Request()
 	draw, contentType, size, err := qrQuery(query)
 	if err != nil {
 		return err
 	}
+
 	if key, _, err = h.lookUp(ctx, c, key, false); err != nil &&
 		!errors.Is(err, fsm.ErrLinkNotYet) &&
 		!errors.Is(err, fsm.ErrLinkPaused) {
 		return err
 	}
+
 	short := h.Site.ShortURL(r, key)
 	etag := respond.ETag(fmt.Appendf(nil, "%d %s %d %s", qrDrawings, contentType[0], size, short))
 	header := c.Response().Header()
@@ -76,15 +80,18 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 	if respond.NotModified(c, etag) {
 		return nil
 	}
+
 	code, err := qr.Encode(short, qr.M)
 	if err != nil || code.Size+2*qrMargin > size {
 		header.Del("Etag")
 		return problem.Invalidf("the short URL has %d bytes, too many for a QR code of this size", len(short))
 	}
+
 	var buf bytes.Buffer
 	if err := draw(&buf, code, size); err != nil {
 		return err
 	}
+
 	header["Content-Security-Policy"] = []string{"default-src 'none'"} // browsers treat an SVG as a document
 	return respond.Bytes(c, http.StatusOK, contentType, buf.Bytes())
 }
@@ -100,6 +107,7 @@ func qrQuery(query url.Values) (draw qrDraw, contentType []string, size int, err
 	default:
 		return nil, nil, 0, problem.Invalidf("format: want png or svg")
 	}
+
 	size = defaultQR
 	if query.Has("size") {
 		if size, err = strconv.Atoi(query.Get("size")); err != nil || size < minQR || size > maxQR {
@@ -141,6 +149,7 @@ func drawSVG(buf *bytes.Buffer, code *qr.Code, size int) error {
 			}
 		}
 	}
+
 	buf.WriteString("\"/></svg>\n")
 	return nil
 }

@@ -24,8 +24,8 @@ import (
 // cachedHour is for permanent redirects: browsers may cache them for an hour.
 var cachedHour = []string{"public, max-age=3600"}
 
-// Follow is GET and HEAD /{key}, the most frequent request. It is answered from this node's own state, on
-// followers as well. Some links also redirect other methods.
+// Follow is GET and HEAD /{key}, the most frequent request. It is answered from this node's own
+// state, on followers as well. Some links also redirect other methods.
 func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 	key, r := request.PathParam(c, "key"), c.Request()
 	if !paths.IsKey(key) {
@@ -41,11 +41,13 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 		}
 		key = bare
 	}
+
 	if request.IsMutation(r) {
 		if err := h.checkMethod(ctx, c, key); err != nil {
 			return err
 		}
 	}
+
 	isVisit := r.Method != http.MethodHead
 	key, link, err := h.lookUp(ctx, c, key, isVisit)
 	if err != nil {
@@ -54,6 +56,7 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 		}
 		return err
 	}
+
 	if link.PasswordHash != "" {
 		return askPassword(r, key)
 	}
@@ -63,6 +66,7 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 	if isVisit && link.MaxVisits != 0 && h.Visits.IsUninvited(r) {
 		return h.deferVisit(c, key, link)
 	}
+
 	status := linkjson.RedirectStatus(link)
 	header := c.Response().Header()
 	if isVisit || link.MaxVisits == 0 || h.Access.MayRead(ctx, c, key) {
@@ -72,6 +76,7 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 			header["X-Kgs-Target"] = []string{url.PathEscape(target)}
 		}
 	}
+
 	setCaching(header, link, status)
 	c.Response().WriteHeader(status)
 	if request.IsMutation(r) {
@@ -80,8 +85,9 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 	return nil
 }
 
-// deferVisit responds to a bot or a browser that requests a link with limited visits before a person does.
-// A prefetch gets an error, so that the browser repeats the request when its user clicks.
+// deferVisit responds to a bot or a browser that requests a link with limited visits before a
+// person does. A prefetch gets an error, so that the browser repeats the request when its user
+// clicks.
 func (h *Handler) deferVisit(c echo.Context, key string, link *pb.Link) error {
 	if visits.IsPrefetch(c.Request().Header) {
 		return problem.PrefetchRefused.Errorf("%s", fsm.LinkName(key))
@@ -89,8 +95,8 @@ func (h *Handler) deferVisit(c echo.Context, key string, link *pb.Link) error {
 	return h.showPreview(c, key, link)
 }
 
-// checkMethod refuses a link with a 301 or 302 redirect, because clients may follow these with a GET and drop
-// the body.
+// checkMethod refuses a link with a 301 or 302 redirect, because clients may follow these with
+// a GET and drop the body.
 func (h *Handler) checkMethod(ctx context.Context, c echo.Context, key string) error {
 	key, link, err := h.lookUp(ctx, c, key, false)
 	if err != nil {
@@ -119,7 +125,8 @@ func passQuery(r *http.Request, link *pb.Link, target string) string {
 	return target
 }
 
-// destination returns the URL of the first rule that applies to the request, or else that of the link.
+// destination returns the URL of the first rule that applies to the request, or else that of
+// the link.
 func (h *Handler) destination(r *http.Request, link *pb.Link) string {
 	if len(link.Rules) > 0 {
 		if rule := rules.First(link.Rules, r, h.node.Now().UnixMilli(), h.Site.Country); rule != nil {
@@ -144,6 +151,7 @@ func setCaching(header http.Header, link *pb.Link, status int) {
 			control = respond.NoStore
 		}
 	}
+
 	if linkjson.IsLimited(link) || status != http.StatusMovedPermanently && status != http.StatusPermanentRedirect {
 		control = respond.NoStore
 	}

@@ -22,8 +22,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
 )
 
-// The form for a password is sent to a route of its own, which only ever redirects with 303. If it were sent to the
-// short link, and the password had been removed meanwhile, a 307 or 308 would make the browser send it to the target.
+// The form for a password is sent to a route of its own, which only ever redirects with 303. If
+// it were sent to the short link, and the password had been removed meanwhile, a 307 or 308
+// would make the browser send it to the target.
 
 const maxUnlockBody = 4 << 10 // bytes
 
@@ -35,10 +36,12 @@ func (h *Handler) Unlock(ctx context.Context, c echo.Context) error {
 	if !paths.IsKey(key) {
 		return problem.LinkNotFound.Errorf("%.80q", key)
 	}
+
 	form, err := readUnlockForm(c)
 	if err != nil {
 		return err
 	}
+
 	id, link, err := h.lookUp(ctx, c, key, false)
 	if err != nil {
 		return err
@@ -46,17 +49,20 @@ func (h *Handler) Unlock(ctx context.Context, c echo.Context) error {
 	if link.PasswordHash == "" {
 		return BackToLink(ctx, c)
 	}
+
 	referrer := siteOf(form.Get("referrer"))
 	if link, err = h.visitWithPassword(ctx, r, id, link, form.Get("password")); err != nil {
 		return withPasswordForm(err, r, "unlock", referrer)
 	}
+
 	visit := r.Clone(ctx)
 	visit.Header.Set("Referer", referrer)
 	h.Visits.Count(id, visit.Header, h.Site.Country(visit), h.node.Now())
 	return seeOther(c, weburl.Location(passQuery(r, link, h.destination(r, link))))
 }
 
-// visitWithPassword verifies the password. Only then does the log count the visit, if visits are limited.
+// visitWithPassword verifies the password. Only then does the log count the visit, if visits
+// are limited.
 func (h *Handler) visitWithPassword(ctx context.Context, r *http.Request, id string, link *pb.Link, text string) (*pb.Link, error) {
 	if text == "" {
 		return nil, errPasswordRequired
@@ -75,15 +81,18 @@ func readUnlockForm(c echo.Context) (url.Values, error) {
 	if request.MediaType(c.Request().Header) != request.FormType {
 		return nil, problem.UnsupportedMediaType.Errorf("want %s with the field password", request.FormType)
 	}
+
 	began := time.Now()
 	body, err := request.BoundedBody(c, maxUnlockBody)
 	if err != nil {
 		return nil, err
 	}
+
 	data, err := io.ReadAll(body)
 	if err != nil {
 		return nil, request.BodyError(err)
 	}
+
 	request.BodyRead(c, began)
 	form, err := url.ParseQuery(string(data))
 	if err != nil { // it would quote a part of the password
@@ -92,7 +101,8 @@ func readUnlockForm(c echo.Context) (url.Values, error) {
 	return form, nil
 }
 
-// BackToLink is GET /{key}/unlock. People copy this address from their browser after a wrong password.
+// BackToLink is GET /{key}/unlock. People copy this address from their browser after a wrong
+// password.
 func BackToLink(_ context.Context, c echo.Context) error {
 	key := request.PathParam(c, "key")
 	if !paths.IsKey(key) {
@@ -107,8 +117,9 @@ func seeOther(c echo.Context, to string) error {
 	return c.NoContent(http.StatusSeeOther)
 }
 
-// relativeURL returns a URL with the request's query in which path replaces the last segment of the request's path.
-// Text that was attached to a link may have added segments, see paths.WithoutSlash.
+// relativeURL returns a URL with the request's query in which path replaces the last segment of
+// the request's path. Text that was attached to a link may have added segments, see
+// paths.WithoutSlash.
 func relativeURL(r *http.Request, path string) string {
 	sent, _, _ := strings.Cut(r.RequestURI, "?")
 	last := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
@@ -119,6 +130,7 @@ func relativeURL(r *http.Request, path string) string {
 			break
 		}
 	}
+
 	if r.URL.RawQuery != "" {
 		return weburl.WithQuery(path, r.URL.RawQuery)
 	}
@@ -157,7 +169,8 @@ func askPassword(r *http.Request, id string) error {
 	return withPasswordForm(errPasswordRequired, r, key+"/unlock", siteOf(r.Referer()))
 }
 
-// withPasswordForm makes browsers get the form instead of the page for err, if another attempt can help.
+// withPasswordForm makes browsers get the form instead of the page for err, if another attempt
+// can help.
 func withPasswordForm(err error, r *http.Request, action, referrer string) error {
 	text, ok := formTexts[problem.From(err).Kind]
 	if !ok {
@@ -174,9 +187,9 @@ type formError struct {
 
 func (e formError) Unwrap() error { return e.error }
 
-// guesses are the budgets for wrong passwords on this node. A link is identified by its hash, so a new password starts
-// with full budgets. The budget of an address is much smaller than the link's, so one address cannot lock
-// others out.
+// guesses are the budgets for wrong passwords on this node. A link is identified by its hash,
+// so a new password starts with full budgets. The budget of an address is much smaller than the
+// link's, so one address cannot lock others out.
 type guesses struct{ ofAddress, ofLink *limits.Rate }
 
 func newGuesses() guesses {
@@ -188,8 +201,8 @@ func newGuesses() guesses {
 
 var errWrongPassword = problem.WrongPassword.Errorf("upper and lower case matter")
 
-// verifyPassword returns nil if text is the password with this hash. While a budget is spent, it refuses the right
-// password too; otherwise guessing could go on.
+// verifyPassword returns nil if text is the password with this hash. While a budget is spent,
+// it refuses the right password too; otherwise guessing could go on.
 func (h *Handler) verifyPassword(ctx context.Context, r *http.Request, hash, text string) error {
 	client := limits.ClientAt(h.Site.ClientAddress(r))
 	visitor, link := limits.Client{Token: hash, Address: client.Address}, limits.Client{Token: hash}
@@ -197,6 +210,7 @@ func (h *Handler) verifyPassword(ctx context.Context, r *http.Request, hash, tex
 	if refusal != nil {
 		return refusal
 	}
+
 	err := h.Hashing.Run(ctx, client, func() {
 		// The guesses that were ahead in the queue may have spent the budget.
 		if refusal = h.limitGuesses(visitor, link); refusal == nil && !password.Matches(hash, text) {

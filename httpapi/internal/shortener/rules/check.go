@@ -22,22 +22,26 @@ func Normalize(r *pb.Rule) (err error) {
 	if r.Device = strings.ToLower(r.Device); r.Device != "" && !slices.Contains(devices, r.Device) {
 		return fmt.Errorf("device %.40q: want one of %s", r.Device, strings.Join(devices, ", "))
 	}
+
 	for i := range r.Languages {
 		if r.Languages[i], err = languageTag(r.Languages[i]); err != nil {
 			return err
 		}
 	}
+
 	for i := range r.Countries {
 		if r.Countries[i], err = countryCode(r.Countries[i]); err != nil {
 			return err
 		}
 	}
+
 	for _, parameter := range r.Query {
 		name, _, _ := strings.Cut(parameter, "=")
 		if name == "" || strings.ContainsAny(name, "?&") || strings.ContainsFunc(parameter, unicode.IsControl) {
 			return fmt.Errorf("query parameter %.80q: want name or name=value, without control characters, and without ? and & in the name", parameter)
 		}
 	}
+
 	if r.Before != 0 && r.Before <= r.From {
 		return errors.New("it would never apply: its end must be later than its start")
 	}

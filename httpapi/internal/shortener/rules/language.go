@@ -32,14 +32,17 @@ func parseLocale(text string) (l locale) {
 	if len(text) > maxLanguage {
 		return l
 	}
+
 	tag, _ := language.Default.Parse(text)              // after an error, it has the valid subtags
 	if base, _, _ := tag.Raw(); base.String() != "nb" { // which would become "no", and so include Nynorsk
 		tag, _ = language.Macro.Canonicalize(tag)
 	}
+
 	base, script, region := tag.Raw()
 	if base == (language.Base{}) {
 		return l
 	}
+
 	l = locale{
 		base:          base.String(),
 		variants:      tag.Variants(),
@@ -47,6 +50,7 @@ func parseLocale(text string) (l locale) {
 		hasRegion:     region != language.Region{},
 		hasExtensions: len(tag.Extensions()) > 0,
 	}
+
 	l.script, _ = tag.Script()
 	l.region, _ = tag.Region()
 	if l.base == "zh" && !l.hasScript && l.region.String() == "MY" { // the library's data is older than this correction
@@ -55,7 +59,8 @@ func parseLocale(text string) (l locale) {
 	return l
 }
 
-// alsoIncludes lists the languages that a language includes besides itself. Browsers send "no" for Bokmål.
+// alsoIncludes lists the languages that a language includes besides itself. Browsers send "no"
+// for Bokmål.
 var alsoIncludes = map[string][]string{"no": {"nb", "nn"}, "nb": {"no"}, "zh": {"yue"}}
 
 func includesBase(base, other string) bool {
@@ -77,7 +82,8 @@ func (l locale) includes(v locale) bool {
 	})
 }
 
-// localeCache has the parsed tags of rules, of which a link can have hundreds. Visitors cannot add to it.
+// localeCache has the parsed tags of rules, of which a link can have hundreds. Visitors cannot
+// add to it.
 type localeCache struct {
 	mu    sync.RWMutex
 	known map[string]locale
@@ -94,12 +100,15 @@ func (c *localeCache) of(tag string) locale {
 	if ok {
 		return l
 	}
+
 	l = parseLocale(tag)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.known == nil || len(c.known) >= maxLocales {
 		c.known = map[string]locale{}
 	}
+
 	c.known[strings.Clone(tag)] = l
 	return l
 }
@@ -110,26 +119,29 @@ type preference struct {
 	locale
 }
 
-// prefers reports whether a rule's tag includes the visitor's language: by its spelling, as "de" does "de-AT", or by
-// its meaning.
+// prefers reports whether a rule's tag includes the visitor's language: by its spelling, as
+// "de" does "de-AT", or by its meaning.
 func (p *preference) prefers(tag string) bool {
 	n := len(tag)
 	return (len(p.text) == n || len(p.text) > n && p.text[n] == '-') && strings.EqualFold(p.text[:n], tag) ||
 		p.base != "" && ruleLocales.of(tag).includes(p.locale)
 }
 
-// firstChoice returns the first language with the highest weight in the lines of an Accept-Language header. The others
-// do not count, because many browsers add English to every list.
+// firstChoice returns the first language with the highest weight in the lines of an
+// Accept-Language header. The others do not count, because many browsers add English to every
+// list.
 func firstChoice(lines []string) preference {
 	choice, best, left := "", 0.0, maxAcceptLanguage
 	for _, line := range lines {
 		if left <= 0 {
 			break
 		}
+
 		whole := len(line)
 		if whole > left { // half an item would have another language or weight
 			line = line[:max(strings.LastIndexByte(line[:left], ','), 0)]
 		}
+
 		left -= whole + 1
 		for item := range strings.SplitSeq(line, ",") {
 			tag, parameter, weighted := strings.Cut(item, ";")
@@ -147,6 +159,7 @@ func firstChoice(lines []string) preference {
 			}
 		}
 	}
+
 	choice = strings.ReplaceAll(choice, "_", "-")
 	return preference{choice, parseLocale(choice)}
 }
@@ -166,19 +179,22 @@ func languageTag(text string) (string, error) {
 	return "", fmt.Errorf("language %.40q: want a code such as de or pt-BR", text)
 }
 
-// CheckLanguages refuses a language that no visitor has. Earlier releases have stored such tags, so it accepts those
-// that occur in the rules that stored returns; otherwise nobody could edit the other rules of such a link.
-// It calls stored only if it has to, and never if it is nil.
+// CheckLanguages refuses a language that no visitor has. Earlier releases have stored such
+// tags, so it accepts those that occur in the rules that stored returns; otherwise nobody could
+// edit the other rules of such a link. It calls stored only if it has to, and never if it is
+// nil.
 func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 	if stored != nil {
 		stored = sync.OnceValues(stored)
 	}
+
 	for i, rule := range list {
 		for _, tag := range rule.Languages {
 			why := whyNever(tag)
 			if why == "" {
 				continue
 			}
+
 			if stored != nil {
 				old, err := stored()
 				if err != nil {
@@ -188,9 +204,11 @@ func CheckLanguages(list []*pb.Rule, stored func() ([]*pb.Rule, error)) error {
 					continue
 				}
 			}
+
 			return problem.Invalidf("rule %d: language %q: it would never match, because %s; want a code such as de, pt-BR or zh-Hant", i+1, tag, why)
 		}
 	}
+
 	return nil
 }
 
@@ -209,5 +227,6 @@ func whyNever(text string) string {
 	case l.hasScript && (l.script.IsPrivateUse() || strings.HasPrefix(l.script.String(), "Z")):
 		return l.script.String() + " is no script"
 	}
+
 	return ""
 }

@@ -39,8 +39,8 @@ func (n Needs) Vary() string {
 	return ""
 }
 
-// First returns the first rule whose conditions the request meets at a time in Unix milliseconds, or nil. It calls
-// country only if a rule depends on it.
+// First returns the first rule whose conditions the request meets at a time in Unix
+// milliseconds, or nil. It calls country only if a rule depends on it.
 func First(rules []*pb.Rule, r *http.Request, now int64, country func(*http.Request) string) *pb.Rule {
 	v, needs := visitor{now: now}, NeedsOf(rules)
 	if needs.Device {
@@ -58,6 +58,7 @@ func First(rules []*pb.Rule, r *http.Request, now int64, country func(*http.Requ
 	if i := slices.IndexFunc(rules, v.meets); i >= 0 {
 		return rules[i]
 	}
+
 	return nil
 }
 

@@ -26,19 +26,22 @@ var nullable = map[string]bool{
 	"baseUrlRedirect": true, "invalidShortUrlRedirect": true, "regular404Redirect": true,
 }
 
-// Bodies may have unknown members and empty elements, so these bounds are far above those of any field.
+// Bodies may have unknown members and empty elements, so these bounds are far above those of
+// any field.
 const (
 	maxParameters = 200  // of a form
 	maxValues     = 2000 // of JSON, at all depths; the longest valid rules have about 1,500
 )
 
-// decodeBody decodes a JSON object or a form as Shlink does. It ignores unknown members: they differ between
-// versions of Shlink, and clients send the same ones to every version. Strings may contain numbers and booleans.
+// decodeBody decodes a JSON object or a form as Shlink does. It ignores unknown members: they
+// differ between versions of Shlink, and clients send the same ones to every version. Strings
+// may contain numbers and booleans.
 func decodeBody(body []byte, r *http.Request, null strictjson.Nulls, fields ...strictjson.Field) error {
 	members, err := bodyMembers(body, r, fields)
 	if err != nil {
 		return err
 	}
+
 	for _, f := range fields {
 		raw, ok := members[f.Name]
 		if !ok {
@@ -51,6 +54,7 @@ func decodeBody(body []byte, r *http.Request, null strictjson.Nulls, fields ...s
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -69,6 +73,7 @@ func bodyMembers(body []byte, r *http.Request, fields []strictjson.Field) (membe
 	case isJSON && body[0] == '[':
 		return nil, problem.Invalidf("want a JSON object")
 	}
+
 	if _, n := strictjson.Count(body); n > maxValues {
 		return nil, problem.Invalidf("the JSON has %d values: at most %d", n, maxValues)
 	}
@@ -78,16 +83,19 @@ func bodyMembers(body []byte, r *http.Request, fields []strictjson.Field) (membe
 	return members, nil
 }
 
-// parseForm parses a form or a query with a longUrl and the known parameters. It refuses one that would yield
-// another URL than the client meant. If the URL is not escaped, an unknown parameter after it is probably its own.
+// parseForm parses a form or a query with a longUrl and the known parameters. It refuses one
+// that would yield another URL than the client meant. If the URL is not escaped, an unknown
+// parameter after it is probably its own.
 func parseForm(form string, known ...string) (url.Values, error) {
 	if n := strings.Count(form, "&") + 1; n > maxParameters {
 		return nil, problem.Invalidf("there are %d parameters: at most %d", n, maxParameters)
 	}
+
 	values, err := url.ParseQuery(form)
 	if err != nil {
 		return nil, problem.Invalidf("%v: escape each parameter (encodeURIComponent)", err)
 	}
+
 	afterURL := false
 	for pair := range strings.SplitSeq(form, "&") {
 		text, _ := url.QueryUnescape(pair) // checked above
@@ -101,6 +109,7 @@ func parseForm(form string, known ...string) (url.Values, error) {
 		}
 		afterURL = afterURL || name == "longUrl" && strings.Contains(pair, "://")
 	}
+
 	return values, nil
 }
 
@@ -111,10 +120,12 @@ func formMembers(form string, fields []strictjson.Field) (map[string]json.RawMes
 			known = append(known, f.Name)
 		}
 	}
+
 	values, err := parseForm(form, known...)
 	if err != nil {
 		return nil, err
 	}
+
 	members := map[string]json.RawMessage{}
 	for _, f := range fields {
 		if list := listOf(values, f.Name); list != nil {
@@ -126,8 +137,9 @@ func formMembers(form string, fields []strictjson.Field) (map[string]json.RawMes
 	return members, nil
 }
 
-// listOf returns the elements of a list in a form or query, in the notation tags[]=a&tags[]=b or, as PHP has
-// it, tags[0]=a&tags[1]=b. It leaves out empty elements, and returns nil only if there is no such list.
+// listOf returns the elements of a list in a form or query, in the notation tags[]=a&tags[]=b
+// or, as PHP has it, tags[0]=a&tags[1]=b. It leaves out empty elements, and returns nil only if
+// there is no such list.
 func listOf(values url.Values, name string) (list []string) {
 	keys := slices.DeleteFunc(slices.Collect(maps.Keys(values)), func(key string) bool {
 		return !strings.HasPrefix(key, name+"[") || !strings.HasSuffix(key, "]")
@@ -139,7 +151,8 @@ func listOf(values url.Values, name string) (list []string) {
 	return slices.DeleteFunc(list, func(element string) bool { return element == "" })
 }
 
-// convert converts a value to the type that into points to, where Shlink does. Other values are returned unchanged.
+// convert converts a value to the type that into points to, where Shlink does. Other values are
+// returned unchanged.
 func convert(into any, raw json.RawMessage) json.RawMessage {
 	var text string
 	isText := raw[0] == '"' && json.Unmarshal(raw, &text) == nil
@@ -169,6 +182,7 @@ func convert(into any, raw json.RawMessage) json.RawMessage {
 	case **[]string:
 		return convertList(raw)
 	}
+
 	return raw
 }
 
@@ -180,6 +194,7 @@ func convertList(raw json.RawMessage) json.RawMessage {
 	if raw[0] != '[' && raw[0] != '{' {
 		return raw
 	}
+
 	list := []json.RawMessage{}
 	d := json.NewDecoder(bytes.NewReader(raw))
 	_, _ = d.Token() // the value is valid JSON
@@ -194,6 +209,7 @@ func convertList(raw json.RawMessage) json.RawMessage {
 			list = append(list, element)
 		}
 	}
+
 	converted, err := json.Marshal(list)
 	if err != nil {
 		return raw
@@ -211,8 +227,8 @@ func jsonText(text string) json.RawMessage {
 // slugOf replaces what Shlink replaces in a custom slug.
 func slugOf(text string) string { return strings.NewReplacer(" ", "-", "/", "-").Replace(text) }
 
-// titleOf shortens a title to the maximum length, and turns line breaks into spaces. Clients copy titles from web
-// pages without checking them.
+// titleOf shortens a title to the maximum length, and turns line breaks into spaces. Clients
+// copy titles from web pages without checking them.
 func titleOf(text string) string {
 	text = text[:min(len(text), utf8.UTFMax*linkjson.MaxTitle)] // a character that is cut here is beyond the maximum
 	text = strings.Map(func(r rune) rune {
@@ -227,8 +243,8 @@ func titleOf(text string) string {
 	return strings.TrimSpace(text)
 }
 
-// timeLayouts are the notations of a time, besides those of the native API, that Shlink's clients use. Without a time zone,
-// it is UTC.
+// timeLayouts are the notations of a time, besides those of the native API, that Shlink's
+// clients use. Without a time zone, it is UTC.
 var timeLayouts = []string{"2006-01-02T15:04:05-0700", "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04"}
 
 // parseTime parses a time: nil if absent, 0 if "".
@@ -236,10 +252,12 @@ func parseTime(name string, text *string) (*int64, error) {
 	if text == nil {
 		return nil, nil
 	}
+
 	given := *text
 	if strings.Contains(given, "T") {
 		given = strings.Replace(given, " ", "+", 1) // an unescaped + in a query
 	}
+
 	for _, layout := range timeLayouts {
 		if at, err := time.Parse(layout, given); err == nil {
 			given = at.Format(time.RFC3339Nano)

@@ -54,12 +54,14 @@ func (h *Handler) Domains(ctx context.Context, c echo.Context) error {
 	return respond.Member(c, "domains", domainsJSON{Data: data})
 }
 
-// SetRedirects is PATCH /rest/v3/domains/redirects. As in Shlink, it adds a domain that does not exist.
+// SetRedirects is PATCH /rest/v3/domains/redirects. As in Shlink, it adds a domain that does
+// not exist.
 func (h *Handler) SetRedirects(ctx context.Context, c echo.Context) error {
 	body, err := request.RequireJSON(c)
 	if err != nil {
 		return err
 	}
+
 	var name *string
 	put := &pb.PutDomain{}
 	targets := []strictjson.Field{
@@ -67,9 +69,11 @@ func (h *Handler) SetRedirects(ctx context.Context, c echo.Context) error {
 		strictjson.Custom("invalidShortUrlRedirect", &put.UnknownKeyUrl, domains.WantTarget),
 		strictjson.Custom("regular404Redirect", &put.UnknownPathUrl, domains.WantTarget),
 	}
+
 	if err := decodeBody(body, c.Request(), strictjson.NullClears, append(targets, strictjson.String("domain", &name))...); err != nil {
 		return err
 	}
+
 	put.Name = strictjson.Value(name)
 	row, err := h.domains.Put(ctx, c, proto.CloneOf(put), targets, nil)
 	if errors.Is(err, fsm.ErrDomainNotFound) {
@@ -79,10 +83,12 @@ func (h *Handler) SetRedirects(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	return respond.JSON(c, http.StatusOK, newRedirectsJSON(row))
 }
 
-// countsIn is Node.Counts for one domain, or for all if domain is "". It has no misses for one domain.
+// countsIn is Node.Counts for one domain, or for all if domain is "". It has no misses for one
+// domain.
 func (h *Handler) countsIn(ctx context.Context, level cluster.Level, domain string) (cluster.Counts, error) {
 	if domain == "" {
 		return h.node.Counts(ctx, level)

@@ -50,8 +50,9 @@ type listJSON[T any] struct {
 	Pagination paginationJSON `json:"pagination"`
 }
 
-// newList returns a page. Even without items, there is one page. A page after the last one counts too: Shlink's
-// PHP SDK continues until currentPage equals pagesCount, even if the list becomes shorter in the meantime.
+// newList returns a page. Even without items, there is one page. A page after the last one
+// counts too: Shlink's PHP SDK continues until currentPage equals pagesCount, even if the list
+// becomes shorter in the meantime.
 func newList[T any](p pageNumber, data []T, total int) listJSON[T] {
 	pages := max(p.page, (total+p.size-1)/p.size)
 	return listJSON[T]{Data: data, Pagination: paginationJSON{p.page, pages, p.size, len(data), total}}
@@ -82,18 +83,22 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if query.Get("apiKeyName") != "" {
 		return problem.Invalidf("apiKeyName: kgs cannot filter by API key; leave this parameter out").About("apiKeyName")
 	}
+
 	level, err := request.ParseLevel(r)
 	if err != nil {
 		return err
 	}
+
 	p, err := readPage(query, 10)
 	if err != nil {
 		return err
 	}
+
 	f, err := readListFilter(query, h.node.Now())
 	if err != nil {
 		return err
 	}
+
 	f.indexed.Domain = access.Domain(c)
 	if f.tags, err = h.dropUnused(ctx, level, f.indexed.Domain, f.tags); err != nil {
 		return err
@@ -101,12 +106,15 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if err := h.matchDomains(ctx, r, level, &f); err != nil {
 		return err
 	}
+
 	w := h.newWalk(ctx, c, level)
 	defer w.end()
+
 	found, err := (&search{&f, h, w, p.page * p.size}).find()
 	if err != nil {
 		return err
 	}
+
 	page, total := pageOf(p, found.first), found.total
 	if !found.whole && !f.filters() {
 		counts, err := h.countsIn(ctx, cluster.Local, f.indexed.Domain)
@@ -115,12 +123,14 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 		}
 		total = max(total, int(counts.Links))
 	}
+
 	if err := p.check(total); err != nil {
 		return err
 	}
 	if err := h.countVisits(ctx, page); err != nil {
 		return err
 	}
+
 	data := respond.List(page, func(l countedLink) shortURLJSON {
 		return h.newShortURLJSON(r, l.Key, l.Link, l.visits)
 	})

@@ -14,8 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// shlinkKinds maps kinds to the type, title and status that Shlink uses for them; the code remains ours.
-// shlinkProblems does the same for problems that Shlink distinguishes within one of our kinds.
+// shlinkKinds maps kinds to the type, title and status that Shlink uses for them; the code
+// remains ours. shlinkProblems does the same for problems that Shlink distinguishes within one
+// of our kinds.
 var shlinkKinds, shlinkProblems = func() (map[*problem.Kind]*problem.Kind, map[*problem.Error]*problem.Kind) {
 	of := func(k *problem.Kind, status int, name, title string) *problem.Kind {
 		return &problem.Kind{Status: status, Code: k.Code, Title: title, URI: errorPrefix + name}
@@ -25,12 +26,15 @@ var shlinkKinds, shlinkProblems = func() (map[*problem.Kind]*problem.Kind, map[*
 		problem.AliasTaken:   of(problem.AliasTaken, http.StatusBadRequest, "non-unique-slug", "Invalid custom slug"),
 		problem.NotFound:     of(problem.NotFound, http.StatusNotFound, "not-found", "Not found"),
 	}
+
 	for _, k := range []*problem.Kind{problem.InvalidRequest, problem.InvalidURL, problem.InvalidAlias, problem.InvalidTimes, problem.DomainNotFound} {
 		kinds[k] = of(k, http.StatusBadRequest, "invalid-data", "Invalid data")
 	}
+
 	for _, k := range []*problem.Kind{problem.LinkNotFound, problem.LinkExpired} {
 		kinds[k] = of(k, http.StatusNotFound, "short-url-not-found", "Short URL not found")
 	}
+
 	return kinds, map[*problem.Error]*problem.Kind{
 		access.ErrNoToken: of(problem.Unauthorized, http.StatusUnauthorized, "missing-authentication", "Invalid authorization"),
 		errNoTag:          of(problem.NotFound, http.StatusNotFound, "tag-not-found", "Tag not found"),
@@ -84,6 +88,7 @@ func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
 	if taken, ok := errors.AsType[slugTaken](err); ok {
 		answer.CustomSlug, answer.Domain = taken.slug, taken.domain
 	}
+
 	if answer.Type == errorPrefix+"short-url-not-found" {
 		answer.ShortCode = problem.Truncate(request.PathParam(c, "key"))
 		if domain := access.Domain(c); domain != fsm.DefaultDomain {

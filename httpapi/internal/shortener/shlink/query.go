@@ -21,8 +21,8 @@ type pageNumber struct {
 	reduced    bool // the client asked for a larger page
 }
 
-// newPageNumber refuses pages beyond maxItems. Scripts ask for a huge first page to get all items, so it reduces
-// that page instead; see check.
+// newPageNumber refuses pages beyond maxItems. Scripts ask for a huge first page to get all
+// items, so it reduces that page instead; see check.
 func newPageNumber(page, size int) (pageNumber, error) {
 	p := pageNumber{page, min(size, maxItems), size > maxItems}
 	if p.page > maxItems/p.size {
@@ -55,6 +55,7 @@ func readPage(query url.Values, size int) (p pageNumber, err error) {
 		}
 		*row.into = n
 	}
+
 	if p.size == -1 {
 		p.size = maxItems
 	}
@@ -117,7 +118,8 @@ var indexedOrders = map[string]fsm.Order{"dateCreated": fsm.ByNewest, "visits": 
 // legacyOrders are names from earlier versions of Shlink.
 var legacyOrders = map[string]string{"visitsCount": "visits", "visitCount": "visits", "originalUrl": "longUrl"}
 
-// orderOf returns the orderBy parameter. Before version 3, Shlink's clients wrote orderBy[title]=DESC.
+// orderOf returns the orderBy parameter. Before version 3, Shlink's clients wrote
+// orderBy[title]=DESC.
 func orderOf(query url.Values) string {
 	for _, key := range slices.Sorted(maps.Keys(query)) { // of several, all pages must use the same one
 		if name, ok := strings.CutPrefix(key, "orderBy["); ok {
@@ -134,6 +136,7 @@ func (f *listFilter) readOrder(text string) error {
 	if order == nil || given && direction != "ASC" && direction != "DESC" {
 		return problem.Invalidf("orderBy %.40q: want shortCode, dateCreated, longUrl, title, visits or nonBotVisits, with -ASC or -DESC", text).About("orderBy")
 	}
+
 	f.byVisits = strings.HasSuffix(strings.ToLower(name), "visits")
 	switch {
 	case direction == "DESC":
@@ -149,15 +152,18 @@ func readListFilter(query url.Values, now time.Time) (f listFilter, err error) {
 	if f.text = query.Get("searchTerm"); len(f.text) > request.MaxFilter {
 		return f, problem.Invalidf("searchTerm: at most %d bytes", request.MaxFilter).About("searchTerm")
 	}
+
 	tags, all, err := readTags(query, "tags", "tagsMode")
 	if err != nil {
 		return f, err
 	}
+
 	if f.tags = spellingsOf(tags); all && len(tags) > 1 {
 		f.tags = spellingsOf(tags[:1])
 		wanted := newTagFilter(tags, true)
 		f.keep = append(f.keep, func(l *pb.Link) bool { return wanted.match(l) })
 	}
+
 	without, all, err := readTags(query, "excludeTags", "excludeTagsMode")
 	if err != nil {
 		return f, err
@@ -166,6 +172,7 @@ func readListFilter(query url.Values, now time.Time) (f listFilter, err error) {
 		unwanted := newTagFilter(without, all)
 		f.keep = append(f.keep, func(l *pb.Link) bool { return !unwanted.match(l) })
 	}
+
 	if order := orderOf(query); order != "" {
 		if err := f.readOrder(order); err != nil {
 			return f, err
@@ -174,7 +181,8 @@ func readListFilter(query url.Values, now time.Time) (f listFilter, err error) {
 	return f, f.readState(query, now.UnixMilli())
 }
 
-// readState parses the filters for times and visits. Clients know when a link was created only to the second.
+// readState parses the filters for times and visits. Clients know when a link was created only
+// to the second.
 func (f *listFilter) readState(query url.Values, now int64) error {
 	for name, keep := range map[string]func(l *pb.Link, at int64) bool{
 		"startDate": func(l *pb.Link, at int64) bool { return l.CreatedAt/1000 >= at/1000 },
@@ -185,6 +193,7 @@ func (f *listFilter) readState(query url.Values, now int64) error {
 		if err != nil {
 			return err
 		}
+
 		if *at != 0 {
 			f.keep = append(f.keep, func(l *pb.Link) bool { return keep(l, *at) })
 			if second := *at / 1000 * 1000; name == "startDate" {
@@ -194,6 +203,7 @@ func (f *listFilter) readState(query url.Values, now int64) error {
 			}
 		}
 	}
+
 	for name, keep := range map[string]func(*pb.Link) bool{
 		"excludeMaxVisitsReached": func(l *pb.Link) bool { return l.MaxVisits == 0 || l.Visits < l.MaxVisits },
 		"excludePastValidUntil":   func(l *pb.Link) bool { return l.ExpiresAt == 0 || l.ExpiresAt > now },
@@ -206,5 +216,6 @@ func (f *listFilter) readState(query url.Values, now int64) error {
 			f.keep = append(f.keep, keep)
 		}
 	}
+
 	return nil
 }

@@ -14,18 +14,20 @@ import (
 // legacyAPIKey is the key of a context value that marks requests to versions 1 and 2 of the API.
 type legacyAPIKey struct{}
 
-// Rewrite returns a request to Shlink's API as the routes expect it. Since Shlink 4, versions 1 and 2 of
-// that API are the same as version 3. Other requests are returned unchanged.
+// Rewrite returns a request to Shlink's API as the routes expect it. Since Shlink 4, versions 1
+// and 2 of that API are the same as version 3. Other requests are returned unchanged.
 func Rewrite(r *http.Request) *http.Request {
 	if !paths.IsShlink(r.URL.Path) {
 		return r
 	}
+
 	at := *r.URL
 	at.Path, at.RawPath = currentPath(at.Path), currentPath(at.RawPath)
 	ctx := r.Context()
 	if at.Path != r.URL.Path {
 		ctx = context.WithValue(ctx, legacyAPIKey{}, true)
 	}
+
 	routed := r.WithContext(ctx)
 	routed.URL = &at
 	if r.Method == http.MethodGet && at.Path == paths.ShlinkRoot+"/short-urls/shorten" {
@@ -45,8 +47,9 @@ func currentPath(path string) string {
 	return path
 }
 
-// oneStep describes a request to GET /rest/v3/short-urls/shorten, which creates a short URL. Bookmarklets and
-// scripts use it. It is handled as the POST that it stands for, because a GET is assumed to change nothing.
+// oneStep describes a request to GET /rest/v3/short-urls/shorten, which creates a short URL.
+// Bookmarklets and scripts use it. It is handled as the POST that it stands for, because a GET
+// is assumed to change nothing.
 type oneStep struct {
 	text  bool  // respond with the short URL only
 	fault error // or nil
@@ -65,6 +68,7 @@ func inOneStep(r *http.Request, query url.Values) *http.Request {
 	if query.Has("format") {
 		step.text = strings.EqualFold(query.Get("format"), "txt")
 	}
+
 	_, step.fault = parseForm(r.URL.RawQuery, "apiKey", "format")
 	r = r.WithContext(context.WithValue(r.Context(), oneStepKey{}, step))
 	r.Header = r.Header.Clone()
@@ -72,15 +76,18 @@ func inOneStep(r *http.Request, query url.Values) *http.Request {
 		r.Header.Del("Authorization")
 		r.Header.Set("X-Api-Key", query.Get("apiKey"))
 	}
-	// Browsers send Sec-Fetch-Site only to HTTPS and localhost. A GET without it may come from another site, so it
-	// is treated as cross-origin.
+
+	// Browsers send Sec-Fetch-Site only to HTTPS and localhost. A GET without it may come from
+	// another site, so it is treated as cross-origin.
 	if strings.HasPrefix(r.UserAgent(), "Mozilla/") && r.Header.Get("Sec-Fetch-Site") == "" {
 		r.Header.Set("Origin", "null")
 	}
+
 	fields := map[string]string{"longUrl": query.Get("longUrl")}
 	if query.Has("domain") {
 		fields["domain"] = query.Get("domain")
 	}
+
 	body, _ := json.Marshal(fields)
 	r.Header.Set("Content-Type", "application/json")
 	r.Method = http.MethodPost

@@ -17,7 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// retagTime bounds a request that renames or deletes tags. Shlink's clients know no cursors, so it runs all steps.
+// retagTime bounds a request that renames or deletes tags. Shlink's clients know no cursors, so
+// it runs all steps.
 const retagTime = 2 * time.Minute
 
 var (
@@ -32,18 +33,22 @@ func (h *Handler) RenameTag(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	var oldName, newName *string
 	if err := decodeBody(body, c.Request(), strictjson.NullIsAbsent, strictjson.String("oldName", &oldName), strictjson.String("newName", &newName)); err != nil {
 		return err
 	}
+
 	remove, err := linkjson.FilterTags([]string{strictjson.Value(oldName)})
 	if err != nil {
 		return problem.From(err).About("oldName")
 	}
+
 	add, err := linkjson.CleanTags([]string{strictjson.Value(newName)})
 	if err != nil {
 		return problem.From(err).About("newName")
 	}
+
 	from, to := remove[0], add[0]
 	if exists, err := h.tagExists(ctx, access.Domain(c), from); err != nil || !exists {
 		return cmp.Or[error](err, errNoTag)
@@ -54,6 +59,7 @@ func (h *Handler) RenameTag(ctx context.Context, c echo.Context) error {
 	if exists, err := h.tagExists(ctx, access.Domain(c), to); err != nil || exists {
 		return cmp.Or[error](err, errTagExists)
 	}
+
 	return h.retag(ctx, c, remove, add)
 }
 
@@ -75,8 +81,9 @@ func (h *Handler) DeleteTags(ctx context.Context, c echo.Context) error {
 	return h.retag(ctx, c, tags, nil)
 }
 
-// retag replaces tags on all links that have one of them. The request's timeout applies to each step. It
-// continues if the client stops waiting, so that the tag does not stay on some of the links.
+// retag replaces tags on all links that have one of them. The request's timeout applies to each
+// step. It continues if the client stops waiting, so that the tag does not stay on some of the
+// links.
 func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []string) error {
 	timeout, _ := request.Timeout(c.Request().Header) // has been checked
 	end := time.Now().Add(retagTime)
@@ -86,6 +93,7 @@ func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []strin
 			return err
 		}
 	}
+
 	var changed, skipped, failed int
 	for _, tag := range remove {
 		for after, more := "", true; more; more = after != "" {
@@ -98,12 +106,14 @@ func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []strin
 			if err != nil || next != "" && (time.Now().After(end) || h.drain.Begun()) {
 				return errRetagged
 			}
+
 			changed += step.Count
 			skipped += step.Skipped
 			failed += step.Failed
 			after = next
 		}
 	}
+
 	switch {
 	case failed > 0:
 		return errRetagged

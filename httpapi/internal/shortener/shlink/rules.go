@@ -28,8 +28,8 @@ type ruleJSON struct {
 	Conditions []conditionJSON `json:"conditions"`
 }
 
-// conditionJSON has one value. Several languages or countries are joined with commas, so that they survive an edit
-// with a Shlink client.
+// conditionJSON has one value. Several languages or countries are joined with commas, so that
+// they survive an edit with a Shlink client.
 type conditionJSON struct {
 	Type  string  `json:"type"`
 	Key   *string `json:"matchKey"`
@@ -74,6 +74,7 @@ func conditionsOf(rule *pb.Rule) (list []conditionJSON) {
 			list = append(list, c)
 		}
 	}
+
 	for _, parameter := range rule.Query {
 		name, text, exact := strings.Cut(parameter, "=")
 		c := conditionJSON{"query-param", &name, orNull(text)}
@@ -84,6 +85,7 @@ func conditionsOf(rule *pb.Rule) (list []conditionJSON) {
 		}
 		list = append(list, c)
 	}
+
 	return list
 }
 
@@ -107,6 +109,7 @@ func decodeRule(raw json.RawMessage) (*pb.Rule, error) {
 	if json.Unmarshal(raw, &j) != nil {
 		return nil, problem.Invalidf("want longUrl and a list of conditions, each with the strings type, matchKey and matchValue")
 	}
+
 	rule, seen := &pb.Rule{Url: strings.TrimSpace(j.LongURL)}, map[string]bool{}
 	for _, c := range j.Conditions {
 		if seen[c.Type] && !strings.HasSuffix(c.Type, "query-param") {
@@ -117,6 +120,7 @@ func decodeRule(raw json.RawMessage) (*pb.Rule, error) {
 			return nil, err
 		}
 	}
+
 	return rule, nil
 }
 
@@ -128,6 +132,7 @@ func (c conditionJSON) addTo(rule *pb.Rule) (err error) {
 	if len(name)+len(text) > fsm.MaxRuleBytes {
 		return problem.Invalidf("condition %.40q: matchKey and matchValue have more than %d bytes", c.Type, fsm.MaxRuleBytes)
 	}
+
 	var at *int64
 	switch c.Type {
 	case "any-value-query-param":
@@ -153,6 +158,7 @@ func (c conditionJSON) addTo(rule *pb.Rule) (err error) {
 	default:
 		return problem.Invalidf("condition %.40q: kgs has conditions for the device, language, country, query parameters and date", c.Type)
 	}
+
 	if text == "" {
 		return problem.Invalidf("condition %s: matchValue is missing", c.Type)
 	}

@@ -52,16 +52,18 @@ func (f *listFilter) has(s *stream, l countedLink) bool {
 		!slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l.Link) })
 }
 
-// matchDomains finds the domains whose names contain the text of a filter, because Shlink searches those too. As there,
-// the default domain's name counts only in a list of all domains.
+// matchDomains finds the domains whose names contain the text of a filter, because Shlink
+// searches those too. As there, the default domain's name counts only in a list of all domains.
 func (h *Handler) matchDomains(ctx context.Context, r *http.Request, level cluster.Level, f *listFilter) error {
 	if f.text == "" || f.indexed.Domain == fsm.DefaultDomain {
 		return nil
 	}
+
 	rows, err := h.node.Domains(ctx, level)
 	if err != nil {
 		return err
 	}
+
 	search, others := textsearch.New(f.text), false
 	for _, row := range rows {
 		name := row.Name
@@ -76,14 +78,16 @@ func (h *Handler) matchDomains(ctx context.Context, r *http.Request, level clust
 			others = true
 		}
 	}
+
 	if len(f.named) > 0 && !others {
 		f.text, f.named = "", nil // every link matches
 	}
 	return nil
 }
 
-// find reads the links in their order if it can, which is fast if many match. It sorts all matches if there is no
-// index, if they are rare, or if the links are few enough for an exact total.
+// find reads the links in their order if it can, which is fast if many match. It sorts all
+// matches if there is no index, if they are rare, or if the links are few enough for an exact
+// total.
 func (s *search) find() (matches, error) {
 	list, domains := s.w.byKey, []string{s.w.domain}
 	switch {
@@ -104,12 +108,14 @@ func (s *search) find() (matches, error) {
 			return s.readInOrder(list, domains)
 		}
 	}
+
 	if s.filters() {
 		counts, err := s.h.countsIn(s.w.ctx, cluster.Local, s.w.domain)
 		if err != nil || int(counts.Links)*max(len(s.tags), 1) <= maxWalk {
 			return s.sortAll()
 		}
 	}
+
 	s.w.restart(fewSearches)
 	found, orderErr := s.readInOrder(list, domains)
 	if orderErr == nil {
@@ -118,6 +124,7 @@ func (s *search) find() (matches, error) {
 		}
 		return found, nil
 	}
+
 	s.w.restart(maxSearches)
 	found, err := s.sortAll()
 	if errors.Is(err, errLongWalk) && errors.Is(orderErr, fsm.ErrIndexBuilding) {
@@ -140,6 +147,7 @@ func (s *search) domains() (names []string, err error) {
 			}
 		}
 	}
+
 	if len(names) < 2 {
 		return []string{s.w.domain}, nil
 	}
@@ -157,6 +165,7 @@ func (s *search) byIndex(level cluster.Level, from fsm.LinkQuery) ([]countedLink
 	if from.Tag != "" {
 		q.Tags = []string{from.Tag}
 	}
+
 	page, err := s.h.node.List(s.w.ctx, level, q)
 	links := withoutVisits(page.Links)
 	for i, visits := range page.Visits {
@@ -165,12 +174,14 @@ func (s *search) byIndex(level cluster.Level, from fsm.LinkQuery) ([]countedLink
 	return links, page.Next, err
 }
 
-// streams returns a stream for each tag in each domain. A domain whose name matches needs no search.
+// streams returns a stream for each tag in each domain. A domain whose name matches needs no
+// search.
 func (s *search) streams(domains ...string) (streams []*stream) {
 	tags := s.tags
 	if len(tags) == 0 {
 		tags = []string{""}
 	}
+
 	for i, tag := range tags {
 		add := func(domain, text string) {
 			streams = append(streams, &stream{query: fsm.LinkQuery{
@@ -180,20 +191,23 @@ func (s *search) streams(domains ...string) (streams []*stream) {
 				Limit:  request.MaxPage,
 			}, before: tags[:i]})
 		}
+
 		for _, domain := range s.named {
 			add(domain, "")
 		}
+
 		for _, domain := range domains {
 			if !slices.Contains(s.named, domain) {
 				add(domain, s.text)
 			}
 		}
 	}
+
 	return streams
 }
 
-// readInOrder merges lists that have the right order. Without filters, it stops after the page, because the caller
-// knows the number of all links.
+// readInOrder merges lists that have the right order. Without filters, it stops after the page,
+// because the caller knows the number of all links.
 func (s *search) readInOrder(list lister, domains []string) (found matches, err error) {
 	streams := s.streams(domains...)
 	for _, st := range streams {
@@ -201,6 +215,7 @@ func (s *search) readInOrder(list lister, domains []string) (found matches, err 
 			st.query.Limit = min(st.query.Limit, s.wanted+1)
 		}
 	}
+
 	found.whole = true
 	err = s.w.merge(streams, list, s.compare, func(from *stream, l countedLink) bool {
 		if !s.has(from, l) {
@@ -210,21 +225,25 @@ func (s *search) readInOrder(list lister, domains []string) (found matches, err 
 			found.first = append(found.first, l)
 			return true
 		}
+
 		if !s.w.counting { // the page is complete
 			s.w.counting = true
 			s.w.left = min(s.w.left, countedAhead-request.MaxPage)
 			s.w.searches = fewSearches
 		}
+
 		found.whole = s.filters()
 		return found.whole
 	})
 	if err != nil && s.w.counting { // an error only ends the count
 		found.whole, err = false, nil
 	}
+
 	return found, err
 }
 
-// countByKey improves a total. Few enough links may match to count them all, which is faster by key.
+// countByKey improves a total. Few enough links may match to count them all, which is faster by
+// key.
 func (s *search) countByKey(found *matches) {
 	s.w.restart(fewSearches)
 	s.w.counting = true
@@ -249,6 +268,7 @@ func (s *search) sortAll() (found matches, err error) {
 		}
 		return err
 	})
+
 	slices.SortFunc(found.first, s.compare)
 	found.whole = true
 	return found, err

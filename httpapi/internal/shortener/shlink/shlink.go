@@ -1,11 +1,13 @@
-// Package shlink serves the REST API of Shlink (https://shlink.io), version 3, as far as kgs has the data for it. It
-// only translates: packages links and domains check and make the changes.
+// Package shlink serves the REST API of Shlink (https://shlink.io), version 3, as far as kgs
+// has the data for it. It only translates: packages links and domains check and make the
+// changes.
 //
-// Programs written for Shlink only need another base URL. kgs ignores what Shlink ignores. It answers other members and
-// parameters that it cannot honor with invalid-data, and routes that it cannot support with 501 not_supported.
+// Programs written for Shlink only need another base URL. kgs ignores what Shlink ignores. It
+// answers other members and parameters that it cannot honor with invalid-data, and routes that
+// it cannot support with 501 not_supported.
 //
-// Lists are sorted by short code by default. An order without an index reads all matching links, up to 100,000. Pages
-// end with item 10,000.
+// Lists are sorted by short code by default. An order without an index reads all matching
+// links, up to 100,000. Pages end with item 10,000.
 package shlink
 
 import (
@@ -54,7 +56,8 @@ type Handler struct {
 	walks   *limits.Slots
 }
 
-// New returns a Handler. A request that keeps more than one page of links in memory takes one of the walks.
+// New returns a Handler. A request that keeps more than one page of links in memory takes one
+// of the walks.
 func New(node Node, site *site.Site, access *access.Checker, links *links.Handler, domains *domains.Handler, health *health.Handler, drain *conns.Drain, walks *limits.Slots) *Handler {
 	return &Handler{
 		node:    node,

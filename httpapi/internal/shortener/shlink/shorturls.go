@@ -67,6 +67,7 @@ func (f *shortURLFields) check(h *Handler, r *http.Request) (err error) {
 	if f.Tags != nil {
 		*f.Tags = tagsOf(*f.Tags)
 	}
+
 	visits := f.MaxVisits
 	f.MaxVisits = nil // linkjson.Fields.Check would report it under its name in /v1
 	if err := f.Fields.Check(h.site, r); err != nil {
@@ -78,6 +79,7 @@ func (f *shortURLFields) check(h *Handler, r *http.Request) (err error) {
 	if f.Starts, err = parseTime("validSince", f.since); err != nil {
 		return err
 	}
+
 	f.Visits, err = linkjson.CheckMaxVisits("maxVisits", visits)
 	return err
 }
@@ -90,6 +92,7 @@ func (h *Handler) decodeNewShortURL(by linkjson.Creator, body []byte, r *http.Re
 		strictjson.String("pathPrefix", &f.prefix),
 		strictjson.String("domain", &f.Domain),
 		strictjson.Number("shortCodeLength", &f.length))
+
 	if err := decodeBody(body, r, strictjson.NullIsAbsent, fields...); err != nil {
 		return nil, err
 	}
@@ -105,10 +108,12 @@ func (h *Handler) decodeNewShortURL(by linkjson.Creator, body []byte, r *http.Re
 	if f.ForwardQuery == nil {
 		f.ForwardQuery = new(true) // the default in Shlink
 	}
+
 	return f.NewLink(by)
 }
 
-// chooseSlug sets the alias to what Shlink makes of customSlug and pathPrefix. Empty ones are absent.
+// chooseSlug sets the alias to what Shlink makes of customSlug and pathPrefix. Empty ones are
+// absent.
 func (f *shortURLFields) chooseSlug() error {
 	slug, prefix := slugOf(strictjson.Value(f.Alias)), slugOf(strictjson.Value(f.prefix))
 	if f.Alias = nil; slug != "" {
@@ -136,6 +141,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if step.fault != nil {
 		return step.fault
 	}
+
 	var create *pb.CreateLink
 	outcome, err := h.links.CreateWith(ctx, c, func(body []byte, r *http.Request) (_ *pb.CreateLink, err error) {
 		create, err = h.decodeNewShortURL(h.links.Creator(c), body, r)
@@ -149,6 +155,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	case step.text:
 		return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte(h.site.ShortURL(c.Request(), outcome.Key)))
 	}
+
 	return h.respondShortURL(ctx, c, outcome.Key, outcome.Link)
 }
 
@@ -176,8 +183,9 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	return h.respondShortURL(ctx, c, key, link)
 }
 
-// dropUnchangedTimes removes the times from an update of an expired link if the link already has them. Edit forms
-// send all fields, and the log refuses an expiry in the past. Clients know times only to the second.
+// dropUnchangedTimes removes the times from an update of an expired link if the link already
+// has them. Edit forms send all fields, and the log refuses an expiry in the past. Clients know
+// times only to the second.
 func (h *Handler) dropUnchangedTimes(ctx context.Context, key string, u *pb.UpdateLink) error {
 	if u.GetExpiresAt() == 0 || u.GetExpiresAt() > h.node.Now().UnixMilli() {
 		return nil
@@ -234,8 +242,8 @@ func (v *visitsSummaryJSON) add(visits *pb.Visits) {
 	v.NonBots = v.Total - v.Bots
 }
 
-// forLegacyAPI returns the total for clients of the API's versions 1 and 2, and nil for others. Shlink 4 no longer
-// has these fields, and the clients show no number without them.
+// forLegacyAPI returns the total for clients of the API's versions 1 and 2, and nil for others.
+// Shlink 4 no longer has these fields, and the clients show no number without them.
 func (v visitsSummaryJSON) forLegacyAPI(r *http.Request) *uint64 {
 	if r.Context().Value(legacyAPIKey{}) == nil {
 		return nil
@@ -257,6 +265,7 @@ func (h *Handler) newShortURLJSON(r *http.Request, key string, link *pb.Link, vi
 		Title:        orNull(link.GetTitle()),
 		Meta:         shortURLMetaJSON{timeOrNull(link.GetNotBefore()), timeOrNull(link.GetExpiresAt()), orNull(link.GetMaxVisits())},
 	}
+
 	slices.Sort(j.Tags) // as Shlink does
 	j.HasRedirectRules = len(link.GetRules()) > 0
 	j.VisitsSummary.add(visits)

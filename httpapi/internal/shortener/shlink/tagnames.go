@@ -18,13 +18,14 @@ import (
 	"github.com/kgs-cluster/kgs/internal/shortener/tagname"
 )
 
-// Shlink converts the tags of a short URL and those that filter a list (TagsConverter in shlink-common). It renames and
-// deletes tags by their exact names.
+// Shlink converts the tags of a short URL and those that filter a list (TagsConverter in
+// shlink-common). It renames and deletes tags by their exact names.
 
 // markup matches what PHP's strip_tags removes.
 var markup = regexp.MustCompile(`<(>|[^\s>][^>]*>?|$)`)
 
-// tagOf returns what Shlink makes of a tag: no markup, lower case, and a hyphen for each space. It may be empty.
+// tagOf returns what Shlink makes of a tag: no markup, lower case, and a hyphen for each space.
+// It may be empty.
 func tagOf(typed string) string {
 	tag := strings.TrimSpace(markup.ReplaceAllString(typed, ""))
 	tag = strings.ReplaceAll(cases.Lower(language.Und).String(tag), " ", "-")
@@ -42,7 +43,8 @@ func tagsOf(typed []string) []string {
 	return tags
 }
 
-// spellingsOf returns the tags that a filter means. Those from other routes, or from a renaming, were not converted.
+// spellingsOf returns the tags that a filter means. Those from other routes, or from a
+// renaming, were not converted.
 func spellingsOf(typed []string) (tags []string) {
 	for _, tag := range slices.Concat(typed, tagsOf(typed)) {
 		if !slices.Contains(tags, tag) {
@@ -52,14 +54,15 @@ func spellingsOf(typed []string) (tags []string) {
 	return tags
 }
 
-// dropUnused removes a spelling that no link has if the filter has another one, because merging lists costs a search
-// one of the few slots for long walks.
+// dropUnused removes a spelling that no link has if the filter has another one, because merging
+// lists costs a search one of the few slots for long walks.
 func (h *Handler) dropUnused(ctx context.Context, level cluster.Level, domain string, tags []string) ([]string, error) {
 	for _, typed := range slices.Clone(tags) {
 		converted := tagOf(typed)
 		if converted == typed || !slices.Contains(tags, converted) {
 			continue
 		}
+
 		for _, tag := range []string{typed, converted} {
 			page, err := h.node.Links(ctx, level, fsm.LinkQuery{Domain: domain, Tag: tag, Limit: 1})
 			if err != nil {

@@ -43,8 +43,8 @@ var tagOrders = map[string]func(tagStatsJSON) uint64{
 	"nonBotVisits":   func(t tagStatsJSON) uint64 { return t.VisitsSummary.NonBots },
 }
 
-// readTagQuery parses the query. Unlike in the list of short URLs, Shlink uses the defaults here for invalid
-// pages and unknown orders.
+// readTagQuery parses the query. Unlike in the list of short URLs, Shlink uses the defaults
+// here for invalid pages and unknown orders.
 func readTagQuery(c echo.Context) (q tagQuery, err error) {
 	r := c.Request()
 	q.domain = access.Domain(c)
@@ -52,11 +52,13 @@ func readTagQuery(c echo.Context) (q tagQuery, err error) {
 	if err != nil {
 		return q, err
 	}
+
 	page, _ := strconv.Atoi(query.Get("page"))
 	size, _ := strconv.Atoi(query.Get("itemsPerPage"))
 	if size < 1 {
 		size = maxItems
 	}
+
 	order, direction, _ := strings.Cut(query.Get("orderBy"), "-")
 	q.text = query.Get("searchTerm")
 	q.order = tagOrders[order]
@@ -64,12 +66,13 @@ func readTagQuery(c echo.Context) (q tagQuery, err error) {
 	if q.level, err = request.ParseLevel(r); err != nil {
 		return q, err
 	}
+
 	q.pageNumber, err = newPageNumber(max(page, 1), size)
 	return q, err
 }
 
-// tagPage returns a page of the matching tags, ordered by tag, and their total number, or the number found
-// among the first maxTagWalk tags.
+// tagPage returns a page of the matching tags, ordered by tag, and their total number, or the
+// number found among the first maxTagWalk tags.
 func (h *Handler) tagPage(ctx context.Context, q tagQuery) (tags []string, total int, err error) {
 	_, counted := h.countAllTags(q.domain)
 	if wanted := q.page * q.size; counted && q.text == "" && !q.descending && wanted <= maxItems {
@@ -80,6 +83,7 @@ func (h *Handler) tagPage(ctx context.Context, q tagQuery) (tags []string, total
 		total = max(total, len(tags))
 		return pageOf(q.pageNumber, tags), total, q.check(total)
 	}
+
 	tags, whole, err := h.findTags(ctx, q, counted)
 	if err != nil {
 		return nil, 0, err
@@ -90,10 +94,12 @@ func (h *Handler) tagPage(ctx context.Context, q tagQuery) (tags []string, total
 	if q.descending {
 		slices.Reverse(tags)
 	}
+
 	return pageOf(q.pageNumber, tags), len(tags), q.check(len(tags))
 }
 
-// countAllTags returns the number of tags, if the cluster keeps it. If that fails, the caller reads all tags.
+// countAllTags returns the number of tags, if the cluster keeps it. If that fails, the caller
+// reads all tags.
 func (h *Handler) countAllTags(domain string) (count int, known bool) {
 	if m := h.node.Machine(); m != nil {
 		n, known, _ := m.CountTags(domain)
@@ -102,7 +108,8 @@ func (h *Handler) countAllTags(domain string) (count int, known bool) {
 	return 0, false
 }
 
-// tagsIn returns a page of tags. Their counts are faster to read than Node.Tags, but may have to be built first.
+// tagsIn returns a page of tags. Their counts are faster to read than Node.Tags, but may have
+// to be built first.
 func (h *Handler) tagsIn(ctx context.Context, level cluster.Level, q fsm.TagQuery, counted bool) (tags []string, err error) {
 	if q.Domain == "" && !counted {
 		return h.node.Tags(ctx, level, q.After, q.Limit)
@@ -114,8 +121,8 @@ func (h *Handler) tagsIn(ctx context.Context, level cluster.Level, q fsm.TagQuer
 	return tags, err
 }
 
-// findTags returns the tags that contain the query's text. whole is false if there may be more than maxTagWalk
-// tags; it has then read only the first ones.
+// findTags returns the tags that contain the query's text. whole is false if there may be more
+// than maxTagWalk tags; it has then read only the first ones.
 func (h *Handler) findTags(ctx context.Context, q tagQuery, counted bool) (found []string, whole bool, err error) {
 	level, after, search := q.level, "", textsearch.New(q.text)
 	for range maxTagWalk / request.MaxPage {
@@ -123,16 +130,19 @@ func (h *Handler) findTags(ctx context.Context, q tagQuery, counted bool) (found
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, false, err
 		}
+
 		for _, tag := range tags {
 			if search.In([]byte(tag)) {
 				found = append(found, tag)
 			}
 		}
+
 		if len(tags) < request.MaxPage {
 			return found, true, nil
 		}
 		level, after = cluster.Local, tags[len(tags)-1]
 	}
+
 	return found, false, nil
 }
 
@@ -142,10 +152,12 @@ func (h *Handler) Tags(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	tags, total, err := h.tagPage(ctx, q)
 	if err != nil {
 		return err
 	}
+
 	list := newList(q.pageNumber, append([]string{}, tags...), total)
 	if c.QueryParam("withStats") == "true" { // before Shlink 4
 		if list.Stats, err = h.countTags(ctx, c, tags); err != nil {
@@ -168,18 +180,22 @@ func (h *Handler) TagStats(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	counted := q
 	if q.order != nil { // the order is only known after all tags have been counted
 		counted.pageNumber, counted.descending = pageNumber{page: 1, size: maxTagWalk + 1}, false
 	}
+
 	tags, total, err := h.tagPage(ctx, counted)
 	if err = cmp.Or(err, q.check(total)); err != nil {
 		return err
 	}
+
 	data, err := h.countTags(ctx, c, tags)
 	if err != nil {
 		return err
 	}
+
 	if q.order != nil {
 		slices.SortStableFunc(data, func(a, b tagStatsJSON) int {
 			if q.descending {
@@ -189,6 +205,7 @@ func (h *Handler) TagStats(ctx context.Context, c echo.Context) error {
 		})
 		data = pageOf(q.pageNumber, data)
 	}
+
 	return respond.Member(c, "tags", newList(q.pageNumber, data, total))
 }
 
@@ -224,8 +241,8 @@ func (h *Handler) walkTags(ctx context.Context, c echo.Context, tags []string) (
 	return data, nil
 }
 
-// sumVisits adds the visits of all links with a tag, or of all links if tag is "", to sum. It returns the
-// number of these links.
+// sumVisits adds the visits of all links with a tag, or of all links if tag is "", to sum. It
+// returns the number of these links.
 func (h *Handler) sumVisits(w *walk, tag string, sum *visitsSummaryJSON) (links int, err error) {
 	var failed error
 	err = w.each(&stream{query: fsm.LinkQuery{
@@ -239,6 +256,7 @@ func (h *Handler) sumVisits(w *walk, tag string, sum *visitsSummaryJSON) (links 
 		failed = err
 		return err == nil
 	})
+
 	return links, cmp.Or(failed, err)
 }
 
@@ -257,10 +275,12 @@ func (h *Handler) Visits(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	counts, err := h.countsIn(ctx, level, access.Domain(c))
 	if err != nil {
 		return err
 	}
+
 	var overview visitsOverviewJSON
 	err = h.sumOrWalk(func() error {
 		sum, err := h.node.SumVisits(ctx, cluster.Local, access.Domain(c), "")
@@ -272,6 +292,7 @@ func (h *Handler) Visits(ctx context.Context, c echo.Context) error {
 		_, err := h.sumVisits(w, "", &overview.NonOrphan)
 		return err
 	})
+
 	misses := &pb.Visits{Visits: counts.Misses}
 	if err == nil && h.node.CountsHours() == nil {
 		misses, err = h.node.UnknownVisits(ctx, cluster.Local, access.Domain(c))
@@ -279,12 +300,14 @@ func (h *Handler) Visits(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	overview.Orphan.add(misses)
 	overview.VisitsCount, overview.OrphanVisitsCount = overview.NonOrphan.forLegacyAPI(c.Request()), overview.Orphan.forLegacyAPI(c.Request())
 	return respond.Member(c, "visits", overview)
 }
 
-// sumOrWalk reads sums of visits for Shlink's routes. While the cluster has none, it walks over the links instead.
+// sumOrWalk reads sums of visits for Shlink's routes. While the cluster has none, it walks over
+// the links instead.
 func (h *Handler) sumOrWalk(sum, walk func() error) error {
 	if h.node.CountsHours() != nil {
 		return walk()

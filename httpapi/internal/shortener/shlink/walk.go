@@ -15,14 +15,16 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
-// maxWalk is how many links one request may read. Shlink's lists have numbered pages, any order and
-// totals. kgs has no index of page numbers, so it reads all links before a page. For an order without an
-// index, or for the visits of a tag or of all links, it reads all matching links. Requests that would exceed
-// the limit are refused. Reading 100,000 links takes about 0.06 s of CPU time, or 0.35 s with their visits.
+// maxWalk is how many links one request may read. Shlink's lists have numbered pages, any order
+// and totals. kgs has no index of page numbers, so it reads all links before a page. For an
+// order without an index, or for the visits of a tag or of all links, it reads all matching
+// links. Requests that would exceed the limit are refused. Reading 100,000 links takes about
+// 0.06 s of CPU time, or 0.35 s with their visits.
 const maxWalk = 100_000
 
-// maxSearches is how many pages one request may read with a text. Links without the text do not count towards
-// maxWalk. A page ends after 1,000 matches or 20,000 links, so this suffices for 100,000 among two million.
+// maxSearches is how many pages one request may read with a text. Links without the text do not
+// count towards maxWalk. A page ends after 1,000 matches or 20,000 links, so this suffices for
+// 100,000 among two million.
 const maxSearches = 200
 
 // walkWriteTimeout is how long a client may take to receive a response that occupies a slot.
@@ -82,9 +84,9 @@ func (w *walk) end() {
 	}
 }
 
-// beginResponse is called before the response is written. For a response of up to request.MaxPage links, it
-// releases the slot. A larger response keeps the slot while it is in memory, so the client must receive it within
-// walkWriteTimeout.
+// beginResponse is called before the response is written. For a response of up to
+// request.MaxPage links, it releases the slot. A larger response keeps the slot while it is in
+// memory, so the client must receive it within walkWriteTimeout.
 func (w *walk) beginResponse(links int, c echo.Context) {
 	if links <= request.MaxPage {
 		w.end()
@@ -101,8 +103,8 @@ type stream struct {
 	done   bool
 }
 
-// fill reads pages until the stream has a link or is done. Before any but the first page whose links are kept, it
-// waits for a slot.
+// fill reads pages until the stream has a link or is done. Before any but the first page whose
+// links are kept, it waits for a slot.
 func (w *walk) fill(s *stream, list lister) (err error) {
 	for len(s.links) == 0 && !s.done {
 		if err := w.ctx.Err(); err != nil {
@@ -111,14 +113,17 @@ func (w *walk) fill(s *stream, list lister) (err error) {
 		if w.left <= 0 || w.searches <= 0 {
 			return errLongWalk
 		}
+
 		if (s.query.After != "" || w.left <= maxWalk-request.MaxPage) && !w.counting && w.release == nil {
 			if w.release, err = w.take(); err != nil {
 				return err
 			}
 		}
+
 		if s.links, s.query.After, err = list(w.level, s.query); err != nil {
 			return err
 		}
+
 		w.level, s.done = cluster.Local, s.query.After == ""
 		if w.left -= len(s.links); s.query.Text != "" && !s.done {
 			w.searches--
@@ -145,11 +150,13 @@ func (w *walk) merge(streams []*stream, list lister, order func(a, b countedLink
 		ready = slices.Insert(ready, at, s)
 		return nil
 	}
+
 	for _, s := range streams {
 		if err := enqueue(s); err != nil {
 			return err
 		}
 	}
+
 	for len(ready) > 0 {
 		s := ready[len(ready)-1]
 		if ready = ready[:len(ready)-1]; !visit(s, s.links[0]) {
@@ -160,5 +167,6 @@ func (w *walk) merge(streams []*stream, list lister, order func(a, b countedLink
 			return err
 		}
 	}
+
 	return nil
 }

@@ -48,12 +48,14 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if q.table != "" {
 		if c.QueryParams().Has("limit") || links.After != "" {
 			return problem.Invalidf("a CSV file has all links: leave out limit and cursor")
 		}
 		links.Limit = request.MaxPage
 	}
+
 	page, err := h.Node.VisitedLinks(ctx, request.Level(c), links)
 	switch {
 	case err != nil:
@@ -61,10 +63,12 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 	case q.table == "":
 		return respond.JSON(c, http.StatusOK, h.linksJSON(c, q, page))
 	}
+
 	respond.Attach(c, respond.TypeCSV, "visits-by-link.csv")
 	if c.Request().Method == http.MethodHead {
 		return c.NoContent(http.StatusOK)
 	}
+
 	finish := conns.ResetUnlessFinished(c.Response(), c.Request())
 	err = h.writeLinks(c, q, links, page)
 	finish(err)
@@ -74,7 +78,8 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 	return nil
 }
 
-// writeLinks writes a CSV file from its first page on. The deadline of the request only applies to that one.
+// writeLinks writes a CSV file from its first page on. The deadline of the request only applies
+// to that one.
 func (h *Handler) writeLinks(c echo.Context, q visitQuery, links fsm.VisitedQuery, page fsm.VisitedLinks) error {
 	for lines := []byte(visitcsv.LinksHeader); ; lines = nil {
 		respond.DeadlineOf(c).Within(maxStall)
@@ -114,6 +119,7 @@ func (h *Handler) linksJSON(c echo.Context, q visitQuery, page fsm.VisitedLinks)
 		Unranked:    int(page.Unranked),
 		NextCursor:  strictjson.Value(request.NewCursor(page.Next)),
 	}
+
 	for i, l := range page.Links {
 		domain, key := fsm.SplitID(l.Key)
 		answer.Links[i] = client.VisitedLink{
@@ -129,5 +135,6 @@ func (h *Handler) linksJSON(c echo.Context, q visitQuery, page fsm.VisitedLinks)
 			AllTime:     q.counted(l.AllTime),
 		}
 	}
+
 	return answer
 }

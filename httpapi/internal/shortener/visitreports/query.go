@@ -76,24 +76,29 @@ func readVisitQuery(c echo.Context, now time.Time, bots string) (q visitQuery, e
 			return q, problem.Invalidf("%s %.40q: want %s", choice[0], text, strings.Join(choice[1:], " or "))
 		}
 	}
+
 	if q.interval = daily; query.Get("interval") == hourly.name {
 		q.interval = hourly
 	}
+
 	if query.Get("format") == "csv" {
 		q.table = cmp.Or(query.Get("table"), "periods")
 	} else if query.Has("table") {
 		return q, problem.Invalidf("table needs format=csv; JSON has all tables")
 	}
+
 	zone := time.UTC
 	if query.Has("tz") {
 		if zone, err = timezone.Load(query.Get("tz")); err != nil {
 			return q, problem.Invalidf("tz %.40q: %v; write + as %%2B", query.Get("tz"), err)
 		}
 	}
+
 	q.now, q.withoutBots = now.In(zone), cmp.Or(query.Get("bots"), bots) == client.ExcludeBots
 	if q.edges, err = q.interval.readRange(query, q.now); err != nil {
 		return q, err
 	}
+
 	q.tag, err = readTag(query)
 	return q, err
 }
@@ -106,8 +111,8 @@ func readTag(query url.Values) (string, error) {
 	return cmp.Or(tags...), err
 }
 
-// readRange returns the edges of the kept periods that overlap with the range in the query. It cuts the first and the
-// last period to the quarters of an hour that do.
+// readRange returns the edges of the kept periods that overlap with the range in the query. It
+// cuts the first and the last period to the quarters of an hour that do.
 func (i *visitInterval) readRange(query url.Values, now time.Time) ([]time.Time, error) {
 	kept := i.keptEdges(now)
 	since, badSince := readMoment(query, "since", kept[0])
@@ -121,6 +126,7 @@ func (i *visitInterval) readRange(query url.Values, now time.Time) ([]time.Time,
 	case !since.Before(kept[i.kept]) || !before.After(kept[0]):
 		return nil, problem.Invalidf("visits by %s are kept for %d %[1]ss: choose a range between %[3]s and now", i.name, i.kept, kept[0].Format(time.RFC3339))
 	}
+
 	since, before = since.Truncate(fsm.VisitQuarter), before.Add(fsm.VisitQuarter-1).Truncate(fsm.VisitQuarter)
 	edges := slices.DeleteFunc(slices.Clone(kept), func(edge time.Time) bool {
 		return edge.Before(since) || edge.After(before)

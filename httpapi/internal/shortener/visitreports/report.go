@@ -42,6 +42,7 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 	if err != nil {
 		return err
 	}
+
 	of.VisitRange, of.Tag = q.span(q.edges...), q.tag
 	counts, err := h.Node.ReportVisits(ctx, request.Level(c), of)
 	if err == nil && (of.Unknown || of.Link != "" && q.interval == hourly) {
@@ -50,11 +51,13 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 	if err != nil {
 		return err
 	}
+
 	if of.Unknown { // nodes only count their countries
 		counts.Details.Referrers = nil
 		counts.Details.Browsers = nil
 		counts.Details.Systems = nil
 	}
+
 	switch report := q.reportJSON(counts); q.table {
 	case "periods":
 		return sendCSV(c, "visits-by-"+q.interval.name, report.PeriodsCSV())
@@ -98,6 +101,7 @@ func (q visitQuery) reportJSON(counts fsm.VisitReport) client.VisitReport {
 	if d.Countries[""] < d.People {
 		r.Details.Countries = detailsJSON(d.Countries, client.UnknownCountry, d.People)
 	}
+
 	for i, count := range counts.Periods {
 		r.Periods = append(r.Periods, client.PeriodVisits{Start: q.edges[i], Visits: q.counted(count)})
 		r.Visits, r.Bots = r.Visits+q.counted(count), r.Bots+int(count.Bots)
@@ -122,7 +126,8 @@ func inexactKinds(d fsm.VisitDetails) (kinds []string) {
 // maxDetails limits the names of one kind in a response. All countries fit.
 const maxDetails = 256
 
-// detailsJSON returns a list that adds up to the number of people, or an empty one for nil. empty replaces the name "".
+// detailsJSON returns a list that adds up to the number of people, or an empty one for nil.
+// empty replaces the name "".
 func detailsJSON(counts map[string]uint64, empty string, people uint64) []client.NamedVisits {
 	listed := map[string]uint64{}
 	for i, n := range fsm.MostFirst(counts) {

@@ -1,5 +1,5 @@
-// Package visitreports serves the reports of visits, by link, tag, period and country, and deletes visits. Package
-// visits does the counting.
+// Package visitreports serves the reports of visits, by link, tag, period and country, and
+// deletes visits. Package visits does the counting.
 package visitreports
 
 import (
@@ -58,10 +58,12 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	key, v, err := h.Node.Visits(ctx, request.Level(c), key)
 	if err != nil {
 		return err
 	}
+
 	stats := statsJSON{
 		Visits:    v.GetVisits(),
 		Bots:      v.GetBots(),
@@ -71,6 +73,7 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 		Systems:   namesJSON(v.GetSystems()),
 		Countries: countriesJSON(v),
 	}
+
 	stats.Domain, stats.Key = fsm.SplitID(key)
 	stats.LastVisit = strictjson.OptionalTime(v.GetLast())
 	for i, day := range v.GetDays() {

@@ -32,14 +32,15 @@ const (
 	maxAgents = 10_000
 	maxAgent  = 512 // bytes; the beginning is enough to identify the family
 
-	// A search in the list of crawlers takes a millisecond, as long as dozens of redirects. Browsers inside apps
-	// name their device and build, so a popular link meets more User-Agents than the cache holds.
+	// A search in the list of crawlers takes a millisecond, as long as dozens of redirects.
+	// Browsers inside apps name their device and build, so a popular link meets more
+	// User-Agents than the cache holds.
 	searchesPerSecond = 50
 	searchBurst       = 500
 )
 
-// of parses a User-Agent. If too many new ones arrive and exact is false, it skips the list of crawlers and
-// recognizes only the most common bots.
+// of parses a User-Agent. If too many new ones arrive and exact is false, it skips the list of
+// crawlers and recognizes only the most common bots.
 func (a *agents) of(header string, exact bool) agent {
 	header = header[:min(len(header), maxAgent)]
 	a.mu.RLock()
@@ -48,16 +49,20 @@ func (a *agents) of(header string, exact bool) agent {
 	if ok {
 		return found
 	}
+
 	header = strings.Clone(header) // a substring would keep the whole header in memory
 	if !exact && !a.searches.Allow() {
 		return parseAgent(header, func(string) bool { return false })
 	}
+
 	found = parseAgent(header, crawlerdetect.IsCrawler)
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if a.known == nil || len(a.known) >= maxAgents {
 		a.known = map[string]agent{}
 	}
+
 	a.known[header] = found
 	return found
 }
@@ -67,12 +72,15 @@ func parseAgent(header string, isCrawler func(string) bool) agent {
 	used := device.Of(header)
 	found := agent{browser: browserOf(header, parsed), system: used.System}
 	onDevice := parsed.Desktop || parsed.Mobile || parsed.Tablet
-	// Many bots name a browser first. Those that the list lacks usually call themselves "compatible".
+
+	// Many bots name a browser first. Those that the list lacks usually call themselves
+	// "compatible".
 	lower := strings.ToLower(header)
 	crawler := parsed.Bot ||
 		!onDevice && strings.Contains(header, "compatible;") ||
 		hasAny(lower, previewers) ||
 		isCrawler(header)
+
 	// Programs on computers name their system too, but only browsers start with Mozilla.
 	found.bot = crawler ||
 		!(onDevice || used.Class == device.Mobile || used.System != "" && strings.HasPrefix(header, "Mozilla/"))
@@ -80,6 +88,7 @@ func parseAgent(header string, isCrawler func(string) bool) agent {
 	if crawler && strings.Contains(header, headless) {
 		crawler = parseAgent(strings.ReplaceAll(header, headless, "Chrome"), isCrawler).uninvited
 	}
+
 	found.uninvited = crawler && !isTool(lower, isCrawler)
 	return found
 }
@@ -91,12 +100,14 @@ func hasAny(text string, words []string) bool {
 // The list of crawlers lacks these, which fetch a link as soon as somebody pastes it.
 var (
 	previewers = []string{"cardyb", "kakaotalk-scrap", "line-poker", "meta-external", "meta-webindexer", "steamchaturllookup", "url preview"}
-	// The apps of these services have browsers with the same names. Only their servers name no device.
+	// The apps of these services have browsers with the same names. Only their servers name no
+	// device.
 	chatServices = []string{"akkoma", "bluesky", "friendica", "gotosocial", "lemmy", "mastodon", "misskey", "pleroma", "snapchat",
 		"synapse", "tumblr", "valve/steam", "viber", "preview", "unfurl"}
 )
 
-// isTool reports whether a User-Agent in lower case names one of tools, and no bot that is built on it.
+// isTool reports whether a User-Agent in lower case names one of tools, and no bot that is
+// built on it.
 func isTool(header string, isCrawler func(string) bool) bool {
 	words := strings.Fields(header)
 	namesTool := func(word string) bool {
@@ -110,11 +121,13 @@ func isTool(header string, isCrawler func(string) bool) bool {
 		hasAny(header, chatServices) {
 		return false
 	}
+
 	// Tools also name their libraries, their language and their home page.
 	others := slices.DeleteFunc(words, func(word string) bool {
 		return namesTool(strings.Trim(word, "()")) ||
 			hasAny(word, []string{"libwww", "httpclient", "openssl", "github.com/"})
 	})
+
 	// Only bots give another address to contact. Some patterns of the list only match at the start.
 	rest := strings.Join(others, " ")
 	return rest == "" || !strings.Contains(rest, "+http") && !isCrawler("Mozilla/5.0 (; "+rest)
@@ -123,8 +136,8 @@ func isTool(header string, isCrawler func(string) bool) bool {
 // headless is Chrome without a window. It counts as a tool.
 const headless = "HeadlessChrome"
 
-// tools are command-line programs and HTTP libraries, as they name themselves. They follow a link because their
-// user asks them to.
+// tools are command-line programs and HTTP libraries, as they name themselves. They follow a
+// link because their user asks them to.
 var tools = strings.Fields("ahc aiohttp apache-httpclient aria2 axios curl dart faraday go-http-client got guzzlehttp " +
 	"httpie java java-http-client jetty kgs libcurl libwww-perl lwp-request node node-fetch okhttp php postmanruntime python " +
 	"python-httpx python-requests python-urllib python-urllib3 reqwest rest-client ruby symfony undici ureq wget " +
@@ -145,14 +158,14 @@ func IsPrefetch(header http.Header) bool {
 	return false
 }
 
-// isClick reports whether a person has clicked the link on a page of this service, such as the preview. That
-// lets people through whose browser is mistaken for a bot.
+// isClick reports whether a person has clicked the link on a page of this service, such as the
+// preview. That lets people through whose browser is mistaken for a bot.
 func isClick(header http.Header) bool {
 	return header.Get("Sec-Fetch-User") == "?1" && header.Get("Sec-Fetch-Site") == "same-origin"
 }
 
-// IsUninvited reports whether a request comes from a prefetching browser, or from a bot that follows links on
-// its own. Such a request must not use up a visit.
+// IsUninvited reports whether a request comes from a prefetching browser, or from a bot that
+// follows links on its own. Such a request must not use up a visit.
 func (c *Counter) IsUninvited(r *http.Request) bool {
 	return r.Method == http.MethodGet &&
 		(IsPrefetch(r.Header) || !isClick(r.Header) && c.agents.of(r.UserAgent(), true).uninvited)

@@ -16,14 +16,15 @@ var apps = []struct{ mark, name string }{
 	{"Telegram", "Telegram App"}, {"musical_ly", useragent.TiktokApp}, {" GSA/", "Google App"},
 }
 
-// browserOf returns the family of a browser. If the parser knows none, it takes any word of the header, which for a
-// web view is the name of the device.
+// browserOf returns the family of a browser. If the parser knows none, it takes any word of the
+// header, which for a web view is the name of the device.
 func browserOf(header string, parsed useragent.UserAgent) string {
 	for _, app := range apps {
 		if strings.Contains(header, app.mark) {
 			return app.name
 		}
 	}
+
 	platform, _, _ := strings.Cut(header, ")")
 	switch name := parsed.Name; {
 	case name == useragent.Chrome && strings.HasSuffix(platform, "; wv"),

@@ -1,8 +1,9 @@
 // Package visits counts the visits of links, and tells people from bots.
 //
-// Visits are counted in memory, so that redirects do not wait for the log. Once a second the Counter writes all of
-// them in numbered batches, and repeats each batch until the log has accepted it. So a crash loses only the visits
-// since the last write. At a graceful stop the node saves what the log does not accept.
+// Visits are counted in memory, so that redirects do not wait for the log. Once a second the
+// Counter writes all of them in numbered batches, and repeats each batch until the log has
+// accepted it. So a crash loses only the visits since the last write. At a graceful stop the
+// node saves what the log does not accept.
 package visits
 
 import (
@@ -23,14 +24,15 @@ import (
 )
 
 const (
-	// maxPending bounds the memory of pending visits, in bytes. It is enough for 250,000 pairs of a link and a kind of visitor.
+	// maxPending bounds the memory of pending visits, in bytes. It is enough for 250,000 pairs
+	// of a link and a kind of visitor.
 	maxPending = 24 << 20
 	maxHold    = time.Second // of a redirect, while the journal is full
 	maxHost    = 255         // bytes
 )
 
-// Log replicates visits; package cluster documents the methods. If AddVisits fails with any error but
-// fsm.ErrOutcomeUnknown, it has counted nothing.
+// Log replicates visits; package cluster documents the methods. If AddVisits fails with any
+// error but fsm.ErrOutcomeUnknown, it has counted nothing.
 type Log interface {
 	RecordVisits(ctx context.Context, batch *pb.RecordVisits) error
 	KeepVisits(batches []*pb.RecordVisits) error
@@ -55,8 +57,8 @@ type Counter struct {
 	room     atomic.Int64  // bytes that both may still use
 	halfFull chan struct{} // starts a write before its time
 	dropped  atomic.Uint64 // visits without room, since the last warning
-	// held is set while the journal is full, and closed afterwards. Redirects wait for it, so that the node serves no
-	// more visits than the cluster can count.
+	// held is set while the journal is full, and closed afterwards. Redirects wait for it, so
+	// that the node serves no more visits than the cluster can count.
 	held atomic.Pointer[chan struct{}]
 
 	writing sync.Mutex
@@ -77,7 +79,8 @@ func (c *Counter) CountMiss(domain string, header http.Header, country string, n
 	c.count(&c.misses, domain, visitor{bot: who.bot, country: who.country}, now)
 }
 
-// Count counts a visit of a link by a request with this header. country is a code of ISO 3166-1, or "".
+// Count counts a visit of a link by a request with this header. country is a code of ISO
+// 3166-1, or "".
 func (c *Counter) Count(key string, header http.Header, country string, now time.Time) {
 	if held := c.held.Load(); held != nil {
 		c.cfg.Held.Inc()
@@ -115,6 +118,7 @@ func (c *Counter) count(p *pending, key string, who visitor, now time.Time) {
 	if grown == 0 {
 		return
 	}
+
 	if room := c.room.Add(-grown); room < maxPending/2 && room+grown >= maxPending/2 {
 		select {
 		case c.halfFull <- struct{}{}:
@@ -123,7 +127,8 @@ func (c *Counter) count(p *pending, key string, who visitor, now time.Time) {
 	}
 }
 
-// hostOf returns the host of a URL in lower case and without its port, or "". The result may be a part of text.
+// hostOf returns the host of a URL in lower case and without its port, or "". The result may be
+// a part of text.
 func hostOf(text string) string {
 	host, ok := plainHost(text)
 	if !ok {

@@ -10,12 +10,13 @@ import (
 const (
 	batchElements = 8192
 	batchBytes    = 256 << 10 // roughly
-	// directElements limits the batches that go straight to the rows of links. A link with much traffic may take
-	// 500 µs, and other writes wait.
+	// directElements limits the batches that go straight to the rows of links. A link with much
+	// traffic may take 500 µs, and other writes wait.
 	directElements = 96
 )
 
-// outbox holds the batches that the log has not accepted yet, in the order in which it must get them.
+// outbox holds the batches that the log has not accepted yet, in the order in which it must get
+// them.
 type outbox struct {
 	source  uint64
 	number  uint64 // of the latest batch
@@ -45,7 +46,8 @@ func (o *outbox) replaceFirst(links, missed []*pb.VisitGroup) {
 	}
 }
 
-// cut splits groups after a number of elements, or after batchBytes. It changes neither groups nor its elements.
+// cut splits groups after a number of elements, or after batchBytes. It changes neither groups
+// nor its elements.
 func cut(groups []*pb.VisitGroup, elements int) (first, rest []*pb.VisitGroup) {
 	bytes := batchBytes
 	for i, g := range groups {
@@ -61,6 +63,7 @@ func cut(groups []*pb.VisitGroup, elements int) (first, rest []*pb.VisitGroup) {
 			return append(groups[:i:i], part(g, 0, n)), append([]*pb.VisitGroup{part(g, n, len(g.Keys))}, groups[i+1:]...)
 		}
 	}
+
 	return groups, nil
 }
 

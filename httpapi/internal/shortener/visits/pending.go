@@ -51,14 +51,16 @@ type element struct {
 	key   string
 }
 
-// add counts a visit, and returns how much memory that took. Unless mayGrow is true, it refuses a visit that needs any.
-// It copies the key and the referrer: they are parts of a request, which would stay in memory.
+// add counts a visit, and returns how much memory that took. Unless mayGrow is true, it refuses
+// a visit that needs any. It copies the key and the referrer: they are parts of a request,
+// which would stay in memory.
 func (p *pending) add(key string, who visitor, now time.Time, mayGrow bool) (grown int64, ok bool) {
 	const quarter = int64(fsm.VisitQuarter / time.Millisecond)
 	millis := max(0, now.UnixMilli())
 	who.quarter = uint32(millis / quarter)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	g := p.groups[who]
 	at, found := p.elements[element{g, key}]
 	if !found {
@@ -68,11 +70,13 @@ func (p *pending) add(key string, who visitor, now time.Time, mayGrow bool) (gro
 		if p.groups == nil {
 			p.groups, p.elements = map[visitor]*pb.VisitGroup{}, map[element]int32{}
 		}
+
 		if g == nil {
 			who.referrer = strings.Clone(who.referrer)
 			g, grown = who.newGroup(), int64(groupMemory+who.textSize())
 			p.groups[who] = g
 		}
+
 		at, key = int32(len(g.Keys)), strings.Clone(key)
 		g.Keys = append(g.Keys, key)
 		g.Counts = append(g.Counts, 0)
@@ -81,6 +85,7 @@ func (p *pending) add(key string, who visitor, now time.Time, mayGrow bool) (gro
 		grown += int64(elementMemory + len(key))
 		p.memory += grown
 	}
+
 	g.Counts[at]++
 	g.Latest[at] = max(g.Latest[at], uint32(millis%quarter))
 	p.visits++

@@ -25,13 +25,16 @@ const (
 // Run writes the visits every second until ctx is done.
 func (c *Counter) Run(ctx context.Context) {
 	defer c.hold(false)
+
 	tick, warn := time.NewTicker(writePeriod), rate.Sometimes{Interval: warnPeriod}
 	defer tick.Stop()
+
 	for {
 		var retry <-chan time.Time
 		if c.held.Load() != nil {
 			retry = time.After(fullRetry)
 		}
+
 		select {
 		case <-tick.C:
 		case <-retry:
@@ -39,6 +42,7 @@ func (c *Counter) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
+
 		c.writing.Lock()
 		err := c.write(ctx)
 		c.cfg.Unwritten.Set(float64(c.unwritten()))
@@ -50,18 +54,21 @@ func (c *Counter) Run(ctx context.Context) {
 	}
 }
 
-// Finish writes the remaining visits before the node stops. It takes its own time, even if ctx is done. If the log
-// does not accept them, the node keeps them for its next start.
+// Finish writes the remaining visits before the node stops. It takes its own time, even if ctx
+// is done. If the log does not accept them, the node keeps them for its next start.
 func (c *Counter) Finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
 	defer cancel()
+
 	c.writing.Lock()
 	defer c.writing.Unlock()
+
 	err := c.write(ctx)
 	c.warnOfDropped(err)
 	if err == nil {
 		return
 	}
+
 	c.take()
 	batches := c.outbox.batches
 	c.outbox = newOutbox() // a later batch of the same source would make these look like repeats
@@ -69,6 +76,7 @@ func (c *Counter) Finish(ctx context.Context) {
 		c.lose(visitsOf(batches...), "the node could neither write nor save them before it stopped", errors.Join(err, failed))
 		return
 	}
+
 	c.cfg.Logger.Info("saved visits in the data directory; they are counted after the next start, unless this node is removed from the cluster",
 		"visits", visitsOf(batches...), "reason", err)
 }
@@ -84,8 +92,9 @@ func (c *Counter) hold(wanted bool) {
 	}
 }
 
-// write writes all visits that were counted before the call. After an error, the outbox is not empty. Pending visits are
-// only taken when it is, so memory stays bounded and they keep merging.
+// write writes all visits that were counted before the call. After an error, the outbox is not
+// empty. Pending visits are only taken when it is, so memory stays bounded and they keep
+// merging.
 func (c *Counter) write(ctx context.Context) error {
 	if err := c.writeOutbox(ctx); err != nil {
 		return err
@@ -118,6 +127,7 @@ func (c *Counter) writeOutbox(ctx context.Context) error {
 func (c *Counter) writeFirst(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
+
 	batch := c.outbox.batches[0]
 	switch err := c.log.RecordVisits(ctx, batch); {
 	case errors.Is(err, cluster.ErrUpgrade):
@@ -127,16 +137,18 @@ func (c *Counter) writeFirst(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
+
 	c.outbox.replaceFirst(nil, nil)
 	return nil
 }
 
-// writeLegacy writes a few visits of the first batch to a cluster that has no journal yet. That cluster would count a
-// retried command twice, so a stop does not cancel the write.
+// writeLegacy writes a few visits of the first batch to a cluster that has no journal yet. That
+// cluster would count a retried command twice, so a stop does not cancel the write.
 func (c *Counter) writeLegacy(ctx context.Context, batch *pb.RecordVisits) error {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
 	defer cancel()
+
 	var some, rest pb.RecordVisits
 	some.Links, rest.Links = cut(batch.Links, directElements)
 	some.Missed, rest.Missed = cut(batch.Missed, directElements)
@@ -146,6 +158,7 @@ func (c *Counter) writeLegacy(ctx context.Context, batch *pb.RecordVisits) error
 	case err != nil:
 		return err
 	}
+
 	c.outbox.replaceFirst(rest.Links, rest.Missed)
 	return nil
 }
@@ -159,7 +172,8 @@ func (c *Counter) lose(visits uint64, because string, err error) {
 	c.cfg.Logger.Warn("visits are lost: "+because, "visits", visits, "error", err)
 }
 
-// warnOfDropped logs the visits that have found no room since its last call. err is the result of the latest write.
+// warnOfDropped logs the visits that have found no room since its last call. err is the result
+// of the latest write.
 func (c *Counter) warnOfDropped(err error) {
 	if visits := c.dropped.Swap(0); visits > 0 {
 		c.cfg.Logger.Warn("visits are lost: too many waited in memory while the log took no writes", "visits", visits, "error", err)

@@ -54,8 +54,8 @@ type codeJSON struct {
 	UsesLeft  uint64 `json:"uses_left"`
 }
 
-// encodeEvents returns the body of a request. Its form depends on the webhook, not on the number of events, so that a
-// receiver does not see its first batch only under load.
+// encodeEvents returns the body of a request. Its form depends on the webhook, not on the
+// number of events, so that a receiver does not see its first batch only under load.
 func (h *Handler) encodeEvents(hook *pb.Webhook, events []*pb.WebhookEvent) ([]byte, error) {
 	r, list := site.RequestAt(hook.Origin), make([]webhookEventJSON, len(events))
 	for i, e := range events {
@@ -65,6 +65,7 @@ func (h *Handler) encodeEvents(hook *pb.Webhook, events []*pb.WebhookEvent) ([]b
 		}
 		list[i] = webhookEventJSON{eventTypes[e.Type], strictjson.FormatTime(e.Time), hook.Id, e.Sequence, e.Index, data}
 	}
+
 	body := list[len(list)-1]
 	if hook.BatchSize > 1 {
 		body = webhookEventJSON{
@@ -74,6 +75,7 @@ func (h *Handler) encodeEvents(hook *pb.Webhook, events []*pb.WebhookEvent) ([]b
 			Data:      map[string]any{"events": list},
 		}
 	}
+
 	var buf bytes.Buffer
 	err := strictjson.Encode(&buf, body)
 	return bytes.TrimSpace(buf.Bytes()), err // a receiver that trims the body would break the signature

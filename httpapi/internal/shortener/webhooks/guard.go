@@ -12,7 +12,8 @@ import (
 type guard []netip.Prefix
 
 var (
-	// special are the networks without public receivers that package netip counts as global and not private.
+	// special are the networks without public receivers that package netip counts as global and
+	// not private.
 	special = []netip.Prefix{
 		netip.MustParsePrefix("0.0.0.0/8"),
 		netip.MustParsePrefix("100.64.0.0/10"),    // carrier-grade NAT, and many VPNs
@@ -39,6 +40,7 @@ func (g guard) check(addr netip.Addr) error {
 	if nat64.Contains(addr) {
 		addr, _ = netip.AddrFromSlice(addr.AsSlice()[12:])
 	}
+
 	has := func(p netip.Prefix) bool { return p.Contains(addr) }
 	public := addr.IsGlobalUnicast() &&
 		!addr.IsPrivate() &&
@@ -50,8 +52,8 @@ func (g guard) check(addr netip.Addr) error {
 	return fmt.Errorf("%s is not a public address; to allow it, add it to --webhook-allow (KGS_WEBHOOK_ALLOW) on every node", addr)
 }
 
-// checkHost reports early that requests to a host would be refused. It does not resolve names, whose addresses can
-// change.
+// checkHost reports early that requests to a host would be refused. It does not resolve names,
+// whose addresses can change.
 func (g guard) checkHost(host string) error {
 	if strings.EqualFold(host, "localhost") && g.check(netip.IPv6Loopback()) != nil {
 		host = "127.0.0.1"
@@ -62,7 +64,8 @@ func (g guard) checkHost(host string) error {
 	return nil
 }
 
-// control is a net.Dialer's Control. It sees the address of each connection attempt, so DNS cannot trick it.
+// control is a net.Dialer's Control. It sees the address of each connection attempt, so DNS
+// cannot trick it.
 func (g guard) control(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {

@@ -72,11 +72,12 @@ func New(node Node, site *site.Site, access *access.Checker, c Config) (*Handler
 	if node.Machine() == nil {
 		return h, nil
 	}
+
 	return h, c.Registry.Register(collector{Node: node})
 }
 
-// Run delivers events whenever the node leads, until ctx ends or the node stops. A node without a state machine has
-// no events.
+// Run delivers events whenever the node leads, until ctx ends or the node stops. A node without
+// a state machine has no events.
 func (h *Handler) Run(ctx context.Context) {
 	if h.node.Machine() != nil {
 		h.sender.run(ctx)
@@ -134,6 +135,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if op.Types == nil {
 		op.Types = new(linkEvents)
 	}
+
 	op.Id, op.Create, op.Origin = "wh_"+strings.ToLower(rand.Text()[:10]), true, new(h.site.Origin(c.Request()))
 	return h.putWebhook(ctx, c, body, op)
 }
@@ -144,6 +146,7 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if op.Url == nil &&
 		op.Name == nil &&
 		op.Types == nil &&
@@ -154,6 +157,7 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 		op.Paused == nil {
 		return problem.Invalidf("nothing to change: give at least one of url, name, events, domain, visits_interval, batch_size, headers and paused")
 	}
+
 	if op.Url != nil && op.Headers == nil {
 		hooks, err := h.node.Webhooks(ctx, request.Level(c))
 		if hook := find(hooks, webhookID(c)); hook != nil {
@@ -163,6 +167,7 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
+
 	op.Id = webhookID(c)
 	return h.putWebhook(ctx, c, body, op)
 }
@@ -175,6 +180,7 @@ func (h *Handler) Rotate(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+
 	op := &pb.PutWebhook{Id: webhookID(c)}
 	if op.Overlap, err = secondsBetween("overlap", overlap, 0, fsm.MaxWebhookOverlap); err != nil {
 		return err
@@ -190,16 +196,19 @@ func (h *Handler) DiscardBacklog(ctx context.Context, c echo.Context) error {
 	return h.putWebhook(ctx, c, nil, &pb.PutWebhook{Id: webhookID(c), Discard: true})
 }
 
-// putWebhook proposes the command of a request, and responds. Only a request that sets the secret gets to see it.
+// putWebhook proposes the command of a request, and responds. Only a request that sets the
+// secret gets to see it.
 func (h *Handler) putWebhook(ctx context.Context, c echo.Context, body []byte, op *pb.PutWebhook) error {
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
 	}
+
 	hook, outcome := h.node.PutWebhook(ctx, op, idem)
 	if err := respond.MarkOutcome(c, outcome); err != nil {
 		return err
 	}
+
 	answer := newWebhookJSON(hook)
 	if op.Secret != nil {
 		answer.Secret = formatSecret(hook.Secret) // in a replay, that of the first request
@@ -228,21 +237,24 @@ type webhookTestJSON struct {
 	Node      string `json:"node"`
 }
 
-// Test is POST /v1/webhooks/{id}/test. This node sends the event, so that an admin can try each node before
-// it leads.
+// Test is POST /v1/webhooks/{id}/test. This node sends the event, so that an admin can try each
+// node before it leads.
 func (h *Handler) Test(ctx context.Context, c echo.Context) error {
 	hook, err := h.findWebhook(ctx, c)
 	if err != nil {
 		return err
 	}
+
 	release, err := h.tests.Take(ctx, h.access.Client(c))
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	if len(c.Request().Header["X-Kgs-Timeout"]) == 0 { // the receiver gets as much time as for a real event
 		ctx = c.Request().Context()
 	}
+
 	start := time.Now()
 	o := h.sender.post(ctx, hook, hook.Id+"_test_"+rand.Text(), &pb.WebhookEvent{Type: pb.WebhookEvent_TEST, Time: start.UnixMilli()})
 	return respond.JSON(c, http.StatusOK, webhookTestJSON{o.failure == "", o.status, o.failure, time.Since(start).Milliseconds(), h.node.ID()})

@@ -23,12 +23,13 @@ const (
 var ownHeaders = strings.Fields(`Connection Content-Encoding Content-Length Content-Type Expect Host Idempotency-Key Keep-Alive
 	Proxy-Connection Te Trailer Transfer-Encoding Upgrade User-Agent Webhook-Id Webhook-Signature Webhook-Timestamp`)
 
-// parseHeaders checks the headers of a request to the API. Its errors quote no value, and no invalid name, which may
-// contain the value.
+// parseHeaders checks the headers of a request to the API. Its errors quote no value, and no
+// invalid name, which may contain the value.
 func parseHeaders(given map[string]string) (*pb.WebhookHeaders, error) {
 	if len(given) > maxHeaders {
 		return nil, problem.Invalidf("headers: want at most %d", maxHeaders)
 	}
+
 	headers, size := &pb.WebhookHeaders{}, 0
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		value := strings.TrimSpace(given[name])
@@ -47,8 +48,10 @@ func parseHeaders(given map[string]string) (*pb.WebhookHeaders, error) {
 		case value == "" || strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
 			return nil, problem.Invalidf("headers: want a value for %s, in one line of printable ASCII", name)
 		}
+
 		headers.List = append(headers.List, &pb.WebhookHeader{Name: name, Value: value})
 	}
+
 	return headers, nil
 }
 
@@ -59,7 +62,8 @@ func headerNames(h *pb.Webhook) (names []string) {
 	return names
 }
 
-// checkMove refuses a new URL that would reveal the headers of a webhook to another server, or in plain text.
+// checkMove refuses a new URL that would reveal the headers of a webhook to another server, or
+// in plain text.
 func checkMove(h *pb.Webhook, to string) error {
 	if len(h.Headers) == 0 || strings.EqualFold(origin(h.Url), origin(to)) {
 		return nil

@@ -94,6 +94,7 @@ func newWebhookJSON(h *pb.Webhook) webhookJSON {
 	} else if h.Failures > 0 {
 		j.State, j.RetryAt = "failing", at(h.RetryAt)
 	}
+
 	return j
 }
 
@@ -128,8 +129,8 @@ func parseSubscribed(names []string) (*uint32, error) {
 	return &types, nil
 }
 
-// decodeWebhook decodes and checks the settings of a webhook, and also returns the raw body. more are
-// additional fields.
+// decodeWebhook decodes and checks the settings of a webhook, and also returns the raw body.
+// more are additional fields.
 func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strictjson.Nulls, more ...strictjson.Field) (*pb.PutWebhook, []byte, error) {
 	op := &pb.PutWebhook{}
 	var events *[]string
@@ -147,11 +148,13 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strict
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if op.Url != nil {
 		if err := h.checkReceiver(*op.Url); err != nil {
 			return nil, nil, problem.InvalidURL.Errorf("%v", err)
 		}
 	}
+
 	if name := op.GetName(); utf8.RuneCountInString(name) > maxWebhookName ||
 		strings.ContainsFunc(name, unicode.IsControl) {
 		return nil, nil, problem.Invalidf("name: want at most %d characters and no control characters", maxWebhookName)
@@ -159,22 +162,26 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strict
 	if op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > fsm.MaxWebhookBatch) {
 		return nil, nil, problem.Invalidf("batch_size: want 1 to %d", fsm.MaxWebhookBatch)
 	}
+
 	if events != nil {
 		if op.Types, err = parseSubscribed(*events); err != nil {
 			return nil, nil, err
 		}
 	}
+
 	if headers != nil {
 		if op.Headers, err = parseHeaders(headers); err != nil {
 			return nil, nil, err
 		}
 	}
+
 	if interval != nil {
 		ms, err := secondsBetween("visits_interval", *interval, fsm.MinWebhookInterval, fsm.MaxWebhookInterval)
 		if op.Interval = &ms; err != nil {
 			return nil, nil, err
 		}
 	}
+
 	if op.GetDomain() != "" {
 		err = h.access.ChooseDomain(ctx, c, *op.Domain)
 		op.Domain = new(access.Domain(c))

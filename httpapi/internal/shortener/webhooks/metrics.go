@@ -39,6 +39,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		if h.Deleted {
 			continue
 		}
+
 		var age, isPaused float64
 		if h.Head < h.Tail {
 			age = max(0, time.Since(time.UnixMilli(h.Oldest)).Seconds())
@@ -46,6 +47,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		if h.Pause != pb.Webhook_RUNNING {
 			isPaused = 1
 		}
+
 		to <- prometheus.MustNewConstMetric(backlogEvents, prometheus.GaugeValue, float64(h.Tail-h.Head), h.Id)
 		to <- prometheus.MustNewConstMetric(backlogBytes, prometheus.GaugeValue, float64(h.Bytes), h.Id)
 		to <- prometheus.MustNewConstMetric(backlogAge, prometheus.GaugeValue, age, h.Id)

@@ -10,11 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// growAfter is the number of full batches that a receiver must accept before a reduced batch doubles. One large event
-// must not keep the batches small for ever.
+// growAfter is the number of full batches that a receiver must accept before a reduced batch
+// doubles. One large event must not keep the batches small for ever.
 const growAfter = 16
 
-// batchLimit adapts the number of events in a request to a receiver that answers 413. The zero value sets no limit.
+// batchLimit adapts the number of events in a request to a receiver that answers 413. The zero
+// value sets no limit.
 type batchLimit struct{ most, accepted int }
 
 // of returns how many of the wanted events the next request may have.
@@ -38,14 +39,16 @@ func (l *batchLimit) accept(events int) {
 
 func (o outcome) tooLarge() bool { return o.status == http.StatusRequestEntityTooLarge }
 
-// replace handles an event that is too large even alone. The first refusal is an ordinary failure, which shows in the
-// webhook's last error. After the second, the receiver gets a webhook.gap with the event's sequence number. The event
-// leaves the queue only if the receiver accepts that notice, so one that refuses everything loses nothing.
+// replace handles an event that is too large even alone. The first refusal is an ordinary
+// failure, which shows in the webhook's last error. After the second, the receiver gets a
+// webhook.gap with the event's sequence number. The event leaves the queue only if the receiver
+// accepts that notice, so one that refuses everything loses nothing.
 func (w *worker) replace(ctx context.Context, h *pb.Webhook, e *pb.WebhookEvent, refusal outcome) {
 	if e.Type >= pb.WebhookEvent_GAP { // a notice is as small as its replacement
 		w.report(ctx, h, refusal)
 		return
 	}
+
 	refusal.failure += fmt.Sprintf(" to event %d alone (%s); it gets a webhook.gap in place of such events until you raise its limit",
 		e.Sequence, eventTypes[e.Type])
 	if w.oversized != e.Sequence {
@@ -53,6 +56,7 @@ func (w *worker) replace(ctx context.Context, h *pb.Webhook, e *pb.WebhookEvent,
 		w.report(ctx, h, refusal)
 		return
 	}
+
 	gap := &pb.WebhookEvent{
 		Type:     pb.WebhookEvent_GAP,
 		Sequence: e.Sequence,
@@ -70,6 +74,7 @@ func (w *worker) replace(ctx context.Context, h *pb.Webhook, e *pb.WebhookEvent,
 		w.report(ctx, h, o)
 		return
 	}
+
 	w.log.Warn("a webhook dropped an event that is too large for its receiver", "webhook", h.Id, "sequence", e.Sequence, "type", eventTypes[e.Type])
 	w.record(ctx, &pb.RecordDelivery{
 		Id:      h.Id,

@@ -26,8 +26,9 @@ const (
 	maxError    = 240              // characters
 )
 
-// newTransport returns a transport that only connects to what the guard allows. It uses no proxy, which would hide
-// the address, and no HTTP/2, with which webhooks would share a connection.
+// newTransport returns a transport that only connects to what the guard allows. It uses no
+// proxy, which would hide the address, and no HTTP/2, with which webhooks would share a
+// connection.
 func newTransport(g guard) *http.Transport {
 	return &http.Transport{
 		DialContext:            (&net.Dialer{Control: g.control, Timeout: timeout}).DialContext,
@@ -47,23 +48,27 @@ type outcome struct {
 	retryAfter time.Duration
 }
 
-// post sends events in one request. The outcome contains neither the response's body nor the URL, whose path may be
-// a secret.
+// post sends events in one request. The outcome contains neither the response's body nor the
+// URL, whose path may be a secret.
 func (s *sender) post(ctx context.Context, h *pb.Webhook, id string, events ...*pb.WebhookEvent) outcome {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	body, err := s.encode(h, events)
 	if err != nil {
 		return failure(err)
 	}
+
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, h.Url, bytes.NewReader(body))
 	if err != nil {
 		return outcome{failure: "the URL is invalid"}
 	}
+
 	start := time.Now()
 	for _, header := range h.Headers {
 		r.Header.Set(header.Name, header.Value)
 	}
+
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("User-Agent", s.userAgent)
 	r.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if the receiver has just closed an idle connection
@@ -76,13 +81,15 @@ func (s *sender) post(ctx context.Context, h *pb.Webhook, id string, events ...*
 		return failure(withoutQuotes(err, h))
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode != http.StatusSwitchingProtocols { // its body is the connection itself, which ignores ctx
 		_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // so that the connection can be reused
 	}
 	return outcomeOf(response)
 }
 
-// withoutQuotes cuts an error where it starts to quote a malformed response, which may repeat the headers of the webhook.
+// withoutQuotes cuts an error where it starts to quote a malformed response, which may repeat
+// the headers of the webhook.
 func withoutQuotes(err error, h *pb.Webhook) error {
 	if before, _, ok := strings.Cut(err.Error(), `"`); ok && len(h.Headers) > 0 {
 		return errors.New(strings.TrimRight(before, ": "))
@@ -105,10 +112,12 @@ func outcomeOf(r *http.Response) outcome {
 	if o.status/100 == 2 {
 		return o
 	}
+
 	o.failure = strings.TrimSpace(fmt.Sprintf("the receiver answered %d %s", o.status, http.StatusText(o.status)))
 	if o.status/100 == 3 {
 		o.failure += "; redirects are not followed, so give the webhook the final URL"
 	}
+
 	after := r.Header.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
 		o.retryAfter = time.Duration(seconds) * time.Second
@@ -118,7 +127,8 @@ func outcomeOf(r *http.Response) outcome {
 	return o
 }
 
-// sign adds the headers of Standard Webhooks (https://www.standardwebhooks.com). id must not contain a dot.
+// sign adds the headers of Standard Webhooks (https://www.standardwebhooks.com). id must not
+// contain a dot.
 func sign(header http.Header, h *pb.Webhook, id string, now time.Time, body []byte) {
 	seconds := strconv.FormatInt(now.Unix(), 10)
 	with := func(secret []byte) string {
@@ -127,10 +137,12 @@ func sign(header http.Header, h *pb.Webhook, id string, now time.Time, body []by
 		mac.Write(body)
 		return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 	}
+
 	signatures := with(h.Secret)
 	if now.UnixMilli() < h.OldSecretUntil {
 		signatures += " " + with(h.OldSecret)
 	}
+
 	header.Set("Webhook-Id", id)
 	header.Set("Webhook-Timestamp", seconds)
 	header.Set("Webhook-Signature", signatures)

@@ -1,10 +1,12 @@
-// Package webhooks serves the routes that manage webhooks, and sends the events that the state machine has queued for
-// them. It owns the connections to the receivers; all other state is in the log.
+// Package webhooks serves the routes that manage webhooks, and sends the events that the state
+// machine has queued for them. It owns the connections to the receivers; all other state is in
+// the log.
 //
-// Only the leader sends, with one goroutine and one request at a time for each webhook. It records the outcome of a
-// request in the log before it starts the next one. So a new leader repeats at most one request, and every node
-// knows the state of every webhook. The sender retries a failed delivery at the time that the state machine has
-// recorded (fsm/internal/shortener/webhooks).
+// Only the leader sends, with one goroutine and one request at a time for each webhook. It
+// records the outcome of a request in the log before it starts the next one. So a new leader
+// repeats at most one request, and every node knows the state of every webhook. The sender
+// retries a failed delivery at the time that the state machine has recorded
+// (fsm/internal/shortener/webhooks).
 package webhooks
 
 import (
@@ -59,6 +61,7 @@ func (s *sender) run(ctx context.Context) {
 func (s *sender) lead(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
+
 	stops := map[string]context.CancelFunc{}
 	for ctx.Err() == nil {
 		hooks, changed := s.node.Machine().Webhooks()
@@ -68,6 +71,7 @@ func (s *sender) lead(ctx context.Context) {
 				delete(stops, id)
 			}
 		}
+
 		for _, h := range hooks {
 			if !h.Deleted && stops[h.Id] == nil {
 				ctx, stop := context.WithCancel(ctx)
@@ -121,12 +125,14 @@ func (w *worker) run(ctx context.Context, id string) {
 	}
 }
 
-// deliver sends the oldest events and records the outcome. It returns false if it could not read any.
+// deliver sends the oldest events and records the outcome. It returns false if it could not
+// read any.
 func (w *worker) deliver(ctx context.Context, h *pb.Webhook) bool {
 	limit := int(h.BatchSize)
 	if h.Failures > 0 && w.sent > 0 { // a retry has the same events, and so the same id
 		limit = w.sent
 	}
+
 	events, err := w.node.Machine().WebhookEvents(h, w.limit.of(limit), batchBytes)
 	if err != nil && ctx.Err() == nil {
 		w.log.Error("cannot read the events of a webhook", "webhook", h.Id, "error", err)
@@ -134,6 +140,7 @@ func (w *worker) deliver(ctx context.Context, h *pb.Webhook) bool {
 	if err != nil || len(events) == 0 {
 		return false
 	}
+
 	w.sent = len(events)
 	outcome := w.post(ctx, h, messageID(h, events), events...)
 	switch {
@@ -148,6 +155,7 @@ func (w *worker) deliver(ctx context.Context, h *pb.Webhook) bool {
 	default:
 		w.report(ctx, h, outcome)
 	}
+
 	return true
 }
 
@@ -164,6 +172,7 @@ func (w *worker) report(ctx context.Context, h *pb.Webhook, o outcome) {
 	if ctx.Err() != nil { // the receiver is not to blame
 		return
 	}
+
 	if o.failure == "" {
 		if h.Failures > 0 {
 			w.log.Info("a webhook works again", "webhook", h.Id, "backlog", h.Tail-h.Head)
@@ -172,12 +181,14 @@ func (w *worker) report(ctx context.Context, h *pb.Webhook, o outcome) {
 		w.record(ctx, &pb.RecordDelivery{Id: h.Id, Head: h.Head + uint64(w.sent)})
 		return
 	}
+
 	gone := o.status == http.StatusGone
 	if gone {
 		w.log.Warn("a webhook is paused until an admin resumes it", "webhook", h.Id, "error", o.failure)
 	} else if h.Failures == 0 {
 		w.log.Warn("a webhook fails; retrying", "webhook", h.Id, "error", o.failure)
 	}
+
 	retry := time.Now().Add(backoff(h.Failures, o.retryAfter))
 	w.record(ctx, &pb.RecordDelivery{
 		Id:       h.Id,
@@ -189,7 +200,8 @@ func (w *worker) report(ctx context.Context, h *pb.Webhook, o outcome) {
 	})
 }
 
-// record retries the command instead of the request, so that a full disk does not flood the receiver with duplicates.
+// record retries the command instead of the request, so that a full disk does not flood the
+// receiver with duplicates.
 func (w *worker) record(ctx context.Context, op *pb.RecordDelivery) {
 	for ctx.Err() == nil {
 		if err := w.node.RecordDelivery(ctx, op); err == nil || errors.Is(err, fsm.ErrWebhookNotFound) {

@@ -1,14 +1,17 @@
-// Package access decides who sends a request and what they may touch: token, role, owner, domain and rate limit. Its
-// only state is the budgets of that limit.
+// Package access decides who sends a request and what they may touch: token, role, owner,
+// domain and rate limit. Its only state is the budgets of that limit.
 //
-// The router calls [Checker.Admit] and [Checker.EnterDomain] before a handler. They store their results in the
-// request's echo.Context, where the handler reads them with [Bearer], [Actor] and [Domain].
+// The router calls [Checker.Admit] and [Checker.EnterDomain] before a handler. They store their
+// results in the request's echo.Context, where the handler reads them with [Bearer], [Actor]
+// and [Domain].
 //
-// Each API request has a domain: the one that it names, else that of its token, else the default domain. So a client
-// that knows nothing of domains sees exactly one, and can never confuse two links with the same key. The Host header
-// plays no part, because a node that lags might interpret it differently.
+// Each API request has a domain: the one that it names, else that of its token, else the
+// default domain. So a client that knows nothing of domains sees exactly one, and can never
+// confuse two links with the same key. The Host header plays no part, because a node that lags
+// might interpret it differently.
 //
-// Idempotency keys belong to their owner and their domain, so that nobody receives the response to another's request.
+// Idempotency keys belong to their owner and their domain, so that nobody receives the response
+// to another's request.
 package access
 
 import (
@@ -84,6 +87,7 @@ func (a *Checker) Admit(ctx context.Context, c echo.Context, least pb.Role, limi
 			return errCrossOrigin
 		}
 	}
+
 	if a.requestLimits != nil && limited {
 		if refusal := a.limitRequest(c.Request(), valid); refusal != nil {
 			return refusal
@@ -92,17 +96,18 @@ func (a *Checker) Admit(ctx context.Context, c echo.Context, least pb.Role, limi
 	return err
 }
 
-// errCrossOrigin refuses a change that a browser sends on behalf of another site's page. Browsers send
-// requests that an HTML form could make without a CORS preflight. A token proves that the user wants the
-// change, so this error is only for servers without authentication.
+// errCrossOrigin refuses a change that a browser sends on behalf of another site's page.
+// Browsers send requests that an HTML form could make without a CORS preflight. A token proves
+// that the user wants the change, so this error is only for servers without authentication.
 var errCrossOrigin = problem.CrossOrigin.Errorf("a web page of another origin sent this request; to allow that, start the nodes with --auth on and --cors-origins. If the page belongs to kgs itself, set --base-url to the address that the browser shows")
 
 // requestBurst is how long a client takes to earn a full burst of requests.
 const requestBurst = 2 * time.Second
 
-// limitRequest charges a request to its client, and refuses it if the client's budget is spent. valid says
-// whether the request's token is valid; only then is the token charged. So clients that guess tokens, or send the
-// id of someone else's token, spend the budget of their own address. Authentication therefore comes first.
+// limitRequest charges a request to its client, and refuses it if the client's budget is spent.
+// valid says whether the request's token is valid; only then is the token charged. So clients
+// that guess tokens, or send the id of someone else's token, spend the budget of their own
+// address. Authentication therefore comes first.
 func (a *Checker) limitRequest(r *http.Request, valid bool) error {
 	ok, wait := a.requestLimits.Take(a.identify(r, valid), time.Now())
 	if ok {

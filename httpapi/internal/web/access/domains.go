@@ -23,7 +23,8 @@ const allDomains = "*"
 // Reach says how a route deals with domains. From OneDomain on, it has the parameter domain.
 type Reach uint8
 
-// The reaches of routes. Only routes that respect Domain, or show no links, may have another than the first.
+// The reaches of routes. Only routes that respect Domain, or show no links, may have another
+// than the first.
 const (
 	Closed     Reach = iota // refuses tokens that are limited to a domain
 	Neutral                 // has no parameter domain
@@ -35,7 +36,8 @@ const (
 
 const domainKey, missingKey = "domain", "missing domain"
 
-// Domain returns the domain of an API request as a filter: a name, fsm.DefaultDomain, or "" for all.
+// Domain returns the domain of an API request as a filter: a name, fsm.DefaultDomain, or "" for
+// all.
 func Domain(c echo.Context) string {
 	if domain, ok := c.Get(domainKey).(string); ok {
 		return domain
@@ -74,8 +76,9 @@ func (a *Checker) EnterDomain(ctx context.Context, c echo.Context, reach Reach) 
 	return err
 }
 
-// MissingDomain returns the refusal for a batch whose domain does not exist, or nil. It does not apply if the batch is
-// a retry, and only its lines can tell, because each has its own idempotency key.
+// MissingDomain returns the refusal for a batch whose domain does not exist, or nil. It does
+// not apply if the batch is a retry, and only its lines can tell, because each has its own
+// idempotency key.
 func MissingDomain(c echo.Context) error {
 	err, _ := c.Get(missingKey).(error)
 	return err
@@ -87,6 +90,7 @@ func (a *Checker) ChooseDomain(ctx context.Context, c echo.Context, text string)
 		c.Set(domainKey, Bearer(c).Domain)
 		return nil
 	}
+
 	name, err := a.AllowedDomain(c, text)
 	if err == nil && name != fsm.DefaultDomain && a.node.DomainSet().Get(name) == nil {
 		_, err = a.FindDomain(ctx, cluster.Linearizable, name) // it may have been added through another node
@@ -94,11 +98,13 @@ func (a *Checker) ChooseDomain(ctx context.Context, c echo.Context, text string)
 			err = nil // or deleted since the first attempt
 		}
 	}
+
 	c.Set(domainKey, name)
 	return err
 }
 
-// AllowedDomain returns the stored name of a domain, if the token may use it. The domain need not exist.
+// AllowedDomain returns the stored name of a domain, if the token may use it. The domain need
+// not exist.
 func (a *Checker) AllowedDomain(c echo.Context, text string) (string, error) {
 	name, err := a.site.DomainName(c.Request(), text)
 	if limit := Bearer(c).Domain; err == nil && limit != "" && name != limit {
@@ -121,7 +127,8 @@ func (a *Checker) DomainOfNew(c echo.Context, text string) (name string, err err
 	return name, err
 }
 
-// LinkID returns the ID for an element of a list of keys: "key" in the request's domain, or "domain/key".
+// LinkID returns the ID for an element of a list of keys: "key" in the request's domain, or
+// "domain/key".
 func (a *Checker) LinkID(c echo.Context, name string) (id string, err error) {
 	domain, key, named := strings.Cut(name, "/")
 	if !named {
@@ -136,11 +143,12 @@ func (a *Checker) LinkID(c echo.Context, name string) (id string, err error) {
 	if id = fsm.LinkID(domain, key); err == nil && !fsm.InDomain(id, Domain(c)) {
 		err = problem.Invalidf("keys: no link can have the key %.80q in the domain %s; for several domains, set domain to %s", name, Domain(c), allDomains)
 	}
+
 	return id, err
 }
 
-// WithDomain returns a request's body as it enters the fingerprint. The same body in another domain is another
-// request.
+// WithDomain returns a request's body as it enters the fingerprint. The same body in another
+// domain is another request.
 func WithDomain(c echo.Context, body []byte) []byte {
 	if domain := Domain(c); domain != fsm.DefaultDomain {
 		return append([]byte(cmp.Or(domain, allDomains)+"\x00"), body...)

@@ -15,7 +15,8 @@ import (
 
 const fingerprintSize = 16 // bytes of the SHA-256
 
-// Idempotency reads the Idempotency-Key of a request with this raw body. It returns nil without one.
+// Idempotency reads the Idempotency-Key of a request with this raw body. It returns nil without
+// one.
 func Idempotency(c echo.Context, body []byte) (*cluster.Idempotency, error) {
 	r := c.Request()
 	key, err := request.IdempotencyKey(r.Header)
@@ -36,14 +37,16 @@ func LineIdempotency(r *http.Request, owner, key string, line []byte) *cluster.I
 	return &cluster.Idempotency{Key: ownedKey(owner, key), Fingerprint: Fingerprint(r, line)}
 }
 
-// IsRepeat reports whether the node has an answer under the idempotency key. Checks that depend on the domains do
-// not apply to such a request: these may have changed since, and the request will get the stored answer.
+// IsRepeat reports whether the node has an answer under the idempotency key. Checks that depend
+// on the domains do not apply to such a request: these may have changed since, and the request
+// will get the stored answer.
 func (a *Checker) IsRepeat(idem *cluster.Idempotency) bool {
 	return idem != nil && a.node.Remembers(idem.Key)
 }
 
-// Replacements returns how many of the keys that client.ReplacementKey derives from idem and from the key of its deleted
-// link are in use. Clients use them in order, so it takes a logarithmic number of lookups.
+// Replacements returns how many of the keys that client.ReplacementKey derives from idem and
+// from the key of its deleted link are in use. Clients use them in order, so it takes a
+// logarithmic number of lookups.
 func (a *Checker) Replacements(idem *cluster.Idempotency, deleted string) int {
 	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
 	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }
@@ -60,8 +63,8 @@ const maxReplacements = 1 << 24
 
 const ownerSeparator = "\x01"
 
-// ownedKey makes an idempotency key unique to its owner. Otherwise another owner with the same key would receive
-// the first owner's keys or links. The separator cannot occur in a key.
+// ownedKey makes an idempotency key unique to its owner. Otherwise another owner with the same
+// key would receive the first owner's keys or links. The separator cannot occur in a key.
 func ownedKey(owner, key string) string {
 	if owner == "" {
 		return key

@@ -15,12 +15,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 )
 
-// checkoutPaths are the routes for the token of a checkout. Clients need the last two to check it and to find nodes.
+// checkoutPaths are the routes for the token of a checkout. Clients need the last two to check
+// it and to find nodes.
 var checkoutPaths = []string{"/v1/codes/verify", "/v1/codes/redeem", "/v1/codes/undo", "/v1/tokens/self", "/v1/cluster"}
 
-// EnterKeyspace refuses a token that is limited to a key space on all routes but those of keys, codes and its own key
-// space, and guards the lists of a restricted key space. Where the key space is not in the path, the handler must call
-// Keyspace.
+// EnterKeyspace refuses a token that is limited to a key space on all routes but those of keys,
+// codes and its own key space, and guards the lists of a restricted key space. Where the key
+// space is not in the path, the handler must call Keyspace.
 func (a *Checker) EnterKeyspace(ctx context.Context, c echo.Context) (err error) {
 	b, path := Bearer(c), c.Path()
 	switch {
@@ -32,19 +33,21 @@ func (a *Checker) EnterKeyspace(ctx context.Context, c echo.Context) (err error)
 	default:
 		err = problem.WrongKeyspace.Errorf("it can use only the keys of %s", b.Keyspace)
 	}
+
 	if err == nil && b.Checkout && !slices.Contains(checkoutPaths, path) {
 		err = problem.Forbidden.Errorf("the token of a checkout can only verify, redeem and undo")
 	}
 	return err
 }
 
-// SuitsAnyKeyspace reports whether the route with this path never refuses a token because of its key space.
+// SuitsAnyKeyspace reports whether the route with this path never refuses a token because of
+// its key space.
 func SuitsAnyKeyspace(path string) bool {
 	return path == "/v1/keyspaces" || path == "/v1/keys/return" || path == "/v1/tokens/self" || path == "/v1/cluster"
 }
 
-// Keyspace returns the key space that a request means by a name, if its token may use it. "" means that of the token,
-// and stays "" if the token has none.
+// Keyspace returns the key space that a request means by a name, if its token may use it. ""
+// means that of the token, and stays "" if the token has none.
 func (a *Checker) Keyspace(ctx context.Context, c echo.Context, name string) (string, error) {
 	name, err := ownKeyspace(c, name)
 	if err != nil {
@@ -53,7 +56,8 @@ func (a *Checker) Keyspace(ctx context.Context, c echo.Context, name string) (st
 	return name, a.checkRestriction(ctx, c, name)
 }
 
-// CheckKeyspaceOfNew refuses a new link whose key would come from a key space that is closed to the request.
+// CheckKeyspaceOfNew refuses a new link whose key would come from a key space that is closed to
+// the request.
 func (a *Checker) CheckKeyspaceOfNew(ctx context.Context, c echo.Context, name string) error {
 	if err := a.checkRestriction(ctx, c, name); !errors.Is(err, fsm.ErrKeyspaceNotFound) { // the log decides that
 		return err
@@ -77,12 +81,14 @@ func (a *Checker) checkRestriction(ctx context.Context, c echo.Context, name str
 	return err
 }
 
-// isRestricted catches up first, except for ordinary keys that are open to all, which must stay fast.
+// isRestricted catches up first, except for ordinary keys that are open to all, which must stay
+// fast.
 func (a *Checker) isRestricted(ctx context.Context, c echo.Context, name string) (bool, error) {
 	m, level := a.node.Machine(), cluster.Linearizable
 	if !request.IsMutation(c.Request()) {
 		level = request.Level(c)
 	}
+
 	if m == nil { // another Service
 		space, err := a.node.Keyspace(ctx, level, name)
 		if errors.Is(err, fsm.ErrKeyspaceNotFound) {
@@ -90,15 +96,18 @@ func (a *Checker) isRestricted(ctx context.Context, c echo.Context, name string)
 		}
 		return space.Restricted, err
 	}
+
 	restricted, err := m.IsRestricted(name)
 	if err == nil && !restricted && !m.IsRedeemable(name) || c.Get(caughtUpKey) != nil {
 		return restricted, err
 	}
+
 	if _, err = a.node.Codes(ctx, level, name); err != nil &&
 		!errors.Is(err, fsm.ErrNotRedeemable) &&
 		!errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		return false, err
 	}
+
 	c.Set(caughtUpKey, true) // once for all lines of a batch
 	return m.IsRestricted(name)
 }

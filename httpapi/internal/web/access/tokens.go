@@ -67,7 +67,8 @@ func Actor(c echo.Context) string {
 	return Bearer(c).Owner
 }
 
-// Has reports whether an admitted request has a role, or a higher one. Without authentication, it has all.
+// Has reports whether an admitted request has a role, or a higher one. Without authentication,
+// it has all.
 func Has(c echo.Context, role pb.Role) bool { return !Guarded(c) || Bearer(c).Role.Includes(role) }
 
 // CheckNewOwner checks a field that gives links to an owner. owner is nil if the field is absent.
@@ -83,19 +84,21 @@ func CheckNewOwner(c echo.Context, field string, owner *string) error {
 
 const bearerKey = "bearer"
 
-// authorize refuses a request whose token is invalid or has a role below least. valid reports whether the
-// token is valid, whatever its role.
+// authorize refuses a request whose token is invalid or has a role below least. valid reports
+// whether the token is valid, whatever its role.
 func (a *Checker) authorize(ctx context.Context, c echo.Context, least pb.Role) (valid bool, err error) {
 	token := Token(c.Request().Header)
 	if token == "" {
 		return false, ErrNoToken
 	}
+
 	var bearer fsm.Bearer
 	if request.IsMutation(c.Request()) {
 		bearer, err = a.node.AuthenticateChange(ctx, token)
 	} else {
 		bearer, err = a.node.Authenticate(ctx, token)
 	}
+
 	switch {
 	case err != nil:
 		return false, err
@@ -104,6 +107,7 @@ func (a *Checker) authorize(ctx context.Context, c echo.Context, least pb.Role) 
 	case !bearer.Role.Includes(least):
 		return true, problem.Forbidden.Errorf("the request needs the role %s; the role of this token is %s", roleNames[least], roleNames[bearer.Role])
 	}
+
 	c.Set(bearerKey, bearer)
 	return true, nil
 }
@@ -121,8 +125,8 @@ func (a *Checker) needsToken(ctx context.Context, c echo.Context) (needed bool, 
 
 const guardedKey = "guarded"
 
-// Check refuses a request that needs a token and has none with this role. It is for public routes, and for
-// requests whose admission is long past.
+// Check refuses a request that needs a token and has none with this role. It is for public
+// routes, and for requests whose admission is long past.
 func (a *Checker) Check(ctx context.Context, c echo.Context, least pb.Role) error {
 	needed, err := a.needsToken(ctx, c)
 	if needed && err == nil {
@@ -136,7 +140,8 @@ func (a *Checker) MayRead(ctx context.Context, c echo.Context, id string) bool {
 	return a.Check(ctx, c, pb.Role_READ) == nil && fsm.InDomain(id, Bearer(c).Domain) && Bearer(c).Keyspace == ""
 }
 
-// WithToken returns a context whose changes the leader refuses once the request's token is no longer valid.
+// WithToken returns a context whose changes the leader refuses once the request's token is no
+// longer valid.
 func WithToken(ctx context.Context, c echo.Context) context.Context {
 	if !Guarded(c) {
 		return ctx
@@ -154,8 +159,8 @@ var errBadToken = problem.Unauthorized.Errorf("the token is unknown, revoked or 
 
 const bearerScheme = "Bearer "
 
-// Token returns the token of a request, or "". A bearer token takes precedence over X-Api-Key. Other
-// authorization schemes are ignored: they may be meant for a proxy.
+// Token returns the token of a request, or "". A bearer token takes precedence over X-Api-Key.
+// Other authorization schemes are ignored: they may be meant for a proxy.
 func Token(header http.Header) string {
 	for _, value := range header["Authorization"] {
 		if len(value) > len(bearerScheme) && strings.EqualFold(value[:len(bearerScheme)], bearerScheme) {
@@ -168,8 +173,8 @@ func Token(header http.Header) string {
 	return ""
 }
 
-// MayStillRead checks the token of a running stream again. It returns true if the node cannot check it
-// within a second.
+// MayStillRead checks the token of a running stream again. It returns true if the node cannot
+// check it within a second.
 func (a *Checker) MayStillRead(c echo.Context) bool {
 	ctx, cancel := context.WithTimeout(c.Request().Context(), time.Second)
 	defer cancel()

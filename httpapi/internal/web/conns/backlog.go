@@ -9,8 +9,9 @@ import (
 // backlogStep is how often AwaitBacklog looks.
 const backlogStep = time.Millisecond
 
-// AwaitBacklog waits until the server has accepted all connections that the kernel holds for l, or for longest.
-// Closing l would reset them, and their clients may already have sent a request.
+// AwaitBacklog waits until the server has accepted all connections that the kernel holds for l,
+// or for longest. Closing l would reset them, and their clients may already have sent a
+// request.
 func AwaitBacklog(ctx context.Context, l net.Listener, longest time.Duration) {
 	waitWhile(ctx, longest, backlogStep, func() bool { return hasBacklog(l) })
 }

@@ -14,10 +14,12 @@ func hasBacklog(l net.Listener) (has bool) {
 	if !ok {
 		return false
 	}
+
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return false
 	}
+
 	_ = raw.Control(func(fd uintptr) { // fails only if l is closed
 		poll := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}
 		_, err := unix.Poll(poll, 0)

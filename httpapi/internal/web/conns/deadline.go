@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// lazyConn postpones the setting of deadlines until they are needed. net/http changes them five times per
-// request and changes a runtime timer each time, which takes 5% of the time of a redirect. Instead, lazyConn
-// leaves a timer that expires too early in place; Read and Write then compare the time with the real deadline
-// and continue. It must wrap the connection below TLS, because a TLS connection is unusable after a write has
-// timed out.
+// lazyConn postpones the setting of deadlines until they are needed. net/http changes them five
+// times per request and changes a runtime timer each time, which takes 5% of the time of a
+// redirect. Instead, lazyConn leaves a timer that expires too early in place; Read and Write
+// then compare the time with the real deadline and continue. It must wrap the connection below
+// TLS, because a TLS connection is unusable after a write has timed out.
 type lazyConn struct {
 	net.Conn
 	read, write lazyDeadline
@@ -60,7 +60,8 @@ func (c *lazyConn) SetDeadline(t time.Time) error {
 	return errors.Join(c.read.change(t), c.write.change(t))
 }
 
-// lazyDeadline is the deadline for one direction. While a call runs, its timer never expires later than the deadline.
+// lazyDeadline is the deadline for one direction. While a call runs, its timer never expires
+// later than the deadline.
 type lazyDeadline struct {
 	set   func(time.Time) error // sets the timer
 	epoch time.Time
@@ -93,8 +94,9 @@ func (d *lazyDeadline) move() error {
 	return d.set(t)
 }
 
-// begin reports whether a call may start. After each request, net/http sets a deadline in the distant past to
-// interrupt a Read. After a quick handler that Read has not started yet, so begin refuses it, and the timer can stay.
+// begin reports whether a call may start. After each request, net/http sets a deadline in the
+// distant past to interrupt a Read. After a quick handler that Read has not started yet, so
+// begin refuses it, and the timer can stay.
 func (d *lazyDeadline) begin() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -113,8 +115,8 @@ func (d *lazyDeadline) end() {
 	d.running--
 }
 
-// early reports whether err comes from a timer that expired before the deadline. If so, it sets the timer to
-// the deadline.
+// early reports whether err comes from a timer that expired before the deadline. If so, it sets
+// the timer to the deadline.
 func (d *lazyDeadline) early(err error) bool {
 	if err == nil {
 		return false

@@ -1,6 +1,7 @@
-// Package conns manages the client connections of an http.Server. [Limit] bounds their number and makes their
-// deadlines cheap. [Drain] announces a shutdown, and [AwaitBacklog] and [Tracker] let connections finish during it.
-// The server must use [Tracker.Track] and [WithConn] as its hooks.
+// Package conns manages the client connections of an http.Server. [Limit] bounds their number
+// and makes their deadlines cheap. [Drain] announces a shutdown, and [AwaitBacklog] and
+// [Tracker] let connections finish during it. The server must use [Tracker.Track] and
+// [WithConn] as its hooks.
 package conns
 
 import (
@@ -22,8 +23,8 @@ import (
 )
 
 const (
-	// keptIdle is how long a connection may be idle before a new client can displace it. A new connection
-	// needs this time for the round trips before its first request.
+	// keptIdle is how long a connection may be idle before a new client can displace it. A new
+	// connection needs this time for the round trips before its first request.
 	keptIdle = time.Second
 	// roomStep is how often a new client looks for an idle connection.
 	roomStep = 50 * time.Millisecond
@@ -33,13 +34,15 @@ const (
 	crowdedFor = time.Minute
 )
 
-// limitedListener limits the number of open connections, counts them, and warns when it reaches the limit. A
-// further connection then displaces those that have been idle the longest. So no client keeps out others by
-// opening connections. If all are busy, the new one waits until a response has been sent, and later ones wait in
-// the kernel's backlog. Refusing them would only make their clients connect again.
+// limitedListener limits the number of open connections, counts them, and warns when it reaches
+// the limit. A further connection then displaces those that have been idle the longest. So no
+// client keeps out others by opening connections. If all are busy, the new one waits until a
+// response has been sent, and later ones wait in the kernel's backlog. Refusing them would only
+// make their clients connect again.
 //
-// A displaced connection may have a request on its way, and its client cannot know whether that had an effect.
-// So on a crowded listener, responses ask clients that pause between requests to close their connection.
+// A displaced connection may have a request on its way, and its client cannot know whether that
+// had an effect. So on a crowded listener, responses ask clients that pause between requests to
+// close their connection.
 type limitedListener struct {
 	net.Listener
 	limit   int
@@ -80,11 +83,14 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	conn := &countedConn{Conn: accepted, of: l}
 	defer l.full.Store(false)
+
 	if l.crowded.Load() && time.Since(l.reached) > crowdedFor {
 		l.crowded.Store(false)
 	}
+
 	for limit := l.limit; !l.add(conn, limit); {
 		l.crowded.Store(true)
 		l.reached = time.Now()
@@ -97,6 +103,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			limit++ // its client may have sent a request
 		}
 	}
+
 	return newLazyConn(conn), nil
 }
 
@@ -135,8 +142,9 @@ func (l *limitedListener) remove(conn *countedConn) {
 // now returns the time since start. It is never 0.
 func (l *limitedListener) now() int64 { return int64(time.Since(l.start)) + 1 }
 
-// displaceIdle ends the connections that have been idle the longest. Finding them takes a scan of all
-// connections, so it ends a hundredth of the limit at once. It returns false if none is idle.
+// displaceIdle ends the connections that have been idle the longest. Finding them takes a scan
+// of all connections, so it ends a hundredth of the limit at once. It returns false if none is
+// idle.
 func (l *limitedListener) displaceIdle() (found bool) {
 	type idleConn struct {
 		*countedConn
@@ -153,10 +161,12 @@ func (l *limitedListener) displaceIdle() (found bool) {
 			idle = append(idle, idleConn{conn, since})
 		}
 	}
+
 	l.mu.Unlock()
 	if found {
 		return true
 	}
+
 	slices.SortFunc(idle, func(a, b idleConn) int { return cmp.Compare(a.since, b.since) })
 	for _, conn := range idle[:min(len(idle), l.limit/100+1)] {
 		if conn.idle.CompareAndSwap(conn.since, -now) { // no request has begun
@@ -170,22 +180,23 @@ func (l *limitedListener) displaceIdle() (found bool) {
 type countedConn struct {
 	net.Conn
 	of *limitedListener
-	// idle is the time (see of.now) at which the connection became idle, or 0 during a request. For a displaced
-	// connection, it is the negated time of the displacement.
+	// idle is the time (see of.now) at which the connection became idle, or 0 during a request.
+	// For a displaced connection, it is the negated time of the displacement.
 	idle atomic.Int64
-	// paused is set if the connection was idle for keptIdle before its latest request. It is updated only while
-	// the listener is crowded.
+	// paused is set if the connection was idle for keptIdle before its latest request. It is
+	// updated only while the listener is crowded.
 	paused atomic.Bool
 }
 
-// Read ends a displaced connection unless something has already arrived: a busy machine may read it late. The
-// lazyConn above restores the deadline.
+// Read ends a displaced connection unless something has already arrived: a busy machine may
+// read it late. The lazyConn above restores the deadline.
 func (c *countedConn) Read(p []byte) (n int, err error) {
 	for {
 		since := c.idle.Load()
 		if since < 0 {
 			_ = c.SetReadDeadline(time.Now().Add(lastLook))
 		}
+
 		n, err = c.Conn.Read(p)
 		switch {
 		case since < 0 && n > 0:
@@ -195,6 +206,7 @@ func (c *countedConn) Read(p []byte) (n int, err error) {
 		case n == 0 && c.idle.Load() < 0:
 			continue
 		}
+
 		return n, err
 	}
 }
@@ -204,9 +216,9 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// CloseWrite ends the response to a request that net/http will not read to its end, such as one with a header that is
-// too long. net/http closes the connection half a second later. If input were unread then, the client would get a
-// reset, which can destroy the response.
+// CloseWrite ends the response to a request that net/http will not read to its end, such as one
+// with a header that is too long. net/http closes the connection half a second later. If input
+// were unread then, the client would get a reset, which can destroy the response.
 func (c *countedConn) CloseWrite() error {
 	go io.Copy(io.Discard, c.Conn) // until Close
 	return closeWrite(c.Conn)
@@ -247,13 +259,15 @@ func trackIdle(conn net.Conn, state http.ConnState) {
 
 type connKey struct{}
 
-// WithConn is a ConnContext hook. It makes the connection known to ShouldClose and ResetUnlessFinished.
+// WithConn is a ConnContext hook. It makes the connection known to ShouldClose and
+// ResetUnlessFinished.
 func WithConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, countedOf(conn))
 }
 
-// ShouldClose reports whether the response should ask the client to close its connection: either a new client is
-// waiting, or this one pauses for so long that its connection could be displaced.
+// ShouldClose reports whether the response should ask the client to close its connection:
+// either a new client is waiting, or this one pauses for so long that its connection could be
+// displaced.
 func ShouldClose(r *http.Request) bool {
 	conn, _ := r.Context().Value(connKey{}).(*countedConn)
 	return conn != nil && (conn.of.full.Load() || conn.of.crowded.Load() && conn.paused.Load())

@@ -31,6 +31,7 @@ func (c *Tracker) Track(conn net.Conn, state http.ConnState) {
 	case http.StateHijacked, http.StateClosed:
 		c.open.Add(-1)
 	}
+
 	if c.unusedCount.Load() > 0 {
 		if _, was := c.unused.LoadAndDelete(conn); was {
 			c.unusedCount.Add(-1)
@@ -38,8 +39,8 @@ func (c *Tracker) Track(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// Linger waits until all connections are closed, or for longest. It then closes the connections that have
-// never sent a request, because http.Server.Shutdown would wait for them.
+// Linger waits until all connections are closed, or for longest. It then closes the connections
+// that have never sent a request, because http.Server.Shutdown would wait for them.
 func (c *Tracker) Linger(ctx context.Context, longest time.Duration) {
 	waitWhile(ctx, longest, lingerStep, func() bool { return c.open.Load() > 0 })
 	c.unused.Range(func(conn, _ any) bool {

@@ -1,4 +1,5 @@
-// Package health tells load balancers and monitors whether this node can serve. It answers from memory in plain text.
+// Package health tells load balancers and monitors whether this node can serve. It answers from
+// memory in plain text.
 package health
 
 import (
@@ -32,8 +33,9 @@ func Live(_ context.Context, c echo.Context) error {
 	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("ok"))
 }
 
-// Ready is GET /readyz: whether this node can serve requests. ?verbose lists the checks. A header names the
-// voters, so that a deployment tool without a token can tell whether it may restart a node.
+// Ready is GET /readyz: whether this node can serve requests. ?verbose lists the checks. A
+// header names the voters, so that a deployment tool without a token can tell whether it may
+// restart a node.
 func (h *Handler) Ready(_ context.Context, c echo.Context) error {
 	if voters := h.Node.Voters(); len(voters) > 0 {
 		c.Response().Header().Set("X-Kgs-Voters", strings.Join(voters, ","))
@@ -73,11 +75,12 @@ func (h *Handler) Leaderless() bool {
 	return slices.ContainsFunc(h.Node.Ready(), func(check cluster.Check) bool { return check.Leaderless })
 }
 
-// RedirectsReady is GET /readyz/redirects, for load balancers. Unlike readyz, it succeeds on a node without a
-// leader or with a full disk, because such a node still redirects. If readyz decided, a load balancer would drop
-// all nodes at once. A node that has never caught up since its start fails, so that a rolling update does not go
-// on to the next node, unless it finds that the cluster has no majority. A node that cannot go on fails too, because
-// a program that embeds it may keep running.
+// RedirectsReady is GET /readyz/redirects, for load balancers. Unlike readyz, it succeeds on a
+// node without a leader or with a full disk, because such a node still redirects. If readyz
+// decided, a load balancer would drop all nodes at once. A node that has never caught up since
+// its start fails, so that a rolling update does not go on to the next node, unless it finds
+// that the cluster has no majority. A node that cannot go on fails too, because a program that
+// embeds it may keep running.
 func (h *Handler) RedirectsReady(_ context.Context, c echo.Context) error {
 	checks := h.Node.Ready()
 	switch {

@@ -15,8 +15,9 @@ const (
 	maxHashesPerUser = 32  // of these, from one token or address
 )
 
-// Hashing bounds the time and memory that password hashes take, so that raft and redirects always have enough. It
-// uses at most every second core, for half of the time. Clients take turns.
+// Hashing bounds the time and memory that password hashes take, so that raft and redirects
+// always have enough. It uses at most every second core, for half of the time. Clients take
+// turns.
 type Hashing struct {
 	slots *Slots
 
@@ -32,7 +33,8 @@ func NewHashing() *Hashing {
 
 var errHashingBusy = problem.Busy.Errorf("this node is checking too many passwords; try again in a moment")
 
-// Run calls hash when it is the client's turn. It returns errHashingBusy if the queue is full or ctx ends first.
+// Run calls hash when it is the client's turn. It returns errHashingBusy if the queue is full
+// or ctx ends first.
 func (h *Hashing) Run(ctx context.Context, client Client, hash func()) error {
 	if ctx.Err() != nil || !h.enter(client) {
 		return errHashingBusy

@@ -1,6 +1,7 @@
-// Package limits keeps the budgets that share a node between its clients: requests per second ([Rate]), requests at a
-// time ([Slots]), memory ([Budget]) and time for password hashes ([Hashing]). They are in memory and apply to each node
-// separately. The callers decide what to charge, and to which [Client].
+// Package limits keeps the budgets that share a node between its clients: requests per second
+// ([Rate]), requests at a time ([Slots]), memory ([Budget]) and time for password hashes
+// ([Hashing]). They are in memory and apply to each node separately. The callers decide what to
+// charge, and to which [Client].
 package limits
 
 import (
@@ -20,8 +21,8 @@ type Client struct {
 	Scope   string // set if the client has several budgets
 }
 
-// ClientAt identifies the client by its address, or by the /64 network for IPv6, because one client may use
-// all addresses of a /64.
+// ClientAt identifies the client by its address, or by the /64 network for IPv6, because one
+// client may use all addresses of a /64.
 func ClientAt(address netip.Addr) Client {
 	if address.Is6() {
 		network, _ := address.Prefix(64) // never fails for IPv6
@@ -30,14 +31,14 @@ func ClientAt(address netip.Addr) Client {
 	return Client{Address: address}
 }
 
-// maxClients bounds the number of clients that each limit remembers. Beyond it, the clients that were idle
-// the longest are forgotten and start with a full budget. This weakens nothing: a client that has so many addresses
-// also has as many budgets.
+// maxClients bounds the number of clients that each limit remembers. Beyond it, the clients
+// that were idle the longest are forgotten and start with a full budget. This weakens nothing:
+// a client that has so many addresses also has as many budgets.
 const maxClients = 65_536
 
 // Rate gives each client a token bucket. It keeps them in two generations: an active client
-// moves to the young generation. When that is full it becomes the old one, and the previous old one is
-// dropped.
+// moves to the young generation. When that is full it becomes the old one, and the previous old
+// one is dropped.
 type Rate struct {
 	rate  rate.Limit
 	burst int
@@ -46,7 +47,8 @@ type Rate struct {
 	young, old map[Client]*rate.Limiter
 }
 
-// NewRate returns budgets that grow at this rate, up to what they earn in burst. It returns nil if the rate is 0.
+// NewRate returns budgets that grow at this rate, up to what they earn in burst. It returns nil
+// if the rate is 0.
 func NewRate(perSecond float64, burst time.Duration) *Rate {
 	if perSecond == 0 {
 		return nil
@@ -62,9 +64,11 @@ func NewRate(perSecond float64, burst time.Duration) *Rate {
 func (l *Rate) find(client Client, add bool) *rate.Limiter {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if found := l.young[client]; found != nil {
 		return found
 	}
+
 	limiter := l.old[client]
 	if limiter == nil {
 		if !add {
@@ -72,9 +76,11 @@ func (l *Rate) find(client Client, add bool) *rate.Limiter {
 		}
 		limiter = rate.NewLimiter(l.rate, l.burst)
 	}
+
 	if len(l.young) >= maxClients/2 {
 		l.young, l.old = map[Client]*rate.Limiter{}, l.young
 	}
+
 	client.Token = strings.Clone(client.Token) // it is part of a header, which would stay in memory
 	l.young[client] = limiter
 	delete(l.old, client)

@@ -8,8 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// Slots limits how many requests of a kind run at the same time. One client can have half of the slots, so
-// that its slow requests never keep out all others.
+// Slots limits how many requests of a kind run at the same time. One client can have half of
+// the slots, so that its slow requests never keep out all others.
 type Slots struct {
 	all   chan struct{} // one element per taken slot
 	share int           // of one client
@@ -29,18 +29,21 @@ func NewSlots(n int, what string) *Slots {
 	return &Slots{what: what, all: make(chan struct{}, n), share: max(1, n/2), of: map[Client]*clientSlots{}}
 }
 
-// Take waits for a slot. If ctx ends first, it returns a problem of the kind Busy. release can be called more than once.
+// Take waits for a slot. If ctx ends first, it returns a problem of the kind Busy. release can
+// be called more than once.
 func (s *Slots) Take(ctx context.Context, client Client) (release func(), err error) {
 	own := s.enter(client)
 	if !occupy(ctx, own.taken) {
 		s.leave(client)
 		return nil, problem.Busy.Errorf("this node is already processing %d %s of this client", s.share, s.what)
 	}
+
 	if !occupy(ctx, s.all) {
 		<-own.taken
 		s.leave(client)
 		return nil, problem.Busy.Errorf("this node is already processing %d %s", cap(s.all), s.what)
 	}
+
 	return sync.OnceFunc(func() {
 		<-s.all
 		<-own.taken
@@ -48,7 +51,8 @@ func (s *Slots) Take(ctx context.Context, client Client) (release func(), err er
 	}), nil
 }
 
-// occupy waits for a free slot until ctx ends. It takes one that is free even then, because the node is not busy.
+// occupy waits for a free slot until ctx ends. It takes one that is free even then, because the
+// node is not busy.
 func occupy(ctx context.Context, taken chan<- struct{}) bool {
 	select {
 	case taken <- struct{}{}:
@@ -92,5 +96,6 @@ type Budget struct {
 // NewBudget returns an unused budget.
 func NewBudget(limit int64) *Budget { return &Budget{limit: limit} }
 
-// Add uses n more, or gives some back if n is negative. It reports whether the total is within the limit.
+// Add uses n more, or gives some back if n is negative. It reports whether the total is within
+// the limit.
 func (b *Budget) Add(n int64) bool { return b.used.Add(n) <= b.limit }

@@ -13,7 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// Set has the collectors of one server. Labels contain routes, not paths, so their number is bounded.
+// Set has the collectors of one server. Labels contain routes, not paths, so their number is
+// bounded.
 type Set struct {
 	requests *prometheus.CounterVec
 	latency  *prometheus.HistogramVec
@@ -52,6 +53,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 		VisitsHeld:      counter("kgs_visits_held_total", "Redirects that waited, for up to a second, because the journal of visits was full."),
 		VisitsUnwritten: gauge("kgs_visits_unwritten", "Visits that were only in this node's memory after its last attempt to write them. A crash loses them."),
 	}
+
 	m.LimitedRequests, m.LimitedMisses, m.LimitedStreams = limited.WithLabelValues("requests"), limited.WithLabelValues("misses"), limited.WithLabelValues("streams")
 	m.LimitedGuesses, m.LimitedCodes = limited.WithLabelValues("guesses"), limited.WithLabelValues("codes")
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
@@ -59,6 +61,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 		Help:        "Always 1.",
 		ConstLabels: prometheus.Labels{"version": version},
 	})
+
 	build.Set(1)
 	for _, collector := range []prometheus.Collector{m.requests, m.latency, m.Running, m.Watchers, m.Connections, m.MaxConnections, m.Problems, limited, m.VisitsLost, m.VisitsHeld, m.VisitsUnwritten, build} {
 		if err := registry.Register(collector); err != nil {
@@ -80,8 +83,8 @@ func counters(name, help string, labels ...string) *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 }
 
-// Route are the metrics of one route. Each status class is created on first use; afterwards, Observe
-// does not allocate.
+// Route are the metrics of one route. Each status class is created on first use; afterwards,
+// Observe does not allocate.
 type Route struct {
 	all           *Set
 	method, route string
@@ -91,8 +94,8 @@ type Route struct {
 // classNames are the values of the label class.
 var classNames = [...]string{"0xx", "1xx", "2xx", "3xx", "4xx", "5xx", "501"}
 
-// classOf returns an index of classNames. A healthy node answers 501 when a client asks for a feature that kgs leaves
-// out, so alerts on 5xx must not count it.
+// classOf returns an index of classNames. A healthy node answers 501 when a client asks for a
+// feature that kgs leaves out, so alerts on 5xx must not count it.
 func classOf(status int) int {
 	switch {
 	case status == http.StatusNotImplemented:

@@ -9,7 +9,8 @@ import (
 // MaxKey is the maximum length of a key or an alias.
 const MaxKey = 64
 
-// keyChars are the characters of keys and aliases. Aliases from other shorteners can also have dots inside.
+// keyChars are the characters of keys and aliases. Aliases from other shorteners can also have
+// dots inside.
 var keyChars = func() (chars [256]bool) {
 	for _, c := range []byte("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_-") {
 		chars[c] = true
@@ -22,6 +23,7 @@ func IsKey(key string) bool {
 	if len(key) < 1 || len(key) > MaxKey {
 		return false
 	}
+
 	dots := false
 	for i := range len(key) {
 		if !keyChars[key[i]] {
@@ -31,11 +33,13 @@ func IsKey(key string) bool {
 			dots = true
 		}
 	}
+
 	return !dots || !IsReserved(key) // such as apple-touch-icon.png, which browsers often request
 }
 
-// reserved are the words that aliases must not match in any case: the first segments of this service's paths, and files
-// that browsers and crawlers request from every host. They are in lower case.
+// reserved are the words that aliases must not match in any case: the first segments of this
+// service's paths, and files that browsers and crawlers request from every host. They are in
+// lower case.
 var reserved = func() map[string]bool {
 	words := maps.Clone(apiSegments)
 	for _, file := range []string{"ads.txt", "apple-touch-icon-precomposed.png", "apple-touch-icon.png", "index.html", "sitemap.xml"} {
@@ -50,8 +54,9 @@ func IsReserved(word string) bool { return len(word) <= MaxKey && reserved[strin
 // Reserved returns the reserved words in lower case and sorted.
 func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }
 
-// everyday words can be aliases, but are not issued as keys, because visitors would take them for pages of the site. Every
-// release must skip the same words: a node computes the keys for a retried request again, from their positions.
+// everyday words can be aliases, but are not issued as keys, because visitors would take them
+// for pages of the site. Every release must skip the same words: a node computes the keys for a
+// retried request again, from their positions.
 var everyday = []string{
 	"account", "admin", "api", "assets", "auth", "cluster", "debug", "favicon", "help", "keys", "keyspaces", "kgs", "links",
 	"login", "logout", "openapi", "pprof", "preview", "public", "robots", "signup", "static", "status", "token", "tokens", "version",

@@ -1,5 +1,6 @@
-// Package paths says what the path of a request means: which paths belong to the service itself, which can be the key
-// of a link, and which key a visitor meant if another program has attached text to the link.
+// Package paths says what the path of a request means: which paths belong to the service
+// itself, which can be the key of a link, and which key a visitor meant if another program has
+// attached text to the link.
 package paths
 
 import "strings"
@@ -11,11 +12,13 @@ const ShlinkRoot = "/rest/v3"
 var apiSegments = map[string]bool{"v1": true, "rest": true, "livez": true, "readyz": true, "metrics": true, "ui": true,
 	"openapi.json": true, "docs": true, "robots.txt": true, "favicon.ico": true, "health": true, "healthz": true}
 
-// IsAPI reports whether the first segment of a path belongs to this service, and so is not the key of a link.
+// IsAPI reports whether the first segment of a path belongs to this service, and so is not the
+// key of a link.
 func IsAPI(path string) bool {
 	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	return apiSegments[segment] && (segment != "rest" || IsShlink(path)) // "rest" may be an alias from an earlier version
 }
 
-// IsShlink reports whether a path is below /rest, and is not where a link with the key "rest" gets its password.
+// IsShlink reports whether a path is below /rest, and is not where a link with the key "rest"
+// gets its password.
 func IsShlink(path string) bool { return strings.HasPrefix(path, "/rest/") && path != "/rest/unlock" }

@@ -12,8 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// errorTable maps errors of the node to problems. The first entry that matches by errors.Is wins. Errors that
-// are not in the table are bugs: they are logged and shown without their text.
+// errorTable maps errors of the node to problems. The first entry that matches by errors.Is
+// wins. Errors that are not in the table are bugs: they are logged and shown without their
+// text.
 var errorTable = []errorRow{
 	{fsm.ErrLinkNotFound, LinkNotFound},
 	{fsm.ErrLinkExpired, LinkExpired},
@@ -122,6 +123,7 @@ func From(err error) *Error {
 	if unknown, ok := errors.AsType[*cluster.UnknownOutcomeError](err); ok {
 		return &Error{Kind: OutcomeUnknown, Detail: err.Error(), request: unknown.Request}
 	}
+
 	if index, ok := errors.AsType[*fsm.IndexError](err); ok {
 		return &Error{
 			Kind:    IndexBuilding,
@@ -129,9 +131,11 @@ func From(err error) *Error {
 			percent: &index.Percent,
 		}
 	}
+
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return BodyTooLarge.Errorf("at most %d bytes", tooLarge.Limit)
 	}
+
 	for _, row := range errorTable {
 		if errors.Is(err, row.err) {
 			return &Error{Kind: row.kind, Detail: row.detail(err)}

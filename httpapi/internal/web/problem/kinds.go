@@ -2,8 +2,8 @@ package problem
 
 import "net/http"
 
-// Kind is a type of problem that clients can tell apart. Codes are part of the API and never change their
-// meaning.
+// Kind is a type of problem that clients can tell apart. Codes are part of the API and never
+// change their meaning.
 type Kind struct {
 	Status           int
 	Code, Title, URI string

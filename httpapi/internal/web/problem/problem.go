@@ -1,8 +1,9 @@
 // Package problem defines the errors that clients see (RFC 9457).
 //
-// A [Kind] has the status and the code that clients rely on. Handlers refuse a request with [Kind.Errorf], and return
-// the errors of the node as they are; [From] finds the kind of those in one table. A new kind also needs a constant in
-// package client, and a mention in openapi.yaml.
+// A [Kind] has the status and the code that clients rely on. Handlers refuse a request with
+// [Kind.Errorf], and return the errors of the node as they are; [From] finds the kind of those
+// in one table. A new kind also needs a constant in package client, and a mention in
+// openapi.yaml.
 package problem
 
 import (
@@ -75,8 +76,8 @@ func RateLimited(wait int, format string, args ...any) *Error {
 	return p
 }
 
-// Body is the body of a problem (RFC 9457) with the machine-readable field code. It is also the result
-// of a failed line in a batch.
+// Body is the body of a problem (RFC 9457) with the machine-readable field code. It is also the
+// result of a failed line in a batch.
 type Body struct {
 	Type    string `json:"type"`
 	Title   string `json:"title"`

@@ -20,12 +20,12 @@ import (
 const (
 	MaxBody      = 1 << 20  // bytes
 	MaxBatchBody = 16 << 20 // bytes
-	// bodyStep is the most memory allocated for a body before it arrives, because a client can announce any
-	// length and send nothing.
+	// bodyStep is the most memory allocated for a body before it arrives, because a client can
+	// announce any length and send nothing.
 	bodyStep = 16 << 10
 
-	// A batch, or a return of many keys, occupies one of a few slots while its body is read. So after
-	// bodyGrace, the body must arrive at BodyRate at least.
+	// A batch, or a return of many keys, occupies one of a few slots while its body is read. So
+	// after bodyGrace, the body must arrive at BodyRate at least.
 	bodyGrace = 5 * time.Second
 	BodyRate  = 256 << 10 // bytes per second
 )
@@ -51,10 +51,12 @@ func ReadJSONFrom(c echo.Context, body io.Reader) ([]byte, error) {
 	if _, err := buf.ReadFrom(body); err != nil {
 		return nil, BodyError(err)
 	}
+
 	BodyRead(c, began)
 	if buf.Len() == 0 {
 		return nil, nil
 	}
+
 	if mediaType := MediaType(r.Header); mediaType != "" &&
 		mediaType != "application/json" &&
 		!strings.HasSuffix(mediaType, "+json") &&
@@ -73,8 +75,8 @@ func RequireJSON(c echo.Context) ([]byte, error) {
 	return body, err
 }
 
-// BoundedBody limits the body to limit bytes. It returns an error at once if Content-Length is larger.
-// Otherwise reading fails at the limit and the connection is closed.
+// BoundedBody limits the body to limit bytes. It returns an error at once if Content-Length is
+// larger. Otherwise reading fails at the limit and the connection is closed.
 func BoundedBody(c echo.Context, limit int64) (io.Reader, error) {
 	r := c.Request()
 	if r.ContentLength > limit {
@@ -111,9 +113,9 @@ const (
 	discardTime     = 30 * time.Second
 )
 
-// DiscardBody sends the response, then reads and discards the rest of the body for a while. Many clients read the
-// response only after they have sent the whole body. They would never see it if the connection were closed
-// earlier.
+// DiscardBody sends the response, then reads and discards the rest of the body for a while.
+// Many clients read the response only after they have sent the whole body. They would never see
+// it if the connection were closed earlier.
 func DiscardBody(c echo.Context, drain *conns.Drain) {
 	r := c.Request()
 	if r.ProtoMajor != 1 || len(r.Header["Expect"]) > 0 || r.ContentLength >= 0 && r.ContentLength <= netHTTPDiscards {
@@ -122,10 +124,12 @@ func DiscardBody(c echo.Context, drain *conns.Drain) {
 	if _, err := r.Body.Read(nil); err != nil { // the body has ended
 		return
 	}
+
 	control := http.NewResponseController(c.Response())
 	if control.Flush() != nil {
 		return
 	}
+
 	within := func(d time.Duration) { _ = control.SetReadDeadline(time.Now().Add(d)) } // some ResponseWriters do not support deadlines
 	within(discardTime)
 	defer drain.OnBegin(func() { within(drain.Linger) })()
@@ -159,10 +163,12 @@ func MediaType(header http.Header) string {
 // FormType is the media type of HTML forms.
 const FormType = "application/x-www-form-urlencoded"
 
-// shlinkTypes are the types, besides JSON, under which Shlink's clients send JSON. Shlink ignores the type.
+// shlinkTypes are the types, besides JSON, under which Shlink's clients send JSON. Shlink
+// ignores the type.
 var shlinkTypes = map[string]bool{FormType: true, "text/plain": true, "application/octet-stream": true}
 
-// Decode reads the JSON object that a route requires into fields. It returns the raw body, for the fingerprint.
+// Decode reads the JSON object that a route requires into fields. It returns the raw body, for
+// the fingerprint.
 func Decode(c echo.Context, null strictjson.Nulls, fields ...strictjson.Field) ([]byte, error) {
 	body, err := RequireJSON(c)
 	if err != nil {
@@ -180,7 +186,8 @@ func DecodeOptional(c echo.Context, fields ...strictjson.Field) ([]byte, error) 
 	return body, strictjson.Decode(body, strictjson.NullIsAbsent, fields...)
 }
 
-// DecodeIdempotent is Decode for an idempotent change. It checks an Idempotency-Key but does not use it.
+// DecodeIdempotent is Decode for an idempotent change. It checks an Idempotency-Key but does
+// not use it.
 func DecodeIdempotent(c echo.Context, null strictjson.Nulls, fields ...strictjson.Field) error {
 	_, err := IdempotencyKey(c.Request().Header)
 	if err == nil {

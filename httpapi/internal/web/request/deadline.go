@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// defaultTimeout is how long a request may wait, for a leader or anything else, after it has arrived
-	// completely.
+	// defaultTimeout is how long a request may wait, for a leader or anything else, after it
+	// has arrived completely.
 	defaultTimeout = 5 * time.Second
 	// MaxTimeout is the maximum value of X-Kgs-Timeout.
 	MaxTimeout = 30 * time.Second
@@ -27,6 +27,7 @@ func Timeout(header http.Header) (time.Duration, error) {
 	if len(values) == 0 {
 		return defaultTimeout, nil
 	}
+
 	timeout, err := timetext.ParseDuration(values[0])
 	if err != nil {
 		var seconds float64
@@ -36,6 +37,7 @@ func Timeout(header http.Header) (time.Duration, error) {
 			timeout = time.Duration(seconds * float64(time.Second))
 		}
 	}
+
 	if err != nil || timeout <= 0 || timeout > MaxTimeout {
 		return 0, problem.Invalidf("X-Kgs-Timeout %.100q: want a duration above 0 and up to %v, such as 5s or 750ms, or a number of seconds", values[0], MaxTimeout)
 	}
@@ -44,8 +46,8 @@ func Timeout(header http.Header) (time.Duration, error) {
 
 const deadlineKey = "deadline"
 
-// WithTimeout returns the context of a request that arrived at start. If the request has a body, BodyRead may
-// restart the timeout.
+// WithTimeout returns the context of a request that arrived at start. If the request has a
+// body, BodyRead may restart the timeout.
 func WithTimeout(c echo.Context, start time.Time, timeout time.Duration) *Context {
 	d := withLazyDeadline(c.Request().Context(), start.Add(timeout))
 	if c.Request().ContentLength != 0 {
@@ -55,8 +57,8 @@ func WithTimeout(c echo.Context, start time.Time, timeout time.Duration) *Contex
 	return d
 }
 
-// BodyRead restarts the timeout if reading the body took a noticeable part of it, because that depends on the
-// client's connection. began is when the reading began.
+// BodyRead restarts the timeout if reading the body took a noticeable part of it, because that
+// depends on the client's connection. began is when the reading began.
 func BodyRead(c echo.Context, began time.Time) {
 	if d, ok := c.Get(deadlineKey).(*Context); ok && time.Since(began) > d.timeout/50 {
 		d.restart()
@@ -69,8 +71,8 @@ func BodyWasLate(c echo.Context) bool {
 	return ok && d.restarted
 }
 
-// Context is a context.WithDeadline that creates its timer only when someone waits for it. Most requests
-// are answered from memory and never wait.
+// Context is a context.WithDeadline that creates its timer only when someone waits for it. Most
+// requests are answered from memory and never wait.
 type Context struct {
 	context.Context // the request's
 	timeout         time.Duration
@@ -95,8 +97,8 @@ func atMost(parent context.Context, deadline time.Time) time.Time {
 	return deadline
 }
 
-// restart moves the deadline to the full timeout from now. No one may be waiting yet: Done returns a new
-// channel afterwards.
+// restart moves the deadline to the full timeout from now. No one may be waiting yet: Done
+// returns a new channel afterwards.
 func (d *Context) restart() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,8 +120,8 @@ func (d *Context) Release() {
 	}
 }
 
-// timer creates the context with the timer on the first call. From then on that context implements all
-// methods, so that child contexts of d attach to it directly.
+// timer creates the context with the timer on the first call. From then on that context
+// implements all methods, so that child contexts of d attach to it directly.
 func (d *Context) timer() context.Context {
 	d.mu.Lock()
 	defer d.mu.Unlock()

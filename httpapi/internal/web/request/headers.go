@@ -1,6 +1,6 @@
-// Package request reads the parts of a request that all routes treat alike: the body, the timeout, the query, cursors
-// and common headers. It bounds the size of a body and the time that it may take. Its only state is the deadline of
-// each request.
+// Package request reads the parts of a request that all routes treat alike: the body, the
+// timeout, the query, cursors and common headers. It bounds the size of a body and the time
+// that it may take. Its only state is the deadline of each request.
 //
 // Its errors are problems that a handler can return as they are.
 package request
@@ -63,8 +63,8 @@ func CheckIdempotencyKey(key string) error {
 	return nil
 }
 
-// Problem is problem.From for the response to r. If a mutation times out and the node has not reported its
-// outcome, the outcome is unknown. Redirects are not mutations.
+// Problem is problem.From for the response to r. If a mutation times out and the node has not
+// reported its outcome, the outcome is unknown. Redirects are not mutations.
 func Problem(r *http.Request, err error) *problem.Error {
 	p := problem.From(err)
 	if IsMutation(r) && paths.IsAPI(r.URL.Path) && (p.Kind == problem.Timeout || p.Kind == problem.Canceled) {

@@ -55,7 +55,8 @@ func PageLimit(query url.Values) (int, error) {
 	return limit, nil
 }
 
-// NewCursor returns the cursor for the page that starts at next, or nil if next is "". Cursors are opaque to clients.
+// NewCursor returns the cursor for the page that starts at next, or nil if next is "". Cursors
+// are opaque to clients.
 func NewCursor(next string) *string {
 	if next == "" {
 		return nil
@@ -93,8 +94,8 @@ func PathParam(c echo.Context, name string) string {
 	return value
 }
 
-// Query parses the query. Unlike URL.Query, it refuses invalid escapes: without the garbled parameter, the
-// request would mean something else.
+// Query parses the query. Unlike URL.Query, it refuses invalid escapes: without the garbled
+// parameter, the request would mean something else.
 func Query(r *http.Request) (url.Values, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {

@@ -60,7 +60,8 @@ func JSON(c echo.Context, status int, v any) error {
 	return Bytes(c, status, TypeJSON, buf.Bytes())
 }
 
-// List converts the items of a list. The result is never nil, because that would be encoded as null.
+// List converts the items of a list. The result is never nil, because that would be encoded as
+// null.
 func List[T, J any](items []T, convert func(T) J) []J {
 	list := make([]J, len(items))
 	for i, item := range items {
@@ -83,7 +84,8 @@ func Attach(c echo.Context, contentType []string, name string) {
 // ETag returns a strong ETag for data.
 func ETag(data []byte) string { return fmt.Sprintf("\"%x\"", sha256.Sum256(data)) }
 
-// NotModified sets the ETag. If the client already has this version, it responds with 304 and returns true.
+// NotModified sets the ETag. If the client already has this version, it responds with 304 and
+// returns true.
 func NotModified(c echo.Context, etag string) bool {
 	c.Response().Header()["Etag"] = []string{etag}
 	if !strings.Contains(strings.Join(c.Request().Header["If-None-Match"], ","), etag) {
@@ -109,8 +111,8 @@ func MarkOutcome(c echo.Context, outcome cluster.Outcome) error {
 	return outcome.Err
 }
 
-// maxPooled is the largest buffer that returns to the pool, so that an occasional huge response does not stay
-// in memory.
+// maxPooled is the largest buffer that returns to the pool, so that an occasional huge response
+// does not stay in memory.
 const maxPooled = 1 << 20
 
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
@@ -126,8 +128,8 @@ func PutBuffer(b *bytes.Buffer) {
 	}
 }
 
-// Harden keeps browsers from guessing the content type and from sending a referrer. It is not for redirects: whether
-// the target sees a referrer is up to the link's owner.
+// Harden keeps browsers from guessing the content type and from sending a referrer. It is not
+// for redirects: whether the target sees a referrer is up to the link's owner.
 func Harden(header http.Header) {
 	header["X-Content-Type-Options"], header["Referrer-Policy"] = NoSniff, noReferrer
 }
@@ -140,8 +142,8 @@ func Deleted(c echo.Context, outcome cluster.Outcome) error {
 	return c.NoContent(http.StatusNoContent)
 }
 
-// KeepPrivate keeps a response out of shared caches, which would store it for the wrong domain. Many of them
-// ignore Vary.
+// KeepPrivate keeps a response out of shared caches, which would store it for the wrong domain.
+// Many of them ignore Vary.
 func KeepPrivate(c echo.Context) {
 	header := c.Response().Header()
 	c.Response().Before(func() {
@@ -167,15 +169,15 @@ func SetProblemHeaders(header http.Header, p *problem.Error) {
 	header.Del("Content-Length") // of the response that was intended
 }
 
-// Deadline limits how long the client may take to receive the response. It has no effect on a ResponseWriter
-// that does not support deadlines.
+// Deadline limits how long the client may take to receive the response. It has no effect on a
+// ResponseWriter that does not support deadlines.
 type Deadline struct{ control *http.ResponseController }
 
 // Within sets the deadline to d from now.
 func (a Deadline) Within(d time.Duration) { _ = a.control.SetWriteDeadline(time.Now().Add(d)) }
 
-// Clear removes the deadline while nothing is sent. HTTP/2 ends a stream at its deadline even if no write
-// is pending.
+// Clear removes the deadline while nothing is sent. HTTP/2 ends a stream at its deadline even
+// if no write is pending.
 func (a Deadline) Clear() { _ = a.control.SetWriteDeadline(time.Time{}) }
 
 // DeadlineOf returns the deadline of the response.

@@ -25,8 +25,8 @@ func domainAt(set *fsm.DomainSet, authority string) string {
 	return ""
 }
 
-// HostDomain returns the domain of the host that a visitor has asked for. Any host that is not in set serves the
-// default domain, "".
+// HostDomain returns the domain of the host that a visitor has asked for. Any host that is not
+// in set serves the default domain, "".
 func (s *Site) HostDomain(c echo.Context, set *fsm.DomainSet) string {
 	domain := domainAt(set, c.Request().Host)
 	if domain != "" || set == nil {
@@ -39,13 +39,13 @@ func (s *Site) HostDomain(c echo.Context, set *fsm.DomainSet) string {
 	return domainAt(set, s.forwardedHost(c.Request()))
 }
 
-// DomainName returns the stored name for what a client calls a domain. The hosts of the default domain stand
-// for it.
+// DomainName returns the stored name for what a client calls a domain. The hosts of the default
+// domain stand for it.
 func (s *Site) DomainName(r *http.Request, text string) (string, error) {
 	name, err := weburl.DomainName(text)
 	if at, bad := weburl.ParseAuthority(text); bad == nil && s.node.DomainSet().Get(name) == nil {
-		// If the request's host is a valid name, it may be a domain that this node does not know yet. Only
-		// Shlink's clients depend on it.
+		// If the request's host is a valid name, it may be a domain that this node does not
+		// know yet. Only Shlink's clients depend on it.
 		if _, isOwn := s.ownPaths[at]; isOwn && (err != nil || name == at.Host) ||
 			(err != nil || paths.IsShlink(r.URL.Path)) && strings.EqualFold(text, s.DefaultAuthority(r)) {
 			return fsm.DefaultDomain, nil
@@ -60,7 +60,8 @@ func (s *Site) ServesDefault(r *http.Request, name string) bool {
 	return name == fsm.DefaultDomain || name == shown || s.hasHost(name)
 }
 
-// Serves reports whether a name in its stored form is the host of the base URL, or a domain that this node knows.
+// Serves reports whether a name in its stored form is the host of the base URL, or a domain
+// that this node knows.
 func (s *Site) Serves(name string) bool {
 	if base, err := url.Parse(s.baseURL); err == nil {
 		if host, _ := weburl.DomainName(base.Host); host == name {

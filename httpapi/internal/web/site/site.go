@@ -1,5 +1,6 @@
-// Package site knows the addresses at both ends of a request: the hosts and short URLs of this service, and where a
-// client really is, behind any trusted proxies. It reads the domains of the node and changes nothing.
+// Package site knows the addresses at both ends of a request: the hosts and short URLs of this
+// service, and where a client really is, behind any trusted proxies. It reads the domains of
+// the node and changes nothing.
 package site
 
 import (
@@ -48,6 +49,7 @@ func New(node Node, c Config) (*Site, error) {
 		ownPaths:  map[weburl.Origin]string{},
 		pages:     http.NewCrossOriginProtection(),
 	}
+
 	s.ownHost = cmp.Or(cmp.Or(c.OwnHosts...), "localhost")
 	for _, host := range c.OwnHosts {
 		at, err := weburl.ParseAuthority(host)
@@ -56,6 +58,7 @@ func New(node Node, c Config) (*Site, error) {
 		}
 		s.ownPaths[at] = ""
 	}
+
 	if base, err := url.Parse(c.BaseURL); err == nil && base.Host != "" {
 		at, err := weburl.ParseAuthority(base.Host)
 		if err != nil {
@@ -64,6 +67,7 @@ func New(node Node, c Config) (*Site, error) {
 		s.prefix = strings.TrimRight(base.Path, "/")
 		s.ownPaths[at] = s.prefix // even if the host is in OwnHosts: its other pages may be shortened
 	}
+
 	if base, err := url.Parse(weburl.Location(c.BaseURL)); err == nil && base.Host != "" {
 		if err := s.pages.AddTrustedOrigin(base.Scheme + "://" + base.Host); err != nil {
 			return nil, err

@@ -20,8 +20,8 @@ func (s *Site) hasHost(host string) bool {
 	return false
 }
 
-// CheckTarget refuses the target of a link if it is invalid or points to this service. Such a link would redirect to
-// another redirect, possibly forever.
+// CheckTarget refuses the target of a link if it is invalid or points to this service. Such a
+// link would redirect to another redirect, possibly forever.
 func (s *Site) CheckTarget(raw string, r *http.Request) error {
 	target, err := weburl.ParseTarget(raw)
 	if err != nil {
@@ -47,7 +47,8 @@ func (s *Site) isReachedAt(target weburl.Origin, r *http.Request) bool {
 		isDomain && (target.Port == "" || isAt(target.Host+s.domainPort(r)))
 }
 
-// isBelow reports whether the path of a valid URL is prefix or below it, as browsers and proxies interpret it.
+// isBelow reports whether the path of a valid URL is prefix or below it, as browsers and
+// proxies interpret it.
 func isBelow(raw, prefix string) bool {
 	_, rest, _ := strings.Cut(raw, "://")
 	if end := strings.IndexAny(rest, "?#"); end >= 0 {
@@ -63,7 +64,8 @@ func isBelow(raw, prefix string) bool {
 
 type repeatKey struct{}
 
-// AsRepeat marks a request that the node has already answered, so that CheckTarget accepts URLs of this service.
+// AsRepeat marks a request that the node has already answered, so that CheckTarget accepts URLs
+// of this service.
 func AsRepeat(r *http.Request) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), repeatKey{}, true))
 }

@@ -28,12 +28,12 @@ func (s *Site) ShortURL(r *http.Request, id string) string {
 	return s.scheme(r) + "://" + s.defaultHost(r) + "/" + key
 }
 
-// FixesShortURLs reports whether short URLs are the same for all clients. If not, they depend on headers that a shared
-// cache does not compare.
+// FixesShortURLs reports whether short URLs are the same for all clients. If not, they depend
+// on headers that a shared cache does not compare.
 func (s *Site) FixesShortURLs() bool { return s.baseURL != "" }
 
-// domainURL returns the short URL of a link in another domain than the default one. Scheme and port are those of
-// the default domain.
+// domainURL returns the short URL of a link in another domain than the default one. Scheme and
+// port are those of the default domain.
 func (s *Site) domainURL(r *http.Request, domain, key string) string {
 	scheme, _, _ := strings.Cut(s.ShortURL(r, ""), "://")
 	return scheme + "://" + domain + s.domainPort(r) + "/" + key
@@ -98,11 +98,13 @@ func (s *Site) IDOfShortURL(word string, r *http.Request) (key string, ok bool) 
 	if scheme, rest, ok := strings.Cut(word, "://"); ok && !strings.Contains(scheme, "/") {
 		word = rest
 	}
+
 	host, path, _ := strings.Cut(word, "/")
 	if domain, _ := weburl.DomainName(host); domainAt(s.node.DomainSet(), domain) != "" {
 		key = strings.TrimRight(path, "/+.")
 		return fsm.LinkID(domain, key), paths.IsKey(key)
 	}
+
 	at, err := weburl.ParseAuthority(host)
 	here, _ := weburl.ParseAuthority(r.Host)
 	shown, _ := weburl.ParseAuthority(s.DefaultAuthority(r))

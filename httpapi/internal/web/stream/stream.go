@@ -1,5 +1,6 @@
-// Package stream owns the open streams of server-sent events. It bounds their number, keeps them alive, and ends them
-// with their token or the server. The handlers decide what a stream contains.
+// Package stream owns the open streams of server-sent events. It bounds their number, keeps
+// them alive, and ends them with their token or the server. The handlers decide what a stream
+// contains.
 package stream
 
 import (
@@ -34,12 +35,12 @@ func NewHub(access *access.Checker, metrics *metrics.Set, drain *conns.Drain) *H
 }
 
 const (
-	// maxStreams bounds the open event streams, and maxClientStreams those of one client, so that no client
-	// can occupy all of them.
+	// maxStreams bounds the open event streams, and maxClientStreams those of one client, so
+	// that no client can occupy all of them.
 	maxStreams       = 64
 	maxClientStreams = 16
-	// maxSilence is the maximum time between two messages of a stream. It lets the client and proxies detect
-	// a dead connection.
+	// maxSilence is the maximum time between two messages of a stream. It lets the client and
+	// proxies detect a dead connection.
 	maxSilence = 10 * time.Second
 	// maxStall is how long a client may take to receive a message.
 	maxStall = 10 * time.Second
@@ -52,6 +53,7 @@ func (h *Hub) Enter(c echo.Context) (leave func(), err error) {
 	client := h.access.Client(c)
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	switch {
 	case h.of[client] >= maxClientStreams:
 		h.metrics.LimitedStreams.Inc()
@@ -60,6 +62,7 @@ func (h *Hub) Enter(c echo.Context) (leave func(), err error) {
 	case h.open >= maxStreams:
 		return nil, problem.Busy.Errorf("this node already serves %d streams; try another node", maxStreams)
 	}
+
 	h.count(client, 1)
 	return func() {
 		h.mu.Lock()
@@ -76,8 +79,8 @@ func (h *Hub) count(client limits.Client, n int) {
 	}
 }
 
-// Stream is a response of server-sent events. It ends when the client disconnects, its token becomes
-// invalid, or the server shuts down. The request's deadline does not apply.
+// Stream is a response of server-sent events. It ends when the client disconnects, its token
+// becomes invalid, or the server shuts down. The request's deadline does not apply.
 type Stream struct {
 	deadline respond.Deadline
 	hub      *Hub
@@ -123,8 +126,8 @@ func (e *Stream) Send(events []byte) bool {
 	return err == nil && http.NewResponseController(e.c.Response()).Flush() == nil
 }
 
-// Wait blocks until changed is closed or a heartbeat is due; beat reports the latter. on is false if the stream
-// must end.
+// Wait blocks until changed is closed or a heartbeat is due; beat reports the latter. on is
+// false if the stream must end.
 func (e *Stream) Wait(changed <-chan struct{}) (beat, on bool) {
 	select {
 	case <-changed:

@@ -1,7 +1,8 @@
 package strictjson
 
-// Count returns the number of elements or members of a JSON value, and their number at all depths together. It takes no
-// memory, and a small part of the time of decoding them. The result has no meaning for invalid JSON.
+// Count returns the number of elements or members of a JSON value, and their number at all
+// depths together. It takes no memory, and a small part of the time of decoding them. The
+// result has no meaning for invalid JSON.
 func Count(data []byte) (elements, all int) {
 	depth, first := 0, false // first: a list or an object has just begun
 	for i := 0; i < len(data); i++ {
@@ -9,11 +10,13 @@ func Count(data []byte) (elements, all int) {
 		if c <= ' ' {
 			continue
 		}
+
 		if c == ',' || first && c != ']' && c != '}' {
 			if all++; depth == 1 {
 				elements++
 			}
 		}
+
 		first = c == '[' || c == '{'
 		switch c {
 		case '[', '{':
@@ -28,5 +31,6 @@ func Count(data []byte) (elements, all int) {
 			}
 		}
 	}
+
 	return elements, all
 }

@@ -1,8 +1,8 @@
 // Package strictjson reads and writes the JSON of the API.
 //
-// [Decode] refuses what encoding/json would tolerate, and names the wrong member in its error. A caller lists the
-// members that an object may have, each as a [Field]. Times are in RFC 3339, and are written with exactly three
-// decimals.
+// [Decode] refuses what encoding/json would tolerate, and names the wrong member in its error.
+// A caller lists the members that an object may have, each as a [Field]. Times are in RFC 3339,
+// and are written with exactly three decimals.
 package strictjson
 
 import (
@@ -17,9 +17,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// Decode strictly decodes one JSON object. Names are case-sensitive and must be known and unique, and
-// nothing may follow the object. encoding/json alone would accept "URL" for "url", use the last of two equal
-// members, and replace invalid UTF-8 by U+FFFD.
+// Decode strictly decodes one JSON object. Names are case-sensitive and must be known and
+// unique, and nothing may follow the object. encoding/json alone would accept "URL" for "url",
+// use the last of two equal members, and replace invalid UTF-8 by U+FFFD.
 func Decode(data []byte, null Nulls, fields ...Field) error {
 	if decodePlain(data, fields) {
 		return nil
@@ -34,18 +34,21 @@ func decodeStrictly(data []byte, null Nulls, fields []Field) error {
 	if HasLoneSurrogate(data) {
 		return problem.Invalidf("the JSON contains an unpaired surrogate")
 	}
+
 	d := json.NewDecoder(bytes.NewReader(data))
 	if token, err := d.Token(); err != nil {
 		return SyntaxError(err)
 	} else if token != json.Delim('{') {
 		return problem.Invalidf("want a JSON object")
 	}
+
 	seen := make([]bool, len(fields))
 	for d.More() {
 		if err := decodeMember(d, null, fields, seen); err != nil {
 			return err
 		}
 	}
+
 	if _, err := d.Token(); err != nil { // the closing brace
 		return SyntaxError(err)
 	}
@@ -60,6 +63,7 @@ func decodeMember(d *json.Decoder, null Nulls, fields []Field, seen []bool) erro
 	if err != nil {
 		return SyntaxError(err)
 	}
+
 	name, _ := token.(string)
 	at := slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })
 	if at < 0 {
@@ -69,6 +73,7 @@ func decodeMember(d *json.Decoder, null Nulls, fields []Field, seen []bool) erro
 	if seen[at] {
 		return problem.Invalidf("field %q is given twice", name).About(name)
 	}
+
 	seen[at] = true
 	var raw json.RawMessage
 	if err := d.Decode(&raw); err != nil {
@@ -77,7 +82,8 @@ func decodeMember(d *json.Decoder, null Nulls, fields []Field, seen []bool) erro
 	return fields[at].Set(raw, null)
 }
 
-// hasNullElement reports whether a list contains null, which json.Unmarshal would turn into an empty string.
+// hasNullElement reports whether a list contains null, which json.Unmarshal would turn into an
+// empty string.
 func hasNullElement(raw json.RawMessage) bool {
 	if raw[0] != '[' || !bytes.Contains(raw, []byte("null")) {
 		return false
@@ -96,8 +102,8 @@ func SyntaxError(err error) error {
 	return problem.Invalidf("invalid JSON: %v", err)
 }
 
-// HasLoneSurrogate reports whether data contains an escape from \ud800 to \udfff that is not part of a pair
-// and so encodes no character.
+// HasLoneSurrogate reports whether data contains an escape from \ud800 to \udfff that is not
+// part of a pair and so encodes no character.
 func HasLoneSurrogate(data []byte) bool {
 	pending := false // the previous escape was the first of a pair
 	for i := 0; i < len(data); i++ {
@@ -110,11 +116,13 @@ func HasLoneSurrogate(data []byte) bool {
 				i += 4
 			}
 		}
+
 		second := unit >= 0xdc00 && unit <= 0xdfff
 		if pending != second {
 			return true
 		}
 		pending = unit >= 0xd800 && unit <= 0xdbff
 	}
+
 	return pending
 }

@@ -17,7 +17,8 @@ type Field struct {
 // maxElements bounds the lists that have no bound of their own.
 const maxElements = 1000
 
-// AtMost returns the field with a bound for the elements of its list or object. Set counts them before it decodes any.
+// AtMost returns the field with a bound for the elements of its list or object. Set counts them
+// before it decodes any.
 func (f Field) AtMost(elements int) Field {
 	f.most = elements
 	return f
@@ -30,6 +31,7 @@ func (f Field) Set(raw json.RawMessage, null Nulls) error {
 			return problem.Invalidf("%s: at most %d elements, not %d", f.Name, f.most, n).About(f.Name)
 		}
 	}
+
 	isNull := string(raw) == "null"
 	switch {
 	case isNull && null == NullIsAbsent:
@@ -39,6 +41,7 @@ func (f Field) Set(raw json.RawMessage, null Nulls) error {
 	case isNull || hasNullElement(raw) || json.Unmarshal(raw, f.Into) != nil:
 		return problem.Invalidf("field %q: want %s", f.Name, f.want).About(f.Name)
 	}
+
 	return nil
 }
 
@@ -55,7 +58,8 @@ func (f Field) clear() bool {
 	return true
 }
 
-// String describes a member that is a string. into is a *string, or a **string to tell whether it is absent.
+// String describes a member that is a string. into is a *string, or a **string to tell whether
+// it is absent.
 func String(name string, into any) Field { return Custom(name, into, "a string") }
 
 // Strings describes a member that is a list of strings.

@@ -2,32 +2,38 @@ package strictjson
 
 import "unicode/utf8"
 
-// decodePlain is a fast path for the most common requests: one object whose members are strings without
-// escapes and small numbers. It returns false for everything else, valid or not, and decodeStrictly must
-// decode it. Where it returns true, the result is the same (see FuzzDecodePlain), at a tenth of the time.
+// decodePlain is a fast path for the most common requests: one object whose members are strings
+// without escapes and small numbers. It returns false for everything else, valid or not, and
+// decodeStrictly must decode it. Where it returns true, the result is the same (see
+// FuzzDecodePlain), at a tenth of the time.
 func decodePlain(data []byte, fields []Field) bool {
 	var seen uint32 // bit set of indexes in fields
 	p := plain{data: data}
 	if len(fields) > 32 || !utf8.Valid(data) || !p.skip('{') {
 		return false
 	}
+
 	for first := true; !p.skip('}'); first = false {
 		if !first && !p.skip(',') {
 			return false
 		}
+
 		name, ok := p.text()
 		if !ok || !p.skip(':') {
 			return false
 		}
+
 		at := 0
 		for at < len(fields) && fields[at].Name != string(name) {
 			at++
 		}
+
 		if at == len(fields) || seen&(1<<at) != 0 || !p.value(fields[at].Into) {
 			return false
 		}
 		seen |= 1 << at
 	}
+
 	p.space()
 	return p.at == len(data)
 }
@@ -45,7 +51,8 @@ func (p *plain) space() {
 	}
 }
 
-// skip skips whitespace and then the character c. It returns false if the next character is another one.
+// skip skips whitespace and then the character c. It returns false if the next character is
+// another one.
 func (p *plain) skip(c byte) bool {
 	p.space()
 	if p.at == len(p.data) || p.data[p.at] != c {
@@ -60,6 +67,7 @@ func (p *plain) text() (text []byte, ok bool) {
 	if !p.skip('"') {
 		return nil, false
 	}
+
 	for i := p.at; i < len(p.data); i++ {
 		switch c := p.data[i]; {
 		case c == '"':
@@ -69,6 +77,7 @@ func (p *plain) text() (text []byte, ok bool) {
 			return nil, false
 		}
 	}
+
 	return nil, false
 }
 
@@ -115,6 +124,7 @@ func (p *plain) number() (n int, ok bool) {
 			return 0, false
 		}
 	}
+
 	if p.at == start || p.data[start] == '0' && p.at-start > 1 {
 		return 0, false
 	}

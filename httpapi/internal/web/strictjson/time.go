@@ -24,10 +24,12 @@ func ParseTime(name string, text *string) (*int64, error) {
 	case *text == "":
 		return &ms, nil
 	}
+
 	at, err := timetext.ParseTime(*text)
 	if err != nil || at.Year() < 1970 || at.Year() > 9999 {
 		return nil, problem.Invalidf("field %q: want %s", name, wantTime).About(name)
 	}
+
 	ms = min(max(at.UnixMilli(), 1), LastTime) // 0 would mean no limit; the year may differ in UTC
 	return &ms, nil
 }
@@ -49,8 +51,8 @@ func ParseTTL(text *string) (time.Duration, error) {
 	return ttl, nil
 }
 
-// FormatTime formats a time of the state machine (Unix milliseconds) in RFC 3339. Times outside the years 1970
-// to 9999 become the nearest valid time.
+// FormatTime formats a time of the state machine (Unix milliseconds) in RFC 3339. Times outside
+// the years 1970 to 9999 become the nearest valid time.
 func FormatTime(ms int64) string {
 	ms = min(max(ms, 0), LastTime)
 	text := time.UnixMilli(ms).UTC().AppendFormat(make([]byte, 0, 24), time.RFC3339) // package time has a fast path for it

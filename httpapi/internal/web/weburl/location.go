@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// Location returns a URL in the form for a header: ASCII only, with the host in Punycode and all other
-// characters percent-encoded, as browsers encode them. Clients disagree about the encoding of a header, so
-// non-ASCII bytes would send many of them to the wrong page.
+// Location returns a URL in the form for a header: ASCII only, with the host in Punycode and
+// all other characters percent-encoded, as browsers encode them. Clients disagree about the
+// encoding of a header, so non-ASCII bytes would send many of them to the wrong page.
 func Location(raw string) string {
 	if IsURI(raw) {
 		return raw
@@ -22,7 +22,8 @@ func Location(raw string) string {
 	return escapeURI(scheme + "://" + asciiAuthority(rest[:end]) + rest[end:])
 }
 
-// asciiAuthority converts the host in host[:port] to Punycode. It returns authority if that is impossible.
+// asciiAuthority converts the host in host[:port] to Punycode. It returns authority if that is
+// impossible.
 func asciiAuthority(authority string) string {
 	if IsURI(authority) {
 		return authority
@@ -38,8 +39,8 @@ func asciiAuthority(authority string) string {
 	return host + port
 }
 
-// notInURI marks the bytes that are encoded. Strict clients, such as Java's, refuse a redirect with one of
-// the ASCII characters. The backslash stays, because browsers take it for a slash.
+// notInURI marks the bytes that are encoded. Strict clients, such as Java's, refuse a redirect
+// with one of the ASCII characters. The backslash stays, because browsers take it for a slash.
 var notInURI = func() (set [256]bool) {
 	for c := range set {
 		set[c] = c >= utf8.RuneSelf || strings.ContainsRune("\"<>^`{|}", rune(c))
@@ -47,7 +48,8 @@ var notInURI = func() (set [256]bool) {
 	return set
 }()
 
-// escapeURI leaves the ASCII characters of the fragment alone, because scripts read it without decoding it.
+// escapeURI leaves the ASCII characters of the fragment alone, because scripts read it without
+// decoding it.
 func escapeURI(text string) string {
 	var escaped strings.Builder
 	inFragment := false
@@ -72,8 +74,8 @@ func IsURI(text string) bool {
 	return true
 }
 
-// WithQuery adds the query of a request to that of the target, before its fragment. Parameters present in
-// both are kept twice; the target decides which one counts.
+// WithQuery adds the query of a request to that of the target, before its fragment. Parameters
+// present in both are kept twice; the target decides which one counts.
 func WithQuery(target, query string) string {
 	var to strings.Builder
 	target, fragment, hasFragment := strings.Cut(target, "#")
@@ -83,6 +85,7 @@ func WithQuery(target, query string) string {
 	} else if last := target[len(target)-1]; at < len(target)-1 && last != '&' {
 		to.WriteByte('&')
 	}
+
 	for i := range len(query) { // escape everything that a URL must not contain
 		if c := query[i]; c <= ' ' || c >= 0x7f || strings.IndexByte("\"#<>\\^`{|}", c) >= 0 {
 			fmt.Fprintf(&to, "%%%02X", c)
@@ -90,6 +93,7 @@ func WithQuery(target, query string) string {
 			to.WriteByte(c)
 		}
 	}
+
 	if hasFragment {
 		to.WriteString("#" + fragment)
 	}

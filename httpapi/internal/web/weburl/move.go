@@ -7,10 +7,12 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 )
 
-// Move replaces the beginning of URLs. It never changes a URL that it has produced, so it can be repeated.
+// Move replaces the beginning of URLs. It never changes a URL that it has produced, so it can
+// be repeated.
 //
-// A beginning covers the whole host and port, and ends at the end of a path segment or a parameter, unless its last
-// character is a separator such as - or =. The rest of a URL stays byte for byte.
+// A beginning covers the whole host and port, and ends at the end of a path segment or a
+// parameter, unless its last character is a separator such as - or =. The rest of a URL stays
+// byte for byte.
 type Move struct {
 	from, to prefix
 	nested   bool // to starts with from
@@ -28,11 +30,13 @@ func parsePrefix(raw string) (prefix, error) {
 	if err != nil {
 		return prefix{}, err
 	}
+
 	scheme, authority, _ := strings.Cut(raw, "://")
 	p := prefix{raw: raw}
 	if end := strings.IndexAny(authority, "/?#"); end >= 0 {
 		authority, p.rest = authority[:end], authority[end:]
 	}
+
 	// An Origin does not tell loopback addresses apart, or port 80 from 443.
 	scheme = strings.ToLower(scheme)
 	host, port := CutPort(authority)
@@ -42,6 +46,7 @@ func parsePrefix(raw string) (prefix, error) {
 	if port = strings.TrimLeft(port, ":0"); scheme == "http" && port == "80" || scheme == "https" && port == "443" {
 		port = ""
 	}
+
 	p.site = scheme + "://" + strings.ToLower(host) + ":" + port
 	return p, nil
 }
@@ -69,7 +74,8 @@ func endsInSeparator(rest string) bool {
 	return rest != "" && strings.Contains("/?#&=-_.", rest[len(rest)-1:])
 }
 
-// NewMove returns the move between two beginnings. Its errors are problems about the fields from and to.
+// NewMove returns the move between two beginnings. Its errors are problems about the fields
+// from and to.
 func NewMove(from, to string) (m Move, err error) {
 	if m.from, err = parsePrefix(from); err != nil {
 		return m, problem.InvalidURL.Errorf("from: %v", err).About("from")
@@ -121,6 +127,7 @@ func (m Move) Apply(raw string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	tail, _ := m.from.cut(url)
 	tail = m.keepQuery(tail)
 	switch {
@@ -133,6 +140,7 @@ func (m Move) Apply(raw string) (string, error) {
 	case m.to.rest == "" && tail[0] != '/', strings.HasSuffix(m.from.rest, "/") && !endsInSeparator(m.to.rest):
 		tail = "/" + tail // otherwise it would extend the host or the last segment
 	}
+
 	moved := m.to.raw + tail
 	if m.Locate(moved) == ToMove {
 		return "", errMovesAgain
@@ -140,7 +148,8 @@ func (m Move) Apply(raw string) (string, error) {
 	return moved, nil
 }
 
-// keepQuery makes the parameters in a tail a query again, if the old beginning ends in a query and the new one has none.
+// keepQuery makes the parameters in a tail a query again, if the old beginning ends in a query
+// and the new one has none.
 func (m Move) keepQuery(tail string) string {
 	from := m.from.rest
 	if tail == "" ||
@@ -149,6 +158,7 @@ func (m Move) keepQuery(tail string) string {
 		strings.ContainsAny(m.to.rest, "?#") {
 		return tail
 	}
+
 	if strings.HasSuffix(from, "?") || strings.HasSuffix(from, "&") {
 		return "?" + tail
 	}

@@ -1,8 +1,9 @@
 // Package weburl parses and encodes URLs and host names as browsers do.
 //
-// Hosts are equal regardless of case, IDNA form, percent escapes, trailing dots and the spelling of IPv6 addresses.
-// "localhost" equals all loopback addresses, and port 80 equals port 443. Numeric hosts in other forms than four
-// decimal numbers (127.1, 0x7f000001) are refused.
+// Hosts are equal regardless of case, IDNA form, percent escapes, trailing dots and the
+// spelling of IPv6 addresses. "localhost" equals all loopback addresses, and port 80 equals
+// port 443. Numeric hosts in other forms than four decimal numbers (127.1, 0x7f000001) are
+// refused.
 //
 // URLs are stored byte for byte. Only [Location] encodes them, for a redirect.
 package weburl
@@ -42,6 +43,7 @@ func ParseTarget(raw string) (Origin, error) {
 	if raw == "" || len(raw) > MaxURL {
 		return Origin{}, errors.New("want 1 to " + strconv.Itoa(MaxURL) + " bytes")
 	}
+
 	if !isVisibleASCII(raw) {
 		if !utf8.ValidString(raw) {
 			return Origin{}, errors.New("the URL is not valid UTF-8")
@@ -50,10 +52,12 @@ func ParseTarget(raw string) (Origin, error) {
 			return Origin{}, errors.New("the URL contains a space or a control character: percent-encode it")
 		}
 	}
+
 	scheme, rest, found := strings.Cut(raw, "://")
 	if !found || !(strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https")) {
 		return Origin{}, errors.New("want http:// or https://")
 	}
+
 	authority := rest
 	if end := strings.IndexAny(rest, `/?#\`); end >= 0 {
 		if rest[end] == '\\' { // browsers treat it as a slash, other parsers do not
@@ -61,6 +65,7 @@ func ParseTarget(raw string) (Origin, error) {
 		}
 		authority = rest[:end]
 	}
+
 	if strings.Contains(authority, "@") {
 		return Origin{}, errors.New("user names and passwords are not accepted")
 	}
@@ -82,6 +87,7 @@ func ParseAuthority(authority string) (Origin, error) {
 	if len(authority) > MaxURL {
 		return Origin{}, errHost
 	}
+
 	host, port := authority, ""
 	if end := strings.LastIndexByte(authority, ']'); strings.HasPrefix(authority, "[") && end > 0 {
 		host, port = authority[:end+1], authority[end+1:]
@@ -92,10 +98,12 @@ func ParseAuthority(authority string) (Origin, error) {
 	} else if colon := strings.LastIndexByte(authority, ':'); colon >= 0 {
 		host, port = authority[:colon], authority[colon+1:]
 	}
+
 	port, err := CanonicalPort(port)
 	if err != nil {
 		return Origin{}, err
 	}
+
 	host, err = canonicalHost(host)
 	return Origin{host, port}, err
 }
@@ -105,11 +113,13 @@ func CanonicalPort(port string) (string, error) {
 	if port == "" {
 		return "", nil
 	}
+
 	for i := range len(port) {
 		if port[i] < '0' || port[i] > '9' {
 			return "", errors.New("the port is not a number")
 		}
 	}
+
 	number, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || number == 0 {
 		return "", errors.New("the port is not a number from 1 to 65535")
@@ -128,8 +138,8 @@ var (
 	errLabel = errors.New("the host has more than " + strconv.Itoa(maxLabel) + " characters between two dots")
 )
 
-// toASCII maps a host and converts it to Punycode. That takes quadratic time in the length of a label, so it first
-// refuses labels that cannot fit into the DNS.
+// toASCII maps a host and converts it to Punycode. That takes quadratic time in the length of a
+// label, so it first refuses labels that cannot fit into the DNS.
 func toASCII(host string) (string, error) {
 	mapped, err := hostProfile.ToUnicode(host)
 	if err != nil {
@@ -138,18 +148,21 @@ func toASCII(host string) (string, error) {
 	if isVisibleASCII(mapped) {
 		return mapped, nil
 	}
+
 	for label := range strings.SplitSeq(mapped, ".") {
 		if utf8.RuneCountInString(label) > maxLabel {
 			return "", errLabel
 		}
 	}
+
 	if host, err = hostProfile.ToASCII(host); err != nil {
 		return "", errHost
 	}
 	return host, nil
 }
 
-// canonicalHost returns the canonical spelling of a host; see "host parsing" in the WHATWG URL standard.
+// canonicalHost returns the canonical spelling of a host; see "host parsing" in the WHATWG URL
+// standard.
 func canonicalHost(host string) (string, error) {
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		inner, closed := strings.CutSuffix(inner, "]")
@@ -159,6 +172,7 @@ func canonicalHost(host string) (string, error) {
 		}
 		return canonicalAddr(addr), nil
 	}
+
 	if !isPlainHost(host) {
 		unescaped, err := url.PathUnescape(host)
 		if err != nil || !utf8.ValidString(unescaped) {
@@ -171,6 +185,7 @@ func canonicalHost(host string) (string, error) {
 			return "", errHost
 		}
 	}
+
 	host = strings.TrimSuffix(host, ".")
 	if host == "" {
 		return "", errors.New("the URL has no host")
@@ -181,6 +196,7 @@ func canonicalHost(host string) (string, error) {
 	if !endsInNumber(host) {
 		return host, nil
 	}
+
 	addr, err := netip.ParseAddr(host) // accepts only four decimal numbers
 	if err != nil {
 		return "", errHost
@@ -205,8 +221,8 @@ func canonicalAddr(addr netip.Addr) string {
 	return addr.String()
 }
 
-// endsInNumber reports whether browsers parse the host as an IPv4 address, including forms such as 127.1 and
-// 0x7f000001.
+// endsInNumber reports whether browsers parse the host as an IPv4 address, including forms such
+// as 127.1 and 0x7f000001.
 func endsInNumber(host string) bool {
 	last := host[strings.LastIndexByte(host, '.')+1:]
 	if hex, ok := strings.CutPrefix(last, "0x"); ok {
@@ -215,8 +231,8 @@ func endsInNumber(host string) bool {
 	return last != "" && strings.Trim(last, "0123456789") == ""
 }
 
-// IsAuthority reports whether text has the form of host[:port] in a header: only the characters of ASCII names and IP
-// addresses, and a valid port. It takes less time than ParseAuthority.
+// IsAuthority reports whether text has the form of host[:port] in a header: only the characters
+// of ASCII names and IP addresses, and a valid port. It takes less time than ParseAuthority.
 func IsAuthority(text string) bool {
 	const ofAddress, ofName = "0123456789abcdefABCDEF.", "ghijklmnopqrstuvwxyzGHIJKLMNOPQRSTUVWXYZ-_"
 	host, port := CutPort(text)
@@ -236,7 +252,8 @@ func CutPort(authority string) (host, port string) {
 	return authority, ""
 }
 
-// DomainName returns the stored form of a domain's name: lower-case ASCII without a port or a final dot.
+// DomainName returns the stored form of a domain's name: lower-case ASCII without a port or a
+// final dot.
 func DomainName(text string) (string, error) {
 	name, port := CutPort(text)
 	_, err := CanonicalPort(strings.TrimPrefix(port, ":"))

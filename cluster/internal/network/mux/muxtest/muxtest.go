@@ -36,6 +36,7 @@ func Start(t testing.TB, network Network, addr string) *mux.Mux {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	w := mux.New(mux.Config{
 		Listener:  listener,
 		Network:   network,
@@ -46,6 +47,7 @@ func Start(t testing.TB, network Network, addr string) *mux.Mux {
 		Check:  func(identity.Meeting) *identity.Refusal { return nil },
 		Logger: hclog.NewNullLogger(),
 	})
+
 	t.Cleanup(func() { w.Close() })
 	return w
 }

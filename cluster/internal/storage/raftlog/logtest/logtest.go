@@ -44,6 +44,7 @@ func (s *Store) write(do func() error) error {
 	} else if len(s.faults) > 0 {
 		f, s.faults = s.faults[0], s.faults[1:]
 	}
+
 	s.mu.Unlock()
 	Hang(f.Before)
 	if f.Gate != nil {
@@ -58,6 +59,7 @@ func (s *Store) write(do func() error) error {
 	if err := do(); err != nil {
 		return err
 	}
+
 	Hang(f.After)
 	if f.Fails {
 		return ErrDisk
@@ -115,6 +117,7 @@ func Entries(t *testing.T, s raft.LogStore) (all []raft.Log) {
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}
+
 	for i := first; i <= last && i > 0; i++ {
 		var e raft.Log
 		if err := s.GetLog(i, &e); err != nil {

@@ -1,7 +1,8 @@
-// Package backup moves backups between a cluster and a directory or an S3 bucket. 'kgs snapshot' saves, checks and
-// restores them on request, and a node writes them on a Schedule.
+// Package backup moves backups between a cluster and a directory or an S3 bucket. 'kgs
+// snapshot' saves, checks and restores them on request, and a node writes them on a Schedule.
 //
-// A file gets its name only after the whole backup has been verified. Package cluster defines its content.
+// A file gets its name only after the whole backup has been verified. Package cluster defines
+// its content.
 package backup
 
 import (
@@ -59,6 +60,7 @@ func newInspect(f *commandFlags) *cobra.Command {
 		}
 		return info, floors.Fit(header.Keyspaces)
 	})
+
 	cmd.Flags().Var(&floors, "floor", "show what a restore into another cluster burns with this `POSITION`, NAME=POSITION or auto; can be repeated")
 	return cmd
 }

@@ -21,10 +21,12 @@ var errNotConfirmed = errors.New("nothing was restored")
 func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, info fileInfo, warnings []string) error {
 	asking, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+
 	status, err := s.ClusterStatus(asking)
 	if err != nil {
 		return err
 	}
+
 	fmt.Fprintf(s.Stderr, "The backup is of cluster %s at %s, and has %s.\n", info.ClusterID, display.Time(info.Time), display.Plural(int(info.Links), "link"))
 	for _, addr := range f.Addrs {
 		if links, ok := countLinks(asking, f, addr); ok {
@@ -32,6 +34,7 @@ func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, inf
 			break
 		}
 	}
+
 	fmt.Fprint(s.Stderr, `A restore discards all links, changes and visits that are not in the backup, and brings back
 links that were deleted since. Keys that were taken but not used become invalid.
 To keep the current links, run 'kgs snapshot save' first.
@@ -41,13 +44,15 @@ To keep the current links, run 'kgs snapshot save' first.
 	if !cli.ReadYes(ctx, s.Cmd.InOrStdin()) {
 		return cli.Local(errNotConfirmed)
 	}
+
 	return nil
 }
 
 // lookupTimeout limits the requests for the facts in the question.
 const lookupTimeout = 15 * time.Second
 
-// countLinks reads the number of links from the metrics of a node. The API can only count them page by page.
+// countLinks reads the number of links from the metrics of a node. The API can only count them
+// page by page.
 func countLinks(ctx context.Context, f *remote.Flags, addr string) (links int, ok bool) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(addr, "/")+"/metrics", nil)
 	if err != nil {
@@ -56,11 +61,13 @@ func countLinks(ctx context.Context, f *remote.Flags, addr string) (links int, o
 	if f.Token != "" {
 		request.Header.Set("Authorization", "Bearer "+f.Token)
 	}
+
 	response, err := f.HTTPClient().Do(request)
 	if err != nil {
 		return 0, false
 	}
 	defer response.Body.Close()
+
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
 		if value, found := strings.CutPrefix(lines.Text(), "kgs_links "); found {
 			n, err := strconv.ParseFloat(value, 64)

@@ -11,7 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 )
 
-// RecoveryWarnings adds lines about what a recovery with these costs does to keys. A repair without costs loses nothing.
+// RecoveryWarnings adds lines about what a recovery with these costs does to keys. A repair
+// without costs loses nothing.
 func RecoveryWarnings(t *display.Table, costs []FloorCost) {
 	if len(costs) == 0 {
 		return
@@ -42,8 +43,9 @@ func costWarnings(action string, costs []FloorCost) (warnings []string) {
 	return warnings
 }
 
-// restoreWarnings returns what the admin should know about the keys after the restore of a backup. It returns none for a
-// restore that the cluster will refuse, because the refusal says what matters.
+// restoreWarnings returns what the admin should know about the keys after the restore of a
+// backup. It returns none for a restore that the cluster will refuse, because the refusal says
+// what matters.
 func restoreWarnings(ctx context.Context, s *remote.Session, backup *cluster.BackupHeader, floors cluster.Floors) []string {
 	now, err := currentHeader(ctx, s)
 	if err != nil {

@@ -51,6 +51,7 @@ func newFileInfo(h *cluster.BackupHeader) fileInfo {
 		Keyspaces: []keyspaceInfo{},
 		header:    h,
 	}
+
 	for _, k := range h.Keyspaces {
 		info.Keyspaces = append(info.Keyspaces, keyspaceInfo{k.Name, k.Length, k.HighWaterMark, k.Used})
 	}
@@ -86,8 +87,9 @@ func verify(file io.Reader) (fileInfo, error) {
 
 const partSuffix = ".part"
 
-// writeToFile writes a temporary file next to path, verifies it and renames it, so that path never contains
-// a partial backup. Only the owner can read the file. Errors that do not come from write are local.
+// writeToFile writes a temporary file next to path, verifies it and renames it, so that path
+// never contains a partial backup. Only the owner can read the file. Errors that do not come
+// from write are local.
 func writeToFile(path string, write func(io.Writer) error) (fileInfo, error) {
 	temp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*"+partSuffix)
 	if err != nil {
@@ -95,6 +97,7 @@ func writeToFile(path string, write func(io.Writer) error) (fileInfo, error) {
 	}
 	defer os.Remove(temp.Name()) // does nothing after the rename
 	defer temp.Close()
+
 	saved := &countingWriter{file: temp}
 	err = write(saved)
 	if saved.err != nil {
@@ -106,10 +109,12 @@ func writeToFile(path string, write func(io.Writer) error) (fileInfo, error) {
 	if _, err := temp.Seek(0, io.SeekStart); err != nil {
 		return fileInfo{}, cli.Local(err)
 	}
+
 	info, err := verify(temp)
 	if err != nil {
 		return fileInfo{}, fmt.Errorf("the received backup is damaged: %w", err)
 	}
+
 	info.File, info.Bytes = path, saved.size
 	if err := errors.Join(temp.Sync(), temp.Close()); err != nil { // Windows cannot rename an open file
 		return fileInfo{}, cli.Local(err)
@@ -120,7 +125,8 @@ func writeToFile(path string, write func(io.Writer) error) (fileInfo, error) {
 	return info, cli.Local(syncDir(filepath.Dir(path)))
 }
 
-// countingWriter counts the bytes and remembers its own errors, to tell them from those of the server.
+// countingWriter counts the bytes and remembers its own errors, to tell them from those of the
+// server.
 type countingWriter struct {
 	file io.Writer
 	size int64
@@ -146,8 +152,8 @@ func syncDir(path string) error {
 
 var errVerified = errors.New("the backup has ended")
 
-// writeToStream is writeToFile for a file that cannot be read back. It verifies the backup while it is
-// written, and closes the file only if the backup is sound.
+// writeToStream is writeToFile for a file that cannot be read back. It verifies the backup
+// while it is written, and closes the file only if the backup is sound.
 func writeToStream(path string, to io.WriteCloser, write func(io.Writer) error) (fileInfo, error) {
 	saved := &countingWriter{file: to}
 	sent, copied := io.Pipe()
@@ -157,6 +163,7 @@ func writeToStream(path string, to io.WriteCloser, write func(io.Writer) error) 
 		copied.CloseWithError(err)
 		written <- err
 	}()
+
 	info, damage := verify(sent)
 	sent.CloseWithError(errVerified)
 	err := <-written
@@ -168,6 +175,7 @@ func writeToStream(path string, to io.WriteCloser, write func(io.Writer) error) 
 	case damage != nil:
 		return fileInfo{}, fmt.Errorf("the received backup is damaged: %w", damage)
 	}
+
 	info.File, info.Bytes = path, saved.size
 	return info, cli.Local(to.Close())
 }

@@ -28,11 +28,13 @@ code is then 0 only if the backup was restored.`,
 		Example: `  kgs snapshot status`,
 		Args:    cli.Args("[ID]"),
 	}
+
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the restore has finished")
 	cmd.RunE = f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
 		if len(args) > 0 {
 			return showRestore(ctx, s, args[0], wait)
 		}
+
 		jobs, err := s.RestoreJobs(ctx)
 		switch {
 		case err != nil:
@@ -42,6 +44,7 @@ code is then 0 only if the backup was restored.`,
 		case wait:
 			return showRestore(ctx, s, jobs[0].ID, true)
 		}
+
 		return s.Out.Print(map[string]any{"restores": jobs}, func(t *display.Table) {
 			t.Head("ID", "STARTED", "BACKUP", "STATE")
 			for _, job := range jobs {
@@ -49,6 +52,7 @@ code is then 0 only if the backup was restored.`,
 			}
 		})
 	})
+
 	return cmd
 }
 
@@ -71,6 +75,7 @@ func showRestore(ctx context.Context, s *remote.Session, id string, wait bool) e
 		job, err = s.WaitRestore(ctx, id, client.WithRestoreProgress(shown.show))
 		shown.bar.Clear()
 	}
+
 	if err != nil {
 		return err
 	}
@@ -107,6 +112,7 @@ func restoreState(job client.RestoreJob) string {
 	case len(job.Nodes) == 0:
 		return job.State
 	}
+
 	var nodes []string
 	for _, n := range job.Nodes {
 		nodes = append(nodes, fmt.Sprintf("%s (%s)", n.ID, cmp.Or(n.Problem, fmt.Sprintf("%d%%", n.Percent))))
@@ -114,7 +120,8 @@ func restoreState(job client.RestoreJob) string {
 	return job.State + ": " + strings.Join(nodes, ", ")
 }
 
-// restorePercent returns the progress within the state of a running job. The slowest working node counts.
+// restorePercent returns the progress within the state of a running job. The slowest working
+// node counts.
 func restorePercent(job client.RestoreJob) int64 {
 	percent := 100 * job.CopiedBytes / max(job.Bytes, 1)
 	for _, n := range job.Nodes {

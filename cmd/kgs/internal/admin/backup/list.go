@@ -33,16 +33,19 @@ func newList(f *commandFlags) *cobra.Command {
 			if err != nil {
 				return cli.Local(err)
 			}
+
 			files, err := store.List(ctx)
 			if err != nil {
 				return cli.Local(err)
 			}
+
 			list := []listedBackup{}
 			for _, file := range files {
 				if strings.HasSuffix(file.Name, fileSuffix) {
 					list = append(list, listedBackup{strings.TrimRight(args[0], "/") + "/" + file.Name, file.Size, file.Modified.UTC()})
 				}
 			}
+
 			slices.SortStableFunc(list, func(a, b listedBackup) int { return a.Written.Compare(b.Written) })
 			return s.Out.Print(map[string]any{"backups": list}, func(t *display.Table) {
 				t.Head("FILE", "BYTES", "WRITTEN")

@@ -54,6 +54,7 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
 	}
+
 	floors.Register(cmd)
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&detach, "detach", false, "print the id of the restore after the upload, and do not wait")
@@ -61,20 +62,25 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 		download, stop := context.WithTimeout(ctx, f.Timeout)
 		defer stop()
+
 		from, err := f.s3.openSource(download, s, args[0])
 		if err != nil {
 			return cli.Local(err)
 		}
 		defer from.Close()
+
 		if err := from.spool(s.Stderr); err != nil {
 			return cli.Local(err)
 		}
+
 		info, err := from.describe(verify)
 		if err != nil {
 			return cli.Local(err)
 		}
+
 		lookup, stopLookup := context.WithTimeout(ctx, f.Timeout)
 		defer stopLookup()
+
 		warnings := restoreWarnings(lookup, s, info.header, floors.Floors)
 		if !yes && s.Interactive() {
 			if err := confirmRestore(ctx, s, &f.Flags, info, warnings); err != nil {
@@ -82,8 +88,10 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 			}
 			warnings = nil
 		}
+
 		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 		defer cancel()
+
 		idempotencyKey = cmp.Or(idempotencyKey, rand.Text())
 		err = restore(ctx, s, from.file, from.size, floors.Floors, idempotencyKey, detach, warnings)
 		if errors.Is(err, client.ErrOutcomeUnknown) {
@@ -91,11 +99,12 @@ small key space; 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		}
 		return err
 	})
+
 	return cmd
 }
 
-// restore sends the backup, and prints the result of the restore, or its job if detach is set. It prints the
-// warnings once the cluster has accepted the backup.
+// restore sends the backup, and prints the result of the restore, or its job if detach is set.
+// It prints the warnings once the cluster has accepted the backup.
 func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, floors cluster.Floors, idempotencyKey string, detach bool, warnings []string) error {
 	sent := progressFile{file, display.NewProgress(s.Stderr, size)}
 	shown := &restoreProgress{w: s.Stderr, bar: sent.bar}
@@ -103,9 +112,11 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	for _, f := range floors.Named {
 		opts = append(opts, client.WithFloor(f.Keyspace, f.Position))
 	}
+
 	if floors.Auto {
 		opts = append(opts, client.WithAutoFloor())
 	}
+
 	if detach {
 		job, err := s.StartRestore(ctx, sent, size, floors.Others, opts...)
 		shown.bar.Clear()
@@ -115,6 +126,7 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 		printWarnings(s.Stderr, warnings)
 		return printRestoreJob(s, job)
 	}
+
 	done, err := s.Restore(ctx, sent, size, floors.Others, opts...)
 	shown.bar.Clear()
 	switch {
@@ -123,9 +135,11 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 	case err != nil:
 		return err
 	}
+
 	if !done.Meta.Replayed { // otherwise they are about a second restore, which has not happened
 		printWarnings(s.Stderr, warnings)
 	}
+
 	printWarnings(s.Stderr, done.Warnings)
 	spaces, _ := s.Keyspaces(ctx) // the restore has succeeded, even if this fails
 	s.WarnLostRedemptions(spaces)

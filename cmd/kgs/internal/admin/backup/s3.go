@@ -35,18 +35,21 @@ func (f *s3Flags) openDir(location string) (*bucket.Dir, error) {
 		faults = append(faults, err)
 		return value
 	}
+
 	c := bucket.Config{
 		Region:       cmp.Or(f.region, env("KGS_S3_REGION"), env("AWS_REGION"), env("AWS_DEFAULT_REGION")),
 		AccessKey:    env("AWS_ACCESS_KEY_ID"),
 		SecretKey:    env("AWS_SECRET_ACCESS_KEY"),
 		SessionToken: env("AWS_SESSION_TOKEN"),
 	}
+
 	endpoint, source := f.endpoint, "--s3-endpoint"
 	for _, name := range []string{"KGS_S3_ENDPOINT", "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
 		if endpoint == "" {
 			endpoint, source = env(name), name
 		}
 	}
+
 	switch u, err := url.Parse(endpoint); {
 	case endpoint == "":
 		faults = append(faults, errors.New("s3:// needs the URL of the service: set --s3-endpoint, such as https://s3.eu-west-1.amazonaws.com"))
@@ -59,6 +62,7 @@ func (f *s3Flags) openDir(location string) (*bucket.Dir, error) {
 	default:
 		c.Endpoint = u
 	}
+
 	if c.AccessKey == "" || c.SecretKey == "" {
 		faults = append(faults, errors.New("s3:// needs keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"))
 	}
@@ -78,7 +82,8 @@ func (f *s3Flags) openFile(location string) (*bucket.Dir, string, error) {
 	return dir, name, err
 }
 
-// writeToBucket is writeToFile for a bucket. It completes the upload only after it has verified the backup.
+// writeToBucket is writeToFile for a bucket. It completes the upload only after it has verified
+// the backup.
 func writeToBucket(ctx context.Context, dir *bucket.Dir, name string, write func(io.Writer) error) (fileInfo, error) {
 	upload := dir.Create(ctx, name)
 	defer upload.Abort()

@@ -39,10 +39,12 @@ func (f *commandFlags) save(ctx context.Context, s *remote.Session, args []strin
 	if err := checkLocation(path); err != nil {
 		return cli.Local(err)
 	}
+
 	stream, err := openStream(ctx, s, path)
 	if err != nil {
 		return cli.Local(err)
 	}
+
 	bar := display.NewProgress(s.Stderr, -1)
 	write := func(w io.Writer) error {
 		defer bar.Clear()
@@ -62,6 +64,7 @@ func (f *commandFlags) save(ctx context.Context, s *remote.Session, args []strin
 	default:
 		info, err = writeToFile(path, write)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -82,8 +85,8 @@ func (w *progressWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// openStream opens path if it is a device, a pipe or this command's stdout, which a rename would replace. It
-// returns nil if path is a regular file or does not exist.
+// openStream opens path if it is a device, a pipe or this command's stdout, which a rename
+// would replace. It returns nil if path is a regular file or does not exist.
 func openStream(ctx context.Context, s *remote.Session, path string) (io.WriteCloser, error) {
 	there, err := os.Stat(path)
 	switch {
@@ -98,6 +101,7 @@ func openStream(ctx context.Context, s *remote.Session, path string) (io.WriteCl
 	case there.Mode().IsRegular():
 		return nil, nil
 	}
+
 	file, err := awaitReader(ctx, path)
 	if err != nil {
 		return nil, err
@@ -108,7 +112,8 @@ func openStream(ctx context.Context, s *remote.Session, path string) (io.WriteCl
 	return file, nil
 }
 
-// awaitReader opens path for writing, unless ctx ends first: a named pipe blocks until it has a reader.
+// awaitReader opens path for writing, unless ctx ends first: a named pipe blocks until it has a
+// reader.
 func awaitReader(ctx context.Context, path string) (*os.File, error) {
 	type result struct {
 		file *os.File
@@ -125,6 +130,7 @@ func awaitReader(ctx context.Context, path string) (*os.File, error) {
 			}
 		}
 	}()
+
 	select {
 	case r := <-opened:
 		return r.file, r.err
@@ -141,6 +147,7 @@ func takeStdout(s *remote.Session) (io.WriteCloser, error) {
 	if display.IsTerminal(out.Writer) {
 		return nil, errTerminal
 	}
+
 	if file, ok := out.Writer.(*os.File); ok {
 		info, err := file.Stat()
 		switch {
@@ -154,11 +161,13 @@ func takeStdout(s *remote.Session) (io.WriteCloser, error) {
 			out.file = file
 		}
 	}
+
 	s.Out.W = s.Stderr
 	return out, nil
 }
 
-// writesTo reports whether w is this file or pipe. Several streams may share a device, such as /dev/null.
+// writesTo reports whether w is this file or pipe. Several streams may share a device, such as
+// /dev/null.
 func writesTo(w io.Writer, info fs.FileInfo) bool {
 	file, ok := w.(*os.File)
 	if !ok || info.Mode()&fs.ModeCharDevice != 0 {

@@ -57,6 +57,7 @@ func (f *Schedule) Start(ctx context.Context, node *cluster.Node, log hclog.Logg
 	if f.dir == "" {
 		return func() {}
 	}
+
 	b, ended := f.newScheduler(log, registry), make(chan struct{})
 	b.state, b.write = node.Machine().State, node.Backup
 	b.catchUp = func(ctx context.Context) error {
@@ -75,9 +76,9 @@ func (f *Schedule) Start(ctx context.Context, node *cluster.Node, log hclog.Logg
 	}
 }
 
-// scheduler regularly writes a backup file to a store and removes the oldest ones. The age of the newest
-// file determines when the next one is due. So a restart causes no extra backup, and nodes that share the
-// store take turns.
+// scheduler regularly writes a backup file to a store and removes the oldest ones. The age of
+// the newest file determines when the next one is due. So a restart causes no extra backup, and
+// nodes that share the store take turns.
 type scheduler struct {
 	store store
 	every time.Duration
@@ -114,6 +115,7 @@ func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer
 		failed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "kgs_backup_failures_total", Help: "Failures to write a scheduled backup, or to delete old ones, since the process started."}),
 	}
+
 	registry.MustRegister(b.last, b.lastTimestamp, b.failed)
 	return b
 }
@@ -135,19 +137,24 @@ func (b *scheduler) run(ctx context.Context) {
 	}
 }
 
-// runDue writes a backup if one is due, and deletes surplus files. It returns a deleteError if nothing else failed.
+// runDue writes a backup if one is due, and deletes surplus files. It returns a deleteError if
+// nothing else failed.
 func (b *scheduler) runDue(ctx context.Context) error {
 	own, err := b.series()
 	if err != nil || own == "" {
 		return err
 	}
+
 	found, err := b.list(ctx, own)
 	if err != nil || !b.isDue(found) && len(found.surplus(b.keep)) == 0 {
 		return err
 	}
-	// After a start, the state may still be that from before a recovery, whose files this node must not touch.
+
+	// After a start, the state may still be that from before a recovery, whose files this node
+	// must not touch.
 	fresh, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
+
 	if err := b.catchUp(fresh); err != nil {
 		return err
 	}
@@ -157,6 +164,7 @@ func (b *scheduler) runDue(ctx context.Context) error {
 	if found, err = b.list(ctx, own); err != nil { // also because another node may have begun meanwhile
 		return err
 	}
+
 	undeleted := b.deleteSurplus(ctx, found) // first, because the backup may need the room
 	if !b.isDue(found) {
 		return undeleted
@@ -167,6 +175,7 @@ func (b *scheduler) runDue(ctx context.Context) error {
 	if found, err = b.list(ctx, own); err != nil {
 		return deleteError{err}
 	}
+
 	return b.deleteSurplus(ctx, found)
 }
 

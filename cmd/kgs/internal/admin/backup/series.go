@@ -16,10 +16,11 @@ const (
 	nameTime   = "20060102T150405Z"
 )
 
-// series is the start of the names of a cluster's scheduled backups. A scheduler touches no other files.
+// series is the start of the names of a cluster's scheduled backups. A scheduler touches no
+// other files.
 //
-// Each recovery begins a new series. The cluster keeps its id, but the original may still run, as in a drill, and
-// its backups may have changes that the recovery has lost.
+// Each recovery begins a new series. The cluster keeps its id, but the original may still run,
+// as in a drill, and its backups may have changes that the recovery has lost.
 type series string
 
 // seriesOf returns the series of a cluster, or "" if it is not formed yet.
@@ -48,8 +49,8 @@ type stock struct {
 	busy      bool     // a node is writing a backup
 }
 
-// stockOf finds the series among the files of a store. It ignores backups with a time in the future, which come
-// from a wrong clock.
+// stockOf finds the series among the files of a store. It ignores backups with a time in the
+// future, which come from a wrong clock.
 func (s series) stockOf(files []bucket.File) (found stock) {
 	marked := map[string]bool{} // the markers of complete backups
 	for _, file := range files {
@@ -64,6 +65,7 @@ func (s series) stockOf(files []bucket.File) (found stock) {
 			found.newest = made
 		}
 	}
+
 	slices.Sort(found.backups)
 	for _, file := range files {
 		switch age := time.Since(file.Modified); {
@@ -74,6 +76,7 @@ func (s series) stockOf(files []bucket.File) (found stock) {
 			found.busy = true
 		}
 	}
+
 	return found
 }
 

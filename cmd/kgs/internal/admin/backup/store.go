@@ -16,8 +16,8 @@ import (
 // store is a directory or bucket for backups. Several nodes may share it.
 type store interface {
 	List(context.Context) ([]bucket.File, error)
-	// Write stores a complete and verified backup, or nothing. Meanwhile List shows a recently modified file
-	// .NAME*.part, which tells other nodes not to start a backup.
+	// Write stores a complete and verified backup, or nothing. Meanwhile List shows a recently
+	// modified file .NAME*.part, which tells other nodes not to start a backup.
 	Write(ctx context.Context, name string, write func(io.Writer) error) (fileInfo, error)
 	// Remove succeeds if the file does not exist: another node may have removed it.
 	Remove(ctx context.Context, name string) error
@@ -55,8 +55,8 @@ func (d dirStore) Write(_ context.Context, name string, write func(io.Writer) er
 	return writeToFile(filepath.Join(string(d), name), write)
 }
 
-// makeDir creates a directory and its missing parents. It syncs the parent of each, because a power failure could
-// otherwise lose the directory with the backups in it.
+// makeDir creates a directory and its missing parents. It syncs the parent of each, because a
+// power failure could otherwise lose the directory with the backups in it.
 func makeDir(dir string, syncDir func(string) error) error {
 	parent := filepath.Dir(dir)
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || parent == dir {
@@ -92,13 +92,17 @@ func (b bucketStore) Write(ctx context.Context, name string, write func(io.Write
 		defer cancel()
 		_ = b.Remove(last, marker) // the scheduler removes it again, and reports a failure
 	}()
+
 	if err := b.Touch(ctx, marker); err != nil {
 		return fileInfo{}, err
 	}
+
 	var touching sync.WaitGroup
 	defer touching.Wait()
+
 	uploading, done := context.WithCancel(ctx)
 	defer done()
+
 	touching.Go(func() {
 		for interrupt.Sleep(uploading, checkInterval) {
 			_ = b.Touch(uploading, marker) // at worst, another node writes an extra backup

@@ -1,4 +1,5 @@
-// Package bench is 'kgs bench': it turns flags into a run of package load, and reports progress and results.
+// Package bench is 'kgs bench': it turns flags into a run of package load, and reports progress
+// and results.
 package bench
 
 import (
@@ -44,6 +45,7 @@ that had to wait. Percentiles include successful requests only. If --addr has se
 addresses, the clients are distributed over them.
 
 If a request fails, the exit code is 2, and the results are still printed.`
+
 	group.Example = `  kgs bench keys                                      # one key per request, 64 clients, 10 s
   kgs bench create --rate 2000 --duration 1m          # measure latency at 2,000 requests/s
   kgs bench mixed --leader --format json >result.json`
@@ -59,7 +61,8 @@ If a request fails, the exit code is 2, and the results are still printed.`
 	return group
 }
 
-// plan returns the configuration of a run for a known target. Its caller sets the clients, rate and limits.
+// plan returns the configuration of a run for a known target. Its caller sets the clients, rate
+// and limits.
 type plan func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error)
 
 // runPlan returns a plan as the RunE of a command. unit names what requests contain, such as keys.
@@ -69,10 +72,12 @@ func (f *runFlags) runPlan(unit string, prepare plan) func(*cobra.Command, []str
 		if err != nil {
 			return err
 		}
+
 		config, err := prepare(ctx, s, target)
 		if err != nil {
 			return err
 		}
+
 		config.Clients = f.clients
 		config.Rate = f.rate
 		config.Duration = f.duration
@@ -122,6 +127,7 @@ func newKeys(f *runFlags) *cobra.Command {
 		Args:    cli.Args(),
 		Example: `  kgs bench keys --batch 10000 --text --clients 4`,
 	}
+
 	cmd.Flags().IntVar(&batch, "batch", 1, "keys per request")
 	cmd.Flags().BoolVar(&text, "text", false, "request keys as text, one per line, instead of JSON")
 	cmd.RunE = f.runPlan("keys", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
@@ -133,6 +139,7 @@ func newKeys(f *runFlags) *cobra.Command {
 		}
 		return nil
 	}
+
 	return cmd
 }
 
@@ -144,6 +151,7 @@ func newCreate(f *runFlags) *cobra.Command {
 		Args:    cli.Args(),
 		Example: `  kgs bench create --count 10000`,
 	}
+
 	addURLsFlag(cmd, &from)
 	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
 		urls, err := readURLs(cmd, from)
@@ -161,6 +169,7 @@ func newBatch(f *runFlags) *cobra.Command {
 		Args:    cli.Args(),
 		Example: `  kgs bench batch --batch 1000 --clients 4`,
 	}
+
 	addURLsFlag(cmd, &from)
 	cmd.Flags().IntVar(&batch, "batch", 1000, "links per request")
 	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
@@ -173,6 +182,7 @@ func newBatch(f *runFlags) *cobra.Command {
 		}
 		return nil
 	}
+
 	return cmd
 }
 
@@ -184,6 +194,7 @@ func newRedirect(f *runFlags) *cobra.Command {
 		Args:    cli.Args(),
 		Example: `  kgs bench redirect --links 10000`,
 	}
+
 	l.register(cmd)
 	cmd.RunE = f.runPlan("links", func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error) {
 		read, _, err := l.create(ctx, s, target)
@@ -201,6 +212,7 @@ func newMixed(f *runFlags) *cobra.Command {
 		Short:   "Create links, then follow them, create more and take keys at the same time",
 		Example: `  kgs bench mixed --links 10000 --mix redirect=99,create=1`,
 	}
+
 	l.register(cmd)
 	cmd.Flags().Var(mix, "mix", "share of each kind of request")
 	cmd.RunE = f.runPlan("links", func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error) {
@@ -212,5 +224,6 @@ func newMixed(f *runFlags) *cobra.Command {
 			"redirect": read, "create": load.CreateLinks(urls), "keys": load.TakeKeys(1, false),
 		}), nil
 	})
+
 	return cmd
 }

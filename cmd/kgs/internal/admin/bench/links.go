@@ -62,7 +62,8 @@ func (l *linkFlags) check(cmd *cobra.Command, _ []string) error {
 	return nil
 }
 
-// create creates the links. It returns an operation that follows them, and the URLs that it has not used.
+// create creates the links. It returns an operation that follows them, and the URLs that it has
+// not used.
 func (l *linkFlags) create(ctx context.Context, s *remote.Session, target load.Target) (read func() load.Operation, urls *load.URLs, err error) {
 	urls, err = readURLs(s.Cmd, l.from)
 	if err != nil {

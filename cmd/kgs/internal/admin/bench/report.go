@@ -20,13 +20,14 @@ const (
 	showSteps = 1000 // steps of the progress bar
 )
 
-// measure runs the load, shows its progress, and prints the results, even if it is interrupted. unit names
-// what requests contain.
+// measure runs the load, shows its progress, and prints the results, even if it is interrupted.
+// unit names what requests contain.
 func measure(ctx context.Context, s *remote.Session, config load.Config, unit string) error {
 	run, err := load.Start(ctx, config)
 	if err != nil {
 		return err
 	}
+
 	bar := display.NewProgress(s.Stderr, showSteps)
 	var before load.Summary
 	run.Watch(showEvery, func(now load.Summary) {
@@ -39,6 +40,7 @@ func measure(ctx context.Context, s *remote.Session, config load.Config, unit st
 			grouped(rate), millis(now.Latency.P50), millis(now.Latency.P99), now.Failed))
 		before = now
 	})
+
 	bar.Clear()
 	sum := run.Wait()
 	result := struct {
@@ -57,6 +59,7 @@ func measure(ctx context.Context, s *remote.Session, config load.Config, unit st
 	if sum.Failed > 0 {
 		return fmt.Errorf("%d of %d requests failed, the first one: %s", sum.Failed, sum.Failed+sum.Operations, sum.FirstError)
 	}
+
 	return nil
 }
 
@@ -74,6 +77,7 @@ func showSummary(t *display.Table, sum load.Summary, unit string) {
 	if sum.Items != sum.Operations {
 		t.Row(unit, fmt.Sprintf("%s: %s/s", grouped(float64(sum.Items)), grouped(sum.ItemRate)))
 	}
+
 	l := sum.Latency
 	t.Row("latency", fmt.Sprintf("p50 %s, p90 %s, p99 %s, p99.9 %s, longest %s; mean %s",
 		millis(l.P50), millis(l.P90), millis(l.P99), millis(l.P999), millis(l.Max), millis(l.Mean)))
@@ -84,12 +88,14 @@ func showSummary(t *display.Table, sum load.Summary, unit string) {
 		}
 		t.Row("failed", fmt.Sprintf("%s: %s", grouped(float64(sum.Failed)), strings.Join(codes, ", ")))
 	}
+
 	if sum.Unsent > 0 {
 		t.Row("not sent", fmt.Sprintf("%s requests that were due: the cluster cannot keep up with --rate, or there are too few --clients", grouped(float64(sum.Unsent))))
 	}
 	if len(sum.Kinds) == 0 {
 		return
 	}
+
 	t.Line("")
 	t.Head("KIND", "REQUESTS", "PER SECOND", "P50", "P99", "LONGEST")
 	for _, k := range sum.Kinds {

@@ -1,5 +1,6 @@
-// Package bucket stores files in S3-compatible storage. It connects only to the configured service and uses
-// only the configured keys: it never searches files or a metadata service for credentials.
+// Package bucket stores files in S3-compatible storage. It connects only to the configured
+// service and uses only the configured keys: it never searches files or a metadata service for
+// credentials.
 package bucket
 
 import (
@@ -34,8 +35,9 @@ type Config struct {
 	SessionToken         string // only for temporary keys
 }
 
-// Dir is the set of objects directly below a prefix. Its methods may be called concurrently. The client library sends
-// each request up to ten times if the service is busy or the connection fails.
+// Dir is the set of objects directly below a prefix. Its methods may be called concurrently.
+// The client library sends each request up to ten times if the service is busy or the
+// connection fails.
 type Dir struct {
 	client         *minio.Client
 	bucket, prefix string
@@ -50,11 +52,13 @@ func Open(location string, c Config) (*Dir, error) {
 	if prefix = strings.Trim(prefix, "/"); prefix != "" {
 		prefix += "/"
 	}
+
 	secure := c.Endpoint.Scheme == "https"
 	transport, err := minio.DefaultTransport(secure)
 	if err != nil {
 		return nil, err
 	}
+
 	dial, timeout := transport.DialContext, stallTimeout
 	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
@@ -63,6 +67,7 @@ func Open(location string, c Config) (*Dir, error) {
 		}
 		return stallConn{conn, timeout}, nil
 	}
+
 	client, err := minio.New(c.Endpoint.Host, &minio.Options{
 		Creds:     credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
 		Secure:    secure,
@@ -72,13 +77,15 @@ func Open(location string, c Config) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
-	// By default, the client replaces Amazon's hosts by their dual-stack names, which a firewall may not know.
+
+	// By default, the client replaces Amazon's hosts by their dual-stack names, which a
+	// firewall may not know.
 	client.SetS3EnableDualstack(strings.Contains(c.Endpoint.Host, ".dualstack."))
 	return &Dir{client, name, prefix}, nil
 }
 
-// stallConn fails when nothing is transferred in either direction. The total time is unlimited, because it
-// depends on the size of a file.
+// stallConn fails when nothing is transferred in either direction. The total time is unlimited,
+// because it depends on the size of a file.
 type stallConn struct {
 	net.Conn
 	timeout time.Duration
@@ -125,7 +132,8 @@ func (d *Dir) Get(ctx context.Context, name string) (io.ReadCloser, int64, error
 
 // Touch creates an empty file, or updates its time.
 func (d *Dir) Touch(ctx context.Context, name string) error {
-	// Without TLS, the client signs a body in chunks, and then sends an empty one without Content-Length.
+	// Without TLS, the client signs a body in chunks, and then sends an empty one without
+	// Content-Length.
 	options := minio.PutObjectOptions{SendContentMd5: true, DisableContentSha256: true}
 	_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, strings.NewReader(""), 0, options)
 	return d.explain(name, err)
@@ -153,7 +161,8 @@ type Upload struct {
 func (d *Dir) Create(ctx context.Context, name string) *Upload {
 	r, w := io.Pipe()
 	u := &Upload{pipe: w, ended: make(chan struct{})}
-	// The service verifies each part by its MD5. For Google, the client sends no parts and cannot compute it.
+	// The service verifies each part by its MD5. For Google, the client sends no parts and
+	// cannot compute it.
 	options := minio.PutObjectOptions{PartSize: partSize, SendContentMd5: !s3utils.IsGoogleEndpoint(*d.client.EndpointURL())}
 	go func() {
 		defer close(u.ended)

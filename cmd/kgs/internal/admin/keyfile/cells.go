@@ -6,7 +6,8 @@ import (
 	"unicode"
 )
 
-// separators can be between the cells of a line. The last one is from tables that are drawn with box characters.
+// separators can be between the cells of a line. The last one is from tables that are drawn
+// with box characters.
 const separators = "\t|;,│"
 
 // frame matches the lines that programs print around rows.
@@ -21,7 +22,8 @@ var frame = regexp.MustCompile(`^(` + strings.Join([]string{
 
 func isSeparator(c rune) bool { return strings.ContainsRune(separators, c) }
 
-// isBlank also covers invisible characters, such as a byte-order mark and the end-of-file mark of DOS.
+// isBlank also covers invisible characters, such as a byte-order mark and the end-of-file mark
+// of DOS.
 func isBlank(c rune) bool {
 	return unicode.IsSpace(c) || c == '\x1a' || c > unicode.MaxASCII && unicode.Is(unicode.Cf, c)
 }
@@ -29,7 +31,8 @@ func isBlank(c rune) bool {
 // isWrapping reports whether c can be around a value. No key contains such a character.
 func isWrapping(c rune) bool { return isBlank(c) || strings.ContainsRune(`"'“”„‘’`, c) }
 
-// unwrap returns the value of a cell, without blanks and quotes. Spreadsheets keep the zeros of '0123 and ="0123".
+// unwrap returns the value of a cell, without blanks and quotes. Spreadsheets keep the zeros of
+// '0123 and ="0123".
 func unwrap(cell string) string {
 	cell = strings.TrimFunc(cell, isWrapping)
 	if strings.HasPrefix(cell, `="`) {
@@ -43,7 +46,8 @@ func soleValue(text string) string {
 	return unwrap(strings.TrimFunc(text, func(c rune) bool { return isSeparator(c) || isWrapping(c) }))
 }
 
-// splitCells returns the values of a row. It does not join lines: a stray quote would then hide the keys that follow.
+// splitCells returns the values of a row. It does not join lines: a stray quote would then hide
+// the keys that follow.
 func splitCells(text string, separator rune) []string {
 	var cells []string
 	start := 0
@@ -57,5 +61,6 @@ func splitCells(text string, separator rune) []string {
 			start = i + len(string(separator))
 		}
 	}
+
 	return append(cells, unwrap(text[start:]))
 }

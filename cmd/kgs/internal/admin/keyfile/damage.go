@@ -21,7 +21,8 @@ const (
 )
 
 const (
-	// exactDigits is how many digits of a number a spreadsheet keeps. It replaces the others with zeros.
+	// exactDigits is how many digits of a number a spreadsheet keeps. It replaces the others
+	// with zeros.
 	exactDigits = 15
 	// minRounded is how many long numbers must end in zeros before that is unlikely to be chance.
 	minRounded = 3
@@ -32,7 +33,8 @@ type damage struct {
 	counts [causes]int
 	first  [causes]Entry
 
-	// Keys that are numbers of more than exactDigits, and those of them that end in zeros. They are valid, but may be wrong.
+	// Keys that are numbers of more than exactDigits, and those of them that end in zeros. They
+	// are valid, but may be wrong.
 	long, rounded int
 }
 

@@ -17,7 +17,8 @@ type Form struct {
 	redeemable bool
 }
 
-// FormOf returns the form of a key space's keys, including the lengths that it has had or may grow to.
+// FormOf returns the form of a key space's keys, including the lengths that it has had or may
+// grow to.
 func FormOf(k client.Keyspace) Form {
 	f := Form{
 		space: keyspace.Space{
@@ -89,6 +90,7 @@ func (f Form) diagnose(text string) cause {
 	case slices.ContainsFunc(words(text), f.fits):
 		return amongOthers
 	}
+
 	return unknown
 }
 

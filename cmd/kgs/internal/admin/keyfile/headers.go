@@ -8,7 +8,8 @@ import (
 	"unicode"
 )
 
-// maxHeaders limits the lines above the keys: a title, details of the export, and the name of the column.
+// maxHeaders limits the lines above the keys: a title, details of the export, and the name of
+// the column.
 const maxHeaders = 10
 
 // usualName matches names of columns that can pass for a key, or for a damaged one.
@@ -18,7 +19,8 @@ var usualName = regexp.MustCompile(`(?i)^(order|short|key|code|id|no|nr|number|v
 // styledName matches gift_code and "Gift code". People do not write a key so.
 var styledName = regexp.MustCompile(`^(\pL+(_\pL+)+|\p{Lu}\p{Ll}+( ?\pL\p{Ll}*)*)$`)
 
-// looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026". O-12345 is not.
+// looksLikeName reports whether a text is made of words, such as order_no or "Orders of 2026".
+// O-12345 is not.
 func looksLikeName(text string) bool {
 	letters, digits := 0, 0
 	for _, c := range text {
@@ -67,7 +69,8 @@ func (r *Reader) countHeaders() int {
 	return count
 }
 
-// isHeader reports whether a line at the start of the file is a header. In doubt it is not, so that it is reported.
+// isHeader reports whether a line at the start of the file is a header. In doubt it is not, so
+// that it is reported.
 func (r *Reader) isHeader(l line) bool {
 	text, _ := r.layout.keyOf(l.text)
 	if r.form.fits(text) {

@@ -1,10 +1,13 @@
-// Package keyfile reads a list of keys as databases and spreadsheets write it, for 'kgs keys exclude'.
+// Package keyfile reads a list of keys as databases and spreadsheets write it, for 'kgs keys
+// exclude'.
 //
-// A key that is misread would be issued a second time. So the reader skips only what cannot be a key: blank lines,
-// headers, and the frames and footers of SQL clients. It returns every other line, for the cluster to judge. It never
-// repairs a key; Hints says what seems to have happened to it.
+// A key that is misread would be issued a second time. So the reader skips only what cannot be
+// a key: blank lines, headers, and the frames and footers of SQL clients. It returns every
+// other line, for the cluster to judge. It never repairs a key; Hints says what seems to have
+// happened to it.
 //
-// The first lines decide which lines are headers, and which column of a table has the keys. The rest is streamed.
+// The first lines decide which lines are headers, and which column of a table has the keys. The
+// rest is streamed.
 package keyfile
 
 import (
@@ -51,8 +54,9 @@ type line struct {
 	text   string
 }
 
-// Open reads the start of a file, which may be compressed with gzip. column is the name or the number of the column
-// with the keys. If it is "", Open finds the column, and fails if there is any doubt.
+// Open reads the start of a file, which may be compressed with gzip. column is the name or the
+// number of the column with the keys. If it is "", Open finds the column, and fails if there is
+// any doubt.
 func Open(file io.Reader, form Form, column string) (*Reader, error) {
 	text, err := linkfile.Decode(file)
 	if err != nil {
@@ -180,8 +184,8 @@ func splitLines(data []byte, atEOF bool) (advance int, text []byte, err error) {
 	return end + 1, data[:end], nil
 }
 
-// faultOf says why a text is no key of any key space, or returns "". The cluster counts bytes, so its reason would
-// mislead for a character that only looks like one of a key.
+// faultOf says why a text is no key of any key space, or returns "". The cluster counts bytes,
+// so its reason would mislead for a character that only looks like one of a key.
 func faultOf(text string) string {
 	if !utf8.ValidString(text) {
 		return "it is not UTF-8: save the file in this encoding"

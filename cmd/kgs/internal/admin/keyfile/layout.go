@@ -16,7 +16,8 @@ type layout struct {
 
 func (l layout) isTable() bool { return l.separator != 0 }
 
-// keyOf returns the text that should be a key. If the line has none, it returns the line and a fault.
+// keyOf returns the text that should be a key. If the line has none, it returns the line and a
+// fault.
 func (l layout) keyOf(text string) (key, fault string) {
 	if !l.isTable() {
 		return soleValue(text), ""
@@ -40,7 +41,8 @@ type table struct {
 	first     int        // index of the first column: 1 if a frame begins each row, as in the output of mysql
 }
 
-// findLayout decides from the first lines where the keys are. choice is the column that the user has named, or "".
+// findLayout decides from the first lines where the keys are. choice is the column that the
+// user has named, or "".
 func findLayout(sample []line, form Form, choice string) (layout, error) {
 	t, isTable := findTable(sample)
 	switch {
@@ -77,7 +79,8 @@ func hasHeader(sample []line, name string) bool {
 	})
 }
 
-// findTable returns the lines as a table, if a separator splits most of them and several columns have content.
+// findTable returns the lines as a table, if a separator splits most of them and several
+// columns have content.
 func findTable(sample []line) (best table, ok bool) {
 	mostAgreeing := 0
 	for _, separator := range separators {
@@ -111,6 +114,7 @@ func findTable(sample []line) (best table, ok bool) {
 			mostAgreeing = agreeing
 		}
 	}
+
 	return best, mostAgreeing > 0
 }
 
@@ -133,7 +137,8 @@ func (t table) hasContent(column int) bool {
 	return slices.ContainsFunc(t.rows, func(row []string) bool { return column < len(row) && row[column] != "" })
 }
 
-// hasKeys reports whether a column has keys, even damaged ones. A name in the first row does not count.
+// hasKeys reports whether a column has keys, even damaged ones. A name in the first row does
+// not count.
 func (t table) hasKeys(column int, form Form) bool {
 	filled, forgiven := 0, 0
 	for i, row := range t.rows {
@@ -149,6 +154,7 @@ func (t table) hasKeys(column int, form Form) bool {
 			forgiven++
 		}
 	}
+
 	return 2*forgiven > filled // a few names and addresses have the letters of a key too
 }
 

@@ -7,8 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// mayForgive reports whether the cluster may read a text as a key although it does not fit, such as a code that is
-// printed in groups. The cluster does so for codes and for Crockford's alphabet. Its exact rules are stricter.
+// mayForgive reports whether the cluster may read a text as a key although it does not fit,
+// such as a code that is printed in groups. The cluster does so for codes and for Crockford's
+// alphabet. Its exact rules are stricter.
 func (f Form) mayForgive(text string) bool {
 	if !f.redeemable && !strings.EqualFold(f.space.Alphabet, keyspace.Alphabets["crockford32"]) {
 		return false
@@ -20,7 +21,8 @@ func (f Form) mayForgive(text string) bool {
 	return loose.fits(f.simplify(text))
 }
 
-// simplify removes what spellings of one key differ in: punctuation, case, and letters that look like digits.
+// simplify removes what spellings of one key differ in: punctuation, case, and letters that
+// look like digits.
 func (f Form) simplify(text string) string {
 	return strings.Map(func(c rune) rune {
 		switch upper := unicode.ToUpper(c); {

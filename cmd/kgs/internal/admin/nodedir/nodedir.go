@@ -1,5 +1,5 @@
-// Package nodedir looks after a node's data directory from the outside: the permissions and the owner of its files,
-// and the pid file. Package cluster owns their content.
+// Package nodedir looks after a node's data directory from the outside: the permissions and the
+// owner of its files, and the pid file. Package cluster owns their content.
 package nodedir
 
 import (
@@ -17,14 +17,15 @@ const identityFile = "node.json"
 // nodeFiles are what a node creates in its data directory.
 var nodeFiles = []string{identityFile, "history.json", "rejoin.json", "LOCK", "ballast", "raft", "snapshots", "state", pidFile, AdminTokenFile}
 
-// MakePrivate hides a node's files from other users, including the files of earlier versions. They contain
-// all links, and the secrets from which keys are derived.
-// It changes nothing else, since the operator may have named the wrong directory.
+// MakePrivate hides a node's files from other users, including the files of earlier versions.
+// They contain all links, and the secrets from which keys are derived. It changes nothing else,
+// since the operator may have named the wrong directory.
 func MakePrivate(dataDir string) error {
 	createPrivately()
 	if !HasNode(dataDir) {
 		return nil
 	}
+
 	for _, name := range nodeFiles {
 		path := filepath.Join(dataDir, name)
 		info, err := os.Lstat(path)
@@ -35,6 +36,7 @@ func MakePrivate(dataDir string) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -59,8 +61,8 @@ func NodeID(dataDir string) string {
 
 const pidFile = "kgs.pid"
 
-// WritePID writes the pid of this process to its data directory, which must be locked. After a crash the
-// file remains.
+// WritePID writes the pid of this process to its data directory, which must be locked. After a
+// crash the file remains.
 func WritePID(dir *os.Root) error {
 	const tmp = pidFile + ".tmp"
 	if err := dir.WriteFile(tmp, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {

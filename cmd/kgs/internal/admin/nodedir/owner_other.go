@@ -4,8 +4,8 @@ package nodedir
 
 import "errors"
 
-// CheckSystem returns an error if a node cannot run on this operating system. A node relies on Unix to sync
-// directories, to rename open files, and to hide its secrets.
+// CheckSystem returns an error if a node cannot run on this operating system. A node relies on
+// Unix to sync directories, to rename open files, and to hide its secrets.
 func CheckSystem() error {
 	return errors.New("a node needs Linux or another Unix: run this in WSL or in a container")
 }

@@ -21,22 +21,25 @@ func createPrivately() { syscall.Umask(0o077) }
 // repairFiles matches what a repair creates there. The node completes one that was interrupted.
 var repairFiles = regexp.MustCompile(`^(repair\.(tmp|ready)|damaged-\d+)$`)
 
-// RestoreOwner gives the files that root has created in a data directory to the user who runs the node.
-// Otherwise the node could not open them after 'sudo kgs cluster recover'.
+// RestoreOwner gives the files that root has created in a data directory to the user who runs
+// the node. Otherwise the node could not open them after 'sudo kgs cluster recover'.
 func RestoreOwner(dataDir string) error {
 	_, noState := os.Lstat(filepath.Join(dataDir, "state", "CURRENT-STATE")) // the identity may be lost
 	if os.Geteuid() != 0 || !HasNode(dataDir) && noState != nil {
 		return nil
 	}
+
 	root, err := os.OpenRoot(dataDir) // symbolic links must not lead outside
 	if err != nil {
 		return err
 	}
 	defer root.Close()
+
 	owner := nodeOwner(root)
 	if owner == nil {
 		return nil
 	}
+
 	return fs.WalkDir(root.FS(), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || path == "." {
 			return err
@@ -51,8 +54,8 @@ func RestoreOwner(dataDir string) error {
 	})
 }
 
-// nodeOwner returns the owner of the node's files, or nil if that is root. The data directory itself may be root's
-// mount point, and root has just created the state if it was lost.
+// nodeOwner returns the owner of the node's files, or nil if that is root. The data directory
+// itself may be root's mount point, and root has just created the state if it was lost.
 func nodeOwner(dataDir *os.Root) *syscall.Stat_t {
 	for _, name := range []string{"state", "LOCK"} {
 		if info, err := dataDir.Stat(name); err == nil && info.Sys().(*syscall.Stat_t).Uid != 0 {

@@ -11,13 +11,14 @@ import (
 )
 
 const (
-	// tokenRequestFile asks a running node for a new AdminTokenFile. The node removes it, and then replaces that file.
+	// tokenRequestFile asks a running node for a new AdminTokenFile. The node removes it, and
+	// then replaces that file.
 	tokenRequestFile = AdminTokenFile + ".request"
 	tokenPoll        = 100 * time.Millisecond
 )
 
-// RequestAdminToken asks the node that runs in a data directory for a new admin token, and returns it. When ctx ends,
-// it withdraws the request.
+// RequestAdminToken asks the node that runs in a data directory for a new admin token, and
+// returns it. When ctx ends, it withdraws the request.
 func RequestAdminToken(ctx context.Context, dataDir string) (string, error) {
 	dir, err := os.OpenRoot(dataDir) // symbolic links must not lead root outside
 	if err != nil {

@@ -58,6 +58,7 @@ It also succeeds if none of the host names exists, as before the first deploymen
 			return s.Out.Print(map[string]any{"ready": ready}, func(t *display.Table) { t.Line("%s", summary) })
 		}),
 	}
+
 	cmd.Flags().StringSliceVar(&plan.keep, "keep", nil, "`ID,...` of the nodes that run after the update; fail if there are other voters")
 	cmd.Flags().StringVar(&plan.first, "first", "", "`ID` of a node that need not be ready, because the update restarts it first and waits for it")
 	cmd.Flags().StringVar(&advice, "advice", "", "`TEXT` to print after the reason for a failure")
@@ -109,6 +110,7 @@ func askAll(ctx context.Context, web *http.Client, addrs []string) []readiness {
 			}
 		})
 	}
+
 	asked.Wait()
 	return answers
 }
@@ -158,8 +160,9 @@ func noneReady(answers []readiness) error {
 	return errors.New("no voter is ready at these addresses")
 }
 
-// votersIn returns the voters that the ready nodes name. The others may not have heard of a removal. If none is
-// named, it assumes that all nodes vote that answer or are to run. Without --keep, an address stands for a silent one.
+// votersIn returns the voters that the ready nodes name. The others may not have heard of a
+// removal. If none is named, it assumes that all nodes vote that answer or are to run. Without
+// --keep, an address stands for a silent one.
 func (r rollout) votersIn(answers []readiness) []string {
 	var voters []string
 	assumed := slices.Clone(r.keep)

@@ -46,6 +46,7 @@ restoring a backup from that time.`,
 			return s.ClusterStatus(ctx)
 		})),
 	}
+
 	cmd.Flags().BoolVar(&set, "set", false, "set the cluster's clock back to the current time")
 	return cmd
 }
@@ -67,12 +68,14 @@ func clockTable(t *display.Table, status client.ClusterStatus) {
 		t.Line("the answering node runs an older version, which does not report clocks")
 		return
 	}
+
 	cluster := display.Cell{Text: "right", Style: display.Good}
 	if ahead := c.Cluster.Sub(c.Nodes); ahead > maxClockOffset {
 		cluster = display.Cell{Text: aheadOf(ahead, "the nodes'"), Style: display.Bad}
 	} else if ahead < -maxClockOffset {
 		cluster = display.Cell{Text: "right: it advances with the next change"}
 	}
+
 	t.Head("CLOCK", "TIME", "")
 	t.Row("cluster", display.Time(c.Cluster), cluster)
 	for _, n := range byID(status.Nodes) {

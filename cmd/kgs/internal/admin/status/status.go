@@ -1,5 +1,5 @@
-// Package status shows the health of a cluster, once or continuously: its leader, its nodes, their clocks, and
-// how many nodes can fail.
+// Package status shows the health of a cluster, once or continuously: its leader, its nodes,
+// their clocks, and how many nodes can fail.
 package status
 
 import (
@@ -47,6 +47,7 @@ Ctrl-C. A file or a pipe gets one block for each change, or one line with --form
 			return s.Out.Print(status, func(t *display.Table) { statusTable(t, status) })
 		}),
 	}
+
 	cmd.Flags().DurationVar(&every, "watch", 0, "repeat at this interval")
 	cmd.Flags().Lookup("watch").NoOptDefVal = watchEvery
 	return cmd

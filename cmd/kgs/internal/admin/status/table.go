@@ -22,17 +22,20 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	if mixed {
 		head = append(head, "VERSION")
 	}
+
 	t.Head(head...)
 	newest, newestKnown := newestApplied(status), uint32(0)
 	for _, n := range nodes {
 		newestKnown = max(newestKnown, n.Commands)
 	}
+
 	remarks := otherSides(nodes)
 	for _, n := range nodes {
 		healthy, applied, lag, contact := display.Cell{Text: "no", Style: display.Bad}, "", "", ""
 		if n.Healthy {
 			healthy = display.Cell{Text: "yes", Style: display.Good}
 		}
+
 		if hasAnswered(n) {
 			applied = fmt.Sprint(n.AppliedIndex)
 			if n.ID != status.Leader {
@@ -46,6 +49,7 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 				}
 			}
 		}
+
 		if n.Problem != "" {
 			remarks = append(remarks, fmt.Sprintf("%s: %s", n.ID, n.Problem))
 		}
@@ -59,19 +63,23 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 		if ahead := time.Duration(n.ClockAheadMS) * time.Millisecond; n.Problem == "" && ahead.Abs() > maxClockOffset {
 			remarks = append(remarks, fmt.Sprintf("%s: its clock is %s; correct the one that is wrong", n.ID, aheadOf(ahead, "that of the answering node")))
 		}
+
 		role := display.Cell{Text: n.Role}
 		if n.ID == status.Leader {
 			role.Style = display.Bold
 		}
+
 		row := []any{n.ID, role, n.HTTP, n.Cluster, healthy, applied, lag, contact}
 		if mixed {
 			row = append(row, n.Version)
 		}
 		t.Row(row...)
 	}
+
 	if ahead := status.Clock.Cluster.Sub(status.Clock.Nodes); ahead > maxClockOffset {
 		remarks = append(remarks, fmt.Sprintf("the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'", aheadOf(ahead, "the nodes'")))
 	}
+
 	t.Line("")
 	verdict := display.Cell{Text: tolerance(nodes, status.Leader), Style: display.Good}
 	switch _, _, spare := splitVoters(nodes); {
@@ -83,6 +91,7 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	case spare == 0:
 		verdict.Style = display.Warning
 	}
+
 	t.Row(verdict)
 	for _, remark := range remarks {
 		t.Row(display.Cell{Text: remark, Style: display.Warning})
@@ -106,8 +115,8 @@ func byID(nodes []client.Node) []client.Node {
 	return slices.SortedFunc(slices.Values(nodes), func(a, b client.Node) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// Thresholds for remarks about a node: log entries behind the leader, and time without contact, after which
-// any election is over.
+// Thresholds for remarks about a node: log entries behind the leader, and time without contact,
+// after which any election is over.
 const (
 	maxLag     = 1000
 	maxSilence = 3 * time.Second
@@ -136,8 +145,8 @@ func newestApplied(status client.ClusterStatus) uint64 {
 	return newest
 }
 
-// splitVoters returns the ids of the healthy and the unhealthy voters, and how many more can fail before the
-// majority is lost.
+// splitVoters returns the ids of the healthy and the unhealthy voters, and how many more can
+// fail before the majority is lost.
 func splitVoters(nodes []client.Node) (well, sick []string, spare int) {
 	for _, n := range nodes {
 		switch {
@@ -168,8 +177,8 @@ func majorityAnswers(nodes []client.Node) bool {
 	return answering > voters/2
 }
 
-// tolerance describes how many nodes can fail before the majority that writes need is lost. Only voters
-// count.
+// tolerance describes how many nodes can fail before the majority that writes need is lost.
+// Only voters count.
 func tolerance(nodes []client.Node, leader string) string {
 	well, sick, spare := splitVoters(nodes)
 	healthy, voters := len(well), len(well)+len(sick)

@@ -40,12 +40,14 @@ func watch(ctx context.Context, s *remote.Session, f *remote.Flags, every time.D
 		}
 		defer w.clients[i].Close()
 	}
+
 	show := printChanges(s)
 	if display.IsTerminal(s.Out.W) && !s.Out.JSON {
 		live := &liveView{screen: display.NewScreen(s.Out.W), every: every}
 		defer live.close()
 		show = live.draw
 	}
+
 	for ticks := time.Tick(every); ; {
 		now := w.poll(ctx)
 		if ctx.Err() != nil {
@@ -57,6 +59,7 @@ func watch(ctx context.Context, s *remote.Session, f *remote.Flags, every time.D
 		if err := show(now); err != nil {
 			return cli.Local(err)
 		}
+
 		select {
 		case <-ticks:
 		case <-ctx.Done():
@@ -65,8 +68,8 @@ func watch(ctx context.Context, s *remote.Session, f *remote.Flags, every time.D
 	}
 }
 
-// watcher reads the status from several addresses, each with its own client, so that a node that hangs does
-// not delay the others.
+// watcher reads the status from several addresses, each with its own client, so that a node
+// that hangs does not delay the others.
 type watcher struct {
 	clients []*client.Client
 	within  time.Duration
@@ -77,11 +80,13 @@ type watcher struct {
 func (w *watcher) poll(ctx context.Context) view {
 	ctx, cancel := context.WithTimeout(ctx, w.within)
 	defer cancel()
+
 	type answer struct {
 		at     int
 		status client.ClusterStatus
 		err    error
 	}
+
 	answers := make(chan answer, len(w.clients))
 	for i := range w.clients {
 		at := (w.current + i) % len(w.clients)
@@ -91,6 +96,7 @@ func (w *watcher) poll(ctx context.Context) view {
 			answers <- answer{at, status, err}
 		}()
 	}
+
 	faults := make([]error, len(w.clients))
 	for range w.clients {
 		got := <-answers
@@ -100,6 +106,7 @@ func (w *watcher) poll(ctx context.Context) view {
 		}
 		faults[got.at] = got.err
 	}
+
 	return view{at: time.Now(), err: errors.Join(faults...)}
 }
 
@@ -116,6 +123,7 @@ func printChanges(s *remote.Session) func(view) error {
 		if now == before {
 			return nil
 		}
+
 		first := before == ""
 		before = now
 		if s.Out.JSON {
@@ -124,10 +132,12 @@ func printChanges(s *remote.Session) func(view) error {
 			}
 			return cli.WriteJSON(s.Out.W, v.status)
 		}
+
 		t := display.NewTable(s.Out.W)
 		if !first {
 			t.Line("")
 		}
+
 		t.Line("%s", display.Time(v.at))
 		v.show(t)
 		return t.Flush()
@@ -137,12 +147,13 @@ func printChanges(s *remote.Session) func(view) error {
 // numbers in a problem, such as ports and byte counts, change all the time.
 var numbers = regexp.MustCompile(`[0-9]+`)
 
-// fingerprint is equal for views that look the same to users: it ignores the progress of the log and of the
-// clocks, the time since the last contact, and how slow a slow disk is.
+// fingerprint is equal for views that look the same to users: it ignores the progress of the
+// log and of the clocks, the time since the last contact, and how slow a slow disk is.
 func (v view) fingerprint() string {
 	if v.err != nil {
 		return "unreached"
 	}
+
 	s := v.status
 	newest := newestApplied(s)
 	clockAhead := s.Clock.Cluster.Sub(s.Clock.Nodes) > maxClockOffset
@@ -168,6 +179,7 @@ func (v view) fingerprint() string {
 			n.ClockAheadMS = 1
 		}
 	}
+
 	text, _ := json.Marshal([]any{s, clockAhead}) // cannot fail for these types
 	return string(text)
 }
@@ -193,6 +205,7 @@ func (l *liveView) draw(v view) error {
 	if v.err == nil {
 		l.known = v.status
 	}
+
 	return l.screen.Draw(func(t *display.Table) {
 		t.StyledLine(display.Faint, "every %s   %s   Ctrl-C to quit", l.every, display.Time(v.at))
 		t.Line("")

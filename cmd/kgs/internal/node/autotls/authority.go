@@ -21,7 +21,8 @@ import (
 // LetsEncrypt is the default directory.
 const LetsEncrypt = certmagic.LetsEncryptProductionCA
 
-// authority is a CA that certmagic speaks to. It changes none of certmagic's global settings. One goroutine uses it.
+// authority is a CA that certmagic speaks to. It changes none of certmagic's global settings.
+// One goroutine uses it.
 type authority struct {
 	cache    *certmagic.Cache // stays empty, but certmagic requires one
 	config   *certmagic.Config
@@ -34,6 +35,7 @@ func newAuthority(c Config) *authority {
 	if c.Email == "" {
 		return &authority{}
 	}
+
 	refusals := &refusalLog{}
 	log := zap.New(zapcore.NewTee(debugLog(c.Log), refusals))
 	a := &authority{refusals: refusals, cache: certmagic.NewCache(certmagic.CacheOptions{
@@ -41,7 +43,9 @@ func newAuthority(c Config) *authority {
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return nil, errors.ErrUnsupported },
 	})}
 	a.config = certmagic.New(a.cache, certmagic.Config{Logger: log, Storage: &storage{}, Issuers: []certmagic.Issuer{}})
-	// certmagic listens for a challenge itself unless the address is in use, and then relies on the program that listens there.
+
+	// certmagic listens for a challenge itself unless the address is in use, and then relies on
+	// the program that listens there.
 	a.acme = certmagic.NewACMEIssuer(a.config, certmagic.ACMEIssuer{
 		CA:             c.Directory,
 		Email:          c.Email,
@@ -52,6 +56,7 @@ func newAuthority(c Config) *authority {
 		AltHTTPPort:    c.Listening.Port,
 		AltTLSALPNPort: c.Listening.Port,
 	})
+
 	return a
 }
 
@@ -67,22 +72,27 @@ func (a *authority) issue(ctx context.Context, files *storage, name string) (cha
 	if err := a.acme.PreCheck(ctx, []string{name}, false); err != nil {
 		return nil, nil, err
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	request, err := acmez.NewCSR(key, []string{name})
 	if err != nil {
 		return nil, nil, err
 	}
+
 	issued, err := a.acme.Issue(ctx, request)
 	if err != nil && err.Error() == "no certificate chains" {
-		// The CA has forgotten the account. certmagic deletes it, but repeats the order with the same one.
+		// The CA has forgotten the account. certmagic deletes it, but repeats the order with
+		// the same one.
 		issued, err = a.acme.Issue(ctx, request)
 	}
 	if err != nil {
 		return nil, nil, refusedError{err, *a.refusals.last.Load()}
 	}
+
 	keyPEM, err = certmagic.PEMEncodePrivateKey(key)
 	return issued.Certificate, keyPEM, err
 }
@@ -91,7 +101,8 @@ func (a *authority) renewalInfo(ctx context.Context, leaf *x509.Certificate) (ac
 	return a.acme.GetRenewalInfo(ctx, certmagic.Certificate{Certificate: tls.Certificate{Leaf: leaf}})
 }
 
-// debugLog passes certmagic's messages on at level debug. The orderer logs the outcome of each order itself.
+// debugLog passes certmagic's messages on at level debug. The orderer logs the outcome of each
+// order itself.
 func debugLog(log hclog.Logger) zapcore.Core {
 	return zapcore.NewCore(
 		zapcore.NewConsoleEncoder(zapcore.EncoderConfig{

@@ -1,11 +1,13 @@
 // Package autotls gets certificates from an ACME CA, renews them, and serves them.
 //
-// Everything lasting is in the replicated state. Each node with ACME settings stores them there, so all nodes agree on
-// the CA and on the names. A node that finds work takes the lock of the certificates, and orders one at a time. It
-// stores each challenge before the CA looks for it, so any node can answer. Handshakes read only the node's own state.
+// Everything lasting is in the replicated state. Each node with ACME settings stores them
+// there, so all nodes agree on the CA and on the names. A node that finds work takes the lock
+// of the certificates, and orders one at a time. It stores each challenge before the CA looks
+// for it, so any node can answer. Handshakes read only the node's own state.
 //
-// Package certmagic speaks to the CA, and keeps its accounts and challenges in the state. It does not manage the
-// certificates: it would write a key and its certificate separately, and keep its back-off in the memory of one node.
+// Package certmagic speaks to the CA, and keeps its accounts and challenges in the state. It
+// does not manage the certificates: it would write a key and its certificate separately, and
+// keep its back-off in the memory of one node.
 package autotls
 
 import (
@@ -40,14 +42,16 @@ type State interface {
 	Version() uint32
 }
 
-// Config has the ACME settings of a node. Without Email, the node only reports on the certificates of other nodes.
+// Config has the ACME settings of a node. Without Email, the node only reports on the
+// certificates of other nodes.
 type Config struct {
 	Email     string
 	Directory string         // URL
 	Roots     *x509.CertPool // for connections to the directory; nil: those of the system
 	Host      string         // of the base URL, in lower-case ASCII
 	Port      string         // of the base URL; "" for 443
-	// Listening is an address at which this process listens. It keeps certmagic from opening ports of its own.
+	// Listening is an address at which this process listens. It keeps certmagic from opening
+	// ports of its own.
 	Listening *net.TCPAddr
 	// Fallback returns the certificate for all other names, and for IP addresses; nil: none.
 	Fallback func(*tls.ClientHelloInfo) (*tls.Certificate, error)
@@ -93,6 +97,7 @@ func (m *Manager) run(ctx context.Context, ca issuer) {
 			}
 			warned = obstacle
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -101,8 +106,8 @@ func (m *Manager) run(ctx context.Context, ca issuer) {
 	}
 }
 
-// enroll brings the settings in the state up to date: those of this node, and those of removed nodes. It reports
-// whether this node has settings, and the state has them too.
+// enroll brings the settings in the state up to date: those of this node, and those of removed
+// nodes. It reports whether this node has settings, and the state has them too.
 func (m *Manager) enroll(ctx context.Context) bool {
 	clients, own := m.state.Certificates().Clients, m.ownSettings()
 	for id := range clients {

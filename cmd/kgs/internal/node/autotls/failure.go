@@ -35,12 +35,14 @@ var causes = map[string]string{
 	acme.ProblemTypeBadNonce:          causeUnreachable,
 }
 
-// The waits after each failure in a row; the last one repeats. An attempt can fail two validations, and Let's Encrypt
-// allows five failed ones for a name, and then one every 12 minutes.
+// The waits after each failure in a row; the last one repeats. An attempt can fail two
+// validations, and Let's Encrypt allows five failed ones for a name, and then one every 12
+// minutes.
 var (
 	backoff            = []time.Duration{5 * time.Minute, 15 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour}
 	unreachableBackoff = []time.Duration{15 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour}
-	// If the CA says how long to wait, these only keep many names that share a limit from all asking each time.
+	// If the CA says how long to wait, these only keep many names that share a limit from all
+	// asking each time.
 	advisedBackoff = []time.Duration{time.Second, 5 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour}
 )
 
@@ -59,21 +61,25 @@ func newFailure(err error, row *pb.Certificate, now time.Time) *pb.CertificateFa
 	if previous.GetCause() == causeUnreachable && f.Cause != causeUnreachable {
 		f.Count = 1 // the CA has not counted those attempts
 	}
+
 	waits, advised := backoff, time.Duration(0)
 	if f.Cause == causeUnreachable || f.Cause == causeRateLimited {
 		advised = advisedWait(err, now)
 	}
+
 	if advised > 0 {
 		waits = advisedBackoff
 	} else if f.Cause == causeUnreachable {
 		waits = unreachableBackoff
 	}
+
 	wait := waits[min(int(f.Count), len(waits))-1]
 	if left := time.UnixMilli(row.ExpiresAt).Sub(now); left > 0 {
 		wait = min(wait, max(left/2, lastWait))
 	} else if row.ExpiresAt != 0 {
 		wait = min(wait, max(-left, backoff[0])) // the attempts before the expiry must not prolong the outage
 	}
+
 	f.RetryAt = now.Add(min(max(wait, advised), longestWait)).UnixMilli()
 	return f
 }
@@ -93,10 +99,12 @@ func explain(err error) (cause, detail string) {
 	default:
 		return causeUnreachable, fmt.Sprintf("%s; check that the nodes can reach --acme-directory", shorten(err.Error()))
 	}
+
 	detail = problem.Detail
 	for _, part := range problem.Subproblems {
 		detail += "; " + part.Detail
 	}
+
 	detail = "the CA says: " + shorten(detail)
 	_, validating := problem.Resource.(acme.Authorization)
 	if cause = causes[problem.Type]; cause == "" || cause == causeWrongAnswer && !validating {

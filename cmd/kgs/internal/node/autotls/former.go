@@ -12,23 +12,27 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// keptID names the row of settings that keeps the host of a former base URL, because printed links have it. No node
-// can have this id. Older releases take the row for that of a node, and so keep the certificate too. The id also serves
-// as the row's directory, and sorts last, so it never wins their vote on the CA.
+// keptID names the row of settings that keeps the host of a former base URL, because printed
+// links have it. No node can have this id. Older releases take the row for that of a node, and
+// so keep the certificate too. The id also serves as the row's directory, and sorts last, so it
+// never wins their vote on the CA.
 func keptID(host string) string { return "~" + host }
 
 func (m *Manager) putSettings(ctx context.Context, row *pb.CertificateClient) error {
 	return m.change(ctx, writeTimeout, &pb.ChangeCertificates{Change: &pb.ChangeCertificates_Client{Client: row}})
 }
 
-// replaceSettings stores or deletes the settings of a node. It first keeps their former host, if that has a certificate.
+// replaceSettings stores or deletes the settings of a node. It first keeps their former host,
+// if that has a certificate.
 func (m *Manager) replaceSettings(ctx context.Context, row *pb.CertificateClient) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
+
 	set, err := m.node.Certificates(ctx, cluster.Linearizable) // a node that has just started lags
 	if err != nil {
 		return err
 	}
+
 	if host := set.Clients[row.Node].GetHost(); host != row.Host && len(set.Certificates[host].GetChain()) > 0 {
 		if err := m.putSettings(ctx, &pb.CertificateClient{
 			Node:      keptID(host),
@@ -41,6 +45,7 @@ func (m *Manager) replaceSettings(ctx context.Context, row *pb.CertificateClient
 			m.cfg.Log.Info("the base URL has a new host; the old one keeps its certificate until 'kgs domains delete "+host+"'", "new", row.Host)
 		}
 	}
+
 	return m.putSettings(ctx, row)
 }
 

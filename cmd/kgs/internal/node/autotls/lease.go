@@ -13,8 +13,8 @@ import (
 
 const (
 	leaseRenewal = 2 * time.Second
-	// leaseTimeout is how long a node must see no renewal before it takes the lock over. That is always safe, because
-	// the state machine refuses the writes of the former holder.
+	// leaseTimeout is how long a node must see no renewal before it takes the lock over. That
+	// is always safe, because the state machine refuses the writes of the former holder.
 	leaseTimeout = 10 * time.Second
 	// heldWriteTimeout lets a new certificate outlast an outage of the cluster.
 	heldWriteTimeout = 10 * time.Minute
@@ -59,8 +59,8 @@ func (l *lease) renew() {
 	}
 }
 
-// write makes a change as the holder. An error ends the lease, so that a write whose outcome is unknown cannot
-// overtake a later one.
+// write makes a change as the holder. An error ends the lease, so that a write whose outcome is
+// unknown cannot overtake a later one.
 func (l *lease) write(op *pb.ChangeCertificates) error {
 	op.Holder = l.holder
 	err := l.ctx.Err()

@@ -38,7 +38,8 @@ type orderer struct {
 	revision uint64    // of the lock
 	seen     time.Time // when this node first saw that revision
 
-	// All nodes plan by the leader's clock, so one with a wrong clock cannot keep undoing the plans of the others.
+	// All nodes plan by the leader's clock, so one with a wrong clock cannot keep undoing the
+	// plans of the others.
 	leaderTime, learned time.Time
 }
 
@@ -64,11 +65,13 @@ func (o *orderer) contend(ctx context.Context) {
 	if job, _ := v.next(o.now()); job == rest {
 		return
 	}
+
 	l, err := o.acquire(ctx, v.Lock.Revision)
 	if err != nil {
 		return
 	}
 	defer l.release()
+
 	o.leaderTime, o.learned = time.UnixMilli(o.state.Certificates().Lock.Time), time.Now()
 	for o.step(l) {
 	}
@@ -81,6 +84,7 @@ func (o *orderer) step(l *lease) bool {
 	if job == rest || v.directory != o.cfg.Directory {
 		return false
 	}
+
 	row := proto.CloneOf(cmp.Or(v.Certificates[name], &pb.Certificate{Name: name}))
 	var err error
 	switch job {
@@ -91,6 +95,7 @@ func (o *orderer) step(l *lease) bool {
 	case askRenewal:
 		err = o.askRenewal(l, row)
 	}
+
 	if err != nil && !errors.Is(err, context.Canceled) {
 		o.cfg.Log.Warn("work on a certificate was interrupted, and will be repeated", "name", name, "reason", err)
 	}
@@ -101,11 +106,13 @@ func put(l *lease, row *pb.Certificate) error {
 	return l.write(&pb.ChangeCertificates{Change: &pb.ChangeCertificates_Put{Put: row}})
 }
 
-// order orders a certificate, and stores it or the cause of the failure. It returns an error if it can store neither.
+// order orders a certificate, and stores it or the cause of the failure. It returns an error if
+// it can store neither.
 func (o *orderer) order(l *lease, row *pb.Certificate) error {
 	if row.Directory != o.cfg.Directory {
 		row.Directory, row.Failure = o.cfg.Directory, nil
 	}
+
 	o.cfg.Log.Info("ordering a certificate", "name", row.Name, "directory", row.Directory)
 	fresh, err := o.obtain(l, row.Name)
 	switch {
@@ -123,6 +130,7 @@ func (o *orderer) order(l *lease, row *pb.Certificate) error {
 			return err
 		}
 	}
+
 	if l.ctx.Err() != nil {
 		return l.ctx.Err() // not the fault of the name
 	}
@@ -132,10 +140,12 @@ func (o *orderer) order(l *lease, row *pb.Certificate) error {
 func (o *orderer) obtain(l *lease, name string) (*pb.Certificate, error) {
 	ctx, cancel := context.WithTimeout(l.ctx, orderTimeout)
 	defer cancel()
+
 	chain, key, err := o.ca.issue(ctx, &storage{l}, name)
 	if err != nil {
 		return nil, err
 	}
+
 	pair, err := tls.X509KeyPair(chain, key)
 	if err == nil {
 		err = pair.Leaf.VerifyHostname(name)
@@ -143,6 +153,7 @@ func (o *orderer) obtain(l *lease, name string) (*pb.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the CA has sent a useless certificate: %w", err)
 	}
+
 	start, end := pair.Leaf.NotBefore, pair.Leaf.NotAfter
 	return &pb.Certificate{
 		Name:       name,
@@ -163,21 +174,25 @@ func (o *orderer) fail(l *lease, row *pb.Certificate, err error) error {
 	return put(l, row)
 }
 
-// askRenewal brings a renewal forward if the CA asks for that, as it does before it revokes a certificate (RFC 9773).
+// askRenewal brings a renewal forward if the CA asks for that, as it does before it revokes a
+// certificate (RFC 9773).
 func (o *orderer) askRenewal(l *lease, row *pb.Certificate) error {
 	ctx, cancel := context.WithTimeout(l.ctx, orderTimeout)
 	defer cancel()
+
 	var info acme.RenewalInfo
 	pair, err := tls.X509KeyPair(row.Chain, row.PrivateKey)
 	if err == nil {
 		info, err = o.ca.renewalInfo(ctx, pair.Leaf)
 	}
+
 	if err != nil {
 		o.cfg.Log.Debug("the CA has no advice on the renewal", "name", row.Name, "reason", err)
 	} else if info.HasWindow() && info.SuggestedWindow.End.UnixMilli() < row.RenewAt {
 		row.RenewAt = max(info.SelectedTime.UnixMilli(), info.SuggestedWindow.Start.UnixMilli())
 		o.cfg.Log.Info("the CA asks for an early renewal", "name", row.Name, "at", timeOf(row.RenewAt).Format(time.RFC3339))
 	}
+
 	row.CheckAt = o.now().Add(askInterval).UnixMilli()
 	return put(l, row)
 }

@@ -38,6 +38,7 @@ func (m *Manager) view() view {
 			v.hosts = append(v.hosts, client.Host)
 		}
 	}
+
 	return v
 }
 
@@ -94,6 +95,7 @@ func (v view) next(now time.Time) (_ job, name string) {
 			return remove, name
 		}
 	}
+
 	var due []string
 	for _, wanted := range v.names() {
 		switch row := v.Certificates[wanted]; {
@@ -104,6 +106,7 @@ func (v view) next(now time.Time) (_ job, name string) {
 			name = wanted
 		}
 	}
+
 	switch {
 	case len(due) > 0:
 		return order, slices.MinFunc(due, v.byUrgency)
@@ -139,7 +142,8 @@ func (v view) byUrgency(a, b string) int {
 // longestWait limits the time until the next retry.
 const longestWait = 7 * 24 * time.Hour
 
-// hasCome reports whether a wait is over. One that is longer than any real wait stems from a wrong clock.
+// hasCome reports whether a wait is over. One that is longer than any real wait stems from a
+// wrong clock.
 func hasCome(at int64, now time.Time) bool {
 	left := time.UnixMilli(at).Sub(now)
 	return left <= 0 || left > longestWait+time.Hour

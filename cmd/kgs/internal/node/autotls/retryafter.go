@@ -22,7 +22,8 @@ func (e refusedError) Unwrap() error { return e.error }
 // retryAfter finds the end of a rate limit in a message of Let's Encrypt.
 var retryAfter = regexp.MustCompile(`retry after (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC`)
 
-// advisedWait returns how long the CA wants the next order for the same name to wait, or 0 if it does not say.
+// advisedWait returns how long the CA wants the next order for the same name to wait, or 0 if
+// it does not say.
 func advisedWait(err error, now time.Time) time.Duration {
 	refused, _ := errors.AsType[refusedError](err)
 	text := refused.header.Get("Retry-After")
@@ -36,8 +37,8 @@ func advisedWait(err error, now time.Time) time.Duration {
 	return max(end.Sub(now), 0)
 }
 
-// refusalLog is a log that keeps only the header of the CA's last refusal. certmagic neither returns headers nor
-// accepts an HTTP client, but it logs each response.
+// refusalLog is a log that keeps only the header of the CA's last refusal. certmagic neither
+// returns headers nor accepts an HTTP client, but it logs each response.
 type refusalLog struct{ last atomic.Pointer[http.Header] }
 
 func (*refusalLog) Enabled(zapcore.Level) bool          { return true }
@@ -59,6 +60,7 @@ func (l *refusalLog) Write(_ zapcore.Entry, fields []zapcore.Field) error {
 			status = f.Integer
 		}
 	}
+
 	if status >= http.StatusBadRequest {
 		l.last.Store(&header)
 	}

@@ -46,12 +46,14 @@ func (m *Manager) certificate(ctx context.Context, hello *tls.ClientHelloInfo) (
 		}
 		return acmez.TLSALPN01ChallengeCert(challenge)
 	}
+
 	if m.cfg.Fallback == nil {
 		name = cmp.Or(name, m.cfg.Host) // a load balancer that checks an IP address sends no name
 	} else if name == "" {
 		own, err := m.cfg.Fallback(hello)
 		return m.ownOrIssued(name, own), err
 	}
+
 	row := m.state.Certificates().Certificates[name]
 	if len(row.GetChain()) == 0 {
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
@@ -59,15 +61,18 @@ func (m *Manager) certificate(ctx context.Context, hello *tls.ClientHelloInfo) (
 		set, _ := m.node.Certificates(ctx, cluster.Local) // waits only if the node has just started
 		row = set.Certificates[name]
 	}
+
 	issued, err := m.parse(row)
 	if err != nil || m.cfg.Fallback == nil {
 		return issued, err // with nil, the client learns that the name is unknown
 	}
+
 	own, err := m.cfg.Fallback(hello)
 	return Choose(name, issued, own), err
 }
 
-// Supplement makes another port serve the CA's certificate for each name for which it has no valid one.
+// Supplement makes another port serve the CA's certificate for each name for which it has no
+// valid one.
 func (m *Manager) Supplement(port *tls.Config) {
 	getOwn := port.GetCertificate
 	port.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
@@ -76,16 +81,17 @@ func (m *Manager) Supplement(port *tls.Config) {
 	}
 }
 
-// ownOrIssued prefers own, which may be nil, to the CA's certificate for a name or else for the base URL.
+// ownOrIssued prefers own, which may be nil, to the CA's certificate for a name or else for the
+// base URL.
 func (m *Manager) ownOrIssued(name string, own *tls.Certificate) *tls.Certificate {
 	rows := m.state.Certificates().Certificates
 	issued, _ := m.parse(cmp.Or(rows[name], rows[m.cfg.Host])) // own may suffice
 	return Choose(name, own, issued)
 }
 
-// Choose returns the first certificate that is valid now for a name, or else the first that is not nil. A client
-// that sends no name has dialed an IP address, and address translation hides which one. It gets any valid
-// certificate, preferably one with IP addresses.
+// Choose returns the first certificate that is valid now for a name, or else the first that is
+// not nil. A client that sends no name has dialed an IP address, and address translation hides
+// which one. It gets any valid certificate, preferably one with IP addresses.
 func Choose(name string, candidates ...*tls.Certificate) *tls.Certificate {
 	var anyValid *tls.Certificate
 	now := time.Now()
@@ -100,6 +106,7 @@ func Choose(name string, candidates ...*tls.Certificate) *tls.Certificate {
 			anyValid = cmp.Or(anyValid, c)
 		}
 	}
+
 	return cmp.Or(anyValid, cmp.Or(candidates...))
 }
 
@@ -129,11 +136,12 @@ func (m *Manager) forgetReplaced() {
 	}
 }
 
-// challenge returns the stored challenge for a name. It catches up first, because the CA may ask sooner than this
-// node applies the log.
+// challenge returns the stored challenge for a name. It catches up first, because the CA may
+// ask sooner than this node applies the log.
 func (m *Manager) challenge(ctx context.Context, name string, fits func(acme.Challenge) bool) (_ acme.Challenge, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
+
 	set, _ := m.node.Certificates(ctx, cluster.Linearizable) // without a leader, its own state may suffice
 	var newest acme.Challenge
 	var index uint64
@@ -146,10 +154,12 @@ func (m *Manager) challenge(ctx context.Context, name string, fits func(acme.Cha
 			newest, index = c, file.Index
 		}
 	}
+
 	return newest, index > 0
 }
 
-// ServeHTTP serves the port without TLS. It answers HTTP-01 challenges, and redirects everything else to HTTPS.
+// ServeHTTP serves the port without TLS. It answers HTTP-01 challenges, and redirects
+// everything else to HTTPS.
 func (m *Manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := hostName((&url.URL{Host: r.Host}).Hostname())
 	if token, ok := strings.CutPrefix(r.URL.Path, "/.well-known/acme-challenge/"); ok {
@@ -162,6 +172,7 @@ func (m *Manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, challenge.KeyAuthorization)
 		return
 	}
+
 	status := http.StatusMovedPermanently
 	if !m.view().wants(name) && name != m.cfg.Host {
 		name, status = m.cfg.Host, http.StatusFound // the name may become a domain
@@ -169,6 +180,7 @@ func (m *Manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		status = http.StatusTemporaryRedirect // keeps the method and the body
 	}
+
 	host := strings.TrimSuffix(net.JoinHostPort(name, m.cfg.Port), ":")
 	to := url.URL{Scheme: "https", Host: host, Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}
 	w.Header().Set("Location", to.String())

@@ -14,7 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// reported returns the view for reports. It has this node's settings even before the state has them.
+// reported returns the view for reports. It has this node's settings even before the state has
+// them.
 func (m *Manager) reported() view {
 	v := m.view()
 	if m.cfg.Email != "" {
@@ -48,6 +49,7 @@ func (m *Manager) status(v view, name string, now time.Time) *client.Certificate
 		Detail:    f.GetDetail(),
 		RetryAt:   timeOf(f.GetRetryAt()),
 	}
+
 	issued := len(row.GetChain()) > 0
 	switch never := whyNever(name, v.directory); {
 	case never != "":
@@ -65,6 +67,7 @@ func (m *Manager) status(v view, name string, now time.Time) *client.Certificate
 	default:
 		c.State = client.CertificatePending
 	}
+
 	return c
 }
 

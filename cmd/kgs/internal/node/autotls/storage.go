@@ -11,11 +11,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// storage is certmagic's storage in the replicated state, for the duration of a lease. Only the holder writes, and its
-// node has applied all earlier writes, so reads are local. Writes end with the lease, whatever their context.
+// storage is certmagic's storage in the replicated state, for the duration of a lease. Only the
+// holder writes, and its node has applied all earlier writes, so reads are local. Writes end
+// with the lease, whatever their context.
 type storage struct{ lease *lease }
 
-// Lock has nothing to do: the lease excludes all other nodes, and the holder orders one certificate at a time.
+// Lock has nothing to do: the lease excludes all other nodes, and the holder orders one
+// certificate at a time.
 func (s *storage) Lock(context.Context, string) error   { return s.lease.ctx.Err() }
 func (s *storage) Unlock(context.Context, string) error { return nil }
 

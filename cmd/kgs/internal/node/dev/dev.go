@@ -1,5 +1,6 @@
-// Package dev is 'kgs dev': it runs a cluster on this machine, with one process of 'kgs serve' for each node, and
-// restarts nodes that die. It knows them only by their flags, logs and HTTP API.
+// Package dev is 'kgs dev': it runs a cluster on this machine, with one process of 'kgs serve'
+// for each node, and restarts nodes that die. It knows them only by their flags, logs and HTTP
+// API.
 package dev
 
 import (
@@ -63,10 +64,12 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 			if err := cmp.Or(nodedir.CheckSystem(), cli.RefuseEmpty(cmd, "data-dir")); err != nil { // the default is deleted at exit
 				return err
 			}
+
 			cli.OutliveReaders()
 			if c.binary, err = os.Executable(); err != nil {
 				return err
 			}
+
 			c.out, c.stderr = as.Output(cmd), cmd.ErrOrStderr()
 			if _, set := os.LookupEnv("KGS_AUTH"); set && !cmd.Flags().Changed("auth") {
 				auth, err := settings.Getenv("KGS_AUTH")
@@ -75,6 +78,7 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 				}
 				cmd.Flags().Set("auth", auth) // validate checks it
 			}
+
 			if err := c.chooseMemory(cmd.Flags()); err != nil {
 				return err
 			}
@@ -84,6 +88,7 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 			return run(cmd.Context(), c, cmd.Flags().Changed)
 		},
 	}
+
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	flags.IntVar(&c.nodes, "nodes", 3, "number of nodes")
@@ -125,6 +130,7 @@ func run(ctx context.Context, c config, changed func(flag string) bool) (err err
 	} else if err := os.MkdirAll(c.dataDir, 0o700); err != nil {
 		return fmt.Errorf("--data-dir: %w", err)
 	}
+
 	if err := c.loadLayout(changed); err != nil {
 		return err
 	}
@@ -134,6 +140,7 @@ func run(ctx context.Context, c config, changed func(flag string) bool) (err err
 	if err := c.createCerts(); err != nil {
 		return err
 	}
+
 	nodes := c.layout()
 	if err := checkPorts(nodes); err != nil {
 		return err
@@ -141,6 +148,7 @@ func run(ctx context.Context, c config, changed func(flag string) bool) (err err
 	if err := c.saveLayout(); err != nil {
 		return err
 	}
+
 	s := newSupervisor(nodes, c.restartAfter, c.stderr, func(n node) (process, error) {
 		return startNode(c.binary, n, c.stderr)
 	})
@@ -149,8 +157,8 @@ func run(ctx context.Context, c config, changed func(flag string) bool) (err err
 
 const keepDataHint = `To keep the data, start with --data-dir DIR, or make run ARGS="--data-dir DIR".`
 
-// deleteData deletes the temporary directory after the cluster has ended with err. It keeps the directory if
-// err refers to a log in it.
+// deleteData deletes the temporary directory after the cluster has ended with err. It keeps the
+// directory if err refers to a log in it.
 func (c config) deleteData(err error) error {
 	if errors.As(err, new(cli.MultilineError)) {
 		return err
@@ -182,11 +190,13 @@ func (c config) validate() error {
 	if c.nodes < 1 || c.nodes > maxNodes {
 		return fmt.Errorf("--nodes %d: want 1 to %d", c.nodes, maxNodes)
 	}
+
 	for flag, port := range map[string]int{"--http-port": c.httpPort, "--cluster-port": c.clusterPort} {
 		if port < 1 || port+c.nodes-1 > 65535 {
 			return fmt.Errorf("%s %d: want a port from 1 to %d", flag, port, 65535-c.nodes+1)
 		}
 	}
+
 	if c.httpPort < c.clusterPort+c.nodes && c.clusterPort < c.httpPort+c.nodes {
 		return fmt.Errorf("--http-port %d and --cluster-port %d are too close: %d nodes need that many ports from each", c.httpPort, c.clusterPort, c.nodes)
 	}

@@ -67,6 +67,7 @@ func (c config) layout() []node {
 		}
 		members = append(members, id+"="+nodes[i].clusterAddr)
 	}
+
 	for i := range nodes {
 		nodes[i].initialCluster = strings.Join(members, ",")
 	}
@@ -97,8 +98,8 @@ func rootCause(err error) error {
 	return err
 }
 
-// savedLayout is stored in the data directory. Its values cannot change later, because the nodes find each
-// other by them.
+// savedLayout is stored in the data directory. Its values cannot change later, because the
+// nodes find each other by them.
 type savedLayout struct {
 	Nodes       int `json:"nodes"`
 	ClusterPort int `json:"cluster_port"`
@@ -115,6 +116,7 @@ func (c *config) loadLayout(changed func(flag string) bool) error {
 	if err != nil {
 		return err
 	}
+
 	var was savedLayout
 	if err := json.Unmarshal(data, &was); err != nil {
 		return fmt.Errorf("%s is damaged: %w", c.layoutPath(), err)
@@ -122,6 +124,7 @@ func (c *config) loadLayout(changed func(flag string) bool) error {
 	if changed("nodes") && c.nodes != was.Nodes || changed("cluster-port") && c.clusterPort != was.ClusterPort {
 		return fmt.Errorf("%s contains a cluster created with --nodes %d --cluster-port %d: leave out both flags, or set another --data-dir", c.dataDir, was.Nodes, was.ClusterPort)
 	}
+
 	c.nodes, c.clusterPort = was.Nodes, was.ClusterPort
 	return nil
 }

@@ -28,9 +28,11 @@ func (l *logTail) follow(ended <-chan struct{}, emit func(line string)) {
 		return // only means that errors are not shown
 	}
 	defer file.Close()
+
 	if _, err := file.Seek(l.from, io.SeekStart); err != nil {
 		return
 	}
+
 	reader, line := bufio.NewReader(file), []byte(nil)
 	ticks := time.Tick(logPoll)
 	for over := false; ; {
@@ -47,9 +49,11 @@ func (l *logTail) follow(ended <-chan struct{}, emit func(line string)) {
 			}
 			line = line[:0]
 		}
+
 		if over {
 			return
 		}
+
 		select {
 		case <-ticks:
 		case <-ended:
@@ -70,15 +74,18 @@ func (l *logTail) last() []string {
 		return nil
 	}
 	defer file.Close()
+
 	info, err := file.Stat()
 	if err != nil {
 		return nil
 	}
+
 	from := max(l.from, info.Size()-logLastBytes)
 	data, err := io.ReadAll(io.NewSectionReader(file, from, logLastBytes))
 	if err != nil {
 		return nil
 	}
+
 	lines := strings.Split(strings.TrimSpace(string(data)), "\n")
 	if lines[0] == "" {
 		return nil

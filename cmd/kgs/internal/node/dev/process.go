@@ -16,8 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/remote"
 )
 
-// nodeProcess is a node as a child process. Its stderr is its log file, so it can continue if this process is
-// killed.
+// nodeProcess is a node as a child process. Its stderr is its log file, so it can continue if
+// this process is killed.
 type nodeProcess struct {
 	cmd   *exec.Cmd
 	log   *logTail
@@ -30,27 +30,31 @@ func startNode(binary string, n node, notes io.Writer) (process, error) {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return nil, err
 	}
+
 	log, err := os.OpenFile(n.logPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close() // the child has its own descriptor
+
 	info, err := log.Stat()
 	if err != nil {
 		return nil, err
 	}
+
 	cmd := exec.Command(binary, n.args()...) // stdout is not logged, because it shows the admin token
 	cmd.Stderr, cmd.Env = log, nodeEnv(os.Environ())
 	p := &nodeProcess{cmd: cmd, ended: make(chan struct{}), log: &logTail{path: n.logPath(), from: info.Size()}}
 	if err := p.start(); err != nil {
 		return nil, err
 	}
+
 	go p.log.follow(p.ended, func(line string) { fmt.Fprintf(notes, "%s: %s\n", n.id, line) })
 	return p, nil
 }
 
-// sharedSettings are settings of 'kgs serve' that all nodes may take from the environment. Others must differ from
-// node to node.
+// sharedSettings are settings of 'kgs serve' that all nodes may take from the environment.
+// Others must differ from node to node.
 var sharedSettings = []string{
 	"KGS_BUFFER_MIN", "KGS_BUFFER_MAX", "KGS_HEARTBEAT", "KGS_ELECTION", "KGS_REMOVE_DEAD_AFTER", "KGS_WEBHOOK_ALLOW",
 	"KGS_GEOIP", "KGS_BASE_URL", "KGS_CORS_ORIGINS", "KGS_RATE_LIMIT", "KGS_MISS_LIMIT", "KGS_GUESS_LIMIT", "KGS_MAX_CONNECTIONS", "KGS_TRUSTED_PROXIES",
@@ -93,8 +97,8 @@ func (p *nodeProcess) lastLines() []string     { return p.log.last() }
 func (p *nodeProcess) terminate()              { p.signal(syscall.SIGTERM) }
 func (p *nodeProcess) kill()                   { p.signal(syscall.SIGKILL) }
 
-// signal never reaches another process that reuses the pid, because os.Process knows whether the child has
-// been waited for.
+// signal never reaches another process that reuses the pid, because os.Process knows whether
+// the child has been waited for.
 func (p *nodeProcess) signal(s os.Signal) { _ = p.cmd.Process.Signal(s) }
 
 // killed reports whether the process was killed by a signal.
@@ -121,8 +125,10 @@ func awaitReady(ctx context.Context, n node) error {
 	if err != nil {
 		return err
 	}
+
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: trust}}
 	defer web.CloseIdleConnections()
+
 	var last error
 	for {
 		err := remote.CheckReady(ctx, web, n.url(), remote.ProbeTimeout)

@@ -54,13 +54,17 @@ func newSupervisor(nodes []node, restartAfter time.Duration, notes io.Writer, st
 	}
 }
 
-// run starts all nodes, calls welcome when they are ready, keeps them running until ctx ends, and stops them.
+// run starts all nodes, calls welcome when they are ready, keeps them running until ctx ends,
+// and stops them.
 func (s *supervisor) run(ctx context.Context, welcome func(context.Context) error) error {
 	defer s.stop()
+
 	var keepers sync.WaitGroup
 	defer keepers.Wait() // so that no node is started after stop
+
 	keeping, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	started := make(chan error, len(s.nodes))
 	for i := range s.nodes {
 		if err := s.launch(i); err != nil {
@@ -68,18 +72,22 @@ func (s *supervisor) run(ctx context.Context, welcome func(context.Context) erro
 		}
 		keepers.Go(func() { s.supervise(keeping, i, started) })
 	}
+
 	for range s.nodes {
 		if err := <-started; err != nil {
 			return unlessEnded(ctx, err)
 		}
 	}
+
 	if err := welcome(ctx); err != nil {
 		return unlessEnded(ctx, err)
 	}
+
 	keepers.Wait()
 	if ctx.Err() == nil {
 		return errors.New("all nodes have exited, and with --restart-after 0 they are not restarted")
 	}
+
 	s.logf("stopping")
 	return nil
 }
@@ -115,6 +123,7 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 	p := s.process(i)
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
+
 	ready := make(chan error, 1)
 	go func() { ready <- s.awaitReady(ctx, s.nodes[i]) }()
 	var err error
@@ -126,6 +135,7 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 	case <-p.exited():
 		err = errors.New("it exited")
 	}
+
 	text := fmt.Sprintf("%s does not serve: %v", s.nodes[i].id, err)
 	for _, line := range p.lastLines() {
 		text += "\n  " + line
@@ -133,14 +143,15 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 	return cli.MultilineError(text + "\n  (complete log: " + s.nodes[i].logPath() + ")")
 }
 
-// supervise restarts a node whenever it ends, until ctx ends. It reports to started, once, that the node is ready or
-// has failed for good. A node that exits by itself before it was ever ready, or takes too long, is
-// misconfigured; one that was killed is not.
+// supervise restarts a node whenever it ends, until ctx ends. It reports to started, once, that
+// the node is ready or has failed for good. A node that exits by itself before it was ever
+// ready, or takes too long, is misconfigured; one that was killed is not.
 func (s *supervisor) supervise(ctx context.Context, i int, started chan<- error) {
 	id, serving := s.nodes[i].id, false
 	var once sync.Once
 	tell := func(err error) { once.Do(func() { started <- err }) }
 	defer tell(fmt.Errorf("%s has exited", id))
+
 	for {
 		err := s.await(ctx, i)
 		p := s.process(i)
@@ -160,14 +171,15 @@ func (s *supervisor) supervise(ctx context.Context, i int, started chan<- error)
 		case !isClosed(p.exited()):
 			s.logf("%v", err)
 		}
+
 		if !s.awaitEnd(ctx, i) || !s.relaunch(ctx, i) {
 			return
 		}
 	}
 }
 
-// awaitEnd waits until a node ends, and reports it. It returns false if the node is not to be restarted or
-// ctx has ended.
+// awaitEnd waits until a node ends, and reports it. It returns false if the node is not to be
+// restarted or ctx has ended.
 func (s *supervisor) awaitEnd(ctx context.Context, i int) bool {
 	p := s.process(i)
 	select {
@@ -175,20 +187,23 @@ func (s *supervisor) awaitEnd(ctx context.Context, i int) bool {
 	case <-ctx.Done():
 		return false
 	}
+
 	if n := s.nodes[i]; s.wasRemoved(i) {
 		s.logf("%s was removed from the cluster and stays stopped; to bring it back, delete %s before the next start with this --data-dir", n.id, n.dir)
 		return false
 	}
+
 	then := fmt.Sprintf("it restarts in %s", s.restartAfter)
 	if s.restartAfter == 0 {
 		then = "it is not restarted (--restart-after 0)"
 	}
+
 	s.logf("%s (pid %d) died: %s; %s", s.nodes[i].id, p.pid(), p.exitReason(), then)
 	return s.restartAfter > 0
 }
 
-// wasRemoved reports whether a node has ended because it is no longer a member. Only its last line says so:
-// the exit code is 1 for every failure.
+// wasRemoved reports whether a node has ended because it is no longer a member. Only its last
+// line says so: the exit code is 1 for every failure.
 func (s *supervisor) wasRemoved(i int) bool {
 	p := s.process(i)
 	return isClosed(p.exited()) && strings.Contains(p.exitReason(), " "+s.nodes[i].id+" was removed from cluster ")
@@ -215,8 +230,8 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// stop shuts down all nodes one after the other, so that each can transfer leadership to the next. A slow one
-// only delays the others for stopTurn.
+// stop shuts down all nodes one after the other, so that each can transfer leadership to the
+// next. A slow one only delays the others for stopTurn.
 func (s *supervisor) stop() {
 	turnsEnd := time.Now().Add(stopTimeout / 2) // from then on, the remaining nodes are stopped together
 	var ending sync.WaitGroup
@@ -225,6 +240,7 @@ func (s *supervisor) stop() {
 		if p == nil {
 			continue
 		}
+
 		p.terminate()
 		ending.Go(func() {
 			if !endedWithin(p, stopTimeout) {
@@ -235,6 +251,7 @@ func (s *supervisor) stop() {
 		})
 		endedWithin(p, min(stopTurn, time.Until(turnsEnd)))
 	}
+
 	ending.Wait()
 }
 

@@ -26,10 +26,12 @@ func (c config) createCerts() error {
 	if !c.tls {
 		return nil
 	}
+
 	authority, _, err := certs.OpenAuthority(c.certDir())
 	if err != nil {
 		return err
 	}
+
 	for i := range c.nodes {
 		id := nodeName(i)
 		if authority.Has(id) {
@@ -39,6 +41,7 @@ func (c config) createCerts() error {
 			return fmt.Errorf("certificate of %s: %w", id, err)
 		}
 	}
+
 	return nil
 }
 

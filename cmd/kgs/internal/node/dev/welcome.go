@@ -36,11 +36,14 @@ func (c config) welcome(ctx context.Context, s *supervisor) error {
 			members = append(members, n.id)
 		}
 	}
+
 	api, token, status, err := c.awaitLeader(ctx, s.nodes, urls)
 	if err != nil {
 		return err
 	}
-	// The user is about to kill the leader. The first node must survive that: it is the default address of all commands.
+
+	// The user is about to kill the leader. The first node must survive that: it is the default
+	// address of all commands.
 	if len(members) >= failoverNodes {
 		if status, err = makeLeader(ctx, api, status, members[1]); ctx.Err() != nil {
 			return ctx.Err()
@@ -48,19 +51,22 @@ func (c config) welcome(ctx context.Context, s *supervisor) error {
 			s.logf("could not make %s the leader: %v", members[1], err)
 		}
 	}
+
 	go s.watchLeader(ctx, api, status.Leader)
 	return c.show(s, status, token)
 }
 
-// awaitLeader waits until there is a leader, trying each available token. It returns the client and the token
-// that worked.
+// awaitLeader waits until there is a leader, trying each available token. It returns the client
+// and the token that worked.
 func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (api *client.Client, token string, status client.ClusterStatus, err error) {
 	trust, err := nodes[0].tlsConfig()
 	if err != nil {
 		return nil, "", status, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
+
 	for {
 		err = errors.New("no node has created an admin token")
 		for _, token = range c.tokens(nodes) {
@@ -77,14 +83,16 @@ func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (a
 			}
 			api.Close()
 		}
+
 		if !interrupt.Sleep(ctx, leaderPoll) {
 			return nil, "", status, fmt.Errorf("no leader after %s: %w", readyTimeout, remote.Explain(errors.Join(err, ctx.Err())))
 		}
 	}
 }
 
-// makeLeader transfers leadership to a node. It retries, because a node that has just started may not count as healthy
-// yet. It returns the latest status that has a leader, also with an error.
+// makeLeader transfers leadership to a node. It retries, because a node that has just started
+// may not count as healthy yet. It returns the latest status that has a leader, also with an
+// error.
 func makeLeader(ctx context.Context, api *client.Client, status client.ClusterStatus, id string) (client.ClusterStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
@@ -105,10 +113,12 @@ func (c config) tokens(nodes []node) []string {
 	if c.auth != "on" {
 		return []string{""}
 	}
+
 	var tokens []string
 	if token := os.Getenv("KGS_TOKEN"); token != "" {
 		tokens = append(tokens, token)
 	}
+
 	for _, n := range nodes {
 		if data, err := os.ReadFile(filepath.Join(n.dir, nodedir.AdminTokenFile)); err == nil {
 			tokens = append(tokens, strings.TrimSpace(string(data)))
@@ -140,6 +150,7 @@ func (c config) show(s *supervisor, status client.ClusterStatus, token string) e
 	if dir := c.certDir(); dir != "" {
 		view.CA = filepath.Join(dir, certs.CAFile)
 	}
+
 	for i, n := range s.nodes {
 		if s.wasRemoved(i) {
 			continue
@@ -152,6 +163,7 @@ func (c config) show(s *supervisor, status client.ClusterStatus, token string) e
 		}
 		view.Nodes = append(view.Nodes, node)
 	}
+
 	if err := c.out.Print(view, view.table); !errors.Is(err, syscall.EPIPE) { // the cluster keeps running if no one reads the output
 		return err
 	}
@@ -171,20 +183,24 @@ func (v summary) table(t *display.Table) {
 			followers = append(followers, n.HTTP)
 		}
 	}
+
 	failover := len(urls) >= failoverNodes && leaderPID != 0 // a node that the user has added can lead
 	first, last := urls[0], urls[len(urls)-1]
 	if failover {
 		first, last = followers[0], followers[len(followers)-1]
 	}
+
 	curl, ca := "curl", ""
 	if v.CA != "" {
 		curl, ca = "curl --cacert "+v.CA, " --ca "+v.CA
 	}
+
 	curlAPI := curl
 	if v.Token != "" {
 		t.Line("\nClients need a token:\n  export KGS_TOKEN=%s", v.Token)
 		curlAPI += ` -H "X-Api-Key: $KGS_TOKEN"`
 	}
+
 	takeKey := fmt.Sprintf("%s -X POST %s/v1/keys", curlAPI, first)
 	t.Line("\nOpen it in a browser:\n  %s/ui/", first)
 	t.Line("\nTry it on any node:\n  %s", takeKey)
@@ -194,6 +210,7 @@ func (v summary) table(t *display.Table) {
 	if failover {
 		t.Line("\nKill the leader, %s. Another node takes over, and keys keep coming:\n  kill -9 %d\n  %s", v.Leader, leaderPID, takeKey)
 	}
+
 	t.Line("\nData and logs are in %s.", v.DataDir)
 	if v.Temporary {
 		t.Line("Ctrl-C stops the cluster and DELETES its data.\n%s", keepDataHint)
@@ -211,8 +228,8 @@ func (s *supervisor) watchLeader(ctx context.Context, api *client.Client, leader
 	}
 }
 
-// announce reports a new leader and returns the current one. It ignores leaders that have died, because the
-// other nodes may still name them.
+// announce reports a new leader and returns the current one. It ignores leaders that have died,
+// because the other nodes may still name them.
 func (s *supervisor) announce(now, before string) string {
 	for i, n := range s.nodes {
 		if n.id == now && now != before && !isClosed(s.process(i).exited()) {

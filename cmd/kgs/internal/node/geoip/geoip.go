@@ -1,7 +1,8 @@
 // Package geoip finds the country of an IP address in a file of the MaxMind DB format.
 //
-// The file is copied to memory: a mapped file would crash the process when somebody overwrites it. All its
-// records are decoded before it is used. That finds damage early, and lookups need not allocate.
+// The file is copied to memory: a mapped file would crash the process when somebody overwrites
+// it. All its records are decoded before it is used. That finds damage early, and lookups need
+// not allocate.
 package geoip
 
 import (
@@ -21,7 +22,8 @@ import (
 
 const maxSize = 512 << 20 // bytes
 
-// File is the last valid content of a file. It is safe for concurrent use, but only one goroutine may call Reload.
+// File is the last valid content of a file. It is safe for concurrent use, but only one
+// goroutine may call Reload.
 type File struct {
 	path    string
 	tried   os.FileInfo // of the last content, valid or not
@@ -60,7 +62,8 @@ func (f *File) Built() time.Time {
 	return time.Unix(int64(f.current.Load().reader.Metadata.BuildEpoch), 0)
 }
 
-// Reload loads the file if it has changed, or if always is true. After an error, the old content stays in use.
+// Reload loads the file if it has changed, or if always is true. After an error, the old
+// content stays in use.
 func (f *File) Reload(always bool) (loaded bool, err error) {
 	info, err := os.Stat(f.path)
 	switch {
@@ -74,15 +77,18 @@ func (f *File) Reload(always bool) (loaded bool, err error) {
 		info.ModTime().Equal(f.tried.ModTime()):
 		return false, f.fault
 	}
+
 	data, err := os.ReadFile(f.path)
 	if err != nil {
 		return false, err
 	}
+
 	db, err := parse(data)
 	if f.tried, f.fault = info, nil; err != nil {
 		f.fault = fmt.Errorf("%s: %w; want an unpacked .mmdb file with countries, such as GeoLite2-Country.mmdb", f.path, err)
 		return false, f.fault
 	}
+
 	f.current.Store(db)
 	return true, nil
 }
@@ -92,6 +98,7 @@ func parse(data []byte) (*database, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	db, some := &database{reader, map[uintptr]string{}}, ""
 	left := 16 * len(data) // a damaged tree that shares its nodes could have 2^128 networks
 	for network := range reader.Networks(maxminddb.IncludeNetworksWithoutData()) {
@@ -107,6 +114,7 @@ func parse(data []byte) (*database, error) {
 		}
 		db.countries[network.Offset()], some = code, cmp.Or(some, code)
 	}
+
 	if some == "" {
 		return nil, errors.New("no network has a country")
 	}

@@ -1,5 +1,5 @@
-// Package memory decides how much memory a node may use, divides it among the caches, and makes the garbage
-// collector keep to it.
+// Package memory decides how much memory a node may use, divides it among the caches, and makes
+// the garbage collector keep to it.
 package memory
 
 import (
@@ -27,8 +27,8 @@ type Budget struct {
 	Source string // where the figure comes from, for the log
 }
 
-// Detect returns the budget of a process that was not given one. The error says why the cgroup's limit could not be
-// read; the budget is usable anyway.
+// Detect returns the budget of a process that was not given one. The error says why the
+// cgroup's limit could not be read; the budget is usable anyway.
 func Detect() (Budget, error) {
 	machine, _ := memlimit.FromSystem() // 0 if it is unknown
 	limit, err := memlimit.FromCgroup()
@@ -37,22 +37,25 @@ func Detect() (Budget, error) {
 		errors.Is(err, memlimit.ErrCgroupsNotSupported) {
 		err = nil
 	}
+
 	b := share(toMiB(machine), toMiB(limit))
 	if os.Getenv("GOMEMLIMIT") != "" { // larger caches would keep the collector running all the time
 		if runtime := toMiB(uint64(debug.SetMemoryLimit(-1))); runtime < b.MiB {
 			b = Budget{runtime, "GOMEMLIMIT"}
 		}
 	}
+
 	b.MiB = min(max(b.MiB, MinBudget), maxSize)
 	return b, err
 }
 
 func toMiB(bytes uint64) int { return int(min(bytes>>20, math.MaxInt32)) }
 
-// share returns a node's part of the machine's memory and of its cgroup's limit. Each is 0 if it is unknown.
+// share returns a node's part of the machine's memory and of its cgroup's limit. Each is 0 if
+// it is unknown.
 //
-// The limit also has to hold the program and the page cache. A node never takes more than half of a large machine,
-// because a limit close to that size is usually one for many programs.
+// The limit also has to hold the program and the page cache. A node never takes more than half
+// of a large machine, because a limit close to that size is usually one for many programs.
 func share(machine, limit int) Budget {
 	switch {
 	case limit > 0 && (limit < machine || machine == 0):

@@ -10,9 +10,9 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/interrupt"
 )
 
-// Frequent garbage collection slows down requests: with GOGC=200, a leader creates a quarter fewer links in
-// batches. So a small heap may grow to nine times the live data. A large one consists of caches, and gets
-// a fixed amount of room instead.
+// Frequent garbage collection slows down requests: with GOGC=200, a leader creates a quarter
+// fewer links in batches. So a small heap may grow to nine times the live data. A large one
+// consists of caches, and gets a fixed amount of room instead.
 const (
 	maxPercent = 800
 	minPercent = 25
@@ -21,14 +21,16 @@ const (
 	tunePeriod = time.Second
 )
 
-// tuning are the collector's settings. They change in steps, because setting one stops the process for a moment.
+// tuning are the collector's settings. They change in steps, because setting one stops the
+// process for a moment.
 type tuning struct {
 	percent int   // as GOGC
 	limit   int64 // as GOMEMLIMIT
 }
 
-// tuningFor returns the settings for a heap with so many live bytes. The limit exceeds heapBudget if the collector
-// would otherwise run all the time, for example because of large batches or many connections.
+// tuningFor returns the settings for a heap with so many live bytes. The limit exceeds
+// heapBudget if the collector would otherwise run all the time, for example because of large
+// batches or many connections.
 func tuningFor(heapBudget, live int64) tuning {
 	percent := maxPercent
 	for percent > minPercent && live*int64(percent)/100 > room {
@@ -46,7 +48,8 @@ func (p Plan) heapBudget(blocksOnHeap bool) int64 {
 	return int64(p.Total-p.Blocks-memtable) << 20
 }
 
-// Enforce adjusts the garbage collector to the plan until ctx ends. GOGC and GOMEMLIMIT override its settings.
+// Enforce adjusts the garbage collector to the plan until ctx ends. GOGC and GOMEMLIMIT
+// override its settings.
 func (p Plan) Enforce(ctx context.Context) {
 	ownPercent, ownLimit := os.Getenv("GOGC") == "", os.Getenv("GOMEMLIMIT") == ""
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
@@ -62,6 +65,7 @@ func (p Plan) Enforce(ctx context.Context) {
 		}
 		set = want
 	}
+
 	tune()
 	go func() {
 		for interrupt.Sleep(ctx, tunePeriod) {

@@ -3,29 +3,33 @@ package memory
 // Sizes in MiB.
 const (
 	minCaches = 12
-	// usualBlocks holds the indexes and filters of 20 million links, without which every lookup is slow.
+	// usualBlocks holds the indexes and filters of 20 million links, without which every lookup
+	// is slow.
 	usualBlocks = 64
 	minLinks    = 32 // beside a block cache of a given size
 )
 
-// Plan divides a budget. All sizes are limits in MiB: memory is only taken when there is something to put in it.
+// Plan divides a budget. All sizes are limits in MiB: memory is only taken when there is
+// something to put in it.
 type Plan struct {
 	Total  int
 	Blocks int // the store's block cache
 	Links  int // the link cache
 }
 
-// Divide returns the plan for a budget. If blocks is not 0, the block cache has that size, and Total exceeds the
-// budget if it has to.
+// Divide returns the plan for a budget. If blocks is not 0, the block cache has that size, and
+// Total exceeds the budget if it has to.
 //
-// The caches get three quarters of what the rest of the node leaves. The last quarter is for garbage. Redirects are
-// fastest from the link cache, but storing their visits reads blocks, so each cache gets half.
+// The caches get three quarters of what the rest of the node leaves. The last quarter is for
+// garbage. Redirects are fastest from the link cache, but storing their visits reads blocks, so
+// each cache gets half.
 func Divide(budget, blocks int) Plan {
 	caches := max((budget-MinBudget)*3/4, minCaches)
 	if blocks == 0 {
 		blocks = max(caches/2, min(caches*2/3, usualBlocks))
 		return Plan{budget, blocks, caches - blocks}
 	}
-	// A block cache that is too small for the links drops blocks all the time, and they need as much room again.
+	// A block cache that is too small for the links drops blocks all the time, and they need as
+	// much room again.
 	return Plan{max(budget, MinBudget+2*blocks), blocks, max(caches-blocks, minLinks)}
 }

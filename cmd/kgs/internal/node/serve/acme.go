@@ -21,7 +21,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// acmeFlags are the settings for certificates from an ACME CA, and the two ports that come with them.
+// acmeFlags are the settings for certificates from an ACME CA, and the two ports that come with
+// them.
 type acmeFlags struct {
 	email, directory, ca    string
 	httpsAddr, redirectAddr string
@@ -39,7 +40,8 @@ func (f *acmeFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.redirectAddr, "redirect-addr", defaultACME.redirectAddr, "with --acme-email: `HOST:PORT` on which to redirect HTTP to HTTPS and answer the CA, or off")
 }
 
-// addrs returns the addresses on which the node listens because of ACME: none, HTTPS, or HTTPS and HTTP.
+// addrs returns the addresses on which the node listens because of ACME: none, HTTPS, or HTTPS
+// and HTTP.
 func (f *acmeFlags) addrs() []listenAddr {
 	all := []listenAddr{{"--https-addr", f.httpsAddr}, {"--redirect-addr", f.redirectAddr}}
 	switch {
@@ -59,6 +61,7 @@ func (f *nodeFlags) checkACME() error {
 		}
 		return nil
 	}
+
 	var faults []error
 	if parsed, err := mail.ParseAddress(a.email); err != nil || parsed.Address != a.email {
 		faults = append(faults, fmt.Errorf("--acme-email %q: want one address, such as admin@example.com", a.email))
@@ -69,7 +72,9 @@ func (f *nodeFlags) checkACME() error {
 	if _, _, err := f.baseHost(); err != nil {
 		faults = append(faults, err)
 	}
-	// --insecure is no exception: it vouches for the network of the nodes, but this port is for the public.
+
+	// --insecure is no exception: it vouches for the network of the nodes, but this port is for
+	// the public.
 	if isExposed(a.httpsAddr) && f.auth != "on" {
 		faults = append(faults, fmt.Errorf("--acme-email needs --auth on: without tokens, anybody who can reach --https-addr %s is an admin", a.httpsAddr))
 	}
@@ -107,8 +112,9 @@ func (f *acmeFlags) roots() (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// startACME adds the certificates to the configuration of the server, and returns the ports that they need. A node
-// without ACME settings also runs a manager, to report on the certificates of the others. Call stop before the node closes.
+// startACME adds the certificates to the configuration of the server, and returns the ports
+// that they need. A node without ACME settings also runs a manager, to report on the
+// certificates of the others. Call stop before the node closes.
 func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []httpapi.Port, stop func(), err error) {
 	f := p.flags
 	c := autotls.Config{Email: f.acme.email, Directory: f.acme.directory, Log: p.log.Named("acme")}
@@ -125,6 +131,7 @@ func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []ht
 		}
 		c.Log.Info("certificates come from an ACME CA; 'kgs domains list' shows their state", "directory", c.Directory, "https", f.acme.httpsAddr, "redirect", f.acme.redirectAddr)
 	}
+
 	manager := autotls.New(node, node.Machine(), c)
 	api.Certificates = manager
 	if c.Fallback != nil {
@@ -133,6 +140,7 @@ func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []ht
 	if err := p.registry.Register(manager); err != nil {
 		return nil, nil, err
 	}
+
 	for i, listener := range p.public {
 		port := httpapi.Port{Listener: listener, Handler: manager}
 		if i == 0 {
@@ -140,6 +148,7 @@ func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []ht
 		}
 		ports = append(ports, port)
 	}
+
 	var running sync.WaitGroup
 	ctx, cancel := context.WithCancel(p.running)
 	running.Go(func() { manager.Run(ctx) })

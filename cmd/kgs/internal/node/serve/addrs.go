@@ -36,6 +36,7 @@ func (f *nodeFlags) checkAddrs() error {
 			}
 		}
 	}
+
 	check("--http-addr", false, f.httpAddr)
 	check("--join", false, f.join...)
 	check("--cluster-addr", true, f.clusterAddr)
@@ -46,6 +47,7 @@ func (f *nodeFlags) checkAddrs() error {
 		check(at.flag, false, at.addr)
 		listeners = append(listeners, at)
 	}
+
 	for i, a := range listeners {
 		for _, b := range listeners[i+1:] {
 			if collide(a.addr, b.addr) {
@@ -56,7 +58,8 @@ func (f *nodeFlags) checkAddrs() error {
 	return errors.Join(faults...)
 }
 
-// checkExposure refuses addresses that other machines can reach without TLS, unless --insecure allows them.
+// checkExposure refuses addresses that other machines can reach without TLS, unless --insecure
+// allows them.
 func (f *nodeFlags) checkExposure() error {
 	if f.insecure {
 		return nil
@@ -72,8 +75,8 @@ func (f *nodeFlags) checkExposure() error {
 	return nil
 }
 
-// hasPort reports whether addr is HOST:PORT. Package net reads an empty port, which an unset variable leaves,
-// as a random one.
+// hasPort reports whether addr is HOST:PORT. Package net reads an empty port, which an unset
+// variable leaves, as a random one.
 func hasPort(addr string) bool {
 	_, port, err := net.SplitHostPort(addr)
 	if err == nil {
@@ -96,14 +99,15 @@ func isExposed(addr string) bool {
 	return err == nil && !isLoopback(host)
 }
 
-// isLoopback reports whether only this machine can reach host. Names other than localhost may resolve to any
-// address.
+// isLoopback reports whether only this machine can reach host. Names other than localhost may
+// resolve to any address.
 func isLoopback(host string) bool {
 	addr, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && addr.Unmap().IsLoopback()
 }
 
-// isUnspecified reports whether the address means all interfaces, so that clients cannot connect to it.
+// isUnspecified reports whether the address means all interfaces, so that clients cannot
+// connect to it.
 func isUnspecified(hostPort string) bool {
 	host, _, err := net.SplitHostPort(hostPort)
 	if err != nil {

@@ -16,8 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi"
 )
 
-// check returns the configuration of the node and its certificates, or why it cannot start with these
-// settings. It changes nothing, so that 'kgs config print' can call it too.
+// check returns the configuration of the node and its certificates, or why it cannot start with
+// these settings. It changes nothing, so that 'kgs config print' can call it too.
 func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 	config, err := f.clusterConfig()
 	if err != nil {
@@ -41,8 +41,8 @@ func (f *nodeFlags) checkDataDir() error {
 	return nil // if this user cannot read the id, the one that runs the node may
 }
 
-// checkNode returns the mistakes that package cluster finds, each with the flags that cause it. A flag causes a
-// mistake if changing its value removes the mistake.
+// checkNode returns the mistakes that package cluster finds, each with the flags that cause it.
+// A flag causes a mistake if changing its value removes the mistake.
 func (f *nodeFlags) checkNode(c cluster.Config) error {
 	var faults []error
 	for _, missing := range []struct {
@@ -57,9 +57,11 @@ func (f *nodeFlags) checkNode(c cluster.Config) error {
 			faults = append(faults, errors.New(missing.text))
 		}
 	}
+
 	if len(faults) > 0 {
 		return errors.Join(faults...)
 	}
+
 	for _, fault := range mistakes(c) {
 		var names []string
 		for _, of := range []struct {
@@ -88,16 +90,19 @@ func (f *nodeFlags) checkNode(c cluster.Config) error {
 				names = append(names, of.flag)
 			}
 		}
+
 		if listed := c.InitialCluster[c.NodeID]; listed != "" &&
 			f.clusterAdvertise == "" &&
 			slices.Equal(names, []string{"--node-id", "--initial-cluster"}) {
 			names[0] = "--cluster-addr" // the node is listed, but not at the default address
 		}
+
 		if len(names) > 0 {
 			fault = strings.Join(names, " and ") + ": " + fault
 		}
 		faults = append(faults, errors.New(fault))
 	}
+
 	return errors.Join(faults...)
 }
 

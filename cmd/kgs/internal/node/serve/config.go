@@ -35,9 +35,11 @@ flags, environment and file. The exit code is 1 if 'kgs serve' would refuse them
 			if err != nil {
 				return err
 			}
+
 			for _, warning := range settings.MisspelledVariables(flags) {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", warning)
 			}
+
 			rows, refused := effectiveSettings(f, flags, from)
 			if err := as.Output(cmd).Print(rows, func(t *display.Table) { settingsTable(t, rows) }); err != nil {
 				return err
@@ -48,9 +50,11 @@ flags, environment and file. The exit code is 1 if 'kgs serve' would refuse them
 			if refused != nil {
 				return fmt.Errorf("'kgs serve' would refuse this: %w", from.Explain(refused))
 			}
+
 			return nil
 		},
 	}
+
 	cmd.Flags().SortFlags = false
 	cmd.Flags().AddFlagSet(flags)
 	as.Register(cmd.Flags())
@@ -64,8 +68,8 @@ type setting struct {
 	Source string `json:"source"`
 }
 
-// effectiveSettings returns all settings in the order of the help, including defaults that depend on other settings.
-// refused is the error of 'kgs serve' for them.
+// effectiveSettings returns all settings in the order of the help, including defaults that
+// depend on other settings. refused is the error of 'kgs serve' for them.
 func effectiveSettings(f *nodeFlags, flags *pflag.FlagSet, from settings.Sources) (rows []setting, refused error) {
 	c, refused := f.clusterConfig()
 	plan := f.memory.plan(hclog.NewNullLogger())
@@ -76,6 +80,7 @@ func effectiveSettings(f *nodeFlags, flags *pflag.FlagSet, from settings.Sources
 		"cluster-advertise": c.ClusterAdvertise,
 		"http-advertise":    f.scheme() + f.httpAddr,
 	}
+
 	heartbeat := cmp.Or(c.Heartbeat, min(cluster.DefaultHeartbeat, cmp.Or(c.Election, cluster.DefaultHeartbeat)))
 	adjusted := map[string]setting{ // a timeout with the default value follows the other one
 		"heartbeat": {"heartbeat", heartbeat.String(), "adjusted to election"},
@@ -95,6 +100,7 @@ func effectiveSettings(f *nodeFlags, flags *pflag.FlagSet, from settings.Sources
 		row.Value = settings.WithoutPassword(row.Value)
 		rows = append(rows, row)
 	})
+
 	return rows, refused
 }
 

@@ -16,16 +16,18 @@ func (f *nodeFlags) checkDebug() error {
 	return fmt.Errorf("--debug-addr %q: want a loopback HOST:PORT such as 127.0.0.1:6060, because this port requires no token", f.debugAddr)
 }
 
-// startDebug serves Go profiles on a separate port, because they reveal secrets and use CPU time. end closes
-// it.
+// startDebug serves Go profiles on a separate port, because they reveal secrets and use CPU
+// time. end closes it.
 func (f *nodeFlags) startDebug() (end func() error, err error) {
 	if f.debugAddr == "" {
 		return func() error { return nil }, nil
 	}
+
 	listener, err := net.Listen("tcp", f.debugAddr)
 	if err != nil {
 		return nil, fmt.Errorf("--debug-addr %s: %w", f.debugAddr, err)
 	}
+
 	mux := http.NewServeMux()
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)

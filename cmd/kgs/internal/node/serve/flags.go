@@ -105,6 +105,7 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 		Election:         unlessDefault(f.election),
 		RemoveDeadAfter:  f.removeDeadAfter,
 	}
+
 	members, err := parseMembers(f.initialCluster)
 	c.InitialCluster = members
 	if c.ClusterAdvertise == "" {
@@ -113,9 +114,11 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 			c.ClusterAdvertise = listed
 		}
 	}
+
 	if err == nil {
 		err = f.checkNode(c)
 	}
+
 	return c, errors.Join(err, f.checkAddrs(), f.memory.check(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkACME(), f.checkExposure(),
 		settings.CheckAuth(f.auth), f.checkCORS(), f.checkLog(), f.backups.Check(), f.limits.check(), f.traces.Check(), f.checkDebug())
 }
@@ -147,6 +150,7 @@ func parseMembers(list string) (map[string]string, error) {
 		if !ok || !cluster.ValidNodeID(id) || !hasPort(addr) {
 			return nil, fmt.Errorf("--initial-cluster %q: want ID=HOST:PORT, separated by commas", list)
 		}
+
 		for other, same := range members {
 			if same == addr {
 				return nil, fmt.Errorf("--initial-cluster has %s and %s at the same address %s", other, id, addr)
@@ -154,6 +158,7 @@ func parseMembers(list string) (map[string]string, error) {
 		}
 		members[id] = addr
 	}
+
 	return members, nil
 }
 
@@ -165,7 +170,8 @@ func ownHosts(advertised string) []string {
 	return nil
 }
 
-// unlessDefault returns 0 for the default, so that package cluster derives each timeout from the other one.
+// unlessDefault returns 0 for the default, so that package cluster derives each timeout from
+// the other one.
 func unlessDefault(d time.Duration) time.Duration {
 	if d == cluster.DefaultHeartbeat {
 		return 0

@@ -33,8 +33,8 @@ func (f *geoFlag) open() (err error) {
 	return nil
 }
 
-// watch returns the lookup for httpapi.Config. It reloads the file in a goroutine until ctx ends: when it changes,
-// and on SIGHUP.
+// watch returns the lookup for httpapi.Config. It reloads the file in a goroutine until ctx
+// ends: when it changes, and on SIGHUP.
 func (f *geoFlag) watch(ctx context.Context, log hclog.Logger) func(netip.Addr) string {
 	if f.file == nil {
 		return nil

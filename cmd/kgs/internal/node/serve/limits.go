@@ -42,6 +42,7 @@ func (f *limitFlags) applyTo(c *httpapi.Config) error {
 	if f.connections < 0 {
 		faults = append(faults, fmt.Errorf("--max-connections %d: want a number above 0", f.connections))
 	}
+
 	networks := func(flag string, texts []string) (all []netip.Prefix) {
 		for _, text := range texts {
 			if network, err := parseNetwork(flag, strings.TrimSpace(text)); err != nil {
@@ -52,6 +53,7 @@ func (f *limitFlags) applyTo(c *httpapi.Config) error {
 		}
 		return all
 	}
+
 	c.TrustedProxies, c.WebhookAllow = networks("--trusted-proxies", f.trustedProxies), networks("--webhook-allow", f.webhookAllow)
 	return errors.Join(faults...)
 }
@@ -81,8 +83,8 @@ func parseNetwork(flag, text string) (netip.Prefix, error) {
 // ownFiles is about how many files a node opens besides client connections, mostly for the store.
 const ownFiles = 1536
 
-// fitConnections lowers the connection limit to what the process may open, because a node stops if it cannot
-// open its own files.
+// fitConnections lowers the connection limit to what the process may open, because a node stops
+// if it cannot open its own files.
 func fitConnections(most int, log hclog.Logger) int {
 	files, err := maxOpenFiles()
 	if err != nil || uint64(most)+ownFiles <= files {

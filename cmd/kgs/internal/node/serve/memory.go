@@ -30,11 +30,13 @@ func (f memoryFlags) plan(log hclog.Logger) memory.Plan {
 			log.Warn("cannot read the cgroup's memory limit: if there is one, set --memory-mib", "error", err)
 		}
 	}
+
 	plan := memory.Divide(budget.MiB, f.blocks)
 	if plan.Total > budget.MiB {
 		log.Warn("the block cache does not fit into the memory budget: lower --cache-mib, or raise --memory-mib",
 			"needed_mib", plan.Total, "budget_mib", budget.MiB)
 	}
+
 	log.Info("memory budget", "mib", budget.MiB, "from", budget.Source, "block_cache_mib", plan.Blocks, "link_cache_mib", plan.Links)
 	return plan
 }

@@ -24,6 +24,7 @@ func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hc
 		for _, check := range ready() {
 			failed[check.Name] = !check.OK
 		}
+
 		switch {
 		case !failed["leader"] || failed["cluster"]: // a node that has not joined logs its own reason
 			since = time.Time{}

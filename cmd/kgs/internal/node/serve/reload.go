@@ -15,8 +15,9 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 )
 
-// catchHangups receives SIGHUP from now on. Signals that arrive while one is pending are merged. The signal
-// remains caught until the process ends, so that it cannot interrupt a shutdown.
+// catchHangups receives SIGHUP from now on. Signals that arrive while one is pending are
+// merged. The signal remains caught until the process ends, so that it cannot interrupt a
+// shutdown.
 func catchHangups() <-chan os.Signal {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
@@ -40,8 +41,8 @@ func reloadOn(ctx context.Context, hangups <-chan os.Signal, ticks <-chan time.T
 	}
 }
 
-// reloader reloads the settings of a running node. Only the configuration file can have changed: the command
-// line and environment of a process stay the same.
+// reloader reloads the settings of a running node. Only the configuration file can have
+// changed: the command line and environment of a process stay the same.
 type reloader struct {
 	given   []*pflag.Flag     // from the command line
 	running map[string]string // current values by flag
@@ -60,14 +61,15 @@ func newReloader(flags *pflag.FlagSet, from settings.Sources, log hclog.Logger) 
 	return r
 }
 
-// reload applies the settings that can change while the node runs, and names the others. Invalid settings
-// change nothing.
+// reload applies the settings that can change while the node runs, and names the others.
+// Invalid settings change nothing.
 func (r *reloader) reload() {
 	next, flags, err := r.read()
 	if err != nil {
 		r.log.Error("reload failed, settings unchanged", "reason", display.OneLine(err))
 		return
 	}
+
 	var applied, restart []string
 	flags.VisitAll(func(flag *pflag.Flag) {
 		text := settings.Text(flag)
@@ -81,6 +83,7 @@ func (r *reloader) reload() {
 			restart = append(restart, flag.Name)
 		}
 	})
+
 	if len(applied) > 0 {
 		r.log.Info("settings applied", "settings", strings.Join(applied, ","))
 	}

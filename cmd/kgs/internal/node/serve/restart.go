@@ -17,9 +17,10 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi"
 )
 
-// A node must recover from a full disk by itself once there is space again, without a supervisor. A running
-// node waits for space in nearly all cases. There are two exceptions: after a failed sync, its files can only
-// be trusted once they have been reopened; and a start may find no space.
+// A node must recover from a full disk by itself once there is space again, without a
+// supervisor. A running node waits for space in nearly all cases. There are two exceptions:
+// after a failed sync, its files can only be trusted once they have been reopened; and a start
+// may find no space.
 
 // restartError is an error after which the node should restart.
 type restartError struct{ err error }
@@ -30,9 +31,10 @@ func (e restartError) Unwrap() error { return e.err }
 // diskFullRetry is the interval between attempts to start while the disk is full.
 const diskFullRetry = time.Second
 
-// RestartIfNeeded restarts the node if the command has ended with an error that calls for it. It replaces the
-// process with a new one of the same program and settings. This removes whatever is blocked in the old process, and
-// a supervisor notices no exit. It returns if no restart is needed, if the restart fails, or if ctx ends.
+// RestartIfNeeded restarts the node if the command has ended with an error that calls for it.
+// It replaces the process with a new one of the same program and settings. This removes
+// whatever is blocked in the old process, and a supervisor notices no exit. It returns if no
+// restart is needed, if the restart fails, or if ctx ends.
 func RestartIfNeeded(ctx context.Context, err error) {
 	if !errors.As(err, new(restartError)) || !interrupt.Sleep(ctx, diskFullRetry) {
 		return
@@ -45,8 +47,8 @@ func RestartIfNeeded(ctx context.Context, err error) {
 	fmt.Fprintf(os.Stderr, "kgs: restart: %v\n", err)
 }
 
-// restartArgs returns the arguments for the restart. --wipe-and-rejoin must happen only once; a second time it
-// would be refused.
+// restartArgs returns the arguments for the restart. --wipe-and-rejoin must happen only once; a
+// second time it would be refused.
 func restartArgs(args []string) []string {
 	const done = "--wipe-and-rejoin=false"
 	if slices.Contains(args, done) {
@@ -55,13 +57,15 @@ func restartArgs(args []string) []string {
 	return append(slices.Clip(args), done)
 }
 
-// openNode opens the node. While the disk is too full, it tells clients so and retries; in that case it
-// returns a new listener. It returns neither a node nor an error if the process stops meanwhile.
+// openNode opens the node. While the disk is too full, it tells clients so and retries; in that
+// case it returns a new listener. It returns neither a node nor an error if the process stops
+// meanwhile.
 func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, error) {
 	node, err := cluster.Open(p.config)
 	if !errors.Is(err, cluster.ErrDiskFull) {
 		return node, listener, err
 	}
+
 	p.log.Error("waiting for free disk space before starting", "reason", err)
 	server := &http.Server{
 		Handler:           httpapi.Waiting(err),
@@ -73,6 +77,7 @@ func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, 
 	} else {
 		go server.Serve(listener)
 	}
+
 	p.manager.serving() // the service manager must not wait for disk space
 	for errors.Is(err, cluster.ErrDiskFull) {
 		if !interrupt.Sleep(p.running, diskFullRetry) {
@@ -80,6 +85,7 @@ func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, 
 		}
 		node, err = cluster.Open(p.config)
 	}
+
 	if err = errors.Join(err, server.Close()); err == nil {
 		listener, err = listenAddr{"--http-addr", listener.Addr().String()}.listen()
 	}

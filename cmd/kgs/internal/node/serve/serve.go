@@ -1,8 +1,10 @@
-// Package serve is 'kgs serve': it turns settings into a running node and its HTTP server, and stops both in order.
+// Package serve is 'kgs serve': it turns settings into a running node and its HTTP server, and
+// stops both in order.
 //
-// It owns what belongs to the process rather than to the node: signals, the reload of settings, certificates and
-// countries, notifications for systemd, the garbage collector, and the restart after a full disk. 'kgs config print'
-// lives here too, because it must check the settings exactly as a start does.
+// It owns what belongs to the process rather than to the node: signals, the reload of settings,
+// certificates and countries, notifications for systemd, the garbage collector, and the restart
+// after a full disk. 'kgs config print' lives here too, because it must check the settings
+// exactly as a start does.
 package serve
 
 import (
@@ -58,12 +60,14 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			if err := nodedir.CheckSystem(); err != nil {
 				return err
 			}
+
 			cli.OutliveReaders()
 			hangups := catchHangups() // before reading the settings, so that no change is missed
 			from, err := settings.Apply(cmd.Flags())
 			if err != nil {
 				return err
 			}
+
 			log := f.newLogger("", f.logLevel, cmd.ErrOrStderr())
 			audit := f.newLogger("http.audit", "info", cmd.ErrOrStderr()) // whatever --log-level says
 			manager, reloader := newServiceManager(log), newReloader(cmd.Flags(), from, log)
@@ -71,9 +75,11 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			if source, ok := from.Ignored("initial-cluster"); ok {
 				log.Info("this node joins a running cluster, so the initial cluster is ignored", "from", source)
 			}
+
 			for _, warning := range settings.MisspelledVariables(cmd.Flags()) {
 				log.Warn(warning)
 			}
+
 			p := &process{
 				flags:   f,
 				version: version,
@@ -85,6 +91,7 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			return from.Explain(p.run(cmd.Context()))
 		},
 	}
+
 	f.register(cmd.Flags())
 	return cmd
 }
@@ -106,8 +113,8 @@ type process struct {
 	stop         context.CancelCauseFunc
 }
 
-// run runs a node until ctx ends or the node fails. It checks the settings before it opens anything, and
-// listens on the HTTP port before it opens any files.
+// run runs a node until ctx ends or the node fails. It checks the settings before it opens
+// anything, and listens on the HTTP port before it opens any files.
 func (p *process) run(ctx context.Context) (err error) {
 	if p.config, p.certificates, err = p.flags.check(); err != nil {
 		return err
@@ -115,11 +122,13 @@ func (p *process) run(ctx context.Context) (err error) {
 	if err := nodedir.MakePrivate(p.flags.dataDir); err != nil {
 		return err
 	}
+
 	listener, err := listenAddr{"--http-addr", p.flags.httpAddr}.listen()
 	if err != nil {
 		return err
 	}
 	defer listener.Close() // does nothing if a server has closed it
+
 	for _, at := range p.flags.acme.addrs() {
 		public, err := at.listen()
 		if err != nil {
@@ -128,11 +137,14 @@ func (p *process) run(ctx context.Context) (err error) {
 		defer public.Close()
 		p.public = append(p.public, public)
 	}
+
 	p.running, p.stop = context.WithCancelCause(ctx)
 	defer p.stop(nil)
+
 	if err := p.configure(listener.Addr()); err != nil {
 		return err
 	}
+
 	plan := p.flags.memory.plan(p.log)
 	p.config.CacheBytes, p.config.LinkCacheBytes = int64(plan.Blocks)<<20, int64(plan.Links)<<20
 	plan.Enforce(p.running)
@@ -142,11 +154,13 @@ func (p *process) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer endDebug()
+
 	tracer, endTraces, err := p.flags.traces.Start(ctx, p.config.NodeID, p.version, p.log.Named("traces"))
 	if err != nil {
 		return err
 	}
 	defer endTraces()
+
 	p.config.Tracer = tracer
 	if p.flags.wipeAndRejoin || cluster.RejoinRequested(p.config) {
 		if p.config, err = cluster.Rejoin(p.running, p.config); err != nil {
@@ -156,7 +170,8 @@ func (p *process) run(ctx context.Context) (err error) {
 	return p.runNode(ctx, listener)
 }
 
-// configure connects the configuration of the node to this process: its logs, metrics, certificates and end.
+// configure connects the configuration of the node to this process: its logs, metrics,
+// certificates and end.
 func (p *process) configure(httpAddr net.Addr) error {
 	p.registry = prometheus.NewRegistry()
 	p.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -175,17 +190,20 @@ func (p *process) configure(httpAddr net.Addr) error {
 	if p.certificates.cluster != nil {
 		c.TLS = p.certificates.cluster
 	}
+
 	return cluster.BridgeRaftMetrics(p.registry)
 }
 
 // runNode opens the node, serves its requests, and shuts it down.
 func (p *process) runNode(ctx context.Context, listener net.Listener) error {
 	defer context.AfterFunc(ctx, p.manager.stopping)()
+
 	node, listener, err := p.openNode(listener)
 	if err != nil || node == nil {
 		return err
 	}
 	defer listener.Close() // it may be a new one
+
 	dataDir, err := node.OpenDataDir()
 	if err == nil {
 		defer dataDir.Close()
@@ -197,6 +215,7 @@ func (p *process) runNode(ctx context.Context, listener net.Listener) error {
 	if err != nil {
 		return errors.Join(err, node.Close())
 	}
+
 	endBackups := p.flags.backups.Start(p.running, node, p.log, p.registry)
 	go warnWithoutLeader(p.running, node.Ready, p.log)
 	p.manager.serving()
@@ -206,23 +225,28 @@ func (p *process) runNode(ctx context.Context, listener net.Listener) error {
 			err = errNotRemoved
 		}
 	}
+
 	p.stop(nil)
 	defer reportSlowStop(p.running, p.log, "the disk, the other nodes or a backup")()
+
 	endBackups()
 	return p.shutDown(ctx, node, dataDir, err)
 }
 
-// shutDown closes a node whose server has ended with err. It returns a restartError if the node should start again.
+// shutDown closes a node whose server has ended with err. It returns a restartError if the node
+// should start again.
 func (p *process) shutDown(ctx context.Context, node *cluster.Node, dataDir *os.Root, err error) error {
 	if cause := p.fatal(); cause != nil {
 		p.log.Error("this node must stop", "error", cause)
 		err = cause
 	}
+
 	p.log.Info("stopping")
 	restart := errors.Is(err, cluster.ErrDiskFull) || errors.Is(err, errNotRemoved)
 	if !restart {
 		p.manager.stopping()
 	}
+
 	closeErr := closeNode(node)
 	if ctx.Err() == nil && restart {
 		return restartError{err}
@@ -230,12 +254,13 @@ func (p *process) shutDown(ctx context.Context, node *cluster.Node, dataDir *os.
 	if closeErr != nil {
 		return errors.Join(err, closeErr)
 	}
+
 	p.log.Info("stopped")
 	return errors.Join(err, nodedir.RemovePID(dataDir))
 }
 
-// errLeaving means that the cluster continues without this node. errNotRemoved means that it is still a
-// member.
+// errLeaving means that the cluster continues without this node. errNotRemoved means that it is
+// still a member.
 var (
 	errLeaving    = errors.New("this node was removed from the cluster")
 	errNotRemoved = errors.New("this node was asked to leave the cluster, and is still a member")
@@ -277,13 +302,16 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 			return nil
 		},
 	}
+
 	if err := f.limits.applyTo(&api); err != nil {
 		return err
 	}
+
 	signIn, err := f.signInConfig()
 	if err != nil {
 		return err
 	}
+
 	api.SignIn = signIn
 	api.Country = f.geo.watch(p.running, p.log.Named("geoip"))
 	ports, stopACME, err := p.startACME(node, &api)
@@ -291,12 +319,14 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 		return err
 	}
 	defer stopACME()
+
 	ports = append(ports, httpapi.Port{Listener: listener, TLS: api.TLS})
 	api.MaxConns = fitConnections(api.MaxConns*len(ports), p.log) / len(ports)
 	server, err := httpapi.New(api)
 	if err != nil {
 		return err
 	}
+
 	p.log.Info("node is up", "node", config.NodeID, "http", config.HTTPAdvertise, "cluster", config.ClusterAdvertise, "version", p.version)
 	f.explainTokens(node.Machine().TokensRequired(), node.Machine().Tokens(), p.log)
 	defer reportSlowStop(p.running, p.log, "the leadership transfer and the requests in flight")()

@@ -14,7 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// signInFlags are the settings for OpenID Connect. Other users can see arguments, so no flag takes the secret itself.
+// signInFlags are the settings for OpenID Connect. Other users can see arguments, so no flag
+// takes the secret itself.
 type signInFlags struct {
 	httpapi.SignIn
 	secretFile string
@@ -58,6 +59,7 @@ func (f *nodeFlags) signInConfig() (*httpapi.SignIn, error) {
 	if c.Issuer == "" && c.ClientID == "" && c.PageURL == "" && secretFile == "" && len(c.Roles) == 0 {
 		return nil, nil
 	}
+
 	c.PageURL = cmp.Or(c.PageURL, strings.TrimRight(f.baseURL, "/")+"/ui/")
 	var faults []error
 	if err := c.Validate(); err != nil {
@@ -69,6 +71,7 @@ func (f *nodeFlags) signInConfig() (*httpapi.SignIn, error) {
 	if f.auth != "on" {
 		faults = append(faults, errors.New("--oidc-issuer needs --auth on: without tokens, everybody is an admin"))
 	}
+
 	if secretFile != "" {
 		var err error
 		if c.ClientSecret, err = readSecret(secretFile); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// serviceManager notifies the service manager of the node's state if NOTIFY_SOCKET is set. systemd sets it
-// for Type=notify; see sd_notify(3).
+// serviceManager notifies the service manager of the node's state if NOTIFY_SOCKET is set.
+// systemd sets it for Type=notify; see sd_notify(3).
 type serviceManager struct {
 	socket string // "": no notifications
 	log    hclog.Logger
@@ -32,8 +32,8 @@ func (m *serviceManager) serving() {
 	m.send("READY=1")
 }
 
-// reloading runs reload and reports its start and end. Before the node is ready it reports nothing, because
-// the end of a reload would mean that the node has started.
+// reloading runs reload and reports its start and end. Before the node is ready it reports
+// nothing, because the end of a reload would mean that the node has started.
 func (m *serviceManager) reloading(reload func()) {
 	m.whileReady(m.sendReloading)
 	reload()

@@ -45,7 +45,8 @@ func (f *tlsFlags) check() error {
 func (f *tlsFlags) forCluster() bool { return f.cert != "" }
 func (f *tlsFlags) forHTTP() bool    { return f.cert != "" || f.httpCert != "" }
 
-// nodeTLS contains the certificates for the two ports of a node, which may be the same; nil: no TLS.
+// nodeTLS contains the certificates for the two ports of a node, which may be the same; nil: no
+// TLS.
 type nodeTLS struct {
 	cluster, http *certs.Source
 	acme          bool // visitors have a port of their own
@@ -60,6 +61,7 @@ func (f *tlsFlags) open(node string, acme bool) (t nodeTLS, err error) {
 		}
 		t.http = t.cluster
 	}
+
 	switch {
 	case f.httpCert == "":
 	case acme: // the CA replaces it; watch reports a fault
@@ -69,6 +71,7 @@ func (f *tlsFlags) open(node string, acme bool) (t nodeTLS, err error) {
 	default:
 		t.http, err = certs.Open(certs.Files{Cert: f.httpCert, Key: f.httpKey}, node)
 	}
+
 	if err != nil {
 		return t, fmt.Errorf("--http-tls-cert: %w", err)
 	}
@@ -125,7 +128,8 @@ const (
 	expiryEvery   = 24 * time.Hour      // interval between warnings
 )
 
-// watch reloads the certificates in a goroutine until ctx ends: when the files change, and on SIGHUP.
+// watch reloads the certificates in a goroutine until ctx ends: when the files change, and on
+// SIGHUP.
 func (t nodeTLS) watch(ctx context.Context, log hclog.Logger) {
 	if t.http == nil {
 		return
@@ -156,7 +160,8 @@ type certWatch struct {
 	warned time.Time // time of the last warning
 }
 
-// reload reloads the files. If asked is true, the user wants to know the result even if nothing changed.
+// reload reloads the files. If asked is true, the user wants to know the result even if nothing
+// changed.
 func (w *certWatch) reload(asked bool) {
 	changed, err := w.source.Reload()
 	switch {
@@ -176,6 +181,7 @@ func (w *certWatch) reload(asked bool) {
 	case asked:
 		w.log.Info("the TLS files have not changed", "file", w.source.CertFile())
 	}
+
 	w.fault = ""
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// showAdminToken prints a new admin token if stdout is a terminal. Otherwise stdout may be a log, and only gets
-// the name of the file.
+// showAdminToken prints a new admin token if stdout is a terminal. Otherwise stdout may be a
+// log, and only gets the name of the file.
 func showAdminToken(stdout io.Writer) func(text, file string) {
 	return func(text, file string) {
 		if display.IsTerminal(stdout) {
@@ -28,8 +28,8 @@ func showAdminToken(stdout io.Writer) func(text, file string) {
 // isOpen reports whether anybody who can reach the HTTP address from another machine is an admin.
 func (f *nodeFlags) isOpen() bool { return f.auth != "on" && !f.insecure && isExposed(f.httpAddr) }
 
-// checkOpen refuses to form a new cluster that is open to everybody by mistake. Nodes of existing clusters may
-// be open, because the first release allowed it.
+// checkOpen refuses to form a new cluster that is open to everybody by mistake. Nodes of
+// existing clusters may be open, because the first release allowed it.
 func (f *nodeFlags) checkOpen() error {
 	if !f.isOpen() || f.initialCluster == "" || nodedir.HasNode(f.dataDir) {
 		return nil

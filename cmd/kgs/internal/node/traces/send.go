@@ -22,16 +22,16 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/settings"
 )
 
-// The wait between attempts starts at firstWait and doubles, with a jitter of up to half. The SDK limits the time for
-// a batch too (OTEL_BSP_EXPORT_TIMEOUT, 30 s).
+// The wait between attempts starts at firstWait and doubles, with a jitter of up to half. The
+// SDK limits the time for a batch too (OTEL_BSP_EXPORT_TIMEOUT, 30 s).
 const (
 	firstWait    = time.Second
 	maxTotalWait = time.Minute
 	maxResponse  = 64 << 10
 )
 
-// otlpClient sends batches of spans. It drops batches that it cannot send, because they are not worth the
-// memory. The SDK never calls it concurrently.
+// otlpClient sends batches of spans. It drops batches that it cannot send, because they are not
+// worth the memory. The SDK never calls it concurrently.
 type otlpClient struct {
 	collector
 	running context.Context // ends with the node; nothing is retried afterwards
@@ -44,10 +44,12 @@ func newClient(running context.Context, to collector, version string, log hclog.
 	if to.headers.Get("User-Agent") == "" {
 		to.headers.Set("User-Agent", "kgs/"+version)
 	}
+
 	to.headers.Set("Content-Type", "application/x-protobuf")
 	if to.gzip {
 		to.headers.Set("Content-Encoding", "gzip")
 	}
+
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = to.tls
 	return &otlpClient{
@@ -59,7 +61,8 @@ func newClient(running context.Context, to collector, version string, log hclog.
 	}
 }
 
-// keepBody stops at a redirect that drops the body, such as one to a login page, whose 200 would pass for a success.
+// keepBody stops at a redirect that drops the body, such as one to a login page, whose 200
+// would pass for a success.
 func keepBody(next *http.Request, via []*http.Request) error {
 	if next.Method != http.MethodPost || len(via) >= 10 {
 		return http.ErrUseLastResponse
@@ -105,10 +108,12 @@ func (c *otlpClient) retry(ctx context.Context, body []byte) error {
 		if !ok {
 			return err
 		}
+
 		pause := max(wait+rand.N(wait/2), transient.after)
 		if pause > maxTotalWait-time.Since(began) {
 			return err
 		}
+
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -130,6 +135,7 @@ func (c *otlpClient) send(ctx context.Context, body []byte) error {
 	if err != nil {
 		return err
 	}
+
 	request.Header = c.headers
 	response, err := c.web.Do(request)
 	switch {
@@ -139,10 +145,12 @@ func (c *otlpClient) send(ctx context.Context, body []byte) error {
 		return &transientError{error: err}
 	}
 	defer response.Body.Close()
+
 	answer, _ := io.ReadAll(io.LimitReader(response.Body, maxResponse)) // the status decides
 	if response.StatusCode/100 == 2 {
 		return rejection(answer)
 	}
+
 	err = fmt.Errorf("%s answers %s", settings.WithoutPassword(c.url), response.Status)
 	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
@@ -151,8 +159,8 @@ func (c *otlpClient) send(ctx context.Context, body []byte) error {
 	return err
 }
 
-// rejection returns an error if an ExportTraceServiceResponse says that some spans were rejected. The package with
-// that type links gRPC.
+// rejection returns an error if an ExportTraceServiceResponse says that some spans were
+// rejected. The package with that type links gRPC.
 func rejection(response []byte) error {
 	partialSuccess, _ := protowire.ConsumeBytes(field(response, 1, protowire.BytesType))
 	rejectedSpans, _ := protowire.ConsumeVarint(field(partialSuccess, 1, protowire.VarintType))

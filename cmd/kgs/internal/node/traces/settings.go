@@ -20,8 +20,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// The variables are those of OpenTelemetry's specification of the OTLP exporter. As it requires, an empty variable
-// counts as unset, and a value that is not understood is ignored with a warning.
+// The variables are those of OpenTelemetry's specification of the OTLP exporter. As it
+// requires, an empty variable counts as unset, and a value that is not understood is ignored
+// with a warning.
 
 const (
 	tracesPrefix   = "OTEL_EXPORTER_OTLP_TRACES_"
@@ -60,18 +61,21 @@ func findCollector(flag string) (c collector, err error) {
 	if flag != "" {
 		endpoint = variable{"--otlp-endpoint", flag}
 	}
+
 	if endpoint.value == "" {
 		if v := lookup("OTEL_TRACES_EXPORTER"); strings.EqualFold(v.value, "otlp") {
 			c.warnf("%s is otlp, but there is no collector: set --otlp-endpoint", v.name)
 		}
 		return c, nil
 	}
+
 	if off := c.offSwitch(); off != "" {
 		if flag != "" {
 			c.warnf("--otlp-endpoint has no effect, because %s turns traces off", off)
 		}
 		return c, nil
 	}
+
 	to, err := url.Parse(endpoint.value)
 	if err != nil || to.Scheme != "http" && to.Scheme != "https" || to.Host == "" {
 		return c, fmt.Errorf("%s %q: want a URL such as http://127.0.0.1:4318", endpoint.name, settings.WithoutPassword(endpoint.value))
@@ -79,6 +83,7 @@ func findCollector(flag string) (c collector, err error) {
 	if !strings.HasPrefix(endpoint.name, tracesPrefix) {
 		to = to.JoinPath("v1/traces")
 	}
+
 	c.url, c.headers = to.String(), c.readHeaders()
 	c.timeout = c.milliseconds(option("TIMEOUT"), 0, int(defaultTimeout.Milliseconds()))
 	c.gzip = c.choice(option("COMPRESSION"), "gzip", "none") == "gzip"
@@ -131,7 +136,8 @@ func (c *collector) readHeaders() http.Header {
 	return header
 }
 
-// checkAttributes warns of the attributes that the SDK leaves out. An empty one is no mistake: "a=b,$MORE" yields it.
+// checkAttributes warns of the attributes that the SDK leaves out. An empty one is no mistake:
+// "a=b,$MORE" yields it.
 func (c *collector) checkAttributes() {
 	v := lookup("OTEL_RESOURCE_ATTRIBUTES")
 	for i, pair := range strings.Split(v.value, ",") {
@@ -143,7 +149,8 @@ func (c *collector) checkAttributes() {
 	}
 }
 
-// readBatching reads OTEL_BSP_... in place of the SDK, which panics at a negative size and spins without a delay.
+// readBatching reads OTEL_BSP_... in place of the SDK, which panics at a negative size and
+// spins without a delay.
 func (c *collector) readBatching() []sdktrace.BatchSpanProcessorOption {
 	queue := c.number(lookup("OTEL_BSP_MAX_QUEUE_SIZE"), "spans", 1, sdktrace.DefaultMaxQueueSize)
 	batch := c.number(lookup("OTEL_BSP_MAX_EXPORT_BATCH_SIZE"), "spans", 1, sdktrace.DefaultMaxExportBatchSize)
@@ -183,6 +190,7 @@ func (c *collector) loadTLS() error {
 		}
 		return nil
 	}
+
 	c.tls = &tls.Config{}
 	if ca.value != "" {
 		pem, err := textfile.Read(ca.value)
@@ -193,9 +201,11 @@ func (c *collector) loadTLS() error {
 			return fmt.Errorf("%s: %w", ca.name, err)
 		}
 	}
+
 	if cert.value == "" && key.value == "" {
 		return nil
 	}
+
 	pair, err := textfile.KeyPair(cert.value, key.value)
 	if cert.value == "" || key.value == "" {
 		err = errors.New("set both or none")
@@ -203,6 +213,7 @@ func (c *collector) loadTLS() error {
 	if err != nil {
 		return fmt.Errorf("%s and %s: %w", cert.name, key.name, err)
 	}
+
 	c.tls.Certificates = []tls.Certificate{pair}
 	return nil
 }

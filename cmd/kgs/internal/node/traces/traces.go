@@ -1,8 +1,8 @@
 // Package traces sends a node's spans to an OpenTelemetry collector, by OTLP over HTTP.
 //
-// The SDK creates the batches and reads some environment variables itself (OTEL_TRACES_SAMPLER, OTEL_SERVICE_NAME,
-// OTEL_RESOURCE_ATTRIBUTES). Its HTTP exporter links gRPC, which would be a third of this binary, so this package has
-// its own.
+// The SDK creates the batches and reads some environment variables itself (OTEL_TRACES_SAMPLER,
+// OTEL_SERVICE_NAME, OTEL_RESOURCE_ATTRIBUTES). Its HTTP exporter links gRPC, which would be a
+// third of this binary, so this package has its own.
 package traces
 
 import (
@@ -66,7 +66,8 @@ func (f *Flags) Start(ctx context.Context, nodeID, version string, log hclog.Log
 		return nil, nil, err
 	}
 
-	// By default, the SDK prints its complaints, such as one about OTEL_TRACES_SAMPLER, outside the format of the log.
+	// By default, the SDK prints its complaints, such as one about OTEL_TRACES_SAMPLER, outside
+	// the format of the log.
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		if !errors.Is(err, resource.ErrPartialResource) { // checkAttributes has a better warning
 			log.Warn("the SDK reports an error", "error", err)
@@ -84,7 +85,8 @@ func (f *Flags) Start(ctx context.Context, nodeID, version string, log hclog.Log
 	}, nil
 }
 
-// newResource describes this node in its traces, with the valid attributes from OTEL_RESOURCE_ATTRIBUTES.
+// newResource describes this node in its traces, with the valid attributes from
+// OTEL_RESOURCE_ATTRIBUTES.
 func newResource(nodeID, version string) *resource.Resource {
 	defaults := resource.WithAttributes(
 		attribute.String("service.name", "kgs"),

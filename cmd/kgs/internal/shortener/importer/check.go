@@ -24,11 +24,12 @@ var (
 	errOtherValues   = errors.New("an earlier import created this link with other values, such as its limits, owner or visits; --anew creates another link")
 )
 
-// checkAll turns answers into results, and fetches the links of ambiguous answers. If the cluster stops responding,
-// the remaining results are unknown.
+// checkAll turns answers into results, and fetches the links of ambiguous answers. If the
+// cluster stops responding, the remaining results are unknown.
 func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answers []client.BatchResult) []rowResult {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
+
 	results := make([]rowResult, len(links))
 	var checks sync.WaitGroup
 	for i, a := range answers {
@@ -45,12 +46,14 @@ func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answer
 			}
 		})
 	}
+
 	checks.Wait()
 	return results
 }
 
-// keyToFetch returns the key of the link to fetch if the answer is ambiguous, or "". A node of an older version replays
-// an answer without saying whether the link was changed or deleted since.
+// keyToFetch returns the key of the link to fetch if the answer is ambiguous, or "". A node of
+// an older version replays an answer without saying whether the link was changed or deleted
+// since.
 func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string {
 	switch {
 	case a.Own != nil:
@@ -85,14 +88,16 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 	return rowResult{link: a.Link, existed: !im.isNew(want, a) && im.predatesRun(a.Link)}
 }
 
-// isNew reports whether the request has created the link of an answer. A node that accepts a creation date marks all replays.
+// isNew reports whether the request has created the link of an answer. A node that accepts a
+// creation date marks all replays.
 func (im *importer) isNew(want client.NewLink, a client.BatchResult) bool {
 	return a.Replay == "" && (!want.History.CreatedAt.IsZero() || !im.predatesRun(a.Link))
 }
 
 func (im *importer) predatesRun(link *client.Link) bool { return !link.CreatedAt.After(im.began) }
 
-// check fetches the link of an ambiguous answer. A taken alias counts as imported if its link matches the row.
+// check fetches the link of an ambiguous answer. A taken alias counts as imported if its link
+// matches the row.
 func (im *importer) check(ctx context.Context, want client.NewLink, a client.BatchResult, key string) rowResult {
 	var link client.Link
 	err := context.Cause(ctx)
@@ -102,6 +107,7 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 			return err
 		})
 	}
+
 	missing := client.HasCode(err, "link_not_found") || client.HasCode(err, "link_expired") // expired and already deleted
 	switch {
 	case err != nil && !missing:
@@ -111,10 +117,12 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 	case missing:
 		return rowResult{link: a.Link, err: errDeleted}
 	}
+
 	return rowResult{link: &link, existed: im.predatesRun(&link)}
 }
 
-// matchesRow reports whether link equals want in its stored form, with times in milliseconds and clean tags.
+// matchesRow reports whether link equals want in its stored form, with times in milliseconds
+// and clean tags.
 func matchesRow(link client.Link, want client.NewLink) bool {
 	sameLimit := link.MaxVisits == want.MaxVisits || want.MaxVisits > 0 && link.MaxVisits-link.Visits == want.MaxVisits // see linkfile.Options.KeepHistory
 	return link.URL == want.URL &&
@@ -130,7 +138,8 @@ func matchesRow(link client.Link, want client.NewLink) bool {
 		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes
 }
 
-// matchesRule reports whether rule equals want in its stored form, with the usual spelling of each code.
+// matchesRule reports whether rule equals want in its stored form, with the usual spelling of
+// each code.
 func matchesRule(rule, want client.Rule) bool {
 	sameLanguage := func(tag, want string) bool { return strings.EqualFold(tag, strings.ReplaceAll(want, "_", "-")) }
 	sameCountry := func(code, want string) bool {

@@ -2,8 +2,8 @@ package importer
 
 import "fmt"
 
-// undoAdvice says how to undo an import that has given links new keys. If others have aliases, it offers no command
-// that deletes all, because a deleted alias stays used.
+// undoAdvice says how to undo an import that has given links new keys. If others have aliases,
+// it offers no command that deletes all, because a deleted alias stays used.
 func (r *reporter) undoAdvice(salt string) string {
 	const advice = "before you import the file again with its short codes, delete the links that got new keys, or they and their visits exist twice"
 	if r.aliases > 0 {

@@ -39,7 +39,8 @@ type previewRow struct {
 	Link client.NewLink `json:"link"`
 }
 
-// dryRun reads the whole file, and shows what an import would do. It reports refused rows as the import does.
+// dryRun reads the whole file, and shows what an import would do. It reports refused rows as
+// the import does.
 func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *reporter) error {
 	p := preview{Columns: []previewColumn{}, First: []previewRow{}}
 	for {
@@ -47,6 +48,7 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 		if err == io.EOF {
 			break
 		}
+
 		row.Fault = r.predictFault(row)
 		if err = errors.Join(err, context.Cause(ctx)); err == nil && row.Fault != nil {
 			err = r.reportRefusal(row, row.Fault)
@@ -58,13 +60,16 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 			p.add(row)
 		}
 	}
+
 	p.Format, p.Refused, p.Notes = source.Format(), r.refused, append([]string{}, source.Notes()...)
 	for _, c := range source.Columns() {
 		p.Columns = append(p.Columns, previewColumn(c))
 	}
+
 	if err := s.Out.Print(p, p.show); err != nil {
 		return err
 	}
+
 	printNotes(s, p.Notes)
 	r.printReserved()
 	fmt.Fprintf(s.Stderr, "dry run, nothing was created: would import %d, refuse %d; the cluster may refuse more, such as aliases in use and invalid URLs\n", p.Links, p.Refused)
@@ -95,6 +100,7 @@ func (p preview) show(t *display.Table) {
 	if len(p.First) > 0 {
 		t.Line("")
 	}
+
 	for _, row := range p.First {
 		var link strings.Builder
 		cli.WriteJSON(&link, row.Link) // a Builder returns no errors

@@ -1,9 +1,9 @@
-// Package importer is 'kgs links import': it creates a link for each row of a file, and never a second one if the
-// import runs again.
+// Package importer is 'kgs links import': it creates a link for each row of a file, and never a
+// second one if the import runs again.
 //
-// Package linkfile parses the rows. Each row without an alias gets an idempotency key that is derived from its
-// content, so the cluster recognizes it in a later run. A few batches are in flight at a time, and their results
-// are reported in the order of the file.
+// Package linkfile parses the rows. Each row without an alias gets an idempotency key that is
+// derived from its content, so the cluster recognizes it in a later run. A few batches are in
+// flight at a time, and their results are reported in the order of the file.
 package importer
 
 import (
@@ -108,6 +108,7 @@ that in 24 hours are refused.`,
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
 	}
+
 	o := options{reserved: reserved}
 	flags := cmd.Flags()
 	flags.StringVar(&o.Format, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
@@ -132,6 +133,7 @@ that in 24 hours are refused.`,
 		defer in.Close()
 		return importFile(ctx, s, in, size, o)
 	})
+
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
 		if o.Map, err = parseMap(pairs); err != nil {
 			return cli.UsageError(cmd, "%v", err)
@@ -148,15 +150,18 @@ that in 24 hours are refused.`,
 		if o.anew && o.salt == "" {
 			o.salt = rand.Text()
 		}
+
 		o.codesChosen = flags.Changed("keep-codes")
 		o.yes = o.yes || args[0] == "-" // an answer would be read as a row
 		f.Timeout = o.timeout
 		if f.Domain != client.AllDomains {
 			o.Domain = f.Domain
 		}
+
 		f.Domain = client.AllDomains // each row names its own
 		return nil
 	}
+
 	return cmd
 }
 
@@ -179,10 +184,12 @@ func sameFile(path string, stdin io.Reader, other string) bool {
 		}
 		stat = file.Stat
 	}
+
 	in, err := stat()
 	if err != nil || !in.Mode().IsRegular() {
 		return false
 	}
+
 	out, err := os.Stat(other)
 	return err == nil && os.SameFile(in, out)
 }

@@ -52,8 +52,9 @@ func look(ctx context.Context, s *remote.Session, in *rereader, o options) (*fir
 	return l, nil
 }
 
-// readStart reads the rows of one batch. It stops at the first links of a pipe, which may be slow,
-// unless a person will decide on the result. In a file it goes on until it has found a short code to keep.
+// readStart reads the rows of one batch. It stops at the first links of a pipe, which may be
+// slow, unless a person will decide on the result. In a file it goes on until it has found a
+// short code to keep.
 func readStart(ctx context.Context, in *rereader, o linkfile.Options, mayAsk bool) (*firstLook, error) {
 	start, err := in.start()
 	if err != nil {
@@ -92,7 +93,8 @@ func readStart(ctx context.Context, in *rereader, o linkfile.Options, mayAsk boo
 
 func (l *firstLook) addRow(row linkfile.Row) {
 	if row.Fault == nil && !strings.HasPrefix(strings.ToLower(row.Link.URL), "http") {
-		// The cluster decides, but a hint or TBD would take the place of a real link in the preview.
+		// The cluster decides, but a hint or TBD would take the place of a real link in the
+		// preview.
 		row.Fault = errors.New("the URL does not start with http:// or https://")
 	}
 
@@ -104,7 +106,8 @@ func (l *firstLook) addRow(row linkfile.Row) {
 	}
 }
 
-// confirm shows what is guessed, and lets a person decide. It sets o.KeepCodes if they accept the codes.
+// confirm shows what is guessed, and lets a person decide. It sets o.KeepCodes if they accept
+// the codes.
 func (l *firstLook) confirm(ctx context.Context, s *remote.Session, o *options) error {
 	if l.isGuessed || l.asks {
 		t := display.NewTable(s.Stderr)

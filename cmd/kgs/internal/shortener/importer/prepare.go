@@ -23,6 +23,7 @@ func parseMap(values []string) (map[string]string, error) {
 		if strings.Count(value, "=") != len(list) { // the comma belongs to a name
 			list = []string{value}
 		}
+
 		for _, pair := range list {
 			at := strings.LastIndexByte(pair, '=')
 			if at < 1 {
@@ -34,17 +35,19 @@ func parseMap(values []string) (map[string]string, error) {
 			pairs[pair[:at]] = pair[at+1:]
 		}
 	}
+
 	return pairs, nil
 }
 
-// askCluster sets the options that depend on the cluster: its time, which new links get, and whether it accepts
-// histories from this token. It fails only if no address leads to a node.
+// askCluster sets the options that depend on the cluster: its time, which new links get, and
+// whether it accepts histories from this token. It fails only if no address leads to a node.
 //
-// Without an answer it assumes that the cluster accepts histories. A refused row can be imported again, but a link
-// that was created without its history keeps its alias.
+// Without an answer it assumes that the cluster accepts histories. A refused row can be
+// imported again, but a link that was created without its history keeps its alias.
 func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
+
 	o.Now = time.Now()
 	o.KeepHistory = true
 	o.KeepAuthors = true
@@ -56,10 +59,12 @@ func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 		o.KeepHistory = isRetryable(err)
 		return nil
 	}
+
 	o.commands = status.Commands
 	if !status.Clock.Cluster.IsZero() {
 		o.Now = status.Clock.Cluster
 	}
+
 	if o.KeepHistory = status.Commands >= cmdset.LinkHistories; o.KeepHistory {
 		self, err := s.Self(ctx)
 		o.KeepHistory = self.Role == "admin" || self.Role == "editor" || err != nil && isRetryable(err)
@@ -68,8 +73,9 @@ func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	return nil
 }
 
-// precheck finds the faults that show only at the end of a file, before any link is created: a wrong encoding, and
-// a name in --map or --ignore that no row has. It leaves the file at its start.
+// precheck finds the faults that show only at the end of a file, before any link is created: a
+// wrong encoding, and a name in --map or --ignore that no row has. It leaves the file at its
+// start.
 func precheck(file io.ReadSeeker, o linkfile.Options) error {
 	rewind := func(err error) error {
 		_, seekErr := file.Seek(0, io.SeekStart)
@@ -78,10 +84,12 @@ func precheck(file io.ReadSeeker, o linkfile.Options) error {
 	if err := rewind(linkfile.CheckEncoding(file)); err != nil || !hasNames(o) {
 		return err
 	}
+
 	source, err := linkfile.Open(file, o)
 	for err == nil && !source.HasNames() {
 		_, err = source.Next()
 	}
+
 	if err == io.EOF {
 		err = nil
 	}

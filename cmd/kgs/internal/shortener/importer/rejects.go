@@ -22,8 +22,8 @@ type rejects struct {
 	kept    string // path of the copy of the previous content, if any
 }
 
-// createRejects opens the file early, to check that it is writable. An existing file may contain corrected rows, so
-// it stays unchanged until a row is refused.
+// createRejects opens the file early, to check that it is writable. An existing file may
+// contain corrected rows, so it stays unchanged until a row is refused.
 func createRejects(path string, source *linkfile.File) (*rejects, error) {
 	r := &rejects{path: path, created: true}
 	var err error
@@ -65,6 +65,7 @@ func (r *rejects) keepOld(mode fs.FileMode) error {
 		return err
 	}
 	defer old.Close()
+
 	var kept *os.File
 	for n := 1; kept == nil; n++ {
 		r.kept = fmt.Sprintf("%s.%d", r.path, n)
@@ -73,6 +74,7 @@ func (r *rejects) keepOld(mode fs.FileMode) error {
 			return err
 		}
 	}
+
 	_, err = io.Copy(kept, old)
 	if err = errors.Join(err, kept.Close()); err != nil {
 		return err

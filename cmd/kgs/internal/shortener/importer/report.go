@@ -45,6 +45,7 @@ func newReporter(s *remote.Session, size int64, o options) *reporter {
 	if o.salt != "" {
 		rerunAdvice = fmt.Sprintf("run it again with --idempotency-key %s instead of --anew; no link is created twice", o.salt)
 	}
+
 	return &reporter{
 		rerunAdvice:   rerunAdvice,
 		reservedWords: o.reserved,
@@ -105,6 +106,7 @@ func (r *reporter) outcome(ctx context.Context, run *pipeline) error {
 	if r.refused == 1 {
 		refused = "1 row was refused"
 	}
+
 	switch {
 	case ctx.Err() != nil && (run.readErr != nil || !run.complete):
 		return r.interruptedError()
@@ -121,6 +123,7 @@ func (r *reporter) outcome(ctx context.Context, run *pipeline) error {
 	case r.refused > 0:
 		return fmt.Errorf("%s; with --rejects FILE, such rows are written to a file that you can correct and import", refused)
 	}
+
 	return nil
 }
 
@@ -140,8 +143,10 @@ func (r *reporter) reportRetry(err error, timeout time.Duration) {
 func (r *reporter) reportBatch(b *batch) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	r.bar.Clear()
 	defer func() { r.bar.Set(b.read, display.LinkRate(r.imported, r.began)) }()
+
 	r.last = b.rows[len(b.rows)-1].Line
 	if b.err != nil {
 		if r.failed += len(b.rows); !isRetryable(b.err) {
@@ -150,6 +155,7 @@ func (r *reporter) reportBatch(b *batch) error {
 		fmt.Fprintf(r.notes, "lines %d to %d failed: %s\n", b.rows[0].Line, r.last, display.OneLine(remote.Explain(b.err)))
 		return nil
 	}
+
 	var unknown []rowResult
 	for i, row := range b.rows {
 		fault := row.Fault
@@ -167,10 +173,12 @@ func (r *reporter) reportBatch(b *batch) error {
 			}
 			fault = result.err
 		}
+
 		if err := r.reportRefusal(row, fault); err != nil {
 			return err
 		}
 	}
+
 	if len(unknown) > 0 {
 		r.failed += len(unknown)
 		fmt.Fprintf(r.notes, "%d of the lines %d to %d failed: %s\n", len(unknown), b.rows[0].Line, r.last, display.OneLine(remote.Explain(unknown[0].err)))
@@ -190,6 +198,7 @@ func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	if isReserved {
 		r.reserved = append(r.reserved, fmt.Sprintf("%s (line %d)", row.Link.Alias, row.Line))
 	}
+
 	switch {
 	case isReserved && len(r.reserved) > 1: // the summary has them
 	case r.rejects == nil || r.refused <= maxShown:
@@ -197,9 +206,11 @@ func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	case r.refused == maxShown+1:
 		fmt.Fprintf(r.notes, "further refused rows are only in %s\n", r.rejects.path)
 	}
+
 	if r.rejects == nil {
 		return nil
 	}
+
 	err := r.rejects.add(row, display.OneLine(fault))
 	if r.rejects.count == 1 && r.rejects.kept != "" {
 		fmt.Fprintf(r.notes, "the previous content of %s is now in %s\n", r.rejects.path, r.rejects.kept)

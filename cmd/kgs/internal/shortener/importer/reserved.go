@@ -15,7 +15,8 @@ func (r *reporter) isReserved(alias string) bool {
 	return slices.Contains(r.reservedWords, strings.ToLower(alias))
 }
 
-// predictFault returns the reason why a row would be refused, as far as that is known without a node, or nil.
+// predictFault returns the reason why a row would be refused, as far as that is known without a
+// node, or nil.
 func (r *reporter) predictFault(row linkfile.Row) error {
 	if row.Fault != nil || !r.isReserved(row.Link.Alias) {
 		return row.Fault

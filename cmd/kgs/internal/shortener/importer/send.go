@@ -88,8 +88,8 @@ func (r *pipeline) isRead() bool {
 	}
 }
 
-// start reads and sends all rows in the background. After a batch fails, it starts no new ones. The end of ctx also
-// cancels those in flight.
+// start reads and sends all rows in the background. After a batch fails, it starts no new ones.
+// The end of ctx also cancels those in flight.
 func (im *importer) start(ctx context.Context, source *linkfile.File, position func() int64) *pipeline {
 	run := &pipeline{batches: make(chan *batch, maxInFlight)}
 	slots := make(chan struct{}, maxInFlight)
@@ -102,6 +102,7 @@ func (im *importer) start(ctx context.Context, source *linkfile.File, position f
 			if failed.Load() || ctx.Err() != nil {
 				return
 			}
+
 			b, err := im.readBatch(source)
 			if len(b.rows) > 0 {
 				b.read = position()
@@ -113,6 +114,7 @@ func (im *importer) start(ctx context.Context, source *linkfile.File, position f
 				}()
 				run.batches <- b
 			}
+
 			if err != nil {
 				if run.complete = true; err != io.EOF {
 					run.readErr = err
@@ -121,6 +123,7 @@ func (im *importer) start(ctx context.Context, source *linkfile.File, position f
 			}
 		}
 	}()
+
 	return run
 }
 
@@ -134,22 +137,25 @@ func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
 		if err != nil {
 			return b, err
 		}
+
 		if row.Fault == nil {
 			if row.Link.IdempotencyKey, err = im.keys.Of(row.Basis(), row.Rest); err != nil {
 				return b, err
 			}
 		}
+
 		b.rows = append(b.rows, row)
 		size += len(row.Source) + rowOverhead // it contains the link's text, and the batch keeps it for a rejection
 		if row.Link.Password != "" {
 			passwords++
 		}
 	}
+
 	return b, nil
 }
 
-// send creates the links of a batch. Rows with aliases keep the order of the file. The others are sorted by
-// idempotency key, because nodes look up and store sorted keys faster.
+// send creates the links of a batch. Rows with aliases keep the order of the file. The others
+// are sorted by idempotency key, because nodes look up and store sorted keys faster.
 func (im *importer) send(ctx context.Context, b *batch) {
 	var order []int // indexes of the rows without a fault
 	for i, row := range b.rows {
@@ -157,9 +163,11 @@ func (im *importer) send(ctx context.Context, b *batch) {
 			order = append(order, i)
 		}
 	}
+
 	if len(order) == 0 {
 		return
 	}
+
 	slices.SortStableFunc(order, func(i, j int) int {
 		return cmp.Compare(b.rows[i].Link.IdempotencyKey, b.rows[j].Link.IdempotencyKey)
 	})
@@ -167,23 +175,26 @@ func (im *importer) send(ctx context.Context, b *batch) {
 	for at, i := range order {
 		links[at] = b.rows[i].Link
 	}
+
 	var results []rowResult
 	if results, b.err = im.create(ctx, links); results == nil {
 		return
 	}
+
 	b.results = make([]rowResult, len(b.rows))
 	for at, i := range order {
 		b.results[i] = results[at]
 	}
 }
 
-// create creates the links, or finds those that an earlier attempt or run created. A row whose link was deleted since
-// gets a new one. It returns either results or an error.
+// create creates the links, or finds those that an earlier attempt or run created. A row whose
+// link was deleted since gets a new one. It returns either results or an error.
 func (im *importer) create(ctx context.Context, links []client.NewLink) (results []rowResult, err error) {
 	answers, err := im.submit(ctx, links)
 	if answers == nil {
 		return nil, err
 	}
+
 	results = im.checkAll(ctx, links, answers)
 	var open []replacement
 	for i, r := range results {
@@ -191,28 +202,30 @@ func (im *importer) create(ctx context.Context, links []client.NewLink) (results
 			open = append(open, replacement{row: i, first: r.link.Key, n: max(answers[i].Replacements, 1)})
 		}
 	}
+
 	for len(open) > 0 {
 		open = im.replace(ctx, links, results, open)
 	}
 	return results, nil
 }
 
-// replacement is the next link to try for a row whose link was deleted. Its idempotency key is deterministic, so a later
-// run finds it.
+// replacement is the next link to try for a row whose link was deleted. Its idempotency key is
+// deterministic, so a later run finds it.
 type replacement struct {
 	row   int
 	first string // the key of the row's first link
 	n     int    // see client.ReplacementKey
 }
 
-// replace creates or finds the replacements, and updates the results of their rows. It returns the successors of those
-// that were deleted too.
+// replace creates or finds the replacements, and updates the results of their rows. It returns
+// the successors of those that were deleted too.
 func (im *importer) replace(ctx context.Context, links []client.NewLink, results []rowResult, open []replacement) (next []replacement) {
 	again := make([]client.NewLink, len(open))
 	for i, r := range open {
 		again[i] = links[r.row]
 		again[i].IdempotencyKey = client.ReplacementKey(again[i].IdempotencyKey, r.first, r.n)
 	}
+
 	answers, err := im.submit(ctx, again)
 	if answers == nil {
 		for _, r := range open {
@@ -220,6 +233,7 @@ func (im *importer) replace(ctx context.Context, links []client.NewLink, results
 		}
 		return nil
 	}
+
 	for i, result := range im.checkAll(ctx, again, answers) {
 		r := open[i]
 		if result.err == errDeleted && result.link.Key != results[r.row].link.Key { // the same link again would never end
@@ -230,13 +244,15 @@ func (im *importer) replace(ctx context.Context, links []client.NewLink, results
 	return next
 }
 
-// submit sends a batch, and retries all of it until every answer is final. The cluster replays the answers for links
-// that it has already created. If no attempt was answered, answers is nil.
+// submit sends a batch, and retries all of it until every answer is final. The cluster replays
+// the answers for links that it has already created. If no attempt was answered, answers is
+// nil.
 func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers []client.BatchResult, err error) {
 	if slices.ContainsFunc(links, func(l client.NewLink) bool { return l.Password != "" }) {
 		im.hashing.Lock()
 		defer im.hashing.Unlock()
 	}
+
 	err = im.retry(ctx, func(ctx context.Context) error {
 		got, err := im.post(ctx, links)
 		if got == nil {
@@ -258,6 +274,7 @@ func (im *importer) post(ctx context.Context, links []client.NewLink) (answers [
 	case len(links) == 1:
 		return []client.BatchResult{{Err: refusal}}, nil
 	}
+
 	for half := range slices.Chunk(links, (len(links)+1)/2) {
 		got, err := im.post(ctx, half)
 		if got == nil {
@@ -268,7 +285,8 @@ func (im *importer) post(ctx context.Context, links []client.NewLink) (answers [
 	return answers, nil
 }
 
-// retry calls try until it succeeds, a node refuses, or the timeout passes. Being throttled restarts the timeout.
+// retry calls try until it succeeds, a node refuses, or the timeout passes. Being throttled
+// restarts the timeout.
 func (im *importer) retry(ctx context.Context, try func(context.Context) error) error {
 	for end := time.Now().Add(im.timeout); ; {
 		within, cancel := context.WithDeadline(ctx, end)
@@ -283,6 +301,7 @@ func (im *importer) retry(ctx context.Context, try func(context.Context) error) 
 		if client.HasCode(err, "too_many_requests") {
 			end = time.Now().Add(im.timeout)
 		}
+
 		interrupt.Sleep(ctx, min(retryPause, time.Until(end)))
 		if ctx.Err() != nil || !time.Now().Before(end) {
 			return fmt.Errorf("gave up: %w", err)

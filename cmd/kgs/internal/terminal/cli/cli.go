@@ -1,6 +1,6 @@
-// Package cli holds the conventions that all commands of kgs follow: the layout of the help, usage errors, exit
-// codes, and the choice between a table and JSON. Data goes to stdout and everything else to stderr, where an
-// error takes one line.
+// Package cli holds the conventions that all commands of kgs follow: the layout of the help,
+// usage errors, exit codes, and the choice between a table and JSON. Data goes to stdout and
+// everything else to stderr, where an error takes one line.
 package cli
 
 import (
@@ -45,16 +45,18 @@ func Run(ctx context.Context, root *cobra.Command, args []string, stdin io.Reade
 	if err == nil {
 		return nil
 	}
+
 	text := display.OneLine(err)
 	if lines, ok := errors.AsType[MultilineError](err); ok {
 		text = string(lines)
 	}
+
 	fmt.Fprintf(stderr, "%s %s\n", display.TerminalOf(stderr).Paint(display.Bad, cmd.CommandPath()+":"), text)
 	return err
 }
 
-// execute reports an unknown command before cobra reads the flags. Otherwise 'kgs backup --addr URL' would be an
-// unknown flag, and 'kgs backup --help' would print the help of kgs.
+// execute reports an unknown command before cobra reads the flags. Otherwise 'kgs backup --addr
+// URL' would be an unknown flag, and 'kgs backup --help' would print the help of kgs.
 func execute(ctx context.Context, root *cobra.Command, args []string) (*cobra.Command, error) {
 	root.InitDefaultHelpCmd()
 	cmd, left, _ := root.Find(args)
@@ -91,7 +93,8 @@ type serverError struct{ error }
 
 func (e serverError) Unwrap() error { return e.error }
 
-// Local marks an error of a client command as one that does not come from the server. Local(nil) is nil.
+// Local marks an error of a client command as one that does not come from the server.
+// Local(nil) is nil.
 func Local(err error) error {
 	if err == nil {
 		return nil

@@ -49,10 +49,12 @@ func printUsage(cmd *cobra.Command, out display.Terminal) error {
 			fmt.Fprintf(w, "\n%s\n%s\n", out.Paint(display.Bold, title+":"), text)
 		}
 	}
+
 	line := "  " + cmd.CommandPath() + " COMMAND"
 	if !cmd.HasSubCommands() {
 		line = "  " + cmd.UseLine()
 	}
+
 	fmt.Fprintf(w, "%s\n%s\n", out.Paint(display.Bold, "Usage:"), line)
 	section("Examples", cmd.Example)
 	for _, part := range append(cmd.Groups(), &cobra.Group{Title: "Commands"}) {
@@ -64,6 +66,7 @@ func printUsage(cmd *cobra.Command, out display.Terminal) error {
 		}
 		section(part.Title, lines.String())
 	}
+
 	section("Flags", cmd.NonInheritedFlags().FlagUsagesWrapped(out.Width))
 	if parent := cmd.Parent(); parent != nil {
 		section("Flags of all '"+parent.CommandPath()+"' commands", cmd.InheritedFlags().FlagUsagesWrapped(out.Width))

@@ -17,8 +17,8 @@ import (
 // errInterrupted ends a wait for input.
 var errInterrupted = errors.New("interrupted")
 
-// Open opens a file, or stdin as "-"; size is -1 when it is not known. A pipe or a terminal may block for any
-// time, so their reads fail once the command is interrupted.
+// Open opens a file, or stdin as "-"; size is -1 when it is not known. A pipe or a terminal may
+// block for any time, so their reads fail once the command is interrupted.
 func Open(cmd *cobra.Command, path string) (in io.ReadCloser, size int64, err error) {
 	open := func() (io.ReadCloser, error) { return io.NopCloser(cmd.InOrStdin()), nil }
 	if path != "-" {
@@ -31,6 +31,7 @@ func Open(cmd *cobra.Command, path string) (in io.ReadCloser, size int64, err er
 			return openRegular(path)
 		}
 	}
+
 	r, w := io.Pipe()
 	stop := context.AfterFunc(cmd.Context(), func() { w.CloseWithError(errInterrupted) })
 	go func() {
@@ -42,6 +43,7 @@ func Open(cmd *cobra.Command, path string) (in io.ReadCloser, size int64, err er
 		}
 		w.CloseWithError(err)
 	}()
+
 	return r, -1, nil
 }
 
@@ -64,6 +66,7 @@ func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 		return "", err
 	}
 	defer in.Close()
+
 	data, err := io.ReadAll(io.LimitReader(in, most+1))
 	if err != nil {
 		return "", err
@@ -71,6 +74,7 @@ func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 	if int64(len(data)) > most {
 		return "", fmt.Errorf("%s has more than %d bytes, so it is not the right file", path, most)
 	}
+
 	text := textfile.Decode(data)
 	if err := textfile.Check(text); err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
@@ -78,7 +82,8 @@ func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 	return string(text), nil
 }
 
-// ReadSecret returns the text of a small file without the space around it. It refuses an empty file.
+// ReadSecret returns the text of a small file without the space around it. It refuses an empty
+// file.
 func ReadSecret(cmd *cobra.Command, path string) (string, error) {
 	text, err := ReadText(cmd, path, 64<<10)
 	if text = strings.TrimSpace(text); err == nil && text == "" {
@@ -87,7 +92,8 @@ func ReadSecret(cmd *cobra.Command, path string) (string, error) {
 	return text, err
 }
 
-// ReadYes reads a line and reports whether it is y or yes. Ctrl-C ends ctx, but not a read from a terminal.
+// ReadYes reads a line and reports whether it is y or yes. Ctrl-C ends ctx, but not a read from
+// a terminal.
 func ReadYes(ctx context.Context, r io.Reader) bool {
 	answer := make(chan string, 1)
 	go func() {

@@ -44,7 +44,8 @@ func (f *Format) Set(text string) error {
 	return nil
 }
 
-// RegisterCSV lets one command accept --format csv and --csv, which set csv. Its --format shadows that of its group.
+// RegisterCSV lets one command accept --format csv and --csv, which set csv. Its --format
+// shadows that of its group.
 func (f *Format) RegisterCSV(cmd *cobra.Command, csv *bool) {
 	*f = FormatTable
 	cmd.Flags().VarP(formatOrCSV{f, csv}, "format", "o", "output format: table, json or csv")
@@ -94,7 +95,7 @@ func WriteJSON(w io.Writer, v any) error {
 	return encoder.Encode(v)
 }
 
-// OutliveReaders keeps the process running if no one reads its output any more; the output is lost. By
-// default, the first write to a closed pipe ends the process. That is right for a command in a pipeline, but
-// a node must not stop because a log reader died.
+// OutliveReaders keeps the process running if no one reads its output any more; the output is
+// lost. By default, the first write to a closed pipe ends the process. That is right for a
+// command in a pipeline, but a node must not stop because a log reader died.
 func OutliveReaders() { signal.Ignore(syscall.SIGPIPE) }

@@ -16,8 +16,8 @@ var synonyms = [][]string{
 	{"update", "edit", "set"},
 }
 
-// Suggest makes guesses such as "backup" or "codes create" lead to the command at path: their error names it.
-// They are not aliases, which could never be removed or given to a new command.
+// Suggest makes guesses such as "backup" or "codes create" lead to the command at path: their
+// error names it. They are not aliases, which could never be removed or given to a new command.
 func Suggest(root *cobra.Command, path string, guesses ...string) {
 	cmd, left, _ := root.Find(strings.Fields(path))
 	if len(left) > 0 {
@@ -48,8 +48,9 @@ func unknownCommandError(group *cobra.Command, name string) error {
 	return UsageError(topic, "no command %q: did you mean %s?", name, strings.Join(paths, " or "))
 }
 
-// similarCommands returns what a user may mean by a name that the group does not have. Misspellings come last,
-// because short names are all alike: "take" is two letters away from "tags".
+// similarCommands returns what a user may mean by a name that the group does not have.
+// Misspellings come last, because short names are all alike: "take" is two letters away from
+// "tags".
 func similarCommands(group *cobra.Command, name string) []*cobra.Command {
 	_, typed, _ := strings.Cut(group.CommandPath()+" "+name, " ")
 	isGuessed := func(cmd *cobra.Command) bool { return slices.Contains(cmd.SuggestFor, typed) }

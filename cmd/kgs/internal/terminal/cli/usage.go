@@ -26,6 +26,7 @@ func Args(names ...string) cobra.PositionalArgs {
 			least++
 		}
 	}
+
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(names) == 0 && len(args) > 0:
@@ -37,8 +38,9 @@ func Args(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// RefuseEmpty returns a usage error if an argument is empty, or if one of the named flags is given with an empty
-// value. That usually comes from an unset variable in a script, which must not act on a default instead.
+// RefuseEmpty returns a usage error if an argument is empty, or if one of the named flags is
+// given with an empty value. That usually comes from an unset variable in a script, which must
+// not act on a default instead.
 func RefuseEmpty(cmd *cobra.Command, flags ...string) error {
 	for _, name := range flags {
 		flag := cmd.Flags().Lookup(name)
@@ -68,6 +70,7 @@ func flagError(cmd *cobra.Command, err error) error {
 	case errors.As(err, &invalid):
 		return UsageError(cmd, "--%s %s: %v", invalid.GetFlag().Name, settings.WithoutPassword(invalid.GetValue()), invalid.Unwrap())
 	}
+
 	return UsageError(cmd, "%v", err)
 }
 

@@ -1,5 +1,5 @@
-// Package display formats output for people: tables, progress bars, times and counts. On a terminal it adds
-// colors and fits the width. A file or a pipe gets plain, complete text.
+// Package display formats output for people: tables, progress bars, times and counts. On a
+// terminal it adds colors and fits the width. A file or a pipe gets plain, complete text.
 package display
 
 import (
@@ -9,8 +9,8 @@ import (
 	"golang.org/x/term"
 )
 
-// Terminal describes where output goes. The zero value is a file or a pipe, where nothing is shortened,
-// colored or redrawn.
+// Terminal describes where output goes. The zero value is a file or a pipe, where nothing is
+// shortened, colored or redrawn.
 type Terminal struct {
 	Width, height int // 0: unknown
 	color         bool

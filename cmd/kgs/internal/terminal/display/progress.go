@@ -11,8 +11,8 @@ import (
 // Progress is a progress bar. It shows nothing outside a terminal, or if it is the zero value.
 type Progress struct{ bar *progressbar.ProgressBar }
 
-// NewProgress returns a bar for the given total, which also shows the remaining time; -1 means an unknown
-// total.
+// NewProgress returns a bar for the given total, which also shows the remaining time; -1 means
+// an unknown total.
 func NewProgress(w io.Writer, total int64) Progress {
 	if !IsTerminal(w) {
 		return Progress{}

@@ -15,7 +15,8 @@ const (
 	clearBelow  = "\x1b[J"
 )
 
-// Screen redraws a whole terminal. It uses the alternate screen, so the terminal keeps its previous content.
+// Screen redraws a whole terminal. It uses the alternate screen, so the terminal keeps its
+// previous content.
 type Screen struct {
 	w    io.Writer
 	open bool
@@ -35,16 +36,19 @@ func (s *Screen) Draw(fill func(*Table)) error {
 	if to.height > 0 && len(lines) > to.height {
 		lines = lines[:to.height]
 	}
+
 	frame := toTop + strings.Join(lines, clearLine+"\r\n") + clearLine + clearBelow
 	if !s.open {
 		s.open = true
 		frame = openScreen + frame
 	}
+
 	_, err := io.WriteString(s.w, frame)
 	return err
 }
 
-// Close restores the previous content and prints a last table below it. Without a Draw, it does nothing.
+// Close restores the previous content and prints a last table below it. Without a Draw, it does
+// nothing.
 func (s *Screen) Close(fill func(*Table)) {
 	if !s.open {
 		return

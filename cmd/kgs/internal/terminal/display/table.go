@@ -9,8 +9,8 @@ import (
 	"github.com/rivo/uniseg"
 )
 
-// Table writes output for people. Consecutive rows are aligned. On a terminal, cells with free text are
-// shortened to fit the width.
+// Table writes output for people. Consecutive rows are aligned. On a terminal, cells with free
+// text are shortened to fit the width.
 type Table struct {
 	w    io.Writer
 	to   Terminal
@@ -18,8 +18,8 @@ type Table struct {
 	err  error // first error of w
 }
 
-// Cell is a text in a row. Only free texts, such as URLs and titles, may be shortened. Keys and ids remain
-// complete, because people copy them.
+// Cell is a text in a row. Only free texts, such as URLs and titles, may be shortened. Keys and
+// ids remain complete, because people copy them.
 type Cell struct {
 	Text  string
 	Style Style
@@ -33,7 +33,8 @@ func Free(text string) Cell { return Cell{Text: text, free: true} }
 // NewTable returns a table that writes to w. The caller must call Flush at the end.
 func NewTable(w io.Writer) *Table { return &Table{w: w, to: TerminalOf(w)} }
 
-// Head adds a row of headings. Columns with their name in brackets are left out if the rows are too wide.
+// Head adds a row of headings. Columns with their name in brackets are left out if the rows are
+// too wide.
 func (t *Table) Head(names ...string) {
 	var row []Cell
 	for _, name := range names {
@@ -43,8 +44,9 @@ func (t *Table) Head(names ...string) {
 	t.rows = append(t.rows, row)
 }
 
-// Row adds a row of cells or other values, which fmt formats. Empty cells become a dash. Control characters
-// are replaced, so that stored texts cannot break the line or send commands to the terminal.
+// Row adds a row of cells or other values, which fmt formats. Empty cells become a dash.
+// Control characters are replaced, so that stored texts cannot break the line or send commands
+// to the terminal.
 func (t *Table) Row(cells ...any) {
 	var row []Cell
 	for _, value := range cells {
@@ -84,6 +86,7 @@ func (t *Table) Flush() error {
 	if t.to.Width > 0 {
 		t.rows = fit(t.rows, t.to.Width)
 	}
+
 	widths := columns(t.rows)
 	for _, row := range t.rows {
 		var line strings.Builder
@@ -95,6 +98,7 @@ func (t *Table) Flush() error {
 		}
 		t.write(line.String() + "\n")
 	}
+
 	t.rows = nil
 	return t.err
 }
@@ -105,8 +109,8 @@ func (t *Table) write(text string) {
 	}
 }
 
-// columns returns the widths of the columns. The last cell of a row does not count, because nothing is
-// aligned after it.
+// columns returns the widths of the columns. The last cell of a row does not count, because
+// nothing is aligned after it.
 func columns(rows [][]Cell) (widths []int) {
 	for _, row := range rows {
 		for i, c := range row {
@@ -124,8 +128,8 @@ func columns(rows [][]Cell) (widths []int) {
 // leastFree is the minimum width of shortened columns.
 const leastFree = 12
 
-// fit tries to make the rows fit a width: it removes spare columns, then shortens free cells, starting with
-// the widest column.
+// fit tries to make the rows fit a width: it removes spare columns, then shortens free cells,
+// starting with the widest column.
 func fit(rows [][]Cell, most int) [][]Cell {
 	widths, over := extent(rows, most)
 	for i := len(widths) - 1; i >= 0 && over > 0; i-- {
@@ -136,12 +140,14 @@ func fit(rows [][]Cell, most int) [][]Cell {
 			widths, over = extent(rows, most)
 		}
 	}
+
 	shrinks := make([]bool, len(widths))
 	for _, row := range rows {
 		for i, c := range row {
 			shrinks[i] = shrinks[i] || c.free
 		}
 	}
+
 	for ; over > 0; over-- {
 		widest := -1
 		for i, width := range widths {
@@ -154,6 +160,7 @@ func fit(rows [][]Cell, most int) [][]Cell {
 		}
 		widths[widest]--
 	}
+
 	for _, row := range rows {
 		for i, c := range row {
 			if c.free {
@@ -164,7 +171,8 @@ func fit(rows [][]Cell, most int) [][]Cell {
 	return rows
 }
 
-// extent returns the widths of the columns, including last cells, and by how much their sum exceeds most.
+// extent returns the widths of the columns, including last cells, and by how much their sum
+// exceeds most.
 func extent(rows [][]Cell, most int) (widths []int, over int) {
 	widths = columns(rows)
 	for _, row := range rows {
@@ -182,6 +190,7 @@ func shorten(text string, width int) string {
 	if uniseg.StringWidth(text) <= width {
 		return text
 	}
+
 	kept, used, state := "", 1, -1
 	for rest := text; rest != ""; {
 		var cluster string
@@ -192,5 +201,6 @@ func shorten(text string, width int) string {
 		}
 		kept += cluster
 	}
+
 	return kept + "…"
 }

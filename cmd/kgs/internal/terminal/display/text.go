@@ -29,8 +29,8 @@ func Plural(n int, one string) string {
 	return fmt.Sprintf("%d %ss", n, one)
 }
 
-// Printable replaces control characters, line breaks, and characters that change the direction of the
-// following text.
+// Printable replaces control characters, line breaks, and characters that change the direction
+// of the following text.
 func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r >= '\u2028' && r <= '\u202e' || r >= '\u2066' && r <= '\u2069' {

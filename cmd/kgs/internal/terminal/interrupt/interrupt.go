@@ -1,9 +1,9 @@
-// Package interrupt turns the signals that end a command into the end of a context, so that the command can clean
-// up and say how far it got. Sleep is a pause that such an end cuts short.
+// Package interrupt turns the signals that end a command into the end of a context, so that the
+// command can clean up and say how far it got. Sleep is a pause that such an end cuts short.
 //
-// It catches SIGHUP from the start of the process. To a node, that signal means that it should reload its
-// settings, and must not end it while it starts. Go initializes packages in the order of their imports, and this
-// package has few, so it runs long before main.
+// It catches SIGHUP from the start of the process. To a node, that signal means that it should
+// reload its settings, and must not end it while it starts. Go initializes packages in the
+// order of their imports, and this package has few, so it runs long before main.
 package interrupt
 
 import (
@@ -31,14 +31,15 @@ func (c cause) Error() string { return "stopped by a signal (" + c.signal.String
 // Is makes the cause match the context's error, because net/http returns it in place of that.
 func (c cause) Is(target error) bool { return target == context.Canceled }
 
-// Catch returns a context that ends at SIGINT or SIGTERM, and at SIGHUP if hangup is set. A second signal ends
-// the process at once.
+// Catch returns a context that ends at SIGINT or SIGTERM, and at SIGHUP if hangup is set. A
+// second signal ends the process at once.
 func Catch(hangup bool) context.Context {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	stops, more := make(chan os.Signal, 1), hangups
 	if !hangup {
 		more = nil
 	}
+
 	signal.Notify(stops, os.Interrupt, syscall.SIGTERM)
 	go func() {
 		var got os.Signal
@@ -52,6 +53,7 @@ func Catch(hangup bool) context.Context {
 		}
 		cancel(cause{got.(syscall.Signal)})
 	}()
+
 	return ctx
 }
 
@@ -65,11 +67,13 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// delivery is how long Reraise waits for its signal. It never comes if the process was started to ignore it.
+// delivery is how long Reraise waits for its signal. It never comes if the process was started
+// to ignore it.
 const delivery = time.Second
 
-// Reraise ends the process with the signal that has ended a context of Catch. It returns if there was none. A
-// shell stops a script at Ctrl-C only if the command has died of the signal; an exit code is not enough.
+// Reraise ends the process with the signal that has ended a context of Catch. It returns if
+// there was none. A shell stops a script at Ctrl-C only if the command has died of the signal;
+// an exit code is not enough.
 func Reraise(ctx context.Context) {
 	c, ok := errors.AsType[cause](context.Cause(ctx))
 	if !ok {

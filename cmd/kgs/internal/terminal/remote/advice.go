@@ -97,7 +97,8 @@ func proxyVariable(scheme string) string {
 	return upper
 }
 
-// explainNoLeader adds advice to the error no_leader. It asks /readyz, which answers in every state.
+// explainNoLeader adds advice to the error no_leader. It asks /readyz, which answers in every
+// state.
 func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 	for _, addr := range f.Addrs {
 		if report := CheckReady(cmd.Context(), f.HTTPClient(), addr, ProbeTimeout); report != nil &&

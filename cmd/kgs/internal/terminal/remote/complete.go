@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// completeTimeout is how long a completion may wait for the cluster. Errors are ignored, because the command
-// line is the wrong place to show them.
+// completeTimeout is how long a completion may wait for the cluster. Errors are ignored,
+// because the command line is the wrong place to show them.
 const completeTimeout = time.Second
 
 // Lookup requests the values that a flag or an argument can have.

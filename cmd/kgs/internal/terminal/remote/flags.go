@@ -22,8 +22,8 @@ import (
 
 const defaultHost = "127.0.0.1:8080"
 
-// Flags are the flags of all client commands. Run fills them from the environment and the defaults before
-// it calls the action.
+// Flags are the flags of all client commands. Run fills them from the environment and the
+// defaults before it calls the action.
 type Flags struct {
 	Addrs   []string
 	Token   string
@@ -31,7 +31,8 @@ type Flags struct {
 	Domain  string      // of links and tags
 	Format  cli.Format
 	Timeout time.Duration
-	// NoRetry means that --timeout limits a large transfer, and that Run must not repeat the action.
+	// NoRetry means that --timeout limits a large transfer, and that Run must not repeat the
+	// action.
 	NoRetry bool
 
 	tokenFile    string
@@ -52,7 +53,8 @@ func (f *Flags) Register(group *cobra.Command) *cobra.Command {
 	return group
 }
 
-// SetDefaultTimeout changes the default of --timeout after Register, and its usage unless that is "".
+// SetDefaultTimeout changes the default of --timeout after Register, and its usage unless that
+// is "".
 func (f *Flags) SetDefaultTimeout(group *cobra.Command, timeout time.Duration, usage string) {
 	f.Timeout = timeout
 	flag := group.PersistentFlags().Lookup("timeout")
@@ -64,6 +66,7 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 	if f.Timeout <= 0 {
 		return nil, cli.UsageError(cmd, "--timeout %s: want more than 0", f.Timeout)
 	}
+
 	f.acceptDomainInKeys(cmd)
 	f.timeoutGiven = cmd.Flags().Changed("timeout")
 	from, scheme := settings.Sources{}, "http://"
@@ -71,6 +74,7 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 	if err != nil {
 		return nil, cli.UsageError(cmd, "%v", from.Explain(err))
 	}
+
 	if f.ca != "" {
 		config, err := TrustCA(f.ca)
 		if err != nil {
@@ -78,18 +82,21 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 		}
 		f.TLS, scheme = config, "https://"
 	}
+
 	if len(f.Addrs) == 0 && !from.IsDefault("addr") {
 		return nil, cli.UsageError(cmd, "%s names no address", from.Name("addr"))
 	}
 	if len(f.Addrs) == 0 {
 		f.Addrs = []string{defaultHost}
 	}
+
 	mayBeSplit, isSplit := splitPassword(f.Addrs)
 	for i, addr := range f.Addrs {
 		if !strings.Contains(addr, "://") {
 			f.Addrs[i] = scheme + addr
 		}
 	}
+
 	c, err := f.NewClient(f.Timeout, f.Addrs...)
 	if isSplit || mayBeSplit && err != nil { // other errors would show parts of the password as addresses
 		return nil, cli.UsageError(cmd, "%s: a comma separates addresses: in a password, write it as %%2C; otherwise start each address with %s",
@@ -101,8 +108,8 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 	return &Session{Client: c, Cmd: cmd, Out: f.Format.Output(cmd), Stderr: cmd.ErrOrStderr()}, nil
 }
 
-// splitPassword reports whether a comma in a password may have cut one address into two. That is as good as certain if
-// the second part has an @ but no password of its own.
+// splitPassword reports whether a comma in a password may have cut one address into two. That
+// is as good as certain if the second part has an @ but no password of its own.
 func splitPassword(addrs []string) (possible, certain bool) {
 	for _, addr := range addrs[1:] {
 		if user, _, ok := strings.Cut(addr, "@"); ok && !strings.Contains(user, "://") {
@@ -112,7 +119,8 @@ func splitPassword(addrs []string) (possible, certain bool) {
 	return possible, certain
 }
 
-// noteMissingHost says what an address such as :8080 means, because it may come from "$HOST:8080" with HOST unset.
+// noteMissingHost says what an address such as :8080 means, because it may come from
+// "$HOST:8080" with HOST unset.
 func (f *Flags) noteMissingHost(s *Session) {
 	for _, addr := range f.Addrs {
 		if u, err := url.Parse(addr); err == nil && u.Hostname() == "" {
@@ -142,6 +150,7 @@ func (f *Flags) findToken(cmd *cobra.Command, from settings.Sources) error {
 			}
 		}
 	}
+
 	f.Token, f.tokenFrom = strings.TrimSpace(f.Token), from.Name(source)
 	if at := strings.IndexFunc(f.Token, func(r rune) bool {
 		return r <= ' ' || r > '~' || strings.ContainsRune(`"'`, r)
@@ -167,8 +176,8 @@ func describeChar(text string) string {
 	}
 }
 
-// NewClient creates another client for an action. It waits for a node that is not running only if --timeout
-// was given.
+// NewClient creates another client for an action. It waits for a node that is not running only
+// if --timeout was given.
 func (f *Flags) NewClient(timeout time.Duration, addrs ...string) (*client.Client, error) {
 	c, err := client.New(client.Config{
 		Addrs:    addrs,

@@ -41,17 +41,19 @@ func (f *Flags) acceptDomainInKeys(cmd *cobra.Command) {
 	}
 }
 
-// acceptShortURLs returns an action that replaces the short URLs among its arguments, and then calls do. If one of
-// them is wrong, nothing happens.
+// acceptShortURLs returns an action that replaces the short URLs among its arguments, and then
+// calls do. If one of them is wrong, nothing happens.
 func (f *Flags) acceptShortURLs(do Action) Action {
 	return func(ctx context.Context, s *Session, args []string) error {
 		if !takesKeys(s.Cmd) || !slices.ContainsFunc(args, s.isURL) {
 			return do(ctx, s, args)
 		}
+
 		site, err := f.site(ctx, s, args)
 		if err != nil {
 			return err
 		}
+
 		keys := slices.Clone(args)
 		for i, arg := range args {
 			if !s.isURL(arg) {
@@ -61,12 +63,13 @@ func (f *Flags) acceptShortURLs(do Action) Action {
 				return cli.Local(err)
 			}
 		}
+
 		return do(ctx, s, keys)
 	}
 }
 
-// site asks for the addresses of the cluster. It asks for those of the other nodes only if an argument needs them,
-// because a node that is down delays that answer.
+// site asks for the addresses of the cluster. It asks for those of the other nodes only if an
+// argument needs them, because a node that is down delays that answer.
 func (f *Flags) site(ctx context.Context, s *Session, args []string) (linkSite, error) {
 	domains, err := s.KnownDomains(ctx)
 	site := linkSite{Domains: domains, Nodes: slices.Clone(f.Addrs)}
@@ -77,6 +80,7 @@ func (f *Flags) site(ctx context.Context, s *Session, args []string) (linkSite, 
 	if err != nil || !slices.ContainsFunc(args, isUnknown) {
 		return site, err
 	}
+
 	status, err := s.ClusterStatus(ctx)
 	for _, node := range status.Nodes {
 		site.Nodes = append(site.Nodes, node.HTTP)
@@ -95,6 +99,7 @@ func (f *Flags) keyOf(s *Session, site linkSite, arg string) (string, error) {
 	case link.Guessed:
 		fmt.Fprintf(s.Stderr, "the cluster does not know the host of %s, so this is %s of the default domain\n", arg, link.Key)
 	}
+
 	switch {
 	case !namesLinks(s.Cmd):
 	case f.Domain != client.AllDomains && link.Domain != site.Domain(f.Domain):

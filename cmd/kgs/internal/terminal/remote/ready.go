@@ -17,13 +17,15 @@ func CheckReady(ctx context.Context, web *http.Client, url string, within time.D
 	return Probe(ctx, web, url, "/readyz?verbose", within)
 }
 
-// Probe requests a page below /readyz. If the node is not ready, the error is the text of that page.
+// Probe requests a page below /readyz. If the node is not ready, the error is the text of that
+// page.
 func Probe(ctx context.Context, web *http.Client, url, page string, within time.Duration) error {
 	_, err := ProbeHeader(ctx, web, url, page, within)
 	return err
 }
 
-// ProbeHeader is Probe, and also returns the header of the response. It is nil if nothing has answered.
+// ProbeHeader is Probe, and also returns the header of the response. It is nil if nothing has
+// answered.
 func ProbeHeader(ctx context.Context, web *http.Client, url, page string, within time.Duration) (http.Header, error) {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()

@@ -1,7 +1,8 @@
-// Package remote connects a client command to a running cluster. It owns the flags that all such commands share,
-// finds the token, retries until --timeout, and adds advice to errors.
+// Package remote connects a client command to a running cluster. It owns the flags that all
+// such commands share, finds the token, retries until --timeout, and adds advice to errors.
 //
-// A command calls Flags.Register, checks its own flags in its PreRunE, and passes its Action to Flags.Run.
+// A command calls Flags.Register, checks its own flags in its PreRunE, and passes its Action to
+// Flags.Run.
 package remote
 
 import (
@@ -27,11 +28,12 @@ type Session struct {
 	Printed bool
 }
 
-// Action is the function of a client command. Its errors come from the server unless they are marked by cli.Local.
+// Action is the function of a client command. Its errors come from the server unless they are
+// marked by cli.Local.
 type Action func(ctx context.Context, s *Session, args []string) error
 
-// targetFlags select what a command acts on. Without them it acts on something else: the node of this machine,
-// without TLS, the default key space or domain, a new key, or Amazon's S3.
+// targetFlags select what a command acts on. Without them it acts on something else: the node
+// of this machine, without TLS, the default key space or domain, a new key, or Amazon's S3.
 var targetFlags = []string{"addr", "ca", "keyspace", "domain", "key", "s3-endpoint"}
 
 // Run returns an action as the RunE of a command.
@@ -40,11 +42,13 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 		if err := cli.RefuseEmpty(cmd, targetFlags...); err != nil {
 			return err
 		}
+
 		s, err := f.open(cmd)
 		if err != nil {
 			return err
 		}
 		defer func() { s.Close() }() // retry may have replaced the client
+
 		f.noteMissingHost(s)
 		err = f.retry(cmd.Context(), s, f.acceptShortURLs(do), args)
 		if err == nil || cli.IsLocal(err) {
@@ -65,7 +69,8 @@ func Show[T any](rows func(*display.Table, T), call func(ctx context.Context, s 
 	}
 }
 
-// ShowList is Show for a list that a method of the client returns. In JSON, the list is the field name.
+// ShowList is Show for a list that a method of the client returns. In JSON, the list is the
+// field name.
 func ShowList[T any](name string, rows func(*display.Table, []T), list func(*client.Client, context.Context, ...client.Option) ([]T, error)) Action {
 	return func(ctx context.Context, s *Session, _ []string) error {
 		items, err := list(s.Client, ctx)
@@ -76,7 +81,8 @@ func ShowList[T any](name string, rows func(*display.Table, []T), list func(*cli
 	}
 }
 
-// Confirm prints a line to stderr if err is nil, and returns err. It is for changes that have no data to show.
+// Confirm prints a line to stderr if err is nil, and returns err. It is for changes that have
+// no data to show.
 func (s *Session) Confirm(err error, format string, args ...any) error {
 	if err == nil {
 		fmt.Fprintf(s.Stderr, format+"\n", args...)
@@ -84,7 +90,8 @@ func (s *Session) Confirm(err error, format string, args ...any) error {
 	return err
 }
 
-// Interactive reports whether a person runs the command. Any redirection, or JSON output, indicates a script.
+// Interactive reports whether a person runs the command. Any redirection, or JSON output,
+// indicates a script.
 func (s *Session) Interactive() bool {
 	stdin, ok := s.Cmd.InOrStdin().(*os.File)
 	return ok &&

@@ -12,8 +12,9 @@ import (
 
 const retryPause = 200 * time.Millisecond
 
-// retry runs the action of a command. If --timeout is given, it repeats it until then while no node is
-// available. A Client alone gives up after some seconds, which is too early if the cluster is restarting.
+// retry runs the action of a command. If --timeout is given, it repeats it until then while no
+// node is available. A Client alone gives up after some seconds, which is too early if the
+// cluster is restarting.
 func (f *Flags) retry(ctx context.Context, s *Session, do Action, args []string) error {
 	for end := time.Now().Add(f.Timeout); ; {
 		err := do(ctx, s, args)
@@ -23,14 +24,17 @@ func (f *Flags) retry(ctx context.Context, s *Session, do Action, args []string)
 		if !interrupt.Sleep(ctx, retryPause) {
 			return err
 		}
+
 		left := time.Until(end)
 		if left <= 0 {
 			return err
 		}
+
 		c, failed := f.NewClient(left, f.Addrs...)
 		if failed != nil {
 			return err
 		}
+
 		s.Close()
 		s.Client = c
 	}

@@ -23,18 +23,20 @@ type linkSite struct {
 // namedLink is what a short URL names.
 type namedLink struct {
 	Domain, Key string // Domain may be client.DefaultDomain
-	// Guessed is set if the cluster does not know the host. Such a host serves the default domain if a proxy
-	// forwards it to the nodes, but it may as well belong to another service.
+	// Guessed is set if the cluster does not know the host. Such a host serves the default
+	// domain if a proxy forwards it to the nodes, but it may as well belong to another service.
 	Guessed bool
 }
 
-// Parse returns the link of a short URL, with or without its scheme. Like a node, it ignores the query, a final
-// slash, the + of a preview, and the punctuation that a text has put around the URL.
+// Parse returns the link of a short URL, with or without its scheme. Like a node, it ignores
+// the query, a final slash, the + of a preview, and the punctuation that a text has put around
+// the URL.
 func (s linkSite) Parse(text string) (namedLink, error) {
 	u, err := parseURL(strings.TrimFunc(text, isAttached))
 	if err != nil {
 		return namedLink{}, fmt.Errorf("%q is neither a key nor a short URL", text)
 	}
+
 	link, path := namedLink{Domain: client.DefaultDomain}, u.Path
 	base, hasDefault := s.base()
 	prefix := strings.TrimRight(base.Path, "/") + "/"
@@ -50,6 +52,7 @@ func (s linkSite) Parse(text string) (namedLink, error) {
 	default:
 		return namedLink{}, fmt.Errorf("%s is not a short URL of this cluster: they start with %s, or with a host in 'kgs domains list'", u.Host+u.Path, base)
 	}
+
 	key, below, _ := strings.Cut(strings.TrimPrefix(strings.TrimRightFunc(path, isAttached), "/"), "/")
 	if link.Key = key; key == "" || !slices.Contains([]string{"", "qr", "unlock"}, below) {
 		return namedLink{}, fmt.Errorf("%s is not a short URL: want one key after the host", u.Host+u.Path)
@@ -57,7 +60,8 @@ func (s linkSite) Parse(text string) (namedLink, error) {
 	return link, nil
 }
 
-// Domain returns the name of the domain that a user means by a host, or the text itself if there is none.
+// Domain returns the name of the domain that a user means by a host, or the text itself if
+// there is none.
 func (s linkSite) Domain(text string) string {
 	u, err := parseURL(text)
 	if err != nil {
@@ -81,7 +85,8 @@ func parseURL(text string) (*url.URL, error) {
 	return url.Parse(text)
 }
 
-// base returns the start of the short URLs of the default domain, and whether the token may use that domain.
+// base returns the start of the short URLs of the default domain, and whether the token may use
+// that domain.
 func (s linkSite) base() (*url.URL, bool) {
 	for _, d := range s.Domains {
 		if u, err := url.Parse(d.BaseURL); err == nil && d.Name == client.DefaultDomain {
@@ -108,7 +113,8 @@ func (s linkSite) isNode(u *url.URL) bool {
 	})
 }
 
-// sameHost compares ports too, because two clusters may share a machine. It does not tell http from https.
+// sameHost compares ports too, because two clusters may share a machine. It does not tell http
+// from https.
 func sameHost(a, b *url.URL) bool {
 	port := func(u *url.URL) string {
 		if port := u.Port(); port != "80" && port != "443" {

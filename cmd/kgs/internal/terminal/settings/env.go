@@ -19,8 +19,8 @@ func EnvName(flag string) string {
 	return "KGS_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// Getenv returns the value of a variable without surrounding spaces, such as the carriage return that
-// Windows adds to each line of a file.
+// Getenv returns the value of a variable without surrounding spaces, such as the carriage
+// return that Windows adds to each line of a file.
 func Getenv(name string) (string, error) {
 	value := strings.TrimSpace(os.Getenv(name))
 	switch {
@@ -42,8 +42,9 @@ func isQuoted(text string) bool {
 // clientVariables configure client commands, which often run in the shell that started a node.
 var clientVariables = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FILE"}
 
-// MisspelledVariables returns a warning for each variable that resembles a setting, such as KGS_BACKUPDIR.
-// They are not errors, because scripts and Kubernetes set other variables that start with KGS_.
+// MisspelledVariables returns a warning for each variable that resembles a setting, such as
+// KGS_BACKUPDIR. They are not errors, because scripts and Kubernetes set other variables that
+// start with KGS_.
 func MisspelledVariables(flags *pflag.FlagSet) (warnings []string) {
 	for _, pair := range os.Environ() {
 		variable, _, _ := strings.Cut(pair, "=")
@@ -66,6 +67,7 @@ func (s Sources) SetFromEnv(flags *pflag.FlagSet, name string) error {
 	if flag.Changed {
 		return nil
 	}
+
 	text, err := Getenv(variable)
 	switch {
 	case err != nil:
@@ -77,6 +79,7 @@ func (s Sources) SetFromEnv(flags *pflag.FlagSet, name string) error {
 	case text == "" || name == "help":
 		return nil
 	}
+
 	s[name] = fromEnv + variable
 	if err := flag.Value.Set(text); err != nil {
 		return fmt.Errorf("%s=%s: %w", variable, WithoutPassword(text), err)

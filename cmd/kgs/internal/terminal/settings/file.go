@@ -23,14 +23,15 @@ type fileEntry struct {
 	fault       error
 }
 
-// parseFile parses a configuration file: a flat YAML or JSON mapping of names to values. The flags interpret
-// the values. Names may have underscores and capitals, as in node_id. Duplicate names are an error, because it
-// would be unclear which value counts.
+// parseFile parses a configuration file: a flat YAML or JSON mapping of names to values. The
+// flags interpret the values. Names may have underscores and capitals, as in node_id. Duplicate
+// names are an error, because it would be unclear which value counts.
 func parseFile(data []byte) ([]fileEntry, error) {
 	data = textfile.Decode(data)
 	if err := textfile.Check(data); err != nil {
 		return nil, err
 	}
+
 	data = bytes.ReplaceAll(data, []byte("\u00a0"), []byte(" ")) // from a web page
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var file yaml.Node
@@ -39,23 +40,28 @@ func parseFile(data []byte) ([]fileEntry, error) {
 	} else if err != nil {
 		return nil, yamlError(err)
 	}
+
 	var more yaml.Node
 	err := decoder.Decode(&more)
 	for err == nil && isEmpty(&more) {
 		err = decoder.Decode(&more)
 	}
+
 	if err == nil {
 		return nil, fmt.Errorf("line %d: a second YAML document starts here; want only one", more.Line)
 	} else if !errors.Is(err, io.EOF) {
 		return nil, yamlError(err)
 	}
+
 	if isEmpty(&file) {
 		return nil, nil
 	}
+
 	mapping := file.Content[0]
 	if mapping.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("line %d: want one setting per line, such as node-id: n1", mapping.Line)
 	}
+
 	var entries []fileEntry
 	seen := map[string]int{}
 	for i := 0; i < len(mapping.Content); i += 2 {
@@ -71,6 +77,7 @@ func parseFile(data []byte) ([]fileEntry, error) {
 		text, err := settingText(value)
 		entries = append(entries, fileEntry{key.Value, name, text, key.Line, err})
 	}
+
 	return entries, nil
 }
 
@@ -138,10 +145,12 @@ func applyFile(flags *pflag.FlagSet, path string, from Sources) error {
 	if err != nil {
 		return fmt.Errorf("configuration file: %w", err)
 	}
+
 	entries, err := parseFile(data)
 	if err != nil {
 		return fmt.Errorf("configuration file %s: %w", path, err)
 	}
+
 	var faults []error
 	for _, e := range entries {
 		place := fmt.Sprintf("%s:%d", path, e.line)
@@ -159,6 +168,7 @@ func applyFile(flags *pflag.FlagSet, path string, from Sources) error {
 			}
 		}
 	}
+
 	return errors.Join(faults...)
 }
 

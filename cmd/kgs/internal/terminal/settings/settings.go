@@ -1,6 +1,7 @@
-// Package settings fills flags from the command line, the environment (KGS_NODE_ID for --node-id) and a
-// configuration file, in this order of precedence. It records the source of each value, so that an error can
-// name a setting as the user wrote it. A text means the same in all three places.
+// Package settings fills flags from the command line, the environment (KGS_NODE_ID for
+// --node-id) and a configuration file, in this order of precedence. It records the source of
+// each value, so that an error can name a setting as the user wrote it. A text means the same
+// in all three places.
 package settings
 
 import (
@@ -76,8 +77,8 @@ type explainedError struct {
 func (e explainedError) Error() string { return e.text }
 func (e explainedError) Unwrap() error { return e.error }
 
-// Apply sets the flags that are not on the command line from the environment and the file. Each error
-// names its source.
+// Apply sets the flags that are not on the command line from the environment and the file. Each
+// error names its source.
 func Apply(flags *pflag.FlagSet) (Sources, error) {
 	from := Sources{}
 	var faults []error
@@ -87,6 +88,7 @@ func Apply(flags *pflag.FlagSet) (Sources, error) {
 		}
 		faults = append(faults, from.SetFromEnv(flags, flag.Name))
 	})
+
 	path, err := flags.GetString(ConfigFlag)
 	if err != nil {
 		return nil, err
@@ -97,8 +99,8 @@ func Apply(flags *pflag.FlagSet) (Sources, error) {
 	return from, errors.Join(append(faults, ignoreInitialCluster(flags, from))...)
 }
 
-// ignoreInitialCluster lets join override an initial cluster that was probably meant for other nodes: one from
-// the environment, or from a file that does not also set join.
+// ignoreInitialCluster lets join override an initial cluster that was probably meant for other
+// nodes: one from the environment, or from a file that does not also set join.
 func ignoreInitialCluster(flags *pflag.FlagSet, from Sources) error {
 	const initial, join = "initial-cluster", "join"
 	inFile := strings.HasPrefix(from[initial], fromFile)

@@ -14,8 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
-// spelled is the value of a flag that can be written in more ways than pflag accepts. The same text then means
-// the same on the command line, in a YAML file and in the environment.
+// spelled is the value of a flag that can be written in more ways than pflag accepts. The same
+// text then means the same on the command line, in a YAML file and in the environment.
 type spelled struct {
 	pflag.Value
 	spelling
@@ -71,6 +71,7 @@ func Spell(flags *pflag.FlagSet) {
 		default:
 			return
 		}
+
 		if _, done := flag.Value.(spelled); !done {
 			flag.Value = spelled{flag.Value, how}
 		}
@@ -89,7 +90,8 @@ func SpellAll(cmd *cobra.Command) {
 	}
 }
 
-// SplitList returns the items of a list, which commas or line breaks separate. It leaves out empty ones.
+// SplitList returns the items of a list, which commas or line breaks separate. It leaves out
+// empty ones.
 func SplitList(text string) (items []string) {
 	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '\n' || r == '\r' }) {
 		if item = strings.TrimSpace(item); item != "" {
@@ -105,12 +107,13 @@ func readList(text string) (string, error) { return strings.Join(SplitList(text)
 var (
 	quotedRole = regexp.MustCompile(`(?m)(^|,)\s*"(group|domain|email):`)
 	nextRole   = regexp.MustCompile(`,\s*(group|domain|email):`)
-	// groupRole matches the rule for a group such as "Sales, Europe" or cn=ops,dc=example. It does not match a rule
-	// that a mistyped one follows, such as group:a=read,b=write.
+	// groupRole matches the rule for a group such as "Sales, Europe" or cn=ops,dc=example. It
+	// does not match a rule that a mistyped one follows, such as group:a=read,b=write.
 	groupRole = regexp.MustCompile(`^group:([^=]*|.*=[^,]*)=[^,=]*$`)
 )
 
-// readRoles is readList for the rules of sign-in, in which the name of a group may have commas. pflag reads CSV.
+// readRoles is readList for the rules of sign-in, in which the name of a group may have commas.
+// pflag reads CSV.
 func readRoles(text string) (string, error) {
 	if quotedRole.MatchString(text) {
 		return readList(text)
@@ -126,7 +129,8 @@ func readRoles(text string) (string, error) {
 	return strings.Join(rules, ","), nil
 }
 
-// readInt removes leading zeros, which would make the number octal, and the .0 that some programs write.
+// readInt removes leading zeros, which would make the number octal, and the .0 that some
+// programs write.
 func readInt(text string) (string, error) {
 	text = strings.TrimSuffix(strings.TrimPrefix(text, "+"), ".0")
 	if digits := strings.TrimLeft(text, "0"); digits != "" && digits[0] >= '1' && digits[0] <= '9' {
@@ -146,7 +150,8 @@ func readBool(text string) (string, error) {
 	return text, nil
 }
 
-// readSwitch is for a setting whose value is on or off, which YAML 1.1 and many tools treat as booleans.
+// readSwitch is for a setting whose value is on or off, which YAML 1.1 and many tools treat as
+// booleans.
 func readSwitch(text string) (string, error) {
 	switch lower := strings.ToLower(text); lower {
 	case "on", "yes", "true":
@@ -157,8 +162,8 @@ func readSwitch(text string) (string, error) {
 	return text, nil
 }
 
-// readDuration and readTime write a value in the form that pflag and older nodes understand. They leave an
-// invalid one to be refused there.
+// readDuration and readTime write a value in the form that pflag and older nodes understand.
+// They leave an invalid one to be refused there.
 func readDuration(text string) (string, error) {
 	if d, err := timetext.ParseDuration(text); err == nil {
 		return d.String(), nil
@@ -175,12 +180,13 @@ func readTime(text string) (string, error) {
 
 var variable = regexp.MustCompile(`(^|/)\$`)
 
-// readPath expands ~, which no shell does in a file or after --flag=. A path that exists as written takes
-// precedence, because earlier versions created a directory named ~.
+// readPath expands ~, which no shell does in a file or after --flag=. A path that exists as
+// written takes precedence, because earlier versions created a directory named ~.
 func readPath(text string) (string, error) {
 	if _, err := os.Lstat(text); err == nil {
 		return text, nil
 	}
+
 	switch text = strings.TrimSpace(text); { // a YAML block ends with a line break
 	case text == "~" || strings.HasPrefix(text, "~/"):
 		home, err := os.UserHomeDir()
@@ -191,5 +197,6 @@ func readPath(text string) (string, error) {
 	case strings.HasPrefix(text, "~") || variable.MatchString(text):
 		return "", errors.New("only a shell replaces ~USER and $VARIABLE: write the whole path")
 	}
+
 	return text, nil
 }

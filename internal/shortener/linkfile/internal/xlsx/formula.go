@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// A cell with the formula HYPERLINK(target, text) stores only the text. So this package computes the target, if it is
-// made of texts and cells of the same row, joined by &.
+// A cell with the formula HYPERLINK(target, text) stores only the text. So this package
+// computes the target, if it is made of texts and cells of the same row, joined by &.
 
 // term is a text, or else the cell in a column.
 type term struct {
@@ -19,13 +19,15 @@ const maxTerms = 32
 
 var firstTerm = regexp.MustCompile(`^\s*(?:"((?:[^"]|"")*)"|\$?([A-Z]+\d+))\s*([&,)])`)
 
-// cutHyperlink returns what follows the opening parenthesis, if a formula starts with a call of HYPERLINK.
+// cutHyperlink returns what follows the opening parenthesis, if a formula starts with a call of
+// HYPERLINK.
 func cutHyperlink(formula string) (rest string, ok bool) {
 	name, rest, _ := strings.Cut(formula, "(")
 	return rest, strings.EqualFold(strings.Trim(name, "= "), "HYPERLINK")
 }
 
-// hidesTarget reports whether a formula is a call of HYPERLINK with a text. Without one, the cell stores the target.
+// hidesTarget reports whether a formula is a call of HYPERLINK with a text. Without one, the
+// cell stores the target.
 func hidesTarget(formula string) bool {
 	rest, ok := cutHyperlink(formula)
 	for i, depth, quoted := 0, 0, false; ok && i < len(rest) && depth >= 0; i++ {
@@ -41,20 +43,24 @@ func hidesTarget(formula string) bool {
 			return true
 		}
 	}
+
 	return false
 }
 
-// parseHyperlink returns the terms of the target of a formula in a row. It returns nil for any other formula.
+// parseHyperlink returns the terms of the target of a formula in a row. It returns nil for any
+// other formula.
 func parseHyperlink(formula string, row int) (terms []term) {
 	rest, ok := cutHyperlink(formula)
 	if !ok {
 		return nil
 	}
+
 	for len(terms) < maxTerms {
 		match := firstTerm.FindStringSubmatch(rest)
 		if match == nil {
 			return nil
 		}
+
 		t := term{text: strings.ReplaceAll(match[1], `""`, `"`), column: -1}
 		if match[2] != "" {
 			at, ok := parsePlace(match[2])
@@ -62,10 +68,12 @@ func parseHyperlink(formula string, row int) (terms []term) {
 				return nil
 			}
 		}
+
 		if terms, rest = append(terms, t), rest[len(match[0]):]; match[3] != "&" {
 			return terms
 		}
 	}
+
 	return nil
 }
 
@@ -84,5 +92,6 @@ func target(terms []term, cells []Cell) string {
 			return ""
 		}
 	}
+
 	return joined.String()
 }

@@ -18,9 +18,11 @@ type Row struct {
 type Cell struct {
 	Text string
 	Link string // the target of its hyperlink, or ""
-	// LinkUnknown is set for a HYPERLINK formula whose target this package cannot compute, unless Text is the target.
+	// LinkUnknown is set for a HYPERLINK formula whose target this package cannot compute,
+	// unless Text is the target.
 	LinkUnknown bool
-	// Converted is set for a date or a number that may have been typed as something else, such as DEC1 or 1e5.
+	// Converted is set for a date or a number that may have been typed as something else, such
+	// as DEC1 or 1e5.
 	Converted bool
 	// Uncomputed is set for a formula whose result the file lacks. Text is the formula.
 	Uncomputed bool
@@ -91,9 +93,11 @@ func (r *Rows) readRow() error {
 		}
 		number = given
 	}
+
 	if number > maxRows {
 		return tooLarge("%d rows", maxRows)
 	}
+
 	r.row, r.rowText = Row{Number: number, Hidden: x.flag("hidden"), Cells: r.row.Cells[:0]}, 0
 	for depth, column := x.depth, -1; x.next() && x.depth >= depth; {
 		if x.start != "c" {
@@ -108,6 +112,7 @@ func (r *Rows) readRow() error {
 			return err
 		}
 	}
+
 	if x.err != nil || len(r.row.Cells) == 0 {
 		return x.err
 	}
@@ -133,6 +138,7 @@ func (r *Rows) readCell(column int) (cell Cell, err error) {
 			}
 		}
 	}
+
 	switch {
 	case isFormula && (!hasResult || stored == "0" && r.book.recalculate):
 		return Cell{Text: "=" + formula, Uncomputed: true}, nil
@@ -151,6 +157,7 @@ func (r *Rows) readCell(column int) (cell Cell, err error) {
 	default: // a text, an error such as #N/A, or a date in ISO 8601
 		cell = Cell{Text: unescape(stored), Converted: kind == "d"}
 	}
+
 	return cell, err
 }
 
@@ -185,7 +192,8 @@ func (r *Rows) put(column int, cell Cell) error {
 	return r.count(cell.Text)
 }
 
-// count limits the text that a sheet yields. Many cells can share a long one, so the size of the file does not.
+// count limits the text that a sheet yields. Many cells can share a long one, so the size of
+// the file does not.
 func (r *Rows) count(text string) error {
 	if r.rowText += len(text); r.rowText > maxText {
 		return errLongText
@@ -221,6 +229,7 @@ func (r *Rows) addLinks() error {
 		} else if area := r.links.at(at); area != nil && cell.Text != "" {
 			cell.Link = area.link
 		}
+
 		if f := r.formulas[column]; f.row == at.row && f.hidden && cell.Link == "" && cell.Text != "" {
 			cell.LinkUnknown = true
 		}

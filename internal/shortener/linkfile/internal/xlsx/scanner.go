@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// scanner reads the tokens of a part. It ignores name spaces, which differ between the variants of the format. Its
-// memory does not depend on the size or the depth of the XML.
+// scanner reads the tokens of a part. It ignores name spaces, which differ between the variants
+// of the format. Its memory does not depend on the size or the depth of the XML.
 type scanner struct {
 	start, end string // the name of the element that the token starts or ends, or ""
 	text       []byte // valid until the next token
@@ -37,6 +37,7 @@ func (x *scanner) next() bool {
 	if x.err != nil {
 		return false
 	}
+
 	x.start = ""
 	x.end = ""
 	x.text = nil
@@ -52,6 +53,7 @@ func (x *scanner) next() bool {
 	case xml.CharData:
 		x.text = t
 	}
+
 	switch {
 	case x.part.stopped != nil:
 		x.err = x.part.stopped
@@ -62,6 +64,7 @@ func (x *scanner) next() bool {
 	case err != nil && err != io.EOF:
 		x.err = damaged(fmt.Sprintf("%.200s", err))
 	}
+
 	return err == nil && x.err == nil
 }
 
@@ -77,8 +80,9 @@ func (x *scanner) attr(name string) string {
 
 func (x *scanner) flag(name string) bool { return x.attr(name) == "1" || x.attr(name) == "true" }
 
-// content returns the text of the element that has started, and skips to its end. Of the elements in it, only t has
-// text. Those in rPh are left out: they say how Japanese is pronounced.
+// content returns the text of the element that has started, and skips to its end. Of the
+// elements in it, only t has text. Those in rPh are left out: they say how Japanese is
+// pronounced.
 func (x *scanner) content(buf []byte) []byte {
 	inText, phonetic := x.start != "si" && x.start != "is", false
 	for depth := x.depth; x.next() && x.depth >= depth; {
@@ -93,6 +97,7 @@ func (x *scanner) content(buf []byte) []byte {
 			}
 		}
 	}
+
 	return buf
 }
 

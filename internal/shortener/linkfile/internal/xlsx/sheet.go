@@ -28,19 +28,22 @@ type span struct {
 	link        string
 }
 
-// Scan reads the whole sheet, so that a damaged one is refused before any row is used. It passes visit the rows without
-// what the sheet lists after them: hyperlinks, and merged cells. Call it once, before Rows.
+// Scan reads the whole sheet, so that a damaged one is refused before any row is used. It
+// passes visit the rows without what the sheet lists after them: hyperlinks, and merged cells.
+// Call it once, before Rows.
 func (s *Sheet) Scan(visit func(Row)) error {
 	related, err := s.book.relations(s.part)
 	if err != nil {
 		return err
 	}
+
 	var links, merged []span
 	rows := s.Rows()
 	rows.other = func(x *scanner) error {
 		if x.start != "hyperlink" && x.start != "mergeCell" {
 			return nil
 		}
+
 		area, ok := parseSpan(x.attr("ref"))
 		if x.start == "mergeCell" {
 			if !ok || area.last.row == area.first.row {
@@ -50,17 +53,21 @@ func (s *Sheet) Scan(visit func(Row)) error {
 			merged = append(merged, area)
 			return s.book.keep(entrySize)
 		}
+
 		if area.link = related.byID[x.attr("id")].target; !ok || area.link == "" { // it leads to another cell
 			return nil
 		}
+
 		size := entrySize
 		if fragment := x.attr("location"); fragment != "" {
 			area.link += "#" + fragment
 			size += len(area.link)
 		}
+
 		links = append(links, area)
 		return s.book.keep(size)
 	}
+
 	for {
 		row, err := rows.Next()
 		if err == io.EOF {
@@ -70,6 +77,7 @@ func (s *Sheet) Scan(visit func(Row)) error {
 		}
 		visit(row)
 	}
+
 	byRow := func(a, b span) int { return cmp.Compare(a.first.row, b.first.row) }
 	slices.SortStableFunc(links, byRow)
 	slices.SortStableFunc(merged, byRow)

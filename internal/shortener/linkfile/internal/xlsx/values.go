@@ -20,6 +20,7 @@ func (w *Workbook) readStrings(part string) error {
 	if p := w.parts[part]; p != nil {
 		all.Grow(int(min(p.UncompressedSize64, maxKept))) // growing in steps takes five times the memory
 	}
+
 	var buf []byte
 	err := w.read(part, func(x *scanner) error {
 		if x.start != "si" {
@@ -33,6 +34,7 @@ func (w *Workbook) readStrings(part string) error {
 		w.strings.ends = append(w.strings.ends, uint32(all.Len()))
 		return nil
 	})
+
 	w.strings.text = all.String()
 	return err
 }
@@ -79,6 +81,7 @@ func (w *Workbook) readFormats(part string) error {
 		if x.depth == 2 && x.start != "" {
 			within = x.start
 		}
+
 		id, _ := strconv.Atoi(x.attr("numFmtId"))
 		switch {
 		case x.start == "numFmt" && within == "numFmts":
@@ -92,11 +95,13 @@ func (w *Workbook) readFormats(part string) error {
 			w.formats = append(w.formats, f)
 			return w.keep(entrySize)
 		}
+
 		return nil
 	})
 }
 
-// builtinFormat returns a format that files do not define. The dates from 27 on are those of Asian locales.
+// builtinFormat returns a format that files do not define. The dates from 27 on are those of
+// Asian locales.
 func builtinFormat(id int) format {
 	in := func(from, to int) bool { return from <= id && id <= to }
 	return format{
@@ -106,7 +111,8 @@ func builtinFormat(id int) format {
 	}
 }
 
-// literals matches the parts of a format that show no part of the number: texts, colors, locales and padding.
+// literals matches the parts of a format that show no part of the number: texts, colors,
+// locales and padding.
 var literals = regexp.MustCompile(`"[^"]*"|\[[^\]]*\]|[\\_*].`)
 
 func parseFormat(code string) format {
@@ -129,6 +135,7 @@ func (w *Workbook) number(stored, style string) Cell {
 	if i, err := strconv.Atoi(style); style == "" && len(w.formats) > 0 || err == nil && i >= 0 && i < len(w.formats) {
 		f = w.formats[i]
 	}
+
 	n, err := strconv.ParseFloat(stored, 64)
 	const lastDay = 2_958_465 // 9999-12-31
 	switch {
@@ -140,6 +147,7 @@ func (w *Workbook) number(stored, style string) Cell {
 		n, _ = strconv.ParseFloat(strconv.FormatFloat(n, 'e', exactDigits-1, 64), 64)
 		stored = strconv.FormatFloat(n, 'f', -1, 64)
 	}
+
 	if missing := int(f.digits) - len(stored); missing > 0 && n >= 0 && n == math.Trunc(n) {
 		stored = strings.Repeat("0", missing) + stored
 	}
@@ -152,6 +160,7 @@ func (w *Workbook) date(days float64, clock bool) string {
 	if w.from1904 {
 		first = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
 	}
+
 	const day = 24 * 60 * 60 * 1000
 	ms := int64(math.Round(days * day))
 	at := time.UnixMilli(first.UnixMilli() + ms).UTC()
@@ -161,5 +170,6 @@ func (w *Workbook) date(days float64, clock bool) string {
 	case ms%day == 0 && !clock:
 		return at.Format(time.DateOnly)
 	}
+
 	return at.Format(time.DateTime + ".999")
 }

@@ -1,8 +1,9 @@
-// Package xlsx reads the cells of an Excel workbook (ECMA-376), one row at a time. It keeps the packed file, the shared
-// strings and the hyperlinks in memory, and limits each of them, so a server can pass it any upload.
+// Package xlsx reads the cells of an Excel workbook (ECMA-376), one row at a time. It keeps the
+// packed file, the shared strings and the hyperlinks in memory, and limits each of them, so a
+// server can pass it any upload.
 //
-// It uses only archive/zip and encoding/xml. Libraries that stream rows leave out hyperlinks, which come after the
-// rows, or load the whole sheet for them.
+// It uses only archive/zip and encoding/xml. Libraries that stream rows leave out hyperlinks,
+// which come after the rows, or load the whole sheet for them.
 package xlsx
 
 import (
@@ -56,8 +57,8 @@ type Workbook struct {
 	recalculate    bool     // the program that wrote the formulas has left their results to the next one
 }
 
-// Open reads r to its end, because the directory of an archive is there. Unless stop is nil, the workbook calls it
-// for every few KiB that it unpacks, and fails once it returns an error.
+// Open reads r to its end, because the directory of an archive is there. Unless stop is nil,
+// the workbook calls it for every few KiB that it unpacks, and fails once it returns an error.
 func Open(r io.Reader, stop func() error) (*Workbook, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	switch {
@@ -68,14 +69,17 @@ func Open(r io.Reader, stop func() error) (*Workbook, error) {
 	case bytes.Count(data, []byte("PK\x01\x02")) > maxParts: // package zip would allocate an entry for each
 		return nil, tooLarge("%d parts", maxParts)
 	}
+
 	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
 		return nil, damaged(err)
 	}
+
 	w := &Workbook{parts: map[string]*zip.File{}, stop: stop}
 	for _, part := range archive.File {
 		w.parts[partName("", part.Name)] = part
 	}
+
 	name, err := w.mainPart()
 	if err != nil {
 		return nil, err
@@ -107,6 +111,7 @@ func (w *Workbook) load(name string) error {
 	if err != nil {
 		return err
 	}
+
 	tabs, active := 0, 0
 	err = w.read(name, func(x *scanner) error {
 		switch x.start {
@@ -131,6 +136,7 @@ func (w *Workbook) load(name string) error {
 		}
 		return nil
 	})
+
 	if part := related.part("styles"); err == nil && part != "" {
 		err = w.readFormats(part)
 	}
@@ -193,6 +199,7 @@ func (w *Workbook) relations(of string) (relations, error) {
 	if w.parts[name] == nil {
 		return r, nil
 	}
+
 	return r, w.read(name, func(x *scanner) error {
 		if x.start != "Relationship" {
 			return nil

@@ -29,7 +29,8 @@ type Sheet struct {
 	Links       map[string]string // the targets of hyperlinks, by their cells
 }
 
-// Rows returns a row for each line, with cells that | separates. A cell is a text, unless it is XML.
+// Rows returns a row for each line, with cells that | separates. A cell is a text, unless it is
+// XML.
 func Rows(lines ...string) string {
 	var b strings.Builder
 	for _, line := range lines {
