@@ -1,5 +1,5 @@
-// Package check waits for conditions, ends stuck tests and finds leaked goroutines. It imports nothing of kgs, so
-// every test can use it.
+// Package check compares values, waits for conditions, ends stuck tests and finds leaked
+// goroutines. It imports nothing of kgs, so every test can use it.
 package check
 
 import (

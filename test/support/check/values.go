@@ -1,0 +1,105 @@
+package check
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/google/go-cmp/cmp"
+	"google.golang.org/protobuf/testing/protocmp"
+)
+
+// T is the part of testing.T that the checks of values need. A property test's rapid.T has it too.
+//
+// A failed check ends the test, and prints what it got and what it wanted. Like t.Fatal, it must
+// run on the test's goroutine.
+type T interface {
+	Helper()
+	Fatalf(format string, args ...any)
+}
+
+// Equal checks that got == want.
+func Equal[V comparable](t T, got, want V) {
+	if got != want {
+		t.Helper()
+		t.Fatalf("got %s, want %s", show(got), show(want))
+	}
+}
+
+// NotEqual checks that got != other.
+func NotEqual[V comparable](t T, got, other V) {
+	if got == other {
+		t.Helper()
+		t.Fatalf("got %s, want another value", show(got))
+	}
+}
+
+// DeepEqual checks that slices, maps, structs or protobuf messages have the same contents.
+func DeepEqual[V any](t T, got, want V) {
+	allFields := cmp.Exporter(func(reflect.Type) bool { return true })
+	if diff := cmp.Diff(want, got, protocmp.Transform(), allFields); diff != "" {
+		t.Helper()
+		t.Fatalf("the values differ (-want +got):\n%s", diff)
+	}
+}
+
+// Contains checks that got contains each of the parts.
+func Contains(t T, got string, parts ...string) {
+	for _, part := range parts {
+		if !strings.Contains(got, part) {
+			t.Helper()
+			t.Fatalf("got %q, want it to contain %q", got, part)
+		}
+	}
+}
+
+// NoError checks that all errors are nil.
+func NoError(t T, errs ...error) {
+	if err := errors.Join(errs...); err != nil {
+		t.Helper()
+		t.Fatalf("got the error %q, want none", err)
+	}
+}
+
+// Error checks that err is an error whose text contains each of the parts.
+func Error(t T, err error, parts ...string) {
+	t.Helper()
+
+	switch {
+	case err == nil && len(parts) == 0:
+		t.Fatalf("got no error, want one")
+	case err == nil:
+		t.Fatalf("got no error, want one that contains %q", parts)
+	default:
+		Contains(t, err.Error(), parts...)
+	}
+}
+
+// ErrorIs checks that err wraps want, and that its text contains each of the parts. If want is
+// nil, err must be nil too.
+func ErrorIs(t T, err, want error, parts ...string) {
+	t.Helper()
+
+	switch {
+	case !errors.Is(err, want):
+		t.Fatalf("got %s, want %s", showError(err), showError(want))
+	case len(parts) > 0:
+		Error(t, err, parts...)
+	}
+}
+
+// show quotes text, so that spaces and empty strings are visible.
+func show(v any) string {
+	if text, ok := v.(string); ok {
+		return fmt.Sprintf("%q", text)
+	}
+	return fmt.Sprintf("%+v", v)
+}
+
+func showError(err error) string {
+	if err == nil {
+		return "no error"
+	}
+	return fmt.Sprintf("the error %q", err)
+}
