@@ -18,7 +18,7 @@ type localLeader struct{ *Node }
 
 // TakeKeys waits for keys if the buffer has too few.
 func (l localLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
-	return l.issuer.Take(ctx, space, count, nil)
+	return l.issuer.Take(ctx, space, count)
 }
 
 func (l localLeader) ReadIndex(ctx context.Context) (uint64, error) {

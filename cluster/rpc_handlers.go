@@ -62,7 +62,7 @@ func handle[Q any, QM interface {
 
 func (n *Node) forwardServer() *forward.Server {
 	return &forward.Server{
-		Leader:    localLeader{n},
+		Leader:    n.leaderWrites,
 		Issuer:    n.issuer,
 		Transport: n.transport,
 		Log:       n.log,

@@ -33,20 +33,6 @@ func Deadline(ctx context.Context) time.Time {
 	return time.Now().Add(MaxRequestTime)
 }
 
-type noWaitKey struct{}
-
-// NoWait marks a request that must not wait for keys: the leader refuses it with
-// failure.ErrWouldWait instead. If wanted is false, it returns ctx.
-func NoWait(ctx context.Context, wanted bool) context.Context {
-	if !wanted {
-		return ctx
-	}
-	return context.WithValue(ctx, noWaitKey{}, true)
-}
-
-// IsNoWait reports whether NoWait has marked the request.
-func IsNoWait(ctx context.Context) bool { return ctx.Value(noWaitKey{}) != nil }
-
 // Claim decides the race between a worker that begins a request and a caller that gives up on
 // it. If the caller wins, it knows that the request had no effect.
 type Claim struct{ taken atomic.Bool }

@@ -34,8 +34,8 @@ var (
 )
 
 var (
-	// ErrWouldWait means that the request would have to wait for keys, but is marked with
-	// await.NoWait. It had no effect.
+	// ErrWouldWait means that the request would have to wait for keys, but was made with
+	// issuer.NoWait. It had no effect.
 	ErrWouldWait = fmt.Errorf("%w: no keys at once", ErrBusy)
 	// ErrQueueTimeout means that the request was still in a queue at its deadline, so it had no
 	// effect.

@@ -9,19 +9,27 @@ import (
 	"github.com/hashicorp/raft"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/raftnet"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
+// Proposer is the leader's side of writes, which package writes implements.
+type Proposer interface {
+	// Propose proposes the commands, and waits for the keys that they need.
+	Propose(ctx context.Context, commands []*pb.Command) []propose.Answer
+	// ProposeNoWait answers failure.ErrWouldWait where Propose would wait for keys.
+	ProposeNoWait(ctx context.Context, commands []*pb.Command) []propose.Answer
+}
+
 // Server answers the requests that the routers of other nodes send to this one.
 type Server struct {
-	Leader    Leader // serves the requests while this node leads
+	Leader    Proposer // serves the requests while this node leads
 	Issuer    *issuer.Issuer
 	Transport *raftnet.Transport
 	Log       hclog.Logger
@@ -33,7 +41,13 @@ func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.Pr
 	ctx, answered := s.traceReceived(ctx, "propose", from, r.Origins)
 	defer answered()
 
-	answers := s.Leader.Propose(await.NoWait(ctx, r.AtOnce), r.Commands)
+	var answers []propose.Answer
+	if r.AtOnce {
+		answers = s.Leader.ProposeNoWait(ctx, r.Commands)
+	} else {
+		answers = s.Leader.Propose(ctx, r.Commands)
+	}
+
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
 	applied := false
 	for i, a := range answers {
@@ -55,7 +69,7 @@ func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.Pr
 // Take answers the requests for keys in one RPC. Requests that must wait for keys run
 // concurrently, so they do not block each other.
 func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
-	ctx, answered := s.traceReceived(await.NoWait(ctx, r.AtOnce), "take", from, r.Origins)
+	ctx, answered := s.traceReceived(ctx, "take", from, r.Origins)
 	defer answered()
 
 	if len(r.Takes) > MaxTakes {
@@ -69,18 +83,26 @@ func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeR
 			response.Answers[i] = takeAnswer(nil, fmt.Errorf("%w: %d keys at once", failure.ErrRefused, take.Count))
 			continue
 		}
-		if grants, ok := s.Issuer.TakeBuffered(take.Keyspace, int(take.Count), keybuf.ToPeer); ok {
+		if grants, ok := s.Issuer.TakeBufferedForPeer(take.Keyspace, int(take.Count)); ok {
 			response.Answers[i] = takeAnswer(grants, nil)
 			continue
 		}
 		slow.Go(func() {
-			grants, err := s.Issuer.Take(ctx, take.Keyspace, int(take.Count), keybuf.ToPeer)
+			grants, err := s.Issuer.TakeForPeer(ctx, take.Keyspace, int(take.Count), waitMode(r))
 			response.Answers[i] = takeAnswer(grants, err)
 		})
 	}
 
 	slow.Wait()
 	return response, nil
+}
+
+// waitMode returns whether the takes of a request may wait for keys.
+func waitMode(r *clusterpb.TakeRequest) issuer.WaitMode {
+	if r.AtOnce {
+		return issuer.NoWait
+	}
+	return issuer.MayWait
 }
 
 func takeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {

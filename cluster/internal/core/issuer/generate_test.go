@@ -53,7 +53,7 @@ func TestATakenKeyGetsALinkAfterItsBufferWasReplaced(t *testing.T) {
 			Grow:           new(true),
 			PermutationKey: make([]byte, keyspace.CipherKeySize),
 		}}}})
-		grants, err := n.Take(t.Context(), space, 1, nil)
+		grants, err := n.Take(t.Context(), space, 1)
 		if err := errors.Join(err, n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}), n.release()); err != nil {
 			t.Fatal(err)
 		}

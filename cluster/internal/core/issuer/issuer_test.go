@@ -108,7 +108,7 @@ func TestLeftoversAreKeysThatNobodyHas(t *testing.T) {
 		n := c.leader(1)
 		n.take(3)
 		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
-		lent, err := n.Lend(t.Context(), loan, 2)
+		lent, err := n.Lend(t.Context(), loan, 2, MayWait)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,7 +134,7 @@ func TestALentKeyIsHeldUntilItIsIssued(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		n := c.leader(1)
 		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
-		lent, err := n.Lend(t.Context(), loan, 1)
+		lent, err := n.Lend(t.Context(), loan, 1, MayWait)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -242,7 +242,7 @@ func TestReleaseWaitsForLoans(t *testing.T) {
 		n := c.leader(1)
 		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
 		entered := n.Enter()
-		lent, err := n.Lend(t.Context(), loan, 2)
+		lent, err := n.Lend(t.Context(), loan, 2, MayWait)
 		if !entered || err != nil {
 			t.Fatal(entered, err)
 		}
@@ -288,11 +288,11 @@ func TestAnUnissuedLeaseIsGivenUpOnACompletelyFullDisk(t *testing.T) {
 func TestTheSealIsBrokenBeforeTheFirstKey(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		n := c.leader(1)
-		if _, ok := n.TakeBuffered("", 1, nil); ok || c.row().Seal != pb.Keyspace_SEALED {
+		if _, ok := n.TakeBuffered("", 1); ok || c.row().Seal != pb.Keyspace_SEALED {
 			t.Errorf("with a full buffer: %v, a key at once: %t", c.row().Seal, ok)
 		}
 		n.take(1)
-		if _, ok := n.TakeBuffered("", 1, nil); !ok || fsm.MaySeal(c.row()) {
+		if _, ok := n.TakeBuffered("", 1); !ok || fsm.MaySeal(c.row()) {
 			t.Errorf("after the first key: %v, a key at once: %t", c.row().Seal, ok)
 		}
 	})

@@ -98,7 +98,7 @@ func (n *node) try(count int) ([]string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	grants, err := n.Take(ctx, "", count, nil)
+	grants, err := n.Take(ctx, "", count)
 	keys := split(grants)
 	for _, key := range keys {
 		if state, err := n.c.Machine.Key("", key); err != nil || state.Row == nil {

@@ -42,7 +42,7 @@ func (is *Issuer) isSealed(space string) bool {
 }
 
 // breakSeal records in the log that keys may be issued from now on. That happens once per
-// cluster, so even a request marked with await.NoWait waits for it.
+// cluster, so even a request with NoWait waits for it.
 func (is *Issuer) breakSeal(ctx context.Context) error {
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
 	if is.cfg.Machine.Version() >= cmdset.SealedLeases { // otherwise no lease was sealed, and none will be

@@ -5,16 +5,45 @@ import (
 	"errors"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// TakeBuffered takes keys if this node leads and its buffer has them. It never waits. See Take
-// for l.
-func (is *Issuer) TakeBuffered(space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, ok bool) {
+// WaitMode says what a request does if the leader has too few keys ready.
+type WaitMode int
+
+const (
+	// MayWait waits for more keys until the request's deadline.
+	MayWait WaitMode = iota
+	// NoWait fails with failure.ErrWouldWait instead. Other nodes ask for it when many requests
+	// share one RPC, so that one of them cannot delay the others.
+	NoWait
+)
+
+// Take takes keys for a client of this node, and waits if the buffer has too few.
+func (is *Issuer) Take(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
+	return is.take(ctx, space, count, nil, MayWait)
+}
+
+// TakeForPeer takes keys that another node has asked for.
+func (is *Issuer) TakeForPeer(ctx context.Context, space string, count int, wait WaitMode) ([]keybuf.Grant, error) {
+	return is.take(ctx, space, count, keybuf.ToPeer, wait)
+}
+
+// TakeBuffered is the fast path of Take. It never waits.
+func (is *Issuer) TakeBuffered(space string, count int) (grants []keybuf.Grant, ok bool) {
+	return is.takeBuffered(space, count, nil)
+}
+
+// TakeBufferedForPeer is the fast path of TakeForPeer. It never waits.
+func (is *Issuer) TakeBufferedForPeer(space string, count int) (grants []keybuf.Grant, ok bool) {
+	return is.takeBuffered(space, count, keybuf.ToPeer)
+}
+
+// takeBuffered takes keys if this node leads and its buffer has them.
+func (is *Issuer) takeBuffered(space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, ok bool) {
 	b, err := is.bufferOf(space)
 	if err != nil || is.isSealed(space) {
 		return nil, false
@@ -36,10 +65,10 @@ func popNoWait(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, err
 	return grants, err
 }
 
-// Take takes keys from the buffer, and waits if it has too few. l is nil to hand them to a
+// take takes keys from the buffer, and waits if it has too few. l is nil to hand them to a
 // client of this node, keybuf.ToPeer to hand them to another node, or a loan if unused keys
 // will be put back.
-func (is *Issuer) Take(ctx context.Context, space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, err error) {
+func (is *Issuer) take(ctx context.Context, space string, count int, l *keybuf.Loan, wait WaitMode) (grants []keybuf.Grant, err error) {
 	b, err := is.bufferOf(space)
 	if err != nil {
 		return nil, err
@@ -56,7 +85,7 @@ func (is *Issuer) Take(ctx context.Context, space string, count int, l *keybuf.L
 	}
 
 	switch {
-	case await.IsNoWait(ctx):
+	case wait == NoWait:
 		grants, err = popNoWait(b, count, l)
 		err = forCaller(err, b, count)
 	case count <= b.MaxTake():
@@ -82,22 +111,22 @@ func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, l *keybuf.Lo
 
 // Lend takes keys for new links. The caller must repay the loan if it is Active. If the key
 // space has fewer keys left, Lend returns those together with the error.
-func (is *Issuer) Lend(ctx context.Context, l *keybuf.Loan, count int) ([]keybuf.Grant, error) {
-	grants, err := is.Take(ctx, l.Keyspace, count, l)
+func (is *Issuer) Lend(ctx context.Context, l *keybuf.Loan, count int, wait WaitMode) ([]keybuf.Grant, error) {
+	grants, err := is.take(ctx, l.Keyspace, count, l, wait)
 	if count > 1 && errors.Is(err, fsm.ErrKeyspaceExhausted) {
-		grants = is.takeLast(ctx, l.Keyspace, count, l)
+		grants = is.takeLast(ctx, l.Keyspace, count, l, wait)
 	}
 	return grants, err
 }
 
 // takeLast takes the remaining keys, at most count, of a key space that has fewer.
-func (is *Issuer) takeLast(ctx context.Context, space string, count int, l *keybuf.Loan) []keybuf.Grant {
+func (is *Issuer) takeLast(ctx context.Context, space string, count int, l *keybuf.Loan, wait WaitMode) []keybuf.Grant {
 	b, err := is.bufferOf(space)
 	if err != nil {
 		return nil
 	}
 	if most := b.MaxTake(); count > most { // Take did not ask the buffer, which may not have leased them yet
-		if grants, err := is.Take(ctx, space, most, l); err == nil {
+		if grants, err := is.take(ctx, space, most, l, wait); err == nil {
 			return grants
 		}
 	}

@@ -48,7 +48,7 @@ func (h *Handler) SpaceID(ctx context.Context, space string) (uint32, error) {
 // Take takes keys from the leader's buffer. If this node leads, they are nearly always there, and
 // nothing waits.
 func (h *Handler) Take(ctx context.Context, space string, count int) (grants []keybuf.Grant, err error) {
-	if grants, ok := h.Issuer.TakeBuffered(space, count, nil); ok {
+	if grants, ok := h.Issuer.TakeBuffered(space, count); ok {
 		return grants, nil
 	}
 	err = h.Router.Retry(ctx, func(ctx context.Context, to forward.Ref) error {

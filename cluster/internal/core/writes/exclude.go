@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -24,7 +25,7 @@ func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) (a propo
 				Term:     term,
 			}},
 		}
-		a = l.submit(ctx, []*pb.Command{inTerm}, false)[0]
+		a = l.submit(ctx, []*pb.Command{inTerm}, false, issuer.MayWait)[0]
 	})
 
 	switch {

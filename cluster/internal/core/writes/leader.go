@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
@@ -26,6 +25,16 @@ type Leader struct {
 // Propose adds keys to new links that need one, and proposes the commands. It retries those
 // whose refusal is transient. If this node does not lead, the answers are failure.ErrNotLeader.
 func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
+	return l.proposeAll(ctx, commands, issuer.MayWait)
+}
+
+// ProposeNoWait is Propose, but a command that would have to wait for keys gets the answer
+// failure.ErrWouldWait.
+func (l *Leader) ProposeNoWait(ctx context.Context, commands []*pb.Command) []propose.Answer {
+	return l.proposeAll(ctx, commands, issuer.NoWait)
+}
+
+func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait issuer.WaitMode) []propose.Answer {
 	if _, err := l.Leadership.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)
 	}
@@ -41,9 +50,9 @@ func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.
 		return []propose.Answer{l.proposeExclusion(ctx, commands[0])}
 	}
 
-	answers := l.submit(ctx, commands, false)
+	answers := l.submit(ctx, commands, false, wait)
 	for done := (retries{}); ; {
-		again, searching := l.selectRetries(ctx, commands, answers, &done)
+		again, searching := l.selectRetries(ctx, commands, answers, &done, wait)
 		if len(again) == 0 {
 			return answers
 		}
@@ -51,7 +60,7 @@ func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.
 		for i, at := range again {
 			retried[i] = commands[at]
 		}
-		for i, a := range l.submit(ctx, retried, !searching) {
+		for i, a := range l.submit(ctx, retried, !searching, wait) {
 			answers[again[i]] = a
 		}
 	}
@@ -59,8 +68,8 @@ func (l *Leader) Propose(ctx context.Context, commands []*pb.Command) []propose.
 
 // submit proposes the commands with the keys that they need, and returns unused keys to the
 // buffers.
-func (l *Leader) submit(ctx context.Context, commands []*pb.Command, again bool) []propose.Answer {
-	p := l.prepare(ctx, commands, again)
+func (l *Leader) submit(ctx context.Context, commands []*pb.Command, again bool, wait issuer.WaitMode) []propose.Answer {
+	p := l.prepare(ctx, commands, again, wait)
 	answers := p.answers(l.Proposer.Submit(ctx, p.accepted(), p.bytes))
 	p.putBack(answers)
 	return answers
@@ -87,12 +96,12 @@ func isSearching(r *pb.Result) bool {
 
 // selectRetries returns the indexes of the commands to retry, and whether any of them continues
 // a search.
-func (l *Leader) selectRetries(ctx context.Context, commands []*pb.Command, answers []propose.Answer, done *retries) (again []int, searching bool) {
+func (l *Leader) selectRetries(ctx context.Context, commands []*pb.Command, answers []propose.Answer, done *retries, wait issuer.WaitMode) (again []int, searching bool) {
 	for i, a := range answers {
 		if a.Err != nil {
 			continue
 		}
-		if retry, err := l.shouldRetry(ctx, commands[i], a.Result, *done); err != nil {
+		if retry, err := l.shouldRetry(ctx, commands[i], a.Result, *done, wait); err != nil {
 			answers[i] = propose.Answer{Err: err}
 		} else if retry {
 			again = append(again, i)
@@ -110,7 +119,7 @@ func (l *Leader) selectRetries(ctx context.Context, commands []*pb.Command, answ
 
 // shouldRetry reports whether a command's refusal is transient. If a lease found too few keys, it
 // generates more.
-func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result, done retries) (bool, error) {
+func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result, done retries, wait issuer.WaitMode) (bool, error) {
 	switch r.Code {
 	case pb.Code_GENERATED_KEY_BOUND:
 		return done.keys < maxKeyRetries, nil // it gets another key
@@ -124,7 +133,7 @@ func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result,
 		if op == nil {
 			return false, nil
 		}
-		if await.IsNoWait(ctx) {
+		if wait == issuer.NoWait {
 			return false, failure.ErrWouldWait
 		}
 		err := l.Issuer.Generate(ctx, issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: r.Count})

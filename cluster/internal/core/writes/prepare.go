@@ -23,7 +23,7 @@ const maxCommandBytes = 8 << 20
 // prepare checks the commands and adds the keys. A link that may already exist gets no key,
 // because it probably needs none. If it turns out not to exist, it gets a key on the retry, for
 // which again is set.
-func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool) *prepared {
+func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool, wait issuer.WaitMode) *prepared {
 	commands = l.nameKeyspaces(commands)
 	p := &prepared{original: commands, commands: commands}
 	var keyless []int
@@ -84,7 +84,7 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 		for count < len(keyless) && spaceAt(keyless[count]) == space {
 			count++
 		}
-		l.addKeys(ctx, p, space, keyless[:count])
+		l.addKeys(ctx, p, space, keyless[:count], wait)
 		keyless = keyless[count:]
 	}
 
@@ -117,9 +117,9 @@ func (l *Leader) mayExist(url string) bool {
 
 // addKeys adds keys to the links with these indexes, which are in the same key space. If fewer
 // keys are left, it refuses the remaining links.
-func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links []int) {
+func (l *Leader) addKeys(ctx context.Context, p *prepared, space string, links []int, wait issuer.WaitMode) {
 	loan := &keybuf.Loan{Keyspace: space}
-	grants, err := l.Issuer.Lend(ctx, loan, len(links))
+	grants, err := l.Issuer.Lend(ctx, loan, len(links), wait)
 	if loan.Active() {
 		p.loans = append(p.loans, loan)
 	}
