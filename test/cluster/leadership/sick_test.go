@@ -153,9 +153,15 @@ func TestLeadershipStaysIfAMajorityIsSlow(t *testing.T) {
 				disks[append([]string{leader}, c.Followers(leader)...)[i]].Slow(2 * time.Second)
 			}
 			keepWriting(t, c.Node(leader), 20*time.Second)
+
+			// A slow write may have just begun. If the followers recovered during it, the leader's
+			// disk would be the only slow one, and the leader would rightly resign.
+			disks[leader].Slow(0)
+			time.Sleep(2 * time.Second)
 			cure(c, disks)
-			if c.Status(t).Term != term {
-				t.Errorf("%v are slow: term %d follows term %d", slow, c.Status(t).Term, term)
+
+			if got := c.Status(t).Term; got != term {
+				t.Errorf("%v are slow: got term %d, want %d", slow, got, term)
 			}
 		})
 	}
