@@ -81,7 +81,9 @@ func TestAgainst(t *testing.T) {
 		r.target = 1 - tolerance
 		row := m.row(r)
 		row.Kgs, row.Rival = c.what, "kgs "+commit
-		if result.Rows = append(result.Rows, row); row.Ratio < r.target {
+		if result.Rows = append(result.Rows, row); row.Skipped != "" {
+			t.Errorf("%s: %s", r.id, row.Skipped)
+		} else if row.Ratio < r.target {
 			t.Errorf("%s: %s times the rate of %s", r.id, figure(row.Ratio), commit)
 		}
 	}

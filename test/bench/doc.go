@@ -19,7 +19,7 @@
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating
 // order. The results are the medians of the ratios of all rounds, because noise on the machine affects both
 // sides of a ratio. A target within the range of the rounds is "undecided". CPU is the time that all servers together
-// need per key, link or redirect.
+// need per key, link or redirect. A round in which the rival fails a request does not count for its row.
 //
 // docs/benchmarks.md has the method of the main rows. Of the others:
 //   - In the slow- rows, strace delays each sync by 2 ms, as a cloud disk would.

@@ -57,7 +57,8 @@ type Row struct {
 	Most        float64   `json:"most"`
 	Reached     bool      `json:"reached"`              // in all rounds
 	Undecided   bool      `json:"undecided,omitempty"`  // reached in only some rounds, or with errors
-	Errors      int       `json:"errors"`               // failed operations of both sides
+	Errors      int       `json:"errors"`               // failed operations of kgs
+	Discarded   int       `json:"discarded,omitempty"`  // rounds that do not count, because the rival failed
 	KgsCPU      float64   `json:"kgs_cpu_us,omitempty"` // see serverCPU
 	RivalCPU    float64   `json:"rival_cpu_us,omitempty"`
 	Skipped     string    `json:"skipped,omitempty"` // reason why there are no figures
@@ -136,6 +137,9 @@ func (r Row) columns() []string {
 	}
 	if r.Errors > 0 {
 		remarks = append(remarks, figure(float64(r.Errors))+" errors")
+	}
+	if r.Discarded > 0 {
+		remarks = append(remarks, r.discardedText())
 	}
 	return []string{own, rival, ratio, cpu, strings.Join(remarks, ", ")}
 }
@@ -230,4 +234,8 @@ func resultDir(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return dir
+}
+
+func (r Row) discardedText() string {
+	return fmt.Sprintf("without %d of %d rounds, in which the rival failed", r.Discarded, r.Discarded+r.Rounds)
 }

@@ -18,6 +18,7 @@ var summaryRows = []struct{ id, what, rival string }{
 	{"keys-nextval", "One key per request, at the leader", "Postgres sequence"},
 	{"keys-follower", "One key per request, through a follower", "empty handler"},
 	{"keys-1000", "1,000 keys per request", "Redis"},
+	{"keys-pool", "Keys through the Go client's pool", "Redis, 1,000 per request"},
 	{"create-nats", "New links", "NATS"},
 	{"create-postgres", "New links", "Postgres"},
 	{"create-64", "New links", "etcd"},
@@ -72,6 +73,9 @@ func summaryTable(rows []Row) string {
 		}
 		if r.Errors > 0 {
 			r.What += fmt.Sprintf(" (%d errors)", r.Errors)
+		}
+		if r.Discarded > 0 {
+			r.What += " (" + r.discardedText() + ")"
 		}
 		table += fmt.Sprintf("| %s | %s %s | %s | %s | %s |\n", r.What, figure(r.KgsFigure), r.Unit, r.Rival, rival, r.RatioText())
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
@@ -263,6 +264,9 @@ func (m *taken) row(r row) Row {
 		Limit:    r.limit,
 		Rounds:   len(m.samples[r.kgs]),
 	}
+	for _, n := range m.values(r.kgs, failed) {
+		result.Errors += int(n)
+	}
 	for _, c := range cells {
 		switch c.name {
 		case r.kgs:
@@ -277,18 +281,24 @@ func (m *taken) row(r row) Row {
 			return result
 		}
 	}
-	own, other := m.values(r.kgs, r.by), m.values(r.rival, r.by)
-	if len(own) == 0 {
+	if result.Rounds == 0 {
 		result.Skipped = "not measured yet"
 		return result
 	}
+
+	m = m.withoutFailedRival(r)
+	own, other := m.values(r.kgs, r.by), m.values(r.rival, r.by)
+	result.Discarded = result.Rounds - len(own)
+	result.Rounds = len(own)
+	if len(own) == 0 {
+		result.Skipped = "the rival failed requests in every round"
+		return result
+	}
+
 	if r.percentile != 0 {
 		own, other = []float64{percentile(own, r.percentile)}, []float64{percentile(other, r.percentile)}
 	}
 	result.KgsFigure, result.KgsCPU = median(own), median(m.values(r.kgs, serverCPU))
-	for _, n := range slices.Concat(m.values(r.kgs, failed), m.values(r.rival, failed)) {
-		result.Errors += int(n)
-	}
 	if r.rival == "" {
 		result.judge(own)
 		return result
@@ -303,6 +313,23 @@ func (m *taken) row(r row) Row {
 		result.judge(result.Ratios)
 	}
 	return result
+}
+
+// withoutFailedRival returns the samples of a row, less the rounds in which the rival failed
+// requests. A Redis that has run out of keys, for example, would make kgs look fast.
+func (m *taken) withoutFailedRival(r row) *taken {
+	if r.rival == "" {
+		return m
+	}
+
+	kept := newTaken(m.b)
+	for round, own := range m.samples[r.kgs] {
+		if rival := m.samples[r.rival][round]; rival[failed] == 0 {
+			kept.samples[r.kgs] = append(kept.samples[r.kgs], own)
+			kept.samples[r.rival] = append(kept.samples[r.rival], rival)
+		}
+	}
+	return kept
 }
 
 // values returns one metric of a cell for each round.
@@ -327,6 +354,22 @@ func TestVerdict(t *testing.T) {
 			t.Errorf("%s: %q, want %q", c.row.TargetText(), c.row.Verdict(), c.want)
 		}
 	}
+}
+
+func TestARivalsFailedRoundDoesNotCount(t *testing.T) {
+	r := row{kgs: "kgs", rival: "redis", by: items}
+	m := newTaken(nil)
+	m.samples[r.kgs] = []sample{{items: 100, failed: 2}, {items: 300}}
+	m.samples[r.rival] = []sample{{items: 1, failed: 7}, {items: 150}}
+
+	got := m.row(r)
+	check.DeepEqual(t, got.Ratios, []float64{2})
+	check.Equal(t, got.RivalFigure, 150)
+	check.Equal(t, got.Discarded, 1)
+	check.Equal(t, got.Errors, 2)
+
+	m.samples[r.rival][1][failed] = 1
+	check.Contains(t, m.row(r).Skipped, "every round")
 }
 
 func TestNineteenOfTwenty(t *testing.T) {
