@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Random logs: the machine returns the same results as the model. After every entry, the counters match the
@@ -56,10 +57,10 @@ func playOn(p *promises, w *world, more func() bool) *history {
 		e, want := w.next()
 		entry := encodeEntry(w.index, w.term, e)
 		got, err := d.m.Apply([]LogEntry{entry})
-		check(t, err)
+		check.NoError(t, err)
 		for i := range e.Commands {
 			expectAnswer(t, e.Commands[i], got[0][i], want[i])
-			equal(t, texts.Judge(w.index, w.model.State.Version, e.Commands[i], got[0][i]), "")
+			check.Equal(t, texts.Judge(w.index, w.model.State.Version, e.Commands[i], got[0][i]), "")
 		}
 		h.promises.applied(w.index, e, got[0])
 		d.checkAllCounters()
@@ -87,8 +88,8 @@ func expectAnswer(t tester, c *pb.Command, got, want *pb.Result) {
 func (d *driver) compare(m *refmodel.Model) {
 	d.t.Helper()
 	stored, err := refmodel.Load(d.m.db)
-	check(d.t, err)
-	check(d.t, refmodel.Diff(stored, m))
+	check.NoError(d.t, err)
+	check.NoError(d.t, refmodel.Diff(stored, m))
 	for _, s := range m.Spaces {
 		if s.Row.HighWaterMark < 10_000 { // a burned key space is too large to compare key by key
 			d.compareKeys(s)
@@ -100,7 +101,7 @@ func (d *driver) compare(m *refmodel.Model) {
 	nodes := 0
 	for id, want := range m.Nodes {
 		got, err := d.m.Node(id)
-		check(d.t, err)
+		check.NoError(d.t, err)
 		if !proto.Equal(got, want) {
 			d.t.Fatalf("node %v, want %v", got, want)
 		}
@@ -109,10 +110,10 @@ func (d *driver) compare(m *refmodel.Model) {
 		}
 	}
 	listed, err := d.m.Nodes()
-	check(d.t, err)
-	equal(d.t, len(listed), nodes)
+	check.NoError(d.t, err)
+	check.Equal(d.t, len(listed), nodes)
 	tokens := d.m.Tokens()
-	equal(d.t, len(tokens), len(m.Tokens))
+	check.Equal(d.t, len(tokens), len(m.Tokens))
 	for _, got := range tokens {
 		if want := m.Tokens[got.ID]; !proto.Equal(got.Token, want) {
 			d.t.Fatalf("token %s is %v, want %v", got.ID, got.Token, want)
@@ -128,16 +129,16 @@ func (d *driver) compareKeys(s *refmodel.Space) {
 			d.t.Fatalf("%s: used_keys has %d as %v, want %v", name, pos, used, s.Used(pos))
 		}
 	}
-	equal(d.t, len(d.positions(store.UsedKeys, s.Row.Id)), int(s.Row.Used))
+	check.Equal(d.t, len(d.positions(store.UsedKeys, s.Row.Id)), int(s.Row.Used))
 	unused := d.positions(store.UnusedKeys, s.Row.Id)
 	for pos := range unused {
 		if !s.Unused(pos) {
 			d.t.Fatalf("%s: unused_keys has %d", name, pos)
 		}
 	}
-	equal(d.t, len(unused), int(s.Row.Unused))
-	if !slices.ContainsFunc(must(d.m.Lengths(name)), func(got *pb.Keyspace) bool { return proto.Equal(got, s.Row) }) {
-		d.t.Fatalf("%v is not among %v", s.Row, must(d.m.Lengths(name)))
+	check.Equal(d.t, len(unused), int(s.Row.Unused))
+	if !slices.ContainsFunc(check.Must(d.m.Lengths(name)), func(got *pb.Keyspace) bool { return proto.Equal(got, s.Row) }) {
+		d.t.Fatalf("%v is not among %v", s.Row, check.Must(d.m.Lengths(name)))
 	}
 	for pos := range min(s.Row.HighWaterMark+3, 60) {
 		state := "ungenerated"
@@ -146,7 +147,7 @@ func (d *driver) compareKeys(s *refmodel.Space) {
 		} else if u := s.Used(pos); u != nil {
 			state = u.Purpose.String()
 		}
-		equal(d.t, d.state(name, string(s.Perm.AppendKey(nil, pos))), state)
+		check.Equal(d.t, d.state(name, string(s.Perm.AppendKey(nil, pos))), state)
 	}
 }
 
@@ -154,7 +155,7 @@ func (d *driver) compareKeys(s *refmodel.Space) {
 func (d *driver) positions(table store.Table, space uint32) map[uint64]*pb.Used {
 	d.t.Helper()
 	all := map[uint64]*pb.Used{}
-	for _, row := range must(d.m.KeyRows(table, space, 0, 1<<30)) {
+	for _, row := range check.Must(d.m.KeyRows(table, space, 0, 1<<30)) {
 		if row.Used != nil {
 			row.Used.To = 0
 		}
@@ -172,11 +173,11 @@ func (d *driver) readLinks(m *refmodel.Model) {
 		domain, own := SplitID(key)
 		if loud := LinkID(domain, strings.ToUpper(own)); loud != key { // another spelling, if the key space is case-insensitive
 			at, _, _ := d.m.Find(loud)
-			equal(d.t, at, m.LinkOf(loud))
+			check.Equal(d.t, at, m.LinkOf(loud))
 		}
 		want := m.Links[key]
 		at, got, err := d.m.Find(key)
-		equal(d.t, at, key)
+		check.Equal(d.t, at, key)
 		if want.DeletedAt != 0 && want.ExpiresAt != 0 {
 			if !errors.Is(err, ErrLinkExpired) {
 				d.t.Fatalf("buried link %s: %v, %v", key, got, err)
@@ -185,7 +186,7 @@ func (d *driver) readLinks(m *refmodel.Model) {
 			if !errors.Is(err, ErrLinkDeleted) {
 				d.t.Fatalf("deleted link %s: %v, %v", key, got, err)
 			}
-		} else if check(d.t, err); !proto.Equal(got, want) {
+		} else if check.NoError(d.t, err); !proto.Equal(got, want) {
 			d.t.Fatalf("link %s is %v, want %v", key, got, want)
 		}
 	}
@@ -205,8 +206,8 @@ func (d *driver) compareLinks(m *refmodel.Model) {
 		}
 	}
 	page, next, err := d.m.Links(LinkQuery{Limit: 1 << 20})
-	check(d.t, err)
-	equal(d.t, next, "")
+	check.NoError(d.t, err)
+	check.Equal(d.t, next, "")
 	var got []string
 	for _, l := range page {
 		got = append(got, l.Key)

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const backupTime = 77 * minute
@@ -22,7 +23,7 @@ func (d *driver) backup() []byte {
 	d.t.Helper()
 	var buf bytes.Buffer
 	_, err := d.m.WriteBackup(&buf, backupTime)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return buf.Bytes()
 }
 
@@ -48,8 +49,8 @@ func TestBackup(t *testing.T) {
 	d := inhabited(t)
 	file := d.backup()
 	b, err := VerifyBackup(iotest.OneByteReader(bytes.NewReader(file)))
-	check(t, err)
-	at, state := d.m.db.Applied(), must(d.m.State())
+	check.NoError(t, err)
+	at, state := d.m.db.Applied(), check.Must(d.m.State())
 	want := &pb.BackupHeader{
 		ClusterId:    "test",
 		Index:        at.Index,
@@ -61,7 +62,7 @@ func TestBackup(t *testing.T) {
 		Links:        5,
 		Version:      Version,
 	}
-	for _, row := range must(d.m.Keyspaces()) {
+	for _, row := range check.Must(d.m.Keyspaces()) {
 		row.PermutationKey = nil
 		want.Keyspaces = append(want.Keyspaces, row)
 	}
@@ -72,7 +73,7 @@ func TestBackup(t *testing.T) {
 		t.Error("SHA-256 is not the file's last bytes")
 	}
 	header, err := InspectBackup(bytes.NewReader(file[:len(file)/2]))
-	check(t, err)
+	check.NoError(t, err)
 	if !proto.Equal(header, want) {
 		t.Errorf("inspected: %v", header)
 	}
@@ -81,13 +82,6 @@ func TestBackup(t *testing.T) {
 			t.Error("the file contains the receipt secret")
 		}
 	}
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }
 
 // Every kind of damage at any position is detected and reported as ErrBackup.
@@ -113,12 +107,12 @@ func TestDamagedBackup(t *testing.T) {
 
 // A backup with correct checksums but contradicting rows is rejected.
 func TestContradictoryBackup(t *testing.T) {
-	used := func(to uint64) []byte { return must(proto.Marshal(&pb.Used{To: to})) }
+	used := func(to uint64) []byte { return check.Must(proto.Marshal(&pb.Used{To: to})) }
 	space := func(change func(*pb.Keyspace)) []byte {
 		row := proto.CloneOf(testInit().Keyspaces[0])
 		row.Id = 1
 		change(row)
-		return must(proto.Marshal(row))
+		return check.Must(proto.Marshal(row))
 	}
 	for what, row := range map[string]struct {
 		table      store.Table
@@ -138,11 +132,11 @@ func TestContradictoryBackup(t *testing.T) {
 		"an expiry with a short key":    {store.LinkExpiry, []byte{1}, nil},
 		"an expiry without its link":    {store.LinkExpiry, schema.TimeKey(1, []byte("x")), nil},
 		"visits of no kind":             {store.LinkVisits, []byte("x"), []byte{0xff}},
-		"visits of days without counts": {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
-		"visits of days in disorder":    {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{2, 1}, Counts: []uint64{1, 1}}))},
-		"a past of days without counts": {store.VisitArchive, []byte("x\xfe"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
+		"visits of days without counts": {store.LinkVisits, []byte("x"), check.Must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
+		"visits of days in disorder":    {store.LinkVisits, []byte("x"), check.Must(proto.Marshal(&pb.Visits{Days: []uint32{2, 1}, Counts: []uint64{1, 1}}))},
+		"a past of days without counts": {store.VisitArchive, []byte("x\xfe"), check.Must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
 		"a timeline that is cut off":    {store.VisitArchive, []byte("x\xff\x00\x00\x00\x00"), []byte{1, 9}},
-		"a journal without its visits":  {store.VisitJournal, []byte{0}, must(proto.Marshal(&pb.VisitJournal{Next: 1, Visits: 1}))},
+		"a journal without its visits":  {store.VisitJournal, []byte{0}, check.Must(proto.Marshal(&pb.VisitJournal{Next: 1, Visits: 1}))},
 		"a key space of no kind":        {store.Keyspaces, schema.SpaceKey(1), []byte{0xff}},
 		"a key space out of place":      {store.Keyspaces, schema.SpaceKey(3), space(func(row *pb.Keyspace) {})},
 		"a key space from the future":   {store.Keyspaces, schema.SpaceKey(8), space(func(row *pb.Keyspace) { row.Id = 8 })},
@@ -169,7 +163,7 @@ func TestContradictoryBackup(t *testing.T) {
 		if r := d.restore(file.Bytes(), 0); r.Code != pb.Code_INVALID {
 			t.Errorf("%s: restored: %v", what, r)
 		}
-		equal(t, d.count(store.Staging), 0)
+		check.Equal(t, d.count(store.Staging), 0)
 		d.ok(lease(digits, 1))
 	}
 }
@@ -182,7 +176,7 @@ func (d *driver) poke(t store.Table, key, value []byte) {
 	defer b.Close()
 	b.Put(t, key, value)
 	b.EndEntry(at.Index+1, at.Term)
-	check(d.t, b.Commit())
+	check.NoError(d.t, b.Commit())
 }
 
 func TestBackupThatCannotBeWritten(t *testing.T) {
@@ -211,14 +205,14 @@ func (w *shortWriter) Write(p []byte) (int, error) {
 // Files written by version 1 remain readable.
 func TestBackupOfVersion1(t *testing.T) {
 	file, err := os.ReadFile("testdata/v1.backup")
-	check(t, err)
+	check.NoError(t, err)
 	b, err := VerifyBackup(bytes.NewReader(file))
-	check(t, err)
+	check.NoError(t, err)
 	d := emptyDriver(t)
 	t.Cleanup(d.close)
 	d.ok(cmd(&pb.InitCluster{ClusterId: "present", ReceiptSecret: testSecret}))
 	d.restored(file, 20_000_001)
-	equal(t, d.urlOf("golang"), "https://go.dev/")
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(20_000_001))
-	equal(t, b.Header.ClusterId, "cae9609a01ac59aa")
+	check.Equal(t, d.urlOf("golang"), "https://go.dev/")
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(20_000_001))
+	check.Equal(t, b.Header.ClusterId, "cae9609a01ac59aa")
 }

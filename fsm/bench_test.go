@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // perCommand reports the time per command for entries with n commands.
@@ -40,7 +41,7 @@ func applyAll(b *testing.B, d *driver, perEntry int, make func(i int) *pb.Comman
 		e := d.entry(cmds...)
 		b.StartTimer()
 		_, err := d.m.Apply([]LogEntry{e})
-		check(b, err)
+		check.NoError(b, err)
 	}
 	perCommand(b, perEntry)
 }
@@ -139,8 +140,8 @@ func BenchmarkLinksPastTombstones(b *testing.B) {
 	d.ok(alias("last"))
 	for b.Loop() {
 		page, _, err := d.m.Links(LinkQuery{Limit: 1})
-		check(b, err)
-		equal(b, len(page), 1)
+		check.NoError(b, err)
+		check.Equal(b, len(page), 1)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*deleted), "ns/tombstone")
 }

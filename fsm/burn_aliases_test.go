@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Leases pass aliases, so each alias among the positions that a lost log may have reached moves the mark up by one.
@@ -21,7 +22,7 @@ func TestMarginsAndFloorsCoverAliases(t *testing.T) {
 	}
 	elsewhere := func(j *jumper, op *pb.BeginRestore) *jumper {
 		other := &jumper{driver: formed(j.t.(*testing.T), j.m.Version(), onlyDigits("other"))}
-		equal(j.t, other.restoreJob(j.backup(), op).Code, pb.Code_OK)
+		check.Equal(j.t, other.restoreJob(j.backup(), op).Code, pb.Code_OK)
 		return other
 	}
 	// earlier returns the cluster as it was before it had aliases.
@@ -105,7 +106,7 @@ func TestMarginsAndFloorsCoverAliases(t *testing.T) {
 			before := j.backup()
 			claim(j, digits, 30_000)
 			j.restoreJob(before, &pb.BeginRestore{})
-			equal(j.t, mark(j), uint64(20_000)) // the log is complete, so this margin needs no aliases
+			check.Equal(j.t, mark(j), uint64(20_000)) // the log is complete, so this margin needs no aliases
 			j.ok(recovery(j, 0))
 			return mark(j)
 		}, 170_000},
@@ -155,10 +156,10 @@ func TestCostsCoverAliases(t *testing.T) {
 	row.Unused = 10_000
 	row.Used = 200_000
 	rows := []*pb.Keyspace{row}
-	equal(t, Floors{Auto: true}.Costs(rows)[0].Left, uint64(640_000))
-	equal(t, Floors{Others: 300_000}.Costs(rows)[0].Left, uint64(450_000))
+	check.Equal(t, Floors{Auto: true}.Costs(rows)[0].Left, uint64(640_000))
+	check.Equal(t, Floors{Others: 300_000}.Costs(rows)[0].Left, uint64(450_000))
 	row.Grow = new(bool)
-	equal(t, Floors{Others: math.MaxUint64}.Costs(rows)[0].Left, uint64(0))
+	check.Equal(t, Floors{Others: math.MaxUint64}.Costs(rows)[0].Left, uint64(0))
 }
 
 // numbers has a million keys, and grows.
@@ -189,11 +190,11 @@ func TestRepeatedSearchForAliases(t *testing.T) {
 				Direct:   true,
 				Jump:     c.jump,
 			}))) {
-				equal(t, w.both(taken(numbers.Name, key)).Code, pb.Code_OK)
+				check.Equal(t, w.both(taken(numbers.Name, key)).Code, pb.Code_OK)
 			}
 			w.restoreOwn(before)
 			w.both(generate(numbers.Name, 0))
-			equal(t, w.keyspace(numbers.Name).HighWaterMark, c.mark)
+			check.Equal(t, w.keyspace(numbers.Name).HighWaterMark, c.mark)
 			w.checkCounters(numbers.Name)
 		})
 	}
@@ -218,11 +219,11 @@ func TestNewKeyspaceCoversAliases(t *testing.T) {
 				w.both(addDomain(domain))
 				same := alias(twin.key(numbers.Name, 102))
 				same.GetCreateLink().Domain = domain
-				equal(t, w.both(same).Code, pb.Code_OK)
+				check.Equal(t, w.both(same).Code, pb.Code_OK)
 			}
 			w.both(cmd(&pb.CreateKeyspace{Keyspace: numbers, Floor: c.floor}))
 			row := w.keyspace(numbers.Name)
-			equal(t, [4]uint64{row.HighWaterMark, row.LeasedTo, row.NextBurned, row.FloorAliases}, [4]uint64{c.mark, c.mark, c.next, c.aliases})
+			check.Equal(t, [4]uint64{row.HighWaterMark, row.LeasedTo, row.NextBurned, row.FloorAliases}, [4]uint64{c.mark, c.mark, c.next, c.aliases})
 			w.checkCounters(numbers.Name)
 		})
 	}

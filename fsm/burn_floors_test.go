@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/burn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The backup is from another cluster, and its key spaces have different sizes. Each needs a
@@ -18,7 +19,7 @@ func TestFloorsOfKeyspaces(t *testing.T) {
 	other := inhabited(t)
 	other.ok(mayGrow(digits, false))
 	file := other.backup()
-	header := must(InspectBackup(bytes.NewReader(file)))
+	header := check.Must(InspectBackup(bytes.NewReader(file)))
 	floors := func(of ...any) (f []*pb.Floor) {
 		for i := 0; i < len(of); i += 2 {
 			f = append(f, &pb.Floor{Keyspace: of[i].(string), Position: uint64(of[i+1].(int))})
@@ -51,14 +52,14 @@ func TestFloorsOfKeyspaces(t *testing.T) {
 				}
 				return
 			}
-			check(t, err)
-			equal(t, r.Code, pb.Code_OK)
-			for i, row := range must(d.m.Keyspaces()) {
-				equal(t, row.HighWaterMark, c.marks[i])
+			check.NoError(t, err)
+			check.Equal(t, r.Code, pb.Code_OK)
+			for i, row := range check.Must(d.m.Keyspaces()) {
+				check.Equal(t, row.HighWaterMark, c.marks[i])
 				d.checkCounters(row.Name)
 				if row.HighWaterMark < d.perm(row.Name).Size() {
 					d.ok(generate(row.Name, 10))
-					equal(t, d.ok(lease(row.Name, 5)).Grants[0].From, c.marks[i])
+					check.Equal(t, d.ok(lease(row.Name, 5)).Grants[0].From, c.marks[i])
 				}
 			}
 		})
@@ -76,23 +77,23 @@ func TestFloorsOfRecovery(t *testing.T) {
 	}
 	told := d.ok(cmd(op)).Restored
 	for i, mark := range []uint64{200_000, 3_000_000, burn.AdoptedKeys} {
-		equal(t, told.Keyspaces[i].HighWaterMark, mark)
-		equal(t, must(d.m.Keyspaces())[i].HighWaterMark, mark)
+		check.Equal(t, told.Keyspaces[i].HighWaterMark, mark)
+		check.Equal(t, check.Must(d.m.Keyspaces())[i].HighWaterMark, mark)
 	}
 	op = proto.CloneOf(op)
 	op.Floors[0].Position = 1 << 50
-	equal(t, d.ok(cmd(op)).Restored.Keyspaces[0].Left, uint64(0))
+	check.Equal(t, d.ok(cmd(op)).Restored.Keyspaces[0].Left, uint64(0))
 }
 
 // The refusal of a floor must not tell the operator to lower it: keys would be issued twice.
 func TestRefusedFloorIsNotLowered(t *testing.T) {
 	d := newDriver(t)
-	rows := must(d.m.Keyspaces())[:1]
+	rows := check.Must(d.m.Keyspaces())[:1]
 	err := Floors{Others: size + 5}.Fit(rows)
 	if err == nil || !strings.Contains(err.Error(), "--floor default=1000005") {
 		t.Fatal(err)
 	}
-	check(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: size + 5}}}.Fit(rows))
+	check.NoError(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: size + 5}}}.Fit(rows))
 }
 
 // The backup is from a lost part of the log, and may lack a key space that was created since.
@@ -103,6 +104,6 @@ func TestFloorOfKeyspaceThatTheBackupLacks(t *testing.T) {
 	d.ok(recoverWith())
 	d.ok(createKeyspace(vouchers))
 	floors := Floors{Others: 1000, Named: []*pb.Floor{{Keyspace: vouchers.Name, Position: 200_000}}}
-	check(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), floors))
-	equal(t, d.restore(file, floors.Others, floors.Named...).Code, pb.Code_OK)
+	check.NoError(t, d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), floors))
+	check.Equal(t, d.restore(file, floors.Others, floors.Named...).Code, pb.Code_OK)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func lockCertificates(holder uint64, lock *pb.LockCertificates) *pb.Command {
@@ -58,6 +59,6 @@ func TestCertificatesAreInNoBackup(t *testing.T) {
 	d.ok(lockCertificates(1, &pb.LockCertificates{}))
 	d.ok(putCertificateFile(1, "account", "very secret"))
 	d.ok(putCertificate(1, &pb.Certificate{Name: "a.example", Directory: "ca", PrivateKey: []byte("very secret")}))
-	equal(t, bytes.Contains(d.backup(), []byte("very secret")), false)
-	equal(t, string(must(New(d.m.db)).Certificates().Certificates["a.example"].PrivateKey), "very secret")
+	check.False(t, bytes.Contains(d.backup(), []byte("very secret")), "the backup contains the secret")
+	check.Equal(t, string(check.Must(New(d.m.db)).Certificates().Certificates["a.example"].PrivateKey), "very secret")
 }

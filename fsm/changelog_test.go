@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // follower maintains a table of links only from the changes.
@@ -41,7 +42,7 @@ func (f *follower) follow() (more <-chan struct{}, err error) {
 		if errors.Is(err, ErrWatchGone) {
 			return nil, err
 		}
-		check(f.t, err)
+		check.NoError(f.t, err)
 		if more != nil {
 			return more, nil
 		}
@@ -79,9 +80,9 @@ func (f *follower) again(m *Machine) {
 	f.t.Helper()
 	var err error
 	f.watch, err = m.Watch(Through(m.Applied()))
-	check(f.t, err)
+	check.NoError(f.t, err)
 	page, _, err := m.Links(LinkQuery{Limit: math.MaxInt})
-	check(f.t, err)
+	check.NoError(f.t, err)
 	f.table = map[string]*pb.Link{}
 	for _, l := range page {
 		f.table[l.Key] = l.Link
@@ -99,12 +100,12 @@ func (f *follower) wantLinks(links map[string]*pb.Link) {
 			f.t.Fatalf("link %s: the changes give %v, the table %v", key, f.table[key], want)
 		}
 	}
-	equal(f.t, len(f.table), live)
+	check.Equal(f.t, len(f.table), live)
 }
 
 func equalChanges(t tester, got, want []Change) {
 	t.Helper()
-	equal(t, len(got), len(want))
+	check.Equal(t, len(got), len(want))
 	for i, c := range got {
 		if w := want[i]; c.ID.Compare(w.ID) != 0 || c.Kind != w.Kind || c.Key != w.Key || !proto.Equal(c.Link, w.Link) {
 			t.Fatalf("got %v, want %v", c, w)
@@ -144,7 +145,7 @@ func TestChangesAreTheTable(t *testing.T) {
 			e, want := w.next()
 			entry := encodeEntry(w.index, w.term, e)
 			_, err := d.m.Apply([]LogEntry{entry})
-			check(t, err)
+			check.NoError(t, err)
 			replaced := false
 			for _, r := range want {
 				replaced = replaced || r.Code == pb.Code_OK && r.Restored != nil && r.Index == w.index
@@ -157,13 +158,13 @@ func TestChangesAreTheTable(t *testing.T) {
 			}
 			f.wantLinks(w.model.Links)
 			for _, c := range f.seen[seen:] {
-				equal(t, c.ID.Index, w.index)
+				check.Equal(t, c.ID.Index, w.index)
 			}
-			equal(t, f.watch.After().Compare(Through(w.index)), 0)
+			check.Equal(t, f.watch.After().Compare(Through(w.index)), 0)
 			f.stop(f.watch.After())
 			if batch = append(batch, entry); w.chance(3, "apply") {
 				_, err := other.m.Apply(batch)
-				check(t, err)
+				check.NoError(t, err)
 				batch = nil
 			}
 			if w.chance(40, "restart") {
@@ -172,18 +173,18 @@ func TestChangesAreTheTable(t *testing.T) {
 			}
 		}
 		_, err := other.m.Apply(batch)
-		check(t, err)
+		check.NoError(t, err)
 		for i, p := range f.places {
 			watch, err := other.m.Watch(p.id)
 			if errors.Is(err, ErrWatchGone) && i < len(f.places)-1 {
 				gone++
 				continue
 			}
-			check(t, err)
+			check.NoError(t, err)
 			resumed++
 			rest := &follower{t: t, watch: watch, table: p.table}
 			_, err = rest.follow()
-			check(t, err)
+			check.NoError(t, err)
 			equalChanges(t, rest.seen, f.seen[p.seen:])
 			rest.wantLinks(w.model.Links)
 		}
@@ -200,7 +201,7 @@ func TestNoChangeOfLinks(t *testing.T) {
 	limited := cmd(&pb.CreateLink{Alias: "limited", Link: &pb.Link{Url: "http://l/", MaxVisits: 1}})
 	d.apply(once, alias("twice"), limited)
 	watch, err := d.m.Watch(ChangeID{})
-	check(t, err)
+	check.NoError(t, err)
 	again := proto.CloneOf(once)
 	again.Request.Seq = 2
 	d.apply(once, again, alias("twice"), deleteLink("none"), d.generated(wide, 9, 9),
@@ -208,13 +209,13 @@ func TestNoChangeOfLinks(t *testing.T) {
 		cmd(&pb.CreateLink{FindIfExists: true, Link: &pb.Link{Url: "https://example.com/twice"}}),
 		cmd(&pb.AddVisits{Links: []*pb.LinkVisits{{Key: "twice", Visits: &pb.Visits{Visits: 3}}}}), generate(digits, 10))
 	changes, more, err := watch.Next()
-	check(t, err)
+	check.NoError(t, err)
 	if more == nil {
 		t.Errorf("changes: %v", changes)
 	}
 	d.apply(cmd(&pb.VisitLink{Key: "limited"}), cmd(&pb.VisitLink{Key: "limited"})) // the second is refused
 	changes, _, err = watch.Next()
-	check(t, err)
+	check.NoError(t, err)
 	equalChanges(t, changes, []Change{{
 		ID:   Through(d.index),
 		Kind: LinkChanged,
@@ -228,11 +229,11 @@ func TestTheBurialOfALinkIsAChange(t *testing.T) {
 	d := newDriver(t)
 	d.ok(cmd(&pb.CreateLink{Alias: "short", Ttl: minute, Link: &pb.Link{Url: "http://s/"}}))
 	watch, err := d.m.Watch(ChangeID{})
-	check(t, err)
+	check.NoError(t, err)
 	d.now += 2 * minute
 	d.apply()
 	_, more, err := watch.Next()
-	check(t, err)
+	check.NoError(t, err)
 	if more == nil {
 		t.Error("the expiry of the link was reported as a change")
 	}
@@ -240,7 +241,7 @@ func TestTheBurialOfALinkIsAChange(t *testing.T) {
 	d.goOn()
 	d.apply(alias("another"))
 	changes, _, err := watch.Next()
-	check(t, err)
+	check.NoError(t, err)
 	equalChanges(t, changes, []Change{
 		{ID: ChangeID{Index: d.index}, Kind: LinkCreated, Key: "another", Link: d.link("another")},
 		{ID: Through(d.index), Kind: LinkDeleted, Key: "short", Link: nil}})
@@ -251,7 +252,7 @@ func TestASlowWatcherFallsBehind(t *testing.T) {
 	d := newDriver(t)
 	d.resizeChangeLog(4<<10, 10)
 	slow, err := d.m.Watch(ChangeID{})
-	check(t, err)
+	check.NoError(t, err)
 	quick := &follower{t: t}
 	quick.again(d.m)
 	start := d.index
@@ -263,9 +264,9 @@ func TestASlowWatcherFallsBehind(t *testing.T) {
 		}
 		d.apply(cmds...)
 		_, err := quick.follow()
-		check(t, err)
+		check.NoError(t, err)
 	}
-	equal(t, len(quick.table), links)
+	check.Equal(t, len(quick.table), links)
 	if _, _, err := slow.Next(); !errors.Is(err, ErrWatchGone) {
 		t.Error(err)
 	}
@@ -310,12 +311,12 @@ func TestWatchersFollowConcurrently(t *testing.T) {
 func TestASnapshotEndsWatches(t *testing.T) {
 	ahead, d := newDriver(t), newDriver(t)
 	waiting, err := d.m.Watch(ChangeID{})
-	check(t, err)
+	check.NoError(t, err)
 	_, more, err := waiting.Next()
-	check(t, err)
+	check.NoError(t, err)
 	ahead.ok(alias("one"))
 	ahead.ok(alias("two"))
-	check(t, d.m.Restore(bytes.NewReader(ahead.stream())))
+	check.NoError(t, d.m.Restore(bytes.NewReader(ahead.stream())))
 	<-more
 	if _, _, err := waiting.Next(); !errors.Is(err, ErrWatchGone) {
 		t.Error(err)
@@ -324,12 +325,12 @@ func TestASnapshotEndsWatches(t *testing.T) {
 		t.Error(err)
 	}
 	watch, err := d.m.Watch(Through(ahead.index))
-	check(t, err)
-	check(t, d.m.Restore(bytes.NewReader(ahead.stream())))
+	check.NoError(t, err)
+	check.NoError(t, d.m.Restore(bytes.NewReader(ahead.stream())))
 	d.index = ahead.index
 	d.ok(alias("three"))
 	changes, _, err := watch.Next()
-	check(t, err)
+	check.NoError(t, err)
 	equalChanges(t, changes, []Change{{ID: Through(d.index), Kind: LinkCreated, Key: "three", Link: d.link("three")}})
 }
 
@@ -337,5 +338,5 @@ func TestASnapshotEndsWatches(t *testing.T) {
 func (d *driver) resizeChangeLog(chunkSize, keep int) {
 	var err error
 	d.m, err = newMachine(d.m.db, changelog.New(chunkSize, keep))
-	check(d.t, err)
+	check.NoError(d.t, err)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const (
@@ -22,7 +23,7 @@ func setClock(now int64, from string) *pb.Command { return cmd(&pb.SetClock{Time
 // lifeOf returns the remaining lifetime of a link.
 func (d *driver) lifeOf(key string) int64 {
 	d.t.Helper()
-	return must(d.m.Link(key)).ExpiresAt - d.now
+	return check.Must(d.m.Link(key)).ExpiresAt - d.now
 }
 
 // goOn advances the clock, so that links that are due now are deleted.
@@ -52,11 +53,11 @@ func TestAMomentAheadDeletesNoLink(t *testing.T) {
 		d.now += hour
 		d.apply()
 	}
-	must(d.m.Link("summer"))
+	check.Must(d.m.Link("summer"))
 	d.ok(setClock(d.now, ""))
 	d.goOn()
 	d.apply()
-	must(d.m.Link("summer"))
+	check.Must(d.m.Link("summer"))
 
 	d.now += year
 	d.goOn()
@@ -86,7 +87,7 @@ func TestAMomentAheadExpiresNoToken(t *testing.T) {
 	d.refused(pb.Code_LAST_ADMIN, revokeToken("AAAAAAAA"))
 	d.refused(pb.Code_DOMAIN_IN_USE, cmd(&pb.DeleteDomain{Name: "a.example"}))
 	d.ok(setClock(d.now, ""))
-	equal(t, len(d.m.Tokens()), 4)
+	check.Equal(t, len(d.m.Tokens()), 4)
 }
 
 // Repeats get their answers, except for keys that another caller may have by now.
@@ -100,14 +101,14 @@ func TestAMomentAheadExpiresNoRecord(t *testing.T) {
 	d.ok(kept)
 	d.aMomentAhead(lease(digits, 10)) // gets the returned keys
 	for range 2 {
-		equal(t, d.ok(link).Replayed, true)
-		equal(t, d.ok(kept).Replayed, true)
-		if stored := must(d.m.Answered([]*pb.Command{link, returned}, d.now)); stored[0].GetKey() != "a" || stored[1] != nil {
+		check.True(t, d.ok(link).Replayed, "the result is a replay")
+		check.True(t, d.ok(kept).Replayed, "the result is a replay")
+		if stored := check.Must(d.m.Answered([]*pb.Command{link, returned}, d.now)); stored[0].GetKey() != "a" || stored[1] != nil {
 			t.Errorf("the stored answers are %v", stored)
 		}
 		d.ok(setClock(d.now, ""))
 	}
-	equal(t, d.do(returned).Code, pb.Code_NOT_ENOUGH_UNUSED)
+	check.Equal(t, d.do(returned).Code, pb.Code_NOT_ENOUGH_UNUSED)
 }
 
 // The clock is wrong while the cluster moves on to version 7, and has already ended a quarantine.
@@ -148,7 +149,7 @@ func TestAnUpgradeKeepsRecentTakes(t *testing.T) {
 	d.ok(take)
 	d.now -= 10 * minute
 	d.ok(raise(7))
-	equal(t, d.ok(take).Replayed, true)
+	check.True(t, d.ok(take).Replayed, "the result is a replay")
 }
 
 // A token that had only expired by a wrong clock gives no access to the next domain of the same name.
@@ -160,8 +161,8 @@ func TestADeletedDomainLeavesNoToken(t *testing.T) {
 	d.apply(limited, createToken("AAAAAAAA", pb.Role_ADMIN, year/2))
 	d.aMomentAhead(cmd(&pb.DeleteDomain{Name: "a.example"}))
 	d.ok(cmd(&pb.PutDomain{Name: "a.example", Create: true}))
-	equal(t, d.m.HasToken("LLLLLLLL", d.now), false)
-	equal(t, d.m.HasToken("AAAAAAAA", d.now), true)
+	check.False(t, d.m.HasToken("LLLLLLLL", d.now), "the token is valid")
+	check.True(t, d.m.HasToken("AAAAAAAA", d.now), "the token is valid")
 }
 
 // An idempotency record that was due for deletion by the wrong clock stays expired.
@@ -183,12 +184,12 @@ func TestSetClockBringsNoRecordBack(t *testing.T) {
 		if from = r.Next; from == "" {
 			break
 		}
-		if left := d.count(store.Idempotency); left == 0 || must(d.m.State()).Clock == d.now {
-			t.Errorf("%d records remain, the clock is %d, and the result is %v", left, must(d.m.State()).Clock, r)
+		if left := d.count(store.Idempotency); left == 0 || check.Must(d.m.State()).Clock == d.now {
+			t.Errorf("%d records remain, the clock is %d, and the result is %v", left, check.Must(d.m.State()).Clock, r)
 		}
 	}
-	equal(t, d.count(store.Idempotency), 0)
-	equal(t, must(d.m.State()).Clock, d.now)
+	check.Equal(t, d.count(store.Idempotency), 0)
+	check.Equal(t, check.Must(d.m.State()).Clock, d.now)
 }
 
 // The leader's clock was a year ahead for a moment. Until the clock is corrected, nothing that depends on it
@@ -213,39 +214,39 @@ func TestSetClock(t *testing.T) {
 
 	d.now = right + minute
 	d.apply()
-	if ahead := must(d.m.State()).Clock - d.now; ahead < year-hour {
+	if ahead := check.Must(d.m.State()).Clock - d.now; ahead < year-hour {
 		t.Fatalf("the clock went back without a command, to %d ahead", ahead)
 	}
 	r := d.ok(setClock(d.now+minute, ""))
-	equal(t, r.Next, "")
-	equal(t, must(d.m.State()).Clock, d.now)
-	equal(t, d.lifeOf("hour"), hour)
-	equal(t, d.lifeOf("old"), 2*hour)
-	equal(t, must(d.m.Link("date")).ExpiresAt, right+2*year-123) // an explicit date does not move
-	equal(t, must(d.m.Link("date")).CreatedAt, d.now)
-	equal(t, d.m.Tokens()[0].ExpiresAt-d.now, hour)
-	must(refmodel.Load(d.m.db)) // checks that all indexes are consistent
+	check.Equal(t, r.Next, "")
+	check.Equal(t, check.Must(d.m.State()).Clock, d.now)
+	check.Equal(t, d.lifeOf("hour"), hour)
+	check.Equal(t, d.lifeOf("old"), 2*hour)
+	check.Equal(t, check.Must(d.m.Link("date")).ExpiresAt, right+2*year-123) // an explicit date does not move
+	check.Equal(t, check.Must(d.m.Link("date")).CreatedAt, d.now)
+	check.Equal(t, d.m.Tokens()[0].ExpiresAt-d.now, hour)
+	check.Must(refmodel.Load(d.m.db)) // checks that all indexes are consistent
 
 	d.now += 11 * minute
 	d.apply()
-	equal(t, d.count(store.Staging), 0)
+	check.Equal(t, d.count(store.Staging), 0)
 	d.now += 11 * minute
 	d.apply()
-	equal(t, d.count(store.Sessions), 0)
+	check.Equal(t, d.count(store.Sessions), 0)
 	d.now += 24*hour - 22*minute - 1
 	d.apply()
 	once := []*pb.Command{idempotent(alias("once"), "k")}
-	equal(t, must(d.m.Answered(once, d.now))[0].GetKey(), "once")
+	check.Equal(t, check.Must(d.m.Answered(once, d.now))[0].GetKey(), "once")
 	d.now++
-	equal(t, must(d.m.Answered(once, d.now))[0].GetKey(), "")
+	check.Equal(t, check.Must(d.m.Answered(once, d.now))[0].GetKey(), "")
 	d.now += hour - 1
 	d.ok(lease(digits, 1))
-	equal(t, d.count(store.Quarantine), 1)
+	check.Equal(t, d.count(store.Quarantine), 1)
 	d.now++
 	d.ok(lease(digits, 1))
-	equal(t, d.count(store.Quarantine), 0)
+	check.Equal(t, d.count(store.Quarantine), 0)
 
-	equal(t, d.ok(setClock(d.now, "")).Count, uint64(0)) // nothing is left to correct
+	check.Equal(t, d.ok(setClock(d.now, "")).Count, uint64(0)) // nothing is left to correct
 }
 
 // If the clocks of the leader and the caller differ, nobody can tell which one is wrong.
@@ -282,25 +283,25 @@ func TestSetClockInParts(t *testing.T) {
 
 	other := emptyDriver(t)
 	t.Cleanup(func() { other.close() })
-	check(t, other.m.Restore(bytes.NewReader(d.stream())))
+	check.NoError(t, other.m.Restore(bytes.NewReader(d.stream())))
 	parts, changed := 0, uint64(0)
 	for from := ""; parts == 0 || from != ""; parts++ {
 		d.now += minute
 		e := d.entry(setClock(d.now, from))
-		results := must(d.m.Apply([]LogEntry{e}))
-		must(other.m.Apply([]LogEntry{e}))
-		equal(t, other.digest(), d.digest())
+		results := check.Must(d.m.Apply([]LogEntry{e}))
+		check.Must(other.m.Apply([]LogEntry{e}))
+		check.Equal(t, other.digest(), d.digest())
 		if parts%2 == 0 {
 			other.reopen()
 		} else {
-			check(t, other.m.Restore(bytes.NewReader(d.stream())))
+			check.NoError(t, other.m.Restore(bytes.NewReader(d.stream())))
 		}
 		if results[0][0].Count > setClockWork/linktable.RewriteCost {
 			t.Fatalf("one command wrote %d rows", results[0][0].Count)
 		}
 		from, changed = results[0][0].Next, changed+results[0][0].Count
 	}
-	equal(t, changed, uint64(2*len(keys)))
+	check.Equal(t, changed, uint64(2*len(keys)))
 	if parts < 6 {
 		t.Errorf("only %d commands were needed, want several", parts)
 	}
@@ -309,7 +310,7 @@ func TestSetClockInParts(t *testing.T) {
 			t.Fatalf("%s was created with a TTL of an hour and has %d minutes left", key, left/minute)
 		}
 	}
-	must(refmodel.Load(d.m.db))
+	check.Must(refmodel.Load(d.m.db))
 }
 
 // All writes wait for one SetClock: first one that only reads links, then one that
@@ -334,7 +335,7 @@ func BenchmarkSetClock(b *testing.B) {
 				}
 				d.apply(cmds...)
 			}
-			check(b, d.m.db.Flush())
+			check.NoError(b, d.m.db.Flush())
 			d.now = right
 			from := ""
 			for b.Loop() {
@@ -360,8 +361,8 @@ func TestRestoreKeepsTheClock(t *testing.T) {
 		init.ClusterId = "present"
 		d := formed(t, version, init)
 		d.restored(file, 1000)
-		equal(t, must(d.m.State()).Clock, d.now+ahead)
+		check.Equal(t, check.Must(d.m.State()).Clock, d.now+ahead)
 		d.ok(setClock(d.now, "")) // corrects the timestamps of the links
-		equal(t, d.lifeOf("hour"), hour)
+		check.Equal(t, d.lifeOf("hour"), hour)
 	}
 }

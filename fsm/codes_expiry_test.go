@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // expiringShop returns a machine with a take of three gifts that expire in a minute.
@@ -11,7 +12,7 @@ func expiringShop(t testing.TB) (d *driver, take uint64, codes []string) {
 	d = newDriver(t)
 	d.ok(createKeyspace(gifts))
 	r := d.ok(cmd(&pb.TakeCodes{Keyspace: gifts.Name, Count: 3, Ttl: minute}))
-	equal(t, r.ExpiresAt, d.now+minute)
+	check.Equal(t, r.ExpiresAt, d.now+minute)
 	return d, r.Take, d.keysOf(gifts.Name, r)
 }
 
@@ -20,7 +21,7 @@ func expireIn(take uint64, ttl int64) *pb.Command {
 }
 
 func (d *driver) expiryOf(code string) int64 {
-	return must(must(d.m.Codes(gifts.Name)).Verify(code)).Take.ExpiresAt
+	return check.Must(check.Must(d.m.Codes(gifts.Name)).Verify(code)).Take.ExpiresAt
 }
 
 func TestALaterExpiryRevivesOnlyExpiredCodes(t *testing.T) {
@@ -32,8 +33,8 @@ func TestALaterExpiryRevivesOnlyExpiredCodes(t *testing.T) {
 	d.refused(pb.Code_TAKE_NOT_FOUND, expireIn(take+1, minute))
 
 	r := d.ok(expireIn(take, minute))
-	equal(t, r.Count, uint64(3))
-	equal(t, r.ExpiresAt, d.now+minute)
+	check.Equal(t, r.Count, uint64(3))
+	check.Equal(t, r.ExpiresAt, d.now+minute)
 	d.wantStates(map[string]pb.Code{
 		codes[0]: pb.Code_CODE_REDEEMED,
 		codes[1]: pb.Code_CODE_REVOKED,
@@ -41,7 +42,7 @@ func TestALaterExpiryRevivesOnlyExpiredCodes(t *testing.T) {
 	}, false)
 
 	d.ok(expireIn(take, 0))
-	equal(t, d.expiryOf(codes[2]), int64(0))
+	check.Equal(t, d.expiryOf(codes[2]), int64(0))
 
 	d.ok(cmd(&pb.RevokeTake{Keyspace: gifts.Name, Take: take}))
 	d.refused(pb.Code_CODE_REVOKED, expireIn(take, minute))
@@ -56,7 +57,7 @@ func TestARestoreKeepsTheLaterExpiryOfTheCluster(t *testing.T) {
 		var want int64
 		d.now -= minute // the next leader's clock is behind
 		d.restoreAround(file, asJob, func() { want = d.ok(expireIn(take, 60*minute)).ExpiresAt })
-		equal(t, d.expiryOf(codes[0]), want)
+		check.Equal(t, d.expiryOf(codes[0]), want)
 		d.wantStates(nil, false)
 	}
 }
@@ -71,7 +72,7 @@ func TestARestoreBringsBackALostChangeOfExpiry(t *testing.T) {
 	// The log passes the backup's index, so only the take shows that entries were lost.
 	d.apply()
 	d.restored(file, 0)
-	equal(t, d.expiryOf(codes[0]), want)
+	check.Equal(t, d.expiryOf(codes[0]), want)
 	d.wantStates(map[string]pb.Code{codes[0]: pb.Code_OK}, true)
 
 	revoked.ok(cmd(&pb.RevokeTake{Keyspace: gifts.Name, Take: take}))

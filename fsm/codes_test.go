@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func redeem(code, reference string) *pb.Command {
@@ -38,22 +39,22 @@ func (d *driver) gifts(count uint64) []string {
 // wantStates checks the state of each code, and that the counts are those of the rows.
 func (d *driver) wantStates(states map[string]pb.Code, suspended bool) {
 	d.t.Helper()
-	codes := must(d.m.Codes(gifts.Name))
+	codes := check.Must(d.m.Codes(gifts.Name))
 	for code, want := range states {
-		if got := must(codes.Verify(code)).Refusal; got != want {
+		if got := check.Must(codes.Verify(code)).Refusal; got != want {
 			d.t.Fatalf("%s is %v, want %v", code, got, want)
 		}
 	}
-	equal(d.t, must(codes.Space()).RedemptionsLost, suspended)
+	check.Equal(d.t, check.Must(codes.Space()).RedemptionsLost, suspended)
 	_, err := refmodel.Load(d.m.db)
-	check(d.t, err)
+	check.NoError(d.t, err)
 }
 
 // twin returns a machine with the same state, whose log goes its own way.
 func (d *driver) twin(t testing.TB) *driver {
 	other := emptyDriver(t)
 	t.Cleanup(other.close)
-	check(t, other.m.Restore(bytes.NewReader(d.stream())))
+	check.NoError(t, other.m.Restore(bytes.NewReader(d.stream())))
 	other.index = d.index
 	other.term = d.term
 	other.now = d.now
@@ -67,7 +68,7 @@ func TestLargeTakesNeedFewRows(t *testing.T) {
 	if rows := d.count(store.Codes) + d.count(store.UsedKeys); rows > 20 {
 		t.Errorf("%d rows", rows)
 	}
-	codes, blocklist, issued := must(d.m.Codes(coupons.Name)), d.m.Blocklist(d.perm(coupons.Name)), 0
+	codes, blocklist, issued := check.Must(d.m.Codes(coupons.Name)), d.m.Blocklist(d.perm(coupons.Name)), 0
 	for i, code := range d.keysOf(coupons.Name, r) {
 		want := pb.Code_CODE_NOT_ISSUED
 		if !blocklist.Blocks([]byte(code)) {
@@ -75,11 +76,11 @@ func TestLargeTakesNeedFewRows(t *testing.T) {
 			issued++
 		}
 		if i < 200 {
-			equal(t, must(codes.Verify(code)).Refusal, want)
+			check.Equal(t, check.Must(codes.Verify(code)).Refusal, want)
 		}
 	}
-	equal(t, issued, MaxTake)
-	equal(t, must(codes.Space()).Counts.Issued, uint64(MaxTake))
+	check.Equal(t, issued, MaxTake)
+	check.Equal(t, check.Must(codes.Space()).Counts.Issued, uint64(MaxTake))
 }
 
 func TestNothingElseIssuesOrTakesBackCodes(t *testing.T) {
@@ -119,7 +120,7 @@ func TestCodesStayValidWhenTheirKeySpaceGrows(t *testing.T) {
 	for _, code := range []string{short, valid(d.ok(takeCodes(coupons.Name, 1, 1)))} {
 		d.ok(changeCode(pb.ChangeCode_REDEEM, coupons.Name, code, "a"))
 	}
-	equal(t, must(must(d.m.Codes(coupons.Name)).Space()).Counts.Redeemed, uint64(2))
+	check.Equal(t, check.Must(check.Must(d.m.Codes(coupons.Name)).Space()).Counts.Redeemed, uint64(2))
 }
 
 func TestRepeatedRedemptionsGetTheSameAnswer(t *testing.T) {
@@ -127,7 +128,7 @@ func TestRepeatedRedemptionsGetTheSameAnswer(t *testing.T) {
 	r := d.ok(cmd(&pb.TakeCodes{Keyspace: gifts.Name, Count: 1, Uses: 3, Ttl: minute}))
 	code := d.keysOf(gifts.Name, r)[0]
 	first := d.ok(idempotent(redeem(code, "a"), "k")).CodeChange
-	equal(t, d.count(store.Idempotency), 0)
+	check.Equal(t, d.count(store.Idempotency), 0)
 	for _, later := range []struct {
 		do   func()
 		then pb.Code
@@ -141,7 +142,7 @@ func TestRepeatedRedemptionsGetTheSameAnswer(t *testing.T) {
 		d.apply()
 		d.now -= 2 * minute // the next leader's clock is behind
 		d.refused(later.then, redeem(code, "c"))
-		equal(t, d.ok(redeem(strings.ToLower(code), "a")).CodeChange.String(), first.String())
+		check.Equal(t, d.ok(redeem(strings.ToLower(code), "a")).CodeChange.String(), first.String())
 	}
 }
 
@@ -167,7 +168,7 @@ func TestRecoveryConfirmsOnlyCommittedRedemptions(t *testing.T) {
 	d.ok(undo(codes[2], "canceled"))
 	d.ok(acceptLoss(gifts.Name))
 	d.ok(redeem(codes[2], "an order of the lost nodes"))
-	equal(t, d.ok(late()).CodeChange.String(), first.String())
+	check.Equal(t, d.ok(late()).CodeChange.String(), first.String())
 
 	d.recoverAfter(0, 0) // a repair has left only the log
 	d.refused(pb.Code_REDEMPTION_UNCONFIRMED, redeem(codes[0], "committed"))
@@ -192,22 +193,22 @@ func TestRestartedReplicasRedeemAlike(t *testing.T) {
 	for _, replica := range []*driver{d, restarted} {
 		results := replica.apply(redeem(codes[75], "b"), redeem(codes[9], "a"), redeem(codes[9], "b"), undo(codes[9], "a"), redeem(codes[10], "a"), redeem(codes[9], "b"))
 		for i, want := range []pb.Code{pb.Code_CODE_REDEEMED, pb.Code_OK, pb.Code_CODE_REDEEMED, pb.Code_OK, pb.Code_OK, pb.Code_OK} {
-			equal(t, results[i].Code, want)
+			check.Equal(t, results[i].Code, want)
 		}
 		replica.wantStates(map[string]pb.Code{codes[9]: pb.Code_CODE_REDEEMED, codes[11]: pb.Code_OK}, false)
 	}
-	equal(t, restarted.m.db.Applied(), d.m.db.Applied())
+	check.Equal(t, restarted.m.db.Applied(), d.m.db.Applied())
 }
 
 // A delayed copy of a request must not succeed after its caller has heard a refusal, or has undone it.
 func TestLateRedemptionsAreRefused(t *testing.T) {
 	d, codes := shop(t)
-	equal(t, d.ok(undo(codes[0], "a")).CodeChange.Time, int64(0))
+	check.Equal(t, d.ok(undo(codes[0], "a")).CodeChange.Time, int64(0))
 	d.refused(pb.Code_REDEMPTION_UNDONE, redeem(codes[0], "a"))
 
 	d.ok(redeem(codes[0], "b"))
 	late := idempotent(redeem(codes[0], "c"), "k")
-	equal(t, d.do(late).Code, pb.Code_CODE_REDEEMED)
+	check.Equal(t, d.do(late).Code, pb.Code_CODE_REDEEMED)
 	d.ok(undo(codes[0], "b"))
 	d.refused(pb.Code_CODE_REDEEMED, late)
 	d.ok(redeem(codes[0], "c"))
@@ -257,7 +258,7 @@ func TestRestoresJoinTheCodesOfTwoLogs(t *testing.T) {
 	unprepared := d.twin(t)
 	d.ok(complete)
 	unprepared.ok(complete)
-	equal(t, unprepared.digest(), d.digest())
+	check.Equal(t, unprepared.digest(), d.digest())
 
 	for range 2 {
 		d.wantStates(map[string]pb.Code{
@@ -279,7 +280,7 @@ func TestRedemptionsInABackupRevealALostLog(t *testing.T) {
 	lost.ok(redeem(codes[0], "a"))
 	d.apply()
 	d.restored(lost.backup(), 0)
-	equal(t, len(must(d.m.State()).Recoveries), 0)
+	check.Equal(t, len(check.Must(d.m.State()).Recoveries), 0)
 	d.wantStates(map[string]pb.Code{codes[0]: pb.Code_CODE_REDEEMED}, true)
 }
 
@@ -324,7 +325,7 @@ func TestRefusalOfACodeOutlastsAnUpgrade(t *testing.T) {
 	d.ok(redeem(code, "first"))
 	late := redeem(code, "second")
 	late.Idempotency = &pb.IdempotencyKey{Key: "k", Fingerprint: []byte{1}}
-	equal(t, d.do(late).Code, pb.Code_CODE_REDEEMED)
+	check.Equal(t, d.do(late).Code, pb.Code_CODE_REDEEMED)
 	d.ok(undo(code, "first"))
 	d.ok(raise(Version))
 	d.refused(pb.Code_CODE_REDEEMED, late)

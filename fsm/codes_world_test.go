@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The redeemable key spaces of the tests. A twentieth of the coupons have a blocked word.
@@ -130,12 +131,12 @@ func (w *world) code(s *refmodel.Space, known *refmodel.Codes) string {
 func (d *driver) compareCodes(m *refmodel.Model) {
 	d.t.Helper()
 	for name, known := range m.Codes {
-		codes := must(d.m.Codes(name))
+		codes := check.Must(d.m.Codes(name))
 		for code := range known.Issued {
-			state := must(codes.Verify(code))
-			equal(d.t, state.Refusal, known.Refusal(code, m.State.Clock))
-			equal(d.t, len(state.Redemptions), int(known.Standing(code)))
-			equal(d.t, state.Suspended, known.Suspended)
+			state := check.Must(codes.Verify(code))
+			check.Equal(d.t, state.Refusal, known.Refusal(code, m.State.Clock))
+			check.Equal(d.t, len(state.Redemptions), int(known.Standing(code)))
+			check.Equal(d.t, state.Suspended, known.Suspended)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestIdempotencyKeyReplays(t *testing.T) {
@@ -19,10 +20,10 @@ func TestIdempotencyKeyReplays(t *testing.T) {
 	expectResult(t, d.do(c), replayed)
 	d.reopen()
 	expectResult(t, d.do(request(c, 77, 1, 1)), replayed)
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(10))
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(10))
 	d.refused(pb.Code_IDEMPOTENCY_MISMATCH, idempotent(generate(digits, 11), "k"))
 	d.ok(idempotent(generate(digits, 11), "other"))
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(21))
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(21))
 }
 
 // If the front end retries a request after an election, the client does not see a replay. If the client
@@ -33,19 +34,19 @@ func TestFrontEndsRepeatIsNoReplay(t *testing.T) {
 	first := d.ok(request(c, 77, 1, 1))
 	expectResult(t, d.do(request(c, 77, 1, 1)), first)
 	again := d.do(request(c, 77, 2, 1))
-	equal(t, again.Replayed, true)
-	equal(t, again.Index, first.Index)
-	equal(t, d.do(request(c, 78, 1, 1)).Replayed, true)
-	equal(t, d.do(c).Replayed, true)
+	check.True(t, again.Replayed, "the result is a replay")
+	check.Equal(t, again.Index, first.Index)
+	check.True(t, d.do(request(c, 78, 1, 1)).Replayed, "the result is a replay")
+	check.True(t, d.do(c).Replayed, "the result is a replay")
 
 	// This also applies after the session has forgotten the request.
 	d.now += 30 * minute
 	d.apply()
 	d.now += 30 * minute
 	d.apply()
-	equal(t, d.count(store.Sessions), 0)
+	check.Equal(t, d.count(store.Sessions), 0)
 	expectResult(t, d.do(request(c, 77, 1, 1)), first)
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(10))
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(10))
 }
 
 func TestIdempotencyKeyExpiresByLogTime(t *testing.T) {
@@ -53,14 +54,14 @@ func TestIdempotencyKeyExpiresByLogTime(t *testing.T) {
 	c := idempotent(generate(digits, 10), "k")
 	d.ok(c)
 	d.now += IdempotencyKept.Milliseconds() - 1
-	equal(t, d.do(c).Replayed, true)
+	check.True(t, d.do(c).Replayed, "the result is a replay")
 	d.now++
-	equal(t, d.ok(c).Replayed, false)
+	check.False(t, d.ok(c).Replayed, "the result is a replay")
 	d.now += IdempotencyKept.Milliseconds()
 	d.makeDue()
 	d.apply()
-	equal(t, d.count(store.Idempotency)+d.count(store.IdempotencyExpiry), 0)
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(20))
+	check.Equal(t, d.count(store.Idempotency)+d.count(store.IdempotencyExpiry), 0)
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(20))
 }
 
 // If many keys expire at the same time, each entry removes a limited number of them.
@@ -82,11 +83,11 @@ func TestIdempotencyExpiryIsBounded(t *testing.T) {
 				}
 				d.apply()
 				left = max(0, left-8)
-				equal(t, d.count(store.Idempotency), left)
-				equal(t, d.count(store.IdempotencyExpiry), left)
+				check.Equal(t, d.count(store.Idempotency), left)
+				check.Equal(t, d.count(store.IdempotencyExpiry), left)
 				state, err := d.m.State()
-				check(t, err)
-				equal(t, state.IdempotencyRecords, uint64(left))
+				check.NoError(t, err)
+				check.Equal(t, state.IdempotencyRecords, uint64(left))
 			}
 		})
 	}
@@ -97,6 +98,6 @@ func TestIdempotencyRecordsAreBounded(t *testing.T) {
 	d.ok(idempotent(generate(digits, 1), "old"))
 	d.m.tx.State.IdempotencyRecords = MaxIdempotencyRecords
 	d.refused(pb.Code_TOO_MANY_RECORDS, idempotent(generate(digits, 1), "new"))
-	equal(t, d.do(idempotent(generate(digits, 1), "old")).Replayed, true)
+	check.True(t, d.do(idempotent(generate(digits, 1), "old")).Replayed, "the result is a replay")
 	d.ok(generate(digits, 1))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // An expired idempotency key has no effect, even if its record has not been swept yet: its keys may have been
@@ -20,31 +21,31 @@ func TestExpiredIdempotencyKeyIsForgotten(t *testing.T) {
 		first := d.ok(take)
 		d.ok(returnKeys(d.receiptOf(digits, first), d.keysOf(digits, first)...))
 		records := func() int {
-			equal(t, int(must(d.m.State()).IdempotencyRecords), d.count(store.Idempotency))
-			equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
+			check.Equal(t, int(check.Must(d.m.State()).IdempotencyRecords), d.count(store.Idempotency))
+			check.Equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
 			return d.count(store.Idempotency)
 		}
 
 		d.now += Quarantine.Milliseconds()
 		results := d.apply(lease(digits, 10), take, generate(digits, 10), take, take)
-		equal(t, results[0].Code, pb.Code_OK) // another client has the keys now
+		check.Equal(t, results[0].Code, pb.Code_OK) // another client has the keys now
 		if !forgotten {
-			equal(t, results[1].Replayed, true)
-			equal(t, records(), 0)
+			check.True(t, results[1].Replayed, "the result is a replay")
+			check.Equal(t, records(), 0)
 			continue
 		}
-		equal(t, results[1].Code, pb.Code_NOT_ENOUGH_UNUSED)
-		equal(t, results[3].Replayed, false)
-		equal(t, results[3].Grants[0].From, uint64(10))
-		equal(t, results[4].Replayed, true)
-		equal(t, records(), 1)
+		check.Equal(t, results[1].Code, pb.Code_NOT_ENOUGH_UNUSED)
+		check.False(t, results[3].Replayed, "the result is a replay")
+		check.Equal(t, results[3].Grants[0].From, uint64(10))
+		check.True(t, results[4].Replayed, "the result is a replay")
+		check.Equal(t, records(), 1)
 
 		d.now += IdempotencyKept.Milliseconds() - 1
-		equal(t, d.do(take).Replayed, true) // a new record is kept for the full time
+		check.True(t, d.do(take).Replayed, "the result is a replay") // a new record is kept for the full time
 		d.now++
 		d.makeDue()
 		d.apply()
-		equal(t, records(), 0)
+		check.Equal(t, records(), 0)
 	}
 }
 
@@ -63,7 +64,7 @@ func TestIdempotencySweepGoesOnWhereItWas(t *testing.T) {
 	for d.count(store.Idempotency) > 1 {
 		d.apply()
 	}
-	equal(t, d.count(store.IdempotencyExpiry), 1)
+	check.Equal(t, d.count(store.IdempotencyExpiry), 1)
 	d.wantNoDeletedRowsPassed(store.IdempotencyExpiry)
 }
 
@@ -113,7 +114,7 @@ func TestFullIdempotencyRecords(t *testing.T) {
 	restore := under(cmd(d.stage(d.backup())))
 	d.ok(restore)
 	d.ok(alias("newest"))
-	equal(t, d.do(restore).Replayed, true)
+	check.True(t, d.do(restore).Replayed, "the result is a replay")
 	d.link("newest")
 }
 
@@ -131,7 +132,7 @@ func TestExpiredIdempotencyKeysMakeRoom(t *testing.T) {
 		many[i] = idempotent(alias(fmt.Sprint("b", i)), fmt.Sprint("b", i))
 	}
 	for _, r := range d.apply(many...) {
-		equal(t, r.Code, pb.Code_OK)
+		check.Equal(t, r.Code, pb.Code_OK)
 	}
 }
 
@@ -142,7 +143,7 @@ func TestRecordsOfReplacedKeyspaces(t *testing.T) {
 	d := elsewhere(t)
 	create := idempotent(createKeyspace(vouchers), "vouchers")
 	d.ok(create)
-	equal(t, d.restore(file, 1000).Code, pb.Code_OK)
-	equal(t, d.ok(create).Replayed, false)
-	equal(t, d.keyspace(vouchers.Name).Length, vouchers.Length)
+	check.Equal(t, d.restore(file, 1000).Code, pb.Code_OK)
+	check.False(t, d.ok(create).Replayed, "the result is a replay")
+	check.Equal(t, d.keyspace(vouchers.Name).Length, vouchers.Length)
 }

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -13,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const oneDomain, otherDomain = "a.example", "a.example.org" // one is a prefix of the other
@@ -32,7 +32,7 @@ func driverWithDomains(t testing.TB) *driver {
 }
 
 func (d *driver) domainCounts() (counts string) {
-	for _, row := range must(d.m.Domains()) {
+	for _, row := range check.Must(d.m.Domains()) {
 		counts += fmt.Sprintf("%s=%d ", row.Name, row.Links)
 	}
 	return strings.TrimSpace(counts)
@@ -42,15 +42,15 @@ func TestDomainsShareAliasesButNotKeys(t *testing.T) {
 	d := driverWithDomains(t)
 	shared, all := d.key(wide, 0), []string{oneDomain, "", otherDomain}
 	for _, domain := range all {
-		equal(t, d.ok(inDomain(domain, alias(shared))).Key, LinkID(domain, shared))
+		check.Equal(t, d.ok(inDomain(domain, alias(shared))).Key, LinkID(domain, shared))
 		d.refused(pb.Code_ALIAS_TAKEN, inDomain(domain, alias(shared)))
 	}
 	d.ok(generate(wide, 10))
 	leased := d.ok(lease(wide, 5))
 	keys, g := d.keysOf(wide, leased), leased.Grants[0]
-	equal(t, slices.Contains(keys, shared), false)
+	check.False(t, slices.Contains(keys, shared), "the shared key was issued")
 	d.ok(inDomain(oneDomain, d.generated(wide, g.Lease, g.From)))
-	equal(t, must(d.m.Key(wide, keys[0])).Link, true)
+	check.True(t, check.Must(d.m.Key(wide, keys[0])).Link, "the key has a link")
 	d.ok(deleteLink(LinkID(oneDomain, keys[0])))
 	for range 2 { // from memory, then from the store
 		for _, domain := range all {
@@ -70,13 +70,13 @@ func TestNewKeyspacesClaimAliasesOfAllDomains(t *testing.T) {
 		key := string(permutationOf(space).AppendKey(nil, 1))
 		d.ok(inDomain(oneDomain, alias(key)))
 		d.ok(createKeyspace(space))
-		equal(t, d.state(space.Name, key), "ALIAS")
+		check.Equal(t, d.state(space.Name, key), "ALIAS")
 	}
 	key := d.key(anyCase.Name, 7)
 	for _, domain := range []string{oneDomain, ""} {
 		d.ok(inDomain(domain, alias(swapped(key))))
 		d.refused(pb.Code_ALIAS_TAKEN, inDomain(domain, alias(key)))
-		equal(t, d.ok(deleteLink(LinkID(domain, swapped(key)))).Key, LinkID(domain, key))
+		check.Equal(t, d.ok(deleteLink(LinkID(domain, swapped(key)))).Key, LinkID(domain, key))
 	}
 }
 
@@ -97,7 +97,7 @@ func TestDomainRefusals(t *testing.T) {
 	d.ok(hook)
 	d.refused(pb.Code_DOMAIN_IN_USE, deleteDomain(otherDomain))
 	for _, c := range []*pb.Command{addDomain("a"), deleteDomain("a"), token, inDomain("a", alias("abc")), buildIndex(tagCounts | perDomain)} {
-		equal(t, Needs(c), uint32(6))
+		check.Equal(t, Needs(c), uint32(6))
 	}
 }
 
@@ -109,7 +109,7 @@ func TestADomainNamesOnlyAKeySpaceWithLinks(t *testing.T) {
 	d := driverWithDomains(t)
 	d.apply(createKeyspace(serials), createKeyspace(gifts))
 	for _, domain := range []string{DefaultDomain, oneDomain} {
-		equal(t, d.ok(nameKeyspace(domain, digits)).Domain.Keyspace, digits)
+		check.Equal(t, d.ok(nameKeyspace(domain, digits)).Domain.Keyspace, digits)
 		d.refused(pb.Code_KEYSPACE_NOT_FOUND, nameKeyspace(domain, "nope"))
 		d.refused(pb.Code_STANDALONE, nameKeyspace(domain, serials.Name))
 		d.refused(pb.Code_REDEEMABLE, nameKeyspace(domain, gifts.Name))
@@ -147,15 +147,15 @@ func TestSettingsOfADomainLast(t *testing.T) {
 		d.ok(cmd(&pb.PutDomain{Name: domain, TryLowerCase: new(true), Keyspace: new(digits)}))
 		d.ok(cmd(&pb.PutDomain{Name: domain, RootUrl: new("https://b.example/")}))
 		d.reopen()
-		equal(t, settings(), fmt.Sprintf("true %q", digits))
+		check.Equal(t, settings(), fmt.Sprintf("true %q", digits))
 
 		file := d.backup()
 		for _, asJob := range []bool{false, true} {
 			d.restoreAround(file, asJob, func() {
 				d.ok(cmd(&pb.PutDomain{Name: domain, TryLowerCase: new(false), Keyspace: new("")}))
-				equal(t, settings(), `false ""`)
+				check.Equal(t, settings(), `false ""`)
 			})
-			equal(t, settings(), fmt.Sprintf("true %q", digits))
+			check.Equal(t, settings(), fmt.Sprintf("true %q", digits))
 		}
 	}
 }
@@ -176,14 +176,14 @@ func TestRestoreDomains(t *testing.T) {
 			d.apply(later...)
 			d.restored(file, 0)
 		}
-		equal(t, d.domainCounts(), "default=1 a.example=1 a.example.org=0 new.example=0")
-		equal(t, d.m.DomainSet().Get(oneDomain).GetName(), oneDomain)
+		check.Equal(t, d.domainCounts(), "default=1 a.example=1 a.example.org=0 new.example=0")
+		check.Equal(t, d.m.DomainSet().Get(oneDomain).GetName(), oneDomain)
 		d.refused(pb.Code_ALIAS_TAKEN, later[1])
 		d.restored(d.backup(), 0)
 
-		d.poke(store.Domains, []byte(oneDomain), must(schema.Marshal(&pb.Domain{Name: oneDomain})))
+		d.poke(store.Domains, []byte(oneDomain), check.Must(schema.Marshal(&pb.Domain{Name: oneDomain})))
 		_, err := VerifyBackup(bytes.NewReader(d.backup()))
-		equal(t, errors.Is(err, ErrBackup), true)
+		check.ErrorIs(t, err, ErrBackup)
 	}
 }
 
@@ -210,13 +210,13 @@ func TestRepeatedChangesOfDomainsAfterARestore(t *testing.T) {
 			idempotent(cmd(&pb.PutDomain{Name: DefaultDomain, RootUrl: new("https://b.example/")}), "e")}
 		d.apply(stay[0], undone[0], undone[2])
 		d.restoreAround(file, asJob, func() { d.apply(stay[1], undone[1]) })
-		equal(t, int(must(d.m.State()).IdempotencyRecords), d.count(store.Idempotency))
-		equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
+		check.Equal(t, int(check.Must(d.m.State()).IdempotencyRecords), d.count(store.Idempotency))
+		check.Equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
 		for _, c := range stay {
-			equal(t, d.ok(c).Replayed, true)
+			check.True(t, d.ok(c).Replayed, "the result is a replay")
 		}
 		for _, c := range undone {
-			equal(t, d.ok(c).Replayed, false)
+			check.False(t, d.ok(c).Replayed, "the result is a replay")
 		}
 	}
 }
@@ -231,11 +231,11 @@ func TestARestoreKeepsDomainsBeyondTheLimit(t *testing.T) {
 		}
 		d.apply(all...)
 		d.restoreAround(d.backup(), asJob, func() { d.apply(deleteDomain("d0"), addDomain(oneDomain)) })
-		equal(t, d.m.DomainSet().Get(oneDomain).GetName(), oneDomain)
+		check.Equal(t, d.m.DomainSet().Get(oneDomain).GetName(), oneDomain)
 		d.refused(pb.Code_TOO_MANY_DOMAINS, addDomain(otherDomain))
 		d.ok(cmd(&pb.PutDomain{Name: DefaultDomain}))
 		d.restored(d.backup(), 0)
-		equal(t, d.count(store.Domains), MaxDomains+2)
+		check.Equal(t, d.count(store.Domains), MaxDomains+2)
 	}
 }
 
@@ -248,13 +248,13 @@ func TestSmallDomainBesideALargeOne(t *testing.T) {
 	d.now++
 	d.ok(inDomain(oneDomain, alias("abc")))
 	d.ok(buildIndex(listIndex(ByNewest) | perDomain))
-	equal(t, must(d.m.List(q)).Links[0].Key, first)
-	for len(must(d.m.IncompleteIndexes())) > 0 {
+	check.Equal(t, check.Must(d.m.List(q)).Links[0].Key, first)
+	for len(check.Must(d.m.IncompleteIndexes())) > 0 {
 		d.ok(buildIndex(listIndex(ByNewest) | perDomain))
 	}
 	q.Domain = oneDomain
 	page := d.listed(q)
-	equal(t, fmt.Sprint(len(page.Links), page.Next), "1")
+	check.Equal(t, fmt.Sprint(len(page.Links), page.Next), "1")
 }
 
 func randomDomainCommand(random *rand.Rand) *pb.Command {
@@ -290,7 +290,7 @@ func TestRandomLogWithDomains(t *testing.T) {
 		d.now++
 		commands := []*pb.Command{randomDomainCommand(random), randomDomainCommand(random), randomDomainCommand(random)}
 		entry := d.entry(commands...)
-		results := must(d.m.Apply([]LogEntry{entry}))[0]
+		results := check.Must(d.m.Apply([]LogEntry{entry}))[0]
 		h.entries, h.results = append(h.entries, entry), append(h.results, results)
 		h.applied, h.digests = append(h.applied, d.m.db.Applied()), append(h.digests, d.digest())
 		for i, r := range results {
@@ -298,7 +298,7 @@ func TestRandomLogWithDomains(t *testing.T) {
 				delete(links, r.Key)
 			}
 			if domain, _ := SplitID(r.Key); r.Found {
-				equal(t, domain, commands[i].GetCreateLink().Domain)
+				check.Equal(t, domain, commands[i].GetCreateLink().Domain)
 			}
 		}
 	}
@@ -321,17 +321,17 @@ func TestRandomLogWithDomains(t *testing.T) {
 					WithTotal:  true,
 				}), true; more; more = q.After != "" {
 					page := d.listed(q)
-					equal(t, int(page.Total), len(want))
+					check.Equal(t, int(page.Total), len(want))
 					for _, l := range page.Links {
 						got = append(got, l.Key)
 					}
 					q.After = page.Next
 				}
 				slices.Sort(got)
-				equal(t, fmt.Sprint(got), fmt.Sprint(want))
+				check.Equal(t, fmt.Sprint(got), fmt.Sprint(want))
 			}
 			if tags, _, err := d.m.TagCounts(TagQuery{Domain: domain, Limit: 9, Text: "0"}); f.Tags != nil {
-				equal(t, fmt.Sprint(tags, err), fmt.Sprintf("[{t0 %d}] <nil>", len(want)))
+				check.Equal(t, fmt.Sprint(tags, err), fmt.Sprintf("[{t0 %d}] <nil>", len(want)))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // domain returns the name of a domain that may exist. One name starts with another one.
@@ -128,15 +129,15 @@ func (w *world) linkCommand() *pb.Command {
 // compareDomains compares the domains and their lists with the model.
 func (d *driver) compareDomains(m *refmodel.Model, live []string) {
 	d.t.Helper()
-	for _, got := range must(d.m.Domains()) {
+	for _, got := range check.Must(d.m.Domains()) {
 		want := slices.DeleteFunc(slices.Clone(live), func(id string) bool { return !InDomain(id, got.Name) })
-		equal(d.t, int(got.Links), len(want))
+		check.Equal(d.t, int(got.Links), len(want))
 		if listed, _ := d.pages(LinkQuery{Limit: 3, Domain: got.Name}); !slices.Equal(listed, want) {
 			d.t.Fatalf("domain %s: %v, want %v", got.Name, listed, want)
 		}
 	}
 	for name := range m.Domains {
-		equal(d.t, d.m.DomainSet().Get(name).GetName(), name)
+		check.Equal(d.t, d.m.DomainSet().Get(name).GetName(), name)
 	}
 }
 

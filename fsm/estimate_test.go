@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/jump"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // nearlyUsedUp returns a cluster whose only key space has a million keys, of which left are neither issued nor generated.
@@ -35,15 +36,15 @@ func TestCostsSayWhatEndsOrGrows(t *testing.T) {
 	} {
 		tt.want.Keyspace = digits
 		w := nearlyUsedUp(t, tt.grows, tt.left)
-		equal(t, Floors{}.Costs(must(w.m.Keyspaces()))[0], tt.want)
+		check.Equal(t, Floors{}.Costs(check.Must(w.m.Keyspaces()))[0], tt.want)
 
 		other := newCluster(t, "new", Version, 1)
-		estimate := must(Floors{Auto: true}.EstimateRestore(headerOfBackup(other.backup()), headerOfBackup(w.backup())))
-		equal(t, estimate.Costs[0], tt.want)
-		equal(t, estimate.LostLog, true)
+		estimate := check.Must(Floors{Auto: true}.EstimateRestore(headerOfBackup(other.backup()), headerOfBackup(w.backup())))
+		check.Equal(t, estimate.Costs[0], tt.want)
+		check.True(t, estimate.LostLog, "the estimate reports a lost log")
 
 		told := w.ok(recoverJumps()).Restored.Keyspaces
-		equal(t, told[len(told)-1].Left, tt.want.Left+tt.want.GrownLeft)
+		check.Equal(t, told[len(told)-1].Left, tt.want.Left+tt.want.GrownLeft)
 	}
 }
 
@@ -55,10 +56,10 @@ func TestEstimateForTheOwnBackup(t *testing.T) {
 		10_000: {Keyspace: digits, Burned: 10_000, Ends: true},
 	} {
 		w := nearlyUsedUp(t, false, left)
-		estimate := must(Floors{}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(file)))
-		equal(t, estimate.Costs[0], want)
-		equal(t, estimate.LostLog, false)
-		equal(t, w.tryBackup(file, Floors{}, nil).Restored.Keyspaces[0].Left, want.Left)
+		estimate := check.Must(Floors{}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(file)))
+		check.Equal(t, estimate.Costs[0], want)
+		check.False(t, estimate.LostLog, "the estimate reports a lost log")
+		check.Equal(t, w.tryBackup(file, Floors{}, nil).Restored.Keyspaces[0].Left, want.Left)
 	}
 }
 
@@ -69,17 +70,17 @@ func TestEstimateCountsSparedKeys(t *testing.T) {
 	w.both(cmd(&pb.Lease{Keyspace: digits, Count: 1, Direct: true, Jump: 15_000}))
 
 	file := w.backup()
-	cost := must(Floors{}.EstimateRestore(headerOfBackup(file), headerOfBackup(file))).Costs[0]
-	equal(t, cost.Ends, false)
-	equal(t, cost.Left, w.tryBackup(file, Floors{}, nil).Restored.Keyspaces[0].Left)
+	cost := check.Must(Floors{}.EstimateRestore(headerOfBackup(file), headerOfBackup(file))).Costs[0]
+	check.False(t, cost.Ends, "the key space ends")
+	check.Equal(t, cost.Left, w.tryBackup(file, Floors{}, nil).Restored.Keyspaces[0].Left)
 }
 
 func TestEstimateKnowsALostLog(t *testing.T) {
 	lost, w := nearlyUsedUp(t, false, 100_000), newCluster(t, "old", Version, 1)
 	w.both(mayGrow(digits, false))
-	estimate := must(Floors{Others: 1}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(lost.backup())))
-	equal(t, estimate.LostLog, true)
-	equal(t, estimate.Costs[0].Ends, true)
+	estimate := check.Must(Floors{Others: 1}.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(lost.backup())))
+	check.True(t, estimate.LostLog, "the estimate reports a lost log")
+	check.True(t, estimate.Costs[0].Ends, "the key space ends")
 }
 
 func TestKeyspacesAfterChangesNothing(t *testing.T) {
@@ -88,11 +89,11 @@ func TestKeyspacesAfterChangesNothing(t *testing.T) {
 	before := d.digest()
 
 	entries := []LogEntry{d.entry(generate(digits, 500)), d.entry(createKeyspace(vouchers)), d.entry(restore)}
-	rows := must(d.m.KeyspacesAfter(slices.Values(entries)))
-	equal(t, rows[0].HighWaterMark, uint64(500))
-	equal(t, rows[len(rows)-1].Name, vouchers.Name)
-	equal(t, d.digest(), before)
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(0))
+	rows := check.Must(d.m.KeyspacesAfter(slices.Values(entries)))
+	check.Equal(t, rows[0].HighWaterMark, uint64(500))
+	check.Equal(t, rows[len(rows)-1].Name, vouchers.Name)
+	check.Equal(t, d.digest(), before)
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(0))
 }
 
 // burnedPercent returns the share of a key space that an event burns. Before it, the leader has issued a key. If
@@ -115,7 +116,7 @@ func burnedPercent(t *testing.T, space keyspace.Space, unlucky bool, event func(
 	}
 
 	used := j.keyspace(digits).Used
-	equal(t, event(j).Code, pb.Code_OK)
+	check.Equal(t, event(j).Code, pb.Code_OK)
 	return 100 * float64(j.keyspace(digits).Used-used) / float64(size)
 }
 
@@ -128,7 +129,7 @@ func TestDocumentedSharesOfBurnedKeys(t *testing.T) {
 	}
 	wantIn := func(path, text string) {
 		t.Helper()
-		if words := strings.Fields(string(must(os.ReadFile(path)))); !strings.Contains(strings.Join(words, " "), text) {
+		if words := strings.Fields(string(check.Must(os.ReadFile(path)))); !strings.Contains(strings.Join(words, " "), text) {
 			t.Errorf("%s does not say %q", path, text)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func (d *driver) exclusionOf(space string, keys ...string) *pb.Command {
@@ -49,7 +50,7 @@ func positionsOf(r *pb.Result) string {
 
 func (d *driver) counts(space string) KeyCounts {
 	d.t.Helper()
-	c := CountKeys(must(d.m.Lengths(space)), 0, d.now)
+	c := CountKeys(check.Must(d.m.Lengths(space)), 0, d.now)
 	c.Rate = 0
 	return c
 }
@@ -67,12 +68,12 @@ func TestExclusionReportsEveryKey(t *testing.T) {
 	}
 
 	// Position 7 is in a lease now, but nobody has it.
-	equal(t, positionsOf(d.ok(direct(digits, 4))), "[5 6 8 9]")
+	check.Equal(t, positionsOf(d.ok(direct(digits, 4))), "[5 6 8 9]")
 	want.Added, want.Known = 0, 4
 	if got := d.ok(d.exclusionOf(digits, keys...)).Excluded; !proto.Equal(got, want) {
 		t.Errorf("the second exclusion reports %v, want %v", got, want)
 	}
-	equal(t, d.counts(digits), KeyCounts{Issued: 9, Left: size - 11, Excluded: 1, Aliases: 1})
+	check.Equal(t, d.counts(digits), KeyCounts{Issued: 9, Left: size - 11, Excluded: 1, Aliases: 1})
 }
 
 func TestAnExclusionOfAnotherTermIsRefused(t *testing.T) {
@@ -86,7 +87,7 @@ func TestAnExclusionBetweenTwoLeasesOfOneEntry(t *testing.T) {
 	d := newDriver(t)
 	d.ok(generate(digits, 100))
 	results := d.apply(direct(digits, 1), d.exclusionOf(digits, d.key(digits, 1)), direct(digits, 1))
-	equal(t, positionsOf(results[2]), "[2]")
+	check.Equal(t, positionsOf(results[2]), "[2]")
 }
 
 func TestAnExcludedKeyIsNotIssuedAfterItsReturn(t *testing.T) {
@@ -97,8 +98,8 @@ func TestAnExcludedKeyIsNotIssuedAfterItsReturn(t *testing.T) {
 	d.ok(returnKeys(d.receiptOf(digits, leased), d.keysOf(digits, leased)...))
 
 	d.now += Quarantine.Milliseconds()
-	equal(t, positionsOf(d.ok(direct(digits, 3))), "[0 2 3]")
-	equal(t, d.counts(digits), KeyCounts{Issued: 3, Left: size - 4, Excluded: 1})
+	check.Equal(t, positionsOf(d.ok(direct(digits, 3))), "[0 2 3]")
+	check.Equal(t, d.counts(digits), KeyCounts{Issued: 3, Left: size - 4, Excluded: 1})
 }
 
 func TestExcludedKeysAndLinks(t *testing.T) {
@@ -131,14 +132,14 @@ func TestANewLinkGetsNoKeyThatWasExcludedMeanwhile(t *testing.T) {
 func TestALongerKeyStaysExcluded(t *testing.T) {
 	d := usedUp(t, 0)
 	longer := string(spacerow.FuturePermutations(d.keyspace(digits))[0].AppendKey(nil, 1))
-	equal(t, d.ok(d.exclusionOf(digits, longer)).Excluded.Added, uint64(1))
+	check.Equal(t, d.ok(d.exclusionOf(digits, longer)).Excluded.Added, uint64(1))
 
 	d.ok(grow(digits, 6))
 	d.ok(generate(digits, 100))
-	equal(t, positionsOf(d.ok(direct(digits, 2))), "[0 2]")
+	check.Equal(t, positionsOf(d.ok(direct(digits, 2))), "[0 2]")
 
 	// hex does not grow, so a longer text is no key of it.
-	equal(t, d.ok(d.exclusionOf(hex, "1234567")).Excluded.Invalid, uint64(1))
+	check.Equal(t, d.ok(d.exclusionOf(hex, "1234567")).Excluded.Invalid, uint64(1))
 }
 
 func TestAnExcludedCodeIsNotValid(t *testing.T) {
@@ -165,9 +166,9 @@ func TestLeasesCrossALongStretchOfExcludedKeys(t *testing.T) {
 	}
 
 	d.ok(generate(digits, size))
-	equal(t, positionsOf(d.ok(lease(digits, 1))), "[]")
-	equal(t, positionsOf(d.ok(lease(digits, 1))), "[100005]")
-	equal(t, positionsOf(d.ok(takeCodes(gifts.Name, 1, 1))), "[100005]")
+	check.Equal(t, positionsOf(d.ok(lease(digits, 1))), "[]")
+	check.Equal(t, positionsOf(d.ok(lease(digits, 1))), "[100005]")
+	check.Equal(t, positionsOf(d.ok(takeCodes(gifts.Name, 1, 1))), "[100005]")
 }
 
 func TestP14_ARefusedLeaseCostsNoKey(t *testing.T) {
@@ -190,8 +191,8 @@ func TestP14_ARefusedLeaseCostsNoKey(t *testing.T) {
 
 		d.ok(generate(row.Name, 2000))
 		d.refused(pb.Code_NOT_ENOUGH_UNUSED, take(row.Name, left+1))
-		equal(t, d.do(take(row.Name, left+1)).Count, 3000-left)
-		equal(t, uint64(len(d.keysOf(row.Name, d.ok(take(row.Name, left))))), left)
+		check.Equal(t, d.do(take(row.Name, left+1)).Count, 3000-left)
+		check.Equal(t, uint64(len(d.keysOf(row.Name, d.ok(take(row.Name, left))))), left)
 	}
 }
 
@@ -213,8 +214,8 @@ func TestExclusionsSurviveRestores(t *testing.T) {
 
 		// The margin is 10,000 keys, so it ends at the third excluded one.
 		d.ok(generate(digits, 1000))
-		equal(t, d.counts(digits), KeyCounts{Left: size - 10_200, Burned: 10_002, Excluded: 198})
-		equal(t, positionsOf(d.ok(direct(digits, 1))), "[10200]")
+		check.Equal(t, d.counts(digits), KeyCounts{Left: size - 10_200, Burned: 10_002, Excluded: 198})
+		check.Equal(t, positionsOf(d.ok(direct(digits, 1))), "[10200]")
 	}
 }
 
@@ -226,15 +227,15 @@ func TestExclusionsMoveIntoAnotherCluster(t *testing.T) {
 
 	fresh := elsewhere(t)
 	fresh.restored(file, 1)
-	equal(t, must(fresh.m.Key(digits, key)).Excluded, true)
+	check.True(t, check.Must(fresh.m.Key(digits, key)).Excluded, "the key is excluded")
 
 	// A cluster that shares the secrets of the backup keeps its own exclusions too.
 	related := elsewhere(t)
 	own := related.key(digits, 800_000)
 	related.ok(related.exclusionOf(digits, own))
 	related.restored(file, 1)
-	equal(t, must(related.m.Key(digits, own)).Excluded, true)
-	equal(t, must(related.m.Key(digits, key)).Excluded, true)
+	check.True(t, check.Must(related.m.Key(digits, own)).Excluded, "the key is excluded")
+	check.True(t, check.Must(related.m.Key(digits, key)).Excluded, "the key is excluded")
 
 	// With other secrets, the restore would give its positions other keys.
 	init := testInit()
@@ -242,7 +243,7 @@ func TestExclusionsMoveIntoAnotherCluster(t *testing.T) {
 	init.Keyspaces[0].PermutationKey = testSecret
 	used := formed(t, Version, init)
 	used.ok(used.exclusionOf(digits, used.key(digits, 1)))
-	equal(t, used.restore(file, 1).Code, pb.Code_RESTORE_REFUSED)
+	check.Equal(t, used.restore(file, 1).Code, pb.Code_RESTORE_REFUSED)
 }
 
 // Lost leaders have passed over excluded keys, so they got further than the number of their keys suggests.
@@ -254,6 +255,6 @@ func TestP1_ARecoveryCoversPassedExclusions(t *testing.T) {
 		Grow:   true,
 		Floors: []*pb.Floor{{Keyspace: digits, Position: 150_000}},
 	}))
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(200_000)) // a quarter of all keys is excluded
-	equal(t, d.counts(digits), KeyCounts{Left: 650_000, Burned: 200_000, Excluded: 150_000})
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(200_000)) // a quarter of all keys is excluded
+	check.Equal(t, d.counts(digits), KeyCounts{Left: 650_000, Burned: 200_000, Excluded: 150_000})
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // choices makes its choices from a fuzzer's bytes, and always chooses 0 when they are used up.
@@ -87,7 +88,7 @@ func livedDisk(f *testing.F) (disk *vfs.MemFS, index uint64) {
 	for len(source.data) > 0 {
 		e, _ := w.next()
 		_, err := d.m.Apply([]LogEntry{encodeEntry(w.index, w.term, e)})
-		check(f, err)
+		check.NoError(f, err)
 	}
 	d.close()
 	return d.fs, w.index
@@ -101,7 +102,7 @@ func entrySeeds(f *testing.F) (seeds [][]byte) {
 		seeds = append(seeds, encodeEntry(1, 1, e).Data)
 	}
 	unknown := &pb.Command{}
-	check(f, proto.Unmarshal(protowire.AppendBytes(protowire.AppendTag(nil, 99, protowire.BytesType), []byte("new")), unknown))
+	check.NoError(f, proto.Unmarshal(protowire.AppendBytes(protowire.AppendTag(nil, 99, protowire.BytesType), []byte("new")), unknown))
 	for _, e := range []*pb.Entry{
 		{}, {Version: Version + 1}, {Version: Version}, {Version: 1}, {Version: 1, Commands: []*pb.Command{cmd(&pb.RaiseVersion{Version: 2})}},
 		{Version: 2, Commands: []*pb.Command{cmd(&pb.RaiseVersion{Version: 2})}}, {Version: 2, Commands: []*pb.Command{cmd(&pb.RaiseVersion{Version: 1 << 31})}},
@@ -175,20 +176,20 @@ func FuzzEntry(f *testing.F) {
 		if v := decoded(t, data).Version; v < 1 || v > Version {
 			t.Fatalf("applied an entry of version %d", v)
 		}
-		equal(t, len(results[1]), len(decoded(t, data).Commands))
+		check.Equal(t, len(results[1]), len(decoded(t, data).Commands))
 		d.checkAllCounters()
 
 		d.reopen()
 		probe := d.entry(cmd(testInit()), request(idempotent(generate(digits, 100), "probe"), 1, 1<<60, 1<<60),
 			lease(digits, 3), request(alias("000001"), 2, 7, 1), cmd(&pb.RemoveNode{Id: "n1"}))
 		restarted, err := d.m.Apply([]LogEntry{probe})
-		check(t, err)
+		check.NoError(t, err)
 		d.checkAllCounters()
 
 		twin := boot()
 		defer twin.close()
 		batched, err := twin.m.Apply([]LogEntry{good, entry, probe})
-		check(t, err)
+		check.NoError(t, err)
 		for i, r := range batched[2] {
 			if !proto.Equal(r, restarted[0][i]) {
 				t.Fatalf("command %d after a restart: %v, without: %v", i, restarted[0][i], r)
@@ -203,14 +204,14 @@ func FuzzEntry(f *testing.F) {
 func decoded(t tester, data []byte) *pb.Entry {
 	t.Helper()
 	e := &pb.Entry{}
-	check(t, proto.Unmarshal(data, e))
+	check.NoError(t, proto.Unmarshal(data, e))
 	return e
 }
 
 // checkAllCounters is checkCounters for every key space.
 func (d *driver) checkAllCounters() {
 	d.t.Helper()
-	for _, row := range must(d.m.Keyspaces()) {
+	for _, row := range check.Must(d.m.Keyspaces()) {
 		d.checkCountersOf(row)
 	}
 }

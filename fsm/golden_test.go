@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // golden lists files with log entries in the encoding of the first program of their version. Each entry
@@ -22,106 +23,106 @@ var golden = map[string]struct {
 	check func(t *testing.T, d *driver)
 }{
 	"testdata/v1.entries": {writeFirst, func(t *testing.T, d *driver) {
-		equal(t, d.urlOf("golang"), "https://go.dev/")
-		equal(t, d.keyspace(digits).HighWaterMark, uint64(1000))
+		check.Equal(t, d.urlOf("golang"), "https://go.dev/")
+		check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(1000))
 	}},
 	// Random commands, most of which are refused, and restores. The last program of version 1 wrote this file
 	// from its random logs (world_test.go). It includes the texts of refusals.
 	"testdata/v1.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Applied(), uint64(220))
+		check.Equal(t, d.m.Applied(), uint64(220))
 	}},
 	"testdata/v1.growth.entries": {writeGrowth, func(t *testing.T, d *driver) {
-		equal(t, d.keyspace(digits).Length, uint32(8))
-		equal(t, len(must(d.m.Lengths(digits))), 3)
+		check.Equal(t, d.keyspace(digits).Length, uint32(8))
+		check.Equal(t, len(check.Must(d.m.Lengths(digits))), 3)
 	}},
 	"testdata/v1.forward.entries": {writeForward, func(t *testing.T, d *driver) {
-		equal(t, d.link("passes").ForwardQuery, false)
-		equal(t, d.link("forwards").ForwardQuery, true)
+		check.False(t, d.link("passes").ForwardQuery, "the link forwards the query")
+		check.True(t, d.link("forwards").ForwardQuery, "the link forwards the query")
 	}},
 	"testdata/v1.folding.entries": {writeFolding, func(t *testing.T, d *driver) {
-		equal(t, d.keyspace("codes").CaseInsensitive, true)
-		equal(t, d.link(d.key("codes", 60)).MaxVisits, uint64(2))
+		check.True(t, d.keyspace("codes").CaseInsensitive, "the key space ignores case")
+		check.Equal(t, d.link(d.key("codes", 60)).MaxVisits, uint64(2))
 	}},
 	// A log of the last program that supported version 2, which the cluster uses from the fourth entry on.
 	// Between random commands, it contains cases in which later versions behave differently: large numbers of
 	// returned keys and records that expire, full key spaces, the restore of a backup that is ahead of the
 	// log, and a leader whose clock is ahead.
 	"testdata/v2.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(2))
-		equal(t, d.m.Applied(), uint64(367))
+		check.Equal(t, d.m.Version(), uint32(2))
+		check.Equal(t, d.m.Applied(), uint64(367))
 	}},
 	// The backup of another cluster is restored, and then key spaces grow. Recoveries follow, the last one
 	// with a floor beyond all lengths.
 	"testdata/v2.adopted.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(2))
-		equal(t, d.keyspace(digits).Length, uint32(18))
+		check.Equal(t, d.m.Version(), uint32(2))
+		check.Equal(t, d.keyspace(digits).Length, uint32(18))
 	}},
 	// A log of the last program that supported version 3, which the cluster uses from the second entry on. Between
 	// random commands, removed nodes join with another data directory, while tokens are required and while they are
 	// not, and taken keys get links. A recovery follows.
 	"testdata/v3.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(3))
-		equal(t, d.m.Applied(), uint64(370))
+		check.Equal(t, d.m.Version(), uint32(3))
+		check.Equal(t, d.m.Applied(), uint64(370))
 	}},
 	// Random commands of the last program that supported version 4. At the end, a link is edited and visited.
 	"testdata/v4.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(4))
-		equal(t, d.link("edited").Title, "t")
+		check.Equal(t, d.m.Version(), uint32(4))
+		check.Equal(t, d.link("edited").Title, "t")
 	}},
 	// The same for version 5. At the end, the link is deleted, and a restore job brings it back.
 	"testdata/v5.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(5))
-		equal(t, d.link("edited").Version, uint64(1))
+		check.Equal(t, d.m.Version(), uint32(5))
+		check.Equal(t, d.link("edited").Version, uint64(1))
 	}},
 	// The same for version 6, with restores, two recoveries and webhooks. At the end, a key space is created, and a
 	// restore job brings a deleted link back.
 	"testdata/v6.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(6))
-		equal(t, d.urlOf("edited"), "https://example.com/edited")
-		equal(t, d.keyspace(wide).HighWaterMark, uint64(20_202_000))
+		check.Equal(t, d.m.Version(), uint32(6))
+		check.Equal(t, d.urlOf("edited"), "https://example.com/edited")
+		check.Equal(t, d.keyspace(wide).HighWaterMark, uint64(20_202_000))
 	}},
 	// The same for version 7, with restores and a recovery.
 	"testdata/v7.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(7))
-		equal(t, d.m.Applied(), uint64(232))
+		check.Equal(t, d.m.Version(), uint32(7))
+		check.Equal(t, d.m.Applied(), uint64(232))
 	}},
 	// Leaders of version 7 jump, between restores and raised floors (jump_model_test.go). At the end, 120 of them
 	// return their buffers, which later jumps leave out.
 	"testdata/v7.jumps.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(7))
-		equal(t, d.keyspace(digits).LeasedTo, uint64(614_334))
+		check.Equal(t, d.m.Version(), uint32(7))
+		check.Equal(t, d.keyspace(digits).LeasedTo, uint64(614_334))
 	}},
 	// Random commands of version 8, most of them about few links, with restores and a recovery.
 	"testdata/v8.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(8))
-		equal(t, d.m.Applied(), uint64(531))
+		check.Equal(t, d.m.Version(), uint32(8))
+		check.Equal(t, d.m.Applied(), uint64(531))
 	}},
 	// Leaders of version 8 jump and return their buffers, between aliases, restores and raised floors.
 	"testdata/v8.jumps.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(8))
-		equal(t, d.keyspace(digits).LeasedTo, uint64(2_701_960))
+		check.Equal(t, d.m.Version(), uint32(8))
+		check.Equal(t, d.keyspace(digits).LeasedTo, uint64(2_701_960))
 	}},
 	// Random commands of version 9, with visits that pass through the journal.
 	"testdata/v9.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(9))
-		equal(t, d.m.Applied(), uint64(530))
+		check.Equal(t, d.m.Version(), uint32(9))
+		check.Equal(t, d.m.Applied(), uint64(530))
 	}},
 	// Random commands of version 10, with links that have a history.
 	"testdata/v10.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(10))
-		equal(t, d.m.Applied(), uint64(543))
+		check.Equal(t, d.m.Version(), uint32(10))
+		check.Equal(t, d.m.Applied(), uint64(543))
 	}},
 	// Random commands of version 11.
 	"testdata/v11.drawn.entries": {nil, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(11))
-		equal(t, d.m.Applied(), uint64(529))
+		check.Equal(t, d.m.Version(), uint32(11))
+		check.Equal(t, d.m.Applied(), uint64(529))
 	}},
 	"testdata/v11.visits.entries": {writeVisits, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(11))
+		check.Equal(t, d.m.Version(), uint32(11))
 	}},
 	// Random commands of version 12.
 	"testdata/v12.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
-		equal(t, d.m.Version(), uint32(12))
+		check.Equal(t, d.m.Version(), uint32(12))
 	}},
 }
 
@@ -138,7 +139,7 @@ func TestEntriesOfEarlierVersions(t *testing.T) {
 				g.write(l)
 				_, chain := l.m.Position()
 				l.file = binary.BigEndian.AppendUint32(l.file, 0)
-				check(t, os.WriteFile(name, binary.BigEndian.AppendUint64(l.file, chain), 0o644))
+				check.NoError(t, os.WriteFile(name, binary.BigEndian.AppendUint64(l.file, chain), 0o644))
 			}
 			d := emptyDriver(t)
 			t.Cleanup(d.close)
@@ -150,24 +151,24 @@ func TestEntriesOfEarlierVersions(t *testing.T) {
 
 func (d *driver) replayGolden(t *testing.T, name string) {
 	file, err := os.ReadFile(name)
-	check(t, err)
+	check.NoError(t, err)
 	r := bytes.NewReader(file)
 	for {
 		var size uint32
-		check(t, binary.Read(r, binary.BigEndian, &size))
+		check.NoError(t, binary.Read(r, binary.BigEndian, &size))
 		if size == 0 {
 			break
 		}
 		elections := uint64(size >> 24)
 		data := make([]byte, size&(1<<24-1))
-		check(t, binary.Read(r, binary.BigEndian, data))
+		check.NoError(t, binary.Read(r, binary.BigEndian, data))
 		d.term += elections
 		d.index += elections + 1 // each new leader starts with an entry of raft's own
 		_, err := d.m.Apply([]LogEntry{{Index: d.index, Term: d.term, Data: data}})
-		check(t, err)
+		check.NoError(t, err)
 	}
 	var want uint64
-	check(t, binary.Read(r, binary.BigEndian, &want))
+	check.NoError(t, binary.Read(r, binary.BigEndian, &want))
 	if _, chain := d.m.Position(); chain != want {
 		t.Errorf("chain %x, was %x", chain, want)
 	}
@@ -176,33 +177,33 @@ func (d *driver) replayGolden(t *testing.T, name string) {
 // Backups written by version 3 remain readable.
 func TestBackupOfVersion3(t *testing.T) {
 	file, err := os.ReadFile("testdata/v3.backup")
-	check(t, err)
+	check.NoError(t, err)
 	_, err = VerifyBackup(bytes.NewReader(file))
-	check(t, err)
+	check.NoError(t, err)
 	for _, version := range []uint32{3, Version} {
 		d := formed(t, version, &pb.InitCluster{ClusterId: "present", ReceiptSecret: testSecret})
 		d.restored(file, 500_000)
-		equal(t, d.urlOf("golang"), "https://example.com/golang")
-		equal(t, d.link("tagged").Tags[1], "b")
-		equal(t, d.urlOf("gone"), "none")
-		equal(t, d.keyspace("codes").CaseInsensitive, true)
+		check.Equal(t, d.urlOf("golang"), "https://example.com/golang")
+		check.Equal(t, d.link("tagged").Tags[1], "b")
+		check.Equal(t, d.urlOf("gone"), "none")
+		check.True(t, d.keyspace("codes").CaseInsensitive, "the key space ignores case")
 	}
 }
 
 // Backups written by version 2 remain readable.
 func TestBackupOfVersion2(t *testing.T) {
 	file, err := os.ReadFile("testdata/v2.backup")
-	check(t, err)
+	check.NoError(t, err)
 	_, err = VerifyBackup(bytes.NewReader(file))
-	check(t, err)
+	check.NoError(t, err)
 	for _, version := range []uint32{2, Version} {
 		d := formed(t, version, &pb.InitCluster{ClusterId: "present", ReceiptSecret: testSecret})
 		d.restored(file, 3_000_000)
-		equal(t, d.urlOf("golang"), "https://example.com/golang")
-		equal(t, d.urlOf("c-iffewy"), "https://example.com/c-iffewy")
-		equal(t, d.link("docs").Title, "Документация")
-		equal(t, d.link("docs").Visits, uint64(1))
-		equal(t, d.keyspace(digits).Length, uint32(7))
+		check.Equal(t, d.urlOf("golang"), "https://example.com/golang")
+		check.Equal(t, d.urlOf("c-iffewy"), "https://example.com/c-iffewy")
+		check.Equal(t, d.link("docs").Title, "Документация")
+		check.Equal(t, d.link("docs").Visits, uint64(1))
+		check.Equal(t, d.keyspace(digits).Length, uint32(7))
 	}
 }
 
@@ -217,7 +218,7 @@ func (g *goldenLog) apply(commands ...*pb.Command) []*pb.Result {
 	e := g.entry(commands...)
 	g.file = append(binary.BigEndian.AppendUint32(g.file, uint32(len(e.Data))), e.Data...)
 	results, err := g.m.Apply([]LogEntry{e})
-	check(g.t, err)
+	check.NoError(g.t, err)
 	for _, r := range results[0] {
 		if r.Code != pb.Code_OK {
 			g.t.Fatal(r)

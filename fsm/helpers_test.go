@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The key spaces of the tests. A string of six digits is a key of both digits and hex.
@@ -83,13 +84,6 @@ type tester interface {
 	Fatalf(format string, args ...any)
 }
 
-func check(t tester, err error) {
-	if err != nil {
-		t.Helper()
-		t.Fatalf("%v", err)
-	}
-}
-
 // driver applies log entries to one machine.
 type driver struct {
 	t           tester
@@ -141,14 +135,14 @@ func (d *driver) open() {
 	d.t.Helper()
 	d.options.FS = d.fs
 	db, err := store.Open(d.options)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	d.m, err = New(db)
-	check(d.t, err)
+	check.NoError(d.t, err)
 }
 
 func (d *driver) close() {
 	d.m.DiscardPreparation()
-	check(d.t, d.m.db.Close())
+	check.NoError(d.t, d.m.db.Close())
 }
 
 // reopen restarts the node gracefully.
@@ -176,7 +170,7 @@ func encodeEntry(index, term uint64, e *pb.Entry) LogEntry {
 func (d *driver) apply(cmds ...*pb.Command) []*pb.Result {
 	d.t.Helper()
 	results, err := d.m.Apply([]LogEntry{d.entry(cmds...)})
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return results[0]
 }
 
@@ -211,7 +205,7 @@ func (d *driver) refused(want pb.Code, c *pb.Command) {
 func (d *driver) digest() [32]byte {
 	d.t.Helper()
 	_, digest, err := d.m.Digest()
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return digest
 }
 
@@ -219,18 +213,18 @@ func (d *driver) digest() [32]byte {
 func (d *driver) stream() []byte {
 	d.t.Helper()
 	view, err := d.m.db.View()
-	check(d.t, err)
+	check.NoError(d.t, err)
 	var buf bytes.Buffer
 	_, err = view.WriteTo(&buf)
-	check(d.t, err)
-	check(d.t, view.Close())
+	check.NoError(d.t, err)
+	check.NoError(d.t, view.Close())
 	return buf.Bytes()
 }
 
 func (d *driver) perm(space string) *keyspace.Permutation {
 	d.t.Helper()
 	perm, _, err := d.m.Space(space)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return perm
 }
 
@@ -243,7 +237,7 @@ func (d *driver) key(space string, pos uint64) string {
 func (d *driver) state(space, key string) string {
 	d.t.Helper()
 	s, err := d.m.Key(space, key)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	switch {
 	case s.Row != nil:
 		return s.Row.Purpose.String()
@@ -256,7 +250,7 @@ func (d *driver) state(space, key string) string {
 func (d *driver) keyspace(name string) *pb.Keyspace {
 	d.t.Helper()
 	row, err := d.m.Keyspace(name)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return row
 }
 
@@ -264,16 +258,16 @@ func (d *driver) keyspace(name string) *pb.Keyspace {
 func (d *driver) rows(t store.Table, space string) []KeyRow {
 	d.t.Helper()
 	_, id, err := d.m.Space(space)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	rows, err := d.m.KeyRows(t, id, 0, 1<<30)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return rows
 }
 
 // count returns the number of rows of any table.
 func (d *driver) count(t store.Table) (n int) {
 	d.t.Helper()
-	check(d.t, d.m.db.Scan(t, nil, nil, func(_, _ []byte) bool {
+	check.NoError(d.t, d.m.db.Scan(t, nil, nil, func(_, _ []byte) bool {
 		n++
 		return true
 	}))
@@ -285,7 +279,7 @@ func (d *driver) count(t store.Table) (n int) {
 // and the aliases claimed above it.
 func (d *driver) checkCounters(space string) {
 	d.t.Helper()
-	for _, row := range must(d.m.Lengths(space)) {
+	for _, row := range check.Must(d.m.Lengths(space)) {
 		d.checkCountersOf(row)
 	}
 }
@@ -295,14 +289,14 @@ func (d *driver) checkCountersOf(row *pb.Keyspace) {
 	space := fmt.Sprint(row.Name, " of length ", row.Length)
 	var unused, used, returned, above uint64
 	owner := map[uint64]keyspace.Run{} // by From
-	for _, r := range must(d.m.KeyRows(store.UnusedKeys, row.Id, 0, math.MaxInt)) {
+	for _, r := range check.Must(d.m.KeyRows(store.UnusedKeys, row.Id, 0, math.MaxInt)) {
 		unused += r.Len()
 		owner[r.From] = r.Run
 		if r.To > row.HighWaterMark {
 			d.t.Fatalf("unused %v above the high-water mark %d", r.Run, row.HighWaterMark)
 		}
 	}
-	for _, r := range must(d.m.KeyRows(store.UsedKeys, row.Id, 0, math.MaxInt)) {
+	for _, r := range check.Must(d.m.KeyRows(store.UsedKeys, row.Id, 0, math.MaxInt)) {
 		used += r.Len()
 		if _, ok := owner[r.From]; ok {
 			d.t.Fatalf("%v starts a row in both tables", r.Run)
@@ -427,7 +421,7 @@ func idempotent(c *pb.Command, key string) *pb.Command {
 func (d *driver) receiptOf(space string, r *pb.Result) []byte {
 	d.t.Helper()
 	_, id, err := d.m.GrantSpace(space, r.Grants[0].Space)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	receipt := Receipt{Space: id}
 	for _, g := range r.Grants {
 		receipt.Grants = append(receipt.Grants, Grant{Lease: g.Lease, From: g.From, Count: g.Count})
@@ -440,7 +434,7 @@ func (d *driver) keysOf(space string, r *pb.Result) (keys []string) {
 	d.t.Helper()
 	for _, g := range r.Grants {
 		perm, _, err := d.m.GrantSpace(space, g.Space)
-		check(d.t, err)
+		check.NoError(d.t, err)
 		all, length := string(perm.AppendKeys(nil, g.From, g.Count)), perm.Space().KeyLength()
 		keys = slices.Grow(keys, int(g.Count))
 		for ; all != ""; all = all[length:] {
@@ -448,11 +442,4 @@ func (d *driver) keysOf(space string, r *pb.Result) (keys []string) {
 		}
 	}
 	return keys
-}
-
-func equal(t tester, got, want any) {
-	if got != want {
-		t.Helper()
-		t.Fatalf("got %v, want %v", got, want)
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/jump"
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // buffered is a cluster whose leaders jump, and issue keys of digits from a buffer.
@@ -87,7 +88,7 @@ func (b *buffered) depose() {
 
 // frontier returns the end of the highest lease, counted through all lengths.
 func (b *buffered) frontier() uint64 {
-	rows := must(b.m.Lengths(digits))
+	rows := check.Must(b.m.Lengths(digits))
 	last := rows[len(rows)-1]
 	before, _ := spacerow.Offset(last, rows)
 	return before + last.LeasedTo
@@ -105,7 +106,7 @@ func TestAutomaticFloorCoversCleanRestarts(t *testing.T) {
 		}
 	}
 	j := newJumper(t, "new", 13)
-	equal(t, j.restoreJob(file, &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
+	check.Equal(t, j.restoreJob(file, &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
 	if row := j.keyspace(digits); row.Used <= highest || row.Unused > 0 {
 		t.Errorf("position %d was issued: %v", highest, spacerow.WithoutSecret(row))
 	}
@@ -161,7 +162,7 @@ func TestFrontierFollowsSpentKeys(t *testing.T) {
 				}
 			}
 			b.checkCounters(digits)
-			equal(t, b.keyspace(digits).Length > 6, c.start > 900_000)
+			check.Equal(t, b.keyspace(digits).Length > 6, c.start > 900_000)
 		})
 	}
 }

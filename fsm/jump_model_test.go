@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // jumpWorld draws logs with many elections in small key spaces, and applies them to a machine and to the model.
@@ -41,7 +42,7 @@ func (w *jumpWorld) both(c *pb.Command) *pb.Result {
 	got := w.do(c)
 	e := &pb.Entry{Version: Version, Time: w.now, Node: w.node, Commands: []*pb.Command{proto.CloneOf(c)}}
 	expectAnswer(w.t, c, got, w.model.Apply(w.index, w.term, e)[0])
-	rows := must(w.m.Keyspaces())
+	rows := check.Must(w.m.Keyspaces())
 	for i, s := range w.model.Spaces {
 		if row := rows[i]; !proto.Equal(row, s.Row) {
 			w.t.Fatalf("after %.200v\n got %v\nwant %v", c, spacerow.WithoutSecret(row), spacerow.WithoutSecret(s.Row))
@@ -114,7 +115,7 @@ func (w *jumpWorld) tour() {
 		}
 		rare()
 	}
-	check(w.t, refmodel.Diff(must(refmodel.Load(w.m.db)), w.model))
+	check.NoError(w.t, refmodel.Diff(check.Must(refmodel.Load(w.m.db)), w.model))
 }
 
 // restoreOwn restores a backup without a floor.
@@ -124,7 +125,7 @@ func (w *jumpWorld) restoreOwn(file []byte) {
 	w.both(cmd(&pb.StageBackup{Restore: id, Data: file, Job: true}))
 	c := w.lastJob().Command()
 	c.GetRestoreBackup().Term = w.term
-	equal(w.t, w.both(c).Code, pb.Code_OK)
+	check.Equal(w.t, w.both(c).Code, pb.Code_OK)
 }
 
 func (w *jumpWorld) restoreAny(autoFloor bool) {
@@ -163,7 +164,7 @@ func TestJumpsAgainstModel(t *testing.T) {
 				w.step()
 			}
 			w.checkCounters(digits)
-			check(t, refmodel.Diff(must(refmodel.Load(w.m.db)), w.model))
+			check.NoError(t, refmodel.Diff(check.Must(refmodel.Load(w.m.db)), w.model))
 		})
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // jumper is a cluster whose leaders jump. It has only the key space digits, unless a test creates more.
@@ -74,15 +75,15 @@ func TestOnlyANewNumberJumps(t *testing.T) {
 	j.ok(createKeyspace(vouchers))
 	j.jump = 30_000
 	first := j.take(digits, 10).Grants[0].From
-	equal(t, first, uint64(30_500))
+	check.Equal(t, first, uint64(30_500))
 	j.term++ // a planned transfer
 	j.reopen()
-	equal(t, j.take(digits, 10).Grants[0].From, first+10)
+	check.Equal(t, j.take(digits, 10).Grants[0].From, first+10)
 	j.term, j.jump = j.term+1, 100
-	equal(t, j.take(digits, 10).Grants[0].From, first+20+600)
-	equal(t, j.state(digits, j.key(digits, first+20)), "unused")
-	equal(t, j.keyspace(digits).Used, uint64(30))
-	equal(t, j.keyspace(vouchers.Name).HighWaterMark, uint64(0))
+	check.Equal(t, j.take(digits, 10).Grants[0].From, first+20+600)
+	check.Equal(t, j.state(digits, j.key(digits, first+20)), "unused")
+	check.Equal(t, j.keyspace(digits).Used, uint64(30))
+	check.Equal(t, j.keyspace(vouchers.Name).HighWaterMark, uint64(0))
 }
 
 func TestAllKeysAreIssuedOnceThroughAThousandElections(t *testing.T) {
@@ -99,9 +100,9 @@ func TestAllKeysAreIssuedOnceThroughAThousandElections(t *testing.T) {
 			}
 		}
 	}
-	equal(t, slices.Index(issued, false), -1)
+	check.Equal(t, slices.Index(issued, false), -1)
 	j.checkCounters(digits)
-	equal(t, j.keyspace(digits).Skipped, uint64(0))
+	check.Equal(t, j.keyspace(digits).Skipped, uint64(0))
 	j.refused(pb.Code_NOT_ENOUGH_UNUSED, cmd(&pb.Lease{Count: 1, Jump: 5}))
 }
 
@@ -118,14 +119,14 @@ func TestMarginsCoverAllJumps(t *testing.T) {
 		}},
 		"automatic floor": {300, func(t *testing.T, file []byte) *jumper {
 			j := newJumper(t, "new", 5)
-			equal(t, j.restoreJob(file, &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
+			check.Equal(t, j.restoreJob(file, &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
 			cost := Floors{Auto: true}.Costs([]*pb.Keyspace{testInit().Keyspaces[0]})[0]
-			equal(t, cost, FloorCost{Keyspace: digits, Burned: j.keyspace(digits).Used, Left: 850_000})
+			check.Equal(t, cost, FloorCost{Keyspace: digits, Burned: j.keyspace(digits).Used, Left: 850_000})
 			return j
 		}},
 		"a floor that counts keys": {600, func(t *testing.T, file []byte) *jumper {
 			j := newJumper(t, "new", 5)
-			equal(t, j.restoreJob(file, &pb.BeginRestore{Floor: 300 * 600}).Code, pb.Code_OK)
+			check.Equal(t, j.restoreJob(file, &pb.BeginRestore{Floor: 300 * 600}).Code, pb.Code_OK)
 			return j
 		}},
 		"a floor that was forgotten": {600, func(t *testing.T, _ []byte) *jumper {
@@ -158,11 +159,11 @@ func TestMarginsCoverAllJumps(t *testing.T) {
 func TestAutomaticFloor(t *testing.T) {
 	j := &jumper{driver: elsewhere(t)}
 	file := newDriver(t).backup()
-	equal(t, j.restoreJob(file, &pb.BeginRestore{}).Code, pb.Code_RESTORE_REFUSED)
+	check.Equal(t, j.restoreJob(file, &pb.BeginRestore{}).Code, pb.Code_RESTORE_REFUSED)
 	r := j.restoreJob(file, &pb.BeginRestore{AutoFloor: true, Floors: []*pb.Floor{{Keyspace: digits, Position: 200_000}}})
-	equal(t, r.Code, pb.Code_OK)
-	equal(t, j.keyspace(wide).HighWaterMark, uint64(1_000_000_000+50*56_800_235))
-	equal(t, j.keyspace(digits).HighWaterMark, uint64(250_000))
+	check.Equal(t, r.Code, pb.Code_OK)
+	check.Equal(t, j.keyspace(wide).HighWaterMark, uint64(1_000_000_000+50*56_800_235))
+	check.Equal(t, j.keyspace(digits).HighWaterMark, uint64(250_000))
 }
 
 func TestRestoreSparesSkippedKeys(t *testing.T) {
@@ -176,10 +177,10 @@ func TestRestoreSparesSkippedKeys(t *testing.T) {
 	for range 3 {
 		used := j.keyspace(digits).Used
 		r := j.restoreJob(file, &pb.BeginRestore{})
-		equal(t, r.Code, pb.Code_OK)
+		check.Equal(t, r.Code, pb.Code_OK)
 		j.checkCounters(digits)
-		equal(t, j.keyspace(digits).Unused, skipped)
-		equal(t, r.Restored.Keyspaces[0].Left, 1_000_000-j.keyspace(digits).Used)
+		check.Equal(t, j.keyspace(digits).Unused, skipped)
+		check.Equal(t, r.Restored.Keyspaces[0].Left, 1_000_000-j.keyspace(digits).Used)
 		if burned := j.keyspace(digits).Used - used; burned > 20_000 {
 			t.Errorf("%d keys are burned", burned)
 		}
@@ -193,9 +194,9 @@ func TestRestoreBurnsSkippedKeysOfAnotherHistory(t *testing.T) {
 	lost, j := newJumper(t, "c", 7), newJumper(t, "c", 8)
 	lost.terms(digits, 1, 1)
 	j.terms(digits, 20, 1)
-	equal(t, j.restoreJob(lost.backup(), &pb.BeginRestore{}).Code, pb.Code_OK)
+	check.Equal(t, j.restoreJob(lost.backup(), &pb.BeginRestore{}).Code, pb.Code_OK)
 	j.checkCounters(digits)
-	equal(t, j.keyspace(digits).Unused, uint64(0))
+	check.Equal(t, j.keyspace(digits).Unused, uint64(0))
 }
 
 // A key space is created after the last backup of a cluster that had been recovered, and again after the restore.
@@ -207,7 +208,7 @@ func TestRestoreKeepsTheCountOfRecoveries(t *testing.T) {
 	lost.terms(vouchers.Name, 100, 1000)
 
 	j := newJumper(t, "new", 10)
-	equal(t, j.restoreJob(file, &pb.BeginRestore{Floor: 1}).Code, pb.Code_OK)
+	check.Equal(t, j.restoreJob(file, &pb.BeginRestore{Floor: 1}).Code, pb.Code_OK)
 	if begins, reached := j.ok(createKeyspace(vouchers)).Keyspace.HighWaterMark, lost.keyspace(vouchers.Name).LeasedTo; begins < reached {
 		t.Errorf("it begins at %d, and had come to %d", begins, reached)
 	}
@@ -256,17 +257,17 @@ func TestRaisingAFloor(t *testing.T) {
 			d.ok(raise(500))
 			d.refused(pb.Code_NOT_RETURNABLE, returnKeys(d.receiptOf(digits, held), keys[1]))
 			d.ok(taken(digits, keys[1]))
-			equal(t, d.ok(cmd(&pb.Release{Grants: buffered.Grants})).Count, uint64(0))
+			check.Equal(t, d.ok(cmd(&pb.Release{Grants: buffered.Grants})).Count, uint64(0))
 			d.now += 2 * Quarantine.Milliseconds()
 			d.ok(raise(400))
-			equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(500))
+			check.Equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(500))
 			d.checkCounters(digits)
 
 			d.refused(pb.Code_INVALID_KEYSPACE, raise(1<<64-1))
 			d.ok(raise(1_000_007))
 			d.ok(grow(digits, 6))
 			d.ok(generate(digits, 1))
-			equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(7))
+			check.Equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(7))
 		})
 	}
 }
@@ -276,12 +277,12 @@ func TestFloorThatJumpsPushToTheEnd(t *testing.T) {
 	const tooHigh = 950_000
 	j := newJumper(t, "c", 11)
 	j.ok(mayGrow(digits, false))
-	rows := must(j.m.Keyspaces())
+	rows := check.Must(j.m.Keyspaces())
 	if err := (Floors{Others: tooHigh}).Fit(rows); !errors.Is(err, ErrRestoreRefused) {
 		t.Errorf("a floor for all key spaces leaves no keys: %v", err)
 	}
-	check(t, Floors{Others: tooHigh - 1}.Fit(rows))
-	check(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: tooHigh}}}.Fit(rows))
+	check.NoError(t, Floors{Others: tooHigh - 1}.Fit(rows))
+	check.NoError(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: tooHigh}}}.Fit(rows))
 
 	j.ok(recoverJumps())
 	fixed := &pb.Keyspace{
@@ -295,5 +296,5 @@ func TestFloorThatJumpsPushToTheEnd(t *testing.T) {
 	j.ok(cmd(&pb.CreateKeyspace{Keyspace: fixed, Floor: tooHigh - 1}))
 	j.refused(pb.Code_INVALID_KEYSPACE, cmd(&pb.UpdateKeyspace{Floor: tooHigh}))
 	j.ok(cmd(&pb.UpdateKeyspace{Floor: tooHigh - 1}))
-	equal(t, j.take(digits, 1).Grants[0].From, uint64(999_999))
+	check.Equal(t, j.take(digits, 1).Grants[0].From, uint64(999_999))
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // P4: claiming an alias removes that key from every key space in the same log entry.
@@ -36,16 +37,16 @@ func TestAliasClaimsItsKey(t *testing.T) {
 			key := c.key(d)
 			if c.want == pb.Code_OK {
 				d.ok(alias(key))
-				equal(t, d.link(key).Alias, true)
+				check.True(t, d.link(key).Alias, "the link is an alias")
 				d.refused(pb.Code_ALIAS_TAKEN, alias(key))
 			} else {
 				d.refused(c.want, alias(key))
 			}
 			if _, ok := d.perm(digits).Position(key); ok && c.want == pb.Code_OK {
-				equal(t, d.state(digits, key), "ALIAS")
+				check.Equal(t, d.state(digits, key), "ALIAS")
 			}
 			if c.inHex != "" {
-				equal(t, d.state(hex, key), c.inHex)
+				check.Equal(t, d.state(hex, key), c.inHex)
 			}
 			for _, space := range []string{digits, hex, wide} {
 				d.checkCounters(space)

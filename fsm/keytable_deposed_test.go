@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func late(space string, term, handedOut uint64, grants ...*pb.Grant) *pb.Command {
@@ -19,25 +20,25 @@ func TestADeposedLeaderGivesBack(t *testing.T) {
 	buffered := func(want, lost, regained uint64) {
 		t.Helper()
 		row := d.keyspace(digits)
-		equal(t, row.Buffered, want)
-		equal(t, row.Lost, lost)
-		equal(t, row.Regained, regained)
+		check.Equal(t, row.Buffered, want)
+		check.Equal(t, row.Lost, lost)
+		check.Equal(t, row.Regained, regained)
 		d.checkCounters(digits)
 	}
 	d.term++
 	d.ok(lease(digits, 20))
 	buffered(20, 100, 0)
 	d.refused(pb.Code_INVALID, late(digits, 2, 0, left))
-	equal(t, d.ok(late(digits, 0, 0, left)).Count, uint64(0))
-	equal(t, d.ok(late(digits, 1, 25, left)).Count, uint64(70))
+	check.Equal(t, d.ok(late(digits, 0, 0, left)).Count, uint64(0))
+	check.Equal(t, d.ok(late(digits, 1, 25, left)).Count, uint64(70))
 	buffered(20, 5, 95) // for example, a lease of unknown outcome
-	equal(t, d.ok(late(digits, 1, 0, left)).Count, uint64(0))
-	equal(t, d.ok(lease(digits, 70)).Grants[0].From, uint64(30))
-	equal(t, d.ok(late(digits, 1, 0, left)).Count, uint64(0)) // they belong to another lease now
+	check.Equal(t, d.ok(late(digits, 1, 0, left)).Count, uint64(0))
+	check.Equal(t, d.ok(lease(digits, 70)).Grants[0].From, uint64(30))
+	check.Equal(t, d.ok(late(digits, 1, 0, left)).Count, uint64(0)) // they belong to another lease now
 	buffered(90, 5, 95)
 
 	d.term++ // the leader of this term has not leased any keys yet
-	equal(t, d.ok(late(digits, 2, 500, &pb.Grant{Lease: 3, From: 30, Count: 70})).Count, uint64(70))
+	check.Equal(t, d.ok(late(digits, 2, 500, &pb.Grant{Lease: 3, From: 30, Count: 70})).Count, uint64(70))
 	buffered(0, 0, 190)
 }
 
@@ -53,8 +54,8 @@ func TestADeposedLeaderReportsOnce(t *testing.T) {
 	d.term++ // the second leader dies with all of its keys
 	for range 3 {
 		d.ok(late(digits, 1, 40, g))
-		equal(t, d.keyspace(digits).Lost, uint64(50))
-		equal(t, d.keyspace(digits).Regained, uint64(100))
+		check.Equal(t, d.keyspace(digits).Lost, uint64(50))
+		check.Equal(t, d.keyspace(digits).Regained, uint64(100))
 	}
 }
 
@@ -74,7 +75,7 @@ func TestADeposedLeaderGivesNothingElseBack(t *testing.T) {
 			d.ok(returnKeys(d.receiptOf(digits, &pb.Result{Grants: []*pb.Grant{g}}), d.key(digits, 7)))
 		}},
 		"restored": {Version, func(d *driver, g *pb.Grant) {
-			equal(d.t, d.restore(d.backup(), 0).Code, pb.Code_OK)
+			check.Equal(d.t, d.restore(d.backup(), 0).Code, pb.Code_OK)
 		}},
 		"recovered": {Version, func(d *driver, g *pb.Grant) { d.ok(recoverWith()) }}, // any of this may have happened in the lost part of the log
 		"another term": {Version, func(d *driver, g *pb.Grant) {
@@ -96,7 +97,7 @@ func TestADeposedLeaderGivesNothingElseBack(t *testing.T) {
 			}
 			d.term++
 			c.before(d, g)
-			equal(t, d.ok(late(digits, 1, 0, g)).Count, uint64(0))
+			check.Equal(t, d.ok(late(digits, 1, 0, g)).Count, uint64(0))
 			if name != "far beyond" {
 				d.checkCounters(digits)
 			}
@@ -117,6 +118,6 @@ func TestADeposedLeaderGivesBackOlderLengths(t *testing.T) {
 	second := d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 50, LastLength: true})).Grants[0]
 	d.term++
 	d.reopen()
-	equal(t, d.ok(late(digits, 1, 0, first, second)).Count, uint64(60))
+	check.Equal(t, d.ok(late(digits, 1, 0, first, second)).Count, uint64(60))
 	d.checkCounters(digits)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const size = uint64(1_000_000) // number of keys in digits
@@ -32,7 +33,7 @@ func TestGrow(t *testing.T) {
 	d.refused(pb.Code_KEYSPACE_NOT_FOUND, grow("nope", 6))
 
 	made := d.ok(grow(digits, 6))
-	equal(t, made.Count, uint64(1))
+	check.Equal(t, made.Count, uint64(1))
 	if row := made.Keyspace; row.Length != 7 ||
 		row.Id != 4 ||
 		row.Name != digits ||
@@ -41,26 +42,26 @@ func TestGrow(t *testing.T) {
 		t.Fatalf("the result is %v", row)
 	}
 	again := d.ok(grow(digits, 6)) // from a leader that did not know about the growth
-	equal(t, again.Count, uint64(0))
-	equal(t, again.Keyspace.Length, uint32(7))
-	equal(t, d.state(digits, early.Key), "ALIAS")
-	equal(t, d.m.CountKeyspaces(), 3)
+	check.Equal(t, again.Count, uint64(0))
+	check.Equal(t, again.Keyspace.Length, uint32(7))
+	check.Equal(t, d.state(digits, early.Key), "ALIAS")
+	check.Equal(t, d.m.CountKeyspaces(), 3)
 
 	for range 2 {
 		d.ok(generate(digits, 1000))
-		equal(t, d.keyspace(digits).Length, uint32(7))
+		check.Equal(t, d.keyspace(digits).Length, uint32(7))
 		d.reopen()
 	}
 	// The remaining keys of the first length are used first, unless there are too few of them or a
 	// single caller takes them all.
-	equal(t, len(d.keysOf(digits, d.ok(lease(digits, 10)))[0]), 6)
-	equal(t, len(d.keysOf(digits, d.ok(lease(digits, 21)))[0]), 7)
-	equal(t, len(d.keysOf(digits, d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 5, Direct: true})))[0]), 7)
-	equal(t, len(d.keysOf(digits, d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 5, LastLength: true})))[0]), 7)
+	check.Equal(t, len(d.keysOf(digits, d.ok(lease(digits, 10)))[0]), 6)
+	check.Equal(t, len(d.keysOf(digits, d.ok(lease(digits, 21)))[0]), 7)
+	check.Equal(t, len(d.keysOf(digits, d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 5, Direct: true})))[0]), 7)
+	check.Equal(t, len(d.keysOf(digits, d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 5, LastLength: true})))[0]), 7)
 	second := d.ok(lease(digits, 20))
-	equal(t, len(d.keysOf(digits, second)[0]), 6)
+	check.Equal(t, len(d.keysOf(digits, second)[0]), 6)
 	third := d.ok(lease(digits, 20))
-	equal(t, third.Grants[0].Space, uint32(4))
+	check.Equal(t, third.Grants[0].Space, uint32(4))
 
 	// Keys of each length can be bound, generated, released and returned.
 	for _, r := range []*pb.Result{first, second, third} {
@@ -69,7 +70,7 @@ func TestGrow(t *testing.T) {
 		d.refused(pb.Code_KEY_BOUND, taken(digits, keys[0]))
 		g := r.Grants[0]
 		perm, _, err := d.m.GrantSpace(digits, g.Space)
-		check(t, err)
+		check.NoError(t, err)
 		d.ok(cmd(&pb.CreateLink{
 			Keyspace: digits,
 			Link:     &pb.Link{Url: "https://a.example"},
@@ -85,17 +86,17 @@ func TestGrow(t *testing.T) {
 			Count: 2,
 			Space: g.Space,
 		}}}))
-		equal(t, released.Count, uint64(2))
-		equal(t, d.state(digits, keys[2]), "unused")
+		check.Equal(t, released.Count, uint64(2))
+		check.Equal(t, d.state(digits, keys[2]), "unused")
 		d.ok(returnKeys(d.receiptOf(digits, r), keys[5], keys[6]))
 		d.refused(pb.Code_NOT_RETURNABLE, returnKeys(d.receiptOf(digits, r), keys[0]))
 		d.refused(pb.Code_ALIAS_TAKEN, alias(keys[7]))
 	}
 	d.checkCounters(digits)
 	d.now += Quarantine.Milliseconds()
-	equal(t, len(d.ok(lease(digits, 6)).Grants), 3) // these released and returned keys belong to the first length
-	equal(t, len(d.keysOf(digits, d.ok(lease(digits, 2)))[0]), 6)
-	equal(t, len(d.keysOf(digits, d.ok(lease(digits, 1)))[0]), 7)
+	check.Equal(t, len(d.ok(lease(digits, 6)).Grants), 3) // these released and returned keys belong to the first length
+	check.Equal(t, len(d.keysOf(digits, d.ok(lease(digits, 2)))[0]), 6)
+	check.Equal(t, len(d.keysOf(digits, d.ok(lease(digits, 1)))[0]), 7)
 	d.refused(pb.Code_KEYSPACE_EXISTS, createKeyspace(&pb.Keyspace{
 		Name:           digits,
 		Alphabet:       "0123456789",
@@ -108,7 +109,7 @@ func TestGrow(t *testing.T) {
 		Length:         6,
 		PermutationKey: testSecret,
 	}))
-	equal(t, same.Keyspace.Length, uint32(7))
+	check.Equal(t, same.Keyspace.Length, uint32(7))
 	d.checkCounters(digits)
 }
 
@@ -118,7 +119,7 @@ func TestGrownPermutation(t *testing.T) {
 	a.ok(grow(digits, 6))
 	b.apply()
 	b.ok(grow(digits, 6))
-	equal(t, a.key(digits, 5), b.key(digits, 5))
+	check.Equal(t, a.key(digits, 5), b.key(digits, 5))
 	same, shorter := 0, permutationOf(testInit().Keyspaces[0])
 	for pos := range uint64(1000) {
 		if a.key(digits, pos)[1:] == string(shorter.AppendKey(nil, pos)) {
@@ -137,7 +138,7 @@ func TestGrowthIsRefused(t *testing.T) {
 	d.ok(mayGrow(digits, true))
 	d.ok(createKeyspace(sevenDigits))
 	d.refused(pb.Code_KEYSPACES_MEET, grow(digits, 6))
-	rows := must(d.m.Keyspaces())
+	rows := check.Must(d.m.Keyspaces())
 	if Growth(rows[0], rows) == nil || Growth(rows[1], rows) == nil {
 		t.Error("Growth returned no error for a key space that cannot grow")
 	}
@@ -171,7 +172,7 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 			}
 		}
 		d.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, issued[7]))
-		for _, row := range must(d.m.Keyspaces()) {
+		for _, row := range check.Must(d.m.Keyspaces()) {
 			d.checkCountersOf(row)
 		}
 	}
@@ -190,22 +191,22 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 		op := d.stage(file)
 		op.Floors = []*pb.Floor{{Keyspace: digits, Position: floor}}
 		op.Floor, op.Grow = 1000, true
-		check(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{Others: op.Floor, Named: op.Floors}))
-		equal(t, d.do(cmd(op)).Code, want)
+		check.NoError(t, d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{Others: op.Floor, Named: op.Floors}))
+		check.Equal(t, d.do(cmd(op)).Code, want)
 		return d
 	}
 	takes("a restore elsewhere", adopts(size+size/10, pb.Code_OK))
 	far := adopts(size+10*size+5, pb.Code_OK) // reaches into the second length after it
-	equal(t, fmt.Sprint(far.keyspace(digits).Length, far.keyspace(digits).HighWaterMark), fmt.Sprint(8, 10_000_000))
-	equal(t, len(must(far.m.Lengths(digits))), 3)
+	check.Equal(t, fmt.Sprint(far.keyspace(digits).Length, far.keyspace(digits).HighWaterMark), fmt.Sprint(8, 10_000_000))
+	check.Equal(t, len(check.Must(far.m.Lengths(digits))), 3)
 	takes("far beyond", far)
 
 	// A floor for all key spaces may not be meant for this one.
 	d := formed(t, Version, &pb.InitCluster{ClusterId: "present", ReceiptSecret: testSecret})
 	op := d.stage(file)
 	op.Floor, op.Grow = size+5, true
-	equal(t, d.do(cmd(op)).Code, pb.Code_RESTORE_REFUSED)
-	if d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{Others: size + 5}) == nil {
+	check.Equal(t, d.do(cmd(op)).Code, pb.Code_RESTORE_REFUSED)
+	if d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{Others: size + 5}) == nil {
 		t.Error("MayRestore accepted a floor that the restore refuses")
 	}
 
@@ -218,9 +219,9 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 	op = own.stage(own.backup())
 	op.Grow = true
 	own.ok(cmd(op))
-	equal(t, own.keyspace(digits).Length, uint32(7))
+	check.Equal(t, own.keyspace(digits).Length, uint32(7))
 	own.ok(generate(digits, 10))
-	equal(t, own.state(digits, "1234567"), "ALIAS")
+	check.Equal(t, own.state(digits, "1234567"), "ALIAS")
 	own.checkCounters(digits)
 	own.restored(own.backup(), 0)
 	own.reopen()

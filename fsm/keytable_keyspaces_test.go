@@ -14,12 +14,13 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestCreateKeyspace(t *testing.T) {
 	d := newDriver(t)
 	made := d.ok(createKeyspace(vouchers))
-	equal(t, made.Count, uint64(1))
+	check.Equal(t, made.Count, uint64(1))
 	if row := made.Keyspace; row.Id != 4 ||
 		row.CreatedAt != d.now ||
 		row.PermutationKey != nil ||
@@ -29,13 +30,13 @@ func TestCreateKeyspace(t *testing.T) {
 	same := proto.CloneOf(vouchers) // the same definition from a node that has drawn another secret
 	same.PermutationKey, same.Blocklist = bytes.Repeat([]byte{9}, 32), []string{"Bar", "foo", "FOO"}
 	again := d.ok(createKeyspace(same))
-	equal(t, again.Count, uint64(0))
+	check.Equal(t, again.Count, uint64(0))
 	if !proto.Equal(again.Keyspace, made.Keyspace) {
 		t.Fatalf("repeating the command returned %v, want %v", again.Keyspace, made.Keyspace)
 	}
-	equal(t, d.m.tx.State.NextKeyspace, uint32(5))
-	equal(t, d.m.Blocklist(d.perm("vouchers")).Blocks([]byte("V-FOO00")), true)
-	equal(t, d.m.Blocklist(d.perm(digits)).Blocks([]byte("V-FOO00")), false)
+	check.Equal(t, d.m.tx.State.NextKeyspace, uint32(5))
+	check.True(t, d.m.Blocklist(d.perm("vouchers")).Blocks([]byte("V-FOO00")), "the blocklist blocks the key")
+	check.False(t, d.m.Blocklist(d.perm(digits)).Blocks([]byte("V-FOO00")), "the blocklist blocks the key")
 
 	d.reopen()
 	d.ok(generate("vouchers", 100))
@@ -52,7 +53,7 @@ func TestCreateKeyspace(t *testing.T) {
 		wrong = keys[1][:6] + "1"
 	}
 	r := d.do(taken("vouchers", wrong))
-	equal(t, r.Code, pb.Code_NOT_IN_KEYSPACE)
+	check.Equal(t, r.Code, pb.Code_NOT_IN_KEYSPACE)
 	if !strings.Contains(r.Detail, "check character") {
 		t.Errorf("a wrong check character: %q", r.Detail)
 	}
@@ -111,10 +112,10 @@ func TestTooManyKeyspaces(t *testing.T) {
 		all = append(all, next(i))
 	}
 	for _, r := range d.apply(all...) {
-		equal(t, r.Code, pb.Code_OK)
+		check.Equal(t, r.Code, pb.Code_OK)
 	}
 	d.refused(pb.Code_TOO_MANY_KEYSPACES, next(MaxKeyspaces))
-	equal(t, d.do(next(0)).Count, uint64(0)) // an existing key space can be created again
+	check.Equal(t, d.do(next(0)).Count, uint64(0)) // an existing key space can be created again
 }
 
 // P4: an alias, or its tombstone, is older than a key space to which it belongs. It is never leased there,
@@ -152,7 +153,7 @@ func TestAliasesBeforeTheirKeyspace(t *testing.T) {
 					t.Fatalf("no keys are generated: %v", d.keyspace("d7"))
 				}
 			}
-			equal(t, d.keyspace("d7").ClaimFrom, "")
+			check.Equal(t, d.keyspace("d7").ClaimFrom, "")
 			r := d.ok(lease("d7", 2000))
 			for _, key := range d.keysOf("d7", r) {
 				if slices.Contains(early, key) {
@@ -160,7 +161,7 @@ func TestAliasesBeforeTheirKeyspace(t *testing.T) {
 				}
 			}
 			for _, key := range early {
-				equal(t, d.state("d7", key), "ALIAS")
+				check.Equal(t, d.state("d7", key), "ALIAS")
 			}
 			for _, c := range []*pb.Command{taken("d7", early[0]), taken("d7", early[5])} {
 				d.refused(pb.Code_KEY_NOT_TAKEN, c)
@@ -181,11 +182,11 @@ func TestClaimingIsSpreadOverEntries(t *testing.T) {
 		}
 		d.apply(all...)
 		d.ok(createKeyspace(sevenDigits))
-		equal(t, d.keyspace("d7").Used, want)
+		check.Equal(t, d.keyspace("d7").Used, want)
 		for d.keyspace("d7").ClaimFrom != "" {
 			d.ok(generate("d7", 10))
 		}
-		equal(t, d.keyspace("d7").Used, uint64(aliases))
+		check.Equal(t, d.keyspace("d7").Used, uint64(aliases))
 		d.checkCounters("d7")
 	}
 }
@@ -271,16 +272,16 @@ func TestRestoreOfFewerKeyspaces(t *testing.T) {
 	d.ok(createKeyspace(sevenDigits))
 	d.ok(generate("d7", 100))
 	d.ok(lease("d7", 10))
-	equal(t, d.restore(file, 0).Code, pb.Code_OK)
-	equal(t, d.link(early).Alias, true)
-	equal(t, d.keyspace("d7").ClaimFrom, "-")
+	check.Equal(t, d.restore(file, 0).Code, pb.Code_OK)
+	check.True(t, d.link(early).Alias, "the link is an alias")
+	check.Equal(t, d.keyspace("d7").ClaimFrom, "-")
 	d.refused(pb.Code_ALIAS_TAKEN, alias(early))
 	d.ok(generate("d7", 200_000))
-	equal(t, d.state("d7", early), "ALIAS")
+	check.Equal(t, d.state("d7", early), "ALIAS")
 	d.checkCounters("d7")
 	d.reopen()
 	d.checkCounters("d7")
-	equal(t, d.count(store.Keyspaces), 4)
+	check.Equal(t, d.count(store.Keyspaces), 4)
 }
 
 // If a key space in the backup differs from this cluster's key space with the same name, or the backup has
@@ -305,21 +306,21 @@ func TestRestoreOfOtherKeyspaces(t *testing.T) {
 			d.ok(createKeyspace(vouchers))
 			d.ok(generate(digits, 10))
 			d.ok(lease(digits, 1))
-			equal(t, d.restore(file, 500).Code, pb.Code_RESTORE_REFUSED)
+			check.Equal(t, d.restore(file, 500).Code, pb.Code_RESTORE_REFUSED)
 
 			fresh := newDriver(t)
 			fresh.ok(createKeyspace(sevenDigits)) // the restore deletes it
 			fresh.ok(createKeyspace(vouchers))
-			equal(t, fresh.restore(file, 0).Code, pb.Code_RESTORE_REFUSED)
+			check.Equal(t, fresh.restore(file, 0).Code, pb.Code_RESTORE_REFUSED)
 			r := fresh.restore(file, 500)
-			equal(t, r.Code, pb.Code_OK)
-			equal(t, r.Restored.Adopted, true)
-			equal(t, fresh.keyspace(theirs.Name).Prefix, theirs.Prefix)
+			check.Equal(t, r.Code, pb.Code_OK)
+			check.True(t, r.Restored.Adopted, "the backup was adopted")
+			check.Equal(t, fresh.keyspace(theirs.Name).Prefix, theirs.Prefix)
 			if _, err := fresh.m.Keyspace("d7"); err == nil {
 				t.Error("a key space from before the restore still exists")
 			}
 			made := fresh.ok(createKeyspace(sevenDigits)) // with an id that has never been used
-			equal(t, made.Keyspace.Id, uint32(6))
+			check.Equal(t, made.Keyspace.Id, uint32(6))
 			fresh.ok(generate("d7", 50))
 			fresh.ok(lease("d7", 50))
 			for _, space := range []string{digits, theirs.Name, "d7"} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Many keys of several leases are returned in parts, in any order. Adjacent keys are in the same part, and
@@ -20,14 +21,14 @@ func TestReturnInParts(t *testing.T) {
 		d.ok(lease(digits, 10)) // leased to another client
 	}
 	op := &pb.ReturnKeys{As: "ann", Keys: d.keysOf(digits, &all)}
-	receipt := must(OpenReceipt(testSecret, d.receiptOf(digits, &all)))
+	receipt := check.Must(OpenReceipt(testSecret, d.receiptOf(digits, &all)))
 	op.Receipt = receipt.SealFor("ann", nil, testSecret)
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(op.Keys), func(i, j int) {
 		op.Keys[i], op.Keys[j] = op.Keys[j], op.Keys[i]
 	})
 
-	parts := must(d.m.ReturnParts(op))
-	equal(t, len(parts), 5000/MaxReturn)
+	parts := check.Must(d.m.ReturnParts(op))
+	check.Equal(t, len(parts), 5000/MaxReturn)
 	bound := parts[2].Keys[7]
 	var count uint64
 	for i, part := range parts {
@@ -39,11 +40,13 @@ func TestReturnInParts(t *testing.T) {
 		}
 		r := d.ok(cmd(part))
 		count += r.Count
-		equal(t, strings.HasPrefix(r.Detail, bound), i == 2)
+		if want := i == 2; strings.HasPrefix(r.Detail, bound) != want {
+			t.Fatalf("part %d: got the detail %q, want %s at its start: %t", i, r.Detail, bound, want)
+		}
 	}
-	equal(t, count, uint64(4999))
-	equal(t, d.keyspace(digits).Returned, count)
-	equal(t, d.state(digits, bound), "LEASE")
+	check.Equal(t, count, uint64(4999))
+	check.Equal(t, d.keyspace(digits).Returned, count)
+	check.Equal(t, d.state(digits, bound), "LEASE")
 	if runs := d.count(store.Quarantine); runs > 100+len(parts)+1 {
 		t.Errorf("%d runs in quarantine", runs)
 	}
@@ -62,6 +65,6 @@ func BenchmarkReturnParts(b *testing.B) {
 		op.Keys = append(op.Keys, d.key(wide, 2*pos))
 	}
 	for b.Loop() {
-		equal(b, len(must(d.m.ReturnParts(op))), 100)
+		check.Equal(b, len(check.Must(d.m.ReturnParts(op))), 100)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // P2: only its own receipt returns a key, and only once.
@@ -62,15 +63,15 @@ func TestReturnNeedsTheKeysOwnReceipt(t *testing.T) {
 			d.t = t
 			d.refused(c.code, returnKeys(c.receipt, c.key))
 			d.refused(c.code, returnKeys(c.receipt, keys[4], c.key, keys[6])) // one key cannot be returned, so none is
-			parts := must(d.m.ReturnParts(&pb.ReturnKeys{Receipt: c.receipt, Keys: []string{keys[4], c.key, keys[6]}}))
+			parts := check.Must(d.m.ReturnParts(&pb.ReturnKeys{Receipt: c.receipt, Keys: []string{keys[4], c.key, keys[6]}}))
 			d.refused(c.code, cmd(parts[0]))
 		})
 	}
 	d.t = t
 	d.refused(pb.Code_NOT_RETURNABLE, returnKeys(receipt, keys[4], keys[5], keys[4]))
-	d.refused(pb.Code_NOT_RETURNABLE, cmd(must(d.m.ReturnParts(&pb.ReturnKeys{Receipt: receipt, Keys: []string{keys[4], keys[5], keys[4]}}))[0]))
-	equal(t, d.ok(returnKeys(receipt)).Count, uint64(0))
-	equal(t, d.ok(returnKeys(receipt, keys[9], keys[4], keys[5])).Count, uint64(3))
+	d.refused(pb.Code_NOT_RETURNABLE, cmd(check.Must(d.m.ReturnParts(&pb.ReturnKeys{Receipt: receipt, Keys: []string{keys[4], keys[5], keys[4]}}))[0]))
+	check.Equal(t, d.ok(returnKeys(receipt)).Count, uint64(0))
+	check.Equal(t, d.ok(returnKeys(receipt, keys[9], keys[4], keys[5])).Count, uint64(3))
 	d.checkCounters(digits)
 }
 
@@ -86,7 +87,7 @@ func TestReturnOfKeysLeasedAnew(t *testing.T) {
 	second := d.ok(lease(digits, 10))
 	d.refused(pb.Code_NOT_RETURNABLE, returnKeys(receipt, keys[0]))
 	d.refused(pb.Code_GENERATED_KEY_BOUND, d.generated(digits, first.Grants[0].Lease, 3))
-	equal(t, d.ok(returnKeys(d.receiptOf(digits, second), keys[0])).Count, uint64(1))
+	check.Equal(t, d.ok(returnKeys(d.receiptOf(digits, second), keys[0])).Count, uint64(1))
 	d.checkCounters(digits)
 }
 
@@ -99,8 +100,8 @@ func TestReturnAcrossLeases(t *testing.T) {
 	d.ok(returnKeys(d.receiptOf(digits, both), d.keysOf(digits, both)[8:12]...))
 	d.expectRuns(store.UsedKeys, digits,
 		keyspace.Run{From: 0, To: 8}, keyspace.Run{From: 8, To: 12}, keyspace.Run{From: 12, To: 20})
-	equal(t, d.rows(store.UsedKeys, digits)[1].Used.Purpose, pb.Purpose_RETURNED)
-	equal(t, d.count(store.Quarantine), 1)
+	check.Equal(t, d.rows(store.UsedKeys, digits)[1].Used.Purpose, pb.Purpose_RETURNED)
+	check.Equal(t, d.count(store.Quarantine), 1)
 	d.checkCounters(digits)
 }
 
@@ -110,7 +111,7 @@ func TestQuarantineEndsByTheMachinesClock(t *testing.T) {
 	r := d.ok(lease(digits, 10))
 	keys := d.keysOf(digits, r)
 	d.ok(returnKeys(d.receiptOf(digits, r), keys[0], keys[1], keys[5]))
-	equal(t, d.state(digits, keys[0]), "RETURNED")
+	check.Equal(t, d.state(digits, keys[0]), "RETURNED")
 
 	d.now += Quarantine.Milliseconds() - 1
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 1))
@@ -119,12 +120,12 @@ func TestQuarantineEndsByTheMachinesClock(t *testing.T) {
 	d.refused(pb.Code_GENERATED_KEY_BOUND, d.generated(digits, r.Grants[0].Lease, 0))
 	d.now++
 	d.apply() // an entry without commands moves nothing
-	equal(t, d.state(digits, keys[0]), "RETURNED")
+	check.Equal(t, d.state(digits, keys[0]), "RETURNED")
 	d.ok(generate(digits, 1))
-	equal(t, d.state(digits, keys[0]), "unused")
-	equal(t, d.count(store.Quarantine), 0)
+	check.Equal(t, d.state(digits, keys[0]), "unused")
+	check.Equal(t, d.count(store.Quarantine), 0)
 	d.checkCounters(digits)
-	equal(t, d.ok(lease(digits, 4)).Count, uint64(4))
+	check.Equal(t, d.ok(lease(digits, 4)).Count, uint64(4))
 	d.checkCounters(digits)
 }
 
@@ -153,11 +154,11 @@ func TestQuarantineEndIsBounded(t *testing.T) {
 	d.scatter(digits, n)
 	d.now += 2 * Quarantine.Milliseconds()
 	d.apply(lease(digits, 1), generate(digits, 1), lease(digits, 1))
-	equal(t, d.keyspace(digits).Returned, uint64(n-maxQuarantineRows))
+	check.Equal(t, d.keyspace(digits).Returned, uint64(n-maxQuarantineRows))
 	d.checkCounters(digits)
 	d.scatter(digits, 100)
-	equal(t, d.keyspace(digits).Returned, uint64(n-3*maxQuarantineRows)) // by a lease and a return
-	equal(t, d.keyspace(hex).Returned, uint64(n))
+	check.Equal(t, d.keyspace(digits).Returned, uint64(n-3*maxQuarantineRows)) // by a lease and a return
+	check.Equal(t, d.keyspace(hex).Returned, uint64(n))
 }
 
 // Keys are returned one by one, and more than leases alone would move out of quarantine. All of them become
@@ -185,12 +186,12 @@ func TestKeysOutOfQuarantineAreNotExhausted(t *testing.T) {
 	d.scatter(digits, n)
 	d.ok(lease(digits, 1_000_000-2*n))
 	d.now += Quarantine.Milliseconds()
-	equal(t, d.do(lease(digits, n)).Code, pb.Code_NOT_ENOUGH_UNUSED)
+	check.Equal(t, d.do(lease(digits, n)).Code, pb.Code_NOT_ENOUGH_UNUSED)
 	d.ok(generate(digits, n))
-	equal(t, d.do(generate(digits, n)).Code, pb.Code_KEYSPACE_EXHAUSTED)
-	equal(t, d.keyspace(digits).Unused, uint64(n))
+	check.Equal(t, d.do(generate(digits, n)).Code, pb.Code_KEYSPACE_EXHAUSTED)
+	check.Equal(t, d.keyspace(digits).Unused, uint64(n))
 	d.checkCounters(digits)
-	equal(t, d.ok(lease(digits, n)).Count, uint64(keytable.MaxLeaseRuns))
+	check.Equal(t, d.ok(lease(digits, n)).Count, uint64(keytable.MaxLeaseRuns))
 }
 
 // The logs of TestAgainstModel have too few runs to reach the limits of an entry.
@@ -202,10 +203,10 @@ func TestManyRunsAgainstModel(t *testing.T) {
 		apply := func(cmds ...*pb.Command) []*pb.Result {
 			t.Helper()
 			log, e := d.entry(cmds...), &pb.Entry{}
-			check(t, proto.Unmarshal(log.Data, e))
+			check.NoError(t, proto.Unmarshal(log.Data, e))
 			want := model.Apply(log.Index, log.Term, e)
 			got, err := d.m.Apply([]LogEntry{log})
-			check(t, err)
+			check.NoError(t, err)
 			for i := range cmds {
 				expectAnswer(t, cmds[i], got[0][i], want[i])
 			}
@@ -262,7 +263,7 @@ func TestQuarantineIsLookedThroughOnce(t *testing.T) {
 	d.ok(returnKeys(receipt, keys[3]))
 	d.now += Quarantine.Milliseconds()
 	d.ok(lease(digits, 1))
-	equal(t, d.keyspace(digits).Returned, uint64(0))
+	check.Equal(t, d.keyspace(digits).Returned, uint64(0))
 }
 
 // The most expensive ReturnKeys: no two keys are adjacent.

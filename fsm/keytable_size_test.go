@@ -5,13 +5,14 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // bytesOf returns the total size of the rows of tables.
 func (d *driver) bytesOf(tables ...store.Table) (n int) {
 	d.t.Helper()
 	for _, table := range tables {
-		check(d.t, d.m.db.Scan(table, nil, nil, func(k, v []byte) bool {
+		check.NoError(d.t, d.m.db.Scan(table, nil, nil, func(k, v []byte) bool {
 			n += len(k) + len(v)
 			return true
 		}))
@@ -28,9 +29,9 @@ func TestLeaseOfAMillionIsSmall(t *testing.T) {
 	d.ok(generate(wide, 10_000_000))
 	e := d.entry(request(lease(wide, 1_000_000), 77, 1, 1))
 	results, err := d.m.Apply([]LogEntry{e})
-	check(t, err)
-	equal(t, results[0][0].Code, pb.Code_OK)
-	equal(t, results[0][0].Count, uint64(1_000_000))
+	check.NoError(t, err)
+	check.Equal(t, results[0][0].Code, pb.Code_OK)
+	check.Equal(t, results[0][0].Count, uint64(1_000_000))
 	rows := d.bytesOf(store.UnusedKeys, store.UsedKeys)
 	t.Logf("log entry %d bytes, key tables %d bytes", len(e.Data), rows)
 	if len(e.Data) >= 1024 || rows >= 1024 {
@@ -49,7 +50,7 @@ func TestLeaseAllocatesTheSameForAnyCount(t *testing.T) {
 		}
 		return testing.AllocsPerRun(20, func() {
 			_, err := d.m.Apply(entries[:1])
-			check(t, err)
+			check.NoError(t, err)
 			entries = entries[1:]
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // runs returns the runs of a key table.
@@ -32,11 +33,11 @@ func TestGenerateGoesAroundClaimedAliases(t *testing.T) {
 	for _, pos := range []uint64{0, 3, 4, 9, 12} { // the first position, adjacent ones, the last one, and one above the run
 		d.ok(alias(d.key(digits, pos)))
 	}
-	equal(t, d.ok(generate(digits, 10)).Count, uint64(6))
+	check.Equal(t, d.ok(generate(digits, 10)).Count, uint64(6))
 	d.expectRuns(store.UnusedKeys, digits, keyspace.Run{From: 1, To: 3}, keyspace.Run{From: 5, To: 9})
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(10))
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(10))
 	d.checkCounters(digits)
-	equal(t, d.ok(generate("", 2)).Count, uint64(2)) // "" is the default key space
+	check.Equal(t, d.ok(generate("", 2)).Count, uint64(2)) // "" is the default key space
 	d.expectRuns(store.UnusedKeys, digits, keyspace.Run{From: 1, To: 3}, keyspace.Run{From: 5, To: 9}, keyspace.Run{From: 10, To: 12})
 	d.checkCounters(digits)
 }
@@ -44,19 +45,19 @@ func TestGenerateGoesAroundClaimedAliases(t *testing.T) {
 func TestGenerateToExhaustion(t *testing.T) {
 	d := newDriver(t)
 	d.ok(alias(d.key(digits, 999_999)))
-	equal(t, d.ok(generate(digits, 999_000)).Count, uint64(999_000))
-	equal(t, d.ok(generate(digits, math.MaxUint64)).Count, uint64(999))
+	check.Equal(t, d.ok(generate(digits, 999_000)).Count, uint64(999_000))
+	check.Equal(t, d.ok(generate(digits, math.MaxUint64)).Count, uint64(999))
 	d.checkCounters(digits)
 	d.refused(pb.Code_KEYSPACE_EXHAUSTED, generate(digits, 1))
 	d.refused(pb.Code_KEYSPACE_EXHAUSTED, generate(digits, math.MaxUint64))
-	equal(t, d.ok(lease(digits, 999_999)).Count, uint64(999_999))
+	check.Equal(t, d.ok(lease(digits, 999_999)).Count, uint64(999_999))
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 1))
 	d.checkCounters(digits)
 }
 
 func TestGenerateIsBounded(t *testing.T) {
 	d := newDriver(t)
-	equal(t, d.ok(generate(wide, math.MaxUint64)).Count, uint64(MaxLease))
+	check.Equal(t, d.ok(generate(wide, math.MaxUint64)).Count, uint64(MaxLease))
 	// Many positions above the high-water mark are claimed. One Generate must not write
 	// all the runs between them.
 	const claimed = 5_000
@@ -99,17 +100,17 @@ func TestLeaseMovesTheLowestRun(t *testing.T) {
 	d.term, d.node = 7, "n3"
 	first := d.ok(lease(digits, 30))
 	second := d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 70, Direct: true}))
-	equal(t, first.Term, uint64(7))
-	equal(t, second.Index, d.index)
+	check.Equal(t, first.Term, uint64(7))
+	check.Equal(t, second.Index, d.index)
 	d.expectRuns(store.UnusedKeys, digits)
 	d.expectRuns(store.UsedKeys, digits, keyspace.Run{From: 0, To: 30}, keyspace.Run{From: 30, To: 100})
 	row := d.rows(store.UsedKeys, digits)[0].Used
-	equal(t, row.Node, "n3")
-	equal(t, row.Term, uint64(7))
-	equal(t, row.Index, first.Index)
-	equal(t, row.Time, d.now)
-	equal(t, row.Direct, false)
-	equal(t, d.rows(store.UsedKeys, digits)[1].Used.Direct, true)
+	check.Equal(t, row.Node, "n3")
+	check.Equal(t, row.Term, uint64(7))
+	check.Equal(t, row.Index, first.Index)
+	check.Equal(t, row.Time, d.now)
+	check.False(t, row.Direct, "the row is direct")
+	check.True(t, d.rows(store.UsedKeys, digits)[1].Used.Direct, "the row is direct")
 	if a, b := first.Grants[0].Lease, second.Grants[0].Lease; a == b || a != row.Lease {
 		t.Fatalf("leases %d and %d, row %v", a, b, row)
 	}
@@ -121,14 +122,14 @@ func TestLeaseAfterRefusal(t *testing.T) {
 	d := newDriver(t)
 	d.do(lease(digits, 5))
 	d.ok(generate(digits, 5))
-	equal(t, d.ok(lease(digits, 5)).Grants[0].Lease, uint64(1))
+	check.Equal(t, d.ok(lease(digits, 5)).Grants[0].Lease, uint64(1))
 }
 
 func TestLeaseIsCappedByPositions(t *testing.T) {
 	d := newDriver(t)
 	d.ok(generate(wide, MaxLease))
 	d.ok(generate(wide, 10))
-	equal(t, d.ok(lease(wide, MaxLease+5)).Count, uint64(MaxLease))
+	check.Equal(t, d.ok(lease(wide, MaxLease+5)).Count, uint64(MaxLease))
 	d.checkCounters(wide)
 }
 
@@ -141,8 +142,8 @@ func TestLeaseIsCappedByRuns(t *testing.T) {
 	}
 	d.apply(cmds...)
 	r := d.ok(lease(digits, 8_000))
-	equal(t, len(r.Grants), keytable.MaxLeaseRuns)
-	equal(t, r.Count, uint64(keytable.MaxLeaseRuns))
+	check.Equal(t, len(r.Grants), keytable.MaxLeaseRuns)
+	check.Equal(t, r.Count, uint64(keytable.MaxLeaseRuns))
 	for i, g := range r.Grants {
 		if g.From != uint64(2*i) || g.Count != 1 || g.Lease != r.Grants[0].Lease {
 			t.Fatalf("grant %d is %v", i, g)
@@ -181,19 +182,19 @@ func TestReleaseOnlyOwnLeaseAndTerm(t *testing.T) {
 		}
 	}
 	d.term++
-	equal(t, released(first), uint64(0))
+	check.Equal(t, released(first), uint64(0))
 	d.term--
-	equal(t, released(&pb.Grant{Lease: first.Lease, From: first.From + 5, Count: 10}), uint64(10))
-	equal(t, released(&pb.Grant{Lease: first.Lease, From: first.From + 5, Count: 10}), uint64(0))
-	equal(t, released(first), uint64(0)) // a part of the grant is no longer leased
+	check.Equal(t, released(&pb.Grant{Lease: first.Lease, From: first.From + 5, Count: 10}), uint64(10))
+	check.Equal(t, released(&pb.Grant{Lease: first.Lease, From: first.From + 5, Count: 10}), uint64(0))
+	check.Equal(t, released(first), uint64(0)) // a part of the grant is no longer leased
 	d.expectRuns(store.UsedKeys, digits, keyspace.Run{From: 0, To: 5}, keyspace.Run{From: 15, To: 20},
 		keyspace.Run{From: 20, To: 40}, keyspace.Run{From: 40, To: 50}, keyspace.Run{From: 60, To: 61})
 
 	// After a new lease, the old one can no longer release the positions.
 	again := d.ok(lease(digits, 10)).Grants[0]
-	equal(t, again.From, uint64(5))
-	equal(t, released(&pb.Grant{Lease: first.Lease, From: 5, Count: 10}), uint64(0))
-	equal(t, released(again), uint64(10))
+	check.Equal(t, again.From, uint64(5))
+	check.Equal(t, released(&pb.Grant{Lease: first.Lease, From: 5, Count: 10}), uint64(0))
+	check.Equal(t, released(again), uint64(10))
 }
 
 func TestReleaseAfterReturn(t *testing.T) {
@@ -201,8 +202,8 @@ func TestReleaseAfterReturn(t *testing.T) {
 	d.ok(generate(digits, 10))
 	r := d.ok(lease(digits, 10))
 	d.ok(returnKeys(d.receiptOf(digits, r), d.key(digits, 4)))
-	equal(t, d.ok(cmd(&pb.Release{Keyspace: digits, Grants: r.Grants})).Count, uint64(0))
-	equal(t, d.state(digits, d.key(digits, 4)), "RETURNED")
+	check.Equal(t, d.ok(cmd(&pb.Release{Keyspace: digits, Grants: r.Grants})).Count, uint64(0))
+	check.Equal(t, d.state(digits, d.key(digits, 4)), "RETURNED")
 	d.checkCounters(digits)
 }
 
@@ -213,8 +214,8 @@ func TestLostKeysAreCounted(t *testing.T) {
 	buffered := func(want, lost uint64) {
 		t.Helper()
 		row := d.keyspace(digits)
-		equal(t, row.Buffered, want)
-		equal(t, row.Lost, lost)
+		check.Equal(t, row.Buffered, want)
+		check.Equal(t, row.Lost, lost)
 	}
 	d.ok(lease(digits, 100))
 	buffered(100, 0)

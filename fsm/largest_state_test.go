@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // large is a machine with a large state. The first keys of wide have links. The key space hex consists
@@ -55,18 +56,18 @@ func openLarge(b *testing.B, dir string, links int) *large {
 	l.held = 4 * l.scattered()
 	made := filepath.Join(dir, fmt.Sprint("links-", links))
 	if _, err := os.Stat(made); err != nil {
-		check(b, os.RemoveAll(made+".new"))
+		check.NoError(b, os.RemoveAll(made+".new"))
 		l.openDir(made + ".new")
 		l.fill()
 		l.close()
-		check(b, os.Rename(made+".new", made))
+		check.NoError(b, os.Rename(made+".new", made))
 	}
-	work := must(os.MkdirTemp(dir, "work-"))
+	work := check.Must(os.MkdirTemp(dir, "work-"))
 	b.Cleanup(func() {
 		l.close()
 		os.RemoveAll(work)
 	})
-	check(b, copyStore(made, work))
+	check.NoError(b, copyStore(made, work))
 	l.openDir(work)
 	l.index = l.m.Applied()
 	l.lease = l.ok(lease(wide, maxWatchedRun)).Grants[0]
@@ -75,9 +76,9 @@ func openLarge(b *testing.B, dir string, links int) *large {
 
 func (l *large) openDir(dir string) {
 	db, err := store.Open(store.Options{Dir: dir})
-	check(l.t, err)
+	check.NoError(l.t, err)
 	l.m, err = New(db)
-	check(l.t, err)
+	check.NoError(l.t, err)
 }
 
 // copyStore makes hard links to the table files, which never change, and copies the other files.
@@ -116,7 +117,7 @@ func (l *large) fill() {
 	batch := l.m.db.NewBatch()
 	defer batch.Close()
 	l.index++
-	check(l.t, batch.Replace(l.index, l.term, func(put func(store.Table, []byte, []byte) error) error {
+	check.NoError(l.t, batch.Replace(l.index, l.term, func(put func(store.Table, []byte, []byte) error) error {
 		l.fillKeys(put)
 		link := &pb.Link{CreatedAt: l.now, Tags: []string{""}}
 		for i, key := range keys {
@@ -124,22 +125,22 @@ func (l *large) fill() {
 			if i%10 == 0 {
 				link.ExpiresAt = expires(i)
 			}
-			check(l.t, put(store.Links, key[:], must(schema.Marshal(link))))
+			check.NoError(l.t, put(store.Links, key[:], check.Must(schema.Marshal(link))))
 		}
 		for first := range 1000 {
 			for i := first; i < len(keys); i += 1000 {
-				check(l.t, put(store.LinkTags, schema.TagKey(someTag(i), string(keys[i][:])), nil))
+				check.NoError(l.t, put(store.LinkTags, schema.TagKey(someTag(i), string(keys[i][:])), nil))
 			}
 		}
 		for i := range l.scattered() {
 			pos := 2*l.scattered() + 2*i
-			check(l.t, put(store.Quarantine, binary.BigEndian.AppendUint64(schema.PositionKey(hexID, uint64(l.now)), pos), binary.BigEndian.AppendUint64(nil, pos+1)))
+			check.NoError(l.t, put(store.Quarantine, binary.BigEndian.AppendUint64(schema.PositionKey(hexID, uint64(l.now)), pos), binary.BigEndian.AppendUint64(nil, pos+1)))
 		}
 		state := proto.CloneOf(l.m.tx.State)
 		state.Links = l.links
 		state.UrlsIndexed = true
 		state.NextLease = heldLease + l.links/leaseSize + 1
-		check(l.t, put(store.Meta, schema.StateKey, must(schema.Marshal(state))))
+		check.NoError(l.t, put(store.Meta, schema.StateKey, check.Must(schema.Marshal(state))))
 		const urlHash = 8 // the rows are those of version 2, without a fingerprint
 		urls := make([][urlHash + len(linkKey{})]byte, len(keys))
 		for i, key := range keys {
@@ -148,10 +149,10 @@ func (l *large) fill() {
 		}
 		slices.SortFunc(urls, func(a, b [urlHash + len(linkKey{})]byte) int { return bytes.Compare(a[:], b[:]) })
 		for _, key := range urls {
-			check(l.t, put(store.LinkURLs, key[:], nil))
+			check.NoError(l.t, put(store.LinkURLs, key[:], nil))
 		}
 		for i := 0; i < len(keys); i += 10 {
-			check(l.t, put(store.LinkExpiry, schema.TimeKey(expires(i), keys[i][:]), nil))
+			check.NoError(l.t, put(store.LinkExpiry, schema.TimeKey(expires(i), keys[i][:]), nil))
 		}
 		return nil
 	}))
@@ -200,7 +201,7 @@ func (l *large) fillKeys(put putRow) {
 		runs = append(runs, run{wideID, pos, min(pos+leaseSize, l.links), &pb.Used{Purpose: pb.Purpose_LEASE, Lease: heldLease + 1 + pos/leaseSize}})
 	}
 	runs = append(runs, run{wideID, l.links, l.links + MaxLease, nil})
-	for _, row := range must(l.m.Keyspaces()) {
+	for _, row := range check.Must(l.m.Keyspaces()) {
 		for _, r := range runs {
 			if r.space != row.Id {
 				continue
@@ -217,17 +218,17 @@ func (l *large) fillKeys(put putRow) {
 				row.LeasedTo = r.to
 			}
 		}
-		check(l.t, put(store.Keyspaces, schema.SpaceKey(row.Id), must(schema.Marshal(row))))
+		check.NoError(l.t, put(store.Keyspaces, schema.SpaceKey(row.Id), check.Must(schema.Marshal(row))))
 	}
 	for _, r := range runs {
 		if r.used == nil {
-			check(l.t, put(store.UnusedKeys, schema.PositionKey(r.space, r.from), binary.BigEndian.AppendUint64(nil, r.to)))
+			check.NoError(l.t, put(store.UnusedKeys, schema.PositionKey(r.space, r.from), binary.BigEndian.AppendUint64(nil, r.to)))
 		}
 	}
 	for _, r := range runs {
 		if r.used != nil {
 			r.used.To = r.to
-			check(l.t, put(store.UsedKeys, schema.PositionKey(r.space, r.from), must(schema.Marshal(r.used))))
+			check.NoError(l.t, put(store.UsedKeys, schema.PositionKey(r.space, r.from), check.Must(schema.Marshal(r.used))))
 		}
 	}
 }

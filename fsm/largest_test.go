@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Limits of the API for one request, and of the leader for one log entry.
@@ -39,7 +40,7 @@ const (
 func BenchmarkLargestEntries(b *testing.B) {
 	links := 100_000
 	if text := os.Getenv("KGS_LINKS"); text != "" {
-		links = must(strconv.Atoi(text))
+		links = check.Must(strconv.Atoi(text))
 	}
 	l := openLarge(b, os.Getenv("KGS_STATE"), links)
 	only := regexp.MustCompile(os.Getenv("KGS_ONLY"))
@@ -74,7 +75,7 @@ func (l *large) timed(name string, entry LogEntry) time.Duration {
 	start := time.Now()
 	results, err := l.m.Apply([]LogEntry{entry})
 	took := time.Since(start)
-	check(l.t, err)
+	check.NoError(l.t, err)
 	for _, r := range results[0] {
 		if r.Code != pb.Code_OK && r.Code != pb.Code_URLS_NOT_INDEXED {
 			l.t.Fatalf("%s: %v", name, r)
@@ -189,7 +190,7 @@ func (l *large) entries() []largestEntry {
 			return one(generate(hex, 2*entryWork))
 		}},
 		{"return_keys, every other one of 100000", func() []*pb.Command {
-			parts := must(l.m.ReturnParts(l.returnScattered().GetReturnKeys()))
+			parts := check.Must(l.m.ReturnParts(l.returnScattered().GetReturnKeys()))
 			return full(func() *pb.Command {
 				part := parts[0]
 				parts = parts[1:]
@@ -219,7 +220,7 @@ func (l *large) entries() []largestEntry {
 				return cmd(&pb.Release{Keyspace: wide, Term: l.term, Grants: l.ok(lease(wide, MaxLate)).Grants})
 			})
 			l.term++
-			check(l.t, l.m.keys.Load(l.m.db))
+			check.NoError(l.t, l.m.keys.Load(l.m.db))
 			return commands
 		}},
 		{"create_keyspace", func() []*pb.Command {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // After a restore the cache must not return rows of the replaced state. It fills again after each change.
@@ -19,8 +20,8 @@ func TestLinkCacheAfterARestore(t *testing.T) {
 		t.Helper()
 		for range 2 {
 			link, err := d.m.Link("link")
-			check(t, err)
-			equal(t, link.Title, want)
+			check.NoError(t, err)
+			check.Equal(t, link.Title, want)
 		}
 		if ok, _, err := d.m.cache.Get("link", &pb.Link{}); !ok || err != nil {
 			t.Errorf("the link is not in the cache after it was read: %v", err)
@@ -31,7 +32,7 @@ func TestLinkCacheAfterARestore(t *testing.T) {
 	title := "new"
 	d.ok(cmd(&pb.UpdateLink{Key: "link", Title: &title}))
 	read("new")
-	check(t, d.m.Restore(strings.NewReader(string(before))))
+	check.NoError(t, d.m.Restore(strings.NewReader(string(before))))
 	read("")
 }
 
@@ -79,7 +80,7 @@ func TestLinkNeverGoesBack(t *testing.T) {
 		d.ok(cmd(&pb.UpdateLink{Key: "link", Title: &title}))
 		raise(n)
 		if n == updates/3 || n == 2*updates/3 {
-			check(t, d.m.Restore(strings.NewReader(string(d.stream()))))
+			check.NoError(t, d.m.Restore(strings.NewReader(string(d.stream()))))
 		}
 	}
 	d.ok(deleteLink("link"))
@@ -106,7 +107,7 @@ func BenchmarkLink(b *testing.B) {
 				}
 				d.apply(cmds...)
 			}
-			check(b, d.m.db.Flush())
+			check.NoError(b, d.m.db.Flush())
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
 				if _, _, err := d.m.Find(keys[i*7919%links]); err != nil {

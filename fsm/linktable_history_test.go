@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const oneDay = 24 * 60 * minute
@@ -50,11 +51,11 @@ func TestHistoryInListsAndSums(t *testing.T) {
 				}))
 		}
 	}
-	equal(t, must(d.m.SumVisits("", "moved")).String(), (&pb.Visits{Visits: 6000}).String())
-	equal(t, d.ok(cmd(&pb.DeleteVisits{Key: "k200"})).Count, uint64(400))
+	check.Equal(t, check.Must(d.m.SumVisits("", "moved")).String(), (&pb.Visits{Visits: 6000}).String())
+	check.Equal(t, d.ok(cmd(&pb.DeleteVisits{Key: "k200"})).Count, uint64(400))
 	d.ok(deleteLink("k202"))
 	d.ok(retagged("k203", "t1"))
-	equal(t, must(d.m.SumVisits("", "moved")).Visits, uint64(5000))
+	check.Equal(t, check.Must(d.m.SumVisits("", "moved")).Visits, uint64(5000))
 	d.churn(rand.New(rand.NewPCG(1, 2)), len(keys))
 	d.checkSums(keys, "", "t1", "moved", "new")
 	d.compareLists(start, "")
@@ -85,17 +86,17 @@ func TestHistoryOfALinkWithLimits(t *testing.T) {
 func TestWebhooksDoNotGetEarlierVisits(t *testing.T) {
 	d := newDriver(t)
 	d.apply(addWebhook("w", allEvents), imported("old", &pb.Link{}, &pb.LinkHistory{TotalVisits: 70}))
-	equal(t, len(d.hook("w").Periods), 0)
+	check.Equal(t, len(d.hook("w").Periods), 0)
 	d.ok(visitedOnce("old"))
-	equal(t, len(d.hook("w").Periods), 1)
+	check.Equal(t, len(d.hook("w").Periods), 1)
 }
 
 // A key that another cluster has generated must not be issued here, even by a key space that is created later.
 func TestAGeneratedKeyOfAnotherClusterIsAnAlias(t *testing.T) {
 	d := newDriver(t)
 	key := string(permutationOf(sevenDigits).AppendKey(nil, 5))
-	equal(t, d.ok(imported(key, &pb.Link{}, &pb.LinkHistory{Generated: true})).Link.WasGenerated, true)
+	check.True(t, d.ok(imported(key, &pb.Link{}, &pb.LinkHistory{Generated: true})).Link.WasGenerated, "the key counts as generated")
 	d.ok(createKeyspace(sevenDigits))
 	d.ok(generate(sevenDigits.Name, 10))
-	equal(t, d.state(sevenDigits.Name, key), "ALIAS")
+	check.Equal(t, d.state(sevenDigits.Name, key), "ALIAS")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func limited(alias string, link *pb.Link) *pb.Command {
@@ -24,15 +25,15 @@ func TestALinkHasExactlyItsVisits(t *testing.T) {
 	d.ok(limited("a", &pb.Link{MaxVisits: 3, Visits: 2})) // the machine ignores the given number of visits
 	d.link("a")                                           // adds the link to the cache
 	for n := range uint64(3) {
-		equal(t, d.ok(visit("a")).Link.Visits, n+1)
-		equal(t, d.link("a").Visits, n+1)
+		check.Equal(t, d.ok(visit("a")).Link.Visits, n+1)
+		check.Equal(t, d.link("a").Visits, n+1)
 	}
 	d.refused(pb.Code_LINK_USED_UP, visit("a"))
 	d.ok(cmd(&pb.UpdateLink{Key: "a", MaxVisits: proto.Uint64(4)}))
 	d.ok(visit("a"))
 	d.refused(pb.Code_LINK_USED_UP, visit("a"))
 	d.ok(cmd(&pb.UpdateLink{Key: "a", MaxVisits: proto.Uint64(0)}))
-	equal(t, d.ok(visit("a")).Link.Visits, uint64(4)) // without a limit, visits are not counted
+	check.Equal(t, d.ok(visit("a")).Link.Visits, uint64(4)) // without a limit, visits are not counted
 	d.ok(deleteLink("a"))
 	d.refused(pb.Code_LINK_NOT_FOUND, visit("a"))
 }
@@ -45,7 +46,7 @@ func TestARepeatedVisitCountsOnce(t *testing.T) {
 	if again := d.ok(request(visit("a"), 1, 1, 1)); !proto.Equal(first, again) {
 		t.Errorf("%v, then %v", first, again)
 	}
-	equal(t, d.link("a").Visits, uint64(1))
+	check.Equal(t, d.link("a").Visits, uint64(1))
 }
 
 func TestALinkRedirectsWithinItsTimes(t *testing.T) {
@@ -73,7 +74,7 @@ func TestALinkRedirectsWithinItsTimes(t *testing.T) {
 	d.ok(cmd(&pb.UpdateLink{Key: "a", Title: proto.String("t")})) // an expired link can be changed
 	d.ok(cmd(&pb.UpdateLink{Key: "a", Ttl: proto.Int64(5)}))
 	d.ok(visit("a"))
-	equal(t, d.link("a").ExpiresAt, d.now+5)
+	check.Equal(t, d.link("a").ExpiresAt, d.now+5)
 }
 
 func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
@@ -97,11 +98,11 @@ func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
 		d.apply()
 	}
 	state, err := d.m.State()
-	check(t, err)
-	equal(t, state.Links, uint64(2))
-	equal(t, d.count(store.LinkExpiry), 0)
-	equal(t, d.count(store.LinkURLs), 2)
-	equal(t, d.count(store.LinkTags), 1)
+	check.NoError(t, err)
+	check.Equal(t, state.Links, uint64(2))
+	check.Equal(t, d.count(store.LinkExpiry), 0)
+	check.Equal(t, d.count(store.LinkURLs), 2)
+	check.Equal(t, d.count(store.LinkTags), 1)
 	if _, err := d.m.Link("k7"); !errors.Is(err, ErrLinkExpired) || errors.Is(err, ErrLinkNotFound) {
 		t.Error(err)
 	}
@@ -119,7 +120,7 @@ func TestBuryingIsSpreadOverEntries(t *testing.T) {
 	d.goOn()
 	before := d.count(store.LinkExpiry)
 	d.apply()
-	equal(t, before-d.count(store.LinkExpiry), 8)
+	check.Equal(t, before-d.count(store.LinkExpiry), 8)
 }
 
 // Deleted rows stay on disk for a while, so a sweep starts where the previous one ended. The test puts a row
@@ -141,7 +142,7 @@ func TestASweepPassesNoDeletedRows(t *testing.T) {
 	for range 200 / 8 {
 		d.apply()
 	}
-	equal(t, d.count(store.LinkExpiry), 1)
+	check.Equal(t, d.count(store.LinkExpiry), 1)
 	d.wantNoDeletedRowsPassed(store.LinkExpiry)
 }
 
@@ -159,7 +160,7 @@ func TestFindIfExists(t *testing.T) {
 	}
 	d.refused(pb.Code_GENERATED_KEY_BOUND, wanted(nil)) // there is no such link, so the leader must send a key
 	first := d.ok(d.generatedFor(wanted(nil), id, 0))
-	equal(t, first.Found, false)
+	check.False(t, first.Found, "an existing link was found")
 	for name, edit := range map[string]func(*pb.CreateLink){
 		"same":             nil,
 		"without tag":      func(op *pb.CreateLink) { op.Link.Tags = nil },
@@ -190,7 +191,7 @@ func TestFindIfExists(t *testing.T) {
 	d.ok(wanted(func(op *pb.CreateLink) { op.Link.Url = "u2" }))
 	d.ok(deleteLink(first.Key))
 	d.refused(pb.Code_GENERATED_KEY_BOUND, wanted(func(op *pb.CreateLink) { op.Link.Url = "u2" }))
-	equal(t, d.count(store.LinkURLs), 0)
+	check.Equal(t, d.count(store.LinkURLs), 0)
 }
 
 // generatedFor sets the key at a position in a command that creates a link.

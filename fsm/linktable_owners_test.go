@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func ownedLink(alias, owner string, max uint64) *pb.Command {
@@ -18,7 +19,7 @@ func TestALinkIsItsOwners(t *testing.T) {
 	d.refused(pb.Code_NOT_OWNER, cmd(&pb.UpdateLink{Key: "anns", As: "bob"}))
 	d.refused(pb.Code_NOT_OWNER, cmd(&pb.DeleteLink{Key: "anns", As: "bob"}))
 	for _, as := range []string{"ann", ""} {
-		equal(t, d.ok(cmd(&pb.UpdateLink{Key: "anns", As: as})).Link.Owner, "ann")
+		check.Equal(t, d.ok(cmd(&pb.UpdateLink{Key: "anns", As: as})).Link.Owner, "ann")
 	}
 	d.ok(cmd(&pb.UpdateLink{Key: "nobodys", As: "bob"}))
 	d.ok(cmd(&pb.DeleteLink{Key: "nobodys", As: "bob"}))
@@ -26,7 +27,7 @@ func TestALinkIsItsOwners(t *testing.T) {
 	d.refused(pb.Code_LINK_NOT_FOUND, cmd(&pb.DeleteLink{Key: "anns", As: "bob"}))
 	found := cmd(&pb.CreateLink{Alias: "shared", Link: &pb.Link{Url: "u", Owner: "ann"}, FindIfExists: true})
 	d.ok(found)
-	equal(t, d.ok(found).Found, true)
+	check.True(t, d.ok(found).Found, "an existing link was found")
 	found.GetCreateLink().Link.Owner = "bob"
 	d.refused(pb.Code_ALIAS_TAKEN, found)
 }
@@ -45,9 +46,9 @@ func TestAnOwnerHasNoMoreLinksThanHisTokenAllows(t *testing.T) {
 	d.refused(pb.Code_TOO_MANY_LINKS, ownedLink("f", "ann", 3))
 	results := d.apply(deleteLink("b"), ownedLink("g", "bob", 0), deleteLink("d"), deleteLink("e"))
 	for _, r := range results {
-		equal(t, r.Code, pb.Code_OK)
+		check.Equal(t, r.Code, pb.Code_OK)
 	}
-	equal(t, d.count(store.Owners), 1) // ann has no links, so there is no row
+	check.Equal(t, d.count(store.Owners), 1) // ann has no links, so there is no row
 }
 
 func TestAReceiptIsItsOwners(t *testing.T) {
@@ -55,7 +56,7 @@ func TestAReceiptIsItsOwners(t *testing.T) {
 	d.ok(generate(digits, 20))
 	g := d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 3, Direct: true, Owner: "ann"})).Grants[0]
 	row := d.rows(store.UsedKeys, digits)[0].Used
-	equal(t, row.Owner, "ann")
+	check.Equal(t, row.Owner, "ann")
 	receipt := Receipt{Space: 1, Grants: []Grant{{Lease: g.Lease, From: g.From, Count: g.Count}}}
 	back := func(pos uint64, as, of string) *pb.Command {
 		return cmd(&pb.ReturnKeys{

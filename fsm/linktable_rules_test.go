@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/linktable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func (w *world) rules() []*pb.Rule {
@@ -68,7 +69,7 @@ func TestRulesAreBounded(t *testing.T) {
 	} {
 		for _, result := range d.apply(cmd(&pb.CreateLink{Alias: "larger", Link: link}),
 			cmd(&pb.UpdateLink{Key: "largest", SetRules: true, Rules: link.Rules, PasswordHash: &link.PasswordHash})) {
-			equal(t, result.Code, pb.Code_INVALID)
+			check.Equal(t, result.Code, pb.Code_INVALID)
 		}
 	}
 }
@@ -78,9 +79,9 @@ func TestOnlyUnlockedVisitsCount(t *testing.T) {
 	d := driverOf(t, 6)
 	d.ok(cmd(&pb.CreateLink{Alias: "locked", Link: &pb.Link{MaxVisits: 1, PasswordHash: "new"}}))
 	for _, hash := range []string{"", "old"} {
-		equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: hash})).Link.Visits, uint64(0))
+		check.Equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: hash})).Link.Visits, uint64(0))
 	}
-	equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: "new"})).Link.Visits, uint64(1))
+	check.Equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: "new"})).Link.Visits, uint64(1))
 }
 
 func TestBackupKeepsRulesAndPassword(t *testing.T) {
@@ -92,6 +93,6 @@ func TestBackupKeepsRulesAndPassword(t *testing.T) {
 	}}))
 	want, file := d.link("locked"), d.backup()
 	d.ok(cmd(&pb.UpdateLink{Key: "locked", SetRules: true, PasswordHash: new("")}))
-	equal(t, d.restore(file, 0).Code, pb.Code_OK)
-	equal(t, proto.Equal(d.link("locked"), want), true)
+	check.Equal(t, d.restore(file, 0).Code, pb.Code_OK)
+	check.DeepEqual(t, d.link("locked"), want)
 }

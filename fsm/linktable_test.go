@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestForwardQuery(t *testing.T) {
@@ -26,20 +27,20 @@ func TestForwardQuery(t *testing.T) {
 		t.Fatalf("%v, %v", plain, forwards)
 	}
 	again := d.ok(cmd(&pb.CreateLink{FindIfExists: true, Link: &pb.Link{Url: "https://a.example", ForwardQuery: true}}))
-	equal(t, again.Key, forwards.Key)
+	check.Equal(t, again.Key, forwards.Key)
 	d.ok(cmd(&pb.UpdateLink{Key: plain.Key, ForwardQuery: proto.Bool(true)}))
 	d.ok(cmd(&pb.UpdateLink{Key: plain.Key, Title: proto.String("t")}))
-	equal(t, d.link(plain.Key).ForwardQuery, true)
+	check.True(t, d.link(plain.Key).ForwardQuery, "the link forwards the query")
 	d.ok(cmd(&pb.UpdateLink{Key: plain.Key, ForwardQuery: proto.Bool(false)}))
 	d.reopen()
-	equal(t, d.link(plain.Key).ForwardQuery, false)
-	equal(t, d.link(forwards.Key).ForwardQuery, true)
+	check.False(t, d.link(plain.Key).ForwardQuery, "the link forwards the query")
+	check.True(t, d.link(forwards.Key).ForwardQuery, "the link forwards the query")
 }
 
 func (d *driver) link(key string) *pb.Link {
 	d.t.Helper()
 	link, err := d.m.Link(key)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return link
 }
 
@@ -47,8 +48,8 @@ func (d *driver) link(key string) *pb.Link {
 func (d *driver) tagged(tag string) string {
 	d.t.Helper()
 	page, next, err := d.m.Links(LinkQuery{Limit: 100, Tag: tag})
-	check(d.t, err)
-	equal(d.t, next, "")
+	check.NoError(d.t, err)
+	check.Equal(d.t, next, "")
 	var keys []string
 	for _, l := range page {
 		keys = append(keys, l.Key)
@@ -70,7 +71,7 @@ func TestCreateLinkStoresWhatItWasGiven(t *testing.T) {
 	}
 	r := d.ok(cmd(&pb.CreateLink{Alias: "my-alias", Link: given}))
 	want := &pb.Link{Url: given.Url, Title: "T", Tags: given.Tags, Redirect: 301, CreatedAt: d.now, Alias: true}
-	equal(t, r.Key, "my-alias")
+	check.Equal(t, r.Key, "my-alias")
 	if got := d.link("my-alias"); !proto.Equal(got, want) || !proto.Equal(r.Link, want) {
 		t.Fatalf("stored %v, returned %v, want %v", got, r.Link, want)
 	}
@@ -83,8 +84,8 @@ func TestCreateLinkWithGeneratedKey(t *testing.T) {
 	id := r.Grants[0].Lease
 	first := d.generated(digits, id, 3)
 	first.GetCreateLink().Link.Alias = true // the machine ignores this value
-	equal(t, d.ok(first).Key, d.key(digits, 3))
-	equal(t, d.link(d.key(digits, 3)).Alias, false)
+	check.Equal(t, d.ok(first).Key, d.key(digits, 3))
+	check.False(t, d.link(d.key(digits, 3)).Alias, "the link is an alias")
 
 	d.ok(taken(digits, d.key(digits, 4)))
 	d.ok(d.generated(digits, id, 5))
@@ -136,9 +137,9 @@ func TestGeneratedKeysSeeTheirOwnEntry(t *testing.T) {
 			r := d.ok(lease(digits, 10))
 			id := r.Grants[0].Lease
 			results := d.apply(d.generated(digits, id, 0), between(d, r), d.generated(digits, id, 5))
-			equal(t, results[0].Code, pb.Code_OK)
-			equal(t, results[1].Code, pb.Code_OK)
-			equal(t, results[2].Code, pb.Code_GENERATED_KEY_BOUND)
+			check.Equal(t, results[0].Code, pb.Code_OK)
+			check.Equal(t, results[1].Code, pb.Code_OK)
+			check.Equal(t, results[2].Code, pb.Code_GENERATED_KEY_BOUND)
 		})
 	}
 }
@@ -158,7 +159,7 @@ func TestCreateLinkWithTakenKey(t *testing.T) {
 	d.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, d.key(digits, 50)))
 	d.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, keys[9]))
 	d.ok(taken("", keys[0]))
-	equal(t, d.link(keys[0]).Alias, false)
+	check.False(t, d.link(keys[0]).Alias, "the link is an alias")
 	d.refused(pb.Code_KEY_BOUND, taken(digits, keys[0]))
 	d.ok(deleteLink(keys[0]))
 	d.refused(pb.Code_KEY_BOUND, taken(digits, keys[0]))
@@ -241,10 +242,10 @@ func TestUpdateLink(t *testing.T) {
 			t.Fatalf("%s: stored %v, returned %v, want %v", name, got, r, want)
 		}
 	}
-	equal(t, d.tagged("x"), "")
-	equal(t, d.tagged("y"), "a")
-	equal(t, d.tagged("z"), "a")
-	equal(t, d.count(store.LinkTags), 2)
+	check.Equal(t, d.tagged("x"), "")
+	check.Equal(t, d.tagged("y"), "a")
+	check.Equal(t, d.tagged("z"), "a")
+	check.Equal(t, d.count(store.LinkTags), 2)
 	d.ok(deleteLink("a"))
 	d.refused(pb.Code_LINK_NOT_FOUND, update(func(*pb.UpdateLink) {}))
 }
@@ -254,18 +255,18 @@ func TestDeletedKeyIsNeverIssuedAgain(t *testing.T) {
 	d.refused(pb.Code_LINK_NOT_FOUND, deleteLink("a"))
 	d.ok(cmd(&pb.CreateLink{Alias: "a", Link: &pb.Link{Url: "u", Title: "t", Tags: []string{"x"}}}))
 	state, err := d.m.State()
-	check(t, err)
-	equal(t, state.Links, uint64(1))
+	check.NoError(t, err)
+	check.Equal(t, state.Links, uint64(1))
 	d.ok(deleteLink("a"))
 	state, err = d.m.State()
-	check(t, err)
-	equal(t, state.Links, uint64(0))
+	check.NoError(t, err)
+	check.Equal(t, state.Links, uint64(0))
 	if _, err := d.m.Link("a"); !errors.Is(err, ErrLinkDeleted) || !errors.Is(err, ErrLinkNotFound) {
 		t.Fatal(err)
 	}
 	d.refused(pb.Code_LINK_NOT_FOUND, deleteLink("a"))
 	d.refused(pb.Code_ALIAS_TAKEN, alias("a"))
-	equal(t, d.count(store.LinkTags), 0)
+	check.Equal(t, d.count(store.LinkTags), 0)
 
 	// An alias that is also a key stays used, too.
 	d.ok(generate(digits, 3))
@@ -274,8 +275,8 @@ func TestDeletedKeyIsNeverIssuedAgain(t *testing.T) {
 	d.ok(deleteLink(key))
 	d.refused(pb.Code_ALIAS_TAKEN, alias(key))
 	d.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, key))
-	equal(t, d.state(digits, key), "ALIAS")
-	equal(t, d.ok(lease(digits, 2)).Count, uint64(2))
+	check.Equal(t, d.state(digits, key), "ALIAS")
+	check.Equal(t, d.ok(lease(digits, 2)).Count, uint64(2))
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 1))
 }
 
@@ -287,12 +288,12 @@ func TestTags(t *testing.T) {
 	create("b", "x", "x")
 	create("a", "x", "xx")
 	create("c", "y")
-	equal(t, d.tagged("x"), "a b")
-	equal(t, d.tagged("xx"), "a")
-	equal(t, d.tagged("z"), "")
+	check.Equal(t, d.tagged("x"), "a b")
+	check.Equal(t, d.tagged("xx"), "a")
+	check.Equal(t, d.tagged("z"), "")
 	d.ok(cmd(&pb.UpdateLink{Key: "b", SetTags: true}))
-	equal(t, d.tagged("x"), "a")
+	check.Equal(t, d.tagged("x"), "a")
 	d.ok(deleteLink("a"))
-	equal(t, d.tagged("x"), "")
-	equal(t, d.count(store.LinkTags), 1)
+	check.Equal(t, d.tagged("x"), "")
+	check.Equal(t, d.count(store.LinkTags), 1)
 }

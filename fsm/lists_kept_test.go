@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -11,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // pageReads makes the reads of the web page, and returns the first error.
@@ -34,7 +34,7 @@ func (d *driver) pageReads() error {
 
 // buildNext does what a leader does without being asked. It reports whether there was anything to do.
 func (d *driver) buildNext() bool {
-	indexes := must(d.m.IncompleteIndexes())
+	indexes := check.Must(d.m.IncompleteIndexes())
 	if len(indexes) > 0 {
 		d.ok(buildIndex(listIndex(indexes[0])))
 	}
@@ -46,17 +46,17 @@ func TestNewClusterKeepsItsLists(t *testing.T) {
 	d := newDriver(t)
 	empty := d.count(store.LinkLists)
 	d.apply(alias("plain"), alias("edited"), alias("visited"))
-	equal(t, d.count(store.LinkLists), empty+3)
+	check.Equal(t, d.count(store.LinkLists), empty+3)
 	d.ok(cmd(&pb.UpdateLink{Key: "edited", Title: proto.String("t")}))
 	d.ok(addVisits("visited", &pb.Visits{Visits: 2}))
-	equal(t, d.count(store.LinkLists), empty+5)
-	check(t, d.pageReads())
-	equal(t, d.buildNext(), false)
-	equal(t, must(d.m.SumVisits("", "")).Visits, uint64(2))
+	check.Equal(t, d.count(store.LinkLists), empty+5)
+	check.NoError(t, d.pageReads())
+	check.False(t, d.buildNext(), "an index needed work")
+	check.Equal(t, check.Must(d.m.SumVisits("", "")).Visits, uint64(2))
 
 	d.ok(cmd(&pb.DeleteVisits{Key: "visited"}))
 	d.apply(deleteLink("edited"), deleteLink("plain"))
-	equal(t, d.count(store.LinkLists), empty+1)
+	check.Equal(t, d.count(store.LinkLists), empty+1)
 }
 
 // The indexes of version 8 serve until their successors are complete, and then disappear. Links change all the time.
@@ -74,17 +74,17 @@ func TestUpgradeReplacesIndexes(t *testing.T) {
 	d.ok(buildIndex(listIndex(ByVisits))) // a command from before the upgrade
 	steps := 0
 	for ; d.buildNext(); steps++ {
-		check(t, d.pageReads())
+		check.NoError(t, d.pageReads())
 		d.apply(deleteLink(fmt.Sprint("k", steps)), retagged(fmt.Sprint("k", 999-steps), "t1", "new"), addVisits(fmt.Sprint("k", 100+steps), &pb.Visits{Visits: 9}))
 		if steps%4 == 0 {
 			d.reopen()
-			must(refmodel.Load(d.m.db))
+			check.Must(refmodel.Load(d.m.db))
 		}
 	}
 	if steps > 20 {
 		t.Errorf("%d steps", steps)
 	}
-	check(t, d.m.db.Scan(store.LinkLists, nil, nil, func(row, _ []byte) bool {
+	check.NoError(t, d.m.db.Scan(store.LinkLists, nil, nil, func(row, _ []byte) bool {
 		x := listIndex(row[0])
 		if x == 0 {
 			x = listIndex(row[1])
@@ -94,7 +94,7 @@ func TestUpgradeReplacesIndexes(t *testing.T) {
 		}
 		return true
 	}))
-	model := must(refmodel.Load(d.m.db))
+	model := check.Must(refmodel.Load(d.m.db))
 	for _, order := range []Order{ByUpdated, ByVisits} {
 		d.compareList(model, ListQuery{Order: order, Limit: 700, WithVisits: true, WithTotal: true})
 	}
@@ -111,15 +111,15 @@ func TestRestoreAndRecoveryRebuildLists(t *testing.T) {
 	recovered.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Version: Version}))
 
 	for _, d := range []*driver{restored, recovered} {
-		equal(t, d.buildNext(), true)
-		equal(t, slices.Equal(must(d.m.IncompleteIndexes()), []uint32{uint32(visitSums)}), true)
+		check.True(t, d.buildNext(), "an index needed work")
+		check.DeepEqual(t, check.Must(d.m.IncompleteIndexes()), []uint32{uint32(visitSums)})
 		d.createListed(100, 4100)
 		d.ok(buildIndex(0x0c)) // by people
-		equal(t, slices.Equal(must(d.m.IncompleteIndexes()), []uint32{0x0c, uint32(visitSums)}), true)
+		check.DeepEqual(t, check.Must(d.m.IncompleteIndexes()), []uint32{0x0c, uint32(visitSums)})
 		for d.buildNext() {
 		}
-		check(t, d.pageReads())
-		must(refmodel.Load(d.m.db))
+		check.NoError(t, d.pageReads())
+		check.Must(refmodel.Load(d.m.db))
 	}
 }
 
@@ -129,9 +129,9 @@ func TestOwnersLinksByKeyAreListedDuringTheBuild(t *testing.T) {
 	q := ListQuery{LinkFilter: LinkFilter{Owner: "ann"}, Limit: 2}
 	_, err := d.m.List(q)
 	d.ok(buildIndex(listIndex(err.(*IndexError).Index)))
-	equal(t, len(must(d.m.IncompleteIndexes())), 1)
+	check.Equal(t, len(check.Must(d.m.IncompleteIndexes())), 1)
 	for _, q.Order = range []Order{ByKey, ByVisits} {
-		equal(t, must(d.m.List(q)).Links[1].Key, "k10")
+		check.Equal(t, check.Must(d.m.List(q)).Links[1].Key, "k10")
 	}
 }
 
@@ -145,9 +145,9 @@ func TestWorkFollowsTheMostTags(t *testing.T) {
 		t.Errorf("a deletion counts as %d without tags, and %d with 16", plain, tagged)
 	}
 	d.reopen()
-	equal(t, d.m.Work(deletion), tagged)
+	check.Equal(t, d.m.Work(deletion), tagged)
 	d.ok(deleteLink("abc"))
-	equal(t, d.m.Work(deletion), plain)
+	check.Equal(t, d.m.Work(deletion), plain)
 }
 
 func TestTagsAreCounted(t *testing.T) {
@@ -155,8 +155,9 @@ func TestTagsAreCounted(t *testing.T) {
 	want := func(domain string, count uint64) {
 		t.Helper()
 		got, known, err := d.m.CountTags(domain)
-		check(t, err)
-		equal(t, fmt.Sprint(got, known), fmt.Sprint(count, true))
+		check.NoError(t, err)
+		check.True(t, known, "the number of tags is known")
+		check.Equal(t, got, count)
 	}
 	d.createListed(0, 10)
 	d.ok(inDomain(oneDomain, cmd(&pb.CreateLink{Alias: "abc", Link: &pb.Link{Url: "u", Tags: []string{"all", "own", "own"}}})))

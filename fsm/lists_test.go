@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func buildIndex(x listIndex) *pb.Command { return cmd(&pb.BuildIndex{Index: uint32(x)}) }
@@ -24,7 +25,7 @@ func (d *driver) listed(q ListQuery) List {
 		list, err := d.m.List(q)
 		var missing *IndexError
 		if !errors.As(err, &missing) {
-			check(d.t, err)
+			check.NoError(d.t, err)
 			return list
 		}
 		d.ok(buildIndex(listIndex(missing.Index)))
@@ -67,7 +68,7 @@ func TestListsInEveryOrder(t *testing.T) {
 		d.createListed(0, 200)
 		d.churn(random, 200)
 		if version == 8 {
-			equal(t, d.count(store.LinkLists), 0) // nobody has asked yet
+			check.Equal(t, d.count(store.LinkLists), 0) // nobody has asked yet
 			d.ok(buildIndex(tagCounts))
 		}
 		for round := range 2 { // with new indexes, then with maintained ones
@@ -86,7 +87,7 @@ func TestListsInEveryOrder(t *testing.T) {
 
 // compareLists calls compareList with all orders and many filters. The first link was created after start.
 func (d *driver) compareLists(start int64, domain string) {
-	model := must(refmodel.Load(d.m.db))
+	model := check.Must(refmodel.Load(d.m.db))
 	for _, f := range []LinkFilter{{}, {Owner: "ann"}, {Tags: []string{"t1"}}, {Tags: []string{"all", "t2"}, Owner: "anna"},
 		{CreatedSince: start + 3, CreatedBefore: start + 6}, {Texts: []string{"P2", "k1"}}, {State: Expired, Now: d.now},
 		{Keys: []string{"k7", "k150", "k7", "none", "k99", "k3", "k44", "k45"}}} {
@@ -116,9 +117,9 @@ func (d *driver) compareList(model *refmodel.Model, q ListQuery) {
 		list := d.listed(q)
 		for i, l := range list.Links {
 			got = append(got, l.Key)
-			equal(d.t, list.Visits[i], model.Visits[l.Key].GetVisits())
+			check.Equal(d.t, list.Visits[i], model.Visits[l.Key].GetVisits())
 		}
-		equal(d.t, fmt.Sprint(list.Total, list.Exact), fmt.Sprint(len(want), true))
+		check.Equal(d.t, fmt.Sprint(list.Total, list.Exact), fmt.Sprint(len(want), true))
 		q.After = list.Next
 	}
 	if !slices.Equal(got, want) || len(want) == 0 {
@@ -132,22 +133,23 @@ func TestIndexesAreBuiltInSteps(t *testing.T) {
 	start := d.now
 	d.createListed(0, 6000)
 	steps := 0
-	for ; steps == 0 || len(must(d.m.IncompleteIndexes())) > 0; steps++ {
+	for ; steps == 0 || len(check.Must(d.m.IncompleteIndexes())) > 0; steps++ {
 		d.apply(buildIndex(tagCounts), buildIndex(listIndex(ByVisits)), buildIndex(listIndex(ByNewest)))
 		if steps == 0 {
 			_, err := d.m.List(ListQuery{Order: ByNewest, Limit: 1})
-			equal(t, *err.(*IndexError), IndexError{Index: 1, Started: true, Percent: 33})
+			check.Equal(t, *err.(*IndexError), IndexError{Index: 1, Started: true, Percent: 33})
 			d.reopen()
 		}
 		d.churn(random, 6000)
 	}
-	equal(t, steps, 5)
-	must(refmodel.Load(d.m.db)) // checks all index rows
+	check.Equal(t, steps, 5)
+	check.Must(refmodel.Load(d.m.db)) // checks all index rows
 
 	list := d.listed(ListQuery{Order: ByNewest, Limit: 9, LinkFilter: LinkFilter{Texts: []string{"nowhere"}}})
-	equal(t, len(list.Links) == 0 && list.Next != "", true)
+	check.Equal(t, len(list.Links), 0)
+	check.NotEqual(t, list.Next, "")
 	list = d.listed(ListQuery{Order: ByNewest, Limit: 9, LinkFilter: LinkFilter{CreatedBefore: start + 2}})
-	equal(t, len(list.Links), 9) // the oldest links, without a search through the others
+	check.Equal(t, len(list.Links), 9) // the oldest links, without a search through the others
 	list = d.listed(ListQuery{
 		Order:      ByNewest,
 		Limit:      9,
@@ -166,13 +168,13 @@ func TestRestoreDropsIndexes(t *testing.T) {
 	size, q := len(d.backup()), ListQuery{Order: ByNewest, Limit: 9}
 	d.listed(q)
 	file := d.backup()
-	equal(t, len(file), size)
+	check.Equal(t, len(file), size)
 	d.createListed(3, 5)
 	d.restored(file, 0)
 	d.createListed(5, 6)
-	equal(t, d.count(store.LinkLists), 0)
-	equal(t, len(d.listed(q).Links), 4)
-	equal(t, d.link("k1").Version, uint64(1))
+	check.Equal(t, d.count(store.LinkLists), 0)
+	check.Equal(t, len(d.listed(q).Links), 4)
+	check.Equal(t, d.link("k1").Version, uint64(1))
 }
 
 func TestPreparedRestoreDropsIndexes(t *testing.T) {
@@ -185,9 +187,9 @@ func TestPreparedRestoreDropsIndexes(t *testing.T) {
 	d.createListed(3, 5)
 	d.ok(complete)
 	d.createListed(5, 6)
-	equal(t, d.count(store.LinkLists), 0)
-	equal(t, d.m.Work(deleteLink("k1")), Work(deleteLink("k1")))
-	equal(t, len(d.listed(q).Links), 4)
+	check.Equal(t, d.count(store.LinkLists), 0)
+	check.Equal(t, d.m.Work(deleteLink("k1")), Work(deleteLink("k1")))
+	check.Equal(t, len(d.listed(q).Links), 4)
 }
 
 func TestSetClockMovesLinksInLists(t *testing.T) {
@@ -198,7 +200,7 @@ func TestSetClockMovesLinksInLists(t *testing.T) {
 	d.now -= 600 * minute
 	d.ok(cmd(&pb.SetClock{Time: d.now}))
 	d.createListed(1, 2)
-	equal(t, d.listed(q).Links[0].Key, "k1")
+	check.Equal(t, d.listed(q).Links[0].Key, "k1")
 }
 
 // A unit of work stands for about as many rows with all indexes as without any.
@@ -216,20 +218,20 @@ func TestWorkIncludesIndexes(t *testing.T) {
 		deleteLink("abc"),
 	}
 	for _, c := range commands {
-		equal(t, d.m.Work(c), Work(c))
+		check.Equal(t, d.m.Work(c), Work(c))
 	}
 	for x := range tagCounts + 1 {
 		d.do(buildIndex(x)) // most numbers are refused
 	}
-	equal(t, d.count(store.LinkLists) > 10, true)
-	equal(t, d.m.Work(alias("plain")), 1)
+	check.Greater(t, d.count(store.LinkLists), 10)
+	check.Equal(t, d.m.Work(alias("plain")), 1)
 	for _, c := range commands {
 		tracker, before, err := d.m.db.Track(store.LinkLists)
-		check(t, err)
+		check.NoError(t, err)
 		d.now++
 		d.ok(c)
 		after, written, err := tracker.Next()
-		check(t, errors.Join(err, before.Close(), after.Close()))
+		check.NoError(t, err, before.Close(), after.Close())
 		tracker.Close()
 		if more, want := d.m.Work(c)-Work(c), written.Len()/8; more < want || more > want+1 {
 			t.Errorf("%T writes %d rows of indexes, which count as %d", c.Op, written.Len(), more)

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func recoverWith(floors ...*pb.Floor) *pb.Command {
@@ -71,7 +72,7 @@ func TestGrowthThatWasLost(t *testing.T) {
 		"restore in another cluster": func() *driver {
 			d := elsewhere(t)
 			r := d.restore(file, 1000, &pb.Floor{Keyspace: digits, Position: size + 20_000})
-			equal(t, r.Code, pb.Code_OK)
+			check.Equal(t, r.Code, pb.Code_OK)
 			return d
 		},
 	} {
@@ -136,7 +137,7 @@ func TestFloorBeyondTheNextLength(t *testing.T) {
 	d.refused(pb.Code_KEYSPACE_EXHAUSTED, generate(digits, 1))
 	d.ok(grow(digits, 7))
 	d.ok(generate(digits, 10))
-	equal(t, d.ok(lease(digits, 10)).Grants[0].From, uint64(10_000_000)) // a tenth is burned in any case
+	check.Equal(t, d.ok(lease(digits, 10)).Grants[0].From, uint64(10_000_000)) // a tenth is burned in any case
 	d.checkCounters(digits)
 }
 
@@ -167,12 +168,12 @@ func TestKeyspaceThatWasLost(t *testing.T) {
 	noneAgain(t, issued, d.issue("vouchers", 100_000))
 	d.ok(recreate)                                                 // already exists
 	d.ok(cmd(&pb.CreateKeyspace{Keyspace: again, Floor: 300_000})) // raises the floor
-	equal(t, d.issue("vouchers", 1)[0], d.key("vouchers", 300_000))
+	check.Equal(t, d.issue("vouchers", 1)[0], d.key("vouchers", 300_000))
 	d.checkCounters("vouchers")
 
 	// Without a floor, a tenth of the keys are assumed to have been issued.
 	d = elsewhere(t)
-	equal(t, d.restore(file, 1000).Code, pb.Code_OK)
+	check.Equal(t, d.restore(file, 1000).Code, pb.Code_OK)
 	d.ok(createKeyspace(again))
 	noneAgain(t, slices.Clone(lost.keysOf("coupons", &pb.Result{Grants: []*pb.Grant{{Count: 100_000, Space: 0}}})), d.issue("vouchers", 100_000))
 }
@@ -220,11 +221,11 @@ func TestGrownKeyspaceThatWasLost(t *testing.T) {
 	d.ok(recoverWith())
 	again := cmd(&pb.CreateKeyspace{Keyspace: row, Floor: size + 2000})
 	d.refused(pb.Code_INVALID_KEYSPACE, cmd(&pb.CreateKeyspace{Keyspace: row, Floor: 1 << 63}))
-	equal(t, d.ok(again).Count, uint64(1))
-	equal(t, d.ok(again).Count, uint64(0))
+	check.Equal(t, d.ok(again).Count, uint64(1))
+	check.Equal(t, d.ok(again).Count, uint64(0))
 	d.refused(pb.Code_KEYSPACE_EXHAUSTED, generate("coupons", 1))
 	d.ok(grow("coupons", 6))
-	equal(t, d.ok(again).Count, uint64(0))
+	check.Equal(t, d.ok(again).Count, uint64(0))
 	noneAgain(t, issued, d.issue("coupons", 2000))
 	d.checkCounters("coupons")
 
@@ -232,7 +233,7 @@ func TestGrownKeyspaceThatWasLost(t *testing.T) {
 	longer := proto.CloneOf(row)
 	longer.Length = 7
 	d.ok(createKeyspace(longer))
-	equal(t, d.key("coupons", 0), lost.key("coupons", 0))
+	check.Equal(t, d.key("coupons", 0), lost.key("coupons", 0))
 }
 
 // Backups from a lost part of the log always need floors. Other backups do not.
@@ -255,12 +256,12 @@ func TestBackupsAroundARecovery(t *testing.T) {
 		if r := d.restore(backup.file, 0); r.Code != backup.want {
 			t.Errorf("%s: %v", name, r)
 		}
-		if err := d.m.MayRestore(must(InspectBackup(bytes.NewReader(backup.file))), Floors{}); (err == nil) != (backup.want == pb.Code_OK) {
+		if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(backup.file))), Floors{}); (err == nil) != (backup.want == pb.Code_OK) {
 			t.Errorf("%s, beforehand: %v", name, err)
 		}
 	}
-	equal(t, d.restore(file, 1000).Code, pb.Code_OK)
-	equal(t, d.restore(late, 0).Code, pb.Code_OK) // this backup belongs to the current log
+	check.Equal(t, d.restore(file, 1000).Code, pb.Code_OK)
+	check.Equal(t, d.restore(late, 0).Code, pb.Code_OK) // this backup belongs to the current log
 }
 
 // The survivor's log ends with entries that were never committed, because a later leader wrote others at
@@ -279,8 +280,8 @@ func TestBackupBesideTheEndOfASurvivorsLog(t *testing.T) {
 			d.ok(recoverWith())
 			d.ok(generate(digits, 10))
 			file := lost.backup()
-			equal(t, d.restore(file, 0).Code, pb.Code_RESTORE_REFUSED)
-			equal(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{}) != nil, true)
+			check.Equal(t, d.restore(file, 0).Code, pb.Code_RESTORE_REFUSED)
+			check.Error(t, d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{}))
 		})
 	}
 }
@@ -299,7 +300,7 @@ func TestRecoveriesWithTheClockAhead(t *testing.T) {
 		return d
 	}
 	one, other := recovered(0), recovered(minute)
-	equal(t, other.restore(one.backup(), 0).Code, pb.Code_RESTORE_REFUSED)
+	check.Equal(t, other.restore(one.backup(), 0).Code, pb.Code_RESTORE_REFUSED)
 }
 
 // A client that watched changes in a lost log cannot continue in the new one.
@@ -308,34 +309,34 @@ func TestWatchAfterARecovery(t *testing.T) {
 	for i := range 10 {
 		lost.ok(alias(fmt.Sprint("lost-", i)))
 	}
-	watch := must(lost.m.Watch(Through(2)))
+	watch := check.Must(lost.m.Watch(Through(2)))
 	_, _, err := watch.Next()
-	check(t, err)
+	check.NoError(t, err)
 	d.ok(recoverWith())
 	for i := range 20 {
 		d.ok(alias(fmt.Sprint("new-", i)))
 	}
 	seen, ok := ParseChangeID(watch.After().String())
-	equal(t, ok, true)
+	check.True(t, ok, "the ID can be parsed")
 	if _, err := d.m.Watch(seen); !errors.Is(err, ErrWatchGone) {
 		t.Errorf("after %s: %v", seen, err)
 	}
-	equal(t, d.m.IsOfAnotherLog(seen), true)
-	equal(t, lost.m.IsOfAnotherLog(seen), false)
+	check.True(t, d.m.IsOfAnotherLog(seen), "the position is of another log")
+	check.False(t, lost.m.IsOfAnotherLog(seen), "the position is of another log")
 	_, err = d.m.Watch(Through(seen.Index)) // an id from a list of links does not identify the log
-	check(t, err)
+	check.NoError(t, err)
 }
 
 // A watch that started before version 3 also learns the identifier of the log.
 func TestWatchAcrossVersion3(t *testing.T) {
 	d := driverOf(t, 2)
-	watch := must(d.m.Watch(ChangeID{}))
+	watch := check.Must(d.m.Watch(ChangeID{}))
 	d.ok(raise(3))
 	d.ok(alias("one"))
 	changes, _, err := watch.Next()
-	check(t, err)
-	equal(t, changes[0].ID, ChangeID{Index: d.index, N: Through(0).N, Log: lostlog.Mark(d.m.tx.State)})
-	equal(t, watch.After(), changes[0].ID)
+	check.NoError(t, err)
+	check.Equal(t, changes[0].ID, ChangeID{Index: d.index, N: Through(0).N, Log: lostlog.Mark(d.m.tx.State)})
+	check.Equal(t, watch.After(), changes[0].ID)
 }
 
 // Every backup that can be written can be read, no matter how long the blocklists are.
@@ -359,9 +360,9 @@ func TestBackupOfLongBlocklists(t *testing.T) {
 		}
 		file := d.backup()
 		_, err := VerifyBackup(bytes.NewReader(file))
-		check(t, err)
+		check.NoError(t, err)
 		d.restored(file, 0)
-		equal(t, len(d.keyspace("t7").Blocklist), len(words))
+		check.Equal(t, len(d.keyspace("t7").Blocklist), len(words))
 	}
 }
 
@@ -376,7 +377,7 @@ func (d *driver) recoverAfter(committed, chain uint64) {
 		CheckChain: chain,
 		Commands:   []*pb.Command{recoverWith()},
 	})})
-	check(d.t, err)
+	check.NoError(d.t, err)
 }
 
 // The survivor's log can end with an entry that was never committed. The lost nodes may have
@@ -396,6 +397,6 @@ func TestRecoveryForgetsWhoTookKeys(t *testing.T) {
 		t.Errorf("the answer of a committed entry is forgotten: %v", again)
 	}
 	noneAgain(t, late, d.keysOf(digits, take("late")))
-	equal(t, d.m.tx.State.IdempotencyRecords, uint64(d.count(store.Idempotency)))
-	equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
+	check.Equal(t, d.m.tx.State.IdempotencyRecords, uint64(d.count(store.Idempotency)))
+	check.Equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // history is a log with what a machine that took it entry by entry answered.
@@ -39,7 +40,7 @@ func (r *replica) take(n, had int) {
 	r.t.Helper()
 	from, to := max(r.next-had, 0), min(r.next+n, len(r.h.entries))
 	results, err := r.m.Apply(r.h.entries[from:to])
-	check(r.t, err)
+	check.NoError(r.t, err)
 	for i, got := range results {
 		for j := range got {
 			want := r.h.results[from+i][j]
@@ -91,7 +92,7 @@ func (r *replica) rewind() {
 		r.saved, r.savedNext = r.stream(), r.next
 		return
 	}
-	check(r.t, r.m.Restore(bytes.NewReader(r.saved)))
+	check.NoError(r.t, r.m.Restore(bytes.NewReader(r.saved)))
 	r.next, r.saved = r.savedNext, nil
 	r.compare()
 }
@@ -103,7 +104,7 @@ func (r *replica) move() {
 	r.close()
 	r.fs = vfs.NewCrashableMem()
 	r.open()
-	check(r.t, r.m.Restore(bytes.NewReader(stream)))
+	check.NoError(r.t, r.m.Restore(bytes.NewReader(stream)))
 	r.compare()
 }
 
@@ -142,7 +143,7 @@ func TestReplicasAreEqual(t *testing.T) {
 				tossed.rewind()
 				had = rapid.IntRange(0, 5).Draw(t, "replayed")
 			case 5:
-				check(t, tossed.m.db.Flush())
+				check.NoError(t, tossed.m.db.Flush())
 			}
 			tossed.take(rapid.IntRange(1, 10).Draw(t, "batch"), had)
 		}

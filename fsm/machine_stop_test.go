@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // expectStop applies entries, the last of which must stop the machine. Nothing of this or a
@@ -25,7 +26,7 @@ func (d *driver) expectStop(want error, entries ...LogEntry) {
 		d.t.Fatalf("got %v, %v, want %v", results, err, want)
 	}
 	_, again := d.m.Apply([]LogEntry{d.entry(generate(digits, 1))})
-	equal(d.t, again, err)
+	check.Equal(d.t, again, err)
 	if d.digest() != before || d.m.db.Applied() != at || d.m.Applied() != at.Index {
 		d.t.Fatalf("the stopped machine moved from %v to %v", at, d.m.db.Applied())
 	}
@@ -44,7 +45,7 @@ func TestMachineStops(t *testing.T) {
 		"unknown command": {func(d *driver) LogEntry {
 			newer := &pb.Command{}
 			op := protowire.AppendBytes(protowire.AppendTag(nil, 99, protowire.BytesType), []byte("new"))
-			check(d.t, proto.Unmarshal(op, newer))
+			check.NoError(d.t, proto.Unmarshal(op, newer))
 			return d.entry(generate(digits, 5), newer, generate(digits, 5))
 		}, ErrUnknownCommand},
 		"no protobuf": {func(d *driver) LogEntry {
@@ -138,7 +139,7 @@ func (d *driver) commit(b *store.Batch) {
 	d.t.Helper()
 	d.index++
 	b.EndEntry(d.index, d.term)
-	check(d.t, b.Commit())
+	check.NoError(d.t, b.Commit())
 	d.m.applied.Store(d.index)
 }
 
@@ -156,21 +157,21 @@ func TestChainIsComparedWhereItIsKnown(t *testing.T) {
 	apply := func(e LogEntry) {
 		t.Helper()
 		_, err := d.m.Apply([]LogEntry{e})
-		check(t, err)
+		check.NoError(t, err)
 	}
 	compared := d.m.Compared()
 	apply(checked(early, earlyChain))
-	equal(t, d.m.Compared(), compared+1)
+	check.Equal(t, d.m.Compared(), compared+1)
 	apply(checked(0, 1))         // the proposer had not applied anything
 	apply(checked(d.index+9, 1)) // ahead of this replica
-	equal(t, d.m.Compared(), compared+1)
+	check.Equal(t, d.m.Compared(), compared+1)
 	stopped := emptyDriver(t)
 	defer stopped.close()
-	check(t, stopped.m.Restore(bytes.NewReader(d.stream())))
+	check.NoError(t, stopped.m.Restore(bytes.NewReader(d.stream())))
 	stopped.index = d.index
 	apply2 := checked(early, earlyChain+1) // older than the restored snapshot, so the chain is unknown
 	_, err := stopped.m.Apply([]LogEntry{apply2})
-	check(t, err)
+	check.NoError(t, err)
 	d.expectStop(ErrDiverged, apply2)
 
 	index, chain := stopped.m.Position()
@@ -194,7 +195,7 @@ func TestRestoreAfterStop(t *testing.T) {
 	d.ok(request(generate(digits, 10), 6, 1, 1))
 	d.expectStop(ErrUnknownCommand, d.entry(request(generate(digits, 7), 7, 1, 1), request(alias("a"), 6, 2, 1), &pb.Command{}))
 
-	check(t, d.m.Restore(bytes.NewReader(stream)))
+	check.NoError(t, d.m.Restore(bytes.NewReader(stream)))
 	d.index = healthy.index
 	for _, x := range []*driver{healthy, d} {
 		x.ok(alias("b"))
@@ -205,12 +206,12 @@ func TestRestoreAfterStop(t *testing.T) {
 			CheckIndex: early,
 			CheckChain: earlyChain,
 		})})
-		check(t, err)
+		check.NoError(t, err)
 	}
 	if d.digest() != healthy.digest() || d.m.db.Applied() != healthy.m.db.Applied() {
 		t.Fatal("the repaired machine differs")
 	}
-	equal(t, d.count(store.Sessions), 2)
+	check.Equal(t, d.count(store.Sessions), 2)
 }
 
 // Readers see the cluster only after its first entry has been committed.
@@ -218,7 +219,7 @@ func TestFormedClusterIsNotPublishedEarly(t *testing.T) {
 	d := emptyDriver(t)
 	defer d.close()
 	d.expectStop(ErrUnknownCommand, d.entry(cmd(testInit())), d.entry(&pb.Command{}))
-	equal(t, d.m.ClusterID(), "")
+	check.Equal(t, d.m.ClusterID(), "")
 	if _, _, err := d.m.Space(digits); !errors.Is(err, ErrKeyspaceNotFound) {
 		t.Fatal(err)
 	}
@@ -231,9 +232,9 @@ func TestRestoreAfterDamage(t *testing.T) {
 	d.ok(lease(digits, 6))
 	d.damage(store.UnusedKeys, schema.PositionKey(1, 3))
 	d.expectStop(ErrDamaged, d.entry(lease(digits, 4)))
-	check(t, d.m.Restore(bytes.NewReader(stream)))
+	check.NoError(t, d.m.Restore(bytes.NewReader(stream)))
 	d.index = at
-	equal(t, d.ok(lease(digits, 10)).Count, uint64(10))
+	check.Equal(t, d.ok(lease(digits, 10)).Count, uint64(10))
 	d.checkCounters(digits)
 }
 
@@ -251,8 +252,8 @@ func TestFailedRestoreKeepsTheOldState(t *testing.T) {
 	if d.digest() != before {
 		t.Fatal("a failed restore changed the state")
 	}
-	equal(t, d.ok(generate(digits, 10)).Count, uint64(10))
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(30))
+	check.Equal(t, d.ok(generate(digits, 10)).Count, uint64(10))
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(30))
 }
 
 // If the store accepts a state that the machine cannot read, the machine stops.

@@ -8,26 +8,27 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestInitClusterGivesIdentityOnce(t *testing.T) {
 	d := emptyDriver(t)
 	defer d.close()
-	equal(t, d.m.ClusterID(), "")
+	check.Equal(t, d.m.ClusterID(), "")
 	if _, _, err := d.m.Space(""); !errors.Is(err, ErrKeyspaceNotFound) {
 		t.Fatal(err)
 	}
 	d.ok(cmd(testInit()))
-	equal(t, d.m.ClusterID(), "test")
-	equal(t, string(d.m.ReceiptSecret()), string(testSecret))
+	check.Equal(t, d.m.ClusterID(), "test")
+	check.Equal(t, string(d.m.ReceiptSecret()), string(testSecret))
 	spaces, err := d.m.Keyspaces()
-	check(t, err)
+	check.NoError(t, err)
 	for i, s := range spaces {
-		equal(t, s.Name, []string{digits, hex, wide}[i])
-		equal(t, s.Id, uint32(i+1))
-		equal(t, s.CreatedAt, d.now)
+		check.Equal(t, s.Name, []string{digits, hex, wide}[i])
+		check.Equal(t, s.Id, uint32(i+1))
+		check.Equal(t, s.CreatedAt, d.now)
 	}
-	equal(t, len(spaces), 3)
+	check.Equal(t, len(spaces), 3)
 
 	before := d.digest()
 	second := testInit()
@@ -38,8 +39,8 @@ func TestInitClusterGivesIdentityOnce(t *testing.T) {
 		t.Fatal("a second InitCluster changed the state")
 	}
 	d.reopen()
-	equal(t, d.m.ClusterID(), "test")
-	equal(t, d.perm(hex).Size(), uint64(16*16*16*16*16*16))
+	check.Equal(t, d.m.ClusterID(), "test")
+	check.Equal(t, d.perm(hex).Size(), uint64(16*16*16*16*16*16))
 }
 
 func TestInitClusterTakesNoCountersFromTheProposer(t *testing.T) {
@@ -51,7 +52,7 @@ func TestInitClusterTakesNoCountersFromTheProposer(t *testing.T) {
 	op.Keyspaces[0].Used = 2
 	d.ok(cmd(op))
 	d.checkCounters(digits)
-	equal(t, d.keyspace(digits).HighWaterMark, uint64(0))
+	check.Equal(t, d.keyspace(digits).HighWaterMark, uint64(0))
 }
 
 // A malformed command in the log must not stop every node for good.
@@ -75,7 +76,7 @@ func TestMalformedCommandsAreRefused(t *testing.T) {
 			d := emptyDriver(t)
 			defer d.close()
 			d.refused(pb.Code_INVALID, c)
-			equal(t, d.m.ClusterID(), "")
+			check.Equal(t, d.m.ClusterID(), "")
 			d.ok(cmd(testInit()))
 		})
 	}
@@ -98,11 +99,11 @@ func TestNodeIdentity(t *testing.T) {
 	d.refused(pb.Code_NODE_CONFLICT, put("n2", "disk2", "b"))
 
 	nodes, err := d.m.Nodes()
-	check(t, err)
-	equal(t, len(nodes), 1)
-	equal(t, nodes[0].Id, "n1")
+	check.NoError(t, err)
+	check.Equal(t, len(nodes), 1)
+	check.Equal(t, nodes[0].Id, "n1")
 	gone, err := d.m.Node("n2")
-	check(t, err)
+	check.NoError(t, err)
 	if want := (&pb.Node{Id: "n2", DiskId: "disk2", Http: "moved", Removed: true}); !proto.Equal(gone, want) {
 		t.Fatalf("got %v, want %v", gone, want)
 	}
@@ -111,8 +112,8 @@ func TestNodeIdentity(t *testing.T) {
 	}
 	d.ok(put("n2", "disk3", "b")) // it can join again after its data directory was emptied
 	nodes, err = d.m.Nodes()
-	check(t, err)
-	equal(t, len(nodes), 2)
+	check.NoError(t, err)
+	check.Equal(t, len(nodes), 2)
 }
 
 // A node that an admin removed stays out until an admin readmits it: across a restart, a restore and a recovery, and

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // promises judges a log by what callers were promised. It knows the commands, the answers
@@ -423,9 +424,9 @@ type length struct {
 }
 
 func (d *driver) lengths() (all []length) {
-	for _, row := range must(d.m.Keyspaces()) {
+	for _, row := range check.Must(d.m.Keyspaces()) {
 		perm, _, err := d.m.GrantSpace(row.Name, row.Id)
-		check(d.t, err)
+		check.NoError(d.t, err)
 		all = append(all, length{row, perm})
 	}
 	return all

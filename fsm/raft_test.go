@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func commandLog(e LogEntry) *raft.Log {
@@ -23,12 +24,12 @@ func TestRaftBatchAnswersEachLog(t *testing.T) {
 	other := &raft.Log{Type: raft.LogConfiguration, Index: d.index, Term: 1}
 	two := d.entry(lease(digits, 2), lease(digits, 9))
 	replies := r.ApplyBatch([]*raft.Log{commandLog(one), other, commandLog(two)})
-	equal(t, len(replies), 3)
-	equal(t, replies[0].(Reply).Results[0].Count, uint64(5))
-	equal(t, replies[1], nil)
-	equal(t, replies[2].(Reply).Results[0].Count, uint64(2))
-	equal(t, replies[2].(Reply).Results[1].Code, pb.Code_NOT_ENOUGH_UNUSED)
-	equal(t, r.Apply(commandLog(d.entry(lease(digits, 3)))).(Reply).Results[0].Count, uint64(3))
+	check.Equal(t, len(replies), 3)
+	check.Equal(t, replies[0].(Reply).Results[0].Count, uint64(5))
+	check.Equal(t, replies[1], nil)
+	check.Equal(t, replies[2].(Reply).Results[0].Count, uint64(2))
+	check.Equal(t, replies[2].(Reply).Results[1].Code, pb.Code_NOT_ENOUGH_UNUSED)
+	check.Equal(t, r.Apply(commandLog(d.entry(lease(digits, 3)))).(Reply).Results[0].Count, uint64(3))
 }
 
 func TestRaftReportsTheFailureOnce(t *testing.T) {
@@ -43,7 +44,7 @@ func TestRaftReportsTheFailureOnce(t *testing.T) {
 			}
 		}
 	}
-	equal(t, len(reported), 1)
+	check.Equal(t, len(reported), 1)
 	if _, err := r.Snapshot(); !errors.Is(err, ErrUnknownCommand) {
 		t.Fatal(err)
 	}
@@ -71,17 +72,19 @@ func TestRaftSnapshotFlushesFirst(t *testing.T) {
 	for _, flushErr := range []error{nil, full} {
 		sink := &fakeSink{}
 		r := NewRaft(d.m, func() error {
-			equal(t, sink.closed, false)
+			check.False(t, sink.closed, "the sink is closed")
 			return flushErr
 		}, nil)
 		snapshot, err := r.Snapshot()
-		check(t, err)
+		check.NoError(t, err)
 		if err := snapshot.Persist(sink); !errors.Is(err, flushErr) {
 			t.Fatal(err)
 		}
 		snapshot.Release()
-		equal(t, sink.closed, flushErr == nil)
-		equal(t, sink.cancelled, flushErr != nil)
+		if failed := flushErr != nil; sink.closed == failed || sink.cancelled != failed {
+			t.Fatalf("after a flush with the error %v: closed = %t and cancelled = %t, want %t and %t",
+				flushErr, sink.closed, sink.cancelled, !failed, failed)
+		}
 	}
 }
 
@@ -91,6 +94,6 @@ func TestRaftRestore(t *testing.T) {
 	before := d.digest()
 	d.ok(generate(digits, 5))
 	r := NewRaft(d.m, nil, nil)
-	check(t, r.Restore(io.NopCloser(bytes.NewReader(stream))))
-	equal(t, d.digest() == before, true)
+	check.NoError(t, r.Restore(io.NopCloser(bytes.NewReader(stream))))
+	check.Equal(t, d.digest(), before)
 }

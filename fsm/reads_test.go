@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // pages reads all pages of a query.
@@ -17,7 +18,7 @@ func (d *driver) pages(q LinkQuery) (keys []string, pages int) {
 	d.t.Helper()
 	for {
 		page, next, err := d.m.Links(q)
-		check(d.t, err)
+		check.NoError(d.t, err)
 		pages++
 		for _, l := range page {
 			keys = append(keys, l.Key)
@@ -74,8 +75,8 @@ func TestTagsInOrder(t *testing.T) {
 	d.ok(deleteLink("link3"))
 	for after, want := range map[string]string{"": "[a a b b]", "a": "[a b b ü]", "a a": "[a b b ü]", "b": "[ü]", "ü": "[]"} {
 		tags, err := d.m.Tags(after, 3)
-		check(t, err)
-		equal(t, fmt.Sprint(tags), want)
+		check.NoError(t, err)
+		check.Equal(t, fmt.Sprint(tags), want)
 	}
 }
 
@@ -92,11 +93,11 @@ func TestLinksVisitBoundedRows(t *testing.T) {
 	}
 	d.apply(cmds...)
 	page, next, err := d.m.Links(LinkQuery{Limit: 10, Text: "a020003"})
-	check(t, err)
-	equal(t, len(page), 0)
-	equal(t, next, "a019999")
+	check.NoError(t, err)
+	check.Equal(t, len(page), 0)
+	check.Equal(t, next, "a019999")
 	keys, pages := d.pages(LinkQuery{Limit: 10, Text: "a020003"})
-	equal(t, fmt.Sprint(keys, pages), "[a020003] 2")
+	check.Equal(t, fmt.Sprint(keys, pages), "[a020003] 2")
 
 	last := len(cmds) - 1 // deleted links hardly count
 	for i := range last {
@@ -104,7 +105,7 @@ func TestLinksVisitBoundedRows(t *testing.T) {
 	}
 	d.apply(cmds[:last]...)
 	keys, pages = d.pages(LinkQuery{Limit: 1})
-	equal(t, fmt.Sprint(keys, pages), "[a020004] 1")
+	check.Equal(t, fmt.Sprint(keys, pages), "[a020004] 1")
 }
 
 func TestKeyTellsWhereAKeyStands(t *testing.T) {
@@ -117,10 +118,10 @@ func TestKeyTellsWhereAKeyStands(t *testing.T) {
 	for pos, want := range map[uint64]string{0: "LEASE false", 1: "LEASE true", 2: "LEASE false", 7: "unused false", 999_999: "ungenerated false"} {
 		key := d.key(digits, pos)
 		s, err := d.m.Key("", key)
-		check(t, err)
-		equal(t, fmt.Sprint(d.state(digits, key), " ", s.Link), want)
-		equal(t, s.Position, pos)
-		equal(t, s.Keyspace, digits)
+		check.NoError(t, err)
+		check.Equal(t, fmt.Sprint(d.state(digits, key), " ", s.Link), want)
+		check.Equal(t, s.Position, pos)
+		check.Equal(t, s.Keyspace, digits)
 	}
 	if _, err := d.m.Key(digits, "hello"); !errors.Is(err, ErrNotInKeyspace) {
 		t.Fatal(err)
@@ -141,7 +142,7 @@ func TestKeyRowsInPages(t *testing.T) {
 	var froms []uint64
 	for from := uint64(0); ; {
 		rows, err := d.m.KeyRows(store.UsedKeys, 1, from, 2)
-		check(t, err)
+		check.NoError(t, err)
 		if len(rows) == 0 {
 			break
 		}
@@ -150,15 +151,15 @@ func TestKeyRowsInPages(t *testing.T) {
 			from = r.To
 		}
 	}
-	equal(t, fmt.Sprint(froms), "[0 10 20 30 40]")
+	check.Equal(t, fmt.Sprint(froms), "[0 10 20 30 40]")
 	rows, err := d.m.KeyRows(store.UnusedKeys, 2, 0, 2)
-	check(t, err)
-	equal(t, fmt.Sprint(rows[0].Run, len(rows)), "{10 100} 1")
+	check.NoError(t, err)
+	check.Equal(t, fmt.Sprint(rows[0].Run, len(rows)), "{10 100} 1")
 }
 
 // Every error code of the protocol has its error.
 func TestResultErrors(t *testing.T) {
-	check(t, ResultError(&pb.Result{}))
+	check.NoError(t, ResultError(&pb.Result{}))
 	for code, name := range pb.Code_name {
 		err := ResultError(&pb.Result{Code: pb.Code(code), Detail: "why"})
 		if code != 0 && !errors.Is(err, codeErrors[pb.Code(code)]) {
@@ -245,7 +246,7 @@ func TestReadersWhileApplying(t *testing.T) {
 		r := d.ok(request(lease(digits, 3), 1, uint64(2*i+2), uint64(2*i)))
 		d.ok(cmd(&pb.Release{Keyspace: digits, Grants: r.Grants}))
 		if i == rounds/2 {
-			check(t, d.m.Restore(bytes.NewReader(d.stream())))
+			check.NoError(t, d.m.Restore(bytes.NewReader(d.stream())))
 		}
 	}
 	cancel()
@@ -255,11 +256,11 @@ func TestReadersWhileApplying(t *testing.T) {
 // Every lease leaves a deleted row in unused_keys and in requests. A large store keeps millions of them.
 func TestReadsStepOverDeletedRowsOnce(t *testing.T) {
 	for table, read := range map[store.Table]func(d *driver){
-		store.UnusedKeys: func(d *driver) { equal(d.t, len(d.rows(store.UnusedKeys, digits)), 1) },
+		store.UnusedKeys: func(d *driver) { check.Equal(d.t, len(d.rows(store.UnusedKeys, digits)), 1) },
 		store.Requests: func(d *driver) {
 			results, err := d.m.Answered([]*pb.Command{request(lease(digits, 1), 77, 50, 50)}, d.now)
-			check(d.t, err)
-			equal(d.t, results[0].GetIndex(), d.index)
+			check.NoError(d.t, err)
+			check.Equal(d.t, results[0].GetIndex(), d.index)
 		},
 	} {
 		t.Run(table.String(), func(t *testing.T) {

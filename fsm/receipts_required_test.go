@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // If a key space requires receipts, only the receipt that came with a taken key gives it a link. A wrong receipt is
@@ -59,5 +60,5 @@ func TestCreateAKeyspaceThatRequiresReceipts(t *testing.T) {
 	d.refused(pb.Code_KEYSPACE_EXISTS, createKeyspace(strict))
 	d.ok(requireReceipt(vouchers.Name, true))
 	d.ok(createKeyspace(strict))
-	equal(t, d.ok(createKeyspace(vouchers)).Keyspace.RequireReceipt, true)
+	check.True(t, d.ok(createKeyspace(vouchers)).Keyspace.RequireReceipt, "the key space requires receipts")
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Like TestAgainstModel, with a recovery among the entries.
@@ -34,7 +35,7 @@ func TestRecoveryIssuesNoLostKey(t *testing.T) {
 		for i, entry := range whole.entries[:20+random.IntN(20)] {
 			e := decoded(t, entry.Data)
 			_, err := d.m.Apply([]LogEntry{entry})
-			check(t, err)
+			check.NoError(t, err)
 			p.applied(entry.Index, e, whole.results[i])
 			w.model.Apply(entry.Index, entry.Term, e)
 			w.index, w.term = entry.Index, entry.Term
@@ -110,14 +111,14 @@ func TestRecover(t *testing.T) {
 		}
 	}
 	nodes, err := d.m.Nodes()
-	check(t, err)
+	check.NoError(t, err)
 	if len(nodes) != 1 || nodes[0].Id != "n3" {
 		t.Errorf("the nodes are %v", nodes)
 	}
 	d.refused(pb.Code_NODE_CONFLICT, node("n2", false)) // its data directory must be emptied first
 	for _, key := range []string{"docs", ahead} {
 		_, err := d.m.Link(key)
-		check(t, err)
+		check.NoError(t, err)
 	}
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 1))
 	d.ok(generate(digits, 100))

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // lived returns a machine with a row in every table.
@@ -31,7 +32,7 @@ func lived(t *testing.T) *driver {
 // For every missing, added or changed row, Load returns an error or a different model.
 func TestRefmodelSeesDamage(t *testing.T) {
 	whole, err := refmodel.Load(lived(t).m.db)
-	check(t, err)
+	check.NoError(t, err)
 	for table := store.Keyspaces; table <= store.Tokens; table++ {
 		t.Run(table.String(), func(t *testing.T) {
 			damages := map[string]func(d *driver, b *store.Batch, key, value []byte){
@@ -53,7 +54,7 @@ func TestRefmodelSeesDamage(t *testing.T) {
 				b := d.m.db.NewBatch()
 				damage(d, b, key, value)
 				b.EndEntry(d.index+1, d.term)
-				check(t, b.Commit())
+				check.NoError(t, b.Commit())
 				b.Close()
 				if seen(d, whole) == nil {
 					t.Errorf("%s %x: not detected", name, key)
@@ -61,14 +62,14 @@ func TestRefmodelSeesDamage(t *testing.T) {
 			}
 		})
 	}
-	check(t, seen(lived(t), whole))
+	check.NoError(t, seen(lived(t), whole))
 }
 
 // Programs for the first release pass Rows, and later ones a State.
 func TestRefmodelLoadsRowsAndStates(t *testing.T) {
 	var state refmodel.State = lived(t).m.db
 	rows := struct{ refmodel.Rows }{state}
-	check(t, refmodel.Diff(must(refmodel.Load(rows)), must(refmodel.Load(state))))
+	check.NoError(t, refmodel.Diff(check.Must(refmodel.Load(rows)), check.Must(refmodel.Load(state))))
 }
 
 // seen returns what is wrong with the machine's rows, or nil.
@@ -81,7 +82,7 @@ func seen(d *driver, whole *refmodel.Model) error {
 }
 
 func firstRow(d *driver, table store.Table) (key, value []byte) {
-	check(d.t, d.m.db.Scan(table, nil, nil, func(k, v []byte) bool {
+	check.NoError(d.t, d.m.db.Scan(table, nil, nil, func(k, v []byte) bool {
 		key, value = append([]byte(nil), k...), append([]byte(nil), v...)
 		return false
 	}))
@@ -105,7 +106,7 @@ func changed(d *driver, table store.Table, value []byte) []byte {
 	if row == nil {
 		return binary.BigEndian.AppendUint64(nil, binary.BigEndian.Uint64(value)+1)
 	}
-	check(d.t, proto.Unmarshal(value, row))
+	check.NoError(d.t, proto.Unmarshal(value, row))
 	switch row := row.(type) {
 	case *pb.Keyspace:
 		row.Buffered++
@@ -127,6 +128,6 @@ func changed(d *driver, table store.Table, value []byte) []byte {
 		row.Role = pb.Role_ADMIN
 	}
 	encoded, err := proto.Marshal(row)
-	check(d.t, err)
+	check.NoError(d.t, err)
 	return encoded
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Two builds of this program may differ in the characters that %q escapes, and in a library's message about
@@ -25,7 +26,7 @@ func TestRefusalsSayTheSameInEveryBuild(t *testing.T) {
 		for version, want := range map[uint32]string{2: c.v2, 3: c.v3} {
 			d := driverOf(t, version)
 			d.ok(cmd(&pb.CreateLink{Alias: "owned", Link: &pb.Link{Url: "https://a.example", Owner: "Jörg"}}))
-			equal(t, d.do(c.refused).Detail, want)
+			check.Equal(t, d.do(c.refused).Detail, want)
 		}
 	}
 
@@ -33,8 +34,8 @@ func TestRefusalsSayTheSameInEveryBuild(t *testing.T) {
 	file := d.backup()
 	for _, damaged := range [][]byte{file[:len(file)-1], file[:100], append(bytes.Clone(file), 0), bytes.Replace(file, []byte("default"), []byte("d\xffault"), 1)} {
 		r := d.restore(damaged, 1)
-		equal(t, r.Code, pb.Code_INVALID)
-		equal(t, r.Detail, ErrBackup.Error())
+		check.Equal(t, r.Code, pb.Code_INVALID)
+		check.Equal(t, r.Detail, ErrBackup.Error())
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestTakenKeysGetLinksAfterARestore(t *testing.T) {
@@ -23,21 +24,21 @@ func TestTakenKeysGetLinksAfterARestore(t *testing.T) {
 		return w.both(returnKeys(w.receiptOf(digits, of), w.keysOf(digits, of)[i])).Code
 	}
 	for _, r := range []*pb.Result{before, after} {
-		equal(t, giveBack(r, 0), pb.Code_OK)
-		equal(t, bind(r, 1, r), pb.Code_OK)
+		check.Equal(t, giveBack(r, 0), pb.Code_OK)
+		check.Equal(t, bind(r, 1, r), pb.Code_OK)
 	}
 	for next := 2; next < 4; next++ {
 		w.restoreOwn(file)
-		equal(t, bind(before, next, after), pb.Code_INVALID_RECEIPT)
+		check.Equal(t, bind(before, next, after), pb.Code_INVALID_RECEIPT)
 		for _, r := range []*pb.Result{before, after} {
-			equal(t, bind(r, 0, r), pb.Code_KEY_NOT_TAKEN)
-			equal(t, bind(r, next-1, r), pb.Code_KEY_BOUND)
-			equal(t, giveBack(r, next), pb.Code_NOT_RETURNABLE)
-			equal(t, bind(r, next, r), pb.Code_OK)
+			check.Equal(t, bind(r, 0, r), pb.Code_KEY_NOT_TAKEN)
+			check.Equal(t, bind(r, next-1, r), pb.Code_KEY_BOUND)
+			check.Equal(t, giveBack(r, next), pb.Code_NOT_RETURNABLE)
+			check.Equal(t, bind(r, next, r), pb.Code_OK)
 		}
-		equal(t, w.both(taken(digits, w.key(digits, 10))).Code, pb.Code_KEY_NOT_TAKEN)
+		check.Equal(t, w.both(taken(digits, w.key(digits, 10))).Code, pb.Code_KEY_NOT_TAKEN)
 	}
-	check(t, refmodel.Diff(must(refmodel.Load(w.m.db)), w.model))
+	check.NoError(t, refmodel.Diff(check.Must(refmodel.Load(w.m.db)), w.model))
 }
 
 func TestPreparedRestoreFollowsLeases(t *testing.T) {
@@ -58,10 +59,10 @@ func TestPreparedRestoreFollowsLeases(t *testing.T) {
 func TestBackupOfALostLogKeepsNoLeases(t *testing.T) {
 	lost, j := newJumper(t, "c", 1), newJumper(t, "c", 1)
 	key := j.terms(digits, 1, 1)[0]
-	equal(t, j.restoreJob(j.backup(), &pb.BeginRestore{}).Code, pb.Code_OK)
+	check.Equal(t, j.restoreJob(j.backup(), &pb.BeginRestore{}).Code, pb.Code_OK)
 	leased := j.terms(digits, 1, 1)[0]
 	lost.terms(digits, 20, 1)
-	equal(t, j.restoreJob(lost.backup(), &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
+	check.Equal(t, j.restoreJob(lost.backup(), &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
 	j.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, key))
 	j.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, leased))
 }

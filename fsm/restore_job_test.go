@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // stageJob starts a job, stages its backup, and returns the command that completes it.
@@ -41,7 +42,7 @@ func (d *driver) lastJob() RestoreJob {
 func (d *driver) prepare() {
 	d.t.Helper()
 	if _, err := d.m.PrepareRestore(func(int) error { return nil }); !errors.Is(err, ErrNotStaged) && !errors.Is(err, ErrBackup) {
-		check(d.t, err)
+		check.NoError(d.t, err)
 	}
 }
 
@@ -78,7 +79,7 @@ func (d *driver) watchDisk() *watchedDisk {
 		disk.full.Store(false)
 		return true
 	}
-	d.m = must(New(must(store.Open(o))))
+	d.m = check.Must(New(check.Must(store.Open(o))))
 	return disk
 }
 
@@ -101,7 +102,7 @@ func TestPreparationDoesNotChangeTheResult(t *testing.T) {
 			}
 		}
 	}
-	snapshot := func(d *driver, _ *watchedDisk) { check(t, d.m.Restore(bytes.NewReader(d.stream()))) }
+	snapshot := func(d *driver, _ *watchedDisk) { check.NoError(t, d.m.Restore(bytes.NewReader(d.stream()))) }
 	var want store.Applied
 	for _, test := range []struct {
 		name   string
@@ -117,7 +118,7 @@ func TestPreparationDoesNotChangeTheResult(t *testing.T) {
 		{"before a full disk", earlyThen(func(_ *driver, disk *watchedDisk) { disk.full.Store(true) }), 1},
 		{"stopped", earlyThen(func(d *driver, _ *watchedDisk) {
 			_, err := d.m.PrepareRestore(func(int) error { return syscall.EINTR })
-			equal(t, errors.Is(err, syscall.EINTR), true)
+			check.ErrorIs(t, err, syscall.EINTR)
 		}), 1},
 	} {
 		d := inhabited(t)
@@ -137,14 +138,14 @@ func TestPreparationDoesNotChangeTheResult(t *testing.T) {
 			d.now += IdempotencyKept.Milliseconds() * 2 / 5
 		}
 		test.when(d, disk, last)
-		model, built := must(refmodel.Load(d.m.db)), disk.built.Load()
+		model, built := check.Must(refmodel.Load(d.m.db)), disk.built.Load()
 		entries := []LogEntry{d.entry(alias("same-batch"), deleteLink("lost"), generate(digits, 10)), d.entry(complete), d.entry(alias("after"))}
-		for i, got := range must(d.m.Apply(entries)) {
+		for i, got := range check.Must(d.m.Apply(entries)) {
 			e := &pb.Entry{}
-			check(t, proto.Unmarshal(entries[i].Data, e))
+			check.NoError(t, proto.Unmarshal(entries[i].Data, e))
 			expectAnswer(t, e.Commands[0], got[0], model.Apply(entries[i].Index, d.term, e)[0])
 		}
-		equal(t, d.lastJob().Restored.GetLinksLost(), uint64(8))
+		check.Equal(t, d.lastJob().Restored.GetLinksLost(), uint64(8))
 		if n := disk.built.Load() - built; n != test.builds {
 			t.Errorf("%s: the entry built %d states, want %d", test.name, n, test.builds)
 		}
@@ -169,13 +170,19 @@ func TestPreparedAdoption(t *testing.T) {
 		leased := d.ok(lease(digits, 10))
 		complete := d.stageJob(file, 30_000)
 		d.prepare()
-		equal(t, disk.built.Load(), int64(1))
+		check.Equal(t, disk.built.Load(), int64(1))
 		if released {
 			d.ok(cmd(&pb.Release{Keyspace: digits, Grants: leased.Grants}))
 		}
-		equal(t, d.do(complete).Restored.GetAdopted(), released)
-		equal(t, d.lastJob().Failure == pb.RestoreJob_REFUSED, !released)
-		equal(t, disk.built.Load(), int64(1))
+		adopted := d.do(complete).Restored.GetAdopted()
+		if released {
+			check.True(t, adopted, "the backup was adopted")
+			check.NotEqual(t, d.lastJob().Failure, pb.RestoreJob_REFUSED)
+		} else {
+			check.False(t, adopted, "the backup was adopted")
+			check.Equal(t, d.lastJob().Failure, pb.RestoreJob_REFUSED)
+		}
+		check.Equal(t, disk.built.Load(), int64(1))
 		d.checkCounters(digits)
 	}
 }
@@ -193,13 +200,13 @@ func TestRestoreJobsEnd(t *testing.T) {
 			cmd(&pb.StageBackup{Restore: "without a job", Data: []byte("x")}),
 			cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}),
 		}[i%3])
-		equal(t, d.lastJob().Running(), false)
+		check.False(t, d.lastJob().Running(), "the job is running")
 		d.refused(pb.Code_NOT_STAGED, complete)
 	}
 	d.restored(file, 0)
 	d.reopen()
 	jobs, _ := d.m.RestoreJobs()
-	equal(t, len(jobs), maxRestoreJobs)
+	check.Equal(t, len(jobs), maxRestoreJobs)
 }
 
 // A node that stops must not wait for an entry that builds the whole state.
@@ -216,13 +223,13 @@ func TestPreparationDoesNotWaitForTheSwitch(t *testing.T) {
 		}()
 		select {
 		case err := <-done:
-			equal(t, errors.Is(err, ErrNotStaged), true)
+			check.ErrorIs(t, err, ErrNotStaged)
 		case <-time.After(20 * time.Second):
 			t.Error("the preparation waits for the entry")
 		}
 	}
 	d.ok(complete)
-	equal(t, disk.built.Load(), int64(1))
+	check.Equal(t, disk.built.Load(), int64(1))
 }
 
 // The log was set back, and a later backup is restored. Staging takes more entries than were lost, and clients take
@@ -254,8 +261,8 @@ func TestABackupStaysAheadDuringItsJob(t *testing.T) {
 			if events := d.backlog("w"); events[len(events)-1].Sequence <= seen {
 				t.Errorf("a receiver that has seen %d skips %v", seen, events[len(events)-1])
 			}
-			equal(t, d.do(undone).Replayed, false)
-			equal(t, len(must(d.m.State()).Recoveries), 1)
+			check.False(t, d.do(undone).Replayed, "the result is a replay")
+			check.Equal(t, len(check.Must(d.m.State()).Recoveries), 1)
 		})
 	}
 }
@@ -277,18 +284,18 @@ func TestARestoreThatBeginsAnew(t *testing.T) {
 		for fullAt := int64(0); ; fullAt += step {
 			d := newDriver(t)
 			disk := d.watchDisk()
-			check(t, d.m.Restore(bytes.NewReader(source.stream())))
+			check.NoError(t, d.m.Restore(bytes.NewReader(source.stream())))
 			d.index = source.index
 			complete := stage(d)
 			disk.fullAt.Store(fullAt)
-			equal(t, d.ok(complete).Restored.LinksLost, uint64(1))
+			check.Equal(t, d.ok(complete).Restored.LinksLost, uint64(1))
 			if got := d.m.db.Applied(); fullAt == 0 {
 				want = got
 			} else if got != want {
 				t.Errorf("%s, full at file %d: at %v, want %v", name, fullAt, got, want)
 			}
 			if disk.fullAt.Swap(0) > 0 { // the restore has created fewer files
-				equal(t, fullAt > 2, true)
+				check.Greater(t, fullAt, 2)
 				break
 			}
 		}

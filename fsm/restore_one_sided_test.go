@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // These tests merge a further backup after the cluster and the lost one have changed a key space in different ways.
@@ -20,7 +21,7 @@ func beforeAndAfterGrowth(t *testing.T, grows bool) (monday, tuesday []byte) {
 
 	old.both(cmd(&pb.UpdateKeyspace{Keyspace: tickets.Name, Grow: new(true), Floor: size}))
 	old.issueSome(tickets.Name, 10)
-	equal(t, old.keyspace(tickets.Name).Length, uint32(7))
+	check.Equal(t, old.keyspace(tickets.Name).Length, uint32(7))
 	return monday, old.backup()
 }
 
@@ -29,11 +30,11 @@ func TestP1_ALengthOfAFurtherBackupStartsAboveEarlierFloors(t *testing.T) {
 	for _, floor := range []uint64{4 * size, 40 * size} { // in the backup's last length, and beyond it
 		w := newCluster(t, "new", Version, 1)
 		floors := Floors{Auto: true, Named: []*pb.Floor{{Keyspace: tickets.Name, Position: floor}}}
-		equal(t, w.tryBackup(monday, floors, nil).Code, pb.Code_OK)
+		check.Equal(t, w.tryBackup(monday, floors, nil).Code, pb.Code_OK)
 		w.mustRestore(tuesday)
 
 		burned := w.keyspace(tickets.Name).NextBurned
-		for _, row := range must(w.m.Lengths(tickets.Name)) {
+		for _, row := range check.Must(w.m.Lengths(tickets.Name)) {
 			burned += row.HighWaterMark
 		}
 		if burned < floor {
@@ -78,9 +79,9 @@ func TestP14_AKeyThatOneSideExcludedAndTheOtherClaimedCountsOnce(t *testing.T) {
 			}
 
 			w.mustRestore(old.backup())
-			equal(t, w.counts(digits).Left, size-w.keyspace(digits).HighWaterMark-2)
+			check.Equal(t, w.counts(digits).Left, size-w.keyspace(digits).HighWaterMark-2)
 			w.mustRestore(w.backup())
-			equal(t, w.counts(digits).Left, size-w.keyspace(digits).HighWaterMark-2)
+			check.Equal(t, w.counts(digits).Left, size-w.keyspace(digits).HighWaterMark-2)
 		})
 	}
 }
@@ -122,7 +123,7 @@ func TestAMergeRevokesNoKeyWithABlockedWord(t *testing.T) {
 	w.both(w.exclusionOf(coupons.Name, keys...))
 
 	w.mustRestore(old.backup())
-	equal(t, must(must(w.m.Codes(coupons.Name)).Space()).Counts.GetRevoked(), uint64(200))
+	check.Equal(t, check.Must(check.Must(w.m.Codes(coupons.Name)).Space()).Counts.GetRevoked(), uint64(200))
 }
 
 // The admin compares the reported position with how far the lost cluster got, so no key may come from below it.
@@ -136,6 +137,6 @@ func TestAFurtherBackupReportsItsFirstNewKey(t *testing.T) {
 	if w.keyspace(digits).Skipped == 0 {
 		t.Fatal("the restore has spared no keys, want those that the leader has skipped")
 	}
-	equal(t, w.state(digits, w.key(digits, told.HighWaterMark-1)), "BLOCKED")
-	equal(t, w.state(digits, w.key(digits, told.HighWaterMark)), "unused")
+	check.Equal(t, w.state(digits, w.key(digits, told.HighWaterMark-1)), "BLOCKED")
+	check.Equal(t, w.state(digits, w.key(digits, told.HighWaterMark)), "unused")
 }

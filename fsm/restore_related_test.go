@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // tickets is a small key space that grows.
@@ -53,7 +54,7 @@ func (w *jumpWorld) issueSome(space string, count uint64) []string {
 		w.both(generate(space, withAliases))
 	}
 	r := w.both(cmd(&pb.Lease{Keyspace: space, Count: count, Direct: true, Jump: w.jump}))
-	equal(w.t, r.Code, pb.Code_OK)
+	check.Equal(w.t, r.Code, pb.Code_OK)
 	return w.keysOf(space, r)
 }
 
@@ -77,19 +78,19 @@ func (w *jumpWorld) tryBackup(file []byte, floors Floors, meanwhile func()) *pb.
 	}
 
 	skipped := map[string]uint64{} // the estimate does not know where they lie
-	for _, row := range must(w.m.Keyspaces()) {
+	for _, row := range check.Must(w.m.Keyspaces()) {
 		skipped[row.Name] = row.Skipped
 	}
 	estimate, refusal := floors.EstimateRestore(headerOfBackup(w.backup()), headerOfBackup(file))
 	complete := w.lastJob().Command()
 	complete.GetRestoreBackup().Term = w.term
 	r := w.both(complete)
-	check(w.t, refmodel.Diff(must(refmodel.Load(w.m.db)), w.model))
+	check.NoError(w.t, refmodel.Diff(check.Must(refmodel.Load(w.m.db)), w.model))
 	if r.Code != pb.Code_OK {
 		return r
 	}
 
-	check(w.t, refusal)
+	check.NoError(w.t, refusal)
 	for _, cost := range estimate.Costs {
 		var left uint64
 		for _, told := range r.Restored.Keyspaces {
@@ -105,7 +106,9 @@ func (w *jumpWorld) tryBackup(file []byte, floors Floors, meanwhile func()) *pb.
 	return r
 }
 
-func headerOfBackup(file []byte) *pb.BackupHeader { return must(InspectBackup(bytes.NewReader(file))) }
+func headerOfBackup(file []byte) *pb.BackupHeader {
+	return check.Must(InspectBackup(bytes.NewReader(file)))
+}
 
 func (w *jumpWorld) mustRestore(file []byte) *pb.Restored {
 	w.t.Helper()
@@ -136,14 +139,14 @@ func TestTryingBackupsBurnsOneMargin(t *testing.T) {
 	for _, file := range [][]byte{monday, tuesday, monday} {
 		left -= uint64(len(w.issueSome(digits, 10)))
 		told := w.mustRestore(file)
-		equal(t, told.Adopted, true)
+		check.True(t, told.Adopted, "the backup was adopted")
 		if got := told.Keyspaces[0].Left; got > left || got < left-10_100 { // the leader has generated a hundredth ahead
 			t.Fatalf("%d keys are left, want about %d", got, left)
 		}
 		left = told.Keyspaces[0].Left
 	}
-	equal(t, w.urlOf("wanted"), "https://example.com/wanted")
-	equal(t, lostlog.Losses(must(w.m.State()).Recoveries).Count, uint64(1))
+	check.Equal(t, w.urlOf("wanted"), "https://example.com/wanted")
+	check.Equal(t, lostlog.Losses(check.Must(w.m.State()).Recoveries).Count, uint64(1))
 }
 
 // P1: the old cluster issues keys after each backup, and the new one between and during its restores.
@@ -230,7 +233,7 @@ func TestAFurtherBackupMakesNoCodeValidAgain(t *testing.T) {
 		w.mustRestore(order[0])
 		w.mustRestore(order[1])
 		w.both(acceptLoss(gifts.Name))
-		equal(t, w.both(redeem(codes[2], "b")).Code, pb.Code_OK)
+		check.Equal(t, w.both(redeem(codes[2], "b")).Code, pb.Code_OK)
 		want[w.keysOf(gifts.Name, w.both(takeCodes(gifts.Name, 1, 1)))[0]] = pb.Code_OK
 
 		w.mustRestore(order[2])
@@ -254,8 +257,8 @@ func TestRefusalsOfAFurtherBackup(t *testing.T) {
 	w.wantRefusal(tuesday, Floors{Auto: true}, `"tickets" of length 6 and this cluster's "vouchers" of length 4 were added independently`)
 
 	floors := Floors{Auto: true, Named: []*pb.Floor{{Keyspace: vouchers.Name, Position: 500_000}}}
-	check(t, w.m.MayRestore(headerOfBackup(monday), floors))
-	equal(t, w.tryBackup(monday, floors, nil).Code, pb.Code_OK)
+	check.NoError(t, w.m.MayRestore(headerOfBackup(monday), floors))
+	check.Equal(t, w.tryBackup(monday, floors, nil).Code, pb.Code_OK)
 	if got := w.keyspace(vouchers.Name).HighWaterMark; got < 500_000 {
 		t.Errorf("the mark is %d, want at least the floor", got)
 	}
@@ -291,7 +294,7 @@ func TestOwnBackupWithAKeyspaceThatWasLost(t *testing.T) {
 
 	w.issueSome(digits, 10)
 	w.wantRefusal(file, Floors{}, "this cluster has lost")
-	equal(t, w.mustRestore(file).Adopted, false)
+	check.False(t, w.mustRestore(file).Adopted, "the backup was adopted")
 	noneAgain(t, issued, w.issueSome(tickets.Name, 500))
 }
 
@@ -299,7 +302,7 @@ func TestAFurtherBackupKeepsExclusionsAndIssuedKeys(t *testing.T) {
 	old := newCluster(t, "old", Version, 1)
 	exclude := func(w *jumpWorld, space string, pos uint64) {
 		op := &pb.ExcludeKeys{Keyspace: space, Keys: []string{w.key(space, pos)}, Term: w.term}
-		equal(t, w.both(cmd(op)).Code, pb.Code_OK)
+		check.Equal(t, w.both(cmd(op)).Code, pb.Code_OK)
 	}
 	exclude(old, digits, 900_000)
 	monday := old.backup()
@@ -314,9 +317,9 @@ func TestAFurtherBackupKeepsExclusionsAndIssuedKeys(t *testing.T) {
 	w.issueSome(digits, 25)
 	for _, file := range [][]byte{tuesday, monday} {
 		w.mustRestore(file)
-		counts := tally.Count(must(w.m.Lengths(digits)), 0, w.now)
-		equal(t, counts.Issued, uint64(25))
-		equal(t, counts.Excluded, uint64(3))
-		equal(t, tally.Count(must(w.m.Lengths(tickets.Name)), 0, w.now).Excluded, uint64(1))
+		counts := tally.Count(check.Must(w.m.Lengths(digits)), 0, w.now)
+		check.Equal(t, counts.Issued, uint64(25))
+		check.Equal(t, counts.Excluded, uint64(3))
+		check.Equal(t, tally.Count(check.Must(w.m.Lengths(tickets.Name)), 0, w.now).Excluded, uint64(1))
 	}
 }

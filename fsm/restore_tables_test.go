@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // tableRows is the content of one table.
@@ -18,7 +19,7 @@ func (d *driver) allRows() map[store.Table]tableRows {
 	all := map[store.Table]tableRows{}
 	for _, t := range schema.Tables() {
 		all[t] = tableRows{}
-		check(d.t, d.m.db.Scan(t, nil, nil, func(key, value []byte) bool {
+		check.NoError(d.t, d.m.db.Scan(t, nil, nil, func(key, value []byte) bool {
 			all[t][string(key)] = string(value)
 			return true
 		}))

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // stage stages a backup in small parts, each time with a new id.
@@ -40,9 +41,9 @@ func (d *driver) restored(file []byte, floor uint64) *pb.Restored {
 	if r.Code != pb.Code_OK || r.Index != d.index {
 		d.t.Fatalf("%v", r)
 	}
-	equal(d.t, d.m.Applied(), d.index)
-	equal(d.t, d.count(store.Staging)+d.count(store.UnusedKeys)+d.count(store.Quarantine), 0)
-	for i, row := range must(d.m.Keyspaces()) {
+	check.Equal(d.t, d.m.Applied(), d.index)
+	check.Equal(d.t, d.count(store.Staging)+d.count(store.UnusedKeys)+d.count(store.Quarantine), 0)
+	for i, row := range check.Must(d.m.Keyspaces()) {
 		d.checkCounters(row.Name)
 		told := r.Restored.Keyspaces[i]
 		if told.Name != row.Name ||
@@ -51,7 +52,7 @@ func (d *driver) restored(file []byte, floor uint64) *pb.Restored {
 			d.t.Fatalf("the result is %v for the row %v", told, row)
 		}
 	}
-	equal(d.t, must(d.m.State()).Links, r.Restored.Links)
+	check.Equal(d.t, check.Must(d.m.State()).Links, r.Restored.Links)
 	return r.Restored
 }
 
@@ -91,7 +92,7 @@ func TestRestoreBringsTheLinksBack(t *testing.T) {
 			t.Errorf("tag %s: %v, %v", tag, page, err)
 		}
 	}
-	if nodes := must(d.m.Nodes()); len(nodes) != 2 {
+	if nodes := check.Must(d.m.Nodes()); len(nodes) != 2 {
 		t.Errorf("members %v", nodes)
 	}
 	for _, key := range []string{"later", "deleted-later", "gone", "golang"} {
@@ -123,24 +124,24 @@ func TestRestoreBurnsKeys(t *testing.T) {
 	receipts := map[*pb.Result][]byte{old: d.receiptOf(digits, old), recent: d.receiptOf(digits, recent)}
 	for lease, receipt := range receipts {
 		for _, key := range d.keysOf(digits, lease)[:3] {
-			equal(t, d.state(digits, key), "BLOCKED")
+			check.Equal(t, d.state(digits, key), "BLOCKED")
 			d.refused(pb.Code_NOT_RETURNABLE, returnKeys(receipt, key))
 			d.refused(pb.Code_ALIAS_TAKEN, alias(key))
 		}
 		d.refused(pb.Code_GENERATED_KEY_BOUND, d.generated(digits, lease.Grants[0].Lease, lease.Grants[0].From))
 		release := d.ok(cmd(&pb.Release{Keyspace: digits, Grants: lease.Grants}))
-		equal(t, release.Count, uint64(0))
+		check.Equal(t, release.Count, uint64(0))
 	}
-	equal(t, d.state(digits, unusedThen), "BLOCKED")
+	check.Equal(t, d.state(digits, unusedThen), "BLOCKED")
 	d.refused(pb.Code_KEY_NOT_TAKEN, taken(digits, high))
-	equal(t, d.state(digits, high), "BLOCKED")
+	check.Equal(t, d.state(digits, high), "BLOCKED")
 	d.refused(pb.Code_ALIAS_TAKEN, alias(high))
-	equal(t, d.state(digits, d.key(digits, 500_000)), "ALIAS") // the backup contains its link
-	d.now += Quarantine.Milliseconds() + minute                // keys returned before the restore stay blocked
+	check.Equal(t, d.state(digits, d.key(digits, 500_000)), "ALIAS") // the backup contains its link
+	d.now += Quarantine.Milliseconds() + minute                      // keys returned before the restore stay blocked
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 1))
 	d.ok(generate(digits, 100))
 	fresh := d.ok(lease(digits, 100))
-	equal(t, fresh.Grants[0].From, told.HighWaterMark)
+	check.Equal(t, fresh.Grants[0].From, told.HighWaterMark)
 	if fresh.Grants[0].Lease <= recent.Grants[0].Lease {
 		t.Error("a lease id was reused")
 	}
@@ -156,18 +157,18 @@ func TestRestoreOfANewerBackup(t *testing.T) {
 	file := ahead.backup()
 	ahead.ok(generate(digits, 200_000))
 	issued := ahead.ok(lease(digits, 200_000)).Grants[0]
-	if err := d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{}); err == nil || !strings.Contains(err.Error(), "lost") {
+	if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{}); err == nil || !strings.Contains(err.Error(), "lost") {
 		t.Errorf("MayRestore without a floor: %v", err)
 	}
 	if r := d.restore(file, 0); r.Code != pb.Code_RESTORE_REFUSED || !strings.Contains(r.Detail, "lost") {
 		t.Errorf("without a floor: %v", r)
 	}
 	told := d.restored(file, issued.From+issued.Count)
-	equal(t, d.urlOf("ahead"), "https://example.com/ahead")
-	equal(t, told.Keyspaces[0].HighWaterMark, issued.From+issued.Count+1) // and one for an alias
-	state := must(d.m.State())
-	equal(t, state.NextLease, must(InspectBackup(bytes.NewReader(file))).NextLease)
-	equal(t, state.Clock, d.now)
+	check.Equal(t, d.urlOf("ahead"), "https://example.com/ahead")
+	check.Equal(t, told.Keyspaces[0].HighWaterMark, issued.From+issued.Count+1) // and one for an alias
+	state := check.Must(d.m.State())
+	check.Equal(t, state.NextLease, check.Must(InspectBackup(bytes.NewReader(file))).NextLease)
+	check.Equal(t, state.Clock, d.now)
 }
 
 // The count of lost keys is kept. Keys that remain in a buffer are added to it.
@@ -180,12 +181,12 @@ func TestRestoreCountsWhatIsLost(t *testing.T) {
 	d.ok(lease(digits, 30))
 	d.restored(file, 0)
 	row := d.keyspace(digits)
-	equal(t, row.Lost, uint64(80))
-	equal(t, row.Buffered, uint64(0))
+	check.Equal(t, row.Lost, uint64(80))
+	check.Equal(t, row.Buffered, uint64(0))
 	d.ok(generate(digits, 10))
 	d.term++
 	d.ok(lease(digits, 5))
-	equal(t, d.keyspace(digits).Lost, uint64(80))
+	check.Equal(t, d.keyspace(digits).Lost, uint64(80))
 }
 
 func TestRestoreUpToTheEnd(t *testing.T) {
@@ -214,9 +215,9 @@ func TestRestoreKeepsAnswers(t *testing.T) {
 	if r := d.ok(later); r.Key != want.Key || r.Index != want.Index {
 		t.Errorf("retry by the front end: %v, first %v", r, want)
 	}
-	equal(t, d.ok(idempotent(alias("once"), "once")).Replayed, true)
-	equal(t, d.do(idempotent(alias("later"), "later")).Code, pb.Code_ALIAS_TAKEN)
-	equal(t, d.urlOf("later"), "none")
+	check.True(t, d.ok(idempotent(alias("once"), "once")).Replayed, "the result is a replay")
+	check.Equal(t, d.do(idempotent(alias("later"), "later")).Code, pb.Code_ALIAS_TAKEN)
+	check.Equal(t, d.urlOf("later"), "none")
 	before := d.keyspace(digits).HighWaterMark
 	if r := d.ok(restore); !proto.Equal(r, told) {
 		t.Errorf("retry of the restore: %v, first %v", r, told)
@@ -227,7 +228,7 @@ func TestRestoreKeepsAnswers(t *testing.T) {
 	if r := d.ok(again); !r.Replayed || !proto.Equal(r.Restored, told.Restored) {
 		t.Errorf("with its idempotency key: %v", r)
 	}
-	equal(t, d.keyspace(digits).HighWaterMark, before)
+	check.Equal(t, d.keyspace(digits).HighWaterMark, before)
 }
 
 func TestRestoreRefusesAnotherCluster(t *testing.T) {
@@ -272,9 +273,9 @@ func TestRestoreRefusesAnotherCluster(t *testing.T) {
 			!strings.Contains(r.Detail, test.want) {
 			t.Errorf("%s: %v", what, r)
 		}
-		equal(t, d.count(store.Staging), 0)
-		equal(t, d.count(store.Links), links)
-		equal(t, d.keyspace(digits).HighWaterMark, mark)
+		check.Equal(t, d.count(store.Staging), 0)
+		check.Equal(t, d.count(store.Links), links)
+		check.Equal(t, d.keyspace(digits).HighWaterMark, mark)
 	}
 }
 
@@ -295,18 +296,18 @@ func TestRestoreAdoptsKeySpaces(t *testing.T) {
 		t.Errorf("%v", told)
 	}
 	for i, mark := range []uint64{30_000 + 1, 16*16*16*16*16*16/marginShare + 1, 1000 + burn.AdoptedKeys + 3} { // with their aliases
-		equal(t, told.Keyspaces[i].HighWaterMark, mark)
+		check.Equal(t, told.Keyspaces[i].HighWaterMark, mark)
 	}
-	equal(t, d.m.ClusterID(), "present")
-	equal(t, string(d.m.ReceiptSecret()), strings.Repeat("\x08", 32))
+	check.Equal(t, d.m.ClusterID(), "present")
+	check.Equal(t, string(d.m.ReceiptSecret()), strings.Repeat("\x08", 32))
 	for _, pos := range []uint64{0, 5, 999_999} {
-		equal(t, d.key(digits, pos), other.key(digits, pos))
+		check.Equal(t, d.key(digits, pos), other.key(digits, pos))
 	}
-	equal(t, d.urlOf(other.key(digits, 0)), other.urlOf(other.key(digits, 0)))
+	check.Equal(t, d.urlOf(other.key(digits, 0)), other.urlOf(other.key(digits, 0)))
 	d.ok(generate(digits, 10))
-	equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(30_001))
-	check(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(d.backup()))), Floors{}))
-	if d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{}) == nil {
+	check.Equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(30_001))
+	check.NoError(t, d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(d.backup()))), Floors{}))
+	if d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{}) == nil {
 		t.Error("the other cluster's backup was restored without a floor")
 	}
 }
@@ -336,17 +337,17 @@ func TestStaging(t *testing.T) {
 		t.Errorf("not alone in its entry: %v", r)
 	}
 	d.ok(part("b", 0))
-	equal(t, d.count(store.Staging), 1)
+	check.Equal(t, d.count(store.Staging), 1)
 	d.reopen()
 	d.ok(part("b", 1))
 	d.now += stagedKept.Milliseconds()
 	d.ok(part("b", 2))
 	d.now += stagedKept.Milliseconds()
 	d.apply()
-	equal(t, d.count(store.Staging), 3)
+	check.Equal(t, d.count(store.Staging), 3)
 	d.now++
 	d.apply()
-	equal(t, d.count(store.Staging), 0)
+	check.Equal(t, d.count(store.Staging), 0)
 	d.refused(pb.Code_NOT_STAGED, part("b", 3))
-	equal(t, d.urlOf("golang"), before)
+	check.Equal(t, d.urlOf("golang"), before)
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // withCampaigns lets some commands pause links or name targets for them, and replaces a few with SetRetention.
@@ -54,20 +55,20 @@ func TestExpiredLinksAreKeptAsLongAsTheClusterSays(t *testing.T) {
 	d.ok(limited("late", &pb.Link{ExpiresAt: d.now + 50*oneDay}))
 	d.ok(keep(2*DefaultRetention, false))
 	d.pass(59)
-	equal(t, d.isSwept("early"), false)
+	check.False(t, d.isSwept("early"), "the link is swept")
 	d.pass(1)
-	equal(t, d.isSwept("early"), true)
+	check.True(t, d.isSwept("early"), "the link is swept")
 
 	d.ok(keep(KeptForever, false))
 	d.reopen()
-	equal(t, d.m.Retention(), KeptForever)
+	check.Equal(t, d.m.Retention(), KeptForever)
 	d.pass(1000)
-	equal(t, d.isSwept("late"), false)
+	check.False(t, d.isSwept("late"), "the link is swept")
 	d.ok(keep(LongestRetention, false)) // shorter, but it deletes nothing
 	d.refused(pb.Code_LINKS_DUE, keep(DefaultRetention, false))
-	equal(t, d.m.Retention(), LongestRetention)
+	check.Equal(t, d.m.Retention(), LongestRetention)
 	d.ok(keep(DefaultRetention, true))
-	equal(t, d.isSwept("late"), true)
+	check.True(t, d.isSwept("late"), "the link is swept")
 }
 
 func TestAnImportedLinkMayHaveExpiredWithinTheRetention(t *testing.T) {
@@ -92,10 +93,10 @@ func TestARestoreTakesTheLongerRetention(t *testing.T) {
 	d.ok(keep(DefaultRetention, true))
 	d.restored(long, 0)
 	d.pass(1)
-	equal(t, d.m.Retention(), KeptForever)
-	equal(t, d.isSwept("kept"), false)
+	check.Equal(t, d.m.Retention(), KeptForever)
+	check.False(t, d.isSwept("kept"), "the link is swept")
 	d.restored(short, 0)
-	equal(t, d.m.Retention(), KeptForever)
+	check.Equal(t, d.m.Retention(), KeptForever)
 }
 
 func TestAPausedLinkIsNeitherVisitedNorFound(t *testing.T) {
@@ -105,14 +106,14 @@ func TestAPausedLinkIsNeitherVisitedNorFound(t *testing.T) {
 		return d.do(cmd(&pb.CreateLink{FindIfExists: true, Link: &pb.Link{Url: "https://a.example/", MaxVisits: 5}}))
 	}
 	d.ok(limited("a", &pb.Link{MaxVisits: 5}))
-	equal(t, find().Found, true)
+	check.True(t, find().Found, "an existing link was found")
 	d.link("a") // adds the link to the cache
 	pause(true)
-	equal(t, Unusable(d.link("a"), d.now), ErrLinkPaused)
+	check.Equal(t, Unusable(d.link("a"), d.now), ErrLinkPaused)
 	d.refused(pb.Code_LINK_PAUSED, visit("a"))
 	d.refused(pb.Code_ALIAS_TAKEN, alias("a"))
-	equal(t, find().Found, false)
+	check.False(t, find().Found, "an existing link was found")
 	pause(false)
-	equal(t, find().Found, true)
-	equal(t, d.ok(visit("a")).Link.Visits, uint64(1))
+	check.True(t, find().Found, "an existing link was found")
+	check.Equal(t, d.ok(visit("a")).Link.Visits, uint64(1))
 }

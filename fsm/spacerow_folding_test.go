@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A key of a case-insensitive key space has one link. Every spelling works to create, read,
@@ -24,11 +25,11 @@ func TestLinksInEitherCase(t *testing.T) {
 	loud := func(key string) string { return strings.ToUpper(key) }
 	ahead := d.key("codes", 5000)
 
-	equal(t, d.ok(taken("codes", loud(keys[0]))).Key, keys[0])
+	check.Equal(t, d.ok(taken("codes", loud(keys[0]))).Key, keys[0])
 	d.refused(pb.Code_KEY_BOUND, taken("codes", keys[0]))
 	d.refused(pb.Code_KEY_BOUND, taken("codes", "C-"+keys[0][2:]))
-	equal(t, d.ok(alias(loud(ahead))).Key, ahead)
-	equal(t, d.state("codes", loud(ahead)), "ALIAS")
+	check.Equal(t, d.ok(alias(loud(ahead))).Key, ahead)
+	check.Equal(t, d.state("codes", loud(ahead)), "ALIAS")
 	for _, key := range []string{keys[0], ahead, keys[1]} { // a key with a link, an alias and a leased key
 		d.refused(pb.Code_ALIAS_TAKEN, alias(key))
 		d.refused(pb.Code_ALIAS_TAKEN, alias(loud(key)))
@@ -45,31 +46,31 @@ func TestLinksInEitherCase(t *testing.T) {
 	// Strings that are not keys of this key space remain unchanged.
 	noKey := ahead[:len(ahead)-1] + string('a'+(ahead[len(ahead)-1]-'a'+1)%26) // with a wrong check character
 	for _, name := range []string{"Docs", "docs", noKey, loud(noKey)} {
-		equal(t, d.ok(alias(name)).Key, name)
+		check.Equal(t, d.ok(alias(name)).Key, name)
 	}
 
-	state := must(d.m.Key("codes", loud(keys[0])))
+	state := check.Must(d.m.Key("codes", loud(keys[0])))
 	if state.Key != keys[0] || !state.Link {
 		t.Errorf("inspected: %+v", state)
 	}
-	equal(t, d.ok(cmd(&pb.UpdateLink{Key: loud(keys[0]), MaxVisits: proto.Uint64(2)})).Key, keys[0])
+	check.Equal(t, d.ok(cmd(&pb.UpdateLink{Key: loud(keys[0]), MaxVisits: proto.Uint64(2)})).Key, keys[0])
 	d.ok(cmd(&pb.VisitLink{Key: loud(keys[0])}))
-	equal(t, d.ok(cmd(&pb.VisitLink{Key: keys[0]})).Key, keys[0])
+	check.Equal(t, d.ok(cmd(&pb.VisitLink{Key: keys[0]})).Key, keys[0])
 	d.refused(pb.Code_LINK_USED_UP, cmd(&pb.VisitLink{Key: loud(keys[0])}))
 	d.ok(addVisits(loud(keys[0]), &pb.Visits{Visits: 3}))
 	d.ok(addVisits(keys[0], &pb.Visits{Visits: 4}))
 	at, visits, err := d.m.Visits(loud(keys[0]))
-	check(t, err)
-	equal(t, at, keys[0])
-	equal(t, visits.Visits, uint64(7))
-	equal(t, d.count(store.LinkVisits), 1)
+	check.NoError(t, err)
+	check.Equal(t, at, keys[0])
+	check.Equal(t, visits.Visits, uint64(7))
+	check.Equal(t, d.count(store.LinkVisits), 1)
 
 	receipt := d.receiptOf("codes", r)
 	d.refused(pb.Code_NOT_RETURNABLE, returnKeys(receipt, loud(keys[0])))
 	d.refused(pb.Code_NOT_RETURNABLE, returnKeys(receipt, keys[3], loud(keys[3])))
 	d.ok(returnKeys(receipt, loud(keys[3])))
 
-	equal(t, d.ok(deleteLink(loud(keys[0]))).Key, keys[0])
+	check.Equal(t, d.ok(deleteLink(loud(keys[0]))).Key, keys[0])
 	for _, key := range []string{keys[0], loud(keys[0])} {
 		if _, _, err := d.m.Find(key); !errors.Is(err, ErrLinkDeleted) {
 			t.Errorf("%s: %v", key, err)
@@ -81,9 +82,9 @@ func TestLinksInEitherCase(t *testing.T) {
 	d.reopen()
 	for _, key := range []string{ahead, loud(ahead)} {
 		at, link, err := d.m.Find(key)
-		check(t, err)
-		equal(t, at, ahead)
-		equal(t, link.Alias, true)
+		check.NoError(t, err)
+		check.Equal(t, at, ahead)
+		check.True(t, link.Alias, "the link is an alias")
 	}
 }
 
@@ -101,16 +102,16 @@ func TestAliasesOfBeforeACaseInsensitiveKeyspace(t *testing.T) {
 			d.ok(alias(name))
 		}
 		d.ok(createKeyspace(row))
-		equal(t, d.state("codes", key), "ALIAS")
+		check.Equal(t, d.state("codes", key), "ALIAS")
 		half := key[:1] + other[1:]
 		for _, name := range []string{key, other, mixed, half, two, three} {
 			d.refused(pb.Code_ALIAS_TAKEN, alias(name))
 		}
 		for _, name := range []string{other, mixed, two, swapped(two)} {
 			at, link, err := d.m.Find(name)
-			check(t, err)
-			equal(t, at, name)
-			equal(t, link.Url, "https://example.com/"+name)
+			check.NoError(t, err)
+			check.Equal(t, at, name)
+			check.Equal(t, link.Url, "https://example.com/"+name)
 		}
 		if _, _, err := d.m.Find(half); !errors.Is(err, ErrLinkNotFound) {
 			t.Errorf("a link at %s: %v", half, err)
@@ -122,12 +123,12 @@ func TestAliasesOfBeforeACaseInsensitiveKeyspace(t *testing.T) {
 			}
 		}
 		// A deleted link hides the one with another spelling.
-		equal(t, d.ok(deleteLink(swapped(two))).Key, swapped(two))
+		check.Equal(t, d.ok(deleteLink(swapped(two))).Key, swapped(two))
 		d.refused(pb.Code_LINK_NOT_FOUND, deleteLink(swapped(two)))
 		if at, _, err := d.m.Find(swapped(two)); !errors.Is(err, ErrLinkDeleted) {
 			t.Errorf("found %s: %v", at, err)
 		}
-		equal(t, d.link(two).Alias, true)
+		check.True(t, d.link(two).Alias, "the link is an alias")
 		d.checkCounters("codes")
 	}
 }
@@ -176,8 +177,8 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 			}
 			find := alias(old)
 			find.GetCreateLink().FindIfExists = true
-			equal(t, d.ok(find).Found, true)
-			model := must(refmodel.Load(d.m.db))
+			check.True(t, d.ok(find).Found, "an existing link was found")
+			model := check.Must(refmodel.Load(d.m.db))
 			apply := func(cmds ...*pb.Command) []*pb.Result {
 				want := model.Apply(d.index+1, d.term, &pb.Entry{
 					Version:  Version,
@@ -203,16 +204,16 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 					r, waited = apply(alias(written), find), true
 				}
 				if written == swapped(free) {
-					equal(t, r[0].Key, written)
-					equal(t, r[1].Key, written)
+					check.Equal(t, r[0].Key, written)
+					check.Equal(t, r[1].Key, written)
 				} else {
-					equal(t, r[0].Code, pb.Code_ALIAS_TAKEN)
+					check.Equal(t, r[0].Code, pb.Code_ALIAS_TAKEN)
 				}
 			}
-			equal(t, waited, true)
-			equal(t, d.keyspace("loose").ClaimFrom, "")
+			check.True(t, waited, "an alias had to wait for the claims")
+			check.Equal(t, d.keyspace("loose").ClaimFrom, "")
 			d.checkCounters("loose")
-			check(t, refmodel.Diff(must(refmodel.Load(d.m.db)), model))
+			check.NoError(t, refmodel.Diff(check.Must(refmodel.Load(d.m.db)), model))
 		})
 	}
 }
@@ -240,28 +241,28 @@ func TestCaseInsensitivityStays(t *testing.T) {
 	d.ok(lease("codes", size))
 	d.ok(grow("codes", 5))
 	longer := d.key("codes", 3)
-	equal(t, d.ok(alias(strings.ToUpper(longer))).Key, longer)
+	check.Equal(t, d.ok(alias(strings.ToUpper(longer))).Key, longer)
 
 	last := newDriver(t)
 	last.ok(cmd(&pb.RaiseVersion{Version: 2}))
-	equal(t, last.restore(file, 500).Code, pb.Code_OK)
-	equal(t, last.keyspace("codes").CaseInsensitive, true)
+	check.Equal(t, last.restore(file, 500).Code, pb.Code_OK)
+	check.True(t, last.keyspace("codes").CaseInsensitive, "the key space ignores case")
 	last.ok(createKeyspace(small)) // exists with this definition
 	last.ok(cmd(&pb.RecoverCluster{
 		Node:   &pb.Node{Id: "n1"},
 		Grow:   true,
 		Floors: []*pb.Floor{{Keyspace: "codes", Position: size + 5}},
 	}))
-	equal(t, last.keyspace("codes").Length, uint32(6))
-	equal(t, last.key("codes", 3), longer)
+	check.Equal(t, last.keyspace("codes").Length, uint32(6))
+	check.Equal(t, last.key("codes", 3), longer)
 	key := last.key("codes", size)
-	equal(t, last.ok(alias(strings.ToUpper(key))).Key, key)
+	check.Equal(t, last.ok(alias(strings.ToUpper(key))).Key, key)
 
 	// A case-sensitive key space of another cluster is a different one.
 	fresh := newDriver(t)
 	fresh.ok(createKeyspace(other))
 	r := fresh.restore(file, 0)
-	equal(t, r.Code, pb.Code_RESTORE_REFUSED)
+	check.Equal(t, r.Code, pb.Code_RESTORE_REFUSED)
 }
 
 // All spellings count when checking whether key spaces overlap.
@@ -277,6 +278,6 @@ func TestCaseInsensitiveKeyspacesMeetMore(t *testing.T) {
 	loud.Prefix = "K-"
 	d.ok(createKeyspace(loud))
 	for _, key := range []string{d.key("loud", 3), strings.ToLower(d.key("loud", 3))} { // the key space loud is case-sensitive
-		equal(t, d.ok(alias(key)).Key, key)
+		check.Equal(t, d.ok(alias(key)).Key, key)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func renamed(row *pb.Keyspace, name string) *pb.Keyspace {
@@ -32,18 +33,18 @@ func TestStandaloneKeySpacesOfOneFormDiffer(t *testing.T) {
 	// If its creation is lost and repeated, the floor must burn the same keys.
 	again := newDriver(t)
 	again.ok(createKeyspace(renamed(serials, "fall")))
-	equal(t, again.key("fall", 0), first["fall"][0])
+	check.Equal(t, again.key("fall", 0), first["fall"][0])
 }
 
 func TestAStandaloneKeySpaceIsInNobodysWay(t *testing.T) {
 	d := usedUp(t, 0)
 	d.ok(createKeyspace(pins))
 	d.ok(createKeyspace(serials))
-	check(t, d.m.Growth(d.keyspace(digits)))
+	check.NoError(t, d.m.Growth(d.keyspace(digits)))
 	d.ok(grow(digits, 6))
 
 	d.ok(generate(pins.Name, size))
-	check(t, d.m.Growth(d.keyspace(pins.Name)))
+	check.NoError(t, d.m.Growth(d.keyspace(pins.Name)))
 	d.ok(grow(pins.Name, 6))
 }
 
@@ -54,16 +55,16 @@ func TestStandaloneKeysAndLinksIgnoreEachOther(t *testing.T) {
 	d.ok(alias(before))
 	d.ok(generate(serials.Name, 10))
 	leased := d.ok(direct(serials.Name, 3))
-	equal(t, positionsOf(leased), "[0 1 2]")
+	check.Equal(t, positionsOf(leased), "[0 1 2]")
 
 	d.ok(alias(after))
 	d.refused(pb.Code_STANDALONE, taken(serials.Name, d.key(serials.Name, 2)))
 	d.refused(pb.Code_STANDALONE, d.generated(serials.Name, leased.Grants[0].Lease, 2))
-	equal(t, must(d.m.Key(serials.Name, after)).Link, false)
+	check.False(t, check.Must(d.m.Key(serials.Name, after)).Link, "the key has a link")
 
 	all := returnKeys(d.receiptOf(serials.Name, leased), d.keysOf(serials.Name, leased)...)
-	parts := must(d.m.ReturnParts(all.GetReturnKeys()))
-	equal(t, d.ok(cmd(parts[0])).Count, uint64(3))
+	parts := check.Must(d.m.ReturnParts(all.GetReturnKeys()))
+	check.Equal(t, d.ok(cmd(parts[0])).Count, uint64(3))
 }
 
 func TestAStandaloneKeySpaceChangesNoSpelling(t *testing.T) {
@@ -75,13 +76,13 @@ func TestAStandaloneKeySpaceChangesNoSpelling(t *testing.T) {
 		Standalone:      true,
 	}
 	d.ok(createKeyspace(renamed(form, "tickets")))
-	equal(t, d.ok(alias("abcd0123")).Key, "abcd0123")
-	equal(t, d.m.Respell("ABCD-O123"), "ABCD-O123")
-	equal(t, d.m.RespellKey("tickets", "abcd-O123"), "ABCD0123")
+	check.Equal(t, d.ok(alias("abcd0123")).Key, "abcd0123")
+	check.Equal(t, d.m.Respell("ABCD-O123"), "ABCD-O123")
+	check.Equal(t, d.m.RespellKey("tickets", "abcd-O123"), "ABCD0123")
 
 	form.Standalone = false
 	d.ok(createKeyspace(renamed(form, "links")))
-	equal(t, d.m.Respell("ABCD-O123"), "ABCD0123")
+	check.Equal(t, d.m.Respell("ABCD-O123"), "ABCD0123")
 }
 
 func TestARefusedKeySpaceSaysWhatToChange(t *testing.T) {

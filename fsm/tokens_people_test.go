@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // addPeople turns some tokens into sessions, and gives some links authors and new owners.
@@ -32,27 +33,27 @@ func TestALinkChangesItsOwner(t *testing.T) {
 	find := func(owner string) *pb.Command {
 		return cmd(&pb.CreateLink{Link: &pb.Link{Url: "u", Owner: owner}, FindIfExists: true})
 	}
-	equal(t, d.ok(ownedLink("a", "ann", 1)).Link.Creator == nil, true)
-	equal(t, d.ok(find("ann")).Key, "a")
+	check.Equal(t, d.ok(ownedLink("a", "ann", 1)).Link.Creator, nil)
+	check.Equal(t, d.ok(find("ann")).Key, "a")
 
 	link := give("bob")
-	equal(t, [3]string{link.Owner, link.CreatedBy(), link.UpdatedBy}, [3]string{"bob", "ann", "eve"})
-	equal(t, d.ok(find("bob")).Key, "a")
-	equal(t, d.apply(find("ann"))[0].Found, false)
+	check.Equal(t, [3]string{link.Owner, link.CreatedBy(), link.UpdatedBy}, [3]string{"bob", "ann", "eve"})
+	check.Equal(t, d.ok(find("bob")).Key, "a")
+	check.False(t, d.apply(find("ann"))[0].Found, "an existing link was found")
 	d.reopen()
 	d.refused(pb.Code_NOT_OWNER, cmd(&pb.UpdateLink{Key: "a", As: "ann"}))
 	d.refused(pb.Code_TOO_MANY_LINKS, ownedLink("b", "bob", 1))
 	d.ok(ownedLink("b", "ann", 1))
 
-	equal(t, give("").CreatedBy(), "ann")
-	equal(t, d.count(store.Owners), 1)
-	equal(t, give("ann").Creator == nil, true)
-	equal(t, d.ok(cmd(&pb.UpdateLink{Key: "a"})).Link.UpdatedBy, "") // not Eve's change
+	check.Equal(t, give("").CreatedBy(), "ann")
+	check.Equal(t, d.count(store.Owners), 1)
+	check.Equal(t, give("ann").Creator, nil)
+	check.Equal(t, d.ok(cmd(&pb.UpdateLink{Key: "a"})).Link.UpdatedBy, "") // not Eve's change
 }
 
 func TestEditorsNeedTheirVersion(t *testing.T) {
 	create := createToken("AAAAAAAA", pb.Role_EDITOR, 0)
-	equal(t, Needs(create), uint32(cmdset.Editors))
+	check.Equal(t, Needs(create), uint32(cmdset.Editors))
 	driverOf(t, cmdset.Editors-1).refused(pb.Code_INVALID, proto.CloneOf(create))
 	newDriver(t).ok(create)
 }
@@ -66,7 +67,7 @@ func newSession(n int, name string, role pb.Role) *pb.Command {
 func TestASessionIsNotTheLastAdmin(t *testing.T) {
 	d := newDriver(t)
 	d.ok(newSession(0, "ann", pb.Role_ADMIN))
-	equal(t, d.m.HasAdmin(d.now), false)
+	check.False(t, d.m.HasAdmin(d.now), "an admin token is valid")
 	d.ok(revokeToken("S0000000"))
 	d.ok(newSession(1, "ann", pb.Role_ADMIN))
 	_, id := d.addToken(pb.Role_ADMIN, 0)
@@ -83,6 +84,6 @@ func TestANewSessionEndsAPersonsOldest(t *testing.T) {
 		d.now++
 		d.ok(newSession(n, "ann", pb.Role_READ))
 	}
-	equal(t, d.count(store.Tokens), 12)
-	equal(t, d.m.HasToken("S0000011", d.now), false)
+	check.Equal(t, d.count(store.Tokens), 12)
+	check.False(t, d.m.HasToken("S0000011", d.now), "the token is valid")
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // addToken creates a token with a role and returns its text and id.
@@ -19,7 +20,7 @@ func (d *driver) addToken(role pb.Role, ttl time.Duration) (text, id string) {
 	d.t.Helper()
 	text = NewToken()
 	id, hash, ok := ParseToken(text)
-	equal(d.t, ok, true)
+	check.True(d.t, ok, "a new token can be parsed")
 	d.ok(cmd(&pb.CreateToken{Id: id, Hash: hash[:], Role: role, Ttl: ttl.Milliseconds()}))
 	return text, id
 }
@@ -27,9 +28,9 @@ func (d *driver) addToken(role pb.Role, ttl time.Duration) (text, id string) {
 func (d *driver) wantRole(text string, want pb.Role, known bool) {
 	d.t.Helper()
 	b, k := d.m.Authenticate(text, d.now)
-	role := b.Role
-	equal(d.t, role, want)
-	equal(d.t, k, known)
+	if b.Role != want || k != known {
+		d.t.Fatalf("Authenticate = %v, %t; want %v, %t", b.Role, k, want, known)
+	}
 }
 
 func TestTokenText(t *testing.T) {
@@ -66,7 +67,7 @@ func TestTokens(t *testing.T) {
 	d.wantRole(read[:13]+admin[13:], pb.Role_NO_ROLE, true) // the secret of another token
 	d.wantRole("kgs_x", pb.Role_NO_ROLE, true)
 	d.wantRole(NewToken(), pb.Role_NO_ROLE, false)
-	equal(t, len(d.m.Tokens()), 2)
+	check.Equal(t, len(d.m.Tokens()), 2)
 
 	d.reopen()
 	d.wantRole(admin, pb.Role_ADMIN, true)
@@ -77,7 +78,7 @@ func TestTokens(t *testing.T) {
 	d.refused(pb.Code_TOKEN_NOT_FOUND, revokeToken(readID))
 	d.reopen()
 	d.wantRole(read, pb.Role_NO_ROLE, false)
-	equal(t, d.m.Tokens()[0].ID, adminID)
+	check.Equal(t, d.m.Tokens()[0].ID, adminID)
 }
 
 func TestTokenResultHasNoHash(t *testing.T) {
@@ -117,14 +118,14 @@ func TestLastAdminTokenStays(t *testing.T) {
 	d := newDriver(t)
 	_, first := d.addToken(pb.Role_ADMIN, 0)
 	d.addToken(pb.Role_WRITE, 0)
-	equal(t, d.m.HasAdmin(d.now), true)
+	check.True(t, d.m.HasAdmin(d.now), "an admin token is valid")
 	d.refused(pb.Code_LAST_ADMIN, revokeToken(first))
 	_, second := d.addToken(pb.Role_ADMIN, time.Hour)
 	d.ok(revokeToken(first))
 	d.refused(pb.Code_LAST_ADMIN, revokeToken(second))
-	equal(t, d.m.HasAdmin(d.now), true)
+	check.True(t, d.m.HasAdmin(d.now), "an admin token is valid")
 	d.now += time.Hour.Milliseconds() // the token has expired
-	equal(t, d.m.HasAdmin(d.now), false)
+	check.False(t, d.m.HasAdmin(d.now), "an admin token is valid")
 	d.ok(revokeToken(second))
 }
 
@@ -136,10 +137,10 @@ func TestTokenExpires(t *testing.T) {
 	d.wantRole(text, pb.Role_KEYS, true)
 	d.now++
 	d.wantRole(text, pb.Role_NO_ROLE, true)
-	equal(t, d.count(store.Tokens), 1)
+	check.Equal(t, d.count(store.Tokens), 1)
 	d.makeDue()
 	d.addToken(pb.Role_READ, 0)
-	equal(t, d.count(store.Tokens), 1) // the row of the expired token has been deleted
+	check.Equal(t, d.count(store.Tokens), 1) // the row of the expired token has been deleted
 	d.wantRole(text, pb.Role_NO_ROLE, false)
 }
 
@@ -156,7 +157,7 @@ func TestTooManyTokens(t *testing.T) {
 		}
 		d.apply(cmds...)
 	}
-	equal(t, len(d.m.Tokens()), MaxTokens)
+	check.Equal(t, len(d.m.Tokens()), MaxTokens)
 	d.refused(pb.Code_TOO_MANY_TOKENS, createToken("AAAAAAAA", pb.Role_READ, 0))
 	d.now += minute
 	d.ok(createToken("AAAAAAAA", pb.Role_READ, 0)) // replaces the expired one
@@ -189,10 +190,10 @@ func TestSnapshotBringsTokens(t *testing.T) {
 	d, other := newDriver(t), newDriver(t)
 	text, _ := d.addToken(pb.Role_WRITE, 0)
 	old, _ := other.addToken(pb.Role_ADMIN, 0)
-	check(t, other.m.Restore(bytes.NewReader(d.stream())))
+	check.NoError(t, other.m.Restore(bytes.NewReader(d.stream())))
 	other.wantRole(text, pb.Role_WRITE, true)
 	other.wantRole(old, pb.Role_NO_ROLE, false)
-	equal(t, other.digest(), d.digest())
+	check.Equal(t, other.digest(), d.digest())
 }
 
 func TestTokenIsCreatedOnce(t *testing.T) {

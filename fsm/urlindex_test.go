@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // manyLinks returns a machine with links to page 0, 1, and so on.
@@ -21,7 +22,7 @@ func manyLinks(t *testing.T, count int) *driver {
 		all[i] = cmd(&pb.CreateLink{Alias: fmt.Sprintf("l-%06d", i), Link: &pb.Link{Url: fmt.Sprint("page ", i)}})
 	}
 	for _, r := range d.apply(all...) {
-		equal(t, r.Code, pb.Code_OK)
+		check.Equal(t, r.Code, pb.Code_OK)
 	}
 	return d
 }
@@ -34,7 +35,7 @@ func (d *driver) findURL(url string) *pb.Result {
 func (d *driver) consistent() {
 	d.t.Helper()
 	_, err := refmodel.Load(d.m.db)
-	check(d.t, err)
+	check.NoError(d.t, err)
 }
 
 // The URL index costs nothing before the first search. Then entries add the existing links step by step,
@@ -43,10 +44,10 @@ func (d *driver) consistent() {
 func TestURLsAreIndexedOnceAsked(t *testing.T) {
 	d := manyLinks(t, 2*indexStep+10)
 	d.ok(deleteLink("l-000002"))
-	equal(t, d.count(store.LinkURLs), 0)
-	equal(t, must(d.m.HasURL("page 1")), true) // unknown, so it must return true
-	equal(t, d.findURL("page 7").Code, pb.Code_URLS_NOT_INDEXED)
-	equal(t, d.count(store.LinkURLs), indexStep-1)
+	check.Equal(t, d.count(store.LinkURLs), 0)
+	check.True(t, check.Must(d.m.HasURL("page 1")), "a link may have the URL") // unknown, so it must return true
+	check.Equal(t, d.findURL("page 7").Code, pb.Code_URLS_NOT_INDEXED)
+	check.Equal(t, d.count(store.LinkURLs), indexStep-1)
 	for _, key := range []string{"l-000003", "l-009999"} { // one is in the index, the other not yet
 		d.ok(deleteLink(key))
 	}
@@ -62,8 +63,8 @@ func TestURLsAreIndexedOnceAsked(t *testing.T) {
 
 	two := d.apply(cmd(&pb.CreateLink{FindIfExists: true, Keyspace: digits, Link: &pb.Link{Url: "page 1"}}),
 		cmd(&pb.CreateLink{FindIfExists: true, Keyspace: digits, Link: &pb.Link{Url: "page 1"}}))
-	equal(t, two[0].Code, pb.Code_URLS_NOT_INDEXED)
-	equal(t, two[1].Code, pb.Code_URLS_NOT_INDEXED) // one step per entry
+	check.Equal(t, two[0].Code, pb.Code_URLS_NOT_INDEXED)
+	check.Equal(t, two[1].Code, pb.Code_URLS_NOT_INDEXED) // one step per entry
 	whole := func() {
 		t.Helper()
 		for tries := 0; d.findURL("page 6").Code == pb.Code_URLS_NOT_INDEXED; tries++ {
@@ -72,8 +73,8 @@ func TestURLsAreIndexedOnceAsked(t *testing.T) {
 			}
 		}
 		d.consistent()
-		links := int(must(d.m.State()).Links)
-		equal(t, d.count(store.LinkURLs), links)
+		links := int(check.Must(d.m.State()).Links)
+		check.Equal(t, d.count(store.LinkURLs), links)
 		for url, key := range map[string]string{
 			"page 0": "l-000000", "page 6": "l-000006", "page 10009": "l-010009",
 			"changed 0": "l-000004", "changed 1": "l-009998", "new 0": "a-new", "new 1": "z-new",
@@ -83,16 +84,16 @@ func TestURLsAreIndexedOnceAsked(t *testing.T) {
 			}
 		}
 		for _, url := range []string{"page 2", "page 3", "page 9999", "page 4", "page 9998", "no page"} {
-			equal(t, d.findURL(url).Code, pb.Code_GENERATED_KEY_BOUND)
-			equal(t, must(d.m.HasURL(url)), false)
+			check.Equal(t, d.findURL(url).Code, pb.Code_GENERATED_KEY_BOUND)
+			check.False(t, check.Must(d.m.HasURL(url)), "a link may have the URL")
 		}
 	}
 	whole()
 	d.ok(deleteLink("l-000000"))
-	equal(t, d.findURL("page 0").Code, pb.Code_GENERATED_KEY_BOUND)
+	check.Equal(t, d.findURL("page 0").Code, pb.Code_GENERATED_KEY_BOUND)
 	d.restored(half, 0)
 	d.consistent()
-	equal(t, d.findURL("page 7").Code, pb.Code_URLS_NOT_INDEXED)
+	check.Equal(t, d.findURL("page 7").Code, pb.Code_URLS_NOT_INDEXED)
 	whole()
 }
 
@@ -158,13 +159,13 @@ func TestURLsOfVersion2StayIndexed(t *testing.T) {
 		d.ok(cmd(&pb.UpdateLink{Key: "l00002", Url: proto.String("u2")}))
 		d.ok(cmd(&pb.CreateLink{Alias: new, Link: &pb.Link{Url: "u", Owner: "eve"}}))
 		d.consistent()
-		equal(t, d.findURL("u2").Code, pb.Code_GENERATED_KEY_BOUND) // it belongs to ann
+		check.Equal(t, d.findURL("u2").Code, pb.Code_GENERATED_KEY_BOUND) // it belongs to ann
 		for owner, key := range map[string]string{"ann": "l00003", "eve": new} {
 			want := &pb.Link{Url: "u", Owner: owner}
 			if owner == "ann" {
 				want.MaxVisits = 1
 			}
-			equal(t, d.ok(cmd(&pb.CreateLink{FindIfExists: true, Link: want})).Key, key)
+			check.Equal(t, d.ok(cmd(&pb.CreateLink{FindIfExists: true, Link: want})).Key, key)
 		}
 		d.consistent()
 		for tries := 0; d.findURL("u").Key != "z"; tries++ {
@@ -173,7 +174,7 @@ func TestURLsOfVersion2StayIndexed(t *testing.T) {
 			}
 		}
 		d.consistent()
-		equal(t, d.count(store.LinkURLs), int(must(d.m.State()).Links))
+		check.Equal(t, d.count(store.LinkURLs), int(check.Must(d.m.State()).Links))
 		d.restored(file, 0)
 	}
 }
@@ -195,11 +196,11 @@ func TestURLsOfVersion1StayIndexed(t *testing.T) {
 			expect := func(next string) {
 				t.Helper()
 				d.ok(cmd(&pb.CreateLink{Alias: next, Link: &pb.Link{Url: "u2"}}))
-				equal(t, d.count(store.LinkURLs), 2)
+				check.Equal(t, d.count(store.LinkURLs), 2)
 				if r := d.findURL("u"); r.Key != "a" {
 					t.Error(r)
 				}
-				equal(t, d.findURL("none").Code, pb.Code_GENERATED_KEY_BOUND)
+				check.Equal(t, d.findURL("none").Code, pb.Code_GENERATED_KEY_BOUND)
 				d.consistent()
 			}
 			expect("b")
@@ -210,8 +211,8 @@ func TestURLsOfVersion1StayIndexed(t *testing.T) {
 	d := driverOf(t, 1) // version 1 without links leaves no index
 	d.ok(cmd(&pb.RaiseVersion{Version: 2}))
 	d.ok(cmd(&pb.CreateLink{Alias: "a", Link: &pb.Link{Url: "u"}}))
-	equal(t, d.count(store.LinkURLs), 0)
-	if header := must(InspectBackup(bytes.NewReader(d.backup()))); header.UrlsIndexed {
+	check.Equal(t, d.count(store.LinkURLs), 0)
+	if header := check.Must(InspectBackup(bytes.NewReader(d.backup()))); header.UrlsIndexed {
 		t.Error(header)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The fields files list the fields of each version. A field that is missing there needs a later version,
@@ -27,7 +28,7 @@ func TestNewFieldsNeedANewVersion(t *testing.T) {
 
 func testFieldsOf(t *testing.T, version uint32) {
 	file, err := os.ReadFile(fmt.Sprintf("testdata/v%d.fields", version))
-	check(t, err)
+	check.NoError(t, err)
 	first := map[string]bool{}
 	for name := range strings.Lines(string(file)) {
 		first[strings.TrimSpace(name)] = true
@@ -100,7 +101,7 @@ func fill(t *testing.T, in protoreflect.Message, f protoreflect.FieldDescriptor,
 func newMessage(t *testing.T, m protoreflect.MessageDescriptor) protoreflect.Message {
 	t.Helper()
 	kind, err := protoregistry.GlobalTypes.FindMessageByName(m.FullName())
-	check(t, err)
+	check.NoError(t, err)
 	return kind.New()
 }
 
@@ -110,7 +111,7 @@ func raise(to uint32) *pb.Command { return cmd(&pb.RaiseVersion{Version: to}) }
 // and snapshots preserve it.
 func TestRaiseVersion(t *testing.T) {
 	d := driverOf(t, 1)
-	equal(t, d.m.Version(), uint32(1))
+	check.Equal(t, d.m.Version(), uint32(1))
 	for _, refused := range []*pb.Entry{
 		{Version: 1, Commands: []*pb.Command{raise(2)}},
 		{Version: 2, Commands: []*pb.Command{raise(3)}},
@@ -118,16 +119,16 @@ func TestRaiseVersion(t *testing.T) {
 	} {
 		d.index++
 		results, err := d.m.Apply([]LogEntry{encodeEntry(d.index, d.term, refused)})
-		check(t, err)
-		equal(t, results[0][0].Code, pb.Code_INVALID)
-		equal(t, d.m.Version(), uint32(1))
+		check.NoError(t, err)
+		check.Equal(t, results[0][0].Code, pb.Code_INVALID)
+		check.Equal(t, d.m.Version(), uint32(1))
 	}
 	for _, to := range []uint32{2, 1, 0} {
-		equal(t, d.apply(raise(to))[0].Code, pb.Code_OK)
-		equal(t, d.m.Version(), uint32(2))
+		check.Equal(t, d.apply(raise(to))[0].Code, pb.Code_OK)
+		check.Equal(t, d.m.Version(), uint32(2))
 	}
 	d.reopen()
-	equal(t, d.m.Version(), uint32(2))
+	check.Equal(t, d.m.Version(), uint32(2))
 }
 
 // An older program refuses to open a state that a newer version of the command set has changed.
@@ -136,10 +137,10 @@ func TestAnOlderProgramLeavesANewerState(t *testing.T) {
 	state := proto.CloneOf(d.m.tx.State)
 	state.Version = Version + 1
 	b := d.m.db.NewBatch()
-	b.Put(store.Meta, schema.StateKey, must(proto.Marshal(state)))
+	b.Put(store.Meta, schema.StateKey, check.Must(proto.Marshal(state)))
 	d.index++
 	b.EndEntry(d.index, d.term)
-	check(t, b.Commit())
+	check.NoError(t, b.Commit())
 	b.Close()
 	if _, err := New(d.m.db); !errors.Is(err, store.ErrVersion) {
 		t.Errorf("a state of version %d: %v", Version+1, err)
@@ -151,23 +152,23 @@ func TestAnOlderProgramLeavesANewerState(t *testing.T) {
 func TestBackupOfANewerVersion(t *testing.T) {
 	source := driverOf(t, 2)
 	file := source.backup()
-	equal(t, must(InspectBackup(bytes.NewReader(file))).Version, uint32(2))
+	check.Equal(t, check.Must(InspectBackup(bytes.NewReader(file))).Version, uint32(2))
 	for _, part := range []*pb.StageBackup{{Data: file}, {Part: 1, Data: file}, {Data: driverOf(t, 1).backup()}} {
 		want := uint32(1)
 		if part.Part == 0 && bytes.Equal(part.Data, file) {
 			want = 2
 		}
-		equal(t, Needs(cmd(part)), want)
+		check.Equal(t, Needs(cmd(part)), want)
 	}
 
 	d := driverOf(t, 1)
-	if err := d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{Others: 1}); !errors.Is(err, ErrRestoreRefused) {
+	if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{Others: 1}); !errors.Is(err, ErrRestoreRefused) {
 		t.Errorf("beforehand: %v", err)
 	}
-	equal(t, d.restore(file, 1).Code, pb.Code_RESTORE_REFUSED)
+	check.Equal(t, d.restore(file, 1).Code, pb.Code_RESTORE_REFUSED)
 	d.apply(raise(2))
-	equal(t, d.restore(file, 1).Code, pb.Code_OK)
-	equal(t, d.m.Version(), uint32(2))
+	check.Equal(t, d.restore(file, 1).Code, pb.Code_OK)
+	check.Equal(t, d.m.Version(), uint32(2))
 
 	source.m.tx.State.Version = Version + 1
 	source.apply(generate(digits, 1))
@@ -180,6 +181,6 @@ func TestBackupOfANewerVersion(t *testing.T) {
 // nodes are upgraded.
 func TestKeysThatNeedVersion4(t *testing.T) {
 	for alias, want := range map[string]uint32{"": 1, "abc": 1, "1": 4, "ab": 4, "a.bc": 4} {
-		equal(t, Needs(cmd(&pb.CreateLink{Alias: alias, Link: &pb.Link{}})), want)
+		check.Equal(t, Needs(cmd(&pb.CreateLink{Alias: alias, Link: &pb.Link{}})), want)
 	}
 }

@@ -7,10 +7,11 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func (d *driver) hasBacklog() (found bool) {
-	check(d.t, d.m.db.Scan(store.VisitSums, []byte{4}, nil, func(_, _ []byte) bool {
+	check.NoError(d.t, d.m.db.Scan(store.VisitSums, []byte{4}, nil, func(_, _ []byte) bool {
 		found = true
 		return false
 	}))
@@ -22,7 +23,7 @@ func (d *driver) changedBytes(c *pb.Command) int {
 	known := map[string]bool{}
 	unknown := func() (size int) {
 		for _, table := range []store.Table{store.LinkVisits, store.VisitArchive, store.VisitSums} {
-			check(d.t, d.m.db.Scan(table, nil, nil, func(key, value []byte) bool {
+			check.NoError(d.t, d.m.db.Scan(table, nil, nil, func(key, value []byte) bool {
 				if row := string(key) + string(value); !known[row] {
 					known[row], size = true, size+len(row)
 				}
@@ -77,11 +78,11 @@ func TestLeadingReferrersAreExact(t *testing.T) {
 		d.ok(directly(batch+1, groups...))
 	}
 	span := d.periods(d.now/oneDay*oneDay, oneDay, 1)
-	link, tag := must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: "a"})), must(d.m.ReportVisits(VisitQuery{VisitRange: span, Tag: "x"}))
+	link, tag := check.Must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: "a"})), check.Must(d.m.ReportVisits(VisitQuery{VisitRange: span, Tag: "x"}))
 	for _, got := range []map[string]uint64{link.Details.Referrers, link.AllTime.Referrers, tag.Details.Referrers} {
-		equal(t, len(got) < len(want)/4, true)
+		check.Less(t, len(got), len(want)/4)
 		for _, leader := range MostFirst(want)[:10] {
-			equal(t, got[leader.Name], leader.Count)
+			check.Equal(t, got[leader.Name], leader.Count)
 		}
 	}
 }
@@ -99,9 +100,10 @@ func TestALeadingReferrerLosesNothingLater(t *testing.T) {
 		}
 		d.ok(directly(2+day, groups...))
 		_, got, err := d.m.Visits("a")
-		check(t, err)
-		equal(t, got.Referrers["steady.example"], 101+day)
-		equal(t, got.Referrers[""] > 0 && len(got.Referrers) <= 129, true)
+		check.NoError(t, err)
+		check.Equal(t, got.Referrers["steady.example"], 101+day)
+		check.Greater(t, got.Referrers[""], 0)
+		check.Less(t, len(got.Referrers), 130)
 	}
 }
 
@@ -115,15 +117,15 @@ func TestReportsAreTheSameAfterTheUpgrade(t *testing.T) {
 		d.apply(cmds...)
 	}
 	reports := func(d *driver, start int64) string {
-		all := []any{must(d.m.TagTotals("", []string{"x", "y"}))}
+		all := []any{check.Must(d.m.TagTotals("", []string{"x", "y"}))}
 		for _, q := range []VisitQuery{{}, {Tag: "x"}, {Link: "a"}, {Link: "b"}} {
 			q.VisitRange = d.periods(start, oneDay, 20)
-			report := must(d.m.ReportVisits(q))
+			report := check.Must(d.m.ReportVisits(q))
 			keepPeriods(&report.AllTime.Hours, &report.AllTime.HourCounts, uint32(d.now/(60*minute))-VisitHours+1, VisitHours)
 			all = append(all, report)
 		}
 		for _, top := range []bool{false, true} {
-			for _, l := range must(d.m.VisitedLinks(VisitedQuery{
+			for _, l := range check.Must(d.m.VisitedLinks(VisitedQuery{
 				Range: d.periods(start, 5*oneDay, 1),
 				Top:   top,
 				Limit: 3,
@@ -155,6 +157,6 @@ func TestReportsAreTheSameAfterTheUpgrade(t *testing.T) {
 			}
 		}
 		start := (d.now - random.Int64N(30*oneDay)) / 900_000 * 900_000
-		equal(t, reports(d, start), reports(old, start))
+		check.Equal(t, reports(d, start), reports(old, start))
 	}
 }

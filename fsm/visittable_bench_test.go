@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Entries with one visit each for 96 of 20,000 links, which have one of 1,000 tags.
@@ -33,7 +34,7 @@ func BenchmarkAddVisits(b *testing.B) {
 		d.apply(append(entry, cmd(op))...)
 	}
 	run := func(b *testing.B) {
-		check(b, d.m.db.Flush())
+		check.NoError(b, d.m.db.Flush())
 		b.ReportAllocs()
 		for b.Loop() {
 			b.StopTimer()
@@ -43,7 +44,7 @@ func BenchmarkAddVisits(b *testing.B) {
 			}
 			entry := d.entry(cmd(op))
 			b.StartTimer()
-			must(d.m.Apply([]LogEntry{entry}))
+			check.Must(d.m.Apply([]LogEntry{entry}))
 		}
 		b.ReportMetric(float64(b.Elapsed())/float64(b.N*perEntry), "ns/link")
 	}
@@ -54,13 +55,13 @@ func BenchmarkAddVisits(b *testing.B) {
 	visits.Countries = []uint32{1}
 	visits.CountryCounts = []uint64{1}
 	b.Run("version 6", run)
-	for d.ok(buildSums()); len(must(d.m.IncompleteIndexes())) > 0; {
+	for d.ok(buildSums()); len(check.Must(d.m.IncompleteIndexes())) > 0; {
 		d.ok(buildSums())
 	}
 	b.Run("with sums", run)
 	b.Run("reading a sum", func(b *testing.B) {
 		for b.Loop() {
-			must(d.m.SumVisits("", ""))
+			check.Must(d.m.SumVisits("", ""))
 		}
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // groupAt returns count visits by a person for each of the keys.
@@ -71,8 +72,8 @@ func (d *driver) compareVisits(m *refmodel.Model) {
 	unfolded := m.Unfolded()
 	for key, link := range m.Links {
 		if _, got, err := d.m.Visits(key); link.DeletedAt == 0 {
-			check(d.t, err)
-			equal(d.t, got.Visits, m.Visits[key].GetVisits()+unfolded[key])
+			check.NoError(d.t, err)
+			check.Equal(d.t, got.Visits, m.Visits[key].GetVisits()+unfolded[key])
 		}
 	}
 }
@@ -89,7 +90,7 @@ func journaled(t *testing.T) *driver {
 func (d *driver) visitCounts() string {
 	_, a, _ := d.m.Visits("a")
 	_, b, _ := d.m.Visits("b")
-	sum := func(tag string) uint64 { return must(d.m.SumVisits(DefaultDomain, tag)).Visits }
+	sum := func(tag string) uint64 { return check.Must(d.m.SumVisits(DefaultDomain, tag)).Visits }
 	return fmt.Sprintf("a %d, b %d, all %d, x %d, y %d", a.GetVisits(), b.GetVisits(), sum(""), sum("x"), sum("y"))
 }
 
@@ -112,13 +113,13 @@ func TestVisitsInTheJournal(t *testing.T) {
 			d.ok(retagged("a", "y"))
 		}, "a 11, b 11, all 22, x 0, y 2", "a 11, b 11, all 22, x 0, y 22"},
 		{"are deleted, but not later ones", func(d *driver) {
-			equal(t, d.ok(cmd(&pb.DeleteVisits{Key: "a"})).Count, uint64(11))
+			check.Equal(t, d.ok(cmd(&pb.DeleteVisits{Key: "a"})).Count, uint64(11))
 			d.ok(record(3, groupAt(d.now, 5, "a")))
 		}, "a 5, b 11, all 16, x 0, y 1", "a 5, b 11, all 16, x 5, y 11"},
 		{"are in a snapshot", func(d *driver) {
 			snapshot := d.stream()
 			d.ok(fold(100))
-			check(t, d.m.Restore(bytes.NewReader(snapshot)))
+			check.NoError(t, d.m.Restore(bytes.NewReader(snapshot)))
 		}, waiting, folded},
 		{"come back with a backup", func(d *driver) {
 			file := d.backup()
@@ -131,10 +132,10 @@ func TestVisitsInTheJournal(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			d := journaled(t)
 			c.change(d)
-			equal(t, d.visitCounts(), c.before)
+			check.Equal(t, d.visitCounts(), c.before)
 			d.ok(fold(100))
-			equal(t, d.visitCounts(), c.after)
-			equal(t, d.count(store.VisitJournal), 1)
+			check.Equal(t, d.visitCounts(), c.after)
+			check.Equal(t, d.count(store.VisitJournal), 1)
 		})
 	}
 }
@@ -146,17 +147,17 @@ func TestAFoldChangesNoStatistics(t *testing.T) {
 	d.ok(record(3, bot))
 	read := func() *pb.AddVisits {
 		_, link, _ := d.m.Visits("a")
-		return &pb.AddVisits{Links: []*pb.LinkVisits{{Visits: link}, {Visits: must(d.m.SumVisits("", ""))}}}
+		return &pb.AddVisits{Links: []*pb.LinkVisits{{Visits: link}, {Visits: check.Must(d.m.SumVisits("", ""))}}}
 	}
 	before := read()
-	equal(t, VisitLag(must(d.m.VisitJournal()), time.UnixMilli(d.now+minute)).Milliseconds(), minute)
+	check.Equal(t, VisitLag(check.Must(d.m.VisitJournal()), time.UnixMilli(d.now+minute)).Milliseconds(), minute)
 	d.ok(fold(100))
-	equal(t, VisitLag(must(d.m.VisitJournal()), time.UnixMilli(d.now+minute)), time.Duration(0))
+	check.Equal(t, VisitLag(check.Must(d.m.VisitJournal()), time.UnixMilli(d.now+minute)), time.Duration(0))
 	if after := read(); !proto.Equal(after, before) {
 		t.Errorf("%v, was %v", after, before)
 	}
 	v := before.Links[0].Visits
-	equal(t, fmt.Sprint(v.Visits, v.Bots, v.Last-d.now, v.Counts, v.HourCounts, v.CountryCounts, v.Referrers), "14 3 90000000 [11 3] [11 3] [11] map[a.example:11]")
+	check.Equal(t, fmt.Sprint(v.Visits, v.Bots, v.Last-d.now, v.Counts, v.HourCounts, v.CountryCounts, v.Referrers), "14 3 90000000 [11 3] [11 3] [11] map[a.example:11]")
 }
 
 // The receiver has probably seen the visits of the backup's journal.
@@ -174,7 +175,7 @@ func TestWebhooksGetNoRestoredVisits(t *testing.T) {
 			sum += link.Visits
 		}
 	}
-	equal(t, sum, uint64(120))
+	check.Equal(t, sum, uint64(120))
 }
 
 func TestTheUpgradeRemovesTheRingOfSums(t *testing.T) {
@@ -185,19 +186,19 @@ func TestTheUpgradeRemovesTheRingOfSums(t *testing.T) {
 	}
 	d.refused(pb.Code_INVALID, record(1, groupAt(d.now, 1, "a")))
 	d.refused(pb.Code_INVALID, fold(1))
-	equal(t, d.count(store.VisitSums), 1+ringRows+2)
+	check.Equal(t, d.count(store.VisitSums), 1+ringRows+2)
 	d.ok(raise(9))
-	equal(t, d.visitCounts(), "a 138, b 138, all 276, x 138, y 0")
+	check.Equal(t, d.visitCounts(), "a 138, b 138, all 276, x 138, y 0")
 	d.apply(record(1, groupAt(d.now, 2, "a")), fold(1))
-	equal(t, d.visitCounts(), "a 140, b 138, all 278, x 140, y 0")
-	equal(t, d.count(store.VisitSums), 2)
+	check.Equal(t, d.visitCounts(), "a 140, b 138, all 278, x 140, y 0")
+	check.Equal(t, d.count(store.VisitSums), 2)
 }
 
 func TestWorkOfTheJournal(t *testing.T) {
 	d := journaled(t)
 	keys := slices.Repeat([]string{"a"}, 50)
 	direct, same := record(3, groupAt(d.now, 1, keys...)), d.m.Work(visitsOfLinks(nil, keys...))
-	equal(t, d.m.Work(direct), 1)
+	check.Equal(t, d.m.Work(direct), 1)
 	direct.GetRecordVisits().Direct = true
-	equal(t, [2]int{d.m.Work(direct), d.m.Work(fold(50))}, [2]int{same, same})
+	check.Equal(t, [2]int{d.m.Work(direct), d.m.Work(fold(50))}, [2]int{same, same})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // periods returns a range of periods with a length in milliseconds.
@@ -53,9 +54,9 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 	}
 	compare := func(q VisitQuery) {
 		want, names, people := make([]VisitCount, len(q.Edges)-1), map[string]uint64{}, uint64(0)
-		got := must(d.m.ReportVisits(q))
+		got := check.Must(d.m.ReportVisits(q))
 		for key, groups := range seen {
-			if link := must(d.m.Link(key)); q.Link != "" && key != q.Link ||
+			if link := check.Must(d.m.Link(key)); q.Link != "" && key != q.Link ||
 				q.Tag != "" && !slices.Contains(link.Tags, q.Tag) {
 				continue
 			}
@@ -71,7 +72,7 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 				}
 			}
 		}
-		equal(t, fmt.Sprint(got.Periods, got.Approximate, got.Details.People, got.Details.Countries["DE"], got.Details.Referrers[""]),
+		check.Equal(t, fmt.Sprint(got.Periods, got.Approximate, got.Details.People, got.Details.Countries["DE"], got.Details.Referrers[""]),
 			fmt.Sprint(want, 0, people, people, names[""]))
 		for name, count := range got.Details.Referrers {
 			if count > names[name] {
@@ -105,13 +106,13 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 			apply(deleteLink(key))
 			delete(seen, key)
 			keys = slices.DeleteFunc(keys, func(k string) bool { return k == key })
-			check(t, replica.m.Restore(bytes.NewReader(replica.stream())))
+			check.NoError(t, replica.m.Restore(bytes.NewReader(replica.stream())))
 		}
 		if step == 50 {
-			equal(t, replica.m.db.Applied(), d.m.db.Applied())
+			check.Equal(t, replica.m.db.Applied(), d.m.db.Applied())
 			d.restored(d.backup(), 0)
-			for len(must(d.m.IncompleteIndexes())) > 0 {
-				d.ok(cmd(&pb.BuildIndex{Index: must(d.m.IncompleteIndexes())[0]}))
+			for len(check.Must(d.m.IncompleteIndexes())) > 0 {
+				d.ok(cmd(&pb.BuildIndex{Index: check.Must(d.m.IncompleteIndexes())[0]}))
 			}
 		}
 		d.checkSums(keys, tags...)
@@ -122,7 +123,7 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 	for _, key := range keys {
 		d.ok(deleteLink(key))
 	}
-	equal(t, d.count(store.VisitArchive)+d.count(store.VisitSums), 0)
+	check.Equal(t, d.count(store.VisitArchive)+d.count(store.VisitSums), 0)
 }
 
 // checkTop compares the top links with the reports of all links.
@@ -130,15 +131,15 @@ func (d *driver) checkTop(keys []string, span VisitRange) {
 	d.t.Helper()
 	var got, want []uint64
 	for _, key := range keys {
-		if visits := must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: key})).Periods[0].Visits; visits > 0 {
+		if visits := check.Must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: key})).Periods[0].Visits; visits > 0 {
 			want = append(want, visits)
 		}
 	}
-	for _, l := range slices.Backward(must(d.m.VisitedLinks(VisitedQuery{Range: span, Top: true, Limit: 3})).Links) {
+	for _, l := range slices.Backward(check.Must(d.m.VisitedLinks(VisitedQuery{Range: span, Top: true, Limit: 3})).Links) {
 		got = append(got, l.InRange.Visits)
 	}
 	slices.Sort(want)
-	equal(d.t, fmt.Sprint(got), fmt.Sprint(want[max(0, len(want)-3):]))
+	check.Equal(d.t, fmt.Sprint(got), fmt.Sprint(want[max(0, len(want)-3):]))
 }
 
 // A sum has more room than a link. It must not keep names that the link can no longer take along.
@@ -150,8 +151,8 @@ func TestDisplacedNamesLeaveWithTheirLink(t *testing.T) {
 	}
 	d.apply(alias("a"), alias("b"), directly(1, groups...))
 	d.ok(deleteLink("a"))
-	details := must(d.m.ReportVisits(VisitQuery{VisitRange: d.periods(d.now/oneDay*oneDay, oneDay, 1)})).Details
-	equal(t, fmt.Sprint(details.People, details.Referrers), "1 map[:1]")
+	details := check.Must(d.m.ReportVisits(VisitQuery{VisitRange: d.periods(d.now/oneDay*oneDay, oneDay, 1)})).Details
+	check.Equal(t, fmt.Sprint(details.People, details.Referrers), "1 map[:1]")
 }
 
 func TestReportsHaveTheJournal(t *testing.T) {
@@ -170,14 +171,14 @@ func TestReportsHaveTheJournal(t *testing.T) {
 		var got []any
 		for _, q := range []VisitQuery{{Link: "a"}, {}, {Unknown: true}} {
 			q.VisitRange = span
-			report := must(d.m.ReportVisits(q))
+			report := check.Must(d.m.ReportVisits(q))
 			got = append(got, report.Periods, report.Approximate)
 		}
-		equal(t, fmt.Sprint(got), "[[{14 3}] 0 [{25 3}] 0 [{1 0}] 0]")
+		check.Equal(t, fmt.Sprint(got), "[[{14 3}] 0 [{25 3}] 0 [{1 0}] 0]")
 		d.ok(fold(100))
 	}
 	d.ok(cmd(&pb.DeleteVisits{Missed: true}))
-	equal(t, d.count(store.VisitArchive), 0)
+	check.Equal(t, d.count(store.VisitArchive), 0)
 }
 
 func TestReportsOfVisitsBeforeVersion11(t *testing.T) {
@@ -205,32 +206,32 @@ func TestReportsOfVisitsBeforeVersion11(t *testing.T) {
 		{"without bots", people, "[{111 0}] 100"},
 	} {
 		for _, link := range []string{"a", ""} {
-			r := must(d.m.ReportVisits(VisitQuery{VisitRange: c.span, Link: link}))
+			r := check.Must(d.m.ReportVisits(VisitQuery{VisitRange: c.span, Link: link}))
 			if got := fmt.Sprint(r.Periods, r.Approximate); got != c.want || r.AllTime.Visits != 1111 {
 				t.Errorf("%s of %q: %s, want %s", c.name, link, got, c.want)
 			}
 		}
 	}
-	details := must(d.m.ReportVisits(VisitQuery{VisitRange: people})).Details
-	equal(t, [2]uint64{details.People, details.Undescribed}, [2]uint64{11, 100})
+	details := check.Must(d.m.ReportVisits(VisitQuery{VisitRange: people})).Details
+	check.Equal(t, [2]uint64{details.People, details.Undescribed}, [2]uint64{11, 100})
 }
 
 // A link with few visits has only its own row. That of a busy one stays small, even after a clock was far ahead.
 func TestTimelinesAreBounded(t *testing.T) {
 	d := newDriver(t)
 	d.apply(alias("a"), directly(1, append(pastDays(d.now, 10, "a"), groupAt(d.now+300*oneDay, 1, "a"))...))
-	equal(t, d.count(store.VisitArchive), 0)
+	check.Equal(t, d.count(store.VisitArchive), 0)
 	quiet := d.m.Work(deleteLink("a"))
 	d.ok(directly(2, pastDays(d.now, 600, "a")...))
-	equal(t, d.count(store.VisitArchive), 30+1) // and the past
+	check.Equal(t, d.count(store.VisitArchive), 30+1) // and the past
 	archive := d.allRows()[store.VisitArchive]
 	d.ok(directly(3, groupAt(d.now, 1, "a")))
-	equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]), fmt.Sprint(archive))
-	equal(t, d.m.Work(deleteLink("a")) > quiet, true)
+	check.Equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]), fmt.Sprint(archive))
+	check.Greater(t, d.m.Work(deleteLink("a")), quiet)
 	span := d.periods(d.now/oneDay*oneDay-(VisitDays-1)*oneDay, VisitDays*oneDay, 1)
-	equal(t, must(d.m.ReportVisits(VisitQuery{VisitRange: span})).Details.People, uint64(VisitDays+10))
+	check.Equal(t, check.Must(d.m.ReportVisits(VisitQuery{VisitRange: span})).Details.People, uint64(VisitDays+10))
 	for number := uint64(4); d.count(store.VisitSums) != 31 || d.hasBacklog(); number++ {
-		equal(t, number < 300, true)
+		check.Less(t, number, 300)
 		d.ok(directly(number, groupAt(d.now, 1, "a")))
 	}
 }
@@ -245,9 +246,9 @@ func TestTimelinesOutliveAWrongClock(t *testing.T) {
 	archive := fmt.Sprint(d.allRows()[store.VisitArchive])
 	d.now = now
 	d.ok(directly(2, groupAt(now, 1, "a")))
-	equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]) == archive, true)
+	check.Equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]), archive)
 	span := d.periods(now/oneDay*oneDay-100*oneDay, 101*oneDay, 1)
-	equal(t, must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: "a"})).Details.People, uint64(101))
+	check.Equal(t, check.Must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: "a"})).Details.People, uint64(101))
 }
 
 func TestVisitedLinks(t *testing.T) {
@@ -274,14 +275,14 @@ func TestVisitedLinks(t *testing.T) {
 		q.WithoutBots = c.people
 		var got []string
 		for more := true; more; more = q.After != "" {
-			page := must(d.m.VisitedLinks(q))
+			page := check.Must(d.m.VisitedLinks(q))
 			for _, l := range page.Links {
 				got = append(got, fmt.Sprint(l.Key[len(l.Key)-1:], " ", l.InRange.Visits))
 			}
-			equal(t, page.Unranked, uint64(0))
+			check.Equal(t, page.Unranked, uint64(0))
 			q.After = page.Next
 		}
-		equal(t, strings.Join(got, ", "), c.want)
+		check.Equal(t, strings.Join(got, ", "), c.want)
 	}
 }
 
@@ -318,13 +319,13 @@ func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 	} {
 		q.Range = d.periods(d.now/oneDay*oneDay-9*oneDay, 10*oneDay, 1)
 		q.Top, q.WithoutBots = true, true
-		top := must(d.m.VisitedLinks(q))
+		top := check.Must(d.m.VisitedLinks(q))
 		var got []any
 		for _, l := range top.Links {
 			_, key := SplitID(l.Key)
 			got = append(got, key, l.InRange.Visits)
 		}
-		equal(t, fmt.Sprint(got, top.Unranked), want)
+		check.Equal(t, fmt.Sprint(got, top.Unranked), want)
 	}
 	// Once most links lack the tag, its search does not read them. So it misses this damage.
 	for i := range create {
@@ -332,25 +333,25 @@ func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 	}
 	d.apply(create...)
 	d.poke(store.LinkVisits, []byte("steady"), []byte{0xff})
-	top := must(d.m.VisitedLinks(VisitedQuery{
+	top := check.Must(d.m.VisitedLinks(VisitedQuery{
 		Range: d.periods(d.now/oneDay*oneDay, oneDay, 1),
 		Top:   true,
 		Limit: 9,
 		Tag:   "x",
 	}))
-	equal(t, len(top.Links), 2)
+	check.Equal(t, len(top.Links), 2)
 
 	// The search reads no link that gets no place, and no more than the total of a row with too few visits. So it misses
 	// this damage.
 	d.poke(store.LinkVisits, []byte("steady"), nil)
 	d.poke(store.Links, []byte("old-1"), []byte{0xff})
 	d.poke(store.LinkVisits, []byte("quiet"), []byte{1 << 3, 1, 0xff})
-	leading := must(d.m.VisitedLinks(VisitedQuery{
+	leading := check.Must(d.m.VisitedLinks(VisitedQuery{
 		Range: d.periods(d.now/oneDay*oneDay, oneDay, 1),
 		Top:   true,
 		Limit: 1,
 	}))
-	equal(t, leading.Links[0].Key, "crawled")
+	check.Equal(t, leading.Links[0].Key, "crawled")
 }
 
 // Folds of 512 links, of which each has one of 20 tags. A busy link has had visits in each hour of 400 days.
@@ -375,7 +376,7 @@ func BenchmarkFoldVisits(b *testing.B) {
 					past = append(past, referred(d.now-hour*60*minute, 1, fmt.Sprint(hour%20, ".example"), keys...))
 				}
 				d.ok(directly(1, past...))
-				check(b, d.m.db.Flush())
+				check.NoError(b, d.m.db.Flush())
 				b.ReportAllocs()
 				for b.Loop() {
 					b.StopTimer()
@@ -386,7 +387,7 @@ func BenchmarkFoldVisits(b *testing.B) {
 					d.ok(record(d.index, groupAt(d.now, 1, visited...)))
 					entry := d.entry(fold(512))
 					b.StartTimer()
-					must(d.m.Apply([]LogEntry{entry}))
+					check.Must(d.m.Apply([]LogEntry{entry}))
 				}
 			})
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func visitsAt(now int64, count uint64, country string) *pb.Visits {
@@ -66,11 +67,11 @@ func (w *world) visitCommand() *pb.Command {
 func (d *driver) checkSums(keys []string, tags ...string) {
 	d.t.Helper()
 	for _, tag := range tags {
-		got, want := must(d.m.SumVisits("", tag)), &pb.Visits{}
+		got, want := check.Must(d.m.SumVisits("", tag)), &pb.Visits{}
 		for _, key := range keys {
 			if link, err := d.m.Link(key); err == nil && (tag == "" || slices.Contains(link.Tags, tag)) {
 				_, row, err := d.m.Visits(key)
-				check(d.t, err)
+				check.NoError(d.t, err)
 				addCounts(want, row)
 			}
 		}
@@ -142,11 +143,11 @@ func testSumsFollowTheirLinks(t *testing.T, version uint32, rowsLeft int) {
 		d.apply(entry...)
 		replica.apply(entry...)
 		if step%53 == 52 {
-			check(t, replica.m.Restore(bytes.NewReader(replica.stream())))
+			check.NoError(t, replica.m.Restore(bytes.NewReader(replica.stream())))
 			d.checkSums(keys, tags...)
 		}
 	}
-	equal(t, replica.m.db.Applied(), d.m.db.Applied())
+	check.Equal(t, replica.m.db.Applied(), d.m.db.Applied())
 	_, row, _ := d.m.Visits("link")
 	if len(row.Days) != VisitDays || row.Hours[0] < uint32(d.now/(60*minute))-2*VisitHours {
 		t.Errorf("%d days, and the hours %v", len(row.Days), row.Hours)
@@ -161,7 +162,7 @@ func testSumsFollowTheirLinks(t *testing.T, version uint32, rowsLeft int) {
 	for i := 0; i < 256 && d.hasBacklog(); i++ {
 		d.ok(visitsOfLinks(visitsAt(d.now, 1, ""), "link"))
 	}
-	equal(t, d.count(store.VisitSums), rowsLeft) // nothing is left of the tags
+	check.Equal(t, d.count(store.VisitSums), rowsLeft) // nothing is left of the tags
 }
 
 // Links keep their days while the clock is wrong, so their sums must keep them too.
@@ -177,7 +178,7 @@ func TestSumsKeepTheirDaysWhileTheClockIsAhead(t *testing.T) {
 	d.now = now
 	d.ok(setClock(now, ""))
 	_, row, _ := d.m.Visits("link")
-	equal(t, fmt.Sprint(must(d.m.SumVisits("", "")).Days), fmt.Sprint(row.Days))
+	check.Equal(t, fmt.Sprint(check.Must(d.m.SumVisits("", "")).Days), fmt.Sprint(row.Days))
 }
 
 func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
@@ -196,12 +197,12 @@ func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
 	visits := visitsAt(d.now, 1, "DE")
 	for _, c := range []*pb.Command{visitsOfLinks(visits, keys...), missesIn("", visits)} {
 		older := cmd(VisitsForVersion(c.GetAddVisits(), 5))
-		equal(t, [2]uint32{Needs(c), Needs(older)}, [2]uint32{6, 1})
+		check.Equal(t, [2]uint32{Needs(c), Needs(older)}, [2]uint32{6, 1})
 		d.ok(older)
 	}
 	d.refused(pb.Code_INVALID, buildSums())
 	d.ok(raise(6))
-	equal(t, must(d.m.Misses("")).Visits, uint64(2))
+	check.Equal(t, check.Must(d.m.Misses("")).Visits, uint64(2))
 	d.ok(missesIn("gone.example", visits))
 
 	for range 2 { // before and after a restore
@@ -212,13 +213,13 @@ func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
 		d.apply(visitsOfLinks(visits, keys...), retagged("link-0", "new"), retagged("link-99", "new"))
 		d.ok(buildSums())
 		d.checkSums(keys, "", "new", "tag-0-0", "tag-1-1", "tag-98-14")
-		misses := must(d.m.Misses(DefaultDomain))
-		equal(t, fmt.Sprint(misses.Visits, misses.HourCounts), "4 [2]")
+		misses := check.Must(d.m.Misses(DefaultDomain))
+		check.Equal(t, fmt.Sprint(misses.Visits, misses.HourCounts), "4 [2]")
 		file := d.backup()
-		equal(t, d.ok(cmd(&pb.DeleteVisits{Missed: true})).Count, uint64(4))
-		equal(t, must(d.m.Misses("")).Visits, uint64(0))
-		equal(t, d.restore(file, 0).Code, pb.Code_OK)
-		equal(t, d.count(store.VisitSums), 0)
+		check.Equal(t, d.ok(cmd(&pb.DeleteVisits{Missed: true})).Count, uint64(4))
+		check.Equal(t, check.Must(d.m.Misses("")).Visits, uint64(0))
+		check.Equal(t, d.restore(file, 0).Code, pb.Code_OK)
+		check.Equal(t, d.count(store.VisitSums), 0)
 	}
 }
 
@@ -249,11 +250,11 @@ func TestSweepingSummedLinksIsSpreadOverEntries(t *testing.T) {
 	large := slices.Repeat([]*pb.Command{deleteLink("none")}, links)
 	for _, left := range []uint64{182, 64, 0} {
 		apply(large...)
-		equal(t, must(d.m.State()).Links, left)
-		equal(t, must(d.m.SumVisits("", "")).Visits, 2*left)
+		check.Equal(t, check.Must(d.m.State()).Links, left)
+		check.Equal(t, check.Must(d.m.SumVisits("", "")).Visits, 2*left)
 		replica.reopen()
 	}
-	equal(t, replica.m.db.Applied(), d.m.db.Applied())
+	check.Equal(t, replica.m.db.Applied(), d.m.db.Applied())
 }
 
 func TestWorkIncludesSums(t *testing.T) {
@@ -261,8 +262,8 @@ func TestWorkIncludesSums(t *testing.T) {
 	d.ok(buildSums())
 	add, create := visitsOfLinks(visitsAt(d.now, 1, ""), "a", "b"), alias("a")
 	create.GetCreateLink().Link.Tags = manyTags("tag")
-	equal(t, d.m.Work(add)-Work(add), 24)
-	equal(t, d.m.Work(create), Work(create)) // a new link has no visits
+	check.Equal(t, d.m.Work(add)-Work(add), 24)
+	check.Equal(t, d.m.Work(create), Work(create)) // a new link has no visits
 }
 
 // A client that repeats a deletion after a restore has undone it wants it to be made again.
@@ -273,9 +274,9 @@ func TestDeletingMissesAgainAfterARestore(t *testing.T) {
 	for range 2 {
 		remove := cmd(&pb.DeleteVisits{Missed: true})
 		remove.Idempotency = &pb.IdempotencyKey{Key: "once"}
-		equal(t, d.ok(remove).Count, uint64(2))
-		equal(t, must(d.m.Misses("")).Visits, uint64(0))
-		equal(t, d.restore(file, 0).Code, pb.Code_OK)
+		check.Equal(t, d.ok(remove).Count, uint64(2))
+		check.Equal(t, check.Must(d.m.Misses("")).Visits, uint64(0))
+		check.Equal(t, d.restore(file, 0).Code, pb.Code_OK)
 	}
 }
 
@@ -286,11 +287,11 @@ func TestARestoreBringsBackTheMissesOfTheBackup(t *testing.T) {
 	d.ok(raise(6))
 	upgraded := d.backup()
 	d.ok(missesIn("", visitsAt(d.now, 1, "")))
-	equal(t, d.ok(cmd(&pb.DeleteVisits{Missed: true})).Count, uint64(5))
+	check.Equal(t, d.ok(cmd(&pb.DeleteVisits{Missed: true})).Count, uint64(5))
 	for want, file := range map[uint64][]byte{0: older, 3: upgraded} {
-		equal(t, d.restore(file, 0).Code, pb.Code_OK)
-		equal(t, must(d.m.Misses("")).Visits, want)
+		check.Equal(t, d.restore(file, 0).Code, pb.Code_OK)
+		check.Equal(t, check.Must(d.m.Misses("")).Visits, want)
 		d.ok(cmd(&pb.AddVisits{Misses: 1}))
-		equal(t, must(d.m.Misses("")).Visits, want+1)
+		check.Equal(t, check.Must(d.m.Misses("")).Visits, want+1)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func addVisits(key string, v *pb.Visits) *pb.Command {
@@ -34,7 +35,7 @@ func TestVisitsAddUp(t *testing.T) {
 		Browsers:  map[string]uint64{"Firefox": 4},
 	}))
 	_, got, err := d.m.Visits("a")
-	check(t, err)
+	check.NoError(t, err)
 	want := &pb.Visits{
 		Visits:    7,
 		Bots:      1,
@@ -50,12 +51,12 @@ func TestVisitsAddUp(t *testing.T) {
 	d.ok(addVisits("b", want)) // a key without a link
 	d.ok(deleteLink("a"))
 	d.ok(addVisits("a", want))
-	equal(t, d.count(store.LinkVisits), 0)
+	check.Equal(t, d.count(store.LinkVisits), 0)
 	d.ok(cmd(&pb.AddVisits{Misses: 3}))
 	d.ok(cmd(&pb.AddVisits{Misses: 4}))
 	state, err := d.m.State()
-	check(t, err)
-	equal(t, state.Misses, uint64(7))
+	check.NoError(t, err)
+	check.Equal(t, state.Misses, uint64(7))
 }
 
 // crowds are more names than a row keeps. Some are in both.

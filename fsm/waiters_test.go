@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestWaitApplied(t *testing.T) {
 	d := newDriver(t)
 	ctx := context.Background()
-	check(t, d.m.WaitApplied(ctx, 0))
-	check(t, d.m.WaitApplied(ctx, d.index))
+	check.NoError(t, d.m.WaitApplied(ctx, 0))
+	check.NoError(t, d.m.WaitApplied(ctx, d.index))
 
 	const readers = 50
 	failed := make(chan error, readers)
@@ -28,9 +30,9 @@ func TestWaitApplied(t *testing.T) {
 		d.ok(generate(digits, 1))
 	}
 	for range readers {
-		check(t, <-failed)
+		check.NoError(t, <-failed)
 	}
-	equal(t, len(d.m.waiters.indexes), 0)
+	check.Equal(t, len(d.m.waiters.indexes), 0)
 }
 
 func TestWaitAppliedReturnsWithItsContext(t *testing.T) {
@@ -48,5 +50,5 @@ func TestWaitAppliedReturnsWithItsContext(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	equal(t, len(d.m.waiters.indexes), 0)
+	check.Equal(t, len(d.m.waiters.indexes), 0)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const allEvents = math.MaxUint32
@@ -42,7 +43,7 @@ func (d *driver) hook(id string) *pb.Webhook {
 }
 
 func (d *driver) backlog(id string) []*pb.WebhookEvent {
-	return must(d.m.WebhookEvents(d.hook(id), MaxWebhookBacklog, math.MaxInt))
+	return check.Must(d.m.WebhookEvents(d.hook(id), MaxWebhookBacklog, math.MaxInt))
 }
 
 func (d *driver) wantBacklog(id, want string) {
@@ -51,7 +52,7 @@ func (d *driver) wantBacklog(id, want string) {
 	for _, e := range d.backlog(id) {
 		got = append(got, strings.TrimSpace(fmt.Sprint(e.Sequence, " ", e.Type, " ", e.Key)))
 	}
-	equal(d.t, strings.Join(got, ", "), want)
+	check.Equal(d.t, strings.Join(got, ", "), want)
 }
 
 // sweepOf returns the next SweepWebhook.
@@ -66,7 +67,7 @@ func (d *driver) sweepOf(id string) *pb.Command {
 func TestWebhookQueues(t *testing.T) {
 	d := newDriver(t)
 	d.apply(alias("before"), visitedOnce("before"))
-	equal(t, d.count(store.Webhooks), 0)
+	check.Equal(t, d.count(store.Webhooks), 0)
 	d.apply(addWebhook("all", allEvents), addWebhook("deletions", 1<<pb.WebhookEvent_LINK_DELETED), addWebhook("other", allEvents),
 		cmd(&pb.PutDomain{Name: "b.example", Create: true}), cmd(&pb.PutWebhook{Id: "other", Domain: new("b.example")}))
 	d.apply(alias("a"), alias("a"), cmd(&pb.UpdateLink{Key: "a", Title: new("t")}), cmd(&pb.DeleteLink{Key: "a"}),
@@ -74,17 +75,17 @@ func TestWebhookQueues(t *testing.T) {
 	d.reopen()
 	d.wantBacklog("all", "1 LINK_CREATED a, 2 LINK_CHANGED a, 3 LINK_DELETED a, 4 LINK_CREATED ~b.example/a")
 	d.wantBacklog("other", "1 LINK_CREATED ~b.example/a")
-	equal(t, string(d.backlog("other")[0].Link), string(d.backlog("all")[3].Link))
+	check.Equal(t, string(d.backlog("other")[0].Link), string(d.backlog("all")[3].Link))
 
 	stale, failed := d.hook("all"), cmd(&pb.RecordDelivery{Id: "all", Revision: 1, Error: "down"})
 	d.apply(failed, failed)
-	equal(t, d.hook("all").Failures, uint32(1))
+	check.Equal(t, d.hook("all").Failures, uint32(1))
 	d.apply(cmd(&pb.PutWebhook{Id: "all"}), failed) // the failure belongs to the old settings
-	equal(t, d.hook("all").Failures, uint32(0))
+	check.Equal(t, d.hook("all").Failures, uint32(0))
 	d.apply(cmd(&pb.RecordDelivery{Id: "all", Head: 3}), cmd(&pb.RecordDelivery{Id: "all", Head: 2}))
 	d.wantBacklog("all", "4 LINK_CREATED ~b.example/a")
 	d.wantBacklog("deletions", "1 LINK_DELETED a")
-	equal(t, len(must(d.m.WebhookEvents(stale, 10, math.MaxInt))), 0)
+	check.Equal(t, len(check.Must(d.m.WebhookEvents(stale, 10, math.MaxInt))), 0)
 
 	d.refused(pb.Code_INVALID, cmd(&pb.RecordDelivery{Id: "all", Head: 5}))
 	d.refused(pb.Code_INVALID, cmd(&pb.PutWebhook{Id: "all", Interval: new(int64(0))}))
@@ -119,10 +120,10 @@ func TestWebhookVisits(t *testing.T) {
 			sum += v.Visits
 		}
 	}
-	equal(t, int(sum), 2*(linksPerEvent+1)+1+2*maxPeriods)
-	equal(t, len(events[0].Visits), linksPerEvent)
-	equal(t, events[0].To-events[0].From, minute)
-	equal(t, d.count(store.Webhooks), 1+len(events))
+	check.Equal(t, int(sum), 2*(linksPerEvent+1)+1+2*maxPeriods)
+	check.Equal(t, len(events[0].Visits), linksPerEvent)
+	check.Equal(t, events[0].To-events[0].From, minute)
+	check.Equal(t, d.count(store.Webhooks), 1+len(events))
 }
 
 func TestWebhooksInRestoresAndRecoveries(t *testing.T) {
@@ -134,14 +135,14 @@ func TestWebhooksInRestoresAndRecoveries(t *testing.T) {
 	d.prepare()
 	d.apply(alias("c"), cmd(&pb.RecordDelivery{Id: "w", Head: 1}))
 	d.ok(complete)
-	equal(t, d.hook("w").Pause, pb.Webhook_RUNNING)
+	check.Equal(t, d.hook("w").Pause, pb.Webhook_RUNNING)
 	d.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}))
 	d.wantBacklog("w", "2 LINK_CREATED b, 3 RESTORED, 4 LINK_CREATED c, 5 RESTORED, 60000000000001 RECOVERED")
-	equal(t, d.hook("w").Pause, pb.Webhook_BY_RECOVERY)
+	check.Equal(t, d.hook("w").Pause, pb.Webhook_BY_RECOVERY)
 
 	staging := elsewhere(t)
 	staging.restored(file, 1)
-	equal(t, staging.count(store.Webhooks), 0)
+	check.Equal(t, staging.count(store.Webhooks), 0)
 }
 
 // A receiver skips what is not above the last sequence number that it has seen, even in a history that is lost.
@@ -214,20 +215,20 @@ func TestSetClockCorrectsWebhooks(t *testing.T) {
 		t.Errorf("at %d: %v", now, h)
 	}
 	d.ok(cmd(&pb.RecordDelivery{Id: "w", Head: 2}))
-	equal(t, d.hook("w").Oldest, now)
-	equal(t, d.ok(setClock(now, "")).Count, uint64(0))
+	check.Equal(t, d.hook("w").Oldest, now)
+	check.Equal(t, d.ok(setClock(now, "")).Count, uint64(0))
 }
 
 func TestWebhookSecrets(t *testing.T) {
 	d := newDriver(t)
 	rotate := cmd(&pb.PutWebhook{Id: "w", Secret: []byte("second"), Overlap: minute})
 	d.apply(addWebhook("w", 0), rotate, rotate)
-	equal(t, string(d.hook("w").OldSecret), "first")
+	check.Equal(t, string(d.hook("w").OldSecret), "first")
 	if row := d.ok(cmd(&pb.PutWebhook{Id: "w"})).Webhook; row.Secret != nil || row.OldSecret != nil {
 		t.Fatal(row)
 	}
 	d.ok(cmd(&pb.PutWebhook{Id: "w", Secret: []byte("third")}))
-	equal(t, d.hook("w").OldSecretUntil, int64(0))
+	check.Equal(t, d.hook("w").OldSecretUntil, int64(0))
 }
 
 func setHeader(id, value string) *pb.Command {
@@ -238,18 +239,18 @@ func TestWebhookHeaders(t *testing.T) {
 	d := newDriver(t)
 	d.apply(addWebhook("w", 0), setHeader("w", "first"), setHeader("w", "second"))
 	shown := d.ok(cmd(&pb.PutWebhook{Id: "w"})).Webhook.Headers
-	equal(t, fmt.Sprint(len(shown), shown[0].Name, shown[0].Value), "1Authorization")
+	check.Equal(t, fmt.Sprint(len(shown), shown[0].Name, shown[0].Value), "1Authorization")
 	d.reopen()
-	equal(t, d.hook("w").Headers[0].Value, "second")
+	check.Equal(t, d.hook("w").Headers[0].Value, "second")
 	d.ok(cmd(&pb.PutWebhook{Id: "w", Headers: &pb.WebhookHeaders{}}))
-	equal(t, len(d.hook("w").Headers), 0)
+	check.Equal(t, len(d.hook("w").Headers), 0)
 }
 
 func TestOversizedEventCountsOnce(t *testing.T) {
 	d := newDriver(t)
 	dropped := cmd(&pb.RecordDelivery{Id: "w", Head: 1, Dropped: true})
 	d.apply(addWebhook("w", allEvents), alias("a"), alias("b"), dropped, dropped)
-	equal(t, d.hook("w").Dropped, uint64(1))
+	check.Equal(t, d.hook("w").Dropped, uint64(1))
 	d.wantBacklog("w", "2 LINK_CREATED b")
 }
 
@@ -283,12 +284,12 @@ func TestWebhookReplicasAreEqual(t *testing.T) {
 				commands = []*pb.Command{complete}
 			}
 			h.entries = append(h.entries, d.entry(commands...))
-			h.results = append(h.results, must(d.m.Apply(h.entries[i:]))[0])
+			h.results = append(h.results, check.Must(d.m.Apply(h.entries[i:]))[0])
 			h.applied, h.digests = append(h.applied, d.m.db.Applied()), append(h.digests, d.digest())
 		}
-		equal(t, h.results[60][0].Code, pb.Code_OK)
+		check.Equal(t, h.results[60][0].Code, pb.Code_OK)
 		r := &replica{driver: newDriver(t), h: h}
-		check(t, r.m.Restore(bytes.NewReader(start)))
+		check.NoError(t, r.m.Restore(bytes.NewReader(start)))
 		for r.next < len(h.entries) {
 			r.take(1+random.IntN(10), 0)
 			switch random.IntN(12) {
@@ -304,11 +305,11 @@ func TestWebhookReplicasAreEqual(t *testing.T) {
 			for _, e := range d.backlog(hook.Id) {
 				size += proto.Size(e)
 			}
-			equal(t, uint64(size), hook.Bytes)
+			check.Equal(t, uint64(size), hook.Bytes)
 			for d.do(cmd(&pb.DeleteWebhook{Id: hook.Id})); d.hook(hook.Id) != nil; {
 				d.ok(d.sweepOf(hook.Id))
 			}
 		}
-		equal(t, d.count(store.Webhooks), 0)
+		check.Equal(t, d.count(store.Webhooks), 0)
 	}
 }

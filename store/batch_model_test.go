@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // batchMachine runs a store and a sorted map with the same operations.
@@ -170,17 +172,17 @@ func (m *batchMachine) drop(*rapid.T) {
 
 func (m *batchMachine) reopen(t *rapid.T) {
 	m.drop(t)
-	check(t, m.db.Close())
+	check.NoError(t, m.db.Close())
 	m.db = openFS(t, m.fs)
 }
 
-func (m *batchMachine) flush(t *rapid.T) { check(t, m.db.Flush()) }
+func (m *batchMachine) flush(t *rapid.T) { check.NoError(t, m.db.Flush()) }
 
 func (m *batchMachine) restoreOwn(t *rapid.T) {
 	m.drop(t)
 	stream := streamOf(t, m.db)
 	a, err := m.db.Restore(strings.NewReader(string(stream)))
-	check(t, err)
+	check.NoError(t, err)
 	if a != m.applied {
 		t.Fatalf("restored %+v, want %+v", a, m.applied)
 	}
@@ -194,7 +196,7 @@ func (m *batchMachine) check(t *rapid.T) {
 	if m.b != nil && m.b.Err() != nil {
 		t.Fatal(m.b.Err())
 	}
-	v := must(m.db.View())
+	v := check.Must(m.db.View())
 	defer v.Close()
 	for _, table := range []Table{Keyspaces, UnusedKeys, UsedKeys, Meta} {
 		for _, r := range []interface {
@@ -202,7 +204,7 @@ func (m *batchMachine) check(t *rapid.T) {
 			Get(Table, []byte) ([]byte, bool, error)
 		}{m.db, v} {
 			var got []string
-			check(t, r.Scan(table, nil, nil, func(k, v []byte) bool {
+			check.NoError(t, r.Scan(table, nil, nil, func(k, v []byte) bool {
 				got = append(got, string(rowKey(nil, table, k)))
 				one, ok, err := r.Get(table, k)
 				if want := m.committed[got[len(got)-1]]; string(v) != want || string(one) != want || !ok || err != nil {
@@ -227,7 +229,7 @@ func TestBatchAgainstModel(t *testing.T) {
 		m.db = openFS(t, m.fs)
 		defer func() {
 			m.batch().Close()
-			check(t, m.db.Close())
+			check.NoError(t, m.db.Close())
 		}()
 		t.Repeat(map[string]func(*rapid.T){
 			"put": m.put, "add": m.add, "delete": m.del, "get": m.get, "get2": m.get,

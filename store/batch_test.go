@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Replicas group the same entries into different batches, and may skip reads. Neither may affect the chain.
@@ -23,18 +25,18 @@ func TestChainDoesNotDependOnBatching(t *testing.T) {
 		history[i] = ref.Applied()
 	}
 	_, digest = digestOf(t, ref)
-	check(t, ref.Close())
+	check.NoError(t, ref.Close())
 
 	rapid.Check(t, func(t *rapid.T) {
 		fs := vfs.NewMem()
 		db := openFS(t, fs)
-		defer func() { check(t, db.Close()) }()
+		defer func() { check.NoError(t, db.Close()) }()
 		for i := uint64(1); i <= entries; {
 			n := min(rapid.Uint64Range(1, 20).Draw(t, "entries in the batch"), entries+1-i)
 			commitEntries(t, db, i, n, history)
 			i += n
 			if rapid.IntRange(0, 4).Draw(t, "reopen") == 0 {
-				check(t, db.Close())
+				check.NoError(t, db.Close())
 				db = openFS(t, fs)
 			}
 		}
@@ -60,7 +62,7 @@ func commitEntries(t *rapid.T, db *DB, i, n uint64, history []Applied) {
 			t.Fatalf("entry %d: %+v, want %+v", i, b.Applied(), history[i])
 		}
 	}
-	check(t, b.Commit())
+	check.NoError(t, b.Commit())
 }
 
 func TestChainShowsEveryDifference(t *testing.T) {
@@ -101,13 +103,13 @@ func TestChainShowsEveryDifference(t *testing.T) {
 		db := openFS(t, vfs.NewMem())
 		b := db.NewBatch()
 		fn(b)
-		check(t, b.Err())
+		check.NoError(t, b.Err())
 		if other, dup := chains[b.Applied().Chain]; dup {
 			t.Errorf("%s and %s have the same chain", name, other)
 		}
 		chains[b.Applied().Chain] = name
 		b.Close()
-		check(t, db.Close())
+		check.NoError(t, db.Close())
 	}
 }
 
@@ -155,7 +157,7 @@ func TestBatchRefusesMisuse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			db := openFS(t, vfs.NewMem())
-			defer func() { check(t, db.Close()) }()
+			defer func() { check.NoError(t, db.Close()) }()
 			commit(t, db, 7, func(b *Batch) { b.Put(Links, []byte("there"), []byte("v")) })
 			b := db.NewBatch()
 			defer b.Close()
@@ -175,7 +177,7 @@ func TestBatchRefusesMisuse(t *testing.T) {
 
 func TestOneWriter(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	fill(t, db, 1, 5)
 	stream := streamOf(t, db)
 
@@ -198,7 +200,7 @@ func TestOneWriter(t *testing.T) {
 
 func TestRowsAreNotVisibleBeforeCommit(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	b := db.NewBatch()
 	defer b.Close()
 	b.Put(Links, []byte("k"), []byte("v"))
@@ -209,7 +211,7 @@ func TestRowsAreNotVisibleBeforeCommit(t *testing.T) {
 	if db.Applied() != (Applied{}) {
 		t.Fatal(db.Applied())
 	}
-	check(t, b.Commit())
+	check.NoError(t, b.Commit())
 	errInside := errors.New("inside")
 	ok, err := db.Use(Links, []byte("k"), func(v []byte) error {
 		if string(v) != "v" {
@@ -243,27 +245,27 @@ func TestManyAddedRows(t *testing.T) {
 			}
 		}
 		b.EndEntry(1, 1)
-		check(t, b.Commit())
+		check.NoError(t, b.Commit())
 		b.Close()
 		got, others := map[string]string{}, 0
-		check(t, db.Scan(Links, nil, nil, func(key, value []byte) bool {
+		check.NoError(t, db.Scan(Links, nil, nil, func(key, value []byte) bool {
 			got[string(key)] = string(value)
 			return true
 		}))
-		check(t, db.Scan(UsedKeys, nil, nil, func(_, _ []byte) bool {
+		check.NoError(t, db.Scan(UsedKeys, nil, nil, func(_, _ []byte) bool {
 			others++
 			return true
 		}))
 		if !maps.Equal(got, want) || others != count {
 			t.Errorf("%d rows: there are %d, want %d, and %d", count, len(got), len(want), others)
 		}
-		check(t, db.Close())
+		check.NoError(t, db.Close())
 	}
 }
 
 func TestPassedCountsDeletedRows(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	const rows = 100
 	passed := func(b *Batch) int {
 		if _, _, ok := b.Ceil(UnusedKeys, nil, key64(1)); !ok {
@@ -284,7 +286,7 @@ func TestPassedCountsDeletedRows(t *testing.T) {
 			t.Errorf("%d rows passed over, want %d", got, want)
 		}
 		b.EndEntry(db.Applied().Index+1, 1)
-		check(t, b.Commit())
+		check.NoError(t, b.Commit())
 		b.Close()
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const benchRows = 1_000_000
@@ -28,8 +30,8 @@ func benchValue() []byte {
 func benchDB(b *testing.B, rows uint64) (db *DB, dir string) {
 	b.Helper()
 	dir = b.TempDir()
-	db = must(Open(Options{Dir: dir}))
-	b.Cleanup(func() { check(b, db.Close()) })
+	db = check.Must(Open(Options{Dir: dir}))
+	b.Cleanup(func() { check.NoError(b, db.Close()) })
 	putRows(b, db, 0, rows, nil)
 	return db, dir
 }
@@ -45,7 +47,7 @@ func putRows(b *testing.B, db *DB, from, to uint64, took func(time.Duration)) {
 		}
 		batch.EndEntry(db.Applied().Index+1, 1)
 		start := time.Now()
-		check(b, batch.Commit())
+		check.NoError(b, batch.Commit())
 		if took != nil {
 			took(time.Since(start))
 		}
@@ -76,7 +78,7 @@ func BenchmarkBatch(b *testing.B) {
 				}
 				if commit {
 					batch.EndEntry(db.Applied().Index+1, 1)
-					check(b, batch.Commit())
+					check.NoError(b, batch.Commit())
 				}
 				batch.Close()
 			}
@@ -103,13 +105,13 @@ func putRow(b *testing.B, db *DB, key, value []byte) {
 	defer batch.Close()
 	batch.Put(Links, key, value)
 	batch.EndEntry(db.Applied().Index+1, 1)
-	check(b, batch.Commit())
+	check.NoError(b, batch.Commit())
 }
 
 func BenchmarkGet(b *testing.B) {
 	db, _ := benchDB(b, benchRows)
-	check(b, db.Flush())
-	check(b, asDB(db.current.Load().pdb).Compact(b.Context(), []byte{0}, []byte{0xff}, true))
+	check.NoError(b, db.Flush())
+	check.NoError(b, asDB(db.current.Load().pdb).Compact(b.Context(), []byte{0}, []byte{0xff}, true))
 	for _, hit := range []bool{true, false} {
 		b.Run(fmt.Sprintf("hit=%v", hit), func(b *testing.B) {
 			b.ReportAllocs()
@@ -134,7 +136,7 @@ func BenchmarkFlush(b *testing.B) {
 		done := make(chan time.Duration)
 		go func() {
 			start := time.Now()
-			check(b, db.Flush())
+			check.NoError(b, db.Flush())
 			done <- time.Since(start)
 		}()
 		var commits []time.Duration
@@ -158,11 +160,11 @@ func BenchmarkFlush(b *testing.B) {
 
 func BenchmarkStream(b *testing.B) {
 	db, _ := benchDB(b, benchRows)
-	check(b, db.Flush())
-	v := must(db.View())
+	check.NoError(b, db.Flush())
+	v := check.Must(db.View())
 	defer v.Close()
 	var buf bytes.Buffer
-	must(v.WriteTo(&buf))
+	check.Must(v.WriteTo(&buf))
 	for name, fn := range map[string]func() error{
 		"size": func() error {
 			_, err := v.StreamSize()
@@ -193,7 +195,7 @@ func BenchmarkStream(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(buf.Len()))
 			for range b.N {
-				check(b, fn())
+				check.NoError(b, fn())
 			}
 		})
 	}
@@ -201,17 +203,17 @@ func BenchmarkStream(b *testing.B) {
 
 func BenchmarkOpen(b *testing.B) {
 	dir := b.TempDir()
-	db := must(Open(Options{Dir: dir}))
+	db := check.Must(Open(Options{Dir: dir}))
 	putRows(b, db, 0, benchRows, nil)
-	check(b, db.Close())
+	check.NoError(b, db.Close())
 	b.ResetTimer()
 	for range b.N {
-		db := must(Open(Options{Dir: dir}))
+		db := check.Must(Open(Options{Dir: dir}))
 		if _, ok, err := db.Get(Links, mix(7)); !ok || err != nil {
 			b.Fatal(ok, err)
 		}
 		b.StopTimer() // Close waits for a compaction that Open may have started
-		check(b, db.Close())
+		check.NoError(b, db.Close())
 		b.StartTimer()
 	}
 }
@@ -231,7 +233,7 @@ func BenchmarkChain(b *testing.B) {
 		start := time.Now()
 		batch.EndEntry(db.Applied().Index+1, 1)
 		chain += time.Since(start)
-		check(b, batch.Commit())
+		check.NoError(b, batch.Commit())
 		batch.Close()
 	}
 	b.ReportMetric(100*float64(chain)/float64(b.Elapsed()), "%-chain")

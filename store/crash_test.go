@@ -13,6 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // crash returns what a power loss would leave of fs. Each unsynced block and directory entry survives with
@@ -44,17 +46,17 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 					}
 					b.EndEntry(index, 1)
 				}
-				check(t, b.Commit())
+				check.NoError(t, b.Commit())
 				b.Close()
 				history[index] = hashOf(t, db)
 				if rapid.IntRange(0, 5).Draw(t, "flush") == 0 {
-					check(t, db.Flush())
+					check.NoError(t, db.Flush())
 					flushed = index
 				}
 			}
 			percent := rapid.SampledFrom([]int{0, 10, 50, 90, 100}).Draw(t, "percent")
 			after := crash(fs, percent, rapid.Uint64().Draw(t, "seed"))
-			check(t, db.Close())
+			check.NoError(t, db.Close())
 
 			fs, db = after, openFS(t, after)
 			a := db.Applied()
@@ -66,23 +68,23 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 				t.Fatalf("reopened at %d, flushed up to %d", a.Index, flushed)
 			}
 			index, flushed = a.Index, a.Index
-			check(t, db.Flush())
+			check.NoError(t, db.Flush())
 		}
-		check(t, db.Close())
+		check.NoError(t, db.Close())
 	})
 }
 
 // hashOf returns a hash of all rows. It is much faster than a digest.
 func hashOf(t fataler, db *DB) uint64 {
 	t.Helper()
-	v := must(db.View())
-	defer func() { check(t, v.Close()) }()
+	v := check.Must(db.View())
+	defer func() { check.NoError(t, v.Close()) }()
 	if v.Applied() != db.Applied() {
 		t.Fatalf("view at %+v, db at %+v", v.Applied(), db.Applied())
 	}
 	sum := xxhash.New()
 	var row []byte
-	check(t, v.loadedRows(everyRow, func(key, value []byte) error {
+	check.NoError(t, v.loadedRows(everyRow, func(key, value []byte) error {
 		row = appendRow(row[:0], key, value)
 		_, err := sum.Write(row)
 		return err
@@ -92,16 +94,16 @@ func hashOf(t fataler, db *DB) uint64 {
 
 // hashFiles adds the names and contents of all files in a directory to sum.
 func hashFiles(sum *xxhash.Digest, fs vfs.FS, dir string) {
-	for _, name := range slices.Sorted(slices.Values(must(fs.List(dir)))) {
+	for _, name := range slices.Sorted(slices.Values(check.Must(fs.List(dir)))) {
 		path := fs.PathJoin(dir, name)
-		info := must(fs.Stat(path))
+		info := check.Must(fs.Stat(path))
 		fmt.Fprintln(sum, path, info.IsDir(), info.Size())
 		if info.IsDir() {
 			hashFiles(sum, fs, path)
 			continue
 		}
-		f := must(fs.Open(path))
-		must(sum.Write(must(io.ReadAll(f))))
+		f := check.Must(fs.Open(path))
+		check.Must(sum.Write(check.Must(io.ReadAll(f))))
 		_ = f.Close()
 	}
 }
@@ -182,12 +184,12 @@ func TestCrashDuringRestore(t *testing.T) {
 	compact(t, r.db)
 
 	c.record(true)
-	must(r.db.Restore(bytes.NewReader(r.stream)))
+	check.Must(r.db.Restore(bytes.NewReader(r.stream)))
 	answered := c.record(true)
 	r.db.retiring.Wait()
 	c.record(false)
 	pictures := append(c.pictures, crashPicture{"after", 0, crash(c.mem, 0, 0)})
-	check(t, r.db.Close())
+	check.NoError(t, r.db.Close())
 
 	seen := map[Applied]int{}
 	for i, p := range pictures {
@@ -207,7 +209,7 @@ func TestCrashDuringRestore(t *testing.T) {
 			t.Fatalf("picture %d (%d%%, at %s): leftovers: %q", i, p.percent, p.op, got)
 		}
 		fill(t, db, a.Index+1, a.Index+1)
-		check(t, db.Close())
+		check.NoError(t, db.Close())
 	}
 	if seen[r.oldA] == 0 || seen[r.newA] == 0 {
 		t.Fatalf("%d pictures, but only one outcome: %v", len(pictures), seen)
@@ -222,9 +224,9 @@ func TestCrashDuringOpen(t *testing.T) {
 	firstOpen := c.record(false)
 	fill(t, db, 1, 20)
 	want, _ := digestOf(t, db)
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 	c.record(true)
-	check(t, openFS(t, c).Close())
+	check.NoError(t, openFS(t, c).Close())
 	c.record(false)
 
 	for i, p := range c.pictures {
@@ -236,7 +238,7 @@ func TestCrashDuringOpen(t *testing.T) {
 			t.Fatalf("picture %d (%d%%, at %s): at %+v", i, p.percent, p.op, a)
 		}
 		fill(t, db, 21, 21)
-		check(t, db.Close())
+		check.NoError(t, db.Close())
 	}
 }
 
@@ -252,14 +254,14 @@ func TestCrashDuringFlushAndCompaction(t *testing.T) {
 		}
 	}
 	fillAndNote(1, 20)
-	check(t, db.Flush())
+	check.NoError(t, db.Flush())
 	fillAndNote(21, 30)
 	c.record(true)
-	check(t, db.Flush())
+	check.NoError(t, db.Flush())
 	flushed := c.record(true)
 	compact(t, db)
 	c.record(false)
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 
 	for i, p := range c.pictures {
 		db := openFS(t, p.fs)
@@ -267,6 +269,6 @@ func TestCrashDuringFlushAndCompaction(t *testing.T) {
 		if digest != history[a.Index] || a.Index < 20 || i >= flushed && a.Index < 30 {
 			t.Fatalf("picture %d of %d (%d%%, at %s): at %d", i, len(c.pictures), p.percent, p.op, a.Index)
 		}
-		check(t, db.Close())
+		check.NoError(t, db.Close())
 	}
 }

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // draftOf returns a Draft with a link for each key.
 func draftOf(db *DB, keys ...string) *Draft {
-	return must(db.NewDraft(func(put putFunc) (err error) {
+	return check.Must(db.NewDraft(func(put putFunc) (err error) {
 		for _, key := range keys {
 			err = errors.Join(err, put(Links, []byte(key), []byte("x")))
 		}
@@ -22,18 +24,18 @@ func draftOf(db *DB, keys ...string) *Draft {
 func TestChainCoversTheRowsOfADraft(t *testing.T) {
 	switched := func(edit func(*Draft), keys ...string) (Applied, [32]byte) {
 		db := openFS(t, vfs.NewMem())
-		defer func() { check(t, db.Close()) }()
+		defer func() { check.NoError(t, db.Close()) }()
 		d := draftOf(db, keys...)
 		edit(d)
 		b := half(t, db)
 		defer b.Close()
-		check(t, errors.Join(b.Switch(5, 1, d), d.Close()))
+		check.NoError(t, b.Switch(5, 1, d), d.Close())
 		return digestOf(t, db)
 	}
 	at, rows := switched(func(*Draft) {}, "a", "b")
 	editedAt, edited := switched(func(d *Draft) {
 		d.Put(Links, []byte("b"), make([]byte, draftBatch))
-		check(t, d.Settle())
+		check.NoError(t, d.Settle())
 		d.Put(Links, []byte("b"), []byte("y"))
 		d.Put(Links, []byte("b"), []byte("x"))
 		d.Delete(Links, []byte("c"))
@@ -58,9 +60,9 @@ func TestCrashDuringSwitch(t *testing.T) {
 
 func TestTracker(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	tracker, view, err := db.Track(Links)
-	check(t, errors.Join(err, view.Close()))
+	check.NoError(t, err, view.Close())
 	defer tracker.Close()
 	commit(t, db, 1, func(b *Batch) {
 		b.Put(Links, []byte("put"), nil)
@@ -70,12 +72,12 @@ func TestTracker(t *testing.T) {
 	})
 	for _, want := range [][]string{{"added", "deleted", "put"}, nil} {
 		view, changes, err := tracker.Next()
-		check(t, errors.Join(err, view.Close()))
+		check.NoError(t, err, view.Close())
 		if !slices.Equal(changes.Keys(Links), want) || changes.Len() != len(want) {
 			t.Errorf("%v, want %v", changes, want)
 		}
 	}
-	must(db.Restore(bytes.NewReader(streamOf(t, db))))
+	check.Must(db.Restore(bytes.NewReader(streamOf(t, db))))
 	if _, _, err := tracker.Next(); !errors.Is(err, ErrLostTrack) {
 		t.Errorf("after a Restore: %v", err)
 	}
@@ -84,16 +86,16 @@ func TestTracker(t *testing.T) {
 // A failed Pebble instance in which a writer is stuck cannot be closed, and so keeps the lock of its directory.
 func TestADraftFollowsOneThatWasAbandoned(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	first := draftOf(db, "a")
 	abandoned := first.s
 	abandoned.failure.set(errors.New("disk full"))
 	abandoned.inPebble.Add(1)
-	check(t, first.Close())
+	check.NoError(t, first.Close())
 	defer abandoned.pdb.Close()
 	second, err := db.NewDraft(func(putFunc) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
-	check(t, second.Close())
+	check.NoError(t, second.Close())
 }

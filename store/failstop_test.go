@@ -6,6 +6,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A failed write to the manifest is recorded, but hidden from Pebble, which would retry the flush forever.
@@ -19,11 +21,11 @@ func TestManifestFailureIsKeptFromPebble(t *testing.T) {
 	}))
 	f := &failStopFS{FS: broken, failure: newFailure("", func(error) bool { return false })}
 	manifest, err := f.Create("MANIFEST-000001", vfs.WriteCategoryUnspecified)
-	check(t, err)
+	check.NoError(t, err)
 	if n, err := manifest.Write([]byte("edit")); n != 4 || err != nil {
 		t.Errorf("write: %d, %v", n, err)
 	}
-	check(t, manifest.Sync())
+	check.NoError(t, manifest.Sync())
 	if !errors.Is(f.failure.Err(), ErrFailed) {
 		t.Error("the failure is lost:", f.failure.Err())
 	}

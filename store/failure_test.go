@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // failingStore returns a store with 20 flushed entries and faults to arm. fatal receives the errors passed
@@ -22,7 +24,7 @@ func failingStore(t *testing.T) (mem *vfs.MemFS, inj *faults, db *DB, fatal chan
 	o.OnFatal = func(err error) { fatal <- err }
 	o.Logger = newTestLog(t)
 	db, err := Open(o)
-	check(t, err)
+	check.NoError(t, err)
 	fill(t, db, 1, 20)
 	compact(t, db) // or a late compaction could get the fault that is meant for a flush
 	return mem, inj, db, fatal
@@ -43,9 +45,9 @@ func stopped(t *testing.T, db *DB, fatal chan error, want error) {
 		t.Errorf("Get: %x %v %v", value, ok, err)
 	}
 	v, err := db.View()
-	check(t, err)
-	must(v.Digest())
-	check(t, v.Close())
+	check.NoError(t, err)
+	check.Must(v.Digest())
+	check.NoError(t, v.Close())
 	if len(fatal) != 0 {
 		t.Errorf("OnFatal was called again: %v", <-fatal)
 	}
@@ -76,7 +78,7 @@ func TestFlushOnFullDisk(t *testing.T) {
 		t.Errorf("reopened at %+v, the last good flush was at 20", a)
 	}
 	fill(t, db, 21, 25)
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 }
 
 // Without a call of Flush: a flush by Pebble itself fails, and Commit must not block forever.
@@ -106,7 +108,7 @@ func TestCommitOnFullDisk(t *testing.T) {
 	if a := db.Applied(); a.Index != 20 {
 		t.Errorf("reopened at %+v", a)
 	}
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 }
 
 // Each write or sync of a flush fails in turn, and the following ones would succeed again, as after a
@@ -119,7 +121,7 @@ func TestFlushWithOneFailedWrite(t *testing.T) {
 		fill(t, ref, i, i)
 		_, want[i] = digestOf(t, ref)
 	}
-	check(t, ref.Close())
+	check.NoError(t, ref.Close())
 
 	failed := 0
 	for at := 1; ; at++ {
@@ -145,7 +147,7 @@ func TestFlushWithOneFailedWrite(t *testing.T) {
 			if digest != want[a.Index] || a.Index < 20 || first == nil && a.Index < 30 {
 				t.Fatalf("failed at %d (%s): %v, %v; reopened at %d", at, op, first, again, a.Index)
 			}
-			check(t, after.Close())
+			check.NoError(t, after.Close())
 		}
 		if !hit {
 			break
@@ -161,30 +163,30 @@ func TestFlushWithOneFailedWrite(t *testing.T) {
 func TestDamagedTable(t *testing.T) {
 	dir, fatal := t.TempDir(), make(chan error, 10)
 	o := Options{Dir: dir, OnFatal: func(err error) { fatal <- err }, CacheBytes: 1 << 20, MemTableBytes: 256 << 10}
-	db := must(Open(o))
+	db := check.Must(Open(o))
 	for i := uint64(1); i <= 2000; i++ {
 		commit(t, db, i, func(b *Batch) { b.Put(Links, key64(i*0x9E3779B97F4A7C15), bytes.Repeat(key64(i*i*i), 10)) })
 	}
 	compact(t, db) // so that no compaction replaces the files
-	check(t, db.Close())
-	db = must(Open(o)) // open before the damage: Pebble's background reads might find it during Open
-	tables := must(filepath.Glob(filepath.Join(dir, "state-*", "*.sst")))
+	check.NoError(t, db.Close())
+	db = check.Must(Open(o)) // open before the damage: Pebble's background reads might find it during Open
+	tables := check.Must(filepath.Glob(filepath.Join(dir, "state-*", "*.sst")))
 	for _, path := range tables {
-		f := must(os.OpenFile(path, os.O_RDWR, 0))
-		for at := must(f.Stat()).Size() / 4; at < must(f.Stat()).Size()/2; at += 512 {
+		f := check.Must(os.OpenFile(path, os.O_RDWR, 0))
+		for at := check.Must(f.Stat()).Size() / 4; at < check.Must(f.Stat()).Size()/2; at += 512 {
 			b := make([]byte, 1)
-			must(f.ReadAt(b, at))
+			check.Must(f.ReadAt(b, at))
 			b[0] ^= 0x40
-			must(f.WriteAt(b, at))
+			check.Must(f.WriteAt(b, at))
 		}
-		check(t, f.Close())
+		check.NoError(t, f.Close())
 	}
-	v := must(db.View())
+	v := check.Must(db.View())
 	_, err := v.Digest()
 	if !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Digest: %v", err)
 	}
-	check(t, v.Close())
+	check.NoError(t, v.Close())
 	if err := db.Scan(Links, nil, nil, func(_, _ []byte) bool { return true }); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Scan: %v", err)
 	}

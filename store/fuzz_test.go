@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // resealed returns the stream with valid checksums, counts and hash, so that damage in its content gets
@@ -61,7 +63,7 @@ func stored(t fataler, db *DB) model {
 	t.Helper()
 	rows := model{}
 	for table := Keyspaces; table <= lastTable; table++ {
-		check(t, db.Scan(table, nil, nil, func(key, value []byte) bool {
+		check.NoError(t, db.Scan(table, nil, nil, func(key, value []byte) bool {
 			rows[string(rowKey(nil, table, key))] = string(value)
 			return true
 		}))
@@ -82,7 +84,7 @@ func history(t fataler, data []byte) *DB {
 		b.EndEntry(index, uint64(data[0]))
 		data = rest
 	}
-	check(t, b.Commit())
+	check.NoError(t, b.Commit())
 	return db
 }
 
@@ -92,7 +94,7 @@ func restoreInto(t *testing.T, stream []byte) error {
 	t.Helper()
 	fs := vfs.NewMem()
 	db := openFS(t, fs)
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	fill(t, db, 1, 3)
 	old, oldDigest := digestOf(t, db)
 	before := files(t, fs)
@@ -114,7 +116,7 @@ func restoreInto(t *testing.T, stream []byte) error {
 		t.Fatalf("%d bytes left of %d", r.Len(), len(follows))
 	}
 	want, err := ReadStreamHeader(bytes.NewReader(stream))
-	check(t, err)
+	check.NoError(t, err)
 	if now, _ := digestOf(t, db); got != want || now != want {
 		t.Fatalf("restored %+v, now at %+v, the stream is at %+v", got, now, want)
 	}
@@ -130,7 +132,7 @@ func FuzzStream(f *testing.F) {
 	for _, seed := range []string{"", "\x01\x01\x01", "\x05\x02\x07\x06\x03\x04\x0b\xff\x08\x0c\xf0\x08\x0c"} {
 		db := history(f, []byte(seed))
 		stream := streamOf(f, db)
-		check(f, db.Close())
+		check.NoError(f, db.Close())
 		f.Add(stream, true)
 		f.Add(stream[:len(stream)-1], false)
 		f.Add(append(stream[:headerSize+10:headerSize+10], stream...), true)
@@ -171,12 +173,12 @@ func FuzzRestore(f *testing.F) {
 	f.Add([]byte("\x0c\xff\x08\x05\xff\x08\x06\x07\x08\x09\x0a"), uint(70_000), byte(0x80))
 	f.Fuzz(func(t *testing.T, rows []byte, at uint, wrong byte) {
 		db := history(t, rows[:min(len(rows), 64)])
-		defer func() { check(t, db.Close()) }()
+		defer func() { check.NoError(t, db.Close()) }()
 		stream := streamOf(t, db)
 		if !maps.Equal(stored(t, db), rowsOf(stream)) {
 			t.Fatal("the rows of the stream differ from those of the store")
 		}
-		check(t, restoreInto(t, stream))
+		check.NoError(t, restoreInto(t, stream))
 
 		at %= uint(len(stream))
 		damaged := stream[:at]

@@ -2,13 +2,14 @@ package store
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // listTable is a store with numbered rows in LinkLists.
@@ -20,16 +21,9 @@ type listTable struct {
 func newListTable(t *testing.T) listTable {
 	db, err := Open(Options{Dir: "data", FS: vfs.NewMem()})
 	l := listTable{t, db}
-	l.check(err)
-	t.Cleanup(func() { l.check(db.Close()) })
+	check.NoError(l, err)
+	t.Cleanup(func() { check.NoError(l, db.Close()) })
 	return l
-}
-
-func (l listTable) check(err error) {
-	l.Helper()
-	if err != nil {
-		l.Fatal(err)
-	}
 }
 
 func listKey(n int) []byte { return fmt.Appendf(nil, "%05d", n) }
@@ -45,25 +39,25 @@ func (l listTable) write(from, to int, puts ...int) {
 		b.Put(LinkLists, listKey(n), nil)
 	}
 	b.EndEntry(b.Applied().Index+1, 1)
-	l.check(b.Commit())
+	check.NoError(l, b.Commit())
 }
 
 // scan compares a Reader with a plain scan, and returns its steps. It calls meanwhile when the Reader is open.
 func (l listTable) scan(from, to int, meanwhile func()) int {
 	l.Helper()
 	r, err := l.db.Reader()
-	l.check(err)
+	check.NoError(l, err)
 	var got, want []string
-	l.check(l.db.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool {
+	check.NoError(l, l.db.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool {
 		want = append(want, string(key))
 		return true
 	}))
 	meanwhile()
-	l.check(r.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool {
+	check.NoError(l, r.Scan(LinkLists, listKey(from), listKey(to), func(key, _ []byte) bool {
 		got = append(got, string(key))
 		return true
 	}))
-	l.check(r.Close())
+	check.NoError(l, r.Close())
 	if !slices.Equal(got, want) {
 		l.Fatalf("rows %v, want %v", got, want)
 	}
@@ -105,7 +99,7 @@ func TestGapsDuringACommit(t *testing.T) {
 		s := l.db.current.Load()
 		begin := func() {
 			b := asDB(s.pdb).NewBatch()
-			l.check(errors.Join(b.Set(key, nil, nil), s.gaps.beforeCommit(b), b.Close()))
+			check.NoError(l, b.Set(key, nil, nil), s.gaps.beforeCommit(b), b.Close())
 		}
 		switch found {
 		case "before":
@@ -134,7 +128,7 @@ func TestGapsFoundBesideABatch(t *testing.T) {
 	b.Put(LinkLists, listKey(100), nil)
 	l.scan(0, 5000, func() {})
 	b.EndEntry(2, 1)
-	l.check(b.Commit())
+	check.NoError(l, b.Commit())
 	if steps := l.scan(0, 5000, func() {}); steps > 10 {
 		t.Errorf("a scan took %d steps", steps)
 	}
@@ -182,7 +176,7 @@ func TestGapsHideNoRowsFromABatch(t *testing.T) {
 			}
 			b.EndEntry(b.Applied().Index+1, 1)
 			if random.IntN(4) > 0 {
-				l.check(b.Commit())
+				check.NoError(l, b.Commit())
 				committed = rows
 			}
 			b.Close()

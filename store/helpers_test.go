@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // testLog logs messages to the test until it ends.
@@ -58,13 +60,6 @@ type fataler interface {
 	Fatalf(format string, args ...any)
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 func openFS(t fataler, fs vfs.FS) *DB {
 	t.Helper()
 	db, err := Open(smallOptions(fs))
@@ -74,13 +69,6 @@ func openFS(t fataler, fs vfs.FS) *DB {
 	return db
 }
 
-func check(t fataler, err error) {
-	if err != nil {
-		t.Helper()
-		t.Fatal(err)
-	}
-}
-
 // commit commits one entry in its own batch.
 func commit(t fataler, db *DB, index uint64, fn func(b *Batch)) {
 	t.Helper()
@@ -88,7 +76,7 @@ func commit(t fataler, db *DB, index uint64, fn func(b *Batch)) {
 	defer b.Close()
 	fn(b)
 	b.EndEntry(index, 1)
-	check(t, b.Commit())
+	check.NoError(t, b.Commit())
 }
 
 // fillEntry writes entry i of a test history: a new row, an overwritten row, a deleted row and a counter.
@@ -117,8 +105,8 @@ func fill(t fataler, db *DB, from, to uint64) {
 // compact moves everything to the last level, so that Pebble has no background work left.
 func compact(t testing.TB, db *DB) {
 	t.Helper()
-	check(t, db.Flush())
-	check(t, asDB(db.current.Load().pdb).Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+	check.NoError(t, db.Flush())
+	check.NoError(t, asDB(db.current.Load().pdb).Compact(t.Context(), []byte{0}, []byte{0xff}, false))
 }
 
 func key64(i uint64) []byte { return binary.BigEndian.AppendUint64(nil, i) }
@@ -126,10 +114,10 @@ func key64(i uint64) []byte { return binary.BigEndian.AppendUint64(nil, i) }
 func digestOf(t fataler, db *DB) (Applied, [32]byte) {
 	t.Helper()
 	v, err := db.View()
-	check(t, err)
-	defer func() { check(t, v.Close()) }()
+	check.NoError(t, err)
+	defer func() { check.NoError(t, v.Close()) }()
 	d, err := v.Digest()
-	check(t, err)
+	check.NoError(t, err)
 	if v.Applied() != db.Applied() {
 		t.Fatalf("view at %+v, db at %+v", v.Applied(), db.Applied())
 	}
@@ -139,13 +127,13 @@ func digestOf(t fataler, db *DB) (Applied, [32]byte) {
 func streamOf(t fataler, db *DB) []byte {
 	t.Helper()
 	v, err := db.View()
-	check(t, err)
-	defer func() { check(t, v.Close()) }()
+	check.NoError(t, err)
+	defer func() { check.NoError(t, v.Close()) }()
 	var buf bytes.Buffer
 	n, err := v.WriteTo(&buf)
-	check(t, err)
+	check.NoError(t, err)
 	size, err := v.StreamSize()
-	check(t, err)
+	check.NoError(t, err)
 	if n != size || n != int64(buf.Len()) {
 		t.Fatalf("StreamSize %d, WriteTo %d, written %d", size, n, buf.Len())
 	}
@@ -156,7 +144,7 @@ func streamOf(t fataler, db *DB) []byte {
 func files(t fataler, fs vfs.FS) []string {
 	t.Helper()
 	names, err := fs.List("data")
-	check(t, err)
+	check.NoError(t, err)
 	names = slices.DeleteFunc(names, func(s string) bool { return s == lockName })
 	slices.Sort(names)
 	return names

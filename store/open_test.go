@@ -15,6 +15,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // refused fails unless Open returns want, and, for a damaged state, advice for the operator.
@@ -39,19 +41,19 @@ func closedStore(t *testing.T) *vfs.MemFS {
 	fs := vfs.NewMem()
 	db := openFS(t, fs)
 	fill(t, db, 1, 40)
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 	return fs
 }
 
 func write(t *testing.T, fs vfs.FS, path, content string) {
 	t.Helper()
-	check(t, writeSynced(fs, path, []byte(content)))
+	check.NoError(t, writeSynced(fs, path, []byte(content)))
 }
 
 func TestOpenDamaged(t *testing.T) {
 	const state = "data/state-000001"
 	sstables := func(fs vfs.FS) (paths []string) {
-		for _, name := range must(fs.List(state)) {
+		for _, name := range check.Must(fs.List(state)) {
 			if strings.HasSuffix(name, ".sst") {
 				paths = append(paths, state+"/"+name)
 			}
@@ -90,7 +92,7 @@ func TestOpenDamaged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := closedStore(t)
-			check(t, damage(fs))
+			check.NoError(t, damage(fs))
 			before := files(t, fs)
 			refused(t, fs, ErrCorrupt)
 			if after := files(t, fs); !slices.Equal(after, before) {
@@ -103,17 +105,17 @@ func TestOpenDamaged(t *testing.T) {
 // Without a pointer, Open uses the first state as it is: it may be the only data there is.
 func TestOpenAdoptsTheFirstState(t *testing.T) {
 	fs := closedStore(t)
-	check(t, fs.Remove("data/"+pointerName))
+	check.NoError(t, fs.Remove("data/"+pointerName))
 	db := openFS(t, fs)
 	if db.Applied().Index != 40 {
 		t.Errorf("at %+v", db.Applied())
 	}
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 }
 
 func TestOpenRemovesLeftovers(t *testing.T) {
 	fs := closedStore(t)
-	check(t, fs.MkdirAll("data/state-000002/load", 0o755))
+	check.NoError(t, fs.MkdirAll("data/state-000002/load", 0o755))
 	write(t, fs, "data/state-000002/load/000001.sst", "half a table")
 	write(t, fs, "data/"+pointerTemp, "state-0")
 	write(t, fs, "data/somebody-elses", "")
@@ -121,7 +123,7 @@ func TestOpenRemovesLeftovers(t *testing.T) {
 	if got, want := files(t, fs), []string{pointerName, "somebody-elses", stateName(1)}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 }
 
 func TestOpenUnknownLayout(t *testing.T) {
@@ -130,16 +132,16 @@ func TestOpenUnknownLayout(t *testing.T) {
 	b := db.NewBatch()
 	row := Applied{Index: 1}.encode()
 	row[0] = layoutVersion + 1
-	check(t, asBatch(b.pb).Set(appliedKey, row, nil))
-	check(t, asDB(db.current.Load().pdb).Apply(asBatch(b.pb), pebble.NoSync))
+	check.NoError(t, asBatch(b.pb).Set(appliedKey, row, nil))
+	check.NoError(t, asDB(db.current.Load().pdb).Apply(asBatch(b.pb), pebble.NoSync))
 	b.Close()
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 	refused(t, fs, ErrVersion)
 }
 
 func TestOpenUnwritable(t *testing.T) {
 	under := filepath.Join(t.TempDir(), "a file")
-	check(t, os.WriteFile(under, nil, 0o600))
+	check.NoError(t, os.WriteFile(under, nil, 0o600))
 	if _, err := Open(Options{Dir: filepath.Join(under, "data")}); !errors.Is(err, ErrUnwritable) {
 		t.Errorf("under a file: %v", err)
 	}
@@ -166,23 +168,23 @@ func TestOpenLocked(t *testing.T) {
 	db := openFS(t, mem)
 	refused(t, mem, ErrLocked)
 	fill(t, db, 1, 1)
-	check(t, db.Close())
-	check(t, openFS(t, mem).Close())
+	check.NoError(t, db.Close())
+	check.NoError(t, openFS(t, mem).Close())
 
 	dir := t.TempDir()
 	other := exec.Command(os.Args[0])
 	other.Env = append(os.Environ(), lockerEnv+"="+dir)
-	in, out := must(other.StdinPipe()), must(other.StdoutPipe())
-	check(t, other.Start())
-	if line := string(must(io.ReadAll(io.LimitReader(out, 5)))); line != "open\n" {
+	in, out := check.Must(other.StdinPipe()), check.Must(other.StdoutPipe())
+	check.NoError(t, other.Start())
+	if line := string(check.Must(io.ReadAll(io.LimitReader(out, 5)))); line != "open\n" {
 		t.Fatalf("the other process printed %q", line)
 	}
 	if _, err := Open(Options{Dir: dir}); !errors.Is(err, ErrLocked) {
 		t.Errorf("open in another process: %v", err)
 	}
-	check(t, in.Close())
-	check(t, other.Wait())
-	check(t, must(Open(Options{Dir: dir})).Close())
+	check.NoError(t, in.Close())
+	check.NoError(t, other.Wait())
+	check.NoError(t, check.Must(Open(Options{Dir: dir})).Close())
 }
 
 // TestMain also runs the other process of TestOpenLocked.
@@ -196,7 +198,7 @@ func TestMain(m *testing.M) {
 
 // holdStore keeps the store open until stdin ends.
 func holdStore(dir string) {
-	db := must(Open(Options{Dir: dir}))
+	db := check.Must(Open(Options{Dir: dir}))
 	os.Stdout.WriteString("open\n")
 	_, _ = io.Copy(io.Discard, os.Stdin)
 	if err := db.Close(); err != nil {
@@ -207,8 +209,8 @@ func holdStore(dir string) {
 func TestClosed(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
 	fill(t, db, 1, 2)
-	check(t, db.Close())
-	check(t, db.Close())
+	check.NoError(t, db.Close())
+	check.NoError(t, db.Close())
 	_, _, getErr := db.Get(Links, nil)
 	_, useErr := db.Use(Links, nil, nil)
 	_, viewErr := db.View()
@@ -233,12 +235,12 @@ func TestCloseFlushes(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	db := openFS(t, mem)
 	fill(t, db, 1, 10)
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 	db = openFS(t, crash(mem, 0, 0))
 	if db.Applied().Index != 10 {
 		t.Errorf("at %+v", db.Applied())
 	}
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 }
 
 func TestTableNames(t *testing.T) {

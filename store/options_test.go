@@ -6,26 +6,26 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	testcheck "github.com/kgs-cluster/kgs/test/support/check"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Memtables take their memory from the block cache. If they take all of it, every lookup reads a whole filter.
 func TestMemtablesLeaveRoomForBlocks(t *testing.T) {
-	db := must(Open(Options{Dir: "data", FS: vfs.NewMem(), CacheBytes: 8 << 20}))
-	defer func() { check(t, db.Close()) }()
+	db := check.Must(Open(Options{Dir: "data", FS: vfs.NewMem(), CacheBytes: 8 << 20}))
+	defer func() { check.NoError(t, db.Close()) }()
 	value := make([]byte, 64<<10)
 	rows := 3 * db.opts.MemTableBytes / uint64(len(value)) // memtables start small
 	write := func() {
 		for range rows {
 			commit(t, db, db.Applied().Index+1, func(b *Batch) { b.Put(Links, []byte("large"), value) })
 		}
-		check(t, db.Flush())
+		check.NoError(t, db.Flush())
 	}
 	wantHits := func(when string) {
 		before := asCache(db.cache).Metrics().Hits
 		for range 100 {
 			_, _, err := db.Get(Meta, []byte("small"))
-			check(t, err)
+			check.NoError(t, err)
 		}
 		if hits := asCache(db.cache).Metrics().Hits - before; hits < 99 {
 			t.Errorf("%s: %d hits in 100 lookups of one row", when, hits)
@@ -36,23 +36,23 @@ func TestMemtablesLeaveRoomForBlocks(t *testing.T) {
 	wantHits("after writes")
 
 	d := draftOf(db, "a")
-	check(t, db.Scan(Meta, nil, nil, func(_, _ []byte) bool { // a restore scans the state, which pins a memtable
+	check.NoError(t, db.Scan(Meta, nil, nil, func(_, _ []byte) bool { // a restore scans the state, which pins a memtable
 		write()
 		for range rows {
 			d.Put(Links, []byte("large"), value)
 		}
-		check(t, d.Settle())
+		check.NoError(t, d.Settle())
 		wantHits("beside a draft")
 		return false
 	}))
-	check(t, d.Close())
+	check.NoError(t, d.Close())
 }
 
 // Visits move links within lists all the time. Each flush has their deletions, and its files span other tables.
 func TestMovedRowsDoNotRewriteTheLastLevel(t *testing.T) {
-	testcheck.Bubble(t, func(t *testing.T) {
-		db := must(Open(Options{Dir: "data", FS: vfs.NewMem()}))
-		defer func() { check(t, db.Close()) }()
+	check.Bubble(t, func(t *testing.T) {
+		db := check.Must(Open(Options{Dir: "data", FS: vfs.NewMem()}))
+		defer func() { check.NoError(t, db.Close()) }()
 		const links = 500
 		move := func(round uint64) {
 			commit(t, db, round, func(b *Batch) {
@@ -61,7 +61,7 @@ func TestMovedRowsDoNotRewriteTheLastLevel(t *testing.T) {
 					b.Put(LinkLists, key64(round*links+i), nil)
 				}
 			})
-			check(t, db.Flush())
+			check.NoError(t, db.Flush())
 			synctest.Wait()
 		}
 		compactions := func() int64 { return asDB(db.current.Load().pdb).Metrics().Compact.Count }

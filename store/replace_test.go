@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 type putFunc = func(t Table, key, value []byte) error
@@ -21,7 +23,7 @@ func half(t fataler, db *DB) *Batch {
 	fillEntry(b, at+1)
 	b.EndEntry(at+1, 1)
 	b.Put(Links, []byte("open entry"), []byte("x"))
-	check(t, b.Err())
+	check.NoError(t, b.Err())
 	return b
 }
 
@@ -40,17 +42,17 @@ func TestReplace(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	db := openFS(t, fs)
 	fill(t, db, 1, 20)
-	old := must(db.View())
+	old := check.Must(db.View())
 	b := half(t, db)
-	check(t, b.Replace(30, 7, keepLinks(b)))
-	check(t, errors.Join(onlyMisuse(b.Err()), onlyMisuse(b.Commit())))
+	check.NoError(t, b.Replace(30, 7, keepLinks(b)))
+	check.NoError(t, onlyMisuse(b.Err()), onlyMisuse(b.Commit()))
 	b.Close()
 	if a := db.Applied(); a.Index != 30 || a.Term != 7 {
 		t.Fatalf("at %+v", a)
 	}
 	for table, want := range map[Table]bool{Links: true, Meta: true, UsedKeys: false} {
 		found := false
-		check(t, db.Scan(table, nil, nil, func(_, _ []byte) bool {
+		check.NoError(t, db.Scan(table, nil, nil, func(_, _ []byte) bool {
 			found = true
 			return false
 		}))
@@ -66,17 +68,17 @@ func TestReplace(t *testing.T) {
 	if _, ok, err := old.Get(UsedKeys, key64(1)); !ok || err != nil || old.Applied().Index != 20 {
 		t.Errorf("an earlier view has changed: %v, %v, %+v", ok, err, old.Applied())
 	}
-	check(t, old.Close())
+	check.NoError(t, old.Close())
 	fill(t, db, 31, 33)
 
 	want, digest := digestOf(t, db)
-	check(t, db.Flush())
-	check(t, db.Close())
+	check.NoError(t, db.Flush())
+	check.NoError(t, db.Close())
 	db = openFS(t, crash(fs, 0, 1))
 	if a, d := digestOf(t, db); a != want || d != digest {
 		t.Fatalf("after a power loss at %+v, want %+v", a, want)
 	}
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 }
 
 func onlyMisuse(err error) error {
@@ -90,12 +92,12 @@ func onlyMisuse(err error) error {
 func TestReplaceEntersTheChain(t *testing.T) {
 	replaced := func(key, value string) Applied {
 		db := openFS(t, vfs.NewMem())
-		defer func() { check(t, db.Close()) }()
+		defer func() { check.NoError(t, db.Close()) }()
 		fill(t, db, 1, 3)
 		b := db.NewBatch()
 		defer b.Close()
 		b.Put(Meta, []byte("same"), nil)
-		check(t, b.Replace(4, 1, func(put putFunc) error { return put(Links, []byte(key), []byte(value)) }))
+		check.NoError(t, b.Replace(4, 1, func(put putFunc) error { return put(Links, []byte(key), []byte(value)) }))
 		return db.Applied()
 	}
 	base := replaced("ab", "cd")
@@ -114,7 +116,7 @@ var errRows = errors.New("no more rows")
 // If rows returns an error, the old state is unchanged, without any write of the batch.
 func TestReplaceThatFails(t *testing.T) {
 	r := newRestoreBench(t, vfs.NewMem(), 10)
-	defer func() { check(t, r.db.Close()) }()
+	defer func() { check.NoError(t, r.db.Close()) }()
 	for what, fail := range map[string]struct {
 		rows func(b *Batch, put putFunc) error
 		want error
@@ -162,13 +164,13 @@ func crashDuring(t *testing.T, replace func(db *DB, b *Batch, index uint64) erro
 	compact(t, r.db)
 	b := half(t, r.db)
 	c.record(true)
-	check(t, replace(r.db, b, r.oldA.Index+2))
+	check.NoError(t, replace(r.db, b, r.oldA.Index+2))
 	answered := c.record(true)
 	b.Close()
 	r.db.retiring.Wait()
 	c.record(false)
 	newA, newD := digestOf(t, r.db)
-	check(t, r.db.Close())
+	check.NoError(t, r.db.Close())
 	seen := map[Applied]int{}
 	for i, p := range c.pictures {
 		db := openFS(t, p.fs)
@@ -177,7 +179,7 @@ func crashDuring(t *testing.T, replace func(db *DB, b *Batch, index uint64) erro
 			t.Fatalf("picture %d of %d (%d%%, at %s): at %+v", i, len(c.pictures), p.percent, p.op, a)
 		}
 		seen[a]++
-		check(t, db.Close())
+		check.NoError(t, db.Close())
 	}
 	if seen[r.oldA] == 0 || seen[newA] == 0 {
 		t.Fatalf("%d pictures, but only one outcome: %v", len(c.pictures), seen)
@@ -186,23 +188,23 @@ func crashDuring(t *testing.T, replace func(db *DB, b *Batch, index uint64) erro
 
 func TestWriteTables(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	fill(t, db, 1, 300)
-	v := must(db.View())
+	v := check.Must(db.View())
 	defer v.Close()
 	var stream bytes.Buffer
 	n, err := v.WriteTables(&stream, UsedKeys, Meta)
-	check(t, err)
+	check.NoError(t, err)
 	if n != int64(stream.Len()) {
 		t.Errorf("%d bytes written, WriteTables returned %d", stream.Len(), n)
 	}
 	sr, err := NewStreamReader(&stream)
-	check(t, err)
+	check.NoError(t, err)
 	if sr.Applied() != db.Applied() {
 		t.Errorf("at %+v", sr.Applied())
 	}
 	for _, table := range []Table{UsedKeys, Meta} {
-		check(t, db.Scan(table, nil, nil, func(key, value []byte) bool {
+		check.NoError(t, db.Scan(table, nil, nil, func(key, value []byte) bool {
 			gotT, gotK, gotV, err := sr.Next()
 			if err != nil || gotT != table || !bytes.Equal(gotK, key) || !bytes.Equal(gotV, value) {
 				t.Errorf("%s %x %x %v, want %s %x %x", gotT, gotK, gotV, err, table, key, value)

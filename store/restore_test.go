@@ -13,6 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // restoreBench is a store with an old state, and a stream with a different, larger state.
@@ -36,11 +38,11 @@ func newRestoreBench(t testing.TB, fs vfs.FS, entries uint64) *restoreBench {
 	}
 	r := &restoreBench{fs: fs, stream: streamOf(t, src)}
 	r.newA, r.newD = digestOf(t, src)
-	check(t, src.Close())
+	check.NoError(t, src.Close())
 
 	r.db = openFS(t, fs)
 	fill(t, r.db, 1, 50)
-	check(t, r.db.Flush())
+	check.NoError(t, r.db.Flush())
 	r.oldA, r.oldD = digestOf(t, r.db)
 	r.filesBefore = files(t, fs)
 	return r
@@ -59,7 +61,7 @@ func (r *restoreBench) untouched(t testing.TB, what any) {
 	b := r.db.NewBatch()
 	b.Put(Links, nil, nil)
 	b.EndEntry(r.oldA.Index+1, 1)
-	check(t, b.Err())
+	check.NoError(t, b.Err())
 	b.Close()
 }
 
@@ -74,7 +76,7 @@ var errReader = errors.New("the peer hung up")
 
 func TestRestoreFromFailingReader(t *testing.T) {
 	r := newRestoreBench(t, vfs.NewMem(), 1000) // three blocks
-	defer func() { check(t, r.db.Close()) }()
+	defer func() { check.NoError(t, r.db.Close()) }()
 	var cuts []int
 	for at := 0; at < len(r.stream); at += orShort(4096, 40_000) {
 		cuts = append(cuts, at)
@@ -93,7 +95,7 @@ func TestRestoreFromFailingReader(t *testing.T) {
 		}
 		r.untouched(t, at)
 	}
-	must(r.db.Restore(bytes.NewReader(r.stream)))
+	check.Must(r.db.Restore(bytes.NewReader(r.stream)))
 	r.restored(t)
 }
 
@@ -103,7 +105,7 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestRestoreFromDamagedStream(t *testing.T) {
 	r := newRestoreBench(t, vfs.NewMem(), 1000)
-	defer func() { check(t, r.db.Close()) }()
+	defer func() { check.NoError(t, r.db.Close()) }()
 	step := len(r.stream)/orShort(150, 15) + 1
 	for at := 0; at < len(r.stream); at += step {
 		damaged := bytes.Clone(r.stream)
@@ -171,14 +173,14 @@ func TestRestoreOnFullDisk(t *testing.T) {
 	// Exclude the old state's own background writes, which would stop the store (see failure_test.go).
 	inj := &faults{filter: func(op errorfs.Op) bool { return !strings.Contains(op.Path, stateName(firstState)) }}
 	r := newRestoreBench(t, errorfs.Wrap(vfs.NewMem(), inj), 300)
-	defer func() { check(t, r.db.Close()) }()
+	defer func() { check.NoError(t, r.db.Close()) }()
 	for at := 1; ; at++ {
 		inj.arm(at, false, syscall.ENOSPC)
 		_, err := r.db.Restore(bytes.NewReader(r.stream))
 		hit, op := inj.hit()
 		inj.arm(0, false, nil)
 		if !hit {
-			check(t, err)
+			check.NoError(t, err)
 			break
 		}
 		// The pointer was renamed, but the sync failed. It is unknown which state a power loss would leave,
@@ -202,12 +204,12 @@ func TestRestoreOnFullDisk(t *testing.T) {
 
 func TestReadersAcrossRestore(t *testing.T) {
 	r := newRestoreBench(t, vfs.NewMem(), 300)
-	v := must(r.db.View())
+	v := check.Must(r.db.View())
 	var during []string
 	rows := 0
-	check(t, r.db.Scan(Links, nil, nil, func(_, _ []byte) bool {
+	check.NoError(t, r.db.Scan(Links, nil, nil, func(_, _ []byte) bool {
 		if rows++; rows == 10 {
-			must(r.db.Restore(bytes.NewReader(r.stream)))
+			check.Must(r.db.Restore(bytes.NewReader(r.stream)))
 			r.restored(t)
 			during = files(t, r.fs)
 			// Reads during the scan see the new state.
@@ -224,18 +226,18 @@ func TestReadersAcrossRestore(t *testing.T) {
 		t.Errorf("during the scan: %q", during)
 	}
 	for range 10 { // gives a state that was removed too early time to fail
-		must(r.db.Restore(bytes.NewReader(r.stream)))
+		check.Must(r.db.Restore(bytes.NewReader(r.stream)))
 	}
-	if d := must(v.Digest()); d != r.oldD || v.Applied() != r.oldA {
+	if d := check.Must(v.Digest()); d != r.oldD || v.Applied() != r.oldA {
 		t.Error("the view has changed")
 	}
-	check(t, v.Close())
+	check.NoError(t, v.Close())
 	fill(t, r.db, r.newA.Index+1, r.newA.Index+20)
 	r.db.retiring.Wait()
 	if got, want := files(t, r.fs), []string{pointerName, stateName(12)}; !slices.Equal(got, want) {
 		t.Errorf("after the last reader: %q, want %q", got, want)
 	}
-	check(t, r.db.Close())
+	check.NoError(t, r.db.Close())
 	if _, err := v.Digest(); !errors.Is(err, ErrClosed) {
 		t.Errorf("closed view: %v", err)
 	}
@@ -282,10 +284,10 @@ func TestConcurrentReadersAndRestores(t *testing.T) {
 		return errors.Join(err, v.Close())
 	})
 	for i := uint64(0); i < 15; i++ {
-		must(r.db.Restore(bytes.NewReader(r.stream)))
+		check.Must(r.db.Restore(bytes.NewReader(r.stream)))
 		fill(t, r.db, r.newA.Index+1, r.newA.Index+30)
 	}
 	close(stop)
 	wg.Wait()
-	check(t, r.db.Close())
+	check.NoError(t, r.db.Close())
 }

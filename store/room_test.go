@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // smallDisk has space for a limited number of bytes. A write that exceeds it is written partially.
@@ -67,7 +69,7 @@ func TestWritesWaitForRoom(t *testing.T) {
 		return waits.Add(1) < 100_000 // a write that always starts over would never finish
 	}
 	db, err := Open(o)
-	check(t, err)
+	check.NoError(t, err)
 	disk.exhaust()
 	ref := openFS(t, vfs.NewMem())
 	entries := orShort[uint64](10, 1) // in each round
@@ -75,11 +77,11 @@ func TestWritesWaitForRoom(t *testing.T) {
 		for _, db := range []*DB{db, ref} {
 			fill(t, db, entries*i+1, entries*(i+1))
 			if i%20 == 19 {
-				check(t, db.Flush())
+				check.NoError(t, db.Flush())
 			}
 		}
 	}
-	check(t, db.Close())
+	check.NoError(t, db.Close())
 	if waits.Load() == 0 {
 		t.Error("the disk was never full")
 	}
@@ -88,7 +90,7 @@ func TestWritesWaitForRoom(t *testing.T) {
 	if wantAt, want := digestOf(t, ref); at != wantAt || got != want {
 		t.Errorf("%x at %v, want %x at %v", got, at, want, wantAt)
 	}
-	check(t, errors.Join(db.Close(), ref.Close()))
+	check.NoError(t, db.Close(), ref.Close())
 }
 
 // If AwaitRoom returns false, as it does during a shutdown, the write fails.
@@ -105,7 +107,7 @@ func TestWaitingForRoomEnds(t *testing.T) {
 		return false
 	}
 	db, err := Open(o)
-	check(t, err)
+	check.NoError(t, err)
 	disk.exhaust()
 	fill(t, db, 1, 10)
 	flushed := make(chan error, 1)
@@ -133,16 +135,16 @@ func TestReplaceWaitsForRoom(t *testing.T) {
 		return n < 1000
 	}
 	db, err := Open(o)
-	check(t, err)
+	check.NoError(t, err)
 	ref := openFS(t, vfs.NewMem())
 	for i, db := range []*DB{db, ref} {
 		fill(t, db, 1, 200)
-		check(t, db.Flush())
+		check.NoError(t, db.Flush())
 		if i == 0 {
 			disk.exhaust()
 		}
 		b := half(t, db)
-		check(t, b.Replace(300, 1, keepLinks(b)))
+		check.NoError(t, b.Replace(300, 1, keepLinks(b)))
 		b.Close()
 	}
 	at, got := digestOf(t, db)
@@ -152,8 +154,8 @@ func TestReplaceWaitsForRoom(t *testing.T) {
 	if waits.Load() == 0 {
 		t.Error("the disk was never full")
 	}
-	check(t, errors.Join(db.Close(), ref.Close()))
-	if states := must(listStates(disk, o.Dir)); len(states) != 1 {
+	check.NoError(t, db.Close(), ref.Close())
+	if states := check.Must(listStates(disk, o.Dir)); len(states) != 1 {
 		t.Errorf("the failed attempts have left states: %v", states)
 	}
 }

@@ -9,13 +9,15 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestStreamRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		db := openFS(t, vfs.NewMem())
-		defer func() { check(t, db.Close()) }()
+		defer func() { check.NoError(t, db.Close()) }()
 		big := rapid.SampledFrom([]int{0, 0, 0, 0, 0, 0, 0, 0, 0, blockTarget - 40, blockTarget, 3 * blockTarget})
 		n := rapid.IntRange(0, orShort(30, 5)).Draw(t, "rows")
 		b := db.NewBatch()
@@ -25,7 +27,7 @@ func TestStreamRoundTrip(t *testing.T) {
 			b.Put(drawTable.Draw(t, "table"), drawKey.Draw(t, "key"), value)
 		}
 		b.EndEntry(rapid.Uint64Range(1, 1<<60).Draw(t, "index"), rapid.Uint64().Draw(t, "term"))
-		check(t, b.Commit())
+		check.NoError(t, b.Commit())
 		b.Close()
 
 		stream := streamOf(t, db)
@@ -35,7 +37,7 @@ func TestStreamRoundTrip(t *testing.T) {
 		}
 		var seen uint64
 		for table := Keyspaces; table <= lastTable; table++ {
-			check(t, db.Scan(table, nil, nil, func(_, _ []byte) bool {
+			check.NoError(t, db.Scan(table, nil, nil, func(_, _ []byte) bool {
 				seen++
 				return true
 			}))
@@ -45,12 +47,12 @@ func TestStreamRoundTrip(t *testing.T) {
 		}
 
 		other := openFS(t, vfs.NewMem())
-		defer func() { check(t, other.Close()) }()
+		defer func() { check.NoError(t, other.Close()) }()
 		fill(t, other, 1, 3)
 		r := bytes.NewReader(append(bytes.Clone(stream), "what follows"...))
 		a, err := other.Restore(r)
-		check(t, err)
-		if rest := must(io.ReadAll(r)); string(rest) != "what follows" {
+		check.NoError(t, err)
+		if rest := check.Must(io.ReadAll(r)); string(rest) != "what follows" {
 			t.Fatalf("restore left %q", rest)
 		}
 		gotApplied, gotDigest := digestOf(t, other)
@@ -67,7 +69,7 @@ func TestStreamRoundTrip(t *testing.T) {
 func TestDigest(t *testing.T) {
 	digest := func(fn func(db *DB)) [32]byte {
 		db := openFS(t, vfs.NewMem())
-		defer func() { check(t, db.Close()) }()
+		defer func() { check.NoError(t, db.Close()) }()
 		fn(db)
 		_, d := digestOf(t, db)
 		return d
@@ -82,7 +84,7 @@ func TestDigest(t *testing.T) {
 		"other index": func(db *DB) { commit(t, db, 9, func(b *Batch) { b.Put(Links, []byte("ab"), []byte("cd")) }) },
 		"detour": func(db *DB) {
 			put(Links, "ab", "x")(db)
-			check(t, db.Flush())
+			check.NoError(t, db.Flush())
 			commit(t, db, 2, func(b *Batch) {
 				b.Put(Links, []byte("z"), nil)
 				b.Put(Links, []byte("ab"), []byte("cd"))
@@ -111,7 +113,7 @@ func TestDigest(t *testing.T) {
 // No flipped bit and no missing or inserted byte goes unnoticed.
 func TestVerifyFindsEveryDamage(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	fill(t, db, 1, 12)
 	stream := streamOf(t, db)
 	bad := func(name string, at int, b []byte) {
@@ -155,11 +157,11 @@ func TestStreamRefusesBadRows(t *testing.T) {
 	} {
 		var buf bytes.Buffer
 		sw := newStreamWriter(&buf)
-		check(t, sw.write(encodeHeader(Applied{})))
+		check.NoError(t, sw.write(encodeHeader(Applied{})))
 		for _, r := range rows {
-			check(t, sw.row([]byte(r.k), []byte(r.v)))
+			check.NoError(t, sw.row([]byte(r.k), []byte(r.v)))
 		}
-		check(t, sw.finish())
+		check.NoError(t, sw.finish())
 		if _, _, err := VerifyStream(&buf); !errors.Is(err, ErrStream) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -169,10 +171,10 @@ func TestStreamRefusesBadRows(t *testing.T) {
 func TestStreamRefusesWrongCount(t *testing.T) {
 	var buf bytes.Buffer
 	sw := newStreamWriter(&buf)
-	check(t, sw.write(encodeHeader(Applied{})))
-	check(t, sw.row([]byte("\x02a"), nil))
+	check.NoError(t, sw.write(encodeHeader(Applied{})))
+	check.NoError(t, sw.row([]byte("\x02a"), nil))
 	sw.total++
-	check(t, sw.finish()) // with the correct hash of a wrong count
+	check.NoError(t, sw.finish()) // with the correct hash of a wrong count
 	if _, _, err := VerifyStream(&buf); !errors.Is(err, ErrStream) {
 		t.Error(err)
 	}
@@ -181,7 +183,7 @@ func TestStreamRefusesWrongCount(t *testing.T) {
 // A damaged block is rejected as soon as it is read, not at the end of the stream.
 func TestDamageIsFoundEarly(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	commit(t, db, 1, func(b *Batch) {
 		for i := range uint64(10) {
 			b.Put(Links, key64(i), make([]byte, blockTarget))
@@ -211,10 +213,10 @@ func (w *failingWriter) Write(p []byte) (int, error) {
 
 func TestWriteToReportsTheWritersError(t *testing.T) {
 	db := openFS(t, vfs.NewMem())
-	defer func() { check(t, db.Close()) }()
+	defer func() { check.NoError(t, db.Close()) }()
 	fill(t, db, 1, 100)
 	size := len(streamOf(t, db))
-	v := must(db.View())
+	v := check.Must(db.View())
 	defer v.Close()
 	for left := 0; left < size; left += 1 + size/50 {
 		n, err := v.WriteTo(&failingWriter{left})

@@ -1,12 +1,12 @@
 package dedup
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/txn/txntest"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const minute = int64(60_000)
@@ -49,19 +49,12 @@ func (d *driver) apply(commands ...*pb.Command) (results []*pb.Result) {
 func (d *driver) ok(cmd *pb.Command) *pb.Result {
 	d.t.Helper()
 	result := d.apply(cmd)[0]
-	equal(d.t, result.Code, pb.Code_OK)
+	check.Equal(d.t, result.Code, pb.Code_OK)
 	return result
 }
 
 func request(session, seq, answered uint64) *pb.Command {
 	return &pb.Command{Request: &pb.RequestID{Session: session, Seq: seq, Answered: answered}}
-}
-
-func equal[T comparable](t *testing.T, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Fatalf("got %v, want %v", got, want)
-	}
 }
 
 func TestResultsBelowAnsweredAreForgotten(t *testing.T) {
@@ -71,15 +64,15 @@ func TestResultsBelowAnsweredAreForgotten(t *testing.T) {
 		d.ok(request(77, seq, 1))
 		d.ok(request(78, seq, seq))
 	}
-	equal(t, d.Count(store.Requests), n+1)
+	check.Equal(t, d.Count(store.Requests), n+1)
 	d.ok(request(77, n+1, n-1)) // the next number
-	equal(t, d.Count(store.Requests), 3+1)
+	check.Equal(t, d.Count(store.Requests), 3+1)
 	d.ok(request(77, 1<<40, 1<<40)) // a large gap
-	equal(t, d.Count(store.Requests), 1+1)
+	check.Equal(t, d.Count(store.Requests), 1+1)
 	d.reopen()
-	equal(t, len(d.f.sessions[77].answers), 1)
+	check.Equal(t, len(d.f.sessions[77].answers), 1)
 	d.ok(request(77, 1<<40+1, n)) // an older value of answered
-	equal(t, d.f.sessions[77].row.Answered, uint64(1<<40))
+	check.Equal(t, d.f.sessions[77].row.Answered, uint64(1<<40))
 }
 
 func TestUnansweredResultsAreBounded(t *testing.T) {
@@ -90,8 +83,8 @@ func TestUnansweredResultsAreBounded(t *testing.T) {
 		s.answers[seq] = answer{row: &answersRow{}} // only their number matters here
 	}
 	next := uint64(MaxSessionResults + 1)
-	equal(t, d.apply(request(77, next, 1))[0].Code, pb.Code_TOO_MANY_RECORDS)
-	equal(t, d.executed, 1)
+	check.Equal(t, d.apply(request(77, next, 1))[0].Code, pb.Code_TOO_MANY_RECORDS)
+	check.Equal(t, d.executed, 1)
 	d.ok(request(77, next, 3))
 }
 
@@ -106,24 +99,24 @@ func TestSessionSweepNeedsTwoSightings(t *testing.T) {
 	d.Now += 24 * 60 * minute // the clock jumps
 	d.apply()
 	d.apply()
-	equal(t, d.ok(c).Index, first.Index)
+	check.Equal(t, d.ok(c).Index, first.Index)
 	d.Now += 24 * 60 * minute
 	d.apply() // the first sweep that finds the session idle
 	d.Now += SessionIdle.Milliseconds()
 	d.apply()
-	equal(t, sessions(), 1)
-	equal(t, d.ok(c).Index, first.Index) // the session is active again
+	check.Equal(t, sessions(), 1)
+	check.Equal(t, d.ok(c).Index, first.Index) // the session is active again
 	d.Now += SessionIdle.Milliseconds() + minute
 	d.apply()
 	d.Now += SessionIdle.Milliseconds()
 	d.apply()
-	equal(t, sessions(), 1)
+	check.Equal(t, sessions(), 1)
 	d.reopen()
 	d.Now += minute
 	d.apply()
-	equal(t, sessions(), 0)
-	equal(t, d.Count(store.Requests), 0)
-	equal(t, len(d.f.sessions), 0)
+	check.Equal(t, sessions(), 0)
+	check.Equal(t, d.Count(store.Requests), 0)
+	check.Equal(t, len(d.f.sessions), 0)
 }
 
 func TestSessionSweepKeepsTheActive(t *testing.T) {
@@ -133,6 +126,7 @@ func TestSessionSweepKeepsTheActive(t *testing.T) {
 		d.Now += minute
 		d.ok(request(2, seq, seq))
 	}
-	equal(t, d.Count(store.Sessions), 1)
-	equal(t, fmt.Sprint(d.f.sessions[1] == nil, d.f.sessions[2] == nil), "true false")
+	check.Equal(t, d.Count(store.Sessions), 1)
+	check.Equal(t, d.f.sessions[1], nil)
+	check.NotEqual(t, d.f.sessions[2], nil)
 }

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
 
@@ -34,17 +34,10 @@ func supervise(t *testing.T, args ...string) *supervisor {
 	s.AwaitToken()
 	var err error
 	s.api, err = client.New(client.Config{Addrs: s.URLs(), Token: s.Token, TLS: s.Trust(), Timeout: time.Minute})
-	s.must(err)
+	check.NoError(s.t, err)
 	t.Cleanup(func() { s.api.Close() })
 	s.awaitWhole()
 	return s
-}
-
-func (s *supervisor) must(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
 }
 
 // restart starts the nodes that have ended, and returns them.
@@ -101,10 +94,10 @@ func (s *supervisor) awaitWhole() {
 	})
 	for key := range s.links.Range {
 		_, err := s.api.Resolve(s.t.Context(), key.(string))
-		s.must(err)
+		check.NoError(s.t, err)
 	}
 	link, err := s.api.CreateLink(s.t.Context(), client.NewLink{URL: "https://example.org/"})
-	s.must(err)
+	check.NoError(s.t, err)
 	s.links.Store(link.Key, nil)
 }
 
@@ -116,7 +109,7 @@ func (s *supervisor) stop(n *proc.Node) {
 
 // empty replaces the volume of a node.
 func (s *supervisor) empty(n *proc.Node) {
-	s.must(errors.Join(os.RemoveAll(n.Dir), os.Mkdir(n.Dir, 0o700)))
+	check.NoError(s.t, os.RemoveAll(n.Dir), os.Mkdir(n.Dir, 0o700))
 }
 
 // procedure returns the commands that follow a phrase in the comments of a file in deploy/.

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // released is the commit whose package the guest upgrades.
@@ -58,17 +60,17 @@ func onHost(t *testing.T, dir, script string, args ...string) {
 func cached(t *testing.T, name, script string, args ...string) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
-	must(t, err)
+	check.NoError(t, err)
 	dir := filepath.Join(cache, "kgs-vm", name)
 	if _, err := os.Stat(dir); err == nil {
 		return dir
 	}
 	t.Logf("building %s, which later runs reuse", dir)
 	partial := dir + ".partial"
-	must(t, os.RemoveAll(partial))
-	must(t, os.MkdirAll(partial, 0o755))
+	check.NoError(t, os.RemoveAll(partial))
+	check.NoError(t, os.MkdirAll(partial, 0o755))
 	onHost(t, partial, script, args...)
-	must(t, os.Rename(partial, dir))
+	check.NoError(t, os.Rename(partial, dir))
 	return dir
 }
 
@@ -84,7 +86,7 @@ func packFiles(t *testing.T, dir string) {
 	}
 
 	root, err := filepath.Abs(repository)
-	must(t, err)
+	check.NoError(t, err)
 	old := cached(t, released, `
 		git clone --quiet --no-checkout --shared "$1" source
 		git -C source checkout --quiet "$2"
@@ -101,7 +103,7 @@ func packFiles(t *testing.T, dir string) {
 // makeRelease writes a release of this tree into dir. Its image is image.tar.
 func makeRelease(t *testing.T, dir string) {
 	root, err := filepath.Abs(repository)
-	must(t, err)
+	check.NoError(t, err)
 
 	t.Log("make release")
 	onHost(t, dir, `

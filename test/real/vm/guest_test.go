@@ -44,7 +44,7 @@ func newGuest(t *testing.T, m *machine) *guest {
 			t.Log(journal, err)
 		}
 		_, err := m.shell(reset)
-		must(t, err)
+		check.NoError(t, err)
 	})
 	return &guest{machine: m, t: t, ledger: &ledger{urls: map[string]string{}}}
 }
@@ -56,7 +56,7 @@ func (g *guest) run(script string) string {
 	g.t.Helper()
 	g.t.Log("$", script)
 	out, err := g.try(script)
-	must(g.t, err)
+	check.NoError(g.t, err)
 	return out
 }
 
@@ -102,7 +102,7 @@ func (g *guest) until(condition func() (done bool, state string)) {
 func (g *guest) write(path, text string) {
 	g.t.Helper()
 	_, err := g.shell(fmt.Sprintf(`[ -d %s ] || mkdir %[1]s; printf %%s %s >%s`, filepath.Dir(path), quote(text), path))
-	must(g.t, err)
+	check.NoError(g.t, err)
 }
 
 // connect points the client at the nodes, with the admin's CA and token, and waits for them.
@@ -118,7 +118,7 @@ func (g *guest) connect(nodes ...string) {
 	}
 	var err error
 	g.api, err = client.New(config)
-	must(g.t, err)
+	check.NoError(g.t, err)
 	g.t.Cleanup(g.api.Close)
 	g.checkCluster()
 }
@@ -129,7 +129,7 @@ func (g *guest) startRelays() {
 	for i, node := range g.nodes {
 		const relay = "systemd-run --unit relay%d --socket-property ListenStream=%[1]d /usr/lib/systemd/systemd-socket-proxyd %s"
 		_, err := g.shell(fmt.Sprintf(relay, firstRelay+i, node))
-		must(g.t, err)
+		check.NoError(g.t, err)
 	}
 }
 
@@ -155,7 +155,7 @@ func (g *guest) checkCluster() {
 		g.t.Fatalf("%d acknowledged links are lost or changed: %v", len(lost), lost)
 	}
 	_, err := g.ledger.use(g.t.Context(), g.api)
-	must(g.t, err)
+	check.NoError(g.t, err)
 	if _, repeated := g.ledger.copy(); len(repeated) > 0 {
 		g.t.Fatalf("%d keys were issued twice, such as %s", len(repeated), repeated[0])
 	}

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // kubeDirVariable tells the test that it runs in its own namespaces, and where the release is.
@@ -36,7 +38,7 @@ func runIsolated(t *testing.T) {
 	onHost(t, dir, `tar -xf bin/release/kgs_*_linux_amd64.tar.gz --strip-components=1 --wildcards '*/bin/kgs'`)
 
 	cache, err := os.UserCacheDir()
-	must(t, err)
+	check.NoError(t, err)
 	test := exec.CommandContext(t.Context(), os.Args[0], os.Args[1:]...)
 	test.Stdout, test.Stderr = os.Stdout, os.Stderr
 	test.Env = []string{ // without the user's proxies, clusters and plugins
@@ -53,14 +55,14 @@ func runIsolated(t *testing.T) {
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}},
 		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}},
 	}
-	must(t, test.Run())
+	check.NoError(t, test.Run())
 }
 
 // startKubernetes starts the control plane, and a guest that is its only node. The image gets these names.
 func startKubernetes(t *testing.T, dir string, images ...string) *machine {
 	checkIsolation(t)
 	scripts, err := os.Getwd()
-	must(t, err)
+	check.NoError(t, err)
 
 	onHost(t, dir, `
 		timeout 15m bash "$1/controlplane.sh"
@@ -75,7 +77,7 @@ func startKubernetes(t *testing.T, dir string, images ...string) *machine {
 	}
 	m.start(t, "containerd runc")
 	_, err = m.shell("bash kubelet.sh " + strings.Join(images, " "))
-	must(t, err)
+	check.NoError(t, err)
 
 	onHost(t, dir, `
 		kubectl wait node/guest --for create --timeout 10m
@@ -86,7 +88,7 @@ func startKubernetes(t *testing.T, dir string, images ...string) *machine {
 // checkIsolation fails unless this process has namespaces of its own, and no network yet.
 func checkIsolation(t *testing.T) {
 	addrs, err := net.InterfaceAddrs()
-	must(t, err)
+	check.NoError(t, err)
 	if len(addrs) > 0 || os.Getpid() != 1 {
 		t.Fatalf("the test has the addresses %v and the pid %d, want none and 1: unset %s", addrs, os.Getpid(), kubeDirVariable)
 	}

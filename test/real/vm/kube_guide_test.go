@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const kubeGuide = "docs/guides/kubernetes.md"
@@ -63,7 +65,7 @@ func (k *kube) admin(script string) string {
 	k.t.Helper()
 	k.t.Log("$", script)
 	out, err := k.tryAsAdmin(script)
-	must(k.t, err)
+	check.NoError(k.t, err)
 	k.t.Log(out)
 	return out
 }

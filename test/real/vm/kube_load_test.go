@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const (
@@ -56,7 +57,7 @@ func (k *kube) newClient() (*client.Client, *witness) {
 	k.t.Helper()
 	output := func(script string) string {
 		out, err := k.tryAsAdmin(script)
-		must(k.t, err)
+		check.NoError(k.t, err)
 		return out
 	}
 
@@ -79,7 +80,7 @@ func (k *kube) newClient() (*client.Client, *witness) {
 		HTTPClient: &http.Client{Transport: w},
 		Timeout:    patience,
 	})
-	must(k.t, err)
+	check.NoError(k.t, err)
 	k.t.Cleanup(w.CloseIdleConnections)
 	return api, w
 }

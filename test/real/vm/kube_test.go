@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // kube is the guest as a Kubernetes node. The admin and the client are outside.
@@ -93,7 +94,7 @@ func (k *kube) explainFailure() {
 
 func (k *kube) install() {
 	values := blocksOf(k.t, "yaml")["Install"][0] + oneSmallMachine
-	must(k.t, os.WriteFile(k.dir+"/values.yaml", []byte(values), 0o600))
+	check.NoError(k.t, os.WriteFile(k.dir+"/values.yaml", []byte(values), 0o600))
 
 	k.admin("kubectl version; helm version --short")
 	k.admin(slowRemoval)

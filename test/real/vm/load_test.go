@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const (
@@ -66,7 +67,7 @@ func (g *guest) lostLinks() (lost []string) {
 	issued, _ := g.ledger.copy()
 	stored := map[string]string{}
 	for link, err := range g.api.Links(g.t.Context(), client.LinkQuery{Limit: 1000}) {
-		must(g.t, err)
+		check.NoError(g.t, err)
 		stored[link.Key] = link.URL
 	}
 	for key, url := range issued {

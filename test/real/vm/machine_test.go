@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
@@ -60,7 +61,7 @@ func (m *machine) start(t *testing.T, packages string) {
 	m.boot(t)
 
 	versions, err := m.shell("tar -xf /dev/vda; uname -r; dpkg-query -W " + packages)
-	must(t, err)
+	check.NoError(t, err)
 	t.Log(versions)
 }
 
@@ -77,16 +78,16 @@ func (m *machine) boot(t *testing.T) {
 		"-nic", m.network+",model=virtio-net-pci",
 		"-device", "virtio-serial", "-chardev", "stdio,id=shell", "-device", "virtserialport,chardev=shell,name=shell")
 	stdin, input, err := os.Pipe()
-	must(t, err)
+	check.NoError(t, err)
 	output, stdout, err := os.Pipe()
-	must(t, err)
+	check.NoError(t, err)
 	var stderr strings.Builder
 	qemu.Dir = m.dir
 	qemu.Stdin = stdin
 	qemu.Stdout = stdout
 	qemu.Stderr = &stderr
 	qemu.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must(t, qemu.Start())
+	check.NoError(t, qemu.Start())
 	stdin.Close()
 	stdout.Close()
 	m.qemu, m.input, m.output, m.reader = qemu, input, output, bufio.NewReader(output)
@@ -98,7 +99,7 @@ func (m *machine) boot(t *testing.T) {
 		t.Fatalf("the guest did not boot: %v\n%s%s", err, &stderr, console)
 	}
 	_, err = m.shell("ip address add " + m.address + " dev eth0; ip link set eth0 up")
-	must(t, err)
+	check.NoError(t, err)
 }
 
 // cutPower kills QEMU. The guest's page cache is lost, and with it all that has not reached the disk.

@@ -2,6 +2,10 @@
 
 package vm
 
+import (
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
+
 // cutPowerUnderLoad kills the machine while clients write, and boots it. systemd must start the nodes.
 func (g *guest) cutPowerUnderLoad() {
 	g.t.Helper()
@@ -17,7 +21,7 @@ func (g *guest) checkKeys() {
 	g.t.Helper()
 	for goal := 2 * len(g.ledger.urls); len(g.ledger.urls) < goal && g.ledger.repeated == nil; {
 		taken, err := g.api.Take(g.t.Context(), "", 1000)
-		must(g.t, err)
+		check.NoError(g.t, err)
 		g.ledger.record("", taken.Keys...)
 	}
 	g.checkCluster()

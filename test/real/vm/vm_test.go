@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const (
@@ -81,18 +83,11 @@ func (g *guest) runInTurn(subtests []subtest) {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // read returns a file of the repository.
 func read(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(repository + "/" + path)
-	must(t, err)
+	check.NoError(t, err)
 	return string(text)
 }
 

@@ -31,7 +31,7 @@ func TestOnlyPlannedTransfersDoNotJump(t *testing.T) {
 			}
 			time.Sleep(time.Second) // for the node to catch up
 			for range 2 {
-				h.check(h.leader().Transfer(h.patient(), ""))
+				check.NoError(h.T, h.leader().Transfer(h.patient(), ""))
 				if n := cursor(); n != after {
 					t.Errorf("a transfer has jumped from %d to %d", after, n)
 				}
@@ -46,7 +46,7 @@ func TestLostElections(t *testing.T) {
 		lost := start(t, emptyDisks(3), 9, true)
 		lost.take("", 1, false)
 		var file bytes.Buffer
-		lost.check(lost.leader().Backup(lost.patient(), &file))
+		check.NoError(lost.T, lost.leader().Backup(lost.patient(), &file))
 		synctest.Wait()
 		old := lost.disks.snapshot()
 		lost.end()
@@ -56,8 +56,8 @@ func TestLostElections(t *testing.T) {
 		survivor := lost.Config("n1")
 		survivor.Disk = old["n1"]
 		stopped, err := cluster.OpenStopped(survivor)
-		lost.check(err)
-		lost.check(errors.Join(stopped.Recover(cluster.Floors{}), stopped.Close()))
+		check.NoError(lost.T, err)
+		check.NoError(lost.T, stopped.Recover(cluster.Floors{}), stopped.Close())
 		h := start(t, disks{"n1": old["n1"]}, 9, true)
 		if used := h.row(fsm.DefaultKeyspace).Used; used < reached {
 			t.Errorf("the recovery has burned %d keys", used)
@@ -77,7 +77,7 @@ func TestLostElections(t *testing.T) {
 		time.Sleep(time.Second) // for the first lease
 		h.crashLeader()         // a new cluster remains fit for a restore
 		done, err := h.leader().RestoreBackup(h.patient(), &file, cluster.RestoreRequest{Floors: cluster.Floors{Auto: true}})
-		h.check(err)
+		check.NoError(h.T, err)
 		if margin := done.Restored.Keyspaces[0].Margin; margin != 1e9/20+1e9/10 {
 			t.Errorf("the restore has a margin of %d keys", margin)
 		}
@@ -96,7 +96,7 @@ func TestFloorHoldsAtOnce(t *testing.T) {
 		again := vouchers
 		again.Floor = 20_000_000
 		_, err := follower.CreateKeyspace(h.patient(), vouchers, nil)
-		h.check(err)
+		check.NoError(h.T, err)
 		for space, raise := range map[string]func() (cluster.CreatedKeyspace, error){
 			vouchers.Name: func() (cluster.CreatedKeyspace, error) {
 				return follower.CreateKeyspace(h.patient(), again, nil)
@@ -107,9 +107,9 @@ func TestFloorHoldsAtOnce(t *testing.T) {
 		} {
 			h.take(space, 1, false)
 			_, err := raise()
-			h.check(err)
+			check.NoError(h.T, err)
 			perm, _, err := follower.Machine().Space(space)
-			h.check(err)
+			check.NoError(h.T, err)
 			if pos, _ := perm.Position(h.take(space, 1, false)[0]); pos < again.Floor {
 				t.Errorf("%s issues position %d", space, pos)
 			}

@@ -29,7 +29,7 @@ func TestAllDisksAreRolledBack(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				lost := start(t, emptyDisks(c.nodes), 9, c.jumps)
 				_, err := lost.leader().CreateKeyspace(lost.patient(), vouchers, nil)
-				lost.check(err)
+				check.NoError(lost.T, err)
 				lost.take("", 1, false)
 				synctest.Wait()
 				night := lost.disks.snapshot()
@@ -41,7 +41,7 @@ func TestAllDisksAreRolledBack(t *testing.T) {
 
 				h := start(t, night, 9, c.jumps)
 				if c.nodes > 1 { // the first leader never uses vouchers
-					h.check(h.leader().Transfer(h.patient(), ""))
+					check.NoError(h.T, h.leader().Transfer(h.patient(), ""))
 				}
 				for i, after := range day(h) {
 					if twice := repeated(before[i], after); (twice == 0) != c.jumps {

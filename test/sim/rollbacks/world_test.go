@@ -73,13 +73,6 @@ func (h *history) patient() context.Context {
 	return ctx
 }
 
-func (h *history) check(err error) {
-	h.T.Helper()
-	if err != nil {
-		h.T.Fatal(err)
-	}
-}
-
 // take takes keys from the leader's buffer, or with a lease of their own.
 func (h *history) take(space string, count int, direct bool) (keys []string) {
 	h.T.Helper()
@@ -88,7 +81,7 @@ func (h *history) take(space string, count int, direct bool) (keys []string) {
 		request.Idempotency = &cluster.Idempotency{Key: fmt.Sprintf("%p %d", h, h.taken)}
 	}
 	taken, err := h.leader().TakeKeys(h.patient(), request)
-	h.check(err)
+	check.NoError(h.T, err)
 	for key := range slices.Chunk(taken.Bytes, taken.Length) {
 		keys = append(keys, string(key))
 	}
@@ -98,7 +91,7 @@ func (h *history) take(space string, count int, direct bool) (keys []string) {
 func (h *history) row(space string) *pb.Keyspace {
 	h.T.Helper()
 	row, err := h.leader().Machine().Keyspace(space)
-	h.check(err)
+	check.NoError(h.T, err)
 	return row
 }
 

@@ -1,12 +1,13 @@
 package check
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"strings"
 
-	"github.com/google/go-cmp/cmp"
+	gocmp "github.com/google/go-cmp/cmp"
 	"google.golang.org/protobuf/testing/protocmp"
 )
 
@@ -35,10 +36,43 @@ func NotEqual[V comparable](t T, got, other V) {
 	}
 }
 
+// Less checks that got < limit.
+func Less[V cmp.Ordered](t T, got, limit V) {
+	if !(got < limit) {
+		t.Helper()
+		t.Fatalf("got %s, want less than %s", show(got), show(limit))
+	}
+}
+
+// Greater checks that got > limit.
+func Greater[V cmp.Ordered](t T, got, limit V) {
+	if !(got > limit) {
+		t.Helper()
+		t.Fatalf("got %s, want more than %s", show(got), show(limit))
+	}
+}
+
+// True checks a flag. The claim says what it means if the flag is set, such as "the link is an
+// alias". To compare two values, use a check that can print them.
+func True(t T, got bool, claim string) {
+	if !got {
+		t.Helper()
+		t.Fatalf("want that %s, got the opposite", claim)
+	}
+}
+
+// False is the opposite of True. Here too, the claim says what it means if the flag is set.
+func False(t T, got bool, claim string) {
+	if got {
+		t.Helper()
+		t.Fatalf("%s, want the opposite", claim)
+	}
+}
+
 // DeepEqual checks that slices, maps, structs or protobuf messages have the same contents.
 func DeepEqual[V any](t T, got, want V) {
-	allFields := cmp.Exporter(func(reflect.Type) bool { return true })
-	if diff := cmp.Diff(want, got, protocmp.Transform(), allFields); diff != "" {
+	allFields := gocmp.Exporter(func(reflect.Type) bool { return true })
+	if diff := gocmp.Diff(want, got, protocmp.Transform(), allFields); diff != "" {
 		t.Helper()
 		t.Fatalf("the values differ (-want +got):\n%s", diff)
 	}
@@ -60,6 +94,15 @@ func NoError(t T, errs ...error) {
 		t.Helper()
 		t.Fatalf("got the error %q, want none", err)
 	}
+}
+
+// Must returns v, and panics if err is not nil. It is for calls that only prepare a test, and
+// may run on any goroutine.
+func Must[V any](v V, err error) V {
+	if err != nil {
+		panic(err)
+	}
+	return v
 }
 
 // Error checks that err is an error whose text contains each of the parts.

@@ -28,6 +28,14 @@ func TestAFailedCheckSaysWhatItGotAndWanted(t *testing.T) {
 		{func(t T) { Equal(t, "", "a") }, `got "", want "a"`},
 		{func(t T) { NotEqual(t, 1, 2) }, ""},
 		{func(t T) { NotEqual(t, 1, 1) }, "got 1, want another value"},
+		{func(t T) { Less(t, 1, 2) }, ""},
+		{func(t T) { Less(t, 2, 2) }, "got 2, want less than 2"},
+		{func(t T) { Greater(t, 2, 1) }, ""},
+		{func(t T) { Greater(t, 2, 2) }, "got 2, want more than 2"},
+		{func(t T) { True(t, true, "it rains") }, ""},
+		{func(t T) { True(t, false, "it rains") }, "want that it rains, got the opposite"},
+		{func(t T) { False(t, false, "it rains") }, ""},
+		{func(t T) { False(t, true, "it rains") }, "it rains, want the opposite"},
 		{func(t T) { DeepEqual(t, []private{{1}}, []private{{1}}) }, ""},
 		{func(t T) { DeepEqual(t, []private{{1}}, []private{{2}}) }, "(-want +got)"},
 		{func(t T) { DeepEqual(t, wrapperspb.Int32(1), wrapperspb.Int32(1)) }, ""},
@@ -53,4 +61,11 @@ func TestAFailedCheckSaysWhatItGotAndWanted(t *testing.T) {
 			t.Errorf("got the message %q, want %q", got.message, c.want)
 		}
 	}
+}
+
+func TestMustReturnsTheValueOrPanics(t *testing.T) {
+	Equal(t, Must(7, nil), 7)
+
+	defer func() { Equal[any](t, recover(), io.EOF) }()
+	Must(7, io.EOF)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestConserved(t *testing.T) {
@@ -19,10 +20,10 @@ func TestConserved(t *testing.T) {
 		key := binary.BigEndian.AppendUint32(nil, 1)
 		value, _ := b.Get(store.Keyspaces, key)
 		row := &pb.Keyspace{}
-		check(t, proto.Unmarshal(value, row))
+		check.NoError(t, proto.Unmarshal(value, row))
 		change(row)
 		value, err := proto.Marshal(row)
-		check(t, err)
+		check.NoError(t, err)
 		b.Put(store.Keyspaces, key, value)
 	}
 	// 0 to 999 used, to 10,000,000 unused but for an alias; another alias above
@@ -57,11 +58,11 @@ func TestConserved(t *testing.T) {
 			l.add(createOf(l.key(5_000_000), "u"), createOf(l.key(20_000_000), "u"))
 			db, machine := newMachine(t)
 			_, err := machine.Apply(l.entries)
-			check(t, err)
+			check.NoError(t, err)
 			b := db.NewBatch()
 			c.damage(b)
 			b.EndEntry(9, 2)
-			check(t, b.Commit())
+			check.NoError(t, b.Commit())
 			b.Close()
 			expect(t, Conserved(machine, 500), c.want)
 		})

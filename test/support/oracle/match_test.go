@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The log of these tests, from index 4 on; positions 0 to 999 are the leader's.
@@ -223,10 +224,10 @@ func TestCheckRestore(t *testing.T) {
 	l.add(createOf("x", "u")) // 4
 	_, machine := newMachine(t)
 	_, err := machine.Apply(l.entries)
-	check(t, err)
+	check.NoError(t, err)
 	var file bytes.Buffer
 	_, err = machine.WriteBackup(&file, 0)
-	check(t, err)
+	check.NoError(t, err)
 	l.add(updateOf("x", "v"))                                                                                            // 5
 	l.add(&pb.Command{Op: &pb.Command_StageBackup{StageBackup: &pb.StageBackup{Restore: "r", Data: file.Bytes()}}})      // 6
 	l.add(&pb.Command{Op: &pb.Command_RestoreBackup{RestoreBackup: &pb.RestoreBackup{Restore: "r", Parts: 1, Term: 2}}}) // 7

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // raftLog is a log that a cluster could have written: the cluster's first
@@ -133,33 +134,26 @@ func stateAt(t *testing.T, l *raftLog, index int, w io.Writer) [32]byte {
 	db, machine := newMachine(t)
 	for _, e := range l.entries[:index] {
 		_, err := machine.Apply([]fsm.LogEntry{e})
-		check(t, err)
+		check.NoError(t, err)
 	}
 	view, err := db.View()
-	check(t, err)
+	check.NoError(t, err)
 	defer view.Close()
 	_, err = view.WriteTo(w)
-	check(t, err)
+	check.NoError(t, err)
 	_, digest, err := machine.Digest()
-	check(t, err)
+	check.NoError(t, err)
 	return digest
 }
 
 func newMachine(t *testing.T) (*store.DB, *fsm.Machine) {
 	t.Helper()
 	db, err := store.Open(store.Options{Dir: "m", FS: vfs.NewMem()})
-	check(t, err)
-	t.Cleanup(func() { check(t, db.Close()) })
+	check.NoError(t, err)
+	t.Cleanup(func() { check.NoError(t, db.Close()) })
 	machine, err := fsm.New(db)
-	check(t, err)
+	check.NoError(t, err)
 	return db, machine
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestReplay(t *testing.T) {

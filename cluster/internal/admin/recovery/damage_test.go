@@ -12,14 +12,15 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/repair"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // applyLog applies the whole log to the state, and takes a snapshot.
 func applyLog(t *testing.T, s *Stopped) {
 	t.Helper()
-	must(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, s.last.Index))
-	must(t, s.dir.Replay())
-	must(t, s.dir.Snapshots.Note(s.last, s.members))
+	check.NoError(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, s.last.Index))
+	check.NoError(t, s.dir.Replay())
+	check.NoError(t, s.dir.Snapshots.Note(s.last, s.members))
 }
 
 // spoil changes the first byte of the last file that matches a pattern. It returns the file's path in the
@@ -29,9 +30,9 @@ func spoil(t *testing.T, cfg datadir.Config, pattern string) (string, []byte) {
 	paths, _ := filepath.Glob(filepath.Join(cfg.Path, pattern))
 	path := paths[len(paths)-1]
 	data, err := os.ReadFile(path)
-	must(t, err)
+	check.NoError(t, err)
 	data[0] ^= 0x80
-	must(t, os.WriteFile(path, data, 0o600))
+	check.NoError(t, os.WriteFile(path, data, 0o600))
 	return path[len(cfg.Path):], data
 }
 
@@ -49,7 +50,7 @@ func TestACompleteLogReplacesADamagedState(t *testing.T) {
 			cfg := stoppedMember(t, c.members...)
 			s := open(t, cfg)
 			applyLog(t, s)
-			must(t, s.Close())
+			check.NoError(t, s.Close())
 			file, spoiled := spoil(t, cfg, c.pattern)
 			wantFileIn := func(dir string) {
 				t.Helper()
@@ -58,15 +59,15 @@ func TestACompleteLogReplacesADamagedState(t *testing.T) {
 				}
 			}
 
-			must(t, open(t, cfg).Close())
+			check.NoError(t, open(t, cfg).Close())
 			wantFileIn(cfg.Path)
 			s = open(t, cfg)
 			if damage := s.Survivor().Damage; damage == nil || damage.Lossy {
 				t.Fatalf("damage: %+v", damage)
 			}
-			must(t, s.Recover(fsm.Floors{}))
+			check.NoError(t, s.Recover(fsm.Floors{}))
 			wantFileIn(s.Survivor().Damage.Aside)
-			must(t, s.Close())
+			check.NoError(t, s.Close())
 
 			s = open(t, cfg)
 			applyLog(t, s)
@@ -84,7 +85,7 @@ func TestALostLogReplacesNoState(t *testing.T) {
 	cfg := stoppedMember(t, "n1")
 	s := open(t, cfg)
 	applyLog(t, s)
-	must(t, errors.Join(s.Close(), os.RemoveAll(filepath.Join(cfg.Path, "raft"))))
+	check.NoError(t, s.Close(), os.RemoveAll(filepath.Join(cfg.Path, "raft")))
 	spoil(t, cfg, "state/*/*.sst")
 	if _, err := Open(cfg, Settings{Now: time.Now}); !errors.Is(err, repair.ErrStateLost) {
 		t.Error(err)

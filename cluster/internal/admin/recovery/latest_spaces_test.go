@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // After a crash, only the log shows how far a key space has come.
@@ -20,10 +20,10 @@ func TestCostsIncludeEntriesThatTheStateLacks(t *testing.T) {
 		{Op: &pb.Command_CreateKeyspace{CreateKeyspace: &pb.CreateKeyspace{Keyspace: orders}}},
 		{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: orders.Name, Count: 900_000}}},
 	}})
-	must(t, err)
+	check.NoError(t, err)
 	s := open(t, cfg)
 	err = s.dir.Logs.StoreLogs([]*raft.Log{{Index: lastIndex + 1, Term: lastTerm, Type: raft.LogCommand, Data: data}})
-	must(t, errors.Join(err, s.Close()))
+	check.NoError(t, err, s.Close())
 
 	s = open(t, cfg)
 	want := fsm.FloorCost{Keyspace: orders.Name, Burned: 1_000_000, Ends: true}

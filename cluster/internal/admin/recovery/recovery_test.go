@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -42,10 +41,10 @@ func stoppedMember(t *testing.T, members ...string) datadir.Config {
 	d := datadir.New(ctx, cfg)
 	defer func() {
 		stop()
-		must(t, d.Close())
+		check.NoError(t, d.Close())
 	}()
-	must(t, d.Lock())
-	must(t, d.Open())
+	check.NoError(t, d.Lock())
+	check.NoError(t, d.Open())
 	secret := make([]byte, 32)
 	first := &pb.Entry{Version: 1, Commands: []*pb.Command{{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
 		ClusterId:     "c",
@@ -64,9 +63,9 @@ func stoppedMember(t *testing.T, members ...string) datadir.Config {
 		servers = append(servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(row.Cluster)})
 	}
 	data, err := proto.Marshal(first)
-	must(t, err)
-	must(t, d.Stable.SetUint64(raftlog.CurrentTermKey, lastTerm))
-	must(t, d.Logs.StoreLogs([]*raft.Log{
+	check.NoError(t, err)
+	check.NoError(t, d.Stable.SetUint64(raftlog.CurrentTermKey, lastTerm))
+	check.NoError(t, d.Logs.StoreLogs([]*raft.Log{
 		{
 			Index: 1,
 			Term:  1,
@@ -75,30 +74,16 @@ func stoppedMember(t *testing.T, members ...string) datadir.Config {
 		},
 		{Index: lastIndex, Term: lastTerm, Type: raft.LogCommand, Data: data},
 	}))
-	must(t, d.ID.Adopt("c"))
+	check.NoError(t, d.ID.Adopt("c"))
 	return cfg
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func open(t *testing.T, cfg datadir.Config) *Stopped {
 	t.Helper()
 	s, err := Open(cfg, Settings{Now: time.Now})
-	must(t, err)
-	t.Cleanup(func() { must(t, s.Close()) })
+	check.NoError(t, err)
+	t.Cleanup(func() { check.NoError(t, s.Close()) })
 	return s
-}
-
-func wantRefusal(t *testing.T, err error, text string) {
-	t.Helper()
-	if !errors.Is(err, failure.ErrRefused) || !strings.Contains(err.Error(), text) {
-		t.Errorf("got %v, want a refusal with %q", err, text)
-	}
 }
 
 func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
@@ -115,8 +100,8 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
 		t.Errorf("before: %+v", got)
 	}
-	must(t, s.Recover(fsm.Floors{Others: 1000}))
-	must(t, s.Close())
+	check.NoError(t, s.Recover(fsm.Floors{Others: 1000}))
+	check.NoError(t, s.Close())
 
 	s = open(t, cfg)
 	want.LastTerm = lastTerm + termLeap
@@ -129,8 +114,8 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 	if lost := s.dir.ID.Lost(); len(lost) != 1 || lost["n2"] != "n2:1" {
 		t.Errorf("left behind: %v", lost)
 	}
-	must(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, want.LastIndex))
-	must(t, s.dir.Replay())
+	check.NoError(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, want.LastIndex))
+	check.NoError(t, s.dir.Replay())
 	if row, err := s.dir.Machine.Node("n2"); err != nil || !row.GetRemoved() {
 		t.Errorf("n2 is recorded as %v, %v", row, err)
 	}
@@ -147,7 +132,7 @@ func TestARefusedRecoveryWritesNothing(t *testing.T) {
 		"mistyped":                {members: []string{"n1", "n2"}, floors: fsm.Floors{Named: []*pb.Floor{{Keyspace: "mistyped", Position: 1}}}},
 	} {
 		s := open(t, stoppedMember(t, test.members...))
-		wantRefusal(t, s.Recover(test.floors), text)
+		check.ErrorIs(t, s.Recover(test.floors), failure.ErrRefused, text)
 		if last, err := s.dir.Logs.LastIndex(); err != nil || last != lastIndex {
 			t.Errorf("%s: the log ends at %d, %v", text, last, err)
 		}
@@ -159,11 +144,11 @@ func TestTheOnlyMemberGetsALostIdentityBack(t *testing.T) {
 	cfg := stoppedMember(t, "n1")
 	s := open(t, cfg)
 	name := s.dir.ID.Name()
-	must(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, lastIndex))
-	must(t, s.dir.Replay())
-	must(t, s.Close())
+	check.NoError(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, lastIndex))
+	check.NoError(t, s.dir.Replay())
+	check.NoError(t, s.Close())
 	for _, file := range []string{identity.NameFile, "history.json"} {
-		must(t, os.Remove(filepath.Join(cfg.Path, file)))
+		check.NoError(t, os.Remove(filepath.Join(cfg.Path, file)))
 	}
 
 	s = open(t, cfg)
@@ -173,8 +158,8 @@ func TestTheOnlyMemberGetsALostIdentityBack(t *testing.T) {
 		found.Damage.Lossy {
 		t.Fatalf("found %+v with the damage %+v", found, found.Damage)
 	}
-	must(t, s.Recover(fsm.Floors{}))
-	must(t, s.Close())
+	check.NoError(t, s.Recover(fsm.Floors{}))
+	check.NoError(t, s.Close())
 	if s = open(t, cfg); s.dir.ID.Name() != name || s.Survivor().Damage != nil || s.Survivor().LastIndex != lastIndex {
 		t.Errorf("it is %+v, and was %+v: %+v", s.dir.ID.Name(), name, s.Survivor())
 	}
@@ -184,15 +169,15 @@ func TestRejoinKeepsTheDataUnlessTheClusterReplacesTheNode(t *testing.T) {
 	t.Parallel()
 	m := Member{Dir: stoppedMember(t, "n1", "n2"), Address: "n1:1", Now: time.Now}
 	before, err := identity.Read(m.Dir.Files, m.Dir.Path)
-	must(t, err)
+	check.NoError(t, err)
 	check.Bubble(t, func(t *testing.T) {
 		m.Network = memnet.New().Node("n1")
 		_, err := Rejoin(t.Context(), m)
-		wantRefusal(t, err, "no other node")
+		check.ErrorIs(t, err, failure.ErrRefused, "no other node")
 		m.Join = []string{"n2:1"}
 		_, err = Rejoin(t.Context(), m)
-		wantRefusal(t, err, "is not damaged")
-		must(t, os.RemoveAll(filepath.Join(m.Dir.Path, "raft")))
+		check.ErrorIs(t, err, failure.ErrRefused, "is not damaged")
+		check.NoError(t, os.RemoveAll(filepath.Join(m.Dir.Path, "raft")))
 		if _, err = Rejoin(t.Context(), m); err == nil ||
 			!strings.Contains(err.Error(), "no member of the cluster takes this node back") {
 			t.Errorf("without a log and without an answer: %v", err)
@@ -222,14 +207,14 @@ func TestCostsAreThoseOfTheLastLength(t *testing.T) {
 		{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 1_000_000}}},
 		{Op: &pb.Command_GrowKeyspace{GrowKeyspace: &pb.GrowKeyspace{FromLength: 6}}},
 	}})
-	must(t, err)
+	check.NoError(t, err)
 	_, err = s.dir.Machine.Apply([]fsm.LogEntry{{Index: lastIndex, Term: lastTerm, Data: data}})
-	must(t, errors.Join(err, s.Close()))
+	check.NoError(t, err, s.Close())
 
 	s = open(t, cfg)
 	floors := fsm.Floors{Others: 2_000_000} // in the second length
 	if costs := s.FloorCosts(floors); len(costs) != 1 || costs[0].Left == 0 {
 		t.Errorf("got %+v, want the keys that are left of the second length", costs)
 	}
-	must(t, s.Recover(floors))
+	check.NoError(t, s.Recover(floors))
 }

@@ -9,6 +9,7 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestARefusedJoinChangesNothing(t *testing.T) {
@@ -47,7 +48,7 @@ func TestARefusedJoinChangesNothing(t *testing.T) {
 				if test.request != nil {
 					test.request(r)
 				}
-				wantError(t, l.m.Join(t.Context(), r), test.want, test.text)
+				check.ErrorIs(t, l.m.Join(t.Context(), r), test.want, test.text)
 				l.want("n1 n2")
 				if row := l.row("n3"); row != nil {
 					t.Errorf("it is recorded: %v", row)
@@ -62,7 +63,7 @@ func TestAVoterThatJoinsAgainStaysOne(t *testing.T) {
 		r := joining("n2")
 		l.join(r)
 		r.NonVoter = true
-		wantError(t, l.m.Join(t.Context(), r), failure.ErrRefused, "is a voter")
+		check.ErrorIs(t, l.m.Join(t.Context(), r), failure.ErrRefused, "is a voter")
 		l.want("n1 n2")
 	})
 }
@@ -73,7 +74,7 @@ func TestAReplacedVoterReturnsAsANonVoter(t *testing.T) {
 		r := joining("n3")
 		r.Disk, r.Replaces, r.Listens = "new", r.Disk, false
 		l.Set("n2", parttest.Node{Down: true})
-		wantError(t, l.m.Join(t.Context(), r), failure.ErrRefused, "no healthy majority")
+		check.ErrorIs(t, l.m.Join(t.Context(), r), failure.ErrRefused, "no healthy majority")
 		l.Set("n2", parttest.Node{})
 		l.join(r)
 		l.want("n1 n2 (n3)")
@@ -87,7 +88,7 @@ func TestACopyDoesNotReplaceItsRunningOriginal(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
 		r := joining("n3")
 		r.Cluster, r.Disk, r.Replaces, r.Listens = "elsewhere:1", "new", r.Disk, false
-		wantError(t, l.m.Join(t.Context(), r), failure.ErrRefused, "delete the copy")
+		check.ErrorIs(t, l.m.Join(t.Context(), r), failure.ErrRefused, "delete the copy")
 		l.want("n1 n2 n3")
 	})
 }

@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -148,13 +147,6 @@ func (l *leader) row(id string) *pb.Node {
 	return row
 }
 
-func wantError(t *testing.T, err, want error, text string) {
-	t.Helper()
-	if !errors.Is(err, want) || !strings.Contains(err.Error(), text) {
-		t.Fatalf("got %v, want %v with %q", err, want, text)
-	}
-}
-
 // Each of the two removals alone leaves a healthy majority.
 func TestOneChangeIsMadeAtATime(t *testing.T) {
 	withLeader(t, "n1 n2 n3 n4", func(t *testing.T, l *leader) {
@@ -162,8 +154,8 @@ func TestOneChangeIsMadeAtATime(t *testing.T) {
 		l.commit = time.Minute
 		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		wantError(t, l.m.Remove(impatient, "n2", false), fsm.ErrOutcomeUnknown, "")
-		wantError(t, l.m.Remove(t.Context(), "n3", false), failure.ErrRefused, "no healthy majority")
+		check.ErrorIs(t, l.m.Remove(impatient, "n2", false), fsm.ErrOutcomeUnknown, "")
+		check.ErrorIs(t, l.m.Remove(t.Context(), "n3", false), failure.ErrRefused, "no healthy majority")
 		l.want("n1 n3 n4")
 	})
 }
@@ -172,7 +164,7 @@ func TestAChangeIsMadeOnlyInTheTermOfItsCheck(t *testing.T) {
 	withLeader(t, "n1 n2 n3 n4", func(t *testing.T, l *leader) {
 		l.Set("n4", parttest.Node{Hangs: true}) // it prolongs the check
 		time.AfterFunc(time.Millisecond, func() { l.leadership.Term.Add(2) })
-		wantError(t, l.m.Remove(t.Context(), "n2", false), failure.ErrNotLeader, "")
+		check.ErrorIs(t, l.m.Remove(t.Context(), "n2", false), failure.ErrNotLeader, "")
 		l.want("n1 n2 n3 n4")
 	})
 }
@@ -180,7 +172,7 @@ func TestAChangeIsMadeOnlyInTheTermOfItsCheck(t *testing.T) {
 func TestNoChangeIsMadeOnACompletelyFullDisk(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
 		l.diskErr = failure.ErrDiskFull
-		wantError(t, l.m.Remove(t.Context(), "n2", true), failure.ErrDiskFull, "")
+		check.ErrorIs(t, l.m.Remove(t.Context(), "n2", true), failure.ErrDiskFull, "")
 		l.want("n1 n2 n3")
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestARemovalMustLeaveAHealthyMajority(t *testing.T) {
@@ -25,7 +26,7 @@ func TestARemovalMustLeaveAHealthyMajority(t *testing.T) {
 				if err := l.m.Remove(t.Context(), "n2", false); err != nil || !l.row("n2").Removed {
 					t.Fatalf("two of three remain healthy: %v, %v", err, l.row("n2"))
 				}
-				wantError(t, l.m.Remove(t.Context(), "n3", false), failure.ErrRefused, text)
+				check.ErrorIs(t, l.m.Remove(t.Context(), "n3", false), failure.ErrRefused, text)
 				l.want("n1 n3 n4 (n5)")
 				if err := l.m.Remove(t.Context(), "n3", true); err != nil {
 					t.Fatalf("with force: %v", err)
@@ -49,13 +50,13 @@ func TestAVoterThatLagsBrieflyIsHealthy(t *testing.T) {
 func TestTheLastVoterIsNotRemovedEvenByForce(t *testing.T) {
 	withLeader(t, "n1", func(t *testing.T, l *leader) {
 		l.join(joining("n2"))
-		wantError(t, l.m.Remove(t.Context(), "n1", true), failure.ErrRefused, "last voter")
+		check.ErrorIs(t, l.m.Remove(t.Context(), "n1", true), failure.ErrRefused, "last voter")
 	})
 }
 
 func TestTheLeaderLeavesItsOwnRemovalToItsSuccessor(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
-		wantError(t, l.m.Remove(t.Context(), "n1", false), failure.ErrNotLeader, "")
+		check.ErrorIs(t, l.m.Remove(t.Context(), "n1", false), failure.ErrNotLeader, "")
 		l.want("n1 n2 n3")
 		if l.transfers != 1 {
 			t.Errorf("%d transfers", l.transfers)
@@ -66,11 +67,11 @@ func TestTheLeaderLeavesItsOwnRemovalToItsSuccessor(t *testing.T) {
 func TestAnInterruptedRemovalIsCompletedByTheNext(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
 		l.FailNext(failure.ErrNotLeader)
-		wantError(t, l.m.Remove(t.Context(), "n3", false), fsm.ErrOutcomeUnknown, "not recorded yet")
+		check.ErrorIs(t, l.m.Remove(t.Context(), "n3", false), fsm.ErrOutcomeUnknown, "not recorded yet")
 		if err := l.m.Remove(t.Context(), "n3", false); err != nil || !l.row("n3").Removed {
 			t.Fatal(err, l.row("n3"))
 		}
-		wantError(t, l.m.Remove(t.Context(), "n3", false), failure.ErrUnknownNode, "n3")
+		check.ErrorIs(t, l.m.Remove(t.Context(), "n3", false), failure.ErrUnknownNode, "n3")
 	})
 }
 
@@ -101,6 +102,6 @@ func TestDeadMembersAreRemovedDownToThreeVoters(t *testing.T) {
 
 func TestAMemberThatAnswersAgainIsNotRemovedAsDead(t *testing.T) {
 	withLeader(t, "n1 n2 n3 n4", func(t *testing.T, l *leader) {
-		wantError(t, l.m.removeOneDead(t.Context(), l.Servers()[3]), failure.ErrRefused, "answers again")
+		check.ErrorIs(t, l.m.removeOneDead(t.Context(), l.Servers()[3]), failure.ErrRefused, "answers again")
 	})
 }

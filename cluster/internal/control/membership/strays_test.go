@@ -7,6 +7,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestOnlyARunningNodeWithALogIsAStray(t *testing.T) {
@@ -34,7 +35,7 @@ func TestOnlyARunningNodeWithALogIsAStray(t *testing.T) {
 
 func TestAStrayThatHasJoinedMeanwhileStays(t *testing.T) {
 	withLeader(t, "n1 n2 n3", func(t *testing.T, l *leader) {
-		wantError(t, l.m.removeStray(t.Context(), l.row("n3")), failure.ErrRefused, "has joined")
+		check.ErrorIs(t, l.m.removeStray(t.Context(), l.row("n3")), failure.ErrRefused, "has joined")
 		l.want("n1 n2 n3")
 	})
 }

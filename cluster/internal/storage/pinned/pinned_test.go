@@ -11,19 +11,14 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-)
 
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
+	"github.com/kgs-cluster/kgs/test/support/check"
+)
 
 func names(t *testing.T, dir string) []string {
 	t.Helper()
 	found, err := vfs.Default.List(dir)
-	must(t, err)
+	check.NoError(t, err)
 	slices.Sort(found)
 	return found
 }
@@ -49,25 +44,25 @@ func TestWritesStayInTheDirectory(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			t.Chdir(t.TempDir())
 			for _, dir := range []string{"own", "volume"} {
-				must(t, os.MkdirAll(dir+"/old", 0o700), os.MkdirAll(dir+"/older", 0o700))
+				check.NoError(t, os.MkdirAll(dir+"/old", 0o700), os.MkdirAll(dir+"/older", 0o700))
 			}
 			volume := "data"
 			if how == "link" {
-				must(t, os.Symlink("own", "data"))
+				check.NoError(t, os.Symlink("own", "data"))
 			} else {
-				must(t, os.Rename("own", "data"))
+				check.NoError(t, os.Rename("own", "data"))
 			}
 			d, err := Open("./data/")
-			must(t, err, d.Check())
+			check.NoError(t, err, d.Check())
 			defer d.Close()
 			if strings.HasSuffix(how, "/proc") {
 				d.handle = ""
 			}
 			if how == "link" {
 				volume = "volume"
-				must(t, os.Remove("data"), os.Symlink("volume", "data"))
+				check.NoError(t, os.Remove("data"), os.Symlink("volume", "data"))
 			} else {
-				must(t, os.Rename("data", "own"), os.Rename("volume", "data"))
+				check.NoError(t, os.Rename("data", "own"), os.Rename("volume", "data"))
 			}
 			err = writeAll(d.Files(), "data")
 			if d.handle != "" {
@@ -88,7 +83,7 @@ func TestWritesStayInTheDirectory(t *testing.T) {
 func TestErrorsNameTheUsersPath(t *testing.T) {
 	dir := t.TempDir()
 	d, err := Open(dir)
-	must(t, err)
+	check.NoError(t, err)
 	defer d.Close()
 	missing := filepath.Join(dir, "missing")
 	_, opened := d.Files().Open(missing)
@@ -106,9 +101,9 @@ func TestErrorsNameTheUsersPath(t *testing.T) {
 func TestNothingIsWrittenAfterClose(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	d, err := Open(first)
-	must(t, err, d.Close())
+	check.NoError(t, err, d.Close())
 	next, err := Open(second)
-	must(t, err)
+	check.NoError(t, err)
 	defer next.Close()
 	if err := writeAll(d.Files(), first); !errors.Is(err, syscall.ENOTDIR) ||
 		len(names(t, first))+len(names(t, second)) > 0 {

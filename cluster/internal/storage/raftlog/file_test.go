@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // oldLog creates a log of format 1.
@@ -68,12 +69,12 @@ func TestMoveNeedsRoom(t *testing.T) {
 // The node goes on with the old log, whose end a new leader may delete. A copy would then seem to know more.
 func TestAMoveThatFailsAtItsNoteLeavesNoCopy(t *testing.T) {
 	dir, _ := oldLog(t)
-	must(t, os.MkdirAll(filepath.Join(dir, FileName+".tmp", "in the way"), 0o700))
+	check.NoError(t, os.MkdirAll(filepath.Join(dir, FileName+".tmp", "in the way"), 0o700))
 	if err := Move(dir, anyRoom); err == nil {
 		t.Fatal("the note was written")
 	}
 	log := mustOpen(t, dir)
-	must(t, log.DeleteRange(8, 9), log.StoreLog(logtest.Entry(8, 5, "x")), log.Close())
+	check.NoError(t, log.DeleteRange(8, 9), log.StoreLog(logtest.Entry(8, 5, "x")), log.Close())
 	if got := logtest.Contents(t, mustOpen(t, dir)); got != "7@2 8@5 " {
 		t.Errorf("the log is %q", got)
 	}

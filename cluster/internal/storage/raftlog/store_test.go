@@ -16,16 +16,10 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog/logtest"
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/wal"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const firstSegment = dirName + "/0000000000000001.wal"
-
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // files is the content of a directory, by path.
 type files map[string][]byte
@@ -33,7 +27,7 @@ type files map[string][]byte
 func readFiles(t *testing.T, dir string) files {
 	t.Helper()
 	all := files{}
-	must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+	check.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			all[path], err = os.ReadFile(filepath.Join(dir, path))
 		}
@@ -57,7 +51,7 @@ func (f files) dir(t *testing.T) string {
 	dir := t.TempDir()
 	for path, data := range f {
 		path = filepath.Join(dir, path)
-		must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600))
+		check.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600))
 	}
 	return dir
 }
@@ -73,7 +67,7 @@ func used(segment []byte) int { return len(bytes.TrimRight(segment, "\x00")) }
 func mustOpen(t *testing.T, dir string) Log {
 	t.Helper()
 	log, err := OpenFile(dir)
-	must(t, err)
+	check.NoError(t, err)
 	t.Cleanup(func() { log.Close() })
 	return log
 }
@@ -81,7 +75,7 @@ func mustOpen(t *testing.T, dir string) Log {
 // vote stores a term and a vote as the guard does.
 func vote(t *testing.T, log Log, term uint64, candidate string) {
 	t.Helper()
-	must(t, log.SetUint64(CurrentTermKey, term),
+	check.NoError(t, log.SetUint64(CurrentTermKey, term),
 		log.(batchLog).SetAll(map[string][]byte{string(VoteTermKey): wal.Number(term), string(voteCandidateKey): []byte(candidate)}))
 }
 
@@ -91,12 +85,12 @@ func history(t *testing.T) (early, late files, content string) {
 	dir := t.TempDir()
 	log := mustOpen(t, dir)
 	vote(t, log, 1, "n1")
-	must(t, log.StoreLogs(logtest.Batch(1, 3, 1)), log.SetUint64(CommittedKey, 3))
+	check.NoError(t, log.StoreLogs(logtest.Batch(1, 3, 1)), log.SetUint64(CommittedKey, 3))
 	early = readFiles(t, dir)
-	must(t, log.StoreLogs(logtest.Batch(4, 5, 1)))
+	check.NoError(t, log.StoreLogs(logtest.Batch(4, 5, 1)))
 	vote(t, log, 2, "n2")
 	for index := range uint64(20) {
-		must(t, log.StoreLog(logtest.Entry(6+index, 2, "data")))
+		check.NoError(t, log.StoreLog(logtest.Entry(6+index, 2, "data")))
 	}
 	return early, readFiles(t, dir), logtest.Contents(t, log) + state(t, log)
 }
@@ -182,7 +176,7 @@ func TestALogOpensWithoutItsNoteAndItsMark(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := harmless.dir(t)
-			must(t, Move(dir, anyRoom))
+			check.NoError(t, Move(dir, anyRoom))
 			log := mustOpen(t, dir)
 			if got := logtest.Contents(t, log) + state(t, log); got != want || Format(log) != 3 {
 				t.Errorf("the log is %q in format %d, want %q", got, Format(log), want)
@@ -199,7 +193,7 @@ func TestATornWriteIsReportedUntilItIsReplaced(t *testing.T) {
 	_, late, want := history(t)
 	dir := late.dir(t)
 	log := mustOpen(t, dir)
-	must(t, log.StoreLogs(logtest.Batch(26, 40, 2)), log.Close())
+	check.NoError(t, log.StoreLogs(logtest.Batch(26, 40, 2)), log.Close())
 	segment := readFiles(t, dir)[firstSegment]
 	dir = late.with(firstSegment, segment[:used(segment)-10]).dir(t)
 	for _, torn := range []bool{true, false} {
@@ -207,7 +201,7 @@ func TestATornWriteIsReportedUntilItIsReplaced(t *testing.T) {
 		if got := log.(*store).Torn(); got > 0 != torn {
 			t.Errorf("%d bytes are torn, want any: %t", got, torn)
 		}
-		must(t, log.SetUint64(CommittedKey, 3))
+		check.NoError(t, log.SetUint64(CommittedKey, 3))
 		if got := logtest.Contents(t, log) + state(t, log); got != want {
 			t.Errorf("the log is %q, want %q", got, want)
 		}
@@ -218,10 +212,10 @@ func TestATornWriteIsReportedUntilItIsReplaced(t *testing.T) {
 func TestALostLastSegmentIsNoticed(t *testing.T) {
 	mem := vfs.NewMem()
 	log, err := OpenWAL(mem, "raft", 1)
-	must(t, err)
-	must(t, log.StoreLogs(logtest.Batch(1, 2, 1)), log.StoreLogs(logtest.Batch(3, 4, 1)), log.Close())
+	check.NoError(t, err)
+	check.NoError(t, log.StoreLogs(logtest.Batch(1, 2, 1)), log.StoreLogs(logtest.Batch(3, 4, 1)), log.Close())
 	for batch := 3; batch > 0; batch-- {
-		must(t, mem.Remove(fmt.Sprintf("raft/log/%016x.wal", batch)))
+		check.NoError(t, mem.Remove(fmt.Sprintf("raft/log/%016x.wal", batch)))
 		if _, err := OpenWAL(mem, "raft", 1); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("without batch %d: %v", batch, err)
 		}
@@ -231,9 +225,9 @@ func TestALostLastSegmentIsNoticed(t *testing.T) {
 // The steps of the first start and of the conversion to format 3 are the same, but for the content.
 func TestInterruptedConversion(t *testing.T) {
 	dir, want := oldLog(t)
-	must(t, Convert(dir, 2, anyRoom))
+	check.NoError(t, Convert(dir, 2, anyRoom))
 	before := readFiles(t, dir)
-	must(t, Convert(dir, 3, anyRoom))
+	check.NoError(t, Convert(dir, 3, anyRoom))
 	after := readFiles(t, dir)
 	segment, unpaired := after[firstSegment], before.with(ballotName, after[ballotName])
 	for name, step := range map[string]struct {
@@ -255,7 +249,7 @@ func TestInterruptedConversion(t *testing.T) {
 			}
 			log = mustOpen(t, dir)
 			vote(t, log, 6, "n3") // the next try must not use the ballot of this one
-			must(t, log.Close(), Convert(dir, 3, anyRoom))
+			check.NoError(t, log.Close(), Convert(dir, 3, anyRoom))
 			log = mustOpen(t, dir)
 			if got := logtest.Contents(t, log) + state(t, log); got != "7@2 8@2 9@2 term 6, voted in 6 for n3, committed 8" ||
 				Format(log) != 3 {
@@ -268,7 +262,7 @@ func TestInterruptedConversion(t *testing.T) {
 // An election takes two commits of bbolt: the term, and the whole vote. Nothing else takes any.
 func TestCommitsOfAnElection(t *testing.T) {
 	commits := func(dir string) (id int) {
-		must(t, viewBolt(filepath.Join(readFiles(t, dir).dir(t), ballotName), func(tx *bbolt.Tx) error {
+		check.NoError(t, viewBolt(filepath.Join(readFiles(t, dir).dir(t), ballotName), func(tx *bbolt.Tx) error {
 			id = tx.ID()
 			return nil
 		}))
@@ -278,7 +272,7 @@ func TestCommitsOfAnElection(t *testing.T) {
 	log, stable, closeLog := Guard(mustOpen(t, dir), Config{}.withDefaults())
 	defer closeLog()
 	before := commits(dir)
-	must(t,
+	check.NoError(t,
 		stable.SetUint64(CurrentTermKey, 7), stable.SetUint64(VoteTermKey, 7), stable.Set(voteCandidateKey, []byte("n3")),
 		stable.SetUint64(CurrentTermKey, 7), log.StoreLogs(logtest.Batch(1, 3, 7)), stable.SetUint64(CommittedKey, 3),
 	)
@@ -295,11 +289,11 @@ func TestACandidateStoresItsVoteWithItsTerm(t *testing.T) {
 	defer closeLog()
 	commits := func() uint64 { return inner.(*store).progress().Ballot }
 	before := commits()
-	must(t, stable.SetUint64(CurrentTermKey, 2))
+	check.NoError(t, stable.SetUint64(CurrentTermKey, 2))
 	if candidate, err := inner.Get(voteCandidateKey); string(candidate) != "n2" {
 		t.Errorf("the vote of term 2 is for %s, %v", candidate, err)
 	}
-	must(t, stable.SetUint64(CurrentTermKey, 3), stable.SetUint64(VoteTermKey, 3), stable.Set(voteCandidateKey, []byte("n1")))
+	check.NoError(t, stable.SetUint64(CurrentTermKey, 3), stable.SetUint64(VoteTermKey, 3), stable.Set(voteCandidateKey, []byte("n1")))
 	if got, now := commits()-before, state(t, inner); got != 1 || now != "term 3, voted in 3 for n1, committed 3" {
 		t.Errorf("%s after %d commits, want 1", now, got)
 	}
@@ -316,7 +310,7 @@ func TestAnUnreadableEntryEndsTheNode(t *testing.T) {
 		t.Fatalf("an entry that is not there: %v, the node ends with %v", err, dead)
 	}
 	segment := late[firstSegment]
-	must(t, os.WriteFile(filepath.Join(dir, firstSegment), flipped(segment, bytes.Index(segment, []byte("data"))), 0o600))
+	check.NoError(t, os.WriteFile(filepath.Join(dir, firstSegment), flipped(segment, bytes.Index(segment, []byte("data"))), 0o600))
 	if err := log.GetLog(1, entry); !errors.Is(err, ErrCorrupt) || !errors.Is(dead, ErrCorrupt) {
 		t.Errorf("a damaged entry: %v, the node ends with %v", err, dead)
 	}
@@ -331,14 +325,14 @@ func TestTermAndVoteFromAMachineWithOtherPages(t *testing.T) {
 	for _, size := range []int{1 << 10, 4 << 10, 16 << 10, 64 << 10} { // on most machines, 1 KiB stands for smaller pages
 		path := filepath.Join(late.dir(t), ballotName)
 		last, err := readBallot(path)
-		must(t, err, os.Remove(path))
+		check.NoError(t, err, os.Remove(path))
 		db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{
 			PageSize:       size,
 			NoFreelistSync: true,
 			NoSync:         true,
 		}})
-		must(t, err)
-		must(t, last.storeIn(db), last.storeIn(db), db.Close())
+		check.NoError(t, err)
+		check.NoError(t, last.storeIn(db), last.storeIn(db), db.Close())
 		moved := readFiles(t, filepath.Dir(path))
 		for name, ballots := range map[string][]byte{
 			"intact":               moved[ballotName],

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // table is a store in which the links 0 to links-1 have the same row.
@@ -35,7 +36,7 @@ func (tb *table) scan(from []byte, visit func(key, row []byte) bool) error {
 func (tb *table) follow(t *testing.T, c *Cache, link int) {
 	if ok, version, _ := c.Get(keyOf(link), &pb.Link{}); !ok {
 		c.Put([]byte(keyOf(link)), tb.row, version)
-		check(t, c.ReadAhead(tb.scan))
+		check.NoError(t, c.ReadAhead(tb.scan))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // sameShard returns keys of the same shard, which compete for space.
@@ -41,16 +42,16 @@ func TestCacheHoldsWhatTheStoreHolds(t *testing.T) {
 		var missed, loaded []reader
 		row := func() []byte {
 			row, err := proto.Marshal(&pb.Link{CreatedAt: rapid.Int64().Draw(t, "what")})
-			check(t, err)
+			check.NoError(t, err)
 			return row
 		}
 		drawKey := rapid.SampledFrom(keys)
 		look := func(key string) (ok bool, version uint64) {
 			got := &pb.Link{}
 			ok, version, err := c.Get(key, got)
-			check(t, err)
+			check.NoError(t, err)
 			want := &pb.Link{}
-			check(t, proto.Unmarshal(stored[key], want))
+			check.NoError(t, proto.Unmarshal(stored[key], want))
 			if ok && (stored[key] == nil || !proto.Equal(got, want)) {
 				t.Fatalf("%s is from %d in the cache, but from %d in the store (exists: %v)", key, got.CreatedAt, want.CreatedAt, stored[key] != nil)
 			}
@@ -136,7 +137,7 @@ func TestCacheHoldsWhatTheStoreHolds(t *testing.T) {
 // rowOf returns the row of a link with a URL of this length.
 func rowOf(t *testing.T, length int, createdAt int64) []byte {
 	row, err := proto.Marshal(&pb.Link{Url: strings.Repeat("u", length), CreatedAt: createdAt})
-	check(t, err)
+	check.NoError(t, err)
 	return row
 }
 
@@ -239,11 +240,5 @@ func TestCacheCountsLookups(t *testing.T) {
 	}
 	if stats := c.Stats(); stats.Hits != 2 || stats.Misses != 1 {
 		t.Errorf("%+v", stats)
-	}
-}
-
-func check(t interface{ Fatal(...any) }, err error) {
-	if err != nil {
-		t.Fatal(err)
 	}
 }

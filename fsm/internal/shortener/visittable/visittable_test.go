@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A row stays small no matter what visitors send, and every visit is counted.
@@ -27,15 +28,15 @@ func TestARowOfVisitsIsBounded(t *testing.T) {
 		}
 		Merge(row, add)
 	}
-	equal(t, len(row.Days), Days)
-	equal(t, row.Days[0], uint32(600))
-	equal(t, len(row.Referrers) <= roomForNames.Names+1, true)
+	check.Equal(t, len(row.Days), Days)
+	check.Equal(t, row.Days[0], uint32(600))
+	check.Less(t, len(row.Referrers), roomForNames.Names+2)
 	total := uint64(0)
 	for _, r := range MostFirst(row.Referrers) {
 		total += r.Count
 	}
-	equal(t, total, uint64(2000))
-	equal(t, MostFirst(row.Referrers)[0].Name, "")
+	check.Equal(t, total, uint64(2000))
+	check.Equal(t, MostFirst(row.Referrers)[0].Name, "")
 }
 
 // Frequent names displace those that came first but are rare. All visits are counted, most of them under
@@ -54,7 +55,7 @@ func TestFrequentNamesDisplaceRareOnes(t *testing.T) {
 	for _, n := range MostFirst(row.Referrers) {
 		total += n.Count
 	}
-	equal(t, total, uint64(10*roomForNames.Names+400))
+	check.Equal(t, total, uint64(10*roomForNames.Names+400))
 	if often, seldom := row.Referrers["often.example"], row.Referrers["seldom.example"]; often < 180 || often > 200 || seldom < 80 || seldom > 100 {
 		t.Errorf("%d of 200 and %d of 100 visits have their names", often, seldom)
 	}
@@ -67,8 +68,8 @@ func TestFirstNamesStayBeforeVersion3(t *testing.T) {
 		addFirstNames(&row, map[string]uint64{fmt.Sprint(n): 1})
 	}
 	addFirstNames(&row, map[string]uint64{"often.example": 1000})
-	equal(t, len(row), olderRoom.Names+1)
-	equal(t, row["often.example"], uint64(0))
+	check.Equal(t, len(row), olderRoom.Names+1)
+	check.Equal(t, row["often.example"], uint64(0))
 }
 
 // Replicas that apply the same command keep the same names.
@@ -111,18 +112,11 @@ func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
 		again, _ := l.addToRow("a", row, add)
 		row, _ = l.addToRow("a", row, add)
 		got := &pb.Visits{}
-		equal(t, proto.Unmarshal(row, got), nil)
+		check.Equal(t, proto.Unmarshal(row, got), nil)
 		mergeVisits(want, add, addOlderNames)
 		addHoursAndCountries(want, add, plus)
 		if !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {
 			t.Fatalf("step %d: %v, want %v", step, got, want)
 		}
-	}
-}
-
-func equal[T comparable](t *testing.T, got, want T) {
-	t.Helper()
-	if got != want {
-		t.Fatalf("got %v, want %v", got, want)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -54,13 +53,6 @@ func (s *script) afters() (all []string) {
 	return all
 }
 
-func wantEqual(t *testing.T, got, want []string) {
-	t.Helper()
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 func TestWatchEvents(t *testing.T) {
 	onStage(t, func(t *testing.T, on *stage) {
 		node := on.script(events(
@@ -105,9 +97,9 @@ func TestWatchGoesOnElsewhere(t *testing.T) {
 		if err != errEnough {
 			t.Error(err)
 		}
-		wantEqual(t, ids, []string{"5", "6", "6", "7-0", "7-1"})
-		wantEqual(t, first.afters(), []string{"", "7-0"})
-		wantEqual(t, second.afters(), []string{"6", "7-0"})
+		check.DeepEqual(t, ids, []string{"5", "6", "6", "7-0", "7-1"})
+		check.DeepEqual(t, first.afters(), []string{"", "7-0"})
+		check.DeepEqual(t, second.afters(), []string{"6", "7-0"})
 	})
 }
 
@@ -121,10 +113,10 @@ func TestWatchGone(t *testing.T) {
 		if !client.HasCode(err, "watch_gone") {
 			t.Error(err)
 		}
-		wantEqual(t, ids, []string{"5", "6"})
-		wantEqual(t, first.afters(), []string{"4", "6"})
-		wantEqual(t, second.afters(), []string{"5", "6"})
-		wantEqual(t, third.afters(), []string{"5"}) // not asked in the second round, because it has already said so
+		check.DeepEqual(t, ids, []string{"5", "6"})
+		check.DeepEqual(t, first.afters(), []string{"4", "6"})
+		check.DeepEqual(t, second.afters(), []string{"5", "6"})
+		check.DeepEqual(t, third.afters(), []string{"5"}) // not asked in the second round, because it has already said so
 	})
 }
 
@@ -185,12 +177,12 @@ func TestWatchLeavesAStaleNode(t *testing.T) {
 		if err != errEnough {
 			t.Error(err)
 		}
-		wantEqual(t, ids, []string{"5", "5", "5", "6"})
+		check.DeepEqual(t, ids, []string{"5", "5", "5", "6"})
 		both := on.script(events(stale, stale, `6 deleted {"key":"a"}`))
 		if ids, err = on.watched("", "6", cut.URL, both.URL); err != errEnough {
 			t.Error(err)
 		}
-		wantEqual(t, ids, []string{"5", "5", "5", "5", "6"})
+		check.DeepEqual(t, ids, []string{"5", "5", "5", "5", "6"})
 	})
 }
 

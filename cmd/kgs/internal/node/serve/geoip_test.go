@@ -21,15 +21,9 @@ func TestGeoIPIsReloaded(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		f, hangup := &geoFlag{path: filepath.Join(t.TempDir(), "countries.mmdb")}, make(chan os.Signal)
 		var log clitest.Buffer
-		must := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
 		write := func(code string) {
-			must(os.WriteFile(f.path, geotest.File(map[string]geotest.Record{"192.0.2.0/24": geotest.Country(code)}), 0o600))
-			must(os.Chtimes(f.path, time.Unix(1, 0), time.Unix(1, 0)))
+			check.NoError(t, os.WriteFile(f.path, geotest.File(map[string]geotest.Record{"192.0.2.0/24": geotest.Country(code)}), 0o600))
+			check.NoError(t, os.Chtimes(f.path, time.Unix(1, 0), time.Unix(1, 0)))
 		}
 		want := func(code string, errors int) {
 			t.Helper()
@@ -44,11 +38,11 @@ func TestGeoIPIsReloaded(t *testing.T) {
 			t.Error("a missing file or a directory was accepted")
 		}
 		write("DE")
-		must(f.open())
+		check.NoError(t, f.open())
 		go f.keepLoaded(t.Context(), hangup, hclog.New(&hclog.LoggerOptions{Output: &log}))
-		must(os.Truncate(f.path, 10))
+		check.NoError(t, os.Truncate(f.path, 10))
 		want("DE", 1)
-		must(os.Remove(f.path))
+		check.NoError(t, os.Remove(f.path))
 		want("DE", 2)
 		write("FR")
 		want("FR", 2)
