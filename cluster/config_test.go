@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func validConfig() Config {
@@ -82,7 +83,7 @@ func TestConfigValidate(t *testing.T) {
 			}
 			for _, word := range c.want {
 				if err == nil || !strings.Contains(err.Error(), word) {
-					t.Errorf("no word of %q in: %v", word, err)
+					t.Errorf("no word of %q in: got %v, want an error with %q", word, err, word)
 				}
 			}
 		})
@@ -92,7 +93,7 @@ func TestConfigValidate(t *testing.T) {
 func TestConfigDefaults(t *testing.T) {
 	c := Config{BufferMin: 5_000_000}.withDefaults()
 	if c.BufferMax != 5_000_000 {
-		t.Errorf("a large least buffer raises the most: %d", c.BufferMax)
+		t.Errorf("a large least buffer raises the most: got %d, want 5_000_000", c.BufferMax)
 	}
 	if c.ClusterAdvertise != c.ClusterAddr {
 		t.Errorf("advertises %s, listens on %s", c.ClusterAdvertise, c.ClusterAddr)
@@ -100,13 +101,12 @@ func TestConfigDefaults(t *testing.T) {
 	c = validConfig()
 	c.BufferMax, c.Heartbeat = 77, time.Second
 	if c = c.withDefaults(); c.BufferMax != 77 || c.Heartbeat != time.Second {
-		t.Errorf("what was given was changed: %+v", c)
+		t.Errorf("what was given was changed: got %+v, want BufferMax = 77 and Heartbeat = %v",
+			c, time.Second)
 	}
 }
 
 func TestConfigInitialClusterIsTheSameOnEveryNode(t *testing.T) {
 	c := Config{InitialCluster: map[string]string{"b": "2", "a": "1", "c": "3"}}
-	if got := c.initialCluster(); got != "a=1,b=2,c=3" {
-		t.Error(got)
-	}
+	check.Equal(t, c.initialCluster(), "a=1,b=2,c=3")
 }

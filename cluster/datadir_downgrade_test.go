@@ -55,7 +55,8 @@ func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
 			said := *fatal.Swap(nil)
 			if !errors.Is(said, fsm.ErrUnknownCommand) ||
 				!strings.Contains(said.Error(), fmt.Sprintf("version %d, this program knows %d", fsm.Version+1, fsm.Version)) {
-				t.Errorf("%s: %v", life, said)
+				t.Errorf("%s: got %v, want ErrUnknownCommand with the versions %d and %d",
+					life, said, fsm.Version+1, fsm.Version)
 			}
 			if at != 0 && n.machine.Applied() != at {
 				t.Errorf("%s: the state is at index %d, was at %d", life, n.machine.Applied(), at)

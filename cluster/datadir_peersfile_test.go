@@ -28,8 +28,8 @@ func TestPeersFileIsRefused(t *testing.T) {
 		if err == nil {
 			n.Close()
 		}
-		if err == nil || !strings.Contains(err.Error(), "kgs cluster recover") {
-			t.Errorf("%s: %v", file, err)
+		if want := "kgs cluster recover"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", file, err, want)
 		}
 	}
 }

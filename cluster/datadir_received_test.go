@@ -46,7 +46,7 @@ func TestALostEndOfTheLogIsNoticedAfterAReceivedSnapshot(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := c.TryRun(cfg); !errors.Is(err, cluster.ErrLogCorrupt) {
-			t.Errorf("start: %v", err)
+			t.Errorf("start: got %v, want ErrLogCorrupt", err)
 		}
 	})
 }
@@ -68,10 +68,11 @@ func TestASnapshotThatEndsWithoutACommand(t *testing.T) {
 		c.WaitEqual(t)
 		<-time.After(2 * time.Second)
 		if age, _ := n.Age(); age > time.Second {
-			t.Errorf("it has everything, and an age of %s", age)
+			t.Errorf("it has everything, and an age of %s; want at most %v", age, time.Second)
 		}
 		if streams, err := filepath.Glob(filepath.Join(c.Dir(id), "snapshots", "*.data")); len(streams) > 0 || err != nil {
-			t.Errorf("the restored stream is still there: %v, %v", streams, err)
+			t.Errorf("the restored stream is still there: got %v, %v; want no streams and no error",
+				streams, err)
 		}
 	})
 }

@@ -70,13 +70,13 @@ func TestALeaseThatCannotBeReturnedHoldsNobodyUp(t *testing.T) {
 		time.Sleep(3 * time.Second) // the buffer is full, and all is reported
 		slow.Store(true)
 		if err := take(1500); !errors.Is(err, cluster.ErrBusy) {
-			t.Errorf("while the leader is slow: %v", err)
+			t.Errorf("while the leader is slow: got %v, want ErrBusy", err)
 		}
 		disk.fill()
 		slow.Store(false)
 		for _, count := range []int{1500, 900} { // with a lease of its own, and from the buffer
 			if err := take(count); !errors.Is(err, cluster.ErrDiskFull) {
-				t.Errorf("%d keys: %v", count, err)
+				t.Errorf("%d keys: got %v, want ErrDiskFull", count, err)
 			}
 		}
 	})
@@ -107,13 +107,13 @@ func TestARepeatIsAnsweredOnACompletelyFullDisk(t *testing.T) {
 			t.Errorf("a repeat: %+v, want %+v", o, first)
 		}
 		if o := create(ctx, n, "first", "b"); !errors.Is(o.Err, fsm.ErrIdempotencyMismatch) {
-			t.Errorf("another request with the same key: %+v", o)
+			t.Errorf("another request with the same key: got %+v, want ErrIdempotencyMismatch", o)
 		}
 		if o := create(ctx, n, "second", "a"); !errors.Is(o.Err, cluster.ErrDiskFull) {
-			t.Errorf("a new request: %+v", o)
+			t.Errorf("a new request: got %+v, want ErrDiskFull", o)
 		}
 		if o := create(cluster.WithToken(ctx, fsm.NewToken()), n, "first", "a"); o.Err == nil {
-			t.Errorf("a repeat with a token that is not valid: %+v", o)
+			t.Errorf("a repeat with a token that is not valid: got %+v, want an error", o)
 		}
 	})
 }

@@ -44,7 +44,8 @@ func TestNoKeysInTimeIsBusy(t *testing.T) {
 						defer cancel()
 						begin := time.Now()
 						if err := ask(ctx); !errors.Is(err, cluster.ErrBusy) || time.Since(begin) < patience*8/10 {
-							t.Errorf("%s through %s within %s: %v after %s", what, id, patience, err, time.Since(begin))
+							t.Errorf("%s through %s within %s: %v after %s; want ErrBusy after at least %v",
+								what, id, patience, err, time.Since(begin), patience*8/10)
 						}
 					})
 				}

@@ -89,7 +89,8 @@ func TestAFormerMembersAddressEndsNobody(t *testing.T) {
 		n1 = c.Restart("n1")
 		<-time.After(10 * time.Second)
 		if err := c.Fatal("n1"); err != nil || !isReady(n1) {
-			t.Errorf("n1, the only member left: %v", err)
+			t.Errorf("n1, the only member left: got %v, want it ready and without a fatal error",
+				err)
 		}
 	})
 }

@@ -79,7 +79,8 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			propose, take, join := ask(to)
 			for what, err := range map[string]error{"propose": propose, "take": take, "join": join} {
 				if !errors.Is(err, ErrNotLeader) {
-					t.Errorf("%s, removed, asks %s to %s: %v", gone, to, what, err)
+					t.Errorf("%s, removed, asks %s to %s: got %v; want ErrNotLeader",
+						gone, to, what, err)
 				}
 			}
 		}

@@ -47,7 +47,7 @@ func TestSlowLeasesLoseNoKeys(t *testing.T) {
 				slow.Store(true)
 				for range 4 {
 					if err := take(c.count, c.slowness/4); !errors.Is(err, cluster.ErrBusy) {
-						t.Errorf("while the leader is slow: %v", err)
+						t.Errorf("while the leader is slow: got %v, want ErrBusy", err)
 					}
 				}
 				slow.Store(false)

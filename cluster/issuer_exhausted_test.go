@@ -71,14 +71,14 @@ func TestAUsedUpKeySpaceRests(t *testing.T) {
 		entries, said := n.raft.LastIndex(), warnings.seen()
 		for range 50 {
 			if _, err := n.TakeKeys(t.Context(), TakeRequest{Keyspace: "vouchers", Count: 1}); !errors.Is(err, fsm.ErrKeyspaceExhausted) {
-				t.Fatal(err)
+				t.Fatalf("got %v, want ErrKeyspaceExhausted", err)
 			}
 			<-time.After(100 * time.Millisecond)
 		}
 		<-time.After(time.Minute)
 		entries, said = n.raft.LastIndex()-entries, warnings.seen()-said
 		if entries > 5 || said != 1 {
-			t.Errorf("%d log entries, %d warnings", entries, said)
+			t.Errorf("%d log entries, %d warnings; want at most 5 and 1", entries, said)
 		}
 		if s, err := n.Keyspace(t.Context(), Linearizable, "vouchers"); err != nil || s.Lost+s.Buffered > 0 {
 			t.Errorf("all keys have an owner, and %d are lost, %d buffered, %v", s.Lost, s.Buffered, err)
@@ -138,7 +138,7 @@ func TestTheLastKeysMakeLinks(t *testing.T) {
 						if o.Err == nil {
 							keys[o.Key] = true
 						} else if !errors.Is(o.Err, fsm.ErrKeyspaceExhausted) {
-							t.Error(o.Err)
+							t.Errorf("got %v, want ErrKeyspaceExhausted", o.Err)
 						}
 					}
 					if len(keys) != want {
@@ -185,7 +185,7 @@ func TestTheLastKeysThroughAFollower(t *testing.T) {
 				case err == nil:
 					given[string(keys.Bytes)] = true
 				case !errors.Is(err, fsm.ErrKeyspaceExhausted):
-					t.Error(err)
+					t.Errorf("got %v, want ErrKeyspaceExhausted", err)
 				}
 			})
 		}

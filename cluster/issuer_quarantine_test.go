@@ -102,7 +102,7 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 					}
 				}
 				if _, err := take(1, false)(n); !errors.Is(err, fsm.ErrKeyspaceExhausted) {
-					t.Errorf("one more: %v", err)
+					t.Errorf("one more: got %v, want ErrKeyspaceExhausted", err)
 				}
 			})
 		})

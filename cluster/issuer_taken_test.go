@@ -61,13 +61,14 @@ func TestARefusedGuessIsRemembered(t *testing.T) {
 			}})[0]
 		}
 		if o := guess(); !errors.Is(o.Err, fsm.ErrKeyNotTaken) {
-			t.Fatalf("while the key is in the buffer: %+v", o)
+			t.Fatalf("while the key is in the buffer: got %+v, want ErrKeyNotTaken", o)
 		}
 		if got := take(); got != next {
 			t.Fatalf("this test has shown nothing: %s was issued, not %s", got, next)
 		}
 		if o := guess(); !errors.Is(o.Err, fsm.ErrKeyNotTaken) || !o.Replayed {
-			t.Errorf("after the key was issued: %+v", o)
+			t.Errorf("after the key was issued: got %+v, want Replayed = true and ErrKeyNotTaken",
+				o)
 		}
 	})
 }

@@ -37,7 +37,8 @@ func TestReceiptsStayShort(t *testing.T) {
 				t.Fatal(err)
 			}
 			if len(keys.Receipt) > 100 {
-				t.Errorf("the receipt of %d keys has %d bytes", count, len(keys.Receipt))
+				t.Errorf("the receipt of %d keys has %d bytes, want at most 100",
+					count, len(keys.Receipt))
 			}
 		}
 	})

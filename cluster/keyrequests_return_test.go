@@ -73,10 +73,10 @@ func TestReturnManyKeys(t *testing.T) {
 		before := n.machine.Applied()
 		expect(n.ReturnKeys(t.Context(), "", receipt, keys, nil), false, count)
 		if entries := n.machine.Applied() - before; entries < count/fsm.MaxReturn {
-			t.Errorf("%d log entries", entries)
+			t.Errorf("%d log entries, want at least %v", entries, count/fsm.MaxReturn)
 		}
 		if o := n.ReturnKeys(t.Context(), "", receipt, keys, nil); !errors.Is(o.Err, fsm.ErrNotReturnable) {
-			t.Errorf("again: %v", o.Err)
+			t.Errorf("again: got %v, want ErrNotReturnable", o.Err)
 		}
 
 		receipt, keys = scattered(t, n, count)
@@ -129,7 +129,7 @@ func TestReturnManyKeysAndGiveUp(t *testing.T) {
 		receipt, keys := scattered(t, n, count)
 		untilGivingUp.Store(2)
 		if o := n.ReturnKeys(ctx, "", receipt, keys, nil); !errors.Is(o.Err, fsm.ErrOutcomeUnknown) {
-			t.Errorf("%+v", o)
+			t.Errorf("got %+v, want ErrOutcomeUnknown", o)
 		}
 		<-time.After(time.Minute)
 		if stats, err := n.Keyspace(t.Context(), Linearizable, ""); err != nil || stats.Returned != count {

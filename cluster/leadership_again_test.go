@@ -30,7 +30,8 @@ func TestWhoLeadsAgainSendsAtOnce(t *testing.T) {
 		}
 		o := c.Node(second).CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: "http://example.com/"}}}})
 		if took := time.Since(start); o[0].Err != nil || took > 150*time.Millisecond {
-			t.Errorf("the first link after %s: %v", took, o[0].Err)
+			t.Errorf("the first link after %s: %v; want at most %v and no error",
+				took, o[0].Err, 150*time.Millisecond)
 		}
 	})
 }

@@ -58,19 +58,20 @@ func TestANewLeaderServesOnlyAfterItsBarrier(t *testing.T) {
 		for ; behind(); tries++ {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 			if keys, err := elected.TakeKeys(ctx, cluster.TakeRequest{Count: 1}); behind() && !errors.Is(err, cluster.ErrNoLeader) {
-				t.Fatalf("a key before the barrier: %v, %v", keys, err)
+				t.Fatalf("a key before the barrier: %v, %v; want ErrNoLeader", keys, err)
 			}
 			if _, link, err := elected.Link(ctx, cluster.Linearizable, "known"); behind() && !errors.Is(err, cluster.ErrNoLeader) {
-				t.Fatalf("a read before the barrier: %v, %v", link, err)
+				t.Fatalf("a read before the barrier: %v, %v; want ErrNoLeader", link, err)
 			}
 			cancel()
 		}
 		if tries < 10 {
-			t.Errorf("its state was complete after %d tries: this test has shown nothing", tries)
+			t.Errorf("its state was complete after %d tries: this test has shown nothing, want at least 10",
+				tries)
 		}
 		fast.Store("")
 		if _, link, err := elected.Link(t.Context(), cluster.Linearizable, "known"); err != nil || link.Url != url {
-			t.Errorf("ready, and reads %v, %v", link, err)
+			t.Errorf("ready, and reads %v, %v; want Url = %q and no error", link, err, url)
 		}
 	})
 }

@@ -21,7 +21,7 @@ func TestRulesAndPasswordsWaitForAnUpgrade(t *testing.T) {
 		c.WaitEqual(t)
 		for _, link := range []*pb.Link{{PasswordHash: "hash"}, {Rules: []*pb.Rule{{Device: "ios"}}}} {
 			if o := c.Node("n1").CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Link: link}}})[0]; !errors.Is(o.Err, cluster.ErrUpgrade) {
-				t.Errorf("%v: %v", link, o.Err)
+				t.Errorf("%v: got %v, want ErrUpgrade", link, o.Err)
 			}
 		}
 	})

@@ -81,7 +81,8 @@ func TestARemovalWhoseAnswerIsLostAtALaggingNode(t *testing.T) {
 		})
 		c.Net.KillConns(asked)
 		if err := <-removed; !errors.Is(err, fsm.ErrOutcomeUnknown) {
-			t.Errorf("%s is removed, and the admin hears: %v", leaves, err)
+			t.Errorf("%s is removed, and the admin hears: got %v; want ErrOutcomeUnknown",
+				leaves, err)
 		}
 	})
 }

@@ -35,15 +35,16 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			for _, id := range c.Up() {
 				if got := c.Node(id).Machine().Version(); got != 1 {
-					t.Errorf("%s: %s uses commands of version %d", when, id, got)
+					t.Errorf("%s: %s uses commands of version %d, want 1", when, id, got)
 				}
 				if err := c.Node(id).Propose(t.Context(), newer); !errors.Is(err, cluster.ErrUpgrade) {
-					t.Errorf("%s: through %s: %v", when, id, err)
+					t.Errorf("%s: through %s: got %v, want ErrUpgrade", when, id, err)
 				}
 				if s, err := c.Node(id).Keyspace(t.Context(), cluster.Linearizable, ""); err != nil ||
 					s.Grows ||
 					!strings.Contains(s.GrowthBlocked, "upgraded") {
-					t.Errorf("%s: %s says of the key space %+v, %v", when, id, s, err)
+					t.Errorf(`%s: %s says of the key space %+v, %v; want Grows = false, "upgraded" in GrowthBlocked and no error`,
+						when, id, s, err)
 				}
 			}
 		}
@@ -54,7 +55,8 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 		}
 		for _, n := range status.Nodes {
 			if want := map[bool]uint32{false: fsm.Version, true: 1}[older[n.ID]]; n.Commands != want || status.Commands != 1 {
-				t.Errorf("the status says %d of %s, and %d of the cluster", n.Commands, n.ID, status.Commands)
+				t.Errorf("the status says %d of %s, and %d of the cluster; want n.Commands = %d and status.Commands = 1",
+					n.Commands, n.ID, status.Commands, want)
 			}
 		}
 		c.Stop("n3")
@@ -68,14 +70,15 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 				t.Errorf("through %s: %v", id, err)
 			}
 			if s, err := c.Node(id).Keyspace(t.Context(), cluster.Linearizable, ""); err != nil || !s.Grows || s.GrowthBlocked != "" {
-				t.Errorf("%s says of the key space %+v, %v", id, s, err)
+				t.Errorf("%s says of the key space %+v, %v; want Grows = true, no GrowthBlocked and no error",
+					id, s, err)
 			}
 		}
 		c.RunJoining("n4", nil)
 		check.AwaitTrue(t, "n4 is refused", func() bool { return c.Fatal("n4") != nil })
-		if said := c.Fatal("n4"); !errors.Is(said, cluster.ErrUpgrade) ||
-			!strings.Contains(said.Error(), "upgrade n4 first") {
-			t.Errorf("n4: %v", said)
+		if said, want := c.Fatal("n4"), "upgrade n4 first"; !errors.Is(said, cluster.ErrUpgrade) ||
+			!strings.Contains(said.Error(), want) {
+			t.Errorf("n4: got %v, want ErrUpgrade with %q", said, want)
 		}
 	})
 }
@@ -92,7 +95,7 @@ func TestACommandThatCannotBeEncodedFailsAlone(t *testing.T) {
 					asked.Go(func() {
 						err := c.Node(id).Propose(t.Context(), &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: key}}})
 						if !errors.Is(err, want) {
-							t.Errorf("%s: %q: %v", id, key, err)
+							t.Errorf("%s: %q: got %v, want %v", id, key, err, want)
 						}
 					})
 				}

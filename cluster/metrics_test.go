@@ -29,13 +29,13 @@ func TestMetricsOfTwoOpens(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := promtest.Sums(t, registry, "kgs_voters"); len(got) != 1 {
-			t.Errorf("%v", got)
+			t.Errorf("got %v, want exactly 1", got)
 		}
 		if err := n.Close(); err != nil {
 			t.Fatal(err)
 		}
 		if got := promtest.Sums(t, registry, "kgs_voters"); len(got) != 0 {
-			t.Errorf("a closed node has metrics: %v", got)
+			t.Errorf("a closed node has metrics: got %v, want none", got)
 		}
 	}
 }

@@ -170,6 +170,6 @@ func (target *wireTarget) serves(t testing.TB) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	if got, err := target.client.Call(ctx, "a", peers.MethodStatus, []byte("still there")); err != nil || string(got) != "still there" {
-		t.Fatalf("%q, %v", got, err)
+		t.Fatalf(`got %q, %v; want "still there" and no error`, got, err)
 	}
 }

@@ -38,7 +38,7 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 			var indexes []uint64
 			for _, a := range (localLeader{n}).Propose(t.Context(), slices.Repeat([]*pb.Command{of}, 512)) {
 				if a.Err != nil || a.Result.Code != pb.Code_OK {
-					t.Fatal(a)
+					t.Fatalf("got %+v, want Result.Code = %v and no error", a, pb.Code_OK)
 				}
 				indexes = append(indexes, a.Result.Index)
 			}

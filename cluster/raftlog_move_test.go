@@ -74,7 +74,7 @@ func TestAnOldLogMoves(t *testing.T) {
 				term = n.raft.CurrentTerm()
 				for key, url := range links {
 					if _, link, err := n.Link(t.Context(), Linearizable, key); err != nil || link.Url != url {
-						t.Fatal(key, link, err)
+						t.Fatalf("%s: got %v, %v; want Url = %q and no error", key, link, err, url)
 					}
 				}
 				created := n.CreateLinks(t.Context(), []CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: "https://example.org/"}}}})[0]

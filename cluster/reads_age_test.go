@@ -67,7 +67,7 @@ func TestTheAgeOfAnswers(t *testing.T) {
 				}
 				<-time.After(3 * time.Second)
 				if ok, state := isCurrent(); !ok {
-					t.Errorf("idle: %s", state)
+					t.Errorf("idle: got %s, want current", state)
 				}
 				changed := []time.Time{time.Now()}
 				checkAge := func() {
@@ -75,7 +75,7 @@ func TestTheAgeOfAnswers(t *testing.T) {
 					_, link, err := c.Node(id).Link(t.Context(), cluster.Local, "known")
 					age, leading := c.Node(id).Age()
 					if err != nil || leading {
-						t.Fatal(err, leading)
+						t.Fatalf("got %v, %v; want no error and false", err, leading)
 					}
 					var version int
 					fmt.Sscanf(link.Url, "http://example.com/%d", &version)
@@ -96,7 +96,8 @@ func TestTheAgeOfAnswers(t *testing.T) {
 					}
 				}
 				if age, _ := c.Node(id).Age(); age < 500*time.Millisecond {
-					t.Errorf("held up, and an age of %s", age)
+					t.Errorf("held up, and an age of %s; want at least %v",
+						age, 500*time.Millisecond)
 				}
 				back()
 				c.WaitEqual(t)
@@ -128,7 +129,7 @@ func TestTheAgeOfAnswersUnderLoad(t *testing.T) {
 			<-time.After(3 * time.Millisecond)
 			for _, id := range c.Followers(leader.ID()) {
 				if age, _ := c.Node(id).Age(); age > harness.Heartbeat {
-					t.Errorf("%s: an age of %s", id, age)
+					t.Errorf("%s: an age of %s, want at most %v", id, age, harness.Heartbeat)
 				}
 			}
 		}
@@ -200,7 +201,8 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 			c.WaitEqual(t)
 			lead(t, c)
 			if age, _ := replica.Age(); age > harness.Heartbeat {
-				t.Errorf("an age of %s in a healthy cluster", age)
+				t.Errorf("an age of %s in a healthy cluster, want at most %v",
+					age, harness.Heartbeat)
 			}
 			for _, other := range []string{"n1", "n2"} {
 				c.Net.CutBoth("n3", other)
@@ -224,7 +226,8 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 			}
 			<-time.After(time.Millisecond)
 			if age, leading := c.Node("n3").Age(); leading || age > delay {
-				t.Errorf("an age of %s (leading: %v)", age, leading)
+				t.Errorf("an age of %s (leading: %v); want at most %v and false",
+					age, leading, delay)
 			}
 		})
 	})
@@ -293,7 +296,7 @@ func TestAReplicaWithAShorterHeartbeatStaysCurrent(t *testing.T) {
 		for range 50 {
 			<-time.After(100 * time.Millisecond)
 			if age, _ := replica.Age(); age > time.Second {
-				t.Fatalf("an age of %s: %+v", age, replica.Ready())
+				t.Fatalf("an age of %s: %+v; want age <= %v", age, replica.Ready(), time.Second)
 			}
 		}
 	})

@@ -56,8 +56,9 @@ func TestARestoredLinkIsNotDeletedAnywhere(t *testing.T) {
 		if _, err := follower.Machine().Link("price-list"); err == nil {
 			t.Fatal("the follower has the restore already: this test shows nothing")
 		}
-		if _, link, err := follower.Link(t.Context(), cluster.Local, "price-list"); err != nil || link.Url != "http://example.com/" {
-			t.Errorf("the follower says %v, %v", link, err)
+		want := "http://example.com/"
+		if _, link, err := follower.Link(t.Context(), cluster.Local, "price-list"); err != nil || link.Url != want {
+			t.Errorf("the follower says %v, %v; want Url = %q and no error", link, err, want)
 		}
 	})
 }
@@ -86,13 +87,14 @@ func TestARevokedTokenChangesNothingThroughANodeThatLags(t *testing.T) {
 			t.Fatal(o.Err)
 		}
 		if b, _ := follower.Machine().Authenticate(token.Text, time.Now().UnixMilli()); b.Role != pb.Role_WRITE {
-			t.Fatal("the follower knows already: this test shows nothing")
+			t.Fatalf("the follower knows already: this test shows nothing; b.Role = %v, want %v",
+				b.Role, pb.Role_WRITE)
 		}
 		if err := create(); !errors.Is(err, cluster.ErrRevoked) {
-			t.Errorf("created all the same: %v", err)
+			t.Errorf("created all the same: got %v, want ErrRevoked", err)
 		}
 		if err := follower.Transfer(as, ""); !errors.Is(err, cluster.ErrRevoked) {
-			t.Errorf("leadership moved all the same: %v", err)
+			t.Errorf("leadership moved all the same: got %v, want ErrRevoked", err)
 		}
 	})
 }

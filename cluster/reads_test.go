@@ -40,8 +40,9 @@ func TestFindLinksOnASlowNode(t *testing.T) {
 		err := c.Node(slow.Load().(string)).FindLinks(t.Context(), []string{"stays", "deleted", "never"}, func(_ int, _ string, link *pb.Link) {
 			links = append(links, link)
 		})
-		if err != nil || links[0].GetUrl() != "http://example.com/" || links[1] != nil || links[2] != nil {
-			t.Errorf("%v, %v", links, err)
+		if want := "http://example.com/"; err != nil || links[0].GetUrl() != want || links[1] != nil || links[2] != nil {
+			t.Errorf("got %v, %v; want links[0].Url = %q, links[1] = nil, links[2] = nil and no error",
+				links, err, want)
 		}
 	})
 }

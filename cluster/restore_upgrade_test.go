@@ -25,7 +25,8 @@ func TestRestoreDuringAnUpgrade(t *testing.T) {
 		for _, replayed := range []bool{false, true} {
 			started, err := n.StartRestore(t.Context(), bytes.NewReader(backup.Bytes()), cluster.RestoreRequest{IdempotencyKey: "once"})
 			if err != nil || started.Result == nil || started.Result.Replayed != replayed {
-				t.Fatalf("%+v, %v", started.Result, err)
+				t.Fatalf("got %+v, %v; want Replayed = %v and no error",
+					started.Result, err, replayed)
 			}
 		}
 		c.WaitEqual(t)

@@ -18,6 +18,7 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // asked are the methods that change no membership.
@@ -82,7 +83,8 @@ func FuzzPeer(f *testing.F) {
 			grants, err = localLeader{n}.TakeKeys(ctx, "", 1)
 		}
 		if fault := n.health.Problem(); fault != "" || err != nil || len(grants) != 1 || grants[0].Count != 1 {
-			t.Fatalf("afterwards the node has %q and gives %v, %v", fault, grants, err)
+			t.Fatalf(`afterwards the node has %q and gives %v, %v; want fault = "", 1 grant, grants[0].Count = 1 and no error`,
+				fault, grants, err)
 		}
 		perm, _, err := n.machine.Space("")
 		if err != nil || string(perm.AppendKey(nil, grants[0].From)) != string(grants[0].Keys) {
@@ -111,11 +113,9 @@ func TestCommandsThatWouldStopTheClusterAreRefused(t *testing.T) {
 		!errors.Is(answers[3].Err, ErrRefused) ||
 		!errors.Is(answers[4].Err, ErrRefused) ||
 		answers[5].Result.GetKey() == "" {
-		t.Errorf("answers %v", answers)
+		t.Errorf("got %v, want keys for the third and sixth, and ErrRefused for the others", answers)
 	}
-	if fault := n.health.Problem(); fault != "" {
-		t.Error(fault)
-	}
+	check.Equal(t, n.health.Problem(), "")
 }
 
 // checkPeerAnswer: each command, each request for keys, has its answer.

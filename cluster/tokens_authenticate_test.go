@@ -39,7 +39,8 @@ func TestATokenIsValidOnANodeThatLags(t *testing.T) {
 				lagged++
 			}
 			if role, err := c.Node(id).Authenticate(t.Context(), made.Text); role.Role != pb.Role_KEYS || err != nil {
-				t.Errorf("%s: role %v, %v", id, role, err)
+				t.Errorf("%s: role %v, %v; want Role = %v and no error",
+					id, role, err, pb.Role_KEYS)
 			}
 		}
 		if lagged == 0 {
@@ -48,7 +49,8 @@ func TestATokenIsValidOnANodeThatLags(t *testing.T) {
 		fast.Store("")
 		for _, text := range []string{fsm.NewToken(), "kgs_", ""} {
 			if role, err := c.Node(leader).Authenticate(t.Context(), text); role.Role != pb.Role_NO_ROLE || err != nil {
-				t.Errorf("%q: role %v, %v", text, role, err)
+				t.Errorf("%q: role %v, %v; want Role = %v and no error",
+					text, role, err, pb.Role_NO_ROLE)
 			}
 		}
 	})

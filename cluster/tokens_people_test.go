@@ -21,7 +21,7 @@ func TestPeopleDuringAnUpgrade(t *testing.T) {
 		edit := &pb.UpdateLink{Key: "abc", By: "ann"}
 		for _, o := range append(n.ChangeLinks(ctx, []cluster.LinkChange{{Update: edit}}), n.UpdateLink(ctx, edit, nil)) {
 			if o.Err != nil || o.Link.UpdatedBy != "" {
-				t.Errorf("an edit: %+v", o)
+				t.Errorf("an edit: got %+v, want no Link.UpdatedBy and no error", o)
 			}
 		}
 		_, session := n.CreateToken(ctx, cluster.TokenRequest{
@@ -33,7 +33,7 @@ func TestPeopleDuringAnUpgrade(t *testing.T) {
 		_, editor := n.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_EDITOR})
 		for i, err := range []error{session, editor, n.UpdateLink(ctx, &pb.UpdateLink{Key: "abc", Owner: new("bob")}, nil).Err} {
 			if !errors.Is(err, cluster.ErrUpgrade) {
-				t.Errorf("change %d: %v", i, err)
+				t.Errorf("change %d: got %v, want ErrUpgrade", i, err)
 			}
 		}
 	})

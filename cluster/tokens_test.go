@@ -37,7 +37,8 @@ func TestTheLogHoldsNoTokens(t *testing.T) {
 	for _, cmd := range given {
 		i := slices.IndexFunc(proposed.commands, func(p *pb.Command) bool { return p.Request == cmd.Request })
 		if cmd.Token != token.ID || i < 0 || proposed.commands[i].Token != "" {
-			t.Errorf("%v became one of %v", cmd, proposed.commands)
+			t.Errorf(`%v became one of %v; want cmd.Token = %q, i >= 0 and proposed.commands[i].Token = ""`,
+				cmd, proposed.commands, token.ID)
 		}
 	}
 }

@@ -108,10 +108,10 @@ func TestATransferThatRunsOutOfTime(t *testing.T) {
 			}
 		}
 		if len(saw) != 3 {
-			t.Errorf("not each outcome was seen: %v", saw)
+			t.Errorf("not each outcome was seen: got %v, want exactly 3", saw)
 		}
 		if keys := lost(t, c); keys > 0 {
-			t.Errorf("%d keys are lost", keys)
+			t.Errorf("%d keys are lost, want 0", keys)
 		}
 	})
 }
@@ -153,10 +153,11 @@ func TestAHandOverOfManyKeySpaces(t *testing.T) {
 			t.Fatal(err)
 		}
 		if took := time.Since(begin); took > 500*time.Millisecond || c.WaitLeader() == leader {
-			t.Errorf("after %s %s leads, %s did", took, c.WaitLeader(), leader)
+			t.Errorf("after %s %s leads, %s did; want at most %v, and a leader other than %q",
+				took, c.WaitLeader(), leader, 500*time.Millisecond, leader)
 		}
 		if keys := lost(t, c, spaces...); keys > 0 {
-			t.Errorf("%d keys are lost", keys)
+			t.Errorf("%d keys are lost, want 0", keys)
 		}
 	})
 }

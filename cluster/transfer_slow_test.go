@@ -53,7 +53,7 @@ func TestATransferDuringALongLease(t *testing.T) {
 			t.Errorf("the first link of the key space: %v", err)
 		}
 		if keys := lost(t, c); keys > 0 {
-			t.Errorf("%d keys are lost", keys)
+			t.Errorf("%d keys are lost, want 0", keys)
 		}
 	})
 }
@@ -85,14 +85,15 @@ func TestALeaderStopsDuringALease(t *testing.T) {
 		<-time.After(10 * time.Millisecond)
 		begin := time.Now()
 		if err := linked(t.Context(), through); err != nil || time.Since(begin) > 3*time.Second {
-			t.Errorf("a link of another key space: %v after %s", err, time.Since(begin))
+			t.Errorf("a link of another key space: %v after %s; want at most %v and no error",
+				err, time.Since(begin), 3*time.Second)
 		}
 		if err := <-first; err != nil {
 			t.Errorf("the first link of the key space: %v", err)
 		}
 		<-stopped
 		if keys := lost(t, c); keys > 0 {
-			t.Errorf("%d keys are lost", keys)
+			t.Errorf("%d keys are lost, want 0", keys)
 		}
 	})
 }

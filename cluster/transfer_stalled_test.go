@@ -62,7 +62,7 @@ func TestNoTransferToANodeWhoseRaftHangs(t *testing.T) {
 				}
 				for range 2 {
 					if err := leader.Transfer(harness.Patient(t), to); !errors.Is(err, cluster.ErrRefused) {
-						t.Fatalf("a transfer to %s: %v", to, err)
+						t.Fatalf("a transfer to %s: got %v, want ErrRefused", to, err)
 					}
 					createApart(t, leader, 1)
 					time.Sleep(20 * time.Second)
@@ -112,7 +112,8 @@ func TestALeaderThatStopsApplyingResigns(t *testing.T) {
 		stall(old)
 		createApart(t, next, 1)
 		if leader := c.WaitLeader(); leader != next.ID() || next.Term() != term+1 {
-			t.Errorf("%s leads in term %d, after %s in term %d", leader, next.Term(), old, term)
+			t.Errorf("%s leads in term %d, after %s in term %d; want leader = %s and next.Term() = %d",
+				leader, next.Term(), old, term, next.ID(), term+1)
 		}
 		resume()
 		c.CheckWrites(t)

@@ -57,7 +57,7 @@ func TestAStuckTransferEndsTheNode(t *testing.T) {
 				}
 				<-time.After(leadership.StuckAfter)
 				if err := fatal.Load(); err == nil || !errors.Is(*err, leadership.ErrStuck) {
-					t.Errorf("the node says %v", err)
+					t.Errorf("the node says %v, want ErrStuck", err)
 				}
 				cancel()
 				<-done
@@ -73,7 +73,7 @@ func TestATransferThatEndedDoesNotEndTheNode(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	if err := n.leadership.AwaitCommit(ctx); err != nil || n.dir.Fault() != nil {
-		t.Error("gave up")
+		t.Errorf("AwaitCommit = %v and the disk's fault is %v, want no errors", err, n.dir.Fault())
 	}
 }
 
@@ -82,7 +82,7 @@ func failTransfer(t *testing.T, n *Node, ctx context.Context) {
 	t.Helper()
 	term, err := n.leadership.Leading()
 	if err != nil || !n.leadership.Pause() {
-		t.Fatal("cannot transfer", err)
+		t.Fatalf("got %v, want no error and a leader that can pause for a transfer", err)
 	}
 	if err := n.issuer.Release(ctx, term, false); err != nil {
 		t.Fatal(err)
@@ -114,11 +114,12 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 				before := b.Stats()
 				end := hinder(n, b)
 				if err := n.transfers.To(t.Context(), ""); !errors.Is(err, ErrRefused) {
-					t.Errorf("the transfer: %v", err)
+					t.Errorf("the transfer: got %v, want ErrRefused", err)
 				}
 				end()
 				if after := b.Stats(); before.Available == 0 || after.Available != before.Available {
-					t.Errorf("the buffer held %+v, and holds %+v", before, after)
+					t.Errorf("the buffer held %+v, and holds %+v; want keys before, and %d after",
+						before, after, before.Available)
 				}
 				if _, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
 					t.Error(err)

@@ -110,7 +110,7 @@ func TestTagRenameSurvivesTheLeader(t *testing.T) {
 		wantResponse(t, node, "GET /v1/tags", `[{"tag":"old","links":300}]`)
 		wantResponse(t, node, `PUT /rest/v3/tags {"oldName":"old","newName":"new"}`, "204")
 		if batches < 2 {
-			t.Fatal("the leader did not die")
+			t.Fatalf("the leader did not die: got %d, want at least 2", batches)
 		}
 		<-killed
 		c.Restart(leader)
@@ -122,7 +122,7 @@ func TestTagRenameSurvivesTheLeader(t *testing.T) {
 		}
 		for _, l := range links {
 			if l.Link.Version != 1 {
-				t.Fatalf("%v", l)
+				t.Fatalf("got %v, want Link.Version = 1", l)
 			}
 		}
 	})

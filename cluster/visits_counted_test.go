@@ -68,7 +68,7 @@ func (m mailing) visitAll(id string) (stop func()) {
 		w := httptest.NewRecorder()
 		server.ServeHTTP(w, httptest.NewRequest("GET", fmt.Sprint("/reader-", i), nil))
 		if w.Code != http.StatusFound {
-			m.t.Fatal(w.Code, w.Body)
+			m.t.Fatalf("got %d, %v; want w.Code = %v", w.Code, w.Body, http.StatusFound)
 		}
 	}
 	stop = func() {
@@ -122,12 +122,12 @@ func TestP12_AGracefulStopLosesNoVisit(t *testing.T) {
 		pattern := filepath.Join(m.Dir("n3"), "visits-*")
 		kept, _ := filepath.Glob(pattern)
 		if len(kept) != 1 {
-			m.t.Fatalf("the last node has kept %v", kept)
+			m.t.Fatalf("the last node has kept %v, want exactly 1", kept)
 		}
 		data, err := os.ReadFile(kept[0])
 		for name, content := range map[string][]byte{"-copy": data, "-damaged": data[:len(data)/2]} {
 			if err != nil || os.WriteFile(kept[0]+name, content, 0o600) != nil {
-				m.t.Fatal("cannot copy the file", err)
+				m.t.Fatalf("cannot copy %s to %s; reading it returned %v", name, kept[0], err)
 			}
 		}
 		for _, id := range []string{"n1", "n2", "n3"} {
@@ -135,7 +135,7 @@ func TestP12_AGracefulStopLosesNoVisit(t *testing.T) {
 		}
 		m.wantEach(3)
 		if kept, _ = filepath.Glob(pattern); len(kept) > 0 {
-			m.t.Errorf("%v are left", kept)
+			m.t.Errorf("%v are left, want none", kept)
 		}
 	})
 }
@@ -203,7 +203,8 @@ func TestP12_AFollowerThatLagsWritesItsVisits(t *testing.T) {
 		m.visitAll(follower)()
 		stuck.Store("")
 		if kept, _ := filepath.Glob(filepath.Join(m.Dir(follower), "visits-*")); len(kept) > 0 {
-			m.t.Errorf("the node has not learned that its visits were written, and has kept %v", kept)
+			m.t.Errorf("the node has not learned that its visits were written, and has kept %v; want none",
+				kept)
 		}
 		m.wantEach(1)
 

@@ -26,7 +26,7 @@ func TestKeysOfLinksInDomains(t *testing.T) {
 		position := func(key string) uint64 {
 			_, _, pos, ok, err := n.Machine().Locate("", key)
 			if !ok || err != nil {
-				t.Fatalf("%q is no key: %v", key, err)
+				t.Fatalf("%q: got %t, %v; want a key and no error", key, ok, err)
 			}
 			return pos
 		}
@@ -43,7 +43,7 @@ func TestKeysOfLinksInDomains(t *testing.T) {
 			t.Errorf("%s has a link, and was issued again", linked)
 		}
 		if o := create("unknown.example"); !errors.Is(o.Err, fsm.ErrDomainNotFound) {
-			t.Fatal(o.Err)
+			t.Fatalf("got %v, want ErrDomainNotFound", o.Err)
 		}
 		if next := take(); next != taken+1 {
 			t.Errorf("position %d follows %d: the refused link used up a key", next, taken)

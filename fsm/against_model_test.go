@@ -180,11 +180,11 @@ func (d *driver) readLinks(m *refmodel.Model) {
 		check.Equal(d.t, at, key)
 		if want.DeletedAt != 0 && want.ExpiresAt != 0 {
 			if !errors.Is(err, ErrLinkExpired) {
-				d.t.Fatalf("buried link %s: %v, %v", key, got, err)
+				d.t.Fatalf("buried link %s: %v, %v; want ErrLinkExpired", key, got, err)
 			}
 		} else if want.DeletedAt != 0 {
 			if !errors.Is(err, ErrLinkDeleted) {
-				d.t.Fatalf("deleted link %s: %v, %v", key, got, err)
+				d.t.Fatalf("deleted link %s: %v, %v; want ErrLinkDeleted", key, got, err)
 			}
 		} else if check.NoError(d.t, err); !proto.Equal(got, want) {
 			d.t.Fatalf("link %s is %v, want %v", key, got, want)

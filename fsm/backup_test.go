@@ -75,7 +75,7 @@ func TestBackup(t *testing.T) {
 	header, err := InspectBackup(bytes.NewReader(file[:len(file)/2]))
 	check.NoError(t, err)
 	if !proto.Equal(header, want) {
-		t.Errorf("inspected: %v", header)
+		t.Errorf("inspected: got %v, want %v", header, want)
 	}
 	for _, secret := range [][]byte{testSecret} {
 		if bytes.Contains(file, secret) {
@@ -89,7 +89,7 @@ func TestDamagedBackup(t *testing.T) {
 	file := inhabited(t).backup()
 	bad := func(what string, at int, damaged []byte) {
 		if _, err := VerifyBackup(bytes.NewReader(damaged)); !errors.Is(err, ErrBackup) {
-			t.Errorf("%s at %d of %d: %v", what, at, len(file), err)
+			t.Errorf("%s at %d of %d: got %v, want ErrBackup", what, at, len(file), err)
 		}
 	}
 	for i := range file {
@@ -101,7 +101,8 @@ func TestDamagedBackup(t *testing.T) {
 	bad("byte added", len(file), append(bytes.Clone(file), 0))
 	if _, err := VerifyBackup(io.MultiReader(bytes.NewReader(file[:100]), iotest.ErrReader(io.ErrClosedPipe))); !errors.Is(err, io.ErrClosedPipe) ||
 		errors.Is(err, ErrBackup) {
-		t.Errorf("an error of the reader was returned as %v", err)
+		t.Errorf("an error of the reader was returned as %v, want ErrClosedPipe and not ErrBackup",
+			err)
 	}
 }
 
@@ -152,7 +153,7 @@ func TestContradictoryBackup(t *testing.T) {
 		if _, err := d.m.WriteBackup(&file, 0); err == nil {
 			_, err = VerifyBackup(bytes.NewReader(file.Bytes()))
 			if !errors.Is(err, ErrBackup) {
-				t.Errorf("%s: %v", what, err)
+				t.Errorf("%s: got %v, want ErrBackup", what, err)
 			}
 		}
 		// A restore detects the same, and the machine continues.
@@ -161,7 +162,7 @@ func TestContradictoryBackup(t *testing.T) {
 		}
 		d = inhabited(t)
 		if r := d.restore(file.Bytes(), 0); r.Code != pb.Code_INVALID {
-			t.Errorf("%s: restored: %v", what, r)
+			t.Errorf("%s: restored: got %v, want Code = %v", what, r, pb.Code_INVALID)
 		}
 		check.Equal(t, d.count(store.Staging), 0)
 		d.ok(lease(digits, 1))
@@ -185,7 +186,7 @@ func TestBackupThatCannotBeWritten(t *testing.T) {
 	for at := 0; at < size; at += 97 {
 		w := &shortWriter{left: at}
 		if _, err := d.m.WriteBackup(w, 0); !errors.Is(err, errFull) {
-			t.Fatalf("full after %d of %d bytes: %v", at, size, err)
+			t.Fatalf("full after %d of %d bytes: got %v, want errFull", at, size, err)
 		}
 	}
 }

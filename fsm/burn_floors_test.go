@@ -48,7 +48,8 @@ func TestFloorsOfKeyspaces(t *testing.T) {
 			r := d.restore(file, c.floor, c.named...)
 			if c.want != "" {
 				if err == nil || !strings.Contains(err.Error(), c.want) || r.Code != pb.Code_RESTORE_REFUSED {
-					t.Fatalf("MayRestore: %v, the restore: %v", err, r)
+					t.Fatalf("MayRestore: %v, the restore: %v; want Code = %v and an error with %q",
+						err, r, pb.Code_RESTORE_REFUSED, c.want)
 				}
 				return
 			}
@@ -90,9 +91,7 @@ func TestRefusedFloorIsNotLowered(t *testing.T) {
 	d := newDriver(t)
 	rows := check.Must(d.m.Keyspaces())[:1]
 	err := Floors{Others: size + 5}.Fit(rows)
-	if err == nil || !strings.Contains(err.Error(), "--floor default=1000005") {
-		t.Fatal(err)
-	}
+	check.Error(t, err, "--floor default=1000005")
 	check.NoError(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: size + 5}}}.Fit(rows))
 }
 

@@ -190,7 +190,8 @@ func TestChangesAreTheTable(t *testing.T) {
 		}
 	})
 	if gone == 0 || resumed == 0 {
-		t.Errorf("%d places were gone, %d were not: the test has proved nothing", gone, resumed)
+		t.Errorf("%d places were gone, %d were not: the test has proved nothing; want some of each",
+			gone, resumed)
 	}
 }
 
@@ -268,10 +269,10 @@ func TestASlowWatcherFallsBehind(t *testing.T) {
 	}
 	check.Equal(t, len(quick.table), links)
 	if _, _, err := slow.Next(); !errors.Is(err, ErrWatchGone) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrWatchGone", err)
 	}
 	if _, err := d.m.Watch(Through(start)); !errors.Is(err, ErrWatchGone) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrWatchGone", err)
 	}
 }
 
@@ -319,10 +320,10 @@ func TestASnapshotEndsWatches(t *testing.T) {
 	check.NoError(t, d.m.Restore(bytes.NewReader(ahead.stream())))
 	<-more
 	if _, _, err := waiting.Next(); !errors.Is(err, ErrWatchGone) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrWatchGone", err)
 	}
 	if _, err := d.m.Watch(Through(ahead.index - 1)); !errors.Is(err, ErrWatchGone) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrWatchGone", err)
 	}
 	watch, err := d.m.Watch(Through(ahead.index))
 	check.NoError(t, err)

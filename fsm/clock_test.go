@@ -63,7 +63,7 @@ func TestAMomentAheadDeletesNoLink(t *testing.T) {
 	d.goOn()
 	d.apply()
 	if _, err := d.m.Link("summer"); !errors.Is(err, ErrLinkExpired) {
-		t.Errorf("a year later: %v", err)
+		t.Errorf("a year later: got %v, want ErrLinkExpired", err)
 	}
 }
 
@@ -104,7 +104,8 @@ func TestAMomentAheadExpiresNoRecord(t *testing.T) {
 		check.True(t, d.ok(link).Replayed, "the result is a replay")
 		check.True(t, d.ok(kept).Replayed, "the result is a replay")
 		if stored := check.Must(d.m.Answered([]*pb.Command{link, returned}, d.now)); stored[0].GetKey() != "a" || stored[1] != nil {
-			t.Errorf("the stored answers are %v", stored)
+			t.Errorf(`the stored answers are %v, want stored[0].Key = "a" and stored[1] = nil`,
+				stored)
 		}
 		d.ok(setClock(d.now, ""))
 	}
@@ -132,7 +133,8 @@ func TestAnUpgradeUnderAWrongClockRevivesNoTake(t *testing.T) {
 		d.ok(raise(7))
 		d.now = right + minute
 		if r := d.do(take); r.Code != pb.Code_NOT_ENOUGH_UNUSED {
-			t.Errorf("still wrong: %t; another caller has the keys of %v", stillWrong, r)
+			t.Errorf("still wrong: %t; another caller has the keys of %v, want Code = %v",
+				stillWrong, r, pb.Code_NOT_ENOUGH_UNUSED)
 		}
 		if r := d.do(later); !r.Replayed {
 			t.Errorf("still wrong: %t; the later request got %v", stillWrong, r)
@@ -185,7 +187,8 @@ func TestSetClockBringsNoRecordBack(t *testing.T) {
 			break
 		}
 		if left := d.count(store.Idempotency); left == 0 || check.Must(d.m.State()).Clock == d.now {
-			t.Errorf("%d records remain, the clock is %d, and the result is %v", left, check.Must(d.m.State()).Clock, r)
+			t.Errorf("%d records remain, the clock is %d, and the result is %v; want some records and a clock other than %d",
+				left, check.Must(d.m.State()).Clock, r, d.now)
 		}
 	}
 	check.Equal(t, d.count(store.Idempotency), 0)
@@ -215,7 +218,8 @@ func TestSetClock(t *testing.T) {
 	d.now = right + minute
 	d.apply()
 	if ahead := check.Must(d.m.State()).Clock - d.now; ahead < year-hour {
-		t.Fatalf("the clock went back without a command, to %d ahead", ahead)
+		t.Fatalf("the clock went back without a command, to %d ahead; want at least %v",
+			ahead, year-hour)
 	}
 	r := d.ok(setClock(d.now+minute, ""))
 	check.Equal(t, r.Next, "")
@@ -297,7 +301,8 @@ func TestSetClockInParts(t *testing.T) {
 			check.NoError(t, other.m.Restore(bytes.NewReader(d.stream())))
 		}
 		if results[0][0].Count > setClockWork/linktable.RewriteCost {
-			t.Fatalf("one command wrote %d rows", results[0][0].Count)
+			t.Fatalf("one command wrote %d rows, want at most %v",
+				results[0][0].Count, setClockWork/linktable.RewriteCost)
 		}
 		from, changed = results[0][0].Next, changed+results[0][0].Count
 	}

@@ -66,7 +66,7 @@ func TestLargeTakesNeedFewRows(t *testing.T) {
 	d.ok(createKeyspace(coupons))
 	r := d.ok(takeCodes(coupons.Name, MaxTake, 1))
 	if rows := d.count(store.Codes) + d.count(store.UsedKeys); rows > 20 {
-		t.Errorf("%d rows", rows)
+		t.Errorf("%d rows, want at most 20", rows)
 	}
 	codes, blocklist, issued := check.Must(d.m.Codes(coupons.Name)), d.m.Blocklist(d.perm(coupons.Name)), 0
 	for i, code := range d.keysOf(coupons.Name, r) {
@@ -88,7 +88,7 @@ func TestNothingElseIssuesOrTakesBackCodes(t *testing.T) {
 	r := d.ok(cmd(&pb.TakeCodes{Keyspace: gifts.Name, Count: 1, Jump: 1 << 60}))
 	jumped := r.Grants[0].From
 	if jumped < 12 {
-		t.Fatalf("the take has only jumped to %d", jumped)
+		t.Fatalf("the take has only jumped to %d, want at least 12", jumped)
 	}
 	code, skipped, aliased, burned := d.key(gifts.Name, jumped), d.key(gifts.Name, jumped-1), d.key(gifts.Name, jumped+1), d.key(gifts.Name, jumped+5)
 	d.refused(pb.Code_REDEEMABLE, lease(gifts.Name, 1))

@@ -76,7 +76,7 @@ func (d *driver) wantNoDeletedRowsPassed(t store.Table) {
 	defer b.Close()
 	b.Scan(t, nil, nil, func(_, _ []byte) bool { return false })
 	if b.Passed() > 10 {
-		d.t.Fatalf("a sweep of %s steps over %d rows", t, b.Passed())
+		d.t.Fatalf("a sweep of %s steps over %d rows, want at most 10", t, b.Passed())
 	}
 }
 
@@ -108,7 +108,8 @@ func TestFullIdempotencyRecords(t *testing.T) {
 		c = under(c)
 		d.ok(c)
 		if again := d.do(c); again.Code != pb.Code_LINK_NOT_FOUND && again.Code != pb.Code_TOKEN_NOT_FOUND {
-			t.Errorf("repeated: %v", again)
+			t.Errorf("repeated: got %v, want Code = %v or %v",
+				again, pb.Code_LINK_NOT_FOUND, pb.Code_TOKEN_NOT_FOUND)
 		}
 	}
 	restore := under(cmd(d.stage(d.backup())))

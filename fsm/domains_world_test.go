@@ -165,6 +165,7 @@ func TestDomainsAgainstModel(t *testing.T) {
 		}
 	}
 	if bound < 9 || shared < 9 || restores == 0 {
-		t.Errorf("%d leased keys have links in added domains, %d aliases are shared, %d restores: the test has proved nothing", bound, shared, restores)
+		t.Errorf("%d leased keys have links in added domains, %d aliases are shared, %d restores: the test has proved nothing; want at least 9, 9 and 1",
+			bound, shared, restores)
 	}
 }

@@ -174,7 +174,7 @@ func FuzzEntry(f *testing.F) {
 			return
 		}
 		if v := decoded(t, data).Version; v < 1 || v > Version {
-			t.Fatalf("applied an entry of version %d", v)
+			t.Fatalf("applied an entry of version %d, want 1 to %v", v, Version)
 		}
 		check.Equal(t, len(results[1]), len(decoded(t, data).Commands))
 		d.checkAllCounters()

@@ -221,7 +221,7 @@ func (g *goldenLog) apply(commands ...*pb.Command) []*pb.Result {
 	check.NoError(g.t, err)
 	for _, r := range results[0] {
 		if r.Code != pb.Code_OK {
-			g.t.Fatal(r)
+			g.t.Fatalf("got %v, want Code = %v", r, pb.Code_OK)
 		}
 	}
 	return results[0]

@@ -184,7 +184,7 @@ func (d *driver) ok(c *pb.Command) *pb.Result {
 	d.t.Helper()
 	r := d.do(c)
 	if r.Code != pb.Code_OK {
-		d.t.Fatalf("%v: %v", c, ResultError(r))
+		d.t.Fatalf("%v: got %v, want OK", c, ResultError(r))
 	}
 	return r
 }

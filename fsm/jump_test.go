@@ -145,7 +145,8 @@ func TestMarginsCoverAllJumps(t *testing.T) {
 			}
 			reached := lost.keyspace(digits).LeasedTo
 			if reached < 300*c.perTerm+20_000 {
-				t.Fatalf("the lost log only came to %d", reached)
+				t.Fatalf("the lost log only came to %d, want at least %d",
+					reached, 300*c.perTerm+20_000)
 			}
 			j := c.goOn(t, file)
 			if row := j.keyspace(digits); row.Used < reached || row.Unused > 0 {
@@ -182,7 +183,7 @@ func TestRestoreSparesSkippedKeys(t *testing.T) {
 		check.Equal(t, j.keyspace(digits).Unused, skipped)
 		check.Equal(t, r.Restored.Keyspaces[0].Left, 1_000_000-j.keyspace(digits).Used)
 		if burned := j.keyspace(digits).Used - used; burned > 20_000 {
-			t.Errorf("%d keys are burned", burned)
+			t.Errorf("%d keys are burned, want at most 20_000", burned)
 		}
 	}
 	j.jump = 0
@@ -279,7 +280,7 @@ func TestFloorThatJumpsPushToTheEnd(t *testing.T) {
 	j.ok(mayGrow(digits, false))
 	rows := check.Must(j.m.Keyspaces())
 	if err := (Floors{Others: tooHigh}).Fit(rows); !errors.Is(err, ErrRestoreRefused) {
-		t.Errorf("a floor for all key spaces leaves no keys: %v", err)
+		t.Errorf("a floor for all key spaces leaves no keys: got %v, want ErrRestoreRefused", err)
 	}
 	check.NoError(t, Floors{Others: tooHigh - 1}.Fit(rows))
 	check.NoError(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: tooHigh}}}.Fit(rows))

@@ -39,7 +39,8 @@ func TestGrow(t *testing.T) {
 		row.Name != digits ||
 		row.PermutationKey != nil ||
 		row.CreatedAt != d.now {
-		t.Fatalf("the result is %v", row)
+		t.Fatalf("the result is %v; want Length = 7, Id = 4, Name = %q, no PermutationKey and CreatedAt = %d",
+			row, digits, d.now)
 	}
 	again := d.ok(grow(digits, 6)) // from a leader that did not know about the growth
 	check.Equal(t, again.Count, uint64(0))
@@ -127,7 +128,8 @@ func TestGrownPermutation(t *testing.T) {
 		}
 	}
 	if same > 5 {
-		t.Errorf("%d of 1000 keys are those of the previous length with an additional character", same)
+		t.Errorf("%d of 1000 keys are those of the previous length with an additional character, want at most 5",
+			same)
 	}
 }
 
@@ -253,6 +255,6 @@ func TestGrowthAgainstModel(t *testing.T) {
 		}
 	}
 	if grown < 6 {
-		t.Errorf("only %d key spaces grew", grown)
+		t.Errorf("only %d key spaces grew, want at least 6", grown)
 	}
 }

@@ -43,7 +43,7 @@ func TestCreateKeyspace(t *testing.T) {
 	keys := d.keysOf("vouchers", d.ok(lease("vouchers", 10)))
 	for _, key := range keys {
 		if !strings.HasPrefix(key, "V-") || len(key) != 7 {
-			t.Fatalf("unexpected key %s", key)
+			t.Fatalf(`unexpected key %s, want the prefix "V-" in key and len(key) = 7`, key)
 		}
 	}
 	d.ok(taken("vouchers", keys[0]))
@@ -54,8 +54,8 @@ func TestCreateKeyspace(t *testing.T) {
 	}
 	r := d.do(taken("vouchers", wrong))
 	check.Equal(t, r.Code, pb.Code_NOT_IN_KEYSPACE)
-	if !strings.Contains(r.Detail, "check character") {
-		t.Errorf("a wrong check character: %q", r.Detail)
+	if want := "check character"; !strings.Contains(r.Detail, want) {
+		t.Errorf("a wrong check character: got %q, want %q in it", r.Detail, want)
 	}
 	d.checkCounters("vouchers")
 }
@@ -248,7 +248,8 @@ func TestKeyspacesNeverShareKeys(t *testing.T) {
 			for _, key := range d.keysOf(name, d.ok(lease(name, 20))) {
 				take(key, name)
 				if loud := strings.ToUpper(key); loud != key && d.keyspace(name).CaseInsensitive && owner[loud] != "" {
-					t.Fatalf("%s of %s can also be written %s, which belongs to %s", key, name, loud, owner[loud])
+					t.Fatalf(`%s of %s can also be written %s, which belongs to %s; want ""`,
+						key, name, loud, owner[loud])
 				}
 			}
 		}

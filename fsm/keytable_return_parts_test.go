@@ -48,7 +48,7 @@ func TestReturnInParts(t *testing.T) {
 	check.Equal(t, d.keyspace(digits).Returned, count)
 	check.Equal(t, d.state(digits, bound), "LEASE")
 	if runs := d.count(store.Quarantine); runs > 100+len(parts)+1 {
-		t.Errorf("%d runs in quarantine", runs)
+		t.Errorf("%d runs in quarantine, want at most %d", runs, 100+len(parts)+1)
 	}
 	d.checkCounters(digits)
 }

@@ -173,7 +173,8 @@ func TestQuarantineKeepsPace(t *testing.T) {
 		d.scatter(wide, returned)
 	}
 	if waits := d.keyspace(wide).Returned; waits > (perDay+1)*returned {
-		t.Errorf("%d keys are in quarantine, but only %d were returned recently", waits, perDay*returned)
+		t.Errorf("%d keys are in quarantine, but only %d were returned recently; want at most %v",
+			waits, perDay*returned, (perDay+1)*returned)
 	}
 	d.checkCounters(wide)
 }
@@ -256,7 +257,7 @@ func TestQuarantineIsLookedThroughOnce(t *testing.T) {
 	d.ok(returnKeys(receipt, keys[1]))
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 2*n))
 	if passed := d.m.tx.Batch.Passed(); passed > 10 {
-		t.Errorf("a lease stepped over %d rows", passed)
+		t.Errorf("a lease stepped over %d rows, want at most 10", passed)
 	}
 	d.now -= 3 * Quarantine.Milliseconds()
 	d.ok(cmd(&pb.SetClock{Time: d.now}))

@@ -71,7 +71,7 @@ func TestGenerateIsBounded(t *testing.T) {
 		before := d.count(store.UnusedKeys)
 		added := d.ok(generate(digits, 1_000_000)).Count
 		if rows := d.count(store.UnusedKeys) - before; rows > 2*maxGenerateRuns {
-			t.Fatalf("one Generate wrote %d rows", rows)
+			t.Fatalf("one Generate wrote %d rows, want at most %v", rows, 2*maxGenerateRuns)
 		}
 		total += added
 	}
@@ -112,7 +112,7 @@ func TestLeaseMovesTheLowestRun(t *testing.T) {
 	check.False(t, row.Direct, "the row is direct")
 	check.True(t, d.rows(store.UsedKeys, digits)[1].Used.Direct, "the row is direct")
 	if a, b := first.Grants[0].Lease, second.Grants[0].Lease; a == b || a != row.Lease {
-		t.Fatalf("leases %d and %d, row %v", a, b, row)
+		t.Fatalf("leases %d and %d, row %v; want a != %d and a = %d", a, b, row, b, row.Lease)
 	}
 	d.checkCounters(digits)
 }
@@ -146,7 +146,8 @@ func TestLeaseIsCappedByRuns(t *testing.T) {
 	check.Equal(t, r.Count, uint64(keytable.MaxLeaseRuns))
 	for i, g := range r.Grants {
 		if g.From != uint64(2*i) || g.Count != 1 || g.Lease != r.Grants[0].Lease {
-			t.Fatalf("grant %d is %v", i, g)
+			t.Fatalf("grant %d is %v; want From = %d, Count = 1 and Lease = %d",
+				i, g, uint64(2*i), r.Grants[0].Lease)
 		}
 	}
 	d.checkCounters(digits)
@@ -178,7 +179,7 @@ func TestReleaseOnlyOwnLeaseAndTerm(t *testing.T) {
 		"out of the space": {Lease: first.Lease, From: math.MaxUint64, Count: 1},
 	} {
 		if n := released(g); n != 0 {
-			t.Errorf("%s: %d released", name, n)
+			t.Errorf("%s: %d released, want 0", name, n)
 		}
 	}
 	d.term++

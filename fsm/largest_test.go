@@ -78,7 +78,8 @@ func (l *large) timed(name string, entry LogEntry) time.Duration {
 	check.NoError(l.t, err)
 	for _, r := range results[0] {
 		if r.Code != pb.Code_OK && r.Code != pb.Code_URLS_NOT_INDEXED {
-			l.t.Fatalf("%s: %v", name, r)
+			l.t.Fatalf("%s: got %v, want Code = %v or %v",
+				name, r, pb.Code_OK, pb.Code_URLS_NOT_INDEXED)
 		}
 	}
 	return took

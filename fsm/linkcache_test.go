@@ -24,7 +24,7 @@ func TestLinkCacheAfterARestore(t *testing.T) {
 			check.Equal(t, link.Title, want)
 		}
 		if ok, _, err := d.m.cache.Get("link", &pb.Link{}); !ok || err != nil {
-			t.Errorf("the link is not in the cache after it was read: %v", err)
+			t.Errorf("the link after it was read: cached = %t, %v; want true and no error", ok, err)
 		}
 	}
 	read("")
@@ -88,7 +88,7 @@ func TestLinkNeverGoesBack(t *testing.T) {
 	done.Store(true)
 	readers.Wait()
 	if _, err := d.m.Link("link"); !errors.Is(err, ErrLinkDeleted) {
-		t.Errorf("after the deletion: %v", err)
+		t.Errorf("after the deletion: got %v, want ErrLinkDeleted", err)
 	}
 }
 
@@ -132,6 +132,7 @@ func TestLinkCacheReadsAhead(t *testing.T) {
 		}
 	}
 	if hits, _ := d.m.LinkCacheLookups(); hits < links/2 || d.m.LinkCacheBytes() == 0 {
-		t.Errorf("%d hits in %d bytes", hits, d.m.LinkCacheBytes())
+		t.Errorf("%d hits in %d bytes; want at least %v hits and some bytes",
+			hits, d.m.LinkCacheBytes(), links/2)
 	}
 }

@@ -104,7 +104,7 @@ func TestAnExpiredLinkIsBuriedAfterAMonth(t *testing.T) {
 	check.Equal(t, d.count(store.LinkURLs), 2)
 	check.Equal(t, d.count(store.LinkTags), 1)
 	if _, err := d.m.Link("k7"); !errors.Is(err, ErrLinkExpired) || errors.Is(err, ErrLinkNotFound) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrLinkExpired and not ErrLinkNotFound", err)
 	}
 	d.refused(pb.Code_ALIAS_TAKEN, alias("k7"))
 	d.refused(pb.Code_LINK_NOT_FOUND, cmd(&pb.UpdateLink{Key: "k7"}))
@@ -170,7 +170,7 @@ func TestFindIfExists(t *testing.T) {
 		"as one was taken": func(op *pb.CreateLink) { op.TakenKey = first.Key },
 	} {
 		if r := d.ok(wanted(edit)); r.Key != first.Key || !r.Found {
-			t.Errorf("%s: %v", name, r)
+			t.Errorf("%s: got %v, want Key = %q and Found = true", name, r, first.Key)
 		}
 	}
 	for name, edit := range map[string]func(*pb.CreateLink){
@@ -182,7 +182,7 @@ func TestFindIfExists(t *testing.T) {
 		"with a start": func(op *pb.CreateLink) { op.Link.NotBefore = 1 },
 	} {
 		if r := d.do(wanted(edit)); r.Code != pb.Code_GENERATED_KEY_BOUND {
-			t.Errorf("%s: %v", name, r)
+			t.Errorf("%s: got %v, want Code = %v", name, r, pb.Code_GENERATED_KEY_BOUND)
 		}
 	}
 	d.refused(pb.Code_ALIAS_TAKEN, wanted(func(op *pb.CreateLink) { op.Alias, op.Link.Url = first.Key, "u2" }))

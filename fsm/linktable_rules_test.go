@@ -59,7 +59,8 @@ func TestRulesAreBounded(t *testing.T) {
 	d.ok(cmd(&pb.CreateLink{Alias: "largest", Link: largest}))
 	size := proto.Size(d.link("largest"))
 	if cached, _, _ := d.m.cache.Get("largest", &pb.Link{}); !cached || size > changeChunkSize {
-		t.Errorf("the largest link has %d bytes; cached: %v", size, cached)
+		t.Errorf("the largest link has %d bytes; cached: %v; want at most %v and true",
+			size, cached, changeChunkSize)
 	}
 	for _, link := range []*pb.Link{
 		{Rules: slices.Repeat([]*pb.Rule{{}}, MaxRules+1)},

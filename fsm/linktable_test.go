@@ -24,7 +24,8 @@ func TestForwardQuery(t *testing.T) {
 	}
 	plain, forwards := create(false), create(true)
 	if plain.Found || forwards.Found || plain.Link.ForwardQuery || !forwards.Link.ForwardQuery {
-		t.Fatalf("%v, %v", plain, forwards)
+		t.Fatalf("got %v and %v, want two new links, of which only the second forwards the query",
+			plain, forwards)
 	}
 	again := d.ok(cmd(&pb.CreateLink{FindIfExists: true, Link: &pb.Link{Url: "https://a.example", ForwardQuery: true}}))
 	check.Equal(t, again.Key, forwards.Key)
@@ -262,7 +263,7 @@ func TestDeletedKeyIsNeverIssuedAgain(t *testing.T) {
 	check.NoError(t, err)
 	check.Equal(t, state.Links, uint64(0))
 	if _, err := d.m.Link("a"); !errors.Is(err, ErrLinkDeleted) || !errors.Is(err, ErrLinkNotFound) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrLinkDeleted and ErrLinkNotFound", err)
 	}
 	d.refused(pb.Code_LINK_NOT_FOUND, deleteLink("a"))
 	d.refused(pb.Code_ALIAS_TAKEN, alias("a"))

@@ -82,7 +82,7 @@ func TestUpgradeReplacesIndexes(t *testing.T) {
 		}
 	}
 	if steps > 20 {
-		t.Errorf("%d steps", steps)
+		t.Errorf("%d steps, want at most 20", steps)
 	}
 	check.NoError(t, d.m.db.Scan(store.LinkLists, nil, nil, func(row, _ []byte) bool {
 		x := listIndex(row[0])

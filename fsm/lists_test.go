@@ -157,7 +157,8 @@ func TestIndexesAreBuiltInSteps(t *testing.T) {
 		LinkFilter: LinkFilter{Texts: []string{"/p1"}},
 	})
 	if list.Exact || list.Total < 1400 || list.Total > 1550 {
-		t.Errorf("a quarter of the links: %d, exact: %v", list.Total, list.Exact)
+		t.Errorf("a quarter of the links: %d, exact: %v; want 1400 to 1550 and false",
+			list.Total, list.Exact)
 	}
 }
 

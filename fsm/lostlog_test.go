@@ -36,7 +36,7 @@ func noneAgain(t *testing.T, before, after []string) {
 		}
 	}
 	if again > 0 || len(after) == 0 {
-		t.Errorf("%d of %d keys were issued before", again, len(after))
+		t.Errorf("%d of %d keys were issued before; want none, out of at least one", again, len(after))
 	}
 }
 
@@ -254,10 +254,10 @@ func TestBackupsAroundARecovery(t *testing.T) {
 		want pb.Code
 	}{"before": {early, pb.Code_OK}, "lost": {file, pb.Code_RESTORE_REFUSED}, "after": {late, pb.Code_OK}} {
 		if r := d.restore(backup.file, 0); r.Code != backup.want {
-			t.Errorf("%s: %v", name, r)
+			t.Errorf("%s: got %v, want Code = %v", name, r, backup.want)
 		}
 		if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(backup.file))), Floors{}); (err == nil) != (backup.want == pb.Code_OK) {
-			t.Errorf("%s, beforehand: %v", name, err)
+			t.Errorf("%s: MayRestore = %v, want it to predict %v", name, err, backup.want)
 		}
 	}
 	check.Equal(t, d.restore(file, 1000).Code, pb.Code_OK)
@@ -319,7 +319,7 @@ func TestWatchAfterARecovery(t *testing.T) {
 	seen, ok := ParseChangeID(watch.After().String())
 	check.True(t, ok, "the ID can be parsed")
 	if _, err := d.m.Watch(seen); !errors.Is(err, ErrWatchGone) {
-		t.Errorf("after %s: %v", seen, err)
+		t.Errorf("after %s: got %v, want ErrWatchGone", seen, err)
 	}
 	check.True(t, d.m.IsOfAnotherLog(seen), "the position is of another log")
 	check.False(t, lost.m.IsOfAnotherLog(seen), "the position is of another log")

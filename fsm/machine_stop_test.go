@@ -114,7 +114,8 @@ func TestUndecodableRowsStopTheMachine(t *testing.T) {
 			d.damage(c.table, []byte(c.key))
 			d.expectStop(nil, d.entry(c.command, alias("next")))
 			if d.m.tx.State.Links != 1 {
-				t.Error("a link was created after the damage was found")
+				t.Errorf("a link was created after the damage was found: d.m.tx.State.Links = %d, want 1",
+					d.m.tx.State.Links)
 			}
 		})
 	}
@@ -221,7 +222,7 @@ func TestFormedClusterIsNotPublishedEarly(t *testing.T) {
 	d.expectStop(ErrUnknownCommand, d.entry(cmd(testInit())), d.entry(&pb.Command{}))
 	check.Equal(t, d.m.ClusterID(), "")
 	if _, _, err := d.m.Space(digits); !errors.Is(err, ErrKeyspaceNotFound) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrKeyspaceNotFound", err)
 	}
 }
 
@@ -246,7 +247,7 @@ func TestFailedRestoreKeepsTheOldState(t *testing.T) {
 	before := d.digest()
 	for _, n := range []int{0, 10, len(stream) / 2, len(stream) - 1} {
 		if err := d.m.Restore(bytes.NewReader(stream[:n])); !errors.Is(err, store.ErrStream) {
-			t.Fatalf("%d bytes: %v", n, err)
+			t.Fatalf("%d bytes: got %v, want ErrStream", n, err)
 		}
 	}
 	if d.digest() != before {

@@ -16,7 +16,7 @@ func TestInitClusterGivesIdentityOnce(t *testing.T) {
 	defer d.close()
 	check.Equal(t, d.m.ClusterID(), "")
 	if _, _, err := d.m.Space(""); !errors.Is(err, ErrKeyspaceNotFound) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrKeyspaceNotFound", err)
 	}
 	d.ok(cmd(testInit()))
 	check.Equal(t, d.m.ClusterID(), "test")
@@ -108,7 +108,7 @@ func TestNodeIdentity(t *testing.T) {
 		t.Fatalf("got %v, want %v", gone, want)
 	}
 	if none, err := d.m.Node("n9"); none != nil || err != nil {
-		t.Fatal(none, err)
+		t.Fatalf("got %v, %v; want nil and no error", none, err)
 	}
 	d.ok(put("n2", "disk3", "b")) // it can join again after its data directory was emptied
 	nodes, err = d.m.Nodes()

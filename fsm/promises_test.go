@@ -101,7 +101,7 @@ func (p *promises) applied(index uint64, e *pb.Entry, results []*pb.Result) {
 		}
 	}
 	if fault := p.compare(); fault != "" {
-		p.d.t.Fatalf("after log index %d, %v: %s", index, e, fault)
+		p.d.t.Fatalf(`after log index %d, %v: got %s; want ""`, index, e, fault)
 	}
 }
 

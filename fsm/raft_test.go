@@ -39,14 +39,12 @@ func TestRaftReportsTheFailureOnce(t *testing.T) {
 	logs := []*raft.Log{commandLog(d.entry(generate(digits, 5))), commandLog(d.entry(&pb.Command{}))}
 	for range 2 {
 		for _, reply := range r.ApplyBatch(logs) {
-			if err := reply.(Reply).Err; !errors.Is(err, ErrUnknownCommand) {
-				t.Fatal(err)
-			}
+			check.ErrorIs(t, reply.(Reply).Err, ErrUnknownCommand)
 		}
 	}
 	check.Equal(t, len(reported), 1)
 	if _, err := r.Snapshot(); !errors.Is(err, ErrUnknownCommand) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrUnknownCommand", err)
 	}
 }
 
@@ -78,7 +76,7 @@ func TestRaftSnapshotFlushesFirst(t *testing.T) {
 		snapshot, err := r.Snapshot()
 		check.NoError(t, err)
 		if err := snapshot.Persist(sink); !errors.Is(err, flushErr) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want %v", err, flushErr)
 		}
 		snapshot.Release()
 		if failed := flushErr != nil; sink.closed == failed || sink.cancelled != failed {

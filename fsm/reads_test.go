@@ -124,10 +124,10 @@ func TestKeyTellsWhereAKeyStands(t *testing.T) {
 		check.Equal(t, s.Keyspace, digits)
 	}
 	if _, err := d.m.Key(digits, "hello"); !errors.Is(err, ErrNotInKeyspace) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrNotInKeyspace", err)
 	}
 	if _, err := d.m.Key("nope", "000000"); !errors.Is(err, ErrKeyspaceNotFound) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrKeyspaceNotFound", err)
 	}
 }
 
@@ -163,7 +163,7 @@ func TestResultErrors(t *testing.T) {
 	for code, name := range pb.Code_name {
 		err := ResultError(&pb.Result{Code: pb.Code(code), Detail: "why"})
 		if code != 0 && !errors.Is(err, codeErrors[pb.Code(code)]) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want %v", name, err, codeErrors[pb.Code(code)])
 		}
 	}
 	if ResultError(&pb.Result{Code: 999}) == nil {

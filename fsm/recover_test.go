@@ -54,7 +54,7 @@ func TestRecoveryIssuesNoLostKey(t *testing.T) {
 		after += len(p.keys) - issued
 	}
 	if after < 500 {
-		t.Errorf("only %d keys were issued after the recoveries", after)
+		t.Errorf("only %d keys were issued after the recoveries, want at least 500", after)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestRecover(t *testing.T) {
 	nodes, err := d.m.Nodes()
 	check.NoError(t, err)
 	if len(nodes) != 1 || nodes[0].Id != "n3" {
-		t.Errorf("the nodes are %v", nodes)
+		t.Errorf(`the nodes are %v, want 1 node and nodes[0].Id = "n3"`, nodes)
 	}
 	d.refused(pb.Code_NODE_CONFLICT, node("n2", false)) // its data directory must be emptied first
 	for _, key := range []string{"docs", ahead} {
@@ -123,7 +123,7 @@ func TestRecover(t *testing.T) {
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 1))
 	d.ok(generate(digits, 100))
 	if from := d.ok(lease(digits, 10)).Grants[0].From; from != 1000+margin {
-		t.Errorf("the next key is at position %d", from)
+		t.Errorf("the next key is at position %d, want %d", from, 1000+margin)
 	}
 
 	d.ok(cmd(&pb.RecoverCluster{Node: survivor, Floor: 1 << 40})) // higher than the size of the key space

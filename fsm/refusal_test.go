@@ -60,7 +60,8 @@ func TestRefusalsAreShort(t *testing.T) {
 }
 
 func TestRefusalOfReceiptMentionsOwner(t *testing.T) {
-	if err := ResultError(refusal.New(pb.Code_INVALID_RECEIPT, "%v", receipts.ErrInvalid)); !strings.Contains(err.Error(), "another owner") {
-		t.Error(err)
+	want := "another owner"
+	if err := ResultError(refusal.New(pb.Code_INVALID_RECEIPT, "%v", receipts.ErrInvalid)); !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want an error with %q", err, want)
 	}
 }

@@ -199,7 +199,7 @@ func TestBackupsOfALostClusterInAnyOrder(t *testing.T) {
 					floors = Floors{Others: 1, Named: []*pb.Floor{{Keyspace: digits, Position: 200_000}}}
 				}
 				if r := w.tryBackup(backups[day], floors, meanwhile); r.Code != pb.Code_OK {
-					t.Fatalf("the backup of day %d: %v", day, r)
+					t.Fatalf("the backup of day %d: got %v, want Code = %v", day, r, pb.Code_OK)
 				}
 				known = append(known, issued[day]...)
 				work()

@@ -39,7 +39,7 @@ func (d *driver) restored(file []byte, floor uint64) *pb.Restored {
 	d.t.Helper()
 	r := d.restore(file, floor)
 	if r.Code != pb.Code_OK || r.Index != d.index {
-		d.t.Fatalf("%v", r)
+		d.t.Fatalf("got %v, want Code = %v and Index = %d", r, pb.Code_OK, d.index)
 	}
 	check.Equal(d.t, d.m.Applied(), d.index)
 	check.Equal(d.t, d.count(store.Staging)+d.count(store.UnusedKeys)+d.count(store.Quarantine), 0)
@@ -76,7 +76,7 @@ func TestRestoreBringsTheLinksBack(t *testing.T) {
 	d.ok(cmd(&pb.PutNode{Node: &pb.Node{Id: "n2", DiskId: "e"}}))
 	told := d.restored(file, 0)
 	if told.Links != 5 || told.LinksLost != 1 || told.Adopted {
-		t.Errorf("%v", told)
+		t.Errorf("got %v; want Links = 5, LinksLost = 1 and Adopted = false", told)
 	}
 	for key, want := range map[string]string{
 		"golang": "https://example.com/golang", "tagged": "http://t/", "gone": "none",
@@ -89,11 +89,11 @@ func TestRestoreBringsTheLinksBack(t *testing.T) {
 	for tag, want := range map[string]int{"a": 1, "b": 1, "new": 0} {
 		page, _, err := d.m.Links(LinkQuery{Tag: tag, Limit: 10})
 		if err != nil || len(page) != want {
-			t.Errorf("tag %s: %v, %v", tag, page, err)
+			t.Errorf("tag %s: got %v, %v; want len(page) = %d and no error", tag, page, err, want)
 		}
 	}
 	if nodes := check.Must(d.m.Nodes()); len(nodes) != 2 {
-		t.Errorf("members %v", nodes)
+		t.Errorf("members %v, want 2 nodes", nodes)
 	}
 	for _, key := range []string{"later", "deleted-later", "gone", "golang"} {
 		d.refused(pb.Code_ALIAS_TAKEN, alias(key))
@@ -116,7 +116,8 @@ func TestRestoreBurnsKeys(t *testing.T) {
 
 	margin := uint64(1_000_000 / marginShare) // the limit for small key spaces
 	if told.HighWaterMark != before.HighWaterMark+margin || told.Margin != margin {
-		t.Errorf("the result is %v, the high-water mark was %d", told, before.HighWaterMark)
+		t.Errorf("the result is %v, the high-water mark was %d; want HighWaterMark = %d and Margin = %d",
+			told, before.HighWaterMark, before.HighWaterMark+margin, margin)
 	}
 	if want := told.HighWaterMark + 2 - 111; told.Burned != want { // two leases and an alias are already used in the backup
 		t.Errorf("%d burned, want %d", told.Burned, want)
@@ -143,7 +144,8 @@ func TestRestoreBurnsKeys(t *testing.T) {
 	fresh := d.ok(lease(digits, 100))
 	check.Equal(t, fresh.Grants[0].From, told.HighWaterMark)
 	if fresh.Grants[0].Lease <= recent.Grants[0].Lease {
-		t.Error("a lease id was reused")
+		t.Errorf("a lease id was reused: fresh.Grants[0].Lease = %d, want more than %d",
+			fresh.Grants[0].Lease, recent.Grants[0].Lease)
 	}
 }
 
@@ -158,10 +160,11 @@ func TestRestoreOfANewerBackup(t *testing.T) {
 	ahead.ok(generate(digits, 200_000))
 	issued := ahead.ok(lease(digits, 200_000)).Grants[0]
 	if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{}); err == nil || !strings.Contains(err.Error(), "lost") {
-		t.Errorf("MayRestore without a floor: %v", err)
+		t.Errorf(`MayRestore without a floor: got %v, want an error with "lost"`, err)
 	}
 	if r := d.restore(file, 0); r.Code != pb.Code_RESTORE_REFUSED || !strings.Contains(r.Detail, "lost") {
-		t.Errorf("without a floor: %v", r)
+		t.Errorf(`without a floor: got %v, want Code = %v and "lost" in Detail`,
+			r, pb.Code_RESTORE_REFUSED)
 	}
 	told := d.restored(file, issued.From+issued.Count)
 	check.Equal(t, d.urlOf("ahead"), "https://example.com/ahead")
@@ -194,11 +197,11 @@ func TestRestoreUpToTheEnd(t *testing.T) {
 	d.ok(generate(digits, 995_000))
 	told := d.restored(d.backup(), 0).Keyspaces[0]
 	if told.Left != 0 || told.Margin != 4_000 {
-		t.Errorf("%v", told)
+		t.Errorf("got %v, want Left = 0 and Margin = 4_000", told)
 	}
 	d.refused(pb.Code_KEYSPACE_EXHAUSTED, generate(digits, 1))
 	if r := d.restore(d.backup(), 1_000_000); r.Code != pb.Code_RESTORE_REFUSED {
-		t.Errorf("a floor at the end: %v", r)
+		t.Errorf("a floor at the end: got %v, want Code = %v", r, pb.Code_RESTORE_REFUSED)
 	}
 }
 
@@ -213,7 +216,8 @@ func TestRestoreKeepsAnswers(t *testing.T) {
 	restore := idempotent(request(cmd(op), 6, 1, 1), "restore")
 	told := d.ok(restore)
 	if r := d.ok(later); r.Key != want.Key || r.Index != want.Index {
-		t.Errorf("retry by the front end: %v, first %v", r, want)
+		t.Errorf("retry by the front end: %v, first %v; want Key = %q and Index = %d",
+			r, want, want.Key, want.Index)
 	}
 	check.True(t, d.ok(idempotent(alias("once"), "once")).Replayed, "the result is a replay")
 	check.Equal(t, d.do(idempotent(alias("later"), "later")).Code, pb.Code_ALIAS_TAKEN)
@@ -226,7 +230,8 @@ func TestRestoreKeepsAnswers(t *testing.T) {
 	again.Request = nil
 	d.stage(file)
 	if r := d.ok(again); !r.Replayed || !proto.Equal(r.Restored, told.Restored) {
-		t.Errorf("with its idempotency key: %v", r)
+		t.Errorf("with its idempotency key: got %v, want Replayed = true and Restored = %v",
+			r, told.Restored)
 	}
 	check.Equal(t, d.keyspace(digits).HighWaterMark, before)
 }
@@ -271,7 +276,8 @@ func TestRestoreRefusesAnotherCluster(t *testing.T) {
 		links, mark := d.count(store.Links), d.keyspace(digits).HighWaterMark
 		if r := d.restore(file, test.floor); r.Code != pb.Code_RESTORE_REFUSED ||
 			!strings.Contains(r.Detail, test.want) {
-			t.Errorf("%s: %v", what, r)
+			t.Errorf("%s: got %v, want Code = %v and %q in Detail",
+				what, r, pb.Code_RESTORE_REFUSED, test.want)
 		}
 		check.Equal(t, d.count(store.Staging), 0)
 		check.Equal(t, d.count(store.Links), links)
@@ -293,7 +299,7 @@ func TestRestoreAdoptsKeySpaces(t *testing.T) {
 	d.ok(cmd(&pb.Release{Keyspace: digits, Grants: leased.Grants}))
 	told := d.restored(file, 30_000)
 	if !told.Adopted || told.Links != 5 || told.LinksLost != 0 {
-		t.Errorf("%v", told)
+		t.Errorf("got %v; want Adopted = true, Links = 5 and LinksLost = 0", told)
 	}
 	for i, mark := range []uint64{30_000 + 1, 16*16*16*16*16*16/marginShare + 1, 1000 + burn.AdoptedKeys + 3} { // with their aliases
 		check.Equal(t, told.Keyspaces[i].HighWaterMark, mark)
@@ -334,7 +340,7 @@ func TestStaging(t *testing.T) {
 	d.refused(pb.Code_INVALID, cmd(&pb.StageBackup{Restore: "c"}))
 	whole := cmd(&pb.RestoreBackup{Restore: "a", Parts: 2, Term: d.term})
 	if r := d.apply(whole, alias("beside"))[0]; r.Code != pb.Code_INVALID {
-		t.Errorf("not alone in its entry: %v", r)
+		t.Errorf("not alone in its entry: got %v, want Code = %v", r, pb.Code_INVALID)
 	}
 	d.ok(part("b", 0))
 	check.Equal(t, d.count(store.Staging), 1)

@@ -37,7 +37,7 @@ func TestLinksInEitherCase(t *testing.T) {
 	again := alias(loud(ahead))
 	again.GetCreateLink().FindIfExists = true
 	if r := d.ok(again); !r.Found || r.Key != ahead {
-		t.Errorf("found %v", r)
+		t.Errorf("found %v, want Found = true and Key = %q", r, ahead)
 	}
 	wrong := d.generated("codes", r.Grants[0].Lease, 2)
 	wrong.GetCreateLink().Generated.Key = loud(keys[2])
@@ -51,7 +51,7 @@ func TestLinksInEitherCase(t *testing.T) {
 
 	state := check.Must(d.m.Key("codes", loud(keys[0])))
 	if state.Key != keys[0] || !state.Link {
-		t.Errorf("inspected: %+v", state)
+		t.Errorf("inspected: got %+v, want Key = %q and Link = true", state, keys[0])
 	}
 	check.Equal(t, d.ok(cmd(&pb.UpdateLink{Key: loud(keys[0]), MaxVisits: proto.Uint64(2)})).Key, keys[0])
 	d.ok(cmd(&pb.VisitLink{Key: loud(keys[0])}))
@@ -73,7 +73,7 @@ func TestLinksInEitherCase(t *testing.T) {
 	check.Equal(t, d.ok(deleteLink(loud(keys[0]))).Key, keys[0])
 	for _, key := range []string{keys[0], loud(keys[0])} {
 		if _, _, err := d.m.Find(key); !errors.Is(err, ErrLinkDeleted) {
-			t.Errorf("%s: %v", key, err)
+			t.Errorf("%s: got %v, want ErrLinkDeleted", key, err)
 		}
 		d.refused(pb.Code_LINK_NOT_FOUND, deleteLink(key))
 		d.refused(pb.Code_KEY_BOUND, taken("codes", key))
@@ -114,19 +114,20 @@ func TestAliasesOfBeforeACaseInsensitiveKeyspace(t *testing.T) {
 			check.Equal(t, link.Url, "https://example.com/"+name)
 		}
 		if _, _, err := d.m.Find(half); !errors.Is(err, ErrLinkNotFound) {
-			t.Errorf("a link at %s: %v", half, err)
+			t.Errorf("a link at %s: got %v, want ErrLinkNotFound", half, err)
 		}
 		d.ok(generate("codes", 50))
 		for _, got := range d.keysOf("codes", d.ok(lease("codes", 47))) {
 			if got == key || got == two || got == three {
-				t.Errorf("%s was issued", got)
+				t.Errorf("%s was issued; want none of %q, %q and %q",
+					got, key, two, three)
 			}
 		}
 		// A deleted link hides the one with another spelling.
 		check.Equal(t, d.ok(deleteLink(swapped(two))).Key, swapped(two))
 		d.refused(pb.Code_LINK_NOT_FOUND, deleteLink(swapped(two)))
 		if at, _, err := d.m.Find(swapped(two)); !errors.Is(err, ErrLinkDeleted) {
-			t.Errorf("found %s: %v", at, err)
+			t.Errorf("found %s: got %v, want ErrLinkDeleted", at, err)
 		}
 		check.True(t, d.link(two).Alias, "the link is an alias")
 		d.checkCounters("codes")
@@ -199,7 +200,8 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 				r := apply(alias(written), find)
 				for tries := 0; r[0].Code == pb.Code_ALIASES_NOT_CLAIMED; tries++ {
 					if r[1].Code != r[0].Code || tries > 4 {
-						t.Fatalf("%s: %v", written, r)
+						t.Fatalf("%s: got %v, want r[1].Code = %v and tries <= 4",
+							written, r, r[0].Code)
 					}
 					r, waited = apply(alias(written), find), true
 				}

@@ -213,7 +213,7 @@ func BenchmarkAuthenticate(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		if role, _ := d.m.Authenticate(text, d.now); role.Role != pb.Role_READ {
-			b.Fatal(role)
+			b.Fatalf("got %+v, want Role = %v", role, pb.Role_READ)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func TestURLsAreIndexedOnceAsked(t *testing.T) {
 			"changed 0": "l-000004", "changed 1": "l-009998", "new 0": "a-new", "new 1": "z-new",
 		} {
 			if r := d.findURL(url); !r.Found || r.Key != key {
-				t.Errorf("%s: %v", url, r)
+				t.Errorf("%s: got %v, want Found = true and Key = %q", url, r, key)
 			}
 		}
 		for _, url := range []string{"page 2", "page 3", "page 9999", "page 4", "page 9998", "no page"} {
@@ -130,7 +130,7 @@ func TestFindAmongManyLinksOfAURL(t *testing.T) {
 		d.ok(cmd(&pb.CreateLink{Alias: name, Link: link}))
 		r := d.do(cmd(&pb.CreateLink{FindIfExists: true, Keyspace: digits, Link: link}))
 		if !r.Found || r.Key != name {
-			t.Errorf("%v: %v", link, r)
+			t.Errorf("%v: got %v, want Found = true and Key = %q", link, r, name)
 		}
 	}
 	d.consistent()
@@ -198,7 +198,7 @@ func TestURLsOfVersion1StayIndexed(t *testing.T) {
 				d.ok(cmd(&pb.CreateLink{Alias: next, Link: &pb.Link{Url: "u2"}}))
 				check.Equal(t, d.count(store.LinkURLs), 2)
 				if r := d.findURL("u"); r.Key != "a" {
-					t.Error(r)
+					t.Errorf(`got %v, want Key = "a"`, r)
 				}
 				check.Equal(t, d.findURL("none").Code, pb.Code_GENERATED_KEY_BOUND)
 				d.consistent()
@@ -213,6 +213,6 @@ func TestURLsOfVersion1StayIndexed(t *testing.T) {
 	d.ok(cmd(&pb.CreateLink{Alias: "a", Link: &pb.Link{Url: "u"}}))
 	check.Equal(t, d.count(store.LinkURLs), 0)
 	if header := check.Must(InspectBackup(bytes.NewReader(d.backup()))); header.UrlsIndexed {
-		t.Error(header)
+		t.Errorf("got %v, want UrlsIndexed = false", header)
 	}
 }

@@ -143,7 +143,7 @@ func TestAnOlderProgramLeavesANewerState(t *testing.T) {
 	check.NoError(t, b.Commit())
 	b.Close()
 	if _, err := New(d.m.db); !errors.Is(err, store.ErrVersion) {
-		t.Errorf("a state of version %d: %v", Version+1, err)
+		t.Errorf("a state of version %d: got %v, want ErrVersion", Version+1, err)
 	}
 }
 
@@ -163,7 +163,7 @@ func TestBackupOfANewerVersion(t *testing.T) {
 
 	d := driverOf(t, 1)
 	if err := d.m.MayRestore(check.Must(InspectBackup(bytes.NewReader(file))), Floors{Others: 1}); !errors.Is(err, ErrRestoreRefused) {
-		t.Errorf("beforehand: %v", err)
+		t.Errorf("beforehand: got %v, want ErrRestoreRefused", err)
 	}
 	check.Equal(t, d.restore(file, 1).Code, pb.Code_RESTORE_REFUSED)
 	d.apply(raise(2))
@@ -173,7 +173,7 @@ func TestBackupOfANewerVersion(t *testing.T) {
 	source.m.tx.State.Version = Version + 1
 	source.apply(generate(digits, 1))
 	if _, err := InspectBackup(bytes.NewReader(source.backup())); !errors.Is(err, ErrBackup) {
-		t.Errorf("a backup of version %d: %v", Version+1, err)
+		t.Errorf("a backup of version %d: got %v, want ErrBackup", Version+1, err)
 	}
 }
 

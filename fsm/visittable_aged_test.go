@@ -59,7 +59,7 @@ func TestChangesLeaveHistoryAlone(t *testing.T) {
 		}
 	}
 	if large > 4 {
-		t.Errorf("%d of %d changes wrote more than 1,000 bytes", large, 2*links)
+		t.Errorf("%d of %d changes wrote more than 1,000 bytes; want large <= 4", large, 2*links)
 	}
 	d.checkSums([]string{"busy"}, "", "x")
 }

@@ -150,7 +150,8 @@ func testSumsFollowTheirLinks(t *testing.T, version uint32, rowsLeft int) {
 	check.Equal(t, replica.m.db.Applied(), d.m.db.Applied())
 	_, row, _ := d.m.Visits("link")
 	if len(row.Days) != VisitDays || row.Hours[0] < uint32(d.now/(60*minute))-2*VisitHours {
-		t.Errorf("%d days, and the hours %v", len(row.Days), row.Hours)
+		t.Errorf("%d days, and the hours %v; want %v days and row.Hours[0] >= %d",
+			len(row.Days), row.Hours, VisitDays, uint32(d.now/(60*minute))-2*VisitHours)
 	}
 
 	for _, key := range keys {
@@ -208,7 +209,7 @@ func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
 	for range 2 { // before and after a restore
 		d.ok(buildSums())
 		if _, err := d.m.SumVisits("", ""); !errors.As(err, new(*IndexError)) {
-			t.Fatalf("during the build: %v", err)
+			t.Fatalf("during the build: got %v, want a *IndexError", err)
 		}
 		d.apply(visitsOfLinks(visits, keys...), retagged("link-0", "new"), retagged("link-99", "new"))
 		d.ok(buildSums())

@@ -41,14 +41,10 @@ func TestWaitAppliedReturnsWithItsContext(t *testing.T) {
 	done := make(chan error)
 	go func() { done <- d.m.WaitApplied(ctx, d.index+1) }()
 	cancel()
-	if err := <-done; !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
-	}
+	check.ErrorIs(t, <-done, context.Canceled)
 	// Readers that give up are removed. Otherwise, a node without a leader would collect them.
 	for range 100 {
-		if err := d.m.WaitApplied(ctx, d.index+1); !errors.Is(err, context.Canceled) {
-			t.Fatal(err)
-		}
+		check.ErrorIs(t, d.m.WaitApplied(ctx, d.index+1), context.Canceled)
 	}
 	check.Equal(t, len(d.m.waiters.indexes), 0)
 }

@@ -225,7 +225,7 @@ func TestWebhookSecrets(t *testing.T) {
 	d.apply(addWebhook("w", 0), rotate, rotate)
 	check.Equal(t, string(d.hook("w").OldSecret), "first")
 	if row := d.ok(cmd(&pb.PutWebhook{Id: "w"})).Webhook; row.Secret != nil || row.OldSecret != nil {
-		t.Fatal(row)
+		t.Fatalf("got %v, want no Secret and no OldSecret", row)
 	}
 	d.ok(cmd(&pb.PutWebhook{Id: "w", Secret: []byte("third")}))
 	check.Equal(t, d.hook("w").OldSecretUntil, int64(0))

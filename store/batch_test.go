@@ -163,7 +163,7 @@ func TestBatchRefusesMisuse(t *testing.T) {
 			defer b.Close()
 			fn(b)
 			if err := b.Commit(); !errors.Is(err, ErrMisuse) {
-				t.Errorf("Commit: %v", err)
+				t.Errorf("Commit: got %v, want ErrMisuse", err)
 			}
 			if b.Has(Links, []byte("there")) {
 				t.Error("a read after the error found a row")
@@ -184,10 +184,10 @@ func TestOneWriter(t *testing.T) {
 	b := db.NewBatch()
 	second := db.NewBatch()
 	if err := second.Commit(); !errors.Is(err, ErrMisuse) {
-		t.Errorf("second batch: %v", err)
+		t.Errorf("second batch: got %v, want ErrMisuse", err)
 	}
 	if _, err := db.Restore(strings.NewReader(string(stream))); !errors.Is(err, ErrMisuse) {
-		t.Errorf("restore beside a batch: %v", err)
+		t.Errorf("restore beside a batch: got %v, want ErrMisuse", err)
 	}
 	second.Close()
 	if third := db.NewBatch(); !errors.Is(third.Err(), ErrMisuse) {
@@ -206,21 +206,21 @@ func TestRowsAreNotVisibleBeforeCommit(t *testing.T) {
 	b.Put(Links, []byte("k"), []byte("v"))
 	b.EndEntry(1, 1)
 	if _, ok, err := db.Get(Links, []byte("k")); ok || err != nil {
-		t.Fatal(ok, err)
+		t.Fatalf("got %v, %v; want false and no error", ok, err)
 	}
 	if db.Applied() != (Applied{}) {
-		t.Fatal(db.Applied())
+		t.Fatalf("got %+v, want %+v", db.Applied(), Applied{})
 	}
 	check.NoError(t, b.Commit())
 	errInside := errors.New("inside")
 	ok, err := db.Use(Links, []byte("k"), func(v []byte) error {
 		if string(v) != "v" {
-			t.Errorf("value %q", v)
+			t.Errorf(`value %q, want "v"`, v)
 		}
 		return errInside
 	})
 	if !ok || err != errInside {
-		t.Fatal(ok, err)
+		t.Fatalf("got %v, %v; want true and %v", ok, err, errInside)
 	}
 }
 

@@ -121,7 +121,7 @@ func BenchmarkGet(b *testing.B) {
 					i += 1 << 40
 				}
 				if _, ok, err := db.Get(Links, mix(i)); ok != hit || err != nil {
-					b.Fatal(ok, err)
+					b.Fatalf("got %v, %v; want %v and no error", ok, err, hit)
 				}
 			}
 		})
@@ -210,7 +210,7 @@ func BenchmarkOpen(b *testing.B) {
 	for range b.N {
 		db := check.Must(Open(Options{Dir: dir}))
 		if _, ok, err := db.Get(Links, mix(7)); !ok || err != nil {
-			b.Fatal(ok, err)
+			b.Fatalf("got %v, %v; want true and no error", ok, err)
 		}
 		b.StopTimer() // Close waits for a compaction that Open may have started
 		check.NoError(b, db.Close())

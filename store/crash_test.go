@@ -206,13 +206,15 @@ func TestCrashDuringRestore(t *testing.T) {
 		}
 		seen[a]++
 		if got := files(t, p.fs); len(got) != 2 {
-			t.Fatalf("picture %d (%d%%, at %s): leftovers: %q", i, p.percent, p.op, got)
+			t.Fatalf("picture %d (%d%%, at %s): leftovers: got %q; want exactly 2",
+				i, p.percent, p.op, got)
 		}
 		fill(t, db, a.Index+1, a.Index+1)
 		check.NoError(t, db.Close())
 	}
 	if seen[r.oldA] == 0 || seen[r.newA] == 0 {
-		t.Fatalf("%d pictures, but only one outcome: %v", len(pictures), seen)
+		t.Fatalf("%d pictures, but only one outcome: got %v; want seen[r.oldA] != 0 and seen[r.newA] != 0",
+			len(pictures), seen)
 	}
 }
 

@@ -79,7 +79,7 @@ func TestTracker(t *testing.T) {
 	}
 	check.Must(db.Restore(bytes.NewReader(streamOf(t, db))))
 	if _, _, err := tracker.Next(); !errors.Is(err, ErrLostTrack) {
-		t.Errorf("after a Restore: %v", err)
+		t.Errorf("after a Restore: got %v, want ErrLostTrack", err)
 	}
 }
 

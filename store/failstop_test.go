@@ -23,13 +23,13 @@ func TestManifestFailureIsKeptFromPebble(t *testing.T) {
 	manifest, err := f.Create("MANIFEST-000001", vfs.WriteCategoryUnspecified)
 	check.NoError(t, err)
 	if n, err := manifest.Write([]byte("edit")); n != 4 || err != nil {
-		t.Errorf("write: %d, %v", n, err)
+		t.Errorf("write: got %d, %v; want 4 and no error", n, err)
 	}
 	check.NoError(t, manifest.Sync())
 	if !errors.Is(f.failure.Err(), ErrFailed) {
-		t.Error("the failure is lost:", f.failure.Err())
+		t.Errorf("the failure is lost: got %v, want ErrFailed", f.failure.Err())
 	}
 	if _, err := f.Create("000002.sst", vfs.WriteCategoryUnspecified); !errors.Is(err, ErrFailed) {
-		t.Error("a table is written after it:", err)
+		t.Errorf("a table is written after it: got %v, want ErrFailed", err)
 	}
 }

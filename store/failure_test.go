@@ -35,14 +35,14 @@ func stopped(t *testing.T, db *DB, fatal chan error, want error) {
 	t.Helper()
 	for name, err := range map[string]error{"OnFatal": <-fatal, "Flush": db.Flush(), "Commit": commitErr(db, 1000)} {
 		if !errors.Is(err, ErrFailed) || !errors.Is(err, want) {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("%s: got %v, want ErrFailed and %v", name, err, want)
 		}
 	}
 	if _, err := db.Restore(bytes.NewReader(nil)); !errors.Is(err, ErrFailed) {
-		t.Errorf("Restore: %v", err)
+		t.Errorf("Restore: got %v, want ErrFailed", err)
 	}
 	if value, ok, err := db.Get(UsedKeys, key64(3)); !ok || err != nil || len(value) != 8 {
-		t.Errorf("Get: %x %v %v", value, ok, err)
+		t.Errorf("Get: got %x %v %v; want ok = true, len(value) = 8 and no error", value, ok, err)
 	}
 	v, err := db.View()
 	check.NoError(t, err)
@@ -66,16 +66,16 @@ func TestFlushOnFullDisk(t *testing.T) {
 	fill(t, db, 21, 30)
 	inj.arm(1, false, syscall.ENOSPC)
 	if err := db.Flush(); !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrFailed and syscall.ENOSPC", err)
 	}
 	inj.arm(0, false, nil) // space again, but too late for this DB: it has reported the error and must not write any more
 	stopped(t, db, fatal, syscall.ENOSPC)
 	if err := db.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close: %v", err)
+		t.Errorf("Close: got %v, want ErrFailed", err)
 	}
 	db = openFS(t, mem)
 	if a := db.Applied(); a.Index != 20 {
-		t.Errorf("reopened at %+v, the last good flush was at 20", a)
+		t.Errorf("reopened at %+v, the last good flush was at 20; want Index = 20", a)
 	}
 	fill(t, db, 21, 25)
 	check.NoError(t, db.Close())
@@ -93,20 +93,21 @@ func TestCommitOnFullDisk(t *testing.T) {
 		err = b.Commit()
 		b.Close()
 		if i > 1000 {
-			t.Fatal("Commit accepted 50 MB with memtables of 256 KiB and a full disk")
+			t.Fatalf("Commit accepted 50 MB with memtables of 256 KiB and a full disk: got %d, want at most 1000",
+				i)
 		}
 	}
 	if !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrFailed and syscall.ENOSPC", err)
 	}
 	stopped(t, db, fatal, syscall.ENOSPC)
 	after := mem.CrashClone(vfs.CrashCloneCfg{})
 	if err := db.Close(); !errors.Is(err, ErrFailed) {
-		t.Errorf("Close: %v", err)
+		t.Errorf("Close: got %v, want ErrFailed", err)
 	}
 	db = openFS(t, after)
 	if a := db.Applied(); a.Index != 20 {
-		t.Errorf("reopened at %+v", a)
+		t.Errorf("reopened at %+v, want Index = 20", a)
 	}
 	check.NoError(t, db.Close())
 }
@@ -154,7 +155,7 @@ func TestFlushWithOneFailedWrite(t *testing.T) {
 		}
 	}
 	if failed < 4 {
-		t.Errorf("only %d writes of a flush failed", failed)
+		t.Errorf("only %d writes of a flush failed, want at least 4", failed)
 	}
 }
 
@@ -184,14 +185,14 @@ func TestDamagedTable(t *testing.T) {
 	v := check.Must(db.View())
 	_, err := v.Digest()
 	if !errors.Is(err, ErrCorrupt) {
-		t.Errorf("Digest: %v", err)
+		t.Errorf("Digest: got %v, want ErrCorrupt", err)
 	}
 	check.NoError(t, v.Close())
 	if err := db.Scan(Links, nil, nil, func(_, _ []byte) bool { return true }); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("Scan: %v", err)
+		t.Errorf("Scan: got %v, want ErrCorrupt", err)
 	}
 	if err := <-fatal; !errors.Is(err, ErrFailed) || !errors.Is(err, ErrCorrupt) {
-		t.Errorf("OnFatal: %v", err)
+		t.Errorf("OnFatal: got %v, want ErrFailed and ErrCorrupt", err)
 	}
 	_ = db.Close()
 }

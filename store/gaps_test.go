@@ -72,7 +72,8 @@ func TestReaderStepsOverDeadRowsOnce(t *testing.T) {
 		l.write(n, n+1, n-1)
 	}
 	if later := l.scan(0, 9999, func() {}); first < 8000 || later > 10 {
-		t.Errorf("the first scan took %d steps, a later one %d", first, later)
+		t.Errorf("the first scan took %d steps, a later one %d; want at least 8000 and at most 10",
+			first, later)
 	}
 }
 
@@ -130,7 +131,7 @@ func TestGapsFoundBesideABatch(t *testing.T) {
 	b.EndEntry(2, 1)
 	check.NoError(l, b.Commit())
 	if steps := l.scan(0, 5000, func() {}); steps > 10 {
-		t.Errorf("a scan took %d steps", steps)
+		t.Errorf("a scan took %d steps, want at most 10", steps)
 	}
 }
 
@@ -218,7 +219,8 @@ func TestBatchStepsOverDeadRowsRarely(t *testing.T) {
 			b.Put(UnusedKeys, key64(place(i)), nil)
 		}
 		if known := len(b.gaps.of(UnusedKeys)); passed > 3*size || known > maxGaps {
-			t.Errorf("%s: %d steps over %d deleted rows, %d gaps", name, passed, size, known)
+			t.Errorf("%s: %d steps over %d deleted rows, %d gaps; want passed <= %v and known <= %v",
+				name, passed, size, known, 3*size, maxGaps)
 		}
 		b.Close()
 	}

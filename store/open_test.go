@@ -31,7 +31,7 @@ func refused(t *testing.T, fs vfs.FS, want error) {
 		t.Fatalf("got %v, want %v", err, want)
 	}
 	if want == ErrCorrupt && !strings.Contains(err.Error(), adviceCorrupt) {
-		t.Errorf("no advice in %q", err)
+		t.Errorf("no advice in %q, want an error with %q", err, adviceCorrupt)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestOpenAdoptsTheFirstState(t *testing.T) {
 	check.NoError(t, fs.Remove("data/"+pointerName))
 	db := openFS(t, fs)
 	if db.Applied().Index != 40 {
-		t.Errorf("at %+v", db.Applied())
+		t.Errorf("at %+v, want Index = 40", db.Applied())
 	}
 	check.NoError(t, db.Close())
 }
@@ -143,7 +143,7 @@ func TestOpenUnwritable(t *testing.T) {
 	under := filepath.Join(t.TempDir(), "a file")
 	check.NoError(t, os.WriteFile(under, nil, 0o600))
 	if _, err := Open(Options{Dir: filepath.Join(under, "data")}); !errors.Is(err, ErrUnwritable) {
-		t.Errorf("under a file: %v", err)
+		t.Errorf("under a file: got %v, want ErrUnwritable", err)
 	}
 	// Read-only mounts and foreign owners fail at the lock file. Root ignores file permissions, so inject
 	// the error.
@@ -157,7 +157,7 @@ func TestOpenUnwritable(t *testing.T) {
 		refused(t, denied, ErrUnwritable)
 	}
 	if _, err := Open(Options{}); !errors.Is(err, ErrMisuse) {
-		t.Errorf("no directory: %v", err)
+		t.Errorf("no directory: got %v, want ErrMisuse", err)
 	}
 }
 
@@ -177,10 +177,10 @@ func TestOpenLocked(t *testing.T) {
 	in, out := check.Must(other.StdinPipe()), check.Must(other.StdoutPipe())
 	check.NoError(t, other.Start())
 	if line := string(check.Must(io.ReadAll(io.LimitReader(out, 5)))); line != "open\n" {
-		t.Fatalf("the other process printed %q", line)
+		t.Fatalf("the other process printed %q, want %q", line, "open\n")
 	}
 	if _, err := Open(Options{Dir: dir}); !errors.Is(err, ErrLocked) {
-		t.Errorf("open in another process: %v", err)
+		t.Errorf("open in another process: got %v, want ErrLocked", err)
 	}
 	check.NoError(t, in.Close())
 	check.NoError(t, other.Wait())
@@ -221,7 +221,7 @@ func TestClosed(t *testing.T) {
 		"Flush": db.Flush(), "Scan": db.Scan(Links, nil, nil, nil),
 	} {
 		if !errors.Is(err, ErrClosed) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want ErrClosed", name, err)
 		}
 	}
 	b.Close()
@@ -238,7 +238,7 @@ func TestCloseFlushes(t *testing.T) {
 	check.NoError(t, db.Close())
 	db = openFS(t, crash(mem, 0, 0))
 	if db.Applied().Index != 10 {
-		t.Errorf("at %+v", db.Applied())
+		t.Errorf("at %+v, want Index = 10", db.Applied())
 	}
 	check.NoError(t, db.Close())
 }
@@ -271,7 +271,5 @@ func TestTableNames(t *testing.T) {
 		ExcludedKeys != 29 {
 		t.Error("table numbers have changed")
 	}
-	if got := (lastTable + 1).String(); got != "table(30)" {
-		t.Error(got)
-	}
+	check.Equal(t, (lastTable + 1).String(), "table(30)")
 }

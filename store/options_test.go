@@ -28,7 +28,7 @@ func TestMemtablesLeaveRoomForBlocks(t *testing.T) {
 			check.NoError(t, err)
 		}
 		if hits := asCache(db.cache).Metrics().Hits - before; hits < 99 {
-			t.Errorf("%s: %d hits in 100 lookups of one row", when, hits)
+			t.Errorf("%s: %d hits in 100 lookups of one row, want at least 99", when, hits)
 		}
 	}
 	commit(t, db, 1, func(b *Batch) { b.Put(Meta, []byte("small"), nil) })
@@ -72,7 +72,7 @@ func TestMovedRowsDoNotRewriteTheLastLevel(t *testing.T) {
 		move(2)
 		move(3)
 		if n := compactions() - before; n != 0 {
-			t.Errorf("two flushes caused %d compactions", n)
+			t.Errorf("two flushes caused %d compactions, want 0", n)
 		}
 	})
 }

@@ -48,7 +48,7 @@ func TestReplace(t *testing.T) {
 	check.NoError(t, onlyMisuse(b.Err()), onlyMisuse(b.Commit()))
 	b.Close()
 	if a := db.Applied(); a.Index != 30 || a.Term != 7 {
-		t.Fatalf("at %+v", a)
+		t.Fatalf("at %+v, want Index = 30 and Term = 7", a)
 	}
 	for table, want := range map[Table]bool{Links: true, Meta: true, UsedKeys: false} {
 		found := false
@@ -57,16 +57,17 @@ func TestReplace(t *testing.T) {
 			return false
 		}))
 		if found != want {
-			t.Errorf("%s has rows: %v", table, found)
+			t.Errorf("%s has rows: got %v, want %v", table, found, want)
 		}
 	}
 	for _, key := range []string{"open entry", string(key64(21))} {
 		if _, ok, err := db.Get(Links, []byte(key)); !ok || err != nil {
-			t.Errorf("%x is gone: %v", key, err)
+			t.Errorf("Get(%x) = %t, %v; want true and no error", key, ok, err)
 		}
 	}
 	if _, ok, err := old.Get(UsedKeys, key64(1)); !ok || err != nil || old.Applied().Index != 20 {
-		t.Errorf("an earlier view has changed: %v, %v, %+v", ok, err, old.Applied())
+		t.Errorf("an earlier view has changed: got %v, %v, %+v; want ok = true, old.Applied().Index = 20 and no error",
+			ok, err, old.Applied())
 	}
 	check.NoError(t, old.Close())
 	fill(t, db, 31, 33)
@@ -140,14 +141,14 @@ func TestReplaceThatFails(t *testing.T) {
 		if err := b.Replace(r.oldA.Index+2, 1, func(put putFunc) error {
 			return fail.rows(b, put)
 		}); !errors.Is(err, fail.want) {
-			t.Errorf("%s: %v", what, err)
+			t.Errorf("%s: got %v, want %v", what, err, fail.want)
 		}
 		b.Close()
 		r.untouched(t, what)
 	}
 	b := r.db.NewBatch()
 	if err := b.Replace(r.oldA.Index, 1, keepLinks(b)); !errors.Is(err, ErrMisuse) {
-		t.Errorf("an index that does not grow: %v", err)
+		t.Errorf("an index that does not grow: got %v, want ErrMisuse", err)
 	}
 	b.Close()
 	r.untouched(t, "index")
@@ -182,7 +183,8 @@ func crashDuring(t *testing.T, replace func(db *DB, b *Batch, index uint64) erro
 		check.NoError(t, db.Close())
 	}
 	if seen[r.oldA] == 0 || seen[newA] == 0 {
-		t.Fatalf("%d pictures, but only one outcome: %v", len(c.pictures), seen)
+		t.Fatalf("%d pictures, but only one outcome: got %v; want seen[r.oldA] != 0 and seen[newA] != 0",
+			len(c.pictures), seen)
 	}
 }
 
@@ -201,7 +203,7 @@ func TestWriteTables(t *testing.T) {
 	sr, err := NewStreamReader(&stream)
 	check.NoError(t, err)
 	if sr.Applied() != db.Applied() {
-		t.Errorf("at %+v", sr.Applied())
+		t.Errorf("got %+v, want %+v", sr.Applied(), db.Applied())
 	}
 	for _, table := range []Table{UsedKeys, Meta} {
 		check.NoError(t, db.Scan(table, nil, nil, func(key, value []byte) bool {
@@ -213,9 +215,9 @@ func TestWriteTables(t *testing.T) {
 		}))
 	}
 	if _, _, _, err := sr.Next(); err != io.EOF {
-		t.Errorf("at the end: %v", err)
+		t.Errorf("at the end: got %v, want io.EOF", err)
 	}
 	if _, err := NewStreamReader(strings.NewReader("kgs")); !errors.Is(err, ErrStream) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrStream", err)
 	}
 }

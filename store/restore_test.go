@@ -87,11 +87,11 @@ func TestRestoreFromFailingReader(t *testing.T) {
 	for _, at := range cuts {
 		short := bytes.NewReader(r.stream[:at])
 		if _, err := r.db.Restore(short); !errors.Is(err, ErrStream) || !errors.Is(err, io.ErrUnexpectedEOF) {
-			t.Fatalf("cut at %d: %v", at, err)
+			t.Fatalf("cut at %d: got %v, want ErrStream and ErrUnexpectedEOF", at, err)
 		}
 		failing := io.MultiReader(bytes.NewReader(r.stream[:at]), readerFunc(func([]byte) (int, error) { return 0, errReader }))
 		if _, err := r.db.Restore(failing); !errors.Is(err, errReader) {
-			t.Fatalf("error at %d: %v", at, err)
+			t.Fatalf("error at %d: got %v, want errReader", at, err)
 		}
 		r.untouched(t, at)
 	}
@@ -111,7 +111,7 @@ func TestRestoreFromDamagedStream(t *testing.T) {
 		damaged := bytes.Clone(r.stream)
 		damaged[at] ^= 1 << (at % 8)
 		if _, err := r.db.Restore(bytes.NewReader(damaged)); !errors.Is(err, ErrStream) {
-			t.Fatalf("bit flipped at %d: %v", at, err)
+			t.Fatalf("bit flipped at %d: got %v, want ErrStream", at, err)
 		}
 		r.untouched(t, at)
 	}
@@ -195,7 +195,7 @@ func TestRestoreOnFullDisk(t *testing.T) {
 			return
 		}
 		if !errors.Is(err, syscall.ENOSPC) {
-			t.Fatalf("write %d (%s): %v", at, op, err)
+			t.Fatalf("write %d (%s): got %v, want syscall.ENOSPC", at, op, err)
 		}
 		r.untouched(t, op)
 	}
@@ -214,7 +214,8 @@ func TestReadersAcrossRestore(t *testing.T) {
 			during = files(t, r.fs)
 			// Reads during the scan see the new state.
 			if value, ok, err := r.db.Get(Links, key64(300)); !ok || err != nil || len(value) != 128 {
-				t.Errorf("get during the scan: %d bytes, %v, %v", len(value), ok, err)
+				t.Errorf("get during the scan: %d bytes, %v, %v; want 128, true and no error",
+					len(value), ok, err)
 			}
 		}
 		return true
@@ -239,7 +240,7 @@ func TestReadersAcrossRestore(t *testing.T) {
 	}
 	check.NoError(t, r.db.Close())
 	if _, err := v.Digest(); !errors.Is(err, ErrClosed) {
-		t.Errorf("closed view: %v", err)
+		t.Errorf("closed view: got %v, want ErrClosed", err)
 	}
 }
 

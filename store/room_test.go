@@ -63,7 +63,7 @@ func TestWritesWaitForRoom(t *testing.T) {
 	var waits atomic.Int64
 	o.AwaitRoom = func(err error) bool {
 		if !errors.Is(err, syscall.ENOSPC) {
-			t.Errorf("AwaitRoom was called after %v", err)
+			t.Errorf("AwaitRoom was called after %v, want syscall.ENOSPC", err)
 		}
 		disk.grow(777)
 		return waits.Add(1) < 100_000 // a write that always starts over would never finish
@@ -114,12 +114,12 @@ func TestWaitingForRoomEnds(t *testing.T) {
 	go func() { flushed <- db.Flush() }()
 	<-waited
 	if value, ok, err := db.Get(UsedKeys, key64(3)); !ok || err != nil {
-		t.Errorf("Get while a flush waits: %x %v %v", value, ok, err)
+		t.Errorf("Get while a flush waits: %x %v %v; want true and no error", value, ok, err)
 	}
 	close(closing)
 	for _, err := range []error{<-flushed, <-fatal, db.Close()} {
 		if !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.ENOSPC) {
-			t.Error(err)
+			t.Errorf("got %v, want ErrFailed and syscall.ENOSPC", err)
 		}
 	}
 }
@@ -156,6 +156,6 @@ func TestReplaceWaitsForRoom(t *testing.T) {
 	}
 	check.NoError(t, db.Close(), ref.Close())
 	if states := check.Must(listStates(disk, o.Dir)); len(states) != 1 {
-		t.Errorf("the failed attempts have left states: %v", states)
+		t.Errorf("the failed attempts have left states: got %v, want 1 state", states)
 	}
 }

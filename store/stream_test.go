@@ -53,7 +53,7 @@ func TestStreamRoundTrip(t *testing.T) {
 		a, err := other.Restore(r)
 		check.NoError(t, err)
 		if rest := check.Must(io.ReadAll(r)); string(rest) != "what follows" {
-			t.Fatalf("restore left %q", rest)
+			t.Fatalf(`restore left %q, want "what follows"`, rest)
 		}
 		gotApplied, gotDigest := digestOf(t, other)
 		if a != applied || gotApplied != applied || gotDigest != digest {
@@ -119,7 +119,7 @@ func TestVerifyFindsEveryDamage(t *testing.T) {
 	bad := func(name string, at int, b []byte) {
 		_, _, err := VerifyStream(bytes.NewReader(b))
 		if !errors.Is(err, ErrStream) {
-			t.Errorf("%s at %d of %d: %v", name, at, len(stream), err)
+			t.Errorf("%s at %d of %d: got %v, want ErrStream", name, at, len(stream), err)
 		}
 	}
 	for i := range stream {
@@ -141,7 +141,7 @@ func TestUnknownStreamVersion(t *testing.T) {
 	binary.BigEndian.PutUint32(h[8:], streamVersion+1)
 	h = appendChecksum(h[:headerSize-checksumSize])
 	if _, err := ReadStreamHeader(bytes.NewReader(h)); !errors.Is(err, ErrVersion) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrVersion", err)
 	}
 }
 
@@ -163,7 +163,7 @@ func TestStreamRefusesBadRows(t *testing.T) {
 		}
 		check.NoError(t, sw.finish())
 		if _, _, err := VerifyStream(&buf); !errors.Is(err, ErrStream) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want ErrStream", name, err)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func TestStreamRefusesWrongCount(t *testing.T) {
 	sw.total++
 	check.NoError(t, sw.finish()) // with the correct hash of a wrong count
 	if _, _, err := VerifyStream(&buf); !errors.Is(err, ErrStream) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrStream", err)
 	}
 }
 
@@ -193,7 +193,8 @@ func TestDamageIsFoundEarly(t *testing.T) {
 	stream[headerSize+blockHeadSize+100] ^= 1
 	r := bytes.NewReader(stream)
 	if _, _, err := VerifyStream(r); !errors.Is(err, ErrStream) || r.Len() < 8*blockTarget {
-		t.Errorf("%v, with %d bytes left", err, r.Len())
+		t.Errorf("%v, with %d bytes left; want at least %v and ErrStream",
+			err, r.Len(), 8*blockTarget)
 	}
 }
 
@@ -221,7 +222,8 @@ func TestWriteToReportsTheWritersError(t *testing.T) {
 	for left := 0; left < size; left += 1 + size/50 {
 		n, err := v.WriteTo(&failingWriter{left})
 		if !errors.Is(err, errWriter) || errors.Is(err, ErrCorrupt) || n != int64(left) {
-			t.Fatalf("left %d: %d %v", left, n, err)
+			t.Fatalf("left %d: got %d %v; want %d, errWriter and not ErrCorrupt",
+				left, n, err, int64(left))
 		}
 	}
 }

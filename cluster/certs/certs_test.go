@@ -20,7 +20,7 @@ func authority(t *testing.T, nodes ...string) (*Authority, string) {
 	dir := filepath.Join(t.TempDir(), "tls")
 	a, made, err := OpenAuthority(dir)
 	if err != nil || !made {
-		t.Fatal(made, err)
+		t.Fatalf("got %v, %v; want true and no error", made, err)
 	}
 	for _, node := range nodes {
 		if _, err := a.Issue(node, nil, time.Hour); err != nil {
@@ -62,7 +62,7 @@ func TestAuthority(t *testing.T) {
 	}
 	s, err := Open(filesOf(dir, "n1"), "n1")
 	if err != nil || !s.Expires().Equal(a.Expires()) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want no error and the authority's expiry, %s", err, a.Expires())
 	}
 	own, roots := s.Current()
 	for _, host := range []string{"n1.example", "10.0.0.1", "localhost", "127.0.0.1", "::1"} {
@@ -71,21 +71,23 @@ func TestAuthority(t *testing.T) {
 		}
 	}
 	if NodeID(own.Leaf) != "n1" || own.Leaf.IsCA {
-		t.Errorf("%+v", own.Leaf)
+		t.Errorf(`got %+v, want NodeID(own.Leaf) = "n1" and IsCA = false`, own.Leaf)
 	}
 	for file, want := range map[string]fs.FileMode{"ca.key": 0o600, "n1.key": 0o600, "ca.crt": 0o644, "n1.crt": 0o644} {
 		info, err := os.Stat(filepath.Join(dir, file))
 		if err != nil || info.Mode().Perm()&^want != 0 {
-			t.Errorf("%s: %v, %v", file, info.Mode(), err)
+			t.Errorf("%s: %v, %v; want info.Mode().Perm()&^want = 0 and no error",
+				file, info.Mode(), err)
 		}
 	}
 	if _, err := a.Issue("n1", nil, time.Hour); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("overwritten: %v", err)
+		t.Errorf("overwritten: got %v, want ErrExist", err)
 	}
 
 	again, made, err := OpenAuthority(dir)
 	if err != nil || made || !again.Has("n1") || again.Has("n2") {
-		t.Fatal(made, err)
+		t.Fatalf(`got %v, %v; want made = false, again.Has("n1") = true, again.Has("n2") = false and no error`,
+			made, err)
 	}
 	if _, err := again.Issue("n2", nil, time.Hour); err != nil {
 		t.Fatal(err)
@@ -124,7 +126,7 @@ func TestOpenFaults(t *testing.T) {
 	} {
 		_, err := Open(tt.files, tt.node)
 		if err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "\n") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error with %q and without %q", name, err, tt.want, "\n")
 		}
 	}
 	if _, err := Open(Files{Cert: good.Cert, Key: good.Key}, ""); err != nil {
@@ -169,7 +171,8 @@ func TestReload(t *testing.T) {
 		}
 		changed, err := s.Reload()
 		if changed != step.changed || (err != nil) != step.fault {
-			t.Errorf("%s: changed %v, %v", step.what, changed, err)
+			t.Errorf("%s: got %t, %v; want changed: %t and an error: %t",
+				step.what, changed, err, step.changed, step.fault)
 		}
 		if now, _ := s.Current(); (now != before) != step.changed {
 			t.Errorf("%s: the pair in use is another: %v", step.what, now != before)
@@ -247,7 +250,7 @@ func TestTheCACanBeReplaced(t *testing.T) {
 		}
 	}
 	if own, _ := s.Current(); NodeID(own.Leaf) != "n1" {
-		t.Error(own.Leaf)
+		t.Errorf("the certificate is for %q, want n1", NodeID(own.Leaf))
 	}
 }
 
@@ -265,7 +268,7 @@ func TestFilesFromWindows(t *testing.T) {
 		}
 	}
 	if _, made, err := OpenAuthority(dir); made || err != nil {
-		t.Error(made, err)
+		t.Errorf("got %v, %v; want false and no error", made, err)
 	}
 	if _, err := (&Source{files: filesOf(dir, "n1"), node: "n1"}).Reload(); err != nil {
 		t.Error(err)

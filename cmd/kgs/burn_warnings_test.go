@@ -29,7 +29,7 @@ func TestRestoreWarnsAboutKeys(t *testing.T) {
 		t.Helper()
 		got := kgs.Run(t, "", append(strings.Fields(command), "--addr", addr)...)
 		if got.Code != cli.ExitOK {
-			t.Fatalf("%s: %+v", command, got)
+			t.Fatalf("%s: got %+v, want Code = %v", command, got, cli.ExitOK)
 		}
 		return got
 	}

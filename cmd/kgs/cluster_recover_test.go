@@ -134,9 +134,10 @@ func TestInterruptedRecoveryChangesNothing(t *testing.T) {
 	kgs.Serve(t, clitest.ServeArgs(t, dir)).Stop()
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
+	want := "nothing was changed"
 	if got := kgs.RunContext(ctx, "", "cluster", "recover", "--data-dir", dir, "--yes", "--force"); got.Stdout != "" ||
-		!strings.Contains(got.Stderr, "nothing was changed") {
-		t.Errorf("%+v", got)
+		!strings.Contains(got.Stderr, want) {
+		t.Errorf("got %+v, want no Stdout and %q in Stderr", got, want)
 	}
 }
 
@@ -164,7 +165,7 @@ func TestRecoverPrintsTheRemainingSteps(t *testing.T) {
 	node.AwaitNewestCommands()
 	create := strings.Fields("keyspace create gifts --redeemable --alphabet crockford32 --length 12 --addr " + node.URL)
 	if got := kgs.Run(t, "", create...); got.Code != cli.ExitOK {
-		t.Fatalf("no key space: %+v", got)
+		t.Fatalf("no key space: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	node.Stop()
 
@@ -201,8 +202,8 @@ func TestRemainingStepsNameTheNodesOfAnEarlierRecovery(t *testing.T) {
 func TestRecoverAdvisesADamagedMember(t *testing.T) {
 	for _, member := range []memberView{{ID: "n2", ready: true}, {ID: "n2"}} {
 		err := survivorView{Members: []memberView{member}, Damage: &damageView{}}.checkMajorityLost()
-		if err == nil || !strings.Contains(err.Error(), "kgs cluster rejoin") {
-			t.Errorf("%+v: %v", member, err)
+		if want := "kgs cluster rejoin"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v: got %v, want an error with %q", member, err, want)
 		}
 	}
 }
@@ -224,7 +225,7 @@ func TestRecoveryWaitsForSlowMembers(t *testing.T) {
 		view := newSurvivorView(t.Context(), &http.Client{Transport: slowNode(10 * remote.ProbeTimeout)}, cluster.Survivor{
 			Node: "n1", Members: []cluster.SurvivorMember{{ID: "n2", HTTP: "http://n2"}}}, 11*remote.ProbeTimeout)
 		if !view.Members[0].ready {
-			t.Errorf("%+v", view.Members)
+			t.Errorf("got %+v, want view.Members[0].ready = true", view.Members)
 		}
 	})
 }
@@ -236,7 +237,8 @@ func TestSurvivorsMembersAreInOrder(t *testing.T) {
 	for _, m := range view.Members {
 		ids = append(ids, m.ID)
 	}
-	if !slices.Equal(ids, []string{"n1", "n2", "n3"}) || view.Members[2].State != "this node" {
-		t.Errorf("%+v", view.Members)
+	if want := []string{"n1", "n2", "n3"}; !slices.Equal(ids, want) || view.Members[2].State != "this node" {
+		t.Errorf(`got %+v, want ids = %q and view.Members[2].State = "this node"`,
+			view.Members, want)
 	}
 }

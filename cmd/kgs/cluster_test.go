@@ -36,10 +36,12 @@ func TestMembershipCommands(t *testing.T) {
 	} {
 		run := kgs.Run(t, "", append([]string{"cluster", "--addr", url}, strings.Fields(args)...)...)
 		if run.Code != cli.ExitOK || got != want[0] || run.Stdout != want[1] {
-			t.Errorf("%s: %+v, sent %s", args, run, got)
+			t.Errorf("%s: %+v, sent %s; want run.Code = %v, the request %s and run.Stdout = %q",
+				args, run, got, cli.ExitOK, want[0], want[1])
 		}
 		if strings.HasPrefix(args, "remove") && !strings.Contains(run.Stderr, "--initial-cluster") {
-			t.Errorf("%s does not warn of a second cluster: %s", args, run.Stderr)
+			t.Errorf("%s does not warn of a second cluster: got %s, want %q in it",
+				args, run.Stderr, "--initial-cluster")
 		}
 	}
 }

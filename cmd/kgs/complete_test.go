@@ -105,7 +105,7 @@ func TestCompletionScripts(t *testing.T) {
 		t.Run(shell, func(t *testing.T) {
 			got := kgs.Run(t, "", "completion", shell)
 			if got.Code != cli.ExitOK || got.Stderr != "" {
-				t.Fatalf("%+v", got)
+				t.Fatalf("got %+v, want Code = %v and no Stderr", got, cli.ExitOK)
 			}
 			path, err := exec.LookPath(shell)
 			if err != nil {
@@ -118,8 +118,9 @@ func TestCompletionScripts(t *testing.T) {
 			}
 		})
 	}
+	want := "want bash, zsh, fish, powershell"
 	if got := kgs.Run(t, "", "completion", "tcsh"); got.Code != cli.ExitLocal ||
-		!strings.Contains(got.Stderr, "want bash, zsh, fish, powershell") {
-		t.Errorf("%+v", got)
+		!strings.Contains(got.Stderr, want) {
+		t.Errorf("got %+v, want Code = %v and %q in Stderr", got, cli.ExitLocal, want)
 	}
 }

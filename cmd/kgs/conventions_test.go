@@ -25,14 +25,16 @@ func TestEmptyTargetIsRefused(t *testing.T) {
 		got := kgs.Run(t, "", append(strings.Fields(line), "")...)
 		if got.Code != cli.ExitLocal ||
 			!strings.Contains(got.Stderr, "is empty") && !strings.Contains(got.Stderr, "want one domain") {
-			t.Errorf("%s: %+v", line, got)
+			t.Errorf("%s: got %+v, want Code = %v and a complaint about the empty value",
+				line, got, cli.ExitLocal)
 		}
 	}
 	for _, empty := range []string{"", " ,"} {
 		t.Setenv("KGS_ADDR", empty)
 		if got := kgs.Run(t, "", "health", "--timeout", "1ns"); got.Code != cli.ExitLocal ||
 			!strings.Contains(got.Stderr, "KGS_ADDR") {
-			t.Errorf("KGS_ADDR=%s: %+v", empty, got)
+			t.Errorf(`KGS_ADDR=%s: got %+v, want Code = %v and "KGS_ADDR" in Stderr`,
+				empty, got, cli.ExitLocal)
 		}
 	}
 }
@@ -49,7 +51,7 @@ func TestPasswordInAnAddressIsHidden(t *testing.T) {
 	for _, line := range []string{"health", "health --json", "health --redirects", "links get a", "status --addr ftp://u:secret@h", `status --addr http://u:secret"@h`} {
 		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...)
 		if text := got.Stdout + got.Stderr; !strings.Contains(text, "u:xxxxx@") || strings.Contains(text, "secret") {
-			t.Errorf("%s: %+v", line, got)
+			t.Errorf("%s: got %+v, want the password masked", line, got)
 		}
 	}
 }
@@ -77,9 +79,9 @@ func TestDaysAndDates(t *testing.T) {
 		"webhooks rotate w --overlap 7d":                          "168h",
 	} {
 		if got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...); got.Code != cli.ExitOK {
-			t.Errorf("%s: %+v", line, got)
+			t.Errorf("%s: got %+v, want Code = %v", line, got, cli.ExitOK)
 		} else if request := <-sent; !strings.Contains(request, want) {
-			t.Errorf("%s sends %s", line, request)
+			t.Errorf("%s sends %s, want %q in it", line, request, want)
 		}
 	}
 }
@@ -111,7 +113,8 @@ func TestCSVHasTheSameFlagsEverywhere(t *testing.T) {
 		for _, flag := range []string{" --csv", " --format csv", " -o csv"} {
 			if got := kgs.Run(t, "", strings.Fields(line+flag)...); got.Code != cli.ExitOK ||
 				!strings.Contains(got.Stdout, header) {
-				t.Errorf("%s: %+v", line+flag, got)
+				t.Errorf("%s: got %+v, want Code = %v and %q in Stdout",
+					line+flag, got, cli.ExitOK, header)
 			}
 			clitest.CheckOneLine(t, kgs.Run(t, "", strings.Fields(line+flag+" --json")...).Stderr, "either --csv or JSON")
 		}

@@ -16,14 +16,17 @@ func TestDevUsesOrNamesTheEnvironment(t *testing.T) {
 	t.Setenv("KGS_AUTH", "")
 	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()); got.Code != cli.ExitLocal ||
 		!strings.Contains(got.Stderr, "--auth") {
-		t.Errorf("an empty KGS_AUTH: %+v", got)
+		t.Errorf(`an empty KGS_AUTH: got %+v, want Code = %v and "--auth" in Stderr`,
+			got, cli.ExitLocal)
 	}
 	t.Setenv("KGS_HTTP_ADDR", "127.0.0.1:1")
-	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()); !strings.Contains(got.Stderr, "kgs dev ignores KGS_HTTP_ADDR") {
-		t.Errorf("a setting of single nodes: %+v", got)
+	want := "kgs dev ignores KGS_HTTP_ADDR"
+	if got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir()); !strings.Contains(got.Stderr, want) {
+		t.Errorf("a setting of single nodes: got %+v, want %q in Stderr", got, want)
 	}
-	if got := kgs.Run(t, "", "config", "print"); !strings.Contains(got.Stderr, "KGS_AUTH is empty") {
-		t.Errorf("serve with an empty KGS_AUTH: %+v", got)
+	want = "KGS_AUTH is empty"
+	if got := kgs.Run(t, "", "config", "print"); !strings.Contains(got.Stderr, want) {
+		t.Errorf("serve with an empty KGS_AUTH: got %+v, want %q in Stderr", got, want)
 	}
 }
 

@@ -47,8 +47,8 @@ func TestDomains(t *testing.T) {
 	}
 	do("", "tags list", "1 more tag in other domains")
 	for _, command := range []string{"links list --tag u --json", "links delete --tag u --dry-run", "links delete --all --dry-run --domain default"} {
-		if got := kgs.Run(t, "", append(strings.Fields(command), "--addr", addr)...); strings.Contains(got.Stderr, "other domains") {
-			t.Errorf("%s: %+v", command, got)
+		if got, want := kgs.Run(t, "", append(strings.Fields(command), "--addr", addr)...), "other domains"; strings.Contains(got.Stderr, want) {
+			t.Errorf("%s: got %+v, want no %q in Stderr", command, got, want)
 		}
 	}
 	for _, to := range []string{"csv", "jsonl"} {

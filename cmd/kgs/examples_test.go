@@ -121,7 +121,7 @@ func (s exampleShell) parse(line string) {
 			err = cmd.ValidateArgs(cmd.Flags().Args())
 		}
 		if err != nil || !cmd.Runnable() {
-			s.t.Errorf("%q: %v", call, err)
+			s.t.Errorf("%q: got %v, want cmd.Runnable() = true and no error", call, err)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (s exampleShell) run(line string) {
 	}
 	for _, call := range s.calls(line) {
 		if got := kgs.Run(s.t, "", call...); got.Code != cli.ExitOK {
-			s.t.Errorf("%s: %+v", line, got)
+			s.t.Errorf("%s: got %+v, want Code = %v", line, got, cli.ExitOK)
 		}
 	}
 }

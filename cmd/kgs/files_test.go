@@ -26,7 +26,8 @@ func TestFilesFromWindows(t *testing.T) {
 		t.Helper()
 		got := kgs.Run(t, fromPowerShell(stdin), append(strings.Fields(line), "--addr", addr)...)
 		if got.Code != cli.ExitOK || strings.Contains(got.Stdout+got.Stderr, "hidden") {
-			t.Fatalf("%s: %+v", line, got)
+			t.Fatalf(`%s: got %+v, want Code = %v and no "hidden" in got.Stdout+got.Stderr`,
+				line, got, cli.ExitOK)
 		}
 		return got.Stdout
 	}
@@ -49,10 +50,12 @@ func TestFilesFromWindows(t *testing.T) {
 	var hook client.Webhook
 	made := do("Authorization: Bearer hidden\n\nX-Id: 1\n", "webhooks create https://a.example/ --paused --json --header-file - --secret-file "+clitest.WriteFile(t, fromPowerShell(secret+"\n")))
 	if err := json.Unmarshal([]byte(made), &hook); err != nil || hook.Secret != secret || len(hook.HeaderNames) != 2 {
-		t.Errorf("%s: %v", made, err)
+		t.Errorf("%s: got %v; want hook.Secret = %q, len(hook.HeaderNames) = 2 and no error",
+			made, err, secret)
 	}
-	if got := do("", "webhooks update --no-headers "+hook.ID); strings.Contains(got, "Authorization") {
-		t.Error(got)
+	want := "Authorization"
+	if got := do("", "webhooks update --no-headers "+hook.ID); strings.Contains(got, want) {
+		t.Errorf("got %q, want no %q in it", got, want)
 	}
 	do("", "webhooks delete "+hook.ID)
 

@@ -114,7 +114,7 @@ func TestFormats(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := kgs.Run(t, "", "snapshot", "save", "a.backup"); got.Code != cli.ExitOK {
-		t.Fatalf("%+v", got)
+		t.Fatalf("got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	document := openAPIOf(t, url)
 	for i, cmd := range leaves(newRoot()) {
@@ -143,7 +143,7 @@ func TestFormats(t *testing.T) {
 		}
 		got := kgs.Run(t, "", append(args, "--format", "json")...)
 		if got.Code != cli.ExitOK {
-			t.Errorf("%s: %+v", path, got)
+			t.Errorf("%s: got %+v, want Code = %v", path, got, cli.ExitOK)
 			continue
 		}
 		values := decodeAll(t, path, got.Stdout)
@@ -158,7 +158,7 @@ func checkFormatFlag(t *testing.T, cmd *cobra.Command) {
 	_ = cmd.InheritedFlags() // adds them
 	flag := cmd.Flag("format")
 	if flag == nil || flag.DefValue != "table" {
-		t.Errorf("%s: %+v as --format", cmd.CommandPath(), flag)
+		t.Errorf(`%s: %+v as --format, want DefValue = "table"`, cmd.CommandPath(), flag)
 		return
 	}
 	got := kgs.Run(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--format", "xml")...)
@@ -167,7 +167,8 @@ func checkFormatFlag(t *testing.T, cmd *cobra.Command) {
 		formats = "table, json or csv"
 	}
 	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "--format xml: want "+formats+"; see 'kgs help") {
-		t.Errorf("%s --format xml: %+v", cmd.CommandPath(), got)
+		t.Errorf("%s --format xml: got %+v, want Code = %v and %q in Stderr",
+			cmd.CommandPath(), got, cli.ExitLocal, "--format xml: want "+formats+"; see 'kgs help")
 	}
 }
 

@@ -16,22 +16,22 @@ func TestHealth(t *testing.T) {
 	ready := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(http.StatusOK, "ok")})
 	waits := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(http.StatusServiceUnavailable, "[+]node ok\n[-]leader no leader is known\nnot ready")})
 	if got := kgs.Run(t, "", "health", "--addr", ready); got.Code != cli.ExitOK || got.Stdout != ready+"  ready\n" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v and Stdout = %q", got, cli.ExitOK, ready+"  ready\n")
 	}
 	if got := kgs.Run(t, "", "health", "--addr", ready, "--format", "json"); got.Stdout != `{"ready":["`+ready+`"]}`+"\n" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Stdout = %q", got, `{"ready":["`+ready+`"]}`+"\n")
 	}
 	got := kgs.Run(t, "", "health", "--addr", ready+","+waits)
 	if got.Code != cli.ExitServer || got.Stdout != "" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v and no Stdout", got, cli.ExitServer)
 	}
 	clitest.CheckOneLine(t, got.Stderr, waits+" is not ready", "[-]leader no leader is known")
 	still := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(http.StatusServiceUnavailable, "not ready"), "GET /readyz/redirects": clitest.Answer(http.StatusOK, "ok")})
 	if got := kgs.Run(t, "", "health", "--redirects", "--addr", still); got.Code != cli.ExitOK {
-		t.Errorf("a node that only redirects: %+v", got)
+		t.Errorf("a node that only redirects: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	if got := kgs.Run(t, "", "health", "--addr", ports.Reserve(t)); got.Code != cli.ExitServer {
-		t.Errorf("nobody there: %+v", got)
+		t.Errorf("nobody there: got %+v, want Code = %v", got, cli.ExitServer)
 	}
 	exact := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/readyz" { // http.ServeMux would redirect it
@@ -40,10 +40,10 @@ func TestHealth(t *testing.T) {
 	}))
 	defer exact.Close()
 	if got := kgs.Run(t, "", "health", "--addr", exact.URL+"/"); got.Code != cli.ExitOK {
-		t.Errorf("with a slash: %+v", got)
+		t.Errorf("with a slash: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	if got := kgs.Run(t, "", "health", "--addr", ready, "--timeout", "1ns"); got.Code != cli.ExitServer {
-		t.Errorf("without time: %+v", got)
+		t.Errorf("without time: got %+v, want Code = %v", got, cli.ExitServer)
 	}
 }
 
@@ -60,8 +60,8 @@ func TestAdviceWithoutLeader(t *testing.T) {
 		for _, command := range []string{"status", "health"} {
 			got := kgs.Run(t, "", command, "--addr", url)
 			clitest.CheckOneLine(t, got.Stderr, want)
-			if strings.Contains(got.Stderr, "'kgs cluster status'") {
-				t.Error(got.Stderr)
+			if want := "'kgs cluster status'"; strings.Contains(got.Stderr, want) {
+				t.Errorf("got %q, want no %q in it", got.Stderr, want)
 			}
 		}
 	}

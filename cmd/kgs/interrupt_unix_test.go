@@ -59,7 +59,8 @@ func TestInterruptedCommandDiesOfTheSignal(t *testing.T) {
 			if err := cmd.Wait(); cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != tt.signal ||
 				!strings.Contains(stderr.String(), tt.want) ||
 				strings.Contains(stderr.String(), "--addr") {
-				t.Errorf("%v: %s", err, &stderr)
+				t.Errorf("got %v and %q, want the signal %v and %q without a hint at --addr",
+					err, &stderr, tt.signal, tt.want)
 			}
 		})
 	}

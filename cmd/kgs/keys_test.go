@@ -80,12 +80,14 @@ func TestKeysCommands(t *testing.T) {
 		`{"key":"aaaaaa","keyspace":"default","state":"used","purpose":"lease","lease":{"id":"7","node":"n1","term":2,"index":9,"time":"2026-01-02T03:04:05Z"},"link":false}`+"\n")
 
 	kgs.CheckOutput(t, url, []string{"keys", "return", "--receipt", "R", "aaaaaa"}, "returned  2\n", `{"returned":2}`+"\n")
-	if body != `{"receipt":"R","keys":["aaaaaa"]}` {
-		t.Errorf("sent %s", body)
+	if want := `{"receipt":"R","keys":["aaaaaa"]}`; body != want {
+		t.Errorf("sent %s, want %q", body, want)
 	}
+	want := `{"receipt":"R","keys":["aaaaaa","bbbbbb"]}`
 	if got := kgs.Run(t, taken, "keys", "return", "--from", "-", "--addr", url); got.Code != cli.ExitOK ||
-		body != `{"receipt":"R","keys":["aaaaaa","bbbbbb"]}` {
-		t.Errorf("--from: %+v, sent %s", got, body)
+		body != want {
+		t.Errorf("--from: %+v, sent %s; want got.Code = %v and body = %q",
+			got, body, cli.ExitOK, want)
 	}
 }
 
@@ -95,8 +97,8 @@ func TestPartialReturn(t *testing.T) {
 		"POST /v1/keys/return": clitest.Answer(409, `{"status":409,"code":"not_returnable","detail":"c is bound","returned":2}`),
 	})
 	got := kgs.Run(t, "", "keys", "return", "--receipt", "R", "a", "b", "c", "--json", "--addr", url)
-	if got.Code != cli.ExitServer || got.Stdout != `{"returned":2}`+"\n" {
-		t.Errorf("%+v", got)
+	if want := `{"returned":2}` + "\n"; got.Code != cli.ExitServer || got.Stdout != want {
+		t.Errorf("got %+v, want Code = %v and Stdout = %q", got, cli.ExitServer, want)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "2 of 3 keys were returned", "c is bound")
 }

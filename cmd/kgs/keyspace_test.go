@@ -38,7 +38,7 @@ func TestKeyspaceCreate(t *testing.T) {
 		{"vouchers", "--alphabet", "digits", "--length", "7", "--blocklist", words + "-none"},
 	} {
 		if got := kgs.Run(t, "", append([]string{"keyspace", "create", "--addr", url}, args...)...); got.Code != cli.ExitLocal || got.Stdout != "" {
-			t.Errorf("%v: %+v", args, got)
+			t.Errorf("%v: got %+v, want Code = %v and no Stdout", args, got, cli.ExitLocal)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func TestKeyspaceUpdate(t *testing.T) {
 	}
 	if got := kgs.Run(t, "", "keyspace", "update", "d", "--addr", url); got.Code != cli.ExitLocal ||
 		!strings.Contains(got.Stderr, "--grow") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want Code = %v and "--grow" in Stderr`, got, cli.ExitLocal)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestLinksDeleteAsks(t *testing.T) {
 		s.Type(typed)
 		kgs.RunIO(t.Context(), []string{"links", "delete", "--all", "--addr", url}, s.TTY, s.TTY, s.TTY)
 		if text := s.Close(); !strings.Contains(text, "would delete 3 links") || !strings.Contains(text, want) {
-			t.Errorf("%q: %q", typed, text)
+			t.Errorf("%q: got %q, want %q and %q in it", typed, text, "would delete 3 links", want)
 		}
 	}
 	ask("y\n", "deleted 3 links")

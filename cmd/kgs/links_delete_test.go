@@ -61,11 +61,12 @@ func TestLinksDeleteByFilter(t *testing.T) {
 	} {
 		got := kgs.Run(t, "y\n", append([]string{"links", "delete", "--addr", url}, strings.Fields(c.args)...)...)
 		if (got.Code == cli.ExitOK) != c.ok || got.Stdout != "" || !strings.Contains(got.Stderr, c.want) {
-			t.Errorf("%s: %+v", c.args, got)
+			t.Errorf("%s: got %+v, want success: %t, no Stdout and %q in Stderr",
+				c.args, got, c.ok, c.want)
 		}
 	}
 	if got := kgs.Run(t, "", "links", "delete", "--addr", url, "--query", "x", "--dry-run", "--json"); !strings.Contains(got.Stdout, `"count":3`) {
-		t.Errorf("--json: %+v", got)
+		t.Errorf("--json: got %+v, want %q in Stdout", got, `"count":3`)
 	}
 }
 
@@ -79,12 +80,13 @@ func TestLinksDeleteInterrupted(t *testing.T) {
 		}})
 	}
 	ctx, url := interrupting()
-	if got := kgs.RunContext(ctx, "", "links", "delete", "--all", "--yes", "--addr", url); !strings.Contains(got.Stderr, "deleted at least") {
-		t.Errorf("%+v", got)
+	want := "deleted at least"
+	if got := kgs.RunContext(ctx, "", "links", "delete", "--all", "--yes", "--addr", url); !strings.Contains(got.Stderr, want) {
+		t.Errorf("got %+v, want %q in Stderr", got, want)
 	}
 	ctx, url = interrupting()
 	c := clitest.NewClient(t, url)
 	if _, err := c.DeleteLinks(ctx, client.Bulk{LinkFilter: client.LinkFilter{All: true}, DryRun: true}); err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("a dry run: %v", err)
+		t.Errorf("a dry run: got %v, want an error other than ErrOutcomeUnknown", err)
 	}
 }

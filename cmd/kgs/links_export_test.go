@@ -50,14 +50,14 @@ func TestExportImport(t *testing.T) {
 	}
 	for i, result := range made {
 		if result.Err != nil {
-			t.Fatalf("link %d: %v", i, result.Err)
+			t.Fatalf("link %d: got %v, want nil", i, result.Err)
 		}
 	}
 	for format, other := range to {
 		others := clitest.NewClient(t, other)
 		file := kgs.Run(t, "", "links", "export", "--to", format, "--addr", from)
-		if file.Code != cli.ExitOK || file.Stderr != "exported 8 links\n" {
-			t.Fatalf("%+v", file)
+		if want := "exported 8 links\n"; file.Code != cli.ExitOK || file.Stderr != want {
+			t.Fatalf("got %+v, want Code = %v and Stderr = %q", file, cli.ExitOK, want)
 		}
 		if rows, err := csv.NewReader(strings.NewReader(file.Stdout)).ReadAll(); format == "csv" {
 			for _, cell := range slices.Concat(rows...) {
@@ -69,15 +69,17 @@ func TestExportImport(t *testing.T) {
 		// With --anew, the second import must compare each row with the existing link.
 		for _, more := range [][]string{nil, {"--anew"}} {
 			got := kgs.Run(t, file.Stdout, append([]string{"links", "import", "-", "--addr", other}, more...)...)
-			if got.Code != cli.ExitOK || !strings.Contains(got.Stderr, "imported 8, refused 0") {
-				t.Errorf("%s %v: %+v", format, more, got)
+			if want := "imported 8, refused 0"; got.Code != cli.ExitOK || !strings.Contains(got.Stderr, want) {
+				t.Errorf("%s %v: got %+v, want Code = %v and %q in Stderr",
+					format, more, got, cli.ExitOK, want)
 			}
 		}
 		if back := kgs.Run(t, file.Stdout, "links", "import", "-", "--addr", from); back.Code != cli.ExitOK {
-			t.Errorf("%s into the same cluster: %+v", format, back)
+			t.Errorf("%s into the same cluster: got %+v, want Code = %v", format, back, cli.ExitOK)
 		}
-		if again := kgs.Run(t, "", "links", "export", "--to", format, "--addr", other); !strings.Contains(again.Stderr, "exported 8 links") {
-			t.Errorf("%s: %+v", format, again)
+		want := "exported 8 links"
+		if again := kgs.Run(t, "", "links", "export", "--to", format, "--addr", other); !strings.Contains(again.Stderr, want) {
+			t.Errorf("%s: got %+v, want %q in Stderr", format, again, want)
 		}
 		for i, result := range made {
 			copied, err := others.GetLink(t.Context(), result.Link.Key)
@@ -115,7 +117,7 @@ func TestExportTotalVisits(t *testing.T) {
 	})
 	got := kgs.Run(t, "", "links", "export", "--to", "csv", "--addr", addr)
 	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by,paused\na,[^\n]*,7,,,\nb,[^\n]*,0,,,\nc,[^\n]*,,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Stdout to match %s", got, want)
 	}
 	clitest.CheckContains(t, got.Stderr, "exported 3 links", "total_visits is missing for 1 link")
 	clitest.CheckContains(t, kgs.Run(t, "", "links", "export", "--addr", addr).Stdout, `"total_visits":7}`, `"total_visits":0}`)
@@ -125,12 +127,12 @@ func TestExportTotalVisits(t *testing.T) {
 func TestImportTaken(t *testing.T) {
 	url := oneNode(t)
 	if got := kgs.Run(t, "", "links", "create", "https://other.example/", "--alias", "taken", "--addr", url); got.Code != cli.ExitOK {
-		t.Fatal(got.Stderr)
+		t.Fatalf("got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	file := "keyword,url,title\ntaken,https://a.example/,A\nb.,https://b.example/,B\nmetrics,https://c.example/,C\ngood,https://d.example/,D\ngood,https://e.example/,E\n"
 	got := kgs.Run(t, file, "links", "import", "-", "--keep-codes", "--addr", url)
-	if got.Code != cli.ExitServer || got.Stdout != "good\thttps://d.example/\n" {
-		t.Errorf("%+v", got)
+	if want := "good\thttps://d.example/\n"; got.Code != cli.ExitServer || got.Stdout != want {
+		t.Errorf("got %+v, want Code = %v and Stdout = %q", got, cli.ExitServer, want)
 	}
 	for _, want := range []string{"line 2: alias_taken", "line 3: invalid_alias", "line 4: invalid_alias", "line 6: alias_taken", "imported 1, refused 4"} {
 		if !strings.Contains(got.Stderr, want) {
@@ -138,8 +140,8 @@ func TestImportTaken(t *testing.T) {
 		}
 	}
 	again := kgs.Run(t, file, "links", "import", "-", "--keep-codes", "--anew", "--addr", url)
-	if again.Stdout != got.Stdout || !strings.Contains(again.Stderr, "imported 1, refused 4") {
-		t.Errorf("again: %+v", again)
+	if want := "imported 1, refused 4"; again.Stdout != got.Stdout || !strings.Contains(again.Stderr, want) {
+		t.Errorf("again: got %+v, want Stdout = %q and %q in Stderr", again, got.Stdout, want)
 	}
 }
 
@@ -161,13 +163,14 @@ func TestExportForSpreadsheets(t *testing.T) {
 			t.Errorf("a formula in\n%s", file)
 		}
 		for _, link := range links {
-			if !strings.Contains(file, "\n"+prefix+link.Alias+",") {
-				t.Errorf("no key %s in\n%s", prefix+link.Alias, file)
+			if want := "\n" + prefix + link.Alias + ","; !strings.Contains(file, want) {
+				t.Errorf("no key %s in: want %q in it, got:\n%s", prefix+link.Alias, want, file)
 			}
 		}
 		// The import refuses a row that differs from the link with its key.
-		if got := kgs.Run(t, file, "links", "import", "-", "--anew", "--addr", addr); !strings.Contains(got.Stderr, "imported 3, refused 0") {
-			t.Errorf("%v: %+v", flags, got)
+		want := "imported 3, refused 0"
+		if got := kgs.Run(t, file, "links", "import", "-", "--anew", "--addr", addr); !strings.Contains(got.Stderr, want) {
+			t.Errorf("%v: got %+v, want %q in Stderr", flags, got, want)
 		}
 	}
 }

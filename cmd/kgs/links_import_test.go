@@ -81,13 +81,10 @@ func TestImportByRole(t *testing.T) {
 	admin, team := linksAt(t, node.URL, "--token", token, "--json"), linksAt(t, node.URL, "--token", writer.Text, "--json")
 	const file = "url,created,owner,max_visits,visits\nhttps://a.example/,2020-01-02,ann,10,9\n"
 	team(file, "import - --owner bob", cli.ExitServer, "--owner needs an editor or admin token")
-	if got := team(file, "import -", cli.ExitOK, "are not kept: that needs an editor or admin token"); !strings.Contains(got, `"max_visits":1,"owner":"team"`) {
-		t.Error(got)
-	}
-	if got := admin(file, "import - --anew --owner bob", cli.ExitOK, ""); !strings.Contains(got, `"owner":"bob","visits":9`) ||
-		!strings.Contains(got, "2020-01-02") {
-		t.Error(got)
-	}
+	check.Contains(t, team(file, "import -", cli.ExitOK, "are not kept: that needs an editor or admin token"),
+		`"max_visits":1,"owner":"team"`)
+	check.Contains(t, admin(file, "import - --anew --owner bob", cli.ExitOK, ""),
+		`"owner":"bob","visits":9`, "2020-01-02")
 
 	eve, err := c.CreateToken(t.Context(), client.NewToken{Role: "editor", Name: "eve"})
 	if err != nil {
@@ -118,7 +115,8 @@ func TestImportAfterAnEarlierRelease(t *testing.T) {
 	const file = "url,Guest,utm_source\nhttps://a.example/,Ann,\nhttps://a.example/,Bob,\nhttps://b.example/,,mail\n"
 	got := links(file, "import -", cli.ExitServer, "line 4: an earlier import created this link with other values")
 	if clitest.Column(got, 0) != made[0].Link.Key+"\n"+made[1].Link.Key+"\n" {
-		t.Error(got)
+		t.Errorf("got %q, want the keys %s and %s in the first column",
+			got, made[0].Link.Key, made[1].Link.Key)
 	}
 	links("", "delete "+made[1].Link.Key, cli.ExitOK, "")
 	for _, existed := range []string{"1 of them existed", "2 of them existed"} {
@@ -138,7 +136,8 @@ func TestImportTellsRowsApartByAllCells(t *testing.T) {
 	keys("reason,Guest,url,Expires\nx,Cy,@,2099-01-31\n", "")
 	again := keys("reason;url;Expires;Guest;Notes\nx;@;31.01.2099;'+Bob;\nx;@;31.01.2099; Ann;\n", " --ignore Guest")
 	if again[0] != first[1] || again[1] != first[0] {
-		t.Errorf("%v, then %v", first, again)
+		t.Errorf("%v, then %v; want again[0] = %q and again[1] = %q",
+			first, again, first[1], first[0])
 	}
 	keys("url,Seen\n@,0\n", "")
 	keys("url,Seen\n@,0\n", " --map Seen=visits")

@@ -44,13 +44,15 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 		got := kgs.Run(t, "", strings.Fields(c.args)...)
 		if (got.Code != cli.ExitOK) != c.fails ||
 			!regexp.MustCompile("(?s)"+c.want).MatchString(got.Stdout+got.Stderr) {
-			t.Errorf("%s: %+v", c.args, got)
+			t.Errorf("%s: got %+v, want a failure: %t and output that matches %s",
+				c.args, got, c.fails, c.want)
 		}
 	}
 	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") ||
 		strings.Contains(got.Stdout, "version") ||
 		strings.Contains(got.Stdout, "visits_left") {
-		t.Errorf("earlier builds cannot import %+v", got)
+		t.Errorf(`earlier builds cannot import %+v; want "aaa", no "version" and no "visits_left" in Stdout`,
+			got)
 	}
 }
 
@@ -62,7 +64,7 @@ func TestListShowsStates(t *testing.T) {
 		t.Helper()
 		got := kgs.Run(t, "", strings.Fields(args)...)
 		if got.Code != cli.ExitOK {
-			t.Fatalf("%s: %+v", args, got)
+			t.Fatalf("%s: got %+v, want Code = %v", args, got, cli.ExitOK)
 		}
 		return got.Stdout
 	}
@@ -119,7 +121,8 @@ func TestDefaultOrderOfLists(t *testing.T) {
 			got := kgs.Run(t, "", "links", "list", "--format", format)
 			if !strings.Contains(got.Stdout, "abc") ||
 				strings.Contains(got.Stderr, "ordered by key") != (format == "table") {
-				t.Errorf("%s, %s: %+v", code, format, got)
+				t.Errorf("%s, %s: got %+v, want abc in Stdout, and a note on the order only for a table",
+					code, format, got)
 			}
 		}
 	}
@@ -148,8 +151,8 @@ func TestPages(t *testing.T) {
 		strings.Join(strings.Fields(clitest.Column(strings.ReplaceAll(list.Stdout, " ", "\t"), 0)), " ") != "KEY a b c" {
 		t.Errorf("list: %+v", list)
 	}
-	if fmt.Sprint(asked) != "[1000/t 1000/t 1000/t]" {
-		t.Errorf("asked for %v", asked)
+	if want := "[1000/t 1000/t 1000/t]"; fmt.Sprint(asked) != want {
+		t.Errorf("asked for %v, want %q", asked, want)
 	}
 	some := kgs.Run(t, "", "links", "list", "--limit", "2", "--addr", url)
 	if !strings.Contains(some.Stderr, "--cursor c1") || strings.Count(some.Stdout, "\n") != 3 {
@@ -165,6 +168,7 @@ func TestPages(t *testing.T) {
 		keys += link.Key
 	}
 	if export.Code != cli.ExitOK || keys != "abc" || export.Stderr != "exported 3 links\n" {
-		t.Errorf("export: %q, %+v", keys, export)
+		t.Errorf(`export: got %q, %+v; want export.Code = %v, keys = "abc" and export.Stderr = %q`,
+			keys, export, cli.ExitOK, "exported 3 links\n")
 	}
 }

@@ -18,7 +18,7 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 		t.Helper()
 		got := kgs.Run(t, stdin, append([]string{"links", "--addr", addr}, args...)...)
 		if got.Code != cli.ExitOK {
-			t.Fatalf("%v: %+v", args, got)
+			t.Fatalf("%v: got %+v, want Code = %v", args, got, cli.ExitOK)
 		}
 		return got.Stdout
 	}
@@ -39,19 +39,19 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 			t.Fatal(err)
 		}
 		response.Body.Close()
-		if response.Header.Get("Location") != "https://a.example/" {
-			t.Errorf("%s: %+v", format, response)
+		if want := "https://a.example/"; response.Header.Get("Location") != want {
+			t.Errorf("%s: got %+v, want Location = %q", format, response, want)
 		}
 	}
 	for _, args := range [][]string{{"create", "https://a.example/", "--rule", rule}, {"update", "original", "--rule", rule}, {"get", "original"}} {
 		clitest.CheckOneLine(t, kgs.Run(t, "", append([]string{"links", "--addr", addr}, args...)...).Stderr, "rule 1", "--geoip")
 	}
 	if _, err := c.Resolve(t.Context(), "csv"); !client.HasCode(err, client.CodePasswordRequired) {
-		t.Errorf("Resolve: %v", err)
+		t.Errorf("Resolve = %v, want the code %s", err, client.CodePasswordRequired)
 	}
 	if shown := links("", "update", "csv", "--rule", "", "--no-password"); strings.Contains(shown, "rule") ||
 		strings.Contains(shown, "password") {
-		t.Error(shown)
+		t.Errorf(`got %q, want no "rule" and no "password" in it`, shown)
 	}
 
 	const typed = `{"url":"https://a.example/","alias":"typed","password":"one","rules":[{"url":"https://b.example/",` +
@@ -65,7 +65,7 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 	} {
 		if got := kgs.Run(t, row, "links", "import", "-", "--addr", addr); got.Code == cli.ExitOK ||
 			!strings.Contains(got.Stderr, want) {
-			t.Errorf("%s: %+v", row, got)
+			t.Errorf("%s: got %+v, want Code != %v and %q in Stderr", row, got, cli.ExitOK, want)
 		}
 	}
 }
@@ -85,7 +85,8 @@ func TestBadRuleAndPasswordFlags(t *testing.T) {
 	} {
 		got := kgs.Run(t, "\n", append([]string{"links", "update", "abc", "--addr", addr}, strings.Split(flags, "|")...)...)
 		if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, want) {
-			t.Errorf("%s: %+v", flags, got)
+			t.Errorf("%s: got %+v, want Code = %v and %q in Stderr",
+				flags, got, cli.ExitLocal, want)
 		}
 	}
 }

@@ -38,9 +38,10 @@ func TestLinksCommands(t *testing.T) {
 			t.Errorf("%s sent %s, want %s", args, body, want)
 		}
 	}
-	if got := kgs.Run(t, "", "links", "delete", "golang", "--addr", url); got.Code != cli.ExitOK ||
+	if got, want := kgs.Run(t, "", "links", "delete", "golang", "--addr", url), "deleted golang\n"; got.Code != cli.ExitOK ||
 		got.Stdout != "" ||
-		got.Stderr != "deleted golang\n" {
-		t.Errorf("delete: %+v", got)
+		got.Stderr != want {
+		t.Errorf("delete: got %+v; want Code = %v, no Stdout and Stderr = %q",
+			got, cli.ExitOK, want)
 	}
 }

@@ -49,7 +49,7 @@ func TestLinksWatch(t *testing.T) {
 	}
 	got = kgs.Run(t, "", "links", "watch", "--after", "1", "--addr", url)
 	if got.Code != cli.ExitServer || got.Stdout != "" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v and no Stdout", got, cli.ExitServer)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "watch_gone")
 	got = kgs.Run(t, "", "links", "watch", "--after", "x", "--addr", url)
@@ -76,8 +76,8 @@ func TestLinksWatchFullDisk(t *testing.T) {
 	}})
 	var stderr bytes.Buffer
 	code := kgs.RunIO(t.Context(), []string{"links", "watch", "--addr", url}, nil, &fullAfter{writes: 1}, &stderr)
-	if code != cli.ExitLocal || !strings.Contains(stderr.String(), "continue with --after 6\n") {
-		t.Errorf("exit code %d: %s", code, &stderr)
+	if want := "continue with --after 6\n"; code != cli.ExitLocal || !strings.Contains(stderr.String(), want) {
+		t.Errorf("exit code %d: %s; want %v and %q in stderr", code, &stderr, cli.ExitLocal, want)
 	}
 }
 
@@ -91,6 +91,6 @@ func TestTakeBack(t *testing.T) {
 	n, _ := file.WriteString("half a li")
 	takeBack(file, n)
 	if text, _ := os.ReadFile(path); string(text) != "a line\n" {
-		t.Errorf("%q is left", text)
+		t.Errorf("%q is left, want %q", text, "a line\n")
 	}
 }

@@ -46,7 +46,8 @@ func TestUsageErrors(t *testing.T) {
 		t.Run(tt.args, func(t *testing.T) {
 			got := kgs.Run(t, "", strings.Fields(tt.args)...)
 			if got.Code != cli.ExitLocal || got.Stdout != "" {
-				t.Errorf("exit code %d, stdout %q", got.Code, got.Stdout)
+				t.Errorf(`exit code %d, stdout %q; want %v and ""`,
+					got.Code, got.Stdout, cli.ExitLocal)
 			}
 			clitest.CheckOneLine(t, got.Stderr, tt.want)
 		})
@@ -84,14 +85,15 @@ func TestHelpIsData(t *testing.T) {
 	for _, args := range []string{"", "help", "--help", "help keys take", "links import --help", "help serve"} {
 		got := kgs.Run(t, "", strings.Fields(args)...)
 		if got.Code != cli.ExitOK || got.Stdout == "" || got.Stderr != "" {
-			t.Errorf("kgs %s: %+v", args, got)
+			t.Errorf("kgs %s: got %+v; want Code = %v, Stdout set and no Stderr",
+				args, got, cli.ExitOK)
 		}
 	}
 }
 
 func TestVersion(t *testing.T) {
 	if got := kgs.Run(t, "", "version"); got.Code != cli.ExitOK || !strings.HasPrefix(got.Stdout, "kgs ") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want Code = %v and the prefix "kgs " in Stdout`, got, cli.ExitOK)
 	}
 	vcs := func(modified string) *debug.BuildInfo {
 		return &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}, Settings: []debug.BuildSetting{
@@ -120,25 +122,27 @@ func TestHabits(t *testing.T) {
 	same := kgs.Run(t, "", "cluster", "status", "--format", "json").Stdout
 	for _, args := range []string{"status -o json", "status --json", "status -ojson", "cluster status --json"} {
 		if got := kgs.Run(t, "", strings.Fields(args)...); got.Code != cli.ExitOK || got.Stdout != same {
-			t.Errorf("%s: %+v", args, got)
+			t.Errorf("%s: got %+v, want Code = %v and Stdout = %q", args, got, cli.ExitOK, same)
 		}
 	}
 	if got := kgs.Run(t, "", "--version"); got != kgs.Run(t, "", "version") || got.Code != cli.ExitOK {
 		t.Errorf("--version: %+v", got)
 	}
 	if got := kgs.Run(t, "", "status", "--json=name"); got.Code != cli.ExitLocal {
-		t.Errorf("fields: %+v", got)
+		t.Errorf("fields: got %+v, want Code = %v", got, cli.ExitLocal)
 	}
+	want := "deleted a\ndeleted b\n"
 	if got := kgs.Run(t, "", "links", "delete", "a", "b"); got.Code != cli.ExitOK ||
-		got.Stderr != "deleted a\ndeleted b\n" {
-		t.Errorf("delete: %+v", got)
+		got.Stderr != want {
+		t.Errorf("delete: got %+v, want Code = %v and Stderr = %q", got, cli.ExitOK, want)
 	}
 	got := kgs.Run(t, "", "links", "delete", "absent", "b")
 	if got.Code != cli.ExitServer ||
 		!strings.Contains(got.Stderr, "absent was not deleted: link_not_found") ||
 		!strings.Contains(got.Stderr, "deleted b\n") ||
 		!strings.Contains(got.Stderr, "1 link of 2 ") {
-		t.Errorf("delete one of two: %+v", got)
+		t.Errorf(`delete one of two: got %+v; want Code = %v, %q, %q and "1 link of 2 " in Stderr`,
+			got, cli.ExitServer, "absent was not deleted: link_not_found", "deleted b\n")
 	}
 }
 
@@ -157,6 +161,7 @@ func TestDockerfile(t *testing.T) {
 		cmd.RunE == nil ||
 		cmd.ParseFlags(left) != nil ||
 		cmd.Flags().NArg() > 0 {
-		t.Errorf("%q: %v %q", command, err, left)
+		t.Errorf("%q: got %v %q; want cmd.RunE set, cmd.Flags().NArg() = 0 and no errors",
+			command, err, left)
 	}
 }

@@ -67,7 +67,7 @@ func findCommand(t *testing.T, root *cobra.Command, name string) *cobra.Command 
 
 func TestReferenceOfSettings(t *testing.T) {
 	if result := kgs.Run(t, "", "config", "print", "--config", clitest.WriteFile(t, sampleSettings)); result.Code != 0 {
-		t.Errorf("the sample is refused: %+v", result)
+		t.Errorf("the sample is refused: got %+v, want Code = 0", result)
 	}
 	rows := flagRows(findCommand(t, newRoot(), "serve").Flags())
 	reference.Check(t, "../../docs/reference/settings.md", backquoted(settingsIntro)+strings.Join(rows, ""))

@@ -28,7 +28,8 @@ func TestServerErrors(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got := kgs.Run(t, "", tt.args...)
 			if got.Code != cli.ExitServer || got.Stdout != "" {
-				t.Errorf("exit code %d, stdout %q", got.Code, got.Stdout)
+				t.Errorf(`exit code %d, stdout %q; want %v and ""`,
+					got.Code, got.Stdout, cli.ExitServer)
 			}
 			clitest.CheckOneLine(t, got.Stderr, tt.want...)
 		})

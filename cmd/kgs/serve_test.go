@@ -27,11 +27,13 @@ func TestServe(t *testing.T) {
 	}
 	own := kgs.Run(t, "", "links", "create", "http://kgs.example:81/x", "--addr", node.URL)
 	if own.Code != cli.ExitServer || !strings.Contains(own.Stderr, "invalid_url") {
-		t.Errorf("a link to the node itself: %+v", own)
+		t.Errorf(`a link to the node itself: got %+v, want Code = %v and "invalid_url" in Stderr`,
+			own, cli.ExitServer)
 	}
 	word := kgs.Run(t, "", "links", "create", "https://go.dev/", "--alias", "metrics", "--addr", node.URL)
-	if word.Code != cli.ExitServer || !strings.Contains(word.Stderr, "invalid_alias") {
-		t.Errorf("a reserved alias: %+v", word)
+	if want := "invalid_alias"; word.Code != cli.ExitServer || !strings.Contains(word.Stderr, want) {
+		t.Errorf("a reserved alias: got %+v, want Code = %v and %q in Stderr",
+			word, cli.ExitServer, want)
 	}
 	if response, err := http.Get(node.URL + "/metrics"); err != nil {
 		t.Error(err)
@@ -48,10 +50,10 @@ func TestServe(t *testing.T) {
 
 	node.Stop()
 	if _, err := os.Stat(filepath.Join(dir, "kgs.pid")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the pid file stays after a clean exit: %v", err)
+		t.Errorf("the pid file stays after a clean exit: got %v, want ErrNotExist", err)
 	}
 	if node.Stdout.String() != "" {
-		t.Errorf("stdout: %q", &node.Stdout)
+		t.Errorf(`stdout: got %q, want ""`, &node.Stdout)
 	}
 	clitest.CheckContains(t, node.Log.String(), "node is up: node=n1 http=http://kgs.example:81", "stopped")
 }
@@ -86,10 +88,10 @@ func TestServeWithTokens(t *testing.T) {
 		return strings.Contains(node.Log.String(), "the cluster now requires tokens")
 	})
 	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL); got.Code != cli.ExitServer {
-		t.Errorf("without a token: %+v", got)
+		t.Errorf("without a token: got %+v, want Code = %v", got, cli.ExitServer)
 	}
 	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL, "--token", token); got.Code != cli.ExitOK {
-		t.Errorf("with the token: %+v", got)
+		t.Errorf("with the token: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	node.Stop()
 	clitest.CheckOneLine(t, node.Stdout.String(), "admin token", filepath.Join(dir, nodedir.AdminTokenFile))
@@ -99,11 +101,11 @@ func TestServeWithTokens(t *testing.T) {
 
 	node = kgs.Serve(t, append(args, "--auth", "on"))
 	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL, "--token", token); got.Code != cli.ExitOK {
-		t.Errorf("after a restart: %+v", got)
+		t.Errorf("after a restart: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	node.Stop()
 	if node.Stdout.String() != "" {
-		t.Errorf("shown again: %s", &node.Stdout)
+		t.Errorf(`shown again: got %s, want ""`, &node.Stdout)
 	}
 
 	node = kgs.Serve(t, args)
@@ -123,7 +125,7 @@ func TestServeWithTokens(t *testing.T) {
 func TestAuditLinesOfMembershipHaveAnIndex(t *testing.T) {
 	node := kgs.Serve(t, clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1")))
 	if got := kgs.Run(t, "", "cluster", "transfer-leader", "n1", "--addr", node.URL); got.Code != cli.ExitOK {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	node.Stop()
 	if !regexp.MustCompile(`/transfer status=200 index=[1-9]`).MatchString(node.Log.String()) {
@@ -145,10 +147,10 @@ func TestOtherUsersCannotReadTheData(t *testing.T) {
 	t.Setenv("KGS_TOKEN", "")
 	t.Setenv("KGS_TOKEN_FILE", filepath.Join(dir, nodedir.AdminTokenFile))
 	if got := kgs.Run(t, "", "token", "create", "--role", "read", "--addr", node.URL); got.Code != cli.ExitOK {
-		t.Errorf("with --token-file: %+v", got)
+		t.Errorf("with --token-file: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	if got := kgs.Run(t, "", "token", "create", "--role", "read", "--name", "alice ", "--addr", node.URL); got.Code != cli.ExitServer {
-		t.Errorf("an owner that looks like another: %+v", got)
+		t.Errorf("an owner that looks like another: got %+v, want Code = %v", got, cli.ExitServer)
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -160,7 +162,7 @@ func TestOtherUsersCannotReadTheData(t *testing.T) {
 		case err != nil:
 			t.Error(err)
 		case info.Mode().Perm()&0o077 != 0:
-			t.Errorf("%s: %s", e.Name(), info.Mode())
+			t.Errorf("%s has the mode %s, want access for the owner only", e.Name(), info.Mode())
 		}
 	}
 	node.Stop()

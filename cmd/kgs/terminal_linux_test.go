@@ -32,29 +32,30 @@ func TestTerminal(t *testing.T) {
 		return s.Close()
 	}
 	list := at(80, "links", "list")
-	if !strings.Contains(list, "\x1b[1mKEY\x1b[0m") {
-		t.Errorf("no bold head: %q", list)
+	if want := "\x1b[1mKEY\x1b[0m"; !strings.Contains(list, want) {
+		t.Errorf("no bold head: got %q, want %q in it", list, want)
 	}
 	if want := "KEY     URL                CREATED              TAGS  TITLE              STATE\n" +
 		"golang  https://example.…  2026-01-02 03:04:05  -     日本日本日本日本…  active\n"; colours.ReplaceAllString(list, "") != strings.ReplaceAll(want, "2026-01-02 03:04:05", display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))) {
 		t.Errorf("it shows\n%swant\n%s", list, want)
 	}
 	if text := at(600, "links", "list"); !strings.Contains(text, long) {
-		t.Errorf("there is room for all of it:\n%s", text)
+		t.Errorf("there is room for all of it: want %q in it, got:\n%s", long, text)
 	}
 	if text := at(70, "cluster", "status"); strings.Contains(text, "CLUSTER") ||
 		!strings.Contains(text, "\x1b[31mno\x1b[0m") ||
 		!strings.Contains(text, "\x1b[32myes\x1b[0m") {
-		t.Errorf("a narrow status: %q", text)
+		t.Errorf(`a narrow status: got %q; want no "CLUSTER", %q and %q in it`,
+			text, "\x1b[31mno\x1b[0m", "\x1b[32myes\x1b[0m")
 	}
-	if text := at(80, "links", "get", "no"); !strings.HasPrefix(text, "\x1b[31mkgs links get:\x1b[0m link_not_found: ") {
-		t.Errorf("an error: %q", text)
+	if text, want := at(80, "links", "get", "no"), "\x1b[31mkgs links get:\x1b[0m link_not_found: "; !strings.HasPrefix(text, want) {
+		t.Errorf("an error: got %q, want the prefix %q", text, want)
 	}
 	for name, value := range map[string]string{"NO_COLOR": "1", "TERM": "dumb"} {
 		t.Run(name, func(t *testing.T) {
 			t.Setenv(name, value)
 			if text := at(80, "cluster", "status") + at(80, "links", "get", "no") + at(80, "help"); strings.Contains(text, "\x1b") {
-				t.Errorf("%q", text)
+				t.Errorf("got %q, want no %q in it", text, "\x1b")
 			}
 		})
 	}
@@ -67,10 +68,10 @@ func TestTerminal(t *testing.T) {
 	}
 	if text := at(80, "links", "list", "--format", "json"); strings.Contains(text, "\x1b") ||
 		!strings.Contains(text, long) {
-		t.Errorf("JSON: %q", text)
+		t.Errorf("JSON: got %q, want no %q and %q in it", text, "\x1b", long)
 	}
 	if piped := kgs.Run(t, "", "links", "list", "--addr", url); strings.Contains(piped.Stdout, "\x1b") ||
 		!strings.Contains(piped.Stdout, long) {
-		t.Errorf("into a pipe: %q", piped.Stdout)
+		t.Errorf("into a pipe: got %q, want no %q and %q in it", piped.Stdout, "\x1b", long)
 	}
 }

@@ -47,15 +47,16 @@ func TestTokenCommands(t *testing.T) {
 		"ID        ROLE   NAME  CREATED              EXPIRES\n"+
 			"Old45678  read   -     "+at+"  has expired\n"+
 			"Abc45678  admin  -     "+at+"  never\n", `{"tokens":[`+old+`,`+plain+"]}\n")
-	if got := kgs.Run(t, "", "token", "revoke", "Id345678", "--addr", url); got.Code != cli.ExitOK ||
+	if got, want := kgs.Run(t, "", "token", "revoke", "Id345678", "--addr", url), "revoked Id345678\n"; got.Code != cli.ExitOK ||
 		got.Stdout != "" ||
-		got.Stderr != "revoked Id345678\n" {
-		t.Errorf("revoke: %+v", got)
+		got.Stderr != want {
+		t.Errorf("revoke: got %+v; want Code = %v, no Stdout and Stderr = %q",
+			got, cli.ExitOK, want)
 	}
 	for args, want := range map[string]string{"create": "--role", "create --role read --ttl 0s": "--ttl", "revoke": "want ID"} {
 		got := kgs.Run(t, "", append([]string{"token"}, strings.Fields(args)...)...)
 		if got.Code != cli.ExitLocal {
-			t.Errorf("%s: %+v", args, got)
+			t.Errorf("%s: got %+v, want Code = %v", args, got, cli.ExitLocal)
 		}
 		clitest.CheckOneLine(t, got.Stderr, want)
 	}
@@ -79,7 +80,7 @@ func TestTokenRecover(t *testing.T) {
 		tokens = append(tokens, token)
 
 		if list := kgs.Run(t, "", "token", "list", "--addr", node.URL, "--token", token); list.Code != cli.ExitOK {
-			t.Errorf("the token is not an admin's: %+v", list)
+			t.Errorf("the token is not an admin's: got %+v, want Code = %v", list, cli.ExitOK)
 		}
 	}
 
@@ -88,7 +89,7 @@ func TestTokenRecover(t *testing.T) {
 	node.Stop()
 	clitest.CheckOneLine(t, kgs.Run(t, "", append(args, "10ms")...).Stderr, "has created no token")
 	if _, err := os.Stat(dir + "/admin.token.request"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("the request is left for the next start: %v", err)
+		t.Errorf("the request is left for the next start: got %v, want ErrNotExist", err)
 	}
 }
 
@@ -101,6 +102,6 @@ func TestTTLInDays(t *testing.T) {
 		t.Fatal(err)
 	}
 	if ttl, err := cmd.Flags().GetDuration("ttl"); err != nil || ttl != 7*24*time.Hour {
-		t.Errorf("%v, %v", ttl, err)
+		t.Errorf("got %v, %v; want %v and no error", ttl, err, 7*24*time.Hour)
 	}
 }

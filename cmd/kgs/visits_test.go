@@ -59,7 +59,8 @@ func TestVisitsCommands(t *testing.T) {
 		kgs.RunIO(t.Context(), strings.Fields("visits "+tt.args+" --addr "+node.URL), nil, &out, &out)
 		if request := seen.String()[before:]; request != tt.request ||
 			!strings.Contains(strings.Join(strings.Fields(out.String()), " "), tt.output) {
-			t.Errorf("%s: %s\n%s", tt.args, request, &out)
+			t.Errorf("%s: got the request %s, want %s and %q in:\n%s",
+				tt.args, request, tt.request, tt.output, &out)
 		}
 	}
 }

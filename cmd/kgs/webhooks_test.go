@@ -18,6 +18,6 @@ func TestWebhookTestWaitsForASlowReceiver(t *testing.T) {
 	}))
 	defer node.Close()
 	if got := kgs.Run(t, "", "webhooks", "test", "w", "--addr", node.URL); got.Code != cli.ExitOK {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitOK)
 	}
 }

@@ -37,13 +37,14 @@ func TestNameWithDeadAddresses(t *testing.T) {
 		began := time.Now()
 		conn, err := d.Connect(t.Context(), "tcp", "some:80")
 		if took := time.Since(began); conn != near || err != nil || took > time.Second {
-			t.Errorf("%v, %v after %v", conn, err, took)
+			t.Errorf("%v, %v after %v; want %v, at most %v and no error",
+				conn, err, took, near, time.Second)
 		}
 		if conn, err := d.Connect(t.Context(), "tcp", ":80"); conn != near || err != nil {
-			t.Error(conn, err)
+			t.Errorf("got %v, %v; want %v and no error", conn, err, near)
 		}
 		if _, err := d.Connect(t.Context(), "tcp", "none:80"); err != refused {
-			t.Error(err)
+			t.Errorf("got %v, want %v", err, refused)
 		}
 		time.Sleep(2 * time.Minute)
 		if _, err := late.Write(nil); err == nil {

@@ -19,7 +19,7 @@ func TestPlainKeysAreThoseOfTheJSON(t *testing.T) {
 	} {
 		var want plainKeys
 		if got, ok := decodePlainKeys(keysBody(list)); ok != plain {
-			t.Errorf("%s: plain: %t", list, !plain)
+			t.Errorf("%s: got plain = %t, want %t", list, ok, plain)
 		} else if err := json.Unmarshal(keysBody(list), &want); plain && (err != nil || !reflect.DeepEqual(got, want)) {
 			t.Errorf("%s: %+v, want %+v, %v", list, got, want, err)
 		}

@@ -43,7 +43,7 @@ func TestDecode(t *testing.T) {
 func TestCheck(t *testing.T) {
 	for _, text := range []string{"a\ncaf\xe9\n", "a\nb\x00"} {
 		if err := Check([]byte(text)); err == nil || !strings.HasPrefix(err.Error(), "line 2 ") {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf(`%q: got %v, want an error that begins with "line 2 "`, text, err)
 		}
 	}
 }

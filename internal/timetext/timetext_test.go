@@ -18,7 +18,7 @@ func TestParseDuration(t *testing.T) {
 	}
 	for _, text := range []string{"", "90", "d", "1 2h", "1 .5d", "1.2.3d", "1e3d", "5days", "1y", "200000d", strings.Repeat("1s", 51)} {
 		if got, err := ParseDuration(text); err != ErrDuration {
-			t.Errorf("%q: got %v, %v", text, got, err)
+			t.Errorf("%q: got %v, %v; want ErrDuration", text, got, err)
 		}
 	}
 }
@@ -27,12 +27,12 @@ func TestParseTime(t *testing.T) {
 	midnight := time.Date(2027, 1, 31, 0, 0, 0, 0, time.UTC)
 	for _, text := range []string{"2027-01-31", "2027-01-31T00:00:00Z", "2027-01-31T01:00:00.000+01:00"} {
 		if got, err := ParseTime(text); !got.Equal(midnight) || err != nil {
-			t.Errorf("%q: got %v, %v", text, got, err)
+			t.Errorf("%q: got %v, %v; want %v and no error", text, got, err, midnight)
 		}
 	}
 	for _, text := range []string{"", "2027-02-30", "2027-1-31", "31.01.2027", "2027-01-31T12:00:00", "2027-01-31 12:00"} {
 		if got, err := ParseTime(text); err != ErrTime {
-			t.Errorf("%q: got %v, %v", text, got, err)
+			t.Errorf("%q: got %v, %v; want ErrTime", text, got, err)
 		}
 	}
 }

@@ -20,7 +20,8 @@ func TestDatesInZones(t *testing.T) {
 			t.Fatal(c[0], err)
 		}
 		if at, err := ParseTime(c[1], zone); err != nil || at.Format(time.RFC3339) != c[2] {
-			t.Errorf("%v: %v, %v", c, at, err)
+			t.Errorf("%v: got %v, %v; want Format(time.RFC3339) = %q and no error",
+				c, at, err, c[2])
 		}
 	}
 	for _, name := range []string{"", "Local", "localtime", "Tokyo", "+05:20", "+24:00", "-24:00", "+23:60", "9", "Asia", "Asia/../UTC"} {
@@ -34,7 +35,7 @@ func TestLocal(t *testing.T) {
 	for value, want := range map[string]string{"Asia/Tokyo": "Asia/Tokyo", ":/usr/share/zoneinfo/Europe/Oslo": "Europe/Oslo", "Etc/UTC": "UTC"} {
 		t.Setenv("TZ", value)
 		if Local().String() != want {
-			t.Errorf("TZ=%s: %s", value, Local())
+			t.Errorf("TZ=%s: got %s, want %q", value, Local(), want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestArchitectureShowsThePathOfARequest(t *testing.T) {
 		}
 	}
 	if listed < 14 {
-		t.Errorf("the page lists only %d functions", listed)
+		t.Errorf("the page lists only %d functions, want at least 14", listed)
 	}
 }
 

@@ -20,7 +20,7 @@ func TestHazardsHaveTheirTests(t *testing.T) {
 		}
 		named := regexp.MustCompile("`((?:Test|Benchmark)\\w+)`").FindAllStringSubmatch(string(page), -1)
 		if len(named) < 40 {
-			t.Errorf("the page names only %d tests", len(named))
+			t.Errorf("the page names only %d tests, want at least 40", len(named))
 		}
 		there := map[string]bool{}
 		function := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark)\w+)\(`)

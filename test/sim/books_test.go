@@ -18,7 +18,7 @@ func TestBalances(t *testing.T) {
 		"returned and kept":    {balance{missing: -1, office: first}, false, false},
 	} {
 		if why := c.now.fault(before, 0, c.planned); (why == "") != c.sound {
-			t.Errorf("%s: %q", name, why)
+			t.Errorf("%s: got the fault %q, want a fault: %t", name, why, !c.sound)
 		}
 	}
 }

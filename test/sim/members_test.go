@@ -22,7 +22,7 @@ func TestDiffers(t *testing.T) {
 		{"no answer", map[string]string{}, false},
 	} {
 		if why := w.differs(c.roles); (why == "") != c.sound {
-			t.Errorf("%s: %q", c.name, why)
+			t.Errorf("%s: got the difference %q, want a difference: %t", c.name, why, !c.sound)
 		}
 	}
 	w.members[1].ousted = true
@@ -86,9 +86,9 @@ func TestFaultsInVain(t *testing.T) {
 	sum := newTotal()
 	sum.add(w)
 	if vain := sum.inVain(); len(vain) != 1 || vain[0] != "never" {
-		t.Errorf("in vain: %v", vain)
+		t.Errorf(`in vain: got %v, want len(vain) = 1 and vain[0] = "never"`, vain)
 	}
 	if n := sum.run.Faults["sometimes"]; n != 1 || len(sum.run.Faults) != 1 {
-		t.Errorf("counted: %v", sum.run.Faults)
+		t.Errorf("counted: got %v, want n = 1 and 1 fault", sum.run.Faults)
 	}
 }

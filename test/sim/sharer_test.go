@@ -79,7 +79,8 @@ func TestOnlyANodeWithoutALeaderMayMissAnExtension(t *testing.T) {
 			Path:    "/" + made.Key,
 			Timeout: patience,
 		}); a.Status != http.StatusFound {
-			t.Errorf("after the cut: %d %s", a.Status, a.Body)
+			t.Errorf("after the cut: got %d %s; want a.Status = %v",
+				a.Status, a.Body, http.StatusFound)
 		}
 	})
 }

@@ -45,7 +45,7 @@ func TestMessages(t *testing.T) {
 			m.Allow(fmt.Sprint(i))
 		}
 		if len(m.last) > maxMessages {
-			t.Fatal("unbounded:", len(m.last))
+			t.Fatalf("unbounded: got %d, want at most %v", len(m.last), maxMessages)
 		}
 	})
 }

@@ -127,7 +127,7 @@ func TestAUsualCreationNeedsNoProto(t *testing.T) {
 	}
 	data, _ := proto.Marshal(cmd)
 	if got := decodeCreation(data); !proto.Equal(got, cmd) {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want %v", got, cmd)
 	}
 }
 

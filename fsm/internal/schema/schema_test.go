@@ -18,7 +18,8 @@ func TestLinkIDs(t *testing.T) {
 	} {
 		_, key := SplitID(c.id)
 		if LinkID(c.domain, c.key) != c.id || key != c.key || DomainOf(c.id) != c.domain || LinkName(c.id) != c.name {
-			t.Errorf("%+v: ID %q, key %q, domain %q, name %q", c, LinkID(c.domain, c.key), key, DomainOf(c.id), LinkName(c.id))
+			t.Errorf("%+v: ID %q, key %q, domain %q, name %q; want %q, %q, %q and %q",
+				c, LinkID(c.domain, c.key), key, DomainOf(c.id), LinkName(c.id), c.id, c.key, c.domain, c.name)
 		}
 		if !InDomain(c.id, "") || !InDomain(c.id, c.domain) || InDomain(c.id, "a.exam") {
 			t.Errorf("%s is in the wrong domains", c.id)

@@ -50,7 +50,8 @@ func TestCount(t *testing.T) {
 			s.Failed != 0 ||
 			s.Unsent != 0 ||
 			s.Rate <= 0 {
-			t.Errorf("rate %g: %d calls, %+v", rate, calls.Load(), s)
+			t.Errorf("rate %g: got %d calls and %+v, want 1000 successful calls with 3000 items",
+				rate, calls.Load(), s)
 		}
 	}
 }
@@ -66,7 +67,7 @@ func TestDurationEnds(t *testing.T) {
 			return Done{}, nil
 		})
 		if s.Operations != 60 || s.Latency.Max < 1 {
-			t.Errorf("%+v", s)
+			t.Errorf("got %+v, want Operations = 60 and Latency.Max >= 1", s)
 		}
 	})
 }
@@ -89,10 +90,10 @@ func TestStallIsCharged(t *testing.T) {
 			Count:   100,
 			Rate:    1000,
 		}, stall()); s.Latency.P50 < 45 || s.Latency.Max < 100 {
-			t.Errorf("at a rate: %+v", s.Latency)
+			t.Errorf("at a rate: got %+v, want P50 >= 45 and Max >= 100", s.Latency)
 		}
 		if s := runFake(t, Config{Clients: 1, Count: 100}, stall()); s.Latency.Max < 100 || s.Latency.P90 >= 100 {
-			t.Errorf("closed loop: %+v", s.Latency)
+			t.Errorf("closed loop: got %+v, want Max >= 100 and P90 < 100", s.Latency)
 		}
 	})
 }
@@ -104,7 +105,7 @@ func TestUnsent(t *testing.T) {
 			return Done{}, nil
 		})
 		if s.Operations+s.Unsent != 500 || s.Unsent < 490 {
-			t.Errorf("%+v", s)
+			t.Errorf("got %+v, want s.Operations+s.Unsent = 500 and Unsent >= 490", s)
 		}
 	})
 }
@@ -126,10 +127,11 @@ func TestErrorsAreCounted(t *testing.T) {
 		s.Errors["error"] != 1 ||
 		s.Errors["no_leader"] != 2 ||
 		s.FirstError == "" {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v, want 7 operations, 3 failures (1 error, 2 no_leader) and a first error",
+			s)
 	}
 	if len(s.Kinds) != 2 || s.Kinds[0].Operations+s.Kinds[1].Operations != 7 || s.Kinds[0].Name != "a" {
-		t.Errorf("%+v", s.Kinds)
+		t.Errorf("got %+v, want two kinds with 7 operations in all, and a first", s.Kinds)
 	}
 }
 
@@ -154,7 +156,7 @@ func TestStop(t *testing.T) {
 		}
 	})
 	if s := run.Wait(); s.Operations == 0 {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v, want some operations", s)
 	}
 }
 
@@ -171,6 +173,6 @@ func TestConfig(t *testing.T) {
 			return nil, failed
 		},
 	}); err != failed {
-		t.Errorf("error %v", err)
+		t.Errorf("error %v, want %v", err, failed)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestURLsAreDistinct(t *testing.T) {
@@ -17,11 +19,9 @@ func TestURLsAreDistinct(t *testing.T) {
 	}
 	want := `{"url":"https://a/<x>"} {"url":"https://b/?c=\""} {"url":"https://a/<x>?n=1"} {"url":"https://b/?c=\"&n=1"}`
 	if strings.Join(got, " ") != want {
-		t.Errorf("%s", got)
+		t.Errorf("got %q, want %q", strings.Join(got, " "), want)
 	}
-	if next := urls.Next(); next != "https://a/<x>?n=2" {
-		t.Errorf("%s", next)
-	}
+	check.Equal(t, urls.Next(), "https://a/<x>?n=2")
 	if _, err := ReadURLs(strings.NewReader("\n")); err == nil {
 		t.Error("no URLs, no error")
 	}

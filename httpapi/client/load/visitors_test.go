@@ -27,7 +27,7 @@ func TestOnlyReadsHaveVisitors(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s := run.Wait(); s.Operations != 20 {
-			t.Errorf("%+v", s)
+			t.Errorf("got %+v, want Operations = 20", s)
 		}
 	}
 }

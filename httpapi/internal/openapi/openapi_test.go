@@ -34,7 +34,7 @@ func TestSourceBecomesJSON(t *testing.T) {
 	} {
 		var got bytes.Buffer
 		if err := writeJSON(&got, parse(t, source)); err != nil || got.String() != want {
-			t.Errorf("%s: %s, %v", source, &got, err)
+			t.Errorf("%s: got %s, %v; want %q and no error", source, &got, err, want)
 		}
 	}
 }
@@ -43,7 +43,7 @@ func TestAnAliasIsACopy(t *testing.T) {
 	doc := parse(t, `{a: &shared {list: [x]}, b: *shared}`)
 	add(member(doc, "a"), "list", "y")
 	if got := texts(member(member(doc, "b"), "list")); !slices.Equal(got, []string{"x"}) {
-		t.Errorf("the other list became %q", got)
+		t.Errorf("the other list became %q, want %q", got, []string{"x"})
 	}
 }
 

@@ -19,14 +19,14 @@ func TestFilesOfThePage(t *testing.T) {
 	}
 	for _, script := range regexp.MustCompile(`(?s)<script[^>]*>(.*?)</script>`).FindAllStringSubmatch(html, -1) {
 		if script[1] != "" {
-			t.Errorf("a script within the page: %q", script[1])
+			t.Errorf(`a script within the page: got %q, want ""`, script[1])
 		}
 	}
 	refers := regexp.MustCompile(`(?:<script[^>]* src=|<link[^>]* href=|(?m:^import [^"]*)|url\()"(?:\./|ui/)?([^"]+)"`)
 	static := os.DirFS("static")
 	files, err := fs.Glob(static, "*")
 	if err != nil || len(files) < 5 {
-		t.Fatal(files, err)
+		t.Fatalf("got %q, %v; want at least 5 files and no error", files, err)
 	}
 	used := map[string]bool{"index.html": true, "docs.html": true}
 	for _, file := range files {

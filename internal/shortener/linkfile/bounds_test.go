@@ -36,12 +36,13 @@ func TestWideTable(t *testing.T) {
 	file := "url" + pad + ",title\n" + "https://shop.test/a" + pad + ",Shoes\n" + "https://shop.test/b,x\n"
 	rows, _, err := drain(file)
 	if err != nil || len(rows) != 2 || rows[0].Link.Title != "Shoes" || rows[1].Link.URL != "https://shop.test/b" {
-		t.Fatalf("%d rows, %v", len(rows), err)
+		t.Fatalf("got %d rows, %v; want the 2 links of the file", len(rows), err)
 	}
 	f, _ := Open(strings.NewReader(file), Options{})
 	table := f.source.(*tableRows)
 	if cells, err := table.cells([]byte("https://shop.test/b,x\n")); len(cells) != 2 || len(table.used) != 2 {
-		t.Errorf("a row of two cells has %d, and fields are looked for in %d columns: %v", len(cells), len(table.used), err)
+		t.Errorf("a row of two cells has %d, and fields are looked for in %d columns: %v; want 2 and 2",
+			len(cells), len(table.used), err)
 	}
 }
 
@@ -100,10 +101,11 @@ func TestDepthIsBounded(t *testing.T) {
 		rows, allocated, err := drain(c.file)
 		if c.refusal == "" && (err != nil || len(rows) != 1) ||
 			c.refusal != "" && (err == nil || !strings.Contains(err.Error(), c.refusal)) {
-			t.Errorf("%s: %d rows, %v", name, len(rows), err)
+			t.Errorf("%s: got %d rows, %v; want the refusal %q, or one row if that is empty",
+				name, len(rows), err, c.refusal)
 		}
 		if allocated > 16<<20 {
-			t.Errorf("%s: %d MiB", name, allocated>>20)
+			t.Errorf("%s: allocated %d MiB, want at most 16", name, allocated>>20)
 		}
 	}
 }
@@ -113,7 +115,7 @@ func TestLongJSONRows(t *testing.T) {
 	long := strings.Repeat("a", 2*MaxLine)
 	rows, _, err := drain(`[{"url":"https://shop.test/` + long + `"},{"url":"https://shop.test/b","qr":"` + long + `","title":"` + long + `"},` + link + `]`)
 	if err != nil || len(rows) != 3 || rows[0].Fault != errLongLink || rows[1].Fault != nil || rows[2].Fault != nil {
-		t.Errorf("%d rows, %v", len(rows), err)
+		t.Errorf("got %d rows, %v; want 3, and errLongLink only for the first", len(rows), err)
 	}
 	if testing.Short() {
 		return
@@ -123,8 +125,9 @@ func TestLongJSONRows(t *testing.T) {
 		"members":  "[" + link + ",\n" + `{` + strings.Repeat(`"a":1,`, maxMembers) + `"a":1}]`,
 	} {
 		rows, _, err := drain(file)
-		if len(rows) != 1 || err == nil || !strings.HasPrefix(err.Error(), "line 2: a JSON object ") {
-			t.Errorf("%s: %d rows, %v", name, len(rows), err)
+		if want := "line 2: a JSON object "; len(rows) != 1 || err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: %d rows, %v; want 1 and an error that begins with %q",
+				name, len(rows), err, want)
 		}
 	}
 }
@@ -132,6 +135,6 @@ func TestLongJSONRows(t *testing.T) {
 func TestLinkFromTheAPIWithVisitsLeft(t *testing.T) {
 	rows, _, err := drain(`{"key":"abc","url":"https://shop.test/a","alias":true,"max_visits":5,"visits":2,"visits_left":3}`)
 	if err != nil || len(rows) != 1 || rows[0].Fault != nil || rows[0].Link.Alias != "abc" {
-		t.Errorf("%+v, %v", rows, err)
+		t.Errorf(`got %+v, %v; want 1 row, rows[0].Link.Alias = "abc" and no errors`, rows, err)
 	}
 }

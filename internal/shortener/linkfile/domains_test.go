@@ -25,7 +25,8 @@ func TestDomains(t *testing.T) {
 				row.Fault != nil ||
 				row.Link.Alias != "abc" ||
 				row.Link.Domain != want[i] {
-				t.Errorf("%s, keeping %t: %+v, %v, %v", text, keep, row.Link, row.Fault, err)
+				t.Errorf(`%s, keeping %t: got %+v, %v, %v; want Alias = "abc", Domain = %q and no errors`,
+					text, keep, row.Link, row.Fault, err, want[i])
 			}
 		}
 	}

@@ -50,7 +50,8 @@ func TestValuesThatStopARow(t *testing.T) {
 				rows[0].Fault != nil ||
 				rows[1].Fault == nil ||
 				!strings.Contains(rows[1].Fault.Error(), "--ignore") {
-				t.Errorf("%s\n%v\n%s", file, err, showAll(rows))
+				t.Errorf("%s\ngot %v, want no error and two rows, the second with a fault that suggests --ignore:\n%s",
+					file, err, showAll(rows))
 				continue
 			}
 			_, name, _ := strings.Cut(rows[1].Fault.Error(), "--ignore ")
@@ -82,7 +83,7 @@ func TestHarmlessValues(t *testing.T) {
 			if strings.Contains(got, "refused") ||
 				strings.Contains(got, "error") ||
 				strings.Count(got, "ignored columns: ") != 1 {
-				t.Errorf("%s\n%s", file, got)
+				t.Errorf("%s\nwant no faults and one list of ignored columns, got:\n%s", file, got)
 			}
 		}
 	}
@@ -262,7 +263,7 @@ func TestLastPage(t *testing.T) {
 		`{` + links + `,"cursor":"x","list_complete":true,"clicks":{"total":50}}`,
 	} {
 		if got := describe(file, Options{}); strings.Contains(got, "first page") || strings.Contains(got, "refused") {
-			t.Errorf("%s\n%s", file, got)
+			t.Errorf("%s: want no %q and no %q in it, got:\n%s", file, "first page", "refused", got)
 		}
 	}
 }
@@ -280,7 +281,8 @@ func TestBasisNeverChanges(t *testing.T) {
 		for _, isAdmin := range []bool{false, true} {
 			_, rows, err := readRows(strings.NewReader(file), Options{KeepDomains: true, KeepHistory: isAdmin})
 			if err != nil || rows[0].Fault != nil || string(jsonLine(rows[0].Basis())) != want+"\n" {
-				t.Errorf("%s: %v, %v, %s", file, err, rows[0].Fault, jsonLine(rows[0].Basis()))
+				t.Errorf("%s: got %v, %v, %s; want %q and no errors",
+					file, err, rows[0].Fault, jsonLine(rows[0].Basis()), want+"\n")
 			}
 		}
 	}
@@ -290,7 +292,7 @@ func TestColumnsOfAFile(t *testing.T) {
 	f, _, _ := readRows(strings.NewReader("url,password,pin,Notes,slug\nhttps://a.test/,sesame,1234,Hi,k\n"), Options{})
 	const want = "[{url url imported https://a.test/} {password password imported } {pin  stops } {Notes  ignored Hi} {slug code ignored k}]"
 	if got := fmt.Sprint(f.Columns()); got != want {
-		t.Error(got)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -302,6 +304,6 @@ func TestRowWithSeveralCodesIsRejectedOnce(t *testing.T) {
 		rejects.Add(row, "taken")
 	}
 	if want := "reason,bitlink,custom bitlink,long url\nline 2: taken,s.test/a,s.test/b,https://a.test/\n"; len(rows) != 2 || out.String() != want {
-		t.Errorf("%d rows:\n%s", len(rows), &out)
+		t.Errorf("%d rows, want 2 and %q:\n%s", len(rows), want, &out)
 	}
 }

@@ -93,7 +93,7 @@ func TestFileFaults(t *testing.T) {
 		"":                "the file is empty", "\n  \n": "the file is empty",
 	} {
 		if _, err := Open(strings.NewReader(file), Options{}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v", file, err)
+			t.Errorf("%q: got %v, want an error with %q", file, err, want)
 		}
 	}
 	broken := errors.New("broken")
@@ -105,7 +105,7 @@ func TestFileFaults(t *testing.T) {
 			}
 		}
 		if !errors.Is(err, broken) {
-			t.Errorf("after %q: %v", start, err)
+			t.Errorf("after %q: got %v, want %v", start, err, broken)
 		}
 	}
 }

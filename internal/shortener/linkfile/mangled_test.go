@@ -12,11 +12,13 @@ func TestMangled(t *testing.T) {
 	} {
 		for _, path := range []string{"", "go/"} {
 			if got := readAll(t, "key;url;short_url\n"+tt.shown+";https://a.test/;http://s.test/"+path+tt.code+"\n", Options{}); got != "https://a.test/ "+tt.code+"|||0\n" {
-				t.Errorf("%s as %s: %s", tt.code, tt.shown, got)
+				t.Errorf("%s as %s: got %s, want %s",
+					tt.code, tt.shown, got, "https://a.test/ "+tt.code+"|||0\n")
 			}
 		}
 		if got := readAll(t, "shortUrl;longUrl;shortCode\nhttp://s.test/"+tt.code+";https://a.test/;"+tt.shown+"\n", Options{KeepCodes: true}); got != "https://a.test/ "+tt.code+"|||0\n" {
-			t.Errorf("Shlink, %s as %s: %s", tt.code, tt.shown, got)
+			t.Errorf("Shlink, %s as %s: got %s; want %s",
+				tt.code, tt.shown, got, "https://a.test/ "+tt.code+"|||0\n")
 		}
 	}
 	// Others were changed on purpose.
@@ -28,7 +30,7 @@ func TestMangled(t *testing.T) {
 			want = "https://a.test/\n"
 		}
 		if got := readAll(t, "key,url,short_url\n"+tt.now+",https://a.test/,http://s.test/"+tt.code+"\n", Options{}); got != want {
-			t.Errorf("%s, now %s: %s", tt.code, tt.now, got)
+			t.Errorf("%s, now %s: got %s; want %s", tt.code, tt.now, got, want)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func TestFormats(t *testing.T) {
 				}
 			}
 			if _, rows, _ := readRows(strings.NewReader(tt.file), Options{}); rows[0].Link.Alias != "" {
-				t.Errorf("without --keep-codes: %+v", rows[0])
+				t.Errorf("without --keep-codes: got %+v, want no Link.Alias", rows[0])
 			}
 		})
 	}
@@ -91,8 +91,9 @@ func TestLimits(t *testing.T) {
 		t.Fatal(err, rows)
 	}
 	l := rows[0].Link
-	if got := fmt.Sprint(l.NotBefore.UTC(), l.ExpiresAt, l.MaxVisits); got != "2029-01-01 00:00:00 +0000 UTC 2030-01-01 00:00:00 +0000 UTC 5" {
-		t.Error(got)
+	want := "2029-01-01 00:00:00 +0000 UTC 2030-01-01 00:00:00 +0000 UTC 5"
+	if got := fmt.Sprint(l.NotBefore.UTC(), l.ExpiresAt, l.MaxVisits); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -109,7 +110,8 @@ func TestForwarding(t *testing.T) {
 	} {
 		_, rows, err := readRows(strings.NewReader(file), Options{})
 		if err != nil || rows[0].Fault != nil || rows[0].Link.ForwardQuery != want {
-			t.Errorf("%s: %v, %+v", file, err, rows[0])
+			t.Errorf("%s: got %v, %+v; want Link.ForwardQuery = %v and no errors",
+				file, err, rows[0], want)
 		}
 	}
 }
@@ -119,8 +121,9 @@ func TestHeadless(t *testing.T) {
 	const file = "\"k\",\"https://a.example/\",\"One\",\"2024-05-01 12:00:00\",\"127.0.0.1\",\"7\"\n\"l\",\"https://b.example/\",NULL,\"\",\"\",\"0\"\n"
 	for _, title := range []string{"", "Our links,,,,,\n,,,,,\n", "Links\n"} {
 		for _, format := range []string{"", "yourls"} {
-			if got := readAll(t, title+file, Options{Format: format, KeepCodes: true}); got != "https://a.example/ k|One||0\nhttps://b.example/ l|||0\n" {
-				t.Errorf("%q, %q: %q", title, format, got)
+			want := "https://a.example/ k|One||0\nhttps://b.example/ l|||0\n"
+			if got := readAll(t, title+file, Options{Format: format, KeepCodes: true}); got != want {
+				t.Errorf("%q, %q: got %q; want %q", title, format, got, want)
 			}
 		}
 	}
@@ -133,7 +136,7 @@ func TestHeadlessBatch(t *testing.T) {
 		"\"k\"\t\"https://a.test/\"\t\"One\"\t\"2024-05-01 12:00:00\"\t\"127.0.0.1\"\t\"7\"\n":                                                     "https://a.test/ k|One||0\n",
 	} {
 		if got := readAll(t, file, Options{KeepCodes: true}); got != want {
-			t.Errorf("%q:\n%s", file, got)
+			t.Errorf("%q: want %s, got:\n%s", file, want, got)
 		}
 	}
 }
@@ -149,7 +152,7 @@ func TestBadQuotes(t *testing.T) {
 		}
 	}
 	if err != nil || len(rows) != 7 {
-		t.Errorf("%v\n%s", err, showAll(rows))
+		t.Errorf("got %v, want 7 rows and no error\n%s", err, showAll(rows))
 	}
 }
 
@@ -164,7 +167,7 @@ func TestRefusedFiles(t *testing.T) {
 		{"bitly", "[\n{\"long_url\":\"http://a/\"} x", "line 2: invalid JSON: invalid character 'x'"},
 	} {
 		if _, _, err := readRows(strings.NewReader(tt.file), Options{Format: tt.from}); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%q as %q: %v", tt.file, tt.from, err)
+			t.Errorf("%q as %q: got %v, want an error with %q", tt.file, tt.from, err, tt.want)
 		}
 	}
 }
@@ -191,10 +194,11 @@ func TestProducts(t *testing.T) {
 		"yourls, backslash": "\"keyword\",\"url\",\"title\",\"tags\"\n\"sale\",\"https://a.test/\",\"One\",\"news,mail\"\n\"x\\\"y\",\"\",\"The \\\"best\\\" page\",\"\"\n",
 	} {
 		if got := readAll(t, file, Options{KeepCodes: true}); strings.TrimSuffix(got, "! the row has no URL\n") != want {
-			t.Errorf("%s:\n%s", name, got)
+			t.Errorf("%s: got\n%s\nwant\n%s", name, got, want)
 		}
 		if _, rows, _ := readRows(strings.NewReader(file), Options{}); rows[0].Link.Alias != "" || rows[0].Link.ForwardQuery {
-			t.Errorf("%s, without codes: %+v", name, rows[0])
+			t.Errorf("%s, without codes: got %+v; want no Link.Alias and Link.ForwardQuery = false",
+				name, rows[0])
 		}
 	}
 	for file, want := range map[string]string{
@@ -208,7 +212,7 @@ func TestProducts(t *testing.T) {
 		"id,original_url,short_code,valid_until,max_visits,title\n1,https://a.test/,k,2027-06-30 12:00:00,,One\n":                                "https://a.test/ k|One||0\n",
 	} {
 		if got := readAll(t, file, Options{KeepCodes: true}); got != want {
-			t.Errorf("%q:\n%s", file, got)
+			t.Errorf("%q: want %s, got:\n%s", file, want, got)
 		}
 	}
 }

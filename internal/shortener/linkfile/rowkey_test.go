@@ -29,6 +29,6 @@ func TestRowKeys(t *testing.T) {
 // A row keeps its link if an older command uses its former key afterwards.
 func TestChoosePrefersTheWholeRow(t *testing.T) {
 	if got := ChooseRowKey("kgs-row:former:whole@abc", func(string) bool { return true }); got != "whole@abc" {
-		t.Error(got)
+		t.Errorf(`got %q, want "whole@abc"`, got)
 	}
 }

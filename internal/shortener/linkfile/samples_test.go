@@ -64,7 +64,8 @@ func TestSamples(t *testing.T) {
 	gotLines, wantLines := strings.Split(got.String(), "\n"), strings.Split(string(want), "\n")
 	for i, line := range gotLines {
 		if i >= len(wantLines) || line != wantLines[i] {
-			t.Fatalf("%s:%d: got %s", wantPath, i+1, line)
+			t.Fatalf("%s:%d: got %s, want i < %d and line = %s",
+				wantPath, i+1, line, len(wantLines), wantLines[i])
 		}
 	}
 }

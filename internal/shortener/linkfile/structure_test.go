@@ -40,7 +40,7 @@ func TestStructure(t *testing.T) {
 	} {
 		for encoding, encoded := range encodings(t, file) {
 			if got := readAll(t, encoded, Options{}); got != want {
-				t.Errorf("%s, %s:\n%s", name, encoding, got)
+				t.Errorf("%s, %s: want %q, got:\n%s", name, encoding, want, got)
 			}
 		}
 	}
@@ -99,12 +99,12 @@ func TestLists(t *testing.T) {
 		`["https://a.test/","https://b.test/"]`:                                                     "https://a.test/\nhttps://b.test/\n",
 	} {
 		if got := readAll(t, file, Options{}); got != want {
-			t.Errorf("%q:\n%s", file, got)
+			t.Errorf("%q: want %s, got:\n%s", file, want, got)
 		}
 	}
 	const exact = "https://a.test/x,Start\nhttps://a.test/x.\n"
 	if got := readAll(t, exact, Options{Format: "urls"}); got != exact {
-		t.Errorf("as URLs:\n%s", got)
+		t.Errorf("as URLs: want %q, got:\n%s", exact, got)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestRefusedOnce(t *testing.T) {
 		"url,title\nhttps://a.test/,Caf\xe9\n":                                          "line 2 is not valid UTF-8: save the file as UTF-8",
 	} {
 		if _, err := Open(strings.NewReader(file), Options{}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v", file, err)
+			t.Errorf("%q: got %v, want an error with %q", file, err, want)
 		}
 	}
 }
@@ -174,7 +174,7 @@ func TestOwnExport(t *testing.T) {
 		`{"key":"abc","url":"https://a.test/","max_visits":1,"visits":1}`:                                                                       "! the link is used up: it had 1 of 1 visits",
 	} {
 		if got := readAll(t, file, Options{}); got != want+"\n" {
-			t.Errorf("%s\n%s", file, got)
+			t.Errorf("%s: want %s, got:\n%s", file, want+"\n", got)
 		}
 	}
 }
@@ -193,7 +193,7 @@ func TestCells(t *testing.T) {
 		field, _, _ := strings.Cut(cell, ",")
 		_, rows, err := readRows(strings.NewReader("url,"+field+"\nhttps://a.test/,"+strings.TrimPrefix(cell, field+",")+"\n"), Options{})
 		if err != nil || len(rows) != 1 {
-			t.Fatal(cell, err)
+			t.Fatalf("%s: got %v, want 1 row and no error", cell, err)
 		}
 		l := rows[0].Link
 		got := map[string]any{"expires_at": l.ExpiresAt.UTC(), "max_visits": l.MaxVisits, "forward_query": l.ForwardQuery}[field]
@@ -205,11 +205,12 @@ func TestCells(t *testing.T) {
 		}
 	}
 	file, rows, err := readRows(strings.NewReader("url,title\nhttps://a.test/,"+strings.Repeat("ü", maxTitle+1)+"\n"), Options{})
-	if notes := file.Notes(); err != nil ||
+	if notes, want := file.Notes(), "in line 2, the title is shortened"; err != nil ||
 		len([]rune(rows[0].Link.Title)) != maxTitle ||
 		len(notes) != 1 ||
-		!strings.Contains(notes[0], "in line 2, the title is shortened") {
-		t.Errorf("%v, %v, %q", err, rows, notes)
+		!strings.Contains(notes[0], want) {
+		t.Errorf("got %v, %v, %q; want len([]rune(rows[0].Link.Title)) = %v, 1 note, %q in notes[0] and no error",
+			err, rows, notes, maxTitle, want)
 	}
 }
 
@@ -221,7 +222,7 @@ func TestCheckEncoding(t *testing.T) {
 			t.Errorf("%d: %v", shift, err)
 		}
 		if err := CheckEncoding(strings.NewReader(text + "\n\xe9\n")); err == nil || !strings.Contains(err.Error(), "line 2") {
-			t.Errorf("%d: %v", shift, err)
+			t.Errorf(`%d: got %v, want an error with "line 2"`, shift, err)
 		}
 	}
 }
@@ -239,8 +240,8 @@ func TestPages(t *testing.T) {
 		`{"data":{"links":{"edges":[{"node":{"id":"1","url":"https://a.test/","title":"A"},"cursor":"x"}],"pageInfo":{"endCursor":"x"}}}}`,
 		`{"checksum":"0","roots":{"other":{"children":[{"children":[{"guid":"1","name":"A","type":"url","url":"https://a.test/"}],"name":"Shop","type":"folder"}],"name":"Other"}}}`,
 	} {
-		if got := readAll(t, file, Options{}); got != "https://a.test/ |A||0\n" {
-			t.Errorf("%s\n%s", file, got)
+		if got, want := readAll(t, file, Options{}), "https://a.test/ |A||0\n"; got != want {
+			t.Errorf("%s: want %q, got:\n%s", file, want, got)
 		}
 	}
 }
@@ -267,7 +268,7 @@ func TestWhichURL(t *testing.T) {
 		"Target,URL\na.test,https://s.test/x\n":                                         "a.test x|||0\n",
 	} {
 		if got := readAll(t, file, Options{KeepCodes: true}); strings.TrimSuffix(got, "\n") != strings.TrimSuffix(want, "\n") {
-			t.Errorf("%s\n%s", file, got)
+			t.Errorf("%s\ngot\n%s\nwant\n%s", file, got, want)
 		}
 	}
 }
@@ -297,7 +298,7 @@ func TestRowFaults(t *testing.T) {
 		`[["url","title"],["https://a.test/x","https://b.test/y"]]`:                                                                                      "",
 	} {
 		if got := readAll(t, file, Options{KeepCodes: true}); got != want {
-			t.Errorf("%s\n%s", file, got)
+			t.Errorf("%s: want %s, got:\n%s", file, want, got)
 		}
 	}
 }
@@ -333,6 +334,7 @@ func TestJSONOfScripts(t *testing.T) {
 		!link.NotBefore.IsZero() ||
 		link.MaxVisits != 5 ||
 		link.Redirect != 301 {
-		t.Errorf("%+v, %v", link, err)
+		t.Errorf("got %+v, %v; want an expiry at 1814356800, no NotBefore, 5 visits and status 301",
+			link, err)
 	}
 }

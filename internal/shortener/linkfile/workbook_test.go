@@ -110,7 +110,7 @@ func TestWorkbookSheets(t *testing.T) {
 	}
 	if _, err := Open(strings.NewReader(oleMagic), Options{}); err == nil ||
 		!strings.Contains(err.Error(), "without a password") {
-		t.Errorf("an encrypted workbook: %v", err)
+		t.Errorf("an encrypted workbook: got %v, want an error with %q", err, "without a password")
 	}
 }
 

@@ -50,7 +50,7 @@ func TestIn(t *testing.T) {
 		s := New(c.text)
 		for range 2 { // the second time with used scratch space
 			if got := s.In([]byte(c.value)); got != c.want {
-				t.Errorf("%q in %q: %t", c.text, c.value, got)
+				t.Errorf("%q in %q: got %t, want %t", c.text, c.value, got, c.want)
 			}
 		}
 	}
@@ -82,7 +82,7 @@ func TestASCIIDoesNotAllocate(t *testing.T) {
 		s, value := New("Zürich"), []byte(values[name])
 		s.In(value)
 		if n := testing.AllocsPerRun(10, func() { s.In(value) }); n > 0 {
-			t.Errorf("%s: %v allocations", name, n)
+			t.Errorf("%s: %v allocations, want 0", name, n)
 		}
 	}
 }

@@ -319,7 +319,7 @@ func TestP7_StoppingAllNodesLosesNoKey(t *testing.T) {
 		harness.MustTake(t, leader, 1000)
 		s, err := leader.Keyspace(harness.Patient(t), cluster.Linearizable, "")
 		if err != nil || s.Lost > 500 { // a node elected during the shutdown may lose some
-			t.Errorf("%d keys are lost, %v", s.Lost, err)
+			t.Errorf("%d keys are lost, %v; want at most 500 and no error", s.Lost, err)
 		}
 	})
 }
@@ -338,7 +338,7 @@ func TestP7_AStoppingLeaderLeasesOnlyOnDemand(t *testing.T) {
 		}
 		<-time.After(time.Second)
 		if s, err := stopping.Keyspace(harness.Patient(t), cluster.Linearizable, ""); err != nil || s.Used != 0 {
-			t.Errorf("%d keys are used, %v", s.Used, err)
+			t.Errorf("%d keys are used, %v; want 0 and no error", s.Used, err)
 		}
 		harness.MustTake(t, stopping, 1)
 	})
@@ -386,7 +386,7 @@ func TestP7_AStoppingFollowerAsksASilentLeaderOnce(t *testing.T) {
 		began := time.Now()
 		c.Stop(follower)
 		if took := time.Since(began); took > 1900*time.Millisecond {
-			t.Errorf("the stop took %s", took)
+			t.Errorf("the stop took %s, want at most %v", took, 1900*time.Millisecond)
 		}
 	})
 }

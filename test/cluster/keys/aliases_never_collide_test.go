@@ -34,14 +34,14 @@ func TestP4_AliasesRacingOnAllNodesHaveOneWinner(t *testing.T) {
 							winners = append(winners, url)
 							mu.Unlock()
 						} else if !errors.Is(o.Err, fsm.ErrAliasTaken) {
-							t.Error(o.Err)
+							t.Errorf("got %v, want ErrAliasTaken", o.Err)
 						}
 					})
 				}
 			}
 			all.Wait()
 			if len(winners) != 1 {
-				t.Fatalf("%s was created by %v", alias, winners)
+				t.Fatalf("%s was created by %v, want 1 winner", alias, winners)
 			}
 			c.CheckLinks(t, map[string]string{alias: winners[0]})
 		}
@@ -59,7 +59,8 @@ func TestP4_AKeyInUseIsNoAlias(t *testing.T) {
 			for _, id := range c.Up() {
 				o := harness.Create(harness.Patient(t), c.Node(id), harness.AliasTo(key, "http://example.org/"), nil)
 				if !errors.Is(o.Err, fsm.ErrAliasTaken) {
-					t.Errorf("%s as an alias through %s: %v", key, id, o.Err)
+					t.Errorf("%s as an alias through %s: got %v, want ErrAliasTaken",
+						key, id, o.Err)
 				}
 			}
 		}
@@ -106,7 +107,7 @@ func TestP4_AWholeKeySpaceWithAliasesAmongIt(t *testing.T) {
 				if o.Err == nil {
 					add("alias", requests[i].Create.Alias)
 				} else if !errors.Is(o.Err, fsm.ErrAliasTaken) {
-					t.Error(o.Err)
+					t.Errorf("got %v, want ErrAliasTaken", o.Err)
 				}
 			}
 		}

@@ -29,9 +29,7 @@ func claimSixDigits(t *testing.T, n *cluster.Node) string {
 		if o.Err == nil {
 			return o.Key
 		}
-		if !errors.Is(o.Err, fsm.ErrAliasTaken) {
-			t.Fatal(o.Err)
-		}
+		check.ErrorIs(t, o.Err, fsm.ErrAliasTaken)
 	}
 	t.Fatal("ten aliases in a row are taken")
 	return ""
@@ -90,13 +88,14 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 						!errors.Is(o.Err, cluster.ErrNoLeader) &&
 						!errors.Is(o.Err, fsm.ErrNotReturnable) &&
 						!errors.Is(o.Err, cluster.ErrStopped) {
-						t.Errorf("return of %s: %v", all[0], o.Err)
+						t.Errorf("return of %s: got %v, want no error or ErrOutcomeUnknown or ErrNoLeader or ErrNotReturnable or ErrStopped",
+							all[0], o.Err)
 					}
 				}
 				if o := harness.Create(harness.Within(t, harness.ClientDeadline), n, harness.LinkTo("http://example.com/"), nil); o.Err == nil {
 					issued.Add("a link", o.Key)
 				} else if errors.Is(o.Err, fsm.ErrKeyspaceExhausted) {
-					t.Error(o.Err)
+					t.Errorf("got %v, want not ErrKeyspaceExhausted", o.Err)
 				}
 				alias := fmt.Sprint([]int{100_000, 1_000_000}[k%2] + i*2000 + k)
 				if o := harness.Create(harness.Within(t, harness.ClientDeadline), n, harness.AliasTo(alias, "http://example.com/"), nil); o.Err == nil {
@@ -131,7 +130,8 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 				s.Lengths[0].Size != 1_000_000 ||
 				!s.Grows ||
 				s.Size != 11_000_000 {
-				t.Errorf("%s says %+v", id, s)
+				t.Errorf("%s says %+v; want Length = 7, 2 lengths, Lengths[0].Size = 1_000_000, Grows = true and Size = 11_000_000",
+					id, s)
 			}
 			for _, v := range oracle.Conserved(c.Node(id).Machine(), 1_000_000) {
 				t.Error(id, v)
@@ -140,13 +140,14 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 		for _, alias := range early {
 			state, err := c.Node("n2").Key(harness.Patient(t), cluster.Linearizable, "", alias)
 			if err != nil || state.Row.GetPurpose() != pb.Purpose_ALIAS {
-				t.Errorf("%s: %+v, %v", alias, state, err)
+				t.Errorf("%s: got %+v, %v; want Row.Purpose = %v and no error",
+					alias, state, err, pb.Purpose_ALIAS)
 			}
 		}
 		rows, err := c.Node("n1").KeyRows(harness.Patient(t), cluster.Linearizable, true, "", cluster.KeyPlace{}, 100_000)
 		if err != nil || rows[0].Length != 6 || rows[len(rows)-1].Length != 7 ||
 			!slices.IsSortedFunc(rows, func(a, b cluster.KeyRow) int { return a.Length - b.Length }) {
-			t.Errorf("%d rows, %v", len(rows), err)
+			t.Errorf("got %d rows, %v; want them sorted by length, from 6 to 7", len(rows), err)
 		}
 		c.WaitEqual(t)
 
@@ -204,7 +205,7 @@ func TestRecoveryWithoutTheGrowth(t *testing.T) {
 			take(survivor, 20_000)
 		}
 		if s := harness.Stats(t, c.Node(survivor)); s.Length != 7 || s.Lengths[0].Unused != 0 {
-			t.Errorf("%+v", s)
+			t.Errorf("got %+v, want Length = 7 and Lengths[0].Unused = 0", s)
 		}
 	})
 }
@@ -226,21 +227,22 @@ func TestAKeySpaceThatCannotGrow(t *testing.T) {
 			return changed.Stats
 		}
 		if s := update(false); s.Grows || s.GrowthBlocked != "" {
-			t.Errorf("%+v", s)
+			t.Errorf("got %+v, want Grows = false and no GrowthBlocked", s)
 		}
 		for range 10 {
 			harness.MustTake(t, n, 100_000)
 		}
 		if _, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: 100_000}); !errors.Is(err, fsm.ErrKeyspaceExhausted) {
-			t.Errorf("when all keys are used: %v", err)
+			t.Errorf("when all keys are used: got %v, want ErrKeyspaceExhausted", err)
 		}
 		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{Name: "in-the-way", Space: keyspace.Space{Alphabet: "0123456789", Length: 7}})
 		if s := update(true); s.Grows || s.GrowthBlocked == "" {
-			t.Errorf("%+v", s)
+			t.Errorf("got %+v, want Grows = false and GrowthBlocked set", s)
 		}
 		_, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: 100_000})
 		if !errors.Is(err, fsm.ErrKeyspaceExhausted) || errors.Is(err, fsm.ErrKeyspacesMeet) {
-			t.Errorf("when longer keys overlap with another key space: %v", err)
+			t.Errorf("when longer keys overlap with another key space: got %v, want ErrKeyspaceExhausted and not ErrKeyspacesMeet",
+				err)
 		}
 
 		free := cluster.KeyspaceRequest{
@@ -259,7 +261,8 @@ func TestAKeySpaceThatCannotGrow(t *testing.T) {
 			seen[keys.Length]++
 		}
 		if seen[7] != 10 || seen[8] != 2 {
-			t.Errorf("requests by length of their keys: %v", seen)
+			t.Errorf("requests by length of their keys: got %v, want seen[7] = 10 and seen[8] = 2",
+				seen)
 		}
 		for range 600 { // the rest of the first length is taken in small pieces, up to the last key
 			keys, _ := harness.MustTakeOf(t, n, "grows", 90)

@@ -43,13 +43,14 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 			CaseInsensitive: true,
 		}}
 		if made := harness.MustCreateKeyspace(t, one, r); !made.New || !made.Stats.CaseInsensitive {
-			t.Fatalf("created %+v", made)
+			t.Fatalf("created %+v, want New = true and Stats.CaseInsensitive = true", made)
 		}
 		found := func(n *cluster.Node, key, url string) {
 			t.Helper()
 			for _, written := range []string{key, strings.ToUpper(key), strings.ToUpper(key[:2]) + key[2:]} {
 				if at, link, err := n.Link(harness.Patient(t), cluster.Local, written); err != nil || at != key || link.Url != url {
-					t.Fatalf("%s through %s: %s, %v, %v", written, n.ID(), at, link, err)
+					t.Fatalf("%s through %s: got %s, %v, %v; want at = %s, link.Url = %q and no error",
+						written, n.ID(), at, link, err, key, url)
 				}
 			}
 		}
@@ -58,7 +59,7 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 			key := harness.MustCreate(t, one, &pb.CreateLink{Keyspace: "codes", Link: &pb.Link{Url: url}})
 			found(other, key, url)
 			if o := harness.Create(harness.Patient(t), other, harness.AliasTo(strings.ToUpper(key), "http://example.com/other"), nil); !errors.Is(o.Err, fsm.ErrAliasTaken) {
-				t.Fatalf("an alias is %s, of %s: %v", o.Key, key, o.Err)
+				t.Fatalf("an alias is %s, of %s: got %v; want ErrAliasTaken", o.Key, key, o.Err)
 			}
 		}
 		taken, _ := harness.MustTakeOf(t, other, "codes", 1)
@@ -73,7 +74,7 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 		found(c.Node(leader), free, "http://example.com/bound")
 		alias := harness.MustCreate(t, one, harness.AliasTo("AbCdEfGh", "http://example.com/alias"))
 		if alias != "abcdefgh" {
-			t.Fatalf("the alias is %s", alias)
+			t.Fatalf(`the alias is %s, want "abcdefgh"`, alias)
 		}
 		found(other, alias, "http://example.com/alias")
 		c.WaitEqual(t)
@@ -81,10 +82,10 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 		found(other, alias, "http://example.com/alias")
 		c.Heal()
 		if o := other.DeleteLink(harness.Patient(t), "", "ABCDEFGH", nil); o.Err != nil || o.Key != alias {
-			t.Fatalf("deleted %s: %v", o.Key, o.Err)
+			t.Fatalf("deleted %s: %v; want %s and no error", o.Key, o.Err, alias)
 		}
 		if _, _, err := other.Link(harness.Patient(t), cluster.Local, "aBCDEfGH"); !errors.Is(err, fsm.ErrLinkDeleted) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want ErrLinkDeleted", err)
 		}
 		c.WaitEqual(t)
 	})
@@ -103,12 +104,12 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 			r := vouchers
 			r.Name, r.Space.Prefix = fmt.Sprint("vouchers", i), fmt.Sprintf("V%d", i)
 			if made := harness.MustCreateKeyspace(t, c.Node(others[0]), r); !made.New || made.Stats.Size != 1<<50 {
-				t.Fatalf("created %+v", made)
+				t.Fatalf("created %+v, want New = true and Stats.Size = %v", made, 1<<50)
 			}
 			harness.MustTakeOf(t, c.Node(id), r.Name, 1)
 			again, err := c.Node(id).CreateKeyspace(harness.Patient(t), r, harness.Idem(r.Name))
 			if err != nil || again.New {
-				t.Fatalf("the same again: %+v, %v", again, err)
+				t.Fatalf("the same again: got %+v, %v; want New = false and no error", again, err)
 			}
 		}
 		seen := map[string]bool{}
@@ -116,7 +117,8 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 			keys, receipt = harness.MustTakeOf(t, c.Node(id), "vouchers0", count)
 			for _, key := range keys {
 				if seen[key] || len(key) != 13 || !strings.HasPrefix(key, "V0") {
-					t.Fatalf("took %s, taken before: %v", key, seen[key])
+					t.Fatalf(`took %s, taken before: %v; want seen[key] = false, len(key) = 13 and the prefix "V0" in key`,
+						key, seen[key])
 				}
 				seen[key] = true
 			}
@@ -131,12 +133,13 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 		keys, receipt := take(leader, 3)
 		n := c.Node(others[1])
 		if state, err := n.Key(harness.Patient(t), cluster.Linearizable, "vouchers0", keys[0]); err != nil || state.Row == nil {
-			t.Fatalf("%+v, %v", state, err)
+			t.Fatalf("got %+v, %v; want Row set and no error", state, err)
 		}
 		mistyped := keys[0][:4] + string(vouchers.Space.Alphabet[(strings.IndexByte(vouchers.Space.Alphabet, keys[0][4])+1)%32]) + keys[0][5:]
+		want := "check character"
 		if _, err := n.Key(harness.Patient(t), cluster.Linearizable, "vouchers0", mistyped); !errors.Is(err, fsm.ErrNotInKeyspace) ||
-			!strings.Contains(err.Error(), "check character") {
-			t.Errorf("mistyped: %v", err)
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("mistyped: got %v, want ErrNotInKeyspace with %q", err, want)
 		}
 		bound := &pb.CreateLink{TakenKey: keys[0], Keyspace: "vouchers0", Link: &pb.Link{Url: "http://example.com/"}}
 		if key := harness.MustCreate(t, n, bound); key != keys[0] {
@@ -147,16 +150,17 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 			t.Errorf("the link's key is %s", made)
 		}
 		if o := n.ReturnKeys(harness.Patient(t), "", receipt, keys, nil); !errors.Is(o.Err, fsm.ErrNotReturnable) {
-			t.Errorf("a bound key was returned: %+v", o)
+			t.Errorf("a bound key was returned: got %+v, want ErrNotReturnable", o)
 		}
 		if o := n.ReturnKeys(harness.Patient(t), "", receipt, keys[1:], nil); o.Err != nil || o.Count != 2 {
-			t.Errorf("returned %+v", o)
+			t.Errorf("returned %+v, want Count = 2 and no error", o)
 		}
 		if _, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{Keyspace: "nope", Count: 1}); !errors.Is(err, fsm.ErrKeyspaceNotFound) {
-			t.Errorf("keys of an unknown key space: %v", err)
+			t.Errorf("keys of an unknown key space: got %v, want ErrKeyspaceNotFound", err)
 		}
 		if o := harness.Create(harness.Patient(t), n, &pb.CreateLink{Keyspace: "nope", Link: &pb.Link{Url: "http://example.com/"}}, nil); !errors.Is(o.Err, fsm.ErrKeyspaceNotFound) {
-			t.Errorf("a link with a key of an unknown key space: %v", o.Err)
+			t.Errorf("a link with a key of an unknown key space: got %v, want ErrKeyspaceNotFound",
+				o.Err)
 		}
 	})
 }
@@ -171,7 +175,7 @@ func TestKeyspaceOnANodeThatWasCutOff(t *testing.T) {
 		c.Isolate(away)
 		harness.MustCreateKeyspace(t, c.Node(leader), sevenDigits)
 		if _, err := c.Node(away).TakeKeys(harness.Within(t, 200*time.Millisecond), cluster.TakeRequest{Keyspace: "d7", Count: 1}); !errors.Is(err, cluster.ErrNoLeader) {
-			t.Errorf("while it is cut off: %v", err)
+			t.Errorf("while it is cut off: got %v, want ErrNoLeader", err)
 		}
 		c.Heal()
 		harness.MustTakeOf(t, c.Node(away), "d7", 1)
@@ -204,8 +208,9 @@ func TestAliasBeforeItsKeyspace(t *testing.T) {
 			}
 		}
 		for key := range early {
-			if _, link, err := n.Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != "http://example.com/early" {
-				t.Fatalf("%s: %v, %v", key, link, err)
+			want := "http://example.com/early"
+			if _, link, err := n.Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != want {
+				t.Fatalf("%s: got %v, %v; want Url = %q and no error", key, link, err, want)
 			}
 			o := harness.Create(harness.Patient(t), n, &pb.CreateLink{
 				TakenKey: key,
@@ -213,7 +218,7 @@ func TestAliasBeforeItsKeyspace(t *testing.T) {
 				Link:     &pb.Link{Url: "http://example.com/late"},
 			}, nil)
 			if !errors.Is(o.Err, fsm.ErrKeyNotTaken) {
-				t.Fatalf("%s was bound: %+v", key, o)
+				t.Fatalf("%s was bound: got %+v, want ErrKeyNotTaken", key, o)
 			}
 		}
 	})
@@ -242,7 +247,7 @@ func TestAliasBeforeACaseInsensitiveKeyspace(t *testing.T) {
 			CaseInsensitive: true,
 		}})
 		if o := harness.Create(harness.Patient(t), n, harness.AliasTo("Zanzibar", "http://example.com/late"), nil); !errors.Is(o.Err, fsm.ErrAliasTaken) {
-			t.Fatalf("created again: %+v", o)
+			t.Fatalf("created again: got %+v, want ErrAliasTaken", o)
 		}
 		harness.MustCreateKeyspace(t, n, sevenDigits)
 		check.AwaitTrue(t, "all aliases are claimed", func() bool {
@@ -293,7 +298,7 @@ func TestBlocklist(t *testing.T) {
 				Link:     &pb.Link{Url: "http://example.com/"},
 			}, nil)
 			if !errors.Is(o.Err, fsm.ErrKeyNotTaken) {
-				t.Fatalf("%s was bound: %+v", key, o)
+				t.Fatalf("%s was bound: got %+v, want ErrKeyNotTaken", key, o)
 			}
 			return
 		}
@@ -377,11 +382,12 @@ func TestManyKeyspacesAcrossLeaders(t *testing.T) {
 		clients.Wait()
 		stats, err := c.Node("n1").Keyspaces(harness.Patient(t), cluster.Linearizable)
 		if err != nil || len(stats) != spaces+1 {
-			t.Fatalf("%d key spaces, %v", len(stats), err)
+			t.Fatalf("%d key spaces, %v; want %v and no error", len(stats), err, spaces+1)
 		}
 		for _, s := range stats[1+spaces/2:] {
 			if s.Buffered != 0 || s.Generated != 0 {
-				t.Errorf("the unused key space %s has %d buffered and %d generated keys", s.Name, s.Buffered, s.Generated)
+				t.Errorf("the unused key space %s has %d buffered and %d generated keys; want 0 and 0",
+					s.Name, s.Buffered, s.Generated)
 			}
 		}
 	})

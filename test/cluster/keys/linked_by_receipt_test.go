@@ -53,13 +53,13 @@ func TestOnlyTheReceiptGivesATakenKeyALink(t *testing.T) {
 		for _, required := range []bool{true, false} {
 			change := send(pb.Role_ADMIN, http.MethodPatch, "/v1/keyspaces/default", fmt.Sprintf(`{"require_receipt":%t}`, required), 200)
 			if change.Require != required {
-				t.Errorf("the key space is %+v", change)
+				t.Errorf("the key space is %+v, want Require = %v", change, required)
 			}
 			taken := send(pb.Role_KEYS, http.MethodPost, "/v1/keys", `{"count":3}`, 201)
 			other := send(pb.Role_KEYS, http.MethodPost, "/v1/keys", `{"count":1}`, 201)
 			wrong := send(pb.Role_WRITE, http.MethodPost, "/v1/links", link(taken.Keys[0], `,"receipt":"`+other.Receipt+`"`), 400)
-			if wrong.Code != "invalid_receipt" {
-				t.Errorf("a wrong receipt: %s", wrong.Code)
+			if want := "invalid_receipt"; wrong.Code != want {
+				t.Errorf("a wrong receipt: got %s, want %q", wrong.Code, want)
 			}
 			proof := `,"receipt":"` + taken.Receipt + `"`
 			if !required {
@@ -67,8 +67,9 @@ func TestOnlyTheReceiptGivesATakenKeyALink(t *testing.T) {
 				send(pb.Role_WRITE, http.MethodPost, "/v1/links", link(taken.Keys[1], proof), 201)
 				continue
 			}
-			if without := send(pb.Role_WRITE, http.MethodPost, "/v1/links", link(taken.Keys[0], ""), 403); without.Code != "receipt_required" {
-				t.Errorf("no receipt: %s", without.Code)
+			want := "receipt_required"
+			if without := send(pb.Role_WRITE, http.MethodPost, "/v1/links", link(taken.Keys[0], ""), 403); without.Code != want {
+				t.Errorf("no receipt: got %s, want %q", without.Code, want)
 			}
 			send(pb.Role_WRITE, http.MethodPost, "/v1/links", link(taken.Keys[0], proof), 201)
 			send(pb.Role_WRITE, http.MethodPost, "/v1/links/batch", link(taken.Keys[1], proof)+"\n"+link(taken.Keys[2], proof), 200)
@@ -86,8 +87,9 @@ func TestTheRefusalOfAnotherOwnersReceiptSaysSo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := n.ReturnKeys(harness.Patient(t), "bob", keys.Receipt, harness.List(keys), nil).Err; !strings.Contains(fmt.Sprint(err), `other than "bob"`) {
-			t.Error(err)
+		want := `other than "bob"`
+		if err := n.ReturnKeys(harness.Patient(t), "bob", keys.Receipt, harness.List(keys), nil).Err; !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	})
 }

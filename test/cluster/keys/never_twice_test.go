@@ -68,7 +68,7 @@ func leaseOf(t *testing.T, n *cluster.Node, key string) *pb.Used {
 	t.Helper()
 	state, err := n.Key(harness.Patient(t), cluster.Linearizable, "", key)
 	if err != nil || state.Row == nil {
-		t.Fatalf("key %s: %+v, %v", key, state, err)
+		t.Fatalf("key %s: got %+v, %v; want Row set and no error", key, state, err)
 	}
 	return state.Row
 }

@@ -45,11 +45,12 @@ func TestP2_OnlyTheReceiptReturnsAKey(t *testing.T) {
 		}
 		for _, key := range append(harness.List(mine), harness.List(others)...) {
 			if row := leaseOf(t, n, key); row.Purpose != pb.Purpose_LEASE {
-				t.Errorf("the failed attempts changed %s: %v", key, row)
+				t.Errorf("the failed attempts changed %s: got %v, want Purpose = %v",
+					key, row, pb.Purpose_LEASE)
 			}
 		}
 		if o := n.ReturnKeys(harness.Patient(t), "", mine.Receipt, harness.List(mine)[:2], nil); o.Err != nil || o.Count != 2 {
-			t.Errorf("the owner's return: %+v", o)
+			t.Errorf("the owner's return: got %+v, want Count = 2 and no error", o)
 		}
 	})
 }
@@ -68,14 +69,14 @@ func TestP2_AKeyIsReturnedOnceThroughWhicheverNode(t *testing.T) {
 					if o.Err == nil {
 						won.Add(1)
 					} else if !errors.Is(o.Err, fsm.ErrNotReturnable) {
-						t.Error(id, o.Err)
+						t.Errorf("%s: got %v, want ErrNotReturnable", id, o.Err)
 					}
 				})
 			}
 			c.Transfer(t)
 			all.Wait()
 			if won.Load() != 1 {
-				t.Errorf("%d callers returned the same keys", won.Load())
+				t.Errorf("%d callers returned the same keys, want 1", won.Load())
 			}
 		}
 		if s := harness.Stats(t, c.Node("n1")); s.Returned != 20 {
@@ -109,7 +110,7 @@ func TestP2_AReceiptIsVoidOnceTheKeyIsLeasedAnew(t *testing.T) {
 			return slices.Contains(harness.List(second), key)
 		})
 		if o := n.ReturnKeys(harness.Patient(t), "", first.Receipt, []string{key}, nil); !errors.Is(o.Err, fsm.ErrNotReturnable) {
-			t.Errorf("the first owner's receipt: %v", o.Err)
+			t.Errorf("the first owner's receipt: got %v, want ErrNotReturnable", o.Err)
 		}
 		if o := n.ReturnKeys(harness.Patient(t), "", second.Receipt, []string{key}, nil); o.Err != nil {
 			t.Errorf("the second owner's receipt: %v", o.Err)

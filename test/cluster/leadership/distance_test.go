@@ -87,7 +87,8 @@ func TestWritesStillShareSlowDisks(t *testing.T) {
 				leader := c.WaitLeader()
 				disks[leader].Slow(leaderSync)
 				if got := medianUnderLoad(t, c.Node(leader), write); got > (roundTrip+sync)*17/10 {
-					t.Errorf("round trips of %s, and syncs of %s at the leader: a write takes %s", roundTrip, leaderSync, got)
+					t.Errorf("round trips of %s, and syncs of %s at the leader: a write takes %s; want at most %v",
+						roundTrip, leaderSync, got, (roundTrip+sync)*17/10)
 				}
 			})
 		}
@@ -133,7 +134,8 @@ func TestP9_ASilentLeaderCostsOneTimeout(t *testing.T) {
 		c, _ := startApart(t, 0, 0)
 		for range 10 {
 			if took := failOver(t, c, c.Isolate); took > cluster.DefaultHeartbeat*5/4 {
-				t.Errorf("writes resume after %s", took)
+				t.Errorf("writes resume after %s, want at most %v",
+					took, cluster.DefaultHeartbeat*5/4)
 			}
 			c.Heal()
 			time.Sleep(3 * time.Second)

@@ -40,7 +40,7 @@ func TestP9_ADeadProcessIsSucceededAtOnce(t *testing.T) {
 					next := c.WaitLeaderOther(leader)
 					harness.MustTake(t, c.Node(next), 10)
 					if took := time.Since(died); took > atOnce {
-						t.Errorf("%s leads after %s", next, took)
+						t.Errorf("%s leads after %s, want at most %v", next, took, atOnce)
 					}
 				}
 			})
@@ -126,7 +126,7 @@ func TestSurvivorsInTwoPlacesElectOne(t *testing.T) {
 		c.Kill("n5")
 		next := c.WaitLeaderOther("n5")
 		if took := time.Since(died); took > atOnce {
-			t.Errorf("%s leads after %s", next, took)
+			t.Errorf("%s leads after %s, want at most %v", next, took, atOnce)
 		}
 	})
 }
@@ -179,7 +179,7 @@ func TestACandidateThatDiesIsSucceededToo(t *testing.T) {
 		c.Kill("n1") // it has requested votes, but received none
 		next := c.WaitLeaderOther("n5")
 		if took := time.Since(died); took > atOnce {
-			t.Errorf("%s leads after %s", next, took)
+			t.Errorf("%s leads after %s, want at most %v", next, took, atOnce)
 		}
 	})
 }

@@ -110,7 +110,8 @@ func TestP13_AHealthyFollowerCanVoteInTime(t *testing.T) {
 		for write(t, c.Node(followers[1])) != nil && time.Since(start) < 30*time.Second {
 		}
 		if took := time.Since(start); took > 10*time.Second {
-			t.Errorf("all were healthy, but writes fail for %s; term %d", took, harness.Term(t, c.Node(followers[1])))
+			t.Errorf("all were healthy, but writes fail for %s; term %d; want took <= %v",
+				took, harness.Term(t, c.Node(followers[1])), 10*time.Second)
 		}
 	})
 }
@@ -149,7 +150,8 @@ func TestP13_LeadershipAvoidsAVoterThatOthersCannotCall(t *testing.T) {
 		}
 		time.Sleep(20 * time.Second)
 		if found[c.Leader()] != "" {
-			t.Errorf("%s leads despite %v; a write: %v", c.Leader(), found, write(t, c.Node(followers[1])))
+			t.Errorf(`%s leads despite %v; a write: %v; want found[c.Leader()] = ""`,
+				c.Leader(), found, write(t, c.Node(followers[1])))
 		}
 	})
 }
@@ -164,7 +166,8 @@ func TestP7_AnIdleLeaderWithAVerySlowDiskHandsOver(t *testing.T) {
 		cure(c, disks)
 		time.Sleep(20 * time.Second)
 		if lost := harness.Stats(t, c.Node(to)).Lost; err != nil || c.Leader() != to || lost > 0 {
-			t.Errorf("from %s to %s: %s leads, %d keys are lost: %v", old.ID(), to, c.Leader(), lost, err)
+			t.Errorf("from %s to %s: %s leads, %d keys are lost: %v; want %s, 0 and no error",
+				old.ID(), to, c.Leader(), lost, err, to)
 		}
 	})
 }

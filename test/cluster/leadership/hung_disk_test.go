@@ -45,7 +45,7 @@ func diskHangs(t *testing.T, hang time.Duration, ends bool) {
 	c.WaitLeaderOther(sick)
 	l.Progress(20)
 	if took := time.Since(start); took > 15*time.Second {
-		t.Errorf("the next write succeeded after %s", took)
+		t.Errorf("the next write succeeded after %s, want at most %v", took, 15*time.Second)
 	}
 	l.End()
 	said := false
@@ -102,7 +102,7 @@ func TestEntriesTravelWhileTheLeaderWrites(t *testing.T) {
 		}
 		for _, id := range c.Up() {
 			if page, err := c.Node(id).Links(harness.Patient(t), cluster.Local, fsm.LinkQuery{Limit: 10}); err != nil || len(page.Links) != 1 {
-				t.Errorf("%s has applied it: %v, %v", id, page, err)
+				t.Errorf("%s has applied it: got %v, %v; want 1 link and no error", id, page, err)
 			}
 		}
 		select {
@@ -116,7 +116,7 @@ func TestEntriesTravelWhileTheLeaderWrites(t *testing.T) {
 			t.Error(o.Err)
 		}
 		if got := harness.CountLinks(t, front); got != 2 {
-			t.Errorf("%d links", got)
+			t.Errorf("%d links, want 2", got)
 		}
 		c.Restart(leader)
 		c.WaitEqual(t)

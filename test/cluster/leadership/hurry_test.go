@@ -22,11 +22,11 @@ func TestP7_ATransferBehindASlowWriteLosesNoKey(t *testing.T) {
 		go write(t, old)
 		time.Sleep(50 * time.Millisecond)
 		if err := old.Transfer(harness.Patient(t), to); err != nil || c.WaitLeaderOther(old.ID()) != to {
-			t.Errorf("%q leads: %v", c.Leader(), err)
+			t.Errorf("%q leads after %v, want %q and no error", c.Leader(), err, to)
 		}
 		cure(c, disks)
 		if lost := harness.Stats(t, c.Node(to)).Lost; lost > 1 { // that of the link
-			t.Errorf("%d keys are lost", lost)
+			t.Errorf("%d keys are lost, want at most 1", lost)
 		}
 	})
 }

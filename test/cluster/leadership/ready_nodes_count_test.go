@@ -29,10 +29,11 @@ func TestReadyNodesCanBeCountedOn(t *testing.T) {
 				back := time.Now()
 				check.AwaitTrue(t, "ready", func() bool { return harness.IsReady(n) })
 				if took := time.Since(back); took > time.Second { // virtual time only advances while everything waits
-					t.Errorf("ready after %s", took)
+					t.Errorf("ready after %s, want at most %v", took, time.Second)
 				}
 				if link, err := n.Machine().Link("price-list"); err != nil || link.Url != url {
-					t.Errorf("a ready node returned %v, %v", link, err)
+					t.Errorf("a ready node returned %v, %v; want Url = %q and no error",
+						link, err, url)
 				}
 				c.Stop(others[1])
 				for range 3 {

@@ -62,20 +62,23 @@ func TestP9_RedirectsGoOnWithoutAMajority(t *testing.T) {
 		over, cancel := context.WithCancel(t.Context())
 		cancel() // leaves no time to ask other nodes
 		for range 100 {
-			if _, link, err := last.Link(over, cluster.Local, key); err != nil || link.Url != "http://example.com/" {
-				t.Fatalf("redirect: %v, %v", link, err)
+			want := "http://example.com/"
+			if _, link, err := last.Link(over, cluster.Local, key); err != nil || link.Url != want {
+				t.Fatalf("redirect: got %v, %v; want Url = %q and no error", link, err, want)
 			}
 		}
 		time.Sleep(time.Millisecond) // no virtual time need have passed since the last heartbeat
 		if age, leading := last.Age(); leading || age <= 0 {
-			t.Errorf("the answer's age is %s, leading: %v", age, leading)
+			t.Errorf("the answer's age is %s, leading: %v; want more than 0 and false",
+				age, leading)
 		}
 		short := harness.Within(t, 300*time.Millisecond)
 		if _, _, err := last.Link(short, cluster.Linearizable, key); !errors.Is(err, cluster.ErrNoLeader) {
-			t.Errorf("linearizable read: %v", err)
+			t.Errorf("linearizable read: got %v, want ErrNoLeader", err)
 		}
 		if _, _, err := last.Link(short, cluster.Local, "unknown"); err == nil || errors.Is(err, fsm.ErrLinkNotFound) {
-			t.Errorf("a link that this node cannot know to be absent: %v", err)
+			t.Errorf("a link that this node cannot know to be absent: got %v, want an error other than ErrLinkNotFound",
+				err)
 		}
 		c.Restart("n1")
 		harness.MustCreate(t, last, harness.LinkTo("http://example.org/"))

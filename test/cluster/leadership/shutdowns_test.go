@@ -41,7 +41,7 @@ func TestShutdownsUnderLoad(t *testing.T) {
 			start := time.Now()
 			c.Stop(victim)
 			if took := time.Since(start); took > limit {
-				t.Errorf("round %d: %s stopped after %s", i, victim, took)
+				t.Errorf("round %d: %s stopped after %s, want at most %v", i, victim, took, limit)
 			}
 			l.Progress(20) // the stopped node falls behind
 			c.Restart(victim)
@@ -72,8 +72,9 @@ func TestAStoppingLeaderCausesOneElection(t *testing.T) {
 		}
 		c.Stop(leader)
 		time.Sleep(time.Second)
-		if c.Leader() != successor || strings.Contains(log.String(), "starting an election") {
-			t.Errorf("a follower has competed with %s, and %s leads:\n%s", successor, c.Leader(), log)
+		if want := "starting an election"; c.Leader() != successor || strings.Contains(log.String(), want) {
+			t.Errorf("a follower has competed with %s, and %s leads; want %s and no %q in log:\n%s",
+				successor, c.Leader(), successor, want, log)
 		}
 	})
 }

@@ -27,7 +27,7 @@ func TestTransfersToANodeThatIsAway(t *testing.T) {
 			<-time.After(4 * time.Second)
 			for range 3 {
 				if err := c.Node(leader).Transfer(harness.Patient(t), away); !errors.Is(err, cluster.ErrRefused) {
-					t.Errorf("transfer to a dead node: %v", err)
+					t.Errorf("transfer to a dead node: got %v, want ErrRefused", err)
 				}
 			}
 			c.Isolate(leader)
@@ -88,13 +88,13 @@ func TestTransferChoosesWhoIsThere(t *testing.T) {
 			begin := time.Now()
 			if err := c.Node(leader).Transfer(harness.Patient(t), id); !errors.Is(err, cluster.ErrRefused) ||
 				!strings.Contains(err.Error(), id) {
-				t.Errorf("to %s, which is down: %v", id, err)
+				t.Errorf("to %s, which is down: got %v; want ErrRefused with %q", id, err, id)
 			}
 			if err := c.Node(leader).Transfer(harness.Patient(t), ""); err != nil {
 				t.Errorf("%s leads, %s is down: %v", leader, id, err)
 			}
 			if took := time.Since(begin); took > 3*time.Second {
-				t.Errorf("the transfers took %s", took)
+				t.Errorf("the transfers took %s, want at most %v", took, 3*time.Second)
 			}
 			c.WaitLeaderOther(leader)
 			c.Restart(id)
@@ -125,11 +125,11 @@ func TestTransferChoosesOrObeys(t *testing.T) {
 			t.Errorf("%s leads, not %s", now, others[1])
 		}
 		if err := c.Node(leader).Transfer(harness.Patient(t), "n9"); !errors.Is(err, cluster.ErrUnknownNode) {
-			t.Errorf("to an unknown node: %v", err)
+			t.Errorf("to an unknown node: got %v, want ErrUnknownNode", err)
 		}
 		c.Kill(leader)
 		if err := c.Node(others[1]).Transfer(harness.Patient(t), leader); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("to a dead node: %v", err)
+			t.Errorf("to a dead node: got %v, want ErrRefused", err)
 		}
 		c.CheckWrites(t) // the leader is unchanged
 	})
@@ -215,10 +215,11 @@ func TestAFailedTransferDoesNotBlockOtherTargets(t *testing.T) {
 		err := c.Node(leader).Transfer(harness.Patient(t), others[0])
 		release()
 		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "timeout") {
-			t.Fatalf("transfer to a node whose disk hangs: %v", err)
+			t.Fatalf(`transfer to a node whose disk hangs: got %v, want ErrRefused with "timeout"`,
+				err)
 		}
 		if err := c.Node(leader).Transfer(harness.Patient(t), others[0]); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("the same transfer again: %v", err)
+			t.Errorf("the same transfer again: got %v, want ErrRefused", err)
 		}
 		if err := c.Node(leader).Transfer(harness.Patient(t), ""); err != nil {
 			t.Fatal(err)

@@ -41,11 +41,11 @@ func TestTwoRemovalsAtOnce(t *testing.T) {
 				removed++
 				c.Kill(others[i])
 			case !errors.Is(err, cluster.ErrRefused):
-				t.Errorf("remove %s: %v", others[i], err)
+				t.Errorf("remove %s: got %v, want ErrRefused", others[i], err)
 			}
 		}
 		if removed != 1 {
-			t.Fatalf("%d of two removals succeeded: %v", removed, errs)
+			t.Fatalf("%d of two removals succeeded: %v; want removed = 1", removed, errs)
 		}
 		c.CheckWrites(t)
 	})
@@ -69,7 +69,8 @@ func TestANodeIsRemovedWhileItIsPromoted(t *testing.T) {
 			}
 			<-time.After(time.Second)
 			if role, err := c.Role(t, "n2"); role != harness.Absent {
-				t.Errorf("removed %s after it joined: n2 is %s, %v", after, role, err)
+				t.Errorf("removed %s after it joined: n2 is %s, %v; want %q",
+					after, role, err, harness.Absent)
 			}
 		})
 	}
@@ -88,7 +89,8 @@ func TestAVoterWithoutRoomIsNotHealthy(t *testing.T) {
 		harness.WaitDiskFull(t, c.Node(others[0]), true)
 		err := c.Node(leader).Remove(harness.Patient(t), others[1], false)
 		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "disk full on "+others[0]) {
-			t.Errorf("remove %s, with a full disk on %s: %v", others[1], others[0], err)
+			t.Errorf("remove %s, with a full disk on %s: got %v; want ErrRefused with %q",
+				others[1], others[0], err, "disk full on "+others[0])
 		}
 		harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/"))
 
@@ -96,7 +98,7 @@ func TestAVoterWithoutRoomIsNotHealthy(t *testing.T) {
 			start := time.Now()
 			if err := c.Node(leader).Remove(harness.Within(t, deadline), others[1], true); !errors.Is(err, fsm.ErrOutcomeUnknown) &&
 				!errors.Is(err, cluster.ErrBusy) {
-				t.Errorf("by force: %v", err)
+				t.Errorf("by force: got %v, want ErrOutcomeUnknown or ErrBusy", err)
 			}
 			if took := time.Since(start); took > deadline+time.Second {
 				t.Errorf("by force, with a deadline of %s: took %s", deadline, took)
@@ -123,7 +125,7 @@ func TestANodeWithoutRoomIsNotPromoted(t *testing.T) {
 		c.WaitRole(t, "n2", harness.Nonvoter)
 		<-time.After(10 * time.Second)
 		if role, err := c.Role(t, "n2"); role != harness.Nonvoter {
-			t.Errorf("n2 has a full disk and is %s, %v", role, err)
+			t.Errorf("n2 has a full disk and is %s, %v; want %q", role, err, harness.Nonvoter)
 		}
 		harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 		disks.Fill(harness.DiskRoomy, "n2")
@@ -153,7 +155,7 @@ func TestALeaderWithoutAMajorityOfDisksStops(t *testing.T) {
 		start := time.Now()
 		c.Stop(leader)
 		if took := time.Since(start); took > 20*time.Second {
-			t.Errorf("stopping took %s", took)
+			t.Errorf("stopping took %s, want at most %v", took, 20*time.Second)
 		}
 	})
 }
@@ -181,7 +183,7 @@ func TestAJoinAtAnothersAddress(t *testing.T) {
 			}
 		}
 		if row, err := c.Node(leader).Machine().Node("n4"); row != nil || err != nil {
-			t.Errorf("n4 was recorded anyway: %v, %v", row, err)
+			t.Errorf("n4 was recorded anyway: got %v, %v; want nil and no error", row, err)
 		}
 		c.RunJoining("n5", func(cfg *cluster.Config) { cfg.NonVoter = true })
 		c.WaitRole(t, "n5", harness.Nonvoter)
@@ -209,8 +211,9 @@ func TestAMemberDoesNotMoveToWhereItIsNot(t *testing.T) {
 			DiskID:  row.DiskId,
 			Cluster: "nowhere:1",
 		})
-		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "does not answer") {
-			t.Errorf("move %s to an address where nobody listens: %v", row.Id, err)
+		if want := "does not answer"; !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), want) {
+			t.Errorf("move %s to an address where nobody listens: got %v, want ErrRefused with %q",
+				row.Id, err, want)
 		}
 		for _, n := range c.Status(t).Nodes {
 			if n.Cluster != harness.Addr(n.ID) {
@@ -235,7 +238,7 @@ func TestARepeatedJoinChangesNothing(t *testing.T) {
 		<-time.After(10 * time.Second)
 		for _, n := range c.Status(t).Nodes {
 			if n.HTTP != "http://"+n.ID+":8080" || (n.Role == cluster.RoleNonvoter) != (n.ID == "n4") {
-				t.Errorf("%+v", n)
+				t.Errorf("got %+v, want its own HTTP address, and only n4 as a non-voter", n)
 			}
 		}
 	})
@@ -253,8 +256,6 @@ func TestANodeThatNeverWasIsNotRemoved(t *testing.T) {
 		go func() { removed <- c.Node(through).Remove(harness.Patient(t), "n33", false) }()
 		<-time.After(20 * time.Millisecond)
 		c.Kill(leader)
-		if err := <-removed; !errors.Is(err, cluster.ErrUnknownNode) {
-			t.Error(err)
-		}
+		check.ErrorIs(t, <-removed, cluster.ErrUnknownNode)
 	})
 }

@@ -79,7 +79,7 @@ func TestACopyOfARunningNodeStaysRefused(t *testing.T) {
 		c.WaitFatal(t, "n3", "kgs cluster rejoin")
 		time.Sleep(2 * time.Second)
 		if leader := c.Leader(); leader != "" {
-			t.Errorf("%s leads", leader)
+			t.Errorf(`%s leads, want ""`, leader)
 		}
 		c.Stop("n3")
 		c.Restart("n1")
@@ -141,11 +141,11 @@ func TestACloneEndsAndItsOriginalStays(t *testing.T) {
 			t.Fatal("the clone runs")
 		}
 		if err := <-ended; !strings.Contains(err.Error(), "is a clone") {
-			t.Error(err)
+			t.Errorf(`got %v, want an error with "is a clone"`, err)
 		}
 		clone.Close()
 		if _, err := cluster.Rejoin(harness.Patient(t), cfg); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("the clone asks to replace its original: %v", err)
+			t.Errorf("the clone asks to replace its original: got %v, want ErrRefused", err)
 		}
 
 		// The way out that the message names.
@@ -358,7 +358,7 @@ func TestASurvivorAtAnotherAddress(t *testing.T) {
 				time.Sleep(5 * time.Second)
 				for _, id := range []string{"n1", "n2"} {
 					if err := c.Fatal(id); (err == nil) != outlived {
-						t.Errorf("%s has ended with: %v", id, err)
+						t.Errorf("%s: got the fatal error %v, want one: %t", id, err, !outlived)
 					}
 				}
 			})

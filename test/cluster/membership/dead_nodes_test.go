@@ -41,7 +41,8 @@ func TestDeadNodesAreRemoved(t *testing.T) {
 		<-time.After(15 * time.Second)
 		for id, want := range map[string]string{"n4": harness.Absent, "n5": harness.Nonvoter} {
 			if role, err := c.Role(t, id); role != want {
-				t.Errorf("n4 has been dead for 70 s and n5 has returned: %s is %s, %v", id, role, err)
+				t.Errorf("n4 has been dead for 70 s and n5 has returned: %s is %s, %v; want %s",
+					id, role, err, want)
 			}
 		}
 		c.Restart("n4")
@@ -52,16 +53,18 @@ func TestDeadNodesAreRemoved(t *testing.T) {
 		c.Kill("n3")
 		<-time.After(30 * time.Second)
 		if role, err := c.Role(t, "n5"); role != harness.Nonvoter {
-			t.Errorf("the time before n5 returned was counted: it is %s, %v", role, err)
+			t.Errorf("the time before n5 returned was counted: it is %s, %v; want %q",
+				role, err, harness.Nonvoter)
 		}
 		<-time.After(3 * time.Minute)
 		for id, want := range map[string]string{"n3": harness.Voter, "n5": harness.Absent} {
 			if role, err := c.Role(t, id); role != want {
-				t.Errorf("n3, one of three voters, and the non-voter are dead: %s is %s, %v", id, role, err)
+				t.Errorf("n3, one of three voters, and the non-voter are dead: %s is %s, %v; want %s",
+					id, role, err, want)
 			}
 		}
 		if n := counted(t, registry, "kgs_dead_nodes_removed_total"); n != 2 {
-			t.Errorf("%v removals were counted", n)
+			t.Errorf("%v removals were counted, want 2", n)
 		}
 		c.Restart("n3")
 		c.CheckWrites(t)

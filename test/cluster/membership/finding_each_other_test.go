@@ -108,10 +108,10 @@ func TestAJoinerMustAnswerAtItsAddress(t *testing.T) {
 		n2 := c.RunJoining("n2", func(cfg *cluster.Config) { cfg.ClusterAdvertise = "localhost:9080" })
 		time.Sleep(5 * time.Second)
 		if nodes := c.Status(t).Nodes; len(nodes) != 1 {
-			t.Errorf("members: %+v", nodes)
+			t.Errorf("members: got %+v, want 1 node", nodes)
 		}
-		if said := clusterCheck(n2); !strings.Contains(said, "--cluster-addr") {
-			t.Errorf("n2 says: %s", said)
+		if said, want := clusterCheck(n2), "--cluster-addr"; !strings.Contains(said, want) {
+			t.Errorf("n2 says: got %s, want %q in it", said, want)
 		}
 	})
 }
@@ -132,7 +132,7 @@ func TestAnEmptiedFounderWaitsForItsRemoval(t *testing.T) {
 		n1 := c.Run("n1")
 		c.WaitFatal(t, "n1", "kgs cluster replace n1")
 		if id := n1.Machine().ClusterID(); id != "" {
-			t.Errorf("n1 has formed cluster %s", id)
+			t.Errorf(`n1 has formed cluster %s, want ""`, id)
 		}
 		c.Stop("n1")
 		if err := c.Node("n2").Remove(harness.Patient(t), "n1", false); err != nil {
@@ -164,7 +164,7 @@ func TestAReplicaKeepsEmptyVotersFromFormingACluster(t *testing.T) {
 		for _, id := range voters {
 			c.WaitFatal(t, id, "another data directory")
 			if formed := c.Node(id).Machine().ClusterID(); formed != "" {
-				t.Errorf("%s is in the new cluster %s", id, formed)
+				t.Errorf(`%s is in the new cluster %s, want ""`, id, formed)
 			}
 		}
 	})

@@ -20,7 +20,8 @@ func noCluster(t *testing.T, c *harness.Cluster) {
 	for _, id := range c.Up() {
 		s, err := c.Node(id).Status(harness.Patient(t))
 		if err != nil || s.ClusterID != "" || s.Leader != "" || len(s.Nodes) != 0 {
-			t.Errorf("%s knows a cluster: %+v, %v", id, s, err)
+			t.Errorf("%s knows a cluster: got %+v, %v; want no ClusterID, no Leader, no nodes and no error",
+				id, s, err)
 		}
 	}
 }
@@ -45,7 +46,7 @@ func TestANewClusterIsReadyWithTheNewestCommands(t *testing.T) {
 				return !slices.ContainsFunc(n.Ready(), func(c cluster.Check) bool { return !c.OK })
 			})
 			if got := n.Machine().Version(); got != fsm.Version {
-				t.Errorf("%s is ready with commands of version %d", id, got)
+				t.Errorf("%s is ready with commands of version %d, want %v", id, got, fsm.Version)
 			}
 		}
 	})
@@ -69,7 +70,7 @@ func TestBootstrapNeedsAllNodes(t *testing.T) {
 		c.Run("n3")
 		c.WaitLeader()
 		if n := len(c.Status(t).Nodes); n != 3 {
-			t.Errorf("formed a cluster of %d nodes", n)
+			t.Errorf("formed a cluster of %d nodes, want 3", n)
 		}
 	})
 }
@@ -164,10 +165,11 @@ func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
 
 		err := a.Node("a1").Join(harness.Patient(t), cluster.JoinRequest{ID: "b1", Cluster: harness.Addr("b1")})
 		if !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("join through another cluster: %v", err)
+			t.Errorf("join through another cluster: got %v, want ErrRefused", err)
 		}
 		if after := a.Status(t); after.ClusterID != before.ClusterID || len(after.Nodes) != 1 {
-			t.Errorf("the members changed from %+v to %+v", before, after)
+			t.Errorf("the members changed from %+v to %+v, want ClusterID = %q and 1 node",
+				before, after, before.ClusterID)
 		}
 	})
 }
@@ -192,7 +194,8 @@ func TestADataDirectoryBelongsToOneNodeAndOneProcess(t *testing.T) {
 			n.Close()
 			t.Error("another node has opened the directory")
 		} else if !strings.Contains(err.Error(), `"n1"`) {
-			t.Errorf("the error does not name the owner: %v", err)
+			t.Errorf("the error does not name the owner: got %v, want an error with %q",
+				err, `"n1"`)
 		}
 		c.Restart("n1")
 		c.WaitLeader()
@@ -208,8 +211,8 @@ func TestTheSameAddressTwiceIsSaidSo(t *testing.T) {
 		if n, err := cluster.Open(second); err == nil {
 			n.Close()
 			t.Error("two nodes listen on one address")
-		} else if !strings.Contains(err.Error(), "choose another address") {
-			t.Error(err)
+		} else if want := "choose another address"; !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	})
 }

@@ -42,7 +42,7 @@ func TestOnlyAMemberAnswersForItself(t *testing.T) {
 					}
 				}
 				if leader := c.Leader(); leader != "" {
-					t.Errorf("%s leads", leader)
+					t.Errorf(`%s leads, want ""`, leader)
 				}
 			})
 		})

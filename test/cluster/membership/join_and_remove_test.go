@@ -25,7 +25,7 @@ func TestAFourthNodeJoinsAndIsPromoted(t *testing.T) {
 		c.CheckWrites(t)
 		for _, n := range c.Status(t).Nodes {
 			if n.HTTP != "http://"+n.ID+":8080" || !n.Healthy {
-				t.Errorf("%+v", n)
+				t.Errorf("got %+v, want HTTP = %q and Healthy = true", n, "http://"+n.ID+":8080")
 			}
 		}
 	})
@@ -44,7 +44,7 @@ func TestAnUnreachableNodeIsNotPromoted(t *testing.T) {
 		c.RunJoining("n3", nil)
 		c.WaitRole(t, "n3", harness.Voter) // the leader has considered all nodes for promotion
 		if role, err := c.Role(t, "n2"); role != harness.Nonvoter {
-			t.Errorf("n2 is %s, %v", role, err)
+			t.Errorf("n2 is %s, %v; want %q", role, err, harness.Nonvoter)
 		}
 	})
 }
@@ -61,10 +61,10 @@ func TestANonVoterStaysOneAcrossARestart(t *testing.T) {
 		c.RunJoining("n5", nil)
 		c.WaitRole(t, "n5", harness.Voter) // the leader has considered all nodes for promotion
 		if role, err := c.Role(t, "n4"); role != harness.Nonvoter {
-			t.Errorf("n4 is %s, %v", role, err)
+			t.Errorf("n4 is %s, %v; want %q", role, err, harness.Nonvoter)
 		}
 		if err := c.Node("n1").Transfer(harness.Patient(t), "n4"); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("transfer to a non-voter: %v", err)
+			t.Errorf("transfer to a non-voter: got %v, want ErrRefused", err)
 		}
 		c.CheckWrites(t)
 	})
@@ -87,10 +87,10 @@ func TestTheLeaderCanBeRemoved(t *testing.T) {
 		last := c.Up()[0]
 		keys.Add(last, harness.List(harness.MustTake(t, c.Node(last), 50))...)
 		if s := harness.Stats(t, c.Node(last)); s.Lost != 0 {
-			t.Errorf("%d keys lost", s.Lost)
+			t.Errorf("%d keys lost, want 0", s.Lost)
 		}
 		if err := c.Node(last).Remove(harness.Patient(t), last, false); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("remove the last voter: %v", err)
+			t.Errorf("remove the last voter: got %v, want ErrRefused", err)
 		}
 		c.CheckWrites(t)
 	})
@@ -105,14 +105,14 @@ func TestARemovalThatCostsTheMajorityIsRefused(t *testing.T) {
 		c.Kill(others[0])
 		for _, id := range []string{others[1], leader} {
 			if err := c.Node(leader).Remove(harness.Patient(t), id, false); !errors.Is(err, cluster.ErrRefused) {
-				t.Errorf("remove %s, one of two healthy nodes: %v", id, err)
+				t.Errorf("remove %s, one of two healthy nodes: got %v; want ErrRefused", id, err)
 			}
 		}
 		if err := c.Node(leader).Remove(harness.Patient(t), "n7", false); !errors.Is(err, cluster.ErrUnknownNode) {
-			t.Errorf("remove an unknown node: %v", err)
+			t.Errorf("remove an unknown node: got %v, want ErrUnknownNode", err)
 		}
 		if n := len(c.Status(t).Nodes); n != 3 {
-			t.Fatalf("%d nodes are left", n)
+			t.Fatalf("%d nodes are left, want 3", n)
 		}
 		c.Remove(t, others[0]) // the dead node can be removed
 		c.CheckWrites(t)
@@ -130,7 +130,8 @@ func TestARemovalByForce(t *testing.T) {
 		others := c.Followers(leader)
 		c.Kill(others[0])
 		if err := c.Node(leader).Remove(harness.Within(t, 2*time.Second), others[1], true); !errors.Is(err, fsm.ErrOutcomeUnknown) {
-			t.Fatalf("remove %s while %s is down: %v", others[1], others[0], err)
+			t.Fatalf("remove %s while %s is down: got %v, want ErrOutcomeUnknown",
+				others[1], others[0], err)
 		}
 		c.Restart(others[0])
 		if err := c.Node(leader).Remove(harness.Patient(t), others[1], false); err != nil { // repeated
@@ -141,7 +142,7 @@ func TestARemovalByForce(t *testing.T) {
 		c.CheckWrites(t)
 		c.Remove(t, others[0])
 		if err := c.Node(leader).Remove(harness.Patient(t), leader, true); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("remove the last voter: %v", err)
+			t.Errorf("remove the last voter: got %v, want ErrRefused", err)
 		}
 		c.CheckWrites(t)
 	})

@@ -27,7 +27,7 @@ func TestANodeThatLeavesHearsOfItsRemoval(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := <-left; !errors.As(err, new(*cluster.RefusedError)) {
-			t.Errorf("%s ended with: %v", gone, err)
+			t.Errorf("%s ended with: got %v, want a *cluster.RefusedError", gone, err)
 		}
 		c.Kill(gone)
 	})

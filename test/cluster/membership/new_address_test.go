@@ -32,7 +32,7 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 		c.CheckWrites(t)
 		for _, n := range c.Status(t).Nodes {
 			if n.ID == moved && (n.Cluster != cfg.ClusterAddr || !n.Healthy || n.Role == cluster.RoleNonvoter) {
-				t.Errorf("%+v", n)
+				t.Errorf("got %+v, want a healthy voter at %s", n, cfg.ClusterAddr)
 			}
 		}
 		c.TransferTo(t, moved)
@@ -67,10 +67,10 @@ func TestARepeatedJoinKeepsAddressAndVote(t *testing.T) {
 			Cluster:  harness.Addr("n2"),
 			NonVoter: true,
 		}); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("a voter joins as a non-voter: %v", err)
+			t.Errorf("a voter joins as a non-voter: got %v, want ErrRefused", err)
 		}
 		if row, err := n.Machine().Node("n2"); row.GetHttp() != proxy || row.GetNonVoter() {
-			t.Errorf("%v, %v", row, err)
+			t.Errorf("got %v, %v; want Http = %q and NonVoter = false", row, err, proxy)
 		}
 	})
 }

@@ -68,14 +68,15 @@ func TestARemovedNodeWaitsToBeReadmitted(t *testing.T) {
 					c.TransferTo(t, slices.DeleteFunc(c.Followers(leader), func(id string) bool { return id == gone })[0])
 					time.Sleep(wait)
 					if role, _ := c.Role(t, gone); role != harness.Absent || c.Fatal(gone) != nil {
-						t.Fatalf("%s is %s; %v", gone, role, c.Fatal(gone))
+						t.Fatalf("%s is %s; %v; want %q and no error",
+							gone, role, c.Fatal(gone), harness.Absent)
 					}
 					todo := "kgs cluster replace " + gone
 					if check := clusterCheck(n); !strings.Contains(check, todo) {
-						t.Errorf("its status says %q", check)
+						t.Errorf("its status says %q, want %q in it", check, todo)
 					}
 					if _, err := n.Authenticate(harness.Patient(t), "x"); err == nil || !strings.Contains(err.Error(), todo) {
-						t.Errorf("a request to it gets %v", err)
+						t.Errorf("a request to it gets %v, want an error with %q", err, todo)
 					}
 					if strings.Contains(audit.String(), gone) {
 						t.Errorf("before it joins, the audit log has %s", audit)
@@ -94,7 +95,7 @@ func TestARemovedNodeWaitsToBeReadmitted(t *testing.T) {
 				began := time.Now()
 				c.WaitRole(t, gone, harness.Voter)
 				if took := time.Since(began); took > 10*time.Second {
-					t.Errorf("it was a voter after %s", took)
+					t.Errorf("it was a voter after %s, want at most %v", took, 10*time.Second)
 				}
 				c.CheckWrites(t)
 				if clusterCheck(n) != "" || strings.Count(audit.String(), "node joins: node="+gone) != 1 {
@@ -125,7 +126,7 @@ func TestADeadNodeReturnsUnlessAnAdminRemovesIt(t *testing.T) {
 					t.Fatal(err)
 				}
 				if err := c.Node(c.Up()[0]).Remove(harness.Patient(t), gone, false); !errors.Is(err, cluster.ErrUnknownNode) {
-					t.Errorf("removed again: %v", err)
+					t.Errorf("removed again: got %v, want ErrUnknownNode", err)
 				}
 			}
 			c.Wipe(gone)
@@ -136,7 +137,7 @@ func TestADeadNodeReturnsUnlessAnAdminRemovesIt(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			if check := clusterCheck(n); !strings.Contains(check, fsm.ErrNodeBarred.Error()) {
-				t.Errorf("its status says %q", check)
+				t.Errorf("its status says %q, want %q in it", check, fsm.ErrNodeBarred.Error())
 			}
 		}
 	})
@@ -184,7 +185,8 @@ func TestARemovalKeepsOutANodeThatIsJoining(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		if role, _ := c.Role(t, gone); role != harness.Absent || !strings.Contains(clusterCheck(n), "replace "+gone) {
-			t.Errorf("%s is %s, its status says %q", gone, role, clusterCheck(n))
+			t.Errorf("%s is %s, its status says %q; want %q and %q in clusterCheck(n)",
+				gone, role, clusterCheck(n), harness.Absent, "replace "+gone)
 		}
 	})
 }
@@ -205,7 +207,7 @@ func TestARefusedJoinReadmitsNobody(t *testing.T) {
 		n := c.Node("n1")
 		for _, addr := range []string{"no port", harness.Addr("n2"), harness.Addr("n3")} {
 			if err := n.Join(harness.Patient(t), cluster.JoinRequest{ID: "n3", Cluster: addr}); !errors.Is(err, cluster.ErrRefused) {
-				t.Errorf("join at %s: %v", addr, err)
+				t.Errorf("join at %s: got %v, want ErrRefused", addr, err)
 			}
 			if row, err := n.Machine().Node("n3"); !row.GetBarred() {
 				t.Fatalf("after a join at %s: %v, %v", addr, row, err)
@@ -224,7 +226,8 @@ func TestARemovedInitialNodeWaitsToBeReadmitted(t *testing.T) {
 				n := c.Run(id)
 				time.Sleep(15 * time.Second)
 				if check := clusterCheck(n); c.Fatal(id) != nil || !strings.Contains(check, "replace "+id) {
-					t.Fatalf("status %q, fatal error %v", check, c.Fatal(id))
+					t.Fatalf("status %q, fatal error %v; want %q in it and no error",
+						check, c.Fatal(id), "replace "+id)
 				}
 				if err := c.Node("n2").Readmit(harness.Patient(t), id); err != nil {
 					t.Fatal(err)

@@ -54,7 +54,8 @@ func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 		for range 2 {
 			for _, method := range []string{http.MethodGet, http.MethodPost} {
 				if status := statusWithout(t, c.Node("n4"), method); status != http.StatusUnauthorized {
-					t.Errorf("%s through the added node: status %d", method, status)
+					t.Errorf("%s through the added node: status %d, want %v",
+						method, status, http.StatusUnauthorized)
 				}
 			}
 			c.Kill("n4")
@@ -71,7 +72,7 @@ func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 		}
 		awaitRule(false)
 		if status := statusWithout(t, c.Node("n4"), http.MethodPost); status != http.StatusCreated {
-			t.Errorf("no node requires tokens: status %d", status)
+			t.Errorf("no node requires tokens: status %d, want %v", status, http.StatusCreated)
 		}
 	})
 }

@@ -363,7 +363,7 @@ func TestADeclaredCopyIsAnotherCluster(t *testing.T) {
 		}
 		id := stopped.DeclareCopy()
 		if err := stopped.Recover(cluster.Floors{}); err != nil || stopped.Close() != nil {
-			t.Fatal(err)
+			t.Fatalf("Recover = %v, want no error from it or from Close", err)
 		}
 		copied := c.Run("n3")
 		harness.MustCreate(t, copied, harness.LinkTo("http://example.com/"))

@@ -51,7 +51,8 @@ func TestARemovalThatIsNotWritten(t *testing.T) {
 		others := c.Followers(old)
 		fails.Store(true)
 		if err := c.Node(old).Remove(harness.Within(t, 100*time.Millisecond), others[1], false); err == nil || fails.Load() {
-			t.Fatalf("removed: %v", err)
+			t.Fatalf("Remove = %v and the planned failure is pending: %t; want an error and false",
+				err, fails.Load())
 		}
 		harness.MustCreate(t, c.Node(c.WaitLeaderOther(old)), harness.LinkTo("http://example.com/"))
 		<-time.After(time.Second)
@@ -83,7 +84,7 @@ func TestARemovalOnFullDisks(t *testing.T) {
 		disks.Fill(harness.DiskRoomy, c.Up()...)
 		c.WaitReady(t)
 		if role, err := c.Role(t, "n2"); role != harness.Voter {
-			t.Errorf("n2 is %s, %v", role, err)
+			t.Errorf("n2 is %s, %v; want %q", role, err, harness.Voter)
 		}
 	})
 }

@@ -48,17 +48,19 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 		<-time.After(time.Second) // the killed nodes are closed by then
 		recovered := harness.Recover(t, c.Config(survivor))
 		if len(recovered.Members) != 1 || recovered.Members[0].ID != survivor {
-			t.Fatalf("recovered: %+v", recovered)
+			t.Fatalf("recovered: got %+v, want 1 member and Members[0].ID = %q",
+				recovered, survivor)
 		}
 		if recovered.LastTerm < 1000 {
-			t.Errorf("recovered in term %d, which the lost nodes could reach, too", recovered.LastTerm)
+			t.Errorf("recovered in term %d, which the lost nodes could reach, too; want at least 1000",
+				recovered.LastTerm)
 		}
 
 		c.Restart(survivor)
 		c.WaitLeader()
 		_, link, err := c.Node(survivor).Link(harness.Patient(t), cluster.Linearizable, known)
-		if err != nil || link.Url != "http://example.com/known" {
-			t.Errorf("%v, %v", link, err)
+		if want := "http://example.com/known"; err != nil || link.Url != want {
+			t.Errorf("got %v, %v; want Url = %q and no error", link, err, want)
 		}
 		for range 20 {
 			take(survivor, 2000)
@@ -67,7 +69,8 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 		c.Restart(leader)
 		<-time.After(10 * time.Second)
 		if err := c.Fatal(leader); !errors.As(err, new(*cluster.RefusedError)) {
-			t.Errorf("the lost %s came back with its data: %v", leader, err)
+			t.Errorf("the lost %s came back with its data: got %v, want a *cluster.RefusedError",
+				leader, err)
 		}
 		c.Kill(leader)
 		c.Wipe(leader)
@@ -144,7 +147,7 @@ func TestRecoveryOfAStateAheadOfItsLog(t *testing.T) {
 			<-time.After(time.Second)
 		}
 		if nodes, err := c.Node(survivor).Machine().Nodes(); err != nil || len(nodes) != 1 {
-			t.Errorf("the nodes are %v, %v", nodes, err)
+			t.Errorf("the nodes are %v, %v; want 1 node and no error", nodes, err)
 		}
 	})
 }
@@ -182,8 +185,10 @@ func TestALostNodeWithALongerLogIsRefused(t *testing.T) {
 		if err := c.Fatal(survivor); err != nil {
 			t.Errorf("the survivor has failed: %v", err)
 		}
-		if _, link, err := c.Node(survivor).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != "http://example.com/since" {
-			t.Errorf("a link that the survivor acknowledged: %v, %v", link, err)
+		want := "http://example.com/since"
+		if _, link, err := c.Node(survivor).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != want {
+			t.Errorf("a link that the survivor acknowledged: got %v, %v; want Url = %q and no error",
+				link, err, want)
 		}
 	})
 }
@@ -227,7 +232,7 @@ func TestRecoveryOfANodeThatIsNotRegistered(t *testing.T) {
 		check.AwaitTrue(t, "the first state", func() bool { return m.ClusterID() != "" })
 		c.Isolate("n3")
 		if row, err := m.Node("n3"); row != nil || err != nil {
-			t.Fatalf("the node is registered: %v, %v", row, err)
+			t.Fatalf("the node is registered: got %v, %v; want nil and no error", row, err)
 		}
 		<-time.After(5 * time.Second)
 		leader := c.WaitLeaderOther("n3")
@@ -265,7 +270,7 @@ func TestRecoveryIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := stopped.Recover(cluster.Floors{}); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("recovered the only member: %v", err)
+			t.Errorf("recovered the only member: got %v, want ErrRefused", err)
 		}
 		if err := stopped.Close(); err != nil {
 			t.Fatal(err)

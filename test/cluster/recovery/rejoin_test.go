@@ -21,7 +21,7 @@ func damageFiles(t *testing.T, pattern string, part func(size int) (from, to int
 	t.Helper()
 	files, err := filepath.Glob(pattern)
 	if err != nil || len(files) == 0 {
-		t.Fatalf("%s: %v, %v", pattern, files, err)
+		t.Fatalf("%s: got %v, %v; want some files and no error", pattern, files, err)
 	}
 	for _, name := range files {
 		data, err := os.ReadFile(name)
@@ -79,17 +79,18 @@ func TestADamagedNodeRejoins(t *testing.T) {
 				rejoins(t, c, victim, made)
 				kept, err := filepath.Glob(c.Dir(victim) + "/damaged-*/node.json")
 				if err != nil || len(kept) != 1 {
-					t.Fatalf("kept: %v, %v", kept, err)
+					t.Fatalf("kept: got %v, %v; want len(kept) = 1 and no error", kept, err)
 				}
 				if now, err := os.ReadFile(kept[0]); string(now) != string(before) {
 					t.Errorf("%s: %s, %v; want %s", kept[0], now, err, before)
 				}
 				// Otherwise, a directory that loses its state later would look like one that never had any.
 				if now, err := os.ReadFile(filepath.Join(c.Dir(victim), "node.json")); err != nil || strings.Contains(string(now), "replaces") {
-					t.Errorf("the identity still names the replaced node: %s, %v", now, err)
+					t.Errorf(`the identity still names the replaced node: got %s, %v; want no "replaces" in it and no error`,
+						now, err)
 				}
 				if _, err := os.Stat(c.Dir(victim) + "/rejoin.json"); !errors.Is(err, os.ErrNotExist) {
-					t.Errorf("temporary files remain: %v", err)
+					t.Errorf("temporary files remain: got %v, want ErrNotExist", err)
 				}
 				c.Kill(victim)
 				c.RunWith(c.Config(victim)) // with the configuration from before the damage
@@ -116,12 +117,13 @@ func TestANodeThatHasLostItsLogRejoins(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := c.TryRun(c.Config(victim)); !errors.Is(err, cluster.ErrLogCorrupt) {
-			t.Fatalf("start: %v", err)
+			t.Fatalf("start: got %v, want ErrLogCorrupt", err)
 		}
 		c.Net.Up(victim)
 		rejoins(t, c, victim, made)
 		if logs, err := filepath.Glob(c.Dir(victim) + "/damaged-*/raft"); len(logs) > 0 || err != nil {
-			t.Errorf("an empty log has taken the place of the lost one: %v, %v", logs, err)
+			t.Errorf("an empty log has taken the place of the lost one: got %v, %v; want no logs and no error",
+				logs, err)
 		}
 	})
 }
@@ -164,19 +166,20 @@ func TestASoundNodeIsNotWiped(t *testing.T) {
 		c.WaitRegistered(t)
 		victim := c.Followers(c.WaitLeader())[0]
 		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); err == nil || !strings.Contains(err.Error(), "in use") {
-			t.Errorf("while the node is running: %v", err)
+			t.Errorf(`while the node is running: got %v, want an error with "in use"`, err)
 		}
 		c.Stop(victim)
 		c.Net.Up(victim)
 		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) ||
 			!strings.Contains(err.Error(), "not damaged") {
-			t.Errorf("after the node has stopped: %v", err)
+			t.Errorf(`after the node has stopped: got %v, want ErrRefused with "not damaged"`, err)
 		}
 		cfg := c.Config(victim)
 		cfg.DataDir += "-elsewhere"
+		want := "nothing is damaged"
 		if _, err := cluster.Rejoin(harness.Patient(t), cfg); err == nil ||
-			!strings.Contains(err.Error(), "nothing is damaged") {
-			t.Errorf("a missing directory: %v", err)
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("a missing directory: got %v, want an error with %q", err, want)
 		}
 		c.Restart(victim)
 		c.CheckWrites(t)
@@ -218,7 +221,7 @@ func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
 		c.Net.Up(victim)
 		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) ||
 			!strings.Contains(err.Error(), advice) {
-			t.Fatalf("without the removal: %v", err)
+			t.Fatalf("without the removal: got %v, want ErrRefused with %q", err, advice)
 		}
 		c.Remove(t, victim)
 		rejoins(t, c, victim, nil)
@@ -230,12 +233,13 @@ func givenUp(t *testing.T, c *harness.Cluster, victim string) (plan map[string]s
 	t.Helper()
 	c.Isolate(victim)
 	defer c.Heal()
+	want := "takes this node back"
 	if _, err := cluster.Rejoin(harness.Within(t, 5*time.Second), c.Config(victim)); err == nil ||
-		!strings.Contains(err.Error(), "takes this node back") {
-		t.Fatalf("without other nodes: %v", err)
+		!strings.Contains(err.Error(), want) {
+		t.Fatalf("without other nodes: got %v, want an error with %q", err, want)
 	}
 	if kept, _ := filepath.Glob(c.Dir(victim) + "/damaged-*"); len(kept) != 0 {
-		t.Fatalf("the data was moved: %v", kept)
+		t.Fatalf("the data was moved: got %v, want none", kept)
 	}
 	data, err := os.ReadFile(filepath.Join(c.Dir(victim), "rejoin.json"))
 	if err = errors.Join(err, json.Unmarshal(data, &plan)); err != nil {
@@ -294,10 +298,10 @@ func TestARejoinStaysInsideItsDirectory(t *testing.T) {
 		c.RunWith(cfg)
 		c.CheckLinks(t, made)
 		if beside, _ := filepath.Glob(link + "?*"); len(beside) > 0 {
-			t.Errorf("beside the directory: %v", beside)
+			t.Errorf("beside the directory: got %v, want none", beside)
 		}
 		if kept, _ := filepath.Glob(c.Dir(victim) + "/damaged-*/raft"); len(kept) != 1 {
-			t.Errorf("kept: %v", kept)
+			t.Errorf("kept: got %v, want exactly 1", kept)
 		}
 	})
 }

@@ -49,7 +49,7 @@ func TestARepairKnowsMembersThatJoinedInLostEntries(t *testing.T) {
 		c.Kill("n1")
 		<-time.After(time.Second)
 		if members := openDamaged(t, c.Config("n1"), lose("raft")).Survivor().Members; len(members) != 2 || members[1].Cluster == "" {
-			t.Errorf("members: %+v", members)
+			t.Errorf("members: got %+v, want 2 members and members[1].Cluster set", members)
 		}
 	})
 }

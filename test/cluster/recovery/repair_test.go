@@ -80,7 +80,7 @@ func repairNode(t *testing.T, cfg cluster.Config) cluster.Damage {
 	}
 	defer stopped.Close()
 	if found := stopped.Survivor(); found.Damage == nil || found.Node != cfg.NodeID || found.Cluster == "" {
-		t.Fatalf("found %+v", found)
+		t.Fatalf("found %+v; want Damage set, Node = %q and Cluster set", found, cfg.NodeID)
 	}
 	for path, content := range raftFiles(t, cfg.DataDir) { // bbolt commits when it opens a file
 		if was, ok := before[path]; !ok || was != content && filepath.Base(path) != "vote.db" {
@@ -155,7 +155,7 @@ func TestP1_TheOnlyMemberIsRepaired(t *testing.T) {
 				}
 				if !c.starts {
 					if damage := repairNode(t, nodes.Config("n1")); damage.Lossy != (c.lost != nil) {
-						t.Errorf("%+v", damage)
+						t.Errorf("got %+v, want Lossy = %v", damage, c.lost != nil)
 					}
 				}
 				n = nodes.Restart("n1")
@@ -200,9 +200,10 @@ func TestP1_ALastSurvivorWithoutItsLogIsRecovered(t *testing.T) {
 		if err := errors.Join(lose("raft")(c.Dir(survivor)), lose("*.json")(c.Dir(other))); err != nil {
 			t.Fatal(err)
 		}
+		want := "several members"
 		if _, err := cluster.OpenStopped(c.Config(other)); err == nil ||
-			!strings.Contains(err.Error(), "several members") {
-			t.Errorf("a member without an identity: %v", err)
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("a member without an identity: got %v, want an error with %q", err, want)
 		}
 		repairNode(t, c.Config(survivor))
 		n := c.Restart(survivor)
@@ -225,9 +226,10 @@ func TestALostStateWithADamagedLogIsNotRepaired(t *testing.T) {
 		if err := errors.Join(err, lose("state")(c.Dir("n1")), garble("raft/log/*.wal", "example.co")(c.Dir("n1"))); err != nil {
 			t.Fatal(err)
 		}
+		want := "restore a backup"
 		if _, err := cluster.OpenStopped(c.Config("n1")); err == nil ||
-			!strings.Contains(err.Error(), "restore a backup") {
-			t.Error(err)
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	})
 }

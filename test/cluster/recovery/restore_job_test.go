@@ -146,7 +146,7 @@ func TestP1_RestoreJobOutlivesItsNode(t *testing.T) {
 		meanwhile := linked(t, r.Node(other), 3)
 		keys.Add("meanwhile", append(harness.List(harness.MustTake(t, r.Node(other), 100)), meanwhile...)...)
 		if again := r.start(other).Job; again.ID() != id || !again.Preparing() {
-			t.Errorf("a repeated request got %v", again)
+			t.Errorf("a repeated request got %v, want ID() = %q and Preparing() = true", again, id)
 		}
 		r.Kill(leader)
 		job := r.ends(id, pb.RestoreJob_NONE)
@@ -158,10 +158,11 @@ func TestP1_RestoreJobOutlivesItsNode(t *testing.T) {
 			!again.Replayed ||
 			again.Index != job.EndIndex ||
 			again.Restored.LinksLost != 4 {
-			t.Errorf("a repeated request after %v got %v", job, again)
+			t.Errorf("a repeated request after %v got %v; want Replayed = true, Index = %d and Restored.LinksLost = 4",
+				job, again, job.EndIndex)
 		}
 		if _, err := r.Node(other).CancelRestore(harness.Patient(t), id); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("canceled too late: %v", err)
+			t.Errorf("canceled too late: got %v, want ErrRefused", err)
 		}
 	})
 }
@@ -173,18 +174,18 @@ func TestRestoreJobFails(t *testing.T) {
 		id := r.start("n1").Job.ID()
 		r.await(cluster.RestoreJob.Preparing)
 		if found, err := r.Node("n2").CancelRestore(harness.Patient(t), id); !found || err != nil {
-			t.Fatal(found, err)
+			t.Fatalf("got %v, %v; want true and no error", found, err)
 		}
 		r.ends(id, pb.RestoreJob_CANCELED)
 
 		if _, err := harness.Restore(harness.Within(t, time.Second), r.Node("n3"), r.file, cluster.RestoreRequest{}); !errors.Is(err, fsm.ErrOutcomeUnknown) {
-			t.Fatalf("a caller that stops waiting: %v", err)
+			t.Fatalf("a caller that stops waiting: got %v, want ErrOutcomeUnknown", err)
 		}
 		r.ends(r.await(cluster.RestoreJob.Preparing).ID(), pb.RestoreJob_INTERRUPTED)
 
 		r.before("prepare", func() error { return syscall.ENOSPC })
 		if job := r.ends(r.start("n2").Job.ID(), pb.RestoreJob_NOT_PREPARED); !strings.Contains(job.Detail, "no space") {
-			t.Errorf("the reason is %q", job.Detail)
+			t.Errorf(`the reason is %q, want "no space" in it`, job.Detail)
 		}
 		r.before("prepare", nil)
 
@@ -207,7 +208,7 @@ func TestRestoreRightAfterACanceledOne(t *testing.T) {
 		id := r.start("n1").Job.ID()
 		synctest.Wait()
 		if _, err := r.Node("n1").StartRestore(harness.Patient(t), bytes.NewReader(r.file), cluster.RestoreRequest{}); !errors.Is(err, cluster.ErrRefused) {
-			t.Errorf("a second restore: %v", err)
+			t.Errorf("a second restore: got %v, want ErrRefused", err)
 		}
 		if _, err := r.Node("n1").CancelRestore(harness.Patient(t), id); err != nil {
 			t.Fatal(err)
@@ -264,7 +265,7 @@ func TestRepeatedRestoreFailsWhileItsJobContinues(t *testing.T) {
 		r.before("stage", nil)
 		r.ends(id, pb.RestoreJob_NONE)
 		if !errors.Is(err, fsm.ErrOutcomeUnknown) {
-			t.Errorf("the backup is restored, but the caller got: %v", err)
+			t.Errorf("the backup is restored, but the caller got: %v; want ErrOutcomeUnknown", err)
 		}
 	})
 }

@@ -44,16 +44,17 @@ func gone(t *testing.T, c *harness.Cluster, keys ...string) {
 		n := c.Node(id)
 		for _, key := range keys {
 			if _, _, err := n.Link(harness.Patient(t), cluster.Linearizable, key); !errors.Is(err, fsm.ErrLinkNotFound) {
-				t.Errorf("%s through %s: %v", key, id, err)
+				t.Errorf("%s through %s: got %v, want ErrLinkNotFound", key, id, err)
 			}
 			if o := harness.Create(harness.Patient(t), n, harness.AliasTo(key, "http://example.com/"), nil); !errors.Is(o.Err, fsm.ErrAliasTaken) {
-				t.Errorf("%s as an alias: %v", key, o.Err)
+				t.Errorf("%s as an alias: got %v, want ErrAliasTaken", key, o.Err)
 			}
 			taken := &pb.CreateLink{TakenKey: key, Link: &pb.Link{Url: "http://example.com/"}}
 			if o := harness.Create(harness.Patient(t), n, taken, nil); !errors.Is(o.Err, fsm.ErrKeyNotTaken) &&
 				!errors.Is(o.Err, fsm.ErrKeyBound) &&
 				!errors.Is(o.Err, fsm.ErrNotInKeyspace) {
-				t.Errorf("%s as a taken key: %v", key, o.Err)
+				t.Errorf("%s as a taken key: got %v, want ErrKeyNotTaken or ErrKeyBound or ErrNotInKeyspace",
+					key, o.Err)
 			}
 		}
 	}
@@ -80,7 +81,8 @@ func allWays(t *testing.T, n *cluster.Node, mark uint64, once string) (keys []st
 		if err != nil ||
 			state.Position < mark ||
 			state.Row.GetPurpose() != pb.Purpose_LEASE && state.Row.GetPurpose() != pb.Purpose_RETURNED {
-			t.Errorf("%s, after a restore that burned all below %d: %+v, %v", keys[i], mark, state, err)
+			t.Errorf("%s, after a restore that burned all below %d: got %+v, %v; want Position >= %d, Row.Purpose = %v or %v and no error",
+				keys[i], mark, state, err, mark, pb.Purpose_LEASE, pb.Purpose_RETURNED)
 		}
 	}
 	return keys
@@ -114,7 +116,8 @@ func TestP1_RestoreNeverReissues(t *testing.T) {
 		for round, through := range []string{follower, leader} {
 			told := harness.MustRestore(t, c.Node(through), file)
 			if told.Links != 6 || told.LinksLost != []uint64{7, 3*23 + 2}[round] || told.Keyspaces[0].Burned == 0 {
-				t.Errorf("the restore reported %v", told)
+				t.Errorf("the restore reported %v; want Links = 6, LinksLost = %d and Keyspaces[0].Burned != 0",
+					told, []uint64{7, 3*23 + 2}[round])
 			}
 			for _, id := range c.Up() {
 				keys.Add(id, allWays(t, c.Node(id), told.Keyspaces[0].HighWaterMark, fmt.Sprint(id, round))...)
@@ -122,7 +125,8 @@ func TestP1_RestoreNeverReissues(t *testing.T) {
 			gone(t, c, append([]string{"late", aliasKey}, lost...)...)
 			for _, receipt := range []cluster.Keys{early, late} {
 				if o := c.Node(follower).ReturnKeys(harness.Patient(t), "", receipt.Receipt, harness.List(receipt)[:2], nil); !errors.Is(o.Err, fsm.ErrNotReturnable) {
-					t.Errorf("a receipt from before the restore: %v", o.Err)
+					t.Errorf("a receipt from before the restore: got %v, want ErrNotReturnable",
+						o.Err)
 				}
 				gone(t, c, harness.List(receipt)[:round]...)
 				harness.MustCreate(t, c.Node(follower), &pb.CreateLink{TakenKey: harness.List(receipt)[round], Link: &pb.Link{Url: "http://example.com/"}})
@@ -240,7 +244,7 @@ func TestRestoreOfABadFileChangesNothing(t *testing.T) {
 				"damaged":    {bytes.NewReader(damaged), fsm.ErrBackup},
 			} {
 				if _, err := n.RestoreBackup(harness.Patient(t), attempt.r, cluster.RestoreRequest{}); !errors.Is(err, attempt.want) {
-					t.Errorf("%s at %d: %v", what, at, err)
+					t.Errorf("%s at %d: got %v, want %v", what, at, err, attempt.want)
 				}
 			}
 		}
@@ -253,7 +257,7 @@ func TestRestoreOfABadFileChangesNothing(t *testing.T) {
 		left := filepath.Join(c.Dir("n1"), "restore-cut-short")
 		spools := func() string { return fmt.Sprint(filepath.Glob(filepath.Join(c.Dir("n1"), "restore-*"))) }
 		if got := spools(); got != "[] <nil>" {
-			t.Errorf("left in the data directory: %s", got)
+			t.Errorf(`left in the data directory: got %s, want "[] <nil>"`, got)
 		}
 		if err := os.WriteFile(left, file[:5000], 0o600); err != nil {
 			t.Fatal(err)
@@ -261,7 +265,7 @@ func TestRestoreOfABadFileChangesNothing(t *testing.T) {
 		c.Kill("n1") // during a restore
 		c.Restart("n1")
 		if got := spools(); got != "[] <nil>" {
-			t.Errorf("left in the data directory after a restart: %s", got)
+			t.Errorf(`left in the data directory after a restart: got %s, want "[] <nil>"`, got)
 		}
 	})
 }
@@ -283,12 +287,13 @@ func TestRestoreOfAnotherClustersBackup(t *testing.T) {
 		c.WaitNewestCommands(t)
 		if _, err := harness.Restore(harness.Patient(t), c.Node(follower), file, cluster.RestoreRequest{}); !errors.Is(err, fsm.ErrRestoreRefused) ||
 			!strings.Contains(err.Error(), "floor") {
-			t.Errorf("without a floor: %v", err)
+			t.Errorf(`without a floor: got %v, want ErrRestoreRefused with "floor"`, err)
 		}
 		request := cluster.RestoreRequest{Floors: cluster.Floors{Others: 30_000_000}, IdempotencyKey: "once"}
 		done, err := harness.Restore(harness.Patient(t), c.Node(follower), file, request)
 		if err != nil || !done.Restored.Adopted || done.Restored.Keyspaces[0].HighWaterMark != 30_000_000 {
-			t.Fatalf("with a floor: %v, %v", done.Restored, err)
+			t.Fatalf("with a floor: got %v, %v; want Adopted = true, Keyspaces[0].HighWaterMark = 30_000_000 and no error",
+				done.Restored, err)
 		}
 		for _, id := range c.Up() { // takes keys in every way, now with the old cluster's permutation
 			fresh := allWays(t, c.Node(id), request.Floors.Others, id)
@@ -305,7 +310,8 @@ func TestRestoreOfAnotherClustersBackup(t *testing.T) {
 			}
 		}
 		if again, err := harness.Restore(harness.Patient(t), c.Node(leader), file, request); err != nil || !again.Replayed || again.Index != done.Index {
-			t.Errorf("retry of the restore: %+v, %v", again, err)
+			t.Errorf("retry of the restore: got %+v, %v; want Replayed = true, Index = %d and no error",
+				again, err, done.Index)
 		}
 		request.Owner = "another admin"
 		if again, err := harness.Restore(harness.Patient(t), c.Node(leader), file, request); err != nil || again.Replayed {
@@ -344,7 +350,7 @@ func TestP10_ARestoreThatFailsSaysWhatItKnows(t *testing.T) {
 			c.Heal()
 			_, _, found := c.Node(c.WaitLeader()).Link(harness.Patient(t), cluster.Linearizable, alias)
 			if found != nil && !errors.Is(found, fsm.ErrLinkNotFound) {
-				t.Fatal(found)
+				t.Fatalf("got %v, want no error or ErrLinkNotFound", found)
 			}
 			switch restored := found != nil; {
 			case err == nil && !restored:

@@ -47,7 +47,7 @@ func TestBulkDeleteWhileTheLeaderDies(t *testing.T) {
 				Next  string `json:"next_cursor"`
 			}
 			if err := json.Unmarshal(w.Body.Bytes(), &step); err != nil || w.Code != 200 {
-				t.Fatal(w.Body, err)
+				t.Fatalf("%v, %v; want w.Code = 200 and no error", w.Body, err)
 			}
 			deleted, cursor = deleted+step.Count, step.Next
 		}

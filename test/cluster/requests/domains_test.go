@@ -56,7 +56,8 @@ func TestDomainsWhileTheLeaderDies(t *testing.T) {
 		if err != nil ||
 			len(rows) != 1+cap(added) ||
 			slices.ContainsFunc(rows[1:], func(d *pb.Domain) bool { return d.Links != 3 }) {
-			t.Errorf("domains %v: %v", rows, err)
+			t.Errorf("got %v, %v; want %d domains, and 3 links in each added one",
+				rows, err, 1+cap(added))
 		}
 	})
 }

@@ -85,18 +85,18 @@ func TestFindIfExistsHasNoRace(t *testing.T) {
 			}
 			all.Wait()
 			if len(keys) != 1 {
-				t.Fatalf("links to one page: %v", keys)
+				t.Fatalf("links to one page: got %v, want 1 key", keys)
 			}
 			for key, created := range keys {
 				if created != 1 {
-					t.Errorf("%s was created %d times", key, created)
+					t.Errorf("%s was created %d times, want 1", key, created)
 				}
 			}
 		}
 		spent := spending(t, c)
 		for range 20 {
 			if o := find(harness.Patient(t), c.Node("n2"), "http://example.com/3"); !o.Found {
-				t.Fatal(o)
+				t.Fatalf("got %+v, want Found = true", o)
 			}
 		}
 		spent(0)
@@ -152,16 +152,16 @@ func TestFindIfExistsAmongManyLinks(t *testing.T) {
 					c.Kill(leader)
 				}
 				if o := <-found; o.Err != nil || o.Key != last.Key || !o.Found {
-					t.Fatalf("%+v", o)
+					t.Fatalf("got %+v; want Key = %q, Found = true and no error", o, last.Key)
 				}
 				if !kill { // a killed leader loses its buffered keys
 					spent(0)
 				}
 				if o := find(harness.Patient(t), front, "http://example.com/new"); o.Err != nil || o.Found {
-					t.Errorf("%+v", o)
+					t.Errorf("got %+v, want Found = false and no error", o)
 				}
 				if got := harness.CountLinks(t, front); got != len(all)+1 {
-					t.Errorf("%d links", got)
+					t.Errorf("%d links, want %d", got, len(all)+1)
 				}
 			})
 		})
@@ -195,7 +195,7 @@ func TestFindIfExistsAmongVeryManyLinks(t *testing.T) {
 				break
 			}
 			if !errors.Is(o.Err, fsm.ErrURLsNotIndexed) || busy == 10 {
-				t.Fatalf("%+v", o)
+				t.Fatalf("got %+v, want busy != 10 and ErrURLsNotIndexed", o)
 			}
 		}
 		if busy == 0 && c.Status(t).Term == term { // a new leader continues where the old one stopped

@@ -68,16 +68,16 @@ func TestP3_ADeletedLinkStaysDeletedAndItsKeyUsed(t *testing.T) {
 		}
 		for _, id := range c.Up() {
 			if _, _, err := c.Node(id).Link(harness.Patient(t), cluster.Linearizable, key); !errors.Is(err, fsm.ErrLinkDeleted) {
-				t.Errorf("on %s: %v", id, err)
+				t.Errorf("on %s: got %v, want ErrLinkDeleted", id, err)
 			}
 		}
 		o := harness.Create(harness.Patient(t), c.Node("n3"), harness.AliasTo(key, "http://example.org/"), nil)
 		if !errors.Is(o.Err, fsm.ErrAliasTaken) {
-			t.Errorf("its key as an alias: %v", o.Err)
+			t.Errorf("its key as an alias: got %v, want ErrAliasTaken", o.Err)
 		}
 		o = harness.Create(harness.Patient(t), c.Node("n3"), &pb.CreateLink{TakenKey: key, Link: &pb.Link{Url: "http://example.org/"}}, nil)
 		if !errors.Is(o.Err, fsm.ErrKeyBound) {
-			t.Errorf("its key bound again: %v", o.Err)
+			t.Errorf("its key bound again: got %v, want ErrKeyBound", o.Err)
 		}
 	})
 }

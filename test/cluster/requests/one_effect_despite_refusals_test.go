@@ -76,7 +76,7 @@ func TestP5_FrontEndRepeatsWhenNoKeyIsLeft(t *testing.T) {
 		c.Heal()
 		o := <-outcome
 		if o.Err != nil || o.Replayed {
-			t.Fatalf("%+v", o)
+			t.Fatalf("got %+v, want Replayed = false and no error", o)
 		}
 		c.CheckLinks(t, map[string]string{o.Key: link.Link.Url})
 	})
@@ -96,7 +96,7 @@ func TestP5_ARepeatIsAnsweredOnAFullDisk(t *testing.T) {
 			t.Errorf("%+v, want %+v", o, first)
 		}
 		if o := harness.Create(harness.Patient(t), n, link, harness.Idem("second")); !errors.Is(o.Err, cluster.ErrDiskFull) {
-			t.Errorf("a new request: %+v", o)
+			t.Errorf("a new request: got %+v, want ErrDiskFull", o)
 		}
 	})
 }
@@ -121,7 +121,8 @@ func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 		must := func(request string) {
 			t.Helper()
 			if w := send(request, request); w.Code >= http.StatusMultipleChoices {
-				t.Fatalf("%s: %d %s", request, w.Code, w.Body)
+				t.Fatalf("%s: got %d %s; want w.Code < %v",
+					request, w.Code, w.Body, http.StatusMultipleChoices)
 			}
 		}
 		must(`POST /v1/domains {"name":"old.example"}`)
@@ -141,7 +142,8 @@ func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 		for _, request := range requests {
 			if w := send(request, request); w.Code >= http.StatusMultipleChoices ||
 				w.Header().Get("Idempotent-Replay") != "true" {
-				t.Errorf("%s, repeated: %d %s", request, w.Code, w.Body)
+				t.Errorf("%s, repeated: got %d %s, want a replay of the success",
+					request, w.Code, w.Body)
 			}
 			if body := send(request, "new").Body.String(); !strings.Contains(body, "invalid_url") &&
 				!strings.Contains(body, "domain_not_found") {
@@ -171,14 +173,14 @@ func TestP5_AnExpiredKeyIsNoRepeat(t *testing.T) {
 			return w
 		}
 		if w := post("https://a.example/"); w.Code != http.StatusCreated {
-			t.Fatalf("%d %s", w.Code, w.Body)
+			t.Fatalf("got %d %s; want w.Code = %v", w.Code, w.Body, http.StatusCreated)
 		}
 		ahead.Store(int64(fsm.IdempotencyKept + time.Minute))
 		check.AwaitTrue(t, "the node trusts its clock", func() bool {
 			return time.Until(c.Node("n1").Now()) > fsm.IdempotencyKept
 		})
 		if w := post("http://short.example/loop"); !strings.Contains(w.Body.String(), "invalid_url") {
-			t.Errorf("%d %s", w.Code, w.Body)
+			t.Errorf(`%d %s, want "invalid_url" in it`, w.Code, w.Body)
 		}
 	})
 }
@@ -203,7 +205,8 @@ func TestP5_OnlyTheSecondPartOfATakeIsRemembered(t *testing.T) {
 				Idempotency: &cluster.Idempotency{Key: key, Fingerprint: []byte("same")},
 			})
 			if err != nil || len(keys.Bytes) != count*keys.Length {
-				t.Fatalf("%q: %d bytes, %v", key, len(keys.Bytes), err)
+				t.Fatalf("%q: %d bytes, %v; want %d and no error",
+					key, len(keys.Bytes), err, count*keys.Length)
 			}
 		}
 	})

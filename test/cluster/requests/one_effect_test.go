@@ -50,7 +50,7 @@ func TestP5_OneEffectForOneIdempotencyKeyDuringElections(t *testing.T) {
 			l.Progress(20)
 			l.End()
 			if len(keys) != 1 {
-				t.Fatalf("%s (%s) has links %v", name, f.Name, keys)
+				t.Fatalf("%s (%s) has links %v, want 1 key", name, f.Name, keys)
 			}
 			if got := harness.CountLinks(t, c.Node(c.WaitLeader())); got != round+1 {
 				t.Fatalf("%d links after %d requests", got, round+1)
@@ -66,23 +66,24 @@ func TestP5_AnotherRequestUnderTheSameKeyIsRefused(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		first := harness.Create(harness.Patient(t), c.Node("n1"), harness.LinkTo("http://example.com/"), harness.Idem("same"))
 		if first.Err != nil || first.Replayed {
-			t.Fatalf("%+v", first)
+			t.Fatalf("got %+v, want Replayed = false and no error", first)
 		}
 		again := harness.Create(harness.Patient(t), c.Node("n2"), harness.LinkTo("http://example.com/"), harness.Idem("same"))
 		if again.Err != nil || !again.Replayed || again.Key != first.Key {
-			t.Errorf("repeat: %+v, first: %+v", again, first)
+			t.Errorf("repeat: %+v, first: %+v; want Replayed = true, Key = %q and no error",
+				again, first, first.Key)
 		}
 		other := harness.Create(harness.Patient(t), c.Node("n3"), harness.LinkTo("http://example.org/"),
 			&cluster.Idempotency{Key: "same", Fingerprint: []byte("another body")})
 		if !errors.Is(other.Err, fsm.ErrIdempotencyMismatch) {
-			t.Errorf("another body: %+v", other)
+			t.Errorf("another body: got %+v, want ErrIdempotencyMismatch", other)
 		}
 		if _, err := c.Node("n3").TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: 1,
 			Idempotency: &cluster.Idempotency{Key: "same", Fingerprint: []byte("another route")}}); !errors.Is(err, fsm.ErrIdempotencyMismatch) {
-			t.Errorf("another route: %v", err)
+			t.Errorf("another route: got %v, want ErrIdempotencyMismatch", err)
 		}
 		if got := harness.CountLinks(t, c.Node("n1")); got != 1 {
-			t.Errorf("%d links", got)
+			t.Errorf("%d links, want 1", got)
 		}
 	})
 }
@@ -136,7 +137,7 @@ func TestP5_FrontEndRepeatsWhatTheLeaderHadCommitted(t *testing.T) {
 			t.Fatal(o.Err)
 		}
 		if got := harness.CountLinks(t, front); got != 1 {
-			t.Fatalf("%d links", got)
+			t.Fatalf("%d links, want 1", got)
 		}
 		c.CheckLinks(t, map[string]string{o.Key: "http://example.com/lost-answer"})
 	})

@@ -139,11 +139,11 @@ func TestP6_APartitionedLeaderAnswersNoLinearizableRead(t *testing.T) {
 		}
 		_, link, err := old.Link(harness.Within(t, 2*lease), cluster.Linearizable, r.key)
 		if !errors.Is(err, cluster.ErrNoLeader) {
-			t.Errorf("the old leader returned %v, %v", link, err)
+			t.Errorf("the old leader returned %v, %v; want ErrNoLeader", link, err)
 		}
 		// A local read may return its old state.
 		if _, link, err := old.Link(harness.Within(t, lease), cluster.Local, r.key); err != nil || link.Url != numbered(0) {
-			t.Errorf("local read: %v, %v", link, err)
+			t.Errorf("local read: got %v, %v; want a link to %s", link, err, numbered(0))
 		}
 		c.Heal()
 		check.AwaitTrue(t, "the old leader catches up", func() bool { return r.read(harness.Patient(t), old) })
@@ -179,7 +179,7 @@ func TestP6_AClientSeesItsOwnWritesOnItsNode(t *testing.T) {
 					t.Fatal(o.Err)
 				}
 				if _, err := n.Machine().Link(key); !errors.Is(err, fsm.ErrLinkDeleted) {
-					t.Errorf("on %s, deleted: %v", id, err)
+					t.Errorf("on %s, deleted: got %v; want ErrLinkDeleted", id, err)
 				}
 			}
 		}
@@ -202,18 +202,19 @@ func TestP6_ALocalReadFindsWhatWasAcknowledgedElsewhere(t *testing.T) {
 			}
 			_, link, err := behind.Link(harness.Patient(t), cluster.Local, key)
 			if err != nil || link.Url != numbered(int64(i)) {
-				t.Errorf("%v, %v", link, err)
+				t.Errorf("got %v, %v; want a link to %s", link, err, numbered(int64(i)))
 			}
 		}
 		if missed == 0 {
 			t.Error("the follower was never behind: the test has proved nothing")
 		}
 		if _, _, err := behind.Link(harness.Patient(t), cluster.Local, "nothere"); !errors.Is(err, fsm.ErrLinkNotFound) {
-			t.Errorf("a link that does not exist: %v", err)
+			t.Errorf("a link that does not exist: got %v, want ErrLinkNotFound", err)
 		}
 		c.Isolate(behind.ID())
 		if _, _, err := behind.Link(harness.Within(t, time.Second), cluster.Local, "nothere"); errors.Is(err, fsm.ErrLinkNotFound) || err == nil {
-			t.Errorf("an isolated node cannot know, but returned: %v", err)
+			t.Errorf("an isolated node cannot know, but returned: got %v; want not ErrLinkNotFound and an error",
+				err)
 		}
 	})
 }

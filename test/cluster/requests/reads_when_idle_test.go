@@ -53,7 +53,8 @@ func TestFollowersLearnOfACommitSoon(t *testing.T) {
 				}
 			}
 			if late := time.Since(written); late > 20*time.Millisecond { // virtual time only advances while everything waits
-				t.Errorf("an idle follower shows a write after %s", late)
+				t.Errorf("an idle follower shows a write after %s, want at most %v",
+					late, 20*time.Millisecond)
 			}
 		}
 	})
@@ -70,11 +71,12 @@ func TestAFollowerAnswersAsSoonAsItKnows(t *testing.T) {
 			<-time.After(time.Second) // idle
 			start := time.Now()
 			key := harness.MustCreate(t, c.Node(id), harness.LinkTo("http://example.com/"))
-			if _, link, err := c.Node(c.Followers(id)[0]).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != "http://example.com/" {
-				t.Error(link, err)
+			want := "http://example.com/"
+			if _, link, err := c.Node(c.Followers(id)[0]).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != want {
+				t.Errorf("got %v, %v; want Url = %q and no error", link, err, want)
 			}
 			if waited := time.Since(start); waited > 0 {
-				t.Errorf("through %s, with leader %s: waited %s", id, leader, waited)
+				t.Errorf("through %s, with leader %s: waited %s; want 0", id, leader, waited)
 			}
 		}
 	})

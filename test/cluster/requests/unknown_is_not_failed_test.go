@@ -56,10 +56,10 @@ func TestP10_WithoutALeaderNothingHappens(t *testing.T) {
 		})
 		o := harness.Create(harness.Within(t, 300*time.Millisecond), c.Node("n3"), harness.AliasTo("never", "http://example.com/"), nil)
 		if !errors.Is(o.Err, cluster.ErrNoLeader) || errors.Is(o.Err, fsm.ErrOutcomeUnknown) {
-			t.Errorf("%+v", o)
+			t.Errorf("got %+v, want ErrNoLeader and not ErrOutcomeUnknown", o)
 		}
 		if _, err := c.Node("n3").TakeKeys(harness.Within(t, 300*time.Millisecond), cluster.TakeRequest{Count: 1}); !errors.Is(err, cluster.ErrNoLeader) {
-			t.Errorf("take: %v", err)
+			t.Errorf("take: got %v, want ErrNoLeader", err)
 		}
 	})
 }
@@ -102,7 +102,8 @@ func TestP10_AcknowledgedIsThereAndFailedIsNot(t *testing.T) {
 		}
 		t.Log(counts)
 		if counts["acknowledged"] == 0 || counts["unknown"] == 0 {
-			t.Errorf("outcomes %v: the test has proved nothing", counts)
+			t.Errorf("outcomes %v: the test has proved nothing, want both acknowledged and unknown ones",
+				counts)
 		}
 	})
 }

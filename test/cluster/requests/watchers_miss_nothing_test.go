@@ -113,7 +113,7 @@ func TestWatchersMissNothingAcrossDeaths(t *testing.T) {
 		mirrors = append(mirrors, m)
 		watching.Go(func() {
 			if err := own.Watch(ctx, "0", m.take); ctx.Err() == nil {
-				t.Error(err)
+				t.Errorf("Watch = %v, want it to run until its context ends", err)
 			}
 		})
 	}
@@ -217,11 +217,11 @@ func TestAWatchGoesOnAtANodeThatLags(t *testing.T) {
 		return err != nil || len(changes) > 0
 	})
 	if err != nil || len(changes) != 1 || changes[0].Key != "next" {
-		t.Errorf("%v, %v", changes, err)
+		t.Errorf(`got %v, %v; want 1 change, changes[0].Key = "next" and no error`, changes, err)
 	}
 	for _, id := range c.Up() {
 		if _, err := c.Node(id).WatchLinks(harness.Patient(t), fsm.Through(1<<40)); !errors.Is(err, fsm.ErrWatchGone) {
-			t.Error(err)
+			t.Errorf("got %v, want ErrWatchGone", err)
 		}
 	}
 }

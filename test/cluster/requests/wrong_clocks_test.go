@@ -64,10 +64,11 @@ func TestTheLeadersClockJumps(t *testing.T) {
 				l.End()
 				c.WaitEqual(t)
 				if ahead := replicated(t, c.Node(leader)); ahead > time.Minute {
-					t.Errorf("the replicated clock is %s ahead", ahead)
+					t.Errorf("the replicated clock is %s ahead, want at most %v",
+						ahead, time.Minute)
 				}
 				if s := harness.Stats(t, c.Node(next)); s.Lost != 0 {
-					t.Errorf("%d keys lost", s.Lost)
+					t.Errorf("%d keys lost, want 0", s.Lost)
 				}
 				clocks.set(leader, 0)
 				c.WaitReady(t)
@@ -91,7 +92,8 @@ func TestAClockIsWrongFromTheStart(t *testing.T) {
 					t.Errorf("%s leads", id)
 				}
 				if ahead := replicated(t, c.Node(id)); ahead > time.Minute {
-					t.Errorf("the clock of %s is wrong, and the replicated clock is %s ahead", id, ahead)
+					t.Errorf("the clock of %s is wrong, and the replicated clock is %s ahead; want at most %v",
+						id, ahead, time.Minute)
 				}
 				c.Stop(leader)
 				c.Restart(leader)
@@ -127,15 +129,16 @@ func TestSetTheClock(t *testing.T) {
 		})
 		for _, check := range c.Node("n1").Ready() {
 			if check.Name == "clock" && (!check.OK || check.Remark == "") {
-				t.Errorf("%+v", check)
+				t.Errorf("got %+v, want OK with a remark", check)
 			}
 		}
 		if _, err := c.Node("n1").SetClock(t.Context(), time.Now().Add(time.Hour), ""); !errors.Is(err, fsm.ErrClocksDiffer) {
-			t.Errorf("set by a caller with a wrong clock: %v", err)
+			t.Errorf("set by a caller with a wrong clock: got %v, want ErrClocksDiffer", err)
 		}
 		set, err := c.Node("n2").SetClock(t.Context(), time.Now(), "")
 		if err != nil || set.Next != "" || set.Changed == 0 || status().Ahead() != 0 {
-			t.Errorf("%+v, %v; then %+v", set, err, status())
+			t.Errorf(`%+v, %v; then %+v; want set.Next = "", set.Changed != 0, status().Ahead() = 0 and no error`,
+				set, err, status())
 		}
 		_, link, err := c.Node("n1").Link(t.Context(), cluster.Linearizable, key)
 		if err != nil || time.Until(time.UnixMilli(link.ExpiresAt)) > time.Hour {

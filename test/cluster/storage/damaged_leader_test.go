@@ -51,7 +51,7 @@ func TestALeaderThatCannotReadAnEntryEnds(t *testing.T) {
 		})
 		c.Kill(leader)
 		if _, link, err := c.Node(away).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != url {
-			t.Errorf("%s has %v, %v", away, link, err)
+			t.Errorf("%s has %v, %v; want Url = %q and no error", away, link, err, url)
 		}
 	})
 }

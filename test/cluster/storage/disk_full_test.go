@@ -33,7 +33,7 @@ func TestDiskFullOnTheLeader(t *testing.T) {
 		load.Progress(100)
 		load.End()
 		if s := harness.Stats(t, c.Node(next)); s.Lost != 0 {
-			t.Errorf("%d keys lost", s.Lost)
+			t.Errorf("%d keys lost, want 0", s.Lost)
 		}
 		disks.Fill(harness.DiskRoomy, leader)
 		harness.WaitDiskFull(t, c.Node(leader), false)
@@ -84,7 +84,7 @@ func TestDiskCompletelyFullOnAFollower(t *testing.T) {
 			harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/"))
 		}
 		if o := harness.Create(harness.Patient(t), full, harness.LinkTo("http://example.com/"), nil); !errors.Is(o.Err, cluster.ErrDiskFull) {
-			t.Errorf("create through the full node: %v", o.Err)
+			t.Errorf("create through the full node: got %v, want ErrDiskFull", o.Err)
 		}
 		if _, _, err := full.Link(harness.Patient(t), cluster.Local, known); err != nil {
 			t.Errorf("redirect through the full node: %v", err)
@@ -128,9 +128,11 @@ func TestDiskFullEverywhere(t *testing.T) {
 				}
 				for _, id := range c.Up() {
 					n := c.Node(id)
+					want := "bytes free, needs"
 					if o := harness.Create(harness.Patient(t), n, harness.LinkTo("http://example.com/"), nil); !errors.Is(o.Err, cluster.ErrDiskFull) ||
-						!strings.Contains(o.Err.Error(), "bytes free, needs") {
-						t.Errorf("create through %s: %v", id, o.Err)
+						!strings.Contains(o.Err.Error(), want) {
+						t.Errorf("create through %s: got %v, want ErrDiskFull with %q",
+							id, o.Err, want)
 					}
 					if _, _, err := n.Link(harness.Patient(t), cluster.Local, known); err != nil {
 						t.Errorf("redirect through %s: %v", id, err)
@@ -242,7 +244,7 @@ func TestDiskFullOnTheOnlyNode(t *testing.T) {
 		disks.Fill(harness.DiskCompletelyFull, "n1")
 		harness.WaitDiskFull(t, n, true)
 		if o := harness.Create(harness.Patient(t), n, harness.LinkTo("http://example.com/"), nil); !errors.Is(o.Err, cluster.ErrDiskFull) {
-			t.Error(o.Err)
+			t.Errorf("got %v, want ErrDiskFull", o.Err)
 		}
 		if _, _, err := n.Link(harness.Patient(t), cluster.Linearizable, known); err != nil {
 			t.Error(err)
@@ -282,7 +284,8 @@ func TestDiskFullNodeStandsBack(t *testing.T) {
 			c.WaitEqual(t)
 		}
 		if won > 1 {
-			t.Errorf("%s won %d of 6 elections although its disk is full", full, won)
+			t.Errorf("%s won %d of 6 elections although its disk is full, want at most 1",
+				full, won)
 		}
 	})
 }

@@ -64,7 +64,7 @@ func deposedLeader(t *testing.T, beyond uint64, restart bool) int64 {
 	// None is needed if the successor prepared an append with all its entries before it compacted them.
 	n := streams[old].received.Load() - before
 	if n > 1 {
-		t.Errorf("%d snapshots were sent to %s", n, old)
+		t.Errorf("%d snapshots were sent to %s; want n <= 1", n, old)
 	}
 	c.CheckWrites(t)
 	return n

@@ -49,7 +49,7 @@ func TestANodeThatLagsNeedsOneSnapshot(t *testing.T) {
 			write()
 		}
 		if n := streams[lagging].received.Load() - before; n != 1 {
-			t.Errorf("%d snapshots were sent to %s", n, lagging)
+			t.Errorf("%d snapshots were sent to %s; want n = 1", n, lagging)
 		}
 		c.Net.Delay(leader, lagging, 0)
 		c.CheckWrites(t)
@@ -94,10 +94,10 @@ func TestANodeThatLagsCatchesUp(t *testing.T) {
 			<-time.After(20 * time.Millisecond)
 		}
 		if n := streams[lagging].received.Load() - before; n != 1 {
-			t.Errorf("%d snapshots were sent to %s", n, lagging)
+			t.Errorf("%d snapshots were sent to %s; want n = 1", n, lagging)
 		}
 		if lag := c.Node(leader).Machine().Applied() - c.Node(lagging).Machine().Applied(); lag > 160 {
-			t.Errorf("the node lags by %d entries", lag)
+			t.Errorf("the node lags by %d entries, want at most 160", lag)
 		}
 	})
 }

@@ -148,7 +148,7 @@ func TestAPowerLossAndAForgetfulDisk(t *testing.T) {
 				c.Run("n3")
 				<-time.After(time.Minute)
 				if leader := c.Leader(); leader != "" {
-					t.Errorf("%s leads", leader)
+					t.Errorf(`%s leads, want ""`, leader)
 				}
 				c.WaitFatal(t, "n3", "")
 				if disk == "removed" {
@@ -158,8 +158,10 @@ func TestAPowerLossAndAForgetfulDisk(t *testing.T) {
 				}
 				c.Run("n1")
 				n := c.Node(c.WaitLeader())
-				if _, link, err := n.Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != "http://example.com/acknowledged" {
-					t.Errorf("the acknowledged link: %v, %v", link, err)
+				want := "http://example.com/acknowledged"
+				if _, link, err := n.Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != want {
+					t.Errorf("the acknowledged link: got %v, %v; want Url = %q and no error",
+						link, err, want)
 				}
 				given.Add("after", harness.List(harness.MustTake(t, n, 2000))...)
 			})
@@ -238,8 +240,10 @@ func TestTheOnlySurvivorOfAPowerLossRedirects(t *testing.T) {
 				disks.powerLoss(t, c, "n1", "n2", "n3")
 				n := c.Run("n3")
 				for i, key := range made {
-					if _, link, err := n.Link(harness.Within(t, harness.ClientDeadline), cluster.Local, key); err != nil || link.Url != "http://example.com/" {
-						t.Fatalf("link %d: %v, %v", i, link, err)
+					want := "http://example.com/"
+					if _, link, err := n.Link(harness.Within(t, harness.ClientDeadline), cluster.Local, key); err != nil || link.Url != want {
+						t.Fatalf("link %d: got %v, %v; want Url = %q and no error",
+							i, link, err, want)
 					}
 				}
 			})
@@ -275,10 +279,11 @@ func TestANodeKnowsAfterAPowerLossWhatItAcknowledged(t *testing.T) {
 		disks.powerLoss(t, c, "n1")
 		n = c.Run("n1")
 		if _, link, err := n.Link(harness.Patient(t), cluster.Local, "price-list"); err != nil || link.Url != url {
-			t.Errorf("the changed link: %v, %v", link, err)
+			t.Errorf("the changed link: got %v, %v; want Url = %q and no error", link, err, url)
 		}
 		if b, err := n.Authenticate(harness.Patient(t), left.Text); err != nil || b.Role != pb.Role_NO_ROLE {
-			t.Errorf("the revoked token: %v, %v", b, err)
+			t.Errorf("the revoked token: got %v, %v; want Role = %v and no error",
+				b, err, pb.Role_NO_ROLE)
 		}
 		forwards := &pb.CreateLink{Link: &pb.Link{Url: url, ForwardQuery: true}}
 		disks.powerLoss(t, c, "n1")
@@ -307,7 +312,7 @@ func TestARevokedTokenChangesNothingThroughANodeThatWasCutOff(t *testing.T) {
 		others := c.Followers(leader.ID())
 		away := c.Node(others[0])
 		if b, err := away.AuthenticateChange(harness.Patient(t), left.Text); err != nil || b.Role != pb.Role_ADMIN {
-			t.Fatal(b, err)
+			t.Fatalf("got %+v, %v; want Role = %v and no error", b, err, pb.Role_ADMIN)
 		}
 		c.Net.CutBoth(others[0], others[1])
 		c.Net.CutBoth(others[0], leader.ID())
@@ -316,14 +321,16 @@ func TestARevokedTokenChangesNothingThroughANodeThatWasCutOff(t *testing.T) {
 		}
 		<-time.After(harness.Heartbeat)
 		if _, err := away.AuthenticateChange(harness.Within(t, time.Second), left.Text); !errors.Is(err, cluster.ErrNoLeader) {
-			t.Errorf("isolated: %v", err)
+			t.Errorf("isolated: got %v, want ErrNoLeader", err)
 		}
 		if b, err := away.Authenticate(harness.Patient(t), left.Text); err != nil || b.Role != pb.Role_ADMIN {
-			t.Errorf("read while isolated: %v, %v", b, err)
+			t.Errorf("read while isolated: got %v, %v; want Role = %v and no error",
+				b, err, pb.Role_ADMIN)
 		}
 		time.AfterFunc(time.Second, c.Net.HealAll)
 		if b, err := away.AuthenticateChange(harness.Patient(t), left.Text); err != nil || b.Role != pb.Role_NO_ROLE {
-			t.Errorf("after reconnecting: %v, %v", b, err)
+			t.Errorf("after reconnecting: got %v, %v; want Role = %v and no error",
+				b, err, pb.Role_NO_ROLE)
 		}
 	})
 }
@@ -347,8 +354,10 @@ func TestAnOldCopyOfADataDirectoryIsRefused(t *testing.T) {
 		c.Run("n3")
 		c.WaitFatal(t, "n3", "old copy")
 		c.Restart("n1")
-		if _, link, err := c.Node(c.WaitLeader()).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != "http://example.com/acknowledged" {
-			t.Errorf("the acknowledged link: %v, %v", link, err)
+		want := "http://example.com/acknowledged"
+		if _, link, err := c.Node(c.WaitLeader()).Link(harness.Patient(t), cluster.Linearizable, key); err != nil || link.Url != want {
+			t.Errorf("the acknowledged link: got %v, %v; want Url = %q and no error",
+				link, err, want)
 		}
 		given.Add("after", harness.List(harness.MustTake(t, c.Node("n2"), 2000))...)
 	})

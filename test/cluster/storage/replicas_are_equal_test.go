@@ -72,7 +72,7 @@ func TestP8_AReplicaThatDiffersStops(t *testing.T) {
 			return errIfNil(c.Fatal(liar), "it is still running")
 		})
 		if err := c.Fatal(liar); !errors.Is(err, fsm.ErrDiverged) {
-			t.Errorf("it stopped with %v", err)
+			t.Errorf("it stopped with %v, want ErrDiverged", err)
 		}
 		for id, registry := range registries {
 			want := map[bool]float64{true: 1, false: 0}[id == liar]

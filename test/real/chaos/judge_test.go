@@ -19,7 +19,7 @@ func TestJudgeMedians(t *testing.T) {
 		r := &run{judge: newJudge(1), healing: map[string][]float64{healedWrite: test.times}}
 		r.judgeMedians()
 		if got := len(r.found()) > 0; got != test.fails {
-			t.Errorf("%s: violations %v", name, r.found())
+			t.Errorf("%s: got the violations %v, want any: %t", name, r.found(), test.fails)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 func TestIsRefused(t *testing.T) {
 	_, err := plainRequest(context.Background(), http.MethodGet, "http://"+ports.Reserve(t), "")
 	if !isRefused(err) {
-		t.Errorf("a closed port: %v", err)
+		t.Errorf("a closed port: got %v, want a refused connection", err)
 	}
 	for op, want := range map[string]bool{"dial": true, "read": false, "write": false} {
 		if err := (&net.OpError{Op: op, Err: os.NewSyscallError("call", syscall.ECONNRESET)}); isRefused(err) != want {

@@ -21,7 +21,8 @@ func (s subject) calls(cases *group, front *proxy) {
 		}
 		again := order{Op: "take", Count: 2, IdempotencyKey: s.name}
 		if a, b := s.want(t, again, ok, ""), s.want(t, again, ok, ""); len(a.Keys) != 2 || !slices.Equal(a.Keys, b.Keys) {
-			t.Errorf("one idempotency key gave %v and %v", a.Keys, b.Keys)
+			t.Errorf("one idempotency key gave %v and %v; want 2 keys and a.Keys = %v",
+				a.Keys, b.Keys, b.Keys)
 		}
 	})
 
@@ -53,7 +54,7 @@ func (s subject) calls(cases *group, front *proxy) {
 			Count: 1,
 			Addrs: front.script(exhausted).addrs,
 		}); r.Code != "keyspace_exhausted" {
-			t.Errorf("got %+v", r)
+			t.Errorf("got %+v, want Code = %q", r, "keyspace_exhausted")
 		}
 	})
 
@@ -73,14 +74,15 @@ func (s subject) calls(cases *group, front *proxy) {
 			lines[3].URL != links[3].URL ||
 			lines[4].Outcome != failed ||
 			lines[4].Code != "alias_taken" {
-			t.Errorf("the batch gave %+v", lines)
+			t.Errorf(`the batch gave %+v; want 5 lines, lines[3].URL = %q, lines[4].Outcome = %q and lines[4].Code = "alias_taken"`,
+				lines, links[3].URL, failed)
 		}
 		if listed := s.want(t, order{
 			Op:    "list",
 			Tag:   tag,
 			Addrs: front.script(pass, half, pass).addrs,
 		}, ok, "").Lines; len(listed) != 5 {
-			t.Errorf("the list has %+v", listed)
+			t.Errorf("the list has %+v, want exactly 5", listed)
 		}
 
 		s.want(t, order{Op: "update", Key: key, Title: "Grüße", Addrs: lossy()}, ok, "")
@@ -89,7 +91,7 @@ func (s subject) calls(cases *group, front *proxy) {
 			Key:   key,
 			Addrs: lossy(),
 		}, ok, "").Lines[0]; got.Title != "Grüße" || got.URL != first.URL {
-			t.Errorf("got %+v", got)
+			t.Errorf(`got %+v, want Title = "Grüße" and URL = %q`, got, first.URL)
 		}
 		s.want(t, order{Op: "delete", Key: key, Version: 0}, failed, "link_changed")
 		s.want(t, order{Op: "delete", Key: key, Version: 1, Addrs: lossy()}, ok, "")

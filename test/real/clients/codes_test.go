@@ -46,7 +46,8 @@ func (s subject) codes(cases *group, front *proxy) {
 			r.Take != taken.Take ||
 			r.UsesLeft != 2 ||
 			!r.Expires {
-			t.Errorf("got %+v", r)
+			t.Errorf("got %+v; want Label = %q, Take = %q, UsesLeft = 2 and Expires = true",
+				r, label, taken.Take)
 		}
 		for _, reference := range []string{first, first, second} {
 			s.want(t, order{Op: "redeem", Key: code, Reference: reference, Addrs: lossy()}, ok, "")
@@ -60,7 +61,7 @@ func (s subject) codes(cases *group, front *proxy) {
 			Reference: first,
 			Addrs:     lossy(),
 		}, ok, ""); !r.Undone || r.UsesLeft != 1 {
-			t.Errorf("the undo gave %+v", r)
+			t.Errorf("the undo gave %+v, want Undone = true and UsesLeft = 1", r)
 		}
 		s.want(t, order{Op: "redeem", Key: code, Reference: first}, failed, "redemption_undone")
 		s.wantState(t, code, "valid", second)
@@ -73,11 +74,12 @@ func (s subject) codes(cases *group, front *proxy) {
 			Label: label,
 			Addrs: front.script(pass, half, pass).addrs,
 		}, ok, ""); !slices.Equal(r.References, []string{second, second, second}) {
-			t.Errorf("the redemptions are %q", r.References)
+			t.Errorf("the redemptions are %q, want %q",
+				r.References, []string{second, second, second})
 		}
 		// The lost response has not issued codes of its own.
 		if r := s.want(t, order{Op: "counts", Label: label}, ok, ""); r.Issued != 3 || r.Take != taken.Take {
-			t.Errorf("the label has %+v", r)
+			t.Errorf("the label has %+v, want Issued = 3 and Take = %q", r, taken.Take)
 		}
 	})
 

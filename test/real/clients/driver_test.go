@@ -151,7 +151,8 @@ func (s subject) do(t *testing.T, o order) result {
 	o.Token, o.TimeoutMS = cmp.Or(o.Token, s.cluster.Token), cmp.Or(o.TimeoutMS, patience.Milliseconds())
 	r := s.driver(o)
 	if r.Outcome != ok && r.Outcome != failed && r.Outcome != unknown {
-		t.Errorf("%s: %s: %s", o.Op, r.Outcome, r.Message)
+		t.Errorf("%s: %s: %s; want r.Outcome = %q or %q or %q",
+			o.Op, r.Outcome, r.Message, ok, failed, unknown)
 	}
 	if o.IdempotencyKey == "" {
 		s.received(t, r.Keys...)

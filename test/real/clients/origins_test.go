@@ -44,7 +44,8 @@ func (s subject) origins(cases *group, front *proxy) {
 		} {
 			o.Addrs = front.script(service(`{}`), service(`null`), service(`{"code":"OK","reference":"1","key":"k"}`)).addrs
 			if r := s.do(t, o); r.Outcome == ok || !strings.Contains(r.Message, "another service") {
-				t.Errorf("%s at another service: %s: %s", o.Op, r.Outcome, r.Message)
+				t.Errorf(`%s at another service: %s: %s; want other than %q and "another service" in r.Message`,
+					o.Op, r.Outcome, r.Message, ok)
 			}
 			o.Addrs = front.script(service(`{"status":"maintenance"}`), gateway).addrs
 			s.want(t, o, ok, "")

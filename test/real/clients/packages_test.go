@@ -114,7 +114,7 @@ func (in installation) runReadme(t *testing.T, c *proc.Cluster) {
 		}
 		write(t, in.dir, "example"+in.suffix, before+arguments+after)
 		if out := run(t, in.dir, in.command("example")...); !regexp.MustCompile(outputs[i]).MatchString(out) {
-			t.Errorf("example %d printed:\n%s", i+1, out)
+			t.Errorf("example %d: want output that matches %s, got:\n%s", i+1, outputs[i], out)
 		}
 	}
 }

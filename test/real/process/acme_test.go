@@ -66,18 +66,19 @@ func TestACME(t *testing.T) {
 	ca.HTTP.Block(false)
 	c.wantRedirect(ca.HTTP.Addr, "http://go.example/jobs?a=b", ca.URL("go.example")+"/jobs?a=b")
 	c.wantRedirect(ca.HTTPS.Addr, ca.URL("go.example")+"/jobs", "https://go.dev/")
+	want := "unrecognized name"
 	if _, err := ca.Client(ca.HTTPS.Addr).Get(ca.URL("stranger.example")); err == nil ||
-		!strings.Contains(err.Error(), "unrecognized name") {
-		t.Errorf("a name that is no domain: %v", err)
+		!strings.Contains(err.Error(), want) {
+		t.Errorf("a name that is no domain: got %v, want an error with %q", err, want)
 	}
 
 	c.repairDNS()
-	if names := slices.Compact(slices.Sorted(slices.Values(ca.Ordered()))); !slices.Equal(names, []string{"go.example", "s.example", "typo.example"}) {
-		t.Errorf("ordered %v", names)
+	if names, want := slices.Compact(slices.Sorted(slices.Values(ca.Ordered()))), []string{"go.example", "s.example", "typo.example"}; !slices.Equal(names, want) {
+		t.Errorf("ordered %v, want %v", names, want)
 	}
 
 	if code := c.Nodes[2].Stop(); code != 0 {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code %d, want 0", code)
 	}
 	c.Nodes[1].Kill()
 	c.Nodes[0].Kill()
@@ -97,8 +98,9 @@ func TestANewBaseURLKeepsPrintedLinks(t *testing.T) {
 	c.awaitServed("new.example")
 	environment{}.kgsFails(t, "would stop working", "domains", "add", "s.example", "--addr", n.URL)
 	c.wantRedirect(c.ca.HTTPS.Addr, c.ca.URL("s.example")+"/jobs", "https://example.org/")
-	if out := c.kgs(n, "domains", "retry", "s.example"); !strings.Contains(out, "(valid) until 'kgs domains delete s.example'") {
-		t.Errorf("the former host is not shown:\n%s", out)
+	want := "(valid) until 'kgs domains delete s.example'"
+	if out := c.kgs(n, "domains", "retry", "s.example"); !strings.Contains(out, want) {
+		t.Errorf("the former host is not shown: want %q in it, got:\n%s", want, out)
 	}
 	c.kgs(n, "domains", "delete", "s.example")
 	c.kgs(n, "domains", "add", "s.example")
@@ -115,7 +117,8 @@ func (c acmeCluster) repairDNS() {
 		})
 		if list := c.kgs(n, "domains", "list"); !strings.Contains(list, "typo.example: the CA says") ||
 			!strings.Contains(list, client.CertificateFailed) {
-			c.t.Errorf("%s lists:\n%s", n.ID, list)
+			c.t.Errorf("%s lists: want %q and %q in it, got:\n%s",
+				n.ID, "typo.example: the CA says", client.CertificateFailed, list)
 		}
 		if _, metrics := answer(c.t, "GET", n.URL+"/metrics", ""); !strings.Contains(metrics, `name="typo.example",state="failed"} 1`) {
 			c.t.Errorf("%s has no metric for the failure", n.ID)
@@ -185,7 +188,7 @@ func (c acmeCluster) awaitServed(name string) {
 				return err
 			}
 			if response.ProtoMajor != 2 {
-				c.t.Errorf("%s speaks %s", n.ID, response.Proto)
+				c.t.Errorf("%s speaks %s, want HTTP/2", n.ID, response.Proto)
 			}
 			return response.Body.Close()
 		})
@@ -209,6 +212,7 @@ func (c acmeCluster) wantRedirect(addr, from, to string) {
 	}
 	defer response.Body.Close()
 	if body, _ := io.ReadAll(response.Body); response.Header.Get("Location") != to {
-		c.t.Errorf("%s: %s %v %s", from, http.StatusText(response.StatusCode), response.Header, body)
+		c.t.Errorf("%s: %s %v %s; want the Location %q",
+			from, http.StatusText(response.StatusCode), response.Header, body, to)
 	}
 }

@@ -62,7 +62,7 @@ func TestDevLeavesRemovedNodeStopped(t *testing.T) {
 		awaitText(t, out, "n3 was removed from the cluster and stays stopped")
 		stop()
 		if strings.Contains(out.String(), "it restarts") || strings.Contains(out.String(), "Deleted") {
-			t.Error(out)
+			t.Errorf(`got %v, want no "it restarts" and no "Deleted" in it`, out)
 		}
 	}
 }

@@ -246,7 +246,7 @@ func TestDiskFullAtTheStart(t *testing.T) {
 	n := c.Nodes[0]
 	api := connect(t, c.Nodes[1].URL, c.Nodes[2].URL)
 	if code := n.Stop(); code != 0 {
-		t.Fatalf("%s ended with exit code %d", n.ID, code)
+		t.Fatalf("%s ended with exit code %d, want 0", n.ID, code)
 	}
 	over := hog(t, n)
 	made, err := api.CreateLink(context.Background(), client.NewLink{URL: "https://example.org/meanwhile"})
@@ -256,7 +256,7 @@ func TestDiskFullAtTheStart(t *testing.T) {
 	n.Start()
 	refusesLinks(t, n)
 	if code := n.Stop(); code != 0 {
-		t.Errorf("stopped while waiting: exit code %d", code)
+		t.Errorf("stopped while waiting: exit code %d, want 0", code)
 	}
 	n.Start()
 	refusesLinks(t, n)
@@ -279,7 +279,7 @@ func TestDiskFullSyncStartsAgain(t *testing.T) {
 	// not get as far as a flush.
 	states, err := filepath.Glob(filepath.Join(n.Dir, "state", "state-*"))
 	if err != nil || len(states) != 1 {
-		t.Fatal(states, err)
+		t.Fatalf("got %q, %v; want 1 state and no error", states, err)
 	}
 	strace := exec.Command("strace", "-f", "-q", "-o", os.DevNull, "-p", fmt.Sprint(pid), "-P", states[0], "-e", "trace=fsync", "-e", "inject=fsync:error=ENOSPC")
 	if err := strace.Start(); err != nil {
@@ -326,6 +326,6 @@ func refusesStart(t *testing.T, n *proc.Node) {
 		return status == 503 && strings.Contains(text, `"disk_full"`), text
 	})
 	if status, text := answer(t, "GET", n.URL+"/livez", ""); status != 200 {
-		t.Errorf("livez: %d %s", status, text)
+		t.Errorf("livez: got %d %s; want status = 200", status, text)
 	}
 }

@@ -27,7 +27,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	}
 	stop := func() {
 		if code := liar.Stop(); code != 0 {
-			t.Fatalf("%s ended with exit code %d", liar.ID, code)
+			t.Fatalf("%s ended with exit code %d, want 0", liar.ID, code)
 		}
 	}
 	ctx := t.Context()
@@ -59,7 +59,8 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	if code := liar.WaitExit(time.Second); code != 1 ||
 		!strings.Contains(said, "differs from the leader's") ||
 		!strings.Contains(said, "kgs cluster rejoin") {
-		t.Errorf("exit code %d:\n%s", code, said)
+		t.Errorf("exit code %d; want 1, %q and %q in said:\n%s",
+			code, "differs from the leader's", "kgs cluster rejoin", said)
 	}
 	proc.Until(t, patience, func() (bool, string) {
 		a, errA := api.ClusterStatus(ctx)
@@ -71,7 +72,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	})
 	after := scrapeWhen(t, c, serving)
 	if all, right := after.sum("kgs_peer_diverged", ""), after.sum("kgs_peer_diverged", fmt.Sprintf("peer_id=%q", liar.ID)); all != 2 || right != 2 {
-		t.Errorf("%v reports, %v of them about %s", all, right, liar.ID)
+		t.Errorf("%v reports, %v of them about %s; want all = 2 and right = 2", all, right, liar.ID)
 	}
 	t.Run("alerts", func(t *testing.T) {
 		needPromtool(t)

@@ -66,7 +66,7 @@ func stopTheLeader(t *testing.T) (lost, term uint64) {
 	take()
 	leader := c.Leader()
 	if code := leader.Stop(); code != 0 {
-		t.Fatalf("%s ended with exit code %d:\n%s", leader.ID, code, leader.Output)
+		t.Fatalf("%s ended with exit code %d, want 0:\n%s", leader.ID, code, leader.Output)
 	}
 	take() // the next leader counts the loss when it fills its buffer
 	stats, err := api.Keyspace(t.Context(), "default")

@@ -107,7 +107,7 @@ func (g guide) run(t *testing.T) {
 		}
 		t.Logf("\n%s--- printed:\n%s", code, got)
 		if line := missingLine(g.blur(string(got)), g.blur(expected[i])); line != "" {
-			t.Errorf("the block above did not print %q", line)
+			t.Errorf(`the block above did not print %q, want ""`, line)
 		}
 	}
 	g.checkLeftovers(t, dir)

@@ -105,7 +105,7 @@ func TestImportAgain(t *testing.T) {
 	first := all(urls)
 	_, second, _ := strings.Cut(all(append([]string{"https://new.example/"}, urls...)), "\n")
 	if first != second {
-		t.Error("the repeated import has returned different keys")
+		t.Errorf("the repeated import has returned different keys: got %q, want %q", first, second)
 	}
 	export, err := exec.Command(proc.Binary(t), "links", "export", "--to", "csv", "--addr", strings.Join(dev.urls, ",")).Output()
 	if lines := bytes.Count(export, []byte("\n")); err != nil || lines != 1+len(urls)+1 {

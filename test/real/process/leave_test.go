@@ -59,6 +59,6 @@ func TestLeave(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSpace(gone.Output.String()), "\n")
 	if last := lines[len(lines)-1]; !strings.Contains(last, "was removed") {
-		t.Errorf("the last line of the log is %s", last)
+		t.Errorf(`the last line of the log is %s, want "was removed" in it`, last)
 	}
 }

@@ -69,7 +69,7 @@ func insist(t *testing.T, run func() (string, error)) {
 			return true, ""
 		}
 		if !stalled.MatchString(out) {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("got %v, want output that matches %s:\n%s", err, stalled, out)
 		}
 		t.Log(out)
 		time.Sleep(time.Second)

@@ -30,7 +30,7 @@ func TestP3_PowerLoss(t *testing.T) {
 	c := proc.Start(t, 1)
 	n, keys := c.Nodes[0], newKeySet()
 	if code := n.Stop(); code != 0 {
-		t.Fatalf("%s ended with %d", n.ID, code)
+		t.Fatalf("%s ended with %d, want 0", n.ID, code)
 	}
 	// The log goes on from here. It is not compacted, so the state may stay as old as this.
 	old := filepath.Join(c.Dir, "old")

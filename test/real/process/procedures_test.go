@@ -66,7 +66,7 @@ func TestTasksUnderSupervisor(t *testing.T) {
 			gone.WaitExit(time.Minute)
 			s.restart()
 			if code := gone.WaitExit(time.Minute); code != 1 {
-				t.Errorf("a removed node that is restarted ends with exit code %d", code)
+				t.Errorf("a removed node that is restarted ends with exit code %d, want 1", code)
 			}
 			s.Forget(gone)
 		}},

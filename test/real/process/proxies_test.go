@@ -89,7 +89,7 @@ func (p *proxy) printed(language string, pairs ...string) string {
 	page, err := os.ReadFile("../../../docs/proxies.md")
 	_, block, found := strings.Cut(string(page), "```"+language+"\n")
 	if !found {
-		p.t.Fatalf("no block of %s: %v", language, err)
+		p.t.Fatalf("want a block of %s; reading the page returned %v", language, err)
 	}
 	block, _, _ = strings.Cut(block, "```")
 	for i := 0; i < len(pairs); i += 2 {
@@ -145,7 +145,8 @@ func (p *proxy) send(status int, method, path, contentType, body string) *http.R
 		p.t.Fatal(err)
 	}
 	if response.StatusCode != status {
-		p.t.Fatalf("%s %s: %s %.500s", method, path, response.Status, p.read(response))
+		p.t.Fatalf("%s %s: got %s, want %d: %.500s",
+			method, path, response.Status, status, p.read(response))
 	}
 	return response
 }
@@ -186,7 +187,7 @@ func (p *proxy) use() {
 	p.read(p.send(200, "POST", "/v1/links/batch", "application/x-ndjson", batch.String()))
 	backup := p.read(p.send(200, "GET", "/v1/cluster/snapshot", "", ""))
 	if len(backup) <= 1<<20 {
-		p.t.Fatalf("the backup has only %d bytes", len(backup))
+		p.t.Fatalf("the backup has only %d bytes, want more than %v", len(backup), 1<<20)
 	}
 	p.send(200, "PUT", "/v1/cluster/snapshot", "application/octet-stream", backup)
 }

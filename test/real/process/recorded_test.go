@@ -136,6 +136,6 @@ func TestRecordedCallWithoutName(t *testing.T) {
 7 +++ killed by SIGKILL +++
 `)
 	if string(d.synced) != "a" || len(d.unsynced) > 0 {
-		t.Errorf("%+v", d)
+		t.Errorf(`got %+v, want synced = "a" and len(d.unsynced) = 0`, d)
 	}
 }

@@ -40,20 +40,20 @@ func TestRecoverALostMajority(t *testing.T) {
 		return string(said)
 	}
 	if said := recoverWith(1, "--yes"); !strings.Contains(said, "in use") {
-		t.Errorf("with the node running: %s", said)
+		t.Errorf(`with the node running: got %s, want "in use" in it`, said)
 	}
 	survivor.Kill()
-	if said := recoverWith(1, "--yes"); !strings.Contains(said, "majority without this node") {
-		t.Errorf("with a working majority: %s", said)
+	if said, want := recoverWith(1, "--yes"), "majority without this node"; !strings.Contains(said, want) {
+		t.Errorf("with a working majority: got %s, want %q in it", said, want)
 	}
 	for _, n := range lost {
 		n.Kill()
 	}
-	if said := recoverWith(0); !strings.Contains(said, "Nothing was changed") {
-		t.Errorf("without confirmation: %s", said)
+	if said, want := recoverWith(0), "Nothing was changed"; !strings.Contains(said, want) {
+		t.Errorf("without confirmation: got %s, want %q in it", said, want)
 	}
-	if said := recoverWith(0, "--yes"); !strings.Contains(said, "On n1 and n2, run 'kgs cluster rejoin") {
-		t.Errorf("the remaining steps lack the other nodes: %s", said)
+	if said, want := recoverWith(0, "--yes"), "On n1 and n2, run 'kgs cluster rejoin"; !strings.Contains(said, want) {
+		t.Errorf("the remaining steps lack the other nodes: got %s, want %q in it", said, want)
 	}
 	survivor.Start()
 	survivor.WaitReady(30 * time.Second)
@@ -61,9 +61,10 @@ func TestRecoverALostMajority(t *testing.T) {
 
 	back := lost[0]
 	back.Start()
-	if code := back.WaitExit(30 * time.Second); code != 1 ||
-		!strings.Contains(back.Output.String(), "a recovery has split") {
-		t.Errorf("a lost node came back with its data; exit code %d:\n%s", code, back.Output)
+	if code, want := back.WaitExit(30*time.Second), "a recovery has split"; code != 1 ||
+		!strings.Contains(back.Output.String(), want) {
+		t.Errorf("a lost node came back with its data; exit code %d, want 1 and %q in back.Output:\n%s",
+			code, want, back.Output)
 	}
 	if err := os.RemoveAll(back.Dir); err != nil {
 		t.Fatal(err)
@@ -95,8 +96,9 @@ func TestRecoverFindsTheOriginalOfACopy(t *testing.T) {
 
 	original.Start()
 	original.WaitReady(30 * time.Second)
-	if said := kgs(t, "cluster", "recover", "--data-dir", dir, "--yes", "--force"); !strings.Contains(said, "separate cluster") {
-		t.Errorf("while the original runs: %s", said)
+	want := "separate cluster"
+	if said := kgs(t, "cluster", "recover", "--data-dir", dir, "--yes", "--force"); !strings.Contains(said, want) {
+		t.Errorf("while the original runs: got %s, want %q in it", said, want)
 	}
 }
 
@@ -121,7 +123,7 @@ func TestRecoverAsRoot(t *testing.T) {
 	for _, flag := range []string{"--yes=false", "--yes"} {
 		kgs(t, "cluster", "recover", "--data-dir", dir, flag, "--force")
 		if out, err := exec.Command("find", dir, "-uid", "0").CombinedOutput(); err != nil || len(out) > 0 {
-			t.Fatalf("%s: %v; root owns:\n%s", flag, err, out)
+			t.Fatalf("%s: %v; root owns, want len(out) = 0 and no error:\n%s", flag, err, out)
 		}
 	}
 }
@@ -138,7 +140,8 @@ func TestRepairASingleNode(t *testing.T) {
 	for _, step := range []struct{ flag, want string }{{"--yes=false", "No change is lost"}, {"--yes", "damaged-1"}} {
 		said, err := exec.Command(proc.Binary(t), "cluster", "recover", "--data-dir", n.Dir, step.flag).CombinedOutput()
 		if err != nil || !strings.Contains(string(said), step.want) || strings.Contains(string(said), "keys burned") {
-			t.Fatalf("%s: %v:\n%s", step.flag, err, said)
+			t.Fatalf("%s: %v; want %q, no %q in it and no error:\n%s",
+				step.flag, err, step.want, "keys burned", said)
 		}
 	}
 	n.Start()

@@ -50,7 +50,7 @@ func TestWipeAndRejoin(t *testing.T) {
 			takeAndCreate(t, api, keys, &links, fmt.Sprintf("https://example.org/%d/%d", round, i))
 		}
 		if code := victim.Stop(); code != 0 {
-			t.Fatalf("ended with exit code %d", code)
+			t.Fatalf("ended with exit code %d, want 0", code)
 		}
 		victim.Args = wiping
 		refused("not damaged")
@@ -63,7 +63,7 @@ func TestWipeAndRejoin(t *testing.T) {
 		victim.Start()
 		victim.WaitReady(30 * time.Second)
 		if kept, _ := filepath.Glob(victim.Dir + "/damaged-*"); len(kept) != round+1 {
-			t.Errorf("kept: %v", kept)
+			t.Errorf("kept: got %v, want exactly %d", kept, round+1)
 		}
 		checkLinks(t, c, &links)
 		proc.Until(t, 30*time.Second, func() (bool, string) {
@@ -76,7 +76,7 @@ func TestWipeAndRejoin(t *testing.T) {
 			return false, fmt.Sprint("not a member: ", err)
 		})
 		if code := victim.Stop(); code != 0 {
-			t.Fatalf("ended with exit code %d", code)
+			t.Fatalf("ended with exit code %d, want 0", code)
 		}
 		victim.Args = plain
 		victim.Start()
@@ -96,9 +96,11 @@ func TestWipeAndRejoin(t *testing.T) {
 		return strings.Contains(victim.Output.String(), "asking the cluster to replace"), "the node has not asked"
 	})
 	victim.Signal(syscall.SIGTERM) // otherwise the node would continue to retry for a while
+	want := "no member of the cluster takes this node back"
 	if code := victim.WaitExit(time.Minute); code != 1 ||
-		!strings.Contains(victim.Output.String(), "no member of the cluster takes this node back") {
-		t.Errorf("without a cluster: exit code %d:\n%s", code, victim.Output)
+		!strings.Contains(victim.Output.String(), want) {
+		t.Errorf("without a cluster: exit code %d, want 1 and %q in victim.Output:\n%s",
+			code, want, victim.Output)
 	}
 	if after := slices.DeleteFunc(namesIn(t, victim.Dir), func(name string) bool {
 		return strings.HasSuffix(name, "rejoin.json")
@@ -146,7 +148,7 @@ func spoil(t *testing.T, pattern string) {
 	t.Helper()
 	files, err := filepath.Glob(pattern)
 	if err != nil || len(files) == 0 {
-		t.Fatalf("%s: %v, %v", pattern, files, err)
+		t.Fatalf("%s: got %v, %v; want some files and no error", pattern, files, err)
 	}
 	for _, name := range files {
 		data, err := os.ReadFile(name)

@@ -17,6 +17,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 	"github.com/kgs-cluster/kgs/test/support/proc"
 )
@@ -85,9 +86,8 @@ func TestS3SaveAndRestore(t *testing.T) {
 	}
 
 	env.kgs(t, "links", "create", "https://example.org/newer")
-	if out := env.kgs(t, "snapshot", "restore", object, "--json"); !strings.Contains(out, `"links":5000,"links_lost":1`) {
-		t.Error(out)
-	}
+	check.Contains(t, env.kgs(t, "snapshot", "restore", object, "--json"),
+		`"links":5000,"links_lost":1`)
 	env.kgsFails(t, "kgs snapshot list", "snapshot", "inspect", "s3://backups/none")
 	env.kgsFails(t, "create the bucket", "snapshot", "save", "s3://missing/a")
 	env = append(env, "AWS_SECRET_ACCESS_KEY=wrong")

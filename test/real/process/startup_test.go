@@ -67,7 +67,7 @@ func TestForeignData(t *testing.T) {
 		checkFault(t, with(args, "--cluster-addr", other, "--initial-cluster", "n1="+other), "in use")
 	})
 	if code := node.Stop(); code != 0 {
-		t.Fatalf("ended with exit code %d", code)
+		t.Fatalf("ended with exit code %d, want 0", code)
 	}
 	t.Run("another node", func(t *testing.T) {
 		checkFault(t, with(args, "--node-id", "n2", "--initial-cluster", "n2="+node.Addr), "belongs to node n1", "n2")
@@ -75,7 +75,7 @@ func TestForeignData(t *testing.T) {
 	t.Run("a gap in the log", func(t *testing.T) {
 		logs, err := filepath.Glob(filepath.Join(node.Dir, "raft", "log", "*"))
 		if err != nil || len(logs) != 1 {
-			t.Fatalf("raft log files: %v, %v", logs, err)
+			t.Fatalf("raft log files: got %v, %v; want 1 log and no error", logs, err)
 		}
 		whole, err := os.ReadFile(logs[0])
 		if err != nil {
@@ -141,7 +141,8 @@ func checkFault(t *testing.T, args map[string]string, want ...string) {
 	last := lines[len(lines)-1]
 	for _, w := range want {
 		if !strings.Contains(last, w) {
-			t.Errorf("the last line does not contain %s: %s", strconv.Quote(w), last)
+			t.Errorf("the last line does not contain %s: got %s, want %q in it",
+				strconv.Quote(w), last, w)
 		}
 	}
 }

@@ -119,7 +119,7 @@ func TestTLSStrangers(t *testing.T) {
 	})
 	status, err := connectSecurely(t, c, c.Nodes[0].URL).ClusterStatus(t.Context())
 	if err != nil || len(status.Nodes) != 1 {
-		t.Errorf("%+v, %v", status, err)
+		t.Errorf("got %+v, %v; want 1 node and no error", status, err)
 	}
 }
 
@@ -133,7 +133,7 @@ func takeSecurely(t *testing.T, c *proc.Cluster, keys *keySet, n *proc.Node) {
 	}
 	taken := strings.Fields(string(out))
 	if len(taken) != 3 {
-		t.Errorf("%s: %q", n.ID, out)
+		t.Errorf("%s: %q; len(taken) = %d, want 3", n.ID, out, len(taken))
 	}
 	for _, key := range taken {
 		keys.add(t, key)

@@ -120,7 +120,7 @@ func TestTokens(t *testing.T) {
 		t.Error("the logs contain a token")
 	}
 	if files, _ := filepath.Glob(filepath.Join(c.Dir, "*", "admin.token*")); len(files) != 1 {
-		t.Errorf("files with tokens: %v", files)
+		t.Errorf("files with tokens: got %v, want 1 file", files)
 	}
 	response, err := http.Get(c.Nodes[0].URL + "/metrics")
 	if err != nil {
@@ -128,6 +128,6 @@ func TestTokens(t *testing.T) {
 	}
 	response.Body.Close()
 	if response.StatusCode != http.StatusUnauthorized {
-		t.Errorf("metrics: %s", response.Status)
+		t.Errorf("metrics: got %s, want 401", response.Status)
 	}
 }

@@ -152,11 +152,12 @@ func (g *guest) checkCluster() {
 	g.t.Helper()
 	g.awaitVoters(len(g.nodes))
 	if lost := g.lostLinks(); len(lost) > 0 {
-		g.t.Fatalf("%d acknowledged links are lost or changed: %v", len(lost), lost)
+		g.t.Fatalf("%d acknowledged links are lost or changed: %v; want none", len(lost), lost)
 	}
 	_, err := g.ledger.use(g.t.Context(), g.api)
 	check.NoError(g.t, err)
 	if _, repeated := g.ledger.copy(); len(repeated) > 0 {
-		g.t.Fatalf("%d keys were issued twice, such as %s", len(repeated), repeated[0])
+		g.t.Fatalf("%d keys were issued twice, such as %s; want len(repeated) = 0",
+			len(repeated), repeated[0])
 	}
 }

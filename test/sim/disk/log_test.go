@@ -40,10 +40,10 @@ func TestOvertakenEntriesAreNotCommitted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, committed := a.entries[3]; committed != c.committed {
-			t.Errorf("%s: committed %v", c.snapshot, committed)
+			t.Errorf("%s: committed %v, want %v", c.snapshot, committed, c.committed)
 		}
 		if left, _ := log.FirstIndex(); left != 4 {
-			t.Errorf("the log begins at %d", left)
+			t.Errorf("the log begins at %d, want 4", left)
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestRaftsRulesForWrites(t *testing.T) {
 		one.vote(ballot{2, 2, "a"})
 		one.vote(c.vote)
 		if found := a.Disagreements(); len(found) > 0 != c.wrong {
-			t.Errorf("%s: %q", name, found)
+			t.Errorf("%s: got %q, want disagreements: %t", name, found, c.wrong)
 		}
 	}
 }

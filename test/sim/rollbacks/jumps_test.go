@@ -20,7 +20,7 @@ func TestOnlyPlannedTransfersDoNotJump(t *testing.T) {
 			return h.row(fsm.DefaultKeyspace).Cursor
 		}
 		if n := cursor(); n != 0 {
-			t.Errorf("a new cluster has skipped %d keys", n)
+			t.Errorf("a new cluster has skipped %d keys, want 0", n)
 		}
 		for range 2 {
 			before := cursor()
@@ -60,7 +60,7 @@ func TestLostElections(t *testing.T) {
 		check.NoError(lost.T, stopped.Recover(cluster.Floors{}), stopped.Close())
 		h := start(t, disks{"n1": old["n1"]}, 9, true)
 		if used := h.row(fsm.DefaultKeyspace).Used; used < reached {
-			t.Errorf("the recovery has burned %d keys", used)
+			t.Errorf("the recovery has burned %d keys, want at least %v", used, reached)
 		}
 
 		for _, direct := range []bool{false, true} {
@@ -69,7 +69,8 @@ func TestLostElections(t *testing.T) {
 			h.crashLeader()
 			_, err := h.leader().RestoreBackup(h.patient(), bytes.NewReader(file.Bytes()), cluster.RestoreRequest{Floors: cluster.Floors{Auto: true}})
 			if !errors.Is(err, fsm.ErrRestoreRefused) {
-				t.Errorf("a cluster that has issued a key adopts a backup: %v", err)
+				t.Errorf("a cluster that has issued a key adopts a backup: got %v, want ErrRestoreRefused",
+					err)
 			}
 		}
 
@@ -79,7 +80,7 @@ func TestLostElections(t *testing.T) {
 		done, err := h.leader().RestoreBackup(h.patient(), &file, cluster.RestoreRequest{Floors: cluster.Floors{Auto: true}})
 		check.NoError(h.T, err)
 		if margin := done.Restored.Keyspaces[0].Margin; margin != 1e9/20+1e9/10 {
-			t.Errorf("the restore has a margin of %d keys", margin)
+			t.Errorf("the restore has a margin of %d keys, want %v", margin, 1e9/20+1e9/10)
 		}
 		h.take("", 1, false)
 		if h.row(fsm.DefaultKeyspace).Skipped == 0 {
@@ -111,7 +112,7 @@ func TestFloorHoldsAtOnce(t *testing.T) {
 			perm, _, err := follower.Machine().Space(space)
 			check.NoError(h.T, err)
 			if pos, _ := perm.Position(h.take(space, 1, false)[0]); pos < again.Floor {
-				t.Errorf("%s issues position %d", space, pos)
+				t.Errorf("%s issues position %d, want at least %d", space, pos, again.Floor)
 			}
 		}
 	})

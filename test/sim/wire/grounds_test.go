@@ -32,7 +32,8 @@ func TestUnfoundedAnswers(t *testing.T) {
 	} {
 		Decode(&c.op, Answer{Heard: true, Status: c.status, Body: []byte(c.body)})
 		if why := Unfounded(c.op, Occasion{Token: c.token}); (why == "") != c.sound {
-			t.Errorf("%s, %d %s: %q", c.op.Kind, c.status, c.body, why)
+			t.Errorf("%s, %d %s: got the objection %q, want an objection: %t",
+				c.op.Kind, c.status, c.body, why, !c.sound)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestFault(t *testing.T) {
 		{404, "", false},
 	} {
 		if fault := (Answer{Heard: true, Status: c.status, Body: []byte(c.body)}).Fault(); (fault == "") != c.sound {
-			t.Errorf("%d %s: %q", c.status, c.body, fault)
+			t.Errorf("%d %s: got the fault %q, want a fault: %t", c.status, c.body, fault, !c.sound)
 		}
 	}
 }

@@ -37,7 +37,8 @@ func TestAStuckTestFailsAndSaysWhere(t *testing.T) {
 			out, err := child.CombinedOutput()
 			own, _, _ := strings.Cut(string(out), "The other goroutines")
 			if err == nil || !strings.Contains(own, t.Name()+" is stuck") || !strings.Contains(own, "check."+name) {
-				t.Errorf("%v\n%s", err, out)
+				t.Errorf("got %v; want %q, %q in own and an error\n%s",
+					err, t.Name()+" is stuck", "check."+name, out)
 			}
 		})
 	}

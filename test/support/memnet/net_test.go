@@ -137,7 +137,8 @@ func TestDialNeedsBothDirections(t *testing.T) {
 			start := time.Now()
 			_, err := n.Node("a").Dial("b:1", time.Second)
 			if !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != time.Second {
-				t.Fatalf("dial over a cut link: %v after %s", err, time.Since(start))
+				t.Fatalf("dial over a cut link: %v after %s; want %v and ErrDeadlineExceeded",
+					err, time.Since(start), time.Second)
 			}
 			n.Heal(cut[0], cut[1])
 			if _, err := n.Node("a").Dial("b:1", time.Second); err != nil {
@@ -158,7 +159,7 @@ func TestDelayKeepsTheOrder(t *testing.T) {
 		write(t, near, "fast")
 		read(t, far, "slowfast")
 		if d := time.Since(start); d != 50*time.Millisecond {
-			t.Fatalf("arrived after %s", d)
+			t.Fatalf("arrived after %s, want %v", d, 50*time.Millisecond)
 		}
 	})
 }
@@ -169,7 +170,8 @@ func TestAWriterBlocksWhenThePeerReadsNothing(t *testing.T) {
 		near.SetWriteDeadline(time.Now().Add(time.Second))
 		n, err := near.Write(make([]byte, window+1))
 		if n != window || !errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("wrote %d of %d: %v", n, window+1, err)
+			t.Fatalf("wrote %d of %d: %v; want n = %v and ErrDeadlineExceeded",
+				n, window+1, err, window)
 		}
 		if _, err := io.ReadFull(far, make([]byte, window)); err != nil {
 			t.Fatal(err)
@@ -203,7 +205,7 @@ func TestAnAddressIsTakenUntilItIsClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := n.Node("b").Listen("a:1"); !errors.Is(err, syscall.EADDRINUSE) {
-		t.Fatalf("listened twice: %v", err)
+		t.Fatalf("listened twice: got %v, want syscall.EADDRINUSE", err)
 	}
 	pending, err := n.Node("b").Dial("a:1", time.Second)
 	if err != nil {
@@ -214,7 +216,7 @@ func TestAnAddressIsTakenUntilItIsClosed(t *testing.T) {
 		t.Fatalf("a connection that was never accepted: %v, want a reset", err)
 	}
 	if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
-		t.Fatalf("accept after close: %v", err)
+		t.Fatalf("accept after close: got %v, want ErrClosed", err)
 	}
 	if _, err := n.Node("b").Listen("a:1"); err != nil {
 		t.Fatal(err)
@@ -234,7 +236,7 @@ func TestAKilledProcessIsReplacedAtOnce(t *testing.T) {
 	}
 	first.Kill()
 	if _, err := client.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("its connection: %v", err)
+		t.Errorf("its connection: got %v, want syscall.ECONNRESET", err)
 	}
 	if _, err := first.Dial("a:1", time.Second); err == nil {
 		t.Error("a dead process dialled")

@@ -68,7 +68,7 @@ func BenchmarkJudges(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
 				if found := judge(h, rules); len(found) > 0 {
-					b.Fatal(found[0])
+					b.Fatalf("got %v, want no violations", found[0])
 				}
 			}
 		})

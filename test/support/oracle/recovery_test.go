@@ -60,7 +60,8 @@ func TestRecovery(t *testing.T) {
 			found = append(found, Linearizable(state.Resolve(survived, rules), rules)...)
 			expect(t, append(found, LocalReads(survived, rules)...), c.want)
 			if ops := at.Before(h).Ops(); len(ops) < len(before) || ops[len(ops)-1].Call >= at.At {
-				t.Errorf("before the recovery were %v", ops)
+				t.Errorf("before the recovery were %v, want len(ops) >= %d and ops[len(ops)-1].Call < %v",
+					ops, len(before), at.At)
 			}
 		})
 	}

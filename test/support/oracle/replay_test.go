@@ -239,7 +239,8 @@ func TestReplayJudgesTexts(t *testing.T) {
 		{asked, told(0, "b"), true},
 	} {
 		if fault := texts.Judge(c.told.Index, 3, c.command, c.told); (fault == "") != c.valid {
-			t.Errorf("%v told %v: %q", c.command, c.told, fault)
+			t.Errorf("%v told %v: got the fault %q, want a fault: %t",
+				c.command, c.told, fault, !c.valid)
 		}
 	}
 }
@@ -267,7 +268,7 @@ func BenchmarkReplay(b *testing.B) {
 	}
 	for b.Loop() {
 		if _, found := Replay(l.entries, nil); len(found) > 0 {
-			b.Fatal(found[0])
+			b.Fatalf("got %v, want no violations", found[0])
 		}
 	}
 }

@@ -14,7 +14,8 @@ func TestALinkMatchesItsRequestWithAnotherReceipt(t *testing.T) {
 		create := &pb.CreateLink{TakenKey: asked.TakenKey, Link: &pb.Link{Url: asked.URL}, Receipt: []byte(receipt)}
 		logged := signature(&pb.Command{Op: &pb.Command_CreateLink{CreateLink: create}})
 		if got := logged == asked.signature(); got != want {
-			t.Errorf("with the receipt %q, the command matches: %v", receipt, got)
+			t.Errorf("with the receipt %q, the command matches: got %v; want %v",
+				receipt, got, want)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func TestLoadDamaged(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := Load(dir); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error with %q", name, err, name)
 		}
 	}
 }
@@ -146,7 +146,8 @@ func TestHistogram(t *testing.T) {
 		}
 		bars := strings.Count(drawn, "<rect")
 		if sum != len(times) || bars > len(times) {
-			t.Errorf("%v: %d bars hold %d", times, bars, sum)
+			t.Errorf("%v: %d bars hold %d; want at most %d and %d",
+				times, bars, sum, len(times), len(times))
 		}
 		last := 0.0 // left of the last bar: the longest time is in it
 		for _, x := range regexp.MustCompile(`<rect class="bar" x="([0-9.]+)" y="([0-9.]+)" width="([0-9.]+)"`).FindAllStringSubmatch(drawn, -1) {
@@ -163,12 +164,13 @@ func TestHistogram(t *testing.T) {
 			t.Errorf("%v: the longest is marked at %v, the last bar begins at %v", times, longest, last)
 		}
 		if strings.Contains(drawn, "NaN") || strings.Contains(drawn, "Inf") {
-			t.Errorf("%v: %s", times, drawn)
+			t.Errorf(`%v: got %s, want no "NaN" and no "Inf" in it`, times, drawn)
 		}
 	}
 	for longest := 0.01; longest < 1e7; longest *= 1.37 {
 		if bins := math.Floor(longest/binWidth(longest)) + 1; bins > mostBins || bins < mostBins/3 {
-			t.Errorf("%v: %v bins", longest, bins)
+			t.Errorf("%v: %v bins, want at most %v and at least %v",
+				longest, bins, mostBins, mostBins/3)
 		}
 	}
 }
@@ -180,7 +182,7 @@ func TestFigures(t *testing.T) {
 	}
 	s := newSpread("", hundred)
 	if s.Median != 50 || s.P99 != 99 || s.Max != 100 {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v; want Median = 50, P99 = 99 and Max = 100", s)
 	}
 	for _, c := range [][2]string{
 		{bound(0), "100"}, {bound(2), "100"}, {bound(300), "1"}, {bound(10_000), "0.03"},

@@ -29,7 +29,7 @@ func TestWhatTheDiagramForbids(t *testing.T) {
 		"app/internal/core/gone is in the diagram, but does not exist",
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -39,10 +39,11 @@ func TestCrowdedFolder(t *testing.T) {
 		packages = append(packages, pkg{path: fmt.Sprintf("test/p%d/a", i)}, pkg{path: fmt.Sprintf("test/p%d/b", i)})
 	}
 	if got := check(nil, packages); got != nil {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want none", got)
 	}
 	got := check(nil, append(packages, pkg{path: "test/more"}))
-	if !slices.Equal(got, []string{"test holds more than 16 packages: group them"}) {
-		t.Errorf("got %q", got)
+	want := []string{"test holds more than 16 packages: group them"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -15,7 +15,7 @@ import (
 func TestEachBugCanBePlanted(t *testing.T) {
 	t.Chdir("../../..")
 	if len(bugs) < 20 {
-		t.Errorf("only %d bugs", len(bugs))
+		t.Errorf("only %d bugs, want at least 20", len(bugs))
 	}
 	names := map[string]bool{}
 	for _, b := range slices.Concat(bugs, fixes) {
@@ -71,7 +71,8 @@ func main() { print(number(6).plus(2)) }
 		{name: "constant", edits: []edit{{"main.go", "= 1", "= 2"}}},
 	})
 	if err != nil || len(switched) != 2 || switched["constant"] {
-		t.Fatalf("switches for %v: %v", switched, err)
+		t.Fatalf(`switches for %v: %v; want len(switched) = 2, switched["constant"] = false and no error`,
+			switched, err)
 	}
 	for name, text := range files {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {

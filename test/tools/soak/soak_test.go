@@ -30,11 +30,11 @@ func TestPartsShareTheTimeAndAFailureStopsNothing(t *testing.T) {
 			return nil
 		})
 		if err == nil || len(seen) != 100 {
-			t.Errorf("%d different seeds: %v", len(seen), err)
+			t.Errorf("%d different seeds: %v; want 100 and an error", len(seen), err)
 		}
 		for _, p := range parts {
 			if p.passed+p.failed != 10*p.share {
-				t.Errorf("%+v", *p)
+				t.Errorf("got %+v, want %d runs in all", *p, 10*p.share)
 			}
 		}
 	})
@@ -54,13 +54,13 @@ func TestSeed(*testing.T) { if println("logs at", os.Getenv("KGS_TEST_LOG")); os
 	}
 	for seed, fails := range map[string]bool{"SEED=12": false, "SEED=13": true} {
 		if err := r.run(t.Context(), job{name: "a/b", dir: ".", cpus: "1", seed: seed}); (err != nil) != fails {
-			t.Errorf("%s: %v", seed, err)
+			t.Errorf("%s: got %v, want an error: %t", seed, err, fails)
 		}
 	}
 	err = r.close()
 	kept, _ := filepath.Glob("kept/*")
 	if err != nil || len(kept) != 1 {
-		t.Fatalf("kept %v: %v", kept, err)
+		t.Fatalf("kept %v: %v; want len(kept) = 1 and no error", kept, err)
 	}
 	out, _ := os.ReadFile(kept[0])
 	for _, want := range []string{"again: SEED=13 go test", "logs at info", "unlucky"} {

@@ -30,7 +30,7 @@ func TestRPCFailuresAreCounted(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(peerCollector{c})
 	if got := promtest.Sums(t, registry, "kgs_rpc_failures_total"); len(got) != 1 || got["n2:1"] != 3 {
-		t.Errorf("%v", got)
+		t.Errorf(`got %v, want len(got) = 1 and got["n2:1"] = 3`, got)
 	}
 }
 

@@ -63,7 +63,7 @@ func TestACompleteLogReplacesADamagedState(t *testing.T) {
 			wantFileIn(cfg.Path)
 			s = open(t, cfg)
 			if damage := s.Survivor().Damage; damage == nil || damage.Lossy {
-				t.Fatalf("damage: %+v", damage)
+				t.Fatalf("damage: got %+v, want Lossy = false", damage)
 			}
 			check.NoError(t, s.Recover(fsm.Floors{}))
 			wantFileIn(s.Survivor().Damage.Aside)
@@ -88,6 +88,6 @@ func TestALostLogReplacesNoState(t *testing.T) {
 	check.NoError(t, s.Close(), os.RemoveAll(filepath.Join(cfg.Path, "raft")))
 	spoil(t, cfg, "state/*/*.sst")
 	if _, err := Open(cfg, Settings{Now: time.Now}); !errors.Is(err, repair.ErrStateLost) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrStateLost", err)
 	}
 }

@@ -98,7 +98,7 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 		Members:   []SurvivorMember{{"n1", "n1:1", "http://n1", true}, {"n2", "n2:1", "http://n2", true}},
 	}
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
-		t.Errorf("before: %+v", got)
+		t.Errorf("before: got %+v, want %+v", got, want)
 	}
 	check.NoError(t, s.Recover(fsm.Floors{Others: 1000}))
 	check.NoError(t, s.Close())
@@ -109,15 +109,15 @@ func TestRecoverLeavesOneMemberInATermThatNoOtherReaches(t *testing.T) {
 	want.Members = want.Members[:1]
 	want.Lost = []string{"n2"}
 	if got := s.Survivor(); !reflect.DeepEqual(got, want) {
-		t.Errorf("after: %+v", got)
+		t.Errorf("after: got %+v, want %+v", got, want)
 	}
 	if lost := s.dir.ID.Lost(); len(lost) != 1 || lost["n2"] != "n2:1" {
-		t.Errorf("left behind: %v", lost)
+		t.Errorf(`left behind: got %v, want len(lost) = 1 and lost["n2"] = "n2:1"`, lost)
 	}
 	check.NoError(t, s.dir.Stable.SetUint64(raftlog.CommittedKey, want.LastIndex))
 	check.NoError(t, s.dir.Replay())
 	if row, err := s.dir.Machine.Node("n2"); err != nil || !row.GetRemoved() {
-		t.Errorf("n2 is recorded as %v, %v", row, err)
+		t.Errorf("n2 is recorded as %v, %v; want Removed = true and no error", row, err)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestARefusedRecoveryWritesNothing(t *testing.T) {
 		s := open(t, stoppedMember(t, test.members...))
 		check.ErrorIs(t, s.Recover(test.floors), failure.ErrRefused, text)
 		if last, err := s.dir.Logs.LastIndex(); err != nil || last != lastIndex {
-			t.Errorf("%s: the log ends at %d, %v", text, last, err)
+			t.Errorf("%s: the log ends at %d, %v; want %v and no error", text, last, err, lastIndex)
 		}
 	}
 }
@@ -156,12 +156,14 @@ func TestTheOnlyMemberGetsALostIdentityBack(t *testing.T) {
 		found.Damage == nil ||
 		!found.Damage.Nameless ||
 		found.Damage.Lossy {
-		t.Fatalf("found %+v with the damage %+v", found, found.Damage)
+		t.Fatalf(`found %+v with the damage %+v; want found.Node = "n1", found.Damage.Nameless = true and found.Damage.Lossy = false`,
+			found, found.Damage)
 	}
 	check.NoError(t, s.Recover(fsm.Floors{}))
 	check.NoError(t, s.Close())
 	if s = open(t, cfg); s.dir.ID.Name() != name || s.Survivor().Damage != nil || s.Survivor().LastIndex != lastIndex {
-		t.Errorf("it is %+v, and was %+v: %+v", s.dir.ID.Name(), name, s.Survivor())
+		t.Errorf("it is %+v, and was %+v: %+v; want s.dir.ID.Name() = %+v, s.Survivor().Damage = nil and s.Survivor().LastIndex = %v",
+			s.dir.ID.Name(), name, s.Survivor(), name, lastIndex)
 	}
 }
 
@@ -178,9 +180,11 @@ func TestRejoinKeepsTheDataUnlessTheClusterReplacesTheNode(t *testing.T) {
 		_, err = Rejoin(t.Context(), m)
 		check.ErrorIs(t, err, failure.ErrRefused, "is not damaged")
 		check.NoError(t, os.RemoveAll(filepath.Join(m.Dir.Path, "raft")))
+		want := "no member of the cluster takes this node back"
 		if _, err = Rejoin(t.Context(), m); err == nil ||
-			!strings.Contains(err.Error(), "no member of the cluster takes this node back") {
-			t.Errorf("without a log and without an answer: %v", err)
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("without a log and without an answer: got %v, want an error with %q",
+				err, want)
 		}
 	})
 	after, err := identity.Read(m.Dir.Files, m.Dir.Path)

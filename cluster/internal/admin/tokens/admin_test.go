@@ -31,10 +31,10 @@ func (g *leader) next() string {
 			g.t.Fatalf("%s is shown, the file has %q, %v", text, data, err)
 		}
 		if info, err := os.Stat(g.path(adminTokenFile)); err != nil || info.Mode() != 0o600 {
-			g.t.Fatalf("%v, %v", info.Mode(), err)
+			g.t.Fatalf("got %v, %v; want 0o600 and no error", info.Mode(), err)
 		}
 		if _, err := os.Stat(g.path(pendingTokenFile)); !errors.Is(err, fs.ErrNotExist) {
-			g.t.Fatal(err)
+			g.t.Fatalf("got %v, want ErrNotExist", err)
 		}
 		g.wantRole(text, pb.Role_ADMIN)
 		return text
@@ -68,7 +68,7 @@ func TestAPendingAdminTokenIsUsed(t *testing.T) {
 		g.pend(text + "\n")
 		g.open()
 		if got := g.next(); got != text {
-			t.Errorf("another one is shown: %s", got)
+			t.Errorf("another one is shown: got %s, want %s", got, text)
 		}
 	})
 }
@@ -95,7 +95,7 @@ func TestAnAdminTokenInTheLogIsShown(t *testing.T) {
 		}
 		g.reopen()
 		if got := g.next(); got != text {
-			t.Errorf("another one is shown: %s", got)
+			t.Errorf("another one is shown: got %s, want %s", got, text)
 		}
 	})
 }
@@ -110,7 +110,7 @@ func TestAPendingAdminTokenGoesIfThereIsAnother(t *testing.T) {
 		g.reopen()
 		g.wantNone()
 		if _, err := os.Stat(g.path(pendingTokenFile)); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("it is still there: %v", err)
+			t.Errorf("it is still there: got %v, want ErrNotExist", err)
 		}
 	})
 }
@@ -131,7 +131,7 @@ func TestARevokedFirstAdminTokenStaysRevoked(t *testing.T) {
 		}
 		g.wantRole(first, pb.Role_NO_ROLE)
 		if _, err := g.log.SubmitOwn(t.Context(), revoke(op.Id)); !errors.Is(err, fsm.ErrLastAdmin) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want ErrLastAdmin", err)
 		}
 		g.reopen()
 		g.wantNone()
@@ -157,7 +157,7 @@ func TestARequestedAdminToken(t *testing.T) {
 			t.Fatal("it is the first one")
 		}
 		if _, err := os.Stat(request); !errors.Is(err, fs.ErrNotExist) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want ErrNotExist", err)
 		}
 		g.wantRole(first, pb.Role_ADMIN)
 		g.reopen()
@@ -177,11 +177,11 @@ func TestARequestedAdminTokenIsCreatedOnce(t *testing.T) {
 		}
 		g.open()
 		if again := g.next(); again != first {
-			t.Error("it is another token")
+			t.Errorf("it is another token: got %q, want %q", again, first)
 		}
 		g.wantNone()
 		if _, err := os.Stat(g.path(tokenRequestFile)); !errors.Is(err, fs.ErrNotExist) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want ErrNotExist", err)
 		}
 	})
 }

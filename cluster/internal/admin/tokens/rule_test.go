@@ -34,7 +34,8 @@ func TestTheRuleChangesOnlyWhileAllMembersAgree(t *testing.T) {
 			c.Set("n2", n2)
 			time.Sleep(2 * ruleTick)
 			if required := c.Machine.TokensRequired(); required != n2.RequiresTokens || ended() != required {
-				t.Fatalf("with %+v, tokens are required: %t; Run has ended: %t", n2, required, ended())
+				t.Fatalf("with %+v, tokens are required: %t; Run has ended: %t; want %t and %t",
+					n2, required, ended(), n2.RequiresTokens, required)
 			}
 		}
 	})

@@ -77,21 +77,22 @@ func TestEntriesAfterAJump(t *testing.T) {
 				t.Errorf("an entry at %d, %v; want %v", ms, err, want)
 			}
 			if off := time.Until(c.Now()).Abs(); off > 10*time.Second {
-				t.Errorf("it goes by a clock that is %s off", off)
+				t.Errorf("it goes by a clock that is %s off, want at most %v", off, 10*time.Second)
 			}
 		}
 		stamped(nil)
 		*ahead = 24 * time.Hour
 		stamped(failure.ErrNotLeader)
 		if len(c.jumped) != 1 {
-			t.Error("nobody is asked")
+			t.Errorf("nobody is asked: len(c.jumped) = %d, want 1", len(c.jumped))
 		}
 		ask()
 		stamped(failure.ErrNotLeader) // another node is to offset
 		c.stuck.Store(true)
 		stamped(failure.ErrClock)
 		if _, err := c.EntryTime(); !strings.Contains(err.Error(), "n1: its clock is 24h0m0s ahead of most") {
-			t.Errorf("it says %q", err)
+			t.Errorf("it says %q, want an error with %q",
+				err, "n1: its clock is 24h0m0s ahead of most")
 		}
 		*ahead = 0
 		stamped(failure.ErrNotLeader)
@@ -108,7 +109,7 @@ func TestNobodyGoesByAJump(t *testing.T) {
 		c, ahead, _ := clockOf(0, -year)
 		*ahead = year
 		if off := time.Until(c.Now()).Abs(); off > 10*time.Second {
-			t.Errorf("it goes by a clock that is %s off", off)
+			t.Errorf("it goes by a clock that is %s off, want at most %v", off, 10*time.Second)
 		}
 		c, ahead, ask := clockOf() // nobody answers
 		*ahead = year
@@ -125,7 +126,7 @@ func TestClockAfterASleep(t *testing.T) {
 		c, ahead, _ := clockOf(0, 0)
 		*ahead = time.Hour
 		if _, err := c.EntryTime(); err != failure.ErrNotLeader {
-			t.Errorf("before anybody was asked: %v", err)
+			t.Errorf("before anybody was asked: got %v, want ErrNotLeader", err)
 		}
 		for _, id := range []raft.ServerID{"n2", "n3"} {
 			c.hear(id, time.Now().Add(time.Hour).UnixMilli(), time.Now(), time.Now())

@@ -154,7 +154,8 @@ func TestAnswersToOtherVoters(t *testing.T) {
 		first := ask("leader")
 		d.cfg.Health = scene{avoids: true}
 		if second := ask("leader"); !first.Gone || !first.Fit || !proto.Equal(first, second) {
-			t.Errorf("two voters hear %v and %v", first, second)
+			t.Errorf("two voters hear %v and %v; want Gone = true, Fit = true and first = %v",
+				first, second, second)
 		}
 		time.Sleep(evidenceAge)
 		if ask("leader").Gone {

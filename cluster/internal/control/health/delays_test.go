@@ -29,7 +29,8 @@ func TestPauses(t *testing.T) {
 			d.run(ctx, func(d time.Duration) <-chan time.Time { return time.After(d + c.late) })
 			counted := int(promtest.Sums(t, registry, "kgs_delays_total")[noCPU])
 			if counted != c.counted || strings.Count(log.String(), delayWarnings[noCPU]) != c.logged {
-				t.Errorf("timers %s late: counted %d, logged %s", c.late, counted, &log)
+				t.Errorf("timers %s late: counted %d, logged %s; want %v and %v warnings",
+					c.late, counted, &log, c.counted, c.logged)
 			}
 		})
 	}

@@ -38,7 +38,8 @@ func TestJudgeDisks(t *testing.T) {
 		}
 		view := judgeDisks("1", test.voters)
 		if errors.Is(view.refusal, failure.ErrDiskFull) != test.refuses || view.move != test.move {
-			t.Errorf("%s: %+v", test.name, view)
+			t.Errorf("%s: got %+v, want ErrDiskFull: %t and move = %v",
+				test.name, view, test.refuses, test.move)
 		}
 	}
 }

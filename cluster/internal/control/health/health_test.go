@@ -101,7 +101,7 @@ func TestVerdicts(t *testing.T) {
 					t.Errorf("missing: %q, want %q", got, c.missing)
 				}
 				if got := m.AvoidsLeadership(); got != c.avoids {
-					t.Errorf("avoids leadership: %v", got)
+					t.Errorf("avoids leadership: got %v, want %v", got, c.avoids)
 				}
 				s := &clusterpb.StatusResponse{}
 				m.Report(s)
@@ -113,7 +113,8 @@ func TestVerdicts(t *testing.T) {
 					(s.Fault == "") != (c.report == "") ||
 					s.Stopping != c.stopping ||
 					(s.DiskFull != "") != c.full {
-					t.Errorf("it reports %v", s)
+					t.Errorf("it reports %v, want the fault %q, stopping: %t and a full disk: %t",
+						s, c.report, c.stopping, c.full)
 				}
 			})
 		})

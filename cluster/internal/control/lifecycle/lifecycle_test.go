@@ -235,7 +235,7 @@ func TestAnEmptyInitialNodeJoinsItsClusterOnce(t *testing.T) {
 		n.start()
 		n.expectAfter(long, "join, moves false")
 		if got := n.File.Name().Cluster; got != "c" {
-			n.t.Errorf("it belongs to cluster %q", got)
+			n.t.Errorf(`it belongs to cluster %q, want "c"`, got)
 		}
 	})
 }
@@ -358,7 +358,7 @@ func TestAMemberIsDialedWhereItWasFound(t *testing.T) {
 		n.expectAfter(long)
 		// n3 still answers at its configured address, so the other one may be a clone's.
 		if n2, n3 := n.Resolve("n2", "n2:1"), n.Resolve("n3", "n3:1"); n2 != "n2:2" || n3 != "n3:1" {
-			n.t.Errorf("it dials %s and %s", n2, n3)
+			n.t.Errorf(`it dials %s and %s; want "n2:2" and "n3:1"`, n2, n3)
 		}
 	})
 }

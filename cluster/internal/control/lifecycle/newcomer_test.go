@@ -41,7 +41,7 @@ func TestAFailedHandshakeNamesThePortToJoin(t *testing.T) {
 		withNode(t, "n1", func(n *fakeNode) {
 			n.Greet = func(string) (identity.Meeting, error) { return identity.Meeting{}, failure }
 			if err := n.askToJoin(n.t.Context(), "", "n2:8080").err; strings.Contains(err.Error(), "cluster port") != want {
-				n.t.Error(err)
+				n.t.Errorf("got %v, want it to mention the cluster port: %t", err, want)
 			}
 		})
 	}

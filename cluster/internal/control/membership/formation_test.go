@@ -54,10 +54,12 @@ func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
 		rows, err := c.Machine.Nodes()
 		want := &pb.Node{Id: "n2", DiskId: parttest.DiskID("n2"), Http: "http://n2", Cluster: "n2:1"}
 		if err != nil || len(rows) != 2 || !proto.Equal(rows[1], want) {
-			t.Errorf("the nodes are %v, %v", rows, err)
+			t.Errorf("the nodes are %v, %v; want 2 rows, rows[1] = %v and no error",
+				rows, err, want)
 		}
 		if spaces, err := c.Machine.Keyspaces(); err != nil || len(spaces) != 1 || spaces[0].Length != 7 {
-			t.Errorf("the key spaces are %v, %v", spaces, err)
+			t.Errorf("the key spaces are %v, %v; want 1 space, spaces[0].Length = 7 and no error",
+				spaces, err)
 		}
 	})
 }
@@ -134,7 +136,7 @@ func TestANodeRegistersOnlyWhatHasChanged(t *testing.T) {
 			Cluster:  r.Address,
 			NonVoter: true,
 		}); err != nil || !proto.Equal(row, want) {
-			t.Errorf("recorded: %v, %v", row, err)
+			t.Errorf("recorded: got %v, %v; want %v and no error", row, err, want)
 		}
 		if written := c.Machine.Applied() - before; written != 2 || r.ID.Name().Cluster != "c" || fatal != nil {
 			t.Errorf("%d entries, want 2; its cluster is %q; fatal: %v", written, r.ID.Name().Cluster, fatal)
@@ -149,7 +151,7 @@ func TestANodeThatIsRecordedWithAnotherDirectoryEnds(t *testing.T) {
 		defer cancel()
 		newRegistrar(t, parttest.FormedCluster(t, fsm.Version, "n1"), &fatal).Register(ctx)
 		if len(fatal) != 1 || !errors.Is(fatal[0], fsm.ErrNodeConflict) {
-			t.Errorf("fatal: %v", fatal)
+			t.Errorf("fatal: got %v, want only ErrNodeConflict", fatal)
 		}
 	})
 }

@@ -51,7 +51,7 @@ func TestARefusedJoinChangesNothing(t *testing.T) {
 				check.ErrorIs(t, l.m.Join(t.Context(), r), test.want, test.text)
 				l.want("n1 n2")
 				if row := l.row("n3"); row != nil {
-					t.Errorf("it is recorded: %v", row)
+					t.Errorf("it is recorded: got %v, want nil", row)
 				}
 			})
 		})
@@ -79,7 +79,7 @@ func TestAReplacedVoterReturnsAsANonVoter(t *testing.T) {
 		l.join(r)
 		l.want("n1 n2 (n3)")
 		if row := l.row("n3"); row.DiskId != "new" || row.Removed {
-			t.Errorf("recorded: %v", row)
+			t.Errorf(`recorded: got %v, want DiskId = "new" and Removed = false`, row)
 		}
 	})
 }
@@ -103,7 +103,7 @@ func TestWithTokensARemovedNodeStaysOutUntilItIsReadmitted(t *testing.T) {
 		r.Disk = "new"
 		l.Set("n3", parttest.Node{Disk: r.Disk})
 		if err := l.m.Join(t.Context(), r); err == nil || err.Error() != identity.Bar("n3").Error() {
-			t.Fatalf("a barred node joins: %v", err)
+			t.Fatalf("a barred node joins: got %v, want %v", err, identity.Bar("n3"))
 		}
 		l.Must(readmission("n3"))
 		l.join(r)

@@ -24,7 +24,8 @@ func TestARemovalMustLeaveAHealthyMajority(t *testing.T) {
 				l.join(joining("n5")) // a healthy non-voter does not count
 				l.Set("n4", sick)
 				if err := l.m.Remove(t.Context(), "n2", false); err != nil || !l.row("n2").Removed {
-					t.Fatalf("two of three remain healthy: %v, %v", err, l.row("n2"))
+					t.Fatalf("two of three remain healthy: got %v, %v; want Removed = true and no error",
+						err, l.row("n2"))
 				}
 				check.ErrorIs(t, l.m.Remove(t.Context(), "n3", false), failure.ErrRefused, text)
 				l.want("n1 n3 n4 (n5)")
@@ -59,7 +60,7 @@ func TestTheLeaderLeavesItsOwnRemovalToItsSuccessor(t *testing.T) {
 		check.ErrorIs(t, l.m.Remove(t.Context(), "n1", false), failure.ErrNotLeader, "")
 		l.want("n1 n2 n3")
 		if l.transfers != 1 {
-			t.Errorf("%d transfers", l.transfers)
+			t.Errorf("%d transfers, want 1", l.transfers)
 		}
 	})
 }
@@ -69,7 +70,7 @@ func TestAnInterruptedRemovalIsCompletedByTheNext(t *testing.T) {
 		l.FailNext(failure.ErrNotLeader)
 		check.ErrorIs(t, l.m.Remove(t.Context(), "n3", false), fsm.ErrOutcomeUnknown, "not recorded yet")
 		if err := l.m.Remove(t.Context(), "n3", false); err != nil || !l.row("n3").Removed {
-			t.Fatal(err, l.row("n3"))
+			t.Fatalf("got %v, %v; want Removed = true and no error", err, l.row("n3"))
 		}
 		check.ErrorIs(t, l.m.Remove(t.Context(), "n3", false), failure.ErrUnknownNode, "n3")
 	})
@@ -95,7 +96,7 @@ func TestDeadMembersAreRemovedDownToThreeVoters(t *testing.T) {
 		}
 		l.want("n1 n2 n3")
 		if count := l.m.DeadRemoved(); count != 2 {
-			t.Errorf("%d removals are counted", count)
+			t.Errorf("%d removals are counted, want 2", count)
 		}
 	})
 }

@@ -27,7 +27,7 @@ func TestOnlyARunningNodeWithALogIsAStray(t *testing.T) {
 		}
 		time.Sleep(strayTick)
 		if row := l.row("n3"); !row.Removed || !row.Barred {
-			t.Errorf("the stray's row is %v", row)
+			t.Errorf("the stray's row is %v, want Removed = true and Barred = true", row)
 		}
 		l.want("n1 n2")
 	})

@@ -67,7 +67,7 @@ func TestTheVersionIsNotRaisedOnAnOldAnswer(t *testing.T) {
 		c.Set("n3", parttest.Node{})
 		time.Sleep(3 * upgradeTick)
 		if got := c.Machine.Version(); got != 2 {
-			t.Errorf("the version is %d, and n2 knows 2", got)
+			t.Errorf("the version is %d, and n2 knows 2; want 2", got)
 		}
 	})
 }

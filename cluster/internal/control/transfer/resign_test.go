@@ -27,7 +27,7 @@ func TestWhoCanReplaceAStuckLeader(t *testing.T) {
 		"the majority needs a laggard": {[]peers.Member{leader, level, lagging, down, down}, false},
 	} {
 		if got := canReplace("leader", c.voters); got != c.want {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
 }

@@ -44,7 +44,8 @@ func TestChooseSuccessor(t *testing.T) {
 	} {
 		got, err := choose(c.found, c.why)
 		if string(got.ID) != c.want || (c.want == "") != errors.Is(err, failure.ErrRefused) {
-			t.Errorf("%s: %q, %v", name, got.ID, err)
+			t.Errorf("%s: got %q, %v; want %q, or ErrRefused if that is empty",
+				name, got.ID, err, c.want)
 		}
 		if err != nil && !strings.Contains(err.Error(), "away: connection refused") {
 			t.Errorf("%s: no reason in %v", name, err)

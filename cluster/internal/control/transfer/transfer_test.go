@@ -55,11 +55,12 @@ func TestALateTransferDoesNotPauseTheNextTerm(t *testing.T) {
 			}),
 		})
 		if err := m.To(t.Context(), ""); !errors.Is(err, failure.ErrNotLeader) {
-			t.Errorf("the transfer: %v", err)
+			t.Errorf("the transfer: got %v, want ErrNotLeader", err)
 		}
 		synctest.Wait()
 		if !r.Leadership.Serves() || r.Leadership.Paused() {
-			t.Errorf("serves: %t, paused: %t", r.Leadership.Serves(), r.Leadership.Paused())
+			t.Errorf("serves: %t, paused: %t; want true and false",
+				r.Leadership.Serves(), r.Leadership.Paused())
 		}
 	})
 }

@@ -38,7 +38,7 @@ func TestFoldsComeInRounds(t *testing.T) {
 			Next:  step.next,
 			Bytes: step.bytes,
 		}, time.Unix(step.second, 0)); got != step.want {
-			t.Errorf("%s: due is %t", step.name, got)
+			t.Errorf("%s: due is %t, want %t", step.name, got, step.want)
 		}
 	}
 }
@@ -70,7 +70,8 @@ func TestFoldsSpeedUpBeforeVisitsAreTwoMinutesOld(t *testing.T) {
 		})
 		tasks.FoldVisits(ctx)
 		if early, late := links[70*time.Second], links[100*time.Second]; early != 5*foldLinks || late != 20*foldLinks {
-			t.Errorf("%d links per second at first, and %d later", early, late)
+			t.Errorf("%d links per second at first, and %d later; want %v and %v",
+				early, late, 5*foldLinks, 20*foldLinks)
 		}
 	})
 }

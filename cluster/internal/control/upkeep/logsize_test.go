@@ -25,6 +25,6 @@ func TestKeptEntriesFollowTheirSize(t *testing.T) {
 		}
 	}
 	if len(growth) > maxKeptEntries/1000+2 {
-		t.Errorf("%d samples are kept", len(growth))
+		t.Errorf("%d samples are kept, want at most %v", len(growth), maxKeptEntries/1000+2)
 	}
 }

@@ -64,7 +64,8 @@ func TestOnlyALeaderThatIsNotPausedProposes(t *testing.T) {
 		for _, state := range []*parttest.Leadership{{}, paused} {
 			l.tasks.Leadership = state
 			if err := l.tasks.Propose(t.Context(), IndexCommand(0x10)); !errors.Is(err, failure.ErrNotLeader) {
-				t.Errorf("serves: %t, paused: %t: %v", state.Serves(), state.Paused(), err)
+				t.Errorf("serves: %t, paused: %t: got %v; want ErrNotLeader",
+					state.Serves(), state.Paused(), err)
 			}
 		}
 		paused.Unpause()
@@ -138,7 +139,7 @@ func TestWhenAWebhookIsSwept(t *testing.T) {
 		"deleted":              {&pb.Webhook{Deleted: true}, events, 0},
 	} {
 		if op, wait := nextSweep(c.hook, now); !proto.Equal(op, c.op) || wait != c.wait {
-			t.Errorf("%s: %v, %s", name, op, wait)
+			t.Errorf("%s: got %v, %s; want %v and %s", name, op, wait, c.op, c.wait)
 		}
 	}
 }

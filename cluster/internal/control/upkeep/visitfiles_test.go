@@ -31,6 +31,7 @@ func TestUnfinishedAndZeroedFilesAreNotReplayed(t *testing.T) {
 		return nil
 	})
 	if left, err := f.list(); !slices.Equal(sources, []uint64{1}) || len(left) > 0 || err != nil {
-		t.Errorf("replayed the sources %v, and left %v; %v", sources, left, err)
+		t.Errorf("replayed the sources %v, and left %v; %v; want sources = %v, len(left) = 0 and no error",
+			sources, left, err, []uint64{1})
 	}
 }

@@ -34,7 +34,7 @@ func TestHelloOfVersion1(t *testing.T) {
 	hello := sayGolden(t, conn, nil)
 	var welcome pb.Welcome
 	if err := readMessage(conn, &welcome); err != nil || welcome.GetRefusal() != "" {
-		t.Fatalf("%v, %v", &welcome, err)
+		t.Fatalf("got %v, %v; want no Refusal and no error", &welcome, err)
 	}
 	if err := writeMessage(conn, nil, &pb.Verdict{}); err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func TestHelloOfVersion1(t *testing.T) {
 	select {
 	case in := <-w.queues[RPC]:
 		if !reflect.DeepEqual(in.peer, old) {
-			t.Errorf("%+v of %q", in.peer, hello)
+			t.Errorf("%+v of %q; want in.peer = %+v", in.peer, hello, old)
 		}
 		in.conn.Close()
 	case <-time.After(10 * time.Second):
@@ -59,10 +59,10 @@ func TestHelloOfANewerVersionIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	if why := welcome.GetRefusal(); !strings.HasPrefix(why, errVersion.Error()+": a node uses version 2, node-a knows up to 1; upgrade node-a first") {
-		t.Errorf("refused with %q", why)
+		t.Errorf("refused with %q, want both versions and the advice to upgrade node-a first", why)
 	}
 	if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("the connection stays: %v", err)
+		t.Errorf("the connection stays: got %v, want io.EOF", err)
 	}
 }
 
@@ -99,6 +99,6 @@ func TestAFailedHandshakeKeepsItsCause(t *testing.T) {
 	conn, peer := net.Pipe()
 	peer.Close()
 	if _, err := m.offerHandshake(conn, RPC, "", "b"); !errors.Is(err, io.ErrClosedPipe) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrClosedPipe", err)
 	}
 }

@@ -66,11 +66,11 @@ func TestWireKindsAndIdentities(t *testing.T) {
 
 			conn, peer, err := client.Dial(RPC, addr, 5*time.Second)
 			if err != nil || !reflect.DeepEqual(peer, server.cfg.Self()) {
-				t.Fatal(peer, err)
+				t.Fatalf("got %+v, %v; want %+v and no error", peer, err, server.cfg.Self())
 			}
 			got, from, err := server.AcceptRPC()
 			if err != nil || !reflect.DeepEqual(from, client.cfg.Self()) {
-				t.Fatal(from, err)
+				t.Fatalf("got %+v, %v; want %+v and no error", from, err, client.cfg.Self())
 			}
 			echo(t, conn, got)
 
@@ -90,7 +90,7 @@ func TestWireKindsAndIdentities(t *testing.T) {
 				t.Fatal("raft connection survived its layer")
 			}
 			if _, err := server.RaftLayer().Accept(); !errors.Is(err, net.ErrClosed) {
-				t.Fatal(err)
+				t.Fatalf("got %v, want ErrClosed", err)
 			}
 			echo(t, conn, got)
 
@@ -99,7 +99,7 @@ func TestWireKindsAndIdentities(t *testing.T) {
 				t.Fatal("rpc connection survived the Mux")
 			}
 			if _, _, err := server.AcceptRPC(); !errors.Is(err, net.ErrClosed) {
-				t.Fatal(err)
+				t.Fatalf("got %v, want ErrClosed", err)
 			}
 		})
 	}
@@ -114,7 +114,7 @@ func echo(t *testing.T, a, b net.Conn) {
 	}()
 	buf := make([]byte, 4)
 	if _, err := io.ReadFull(b, buf); err != nil || string(buf) != "ping" {
-		t.Fatal(string(buf), err)
+		t.Fatalf(`got %q, %v; want "ping" and no error`, string(buf), err)
 	}
 	if err := <-sent; err != nil {
 		t.Fatal(err)
@@ -131,17 +131,19 @@ func TestWireRefusal(t *testing.T) {
 	var refused *RefusedError
 	_, _, err := open.Dial(RPC, strict.cfg.Advertise, 5*time.Second)
 	if !errors.As(err, &refused) || !refused.ByPeer || refused.Reason != reason.Error() {
-		t.Fatalf("%#v", err)
+		t.Fatalf("got %#v; want refused.ByPeer = true, refused.Reason = %q and a *RefusedError",
+			err, reason.Error())
 	}
 	_, _, err = strict.Dial(Raft, open.cfg.Advertise, 5*time.Second)
 	if !errors.As(err, &refused) || refused.ByPeer || !errors.Is(err, reason) {
-		t.Fatalf("%#v", err)
+		t.Fatalf("got %#v; want refused.ByPeer = false, a *RefusedError and %+v", err, reason)
 	}
 	check.Until(t, 5*time.Second, func() (bool, string) {
 		return len(open.slots) == 0, "the acceptor has dropped it too"
 	})
 	if len(open.queues[Raft]) != 0 {
-		t.Fatal("a connection that its dialer refused was accepted")
+		t.Fatalf("a connection that its dialer refused was accepted: len(open.queues[Raft]) = %d, want 0",
+			len(open.queues[Raft]))
 	}
 }
 
@@ -153,7 +155,8 @@ func TestWireRefusalOfLongAndEmptyReasons(t *testing.T) {
 		var refused *RefusedError
 		_, _, err := strict.Dial(RPC, strict.cfg.Advertise, 5*time.Second)
 		if !errors.As(err, &refused) || !refused.ByPeer || refused.Reason == "" {
-			t.Fatalf("%q: %#v", reason, err)
+			t.Fatalf("%q: got %#v; want refused.ByPeer = true, refused.Reason set and a *RefusedError",
+				reason, err)
 		}
 	}
 }
@@ -169,7 +172,7 @@ func TestWireGarbage(t *testing.T) {
 		conn.SetDeadline(time.Now().Add(10 * time.Second))
 		conn.Write([]byte(garbage))
 		if n, err := conn.Read(make([]byte, 1)); n != 0 || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("%q: got %d bytes, %v", garbage, n, err)
+			t.Fatalf("%q: got %d bytes, %v; want 0 and not ErrDeadlineExceeded", garbage, n, err)
 		}
 		conn.Close()
 	}
@@ -189,7 +192,7 @@ func TestWireOversizedHelloIsNotWaitedFor(t *testing.T) {
 		start := time.Now()
 		conn.Write([]byte("KGS1R\xff\xff"))
 		if _, err := conn.Read(make([]byte, 1)); err == nil || time.Since(start) != 0 {
-			t.Fatal(err, time.Since(start))
+			t.Fatalf("got %v, %v; want an error and 0", err, time.Since(start))
 		}
 		w.Close()
 	})
@@ -216,7 +219,7 @@ func TestWireSilentStrangersAreBounded(t *testing.T) {
 	}
 	conn.Close()
 	if _, err := strangers[0].Read(make([]byte, 1)); err != io.EOF {
-		t.Fatal("the oldest has not made room:", err)
+		t.Fatalf("the oldest has not made room: got %v, want io.EOF", err)
 	}
 	w.Close() // must not wait for the strangers' deadlines
 }
@@ -262,7 +265,7 @@ func TestWireUnacceptedConnectionsAreClosed(t *testing.T) {
 			}
 		}
 		if n != 1 {
-			t.Fatal("closed, of one beyond the queue:", n)
+			t.Fatalf("closed, of one beyond the queue: got %d; want 1", n)
 		}
 		w.Close()
 	})

@@ -135,16 +135,17 @@ func TestWireTLS(t *testing.T) {
 	})
 	conn, peer, err := client.Dial(RPC, server.cfg.Advertise, 5*time.Second)
 	if err != nil || peer.NodeID != "n1" {
-		t.Fatal(peer, err)
+		t.Fatalf(`got %+v, %v; want NodeID = "n1" and no error`, peer, err)
 	}
 	got, from, err := server.AcceptRPC()
 	if err != nil || from.NodeID != "n2" {
-		t.Fatal(from, err)
+		t.Fatalf(`got %+v, %v; want NodeID = "n2" and no error`, from, err)
 	}
 	echo(t, conn, got)
 	echo(t, got, conn)
 	if bytes.Contains(network.Sent, []byte(magic)) || bytes.Contains(network.Sent, []byte("ping")) {
-		t.Fatalf("in the clear: %q", network.Sent)
+		t.Fatalf("in the clear: got %q, want no %q and no %q in it",
+			network.Sent, []byte(magic), []byte("ping"))
 	}
 	raftConn, err := client.RaftLayer().Dial(raft.ServerAddress(server.cfg.Advertise), 5*time.Second)
 	if err != nil {
@@ -162,7 +163,7 @@ func TestWireTLS(t *testing.T) {
 	echo(t, conn, got)
 	server.Close()
 	if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
-		t.Fatal("rpc connection survived the Mux:", err)
+		t.Fatalf("rpc connection survived the Mux: got %v, want io.EOF", err)
 	}
 }
 
@@ -226,7 +227,8 @@ func TestWireTLSRefusals(t *testing.T) {
 				return len(acceptor.slots) == 0, "the acceptor has dropped it too"
 			})
 			if len(acceptor.queues[Raft]) != 0 {
-				t.Error("it was let in")
+				t.Errorf("it was let in: len(acceptor.queues[Raft]) = %d, want 0",
+					len(acceptor.queues[Raft]))
 			}
 			if lines := log.String(); strings.Count(lines, "\n") != 1 || !strings.Contains(lines, tt.logs) {
 				t.Errorf("the acceptor logs %q\nwant one line with %s", lines, tt.logs)
@@ -252,7 +254,7 @@ func TestWireTLSTellsStrangersNothing(t *testing.T) {
 	}
 	if said, _ := io.ReadAll(conn); bytes.Contains(said, []byte("disk")) ||
 		!bytes.Contains(said, []byte(errNoNode.Error())) {
-		t.Errorf("%q", said)
+		t.Errorf("got %q, want no %q and %q in it", said, []byte("disk"), []byte(errNoNode.Error()))
 	}
 	// Without a certificate, and with an old TLS version.
 	for name, config := range map[string]*tls.Config{
@@ -269,7 +271,7 @@ func TestWireTLSTellsStrangersNothing(t *testing.T) {
 			conn.Close()
 		}
 		if err == nil || err == io.EOF {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error other than io.EOF", name, err)
 		}
 	}
 }
@@ -309,7 +311,7 @@ func TestWireTLSRotation(t *testing.T) {
 		t.Error("another certificate before the files were read again")
 	}
 	if changed, err := source.Reload(); err != nil || !changed {
-		t.Fatal(changed, err)
+		t.Fatalf("got %v, %v; want true and no error", changed, err)
 	}
 	if later, _ := dial(); serial(later) == serial(near) {
 		t.Error("the old certificate after the files were read again")
@@ -390,7 +392,7 @@ func TestWireTLSFlood(t *testing.T) {
 				t.Fatalf("after %d strangers: %v", i, err)
 			}
 			if _, from, err := w.AcceptRPC(); err != nil || from.NodeID != "n2" {
-				t.Fatal(from, err)
+				t.Fatalf(`got %+v, %v; want NodeID = "n2" and no error`, from, err)
 			}
 			nodes++
 			bounded(nodes)
@@ -400,6 +402,6 @@ func TestWireTLSFlood(t *testing.T) {
 		t.Error("a stranger was let in")
 	}
 	if lines := strings.Count(log.String(), "\n"); lines > 4 {
-		t.Errorf("%d lines of log:\n%s", lines, log)
+		t.Errorf("%d lines of log, want at most 4:\n%s", lines, log)
 	}
 }

@@ -64,12 +64,13 @@ func TestWhoIsHealthy(t *testing.T) {
 		p := newPoller(t)
 		all, err := p.Poll(t.Context(), All)
 		if err != nil || len(all) != 3 {
-			t.Fatal(all, err)
+			t.Fatalf("got %v, %v; want len(all) = 3 and no error", all, err)
 		}
 		if self, full, down := all[0].Problem(), all[1].Problem(), all[2].Problem(); self != nil ||
 			full == nil ||
 			!errors.Is(down, rpc.ErrNotSent) {
-			t.Errorf("self: %v; full: %v; down: %v", self, full, down)
+			t.Errorf("self: %v; full: %v; down: %v; want no error, an error and ErrNotSent",
+				self, full, down)
 		}
 		if voters, _ := p.Poll(t.Context(), IsVoter); len(voters) != 2 || voters[1].Status.Applied != 2 {
 			t.Errorf("want both voters with new answers, got %v", voters)

@@ -37,17 +37,18 @@ func TestRegister(t *testing.T) {
 		}
 	}
 	if got := promtest.Sums(t, registry, "raft_commit_time_seconds")[""]; got < 3600 || got > 7200 {
-		t.Errorf("got %v seconds for one hour", got)
+		t.Errorf("got %v seconds for one hour, want 3600 to 7200", got)
 	}
 	logs := "raft_replication_append_entries_logs_total"
 	if got := promtest.Sums(t, registry, logs); len(got) != 1 || got["n2"] != 64 {
-		t.Errorf("%v", got)
+		t.Errorf(`got %v, want len(got) = 1 and got["n2"] = 64`, got)
 	}
 	for i := range 3 * maxPeers {
 		metrics.IncrCounterWithLabels([]string{"raft", "replication", "appendEntries", "logs"}, 1, peer(fmt.Sprint("m", i)))
 	}
 	if got := promtest.Sums(t, registry, logs); len(got) != maxPeers+1 || got[otherPeers] != 2*maxPeers+1 {
-		t.Errorf("%d peers, %v others", len(got), got[otherPeers])
+		t.Errorf("%d peers, %v others; want %v and %v",
+			len(got), got[otherPeers], maxPeers+1, 2*maxPeers+1)
 	}
 }
 

@@ -65,7 +65,8 @@ func TestAnAppendAfterATimeoutIsPartial(t *testing.T) {
 			}()
 			got := IsPartial((<-tr.Consumer()).Command.(*raft.AppendEntriesRequest))
 			if err := <-failed; got != want || err == nil {
-				t.Errorf("append %d: partial: %v, error: %v", i, got, err)
+				t.Errorf("append %d: partial: %v, error: %v; want %v and an error",
+					i, got, err, want)
 			}
 		}
 	})

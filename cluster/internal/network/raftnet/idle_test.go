@@ -48,7 +48,7 @@ func TestIdleFollowersGetOneAppendPerHeartbeat(t *testing.T) {
 		r.follower().transport.appended.Store(new(func(*raft.AppendEntriesRequest) { appends.Add(1) }))
 		<-time.After(10 * idleLease)
 		if n := appends.Load(); n < 50 || n > 110 {
-			t.Errorf("%d appends during 50 to 100 heartbeats", n)
+			t.Errorf("%d appends during 50 to 100 heartbeats, want 50 to 110", n)
 		}
 	})
 }
@@ -62,7 +62,8 @@ func TestAWriteDoesNotWaitForAParkedAppend(t *testing.T) {
 		} {
 			start := time.Now()
 			if err := write().Error(); err != nil || time.Since(start) > 0 {
-				t.Errorf("a write took %s of virtual time: %v", time.Since(start), err)
+				t.Errorf("a write took %s of virtual time: %v; want 0 and no error",
+					time.Since(start), err)
 			}
 			if _, err := r.converged(20 * time.Millisecond); err != nil {
 				t.Error(err)
@@ -139,7 +140,8 @@ func TestALeaderThatStepsDownFallsSilent(t *testing.T) {
 			RespChan: make(chan raft.RPCResponse, 1),
 		}
 		if silence := r.longestSilence(leader, idleLease); silence < idleLease*3/4 {
-			t.Errorf("the followers have had no contact for only %s", silence)
+			t.Errorf("the followers have had no contact for only %s, want at least %v",
+				silence, idleLease*3/4)
 		}
 	})
 }
@@ -155,7 +157,7 @@ func TestAFollowerWithAShorterTimeoutKeepsItsLeader(t *testing.T) {
 		for range 100 {
 			<-time.After(short / 4)
 			if silence := time.Since(r.nodes[2].raft.LastContact()); silence >= short {
-				t.Fatalf("no contact for %s", silence)
+				t.Fatalf("no contact for %s, want less than %v", silence, short)
 			}
 		}
 	})
@@ -172,7 +174,7 @@ func TestAFollowerKeepsItsLeaderWhileAHeartbeatHangs(t *testing.T) {
 			return true
 		}))
 		if silence := r.longestSilence(leader, 3*idleLease); silence >= idleLease {
-			t.Errorf("no contact for %s", silence)
+			t.Errorf("no contact for %s, want less than %v", silence, idleLease)
 		}
 	})
 }
@@ -188,7 +190,7 @@ func TestTheDurationOfAppendsExcludesParking(t *testing.T) {
 	for _, f := range families {
 		if f.GetName() == "raft_replication_append_entries_rpc_seconds" {
 			if sum := f.Metric[0].Histogram.GetSampleSum(); sum > 0 {
-				t.Errorf("appends took %g s on a network without delay", sum)
+				t.Errorf("appends took %g s on a network without delay, want 0", sum)
 			}
 			return
 		}

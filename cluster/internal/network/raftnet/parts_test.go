@@ -57,7 +57,8 @@ func TestLargeEntriesReachASlowNode(t *testing.T) {
 			next += len(request.Entries)
 		}
 		if has != count {
-			t.Errorf("raft believes that all entries have arrived, but only %d have", has)
+			t.Errorf("raft believes that all entries have arrived, but only %d have; want %v",
+				has, count)
 		}
 	})
 }
@@ -100,7 +101,8 @@ func TestPartsThatArrived(t *testing.T) {
 			if len(args.Entries) != 1 ||
 				args.PrevLogEntry != args.Entries[0].Index-1 ||
 				args.PrevLogTerm != min(uint64(part+1), 3) {
-				t.Errorf("part %d: %+v", part, args)
+				t.Errorf("part %d: got %+v, want one entry with its predecessor's index and term",
+					part, args)
 			}
 			resp.Term, resp.Success = 3, part != row.fails
 			if part == row.fails {

@@ -22,7 +22,8 @@ func TestPipelineDoesNotOvertakeASnapshot(t *testing.T) {
 			}, &resp, strings.NewReader(""))
 			r.receive(*answer, 6, 7)
 			if question := r.receive(*answer); question.PrevLogEntry != 6 || resp.Success == needed {
-				r.t.Errorf("it asks %+v, and raft hears %+v", question, resp)
+				r.t.Errorf("it asks %+v, and raft hears %+v; want question.PrevLogEntry = 6 and resp.Success != %v",
+					question, resp, needed)
 			}
 			r.storing(commands(3, 8))
 			if _, sent := (<-r.Consumer()).Command.(*raft.InstallSnapshotRequest); sent != needed || needed && r.inFlight() > 0 {
@@ -39,11 +40,11 @@ func TestEntriesThatTheSnapshotContainsAreNotCompared(t *testing.T) {
 	within := &raft.AppendEntriesRequest{PrevLogEntry: 5, PrevLogTerm: 3, Entries: commands(3, 6), LeaderCommitIndex: 9}
 	tr.adjust(across)
 	if across.PrevLogEntry != 0 || len(across.Entries) != 1 || across.Entries[0].Index != 8 {
-		t.Errorf("%+v", across)
+		t.Errorf("got %+v; want PrevLogEntry = 0, 1 entry and Entries[0].Index = 8", across)
 	}
 	tr.adjust(within)
 	if within.PrevLogEntry != 0 || len(within.Entries) != 0 || within.LeaderCommitIndex != 7 {
-		t.Errorf("%+v", within)
+		t.Errorf("got %+v; want PrevLogEntry = 0, no entries and LeaderCommitIndex = 7", within)
 	}
 }
 
@@ -54,6 +55,6 @@ func TestASnapshotThatRaftHasNotInstalledReplacesNoEntries(t *testing.T) {
 	question := &raft.AppendEntriesRequest{PrevLogEntry: 7, PrevLogTerm: 3}
 	tr.adjust(question)
 	if question.PrevLogEntry != 7 {
-		t.Errorf("raft would accept %+v", question)
+		t.Errorf("raft would accept %+v, want PrevLogEntry = 7", question)
 	}
 }

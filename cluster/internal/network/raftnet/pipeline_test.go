@@ -114,7 +114,8 @@ func TestPipelineCountsOnlyWhatIsAcknowledged(t *testing.T) {
 		r.storing(commands(3, 8))
 		acked := r.ask(6, 7, 8)
 		if r.inFlight() != 2 || len(acked) > 0 {
-			r.t.Fatalf("%d appends in flight, %d answers for raft", r.inFlight(), len(acked))
+			r.t.Fatalf("%d appends in flight, %d answers for raft; want 2 and 0",
+				r.inFlight(), len(acked))
 		}
 		r.receive(accepts, 6, 7)
 		r.wantAcked(acked, 7) // without waiting for 8
@@ -140,7 +141,8 @@ func TestPipelineIsBounded(t *testing.T) {
 			r.pipelines.confirm([]raft.Server{{ID: "peer"}})
 		}
 		if n := r.inFlight(); n <= pace.MaxOverlap || n >= maxCalls || len(r.pipelines.tail) > tailBytes/entryOverhead {
-			r.t.Errorf("%d appends in flight, %d entries kept", n, len(r.pipelines.tail))
+			r.t.Errorf("%d appends in flight, %d entries kept; want more than %v, less than %v and at most %v",
+				n, len(r.pipelines.tail), pace.MaxOverlap, maxCalls, tailBytes/entryOverhead)
 		}
 	})
 }
@@ -217,7 +219,7 @@ func TestPipelineTellsACommitOnce(t *testing.T) {
 		r.SendCommit("peer")
 		r.receive(accepts, 6)
 		if told := r.receive(accepts); told.LeaderCommitIndex != 6 || told.PrevLogEntry != 6 {
-			r.t.Errorf("told with %+v", told)
+			r.t.Errorf("told with %+v, want LeaderCommitIndex = 6 and PrevLogEntry = 6", told)
 		}
 		r.SendCommit("peer")
 		r.committed.Store(9) // which the peer lacks

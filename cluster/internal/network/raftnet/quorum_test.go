@@ -32,7 +32,7 @@ func TestReadQuorumMajority(t *testing.T) {
 			a.add(from, confirmation{answer.term, answer.round - 1}) // an older one comes later
 		}
 		if got := a.majority(c.self, voters, confirmation{7, 2}); got != c.want {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 	if a := newReadQuorum(); !a.majority("a", voters[:1], confirmation{7, a.begin()}) {

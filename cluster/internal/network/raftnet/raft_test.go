@@ -316,7 +316,7 @@ func TestRaftLeaderDiskHangs(t *testing.T) {
 				_, err := r.converged(30 * time.Second)
 				t.Logf("disk back -> converged: %s", time.Since(caught))
 				if stuck := r.stop(); err != nil || stuck != nil {
-					t.Fatal(err, stuck)
+					t.Fatalf("got %v, %q; want no error and none", err, stuck)
 				}
 			})
 		})
@@ -369,7 +369,7 @@ func TestRaftFollowerDiskFails(t *testing.T) {
 				took, err := r.converged(15 * time.Second) // raft's backoff: as long as the failure lasted, at most 10.24 s
 				t.Logf("converged after %s", took)
 				if stuck := r.stop(); err != nil || stuck != nil {
-					t.Fatal(err, "not stopped:", stuck)
+					t.Fatalf("%v, not stopped: %q; want no error and none", err, stuck)
 				}
 			})
 		})
@@ -402,7 +402,7 @@ func TestRaftWithoutRoomForItsTerm(t *testing.T) {
 		}
 		time.Sleep(time.Minute) // the next election waits for space
 		if stuck := r.stop(); len(stuck) > 0 {
-			t.Errorf("%v did not shut down", stuck)
+			t.Errorf("%v did not shut down, want none", stuck)
 		}
 	})
 }

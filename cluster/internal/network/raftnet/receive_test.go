@@ -84,7 +84,8 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 							} else if k := snaps.Offered(); k == nil ||
 								k.Size != request.Size ||
 								k.End != (raftlog.Position{Index: request.LastLogIndex, Term: 3}) {
-								t.Errorf("%+v has arrived", k)
+								t.Errorf("%+v has arrived, want Size = %d and End = %+v",
+									k, request.Size, raftlog.Position{Index: request.LastLogIndex, Term: 3})
 							}
 							rpc.Respond(&raft.InstallSnapshotResponse{Success: true}, nil)
 						case <-to.closed:
@@ -116,10 +117,10 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 					t.Errorf("%v, %d of %d bytes sent", err, data.read, size)
 				}
 				if installed != 0 != (row.arrives || row.later) {
-					t.Errorf("%d installed", installed)
+					t.Errorf("%d installed, want any: %t", installed, row.arrives || row.later)
 				}
 				if left, err := files.List("snapshots"); err != nil || len(left) > 0 {
-					t.Errorf("left behind: %v, %v", left, err)
+					t.Errorf("left behind: got %v, %v; want len(left) = 0 and no error", left, err)
 				}
 			})
 		})

@@ -65,7 +65,7 @@ func TestLogIsKeptWhileItIsSent(t *testing.T) {
 		end := s.begin("a", 20, 0)
 		s.acknowledged("a", logtest.Batch(1, 30, 1)) // from before the snapshot
 		if last := s.deletable(100); last != 19 {
-			t.Errorf("up to %d may be deleted", last)
+			t.Errorf("up to %d may be deleted, want 19", last)
 		}
 		end()
 		for sent := uint64(21); sent <= 70; sent += 10 {
@@ -74,12 +74,14 @@ func TestLogIsKeptWhileItIsSent(t *testing.T) {
 			s.acknowledged("b", logtest.Batch(90, 99, 1))
 			s.acknowledged("a", nil) // a heartbeat
 			if last := s.deletable(100); last != sent+8 {
-				t.Errorf("up to %d may be deleted, %d are there", last, sent+9)
+				t.Errorf("up to %d may be deleted, %d are there; want last = %d",
+					last, sent+9, sent+8)
 			}
 		}
 		<-time.After(retainAfter + time.Second)
 		if last := s.deletable(100); last != 100 {
-			t.Errorf("of a node that asks for nothing more only up to %d may be deleted", last)
+			t.Errorf("of a node that asks for nothing more only up to %d may be deleted, want 100",
+				last)
 		}
 	})
 }
@@ -97,13 +99,14 @@ func TestLogIsNotKeptForEver(t *testing.T) {
 		t.Fatal(err)
 	}
 	if last := s.deletable(50); last != 19 {
-		t.Errorf("up to %d may be deleted", last)
+		t.Errorf("up to %d may be deleted, want 19", last)
 	}
 	if err := log.StoreLogs(logtest.Batch(102, 102, 1)); err != nil {
 		t.Fatal(err)
 	}
 	if last := s.deletable(50); last != 50 {
-		t.Errorf("with more in the log than in the snapshot only up to %d may be deleted", last)
+		t.Errorf("with more in the log than in the snapshot only up to %d may be deleted, want 50",
+			last)
 	}
 	if !s.busy("a") {
 		t.Error("the snapshot is still on its way")
@@ -126,12 +129,13 @@ func TestKeptLogIsTruncated(t *testing.T) {
 		t.Fatal(err)
 	}
 	if last, err := log.LastIndex(); err != nil || last != 59 {
-		t.Errorf("the log ends at %d, %v", last, err)
+		t.Errorf("the log ends at %d, %v; want 59 and no error", last, err)
 	}
 	if err := raftlog.Truncate(log.LogStore, raftlog.Position{Index: 40, Term: 2}); err != nil {
 		t.Fatal(err)
 	}
 	if first, err := log.FirstIndex(); err != nil || first != 41 {
-		t.Errorf("after a snapshot up to 40, the log begins at %d, %v", first, err)
+		t.Errorf("after a snapshot up to 40, the log begins at %d, %v; want 41 and no error",
+			first, err)
 	}
 }

@@ -44,10 +44,11 @@ func TestTransportHeartbeatsTakeTheConsumer(t *testing.T) {
 	}
 	var resp raft.AppendEntriesResponse
 	if err := tr.AppendEntries("127.0.0.1:0", tr.LocalAddr(), heartbeat, &resp); err != nil || resp.Term != 7 {
-		t.Fatal(resp, err)
+		t.Fatalf("got %+v, %v; want Term = 7 and no error", resp, err)
 	}
 	if _, err := tr.AppendEntriesPipeline("127.0.0.1:0", tr.LocalAddr()); err != raft.ErrPipelineReplicationNotSupported {
-		t.Fatal("one RPC in flight, and still a pipeline:", err)
+		t.Fatalf("one RPC in flight, and still a pipeline: got %v; want ErrPipelineReplicationNotSupported",
+			err)
 	}
 	w.Close()
 }
@@ -71,7 +72,7 @@ func TestTransportSeeksNoElection(t *testing.T) {
 	var asTransport raft.WithPreVote = tr // as raft calls it
 	err := asTransport.RequestPreVote("n", tr.LocalAddr(), &raft.RequestPreVoteRequest{Term: 7}, &response)
 	if err != nil || response.Granted || response.Term != 7 {
-		t.Fatalf("%+v, %v", response, err)
+		t.Fatalf("got %+v, %v; want Granted = false, Term = 7 and no error", response, err)
 	}
 }
 
@@ -89,7 +90,8 @@ func TestTransportForgetsWhatWasGivenUp(t *testing.T) {
 		}
 		<-time.After(5 * time.Minute)
 		if open := full.wire.Connections(); open > 4*poolSize {
-			t.Errorf("%d connections are open after five minutes", open)
+			t.Errorf("%d connections are open after five minutes, want at most %v",
+				open, 4*poolSize)
 		}
 		full.stable.Full.Store(0)
 		if _, err := r.converged(time.Minute); err != nil {

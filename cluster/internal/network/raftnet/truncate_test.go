@@ -26,7 +26,8 @@ func TestRestoringFSM(t *testing.T) {
 			return nil
 		}}
 		if err := f.Restore(nil); !errors.Is(err, want) || (called == 1) != (want == nil) {
-			t.Errorf("%v, called %d times", err, called)
+			t.Errorf("got %v after %d calls, want %v and one call only without an error",
+				err, called, want)
 		}
 	}
 }
@@ -77,7 +78,7 @@ func TestTransportPassesWhatFollowsOnASnapshot(t *testing.T) {
 			t.Errorf("with %v raft compares %d of term %d", c.snapshot, r.PrevLogEntry, r.PrevLogTerm)
 		}
 		if r.LeaderCommitIndex != 11 {
-			t.Errorf("commits up to %d, was sent 11", r.LeaderCommitIndex)
+			t.Errorf("commits up to %d, was sent 11; want 11", r.LeaderCommitIndex)
 		}
 	}
 	w.Close()

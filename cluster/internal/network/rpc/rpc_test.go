@@ -95,19 +95,21 @@ func TestRPCConcurrentCalls(t *testing.T) {
 			payload := []byte(strings.Repeat(fmt.Sprintf("call %d ", i), i%50*i%1000))
 			got, err := p.client.Call(ctx, p.addr, mEcho, payload)
 			if err != nil || !bytes.Equal(got, payload) {
-				t.Error(i, err)
+				t.Errorf("%d: got %d bytes, %v; want the payload's %d bytes and no error",
+					i, len(got), err, len(payload))
 			}
 		})
 	}
 	wg.Wait()
 	if n := p.dials.Load(); n != 1 {
-		t.Fatal("dials:", n)
+		t.Fatalf("dials: got %d, want 1", n)
 	}
 	conn, _, _ := p.client.lookup(p.addr)
 	conn.mu.Lock()
 	defer conn.mu.Unlock()
 	if len(conn.pending) != 0 || conn.asked.Load() != 0 {
-		t.Fatal("calls left behind:", len(conn.pending), conn.asked.Load())
+		t.Fatalf("calls left behind: got %d, %d; want 0 and 0",
+			len(conn.pending), conn.asked.Load())
 	}
 }
 
@@ -116,27 +118,27 @@ func TestRPCErrorsOfHandlers(t *testing.T) {
 	p := newPair(t, muxtest.TCP{}, "127.0.0.1:0")
 	ctx := within(t, 30*time.Second)
 	_, err := p.client.Call(ctx, p.addr, mFail, nil)
-	if !errors.Is(err, errTest) ||
+	if want := "dear 127.0.0.1:0"; !errors.Is(err, errTest) ||
 		errors.Is(err, ErrNoAnswer) ||
 		errors.Is(err, ErrNotSent) ||
-		!strings.Contains(err.Error(), "dear 127.0.0.1:0") {
-		t.Fatalf("%#v", err)
+		!strings.Contains(err.Error(), want) {
+		t.Fatalf("got %#v; want errTest, not ErrNoAnswer and not ErrNotSent with %q", err, want)
 	}
 	for _, m := range []Method{mHuge, 99} {
 		if _, err := p.client.Call(ctx, p.addr, m, nil); !errors.Is(err, errTest) || errors.Is(err, ErrNoAnswer) {
-			t.Fatalf("method %d: %v", m, err)
+			t.Fatalf("method %d: got %v, want errTest and not ErrNoAnswer", m, err)
 		}
 	}
 	if _, err := p.client.Call(ctx, p.addr, mEcho, make([]byte, maxFrame)); !errors.Is(err, ErrNotSent) ||
 		!errors.Is(err, errFrameTooLong) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrNotSent and errFrameTooLong", err)
 	}
 	big := make([]byte, maxFrame-frameHeader)
 	if got, err := p.client.Call(ctx, p.addr, mEcho, big); err != nil || len(got) != len(big) {
-		t.Fatal(len(got), err)
+		t.Fatalf("got %d, %v; want %d and no error", len(got), err, len(big))
 	}
 	if n := p.dials.Load(); n != 1 {
-		t.Fatal("an error cost the connection; dials:", n)
+		t.Fatalf("an error cost the connection; dials: got %d, want 1", n)
 	}
 }
 
@@ -153,7 +155,7 @@ func TestRPCConnectionLost(t *testing.T) {
 	conn, _, _ := p.client.lookup(p.addr)
 	conn.conn.Close()
 	if err := <-failed; !errors.Is(err, ErrNoAnswer) || errors.Is(err, ErrNotSent) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrNoAnswer and not ErrNotSent", err)
 	}
 	check.AwaitTrue(t, "a new connection", func() bool {
 		_, err := p.client.Call(ctx, p.addr, mEcho, nil)
@@ -174,16 +176,16 @@ func TestRPCDialFailureAndBackoff(t *testing.T) {
 			if _, err := c.Call(t.Context(), "x", mEcho, nil); !errors.Is(err, ErrNotSent) ||
 				!errors.Is(err, refused) ||
 				errors.Is(err, ErrNoAnswer) {
-				t.Fatal(err)
+				t.Fatalf("got %v; want ErrNotSent, %v and not ErrNoAnswer", err, refused)
 			}
 		}
 		if dials != 1 {
-			t.Fatal("a dial per call:", dials)
+			t.Fatalf("a dial per call: got %d, want 1", dials)
 		}
 		<-time.After(minBackoff)
 		c.Call(t.Context(), "x", mEcho, nil)
 		if dials != 2 {
-			t.Fatal("no dial after the backoff:", dials)
+			t.Fatalf("no dial after the backoff: got %d, want 2", dials)
 		}
 	})
 }
@@ -201,7 +203,7 @@ func TestRPCCancelledCallDoesNotEndTheSharedDial(t *testing.T) {
 		defer cancel()
 		if _, err := c.Call(ctx, "x", mEcho, nil); !errors.Is(err, ErrNotSent) ||
 			!errors.Is(err, context.DeadlineExceeded) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want ErrNotSent and context.DeadlineExceeded", err)
 		}
 		<-time.After(time.Second)
 		if conn, _, err := c.lookup("x"); conn == nil {
@@ -220,10 +222,10 @@ func TestRPCDeadlineTravels(t *testing.T) {
 			return nil, nil
 		}
 		if _, err := p.client.Call(within(t, 1234*time.Millisecond), "a", mEcho, nil); err != nil || left != 1234*time.Millisecond {
-			t.Fatal(left, err)
+			t.Fatalf("got %v, %v; want %v and no error", left, err, 1234*time.Millisecond)
 		}
 		if _, err := p.client.Call(t.Context(), "a", mEcho, nil); err != nil || left != maxTimeout {
-			t.Fatal(left, err)
+			t.Fatalf("got %v, %v; want %v and no error", left, err, maxTimeout)
 		}
 		p.close()
 	})
@@ -237,21 +239,21 @@ func TestRPCLateAnswerIsDropped(t *testing.T) {
 			return []byte("late"), nil
 		}
 		if _, err := p.client.Call(within(t, time.Second), "a", mHang, nil); !errors.Is(err, ErrNoAnswer) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want ErrNoAnswer", err)
 		}
 		conn, _, _ := p.client.lookup("a")
 		conn.mu.Lock()
 		left := len(conn.pending)
 		conn.mu.Unlock()
 		if left != 0 {
-			t.Fatal("the call is remembered")
+			t.Fatalf("the call is remembered: got %d, want 0", left)
 		}
 		<-time.After(5 * time.Second)
 		if got, err := p.client.Call(within(t, time.Second), "a", mEcho, []byte("new")); err != nil || string(got) != "new" {
-			t.Fatal(string(got), err)
+			t.Fatalf(`got %q, %v; want "new" and no error`, string(got), err)
 		}
 		if n := p.dials.Load(); n != 1 {
-			t.Fatal("the connection was given up; dials:", n)
+			t.Fatalf("the connection was given up; dials: got %d, want 1", n)
 		}
 		p.close()
 	})
@@ -271,10 +273,10 @@ func TestRPCHalfOpenConnectionIsClosed(t *testing.T) {
 		defer c.Close()
 		for start := time.Now(); time.Since(start) < maxSilence; {
 			if dials > 1 {
-				t.Fatal("given up before its time")
+				t.Fatalf("given up before its time: got %d, want at most 1", dials)
 			}
 			if _, err := c.Call(within(t, 50*time.Millisecond), "x", mEcho, nil); !errors.Is(err, ErrNoAnswer) {
-				t.Fatal(err)
+				t.Fatalf("got %v, want ErrNoAnswer", err)
 			}
 		}
 		c.Call(within(t, time.Second), "x", mEcho, nil)
@@ -282,7 +284,7 @@ func TestRPCHalfOpenConnectionIsClosed(t *testing.T) {
 		<-time.After(maxBackoff)
 		c.Call(within(t, time.Second), "x", mEcho, nil)
 		if dials != 2 {
-			t.Fatal("dials:", dials)
+			t.Fatalf("dials: got %d, want 2", dials)
 		}
 		for _, far := range fars {
 			far.Close()
@@ -301,7 +303,7 @@ func TestRPCIdleConnectionIsNotTakenForHalfOpen(t *testing.T) {
 			p.client.Call(within(t, 100*time.Millisecond), "a", mHang, nil)
 		}
 		if n := p.dials.Load(); n != 1 {
-			t.Fatal("dials:", n)
+			t.Fatalf("dials: got %d, want 1", n)
 		}
 		p.close()
 	})
@@ -321,7 +323,7 @@ func TestRPCGarbage(t *testing.T) {
 		conn.SetDeadline(time.Now().Add(10 * time.Second))
 		conn.Write(garbage)
 		if _, err := conn.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-			t.Fatalf("%x: %v", garbage[:4], err)
+			t.Fatalf("%x: got %v, want an error other than ErrDeadlineExceeded", garbage[:4], err)
 		}
 		conn.Close()
 	}
@@ -347,16 +349,16 @@ func TestRPCCloseWithPendingCalls(t *testing.T) {
 				<-p.hung
 			}
 			if len(p.hung) != 0 {
-				t.Fatal("more handlers than allowed")
+				t.Fatalf("more handlers than allowed: len(p.hung) = %d, want 0", len(p.hung))
 			}
 			map[string]func(){"client": func() { p.client.Close() }, "server": func() { p.server.Close() }, "wire": func() { p.wire.Close() }}[side]()
 			for range calls {
 				if err := <-failed; !errors.Is(err, ErrNoAnswer) && !errors.Is(err, ErrNotSent) {
-					t.Fatal(err)
+					t.Fatalf("got %v, want ErrNoAnswer or ErrNotSent", err)
 				}
 			}
 			if _, err := p.client.Call(within(t, time.Second), p.addr, mEcho, nil); !errors.Is(err, ErrNotSent) && !errors.Is(err, ErrNoAnswer) {
-				t.Fatal(err)
+				t.Fatalf("got %v, want ErrNotSent or ErrNoAnswer", err)
 			}
 		})
 	}
@@ -396,7 +398,7 @@ func TestAHandlerLearnsThatItsCallerIsGone(t *testing.T) {
 		p.client.Close()
 		<-ctx.Done()
 		if context.Cause(ctx) != ErrCallerGone {
-			t.Error(context.Cause(ctx))
+			t.Errorf("got %v, want ErrCallerGone", context.Cause(ctx))
 		}
 	})
 }

@@ -25,7 +25,7 @@ func TestDirectoryStaysLockedWhileTheLogHangs(t *testing.T) {
 			return nil
 		}}
 		if err := d.Close(); (err != nil) != hangs {
-			t.Error(err)
+			t.Errorf("Close = %v, want an error: %t", err, hangs)
 		}
 		if _, err := identity.Open(files, "n1", "n1"); (err != nil) != hangs {
 			t.Errorf("the log hangs: %t, another node opens the directory: %v", hangs, err)

@@ -96,7 +96,7 @@ func changeSegment(t *testing.T, cfg Config, change func([]byte) []byte) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(cfg.Path, "raft", "log", "*.wal"))
 	if err != nil || len(files) != 1 {
-		t.Fatal(files, err)
+		t.Fatalf("got %q, %v; want 1 file and no error", files, err)
 	}
 	data, err := os.ReadFile(files[0])
 	if err := errors.Join(err, os.WriteFile(files[0], change(data), 0o600)); err != nil {

@@ -15,7 +15,7 @@ func TestReplaceFileLeavesTheOldOneOnFailure(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(path); err != nil || string(got) != content {
-			t.Fatalf("%q, %v", got, err)
+			t.Fatalf("got %q, %v; want %q and no error", got, err, content)
 		}
 	}
 	if err := os.MkdirAll(path+".tmp/full", 0o700); err != nil {
@@ -25,6 +25,6 @@ func TestReplaceFileLeavesTheOldOneOnFailure(t *testing.T) {
 		t.Fatal("no error")
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != "two" {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf(`got %q, %v; want "two" and no error`, got, err)
 	}
 }

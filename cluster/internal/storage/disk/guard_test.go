@@ -99,7 +99,8 @@ func TestDiskLevels(t *testing.T) {
 		}
 	}
 	if full, over := strings.Count(log.String(), "disk is full"), strings.Count(log.String(), "free disk space again"); full != 2 || over != 2 {
-		t.Errorf("logged %d times that the disk is full, %d times that it has space again:\n%s", full, over, log)
+		t.Errorf("logged %d times that the disk is full, %d times that it has space again; want 2 and 2:\n%s",
+			full, over, log)
 	}
 }
 
@@ -147,7 +148,7 @@ func TestDiskWithoutBallast(t *testing.T) {
 		time.Sleep(2*ballastRetry + time.Second)
 		synctest.Wait()
 		if disk.asked != 3 {
-			t.Errorf("asked %d times in two minutes", disk.asked)
+			t.Errorf("asked %d times in two minutes, want 3", disk.asked)
 		}
 		if _, err := disk.Stat(ballastFile); err == nil {
 			t.Error("an empty ballast stays")
@@ -177,7 +178,7 @@ func TestDiskAdmits(t *testing.T) {
 		t.Errorf("down to half the reserve: %v", err)
 	}
 	if err := g.Admit(command(1)); !errors.Is(err, ErrFull) {
-		t.Errorf("what was admitted between two looks does not count: %v", err)
+		t.Errorf("what was admitted between two looks does not count: got %v, want ErrFull", err)
 	}
 	if err := g.Admit([]*raft.Log{{Type: raft.LogNoop}, {Type: raft.LogBarrier}, {Type: raft.LogConfiguration, Data: make([]byte, 100)}}); err != nil {
 		t.Errorf("raft's own entries: %v", err)
@@ -186,9 +187,10 @@ func TestDiskAdmits(t *testing.T) {
 	if err := g.RoomFor(0); err != nil {
 		t.Error(err)
 	}
+	want := "disk full on n1: 16777216 bytes free, needs 16777216"
 	if err := g.RoomFor(1); !errors.Is(err, ErrFull) ||
-		err.Error() != "disk full on n1: 16777216 bytes free, needs 16777216" {
-		t.Error(err)
+		err.Error() != want {
+		t.Errorf("got %v, want ErrFull and the error %q", err, want)
 	}
 	if err := g.Admit(command(1)); err != nil {
 		t.Errorf("after a look: %v", err)
@@ -218,9 +220,7 @@ func TestDiskFullAtTheStart(t *testing.T) {
 		_, err := NewGuard(t.Context(), disk, "", "n1", hclog.NewNullLogger())
 		return err
 	}
-	if err := start(newTestDisk(testReserve/16 - 1)); !errors.Is(err, ErrFull) {
-		t.Error(err)
-	}
+	check.ErrorIs(t, start(newTestDisk(testReserve/16-1)), ErrFull)
 	disk := newTestDisk(0) // only the ballast of the previous start can provide space
 	f, err := disk.Create(filepath.Join("", ballastFile), vfs.WriteCategoryUnspecified)
 	if err == nil {
@@ -228,7 +228,7 @@ func TestDiskFullAtTheStart(t *testing.T) {
 		err = f.Preallocate(0, ballastOf(testReserve))
 	}
 	if err != nil || disk.free.Load() != 0 {
-		t.Fatal(err, disk.free.Load())
+		t.Fatalf("got %v, %d; want no error and 0", err, disk.free.Load())
 	}
 	if err := start(disk); err != nil {
 		t.Errorf("with a ballast to release: %v", err)
@@ -243,7 +243,7 @@ func TestDiskUnknown(t *testing.T) {
 	}
 	g.takeBallast()
 	if names, err := g.fs.List(""); err != nil || len(names) > 0 {
-		t.Error(names, err)
+		t.Errorf("got %q, %v; want no names and no error", names, err)
 	}
 }
 

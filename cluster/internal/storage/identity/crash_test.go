@@ -113,7 +113,7 @@ func TestNameComesBackFromTheHistory(t *testing.T) {
 				}
 				must(errors.Join(f.Sync(), f.Close()))
 				if got, err := readJSON[Name](powerLoss(files), testDir, NameFile); got != before.Name() {
-					t.Errorf("%s has %v, %v", NameFile, got, err)
+					t.Errorf("%s has %v, %v; want %v", NameFile, got, err, before.Name())
 				}
 			})
 		}
@@ -124,7 +124,7 @@ func TestDataWithoutANameGetsNoNewOne(t *testing.T) {
 	files, _ := condemned(t)
 	must(errors.Join(files.Remove(filepath.Join(testDir, NameFile)), files.Remove(filepath.Join(testDir, historyFile))))
 	if _, err := Open(files, testDir, "a"); !errors.Is(err, ErrNameless) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrNameless", err)
 	}
 }
 
@@ -154,7 +154,8 @@ func TestNamesOfReleasedBuildsOpen(t *testing.T) {
 		must(bare.Remove(filepath.Join(testDir, historyFile)))
 		for _, files := range []*vfs.MemFS{files, bare} {
 			if f := openIn(t, files); f.Name() != want || f.Verdict() != nil || f.Card().Incarnation() != 0 {
-				t.Errorf("%s: %v", content, knowledge(f))
+				t.Errorf("%s: got %v, want the name %v, no verdict and incarnation 0",
+					content, knowledge(f), want)
 			}
 		}
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func mustOpen(t *testing.T, dir, node string) *File {
@@ -28,7 +30,7 @@ func TestIdentityStaysWithTheDirectory(t *testing.T) {
 	}
 	want := first.Name()
 	if want.Node != "n1" || want.Cluster != "c1" || want.Disk == "" {
-		t.Errorf("%+v", want)
+		t.Errorf(`got %+v; want Node = "n1", Cluster = "c1" and Disk set`, want)
 	}
 	first.Close()
 	again := mustOpen(t, dir, "n1")
@@ -47,7 +49,7 @@ func TestIdentityIsForOneProcess(t *testing.T) {
 	dir := t.TempDir()
 	first := mustOpen(t, dir, "n1")
 	if _, err := Open(vfs.Default, dir, "n1"); err == nil || !strings.Contains(err.Error(), "in use") {
-		t.Errorf("opened twice: %v", err)
+		t.Errorf(`opened twice: got %v, want an error with "in use"`, err)
 	}
 	first.Close()
 	mustOpen(t, dir, "n1").Close()
@@ -57,9 +59,7 @@ func TestIdentityDoesNotChangeHands(t *testing.T) {
 	dir := t.TempDir()
 	mustOpen(t, dir, "n1").Close()
 	_, err := Open(vfs.Default, dir, "n2")
-	if err == nil || !strings.Contains(err.Error(), `"n1"`) || !strings.Contains(err.Error(), `"n2"`) {
-		t.Errorf("%v", err)
-	}
+	check.Error(t, err, `"n1"`, `"n2"`)
 	mustOpen(t, dir, "n1").Close() // the failed attempt has released the lock
 }
 
@@ -71,11 +71,11 @@ func TestIdentityBelongsToOneCluster(t *testing.T) {
 		want    error
 	}{{"c1", nil}, {"c1", nil}, {"c2", ErrOtherCluster}} {
 		if err := id.Adopt(step.cluster); !errors.Is(err, step.want) {
-			t.Errorf("adopt %s: %v", step.cluster, err)
+			t.Errorf("adopt %s: got %v, want %v", step.cluster, err, step.want)
 		}
 	}
 	if id.Name().Cluster != "c1" {
-		t.Errorf("%+v", id.Name())
+		t.Errorf(`got %+v, want Cluster = "c1"`, id.Name())
 	}
 }
 
@@ -101,11 +101,11 @@ func TestIdentityAdoptsOnlyWhatIsSaved(t *testing.T) {
 	room = false
 	for range 2 {
 		if err := id.Adopt("c1"); !errors.Is(err, full) {
-			t.Errorf("adopt on a full disk: %v", err)
+			t.Errorf("adopt on a full disk: got %v, want %v", err, full)
 		}
 	}
 	if got := id.Name().Cluster; got != "" {
-		t.Errorf("it says that it belongs to %q", got)
+		t.Errorf(`it says that it belongs to %q, want ""`, got)
 	}
 	room = true
 	if err := id.Adopt("c1"); err != nil {
@@ -115,7 +115,7 @@ func TestIdentityAdoptsOnlyWhatIsSaved(t *testing.T) {
 	id = open()
 	defer id.Close()
 	if err := id.Adopt("c2"); !errors.Is(err, ErrOtherCluster) {
-		t.Errorf("after a restart another cluster is adopted: %v", err)
+		t.Errorf("after a restart another cluster is adopted: got %v, want ErrOtherCluster", err)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestIdentityDamagedOrHalfWritten(t *testing.T) {
 			t.Fatal(err)
 		}
 		if id, err := Open(vfs.Default, dir, "n1"); err == nil || !strings.Contains(err.Error(), "damaged") {
-			t.Errorf("%q: %v, %v", content, id, err)
+			t.Errorf(`%q: %v, %v; want an error with "damaged"`, content, id, err)
 		}
 	}
 	dir := t.TempDir() // a crash before the rename

@@ -65,7 +65,7 @@ func explore(t *testing.T, start world, all []step, depth int) {
 				}
 				known[hash], longer = true, append(longer, append(slices.Clip(path), &all[i]))
 				if fault := w.check(seed, known); fault != "" {
-					t.Fatalf("%s%s; then %s", names, all[i].name, fault)
+					t.Fatalf(`%s%s; then %s, want ""`, names, all[i].name, fault)
 				}
 			}
 		}

@@ -30,12 +30,12 @@ func TestOnlyCommandsAboutNodesAreDecoded(t *testing.T) {
 	if got := nodeCommands(entry); !slices.EqualFunc(got, want, func(a, b *pb.Command) bool {
 		return proto.Equal(a, b)
 	}) {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want %v", got, want)
 	}
 	if allocs := testing.AllocsPerRun(1, func() { nodeCommands(entry) }); allocs > 100 {
-		t.Errorf("%v allocations for %d links", allocs, len(links))
+		t.Errorf("%v allocations for %d links; want at most 100", allocs, len(links))
 	}
 	if got := nodeCommands(entry[:len(entry)/2]); len(got) != 2 {
-		t.Errorf("half an entry has %v", got)
+		t.Errorf("half an entry has %v, want exactly 2", got)
 	}
 }

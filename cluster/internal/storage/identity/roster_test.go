@@ -141,6 +141,6 @@ func TestRosterMissesNothingThatIsReplaced(t *testing.T) {
 		}
 	}
 	if len(r.changes) != 3 || r.changes[1].cmd.GetPutNode().Node.Id != "new" {
-		t.Errorf("%v", r.changes)
+		t.Errorf(`got %v, want 3 changes and r.changes[1].cmd.PutNode.Node.Id = "new"`, r.changes)
 	}
 }

@@ -130,7 +130,8 @@ func TestJudge(t *testing.T) {
 			got = &Refusal{}
 		}
 		if got.Reason != c.want || got.Sure != c.sure || !strings.Contains(got.Text, c.says) {
-			t.Errorf("%s: %#v", c.name, got)
+			t.Errorf("%s: got %#v; want Reason = %q, Sure = %v and %q in Text",
+				c.name, got, c.want, c.sure, c.says)
 		}
 	}
 }
@@ -170,7 +171,7 @@ func TestConcede(t *testing.T) {
 		}, false},
 	} {
 		if got := Concede(self, map[string]string{"a": "at a", "b": "at b"}, c.m); (got != nil) != c.ends {
-			t.Errorf("%s: %v", c.name, got)
+			t.Errorf("%s: got %v, want a verdict: %t", c.name, got, c.ends)
 		}
 	}
 }
@@ -179,10 +180,10 @@ func TestConcede(t *testing.T) {
 func TestAnOnlyMemberLearnsThatItWasReplaced(t *testing.T) {
 	m := Meeting{Peer: member("b"), Wanted: "a", Theirs: &Refusal{Reason: Occupied}}
 	if got := Concede(member("a"), map[string]string{"a": "at a"}, m); got == nil || got.Reason != Removed {
-		t.Errorf("alone: %v", got)
+		t.Errorf("alone: got %v, want Reason = %q", got, Removed)
 	}
 	if got := Concede(member("a"), map[string]string{"a": "at a", "b": "at b"}, m); got != nil {
-		t.Errorf("the caller is a member that may lag: %v", got)
+		t.Errorf("the caller is a member that may lag: got %v, want nil", got)
 	}
 }
 
@@ -195,7 +196,8 @@ func TestOlderBuildsGiveNoVerdict(t *testing.T) {
 	} {
 		got := Parse(text, true)
 		if got.Reason != want || !got.Sure || got.Error() != text || Parse(text, false).Sure {
-			t.Errorf("%q: %#v", text, got)
+			t.Errorf("%q: got %#v; want Reason = %q, Sure = true, the result = %q and Parse(text, false).Sure = false",
+				text, got, want, text)
 		}
 		if verdict := Concede(member("a"), nil, Meeting{
 			Peer:   member("b"),
@@ -247,11 +249,13 @@ func TestAMarkSparesOnlyARecentCard(t *testing.T) {
 		restarted.Process, replaced.DiskID = 2, "new"
 		f.Holds(&replaced, 13)
 		if f.Mark(b).Index != 0 || f.Mark(restarted).Index != 12 {
-			t.Errorf("at once: %v for the process, %v for another one", f.Mark(b), f.Mark(restarted))
+			t.Errorf("at once: %v for the process, %v for another one; want f.Mark(b).Index = 0 and f.Mark(restarted).Index = 12",
+				f.Mark(b), f.Mark(restarted))
 		}
 		time.Sleep(cardAge)
 		if f.Mark(b) != (Mark{3, 12}) || f.Mark(replaced).Index != 0 {
-			t.Errorf("later: %v for the process, %v for another disk", f.Mark(b), f.Mark(replaced))
+			t.Errorf("later: %v for the process, %v for another disk; want f.Mark(b) = %v and f.Mark(replaced).Index = 0",
+				f.Mark(b), f.Mark(replaced), Mark{3, 12})
 		}
 	})
 }

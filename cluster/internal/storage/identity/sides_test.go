@@ -59,7 +59,7 @@ func TestWhichSideStops(t *testing.T) {
 			t.Errorf("%s: the losing side goes on", name)
 		}
 		if got := dial(c.goesOn, c.stops); got != nil {
-			t.Errorf("%s: the winning side stops: %v", name, got)
+			t.Errorf("%s: the winning side stops: got %v, want nil", name, got)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestOnlyAnEarlierSideNeedsALeaderToWin(t *testing.T) {
 	survivor.Serves = false
 
 	if got := dial(survivor, lost); got != nil {
-		t.Errorf("the survivor stops for a lost node without a leader: %v", got)
+		t.Errorf("the survivor stops for a lost node without a leader: got %v, want nil", got)
 	}
 
 	lost.Serves = true
@@ -87,7 +87,7 @@ func TestANodeDoesNotStopForAnOldBuildThatStopsForIt(t *testing.T) {
 	lost := side("a", unrecovered, at(3, 900))
 	lost.OldRule = true
 	if got := dial(side("b", recovered, at(100, 20)), lost); got != nil {
-		t.Errorf("a recovery in use stops for old lost nodes: %v", got)
+		t.Errorf("a recovery in use stops for old lost nodes: got %v, want nil", got)
 	}
 	if dial(side("b", recovered, at(2, 10)), lost) == nil {
 		t.Error("an unused recovery goes on")
@@ -97,7 +97,7 @@ func TestANodeDoesNotStopForAnOldBuildThatStopsForIt(t *testing.T) {
 	survivor.OldRule = true
 	survivor.Serves = false
 	if got := dial(side("a", unrecovered, at(3, 20)), survivor); got != nil {
-		t.Errorf("a lost node stops for an old survivor without a leader: %v", got)
+		t.Errorf("a lost node stops for an old survivor without a leader: got %v, want nil", got)
 	}
 }
 

@@ -66,15 +66,15 @@ func TestWritesStayInTheDirectory(t *testing.T) {
 			}
 			err = writeAll(d.Files(), "data")
 			if d.handle != "" {
-				if got := names(t, "own"); err != nil || !slices.Equal(got, []string{"a", "c", "e", "f"}) {
-					t.Errorf("its own directory has %v: %v", got, err)
+				if got, want := names(t, "own"), []string{"a", "c", "e", "f"}; err != nil || !slices.Equal(got, want) {
+					t.Errorf("its own directory has %v: %v; want %v and no error", got, err, want)
 				}
 			}
 			if _, err := d.Files().Lock("data/LOCK"); !errors.Is(err, ErrReplaced) {
-				t.Errorf("lock: %v", err)
+				t.Errorf("lock: got %v, want ErrReplaced", err)
 			}
-			if got := names(t, volume); !slices.Equal(got, []string{"old", "older"}) {
-				t.Errorf("the volume has %v", got)
+			if got, want := names(t, volume), []string{"old", "older"}; !slices.Equal(got, want) {
+				t.Errorf("the volume has %v, want %v", got, want)
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestErrorsNameTheUsersPath(t *testing.T) {
 		if !errors.Is(err, fs.ErrNotExist) ||
 			!strings.Contains(err.Error(), missing) ||
 			strings.Contains(err.Error(), "/proc/") {
-			t.Error(err)
+			t.Errorf(`got %v, want ErrNotExist with %q and without "/proc/"`, err, missing)
 		}
 	}
 }
@@ -107,6 +107,7 @@ func TestNothingIsWrittenAfterClose(t *testing.T) {
 	defer next.Close()
 	if err := writeAll(d.Files(), first); !errors.Is(err, syscall.ENOTDIR) ||
 		len(names(t, first))+len(names(t, second)) > 0 {
-		t.Errorf("%v, %v: %v", names(t, first), names(t, second), err)
+		t.Errorf("got %v and the files %v and %v, want ENOTDIR and no files",
+			err, names(t, first), names(t, second))
 	}
 }

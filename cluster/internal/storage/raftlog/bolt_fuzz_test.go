@@ -81,7 +81,7 @@ func FuzzLogFile(f *testing.F) {
 		log, stable, closeLog, err := openLog(dir)
 		if err != nil {
 			if !errors.Is(err, ErrCorrupt) {
-				t.Fatalf("refused, but as %v", err)
+				t.Fatalf("refused, but as %v; want ErrCorrupt", err)
 			}
 			return
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // badSyncs is a disk that fails to sync the meta page of the next commit, and reports it.
@@ -58,16 +59,14 @@ func TestLogAfterAFailedSync(t *testing.T) {
 		t.Fatal(err)
 	}
 	disk.next = syscall.EIO
-	if err := log.StoreLogs(logtest.Batch(511, 520, 1)); !errors.Is(err, syscall.EIO) {
-		t.Fatal(err)
-	}
+	check.ErrorIs(t, log.StoreLogs(logtest.Batch(511, 520, 1)), syscall.EIO)
 	onDisk, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	copy(onDisk, synced[:2*os.Getpagesize()])
 	if last, err := log.LastIndex(); last != 510 || err != nil {
-		t.Errorf("raft sees entries up to %d, %v", last, err)
+		t.Errorf("raft sees entries up to %d, %v; want 510 and no error", last, err)
 	}
 	if log.StoreLog(logtest.Entry(511, 2, "")) == nil ||
 		log.DeleteRange(1, 10) == nil ||
@@ -83,7 +82,7 @@ func TestLogAfterAFailedSync(t *testing.T) {
 	}
 	log, _, _ = mustOpenLog(t, dir)
 	if got := logtest.Entries(t, log); len(got) != 510 {
-		t.Errorf("%d entries after the power loss", len(got))
+		t.Errorf("%d entries after the power loss, want 510", len(got))
 	}
 }
 
@@ -95,13 +94,12 @@ func TestLogAfterASyncWithoutRoom(t *testing.T) {
 		t.Fatal(err)
 	}
 	disk.next = syscall.ENOSPC
-	if err := log.StoreLogs(logtest.Batch(1, 10, 1)); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
-	}
+	check.ErrorIs(t, log.StoreLogs(logtest.Batch(1, 10, 1)), syscall.ENOSPC)
 	if err := errors.Join(log.DeleteRange(6, 10), log.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if log, _, _ := mustOpenLog(t, dir); logtest.Contents(t, log) != "1@1 2@1 3@1 4@1 5@1 " {
-		t.Error(logtest.Contents(t, log))
+	want := "1@1 2@1 3@1 4@1 5@1 "
+	if log, _, _ := mustOpenLog(t, dir); logtest.Contents(t, log) != want {
+		t.Errorf("got %q, want %q", logtest.Contents(t, log), want)
 	}
 }

@@ -41,7 +41,7 @@ func TestLogOnDisk(t *testing.T) {
 	dir := t.TempDir()
 	log, stable, closeLog := mustOpenLog(t, dir)
 	if _, err := stable.Get([]byte("x")); err == nil || err.Error() != "not found" { // raft compares the text
-		t.Fatal(err)
+		t.Fatalf(`got %v, want the error "not found"`, err)
 	}
 	if err := errors.Join(stable.SetUint64([]byte("term"), 3), stable.Set([]byte("vote"), []byte("a"))); err != nil {
 		t.Fatal(err)
@@ -56,18 +56,17 @@ func TestLogOnDisk(t *testing.T) {
 	if err := closeLog(); err != nil {
 		t.Fatal(err)
 	}
-	if err := log.StoreLog(logtest.Entry(2301, 2, "y")); !errors.Is(err, errClosed) {
-		t.Fatal(err)
-	}
+	check.ErrorIs(t, log.StoreLog(logtest.Entry(2301, 2, "y")), errClosed)
 	log, stable, _ = mustOpenLog(t, dir)
 	first, _ := log.FirstIndex()
 	last, _ := log.LastIndex()
 	var got raft.Log
 	if err := log.GetLog(2300, &got); first != 2101 || last != 2300 || err != nil || string(got.Data) != "y" {
-		t.Fatal(first, last, got, err)
+		t.Fatalf(`got %d, %d, %+v, %v; want first = 2101, last = 2300, got.Data = "y" and no error`,
+			first, last, got, err)
 	}
 	if term, err := stable.GetUint64([]byte("term")); term != 3 || err != nil {
-		t.Fatal(term, err)
+		t.Fatalf("got %d, %v; want 3 and no error", term, err)
 	}
 }
 
@@ -102,8 +101,8 @@ func TestLogInUse(t *testing.T) {
 	}()
 	select {
 	case err := <-opened:
-		if err == nil || errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "another process") {
-			t.Fatal(err)
+		if want := "another process"; err == nil || errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), want) {
+			t.Fatalf("got %v, want an error other than ErrCorrupt with %q", err, want)
 		}
 	case <-time.After(10 * time.Second):
 		t.Fatal("hangs on the lock")
@@ -145,7 +144,7 @@ func TestLogCorrupt(t *testing.T) {
 	}
 	db.View(func(tx *bbolt.Tx) error {
 		if depth := tx.Bucket([]byte("logs")).Stats().Depth; depth < 3 {
-			t.Errorf("the tree has only %d levels", depth)
+			t.Errorf("the tree has only %d levels, want at least 3", depth)
 		}
 		used = int(tx.Size())
 		return nil
@@ -164,7 +163,8 @@ func TestLogCorrupt(t *testing.T) {
 			closeLog()
 		}
 		if err == nil && mustFail || err != nil && !errors.Is(err, ErrCorrupt) {
-			t.Fatalf("%s: %v", what, err)
+			t.Fatalf("%s: got %v, want ErrCorrupt (it may succeed instead: %t)",
+				what, err, !mustFail)
 		}
 	}
 	rng := rand.New(rand.NewPCG(1, 2))

@@ -51,11 +51,9 @@ func anyRoom(int64) error { return nil }
 // A log that has no space twice keeps its format, before the disk is full.
 func TestMoveNeedsRoom(t *testing.T) {
 	dir, want := oldLog(t)
-	if err := Move(dir, func(int64) error { return disk.ErrFull }); !errors.Is(err, disk.ErrFull) {
-		t.Fatal(err)
-	}
+	check.ErrorIs(t, Move(dir, func(int64) error { return disk.ErrFull }), disk.ErrFull)
 	if _, err := os.Stat(filepath.Join(dir, dirName)); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the copy is still there: %v", err)
+		t.Errorf("the copy is still there: got %v, want ErrNotExist", err)
 	}
 	log, err := OpenFile(dir)
 	if err != nil {
@@ -76,7 +74,7 @@ func TestAMoveThatFailsAtItsNoteLeavesNoCopy(t *testing.T) {
 	log := mustOpen(t, dir)
 	check.NoError(t, log.DeleteRange(8, 9), log.StoreLog(logtest.Entry(8, 5, "x")), log.Close())
 	if got := logtest.Contents(t, mustOpen(t, dir)); got != "7@2 8@5 " {
-		t.Errorf("the log is %q", got)
+		t.Errorf(`the log is %q, want "7@2 8@5 "`, got)
 	}
 }
 
@@ -92,7 +90,7 @@ func TestMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	if format := Format(log); format != 2 {
-		t.Errorf("the log has format %d", format)
+		t.Errorf("the log has format %d, want 2", format)
 	}
 	if got := logtest.Contents(t, log) + state(t, log); got != want {
 		t.Errorf("the log is %q, want %q", got, want)
@@ -164,7 +162,7 @@ func TestInterruptedCreation(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := OpenFile(dir); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("a damaged log: %v", err)
+		t.Errorf("a damaged log: got %v, want ErrCorrupt", err)
 	}
 }
 
@@ -190,7 +188,7 @@ func TestGuardedWAL(t *testing.T) {
 	term, err1 := inner.GetUint64(VoteTermKey)
 	candidate, err2 := inner.Get(voteCandidateKey)
 	if err := errors.Join(err1, err2); err != nil || term != 7 || string(candidate) != "n3" {
-		t.Errorf("the vote is %s in term %d, %v", candidate, term, err)
+		t.Errorf(`the vote is %s in term %d, %v; want "n3", 7 and no error`, candidate, term, err)
 	}
 	if err := closeLog(); err != nil {
 		t.Fatal(err)

@@ -54,21 +54,19 @@ func TestLogRefusesOnACompletelyFullDisk(t *testing.T) {
 	if err := g.DeleteRange(2, 2); err != nil { // like a follower before it stores the leader's entries
 		t.Fatal(err)
 	}
-	if err := g.StoreLogs([]*raft.Log{logtest.Entry(2, 2, "c")}); !errors.Is(err, disk.ErrFull) {
-		t.Fatal(err)
-	}
+	check.ErrorIs(t, g.StoreLogs([]*raft.Log{logtest.Entry(2, 2, "c")}), disk.ErrFull)
 	if got := logtest.Contents(t, g); got != "1@1 2@1 " {
-		t.Errorf("after a refusal: %s", got)
+		t.Errorf(`after a refusal: got %s, want "1@1 2@1 "`, got)
 	}
 	if g.heard() != "[]" {
-		t.Errorf("a full disk is no stall: %s", g.heard())
+		t.Errorf(`a full disk is no stall: got %s, want "[]"`, g.heard())
 	}
 	space.full.Store(false)
 	if err := errors.Join(g.DeleteRange(2, 2), g.StoreLogs([]*raft.Log{logtest.Entry(2, 2, "c")})); err != nil {
 		t.Fatal(err)
 	}
 	if got := logtest.Contents(t, g); got != "1@1 2@2 " {
-		t.Errorf("with room again: %s", got)
+		t.Errorf(`with room again: got %s, want "1@1 2@2 "`, got)
 	}
 }
 
@@ -85,11 +83,9 @@ func TestLogWriteFindsNoRoom(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.inner.Always(&logtest.Fault{Full: true})
-		if err := g.StoreLogs([]*raft.Log{logtest.Entry(2, 2, "c")}); !errors.Is(err, ErrStalled) {
-			t.Fatal(err)
-		}
+		check.ErrorIs(t, g.StoreLogs([]*raft.Log{logtest.Entry(2, 2, "c")}), ErrStalled)
 		if got := logtest.Contents(t, g); got != "1@1 2@1 " {
-			t.Errorf("during the rollback: %s", got)
+			t.Errorf(`during the rollback: got %s, want "1@1 2@1 "`, got)
 		}
 		if !disk.full.Load() {
 			t.Error("the disk is not known to be full")
@@ -97,13 +93,14 @@ func TestLogWriteFindsNoRoom(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		if g.heard() != "[stall]" {
-			t.Errorf("heard %s", g.heard())
+			t.Errorf(`heard %s, want "[stall]"`, g.heard())
 		}
 		g.inner.Always(nil)
 		time.Sleep(time.Second)
 		synctest.Wait()
 		if got := logtest.Contents(t, g); got != "1@1 2@1 " || g.heard() != "[stall recover]" {
-			t.Errorf("rolled back: %s, heard %s", got, g.heard())
+			t.Errorf(`rolled back: %s, heard %s; want "1@1 2@1 " and "[stall recover]"`,
+				got, g.heard())
 		}
 	})
 }
@@ -119,10 +116,10 @@ func TestStableWaitsForRoom(t *testing.T) {
 			t.Fatal(err)
 		}
 		if term, err := inner.GetUint64([]byte("term")); term != 7 || err != nil {
-			t.Error(term, err)
+			t.Errorf("got %d, %v; want 7 and no error", term, err)
 		}
 		if g.heard() != "[]" {
-			t.Errorf("heard %s", g.heard())
+			t.Errorf(`heard %s, want "[]"`, g.heard())
 		}
 	})
 }

@@ -60,27 +60,29 @@ func TestGuardStalledAppend(t *testing.T) {
 				start := time.Now()
 				if err := g.StoreLogs(logtest.Batch(4, 6, 1)); !errors.Is(err, ErrStalled) ||
 					time.Since(start) != 5*time.Second {
-					t.Fatal(err, time.Since(start))
+					t.Fatalf("got %v, %v; want %v and ErrStalled",
+						err, time.Since(start), 5*time.Second)
 				}
 				if err := errors.Join(g.StoreLog(logtest.Entry(4, 2, "")), g.DeleteRange(1, 2), g.DeleteRange(3, 3)); err == nil || time.Since(start) != 5*time.Second {
-					t.Fatal(err, time.Since(start))
+					t.Fatalf("got %v, %v; want %v and an error",
+						err, time.Since(start), 5*time.Second)
 				}
 				if got := logtest.Contents(t, g); got != "1@1 2@1 3@1 " {
-					t.Fatal("while it hangs:", got)
+					t.Fatalf(`while it hangs: got %q, want "1@1 2@1 3@1 "`, got)
 				}
-				if g.heard() != "[stall]" {
-					t.Fatal(g.heard())
-				}
+				check.Equal(t, g.heard(), "[stall]")
 				<-time.After(16 * time.Second)
 				if got := logtest.Contents(t, g.inner); got != "1@1 2@1 3@1 " || g.heard() != "[stall recover]" {
-					t.Fatal("after it:", got, g.heard())
+					t.Fatalf(`after it: got %q, %q; want "1@1 2@1 3@1 " and "[stall recover]"`,
+						got, g.heard())
 				}
 				if err := g.StoreLog(logtest.Entry(4, 2, "")); err != nil {
 					t.Fatal(err)
 				}
 				<-time.After(2 * time.Minute) // no late OnDead
 				if got := logtest.Contents(t, g.inner); got != "1@1 2@1 3@1 4@2 " || g.heard() != "[stall recover]" {
-					t.Fatal(got, g.heard())
+					t.Fatalf(`got %q, %q; want "1@1 2@1 3@1 4@2 " and "[stall recover]"`,
+						got, g.heard())
 				}
 			})
 		})
@@ -111,14 +113,14 @@ func TestGuardFailedReplacementOfASuffix(t *testing.T) {
 					t.Fatal(err)
 				}
 				if got := logtest.Contents(t, g); got != "1@1 2@1 3@1 " {
-					t.Fatal("deleted, and still seen:", got)
+					t.Fatalf(`deleted, and still seen: got %q; want "1@1 2@1 3@1 "`, got)
 				}
 				if err := g.StoreLogs(logtest.Batch(4, 5, 2)); err == nil {
 					t.Fatal("no error")
 				}
 				const old = "1@1 2@1 3@1 4@1 5@1 6@1 7@1 8@1 9@1 "
 				if got := logtest.Contents(t, g); got != old {
-					t.Fatal("not what raft believes in:", got)
+					t.Fatalf("not what raft believes in: got %q, want %q", got, old)
 				}
 				<-time.After(30 * time.Second)
 				if got := logtest.Contents(t, g.inner); got != old || logtest.Contents(t, g) != old {
@@ -130,7 +132,8 @@ func TestGuardFailedReplacementOfASuffix(t *testing.T) {
 				if got := logtest.Contents(t, g.inner); got != "1@1 2@1 3@1 4@2 5@2 " ||
 					logtest.Contents(t, g) != got ||
 					g.heard() != "[stall recover]" {
-					t.Fatal(got, g.heard())
+					t.Fatalf("the inner log is %q after %s; want entries 1 to 5 in both logs, after [stall recover]",
+						got, g.heard())
 				}
 			})
 		})
@@ -149,23 +152,17 @@ func TestGuardReplacementThatNeverBegins(t *testing.T) {
 		go func() { compacted <- g.DeleteRange(1, 2) }()
 		synctest.Wait()
 		<-time.After(time.Second)
-		if err := g.StoreLog(logtest.Entry(7, 2, "")); !errors.Is(err, ErrStalled) {
-			t.Fatal(err)
-		}
-		if err := <-compacted; !errors.Is(err, ErrStalled) {
-			t.Fatal(err)
-		}
+		check.ErrorIs(t, g.StoreLog(logtest.Entry(7, 2, "")), ErrStalled)
+		check.ErrorIs(t, <-compacted, ErrStalled)
 		<-time.After(20 * time.Second)
 		const old = "3@1 4@1 5@1 6@1 7@1 8@1 9@1 "
 		if got := logtest.Contents(t, g); got != old {
-			t.Fatal("not what raft believes in:", got)
+			t.Fatalf("not what raft believes in: got %q, want %q", got, old)
 		}
 		if err := errors.Join(g.DeleteRange(7, 9), g.StoreLog(logtest.Entry(7, 2, ""))); err != nil {
 			t.Fatal(err)
 		}
-		if got := logtest.Contents(t, g.inner); got != "3@1 4@1 5@1 6@1 7@2 " {
-			t.Fatal(got)
-		}
+		check.Equal(t, logtest.Contents(t, g.inner), "3@1 4@1 5@1 6@1 7@2 ")
 	})
 }
 
@@ -185,11 +182,9 @@ func TestGuardSuffixTooLargeToKeep(t *testing.T) {
 
 		g.inner.Plan(logtest.Fault{}, logtest.Fault{Lost: true})
 		if err := g.StoreLog(logtest.Entry(1, 2, "")); err == nil || g.heard() != "[dead stall]" {
-			t.Fatal(err, g.heard())
+			t.Fatalf(`got %v, %q; want an error and "[dead stall]"`, err, g.heard())
 		}
-		if err := g.StoreLog(logtest.Entry(1, 2, "")); !errors.Is(err, errSuffixLost) {
-			t.Fatal(err)
-		}
+		check.ErrorIs(t, g.StoreLog(logtest.Entry(1, 2, "")), errSuffixLost)
 	})
 }
 
@@ -202,17 +197,15 @@ func TestGuardDead(t *testing.T) {
 		g.StoreLogs(logtest.Batch(1, 3, 1))
 		<-time.After(time.Minute - time.Since(start) - time.Nanosecond)
 		if g.heard() != "[stall]" {
-			t.Fatal("too early:", g.heard())
+			t.Fatalf(`too early: got %q, want "[stall]"`, g.heard())
 		}
 		<-time.After(2 * time.Nanosecond)
-		if g.heard() != "[stall dead]" {
-			t.Fatal(g.heard())
-		}
+		check.Equal(t, g.heard(), "[stall dead]")
 		if err := g.close(func() error {
 			t.Error("closed under a write")
 			return nil
 		}); !errors.Is(err, ErrStalled) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want ErrStalled", err)
 		}
 		close(gate)
 	})
@@ -222,11 +215,12 @@ func TestGuardStableStallIsHeardOf(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		stable := &guardedStable{slowStable{raft.NewInmemStore()}, g.watch, g.cfg.Disk}
-		if err := stable.SetUint64([]byte("k"), 1); err != nil || g.heard() != "[stall recover]" {
-			t.Fatal(err, g.heard())
+		if err, want := stable.SetUint64([]byte("k"), 1), "[stall recover]"; err != nil || g.heard() != want {
+			t.Fatalf("got %v, %q; want %q and no error", err, g.heard(), want)
 		}
-		if err := stable.Set([]byte("k"), nil); err != nil || g.heard() != "[stall recover stall recover]" {
-			t.Fatal(err, g.heard())
+		want := "[stall recover stall recover]"
+		if err := stable.Set([]byte("k"), nil); err != nil || g.heard() != want {
+			t.Fatalf("got %v, %q; want %q and no error", err, g.heard(), want)
 		}
 	})
 }
@@ -245,12 +239,10 @@ func TestStableThatFailsEndsTheNode(t *testing.T) {
 	}()
 	<-ended
 	if g.heard() != "[dead]" {
-		t.Error("heard", g.heard())
+		t.Errorf(`heard %q, want "[dead]"`, g.heard())
 	}
 	runs = false
-	if err := stable.Set([]byte("vote"), nil); !errors.Is(err, syscall.EIO) {
-		t.Error(err)
-	}
+	check.ErrorIs(t, stable.Set([]byte("vote"), nil), syscall.EIO)
 }
 
 type failingStable struct{ raft.StableStore }
@@ -284,7 +276,8 @@ func TestGuardCompactionDoesNotHoldUpAppends(t *testing.T) {
 		start := time.Now()
 		g.inner.Always(&logtest.Fault{Before: 500 * time.Millisecond})
 		if err := g.StoreLog(logtest.Entry(10_501, 1, "")); err != nil || time.Since(start) >= 5*time.Second {
-			t.Fatal(err, time.Since(start))
+			t.Fatalf("got %v, %v; want less than %v and no error",
+				err, time.Since(start), 5*time.Second)
 		}
 		if err := <-compacted; err != nil {
 			t.Fatal(err)
@@ -292,7 +285,8 @@ func TestGuardCompactionDoesNotHoldUpAppends(t *testing.T) {
 		first, _ := g.FirstIndex()
 		last, _ := g.LastIndex()
 		if first != 10_001 || last != 10_501 || g.inner.Widest != deleteChunk || deleteChunk > 1000 {
-			t.Fatal(first, last, g.inner.Widest)
+			t.Fatalf("got %d, %d, %d; want first = 10_001, last = 10_501, g.inner.Widest = %v and deleteChunk <= 1000",
+				first, last, g.inner.Widest, deleteChunk)
 		}
 	})
 }
@@ -309,17 +303,18 @@ func TestGuardForgetsWhatASnapshotReplaced(t *testing.T) {
 				}
 				g.inner.Plan(plan...)
 				if err := g.StoreLogs(logtest.Batch(end+1, end+1, 2)); (err != nil) != (plan != nil) {
-					t.Fatal(err)
+					t.Fatalf("StoreLogs = %v, want an error: %t", err, plan != nil)
 				}
 				if got := logtest.Contents(t, g); plan != nil && got != "" {
-					t.Errorf("%+v: %s is back", plan, got)
+					t.Errorf(`%+v: %s is back, want ""`, plan, got)
 				}
 				<-time.After(30 * time.Second)
 				want := fmt.Sprintf("%d@2 %d@2 ", end+1, end+2)
 				if err := g.StoreLogs(logtest.Batch(end+1, end+2, 2)); err != nil ||
 					logtest.Contents(t, g) != want ||
 					logtest.Contents(t, g.inner) != want {
-					t.Errorf("%+v: %v, the log is %s, %s", plan, err, logtest.Contents(t, g), logtest.Contents(t, g.inner))
+					t.Errorf("%+v: %v, the log is %s, %s; want %s, %s and no error",
+						plan, err, logtest.Contents(t, g), logtest.Contents(t, g.inner), want, want)
 				}
 			})
 		}
@@ -335,7 +330,7 @@ func TestGuardForgetsWhatASnapshotReplacedOnAFullDisk(t *testing.T) {
 	}
 	g.cfg.Disk.NoteFull()
 	if err := g.StoreLogs(logtest.Batch(6, 6, 2)); !errors.Is(err, disk.ErrFull) || logtest.Contents(t, g) != "" {
-		t.Errorf("%v, and %s is back", err, logtest.Contents(t, g))
+		t.Errorf(`%v, and %s is back; want ErrFull and ""`, err, logtest.Contents(t, g))
 	}
 }
 
@@ -408,7 +403,8 @@ func TestGuardAgainstModel(t *testing.T) {
 			for i, e := range model {
 				var got raft.Log
 				if err := g.inner.GetLog(e.Index, &got); err != nil || got.Term != e.Term {
-					t.Fatalf("seed %d: entry %d of %d: %v %v", seed, i, len(model), got, err)
+					t.Fatalf("seed %d: entry %d of %d: got %v %v; want Term = %d and no error",
+						seed, i, len(model), got, err, e.Term)
 				}
 			}
 		})

@@ -77,6 +77,6 @@ func TestGuardFindsRoomForMembers(t *testing.T) {
 		t.Error(err)
 	}
 	if got := logtest.Contents(t, g); got != "1@2 " || g.heard() != "[]" {
-		t.Errorf("%s, heard %s", got, g.heard())
+		t.Errorf(`%s, heard %s; want "1@2 " and "[]"`, got, g.heard())
 	}
 }

@@ -130,11 +130,11 @@ func TestALogThatHasLostAPartIsRefusedAndLeftAlone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := damaged.dir(t)
 			if log, err := OpenFile(dir); !errors.Is(err, ErrCorrupt) {
-				t.Errorf("opened: %T, %v", log, err)
+				t.Errorf("opened: %T, %v; want ErrCorrupt", log, err)
 			}
 			if len(damaged[FileName]) > maxNote {
 				if err := Move(dir, anyRoom); !errors.Is(err, ErrCorrupt) {
-					t.Errorf("moved: %v", err)
+					t.Errorf("moved: got %v, want ErrCorrupt", err)
 				}
 				damaged = damaged.with(FileName, nil) // raft-boltdb commits when it opens a file
 			}
@@ -182,7 +182,7 @@ func TestALogOpensWithoutItsNoteAndItsMark(t *testing.T) {
 				t.Errorf("the log is %q in format %d, want %q", got, Format(log), want)
 			}
 			if got := readFiles(t, dir)[FileName]; string(got) != note {
-				t.Errorf("the note is %q", got)
+				t.Errorf("the note is %q, want %q", got, note)
 			}
 		})
 	}
@@ -217,7 +217,7 @@ func TestALostLastSegmentIsNoticed(t *testing.T) {
 	for batch := 3; batch > 0; batch-- {
 		check.NoError(t, mem.Remove(fmt.Sprintf("raft/log/%016x.wal", batch)))
 		if _, err := OpenWAL(mem, "raft", 1); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("without batch %d: %v", batch, err)
+			t.Errorf("without batch %d: got %v, want ErrCorrupt", batch, err)
 		}
 	}
 }
@@ -251,9 +251,10 @@ func TestInterruptedConversion(t *testing.T) {
 			vote(t, log, 6, "n3") // the next try must not use the ballot of this one
 			check.NoError(t, log.Close(), Convert(dir, 3, anyRoom))
 			log = mustOpen(t, dir)
-			if got := logtest.Contents(t, log) + state(t, log); got != "7@2 8@2 9@2 term 6, voted in 6 for n3, committed 8" ||
+			if got, want := logtest.Contents(t, log)+state(t, log), "7@2 8@2 9@2 term 6, voted in 6 for n3, committed 8"; got != want ||
 				Format(log) != 3 {
-				t.Errorf("after the next try, the log is %q in format %d", got, Format(log))
+				t.Errorf("after the next try, the log is %q in format %d; want %q and 3",
+					got, Format(log), want)
 			}
 		})
 	}
@@ -291,7 +292,7 @@ func TestACandidateStoresItsVoteWithItsTerm(t *testing.T) {
 	before := commits()
 	check.NoError(t, stable.SetUint64(CurrentTermKey, 2))
 	if candidate, err := inner.Get(voteCandidateKey); string(candidate) != "n2" {
-		t.Errorf("the vote of term 2 is for %s, %v", candidate, err)
+		t.Errorf(`the vote of term 2 is for %s, %v; want "n2"`, candidate, err)
 	}
 	check.NoError(t, stable.SetUint64(CurrentTermKey, 3), stable.SetUint64(VoteTermKey, 3), stable.Set(voteCandidateKey, []byte("n1")))
 	if got, now := commits()-before, state(t, inner); got != 1 || now != "term 3, voted in 3 for n1, committed 3" {
@@ -315,7 +316,7 @@ func TestAnUnreadableEntryEndsTheNode(t *testing.T) {
 		t.Errorf("a damaged entry: %v, the node ends with %v", err, dead)
 	}
 	if err := log.StoreLog(entry); !errors.Is(err, ErrCorrupt) {
-		t.Errorf("the next write: %v", err)
+		t.Errorf("the next write: got %v, want ErrCorrupt", err)
 	}
 }
 
@@ -341,7 +342,8 @@ func TestTermAndVoteFromAMachineWithOtherPages(t *testing.T) {
 			t.Run(fmt.Sprint(size, " ", name), func(t *testing.T) {
 				dir := moved.with(ballotName, ballots).dir(t)
 				if metaPages, err := readMetaPages(filepath.Join(dir, ballotName)); err != nil || len(metaPages) != 2*size {
-					t.Errorf("the meta pages have %d bytes, %v", len(metaPages), err)
+					t.Errorf("the meta pages have %d bytes, %v; want %d and no error",
+						len(metaPages), err, 2*size)
 				}
 				log := mustOpen(t, dir)
 				if got := logtest.Contents(t, log) + state(t, log); got != want {

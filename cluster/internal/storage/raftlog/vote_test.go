@@ -23,7 +23,7 @@ func TestHalfAVoteIsNone(t *testing.T) {
 		}
 		inner.left = crash
 		if err := vote(8, "x"); (err == nil) != (crash == 2) {
-			t.Fatal(err)
+			t.Fatalf("vote = %v, want an error: %t", err, crash != 2)
 		}
 		term, _ := inner.GetUint64([]byte("LastVoteTerm"))
 		candidate, _ := inner.Get([]byte("LastVoteCand"))

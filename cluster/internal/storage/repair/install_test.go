@@ -38,7 +38,7 @@ func TestFinishAfterACrash(t *testing.T) {
 			"raft": "new", "snapshots": "new", "damaged-2/raft": "old", "damaged-2/snapshots": "old", "damaged-1": "older", "repair": "the admin's",
 		} {
 			if got, err := disk.ReadFile(files, "/d/"+dir+"/file"); string(got) != want {
-				t.Fatalf("step %d: %s has %q: %v", step, dir, got, err)
+				t.Fatalf("step %d: %s has %q: %v; want %q", step, dir, got, err, want)
 			}
 		}
 	}

@@ -18,6 +18,7 @@ func TestAnUnreadableConfigurationIsAGap(t *testing.T) {
 		{Index: 3, Type: raft.LogNoop},
 	}}, m)
 	if err != nil || complete != 1 || m.index != 1 {
-		t.Errorf("complete up to %d, members of %d: %v", complete, m.index, err)
+		t.Errorf("complete up to %d, members of %d: %v; want 1, 1 and no error",
+			complete, m.index, err)
 	}
 }

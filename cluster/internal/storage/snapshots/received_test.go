@@ -29,7 +29,7 @@ func TestSnapshotThatArrivedIsInstalled(t *testing.T) {
 	sink := b.create(20)
 	n, err := io.Copy(sink, struct{ io.Reader }{strings.NewReader("")}) // raft's reader has no other methods
 	if err = errors.Join(err, sink.Close(), arrived.Remove()); err != nil || n != int64(len(data)) {
-		t.Fatal(n, err)
+		t.Fatalf("got %d, %v; want %d and no error", n, err, int64(len(data)))
 	}
 	b.restore(sink.ID())
 	sameState(t, a, b)
@@ -45,7 +45,7 @@ func TestReceivedUpToOutlivesItsNote(t *testing.T) {
 	for index := uint64(21); index < 25; index++ {
 		follower.snapshot(index)
 		if got, err := follower.snaps.ReceivedUpTo(); got != 30 || err != nil {
-			t.Errorf("after a snapshot at %d: %d, %v", index, got, err)
+			t.Errorf("after a snapshot at %d: got %d, %v; want 30 and no error", index, got, err)
 		}
 	}
 }
@@ -79,12 +79,13 @@ func TestOnlyARestoredStreamIsDropped(t *testing.T) {
 			t.Fatal("the restored stream is still there")
 		}
 		if got := follower.stream(); string(got) != string(behind) {
-			t.Error("it would send another state")
+			t.Errorf("it would send another state: got %q, want %q", string(got), string(behind))
 		}
 	}
 	follower = follower.reopen()
 	if err := follower.snaps.Recover(follower.machine); err != nil || follower.machine.Applied() != 20 {
-		t.Errorf("at index %d after a restart: %v", follower.machine.Applied(), err)
+		t.Errorf("at index %d after a restart: %v; want 20 and no error",
+			follower.machine.Applied(), err)
 	}
 }
 
@@ -147,7 +148,7 @@ func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
 	for _, left := range crashes {
 		if names, _ := left.List("/snapshots"); slices.Contains(names, k.ID()+".json") {
 			if notes++; !slices.Contains(names, k.ID()+".data") {
-				t.Fatalf("a power loss leaves %v", names)
+				t.Fatalf("a power loss leaves %v, want %q in it", names, k.ID()+".data")
 			}
 		}
 	}

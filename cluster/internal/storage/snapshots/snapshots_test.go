@@ -22,10 +22,11 @@ func TestSnapshotOfOnesOwnCopiesNothing(t *testing.T) {
 	id := r.snapshot(500)
 	files := r.files()
 	if size := files[id+".json"]; len(files) != 1 || size == 0 || size > 1000 {
-		t.Errorf("files %v", files)
+		t.Errorf("files %v; want one file of 1 to 1000 bytes", files)
 	}
 	if metas := r.list(); len(metas) != 1 || metas[0].Index != 500 || metas[0].ConfigurationIndex != 1 {
-		t.Errorf("list: %+v", metas)
+		t.Errorf("list: got %+v; want 1 meta, metas[0].Index = 500 and metas[0].ConfigurationIndex = 1",
+			metas)
 	}
 }
 
@@ -37,10 +38,11 @@ func TestSnapshotNotesDoNotPileUp(t *testing.T) {
 	}
 	metas := r.list()
 	if len(metas) != keptNotes || metas[0].Index != 100 || metas[1].Index != 90 {
-		t.Errorf("%d notes, newest first: %+v", len(metas), metas)
+		t.Errorf("%d notes, newest first: %+v; want %v metas, metas[0].Index = 100 and metas[1].Index = 90",
+			len(metas), metas, keptNotes)
 	}
 	if files := r.files(); len(files) != keptNotes {
-		t.Errorf("files %v", files)
+		t.Errorf("files %v, want %v files", files, keptNotes)
 	}
 }
 
@@ -186,7 +188,7 @@ func TestSnapshotCancelledLeavesNothing(t *testing.T) {
 		t.Error(err)
 	}
 	if files := follower.files(); len(files) != 0 {
-		t.Errorf("files %v", files)
+		t.Errorf("files %v, want no files", files)
 	}
 	if err := follower.create(21).Cancel(); err != nil { // nothing was written to it
 		t.Error(err)
@@ -203,7 +205,7 @@ func TestSnapshotStreamThatIsNoneIsNotTaken(t *testing.T) {
 		t.Error("no error")
 	}
 	if files := r.files(); len(files) != 0 {
-		t.Errorf("files %v", files)
+		t.Errorf("files %v, want no files", files)
 	}
 }
 
@@ -297,7 +299,7 @@ func TestSnapshotRecoverFromADamagedStream(t *testing.T) {
 			t.Errorf("with an older snapshot: %v; %v", older, err)
 		}
 		if got := r.machine.Applied(); got != 10 {
-			t.Errorf("the state is at index %d", got)
+			t.Errorf("the state is at index %d, want 10", got)
 		}
 		if older && (len(r.list()) != 1 || r.list()[0].Index != 10) {
 			t.Errorf("raft would begin with %+v", r.list())
@@ -317,7 +319,7 @@ func TestSnapshotRecoverFromAStateThatWentBack(t *testing.T) {
 	}
 	r = openReplica(t, r.dir)
 	if err := r.snaps.Recover(r.machine); err == nil || !strings.Contains(err.Error(), "damaged") {
-		t.Errorf("%v", err)
+		t.Errorf(`got %v, want an error with "damaged"`, err)
 	}
 	if _, reader, err := r.snaps.Open(r.list()[0].ID); err == nil {
 		reader.Close()

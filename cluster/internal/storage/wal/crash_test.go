@@ -210,7 +210,8 @@ func TestPowerLoss(t *testing.T) {
 		}
 	}
 	if failures < rounds/20 || rewrites < rounds/20 {
-		t.Errorf("%d writes failed and %d replaced entries: this test has shown nothing", failures, rewrites)
+		t.Errorf("%d writes failed and %d replaced entries: this test has shown nothing; want at least %d and at least %d",
+			failures, rewrites, rounds/20, rounds/20)
 	}
 }
 
@@ -272,11 +273,11 @@ func TestAFailedSyncIsTheLast(t *testing.T) {
 	fs.left, fs.fail = 2, syscall.EIO // of the sync after the next write
 	for range 2 {
 		if err := l.StoreLogs(run(4, 4, 1)); !errors.Is(err, ErrNotSynced) {
-			t.Errorf("a write after a failed sync: %v", err)
+			t.Errorf("a write after a failed sync: got %v, want ErrNotSynced", err)
 		}
 	}
 	if got := contents(t, l); got != "1@1 2@1 3@1 " {
-		t.Errorf("the log is %q", got)
+		t.Errorf(`the log is %q, want "1@1 2@1 3@1 "`, got)
 	}
 	l = newLog(t, fs.MemFS) // the next process can read the entry, so it stores it again
 	if got := contents(t, newLog(t, fs.CrashClone(vfs.CrashCloneCfg{}))); got != contents(t, l) {
@@ -299,11 +300,12 @@ func TestNoRemovalAfterAFailedSync(t *testing.T) {
 	fs.left, fs.fail = 2, syscall.EIO // of the sync after the removal
 	for last := range uint64(3) {
 		if err := l.DeleteRange(1, last+1); !errors.Is(err, ErrNotSynced) {
-			t.Errorf("a deletion after a failed sync: %v", err)
+			t.Errorf("a deletion after a failed sync: got %v, want ErrNotSynced", err)
 		}
 	}
-	if got := contents(t, newLog(t, fs.CrashClone(vfs.CrashCloneCfg{}))); got != "1@1 2@1 3@1 4@1 5@1 " {
-		t.Errorf("after a power loss the log is %q", got)
+	want := "1@1 2@1 3@1 4@1 5@1 "
+	if got := contents(t, newLog(t, fs.CrashClone(vfs.CrashCloneCfg{}))); got != want {
+		t.Errorf("after a power loss the log is %q, want %q", got, want)
 	}
 }
 

@@ -51,14 +51,14 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := l.StoreLog(entry(21, 1, 200<<10)); !disk.IsFull(err) {
-		t.Fatal(err)
+		t.Fatalf("StoreLog = %v, want the error of a full disk", err)
 	}
 	if err := errors.Join(l.DeleteRange(1, 10), l.SetUint64([]byte("vote"), 7)); err != nil {
 		t.Error(err)
 	}
 	want := "11@1 12@1 13@1 14@1 15@1 16@1 17@1 18@1 19@1 20@1 "
 	if got := contents(t, l); got != want {
-		t.Errorf("the log is %q", got)
+		t.Errorf("the log is %q, want %q", got, want)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestNoFileDescriptors(t *testing.T) {
 	l := newLog(t, files)
 	files.exhausted = true
 	if err := l.StoreLog(entry(1, 1, 1)); !errors.Is(err, syscall.EMFILE) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want syscall.EMFILE", err)
 	}
 	files.exhausted = false
 	if err := l.StoreLogs(run(1, 2, 1)); err != nil {
@@ -78,13 +78,13 @@ func TestNoFileDescriptors(t *testing.T) {
 	}
 	files.exhausted = true
 	if err := l.DeleteRange(1, 1); !errors.Is(err, syscall.EMFILE) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want syscall.EMFILE", err)
 	}
 	files.exhausted = false
 	if err := errors.Join(l.StoreLogs(run(3, 4, 1)), l.DeleteRange(2, 3)); err != nil {
 		t.Fatal(err)
 	}
 	if got := contents(t, l); got != "4@1 " {
-		t.Errorf("the log is %q", got)
+		t.Errorf(`the log is %q, want "4@1 "`, got)
 	}
 }

@@ -32,7 +32,7 @@ func TestSalvage(t *testing.T) {
 	_, batch := l.Progress()
 	names, listed := files.List("log")
 	if err := errors.Join(err, listed, l.Close()); err != nil || len(names) < 2 {
-		t.Fatal(names, err)
+		t.Fatalf("got %q, %v; want at least 2 names and no error", names, err)
 	}
 	check := func(damage string, mayLose int) {
 		t.Helper()
@@ -47,7 +47,8 @@ func TestSalvage(t *testing.T) {
 			len(r.Entries) < last-mayLose ||
 			r.Last < last && !r.Open && r.Batch == batch ||
 			mayLose == 0 && r.Open {
-			t.Fatalf("%s: %+v", damage, r)
+			t.Fatalf("%s: got %+v, want intact entries up to %d, with at most %d lost",
+				damage, r, last, mayLose)
 		}
 	}
 	check("none", 0)

@@ -47,7 +47,7 @@ func contents(t testing.TB, l *Log) string {
 			t.Fatal(err)
 		}
 		if want := entry(i, e.Term, len(e.Data)); string(e.Data) != string(want.Data) || e.Index != i {
-			t.Fatalf("entry %d is %+v", i, e)
+			t.Fatalf("entry %d is %+v, want Data = %q and Index = %d", i, e, string(want.Data), i)
 		}
 		fmt.Fprintf(&all, "%d@%d ", i, e.Term)
 	}
@@ -88,7 +88,7 @@ func TestLog(t *testing.T) {
 		t.Error("the middle of the log was deleted")
 	}
 	if err := l.GetLog(99, &raft.Log{}); !errors.Is(err, raft.ErrLogNotFound) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrLogNotFound", err)
 	}
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
@@ -97,8 +97,8 @@ func TestLog(t *testing.T) {
 		t.Error("a closed log takes entries")
 	}
 	l = newLog(t, fs)
-	if got := contents(t, l); got != "7@5 8@5 9@5 10@5 11@5 12@5 " {
-		t.Errorf("after a restart the log is %q", got)
+	if got, want := contents(t, l), "7@5 8@5 9@5 10@5 11@5 12@5 "; got != want {
+		t.Errorf("after a restart the log is %q, want %q", got, want)
 	}
 }
 
@@ -125,10 +125,11 @@ func TestEntriesKeepTheirFields(t *testing.T) {
 		string(got.Extensions) != "ext" ||
 		got.Type != want.Type ||
 		got.Term != 2 {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v; want AppendedAt = %v, Data = "data", Extensions = "ext", Type = %v and Term = 2`,
+			got, at, want.Type)
 	}
 	if empty.Data != nil || empty.Extensions != nil || !empty.AppendedAt.IsZero() {
-		t.Errorf("%+v", empty)
+		t.Errorf("got %+v; want no Data, no Extensions and AppendedAt.IsZero() = true", empty)
 	}
 }
 
@@ -136,7 +137,7 @@ func TestValues(t *testing.T) {
 	fs := vfs.NewMem()
 	l := newLog(t, fs)
 	if _, err := l.GetUint64([]byte("term")); err == nil || err.Error() != "not found" { // as raft expects it
-		t.Error(err)
+		t.Errorf(`got %v, want the error "not found"`, err)
 	}
 	for i := range uint64(3) {
 		if err := errors.Join(l.SetUint64([]byte("term"), i), l.Set([]byte("vote"), []byte{byte(i)})); err != nil {
@@ -149,7 +150,8 @@ func TestValues(t *testing.T) {
 		term, err1 := l.GetUint64([]byte("term"))
 		vote, err2 := l.Get([]byte("vote"))
 		if err := errors.Join(err1, err2); err != nil || term != i || string(vote) != string([]byte{byte(i)}) {
-			t.Fatal(term, vote, err)
+			t.Fatalf("got %d, %q, %v; want %d, %q and no error",
+				term, vote, err, i, string([]byte{byte(i)}))
 		}
 	}
 }
@@ -191,13 +193,13 @@ func TestSegments(t *testing.T) {
 		t.Errorf("the log begins at %d, want 11 or earlier", first)
 	}
 	if term, err := l.GetUint64([]byte("term")); term != 7 || err != nil {
-		t.Error(term, err)
+		t.Errorf("got %d, %v; want 7 and no error", term, err)
 	}
 	if err := l.DeleteRange(1, 20); err != nil || files() != 1 {
-		t.Errorf("%d segments for an empty log, %v", files(), err)
+		t.Errorf("%d segments for an empty log, %v; want 1 and no error", files(), err)
 	}
 	if err := l.StoreLogs(run(100, 101, 2)); err != nil || contents(t, l) != "100@2 101@2 " {
-		t.Error(err)
+		t.Errorf(`got %v, want contents(t, l) = "100@2 101@2 " and no error`, err)
 	}
 }
 
@@ -236,12 +238,13 @@ func TestDamage(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := contents(t, l); got != "1@1 2@1 3@1 4@1 " {
-			t.Fatalf("with a damaged byte at %d the log is %q", at, got)
+		if got, want := contents(t, l), "1@1 2@1 3@1 4@1 "; got != want {
+			t.Fatalf("with a damaged byte at %d the log is %q, want %q", at, got, want)
 		}
 	}
 	if refused < int(end)/2 {
-		t.Errorf("only %d of %d damaged logs were refused", refused, end)
+		t.Errorf("only %d of %d damaged logs were refused; want refused >= %d",
+			refused, end, int(end)/2)
 	}
 }
 
@@ -258,7 +261,7 @@ func TestPairOutlivesItsSegment(t *testing.T) {
 		t.Fatal(err)
 	}
 	if l = newLog(t, fs); !l.Paired() || len(l.segments) != 1 {
-		t.Errorf("paired: %t, with %d segments", l.Paired(), len(l.segments))
+		t.Errorf("paired: %t, with %d segments; want true and 1", l.Paired(), len(l.segments))
 	}
 }
 

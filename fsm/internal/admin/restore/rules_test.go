@@ -20,11 +20,12 @@ func TestEveryTableHasAFateAndARule(t *testing.T) {
 		case fate == 0:
 			t.Errorf("%s has no fate", table)
 		case hasOwn != (fate == schema.Merged || fate == schema.Derived):
-			t.Errorf("%s has fate %d; has its own rule: %v", table, fate, hasOwn)
+			t.Errorf("%s has fate %d; has its own rule: got %v, want %v",
+				table, fate, hasOwn, fate == schema.Merged || fate == schema.Derived)
 		case (rule.fill == nil && rule.finish == nil) != (fate == schema.Dropped):
 			t.Errorf("%s has fate %d, but its rule says otherwise about writing rows", table, fate)
 		case fate.InBackup() && rule.fill == nil && table != store.Keyspaces: // the plan reads these
-			t.Errorf("nothing reads the backup's rows of %s", table)
+			t.Errorf("nothing reads the backup's rows of %s, want %v", table, store.Keyspaces)
 		}
 	}
 	if !slices.Equal(schema.Tables(), tables) {

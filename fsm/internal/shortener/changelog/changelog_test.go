@@ -9,12 +9,12 @@ import (
 func TestIDs(t *testing.T) {
 	for _, id := range []ID{Through(0), Through(7), Through(math.MaxUint64), {Index: 7}, {Index: 7, N: 12}, {7, lastChange, 1}, {7, 0, math.MaxUint32}} {
 		if got, ok := ParseID(id.String()); !ok || got != id {
-			t.Errorf("%v became %v, %v", id, got, ok)
+			t.Errorf("%v became %v, %v; want %v and true", id, got, ok, id)
 		}
 	}
 	for _, text := range []string{"", "-", "x", "7-", "-7", "+7", "07", "7-x", "7-01", "7-4294967295", "0-0", " 7", "7 ", "18446744073709551616", "7-1-1"} {
 		if id, ok := ParseID(text); ok {
-			t.Errorf("%q is %v", text, id)
+			t.Errorf("ParseID(%q) = %v, want no ID", text, id)
 		}
 	}
 }

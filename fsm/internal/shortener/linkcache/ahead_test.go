@@ -65,7 +65,8 @@ func TestReadAheadStopsAtTheLimit(t *testing.T) {
 		tb.scanned = 0
 		tb.mail(t, c)
 		if tb.scanned == 0 || tb.scanned > limit/1000 {
-			t.Errorf("%d rows were scanned for a cache that holds %d", tb.scanned, limit/1000)
+			t.Errorf("%d rows were scanned for a cache that holds %d; want 1 to %v",
+				tb.scanned, limit/1000, limit/1000)
 		}
 		c.ForgetAll()
 		c.Settle()
@@ -84,7 +85,8 @@ func TestReadAheadPausesWhenItFindsNothing(t *testing.T) {
 		tb.follow(t, c, 0)
 	}
 	if tb.scanned > 3*visits {
-		t.Errorf("%d rows were scanned for %d misses", tb.scanned, visits)
+		t.Errorf("%d rows were scanned for %d misses; want tb.scanned <= %v",
+			tb.scanned, visits, 3*visits)
 	}
 }
 
@@ -101,6 +103,7 @@ func TestReadAheadAddsNoOldRow(t *testing.T) {
 		tb.follow(t, c, link)
 	}
 	if !has(c, keyOf(40)) || has(c, keyOf(100)) {
-		t.Errorf("cached before the change: %v; the changed link: %v", has(c, keyOf(40)), has(c, keyOf(100)))
+		t.Errorf("cached before the change: %v; the changed link: %v; want true and false",
+			has(c, keyOf(40)), has(c, keyOf(100)))
 	}
 }

@@ -209,7 +209,8 @@ func TestChangesTakeNoMemory(t *testing.T) {
 		c.Put([]byte(keys[0]), row, c.version.Load())
 	}
 	if after := c.Stats().Bytes; after > 2*before+chunkSize {
-		t.Errorf("the cache has grown from %d to %d bytes", before, after)
+		t.Errorf("the cache has grown from %d to %d bytes, want at most %d",
+			before, after, 2*before+chunkSize)
 	}
 	for _, key := range keys[1:] {
 		if !has(c, key) {
@@ -239,6 +240,6 @@ func TestCacheCountsLookups(t *testing.T) {
 		}
 	}
 	if stats := c.Stats(); stats.Hits != 2 || stats.Misses != 1 {
-		t.Errorf("%+v", stats)
+		t.Errorf("got %+v, want Hits = 2 and Misses = 1", stats)
 	}
 }

@@ -34,7 +34,8 @@ func TestSearchInEncodedLinks(t *testing.T) {
 		if deleted, match, err := search.check([]byte(key), row); err != nil ||
 			match != want ||
 			deleted != (link.DeletedAt != 0) {
-			t.Fatal(deleted, match, err)
+			t.Fatalf("got %v, %v, %v; want %v, %v and no error",
+				deleted, match, err, link.DeletedAt != 0, want)
 		}
 		if _, _, err := search.check([]byte(key), row[:len(row)-1]); err == nil && link.DeletedAt == 0 {
 			t.Fatal("a truncated row is accepted")

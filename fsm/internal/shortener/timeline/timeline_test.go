@@ -45,12 +45,12 @@ func TestFrequentNamesDisplaceRareOnes(t *testing.T) {
 		t.Error("two names and the direct visits do not fit")
 	}
 	day, _ = day.Plus(from("c", 0, 50)).Plus(from("a", QuartersPerDay, 1)).Limited(Room{Names: 2})
-	if got := fmt.Sprint(referrers(day)); got != "map[:1 a:1 b:1 c:48]" {
-		t.Error(got)
+	if got, want := fmt.Sprint(referrers(day)), "map[:1 a:1 b:1 c:48]"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 	day, _ = day.Plus(from("b", 0, 3).Negated()).Limited(Room{Names: 2})
-	if got := fmt.Sprint(referrers(day)); got != "map[:1 a:1 c:48]" || !day.Valid() {
-		t.Error(got)
+	if got, want := fmt.Sprint(referrers(day)), "map[:1 a:1 c:48]"; got != want || !day.Valid() {
+		t.Errorf("got %q, want %q and a valid day", got, want)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/txn/txntest"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func newJournal(t *testing.T) (*txntest.Log, *Journal) {
@@ -61,7 +62,8 @@ func TestFoldsMergeBatches(t *testing.T) {
 		l.Apply(func() {
 			taken, _ := j.Take(step)
 			if len(taken) >= step+rowElements || folds > links {
-				t.Fatalf("fold %d has %d links", folds, len(taken))
+				t.Fatalf("fold %d has %d links; want at most %v and less than %v",
+					folds, len(taken), links, step+rowElements)
 			}
 			for _, link := range taken {
 				writes, visits = writes+1, visits+link.Visits.Visits
@@ -69,7 +71,8 @@ func TestFoldsMergeBatches(t *testing.T) {
 		})
 	}
 	if visits != links*batches || writes > links*11/10 || l.Count(store.VisitJournal) != 1 {
-		t.Errorf("%d visits in %d writes; %d rows are left", visits, writes, l.Count(store.VisitJournal))
+		t.Errorf("%d visits in %d writes; %d rows are left; want %v, at most %v and 1",
+			visits, writes, l.Count(store.VisitJournal), links*batches, links*11/10)
 	}
 }
 
@@ -82,7 +85,7 @@ func TestAFoldOfOneLinkIsBounded(t *testing.T) {
 	l.Apply(func() {
 		j.Append(groups)
 		if taken, _ := j.Take(10); taken[0].Visits.Visits != 2*rowElements {
-			t.Errorf("%d visits were taken", taken[0].Visits.Visits)
+			t.Errorf("%d visits were taken, want %v", taken[0].Visits.Visits, 2*rowElements)
 		}
 	})
 }
@@ -93,7 +96,7 @@ func TestAFullJournalHasRoomAfterAFold(t *testing.T) {
 	for batches := 0; !j.IsFull(); batches++ {
 		l.Apply(func() { j.Append(onceEach(500, "")) })
 		if batches > 3 {
-			t.Fatalf("%v is not full", j.head)
+			t.Fatalf("%v is not full: got %d, want at most 3", j.head, batches)
 		}
 	}
 	l.Apply(func() { j.Take(400) })
@@ -131,7 +134,6 @@ func TestOnlyTheLongestSilentSourceIsForgotten(t *testing.T) {
 		j.Accept(maxSources, 1)
 	})
 	l.Check(j.Load(l.DB))
-	if got := fmt.Sprint(j.Has(0, 1), j.Has(0, 2), j.Has(0, 3), j.Has(1, 1), j.Has(2, 1)); got != "true true false false true" {
-		t.Error(got)
-	}
+	check.Equal(t, fmt.Sprint(j.Has(0, 1), j.Has(0, 2), j.Has(0, 3), j.Has(1, 1), j.Has(2, 1)),
+		"true true false false true")
 }

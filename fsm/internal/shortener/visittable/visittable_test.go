@@ -57,7 +57,8 @@ func TestFrequentNamesDisplaceRareOnes(t *testing.T) {
 	}
 	check.Equal(t, total, uint64(10*roomForNames.Names+400))
 	if often, seldom := row.Referrers["often.example"], row.Referrers["seldom.example"]; often < 180 || often > 200 || seldom < 80 || seldom > 100 {
-		t.Errorf("%d of 200 and %d of 100 visits have their names", often, seldom)
+		t.Errorf("%d of 200 and %d of 100 visits have their names; want 180 to 200 and 80 to 100",
+			often, seldom)
 	}
 }
 

@@ -64,7 +64,7 @@ func TestFullQueue(t *testing.T) {
 	if gap := wantBacklog("3 LINK_CREATED c, 4 GAP, 5 LINK_CREATED d")[1]; gap.Dropped != 2 ||
 		gap.From != filledAt ||
 		gap.To != log.Now {
-		t.Fatal(gap)
+		t.Fatalf("got %v; want Dropped = 2, From = %d and To = %d", gap, filledAt, log.Now)
 	}
 	log.Apply(func() {
 		hooks.Put(&pb.PutWebhook{Id: "w", Discard: true})

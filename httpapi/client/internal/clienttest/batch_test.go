@@ -82,7 +82,8 @@ func TestBatchSendsALongReceiptOnce(t *testing.T) {
 		}
 		for i, r := range results {
 			if r.Err != nil || r.Link.Key != links[i].Key || r.Replay != "" {
-				t.Errorf("old node: %t: result %d: %+v", old, i, r)
+				t.Errorf("old node: %t: result %d: got %+v; want no Err, Link.Key = %q and no Replay",
+					old, i, r, links[i].Key)
 			}
 		}
 	}

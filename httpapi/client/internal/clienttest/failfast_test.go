@@ -63,7 +63,8 @@ func TestFailFast(t *testing.T) {
 				}
 				if _, err := c.GetLink(t.Context(), "abc"); !errors.Is(err, client.ErrUnreachable) ||
 					(tries.Load() == 2) != tt.once {
-					t.Errorf("%d tries: %v", tries.Load(), err)
+					t.Errorf("got %v after %d tries, want ErrUnreachable, and exactly 2 tries: %t",
+						err, tries.Load(), tt.once)
 				}
 				up = true
 				if _, err := c.GetLink(t.Context(), "abc"); err != nil {
@@ -72,7 +73,8 @@ func TestFailFast(t *testing.T) {
 				up = false
 				tries.Store(0)
 				if _, err := c.GetLink(t.Context(), "abc"); err == nil || tries.Load() <= 2 {
-					t.Errorf("after a response: %d tries: %v", tries.Load(), err)
+					t.Errorf("after a response: %d tries: %v; want more than 2 and an error",
+						tries.Load(), err)
 				}
 			})
 		})
@@ -81,7 +83,7 @@ func TestFailFast(t *testing.T) {
 
 func TestTokenOfSeveralLines(t *testing.T) {
 	if _, err := client.New(client.Config{Addrs: []string{"http://a"}, Token: "a\r\n"}); err == nil || !strings.Contains(err.Error(), "line break") {
-		t.Error(err)
+		t.Errorf(`got %v, want an error with "line break"`, err)
 	}
 }
 
@@ -105,7 +107,8 @@ func TestTransportWithoutTrace(t *testing.T) {
 			})
 			c := must(client.New(client.Config{Addrs: []string{"http://a"}, HTTPClient: &http.Client{Transport: transport}}))(t)
 			if err := create(c); err == nil || errors.Is(err, client.ErrOutcomeUnknown) != tt.unknown {
-				t.Errorf("%+v: %v", tt, err)
+				t.Errorf("%+v: got %v, want an error that is ErrOutcomeUnknown: %t",
+					tt, err, tt.unknown)
 			}
 		})
 	}

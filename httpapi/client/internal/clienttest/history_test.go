@@ -25,10 +25,11 @@ func TestHistoryAtAnOldNode(t *testing.T) {
 	}
 	link := client.NewLink{URL: "https://a.example/", History: client.LinkHistory{TotalVisits: 1}}
 	if _, err := c.CreateLink(t.Context(), link); !client.HasCode(err, client.CodeUpgradePending) {
-		t.Errorf("one link: %v", err)
+		t.Errorf("one link: got %v, want the code %s", err, client.CodeUpgradePending)
 	}
 	if results, err := c.CreateLinks(t.Context(), []client.NewLink{link}); err != nil ||
 		!client.HasCode(results[0].Err, client.CodeUpgradePending) {
-		t.Errorf("a batch: %+v, %v", results, err)
+		t.Errorf("a batch: got %+v, %v; want the code %s for its link",
+			results, err, client.CodeUpgradePending)
 	}
 }

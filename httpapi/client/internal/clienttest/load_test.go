@@ -42,7 +42,7 @@ func TestLoadOperations(t *testing.T) {
 	target := loadTarget(t)
 	keys, err := target.MakeLinks(t.Context(), load.SomeURLs(), 7, func(int) {})
 	if err != nil || keys.Len() != 7 {
-		t.Fatalf("%d keys, %v", keys.Len(), err)
+		t.Fatalf("%d keys, %v; want 7 and no error", keys.Len(), err)
 	}
 	for name, op := range map[string]struct {
 		make  func() load.Operation
@@ -58,16 +58,17 @@ func TestLoadOperations(t *testing.T) {
 	} {
 		for _, target.Idempotency = range []bool{false, true} {
 			if s := runOn(t, target, op.make); s.Operations != 20 || s.Items != op.items || s.Failed != 0 {
-				t.Errorf("%s: %+v", name, s)
+				t.Errorf("%s: got %+v; want Operations = 20, Items = %d and Failed = 0",
+					name, s, op.items)
 			}
 		}
 	}
 	refused := runOn(t, target, load.CreateLinks(load.NewURLs([]string{"ftp://no"})))
 	if refused.Failed != 20 || refused.Errors["invalid_url"] != 20 {
-		t.Errorf("%+v", refused)
+		t.Errorf(`got %+v, want Failed = 20 and Errors["invalid_url"] = 20`, refused)
 	}
 	if s := runOn(t, target, load.CreateBatches(load.NewURLs([]string{"ftp://no"}), 2)); s.Errors["invalid_url"] != 20 {
-		t.Errorf("%+v", s)
+		t.Errorf(`got %+v, want Errors["invalid_url"] = 20`, s)
 	}
 }
 
@@ -86,7 +87,8 @@ func TestLoadMix(t *testing.T) {
 	}
 	s := run.Wait()
 	if s.Failed > 0 || s.Kinds[0].Operations < s.Kinds[1].Operations || s.Kinds[1].Operations == 0 {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v; want Failed = 0, Kinds[0].Operations >= %d and Kinds[1].Operations != 0",
+			s, s.Kinds[1].Operations)
 	}
 }
 
@@ -105,7 +107,7 @@ func TestLoadConnectionsAreKept(t *testing.T) {
 	}))
 	defer server.Close()
 	if s := runOn(t, load.Target{Addrs: []string{server.URL}}, load.TakeKeys(1, true)); s.Operations != 20 {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v, want Operations = 20", s)
 	}
 	count := 0
 	connections.Range(func(any, any) bool {
@@ -113,7 +115,7 @@ func TestLoadConnectionsAreKept(t *testing.T) {
 		return true
 	})
 	if count > 5 { // a late client may find nothing left to do
-		t.Errorf("%d connections for 3 clients, two of them closed", count)
+		t.Errorf("%d connections for 3 clients, two of them closed; want at most 5", count)
 	}
 }
 
@@ -122,10 +124,10 @@ func TestLoadNextAddress(t *testing.T) {
 	target := loadTarget(t)
 	target.Addrs = append([]string{gone}, target.Addrs...)
 	if s := runOn(t, target, load.TakeKeys(1, false)); s.Operations != 20 {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v, want Operations = 20", s)
 	}
 	if _, err := load.Dial(t.Context(), []string{gone}, "", nil, 0); load.Code(err) != "connection" {
-		t.Errorf("error %v", err)
+		t.Errorf("Dial = %v, want the code connection", err)
 	}
 	if _, err := load.Dial(t.Context(), []string{"ftp://x"}, "", nil, 0); err == nil {
 		t.Error("no error")
@@ -143,7 +145,7 @@ func TestLoadTimeoutAndCancel(t *testing.T) {
 	}
 	defer conn.Close()
 	if _, err := conn.Do(t.Context(), load.Request{Method: http.MethodGet, Path: "/"}); load.Code(err) != "timeout" {
-		t.Errorf("error %v", err)
+		t.Errorf("Do = %v, want the code timeout", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	other, err := load.Dial(ctx, []string{server.URL}, "T", nil, 0)
@@ -154,6 +156,6 @@ func TestLoadTimeoutAndCancel(t *testing.T) {
 	time.AfterFunc(time.Millisecond, cancel)
 	if _, err := other.Do(ctx, load.Request{Method: http.MethodGet, Path: "/"}); load.Code(err) != "connection" ||
 		errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("error %v", err)
+		t.Errorf("Do = %v, want the code connection and no DeadlineExceeded", err)
 	}
 }

@@ -17,7 +17,7 @@ func TestUsersNeedNoOtherModule(t *testing.T) {
 	}
 	imported := list("-f", "{{if .Module}}{{.ImportPath}}{{end}}", module+"/httpapi/client")
 	modules := list(append([]string{"-test", "-f", "{{with .Module}}{{.Path}}{{end}}"}, imported...)...)
-	if !slices.Equal(modules, []string{module}) {
-		t.Errorf("the client and its tests need %v", modules)
+	if want := []string{module}; !slices.Equal(modules, want) {
+		t.Errorf("the client and its tests need %v, want %v", modules, want)
 	}
 }

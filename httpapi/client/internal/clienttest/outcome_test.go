@@ -36,7 +36,7 @@ func TestNodeDiesAfterStoring(t *testing.T) {
 		die = func() { n.Down("0:80/0") }
 		must(c.GetLink(t.Context(), "x"))(t) // opens a connection
 		if err := create(c); !errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Error(err)
+			t.Errorf("got %v, want ErrOutcomeUnknown", err)
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
 		body(200, `{"key":"x"}`)(w, r)
@@ -57,7 +57,7 @@ func TestRefusedAfterALostAnswer(t *testing.T) {
 			one, two := on.script(hangUp), on.script(refusal)
 			err := create(on.client(one.URL, two.URL))
 			if errors.Is(err, client.ErrOutcomeUnknown) == client.HasCode(err, "alias_taken") {
-				t.Error(err)
+				t.Errorf("got %v, want either ErrOutcomeUnknown or the code alias_taken", err)
 			}
 		}
 	})
@@ -69,7 +69,8 @@ func TestRepeatedTakeHasTheSameBody(t *testing.T) {
 		checked := func(next http.HandlerFunc) http.HandlerFunc {
 			return func(w http.ResponseWriter, r *http.Request) {
 				if r.ContentLength != int64(len(`{"count":1}`)) {
-					t.Errorf("a take with an idempotency key has a body of %d bytes", r.ContentLength)
+					t.Errorf("a take with an idempotency key has a body of %d bytes, want %v",
+						r.ContentLength, int64(len(`{"count":1}`)))
 				}
 				next(w, r)
 			}
@@ -107,14 +108,14 @@ func TestErrorSaysThatTheContextEnded(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(250*time.Millisecond, cancel)
 		if _, err := c.GetLink(ctx, "x"); !errors.Is(err, context.Canceled) || !errors.Is(err, client.ErrUnreachable) {
-			t.Error(err)
+			t.Errorf("got %v, want context.Canceled and ErrUnreachable", err)
 		}
 		ctx, cancel = context.WithTimeout(t.Context(), 250*time.Millisecond)
 		defer cancel()
 		for range 2 { // the second time after its end
 			if _, err := c.GetLink(ctx, "x"); !errors.Is(err, context.DeadlineExceeded) ||
 				strings.Contains(err.Error(), "nil") {
-				t.Error(err)
+				t.Errorf(`got %v, want context.DeadlineExceeded without "nil"`, err)
 			}
 		}
 	}, linked)
@@ -137,7 +138,7 @@ func TestSlowLine(t *testing.T) {
 	keys := `{"keys":["k"` + strings.Repeat(`,"k"`, 49) + `]}`
 	inMemory(t, client.Config{Timeout: time.Minute}, func(t *testing.T, _ *network, c *client.Client) {
 		if got := must(c.Take(t.Context(), "", 50))(t); len(got.Keys) != 50 {
-			t.Errorf("%d keys", len(got.Keys))
+			t.Errorf("%d keys, want 50", len(got.Keys))
 		}
 	}, slowly(keys), func(http.ResponseWriter, *http.Request) { t.Error("the other node is asked") })
 }
@@ -148,7 +149,8 @@ func TestSlowBackup(t *testing.T) {
 	inMemory(t, config, func(t *testing.T, _ *network, c *client.Client) {
 		var file strings.Builder
 		if err := c.Backup(t.Context(), &file); err != nil || file.String() != longBackup {
-			t.Errorf("%d bytes, %v", file.Len(), err)
+			t.Errorf("got %d bytes, %v; want the whole backup of %d bytes",
+				file.Len(), err, len(longBackup))
 		}
 	}, alive(slowly(longBackup)))
 }
@@ -159,7 +161,8 @@ func TestBackupStalls(t *testing.T) {
 		began := time.Now()
 		err := c.Backup(t.Context(), io.Discard)
 		if err == nil || errors.Is(err, context.Canceled) || time.Since(began) > time.Minute {
-			t.Errorf("%v after %v", err, time.Since(began))
+			t.Errorf("%v after %v; want at most %v and an error other than context.Canceled",
+				err, time.Since(began), time.Minute)
 		}
 	}, alive(func(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, "some bytes")
@@ -193,7 +196,7 @@ func TestRestoreByTheNextNode(t *testing.T) {
 	var frozen atomic.Bool
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if done := must(c.Restore(t.Context(), strings.NewReader("x"), 1, 0))(t); done.Index != 3 {
-			t.Errorf("%+v", done)
+			t.Errorf("got %+v, want Index = 3", done)
 		}
 		if !frozen.Load() {
 			t.Error("the first node was not asked")
@@ -218,12 +221,13 @@ func TestTransfersAtAStoppingNode(t *testing.T) {
 	var begun atomic.Bool
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if done := must(c.Restore(t.Context(), strings.NewReader("x"), 1, 0))(t); done.Index != 3 {
-			t.Errorf("%+v", done)
+			t.Errorf("got %+v, want Index = 3", done)
 		}
 		begun.Store(false)
 		var file strings.Builder
 		if err := c.Backup(t.Context(), &file); err != nil || file.String() != longBackup {
-			t.Errorf("%d bytes, %v", file.Len(), err)
+			t.Errorf("got %d bytes, %v; want the whole backup of %d bytes",
+				file.Len(), err, len(longBackup))
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -248,10 +252,12 @@ func TestRateLimit(t *testing.T) {
 			took := time.Since(began)
 			var e *client.Error
 			if ok && (err != nil || took != 7*time.Second || requests.Load() != 2) {
-				t.Errorf("%v after %v and %d requests", err, took, requests.Load())
+				t.Errorf("got %v after %v and %d requests, want no error after 7s and 2",
+					err, took, requests.Load())
 			}
 			if !ok && (!errors.As(err, &e) || e.RetryAfter != time.Hour || took != 0) {
-				t.Errorf("%v after %v", err, took)
+				t.Errorf("got %v after %v, want an error at once that says to retry in an hour",
+					err, took)
 			}
 		}, func(w http.ResponseWriter, r *http.Request) {
 			if requests.Add(1) == 1 {

@@ -2,7 +2,6 @@ package clienttest
 
 import (
 	"context"
-	"errors"
 	"io"
 	"iter"
 	"net/http"
@@ -14,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestLinksIterator(t *testing.T) {
@@ -49,7 +49,7 @@ func TestLinksIterator(t *testing.T) {
 		break
 	}
 	if n := requests.Load(); n != 1 {
-		t.Errorf("%d requests for the first link", n)
+		t.Errorf("%d requests for the first link, want 1", n)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestKeyRowPages(t *testing.T) {
 		sizes = append(sizes, len(must(page, err)(t).Rows))
 	}
 	if !slices.Equal(sizes, []int{2, 1}) {
-		t.Error(sizes)
+		t.Errorf("got %v, want %v", sizes, []int{2, 1})
 	}
 }
 
@@ -79,7 +79,5 @@ func TestReadAheadEnds(t *testing.T) {
 	for _, last = range endless {
 		cancel()
 	}
-	if !errors.Is(last, context.Canceled) {
-		t.Error(last)
-	}
+	check.ErrorIs(t, last, context.Canceled)
 }

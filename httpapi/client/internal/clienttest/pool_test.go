@@ -89,13 +89,14 @@ func TestPool(t *testing.T) {
 		t.Errorf("%d keys fetched, %d taken, %d returned, %d of them arrived", count, len(seen), returned, gone)
 	}
 	if largest != 500 || requests > clients*each/100 {
-		t.Errorf("%d requests of up to %d keys for %d: it has not found its size", requests, largest, clients*each)
+		t.Errorf("%d requests of up to %d keys for %d: it has not found its size; want requests <= %v and largest = 500",
+			requests, largest, clients*each, clients*each/100)
 	}
 	if _, err := pool.Take(t.Context()); !errors.Is(err, client.ErrPoolClosed) {
-		t.Error(err)
+		t.Errorf("got %v, want ErrPoolClosed", err)
 	}
 	if n, err := pool.Close(t.Context()); n != 0 || err != nil {
-		t.Error(n, err)
+		t.Errorf("got %d, %v; want 0 and no error", n, err)
 	}
 }
 
@@ -103,12 +104,12 @@ func TestPoolWithoutACluster(t *testing.T) {
 	node := &fakenode.Node{Err: cluster.ErrRefused}
 	pool := poolOf(t, node, client.PoolConfig{Min: 4, Max: 4})
 	if _, err := pool.Take(t.Context()); !client.HasCode(err, "refused") {
-		t.Error(err)
+		t.Errorf("Take = %v, want the code refused", err)
 	}
 	gone, leave := context.WithCancel(t.Context())
 	leave()
 	if _, err := pool.Take(gone); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("got %v, want context.Canceled", err)
 	}
 	if _, err := pool.Close(t.Context()); err != nil {
 		t.Error(err)
@@ -134,7 +135,7 @@ func TestPoolDrainsAKeyspace(t *testing.T) {
 				}
 			}
 			if _, err := pool.Take(t.Context()); !client.HasCode(err, client.CodeKeyspaceExhausted) {
-				t.Error(err)
+				t.Errorf("Take = %v, want the code %s", err, client.CodeKeyspaceExhausted)
 			}
 			must(pool.Close(t.Context()))(t)
 		}, func(w http.ResponseWriter, r *http.Request) {
@@ -167,10 +168,10 @@ func TestPoolClosedWhileItFetches(t *testing.T) {
 	c := newClient(t, node.URL)
 	pool := must(c.NewPool(client.PoolConfig{}))(t)
 	if _, err := pool.Take(ctx); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("got %v, want context.Canceled", err)
 	}
 	if n, err := pool.Close(ctx); n != 0 || !errors.Is(err, context.Canceled) {
-		t.Error(n, err)
+		t.Errorf("got %d, %v; want 0 and context.Canceled", n, err)
 	}
 }
 

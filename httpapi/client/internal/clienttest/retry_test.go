@@ -63,7 +63,7 @@ func TestNextAddress(t *testing.T) {
 				}
 			}
 			if one.requests() != 1 || two.requests() != 3 {
-				t.Errorf("%d and %d requests", one.requests(), two.requests())
+				t.Errorf("%d and %d requests; want 1 and 3", one.requests(), two.requests())
 			}
 		}
 	})
@@ -80,7 +80,7 @@ func TestRoundsUntilALeaderIsThere(t *testing.T) {
 			one.keys()[0] == "" ||
 			one.keys()[0] != one.keys()[1] ||
 			one.keys()[0] != one.keys()[2] {
-			t.Errorf("idempotency keys %q", one.keys())
+			t.Errorf("got the idempotency keys %q, want the same one three times", one.keys())
 		}
 		if err := create(c); err != nil || one.keys()[3] == one.keys()[0] {
 			t.Errorf("another mutation has the same key (%v)", err)
@@ -101,26 +101,30 @@ func TestLostAnswers(t *testing.T) {
 				keys[0] != keys[1] ||
 				keys[1] != keys[2] ||
 				keys[1] != keys[3] {
-				t.Errorf("take: %v, keys %q", err, keys)
+				t.Errorf("take: got %v and the keys %q, want no error and the same key four times",
+					err, keys)
 			}
 			if first, retry := one.header(0).Get("Prefer"), two.header(0).Get("Prefer"); first != "buffered" || retry != "" {
-				t.Errorf("take: prefers %q, then %q", first, retry)
+				t.Errorf(`take: prefers %q, then %q; want "buffered" and ""`, first, retry)
 			}
 			one, two = on.script(lost), on.script(keyed)
 			_, err = on.client(one.URL, two.URL).Transfer(t.Context(), "")
 			if !errors.Is(err, client.ErrOutcomeUnknown) || one.requests() != 1 || two.requests() != 0 {
-				t.Errorf("transfer: %v after %d and %d requests", err, one.requests(), two.requests())
+				t.Errorf("transfer: %v after %d and %d requests; want ErrOutcomeUnknown, 1 and 0",
+					err, one.requests(), two.requests())
 			}
 			one, two = on.script(lost), on.script(linked)
 			if err := create(on.client(one.URL, two.URL)); err != nil ||
 				two.requests() != 1 ||
 				one.keys()[0] != two.keys()[0] {
-				t.Errorf("create: %v, keys %q and %q", err, one.keys(), two.keys())
+				t.Errorf("create: got %v and the keys %q and %q, want no error and the same key",
+					err, one.keys(), two.keys())
 			}
 			one, two = on.script(lost), on.script(keyed)
 			_, err = on.client(one.URL, two.URL).Take(t.Context(), "", 1, client.WithIdempotencyKey("K"))
 			if err != nil || two.keys()[0] != "K" {
-				t.Errorf("take with a key: %v, %q", err, two.keys())
+				t.Errorf(`take with a key: got %v, %q; want two.keys()[0] = "K" and no error`,
+					err, two.keys())
 			}
 			one, two = on.script(lost), on.script(body(200, `{"leader":"n1"}`))
 			if _, err := on.client(one.URL, two.URL).ClusterStatus(t.Context()); err != nil {
@@ -139,16 +143,18 @@ func TestDefiniteRefusals(t *testing.T) {
 				errors.Is(err, client.ErrOutcomeUnknown) ||
 				one.requests() != 1 ||
 				two.requests() != 0 {
-				t.Errorf("%d: %v after %d and %d requests", status, err, one.requests(), two.requests())
+				t.Errorf("%d: got %v after %d and %d requests, want the code c after 1 and 0",
+					status, err, one.requests(), two.requests())
 			}
 		}
 		one, two := on.script(problem(429, "too_many_records")), on.script(linked)
 		if err := create(on.client(one.URL, two.URL)); !client.HasCode(err, "too_many_records") || two.requests() != 0 {
-			t.Errorf("no limit of one node: %v", err)
+			t.Errorf("no limit of one node: got %v and %d requests to the second, want too_many_records and none",
+				err, two.requests())
 		}
 		var e *client.Error
 		if err := create(on.client(on.script(body(404, "<html>")).URL)); !errors.As(err, &e) || e.Code != "" || e.Status != 404 {
-			t.Errorf("an answer of something else: %v", err)
+			t.Errorf("an answer of something else: got %v, want status 404 without a code", err)
 		}
 	})
 }
@@ -158,26 +164,28 @@ func TestGivingUp(t *testing.T) {
 		short := func(addrs ...string) *client.Client { return on.clientWithin(time.Second, addrs...) }
 		err := take(short(refusing, refusing))
 		if !errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Errorf("nobody there: %v", err)
+			t.Errorf("nobody there: got %v, want ErrUnreachable and not ErrOutcomeUnknown", err)
 		}
 		err = create(short(on.script(noLeader).URL, refusing))
 		if !client.HasCode(err, "no_leader") ||
 			errors.Is(err, client.ErrUnreachable) ||
 			errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Errorf("no leader: %v", err)
+			t.Errorf("no leader: got %v, want the code no_leader, neither ErrUnreachable nor ErrOutcomeUnknown",
+				err)
 		}
 		// The first attempt may have taken effect, even if later ones certainly did not.
 		err = create(short(on.script(hangUp, noLeader).URL))
 		if !client.HasCode(err, "no_leader") || !errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Errorf("unclear: %v", err)
+			t.Errorf("unclear: got %v, want the code no_leader and ErrOutcomeUnknown", err)
 		}
 		err = create(short(on.script(hangUp).URL))
 		if !errors.Is(err, client.ErrUnreachable) || !errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Errorf("no answer at all: %v", err)
+			t.Errorf("no answer at all: got %v, want ErrUnreachable and ErrOutcomeUnknown", err)
 		}
 		_, err = short(on.script(hangUp).URL).ClusterStatus(t.Context())
 		if !errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Errorf("a read has no outcome: %v", err)
+			t.Errorf("a read has no outcome: got %v, want ErrUnreachable and not ErrOutcomeUnknown",
+				err)
 		}
 	})
 }
@@ -192,7 +200,7 @@ func TestContext(t *testing.T) {
 		})
 		_, err := on.client(held.URL, held.URL).ClusterStatus(ctx)
 		if !errors.Is(err, context.Canceled) || held.requests() != 1 {
-			t.Errorf("%v after %d requests", err, held.requests())
+			t.Errorf("%v after %d requests; want context.Canceled and 1", err, held.requests())
 		}
 	})
 }
@@ -207,7 +215,7 @@ func TestRequestHeaders(t *testing.T) {
 		if header.Get("Authorization") != "Bearer secret" ||
 			header.Get("Content-Type") != "application/json" ||
 			header.Get("X-Kgs-Timeout") != "5000ms" {
-			t.Errorf("%v", header)
+			t.Errorf("got %v, want the bearer token, the type JSON and a timeout of 5000ms", header)
 		}
 	})
 }
@@ -225,7 +233,7 @@ func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestHeadersForAnotherTransport(t *testing.T) {
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Idempotency-Key") == "" {
-			t.Error(r.Header)
+			t.Errorf("got %v, want an Idempotency-Key", r.Header)
 		}
 		linked(w, r)
 	})
@@ -254,7 +262,7 @@ func TestAddressWithoutScheme(t *testing.T) {
 		c := must(client.New(config))(t)
 		defer c.Close()
 		if ok, _, err := c.Ready(t.Context()); !ok {
-			t.Errorf("%s: %v", server.URL, err)
+			t.Errorf("%s: Ready = false, %v; want true", server.URL, err)
 		}
 	}
 }

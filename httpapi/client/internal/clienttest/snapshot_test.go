@@ -34,7 +34,8 @@ func TestBackupThatEndsEarly(t *testing.T) {
 		}
 		for size := range len(whole) {
 			if _, err := backup(whole[:size]); err == nil || !strings.Contains(err.Error(), "incomplete") {
-				t.Errorf("%d of %d bytes: %v", size, len(whole), err)
+				t.Errorf(`%d of %d bytes: got %v, want an error with "incomplete"`,
+					size, len(whole), err)
 			}
 		}
 		if _, err := backup(whole[:300] + "x" + whole[301:]); err == nil {
@@ -43,10 +44,12 @@ func TestBackupThatEndsEarly(t *testing.T) {
 		if got, err := backup("<html>Sign in</html>"); err == nil ||
 			got != "" ||
 			!strings.Contains(err.Error(), "not a backup") {
-			t.Errorf("a page of a proxy: %q, %v", got, err)
+			t.Errorf(`a page of a proxy: got %q, %v; want "" and an error with "not a backup"`,
+				got, err)
 		}
 		if got, err := backup(whole); err != nil || got != whole {
-			t.Errorf("%d bytes, %v", len(got), err)
+			t.Errorf("got %d bytes, %v; want the whole backup of %d bytes",
+				len(got), err, len(whole))
 		}
 	}, alive(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, *sent.Load()) }))
 }
@@ -57,14 +60,15 @@ func TestBackupAndRestore(t *testing.T) {
 	c, ctx := newPair(t, node), t.Context()
 	var got bytes.Buffer
 	if err := c.Backup(ctx, &got); err != nil || got.String() != file {
-		t.Fatalf("%d bytes, %v", got.Len(), err)
+		t.Fatalf("got %d bytes, %v; want the whole backup of %d bytes", got.Len(), err, len(file))
 	}
 	node.Asked()
 	done := must(c.Restore(ctx, strings.NewReader(file), int64(len(file)), 77, client.WithFloor("vouchers", 5)))(t)
 	if !done.Adopted || done.Index != 15 || done.LinksLost != 1 || done.Backup.ClusterID != "c-old" ||
 		!done.Backup.Time.Equal(fakenode.Now) || len(done.Warnings) != 2 || done.Meta.Index != 15 ||
 		!reflect.DeepEqual(done.Keyspaces[1], client.RestoredKeyspace{Name: "full", Burned: 9, HighWaterMark: 9}) {
-		t.Errorf("%+v", done)
+		t.Errorf("got %+v, want c-old adopted at index 15, with 1 lost link, 2 warnings and 9 burned keys",
+			done)
 	}
 	args := node.Asked()[0].(fakenode.Call).Args
 	request := args[1].(cluster.RestoreRequest)
@@ -85,19 +89,21 @@ func TestRestoreIsSentAgain(t *testing.T) {
 			a, b := on.script(first), on.script(restored)
 			done, err := on.client(a.URL, b.URL).Restore(t.Context(), file, 8, 0)
 			if err != nil || done.Index != 3 || b.requests() != 1 {
-				t.Errorf("%s: %+v, %v", name, done, err)
+				t.Errorf("%s: got %+v, %v; want Index = 3, b.requests() = 1 and no error",
+					name, done, err)
 			}
 			if keys := append(a.keys(), b.keys()...); len(slices.Compact(keys)) != 1 || keys[0] == "" {
-				t.Errorf("%s: idempotency keys %q", name, keys)
+				t.Errorf("%s: got the idempotency keys %q, want always the same one", name, keys)
 			}
 		}
 		a, b := on.script(problem(409, "not_restored")), on.script(restored)
 		if _, err := on.client(a.URL, b.URL).Restore(t.Context(), file, 8, 0); !client.HasCode(err, "not_restored") || b.requests() > 0 {
-			t.Errorf("refused: %v", err)
+			t.Errorf("refused: got %v and %d requests to the second node, want not_restored and none",
+				err, b.requests())
 		}
 		a, b = on.script(hangUp, problem(409, "not_restored")), on.script(noLeader)
 		if _, err := on.client(a.URL, b.URL).Restore(t.Context(), file, 8, 0); !errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Errorf("unknown, then refused: %v", err)
+			t.Errorf("unknown, then refused: got %v; want ErrOutcomeUnknown", err)
 		}
 	})
 }
@@ -107,12 +113,13 @@ func TestBackupFromTheNextNode(t *testing.T) {
 		var got bytes.Buffer
 		a, b := on.script(noLeader), on.script(body(200, longBackup))
 		if err := on.client(a.URL, b.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
-			t.Errorf("%q, %v", got.String(), err)
+			t.Errorf("got %q, %v; want %q and no error", got.String(), err, longBackup)
 		}
 		got.Reset()
 		page, node := on.script(body(200, "<html>Sign in</html>")), on.script(body(200, longBackup))
 		if err := on.client(page.URL, node.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
-			t.Errorf("after a proxy's page: %q, %v", got.String(), err)
+			t.Errorf("after a proxy's page: got %q, %v; want %q and no error",
+				got.String(), err, longBackup)
 		}
 		half := on.script(func(w http.ResponseWriter, r *http.Request) {
 			io.WriteString(w, fakenode.Backup(strings.Repeat("x", 200_000))[:100_000])
@@ -147,7 +154,7 @@ func TestRestoreFollowsItsJob(t *testing.T) {
 			case client.HasCode(err, client.CodeNotRestored):
 				got = append(got, "not_restored")
 			case err != nil || result.Meta.Index != 3:
-				t.Errorf("%s: %+v, %v", want, result, err)
+				t.Errorf("%s: got %+v, %v; want Meta.Index = 3 and no error", want, result, err)
 			}
 			if strings.Join(got, " ") != want || node.requests() != len(script) {
 				t.Errorf("%q after %d requests, want %s", got, node.requests(), want)

@@ -71,7 +71,7 @@ func TestHurriedCallsLeaveASilentNode(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, _ := serve(t, false, nodes{{silent}, {healthy}}).client(t, client.Config{Timeout: 100 * time.Millisecond})
 		if _, err := c.GetLink(t.Context(), "mine"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("a silent node: %v", err)
+			t.Errorf("a silent node: got %v, want context.DeadlineExceeded", err)
 		}
 		for range 3 {
 			must(c.GetLink(t.Context(), "mine"))(t)
@@ -99,7 +99,7 @@ func TestSlowAnswersKeepConnections(t *testing.T) {
 		}
 		all.Wait()
 		if n.dials.Load() > 100 {
-			t.Errorf("%d connections", n.dials.Load())
+			t.Errorf("%d connections, want at most 100", n.dials.Load())
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(20 * time.Millisecond)

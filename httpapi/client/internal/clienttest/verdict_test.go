@@ -41,7 +41,8 @@ func TestFailedOrUnknown(t *testing.T) {
 					t.Errorf("status %d, by a node: %v: %v", status, byNode, err)
 				}
 				if _, err := c.GetLink(t.Context(), "x"); err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
-					t.Errorf("a read with status %d: %v", status, err)
+					t.Errorf("a read with status %d: got %v, want an error other than ErrOutcomeUnknown",
+						status, err)
 				}
 			}, answer)
 		}
@@ -52,10 +53,10 @@ func TestUnreadableSuccessIsUnknown(t *testing.T) {
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		_, err := c.CreateLink(t.Context(), client.NewLink{}, client.WithIdempotencyKey("K"))
 		if !errors.Is(err, client.ErrOutcomeUnknown) || client.IdempotencyKey(err) != "K" {
-			t.Error(err)
+			t.Errorf(`got %v, want client.IdempotencyKey(err) = "K" and ErrOutcomeUnknown`, err)
 		}
 		if _, err := c.GetLink(t.Context(), "x"); err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Error(err)
+			t.Errorf("got %v, want an error other than ErrOutcomeUnknown", err)
 		}
 	}, body(200, `{"key":`))
 }
@@ -97,12 +98,12 @@ func TestRefusalsOfProxies(t *testing.T) {
 	}
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if e, ok := errors.AsType[*client.Error](create(c)); !ok || e.Status != 403 || asked.Load() != 2 {
-			t.Errorf("%v after %d requests", e, asked.Load())
+			t.Errorf("got %v after %d requests, want status 403 after 2", e, asked.Load())
 		}
 	}, forbids, forbids)
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if err := create(c); !client.HasCode(err, client.CodeNoLeader) || errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Error(err)
+			t.Errorf("got %v, want the code no_leader and a known outcome", err)
 		}
 	}, forbids, noLeader)
 }
@@ -273,7 +274,7 @@ func TestWatchAndOtherCalls(t *testing.T) {
 			}})
 			wantNode(t, c, want)
 			if err != errEnough {
-				t.Error(err)
+				t.Errorf("got %v, want errEnough", err)
 			}
 		}, named("a", first), named("b", events(`6 deleted {"key":"x"}`)))
 	}
@@ -295,14 +296,14 @@ func TestLateReadDoesNotMoveTheClientBack(t *testing.T) {
 func TestErrorsHidePasswords(t *testing.T) {
 	for _, addr := range []string{"ftp://u:secret@h", "http://u:secret/x@h", "u:secret@h:1"} {
 		if _, err := client.New(client.Config{Addrs: []string{addr}}); err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: %v", addr, err)
+			t.Errorf(`%s: got %v, want an error without "secret"`, addr, err)
 		}
 	}
 	check.Bubble(t, func(t *testing.T) {
 		c := must(client.New(client.Config{Addrs: []string{"http://u:secret@h"}, HTTPClient: &http.Client{Transport: inProcess{noLeader}}}))(t)
 		for _, err := range []error{create(c), c.Watch(t.Context(), "", nil)} {
 			if !strings.Contains(err.Error(), "http://u:xxxxx@h") || strings.Contains(err.Error(), "secret") {
-				t.Error(err)
+				t.Errorf(`got %v, want an error with "http://u:xxxxx@h" and without "secret"`, err)
 			}
 		}
 	})
@@ -313,10 +314,10 @@ func TestWebPageIsNoSuccess(t *testing.T) {
 	page := alive(body(200, "<html>Sign in</html>"))
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if err := c.RevokeToken(t.Context(), "x"); !errors.Is(err, client.ErrOutcomeUnknown) {
-			t.Errorf("RevokeToken: %v", err)
+			t.Errorf("RevokeToken: got %v, want ErrOutcomeUnknown", err)
 		}
 		if ready, _, err := c.Ready(t.Context()); ready || !errors.Is(err, client.ErrUnreachable) {
-			t.Errorf("ready: %t, %v", ready, err)
+			t.Errorf("ready: got %t, %v; want false and ErrUnreachable", ready, err)
 		}
 	}, page)
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) { wantNode(t, c, "b") }, page, named("b", nil))
@@ -325,7 +326,7 @@ func TestWebPageIsNoSuccess(t *testing.T) {
 func TestUnreadableBulkStepIsUndercounted(t *testing.T) {
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if result, err := c.DeleteLinks(t.Context(), client.Bulk{}); !result.Undercounted {
-			t.Errorf("%+v, %v", result, err)
+			t.Errorf("got %+v, %v; want Undercounted = true", result, err)
 		}
 	}, alive(body(200, `{"count":`)))
 }
@@ -336,7 +337,8 @@ func TestHasCodeOfAnyNode(t *testing.T) {
 		if !client.HasCode(err, client.CodeBusy) ||
 			!client.HasCode(err, client.CodeNoLeader) ||
 			client.HasCode(err, client.CodeStopped) {
-			t.Error(err)
+			t.Errorf("got %v, want the codes %s and %s, but not %s",
+				err, client.CodeBusy, client.CodeNoLeader, client.CodeStopped)
 		}
 	}, problem(503, "busy"), noLeader)
 }

@@ -70,19 +70,21 @@ func TestWatchEvents(t *testing.T) {
 			return nil
 		})
 		if err != errEnough || len(got) != 4 {
-			t.Fatal(got, err)
+			t.Fatalf("got %v, %v; want len(got) = 4 and errEnough", got, err)
 		}
 		if e := got[0]; e.Kind != client.LogIndex || e.Index != 7 || e.Age != 1500*time.Millisecond {
-			t.Error(e)
+			t.Errorf("got %+v; want Kind = %q, Index = 7 and Age = %v",
+				e, client.LogIndex, 1500*time.Millisecond)
 		}
 		if e := got[1]; e.ID != "8-0" ||
 			e.Kind != client.LinkCreated ||
 			e.Key != "abc" ||
 			e.Link.URL != "https://a.example/" {
-			t.Error(e)
+			t.Errorf(`got %+v; want ID = "8-0", Kind = %q, Key = "abc" and Link.URL = "https://a.example/"`,
+				e, client.LinkCreated)
 		}
 		if e := got[3]; e.ID != "9" || e.Key != "abc" || e.Link != nil || e.Index != 9 {
-			t.Error(e)
+			t.Errorf(`got %+v; want ID = "9", Key = "abc", no Link and Index = 9`, e)
 		}
 	})
 }
@@ -95,7 +97,7 @@ func TestWatchGoesOnElsewhere(t *testing.T) {
 		second := on.script(events(`6 index {"index":6}`, `7-0 deleted {"key":"b"}`), events(`7-1 deleted {"key":"c"}`))
 		ids, err := on.watched("", "7-1", first.URL, refusing, second.URL)
 		if err != errEnough {
-			t.Error(err)
+			t.Errorf("got %v, want errEnough", err)
 		}
 		check.DeepEqual(t, ids, []string{"5", "6", "6", "7-0", "7-1"})
 		check.DeepEqual(t, first.afters(), []string{"", "7-0"})
@@ -111,7 +113,7 @@ func TestWatchGone(t *testing.T) {
 		third := on.script(events(`6 deleted {"key":"a"}`, goneEvent), problem(410, "watch_gone"))
 		ids, err := on.watched("4", "", first.URL, second.URL, third.URL)
 		if !client.HasCode(err, "watch_gone") {
-			t.Error(err)
+			t.Errorf("got %v, want the code watch_gone", err)
 		}
 		check.DeepEqual(t, ids, []string{"5", "6"})
 		check.DeepEqual(t, first.afters(), []string{"4", "6"})
@@ -126,7 +128,7 @@ func TestWatchWaitsForTheLastNode(t *testing.T) {
 		first := on.script(problem(410, "watch_gone"))
 		second := on.script(problem(503, "stopped"), hangUp, events(`6 deleted {"key":"a"}`))
 		if ids, err := on.watched("5", "6", first.URL, second.URL); err != errEnough {
-			t.Error(ids, err)
+			t.Errorf("%q, %v; want errEnough", ids, err)
 		}
 	})
 }
@@ -137,7 +139,7 @@ func TestWatchForgetsWhoHadNothing(t *testing.T) {
 		first := on.script(problem(410, "watch_gone"), problem(503, "busy"))
 		second := on.script(events(`6 deleted {"key":"a"}`), events(`7 deleted {"key":"b"}`))
 		if ids, err := on.watched("5", "7", first.URL, second.URL); err != errEnough {
-			t.Error(ids, err)
+			t.Errorf("%q, %v; want errEnough", ids, err)
 		}
 	})
 }
@@ -147,11 +149,12 @@ func TestWatchRefused(t *testing.T) {
 		for code, status := range map[string]int{"unauthorized": 401, "invalid_request": 400, "not_found": 404} {
 			node, other := on.script(problem(status, code)), on.script(events())
 			if _, err := on.watched("", "", node.URL, other.URL); !client.HasCode(err, code) || other.requests() != 0 {
-				t.Errorf("%s: %v", code, err)
+				t.Errorf("got %v and %d requests to the other node, want the code %s and none",
+					err, other.requests(), code)
 			}
 		}
 		if _, err := on.watched("", "", refusing); !errors.Is(err, client.ErrUnreachable) {
-			t.Error(err)
+			t.Errorf("got %v, want ErrUnreachable", err)
 		}
 	})
 }
@@ -160,7 +163,7 @@ func TestWatchRefused(t *testing.T) {
 func TestWatchWithoutALeader(t *testing.T) {
 	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
 		if err := c.Watch(t.Context(), "7", nil); !client.HasCode(err, "no_leader") {
-			t.Error(err)
+			t.Errorf("Watch = %v, want the code no_leader", err)
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(must(time.ParseDuration(r.Header.Get("X-Kgs-Timeout")))(t))
@@ -175,12 +178,12 @@ func TestWatchLeavesAStaleNode(t *testing.T) {
 		cut, well := on.script(events(fresh, stale, `9 deleted {"key":"no"}`)), on.script(events(fresh, `6 deleted {"key":"a"}`))
 		ids, err := on.watched("", "6", cut.URL, well.URL)
 		if err != errEnough {
-			t.Error(err)
+			t.Errorf("got %v, want errEnough", err)
 		}
 		check.DeepEqual(t, ids, []string{"5", "5", "5", "6"})
 		both := on.script(events(stale, stale, `6 deleted {"key":"a"}`))
 		if ids, err = on.watched("", "6", cut.URL, both.URL); err != errEnough {
-			t.Error(err)
+			t.Errorf("got %v, want errEnough", err)
 		}
 		check.DeepEqual(t, ids, []string{"5", "5", "5", "5", "6"})
 	})
@@ -202,7 +205,7 @@ func TestWatchEndsWithItsContext(t *testing.T) {
 			cancel()
 		}()
 		if err := c.Watch(ctx, "", func(client.Event) error { return nil }); !errors.Is(err, context.Canceled) {
-			t.Error(err)
+			t.Errorf("got %v, want context.Canceled", err)
 		}
 	})
 }
@@ -234,7 +237,7 @@ func TestWatchDoesNotHurry(t *testing.T) {
 			waited := time.Since(ended)
 			switch streams++; {
 			case waited > most:
-				t.Errorf("stream %d: after %v", streams, waited)
+				t.Errorf("stream %d: after %v, want at most %v", streams, waited, most)
 			case streams > 6 && streams <= hasty && waited < most/2:
 				t.Errorf("stream %d: already after %v", streams, waited)
 			case streams == hasty+1 && waited > 100*time.Millisecond:
@@ -254,11 +257,9 @@ func TestWatchDoesNotHurry(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Watch(ctx, "", func(client.Event) error { return nil }); !errors.Is(err, context.Canceled) {
-			t.Error(err)
-		}
+		check.ErrorIs(t, c.Watch(ctx, "", func(client.Event) error { return nil }), context.Canceled)
 		if streams != hasty+1 {
-			t.Errorf("%d streams", streams)
+			t.Errorf("%d streams, want %v", streams, hasty+1)
 		}
 	})
 }
@@ -286,7 +287,7 @@ func TestWatchLinks(t *testing.T) {
 	for want, h := range map[string]client.LinkHandler{"1,put a,2,put a,3,delete a": h, "delete a": {Delete: h.Delete}} {
 		calls = nil
 		if err := c.WatchLinks(t.Context(), "", h); err != errEnough || strings.Join(calls, ",") != want {
-			t.Error(calls, err)
+			t.Errorf(`%q, %v; want strings.Join(calls, ",") = %q and errEnough`, calls, err, want)
 		}
 	}
 }

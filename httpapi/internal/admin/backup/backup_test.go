@@ -75,7 +75,7 @@ func TestWarningsOfARestore(t *testing.T) {
 	for adopted, want := range map[bool][]string{true: {again, full}, false: {full}} {
 		result := cluster.RestoreResult{Backup: &pb.BackupHeader{ClusterId: "old"}, Restored: &pb.Restored{Adopted: adopted, Keyspaces: spaces}}
 		if got := newRestoredJSON(result).Warnings; !slices.Equal(got, want) {
-			t.Errorf("adopted %v: %q", adopted, got)
+			t.Errorf("adopted %v: got %q, want %q", adopted, got, want)
 		}
 	}
 }
@@ -83,12 +83,13 @@ func TestWarningsOfARestore(t *testing.T) {
 func TestStatesOfJobs(t *testing.T) {
 	jobs, _ := new(fakenode.Node).Restores(t.Context(), cluster.Local)
 	if j := newRestoreJobJSON(jobs[0]); j.CopiedBytes != 590 || j.EndedAt != "" || len(j.Nodes) != 2 { // two parts of up to 500 bytes
-		t.Errorf("running: %+v", j)
+		t.Errorf("running: got %+v; want CopiedBytes = 590, no EndedAt and 2 nodes", j)
 	}
 	if j := newRestoreJobJSON(jobs[1]); j.State != "failed" ||
 		j.Reason != "canceled" ||
 		j.Detail != "by an admin" ||
 		j.EndedAt == "" {
-		t.Errorf("canceled: %+v", j)
+		t.Errorf(`canceled: got %+v; want State = "failed", Reason = "canceled", Detail = "by an admin" and EndedAt set`,
+			j)
 	}
 }

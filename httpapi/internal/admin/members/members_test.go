@@ -59,7 +59,8 @@ func TestTransferNamesTheNewLeader(t *testing.T) {
 	}
 	serve(t, node).Send("POST", "/v1/cluster/transfer", "").WantStatus(200).WantBody(`{"leader":"n2"}` + "\n")
 	if call := node.Asked()[1].(fakenode.Call); call.Method != "Counts" || call.Args[0] != cluster.Linearizable {
-		t.Errorf("asked for %v", call)
+		t.Errorf(`asked for %v, want Method = "Counts" and Args[0] = %v`,
+			call, cluster.Linearizable)
 	}
 }
 

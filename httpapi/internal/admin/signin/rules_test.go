@@ -72,7 +72,8 @@ func TestPeopleCannotChooseTheirOwner(t *testing.T) {
 		!strings.HasPrefix(one.owner, "person-") ||
 		one.owner == other.owner ||
 		one.owner == elsewhere.owner {
-		t.Errorf("got %+v, %+v and %+v", one, other, elsewhere)
+		t.Errorf(`got %+v, %+v and %+v; want name = "shop", the prefix "person-" in owner, owner != %q and owner != %q`,
+			one, other, elsewhere, other.owner, elsewhere.owner)
 	}
 }
 

@@ -45,7 +45,7 @@ func TestDomainsHaveTheirStoredNames(t *testing.T) {
 	for typed, want := range map[string]string{"Go.Example.": "go.example", "kgs.example": fsm.DefaultDomain} {
 		api.Send("POST", "/v1/tokens", `{"role":"read","domain":"`+typed+`"}`).WantStatus(201)
 		if got := node.Asked()[0].(fakenode.Call).Args[0].(cluster.TokenRequest).Domain; got != want {
-			t.Errorf("%s became %s", typed, got)
+			t.Errorf("%s became %s, want %s", typed, got, want)
 		}
 	}
 }
@@ -55,6 +55,6 @@ func TestRevokeAnInvalidID(t *testing.T) {
 	node := &fakenode.Node{}
 	serve(t, node).Send("DELETE", "/v1/tokens/%ff", "").WantStatus(204)
 	if id := node.Asked()[0].(fakenode.Call).Args[0]; id != "\ufffd" {
-		t.Errorf("asked to revoke %q", id)
+		t.Errorf("asked to revoke %q, want %q", id, "\ufffd")
 	}
 }

@@ -46,6 +46,6 @@ func TestOf(t *testing.T) {
 		}
 	}
 	if n := testing.AllocsPerRun(10, func() { Of(nt + blink) }); n > 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want 0", n)
 	}
 }

@@ -44,18 +44,19 @@ func TestUnpackIsBounded(t *testing.T) {
 
 func TestRowsAreBounded(t *testing.T) {
 	if maxRows > linkfile.RowsInMemory {
-		t.Error("the keys of the rows would need a temporary file")
+		t.Errorf("the keys of the rows would need a temporary file: got %v, want at most %v",
+			maxRows, linkfile.RowsInMemory)
 	}
 	if testing.Short() {
 		t.Skip("it reads many rows")
 	}
 	u := &upload{file: bytes.Repeat([]byte("http://a.b\n"), maxRows+1)}
 	if _, err := u.survey(t.Context()); err != errRows {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want errRows", err)
 	}
 	u.file = bytes.Repeat([]byte("http://a.b/"+strings.Repeat("x", 1<<12)+"\n"), maxText>>12) // as a workbook can yield
 	if _, err := u.survey(t.Context()); !errors.Is(err, errText) {
-		t.Errorf("long rows: %v", err)
+		t.Errorf("long rows: got %v, want errText", err)
 	}
 }
 
@@ -64,10 +65,10 @@ func TestReadingEndsWithItsContext(t *testing.T) {
 	u := &upload{file: []byte("http://a.b\n")}
 	cancel(errSlow)
 	if _, err := u.survey(ctx); err != errSlow {
-		t.Errorf("survey: %v", err)
+		t.Errorf("survey: got %v, want errSlow", err)
 	}
 	if _, err := unpack(ctx, gzipped(u.file)); err != errSlow {
-		t.Errorf("unpack: %v", err)
+		t.Errorf("unpack: got %v, want errSlow", err)
 	}
 }
 
@@ -79,10 +80,10 @@ func TestManyPartsAreNotListed(t *testing.T) {
 	}
 	w.Close()
 	if n := testing.AllocsPerRun(1, func() { checkArchive(archive.Bytes()) }); n > 100 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want at most 100", n)
 	}
 	if _, err := (&upload{file: archive.Bytes()}).survey(t.Context()); err == nil || !strings.Contains(err.Error(), "10000 parts") {
-		t.Errorf("got %v", err)
+		t.Errorf(`got %v, want an error with "10000 parts"`, err)
 	}
 }
 
@@ -115,6 +116,6 @@ func TestScanOfWorkbookEndsWithItsContext(t *testing.T) {
 	w.Close()
 	u := &upload{file: workbook.Bytes()}
 	if _, err := u.open(laterContext{context.Background(), new(50)}); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want context.Canceled", err)
 	}
 }

@@ -74,7 +74,7 @@ func TestReadLinesStopsAtTheReadersError(t *testing.T) {
 	broken := errors.New("broken")
 	_, err := collect(io.MultiReader(strings.NewReader("{}\n{}"), iotest.ErrReader(broken)))
 	if err != broken {
-		t.Errorf("error %v", err)
+		t.Errorf("error %v, want %v", err, broken)
 	}
 }
 
@@ -93,7 +93,7 @@ func TestCommonRefusal(t *testing.T) {
 		{[]cluster.Outcome{busy, unknown}, false},
 	} {
 		if err := commonRefusal(row.outcomes); (err != nil) != row.refused {
-			t.Errorf("%v: %v", row.outcomes, err)
+			t.Errorf("%v: got %v, want a refusal: %t", row.outcomes, err, row.refused)
 		}
 	}
 }

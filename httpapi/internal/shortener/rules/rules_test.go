@@ -44,7 +44,7 @@ func TestLanguagesMatchByMeaning(t *testing.T) {
 		for want, visitors := range map[bool]string{true: c[1], false: c[2]} {
 			for visitor := range strings.FieldsSeq(visitors) {
 				if got := First(rules, accepting(visitor+",en;q=0"), 0, nil) != nil; got != want {
-					t.Errorf("%s includes %s: got %t", c[0], visitor, got)
+					t.Errorf("%s includes %s: got %t, want %t", c[0], visitor, got, want)
 				}
 			}
 		}

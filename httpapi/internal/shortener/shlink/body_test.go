@@ -58,7 +58,7 @@ func TestBodiesAreCounted(t *testing.T) {
 func TestLongTitle(t *testing.T) {
 	for _, letter := range []string{"a", "€", "😀"} {
 		if got := titleOf(strings.Repeat(letter, 5000)); got != strings.Repeat(letter, linkjson.MaxTitle) {
-			t.Errorf("%s: %q", letter, got)
+			t.Errorf("%s: got %q, want %q", letter, got, strings.Repeat(letter, linkjson.MaxTitle))
 		}
 	}
 }

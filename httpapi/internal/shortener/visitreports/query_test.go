@@ -52,7 +52,8 @@ func TestDetailsAddUp(t *testing.T) {
 		counts[fmt.Sprint(i)] = 2
 	}
 	list := detailsJSON(counts, "direct", 1000)
-	if got := fmt.Sprint(len(list), list[0], list[len(list)-1]); got != "258 {other 487} {direct 1}" {
-		t.Error(got)
+	want := "258 {other 487} {direct 1}"
+	if got := fmt.Sprint(len(list), list[0], list[len(list)-1]); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

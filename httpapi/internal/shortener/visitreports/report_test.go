@@ -18,6 +18,6 @@ func TestAReportNamesTheKindsThatLostVisits(t *testing.T) {
 	}}
 	got := visitQuery{interval: hourly, edges: make([]time.Time, 2)}.reportJSON(counts).Details
 	if fmt.Sprint(got.Inexact) != "[referrer]" {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want Inexact = "[referrer]"`, got)
 	}
 }

@@ -37,7 +37,8 @@ func TestAgents(t *testing.T) {
 		{"Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) HeadlessChrome/131.0.0.0 Safari/537.36 Googlebot/2.1", true, true},
 	} {
 		if got := new(agents).of(c.header, true); got.bot != c.bot || got.uninvited != c.uninvited {
-			t.Errorf("%s: %+v", c.header, got)
+			t.Errorf("%s: got %+v, want bot = %v and uninvited = %v",
+				c.header, got, c.bot, c.uninvited)
 		}
 	}
 }
@@ -51,11 +52,11 @@ func TestSystemsOfPeople(t *testing.T) {
 		"Mozilla/5.0 (X11; CrOS armv8l 14541.0.0)" + blink:                                                                  "ChromeOS",
 	} {
 		if got := new(agents).of(header, true); got.bot || got.system != want {
-			t.Errorf("%s: %+v", header, got)
+			t.Errorf("%s: got %+v, want bot = false and system = %q", header, got, want)
 		}
 	}
 	if got := new(agents).of("deploy/1.0 linux-amd64", true); !got.bot {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want bot = true", got)
 	}
 }
 
@@ -64,7 +65,8 @@ func TestSearchesAreLimited(t *testing.T) {
 	a := agents{searches: rate.NewLimiter(0, 1)}
 	for i := range 3 {
 		if got := a.of(fmt.Sprint(firefox, i), false); got.bot || got.browser != "Firefox" || len(a.known) != 1 {
-			t.Errorf("%+v after %d searches", got, len(a.known))
+			t.Errorf(`%+v after %d searches; want got.bot = false, got.browser = "Firefox" and len(a.known) = 1`,
+				got, len(a.known))
 		}
 	}
 	a.of(chat, false)
@@ -88,7 +90,7 @@ func TestPreviewsOfChats(t *testing.T) {
 		"Python-urllib/3.12 (+https://corpus.example/about)": true,
 	} {
 		if got := new(agents).of(header, true); got.uninvited != want {
-			t.Errorf("%s: %+v", header, got)
+			t.Errorf("%s: got %+v, want uninvited = %v", header, got, want)
 		}
 	}
 }
@@ -109,7 +111,7 @@ func TestNamesOfWebViews(t *testing.T) {
 		iPhone + " Version/17.5 Mobile/15E148 Safari/604.1":                         "Safari",
 	} {
 		if got := new(agents).of(header, true); got.bot || got.browser != want {
-			t.Errorf("%s: %+v", header, got)
+			t.Errorf("%s: got %+v, want bot = false and browser = %q", header, got, want)
 		}
 	}
 }

@@ -160,7 +160,8 @@ func TestP12_AllVisitsAreWrittenWithinASecond(t *testing.T) {
 			f.visit(links)
 			synctest.Wait()
 			if written := f.log.visits; written <= uint64(round*links) {
-				t.Errorf("%d visits were written when memory was half full", written)
+				t.Errorf("%d visits were written when memory was half full, want more than %d",
+					written, uint64(round*links))
 			}
 		}
 		f.visit(3 * batchElements)
@@ -203,7 +204,7 @@ func TestWithoutALeaderMemoryIsBounded(t *testing.T) {
 		f.wantAfter(time.Second, 0, 4, 12)
 		if got := f.messages.String(); !strings.Contains(got, "visits are lost") ||
 			!strings.Contains(got, "visits=12") {
-			t.Errorf("the log has %q", got)
+			t.Errorf(`the log has %q, want "visits are lost" and "visits=12" in it`, got)
 		}
 		f.log.fail(nil)
 		f.wantAfter(time.Second, 4, 0, 12)
@@ -256,7 +257,7 @@ func TestAFullJournalHoldsRedirects(t *testing.T) {
 		f.wantAfter(time.Second, 4, 1, 0)
 		wantHeld(0)
 		if valueOf(f.cfg.Held) != 2 {
-			t.Errorf("%d redirects were held", valueOf(f.cfg.Held))
+			t.Errorf("%d redirects were held, want 2", valueOf(f.cfg.Held))
 		}
 	})
 }
@@ -268,7 +269,7 @@ func TestVisitsBeforeTheUpgrade(t *testing.T) {
 		f.CountMiss("", nil, "", time.Now())
 		f.wantAfter(time.Second, 5001, 0, 0)
 		if f.log.largest != directElements {
-			t.Errorf("a command has %d links", f.log.largest)
+			t.Errorf("a command has %d links, want %v", f.log.largest, directElements)
 		}
 		f.log.fail(fsm.ErrOutcomeUnknown)
 		f.visit(2)
@@ -301,10 +302,11 @@ func TestFinish(t *testing.T) {
 	finish(cluster.ErrNoLeader, cluster.ErrDiskFull, "3 3 3")
 	finish(nil, nil, "6 3 3")
 	if kept := f.log.kept[0]; kept.Number <= f.log.last[kept.Source] {
-		t.Error("the kept batch looks like a repeated one")
+		t.Errorf("the kept batch looks like a repeated one: kept.Number = %d, want more than %d",
+			kept.Number, f.log.last[kept.Source])
 	}
-	if log := f.messages.String(); !strings.Contains(log, "unless this node is removed") {
-		t.Errorf("the log promises that the kept visits count: %s", log)
+	if log, want := f.messages.String(), "unless this node is removed"; !strings.Contains(log, want) {
+		t.Errorf("the log promises that the kept visits count: got %s, want %q in it", log, want)
 	}
 }
 
@@ -316,11 +318,11 @@ func TestBatchesOfLongNamesAreSmall(t *testing.T) {
 	f.Finish(t.Context())
 	for _, batch := range f.log.written {
 		if data, err := proto.Marshal(batch); err != nil || len(data) > batchBytes*11/10 {
-			t.Errorf("%d bytes, %v", len(data), err)
+			t.Errorf("%d bytes, %v; want at most %v and no error", len(data), err, batchBytes*11/10)
 		}
 	}
 	if f.log.visits != 2000 {
-		t.Errorf("%d visits", f.log.visits)
+		t.Errorf("%d visits, want 2000", f.log.visits)
 	}
 }
 
@@ -340,7 +342,7 @@ func TestAFurtherVisitAllocatesNothing(t *testing.T) {
 	f, now := newFixture(t), time.Now()
 	header := http.Header{"User-Agent": {firefox}, "Referer": {"https://news.example/"}}
 	if n := testing.AllocsPerRun(10, func() { f.Count("abc", header, "DE", now) }); n > 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want 0", n)
 	}
 }
 

@@ -29,7 +29,7 @@ func TestGuard(t *testing.T) {
 	} {
 		for address := range strings.FieldsSeq(addresses) {
 			if err := g.control("tcp", address+":443", nil); (err == nil) != allowed {
-				t.Errorf("%s: %v", address, err)
+				t.Errorf("%s: got %v, want a refusal: %t", address, err, !allowed)
 			}
 		}
 	}
@@ -54,7 +54,8 @@ func TestPostIsGuardedAndFollowsNoRedirect(t *testing.T) {
 		if n := int(requests.Swap(0)); !strings.Contains(o.failure, want) ||
 			strings.Contains(o.failure, "secret") ||
 			n != len(g) {
-			t.Errorf("allowing %v: %+v after %d requests", g, o, n)
+			t.Errorf(`allowing %v: %+v after %d requests; want %q, no "secret" in o.failure and n = %d`,
+				g, o, n, want, len(g))
 		}
 	}
 }
@@ -71,7 +72,7 @@ func TestPostEndsIfTheReceiverSwitchesProtocols(t *testing.T) {
 		s := sender{transport: newTransport(nil), encode: noBody}
 		s.transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 		if o := s.post(t.Context(), &pb.Webhook{Url: "http://receiver/"}, "id"); !strings.Contains(o.failure, "answered 101") {
-			t.Errorf("%+v", o)
+			t.Errorf(`got %+v, want "answered 101" in failure`, o)
 		}
 	})
 }
@@ -105,7 +106,7 @@ func TestBackoff(t *testing.T) {
 	} {
 		o := outcomeOf(&http.Response{StatusCode: 429, Header: http.Header{"Retry-After": {tt.header}}})
 		if got := backoff(tt.failures, o.retryAfter); got > tt.most || got < tt.most*3/4 {
-			t.Errorf("%+v: %s", tt, got)
+			t.Errorf("%+v: got %s, want at most %v and at least %v", tt, got, tt.most, tt.most*3/4)
 		}
 	}
 }
@@ -114,7 +115,8 @@ func TestBackoff(t *testing.T) {
 func TestErrorsFitIntoTheLog(t *testing.T) {
 	got := failure(errors.New("\x1b\xff" + strings.Repeat("𝄞", 1000))).failure
 	if len(got) > 1000 || !strings.HasPrefix(got, " \ufffd𝄞") {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want at most 1000 bytes that begin with %q",
+			got, " \ufffd𝄞")
 	}
 }
 
@@ -130,7 +132,7 @@ func TestErrorsDoNotRepeatHeaders(t *testing.T) {
 		s.transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
 		o := s.post(t.Context(), &pb.Webhook{Url: "http://receiver/", Headers: []*pb.WebhookHeader{{Name: "Authorization", Value: "Bearer hidden"}}}, "id")
 		if o.failure == "" || strings.Contains(o.failure, "hidden") {
-			t.Errorf("%+v", o)
+			t.Errorf(`got %+v, want failure set and no "hidden" in failure`, o)
 		}
 	}
 }
@@ -141,11 +143,11 @@ func TestBatchesGrowAgain(t *testing.T) {
 	for range growAfter {
 		l.accept(1)
 		if l.of(100) != 50 {
-			t.Fatalf("%+v", l)
+			t.Fatalf("got %+v, want of(100) = 50", l)
 		}
 		l.accept(50)
 	}
 	if l.of(100) != 100 {
-		t.Errorf("%+v", l)
+		t.Errorf("got %+v, want of(100) = 100", l)
 	}
 }

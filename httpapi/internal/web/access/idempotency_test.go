@@ -29,6 +29,6 @@ func TestReplacements(t *testing.T) {
 		node.keys[ownedKey("ann", client.ReplacementKey("row", "abc", want+1))] = true
 	}
 	if got := a.Replacements(&cluster.Idempotency{Key: ownedKey("bob", "row")}, "abc"); got != 0 {
-		t.Errorf("another owner has %d", got)
+		t.Errorf("another owner has %d, want 0", got)
 	}
 }

@@ -28,7 +28,8 @@ func TestRefusalEndsWithoutReset(t *testing.T) {
 	if _, err := io.WriteString(conn, "GET / HTTP/1.1\r\nHost: a\r\nCookie: "+strings.Repeat("a", 16<<10)+"\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	if response, err := io.ReadAll(conn); err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 431 ") {
-		t.Errorf("%q, %v", response, err)
+	want := "HTTP/1.1 431 "
+	if response, err := io.ReadAll(conn); err != nil || !strings.HasPrefix(string(response), want) {
+		t.Errorf("got %q, %v; want the prefix %q and no error", response, err, want)
 	}
 }

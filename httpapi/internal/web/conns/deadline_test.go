@@ -177,7 +177,8 @@ func TestLazyConnLeavesTheTimerAlone(t *testing.T) {
 			_ = c.conn.SetReadDeadline(time.Time{})
 		}
 		if c.inner.set > 3*requests+2 || c.inner.reads > 2*requests {
-			t.Errorf("for %d requests the timer was set %d times, and %d reads were begun", requests, c.inner.set, c.inner.reads)
+			t.Errorf("for %d requests the timer was set %d times, and %d reads were begun; want at most %v and at most %v",
+				requests, c.inner.set, c.inner.reads, 3*requests+2, 2*requests)
 		}
 	})
 }
@@ -195,7 +196,8 @@ func TestLazyConnRefusesAnInterruptedRead(t *testing.T) {
 			_ = c.conn.SetReadDeadline(time.Time{})
 		}
 		if c.inner.set != 1 || c.inner.reads != requests {
-			t.Errorf("for %d requests the timer was set %d times, and %d reads were begun", requests, c.inner.set, c.inner.reads)
+			t.Errorf("for %d requests the timer was set %d times, and %d reads were begun; want 1 and %v",
+				requests, c.inner.set, c.inner.reads, requests)
 		}
 	})
 }

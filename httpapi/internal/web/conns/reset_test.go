@@ -41,7 +41,8 @@ func TestResetUnlessFinished(t *testing.T) {
 		got, err := io.ReadAll(conn)
 		conn.Close()
 		if (err == nil) != whole || strings.HasSuffix(string(got), "start end") != whole {
-			t.Errorf("%s: %q, %v", path, got, err)
+			t.Errorf("%s: got %q, %v; want the whole body without an error: %t",
+				path, got, err, whole)
 		}
 	}
 }

@@ -27,11 +27,11 @@ func TestLimitersAreBounded(t *testing.T) {
 		}
 		l.Take(client, now)
 		if known := len(l.young) + len(l.old); known > maxClients {
-			t.Fatalf("%d clients are known", known)
+			t.Fatalf("%d clients are known, want at most %v", known, maxClients)
 		}
 	}
 	if known := len(l.young) + len(l.old); known < maxClients/2 {
-		t.Errorf("only %d clients are known", known)
+		t.Errorf("only %d clients are known, want at least %v", known, maxClients/2)
 	}
 	if ok, _ := l.Take(busy, now); ok {
 		t.Error("a client that kept coming was forgotten")
@@ -46,7 +46,7 @@ func TestLookingAddsNobody(t *testing.T) {
 	l := NewRate(1, 10*time.Second)
 	l.Peek(Client{Token: "a"}, time.Now())
 	if len(l.young) != 0 {
-		t.Error("it did")
+		t.Errorf("it did: len(l.young) = %d, want 0", len(l.young))
 	}
 }
 
@@ -83,7 +83,7 @@ func TestHashingIsBounded(t *testing.T) {
 		}
 		synctest.Wait()
 		if refused.Load() != maxHashQueue {
-			t.Errorf("%d requests were refused at once", refused.Load())
+			t.Errorf("%d requests were refused at once, want %v", refused.Load(), maxHashQueue)
 		}
 		all.Wait()
 		if int(hashed.Load()) != 5*cap(h.slots.all) || len(h.of) != 0 {

@@ -32,7 +32,7 @@ func TestObserve(t *testing.T) {
 		}
 	}
 	if n := testing.AllocsPerRun(100, func() { route.Observe(200, time.Second) }); n > 0 {
-		t.Errorf("%v allocations", n)
+		t.Errorf("%v allocations, want 0", n)
 	}
 }
 
@@ -40,7 +40,7 @@ func TestARegistryServesOneServer(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	for _, first := range []bool{true, false} {
 		if _, err := New(registry, "test"); (err == nil) != first {
-			t.Errorf("first %v: %v", first, err)
+			t.Errorf("New = %v, want an error: %t", err, !first)
 		}
 	}
 }

@@ -28,7 +28,7 @@ func TestFrom(t *testing.T) {
 		}
 	}
 	if body := From(&fsm.IndexError{Percent: 7}).Body(); body.Percent == nil || *body.Percent != 7 {
-		t.Errorf("no progress in %+v", body)
+		t.Errorf("no progress in %+v, want Percent set and *body.Percent = 7", body)
 	}
 }
 
@@ -45,7 +45,7 @@ func TestEveryRowIsReached(t *testing.T) {
 func TestWithReturnedCopies(t *testing.T) {
 	shared := NotReturnable.Errorf("abc")
 	if got := shared.WithReturned(3).Body().Returned; got != 3 || shared.Body().Returned != 0 {
-		t.Errorf("the copy has %d, the original %d", got, shared.Body().Returned)
+		t.Errorf("the copy has %d, the original %d; want 3 and 0", got, shared.Body().Returned)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestTruncate(t *testing.T) {
 	a := strings.Repeat("a", 99)
 	for text, want := range map[string]string{a + "b": a + "b", a + "bc": a + "b...", a + "é": a + "..."} {
 		if got := Truncate(text); got != want {
-			t.Errorf("%q became %q", text, got)
+			t.Errorf("%q became %q, want %q", text, got, want)
 		}
 	}
 }

@@ -29,14 +29,15 @@ func TestLazyDeadline(t *testing.T) {
 		if !errors.Is(child.Err(), context.DeadlineExceeded) ||
 			!errors.Is(d.Err(), context.DeadlineExceeded) ||
 			d.Value(contextKey{}) != "v" {
-			t.Errorf("errors %v, %v", child.Err(), d.Err())
+			t.Errorf("got %v and %v, want DeadlineExceeded from both, and the parent's value",
+				child.Err(), d.Err())
 		}
 		d.Release()
 
 		// Err notices the deadline even if no one waits.
 		d = withLazyDeadline(parent, time.Now().Add(-time.Second))
 		if !errors.Is(d.Err(), context.DeadlineExceeded) {
-			t.Errorf("after the deadline: %v", d.Err())
+			t.Errorf("after the deadline: got %v, want context.DeadlineExceeded", d.Err())
 		}
 		<-d.Done()
 
@@ -44,7 +45,7 @@ func TestLazyDeadline(t *testing.T) {
 		d.Release()
 		<-d.Done()
 		if !errors.Is(d.Err(), context.Canceled) {
-			t.Errorf("after release: %v", d.Err())
+			t.Errorf("after release: got %v, want context.Canceled", d.Err())
 		}
 
 		d = withLazyDeadline(parent, time.Now().Add(time.Second))
@@ -55,7 +56,7 @@ func TestLazyDeadline(t *testing.T) {
 		}
 		cancel()
 		if !errors.Is(d.Err(), context.Canceled) {
-			t.Errorf("after the parent: %v", d.Err())
+			t.Errorf("after the parent: got %v, want context.Canceled", d.Err())
 		}
 		<-d.Done()
 		d.Release()

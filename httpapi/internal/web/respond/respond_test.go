@@ -18,8 +18,9 @@ func newContext() (echo.Context, *httptest.ResponseRecorder) {
 
 func TestAnEmptyListIsNotNull(t *testing.T) {
 	c, w := newContext()
-	if err := Member(c, "a&b", List(nil, strconv.Itoa)); err != nil || w.Body.String() != `{"a&b":[]}`+"\n" {
-		t.Errorf("%s, %v", w.Body, err)
+	want := `{"a&b":[]}` + "\n"
+	if err := Member(c, "a&b", List(nil, strconv.Itoa)); err != nil || w.Body.String() != want {
+		t.Errorf("got %s, %v; want %q and no error", w.Body, err, want)
 	}
 }
 
@@ -28,7 +29,8 @@ func TestLargeBodiesHaveALength(t *testing.T) {
 	for size, want := range map[int]string{smallBody: "", smallBody + 1: "2049"} {
 		c, w := newContext()
 		if err := Bytes(c, 200, TypeText, make([]byte, size)); err != nil || w.Header().Get("Content-Length") != want {
-			t.Errorf("%d bytes: %v, %v", size, w.Header(), err)
+			t.Errorf("%d bytes: got %v, %v; want the Content-Length %q and no error",
+				size, w.Header(), err, want)
 		}
 	}
 }
@@ -41,7 +43,8 @@ func TestKeepPrivate(t *testing.T) {
 		w.Header()["Cache-Control"] = shared
 		c.Response().WriteHeader(301)
 		if w.Header().Get("Cache-Control") != want || shared[0] != control {
-			t.Errorf("%s became %v, and the shared value %s", control, w.Header(), shared)
+			t.Errorf("%s became %v, and the shared value %s; want Cache-Control = %q and shared[0] = %q",
+				control, w.Header(), shared, want, control)
 		}
 	}
 }
@@ -58,7 +61,8 @@ func TestProblemHeaders(t *testing.T) {
 		if [2]string{h.Get("Retry-After"), h.Get("WWW-Authenticate")} != want ||
 			h.Get("Content-Length") != "" ||
 			h.Get("Cache-Control") != "no-store" {
-			t.Errorf("%v: %v", p, h)
+			t.Errorf("%v: got %v, want Retry-After and WWW-Authenticate %q, no-store and no Content-Length",
+				p, h, want)
 		}
 	}
 }

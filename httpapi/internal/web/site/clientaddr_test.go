@@ -60,7 +60,7 @@ func TestClientAddress(t *testing.T) {
 		})
 	}
 	if got := (&Site{}).ClientAddress(requestFrom("10.0.0.1:5", "198.51.100.1")).String(); got != "10.0.0.1" {
-		t.Errorf("without trusted proxies: %s", got)
+		t.Errorf(`without trusted proxies: got %s, want "10.0.0.1"`, got)
 	}
 }
 
@@ -81,16 +81,17 @@ func FuzzForwardedFor(f *testing.F) {
 	s, own := proxied(), netip.MustParseAddr("198.51.100.77")
 	f.Fuzz(func(t *testing.T, first, second string) {
 		if got := s.ClientAddress(requestFrom("192.0.2.1:5", first, second)).String(); got != "192.0.2.1" {
-			t.Errorf("from a stranger: %s", got)
+			t.Errorf(`from a stranger: got %s, want "192.0.2.1"`, got)
 		}
 		for _, lines := range [][]string{{first, second, own.String()}, {first, second + "," + own.String()}, {first + "," + second + ", " + own.String() + ", 10.0.0.9"}} {
 			if got := s.ClientAddress(requestFrom("10.0.0.1:5", lines...)); got != own {
-				t.Errorf("%q: %s", lines, got)
+				t.Errorf("%q: got %s, want %s", lines, got, own)
 			}
 		}
 		got := s.ClientAddress(requestFrom("10.0.0.1:5", first, second))
 		if !got.IsValid() || got.Is4In6() || got.Zone() != "" {
-			t.Errorf("not a plain address: %s", got)
+			t.Errorf(`not a plain address: got %s; want IsValid() = true, Is4In6() = false and Zone() = ""`,
+				got)
 		}
 		if !s.trusts(got) && !strings.Contains(first+second, ":") && !strings.Contains(first+second, got.String()) {
 			t.Errorf("nobody said %s", got)
@@ -123,7 +124,7 @@ func TestSchemeBehindAProxy(t *testing.T) {
 		name, value, _ := strings.Cut(c.header, ": ")
 		r.Header.Set(name, value)
 		if got := s.ShortURL(r, "abc"); got != c.want+"://s.example/abc" {
-			t.Errorf("%+v: %s", c, got)
+			t.Errorf("%+v: got %s, want %s", c, got, c.want+"://s.example/abc")
 		}
 	}
 
@@ -160,7 +161,7 @@ func TestAChainOfDifferentProxies(t *testing.T) {
 		r := requestFrom("10.0.0.1:5", legacy)
 		r.Header.Set("Forwarded", standard)
 		if got := proxied().ClientAddress(r).String(); got != "192.0.2.7" {
-			t.Errorf("%s with %s: %s", legacy, standard, got)
+			t.Errorf(`%s with %s: got %s, want "192.0.2.7"`, legacy, standard, got)
 		}
 	}
 }
@@ -168,8 +169,9 @@ func TestAChainOfDifferentProxies(t *testing.T) {
 func TestAVisitorCannotHideFromTheLog(t *testing.T) {
 	r := requestFrom("10.0.0.1:5", "192.0.2.7")
 	r.Header.Set("Forwarded", "for=192.0.2.8")
-	if got := proxied().ClientName(r); got != "10.0.0.1 (X-Forwarded-For 192.0.2.7, Forwarded 192.0.2.8)" {
-		t.Error(got)
+	want := "10.0.0.1 (X-Forwarded-For 192.0.2.7, Forwarded 192.0.2.8)"
+	if got := proxied().ClientName(r); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -190,7 +192,8 @@ func TestHostBehindAProxy(t *testing.T) {
 		}
 		short := proxied().ShortURL(r, "abc")
 		if key, ok := proxied().IDOfShortURL(short, r); short != "http://"+c.want+"/abc" || key != "abc" || !ok {
-			t.Errorf("%+v: %s, which a search reads as %q, %v", c, short, key, ok)
+			t.Errorf(`%+v: %s, which a search reads as %q, %v; want %s, "abc" and true`,
+				c, short, key, ok, "http://"+c.want+"/abc")
 		}
 	}
 }

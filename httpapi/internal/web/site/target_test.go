@@ -113,7 +113,7 @@ func TestCheckTarget(t *testing.T) {
 		r := httptest.NewRequest("POST", "/v1/links", nil)
 		r.Host = "node1.test:8080"
 		if err := own.CheckTarget(row.url, r); (err == nil) != row.ok {
-			t.Errorf("%.80q: %v", row.url, err)
+			t.Errorf("%.80q: got %v, want an error: %t", row.url, err, !row.ok)
 		}
 	}
 }

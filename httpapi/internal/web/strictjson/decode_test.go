@@ -60,7 +60,7 @@ func FuzzDecodeObject(f *testing.F) {
 		if wantErr == nil {
 			again, _ := json.Marshal(want)
 			if got, err := decode(again); err != nil || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%s is taken for %+v, %v", again, got, err)
+				t.Fatalf("%s is taken for %+v, %v; want %+v and no error", again, got, err, want)
 			}
 		}
 	})

@@ -69,7 +69,8 @@ func TestDomainNames(t *testing.T) {
 		"a..example": "", "a b": "", "xn--0.example": "", "a.example:x": "", strings.Repeat("a", 64) + ".example": "",
 	} {
 		if got, err := DomainName(text); got != want || (err == nil) != (want != "") {
-			t.Errorf("%q: %q, %v", text, got, err)
+			t.Errorf("DomainName(%q) = %q, %v; want %q, or an error if that is empty",
+				text, got, err, want)
 		}
 	}
 }

@@ -64,18 +64,19 @@ func TestSnapshotInspectAndVerify(t *testing.T) {
 	damaged[len(damaged)-40] ^= 1
 	path := clitest.WriteFile(t, string(damaged))
 	if got := kgs.Run(t, "", "snapshot", "inspect", path); got.Code != cli.ExitOK {
-		t.Errorf("inspect looks at the header only: %+v", got)
+		t.Errorf("inspect looks at the header only: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	for _, command := range []string{"verify", "restore"} {
 		got := kgs.Run(t, "", "snapshot", command, path, "--addr", nobody)
 		clitest.CheckOneLine(t, got.Stderr, path, "not a sound backup")
 		if got.Code != cli.ExitLocal || got.Stdout != "" {
-			t.Errorf("%s of a damaged file: %+v", command, got)
+			t.Errorf("%s of a damaged file: got %+v, want Code = %v and no Stdout",
+				command, got, cli.ExitLocal)
 		}
 	}
 	for _, path := range []string{"none.here", "."} {
 		if got := kgs.Run(t, "", "snapshot", "verify", path); got.Code != cli.ExitLocal {
-			t.Errorf("%s: %+v", path, got)
+			t.Errorf("%s: got %+v, want Code = %v", path, got, cli.ExitLocal)
 		}
 	}
 }
@@ -92,7 +93,7 @@ func TestSnapshotSave(t *testing.T) {
 		t.Errorf("%d bytes saved, %v", len(got), err)
 	}
 	if stat, err := os.Stat(path); err != nil || stat.Mode().Perm() != 0o600 {
-		t.Errorf("saved as %v, %v", stat.Mode(), err)
+		t.Errorf("saved as %v, %v; want Perm() = 0o600 and no error", stat.Mode(), err)
 	}
 	if err := os.WriteFile(path, []byte("the last one"), 0o600); err != nil {
 		t.Fatal(err)
@@ -110,15 +111,16 @@ func TestSnapshotSave(t *testing.T) {
 		got := kgs.Run(t, "", "snapshot", "save", path, "--addr", serve(answer))
 		clitest.CheckOneLine(t, got.Stderr)
 		if got.Code != cli.ExitServer || got.Stdout != "" {
-			t.Errorf("%s: %+v", what, got)
+			t.Errorf("%s: got %+v, want Code = %v and no Stdout", what, got, cli.ExitServer)
 		}
 		names, err := os.ReadDir(filepath.Dir(path))
 		if saved, _ := os.ReadFile(path); string(saved) != "the last one" || len(names) != 1 {
-			t.Errorf("%s: %q in %v, %v", what, saved, names, err)
+			t.Errorf(`%s: %q in %v, %v; want saved = "the last one" and 1 name`,
+				what, saved, names, err)
 		}
 	}
 	if got := kgs.Run(t, "", "snapshot", "save", filepath.Join(path, "x"), "--addr", serve(clitest.Answer(200, string(file)))); got.Code != cli.ExitLocal {
-		t.Errorf("into no directory: %+v", got)
+		t.Errorf("into no directory: got %+v, want Code = %v", got, cli.ExitLocal)
 	}
 }
 
@@ -139,13 +141,14 @@ func TestSnapshotRestore(t *testing.T) {
 	}
 	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url, "--floor", "99", "--floor", "b=7", "--floor", "a=5", "--idempotency-key", "mine")
 	if query != "floor=a%3D5&floor=b%3D7&floor=99" || key != "mine" || got.Stderr != "warning: take care\n" {
-		t.Errorf("query %q, key %q, %+v", query, key, got)
+		t.Errorf(`query %q, key %q, %+v; want query = "floor=a%%3D5&floor=b%%3D7&floor=99", key = "mine" and got.Stderr = %q`,
+			query, key, got, "warning: take care\n")
 	}
 	status, answer = 409, `{"status":409,"code":"not_restored","title":"T","detail":"name a floor"}`
 	got = kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url)
 	clitest.CheckOneLine(t, got.Stderr, "not_restored", "name a floor")
 	if got.Code != cli.ExitServer || strings.Contains(got.Stderr, "idempotency") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want Code = %v and no "idempotency" in Stderr`, got, cli.ExitServer)
 	}
 }
 
@@ -166,7 +169,7 @@ func TestSnapshotRestoreWithUnknownOutcome(t *testing.T) {
 	}})
 	got := kgs.RunContext(ctx, "", "snapshot", "restore", goldenBackup, "--addr", url)
 	if len(keys) == 0 || got.Code != cli.ExitServer {
-		t.Fatalf("%+v", got)
+		t.Fatalf("got %+v, want some keys and Code = %v", got, cli.ExitServer)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "outcome_unknown", "--idempotency-key "+<-keys)
 }
@@ -176,7 +179,7 @@ func TestSnapshotRestoreTimesOut(t *testing.T) {
 	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", silent, "--timeout", "10ms")
 	clitest.CheckOneLine(t, got.Stderr, "deadline exceeded")
 	if got.Code != cli.ExitServer {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitServer)
 	}
 }
 
@@ -197,12 +200,14 @@ func TestSnapshotRestoreJob(t *testing.T) {
 	clitest.CheckOneLine(t, kgs.RunContext(ctx, "", "snapshot", "restore", goldenBackup, "--addr", url).Stderr, "canceled; nothing was restored")
 	if got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--detach", "--addr", url); got.Code != cli.ExitOK ||
 		!strings.Contains(got.Stdout, "a1") || !strings.Contains(got.Stdout, "preparing: n1 (40%), n2 (disk full)") {
-		t.Errorf("--detach: %+v", got)
+		t.Errorf(`--detach: got %+v; want Code = %v, "a1" and %q in Stdout`,
+			got, cli.ExitOK, "preparing: n1 (40%), n2 (disk full)")
 	}
 	for arg, code := range map[string]int{"b2": cli.ExitOK, "--wait": cli.ExitServer} {
+		want := "failed: no floor"
 		if got := kgs.Run(t, "", "snapshot", "status", arg, "--addr", url); got.Code != code ||
-			!strings.Contains(got.Stdout, "failed: no floor") {
-			t.Errorf("status %s: %+v", arg, got)
+			!strings.Contains(got.Stdout, want) {
+			t.Errorf("status %s: got %+v, want Code = %d and %q in Stdout", arg, got, code, want)
 		}
 	}
 }
@@ -244,13 +249,14 @@ func TestSnapshotSaveIntoPipe(t *testing.T) {
 	}
 	answer = bytes.Replace(file, file[300:310], []byte("0123456789"), 1)
 	if got, _ := save(); got.Code != cli.ExitServer || got.Stdout != "" {
-		t.Errorf("damaged: %+v", got)
+		t.Errorf("damaged: got %+v, want Code = %v and no Stdout", got, cli.ExitServer)
 	}
 	asked = 0
 	got = kgs.Run(t, "", "snapshot", "save", t.TempDir(), "--addr", url)
 	clitest.CheckOneLine(t, got.Stderr, "is a directory")
 	if got.Code != cli.ExitLocal || asked > 0 {
-		t.Errorf("into a directory, after %d requests: %+v", asked, got)
+		t.Errorf("into a directory, after %d requests: %+v; want got.Code = %v and asked = 0",
+			asked, got, cli.ExitLocal)
 	}
 }
 
@@ -268,7 +274,7 @@ func TestSnapshotSaveIntoPipeWithoutReader(t *testing.T) {
 	defer time.AfterFunc(10*time.Second, release).Stop()
 	got := kgs.Run(t, "", "snapshot", "save", path, "--timeout", "10ms", "--addr", clitest.API(t, nil))
 	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "for reading") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want Code = %v and "for reading" in Stderr`, got, cli.ExitLocal)
 	}
 }
 
@@ -290,17 +296,20 @@ func TestSnapshotDash(t *testing.T) {
 		if got := kgs.Run(t, "", "snapshot", "save", "-", "-o", format, "--addr", url); got.Code != cli.ExitOK ||
 			got.Stdout != file ||
 			got.Stderr != report {
-			t.Errorf("save: %+v", got)
+			t.Errorf("save: got %+v; want Code = %v, Stdout = %q and Stderr = %q",
+				got, cli.ExitOK, file, report)
 		}
 	}
 	for command, report := range map[string]string{"verify": goldenTable("-", goldenSHA), "inspect": goldenTable("-", ""), "restore": "at log index 15"} {
-		if got := kgs.Run(t, file[:20], "snapshot", command, "-", "--addr", url); got.Code != cli.ExitLocal ||
-			!strings.Contains(got.Stderr, "standard input: not a sound backup") {
-			t.Errorf("%s of a part: %+v", command, got)
+		if got, want := kgs.Run(t, file[:20], "snapshot", command, "-", "--addr", url), "standard input: not a sound backup"; got.Code != cli.ExitLocal ||
+			!strings.Contains(got.Stderr, want) {
+			t.Errorf("%s of a part: got %+v, want Code = %v and %q in Stderr",
+				command, got, cli.ExitLocal, want)
 		}
 		if got := kgs.Run(t, file, "snapshot", command, "-", "--addr", url); got.Code != cli.ExitOK ||
 			!strings.Contains(got.Stdout, report) {
-			t.Errorf("%s: %+v", command, got)
+			t.Errorf("%s: got %+v, want Code = %v and %q in Stdout",
+				command, got, cli.ExitOK, report)
 		}
 	}
 	if left := files(t, "."); restored != file || len(left) > 0 {
@@ -312,7 +321,7 @@ func TestSnapshotDash(t *testing.T) {
 	var said strings.Builder
 	kgs.RunIO(t.Context(), []string{"snapshot", "restore", "-", "--timeout", "10ms", "--addr", url}, silent, io.Discard, &said)
 	if !strings.Contains(said.String(), "deadline") {
-		t.Errorf("input that never ends: %s", &said)
+		t.Errorf(`input that never ends: got %s, want "deadline" in it`, &said)
 	}
 
 	both, err := os.Create("both")
@@ -321,7 +330,7 @@ func TestSnapshotDash(t *testing.T) {
 	}
 	defer both.Close()
 	if code := kgs.RunIO(t.Context(), []string{"snapshot", "save", "-", "--addr", url}, nil, both, both); code != cli.ExitLocal {
-		t.Errorf("backup and report in one file: exit code %d", code)
+		t.Errorf("backup and report in one file: exit code %d, want %v", code, cli.ExitLocal)
 	}
 
 	nightly, err := os.OpenFile("nightly", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
@@ -348,9 +357,11 @@ func TestMistypedBucket(t *testing.T) {
 			t.Errorf("--backup-dir %s is accepted", location)
 		}
 		for _, command := range []string{"save", "restore", "verify", "inspect", "list"} {
+			want := "want s3://BUCKET/PATH"
 			if got := kgs.Run(t, "", "snapshot", command, location, "--addr", url); got.Code != cli.ExitLocal ||
-				!strings.Contains(got.Stderr, "want s3://BUCKET/PATH") {
-				t.Errorf("%s %s: %+v", command, location, got)
+				!strings.Contains(got.Stderr, want) {
+				t.Errorf("%s %s: got %+v, want Code = %v and %q in Stderr",
+					command, location, got, cli.ExitLocal, want)
 			}
 		}
 	}

@@ -56,7 +56,8 @@ func TestDashOnATerminal(t *testing.T) {
 		s := clitest.NewTerminal(t, 200)
 		code := kgs.RunIO(t.Context(), []string{"snapshot", command, "-", "--addr", url}, s.TTY, s.TTY, s.TTY)
 		if text := s.Close(); code != cli.ExitLocal || !strings.Contains(text, "a terminal") {
-			t.Errorf("%s: exit code %d\n%s", command, code, text)
+			t.Errorf("%s: exit code %d, want %v and %q in text\n%s",
+				command, code, cli.ExitLocal, "a terminal", text)
 		}
 	}
 }

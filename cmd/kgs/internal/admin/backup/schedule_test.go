@@ -88,17 +88,19 @@ func TestBackupsAreMadeWhenDue(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		first := files(t, b.dir())[0]
 		if data, err := os.ReadFile(filepath.Join(b.dir(), first)); err != nil || !bytes.Equal(data, content) {
-			t.Errorf("%s: %d bytes, %v", first, len(data), err)
+			t.Errorf("%s: got %d bytes, %v; want the backup's %d bytes",
+				first, len(data), err, len(content))
 		}
 		go b.run(ctx) // another node or process
 		time.Sleep(30 * time.Minute)
 		if n := len(files(t, b.dir())); n != 1+len(foreign) {
-			t.Errorf("%d files before the second backup is due", n)
+			t.Errorf("%d files before the second backup is due, want %d", n, 1+len(foreign))
 		}
 		time.Sleep(5 * time.Hour)
 		now := files(t, b.dir())
 		if len(now) != 3+len(foreign) || slices.Contains(now, first) {
-			t.Errorf("after five hours there are %v", now)
+			t.Errorf("after five hours there are %v, want len(now) = %d and no %q in now",
+				now, 3+len(foreign), first)
 		}
 		for _, name := range foreign {
 			if !slices.Contains(now, name) {
@@ -128,12 +130,12 @@ func TestBackupThatFails(t *testing.T) {
 			t.Errorf("there were %v, there are %v", before, now)
 		}
 		if n := value(t, b.failed); n < 2 {
-			t.Errorf("%v failures counted", n)
+			t.Errorf("%v failures counted, want at least 2", n)
 		}
 		fail(nil)
 		time.Sleep(2 * retryInterval)
 		if n := len(files(t, b.dir())); n != 2 {
-			t.Errorf("%d files after it works again", n)
+			t.Errorf("%d files after it works again, want 2", n)
 		}
 	})
 }
@@ -147,7 +149,7 @@ func TestDamagedBackupIsNotKept(t *testing.T) {
 		t.Error("a damaged backup was kept")
 	}
 	if names := files(t, b.dir()); len(names) != 0 {
-		t.Errorf("there are %v", names)
+		t.Errorf("there are %v, want no names", names)
 	}
 }
 
@@ -171,7 +173,7 @@ func TestPartsOfBackups(t *testing.T) {
 		t.Fatal(err)
 	}
 	if names := files(t, b.dir()); len(names) != 1 || names[0] != filepath.Base(young) {
-		t.Errorf("there are %v", names)
+		t.Errorf("there are %v, want 1 name and names[0] = %q", names, filepath.Base(young))
 	}
 	past = time.Now().Add(-2 * retryInterval) // no process is writing it any more
 	if err := os.Chtimes(young, past, past); err != nil {
@@ -181,7 +183,7 @@ func TestPartsOfBackups(t *testing.T) {
 		t.Fatal(err)
 	}
 	if names := files(t, b.dir()); len(names) != 2 {
-		t.Errorf("there are %v", names)
+		t.Errorf("there are %v, want 2 names", names)
 	}
 }
 
@@ -205,7 +207,7 @@ func TestBackupsOfTheFuture(t *testing.T) {
 			time.Sleep(b.every)
 		}
 		if names := files(t, b.dir()); len(names) != 3+b.keep {
-			t.Errorf("there are %v", names)
+			t.Errorf("there are %v, want %d names", names, 3+b.keep)
 		}
 		if last := value(t, b.last); last > float64(time.Now().Unix()) {
 			t.Errorf("the metric says %v", last)
@@ -235,7 +237,7 @@ func TestBackupsThatAnotherNodeRemoves(t *testing.T) {
 			time.Sleep(b.every)
 		}
 		if names := files(t, b.dir()); len(names) != b.keep {
-			t.Errorf("there are %v", names)
+			t.Errorf("there are %v, want %d names", names, b.keep)
 		}
 	})
 }
@@ -251,7 +253,7 @@ func TestBackupFailsAfterRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := b.runDue(t.Context()); err == nil || value(t, b.last) != 1e9 {
-		t.Errorf("%v; the metric is %v", err, value(t, b.last))
+		t.Errorf("%v; the metric is %v; want an error and 1e9", err, value(t, b.last))
 	}
 }
 
@@ -307,7 +309,8 @@ func TestRecoveredClusterLeavesOtherBackups(t *testing.T) {
 		}
 		listed, err := b.store.List(t.Context())
 		if found := series("kgs-c1-").stockOf(listed); err != nil || !slices.Equal(found.backups, original) {
-			t.Errorf("the original counts %v as its own: %v", found.backups, err)
+			t.Errorf("the original counts %v as its own: %v; want %v and no error",
+				found.backups, err, original)
 		}
 	})
 }
@@ -319,7 +322,7 @@ func TestSurplusIsDeletedFirst(t *testing.T) {
 	names := oldBackups(7)
 	putFiles(t, b.dir(), names...)
 	if err := b.runDue(t.Context()); err == nil || !slices.Equal(files(t, b.dir()), names[7-b.keep:]) {
-		t.Errorf("%v; there are %v", err, files(t, b.dir()))
+		t.Errorf("%v; there are %v; want %v and an error", err, files(t, b.dir()), names[7-b.keep:])
 	}
 }
 

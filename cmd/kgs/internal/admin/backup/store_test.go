@@ -18,8 +18,8 @@ func TestNewDirectoriesAreSynced(t *testing.T) {
 			}
 			return err
 		})
-		if err != nil || !slices.Equal(durable, []string{"backups", "kgs"}) {
-			t.Fatalf("synced %q: %v", durable, err)
+		if want := []string{"backups", "kgs"}; err != nil || !slices.Equal(durable, want) {
+			t.Fatalf("synced %q: %v; want %q and no error", durable, err, want)
 		}
 	}
 }

@@ -63,13 +63,14 @@ func TestBench(t *testing.T) {
 			}
 			got := kgs.Run(t, "", line...)
 			if got.Code != cli.ExitOK || got.Stderr != "" {
-				t.Errorf("%s: %+v", args, got)
+				t.Errorf("%s: got %+v, want Code = %v and no Stderr", args, got, cli.ExitOK)
 				continue
 			}
 			if format == "table" {
 				if !strings.HasPrefix(got.Stdout, "requests  20 in ") ||
 					!strings.Contains(got.Stdout, "latency   p50 ") {
-					t.Errorf("%s: %s", args, got.Stdout)
+					t.Errorf(`%s: got %s, want the prefix "requests  20 in " and "latency   p50 " in it`,
+						args, got.Stdout)
 				}
 				continue
 			}
@@ -84,7 +85,8 @@ func TestBench(t *testing.T) {
 				sum.Operations != 20 ||
 				sum.Items != items ||
 				sum.Failed != 0 {
-				t.Errorf("%s: %s", args, got.Stdout)
+				t.Errorf("%s: got %s, want 20 operations of this kind, %d items and no failures",
+					args, got.Stdout, items)
 			}
 		}
 	}
@@ -100,20 +102,20 @@ func TestBenchFailures(t *testing.T) {
 		clitest.Answer(201, `{}`)(w, r)
 	}})
 	got := kgs.Run(t, "", "bench", "keys", "--addr", url, "--count", "10", "--clients", "1", "--warmup", "0s")
-	if got.Code != cli.ExitServer || !strings.Contains(got.Stdout, "failed    5: no_leader 5\n") {
-		t.Errorf("%+v", got)
+	if want := "failed    5: no_leader 5\n"; got.Code != cli.ExitServer || !strings.Contains(got.Stdout, want) {
+		t.Errorf("got %+v, want Code = %v and %q in Stdout", got, cli.ExitServer, want)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "5 of 10 requests failed", "No leader")
 
 	got = kgs.Run(t, "", "bench", "keys", "--addr", ports.Reserve(t), "--timeout", "100ms")
 	if got.Code != cli.ExitServer || got.Stdout != "" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v and no Stdout", got, cli.ExitServer)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "is a node running there")
 
 	got = kgs.Run(t, "", "bench", "keys", "--leader", "--addr", url)
 	if got.Code != cli.ExitServer {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitServer)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "there is no leader")
 }
@@ -130,8 +132,9 @@ func TestBenchUnanswered(t *testing.T) {
 			// With a longer duration, a client that starts late could send a request that counts.
 			line := "bench create --clients 2 --warmup 200ms --duration 1ns --addr " + url + " " + pace
 			got := kgs.Run(t, "", strings.Fields(line)...)
-			if got.Code != cli.ExitServer || !strings.HasPrefix(got.Stdout, "requests  0 in ") {
-				t.Errorf("%s: %+v", line, got)
+			if want := "requests  0 in "; got.Code != cli.ExitServer || !strings.HasPrefix(got.Stdout, want) {
+				t.Errorf("%s: got %+v, want Code = %v and the prefix %q in Stdout",
+					line, got, cli.ExitServer, want)
 			}
 			clitest.CheckOneLine(t, got.Stderr, "no request was answered", "--timeout")
 		})
@@ -149,7 +152,8 @@ func TestBenchBrokenOff(t *testing.T) {
 	if got.Code != cli.ExitLocal ||
 		!strings.HasPrefix(got.Stdout, "requests  0 in ") ||
 		strings.Contains(got.Stdout, "not sent") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v; want Code = %v, the prefix "requests  0 in " in Stdout and no "not sent" in Stdout`,
+			got, cli.ExitLocal)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "interrupted")
 }
@@ -177,13 +181,13 @@ func TestBenchUsage(t *testing.T) {
 	} {
 		got := kgs.Run(t, "", append([]string{"bench"}, strings.Fields(args)...)...)
 		if got.Code != cli.ExitLocal || got.Stdout != "" {
-			t.Errorf("%s: %+v", args, got)
+			t.Errorf("%s: got %+v, want Code = %v and no Stdout", args, got, cli.ExitLocal)
 		}
 		clitest.CheckOneLine(t, got.Stderr, want)
 	}
 	got := kgs.Run(t, "", "bench", "create", "--urls", "/nowhere", "--addr", benchAPI(t, nil))
 	if got.Code != cli.ExitLocal {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitLocal)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "/nowhere")
 }
@@ -191,12 +195,12 @@ func TestBenchUsage(t *testing.T) {
 func TestGroupedAndMillis(t *testing.T) {
 	for n, want := range map[float64]string{0: "0", 12.34: "12.3", 999: "999", 1234: "1,234", 1234567.8: "1,234,568"} {
 		if got := grouped(n); got != want {
-			t.Errorf("%g: %s", n, got)
+			t.Errorf("%g: got %s, want %s", n, got, want)
 		}
 	}
 	for ms, want := range map[float64]string{0.123: "0.12 ms", 12.34: "12.3 ms", 1234: "1234 ms", 12345: "12.3 s"} {
 		if got := millis(ms); got != want {
-			t.Errorf("%g: %s", ms, got)
+			t.Errorf("%g: got %s, want %s", ms, got, want)
 		}
 	}
 }

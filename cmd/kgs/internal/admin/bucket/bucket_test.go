@@ -166,7 +166,7 @@ func TestAmazonHostStays(t *testing.T) {
 	for _, host := range []string{"s3.eu-west-1.amazonaws.com", "s3.dualstack.eu-west-1.amazonaws.com"} {
 		d := open(t, "https://"+host)
 		if to, err := d.client.PresignedGetObject(t.Context(), d.bucket, "a", time.Minute, nil); err != nil || to.Host != "backups."+host {
-			t.Errorf("%s: %v, %v", host, to, err)
+			t.Errorf("%s: got %v, %v; want Host = %q and no error", host, to, err, "backups."+host)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestIdentity(t *testing.T) {
 	for content, want := range map[string]string{`{"node":"n2","cluster":"c"}`: "n2", `{"node":"n2`: ""} {
 		write(t, dir, identityFile, content)
 		if !HasNode(dir) || NodeID(dir) != want {
-			t.Errorf("%s: %t, %q", content, HasNode(dir), NodeID(dir))
+			t.Errorf("%s: got %t, %q; want true and %q", content, HasNode(dir), NodeID(dir), want)
 		}
 	}
 }
@@ -74,12 +74,12 @@ func TestPIDFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(path); string(got) != strconv.Itoa(os.Getpid())+"\n" {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("got %q, %v; want a line with the pid %d", got, err, os.Getpid())
 	}
 	if err := errors.Join(RemovePID(root), RemovePID(root)); err != nil {
 		t.Error(err)
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("left: %v, %v", left, err)
+		t.Errorf("left: got %v, %v; want len(left) = 0 and no error", left, err)
 	}
 }

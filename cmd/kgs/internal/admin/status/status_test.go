@@ -106,7 +106,7 @@ func TestClockCommand(t *testing.T) {
 		"cluster  "+inZone("2027-11-24 21:14:17")+"  8760h0m0s ahead of the nodes'\n"+
 		"n1       "+inZone("2026-11-24 21:14:17")+"  right\n"+
 		"n2       "+inZone("2026-11-24 21:12:47")+"  1m30s behind most\n" {
-		t.Errorf("%+v", run)
+		t.Errorf("got %+v, want the cluster a year ahead, n1 right and n2 1m30s behind", run)
 	}
 	if run := kgs.Run(t, "", append(args, "clock", "--set")...); run.Code != cli.ExitOK ||
 		!strings.HasPrefix(set, `{"time":"20`) ||

@@ -32,27 +32,30 @@ func TestWatchTerminal(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.AnswerInTurn(stop, clitest.Status, moved)})
 	s := clitest.NewTerminal(t, 200)
 	if code := kgs.RunIO(ctx, []string{"cluster", "status", "--watch=100ms", "--timeout=1m", "--addr", url}, nil, s.TTY, s.TTY); code != cli.ExitOK {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code %d, want %v", code, cli.ExitOK)
 	}
 	text := s.Close()
 	start, end := strings.Index(text, openScreen), strings.Index(text, closeScreen)
 	if start != 0 || end < 0 || strings.Count(text, openScreen) != 1 || strings.Count(text, closeScreen) != 1 {
-		t.Fatalf("the screens: %q", text)
+		t.Fatalf("got %q, want the screen opened once at the start, and closed once", text)
 	}
 	frames := strings.Split(text[len(openScreen):end], toTop)[1:]
 	if len(frames) < 2 ||
 		!strings.Contains(frames[0], "leader n1   term 3") ||
 		!strings.Contains(frames[1], "leader n2   term 4") {
-		t.Errorf("frames: %q", frames)
+		t.Errorf(`frames: got %q; want at least 2 frames, "leader n1   term 3" in frames[0] and "leader n2   term 4" in frames[1]`,
+			frames)
 	}
 	for _, frame := range frames {
 		if !strings.HasPrefix(frame, "every 100ms   ") || !strings.HasSuffix(frame, clearRest) {
-			t.Errorf("frame: %q", frame)
+			t.Errorf(`frame: got %q, want the prefix "every 100ms   " and the suffix %q`,
+				frame, clearRest)
 		}
 	}
 	if left := text[end+len(closeScreen):]; !strings.HasPrefix(left, "cluster c1   leader n2   term 4\n") ||
 		strings.Contains(left, "\x1b") {
-		t.Errorf("it leaves %q", left)
+		t.Errorf("it leaves %q, want the prefix %q and no %q in it",
+			left, "cluster c1   leader n2   term 4\n", "\x1b")
 	}
 }
 

@@ -77,15 +77,16 @@ func TestWatchUnreachable(t *testing.T) {
 	dead := "http://" + ports.Reserve(t)
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.AnswerInTurn(stop, clitest.Status)})
 	got := kgs.RunContext(ctx, "", "cluster", "status", "--watch=100ms", "--timeout=1m", "--addr", dead+","+url)
-	if got.Code != cli.ExitOK || !strings.Contains(got.Stdout, "leader n1   term 3") {
-		t.Errorf("one of two addresses: %+v", got)
+	if want := "leader n1   term 3"; got.Code != cli.ExitOK || !strings.Contains(got.Stdout, want) {
+		t.Errorf("one of two addresses: got %+v, want Code = %v and %q in Stdout",
+			got, cli.ExitOK, want)
 	}
 
 	ctx, stop = context.WithTimeout(t.Context(), pollTimeout+10*time.Second)
 	defer stop()
 	stdout := &watched{until: "no node could be reached", then: stop}
 	if code := kgs.RunIO(ctx, []string{"cluster", "status", "--watch=100ms", "--addr", dead}, nil, stdout, stdout); code != cli.ExitOK {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code %d, want %v", code, cli.ExitOK)
 	}
 	if !strings.Contains(stdout.text.String(), dead) || strings.Count(stdout.text.String(), "\n") != 2 {
 		t.Errorf("nobody there: %q", stdout.text.String())
@@ -94,7 +95,8 @@ func TestWatchUnreachable(t *testing.T) {
 	refusing := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
 	if got := kgs.Run(t, "", "cluster", "status", "--watch", "--addr", refusing); got.Code != cli.ExitServer ||
 		!strings.Contains(got.Stderr, "--token") {
-		t.Errorf("without a token: %+v", got)
+		t.Errorf(`without a token: got %+v, want Code = %v and "--token" in Stderr`,
+			got, cli.ExitServer)
 	}
 }
 
@@ -123,7 +125,7 @@ func TestWatchUsage(t *testing.T) {
 	} {
 		got := kgs.Run(t, "", append([]string{"cluster", "status"}, strings.Fields(args)...)...)
 		if got.Code != cli.ExitLocal {
-			t.Errorf("%s: %+v", args, got)
+			t.Errorf("%s: got %+v, want Code = %v", args, got, cli.ExitLocal)
 		}
 		clitest.CheckOneLine(t, got.Stderr, want)
 	}

@@ -111,7 +111,8 @@ func TestTheDirectoryOfMostNodesCounts(t *testing.T) {
 		if clients := w.machine.Certificates().Clients; clients["n1"] == nil ||
 			clients["n2"] != nil ||
 			clients["n3"] != nil {
-			t.Errorf("settings: %v", clients)
+			t.Errorf(`settings: got %v; want clients["n1"] set, clients["n2"] = nil and clients["n3"] = nil`,
+				clients)
 		}
 	})
 }
@@ -121,10 +122,11 @@ func TestOrdersWaitForTheUpgrade(t *testing.T) {
 		n1 := w.start("n1", "ca")
 		w.wantOrders(time.Minute)
 		if c := n1.Certificate(fsm.DefaultDomain); !strings.Contains(c.Detail, "upgraded") || w.machine.Applied() != 1 {
-			t.Errorf("%+v after %d entries", c, w.machine.Applied())
+			t.Errorf(`%+v after %d entries; want "upgraded" in c.Detail and w.machine.Applied() = 1`,
+				c, w.machine.Applied())
 		}
 		if c := w.start("n2", "").Certificate(fsm.DefaultDomain); c != nil {
-			t.Errorf("without ACME: %+v", c)
+			t.Errorf("without ACME: got %+v, want nil", c)
 		}
 		w.must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: cmdset.Certificates}}})
 		w.wantOrders(time.Second, "n1 s.example")
@@ -192,7 +194,7 @@ func TestAFormerHostKeepsItsCertificate(t *testing.T) {
 		w.host, w.refusal = "t.example", nil
 		n1 := w.start("n1", "ca")
 		if err := n1.DeleteFormerHost(w.t.Context(), "s.example"); !errors.Is(err, fsm.ErrDomainInUse) {
-			t.Errorf("while n2 has the host: %v", err)
+			t.Errorf("while n2 has the host: got %v, want ErrDomainInUse", err)
 		}
 		w.start("n2", "ca").stop()
 		w.wantOrders(time.Second, "n1 s.example", "n1 typo.example", "n1 t.example")
@@ -200,12 +202,14 @@ func TestAFormerHostKeepsItsCertificate(t *testing.T) {
 		if former := n1.FormerHosts(); len(former) != 1 ||
 			former[0].State != client.CertificateValid ||
 			n1.served("s.example") == nil {
-			t.Errorf("former hosts: %+v", former)
+			t.Errorf("got the former hosts %+v, want one that is served with a valid certificate",
+				former)
 		}
 		err := n1.DeleteFormerHost(w.t.Context(), "s.example")
 		w.wantOrders(time.Second)
 		if err != nil || n1.FormerHosts() != nil || n1.served("s.example") != nil {
-			t.Errorf("the deleted host is still served: %v", err)
+			t.Errorf("got %v and the former hosts %v, want no error and the deleted host no longer served",
+				err, n1.FormerHosts())
 		}
 	})
 }
@@ -283,7 +287,8 @@ func TestFailures(t *testing.T) {
 			len(data) > 1000 ||
 			f.Cause != c.cause ||
 			f.RetryAt != now.Add(c.wait).UnixMilli() {
-			t.Errorf("%.80v: %v, %v", c.err, f, err)
+			t.Errorf("%.80v: got %v, %v; want at most 1000 bytes, the cause %v and a retry after %v",
+				c.err, f, err, c.cause, c.wait)
 		}
 	}
 }
@@ -293,7 +298,7 @@ func TestNamesWithoutCertificates(t *testing.T) {
 		"s.example.com": {}, "s.internal": {true}, "intranet": {true}, "192.0.2.1": {true, true}, "::1": {true, true}, "localhost": {true, true},
 	} {
 		if got := [2]bool{whyNever(name, LetsEncrypt) != "", whyNever(name, "https://ca.internal/") != ""}; got != never {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want %v", name, got, never)
 		}
 	}
 }
@@ -339,7 +344,8 @@ func TestPortsOfANodeThatLags(t *testing.T) {
 			}
 		}
 		if c, err := m.certificate(w.t.Context(), &tls.ClientHelloInfo{ServerName: "new.example", SupportedProtos: []string{"acme-tls/1"}}); err != nil || c == own {
-			t.Errorf("no answer to the challenge: %v", err)
+			t.Errorf("got %v, want no error and the challenge's certificate instead of the node's own",
+				err)
 		}
 		for _, name := range []string{"", "new.example"} {
 			if c, err := m.certificate(w.t.Context(), &tls.ClientHelloInfo{ServerName: name}); c != own {

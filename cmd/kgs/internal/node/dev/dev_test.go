@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/admin/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/cli"
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/ports"
 )
 
@@ -41,12 +42,12 @@ func TestDevPortTaken(t *testing.T) {
 		_, free, _ := net.SplitHostPort(ports.Reserve(t))
 		got := kgs.Run(t, "", "dev", "--nodes", "1", flag, port, other, free, "--data-dir", dir)
 		if got.Code != cli.ExitLocal || got.Stdout != "" {
-			t.Errorf("%+v", got)
+			t.Errorf("got %+v, want Code = %v and no Stdout", got, cli.ExitLocal)
 		}
 		clitest.CheckOneLine(t, got.Stderr, "127.0.0.1:"+port+" for n1", "address already in use", "choose other ports with "+flag)
 	}
 	if entries, _ := os.ReadDir(dir); len(entries) > 0 {
-		t.Errorf("left behind: %v", entries)
+		t.Errorf("left behind: got %v, want no entries", entries)
 	}
 }
 
@@ -61,25 +62,24 @@ func TestDevMemory(t *testing.T) {
 	}
 	c := config{nodes: 3, clusterPort: 9080, dataDir: dir}
 	if err := c.loadLayout(given()); err != nil || c.nodes != 5 || c.clusterPort != 9000 {
-		t.Errorf("%+v, %v", c, err)
+		t.Errorf("got %+v, %v; want nodes = 5, clusterPort = 9000 and no error", c, err)
 	}
 	if err := c.loadLayout(given("nodes", "cluster-port")); err != nil {
 		t.Errorf("the same, given: %v", err)
 	}
 	for _, flag := range []string{"nodes", "cluster-port"} {
 		c = config{nodes: 3, clusterPort: 9080, dataDir: dir}
+		want := "--nodes 5 --cluster-port 9000"
 		if err := c.loadLayout(given(flag)); err == nil ||
-			!strings.Contains(err.Error(), "--nodes 5 --cluster-port 9000") {
-			t.Errorf("other %s: %v", flag, err)
+			!strings.Contains(err.Error(), want) {
+			t.Errorf("other %s: got %v, want an error with %q", flag, err, want)
 		}
 	}
 }
 
 func TestDevEnv(t *testing.T) {
 	got := nodeEnv([]string{"PATH=/bin", "KGS_NODE_ID=x", "KGS_LOG_LEVEL=debug", "KGS_TOKEN=secret", "NOTIFY_SOCKET=/run/s", "NOKGS_X=1"})
-	if fmt.Sprint(got) != "[PATH=/bin KGS_LOG_LEVEL=debug NOKGS_X=1]" {
-		t.Error(got)
-	}
+	check.Equal(t, fmt.Sprint(got), "[PATH=/bin KGS_LOG_LEVEL=debug NOKGS_X=1]")
 }
 
 func TestLogTail(t *testing.T) {
@@ -87,7 +87,7 @@ func TestLogTail(t *testing.T) {
 	path := clitest.WriteFile(t, old)
 	l := &logTail{path: path, from: int64(len(old))}
 	if lines := l.last(); lines != nil {
-		t.Errorf("nothing yet: %q", lines)
+		t.Errorf("nothing yet: got %q, want none", lines)
 	}
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
@@ -116,11 +116,9 @@ func TestLogTail(t *testing.T) {
 	close(ended)
 	<-done
 	close(emitted)
-	if got := <-emitted; got != "4 [ERROR] at the end" {
-		t.Errorf("got %q", got)
-	}
-	if lines := l.last(); len(lines) != 4 || lines[3] != "4 [ERROR] at the end" {
-		t.Errorf("%q", lines)
+	check.Equal(t, <-emitted, "4 [ERROR] at the end")
+	if lines, want := l.last(), "4 [ERROR] at the end"; len(lines) != 4 || lines[3] != want {
+		t.Errorf("got %q, want 4 lines and lines[3] = %q", lines, want)
 	}
 }
 
@@ -135,10 +133,11 @@ func TestDevTLS(t *testing.T) {
 	dir := filepath.Join(c.dataDir, "tls")
 	want := fmt.Sprintf("--tls-cert %[1]s/n2.crt --tls-key %[1]s/n2.key --tls-ca %[1]s/ca.crt", dir)
 	if got := strings.Join(node.args(), " "); !strings.HasSuffix(got, want) || node.url() != "https://127.0.0.1:8081" {
-		t.Errorf("%s, %s", node.url(), got)
+		t.Errorf("got %s, %s; want %q and the suffix %q",
+			node.url(), got, "https://127.0.0.1:8081", want)
 	}
 	if config, err := node.tlsConfig(); err != nil || config == nil {
-		t.Error(config, err)
+		t.Errorf("got %+v, %v; want a configuration and no error", config, err)
 	}
 	c.nodes = 3 // a new node
 	if err := c.createCerts(); err != nil {
@@ -152,7 +151,7 @@ func TestDevTokens(t *testing.T) {
 	nodes := c.layout()
 	t.Setenv("KGS_TOKEN", "")
 	if tokens := c.tokens(nodes); tokens != nil {
-		t.Errorf("nobody has one: %q", tokens)
+		t.Errorf("nobody has one: got %q, want none", tokens)
 	}
 	if err := os.MkdirAll(nodes[1].dir, 0o750); err != nil {
 		t.Fatal(err)
@@ -161,12 +160,10 @@ func TestDevTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("KGS_TOKEN", "mine")
-	if got := strings.Join(c.tokens(nodes), " "); got != "mine made" {
-		t.Error(got)
-	}
+	check.Equal(t, strings.Join(c.tokens(nodes), " "), "mine made")
 	c.auth = "off"
 	if tokens := c.tokens(nodes); len(tokens) != 1 || tokens[0] != "" {
-		t.Errorf("--auth off: %q", tokens)
+		t.Errorf(`--auth off: got %q, want 1 token and tokens[0] = ""`, tokens)
 	}
 }
 
@@ -202,7 +199,8 @@ func TestSummarySuggestsSafeKill(t *testing.T) {
 		if pid, _, _ := strings.Cut(rest, "\n"); err != nil ||
 			pid != tt.pid ||
 			!strings.Contains(out.String(), tt.page) {
-			t.Errorf("%+v: %v\n%s", tt, err, &out)
+			t.Errorf("%+v: %v; want tt.pid = %q, %q in out and no error\n%s",
+				tt, err, pid, tt.page, &out)
 		}
 	}
 }

@@ -131,7 +131,7 @@ func TestSupervisorBringsNodesBack(t *testing.T) {
 		synctest.Wait()
 	})
 	if err != nil || len(c.started) != 5 {
-		t.Errorf("%d started, %v", len(c.started), err)
+		t.Errorf("%d started, %v; want 5 and no error", len(c.started), err)
 	}
 	clitest.CheckContains(t, notes, "n2 (pid 101) died: signal: killed; it restarts in 3s", "n2 is back (pid 103)",
 		"n1: no memory; next try in 3s", "n1 is back (pid 104)", "stopping")
@@ -146,7 +146,7 @@ func TestSupervisorLeavesNodesAway(t *testing.T) {
 		}
 	})
 	if err == nil || len(c.started) != 3 {
-		t.Errorf("%d started, %v", len(c.started), err)
+		t.Errorf("%d started, %v; want 3 and an error", len(c.started), err)
 	}
 	clitest.CheckContains(t, notes, "n3 (pid 102) died: signal: killed; it is not restarted (--restart-after 0)")
 }
@@ -159,7 +159,7 @@ func TestSupervisorAnnouncesLeaders(t *testing.T) {
 			{"n1", "n1", "n1"}, {"", "n1", "n1"}, {"n2", "n1", "n1"}, {"n3", "n1", "n3"},
 		} {
 			if got := s.announce(tt.now, tt.before); got != tt.want {
-				t.Errorf("%+v: %q", tt, got)
+				t.Errorf("%+v: got %q, want %q", tt, got, tt.want)
 			}
 		}
 	})
@@ -181,15 +181,15 @@ func TestSupervisorStop(t *testing.T) {
 		began = time.Now()
 		<-c.latest("n2").ended
 		if waited := time.Since(began); waited != stopTurn {
-			t.Errorf("n2 was asked after %s", waited)
+			t.Errorf("n2 was asked after %s, want %v", waited, stopTurn)
 		}
 		<-c.latest("n1").ended
 		if waited := time.Since(began); waited != stopTimeout {
-			t.Errorf("n1 was killed after %s", waited)
+			t.Errorf("n1 was killed after %s, want %v", waited, stopTimeout)
 		}
 	})
 	if err != nil || len(c.started) != 3 {
-		t.Errorf("%d started, %v", len(c.started), err)
+		t.Errorf("%d started, %v; want 3 and no error", len(c.started), err)
 	}
 	clitest.CheckContains(t, notes, "n1 (pid 100) did not stop in time and was killed")
 }
@@ -211,11 +211,11 @@ func TestSupervisorStopsManySlowNodes(t *testing.T) {
 		began := time.Now()
 		s.stop()
 		if took := time.Since(began); took > 2*stopTimeout {
-			t.Errorf("it took %s", took)
+			t.Errorf("it took %s, want at most %v", took, 2*stopTimeout)
 		}
 		clitest.CheckContains(t, said.String(), "n9 (pid 108) did not stop in time and was killed")
 		if n := strings.Count(said.String(), "killed"); n != 1 {
-			t.Errorf("%d nodes were killed:\n%s", n, &said)
+			t.Errorf("%d nodes were killed, want 1:\n%s", n, &said)
 		}
 	})
 }
@@ -256,7 +256,7 @@ func TestSupervisorStartFaults(t *testing.T) {
 			err := s.run(t.Context(), nil)
 			clitest.CheckContains(t, fmt.Sprint(err), "n1 does not serve: no leader yet")
 			if time.Since(began) != readyTimeout {
-				t.Errorf("after %s", time.Since(began))
+				t.Errorf("after %s, want %v", time.Since(began), readyTimeout)
 			}
 		})
 	})
@@ -284,7 +284,8 @@ func TestSupervisorStartFaults(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			stop()
 			if err := <-ended; err != nil || !welcomed || len(c.started) != 3 {
-				t.Errorf("welcomed %v, %d started, %v", welcomed, len(c.started), err)
+				t.Errorf("welcomed %v, %d started, %v; want true, 3 and no error",
+					welcomed, len(c.started), err)
 			}
 			clitest.CheckContains(t, said.String(), "n2 (pid 101) died: signal: killed; it restarts in 1s")
 		})

@@ -29,8 +29,9 @@ func TestShare(t *testing.T) {
 func TestDetectKeepsToTheRuntimeLimit(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "130MiB") // the runtime has read it at the start
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(130 << 20))
-	if got, _ := Detect(); got != (Budget{130, "GOMEMLIMIT"}) {
-		t.Errorf("%v", got)
+	want := Budget{130, "GOMEMLIMIT"}
+	if got, _ := Detect(); got != want {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 
@@ -77,7 +78,8 @@ func TestTuning(t *testing.T) {
 		got := tuningFor(budget, live)
 		garbage := live * int64(got.percent) / 100
 		if garbage > max(room, live/4) || garbage < min(room*2/3, 8*live) {
-			t.Fatalf("%d bytes of garbage beside %d live ones", garbage, live)
+			t.Fatalf("%d bytes of garbage beside %d live ones; want garbage <= %d and garbage >= %d",
+				garbage, live, max(room, live/4), min(room*2/3, 8*live))
 		}
 		if least := max(budget, live*5/4); got.limit < least || got.limit > least+limitStep {
 			t.Fatalf("a limit of %d bytes for %d live ones", got.limit, live)

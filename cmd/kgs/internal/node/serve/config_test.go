@@ -20,7 +20,7 @@ func TestConfigPrint(t *testing.T) {
 	got := kgs.Run(t, "", append(args, "--format", "json")...)
 	var rows []setting
 	if err := json.Unmarshal([]byte(got.Stdout), &rows); err != nil || got.Code != cli.ExitOK {
-		t.Fatalf("%v, %+v", err, got)
+		t.Fatalf("got %v, %+v; want Code = %v and no error", err, got, cli.ExitOK)
 	}
 	found := map[string]setting{}
 	for _, row := range rows {
@@ -47,7 +47,8 @@ func TestConfigPrint(t *testing.T) {
 	if text.Code != cli.ExitOK ||
 		!strings.Contains(text.Stdout, "env KGS_HEARTBEAT\n") ||
 		len(strings.Split(strings.TrimSpace(text.Stdout), "\n")) != len(rows)+1 {
-		t.Errorf("%+v", text)
+		t.Errorf("got %+v, want success, a header and %d rows, one of them from KGS_HEARTBEAT",
+			text, len(rows))
 	}
 }
 
@@ -58,8 +59,8 @@ func TestConfigPrintOtherNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := kgs.Run(t, "", "config", "print", "--node-id", "n1", "--data-dir", dir, "--initial-cluster", "n1=127.0.0.1:9080")
-	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "belongs to node n2") {
-		t.Errorf("%+v", got)
+	if want := "belongs to node n2"; got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, want) {
+		t.Errorf("got %+v, want Code = %v and %q in Stderr", got, cli.ExitLocal, want)
 	}
 }
 
@@ -72,7 +73,7 @@ func TestMembersAsMapping(t *testing.T) {
 	} {
 		got := kgs.Run(t, "", "config", "print", "--node-id", "n1", "--data-dir", "d", "--config", clitest.WriteFile(t, content))
 		if !strings.Contains(got.Stdout+got.Stderr, want) {
-			t.Errorf("%q: %+v", content, got)
+			t.Errorf("%q: got %+v, want %q in the output", content, got, want)
 		}
 	}
 }
@@ -80,11 +81,11 @@ func TestMembersAsMapping(t *testing.T) {
 func TestConfigPrintFaults(t *testing.T) {
 	got := kgs.Run(t, "", "config", "print", "--node-id", "n1", "--log-level", "loud")
 	if got.Code != cli.ExitLocal || !strings.Contains(got.Stdout, "loud") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want Code = %v and "loud" in Stdout`, got, cli.ExitLocal)
 	}
 	clitest.CheckOneLine(t, got.Stderr, "'kgs serve' would refuse this", "no data directory", `--log-level "loud"`)
 	if got := kgs.Run(t, "", "config", "print", "--format", "xml"); got.Code != cli.ExitLocal || got.Stdout != "" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v and no Stdout", got, cli.ExitLocal)
 	}
 }
 
@@ -122,14 +123,14 @@ func TestMisspelledVariable(t *testing.T) {
 	got := kgs.Run(t, "", append([]string{"config", "print"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...)
 	clitest.CheckOneLine(t, got.Stderr, "KGS_BACKUPDIR is not a setting: did you mean KGS_BACKUP_DIR?")
 	if got.Code != cli.ExitOK {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitOK)
 	}
 }
 
 func TestConfigPrintHidesPasswords(t *testing.T) {
 	got := kgs.Run(t, "", "config", "print", "--otlp-endpoint", "http://me:sesame@127.0.0.1:4318")
 	if strings.Contains(got.Stdout, "sesame") || !strings.Contains(got.Stdout, "http://me:xxxxx@127.0.0.1:4318") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want no "sesame" and "http://me:xxxxx@127.0.0.1:4318" in Stdout`, got)
 	}
 }
 

@@ -17,7 +17,7 @@ func checkMetrics(t *testing.T, documented map[string]bool, where, query string)
 	t.Helper()
 	found := usedMetric.FindAllString(query, -1)
 	if len(found) == 0 && !strings.Contains(query, "up{") {
-		t.Errorf("%s: no metric in %q", where, query)
+		t.Errorf(`%s: no metric in %q, want "up{" in it`, where, query)
 	}
 	for _, name := range found {
 		if !documented[name] && !foreignMetrics[name] {
@@ -54,7 +54,7 @@ func TestAlerts(t *testing.T) {
 		}
 		names[rule.Alert] = true
 		if s := rule.Labels["severity"]; s != "critical" && s != "warning" && s != "info" {
-			t.Errorf("%s: severity %q", rule.Alert, s)
+			t.Errorf(`%s: severity %q, want "critical" or "warning" or "info"`, rule.Alert, s)
 		}
 		if rule.Annotations["summary"] == "" || len(rule.Annotations["description"]) < 40 {
 			t.Errorf("%s does not say what is wrong and what to do", rule.Alert)
@@ -79,7 +79,8 @@ func TestScrapes(t *testing.T) {
 		if scrape := config.ScrapeConfigs[0]; scrape.JobName != "kgs" ||
 			scrape.Scheme != "https" ||
 			scrape.TLSConfig.ServerName != "localhost" {
-			t.Errorf("%s: %+v", file, scrape)
+			t.Errorf(`%s: got %+v; want JobName = "kgs", Scheme = "https" and TLSConfig.ServerName = "localhost"`,
+				file, scrape)
 		}
 		deployed(t, config.RuleFiles[0])
 	}
@@ -109,7 +110,8 @@ func TestDashboard(t *testing.T) {
 		for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
 			for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
 				if other := taken[[2]int{x, y}]; other != "" || x >= 24 {
-					t.Fatalf("%q lies over %q, or out of the page", p.Title, other)
+					t.Fatalf(`%q lies over %q, or out of the page; want other = "" and x < 24`,
+						p.Title, other)
 				}
 				taken[[2]int{x, y}] = p.Title
 			}

@@ -100,7 +100,8 @@ func checkCluster(t *testing.T, nodes []map[string]string) {
 	}
 	for _, node := range nodes {
 		if want := strings.Join(members, ","); len(nodes) != 3 || node["initial-cluster"] != want {
-			t.Errorf("%s has the cluster %s, but the nodes are %s", node["node-id"], node["initial-cluster"], want)
+			t.Errorf(`%s has the cluster %s, but the nodes are %s; want 3 nodes and node["initial-cluster"] = %s`,
+				node["node-id"], node["initial-cluster"], want, want)
 		}
 	}
 }
@@ -197,12 +198,13 @@ func TestKubernetes(t *testing.T) {
 		t.Errorf("no Service %q, after which the nodes are named", set.ServiceName)
 	}
 	if set.PodManagementPolicy != "Parallel" {
-		t.Error("pods that start one after the other never form a cluster")
+		t.Errorf(`pods that start one after the other never form a cluster: set.PodManagementPolicy = %q, want "Parallel"`,
+			set.PodManagementPolicy)
 	}
 	var nodes []map[string]string
 	container := set.Template.Spec.Containers[0]
-	if path := container.ReadinessProbe.HTTPGet.Path; path != "/readyz/redirects" {
-		t.Errorf("%s: without a leader, the Service would have no pod at all", path)
+	if path, want := container.ReadinessProbe.HTTPGet.Path, "/readyz/redirects"; path != want {
+		t.Errorf("%s: without a leader, the Service would have no pod at all; want %q", path, want)
 	}
 	for i := range set.Replicas {
 		pod := "kgs-" + string(rune('0'+i))
@@ -280,15 +282,16 @@ func TestSystemdUnit(t *testing.T) {
 func TestPackagedSettings(t *testing.T) {
 	text := string(deployed(t, "kgs.yaml"))
 	single := asServe(t, []string{"serve", "--data-dir=/var/lib/kgs", "--config=" + clitest.WriteFile(t, text)}, nil)
-	if single["initial-cluster"] != "n1=127.0.0.1:9080" {
-		t.Errorf("%v", single)
+	if want := "n1=127.0.0.1:9080"; single["initial-cluster"] != want {
+		t.Errorf(`got %v, want single["initial-cluster"] = %q`, single, want)
 	}
 	_, cluster, _ := strings.Cut(text, "#node-id")
 	node := asServe(t, []string{"serve", "--data-dir=/var/lib/kgs", "--config=" + clitest.WriteFile(t, "node-id"+strings.ReplaceAll(cluster, "\n#", "\n"))}, nil)
 	if node["auth"] != "on" ||
 		node["tls-key"] != "/run/credentials/kgs.service/tls_n1.key" ||
 		strings.Count(node["initial-cluster"], ",") != 2 {
-		t.Errorf("%v", node)
+		t.Errorf("got %v, want auth on, the TLS key from systemd's credentials and three members",
+			node)
 	}
 }
 
@@ -299,7 +302,7 @@ func TestKGSNamesInDeploy(t *testing.T) {
 	flags.VisitAll(func(flag *pflag.Flag) { known = append(known, settings.EnvName(flag.Name)) })
 	files, err := filepath.Glob("../../../../../deploy/*")
 	if err != nil || len(files) == 0 {
-		t.Fatal(files, err)
+		t.Fatalf("got %q, %v; want some files and no error", files, err)
 	}
 	for _, file := range files {
 		if info, err := os.Stat(file); err == nil && info.IsDir() {

@@ -65,17 +65,19 @@ func TestServeFaults(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "n1")
 			got := kgs.Run(t, "", clitest.ServeArgs(t, dir, tt.flag, tt.value)...)
 			if got.Code != cli.ExitLocal || got.Stdout != "" {
-				t.Errorf("exit code %d, stdout %q", got.Code, got.Stdout)
+				t.Errorf(`exit code %d, stdout %q; want %v and ""`,
+					got.Code, got.Stdout, cli.ExitLocal)
 			}
 			clitest.CheckOneLine(t, got.Stderr, "kgs serve: ", tt.want)
 			if name != "HTTP port taken" { // which the node itself may have taken
 				printed := kgs.Run(t, "", append([]string{"config", "print"}, clitest.ServeArgs(t, dir, tt.flag, tt.value)[1:]...)...)
 				if printed.Code != cli.ExitLocal || !strings.Contains(printed.Stderr, tt.want) {
-					t.Errorf("config print: exit code %d, %s", printed.Code, printed.Stderr)
+					t.Errorf("config print: exit code %d, %s; want %v and %q in printed.Stderr",
+						printed.Code, printed.Stderr, cli.ExitLocal, tt.want)
 				}
 			}
 			if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
-				t.Errorf("the data directory was made: %v", err)
+				t.Errorf("the data directory was made: got %v, want ErrNotExist", err)
 			}
 		})
 	}
@@ -102,32 +104,33 @@ func TestServeConfig(t *testing.T) {
 	t.Run("advertises where it listens", func(t *testing.T) {
 		f := base
 		c, err := f.clusterConfig()
-		if err != nil ||
-			c.ClusterAdvertise != "10.0.0.1:9080" ||
+		if want := "10.0.0.1:9080"; err != nil ||
+			c.ClusterAdvertise != want ||
 			c.BufferMax != 1_000_000 ||
 			len(c.InitialCluster) != 2 {
-			t.Errorf("%+v, %v", c, err)
+			t.Errorf("got %+v, %v; want ClusterAdvertise = %q, BufferMax = 1_000_000, len(c.InitialCluster) = 2 and no error",
+				c, err, want)
 		}
 	})
 	t.Run("advertises HOST:PORT", func(t *testing.T) {
 		f := nodeFlags{httpAdvertise: "n1:8080"}
 		if c, _ := f.clusterConfig(); c.HTTPAdvertise != "http://n1:8080" {
-			t.Errorf("clients are sent to %q", c.HTTPAdvertise)
+			t.Errorf("clients are sent to %q, want %q", c.HTTPAdvertise, "http://n1:8080")
 		}
 	})
 	t.Run("listens everywhere, advertises its place in the list", func(t *testing.T) {
 		f := base
 		f.clusterAddr = "0.0.0.0:9080"
 		c, err := f.clusterConfig()
-		if err != nil || c.ClusterAdvertise != "10.0.0.1:9080" {
-			t.Errorf("%+v, %v", c, err)
+		if want := "10.0.0.1:9080"; err != nil || c.ClusterAdvertise != want {
+			t.Errorf("got %+v, %v; want ClusterAdvertise = %q and no error", c, err, want)
 		}
 	})
 	t.Run("a large floor raises the ceiling", func(t *testing.T) {
 		f := base
 		f.bufferMin = 2_000_000
 		if c, err := f.clusterConfig(); err != nil || c.BufferMax != 2_000_000 {
-			t.Errorf("%+v, %v", c, err)
+			t.Errorf("got %+v, %v; want BufferMax = 2_000_000 and no error", c, err)
 		}
 	})
 	t.Run("all faults at once", func(t *testing.T) {
@@ -140,7 +143,7 @@ func TestServeConfig(t *testing.T) {
 		_, err := f.clusterConfig()
 		for _, want := range []string{"node id", "--log-level", "--http-addr", "--insecure", "--cors-origins"} {
 			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%v does not say %q", err, want)
+				t.Errorf("%v does not say %q; want an error with %q", err, want, want)
 			}
 		}
 	})
@@ -152,7 +155,7 @@ func TestLoopback(t *testing.T) {
 		"": false, "0.0.0.0": false, "::": false, "10.0.0.1": false, "localhost.example": false,
 	} {
 		if got := isLoopback(host); got != want {
-			t.Errorf("%q: %v", host, got)
+			t.Errorf("%q: got %v, want %v", host, got, want)
 		}
 	}
 }
@@ -160,7 +163,7 @@ func TestLoopback(t *testing.T) {
 func TestDebugAddr(t *testing.T) {
 	for addr, ok := range map[string]bool{"": true, "127.0.0.1:6060": true, "localhost:6060": true, "[::1]:6060": true, ":6060": false, "10.0.0.1:6060": false, "x": false} {
 		if err := (&nodeFlags{debugAddr: addr}).checkDebug(); (err == nil) != ok {
-			t.Errorf("%q: %v", addr, err)
+			t.Errorf("%q: got %v, want an error: %t", addr, err, !ok)
 		}
 	}
 	addr := ports.Reserve(t)
@@ -174,8 +177,8 @@ func TestDebugAddr(t *testing.T) {
 	}
 	body, _ := io.ReadAll(response.Body)
 	response.Body.Close()
-	if !strings.HasPrefix(string(body), "goroutine profile") {
-		t.Errorf("%s", body)
+	if want := "goroutine profile"; !strings.HasPrefix(string(body), want) {
+		t.Errorf("got %s, want the prefix %q", body, want)
 	}
 	if err := end(); err != nil {
 		t.Error(err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestTrustedProxies(t *testing.T) {
@@ -27,11 +28,10 @@ func TestTrustedProxies(t *testing.T) {
 	if err := f.applyTo(&c); err != nil {
 		t.Fatal(err)
 	}
-	if got := fmt.Sprint(c.TrustedProxies); got != "[10.0.0.0/8 2001:db8::/32 192.0.2.7/32 2001:db8::7/128 192.0.2.8/32]" {
-		t.Error(got)
-	}
+	check.Equal(t, fmt.Sprint(c.TrustedProxies),
+		"[10.0.0.0/8 2001:db8::/32 192.0.2.7/32 2001:db8::7/128 192.0.2.8/32]")
 	if c.MaxConns != 7 || c.RateLimit != 5 || c.MissLimit != 0.5 || c.GuessLimit != 2 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v; want MaxConns = 7, RateLimit = 5, MissLimit = 0.5 and GuessLimit = 2", c)
 	}
 	for _, bad := range []string{"", "10.0.0.0/33", "10.0.0.1:80", "fe80::1%eth0", "::ffff:10.0.0.0/104", "10.0.0.0/8/8"} {
 		if err := (&limitFlags{trustedProxies: []string{bad}}).check(); err == nil {
@@ -51,13 +51,14 @@ func TestMaxConnections(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := fitConnections(3, logger); got != 3 || log.Len() > 0 {
-		t.Errorf("%d connections: %s", got, &log)
+		t.Errorf("%d connections: %s; want 3 and an empty log", got, &log)
 	}
 	if files.Cur < 1<<40 {
 		if got := fitConnections(int(files.Cur), logger); got >= int(files.Cur) ||
 			got < int(files.Cur)/2 ||
 			!strings.Contains(log.String(), "open files") {
-			t.Errorf("%d connections with %d files: %s", got, files.Cur, &log)
+			t.Errorf(`%d connections with %d files: %s; want less than %d, at least %d and "open files" in log`,
+				got, files.Cur, &log, int(files.Cur), int(files.Cur)/2)
 		}
 	}
 }

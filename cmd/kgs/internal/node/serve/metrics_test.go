@@ -116,7 +116,8 @@ func scrape(t *testing.T, url string, families map[string]*dto.MetricFamily) {
 	parser := expfmt.NewTextParser(model.LegacyValidation)
 	found, err := parser.TextToMetricFamilies(response.Body)
 	if err != nil || response.StatusCode != http.StatusOK {
-		t.Fatalf("%s: %v", response.Status, err)
+		t.Fatalf("%s: got %v, want response.StatusCode = %v and no error",
+			response.Status, err, http.StatusOK)
 	}
 	for name, family := range found {
 		families[name] = family

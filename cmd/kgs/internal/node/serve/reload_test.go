@@ -51,7 +51,7 @@ func TestReload(t *testing.T) {
 			}
 		}
 		if http.GetLevel() != step.level {
-			t.Errorf("%s: level %v", step.name, http.GetLevel())
+			t.Errorf("%s: level %v, want %v", step.name, http.GetLevel(), step.level)
 		}
 	}
 }

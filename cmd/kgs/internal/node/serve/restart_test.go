@@ -15,7 +15,8 @@ func TestStartAgainDoesNotRejoin(t *testing.T) {
 	if wipe, err := cmd.Flags().GetBool("wipe-and-rejoin"); wipe ||
 		err != nil ||
 		!cmd.Flags().Changed("wipe-and-rejoin") {
-		t.Errorf("%q: %v, %v", args, wipe, err)
+		t.Errorf(`%q: got %v, %v; want wipe = false, cmd.Flags().Changed("wipe-and-rejoin") = true and no error`,
+			args, wipe, err)
 	}
 	if again := restartArgs(args); !slices.Equal(again, args) {
 		t.Errorf("%q becomes %q", args, again)

@@ -91,7 +91,7 @@ func TestSpellings(t *testing.T) {
 
 func TestInitialClusterOnSeveralLines(t *testing.T) {
 	if members, err := parseMembers("n1=a:1\nn2=b:2\n"); err != nil || len(members) != 2 || members["n2"] != "b:2" {
-		t.Error(members, err)
+		t.Errorf(`got %v, %v; want 2 members, members["n2"] = "b:2" and no error`, members, err)
 	}
 }
 
@@ -118,7 +118,8 @@ func TestQuotedVariables(t *testing.T) {
 		for _, command := range []string{"config print", "serve"} {
 			args := append(strings.Fields(command), clitest.ServeArgs(t, dir)[1:]...)
 			if got := kgs.Run(t, "", args...); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, want) {
-				t.Errorf("%s with %s: %+v", command, value, got)
+				t.Errorf("%s with %s: got %+v, want Code = %v and %q in Stderr",
+					command, value, got, cli.ExitLocal, want)
 			}
 		}
 		if nodedir.HasNode(dir) {
@@ -126,8 +127,8 @@ func TestQuotedVariables(t *testing.T) {
 		}
 	}
 	t.Setenv("KGS_BASE_URL", "https://s.example\r")
-	if got := kgs.Run(t, "", append([]string{"config", "print", "--format", "json"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...); !strings.Contains(got.Stdout, `"https://s.example"`) {
-		t.Errorf("with a carriage return: %+v", got)
+	if got, want := kgs.Run(t, "", append([]string{"config", "print", "--format", "json"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...), `"https://s.example"`; !strings.Contains(got.Stdout, want) {
+		t.Errorf("with a carriage return: got %+v, want %q in Stdout", got, want)
 	}
 }
 
@@ -155,7 +156,7 @@ func TestInitialClusterOfOthers(t *testing.T) {
 			got := kgs.Run(t, "", append(node, tt.args...)...)
 			if fault, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got.Stderr, fault) ||
 				!fails && (got.Code != cli.ExitOK || !strings.Contains(got.Stdout, tt.want)) {
-				t.Errorf("%+v", got)
+				t.Errorf("got %+v, want %q (a leading ! means an error)", got, tt.want)
 			}
 		})
 	}
@@ -166,6 +167,6 @@ func TestFaultsInTheFile(t *testing.T) {
 	got := kgs.Run(t, "", "serve", "--config", clitest.WriteFile(t, "node: n1\nheartbeat: soon"))
 	clitest.CheckOneLine(t, got.Stderr, `:1: unknown key "node"`, ":2: heartbeat soon: want a duration")
 	if got.Code != cli.ExitLocal {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitLocal)
 	}
 }

@@ -30,7 +30,8 @@ func TestSignInSettings(t *testing.T) {
 		switch c, err := f.signInConfig(); {
 		case want == "" &&
 			(err != nil || c.AlwaysTrustEmail || c.ClientSecret != "sesame" || c.PageURL != "https://s.example/go/ui/"):
-			t.Errorf("%s: %+v, %v", args, c, err)
+			t.Errorf("%s: got %+v, %v; want the secret and the page's URL, no AlwaysTrustEmail and no error",
+				args, c, err)
 		case want != "" &&
 			(err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame")):
 			t.Errorf("%s: got %v, want %s", args, err, want)
@@ -49,7 +50,8 @@ func TestGroupsWithCommas(t *testing.T) {
 	} {
 		f, flags := newNodeFlags()
 		if err := flags.Set("oidc-roles", text); err != nil || strings.Join(f.signIn.Roles, "|") != want {
-			t.Errorf("%q: %q, %v", text, f.signIn.Roles, err)
+			t.Errorf(`%q: %q, %v; want strings.Join(f.signIn.Roles, "|") = %q and no error`,
+				text, f.signIn.Roles, err, want)
 		}
 	}
 }

@@ -52,7 +52,7 @@ func TestServeTLSFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got := kgs.Run(t, "", clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1"), tt.flags...)...)
 			if got.Code != cli.ExitLocal || got.Stdout != "" {
-				t.Errorf("%+v", got)
+				t.Errorf("got %+v, want Code = %v and no Stdout", got, cli.ExitLocal)
 			}
 			clitest.CheckOneLine(t, got.Stderr, "kgs serve: ", tt.want)
 		})
@@ -94,7 +94,7 @@ func TestEachNameGetsAValidCertificate(t *testing.T) {
 		expect(both, false, map[string]string{"n1.example.com": "n1"})
 		expect(alone, true, map[string]string{"": "old"})
 		if _, err := alone.open("n1", false); err == nil || !strings.Contains(err.Error(), "expired") {
-			t.Errorf("the only certificate has expired: %v", err)
+			t.Errorf(`the only certificate has expired: got %v, want an error with "expired"`, err)
 		}
 	})
 }
@@ -119,7 +119,8 @@ func TestACMENeedsNoSeparateCertificate(t *testing.T) {
 		if text := log.String(); !strings.Contains(text, "running without") ||
 			!strings.Contains(text, f.httpCert) ||
 			strings.Contains(text, "expired") {
-			t.Errorf("%s: the log has %q", name, text)
+			t.Errorf(`%s: the log has %q; want "running without", %q and no "expired" in it`,
+				name, text, f.httpCert)
 		}
 		if err := errors.Join(os.Rename(certs.CertFile(dir, "old"), f.httpCert), os.Rename(certs.KeyFile(dir, "old"), f.httpKey)); err != nil {
 			t.Fatal(err)
@@ -148,7 +149,7 @@ func TestExposure(t *testing.T) {
 		f := nodeFlags{httpAddr: tt.http, clusterAddr: tt.cluster, tls: tt.tls}
 		if err := f.checkExposure(); (err == nil) != (tt.want == "") ||
 			err != nil && !strings.HasPrefix(err.Error(), tt.want) {
-			t.Errorf("%+v: %v", tt, err)
+			t.Errorf("%+v: got %v, want %q", tt, err, tt.want)
 		}
 	}
 }

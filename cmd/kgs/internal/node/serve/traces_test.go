@@ -32,7 +32,8 @@ func (c *collector) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	data := &tracepb.TracesData{}
 	if err != nil || proto.Unmarshal(body, data) != nil || r.URL.Path != "/v1/traces" || r.Header.Get("Key") != "a b" {
-		c.t.Errorf("%s %v: %v", r.URL, r.Header, err)
+		c.t.Errorf(`%s %v: %v; want r.URL.Path = "/v1/traces", Key = "a b" and no errors`,
+			r.URL, r.Header, err)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,7 +142,8 @@ func TestTraces(t *testing.T) {
 				response = postTraced(t, nodes[i].URL+r.path, r.body, trace, id)
 			})
 			if response.StatusCode != 201 || response.Header.Get("X-Request-Id") != id {
-				t.Errorf("%d %v", response.StatusCode, response.Header)
+				t.Errorf("got %d %v; want response.StatusCode = 201 and X-Request-Id = %q",
+					response.StatusCode, response.Header, id)
 			}
 			want := []string{node + " POST " + r.path}
 			lines := 1
@@ -169,6 +171,6 @@ func TestTraces(t *testing.T) {
 	}
 	response.Body.Close()
 	if id := response.Header.Get("X-Request-Id"); len(id) != 32 {
-		t.Errorf("X-Request-Id %q", id)
+		t.Errorf("X-Request-Id %q, want len(id) = 32", id)
 	}
 }

@@ -209,8 +209,8 @@ func TestDemandingCollector(t *testing.T) {
 	span.End()
 	select {
 	case got := <-received:
-		if got != "k gzip request\n" {
-			t.Errorf("received %q", got)
+		if want := "k gzip request\n"; got != want {
+			t.Errorf("received %q, want %q", got, want)
 		}
 	case <-time.After(time.Minute):
 		t.Error("nothing was received")

@@ -30,7 +30,8 @@ func TestImportAgain(t *testing.T) {
 				got := kgs.Run(t, strings.Repeat("http://sale/\n", rows), "links", "import", "-", "--addr", s.url)
 				if got.Code != cli.ExitOK ||
 					!strings.Contains(got.Stderr, fmt.Sprintf("imported %d, refused 0, ", rows)) {
-					t.Errorf("%+v", got)
+					t.Errorf("got %+v, want Code = %v and %q in Stderr",
+						got, cli.ExitOK, fmt.Sprintf("imported %d, refused 0, ", rows))
 				}
 				for _, w := range want {
 					if !strings.Contains(got.Stderr, w) {
@@ -38,14 +39,15 @@ func TestImportAgain(t *testing.T) {
 					}
 				}
 				if len(want) == 0 && strings.Contains(got.Stderr, "before") {
-					t.Error(got.Stderr)
+					t.Errorf("got %q, want no note about earlier imports", got.Stderr)
 				}
 				return strings.Fields(clitest.Column(got.Stdout, 0))
 			}
 			first := imports(3)
 			second := imports(5, "3 of them existed before")
 			if fmt.Sprint(second[:3]) != fmt.Sprint(first) || len(s.created) != 5 {
-				t.Errorf("%v, then %v", first, second)
+				t.Errorf("got %v, then %v; want the same first three keys, and 5 links in all",
+					first, second)
 			}
 			for range 2 { // the second time, the other one is gone, too
 				delete(s.links, second[1])
@@ -72,7 +74,7 @@ func TestImportChangedLinks(t *testing.T) {
 	key, _, _ := strings.Cut(first.Stdout, "\t")
 	s.links[key] = strings.Replace(s.links[key], "http://example.org/0", "http://example.org/moved", 1)
 	if got := kgs.Run(t, urls(2), "links", "import", "-", "--addr", s.url); clitest.Column(got.Stdout, 1) != "http://example.org/moved\nhttp://example.org/1\n" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want the URLs /moved and /1 in the second column", got)
 	}
 }
 
@@ -132,7 +134,7 @@ func TestImportOwnAliases(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				for i, r := range send(t, &takenAPI{limited: time.Now().Add(limited)}).results {
 					if r.err != nil || !r.existed {
-						t.Fatalf("row %d: %+v", i, r)
+						t.Fatalf("row %d: got %+v, want existed = true and no error", i, r)
 					}
 				}
 			})
@@ -149,7 +151,8 @@ func TestImportOwnAliases(t *testing.T) {
 			if r := b.results[len(b.results)-1]; !r.unknown ||
 				!strings.Contains(r.err.Error(), "unknown") ||
 				!b.isUnresolved() {
-				t.Errorf("%+v", r)
+				t.Errorf(`got %+v; want unknown = true, b.isUnresolved() = true and an error with "unknown"`,
+					r)
 			}
 		})
 	})
@@ -165,7 +168,8 @@ func TestImportToldOwnAlias(t *testing.T) {
 	if got.Code != cli.ExitOK ||
 		got.Stdout != "promo\thttp://a/\n" ||
 		!strings.Contains(got.Stderr, "1 of them existed before") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v; want Code = %v, Stdout = %q and "1 of them existed before" in Stderr`,
+			got, cli.ExitOK, "promo\thttp://a/\n")
 	}
 }
 
@@ -178,7 +182,7 @@ func TestImportExpiredAlias(t *testing.T) {
 	})
 	got := kgs.Run(t, `{"url":"http://a/","alias":"promo"}`, "links", "import", "-", "--addr", url)
 	if !strings.Contains(got.Stderr, "line 1: alias_taken") || !strings.Contains(got.Stderr, "1 row was refused") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want "line 1: alias_taken" and "1 row was refused" in Stderr`, got)
 	}
 }
 
@@ -187,7 +191,7 @@ func TestImportOfALinkThatExpiredLongAgo(t *testing.T) {
 	refusal := client.BatchResult{Err: &client.Error{Status: 400, Code: client.CodeInvalidTimes}}
 	link := client.NewLink{ExpiresAt: im.began.AddDate(-1, 0, 0)}
 	if err := im.resultOf(link, refusal).err; strings.Contains(err.Error(), "retention") {
-		t.Errorf("without a creation date: %v", err)
+		t.Errorf("without a creation date: got %v, want no mention of retention", err)
 	}
 	link.History.CreatedAt = im.began.AddDate(-2, 0, 0)
 	clitest.CheckContains(t, im.resultOf(link, refusal).err.Error(), "kgs cluster retention")
@@ -205,7 +209,8 @@ func TestImportAdvice(t *testing.T) {
 	if got.Code != cli.ExitServer ||
 		!strings.Contains(got.Stderr, "no line is known to be imported") ||
 		!strings.Contains(got.Stderr, "run it again; no link is created twice") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v; want Code = %v, "no line is known to be imported" and %q in Stderr`,
+			got, cli.ExitServer, "run it again; no link is created twice")
 	}
 
 	var healed atomic.Bool
@@ -227,7 +232,8 @@ func TestImportAdvice(t *testing.T) {
 	healed.Store(true)
 	got = kgs.Run(t, urls(lines), "links", "import", "-", "--idempotency-key", key[1], "--addr", s.url)
 	if got.Code != cli.ExitOK || s.made() != lines {
-		t.Errorf("%d links: %+v", s.made(), got.Stderr)
+		t.Errorf("%d links: %+v; want got.Code = %v and s.made() = %v",
+			s.made(), got.Stderr, cli.ExitOK, lines)
 	}
 }
 
@@ -239,7 +245,7 @@ func TestImportTwice(t *testing.T) {
 	}
 	first := imports("http://a/\n" + urls(2*batchLines) + "http://a/\n")
 	if len(s.created) != 2*batchLines+2 {
-		t.Fatalf("%d links", len(s.created))
+		t.Fatalf("%d links, want %v", len(s.created), 2*batchLines+2)
 	}
 	second := imports("http://new/\nhttp://a/\n" + urls(2*batchLines) + "http://a/\n")
 	if _, rest, _ := strings.Cut(second.Stdout, "\n"); len(s.created) != 2*batchLines+3 || rest != first.Stdout {
@@ -247,7 +253,7 @@ func TestImportTwice(t *testing.T) {
 	}
 	imports("http://new/\n", "--anew")
 	if len(s.created) != 2*batchLines+4 {
-		t.Errorf("--anew: %d links", len(s.created))
+		t.Errorf("--anew: %d links, want %v", len(s.created), 2*batchLines+4)
 	}
 }
 
@@ -329,6 +335,6 @@ func TestBatchOfLongRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	if b, err := (&importer{keys: linkfile.NewRowKeys("", 0)}).readBatch(file); err != nil || len(b.rows) != batchBytes/cell+1 {
-		t.Errorf("%d rows, %v", len(b.rows), err)
+		t.Errorf("%d rows, %v; want %v and no error", len(b.rows), err, batchBytes/cell+1)
 	}
 }

@@ -36,10 +36,12 @@ func TestMistypedNameCreatesNothing(t *testing.T) {
 	s := newLinkAPI(t, healthy)
 	file := strings.Repeat(`{"url":"http://a/"}`+"\n", batchLines+1) + `{"url":"http://a/","Kurz":"k"}`
 	got := kgs.Run(t, file, "links", "import", "-", "--map", "Kruz=alias", "--addr", s.url)
+	want := "--map Kruz=alias: the file has no such column, only url, Kurz"
 	if got.Code != cli.ExitLocal ||
 		s.made() != 0 ||
-		!strings.Contains(got.Stderr, "--map Kruz=alias: the file has no such column, only url, Kurz") {
-		t.Errorf("%d links: %+v", s.made(), got)
+		!strings.Contains(got.Stderr, want) {
+		t.Errorf("%d links: %+v; want got.Code = %v, s.made() = 0 and %q in got.Stderr",
+			s.made(), got, cli.ExitLocal, want)
 	}
 	if got := kgs.Run(t, file, "links", "import", "-", "--map", "Kurz=alias", "--addr", s.url); got.Code != cli.ExitOK ||
 		!strings.HasSuffix(got.Stdout, "k\thttp://a/\n") {
@@ -50,7 +52,7 @@ func TestMistypedNameCreatesNothing(t *testing.T) {
 func TestParseMap(t *testing.T) {
 	got, err := parseMap([]string{"a=url,b=code", "Name, long=title", "x=y=tags"})
 	if want := map[string]string{"a": "url", "b": "code", "Name, long": "title", "x=y": "tags"}; err != nil || !maps.Equal(got, want) {
-		t.Error(got, err)
+		t.Errorf("got %v, %v; want %v and no error", got, err, want)
 	}
 	for _, wrong := range []string{"url", "=url", "a=url,a=code"} {
 		if _, err := parseMap([]string{wrong}); err == nil {

@@ -180,7 +180,7 @@ func TestImportThroughFaults(t *testing.T) {
 	absent := "http://" + ports.Reserve(t)
 	got := kgs.Run(t, urls(lines), "links", "import", "-", "--addr", absent+","+s.url)
 	if got.Code != cli.ExitOK {
-		t.Fatalf("exit code %d: %s", got.Code, got.Stderr)
+		t.Fatalf("exit code %d: %s; want got.Code = %v", got.Code, got.Stderr, cli.ExitOK)
 	}
 	if clitest.Column(got.Stdout, 1) != urls(lines) {
 		t.Error("the output is not in the order of the input")
@@ -196,10 +196,10 @@ func TestImportThroughFaults(t *testing.T) {
 		t.Errorf("%d links were created for %d lines", len(s.created), lines)
 	}
 	if s.requests <= 8 {
-		t.Errorf("%d requests: not all faults happened", s.requests)
+		t.Errorf("%d requests: not all faults happened, want more than 8", s.requests)
 	}
-	if !strings.Contains(got.Stderr, "imported 7500, refused 0, ") {
-		t.Errorf("summary: %q", got.Stderr)
+	if want := "imported 7500, refused 0, "; !strings.Contains(got.Stderr, want) {
+		t.Errorf("summary: got %q, want %q in it", got.Stderr, want)
 	}
 }
 
@@ -213,7 +213,8 @@ func TestImportRefusesLines(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got := kgs.Run(t, "", "links", "import", clitest.WriteFile(t, tt.file), "--addr", s.url)
 			if got.Code != cli.ExitServer || clitest.Column(got.Stdout, 1) != tt.stdout {
-				t.Errorf("exit code %d, stdout %q", got.Code, got.Stdout)
+				t.Errorf("got exit code %d and %q, want %d and %q in the second column",
+					got.Code, got.Stdout, cli.ExitServer, tt.stdout)
 			}
 			for _, want := range []string{tt.stderr, "imported 2, refused 1, ", "kgs links import: 1 row was refused; with --rejects FILE"} {
 				if !strings.Contains(got.Stderr, want) {
@@ -229,7 +230,7 @@ func TestImportAsJSON(t *testing.T) {
 	got := kgs.Run(t, `{"url":"http://a/","alias":"ay"}`, "links", "import", "-", "--format", "json", "--addr", s.url)
 	want := `{"key":"ay","short_url":"http://s/ay","url":"http://a/","created_at":"2026-01-02T03:04:05Z","redirect":302,"alias":false}` + "\n"
 	if got.Code != cli.ExitOK || got.Stdout != want {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v and Stdout = %q", got, cli.ExitOK, want)
 	}
 }
 
@@ -256,9 +257,10 @@ func TestImportInterrupted(t *testing.T) {
 		}
 	}
 	cancel()
+	want := "interrupted: all lines up to 1000 are imported"
 	if code := <-ended; code != cli.ExitServer ||
-		!strings.Contains(stderr.String(), "interrupted: all lines up to 1000 are imported") {
-		t.Errorf("exit code %d: %s", code, &stderr)
+		!strings.Contains(stderr.String(), want) {
+		t.Errorf("exit code %d: %s; want %v and %q in stderr", code, &stderr, cli.ExitServer, want)
 	}
 }
 
@@ -295,7 +297,7 @@ func TestImportIsBounded(t *testing.T) {
 		run := im.start(t.Context(), entries, input.count.Load)
 		synctest.Wait()
 		if n := s.inFlight.Load(); n != maxInFlight {
-			t.Errorf("%d batches under way", n)
+			t.Errorf("%d batches under way, want %v", n, maxInFlight)
 		}
 		if read := input.count.Load(); read > int64(len(urls((maxInFlight+1)*batchLines)))+linkfile.MaxLine {
 			t.Errorf("%d bytes read ahead", read)
@@ -307,7 +309,7 @@ func TestImportIsBounded(t *testing.T) {
 			batches++
 		}
 		if batches != 20 || !run.complete {
-			t.Errorf("%d batches, %+v", batches, run)
+			t.Errorf("%d batches, %+v; want batches = 20 and run.complete = true", batches, run)
 		}
 	})
 }
@@ -315,7 +317,7 @@ func TestImportIsBounded(t *testing.T) {
 func TestImportNotesArePrintable(t *testing.T) {
 	got := kgs.Run(t, "longurl,shortcode,a\x1b[2Jb\nhttp://a/,x,\n", "links", "import", "-", "--addr", newLinkAPI(t, healthy).url)
 	if strings.Contains(got.Stderr, "\x1b") || !strings.Contains(got.Stderr, "a?[2Jb") {
-		t.Errorf("%+v", got)
+		t.Errorf(`got %+v, want no %q and "a?[2Jb" in Stderr`, got, "\x1b")
 	}
 }
 
@@ -329,7 +331,7 @@ func TestImportReservedWords(t *testing.T) {
 	got := kgs.Run(t, "keyword,url\ndocs,http://a/\nv1,http://b/\nHealth,http://c/\n", "links", "import", "-", "--keep-codes", "--addr", url)
 	if strings.Count(got.Stderr, "invalid_alias") != 1 ||
 		!strings.Contains(got.Stderr, "3 short codes are reserved words: docs (line 2), v1 (line 3), Health (line 4)") {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want one invalid_alias and a summary of the 3 reserved words", got)
 	}
 }
 
@@ -337,8 +339,8 @@ func TestImportReservedWords(t *testing.T) {
 func TestImportForbidden(t *testing.T) {
 	url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(403, `{"status":403,"code":"forbidden","title":"Forbidden"}`)})
 	got := kgs.Run(t, "http://a/\n", "links", "import", "-", "--addr", url)
-	if got.Code != cli.ExitServer || !strings.Contains(got.Stderr, "once that is fixed, run it again") {
-		t.Errorf("%+v", got)
+	if want := "once that is fixed, run it again"; got.Code != cli.ExitServer || !strings.Contains(got.Stderr, want) {
+		t.Errorf("got %+v, want Code = %v and %q in Stderr", got, cli.ExitServer, want)
 	}
 }
 
@@ -349,7 +351,8 @@ func TestImportNothing(t *testing.T) {
 		if got := kgs.Run(t, file, "links", "import", "-", "--addr", s.url); got.Code != cli.ExitLocal ||
 			got.Stdout != "" ||
 			strings.Contains(got.Stderr, "again") {
-			t.Errorf("%q: %+v", file, got)
+			t.Errorf(`%q: got %+v; want Code = %v, no Stdout and no "again" in Stderr`,
+				file, got, cli.ExitLocal)
 		}
 	}
 }
@@ -359,8 +362,9 @@ func TestImportLateAccent(t *testing.T) {
 	s := newLinkAPI(t, healthy)
 	file := clitest.WriteFile(t, "url,title\n"+strings.Repeat("http://a/,A\n", 3*batchLines)+"http://b/,Caf\xe9\n")
 	got := kgs.Run(t, "", "links", "import", file, "--addr", s.url)
-	if got.Code != cli.ExitLocal || s.made() != 0 || !strings.Contains(got.Stderr, "line 3002 is not valid UTF-8") {
-		t.Errorf("%d links: %+v", s.made(), got)
+	if want := "line 3002 is not valid UTF-8"; got.Code != cli.ExitLocal || s.made() != 0 || !strings.Contains(got.Stderr, want) {
+		t.Errorf("%d links: %+v; want got.Code = %v, s.made() = 0 and %q in got.Stderr",
+			s.made(), got, cli.ExitLocal, want)
 	}
 }
 
@@ -373,19 +377,21 @@ func TestImportOfPasswords(t *testing.T) {
 		}
 		b, err := (&importer{keys: linkfile.NewRowKeys("", 0)}).readBatch(file)
 		if err != nil && err != io.EOF {
-			t.Fatal(err)
+			t.Fatalf("got %v, want no error or io.EOF", err)
 		}
 		return b.rows
 	}
 	many, other := read("url,password\n"+strings.Repeat("https://a.example/,one\n", 40)), read(`{"url":"https://a.example/","password":"two"}`)
 	if len(many) != client.MaxBatchPasswords || many[0].Link.Password != "one" || other[0].Link.Password != "two" {
-		t.Errorf("a batch of %d rows: %+v; %+v", len(many), many[0], other)
+		t.Errorf(`a batch of %d rows: %+v; %+v; want len(many) = %v, many[0].Link.Password = "one" and other[0].Link.Password = "two"`,
+			len(many), many[0], other, client.MaxBatchPasswords)
 	}
-	if many[0].Link.IdempotencyKey != other[0].Link.IdempotencyKey {
-		t.Error("the idempotency key depends on the password")
+	if want := other[0].Link.IdempotencyKey; many[0].Link.IdempotencyKey != want {
+		t.Errorf("the idempotency key depends on the password: many[0].Link.IdempotencyKey = %q, want %q",
+			many[0].Link.IdempotencyKey, want)
 	}
 	if kutt := read("address,target,password\nabc,https://a.example/,$2a$12$abc\n")[0].Link; kutt.PasswordHash != "$2a$12$abc" || kutt.Password != "" {
-		t.Errorf("%+v", kutt)
+		t.Errorf(`got %+v, want PasswordHash = "$2a$12$abc" and no Password`, kutt)
 	}
 	for _, text := range []string{
 		`{"url":"https://a.example/","has_password":true}`,
@@ -414,6 +420,6 @@ func TestImportHalvesWhatAProxyRefuses(t *testing.T) {
 	if clitest.Column(got.Stdout, 1) != urls(50) ||
 		s.made() != 50 ||
 		!strings.Contains(got.Stderr, "line 51: HTTP status 413") {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v and %d links, want 50 links and status 413 for line 51", got, s.made())
 	}
 }

@@ -36,7 +36,8 @@ func TestImportAsksOnATerminal(t *testing.T) {
 		args := []string{"links", "import", clitest.WriteFile(t, c.file), "--addr", api.url}
 		kgs.RunIO(t.Context(), append(args, strings.Fields(c.flags)...), s.TTY, s.TTY, s.TTY)
 		if text := s.Close(); !strings.Contains(text, c.want) || api.made() != c.links {
-			t.Errorf("%+v: got %d links, %q", c, api.made(), text)
+			t.Errorf("%+v: got %d links, %q; want %d and %q in text",
+				c, api.made(), text, c.links, c.want)
 		}
 	}
 }

@@ -33,16 +33,17 @@ func TestImportKeepsOldRejects(t *testing.T) {
 			}
 			got := kgs.Run(t, tt.rows, "links", "import", "-", "--rejects", path, "--timeout", tt.timeout, "--addr", newLinkAPI(t, tt.fault).url)
 			if strings.Contains(got.Stderr, "no answer yet, retrying for "+tt.timeout) != (tt.fault(1) != "") {
-				t.Error(got.Stderr)
+				t.Errorf("got %q, want a note about retrying: %t", got.Stderr, tt.fault(1) != "")
 			}
 			file, _ := os.ReadFile(path)
 			older, _ := os.ReadFile(path + ".1")
 			kept, _ := os.ReadFile(path + ".2")
 			if string(file) != tt.file || string(older) != "older" || string(kept) != tt.kept {
-				t.Errorf("%q, %q and %q", file, older, kept)
+				t.Errorf(`%q, %q and %q; want %q, "older" and %q`,
+					file, older, kept, tt.file, tt.kept)
 			}
 			if strings.Contains(got.Stderr, "is now in "+path+".2") != (tt.kept != "") {
-				t.Error(got.Stderr)
+				t.Errorf("got %q, want a note about %s.2: %t", got.Stderr, path, tt.kept != "")
 			}
 		})
 	}
@@ -109,9 +110,11 @@ func TestImportRejects(t *testing.T) {
 				withoutLines(again) != withoutLines(tt.rejects) && tt.bad != long {
 				t.Errorf("again %+v\nrejected %q\nwant     %q", got, again, tt.rejects)
 			}
-			if got, again := imports(clitest.WriteFile(t, strings.ReplaceAll(rejected, tt.bad, tt.good)), "3"); !strings.Contains(got.Stdout, "\thttp://b/\n") ||
+			want := "\thttp://b/\n"
+			if got, again := imports(clitest.WriteFile(t, strings.ReplaceAll(rejected, tt.bad, tt.good)), "3"); !strings.Contains(got.Stdout, want) ||
 				strings.Contains(again, tt.good) {
-				t.Errorf("corrected %+v\nrejected %q", got, again)
+				t.Errorf("corrected %+v, want %q in got.Stdout and no %q in again\nrejected %q",
+					got, want, tt.good, again)
 			}
 		})
 	}
@@ -119,7 +122,8 @@ func TestImportRejects(t *testing.T) {
 		rejects := filepath.Join(t.TempDir(), "r")
 		got := kgs.Run(t, "http://a/\n", "links", "import", "-", "--rejects", rejects, "--addr", newLinkAPI(t, healthy).url)
 		if _, err := os.Stat(rejects); got.Code != cli.ExitOK || !os.IsNotExist(err) {
-			t.Errorf("%+v, %v", got, err)
+			t.Errorf("got %+v, %v; want Code = %v and os.IsNotExist(err) = true",
+				got, err, cli.ExitOK)
 		}
 	})
 	t.Run("many", func(t *testing.T) {
@@ -129,14 +133,16 @@ func TestImportRejects(t *testing.T) {
 		if strings.Count(got.Stderr, "invalid_url") != maxShown ||
 			strings.Count(string(text), "invalid_url") != maxShown+2 ||
 			!strings.Contains(got.Stderr, "further refused rows are only in "+rejects) {
-			t.Errorf("%+v\n%s", got, text)
+			t.Errorf("got %+v, want %d refused rows there, a pointer to the file, and %d rows in:\n%s",
+				got, maxShown, maxShown+2, text)
 		}
 	})
 	t.Run("the input", func(t *testing.T) {
 		file := clitest.WriteFile(t, "http://a/\n")
 		got := kgs.Run(t, "", "links", "import", file, "--rejects", file)
 		if text, _ := os.ReadFile(file); got.Code != cli.ExitLocal || string(text) != "http://a/\n" {
-			t.Errorf("%+v, %q", got, text)
+			t.Errorf("got %+v, %q; want got.Code = %v and text = %q",
+				got, text, cli.ExitLocal, "http://a/\n")
 		}
 	})
 }

@@ -48,7 +48,7 @@ func TestImportGivesUp(t *testing.T) {
 		session := &remote.Session{Client: c, Cmd: &cobra.Command{}, Out: cli.Output{W: io.Discard}, Stderr: &stderr}
 		err = importFile(t.Context(), session, strings.NewReader(urls(30*batchLines)), -1, options{salt: "salt", timeout: 400 * time.Millisecond})
 		if err == nil || cli.IsLocal(err) || s.made() != batchLines {
-			t.Fatalf("%d created: %v", s.made(), err)
+			t.Fatalf("%d created, %v; want %d and an error of the server", s.made(), err, batchLines)
 		}
 		clitest.CheckContains(t, err.Error(), "were not tried", "run it again with --idempotency-key salt")
 		clitest.CheckContains(t, stderr.String(), "no answer yet, retrying for 400ms: ", "000 failed: gave up: ", "no_leader")

@@ -58,7 +58,7 @@ func TestUsageErrors(t *testing.T) {
 		got := kgs.Run(t, "", strings.Split(line, " ")...)
 		clitest.CheckOneLine(t, got.Stderr, want)
 		if got.Code != cli.ExitLocal || got.Stdout != "" {
-			t.Errorf("%s: %+v", line, got)
+			t.Errorf("%s: got %+v, want Code = %v and no Stdout", line, got, cli.ExitLocal)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestUsageErrors(t *testing.T) {
 func TestFormats(t *testing.T) {
 	for flags, want := range map[string]string{"": "key  <a>\n", "--json": `["<a>"]` + "\n", "b -o json": `["<a>","b"]` + "\n"} {
 		if got := kgs.Run(t, "", strings.Fields("keys get <a> "+flags)...); got != (clitest.Result{Stdout: want}) {
-			t.Errorf("%s: %+v", flags, got)
+			t.Errorf("%s: got %+v, want %+v", flags, got, clitest.Result{Stdout: want})
 		}
 	}
 }

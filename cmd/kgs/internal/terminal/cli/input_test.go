@@ -34,7 +34,8 @@ func TestReadSecret(t *testing.T) {
 		for _, path := range []string{"-", clitest.WriteFile(t, tt.content)} {
 			text, err := cli.ReadSecret(reading(t.Context(), strings.NewReader(tt.content)), path)
 			if text != tt.text || (err == nil) != (tt.fault == "") || !strings.Contains(fmt.Sprint(err), tt.fault) {
-				t.Errorf("%.20q in %s: %.20q, %v", tt.content, path, text, err)
+				t.Errorf("%.20q in %s: got %.20q, %v; want %.20q and the fault %q",
+					tt.content, path, text, err, tt.text, tt.fault)
 			}
 		}
 	}
@@ -47,7 +48,7 @@ func TestWaitForInputEndsWithTheCommand(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		time.AfterFunc(time.Hour, interrupt)
 		if _, err := cli.ReadSecret(reading(ctx, silent), "-"); fmt.Sprint(err) != "interrupted" {
-			t.Error(err)
+			t.Errorf(`got %v, want the error "interrupted"`, err)
 		}
 		if cli.ReadYes(ctx, silent) {
 			t.Error("an interruption is a yes")
@@ -58,7 +59,7 @@ func TestWaitForInputEndsWithTheCommand(t *testing.T) {
 func TestReadYes(t *testing.T) {
 	for typed, want := range map[string]bool{"y\n": true, " YES\r\n": true, "yes": true, "": false, "\ny\n": false, "yes but\n": false} {
 		if got := cli.ReadYes(t.Context(), strings.NewReader(typed)); got != want {
-			t.Errorf("%q: %t", typed, got)
+			t.Errorf("%q: got %t, want %t", typed, got, want)
 		}
 	}
 }

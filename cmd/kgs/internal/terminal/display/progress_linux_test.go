@@ -17,6 +17,6 @@ func TestProgressDoesNotOverwriteAQuestion(t *testing.T) {
 	s.TTY.WriteString("[y/N] ")
 	time.Sleep(300 * time.Millisecond) // by default, the library redraws every 100 ms
 	if text := s.Close(); !strings.Contains(text, "counting") || !strings.HasSuffix(text, "[y/N] ") {
-		t.Errorf("%q", text)
+		t.Errorf(`got %q, want "counting" in it and the suffix "[y/N] "`, text)
 	}
 }

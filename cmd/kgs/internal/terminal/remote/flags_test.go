@@ -59,14 +59,14 @@ func TestTokenFaults(t *testing.T) {
 		t.Run(tt.want, func(t *testing.T) {
 			t.Setenv(tt.variable, tt.value)
 			if got := kgs.Run(t, "", "list"); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, tt.want) {
-				t.Errorf("%+v", got)
+				t.Errorf("got %+v, want Code = %v and %q in Stderr", got, cli.ExitLocal, tt.want)
 			}
 		})
 	}
 	unknown := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
 	t.Setenv("KGS_TOKEN_FILE", clitest.WriteFile(t, "old"))
-	if got := kgs.Run(t, "", "list", "--addr", unknown); !strings.Contains(got.Stderr, "set another one with KGS_TOKEN_FILE") {
-		t.Errorf("%+v", got)
+	if got, want := kgs.Run(t, "", "list", "--addr", unknown), "set another one with KGS_TOKEN_FILE"; !strings.Contains(got.Stderr, want) {
+		t.Errorf("got %+v, want %q in Stderr", got, want)
 	}
 }
 
@@ -79,11 +79,11 @@ func TestAddresses(t *testing.T) {
 
 	t.Setenv("KGS_ADDR", absent+", "+strings.TrimPrefix(here, "http://"))
 	if got := kgs.Run(t, "", list...); got.Code != cli.ExitOK {
-		t.Errorf("with KGS_ADDR: %+v", got)
+		t.Errorf("with KGS_ADDR: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	t.Setenv("KGS_ADDR", absent)
 	if got := kgs.Run(t, "", append(list, "--addr", here)...); got.Code != cli.ExitOK {
-		t.Errorf("--addr over KGS_ADDR: %+v", got)
+		t.Errorf("--addr over KGS_ADDR: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 }
 
@@ -96,20 +96,20 @@ func TestToken(t *testing.T) {
 	t.Setenv("KGS_TOKEN", "env")
 	kgs.Run(t, "", "list", "--addr", here)
 	if got != "Bearer env" {
-		t.Errorf("with KGS_TOKEN: %q", got)
+		t.Errorf(`with KGS_TOKEN: got %q, want "Bearer env"`, got)
 	}
 	kgs.Run(t, "", "list", "--addr", here, "--token", "flag")
 	if got != "Bearer flag" {
-		t.Errorf("with --token: %q", got)
+		t.Errorf(`with --token: got %q, want "Bearer flag"`, got)
 	}
 	t.Setenv("KGS_TOKEN", "file\r\n")
 	kgs.Run(t, "", "list", "--addr", here)
 	if got != "Bearer file" {
-		t.Errorf("with the end of a line: %q", got)
+		t.Errorf(`with the end of a line: got %q, want "Bearer file"`, got)
 	}
 	t.Setenv("KGS_TOKEN", "a\rb")
 	if refused := kgs.Run(t, "", "list", "--addr", here); refused.Code != cli.ExitLocal {
-		t.Errorf("%+v", refused)
+		t.Errorf("got %+v, want Code = %v", refused, cli.ExitLocal)
 	}
 }
 
@@ -130,12 +130,13 @@ func TestClientCA(t *testing.T) {
 	host := strings.TrimPrefix(server.URL, "https://")
 	for _, addr := range []string{server.URL, host} {
 		if got := kgs.Run(t, "", "take", "--ca", ca, "--addr", addr); got.Code != cli.ExitOK || got.Stdout != "aB3xZ9\n" {
-			t.Errorf("%s: %+v", addr, got)
+			t.Errorf("%s: got %+v, want Code = %v and Stdout = %q",
+				addr, got, cli.ExitOK, "aB3xZ9\n")
 		}
 	}
 	t.Setenv("KGS_CA", ca)
 	if got := kgs.Run(t, "", "take", "--addr", host); got.Code != cli.ExitOK {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Code = %v", got, cli.ExitOK)
 	}
 	t.Setenv("KGS_CA", "")
 	for _, tt := range []struct{ addr, ca, want string }{
@@ -151,7 +152,7 @@ func TestClientCA(t *testing.T) {
 		}
 		got := kgs.Run(t, "", args...)
 		if got.Code == cli.ExitOK || got.Stdout != "" {
-			t.Errorf("%+v", got)
+			t.Errorf("got %+v, want Code != %v and no Stdout", got, cli.ExitOK)
 		}
 		clitest.CheckOneLine(t, got.Stderr, tt.want)
 	}
@@ -164,7 +165,7 @@ func TestRefusalsNameTheToken(t *testing.T) {
 			`{"code":"`+code+`","title":"T","detail":"D"}`)})
 		got := kgs.Run(t, "", "take", "--addr", url)
 		if got.Code != cli.ExitServer {
-			t.Errorf("%+v", got)
+			t.Errorf("got %+v, want Code = %v", got, cli.ExitServer)
 		}
 		clitest.CheckOneLine(t, got.Stderr, code, "--token or KGS_TOKEN")
 	}
@@ -176,11 +177,12 @@ func TestCommaInAPasswordIsHidden(t *testing.T) {
 	for _, password := range []string{"secret,secret", "secret,secret,x:secret"} {
 		got := kgs.Run(t, "", "list", "--addr", "http://u:"+password+"@"+host)
 		if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "%2C") || strings.Contains(got.Stderr, "secret") {
-			t.Errorf("%s: %+v", password, got)
+			t.Errorf(`%s: got %+v; want Code = %v, "%%2C" and no "secret" in Stderr`,
+				password, got, cli.ExitLocal)
 		}
 	}
 	if got := kgs.Run(t, "", "list", "--addr", "u:a%2Cb@"+host+",u:c@"+host); got.Code != cli.ExitOK {
-		t.Errorf("two addresses with passwords: %+v", got)
+		t.Errorf("two addresses with passwords: got %+v, want Code = %v", got, cli.ExitOK)
 	}
 }
 
@@ -189,7 +191,7 @@ func TestAddressWithoutAHost(t *testing.T) {
 	for addr, notes := range map[string]int{url: 0, url[strings.LastIndex(url, ":"):]: 1} {
 		got := kgs.Run(t, "", "list", "--addr", addr)
 		if got.Code != cli.ExitOK || strings.Count(got.Stderr, "means this machine\n") != notes {
-			t.Errorf("%s: %+v", addr, got)
+			t.Errorf("%s: got %+v, want success and %d notes about this machine", addr, got, notes)
 		}
 	}
 }

@@ -50,7 +50,8 @@ func TestShortURLsAsKeys(t *testing.T) {
 			(got.Code == cli.ExitLocal) != (tt.keys == "") ||
 			!strings.Contains(got.Stderr, tt.stderr) ||
 			tt.stderr == "" && got.Stderr != "" {
-			t.Errorf("%s: %+v", tt.line, got)
+			t.Errorf("%s: got %+v, want Stdout = %q and %q in Stderr",
+				tt.line, got, tt.keys, tt.stderr)
 		}
 	}
 }

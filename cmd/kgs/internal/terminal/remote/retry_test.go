@@ -76,7 +76,7 @@ func TestProbeGivesUp(t *testing.T) {
 		began := time.Now()
 		err := remote.CheckReady(t.Context(), &http.Client{Transport: silentNode{}}, "http://n1", 7*time.Second)
 		if took := time.Since(began); !errors.Is(err, context.DeadlineExceeded) || took != 7*time.Second {
-			t.Errorf("%v after %v", err, took)
+			t.Errorf("%v after %v; want %v and context.DeadlineExceeded", err, took, 7*time.Second)
 		}
 	})
 }

@@ -120,7 +120,7 @@ func TestSettingsFaults(t *testing.T) {
 	}
 	if _, _, err := apply(t, "", "--config", "missing"); !errors.Is(err, fs.ErrNotExist) ||
 		!strings.Contains(err.Error(), "configuration file") {
-		t.Errorf("missing file: %v", err)
+		t.Errorf("missing file: got %v, want ErrNotExist with %q", err, "configuration file")
 	}
 }
 
@@ -128,7 +128,7 @@ func TestSettingsFaults(t *testing.T) {
 func TestEmptySettingsFile(t *testing.T) {
 	for _, content := range []string{"", "# node-id: n1\n", "{}", "---\n# node-id: n1\n", "{}\n---\n"} {
 		if _, from, err := apply(t, content); err != nil || len(from) != 1 { // the file itself is a setting
-			t.Errorf("%q: %v, %v", content, from, err)
+			t.Errorf("%q: got %v, %v; want len(from) = 1 and no error", content, from, err)
 		}
 	}
 }
@@ -159,9 +159,10 @@ func TestExplain(t *testing.T) {
 	t.Setenv("KGS_LOG_LEVEL", "error")
 	_, from, _ := apply(t, "\nelection: 1s", "--node-id", "n1")
 	cause := errors.New("--node-id, --log-level, --election: not --insecure")
+	want := "--node-id, KGS_LOG_LEVEL, election (kgs.yaml:2): not --insecure"
 	if err := from.Explain(cause); !errors.Is(err, cause) ||
-		err.Error() != "--node-id, KGS_LOG_LEVEL, election (kgs.yaml:2): not --insecure" {
-		t.Error(err)
+		err.Error() != want {
+		t.Errorf("got %v, want %v and the error %q", err, cause, want)
 	}
 }
 

@@ -95,8 +95,9 @@ func TestSettings(t *testing.T) {
 	book := withRows(xlsxtest.Rows(`<c s="1"><v>44956</v></c><c><f>A9</f><v>0</v></c>`))
 	book.Settings = `<workbookPr date1904="true"/><calcPr fullCalcOnLoad="1"/>` +
 		`<extLst><ext><x15:workbookPr chartTrackingRefBase="1"/></ext></extLst>` // as Excel adds
-	if got, err := read(book.File()); got != "1: 2027-01-31 (converted)|=A9 (uncomputed)" {
-		t.Error(got, err)
+	want := "1: 2027-01-31 (converted)|=A9 (uncomputed)"
+	if got, err := read(book.File()); got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
 
@@ -115,7 +116,7 @@ func TestHyperlinksAndMergedCells(t *testing.T) {
 5: d|other
 9: |1`
 	if got, err := read(book.File()); got != want {
-		t.Errorf("%s\n%v", got, err)
+		t.Errorf("got %s, want %q\n%v", got, want, err)
 	}
 }
 
@@ -164,8 +165,9 @@ func TestRefusals(t *testing.T) {
 // A formula without a text is a shared one only if it has a number.
 func TestEmptyFormula(t *testing.T) {
 	book := withRows(xlsxtest.Rows(`<c><f>HYPERLINK("https://a/",1)</f><v>1</v></c>`, `<c><f ca="1"/><v>2</v></c>`))
-	if got, err := read(book.File()); got != "1: 1>https://a/\n2: 2" {
-		t.Error(got, err)
+	want := "1: 1>https://a/\n2: 2"
+	if got, err := read(book.File()); got != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
 
@@ -179,8 +181,8 @@ func TestKeptMemoryIsLimited(t *testing.T) {
 	}
 	w.kept = maxKept - 1000
 	for _, err := range []error{w.Sheets[0].Scan(func(Row) {}), w.readStrings("xl/sharedstrings.xml")} {
-		if err == nil || !strings.Contains(err.Error(), "64 MiB of texts") {
-			t.Error(err)
+		if want := "64 MiB of texts"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
 }
@@ -197,7 +199,8 @@ func TestStringsAreAllocatedOnce(t *testing.T) {
 	err = w.readStrings("xl/sharedstrings.xml")
 	runtime.ReadMemStats(&after)
 	if got := after.TotalAlloc - before.TotalAlloc; err != nil || got > 3*uint64(len(book.Strings)) {
-		t.Errorf("%d bytes for %d, %v", got, len(book.Strings), err)
+		t.Errorf("%d bytes for %d, %v; want at most %d and no error",
+			got, len(book.Strings), err, 3*uint64(len(book.Strings)))
 	}
 }
 
