@@ -55,15 +55,21 @@ func (e *UnknownOutcomeError) Error() string {
 // Unwrap makes the error an fsm.ErrOutcomeUnknown.
 func (e *UnknownOutcomeError) Unwrap() error { return fsm.ErrOutcomeUnknown }
 
-// UnknownOutcome returns the error for a command that may be in the log.
+// UnknownOutcome returns the error for a command that may be in the log. The command must have
+// a request id.
 func UnknownOutcome(cmd *pb.Command) error {
-	return &UnknownOutcomeError{fmt.Sprintf("%016x-%d", cmd.Request.Session, cmd.Request.Seq)}
+	id := fmt.Sprintf("%016x-%d", cmd.Request.Session, cmd.Request.Seq)
+	return &UnknownOutcomeError{Request: id}
 }
 
 // Retryable reports whether another attempt, perhaps at another leader, can succeed.
 func Retryable(err error) bool {
-	return errors.Is(err, ErrNotLeader) || errors.Is(err, ErrNoLeader) || errors.Is(err, fsm.ErrOutcomeUnknown) ||
-		errors.Is(err, rpc.ErrNotSent) || errors.Is(err, rpc.ErrNoAnswer) || errors.Is(err, ErrStopped)
+	return errors.Is(err, ErrNotLeader) ||
+		errors.Is(err, ErrNoLeader) ||
+		errors.Is(err, fsm.ErrOutcomeUnknown) ||
+		errors.Is(err, rpc.ErrNotSent) ||
+		errors.Is(err, rpc.ErrNoAnswer) ||
+		errors.Is(err, ErrStopped)
 }
 
 // MaybeDone reports whether the attempt may have succeeded although it returned an error.
@@ -79,7 +85,8 @@ func FromRaft(err error) error {
 		return ErrNotLeader
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return ErrBusy
-	default: // leadership lost, shutdown, a failed log write
+	default:
+		// Leadership was lost, raft has shut down, or a write to the log has failed.
 		return fsm.ErrOutcomeUnknown
 	}
 }

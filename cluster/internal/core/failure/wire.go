@@ -10,7 +10,7 @@ import (
 )
 
 // wireErrors are the errors that errors.Is still matches after an RPC. The index is the code on
-// the wire.
+// the wire. Nodes of different releases exchange these codes, so a code must never change.
 var wireErrors = []error{
 	1:  ErrNotLeader,
 	2:  fsm.ErrOutcomeUnknown,
@@ -35,7 +35,7 @@ var wireErrors = []error{
 	21: fsm.ErrNodeBarred,
 }
 
-// Code returns the code of an error, or 0 if it has none.
+// Code returns the number that identifies err in an RPC, or 0 if it has none.
 func Code(err error) uint16 {
 	for code, sentinel := range wireErrors {
 		if code > 0 && errors.Is(err, sentinel) {
@@ -45,15 +45,16 @@ func Code(err error) uint16 {
 	return 0
 }
 
-// FromCode reverses Code. detail is the text of the remote error.
+// FromCode reverses Code. detail is the text of the remote error. An unknown code, such as one
+// of a newer release, gives an error that has only the text.
 func FromCode(code uint16, detail string) error {
 	if code == 0 || int(code) >= len(wireErrors) {
 		return errors.New(detail)
 	}
-	return &wireError{wireErrors[code], detail}
+	return &wireError{sentinel: wireErrors[code], detail: detail}
 }
 
-// wireError is a sentinel with the text it had on the other side.
+// wireError is one of wireErrors, with the text that it had on the other node.
 type wireError struct {
 	sentinel error
 	detail   string
@@ -75,15 +76,22 @@ type RemoteError struct {
 func (e *RemoteError) Error() string { return e.Detail }
 func (e *RemoteError) Unwrap() error { return FromCode(uint16(e.Code), e.Detail) }
 
-// Encode returns the error as the payload of an RPC's answer.
+// codeBytes is the size of the code at the start of an encoded error.
+const codeBytes = 2
+
+// Encode returns the error as the payload of an RPC's answer: its code, and then its text.
 func Encode(err error) []byte {
-	return append(binary.BigEndian.AppendUint16(nil, Code(err)), err.Error()...)
+	payload := binary.BigEndian.AppendUint16(nil, Code(err))
+	return append(payload, err.Error()...)
 }
 
 // Decode reverses Encode. It returns a *RemoteError.
 func Decode(payload []byte) error {
-	if len(payload) < 2 {
+	if len(payload) < codeBytes {
 		return &RemoteError{Detail: "malformed error"}
 	}
-	return &RemoteError{Code: ErrorCode(binary.BigEndian.Uint16(payload)), Detail: string(payload[2:])}
+	return &RemoteError{
+		Code:   ErrorCode(binary.BigEndian.Uint16(payload)),
+		Detail: string(payload[codeBytes:]),
+	}
 }

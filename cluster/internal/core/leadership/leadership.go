@@ -2,10 +2,15 @@
 // leader's work. It owns the term in which the node serves, and the pause. It writes nothing to
 // the log but barriers.
 //
-// Winning the election is not enough. Raft reports a new leader before that node has applied
+// A node is elected when raft says that it leads. It serves when it also answers requests as
+// the leader. The two differ, because raft reports a new leader before that node has applied
 // the entries of earlier terms, so it might answer from an old state. The node serves only
-// after a barrier in its own term. It stops serving, and closes its key buffers, before
-// anything else happens at the end of the term.
+// after a barrier in its own term: an empty log entry that is applied after all earlier ones.
+// At the end of the term, it stops serving and closes its key buffers before anything else.
+//
+// A serving leader can be paused: it issues no keys and accepts no writes, for example while it
+// transfers leadership. It resigns if it is too unhealthy to serve, and it is deposed when raft
+// no longer leads, for whatever reason.
 package leadership
 
 import (
@@ -37,24 +42,24 @@ type Leadership struct {
 	raft    *raft.Raft
 	futures *await.Futures
 	log     hclog.Logger
-	fail    func(error)
+	fail    func(error) // stops the node
 	losses  *losses
 
 	notify       chan bool            // raft reports that it won or lost leadership
 	restart      chan uint64          // see Restart
 	termContexts chan context.Context // see Await
 
-	servingTerm atomic.Uint64 // the term in which this node serves, or 0
-	resigned    atomic.Uint64 // the last term in which Resign was called
-	paused      atomic.Bool
-	last        atomic.Pointer[servedTerm]
-	retired     atomic.Pointer[servedTerm] // the last term for which Work.Deposed is done
+	servingTerm  atomic.Uint64 // the term in which this node serves, or 0
+	resignedTerm atomic.Uint64 // the last term in which Resign was called
+	paused       atomic.Bool
+	lastServed   atomic.Pointer[servedTerm] // the last term in which this node began to serve
+	lastRetired  atomic.Pointer[servedTerm] // the last term for which Work.Deposed is done
 }
 
 // servedTerm is a term in which this node has begun to serve.
 type servedTerm struct {
 	number uint64
-	ended  <-chan struct{}
+	ended  <-chan struct{} // closed when the node stops serving, or closes
 }
 
 // New returns the leadership of a node that closes with ctx. It calls fail if the node cannot
@@ -83,7 +88,8 @@ func (l *Leadership) Attach(r *raft.Raft) { l.raft = r }
 
 // Leading returns the term in which this node serves as the leader, or failure.ErrNotLeader.
 func (l *Leadership) Leading() (term uint64, err error) {
-	if term = l.servingTerm.Load(); term == 0 {
+	term = l.servingTerm.Load()
+	if term == 0 {
 		return 0, failure.ErrNotLeader
 	}
 	return term, nil
@@ -125,20 +131,20 @@ func (l *Leadership) Restart(term uint64) {
 // barrier in the term: with the longest log, it might have to win the next election.
 func (l *Leadership) Resign(term uint64, why *Reason) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
-	l.resigned.Store(term)
-	l.losses.pending.Store(why)
+	l.resignedTerm.Store(term)
+	l.losses.nextReason.Store(why)
 	l.Restart(term)
 }
 
 // HasResigned reports whether Resign was called for the term.
-func (l *Leadership) HasResigned(term uint64) bool { return l.resigned.Load() == term }
+func (l *Leadership) HasResigned(term uint64) bool { return l.resignedTerm.Load() == term }
 
 // Await waits until this node serves. It returns a context that ends with the term, or at a
 // Restart.
 func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	select {
-	case term := <-l.termContexts:
-		return term, nil
+	case termCtx := <-l.termContexts:
+		return termCtx, nil
 	case <-l.ctx.Done():
 		return nil, failure.ErrStopped
 	case <-ctx.Done():
@@ -149,15 +155,17 @@ func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 // AwaitEnd waits until this node has noticed that raft no longer leads in the term. Until then,
 // it would still report that it leads.
 func (l *Leadership) AwaitEnd(term uint64) {
-	if last := l.last.Load(); last != nil && last.number == term {
-		<-last.ended // also when the node closes
+	served := l.lastServed.Load()
+	if served != nil && served.number == term {
+		<-served.ended
 	}
 }
 
 // AwaitRetired waits until Work.Deposed is done with the last term that this node has served,
 // or ctx ends.
 func (l *Leadership) AwaitRetired(ctx context.Context) {
-	for last := l.last.Load(); l.retired.Load() != last && ctx.Err() == nil; {
+	served := l.lastServed.Load()
+	for l.lastRetired.Load() != served && ctx.Err() == nil {
 		await.Sleep(ctx, 10*time.Millisecond)
 	}
 }
@@ -179,12 +187,14 @@ func (l *Leadership) AwaitCommit(ctx context.Context) error {
 	defer cancel()
 
 	for ctx.Err() == nil && time.Now().Before(deadline) {
-		if err := l.barrier(ctx, time.Second); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+		err := l.barrier(ctx, time.Second)
+		if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			return err
 		}
 		await.Sleep(ctx, 100*time.Millisecond)
 	}
 
+	// A node that is closing anyway has not failed.
 	if l.ctx.Err() == nil {
 		l.fail(ErrStuck)
 	}
@@ -192,7 +202,7 @@ func (l *Leadership) AwaitCommit(ctx context.Context) error {
 }
 
 // barrier returns when this node has applied everything that is in its log now, or ctx ends.
-// timeout only limits the wait for space in raft's queue.
-func (l *Leadership) barrier(ctx context.Context, timeout time.Duration) error {
-	return l.futures.AwaitUntil(ctx, func() raft.Future { return l.raft.Barrier(timeout) })
+// enqueueTimeout only limits the wait for space in raft's queue.
+func (l *Leadership) barrier(ctx context.Context, enqueueTimeout time.Duration) error {
+	return l.futures.AwaitUntil(ctx, func() raft.Future { return l.raft.Barrier(enqueueTimeout) })
 }

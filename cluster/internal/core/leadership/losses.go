@@ -9,51 +9,87 @@ import (
 )
 
 // Reason is why a leader became a follower.
-type Reason struct{ label, detail string }
+type Reason struct {
+	label  string // for the metric; several reasons may share one
+	detail string // for the operator who reads the log
+}
 
+// The reasons for which raft steps down.
 var (
-	byTransfer   = &Reason{label: "transfer"}
-	byNoQuorum   = &Reason{"no_quorum", "no majority answered within --heartbeat: the other nodes are down, cut off or slow, or this one was paused"}
-	byLogWrite   = &Reason{"log_write", "this node could not write to its raft log; check its disk"}
-	byHigherTerm = &Reason{"higher_term", "another node started an election, usually because this node's heartbeats were late"}
+	byTransfer = &Reason{label: "transfer"}
+	byNoQuorum = &Reason{
+		label:  "no_quorum",
+		detail: "no majority answered within --heartbeat: the other nodes are down, cut off or slow, or this one was paused",
+	}
+	byLogWrite = &Reason{
+		label:  "log_write",
+		detail: "this node could not write to its raft log; check its disk",
+	}
+	byHigherTerm = &Reason{
+		label:  "higher_term",
+		detail: "another node started an election, usually because this node's heartbeats were late",
+	}
 )
 
 // The reasons to resign.
 var (
-	Stuck       = &Reason{"stalled", "this node did not apply its log in time, and left leadership to a healthy one; check its disk"}
-	SlowDisk    = &Reason{byLogWrite.label, "this node writes its raft log much more slowly than the other voters; check its disk"}
-	Undelivered = &Reason{Stuck.label, "this node's entries did not reach the other voters; check its network and the MTU"}
+	Stuck = &Reason{
+		label:  "stalled",
+		detail: "this node did not apply its log in time, and left leadership to a healthy one; check its disk",
+	}
+	SlowDisk = &Reason{
+		label:  byLogWrite.label,
+		detail: "this node writes its raft log much more slowly than the other voters; check its disk",
+	}
+	Undelivered = &Reason{
+		label:  Stuck.label,
+		detail: "this node's entries did not reach the other voters; check its network and the MTU",
+	}
 )
 
-// losses counts and explains each loss of leadership, even if the same node wins the next election.
+// losses counts and explains each loss of leadership, even if the same node wins the next
+// election. Raft reports a loss without its reason, so whoever foresees one stores the reason
+// in advance.
 type losses struct {
-	log     hclog.Logger
-	counts  *prometheus.CounterVec
-	pending atomic.Pointer[Reason] // the reason for the next loss; nil means byHigherTerm
+	log        hclog.Logger
+	counts     *prometheus.CounterVec
+	nextReason atomic.Pointer[Reason] // nil means byHigherTerm, which nobody foresees
 }
 
 func newLosses(log hclog.Logger) *losses {
-	s := &losses{log: log, counts: prometheus.NewCounterVec(prometheus.CounterOpts{
+	counts := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "kgs_leadership_lost_total",
 		Help: "Times this node stopped leading, even if it won the next election: planned (transfer), or because of no_quorum, log_write, stalled or higher_term.",
-	}, []string{"reason"})}
-	for _, why := range []*Reason{byTransfer, byNoQuorum, byLogWrite, Stuck, byHigherTerm} {
-		s.counts.WithLabelValues(why.label)
+	}, []string{"reason"})
+
+	// Each series starts at 0, so that its first increase is visible.
+	for _, reason := range []*Reason{byTransfer, byNoQuorum, byLogWrite, Stuck, byHigherTerm} {
+		counts.WithLabelValues(reason.label)
 	}
-	return s
+	return &losses{log: log, counts: counts}
 }
 
-// record counts and logs a loss of leadership.
-func (s *losses) record() {
-	why := s.pending.Swap(nil)
-	if why == nil {
-		why = byHigherTerm
+// record counts and logs a loss of leadership, and clears the stored reason.
+func (l *losses) record() {
+	reason := l.nextReason.Swap(nil)
+	if reason == nil {
+		reason = byHigherTerm
 	}
-	s.counts.WithLabelValues(why.label).Inc()
-	if why == byTransfer {
-		s.log.Info("leadership lost", "reason", why.label)
+
+	l.counts.WithLabelValues(reason.label).Inc()
+	if reason == byTransfer {
+		l.log.Info("leadership lost", "reason", reason.label)
 	} else {
-		s.log.Warn("leadership lost", "reason", why.label, "detail", why.detail)
+		l.log.Warn("leadership lost", "reason", reason.label, "detail", reason.detail)
+	}
+}
+
+// expectNoQuorum blames the next loss on a missing majority, unless a fault is already known.
+// After Resign, for example, the lost quorum is only a consequence.
+func (l *losses) expectNoQuorum() {
+	reason := l.nextReason.Load()
+	if reason == nil || reason == byTransfer {
+		l.nextReason.Store(byNoQuorum)
 	}
 }
 
@@ -64,23 +100,35 @@ type raftLogger struct {
 	losses *losses
 }
 
+// Warn passes raft's warning on, and notes if it announces a lost quorum or an election.
 func (l raftLogger) Warn(msg string, args ...any) {
 	switch msg {
 	case "failed to contact quorum of nodes, stepping down":
-		if why := l.losses.pending.Load(); why == nil || why == byTransfer { // after Resign, the lost quorum is only a consequence
-			l.losses.pending.Store(byNoQuorum)
-		}
+		l.losses.expectNoQuorum()
 	case "heartbeat timeout reached, starting election":
-		if len(args) > 0 && args[len(args)-1] != raft.ServerID("") { // at its start, a node has no leader to miss
-			l.losses.log.Warn("no heartbeat from the leader: starting an election", "leader", args[len(args)-1])
-		}
+		l.logMissedLeader(args)
 	}
 	l.Logger.Warn(msg, args...)
 }
 
+// logMissedLeader tells the operator whose heartbeats have stopped. args are those of raft's
+// warning, and end with the leader's id.
+func (l raftLogger) logMissedLeader(args []any) {
+	if len(args) == 0 {
+		return
+	}
+
+	// A node that has just started has no leader to miss.
+	leader := args[len(args)-1]
+	if leader != raft.ServerID("") {
+		l.losses.log.Warn("no heartbeat from the leader: starting an election", "leader", leader)
+	}
+}
+
+// Error passes raft's error on, and notes if it reports a failed write to the log.
 func (l raftLogger) Error(msg string, args ...any) {
 	if msg == "failed to commit logs" {
-		l.losses.pending.Store(byLogWrite)
+		l.losses.nextReason.Store(byLogWrite)
 	}
 	l.Logger.Error(msg, args...)
 }
@@ -88,9 +136,9 @@ func (l raftLogger) Error(msg string, args ...any) {
 // Collector returns the metric that counts losses of leadership by reason.
 func (l *Leadership) Collector() prometheus.Collector { return l.losses.counts }
 
-// ExpectTransfer makes the next loss of leadership count as planned, unless the caller calls
-// failed first.
+// ExpectTransfer makes the next loss of leadership count as planned. If the transfer fails, the
+// caller undoes that by calling failed.
 func (l *Leadership) ExpectTransfer() (failed func()) {
-	l.losses.pending.CompareAndSwap(nil, byTransfer)
-	return func() { l.losses.pending.CompareAndSwap(byTransfer, nil) }
+	l.losses.nextReason.CompareAndSwap(nil, byTransfer)
+	return func() { l.losses.nextReason.CompareAndSwap(byTransfer, nil) }
 }

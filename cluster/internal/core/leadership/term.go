@@ -40,73 +40,93 @@ const (
 
 // Run starts and stops the work as raft reports changes of leadership, until ctx ends. It never
 // waits for the work to begin, because raft blocks when nobody reads its reports.
-func (l *Leadership) Run(ctx context.Context, w Work) {
-	leading, stop := false, func() {}
+func (l *Leadership) Run(ctx context.Context, work Work) {
+	elected := false
+
+	// stop ends what runs now: the work of a term, or Work.Deposed.
+	stop := func() {}
 	defer func() { stop() }()
 
 	for {
 		select {
-		case leading = <-l.notify:
+		case elected = <-l.notify:
 			stop()
-			if leading {
-				stop = l.start(ctx, w)
+			if elected {
+				stop = l.startTerm(ctx, work)
 			} else {
 				l.losses.record()
-				last := l.last.Load()
-				stop = w.Deposed(ctx, func() { l.retired.Store(last) })
+				served := l.lastServed.Load()
+				stop = work.Deposed(ctx, func() { l.lastRetired.Store(served) })
 			}
+
 		case term := <-l.restart:
-			if leading && l.ServesIn(term) {
+			if elected && l.ServesIn(term) {
 				stop()
-				stop = l.start(ctx, w)
+				stop = l.startTerm(ctx, work)
 			}
+
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// start begins a term. stop ends it, and closes the buffers before anything else.
-func (l *Leadership) start(ctx context.Context, w Work) (stop func()) {
+// startTerm starts the leader's work in the background. When stop returns, the node does not
+// serve, its key buffers are closed, and all goroutines of the term have exited.
+func (l *Leadership) startTerm(ctx context.Context, work Work) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
-	tasks.Go(func() { l.serve(ctx, w, &tasks) })
-	tasks.Go(func() { w.Elected(ctx) })
-	end := func() {
-		if term := l.servingTerm.Load(); term != 0 {
-			w.StepDown(term)
-		}
-		l.servingTerm.Store(0)
-		w.Close()
-	}
+	tasks.Go(func() { l.serve(ctx, work, &tasks) })
+	tasks.Go(func() { work.Elected(ctx) })
 
 	return func() {
-		end()
+		// The node must stop issuing keys before anything else happens.
+		l.stopServing(work)
+
+		// Until the context ends, serve can still open buffers. Afterwards none is opened.
 		cancel()
-		end() // from now on, no buffer is opened
+		l.stopServing(work)
+
+		// serve may have marked the node as serving in the meantime.
 		tasks.Wait()
-		end() // serve may have become ready in the meantime
+		l.stopServing(work)
 	}
 }
 
+// stopServing makes the node refuse requests as the leader, and closes what Work.Open has
+// opened. It is harmless if the node does not serve.
+func (l *Leadership) stopServing(work Work) {
+	if term := l.servingTerm.Load(); term != 0 {
+		work.StepDown(term)
+	}
+	l.servingTerm.Store(0)
+	work.Close()
+}
+
 // serve opens the node to requests once a barrier in the node's own term has been applied. From
-// then on, the state contains everything that was ever acknowledged.
-func (l *Leadership) serve(ctx context.Context, w Work, tasks *sync.WaitGroup) {
-	start := time.Now()
+// then on, the state contains everything that was ever acknowledged. serve returns when ctx
+// ends, or as soon as it is clear that the node cannot serve in this term.
+func (l *Leadership) serve(ctx context.Context, work Work, tasks *sync.WaitGroup) {
+	electedAt := time.Now()
 	term := l.raft.CurrentTerm()
-	if !l.passBarrier(ctx, term) || !w.Prepare(ctx, term) || l.HasResigned(term) {
+	if !l.passBarrier(ctx, term) {
+		return
+	}
+	if !work.Prepare(ctx, term) || l.HasResigned(term) {
 		return
 	}
 
 	l.Unpause()
-	l.last.Store(&servedTerm{term, ctx.Done()})
-	w.Open(ctx, term, tasks)
+	l.lastServed.Store(&servedTerm{number: term, ended: ctx.Done()})
+	work.Open(ctx, term, tasks)
 	l.servingTerm.Store(term)
-	l.log.Info("leading", "term", term, "after", time.Since(start).Round(time.Millisecond))
-	for _, task := range w.Tasks {
+	l.log.Info("leading", "term", term, "after", time.Since(electedAt).Round(time.Millisecond))
+
+	for _, task := range work.Tasks {
 		tasks.Go(func() { task(ctx) })
 	}
 
+	// Each caller of Await receives the context of this term.
 	for ctx.Err() == nil {
 		select {
 		case l.termContexts <- ctx:
@@ -115,15 +135,19 @@ func (l *Leadership) serve(ctx context.Context, w Work, tasks *sync.WaitGroup) {
 	}
 }
 
-// passBarrier reports whether a barrier was applied, and raft still leads in the term. If raft
-// has lost leadership, Run gets a notification.
+// passBarrier appends barriers until one is applied, and reports whether raft then still leads
+// in the term. It gives up if the node resigns or loses leadership. The caller need not report
+// that, because Run gets a notification from raft.
 func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
-	for start := time.Now(); l.resigned.Load() != term; {
+	start := time.Now()
+	for !l.HasResigned(term) {
 		err := l.barrier(ctx, barrierTimeout)
 		if err == nil {
 			return l.IsElected(term)
 		}
-		if errors.Is(err, raft.ErrLeadershipTransferInProgress) && time.Since(start) > StuckAfter {
+
+		transferring := errors.Is(err, raft.ErrLeadershipTransferInProgress)
+		if transferring && time.Since(start) > StuckAfter {
 			l.fail(ErrStuck)
 			return false
 		}

@@ -31,23 +31,29 @@ func (a Answer) Get() (*pb.Result, error) {
 }
 
 // Call is a group of commands that one request waits for. It is queued for a log entry, or for
-// an RPC to the leader.
+// an RPC to the leader. Whoever takes it from the queue must claim it (ClaimWaiting), and then
+// answer it once, with Finish or Fail.
 type Call struct {
 	Commands []*pb.Command
 	Deadline time.Time         // when the caller gives up
 	Origin   *clusterpb.Origin // lets a remote leader log and trace the request; may be nil
 
-	bytes   int   // how much of a log entry the commands count for
-	spans   spans // set only on the leader
-	claim   await.Claim
-	answers []Answer // set before done is closed
+	bytes   int         // how much of a log entry the commands count for
+	spans   spans       // set only on the leader
+	claim   await.Claim // goes to the sender, or to the caller if it gives up first
+	answers []Answer    // set before done is closed
 	done    chan struct{}
 }
 
 // NewCall returns a call with the deadline of ctx. bytes is how much of a log entry the
 // commands count for.
 func NewCall(ctx context.Context, commands []*pb.Command, bytes int) *Call {
-	return &Call{Commands: commands, bytes: bytes, Deadline: await.Deadline(ctx), done: make(chan struct{})}
+	return &Call{
+		Commands: commands,
+		Deadline: await.Deadline(ctx),
+		bytes:    bytes,
+		done:     make(chan struct{}),
+	}
 }
 
 // Finish gives the caller an answer for each command.
@@ -68,17 +74,19 @@ func FailAll(n int, err error) []Answer {
 	return answers
 }
 
-// Size returns how much of a batch the call takes. One that needs its own entry fills the batch.
+// Size returns how many commands and bytes the call counts for in a batch. A command that needs
+// its own log entry counts as a full batch, so that no other call joins it.
 func (c *Call) Size() (count, bytes int) {
-	count = len(c.Commands)
-	if count == 1 && needsOwnEntry(c.Commands[0]) {
-		count = MaxEntryCommands
+	if len(c.Commands) == 1 && needsOwnEntry(c.Commands[0]) {
+		return MaxEntryCommands, c.bytes
 	}
-	return count, c.bytes
+	return len(c.Commands), c.bytes
 }
 
-// ReturnsKeys reports whether the call returns buffered keys.
-func (c *Call) ReturnsKeys() bool { return len(c.Commands) > 0 && c.Commands[0].GetRelease() != nil }
+// ReturnsKeys reports whether the call gives a leader's buffered keys back to the unused ones.
+func (c *Call) ReturnsKeys() bool {
+	return len(c.Commands) > 0 && c.Commands[0].GetRelease() != nil
+}
 
 // AbortsRestore reports whether the call only ends a restore job, which deletes its staged backup.
 func (c *Call) AbortsRestore() bool {
@@ -99,17 +107,22 @@ func DropUnencodable(calls []*Call) []*Call {
 	})
 }
 
-// Wait returns the answers. If ctx ends first, the call leaves its queue. If it was already
-// sent, the outcome is unknown, because the commands may be in the log.
+// Wait returns the answers to the call. If ctx ends while the call is still queued, they are
+// failure.ErrQueueTimeout, and the call will never be sent. If it was already sent, they are
+// fsm.ErrOutcomeUnknown, because the commands may be in the log.
 func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
 	if timer.Await(ctx, c.done) {
 		return c.answers
 	}
-	if c.claim.Take() {
+
+	withdrawn := c.claim.Take()
+	if withdrawn {
 		return FailAll(len(c.Commands), failure.ErrQueueTimeout)
 	}
 
-	if context.Cause(ctx) == rpc.ErrCallerGone { // the leader still needs the answers, to put unused keys back
+	// The node that forwarded the call has disconnected. The leader still needs the answers, so
+	// that it can put unused keys back into its buffer.
+	if context.Cause(ctx) == rpc.ErrCallerGone {
 		select {
 		case <-c.done:
 			return c.answers
@@ -119,17 +132,21 @@ func (c *Call) Wait(ctx context.Context, timer *await.SharedTimer) []Answer {
 	return FailAll(len(c.Commands), fsm.ErrOutcomeUnknown)
 }
 
-// ClaimWaiting claims the calls, and returns those whose callers still wait.
+// ClaimWaiting returns the calls that are worth sending, and claims them so that their callers
+// can no longer withdraw them. It drops the calls that were withdrawn, and fails those whose
+// deadline has passed.
 func ClaimWaiting(calls []*Call) []*Call {
 	now := time.Now()
 	return slices.DeleteFunc(calls, func(c *Call) bool {
-		if !c.claim.Take() {
+		withdrawn := !c.claim.Take()
+		if withdrawn {
 			return true
 		}
-		late := now.After(c.Deadline)
-		if late {
+
+		expired := now.After(c.Deadline)
+		if expired {
 			c.Fail(failure.ErrQueueTimeout)
 		}
-		return late
+		return expired
 	})
 }

@@ -10,13 +10,16 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// CheckSupported refuses a command that a member may not know yet.
+// CheckSupported returns failure.ErrUpgrade if cmd needs a newer version of the command set than
+// the cluster uses. A member that runs an older release could not apply such a command.
 func CheckSupported(m *fsm.Machine, cmd *pb.Command) error {
-	if need := fsm.Needs(cmd); need > m.Version() {
-		return fmt.Errorf("%w: it needs commands of version %d, and the cluster uses version %d until every node is upgraded and reachable; see `kgs cluster status`",
-			failure.ErrUpgrade, need, m.Version())
+	needed := fsm.Needs(cmd)
+	if needed <= m.Version() {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("%w: it needs commands of version %d, and the cluster uses version %d "+
+		"until every node is upgraded and reachable; see `kgs cluster status`",
+		failure.ErrUpgrade, needed, m.Version())
 }
 
 // needsOwnEntry reports whether the command must not share a call or a log entry with others.
@@ -36,10 +39,11 @@ func Size(commands []*pb.Command) (bytes int) {
 	return bytes
 }
 
-// IsRestore reports whether cmd is a restore.
+// IsRestore reports whether cmd restores a backup.
 func IsRestore(cmd *pb.Command) bool { return cmd.GetRestoreBackup() != nil }
 
-// HasFloor reports whether cmd sets the floor of a key space.
+// HasFloor reports whether cmd sets the floor of a key space: a position below which no key is
+// issued from then on.
 func HasFloor(cmd *pb.Command) bool {
 	return cmd.GetUpdateKeyspace().GetFloor() != 0 || cmd.GetCreateKeyspace().GetFloor() != 0
 }

@@ -1,11 +1,14 @@
 // Package propose puts commands into raft's log and returns their results. It owns the queue in
 // front of the log, and only reads the state machine.
 //
-// A log entry costs two syncs, however many commands it has. So the leader's Proposer combines
-// all calls that wait into one entry (group commit). A caller learns one of three things about
-// each command: its result, that it certainly was not proposed, or that its outcome is unknown.
-// In the last case the caller may retry it: RequestIDs gives each command an id, by which the
-// state machine executes it only once.
+// A command is one change of the state, such as a new link. A [Call] holds the commands that one
+// request waits for. An entry is one record of raft's log, and holds the commands of many calls.
+// An entry costs two disk syncs, however many commands it has. So the leader's [Proposer]
+// combines all calls that wait into one entry (group commit).
+//
+// A caller learns one of three things about each command: its result, that it certainly was not
+// proposed, or that its outcome is unknown. In the last case the caller may retry it:
+// [RequestIDs] gives each command an id, by which the state machine executes it only once.
 package propose
 
 import (
@@ -34,11 +37,12 @@ const (
 	MaxEntryBytes      = 1 << 20 // bytes of one log entry, unless one command is larger
 	maxEntriesInFlight = 4       // full entries that are not committed yet
 	MaxQueuedCalls     = 16_384  // calls that wait for the next entry
-	enqueueTimeout     = time.Second
 )
 
-// ownTimeout limits the wait for a command of the leader itself.
-const ownTimeout = 5 * time.Second
+const (
+	enqueueTimeout = time.Second     // limits the wait for space in raft's own queue
+	ownTimeout     = 5 * time.Second // limits the wait for a command of the leader itself
+)
 
 // Submitter appends commands to the log of this node, which must lead. [Proposer] implements it.
 type Submitter interface {
@@ -46,7 +50,7 @@ type Submitter interface {
 	SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
 }
 
-// Network knows how far away a majority is. Package raftnet documents the method.
+// Network knows the round-trip time to a majority. Package raftnet documents the method.
 type Network interface {
 	Distance() time.Duration
 }
@@ -57,44 +61,48 @@ type Config struct {
 	Raft    *raft.Raft
 	Futures *await.Futures
 	Machine *fsm.Machine
-	Time    func() (ms int64, refusal error) // the next entry's timestamp; with a refusal, it may only release keys
-	Admit   func(*Call) error                // returns an error if the call must not go into the log now
-	Network Network                          // may be nil
-	Tracer  trace.Tracer                     // may be nil
+	Network Network      // may be nil
+	Tracer  trace.Tracer // may be nil
+
+	// Time returns the timestamp of the next entry, in Unix milliseconds. If it also returns a
+	// refusal, all calls fail with it, except those that return buffered keys.
+	Time func() (ms int64, refusal error)
+	// Admit returns an error if the call must not go into the log now.
+	Admit func(*Call) error
 }
 
-// Proposer combines waiting commands into log entries.
+// Proposer combines waiting commands into log entries. It is safe for concurrent use.
 type Proposer struct {
-	cfg     Config
-	batcher *await.Batcher[*Call]
-	timer   await.SharedTimer
-	work    atomic.Int64 // an entry's latency without the network; see pace.Work
+	cfg      Config
+	batcher  *await.Batcher[*Call]
+	timer    await.SharedTimer
+	workTime atomic.Int64 // an entry's latency without the network; see pace.Work
 
-	submissions atomic.Uint64
-
-	commands, took prometheus.Histogram // the size and the latency of each entry
+	submissions   atomic.Uint64
+	entryCommands prometheus.Histogram
+	entryDuration prometheus.Histogram
 }
 
 // New starts a proposer that ends with ctx.
 func New(ctx context.Context, cfg Config) *Proposer {
 	p := &Proposer{cfg: cfg}
-	p.commands = prometheus.NewHistogram(prometheus.HistogramOpts{
+	p.entryCommands = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "kgs",
 		Name:      "entry_commands",
 		Buckets:   raftmetrics.CountBuckets,
 		Help:      "Commands in each log entry that this node proposed.",
 	})
-
-	p.took = prometheus.NewHistogram(prometheus.HistogramOpts{
+	p.entryDuration = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "kgs",
 		Name:      "entry_duration_seconds",
 		Buckets:   raftmetrics.SecondsBuckets,
 		Help:      "From the proposal of a log entry by this node to its application.",
 	})
 
-	// Raft's main loop does nothing else while it writes an entry. If the next one were
-	// waiting, the loop would write it too before it noticed that the first is committed, and
-	// the callers of the first would wait for another sync.
+	// Only full entries may follow one that is in flight. Raft's main loop does nothing else
+	// while it writes an entry. If the next one were waiting, the loop would write it too before
+	// it noticed that the first is committed, and the callers of the first would wait for
+	// another sync.
 	limits := await.Limits{
 		Queued:   MaxQueuedCalls,
 		InFlight: maxEntriesInFlight,
@@ -114,20 +122,23 @@ func New(ctx context.Context, cfg Config) *Proposer {
 
 // gap returns how soon an entry may follow one that is not committed yet.
 func (p *Proposer) gap() time.Duration {
-	return pace.Gap(p.cfg.Network.Distance(), time.Duration(p.work.Load()))
+	return pace.Gap(p.cfg.Network.Distance(), time.Duration(p.workTime.Load()))
 }
 
-// observe records how long an entry took until it was applied.
-func (p *Proposer) observe(took time.Duration) {
-	p.took.Observe(took.Seconds())
-	if p.cfg.Network != nil {
-		p.work.Store(int64(pace.Work(time.Duration(p.work.Load()), took, p.cfg.Network.Distance())))
+// recordLatency records how long an entry took from its proposal until it was applied.
+func (p *Proposer) recordLatency(latency time.Duration) {
+	p.entryDuration.Observe(latency.Seconds())
+	if p.cfg.Network == nil {
+		return
 	}
+
+	previous := time.Duration(p.workTime.Load())
+	p.workTime.Store(int64(pace.Work(previous, latency, p.cfg.Network.Distance())))
 }
 
 // Collectors returns the metrics of the entries that this node proposes.
 func (p *Proposer) Collectors() []prometheus.Collector {
-	return []prometheus.Collector{p.commands, p.took}
+	return []prometheus.Collector{p.entryCommands, p.entryDuration}
 }
 
 // Queued returns how many calls wait for the next log entry.
@@ -142,12 +153,14 @@ func (p *Proposer) Submissions() uint64 { return p.submissions.Load() }
 func (p *Proposer) SubmitOwn(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, ownTimeout)
 	defer cancel()
+
 	commands := append([]*pb.Command{cmd}, others...)
 	return p.Submit(ctx, commands, Size(commands))[0].Get()
 }
 
-// Submit queues the commands for the next log entry, and returns an answer for each. If they do not
-// fit into one entry, it uses several, in order.
+// Submit queues the commands for the next log entry, and returns an answer for each. bytes is
+// how much of an entry they count for, which is usually their [Size]. If they do not fit into
+// one entry, Submit uses several, in order.
 func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int) []Answer {
 	if len(commands) == 0 {
 		return nil
@@ -155,22 +168,30 @@ func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int
 	p.submissions.Add(1)
 
 	entries := min(1+(bytes-1)/MaxEntryBytes, len(commands))
-	if entries == 1 {
-		return p.enqueue(ctx, commands, bytes).Wait(ctx, &p.timer)
+	if entries > 1 {
+		return p.submitSplit(ctx, commands, bytes, entries)
 	}
+	return p.enqueue(ctx, commands, bytes).Wait(ctx, &p.timer)
+}
+
+// submitSplit spreads the commands evenly over about the given number of entries. It queues the
+// parts in order, and waits for them concurrently.
+func (p *Proposer) submitSplit(ctx context.Context, commands []*pb.Command, bytes, entries int) []Answer {
 	answers := make([]Answer, len(commands))
-	each := len(commands) / entries
-	var calls sync.WaitGroup
-	for from := 0; from < len(commands); from += each {
-		to := min(from+each, len(commands))
-		c := p.enqueue(ctx, commands[from:to], bytes/entries)
-		calls.Go(func() { copy(answers[from:to], c.Wait(ctx, &p.timer)) })
+	perEntry := len(commands) / entries
+
+	var waiters sync.WaitGroup
+	for from := 0; from < len(commands); from += perEntry {
+		to := min(from+perEntry, len(commands))
+		call := p.enqueue(ctx, commands[from:to], bytes/entries)
+		waiters.Go(func() { copy(answers[from:to], call.Wait(ctx, &p.timer)) })
 	}
-	calls.Wait()
+	waiters.Wait()
 	return answers
 }
 
-// enqueue returns a call that has failed, or is queued for appendEntry.
+// enqueue queues a new call for appendEntry. If the queue refuses it, the call has already failed
+// when enqueue returns it.
 func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes int) *Call {
 	c := NewCall(ctx, commands, bytes)
 	if p.cfg.Tracer != nil {
@@ -183,36 +204,20 @@ func (p *Proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes in
 }
 
 // appendEntry appends the commands of the calls as one log entry, in their order. Once it is
-// committed, raft passes it to [fsm.Raft.ApplyBatch] on every node.
+// committed, raft passes it to [fsm.Raft.ApplyBatch] on every node. appendEntry does not wait
+// for that. It calls done when all calls are answered.
 func (p *Proposer) appendEntry(calls []*Call, done func()) {
-	now, refusal := p.cfg.Time()
-	calls = slices.DeleteFunc(calls, func(c *Call) bool {
-		err := p.cfg.Admit(c)
-		if err == nil && !c.ReturnsKeys() {
-			err = refusal
-		}
-		if err != nil {
-			c.Fail(err)
-		}
-		return err != nil
-	})
+	now, clockRefusal := p.cfg.Time()
+	calls = p.admit(calls, clockRefusal)
 	if len(calls) == 0 {
 		done()
 		return
 	}
 
-	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
-	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
-	for _, c := range calls {
-		entry.Commands = append(entry.Commands, c.Commands...)
-	}
-
-	if len(entry.Commands) == 1 {
-		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0])) // it may be the command that raises the version
-	}
-
+	entry := p.newEntry(calls, now)
 	data, err := proto.Marshal(entry)
 	if err != nil {
+		// One bad command must not fail the other calls.
 		p.appendEntry(DropUnencodable(calls), done)
 		return
 	}
@@ -225,30 +230,65 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 		return
 	}
 
-	p.commands.Observe(float64(len(entry.Commands)))
-	start := time.Now()
+	p.entryCommands.Observe(float64(len(entry.Commands)))
+	proposedAt := time.Now()
 	future := p.cfg.Raft.Apply(data, enqueueTimeout)
 	go func() {
 		defer done()
 		defer p.cfg.Futures.End()
 		p.cfg.Futures.Bind(future)
-		p.answer(calls, future, start, len(entry.Commands))
+		p.answerCalls(calls, future, proposedAt, len(entry.Commands))
 	}()
 }
 
-// answer waits until raft has applied the entry or returns an error, and then finishes the calls.
-func (p *Proposer) answer(calls []*Call, entry raft.ApplyFuture, start time.Time, commands int) {
-	results, err := entryResults(entry)
+// admit fails the calls that must not go into the log now, and returns the others. clockRefusal
+// is the error of Config.Time, and usually nil.
+func (p *Proposer) admit(calls []*Call, clockRefusal error) []*Call {
+	return slices.DeleteFunc(calls, func(c *Call) bool {
+		err := p.cfg.Admit(c)
+		if err == nil && !c.ReturnsKeys() {
+			err = clockRefusal
+		}
+		if err != nil {
+			c.Fail(err)
+		}
+		return err != nil
+	})
+}
+
+// newEntry returns the log entry for the calls, with the timestamp now.
+func (p *Proposer) newEntry(calls []*Call, now int64) *pb.Entry {
+	entry := &pb.Entry{Version: p.cfg.Machine.Version(), Time: now, Node: p.cfg.Node}
+
+	// The other nodes compare this hash with their own, and so notice if their state differs.
+	entry.CheckIndex, entry.CheckChain = p.cfg.Machine.Position()
+
+	for _, c := range calls {
+		entry.Commands = append(entry.Commands, c.Commands...)
+	}
+
+	// The command that raises the version has its own entry, which needs the new version.
+	if len(entry.Commands) == 1 {
+		entry.Version = max(entry.Version, fsm.Needs(entry.Commands[0]))
+	}
+	return entry
+}
+
+// answerCalls waits until raft has applied an entry or has failed, and gives each call of the
+// entry its share of the results. proposedAt and commandCount are for metrics and traces.
+func (p *Proposer) answerCalls(calls []*Call, future raft.ApplyFuture, proposedAt time.Time, commandCount int) {
+	results, err := awaitResults(future)
 	if err == nil {
-		p.observe(time.Since(start))
+		p.recordLatency(time.Since(proposedAt))
 	}
 
 	for _, c := range calls {
-		c.spans.end(p.cfg.Tracer, start, commands, err)
+		c.spans.record(p.cfg.Tracer, proposedAt, commandCount, err)
 		if err != nil {
 			c.Fail(err)
 			continue
 		}
+
 		answers := make([]Answer, len(c.Commands))
 		for i := range answers {
 			answers[i].Result = results[i]
@@ -258,11 +298,13 @@ func (p *Proposer) answer(calls []*Call, entry raft.ApplyFuture, start time.Time
 	}
 }
 
-// entryResults waits for an entry until it is applied or leadership is lost.
-func entryResults(future raft.ApplyFuture) ([]*pb.Result, error) {
+// awaitResults waits until an entry is applied, and returns the result of each of its commands.
+// It fails if leadership is lost first.
+func awaitResults(future raft.ApplyFuture) ([]*pb.Result, error) {
 	if err := future.Error(); err != nil {
 		return nil, failure.FromRaft(err)
 	}
+
 	reply, ok := future.Response().(fsm.Reply)
 	if !ok || reply.Err != nil {
 		return nil, fsm.ErrOutcomeUnknown

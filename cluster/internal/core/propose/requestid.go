@@ -8,15 +8,23 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The state machine can forget the results of a session up to its oldest command in progress. A
-// slow command would make it remember all later ones, so these continue in a new session.
 const (
-	maxHeldBack    = 8192 // a new session begins once a slow command holds back this many results
-	maxOldSessions = 64   // with this many unfinished sessions, the newest grows up to fsm.MaxSessionResults
+	// maxHeldBack is how many results a slow command may hold back before a new session begins.
+	maxHeldBack = 8192
+	// maxOldSessions limits the unfinished earlier sessions. At the limit no new session begins,
+	// and the newest one grows up to fsm.MaxSessionResults.
+	maxOldSessions = 64
 )
 
-// RequestIDs numbers the commands of this process. It tracks up to which number all are
-// finished, so that the state machine can forget their results.
+// RequestIDs numbers the commands of this process. It is safe for concurrent use.
+//
+// A request id consists of a session, which is a random number, and a sequence number within
+// that session. The state machine stores the result of each id, and answers a retry with it.
+// Each id also says up to which number the session is finished, so that the state machine can
+// forget those results.
+//
+// One slow command holds back the results of all later ones in its session: the state machine
+// cannot forget them. When they become too many, further commands get a new session.
 type RequestIDs struct {
 	heldBack int // maxHeldBack, except in tests
 
@@ -28,19 +36,21 @@ type RequestIDs struct {
 // idSession numbers the commands of a session.
 type idSession struct {
 	id       uint64
-	next     uint64
-	answered uint64 // every number below is finished
-	finished map[uint64]struct{}
+	next     uint64              // the sequence number of the next command
+	answered uint64              // every number below is finished
+	finished map[uint64]struct{} // finished numbers above answered, which are held back
 }
 
 // NewRequestIDs begins a new session.
-func NewRequestIDs() *RequestIDs { return &RequestIDs{heldBack: maxHeldBack, newest: newIDSession()} }
+func NewRequestIDs() *RequestIDs {
+	return &RequestIDs{heldBack: maxHeldBack, newest: newIDSession()}
+}
 
 func newIDSession() *idSession {
 	return &idSession{id: rand.Uint64(), next: 1, answered: 1, finished: map[uint64]struct{}{}}
 }
 
-// Assign gives each command its id.
+// Assign gives each command its id. The caller must call Finish with the same commands later.
 func (r *RequestIDs) Assign(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -50,14 +60,22 @@ func (r *RequestIDs) Assign(commands []*pb.Command) {
 		r.newest = newIDSession()
 	}
 
-	ended := slices.IndexFunc(r.old, func(s *idSession) bool { return s.answered == s.next })
-	if ended >= 0 && len(commands) > 0 { // a last command in this session tells the state machine
-		r.old[ended].assign(commands[:1])
-		r.old = slices.Delete(r.old, ended, ended+1)
+	// The state machine learns only from a command that an old session is finished. So such a
+	// session numbers one last command before it is dropped.
+	idle := slices.IndexFunc(r.old, (*idSession).isIdle)
+	if idle >= 0 && len(commands) > 0 {
+		r.old[idle].assign(commands[:1])
+		r.old = slices.Delete(r.old, idle, idle+1)
 		commands = commands[1:]
 	}
+
 	r.newest.assign(commands)
 }
+
+// isIdle reports whether all commands of the session are finished.
+func (s *idSession) isIdle() bool { return s.answered == s.next }
+
+// assign gives the commands the next numbers of the session.
 
 func (s *idSession) assign(commands []*pb.Command) {
 	for _, cmd := range commands {
@@ -70,6 +88,7 @@ func (s *idSession) assign(commands []*pb.Command) {
 func (r *RequestIDs) Finish(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	for _, cmd := range commands {
 		if s := r.session(cmd.Request.Session); s != nil {
 			s.finish(cmd.Request.Seq)
@@ -77,7 +96,7 @@ func (r *RequestIDs) Finish(commands []*pb.Command) {
 	}
 }
 
-// session returns nil for a session that has ended.
+// session returns the session with this id, or nil if Assign has dropped it.
 func (r *RequestIDs) session(id uint64) *idSession {
 	if r.newest.id == id {
 		return r.newest
@@ -90,6 +109,8 @@ func (r *RequestIDs) session(id uint64) *idSession {
 	return nil
 }
 
+// finish marks a sequence number as finished, and advances answered to the oldest command that
+// is still in progress.
 func (s *idSession) finish(seq uint64) {
 	s.finished[seq] = struct{}{}
 	for {

@@ -19,23 +19,30 @@ func WithParents(ctx context.Context, parents []context.Context) context.Context
 
 // spans traces how long a call waits for its log entry.
 type spans struct {
-	parents []context.Context // one for each traced request; usually none
-	since   time.Time
+	parents  []context.Context // one for each traced request; usually none
+	queuedAt time.Time
 }
+
+// newSpans begins to trace a call that is queued now.
 
 func newSpans(ctx context.Context) spans {
 	parents, _ := ctx.Value(parentsKey{}).([]context.Context)
 	if parents == nil && trace.SpanContextFromContext(ctx).IsSampled() {
 		parents = []context.Context{ctx}
 	}
-	return spans{parents, time.Now()}
+	return spans{parents: parents, queuedAt: time.Now()}
 }
 
-func (s spans) end(tracer trace.Tracer, proposed time.Time, commands int, err error) {
+// record adds two spans to each traced request: "queue" until its entry was proposed, and
+// "commit" from then until now. commandCount and err describe the entry.
+func (s spans) record(tracer trace.Tracer, proposedAt time.Time, commandCount int, err error) {
 	for _, parent := range s.parents {
-		_, queue := tracer.Start(parent, "queue", trace.WithTimestamp(s.since))
-		queue.End(trace.WithTimestamp(proposed))
-		_, commit := tracer.Start(parent, "commit", trace.WithTimestamp(proposed), trace.WithAttributes(attribute.Int("kgs.entry_commands", commands)))
+		_, queue := tracer.Start(parent, "queue", trace.WithTimestamp(s.queuedAt))
+		queue.End(trace.WithTimestamp(proposedAt))
+
+		_, commit := tracer.Start(parent, "commit",
+			trace.WithTimestamp(proposedAt),
+			trace.WithAttributes(attribute.Int("kgs.entry_commands", commandCount)))
 		if err != nil {
 			commit.SetStatus(codes.Error, err.Error())
 		}

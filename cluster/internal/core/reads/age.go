@@ -15,9 +15,11 @@ import (
 // index, and committed entries may not be applied yet. A read index would be exact, but costs a
 // round trip.
 //
-// So a follower uses the commit index in appends, which the leader sends regularly even without
-// writes. The leader marks an append as partial if its index may not cover all committed
-// entries. Take two consecutive appends A and B that are not partial. The leader reads the
+// So a follower uses the commit index in appends (raft's AppendEntries requests), which the
+// leader sends regularly even without writes. The leader marks an append as partial if its index
+// may not cover all committed entries.
+//
+// Take two consecutive appends A and B that are not partial. The leader reads the
 // commit index for B after the follower has received A. Once the follower has applied that
 // index, it has everything that was committed when A arrived. Neither a slow network nor a
 // paused process can make the age too low. Nor can a leader that was deposed without knowing
@@ -25,11 +27,14 @@ import (
 
 // freshness tracks the age of a follower's state.
 type freshness struct {
-	start     time.Time    // when the node started
-	currentAt atomic.Int64 // when the state was last known to be current, in monotonic nanoseconds since start
+	start time.Time // when the node started
+
+	// currentAt is when the state was last known to be current, in nanoseconds since start on
+	// the monotonic clock.
+	currentAt atomic.Int64
 
 	mu           sync.Mutex
-	term         uint64
+	term         uint64    // the newest term of any append
 	lastAppend   time.Time // when the last append of the term arrived, not counting partial ones
 	pendingIndex uint64    // a commit index that is not applied yet, or 0
 	pendingAt    time.Time // becomes currentAt once pendingIndex is applied
@@ -38,53 +43,66 @@ type freshness struct {
 // advance records that the state has everything that was committed at the given time. It never
 // moves back.
 func (f *freshness) advance(at time.Time) {
-	now := int64(at.Sub(f.start))
-	for last := f.currentAt.Load(); last < now && !f.currentAt.CompareAndSwap(last, now); last = f.currentAt.Load() {
+	sinceStart := int64(at.Sub(f.start))
+	for {
+		known := f.currentAt.Load()
+		if known >= sinceStart || f.currentAt.CompareAndSwap(known, sinceStart) {
+			return
+		}
 	}
 }
+
+// age returns the time since the state was last known to be current.
 
 func (f *freshness) age() time.Duration {
 	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }
 
-// observe updates the age from an append that arrives at now. applied reports whether the state
-// includes a log index.
-func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, applied func(index uint64) bool) {
+// observe updates the age from an append that arrives at now. The state is current as of the
+// previous append once it includes the commit index of this one; the top of the file explains
+// why. isApplied reports whether the state includes a log index.
+func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, isApplied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
+	// Raft refuses the appends of a deposed leader, and a new leader's first append has no
+	// previous one.
 	if req.Term < f.term {
-		return // raft refuses it
+		return
 	}
-
 	if req.Term > f.term {
 		f.term = req.Term
 		f.lastAppend = time.Time{}
 		f.pendingIndex = 0
 	}
 
-	if f.pendingIndex != 0 && applied(f.pendingIndex) {
+	// The commit index of an earlier append may have been applied in the meantime.
+	if f.pendingIndex != 0 && isApplied(f.pendingIndex) {
 		f.advance(f.pendingAt)
 		f.pendingIndex = 0
 	}
+
 	if raftnet.IsPartial(req) {
 		return
 	}
-
-	previous := f.lastAppend
+	previousAppend := f.lastAppend
 	f.lastAppend = now
-	if f.pendingIndex != 0 || previous.IsZero() || req.LeaderCommitIndex == 0 {
+
+	// A pending index is never replaced, or a follower that always lags a little would never
+	// reach one.
+	if f.pendingIndex != 0 || previousAppend.IsZero() || req.LeaderCommitIndex == 0 {
 		return
 	}
-
-	if applied(req.LeaderCommitIndex) {
-		f.advance(previous)
-	} else {
-		f.pendingIndex, f.pendingAt = req.LeaderCommitIndex, previous
+	if isApplied(req.LeaderCommitIndex) {
+		f.advance(previousAppend)
+		return
 	}
+	f.pendingIndex = req.LeaderCommitIndex
+	f.pendingAt = previousAppend
 }
 
-// ObserveAppend must be called with each append before raft receives it.
+// ObserveAppend keeps Age up to date. The transport must call it with each append from the
+// leader, before raft receives the append.
 func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
 	if req.Term >= r.cfg.Raft.CurrentTerm() {
 		r.fresh.observe(req, time.Now(), r.hasApplied)
@@ -96,17 +114,21 @@ func (r *Reader) hasApplied(index uint64) bool {
 	if r.cfg.Raft.AppliedIndex() < index {
 		return false
 	}
-	command, err := r.lastCommand(index) // raft's index includes entries that are only queued for the state machine
-	return err == nil && r.cfg.Machine.Applied() >= command
+
+	// Raft also counts entries as applied that are only queued for the state machine.
+	commandIndex, err := r.lastCommand(index)
+	return err == nil && r.cfg.Machine.Applied() >= commandIndex
 }
 
-// StepDown sets the age when this node stops serving as the leader of a term. The lease does
-// not limit that age: a leader notices the end of its term late if its disk hangs, it is
-// paused, or old answers arrive.
+// StepDown sets the age when this node stops serving as the leader of a term. Its state was
+// current for as long as a majority followed it. That may have ended more than a lease ago: a
+// leader notices the end of its term late if its disk hangs, its process is paused, or old
+// answers arrive.
 func (r *Reader) StepDown(term uint64) {
 	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
-	if until, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term); known {
-		r.fresh.advance(until)
+	followedUntil, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term)
+	if known {
+		r.fresh.advance(followedUntil)
 	}
 }
 
@@ -125,9 +147,10 @@ func (r *Reader) Silence() time.Duration {
 	if r.cfg.Leadership.Serves() {
 		return 0
 	}
-	last := r.cfg.Raft.LastContact()
-	if last.IsZero() {
-		last = r.cfg.Started
+
+	lastContact := r.cfg.Raft.LastContact()
+	if lastContact.IsZero() {
+		return time.Since(r.cfg.Started)
 	}
-	return time.Since(last)
+	return time.Since(lastContact)
 }

@@ -35,10 +35,11 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	if err := r.cfg.Futures.Verify(r.cfg.Raft.VerifyLeader); err != nil {
 		return 0, failure.ErrNotLeader
 	}
-	if !r.confirmed(term, round) {
+	if !r.majorityConfirms(term, round) {
 		return 0, failure.ErrNotLeader
 	}
 
@@ -50,10 +51,12 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 	return index, nil
 }
 
-// lastCommand returns the newest entry up to index that the state machine applies. A reader
-// would wait forever for one of raft's own entries.
+// lastCommand returns the index that the state machine will have reached once it has applied
+// the log up to index. That is the newest entry with commands: the state machine never sees
+// raft's own entries, such as barriers, so a reader would wait forever for one of those.
 func (r *Reader) lastCommand(index uint64) (uint64, error) {
-	for ; index > r.cfg.Machine.Applied() && !r.cfg.Transport.InSnapshot(index); index-- { // the log may lack what is in a snapshot
+	// The search stops at a snapshot, because the log may lack the entries in it.
+	for ; index > r.cfg.Machine.Applied() && !r.cfg.Transport.InSnapshot(index); index-- {
 		var entry raft.Log
 		if err := r.cfg.Logs.GetLog(index, &entry); err != nil {
 			return 0, fmt.Errorf("%w: log entry %d: %w", failure.ErrNotLeader, index, err)
@@ -65,13 +68,15 @@ func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	return r.cfg.Machine.Applied(), nil
 }
 
-// confirmed reports whether a majority confirms the round in the term within a heartbeat
-// timeout. After that, the leader has lost its lease.
-func (r *Reader) confirmed(term, round uint64) bool {
+// majorityConfirms waits until a majority has answered, in the term, a message that was sent
+// after the round began. It reports false after a heartbeat timeout, because by then the leader
+// has lost its lease.
+func (r *Reader) majorityConfirms(term, round uint64) bool {
 	servers, err := r.cfg.Peers.Servers(peers.All)
 	if err != nil {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.Heartbeat)
 	defer cancel()
 	return r.cfg.Transport.AwaitRound(ctx, raft.ServerID(r.cfg.Node), servers, term, round)

@@ -13,8 +13,11 @@ import (
 )
 
 const (
-	startTimeout = 2 * time.Second       // how long after the start local reads wait; longer than an election
-	catchUpRetry = 20 * time.Millisecond // the pause between two attempts to catch up
+	// startTimeout is how long after the start local reads wait for the node to catch up. It is
+	// longer than an election.
+	startTimeout = 2 * time.Second
+	// catchUpRetry is the pause between two attempts to catch up.
+	catchUpRetry = 20 * time.Millisecond
 )
 
 // Progress tracks whether a node has caught up since its start. Create it with NewProgress.
@@ -40,29 +43,34 @@ const (
 // Each entry names an earlier one that is committed, and package datadir records the commit
 // index for the last ones.
 type Progress struct {
-	caughtUp, ever atomic.Bool
-	behind         chan struct{} // signaled by FallBehind
+	caughtUp     atomic.Bool
+	everCaughtUp atomic.Bool
+	fellBehind   chan struct{} // signaled by FallBehind
 
-	waitEnded atomic.Bool // caught up or timed out: nobody waits any more
-	ended     chan struct{}
+	// AwaitStart stops blocking once the node has caught up, or startTimeout has passed.
+	waitEnded atomic.Bool   // spares later callers the channel
+	endOfWait chan struct{} // closed when waitEnded is set
 }
 
 // NewProgress returns the progress of a node that has just started.
 func NewProgress() *Progress {
-	return &Progress{ended: make(chan struct{}), behind: make(chan struct{}, 1)}
+	return &Progress{
+		fellBehind: make(chan struct{}, 1),
+		endOfWait:  make(chan struct{}),
+	}
 }
 
 // CaughtUp reports whether the node has caught up, and has not fallen behind since.
 func (p *Progress) CaughtUp() bool { return p.caughtUp.Load() }
 
 // EverCaughtUp reports whether the node has caught up at some time since its start.
-func (p *Progress) EverCaughtUp() bool { return p.ever.Load() }
+func (p *Progress) EverCaughtUp() bool { return p.everCaughtUp.Load() }
 
 // FallBehind records that the log has rejected entries, for example because of a full disk. The
 // node must catch up again: it lags, although it is in contact with the leader.
 func (p *Progress) FallBehind() {
 	p.caughtUp.Store(false)
-	pace.Wake(p.behind)
+	pace.Wake(p.fellBehind)
 }
 
 // AwaitStart waits until the node has caught up, but at most until two seconds after its start.
@@ -70,48 +78,56 @@ func (p *Progress) AwaitStart(ctx context.Context) error {
 	if p.waitEnded.Load() {
 		return nil
 	}
+
 	select {
-	case <-p.ended:
+	case <-p.endOfWait:
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("%w: this node has just started and has not caught up yet", failure.ErrNoLeader)
 	}
 }
 
+// endWait releases all current and future callers of AwaitStart.
 func (p *Progress) endWait() {
 	if p.waitEnded.CompareAndSwap(false, true) {
-		close(p.ended)
+		close(p.endOfWait)
 	}
 }
 
-// Run catches up after the start, and again whenever the node has fallen behind. It calls
-// caughtUp each time.
-func (r *Reader) Run(ctx context.Context, caughtUp func()) {
-	p := r.cfg.Progress
-	timer := time.AfterFunc(time.Until(r.cfg.Started.Add(startTimeout)), p.endWait)
+// Run catches up after the start, and again whenever the node has fallen behind, until ctx
+// ends. It calls onCaughtUp each time.
+func (r *Reader) Run(ctx context.Context, onCaughtUp func()) {
+	progress := r.cfg.Progress
+	timer := time.AfterFunc(time.Until(r.cfg.Started.Add(startTimeout)), progress.endWait)
 	defer timer.Stop()
 
 	for ctx.Err() == nil {
-		asked := time.Now()
-		try, cancel := context.WithTimeout(ctx, peers.AskTimeout)
-		err := r.CatchUp(try)
-		cancel()
-		if err != nil {
+		askedAt := time.Now()
+		if err := r.tryCatchUp(ctx); err != nil {
 			await.Sleep(ctx, catchUpRetry)
 			continue
 		}
 
-		r.fresh.advance(asked) // until now, the age may have been a guess, or unknown
-		p.caughtUp.Store(true)
-		p.ever.Store(true)
-		caughtUp()
-		p.endWait()
+		// Until now, the age may have been a guess, or unknown.
+		r.fresh.advance(askedAt)
+		progress.caughtUp.Store(true)
+		progress.everCaughtUp.Store(true)
+		onCaughtUp()
+		progress.endWait()
+
 		select {
-		case <-p.behind:
-			p.caughtUp.Store(false)
+		case <-progress.fellBehind:
+			progress.caughtUp.Store(false)
 		case <-ctx.Done():
 		}
 	}
+}
+
+// tryCatchUp is CatchUp with the timeout of one request to a peer.
+func (r *Reader) tryCatchUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	defer cancel()
+	return r.CatchUp(ctx)
 }
 
 // CatchUpIfBehind waits until this node has applied everything that was acknowledged before the
@@ -121,9 +137,13 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	if !r.cfg.Progress.CaughtUp() || !r.InContact() {
 		return r.CatchUpAfterStart(ctx)
 	}
+
+	// The leader has applied everything that it has acknowledged.
 	if r.cfg.Leadership.Serves() {
-		return nil // the leader has applied everything that it has acknowledged
+		return nil
 	}
+
+	// A follower that is in contact relies on the commit index that it has last received.
 	index, err := r.lastCommand(r.cfg.Raft.CommitIndex())
 	if err != nil {
 		return r.CatchUp(ctx)
@@ -136,7 +156,7 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {
-		r.cfg.Progress.ever.Store(true)
+		r.cfg.Progress.everCaughtUp.Store(true)
 	}
 	return err
 }

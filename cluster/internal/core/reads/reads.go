@@ -1,12 +1,14 @@
 // Package reads knows how fresh this node's state is, and makes it fresh enough for a read. It
 // only reads the log and the state machine. Every node answers reads from its own state.
 //
-// A linearizable read first gets a read index from the leader, and waits until this node has
-// applied it (CatchUp). All waiting reads share one round, in which a majority confirms the
-// leader (ReadIndex). No clock is involved.
+// A linearizable read sees every write that was acknowledged before it began. It first asks the
+// leader for a read index, which is the log index of the last committed command. Then it
+// catches up: it waits until this node has applied that index (CatchUp). The leader answers
+// only after a round of heartbeats, in which a majority confirms that it still leads
+// (ReadIndex). All waiting reads share one round. No clock is involved.
 //
-// A local read does not wait for the leader. Age bounds how old its answer may be. Progress
-// tracks whether a node has caught up since its start.
+// A local read does not wait for the leader. The age of the state bounds how old its answer may
+// be (Age). Progress tracks whether a node has caught up since its start.
 package reads
 
 import (
@@ -63,6 +65,7 @@ type Reader struct {
 func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 	r := &Reader{ctx: ctx, cfg: cfg}
 	r.rounds.Gap = func() time.Duration { return pace.Gap(cfg.Transport.Distance(), 0) }
+
 	r.fresh.start = cfg.Started
 	r.fresh.currentAt.Store(-int64(age))
 	return r
@@ -71,30 +74,37 @@ func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 // CatchUp waits until this node has applied everything that was acknowledged before the call.
 func (r *Reader) CatchUp(ctx context.Context) error {
 	var index uint64
-	err := r.cfg.Router.Retry(ctx, func(ctx context.Context, to forward.Ref) (err error) {
-		index, err = to.ReadIndex(ctx)
+	err := r.cfg.Router.Retry(ctx, func(ctx context.Context, leader forward.Ref) (err error) {
+		index, err = leader.ReadIndex(ctx)
 		return err
 	})
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
-		return failure.ErrNoLeader // a read has no outcome
+		// A read changes nothing, so a lost answer only means that no leader was reached.
+		return failure.ErrNoLeader
 	}
 	if err != nil {
 		return err
 	}
+
 	return r.awaitApplied(ctx, index)
 }
 
+// awaitApplied waits until this node has applied the log up to index. It returns
+// failure.ErrBusy if ctx ends first.
 func (r *Reader) awaitApplied(ctx context.Context, index uint64) error {
-	if r.cfg.Machine.WaitApplied(ctx, index) != nil {
-		return fmt.Errorf("%w: this node is at log index %d, the read needs %d", failure.ErrBusy, r.cfg.Machine.Applied(), index)
+	if err := r.cfg.Machine.WaitApplied(ctx, index); err != nil {
+		return fmt.Errorf("%w: this node is at log index %d, the read needs %d",
+			failure.ErrBusy, r.cfg.Machine.Applied(), index)
 	}
 	return nil
 }
 
-// AwaitFormed waits until this node has applied the initial state of the cluster.
+// AwaitFormed waits until this node has applied the command that gives a new cluster its id and
+// its initial state. It returns failure.ErrNoLeader if ctx ends first.
 func (r *Reader) AwaitFormed(ctx context.Context) error {
 	for r.cfg.Machine.ClusterID() == "" {
-		if r.cfg.Machine.WaitApplied(ctx, r.cfg.Machine.Applied()+1) != nil {
+		next := r.cfg.Machine.Applied() + 1
+		if err := r.cfg.Machine.WaitApplied(ctx, next); err != nil {
 			return failure.ErrNoLeader
 		}
 	}
