@@ -58,7 +58,7 @@ var assorted = []bug{
 		words: "a leader answers linearizable reads without asking whether it still leads",
 		edits: []edit{
 			{"cluster/internal/core/reads/index.go", "	if err := r.cfg.Futures.Verify(r.cfg.Raft.VerifyLeader); err != nil {\n		return 0, failure.ErrNotLeader\n	}\n", ""},
-			{"cluster/internal/core/reads/index.go", "	if !r.confirmed(term, round) {", "	if round == 0 {"}},
+			{"cluster/internal/core/reads/index.go", "	if !r.majorityConfirms(term, round) {", "	if round == 0 {"}},
 		pkg:     "./test/cluster/requests",
 		run:     "TestP6_APartitionedLeader",
 		profile: "disks",
@@ -88,7 +88,7 @@ var assorted = []bug{
 	{
 		name:    "unknown-called-failed",
 		words:   "a request that may have been committed is called failed",
-		edits:   []edit{{"cluster/internal/core/forward/retry.go", "		case unknown[at]:\n", "		case unknown[at] && false:\n"}},
+		edits:   []edit{{"cluster/internal/core/forward/retry.go", "		case f.maybeDone[index]:\n", "		case f.maybeDone[index] && false:\n"}},
 		profile: "partitions",
 	},
 	{
@@ -323,7 +323,7 @@ var assorted = []bug{
 		words: "a node that lags lets a revoked token change things",
 		edits: []edit{
 			{"cluster/internal/admin/tokens/checker.go", "	if err := c.Reads.CatchUpIfBehind(ctx); err != nil {\n", "	if err := error(nil); err != nil {\n"},
-			{"cluster/internal/core/writes/prepare.go", "		case cmd.Token != \"\" &&", "		case false &&"}},
+			{"cluster/internal/core/writes/admit.go", "	if !revokesItself && l.hasInvalidToken(cmd) {", "	if !revokesItself && false {"}},
 		profile: "kills",
 	},
 	{
@@ -347,9 +347,11 @@ var assorted = []bug{
 		profile: "kills",
 	},
 	{
-		name:    "exhausted-too-early",
-		words:   "keys are reported exhausted while some are not generated yet",
-		edits:   []edit{{"cluster/internal/core/writes/leader.go", "		err := l.Issuer.Generate(ctx, issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: r.Count})\n", "		err := fsm.ErrKeyspaceExhausted\n"}},
+		name:  "exhausted-too-early",
+		words: "keys are reported exhausted while some are not generated yet",
+		edits: []edit{
+			{"cluster/internal/core/writes/retry.go", "		err := l.Issuer.Generate(ctx, demand)\n", "		_, err := demand, fsm.ErrKeyspaceExhausted\n"},
+			{"cluster/internal/core/writes/retry.go", "	\"github.com/kgs-cluster/kgs/fsm/pb\"\n", "	\"github.com/kgs-cluster/kgs/fsm\"\n	\"github.com/kgs-cluster/kgs/fsm/pb\"\n"}},
 		profile: "kills",
 	},
 	{

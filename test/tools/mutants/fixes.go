@@ -44,7 +44,7 @@ var fixes = []bug{
 	{
 		name:    "refusals-use-keys",
 		words:   "a link that is refused uses up the key that was meant for it",
-		edits:   []edit{{"cluster/internal/core/writes/prepared.go", "pb.Code_URLS_NOT_INDEXED:\n		return true\n", "pb.Code_URLS_NOT_INDEXED:\n		return false\n"}},
+		edits:   []edit{{"cluster/internal/core/writes/linkkeys.go", "pb.Code_URLS_NOT_INDEXED:\n		return true\n", "pb.Code_URLS_NOT_INDEXED:\n		return false\n"}},
 		pkg:     "./test/cluster/keys",
 		run:     "TestP7_RefusedLinksUseNoKey",
 		profile: "graceful",
@@ -193,7 +193,7 @@ var fixes = []bug{
 	{
 		name:    "deposed-buffer-lost",
 		words:   "a leader that is deposed and lives on gives no key back",
-		edits:   []edit{{"cluster/internal/core/leadership/term.go", "stop = w.Deposed(ctx, func() { l.retired.Store(last) })\n", "stop = func() {}\nl.retired.Store(last)\n"}},
+		edits:   []edit{{"cluster/internal/core/leadership/term.go", "stop = work.Deposed(ctx, func() { l.lastRetired.Store(served) })\n", "stop = func() {}\nl.lastRetired.Store(served)\n"}},
 		pkg:     "./test/cluster/keys",
 		run:     "TestP7_ADeposedLeaderGivesItsKeysBack",
 		profile: "one failure at a time",
@@ -209,7 +209,7 @@ var fixes = []bug{
 	{
 		name:    "domain-key-put-back",
 		words:   "the key of a link in an added domain counts as unused, and is issued again",
-		edits:   []edit{{"cluster/internal/core/writes/prepared.go", "linked != key", "a.Result.Key != key"}},
+		edits:   []edit{{"cluster/internal/core/writes/linkkeys.go", "linked != key", "answer.Result.Key != key"}},
 		pkg:     "./cluster",
 		run:     "TestKeysOfLinksInDomains",
 		profile: "kills",

@@ -1,8 +1,17 @@
 // Package await lets requests wait cheaply and with a deadline.
 //
-// Under load, many requests wait for the same thing, so they share the cost: a Batcher combines
-// them into one log entry or RPC, Rounds into one read index, and a SharedTimer gives them one
-// timer. Futures makes sure that nobody waits for a raft that has shut down.
+// Under load, many requests wait for the same thing, so they share the cost:
+//
+//   - A [Batcher] combines them into one batch, which becomes one log entry or one RPC. A batch
+//     is in flight from when it is sent until it is answered.
+//   - [Rounds] answers all waiting readers with one request for a read index, called a round.
+//   - A [SharedTimer] gives them one timer.
+//
+// A new batch or round normally waits for the answers to earlier ones. If the nodes are far
+// apart, that would add up to a round trip to each request. So a few may overlap: they start
+// after a fixed pause, the gap, without waiting for an answer.
+//
+// [Futures] makes sure that nobody waits for a raft that has shut down.
 package await
 
 import (
@@ -15,6 +24,7 @@ import (
 func Sleep(ctx context.Context, d time.Duration) {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
+
 	select {
 	case <-timer.C:
 	case <-ctx.Done():
@@ -27,8 +37,8 @@ const MaxRequestTime = 35 * time.Second
 
 // Deadline returns the deadline of ctx, or else the time after MaxRequestTime.
 func Deadline(ctx context.Context) time.Time {
-	if d, ok := ctx.Deadline(); ok {
-		return d
+	if deadline, ok := ctx.Deadline(); ok {
+		return deadline
 	}
 	return time.Now().Add(MaxRequestTime)
 }

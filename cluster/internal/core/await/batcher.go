@@ -10,16 +10,18 @@ import (
 )
 
 // Batcher combines the items that arrive while earlier batches are in flight. When idle, it
-// sends an item immediately, and under load the batches grow by themselves.
+// sends an item immediately, and under load the batches grow by themselves. It keeps the order
+// of the items.
 type Batcher[T any] struct {
+	limits Limits
+	size   func(T) (count, bytes int)
+	flush  func(batch []T, done func())
+
 	queue    chan T
-	inFlight atomic.Int32 // batches in flight
-	sent     time.Time    // when the last batch was sent
-	limits   Limits
-	size     func(T) (count, bytes int)
-	flush    func(batch []T, done func())
-	stopped  chan struct{}
-	ended    chan struct{} // cap 1; signaled when a batch is answered
+	inFlight atomic.Int32  // batches in flight
+	lastSent time.Time     // when the last batch was sent; only run's goroutine uses it
+	answered chan struct{} // signaled when a batch is answered
+	stopped  chan struct{} // closed when run returns
 }
 
 // Limits bound the queue and the batches of a Batcher.
@@ -28,38 +30,50 @@ type Limits struct {
 	InFlight int // batches in flight
 	Count    int // commands, or requests for keys, in one batch
 	Bytes    int // size of one batch
+
 	// OnlyFull holds back a partial batch while others are in flight. Otherwise many small
 	// batches take the place of a few large ones, although the cost of a batch hardly depends
 	// on its size.
 	OnlyFull bool
+
 	// Gap returns how soon a batch may overlap those in flight. If nodes are far apart, up to
 	// pace.MaxOverlap extra batches do so; see pace.Gap. It may be nil.
 	Gap func() time.Duration
 }
 
-// NewBatcher starts a batcher that ends with ctx. Items that are still queued then are not
-// answered, so their callers need deadlines. flush must call its second argument once the batch
-// is answered.
-func NewBatcher[T any](ctx context.Context, limits Limits, size func(T) (int, int), flush func([]T, func())) *Batcher[T] {
+// NewBatcher starts a batcher that stops when ctx ends. Items that are still queued then are not
+// answered, so their callers need deadlines.
+//
+// size returns how much an item counts towards Limits.Count and Limits.Bytes. flush sends a
+// batch, and must call done once the batch is answered. No other batch is formed until flush
+// returns.
+func NewBatcher[T any](
+	ctx context.Context,
+	limits Limits,
+	size func(T) (count, bytes int),
+	flush func(batch []T, done func()),
+) *Batcher[T] {
 	b := &Batcher[T]{
-		queue:   make(chan T, limits.Queued),
-		limits:  limits,
-		size:    size,
-		flush:   flush,
-		stopped: make(chan struct{}),
-		ended:   make(chan struct{}, 1),
+		limits:   limits,
+		size:     size,
+		flush:    flush,
+		queue:    make(chan T, limits.Queued),
+		answered: make(chan struct{}, 1),
+		stopped:  make(chan struct{}),
 	}
 	go b.run(ctx)
 	return b
 }
 
-// Add queues an item. After an error, the item has had no effect.
+// Add queues an item, and waits if the queue is full. After an error, the item has had no effect.
 func (b *Batcher[T]) Add(ctx context.Context, item T) error {
+	// The queue nearly always has room, and then the cost of ctx.Done is avoided.
 	select {
 	case b.queue <- item:
 		return nil
 	default:
 	}
+
 	select {
 	case b.queue <- item:
 		return nil
@@ -73,98 +87,148 @@ func (b *Batcher[T]) Add(ctx context.Context, item T) error {
 // Queued returns how many items wait for a batch.
 func (b *Batcher[T]) Queued() int { return len(b.queue) }
 
+// draft is a batch that has not been sent yet.
+type draft[T any] struct {
+	items      []T
+	count      int  // the sum of the items' counts
+	bytes      int  // the sum of their sizes
+	mayOverlap bool // the gap has passed, so it need not wait for the batches in flight
+	overflow   *T   // an item that has left the queue, but did not fit
+}
+
+// run forms and sends one batch after another, until ctx ends.
 func (b *Batcher[T]) run(ctx context.Context) {
 	defer close(b.stopped)
 
-	var carried *T // taken from the queue, but did not fit into the last batch
+	var overflow *T
 	for {
-		overlaps := false
-		for !overlaps && int(b.inFlight.Load()) >= b.limits.InFlight {
-			select {
-			case <-b.ended:
-			case <-b.gapEnd():
-				overlaps = true
-			case <-ctx.Done():
-				return
-			}
+		mayOverlap, ok := b.awaitSlot(ctx)
+		if !ok {
+			return
+		}
+		first, ok := b.awaitFirstItem(ctx, overflow)
+		if !ok {
+			return
 		}
 
-		batch, count, bytes := []T(nil), 0, 0
-		take := func(item T) bool {
-			c, size := b.size(item)
-			if len(batch) > 0 && (count+c > b.limits.Count || bytes+size > b.limits.Bytes) {
-				carried = &item
-				return false
-			}
-			batch = append(batch, item)
-			count = count + c
-			bytes = bytes + size
-			return true
-		}
-		if carried != nil {
-			item := *carried
-			carried = nil
-			take(item)
-		} else {
-			select {
-			case item := <-b.queue:
-				take(item)
-			case <-ctx.Done():
-				return
-			}
-		}
-
-		var gapEnd <-chan time.Time
-		if b.limits.OnlyFull && b.inFlight.Load() > 0 {
-			gapEnd = b.gapEnd()
-		}
-
-		for more := true; more; {
-			select {
-			case item := <-b.queue:
-				more = take(item)
-				continue
-			default:
-			}
-
-			if !b.limits.OnlyFull ||
-				overlaps ||
-				b.inFlight.Load() == 0 ||
-				count >= b.limits.Count ||
-				bytes >= b.limits.Bytes {
-				break
-			}
-
-			select {
-			case item := <-b.queue:
-				more = take(item)
-			case <-b.ended:
-			case <-gapEnd:
-				overlaps = true
-			case <-ctx.Done():
-				more = false
-			}
-		}
+		batch := draft[T]{mayOverlap: mayOverlap}
+		b.addTo(&batch, first)
+		b.fill(ctx, &batch)
+		overflow = batch.overflow
 
 		b.inFlight.Add(1)
-		b.sent = time.Now()
-		b.flush(batch, b.end)
+		b.lastSent = time.Now()
+		b.flush(batch.items, b.freeSlot)
 	}
 }
 
-// gapEnd fires when the next batch may overlap those in flight. It is nil if the batch must
-// wait for an answer.
-func (b *Batcher[T]) gapEnd() <-chan time.Time {
-	if b.limits.Gap != nil && int(b.inFlight.Load()) < b.limits.InFlight+pace.MaxOverlap {
-		if gap := b.limits.Gap(); gap > 0 {
-			return time.After(gap - time.Since(b.sent))
+// awaitSlot waits until another batch may be in flight. mayOverlap is true if that is only
+// because the gap has passed. ok is false if ctx ends first.
+func (b *Batcher[T]) awaitSlot(ctx context.Context) (mayOverlap, ok bool) {
+	for int(b.inFlight.Load()) >= b.limits.InFlight {
+		select {
+		case <-b.answered:
+		case <-b.afterGap():
+			return true, true
+		case <-ctx.Done():
+			return false, false
 		}
 	}
-	return nil
+	return false, true
 }
 
-// end frees the slot of an answered batch.
-func (b *Batcher[T]) end() {
+// awaitFirstItem returns the item that begins the next batch: the overflow of the previous
+// batch, or else the next one in the queue. ok is false if ctx ends first.
+func (b *Batcher[T]) awaitFirstItem(ctx context.Context, overflow *T) (item T, ok bool) {
+	if overflow != nil {
+		return *overflow, true
+	}
+
+	select {
+	case item = <-b.queue:
+		return item, true
+	case <-ctx.Done():
+		return item, false
+	}
+}
+
+// fill moves items from the queue into the batch, and returns when the batch should be sent.
+func (b *Batcher[T]) fill(ctx context.Context, batch *draft[T]) {
+	var gapPassed <-chan time.Time
+	if b.limits.OnlyFull && b.inFlight.Load() > 0 {
+		gapPassed = b.afterGap()
+	}
+
+	for b.drainQueue(batch) && b.shouldHoldBack(batch) {
+		select {
+		case item := <-b.queue:
+			if !b.addTo(batch, item) {
+				return
+			}
+		case <-b.answered:
+		case <-gapPassed:
+			batch.mayOverlap = true
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// drainQueue adds the items that are queued now to the batch, and reports whether all did fit.
+func (b *Batcher[T]) drainQueue(batch *draft[T]) bool {
+	for {
+		select {
+		case item := <-b.queue:
+			if !b.addTo(batch, item) {
+				return false
+			}
+		default:
+			return true
+		}
+	}
+}
+
+// shouldHoldBack reports whether the batch should wait for more items; see Limits.OnlyFull.
+func (b *Batcher[T]) shouldHoldBack(batch *draft[T]) bool {
+	if !b.limits.OnlyFull || batch.mayOverlap {
+		return false
+	}
+	isFull := batch.count >= b.limits.Count || batch.bytes >= b.limits.Bytes
+	return b.inFlight.Load() != 0 && !isFull
+}
+
+// addTo adds the item to the batch, and reports whether it fits. If not, the item becomes the
+// batch's overflow. The first item always fits, however large it is.
+func (b *Batcher[T]) addTo(batch *draft[T], item T) bool {
+	count, bytes := b.size(item)
+	tooLarge := batch.count+count > b.limits.Count || batch.bytes+bytes > b.limits.Bytes
+	if tooLarge && len(batch.items) > 0 {
+		batch.overflow = new(item)
+		return false
+	}
+
+	batch.items = append(batch.items, item)
+	batch.count += count
+	batch.bytes += bytes
+	return true
+}
+
+// afterGap returns a channel that fires when the next batch may overlap those in flight. The
+// channel is nil, and so never fires, if the batch must wait for an answer.
+func (b *Batcher[T]) afterGap() <-chan time.Time {
+	if b.limits.Gap == nil || int(b.inFlight.Load()) >= b.limits.InFlight+pace.MaxOverlap {
+		return nil
+	}
+
+	gap := b.limits.Gap()
+	if gap <= 0 {
+		return nil
+	}
+	return time.After(gap - time.Since(b.lastSent))
+}
+
+// freeSlot records that a batch is answered, so that another one may be sent.
+func (b *Batcher[T]) freeSlot() {
 	b.inFlight.Add(-1)
-	pace.Wake(b.ended)
+	pace.Wake(b.answered)
 }

@@ -16,7 +16,7 @@ import (
 // the node sends no requests once it closes, and shuts raft down only after the last answer.
 type Futures struct {
 	mu      sync.Mutex
-	pending int
+	pending int // requests between Begin and End
 	closed  bool
 	idle    chan struct{} // closed when no request is pending and none can follow
 
@@ -26,7 +26,11 @@ type Futures struct {
 
 // NewFutures returns a tracker without requests.
 func NewFutures() *Futures {
-	return &Futures{idle: make(chan struct{}), abandoned: make(chan struct{}), verifying: make(chan struct{})}
+	return &Futures{
+		idle:      make(chan struct{}),
+		abandoned: make(chan struct{}),
+		verifying: make(chan struct{}),
+	}
 }
 
 // Await sends a request to raft and waits for the answer.
@@ -35,20 +39,22 @@ func (f *Futures) Await(request func() raft.Future) error {
 		return raft.ErrRaftShutdown
 	}
 	defer f.End()
+
 	future := request()
 	f.Bind(future)
 	return future.Error()
 }
 
 // Bind makes the future fail with raft.ErrRaftShutdown if Close gets no answer. That happens if
-// the disk has hung or ended raft's main goroutine.
+// the disk hangs, or if a disk failure has made raft's main goroutine exit.
 func (f *Futures) Bind(future raft.Future) { failOn(future, f.abandoned) }
 
-// failOn makes the future fail with raft.ErrRaftShutdown once end is closed. Raft has an
-// exported field for this, but in an unexported type (future.go).
-func failOn(future raft.Future, end chan struct{}) {
-	if field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh"); field.CanSet() {
-		field.Set(reflect.ValueOf(end))
+// failOn makes the future fail with raft.ErrRaftShutdown once abort is closed. Raft has an
+// exported field for this, but in an unexported type (future.go), so it takes reflection.
+func failOn(future raft.Future, abort chan struct{}) {
+	field := reflect.Indirect(reflect.ValueOf(future)).FieldByName("ShutdownCh")
+	if field.CanSet() {
+		field.Set(reflect.ValueOf(abort))
 	}
 }
 
@@ -57,10 +63,12 @@ func (f *Futures) AwaitUntil(ctx context.Context, request func() raft.Future) er
 	return Until(ctx, func() error { return f.Await(request) })
 }
 
-// Until waits for the result of call, or until ctx ends. The call then continues in the background.
+// Until returns the result of call. If ctx ends first, it returns the error of ctx, and the call
+// continues in the background.
 func Until(ctx context.Context, call func() error) error {
 	answer := make(chan error, 1)
 	go func() { answer <- call() }()
+
 	select {
 	case err := <-answer:
 		return err
@@ -72,14 +80,16 @@ func Until(ctx context.Context, call func() error) error {
 // Verify is Await for raft's VerifyLeader. It also fails when EndVerifications is called.
 func (f *Futures) Verify(verifyLeader func() raft.Future) error {
 	f.mu.Lock()
-	end := f.verifying
+	abort := f.verifying
 	f.mu.Unlock()
+
 	if !f.Begin() {
 		return raft.ErrRaftShutdown
 	}
 	defer f.End()
+
 	future := verifyLeader()
-	failOn(future, end)
+	failOn(future, abort)
 	return future.Error()
 }
 
@@ -113,6 +123,7 @@ func (f *Futures) End() {
 	f.signalIdle()
 }
 
+// signalIdle wakes Close if the last answer has arrived. The caller holds the lock.
 func (f *Futures) signalIdle() {
 	if f.closed && f.pending == 0 {
 		close(f.idle)
@@ -125,12 +136,14 @@ func (f *Futures) Close(timeout time.Duration) error {
 	f.mu.Lock()
 	if !f.closed {
 		f.closed = true
+		f.signalIdle()
+
+		// After the wait below, these fail the requests that are still unanswered.
 		defer close(f.abandoned)
 		defer f.EndVerifications()
-		f.signalIdle()
 	}
-
 	f.mu.Unlock()
+
 	select {
 	case <-f.idle:
 		return nil

@@ -17,34 +17,25 @@ type Rounds struct {
 	// Gap lets rounds overlap if nodes are far apart; see pace.Gap. It may be nil.
 	Gap func() time.Duration
 
-	overlapping atomic.Int32
+	inFlight atomic.Int32 // rounds that have begun and have no answer yet
 
 	mu      sync.Mutex
-	next    *round
-	running bool
+	next    *round // the round that new readers join; nil if none waits
+	running bool   // whether a goroutine is in run
 }
 
+// round is one call of ask, whose answer all its readers get.
 type round struct {
-	done  chan struct{}
+	done  chan struct{} // closed once index and err are set
 	index uint64
 	err   error
 }
 
-// Do returns the answer of a round that begins after the call. ask needs its own timeout,
-// because it serves many readers.
+// Do returns the answer of a round that begins after the call, or failure.ErrNoLeader if ctx
+// ends first. A round calls ask once. All callers must pass an equivalent ask, and it needs its
+// own timeout, because it serves many readers.
 func (r *Rounds) Do(ctx context.Context, ask func() (uint64, error)) (uint64, error) {
-	r.mu.Lock()
-	if r.next == nil {
-		r.next = &round{done: make(chan struct{})}
-	}
-
-	joined := r.next
-	if !r.running {
-		r.running = true
-		go r.run(ask)
-	}
-
-	r.mu.Unlock()
+	joined := r.join(ask)
 	select {
 	case <-joined.done:
 		return joined.index, joined.err
@@ -53,31 +44,58 @@ func (r *Rounds) Do(ctx context.Context, ask func() (uint64, error)) (uint64, er
 	}
 }
 
+// join returns the next round, and makes sure that a goroutine will run it.
+func (r *Rounds) join(ask func() (uint64, error)) *round {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.next == nil {
+		r.next = &round{done: make(chan struct{})}
+	}
+	if !r.running {
+		r.running = true
+		go r.run(ask)
+	}
+	return r.next
+}
+
+// run begins one round after another, until no reader waits.
 func (r *Rounds) run(ask func() (uint64, error)) {
 	for {
-		r.mu.Lock()
-		current := r.next
-		r.next = nil
+		current := r.takeNext()
 		if current == nil {
-			r.running = false
-			r.mu.Unlock()
 			return
 		}
-		r.mu.Unlock()
 		r.begin(current, ask)
 	}
 }
 
-// begin runs a round, and returns when the next one may start.
+// takeNext returns the next round, which no reader can join from now on. If no reader waits, it
+// returns nil, and run must return.
+func (r *Rounds) takeNext() *round {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	next := r.next
+	r.next = nil
+	if next == nil {
+		r.running = false
+	}
+	return next
+}
+
+// begin runs a round, and returns when the next one may start: after the answer, or after the
+// gap if rounds may overlap.
 func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
 	var gap time.Duration
-	if r.overlapping.Add(1) <= pace.MaxOverlap && r.Gap != nil {
+	inFlight := r.inFlight.Add(1)
+	if inFlight <= pace.MaxOverlap && r.Gap != nil {
 		gap = r.Gap()
 	}
 
 	finish := func() {
 		current.index, current.err = ask()
-		r.overlapping.Add(-1)
+		r.inFlight.Add(-1)
 		close(current.done)
 	}
 	if gap == 0 {

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// To wait on a context costs a timer and an entry in each parent context, which is a tenth of
-// the leader's work for a new link. Nearly all answers arrive quickly. So a caller first waits
-// for the next shared tick, and only then on its context.
-
 // sharedTick is the longest wait for a tick.
 const sharedTick = 50 * time.Millisecond
 
 // SharedTimer is a timer that many callers share. It only runs while callers wait. The zero
 // value is ready to use.
+//
+// To wait on a context costs a timer and an entry in each parent context, which is a tenth of
+// the leader's work for a new link. Nearly all answers arrive quickly. So a caller first waits
+// for the next shared tick, and only then on its context.
 type SharedTimer struct {
 	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }
@@ -25,7 +25,10 @@ func (s *SharedTimer) tick() <-chan struct{} {
 		if next := s.next.Load(); next != nil {
 			return *next
 		}
-		if s.next.CompareAndSwap(nil, new(make(chan struct{}))) {
+
+		// No tick is scheduled. Of the callers that race here, one schedules it.
+		next := make(chan struct{})
+		if s.next.CompareAndSwap(nil, &next) {
 			time.AfterFunc(sharedTick, func() { close(*s.next.Swap(nil)) })
 		}
 	}
@@ -34,13 +37,16 @@ func (s *SharedTimer) tick() <-chan struct{} {
 // Await waits for an answer. It returns false if ctx ends first. It keeps a deadline exactly,
 // but notices a cancellation only at the next tick.
 func (s *SharedTimer) Await(ctx context.Context, answered <-chan struct{}) bool {
-	if end, ok := ctx.Deadline(); !ok || time.Until(end) > sharedTick {
+	deadline, hasDeadline := ctx.Deadline()
+	tickComesFirst := !hasDeadline || time.Until(deadline) > sharedTick
+	if tickComesFirst {
 		select {
 		case <-answered:
 			return true
 		case <-s.tick():
 		}
 	}
+
 	select {
 	case <-answered:
 		return true

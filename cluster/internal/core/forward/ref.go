@@ -27,17 +27,21 @@ type Leader interface {
 	Change(ctx context.Context, m rpc.Method, request, response proto.Message) error
 }
 
-// Ref refers to the leader as this node knows it.
+// Ref refers to the leader of one term, as this node knows it. The Router makes a new Ref at
+// each change.
 type Ref struct {
-	Leader   // nil if there is none
-	ID, Addr string
-	Term     uint64
-	since    time.Time       // when the node learned of it
-	ctx      context.Context // ends when the node learns of a change
-	cancel   context.CancelFunc
+	Leader        // nil if there is none
+	ID     string // "" if there is none
+	Addr   string
+	Term   uint64
+
+	since  time.Time       // when the node learned of it
+	ctx    context.Context // ends when the node learns of a change
+	cancel context.CancelFunc
 }
 
-// Bind returns a context that ends with ctx, or when the leader changes.
+// Bind returns a context that ends with ctx, or when the leader changes. The caller must cancel
+// it after the attempt.
 func (r Ref) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 	attempt := &attemptContext{Context: ctx, leader: r.ctx}
 	return attempt, attempt.release
@@ -49,12 +53,15 @@ func (r Ref) Context() context.Context { return r.ctx }
 // retryPause is the longest wait between two attempts at the same leader.
 const retryPause = 20 * time.Millisecond
 
-// AwaitChange returns when the leader has changed, after a pause, or when ctx ends.
+// AwaitChange waits between two attempts. It returns when the leader has changed, after a short
+// pause, or when ctx ends.
 func (r Ref) AwaitChange(ctx context.Context) {
 	pause := retryPause
-	if r.ID != "" { // a new leader serves after one round trip
+	if r.ID != "" {
+		// A new leader serves after one round trip, so the pause starts short and then grows.
 		pause = min(time.Millisecond+time.Since(r.since)/8, retryPause)
 	}
+
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
@@ -64,66 +71,83 @@ func (r Ref) AwaitChange(ctx context.Context) {
 	}
 }
 
-// attemptContext ends with its request, or when the leader changes. Joining two contexts is
-// costly, so it does that only at the first call of Done.
+// attemptContext ends with its request, when the leader changes, or when it is released. Joining
+// two contexts is costly, and most attempts finish before anybody waits on theirs. So it joins
+// them only at the first call of Done.
 type attemptContext struct {
-	context.Context
-	leader context.Context
+	context.Context                 // the request's context
+	leader          context.Context // ends when the leader changes
 
-	mu       sync.Mutex
-	both     context.Context // nil until Done is called
-	end      func()
-	released bool
+	mu           sync.Mutex
+	joined       context.Context // ends with either of the two; nil until Done is called
+	cancelJoined func()
+	released     bool
 }
 
-func (t *attemptContext) Done() <-chan struct{} {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// Done implements context.Context.
+func (c *attemptContext) Done() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
-	if t.both == nil {
-		both, cancel := context.WithCancel(t.Context)
-		stop := context.AfterFunc(t.leader, cancel)
-		t.both, t.end = both, func() {
-			stop()
-			cancel()
-		}
-		if t.released {
-			t.end()
-		}
+	if c.joined == nil {
+		c.join()
+	}
+	return c.joined.Done()
+}
+
+// join creates the context that ends with the request or with the leader. The caller holds the
+// lock.
+func (c *attemptContext) join() {
+	joined, cancel := context.WithCancel(c.Context)
+	stopWatching := context.AfterFunc(c.leader, cancel)
+	c.joined = joined
+	c.cancelJoined = func() {
+		stopWatching()
+		cancel()
 	}
 
-	return t.both.Done()
+	if c.released {
+		c.cancelJoined()
+	}
 }
 
-func (t *attemptContext) Err() error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+// Err implements context.Context. It does not join the contexts.
+func (c *attemptContext) Err() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
 	switch {
-	case t.both != nil:
-		return t.both.Err()
-	case t.released:
+	case c.joined != nil:
+		return c.joined.Err()
+	case c.released:
 		return context.Canceled
-	case t.Context.Err() != nil:
-		return t.Context.Err()
+	case c.Context.Err() != nil:
+		return c.Context.Err()
+	default:
+		return c.leader.Err()
 	}
-	return t.leader.Err()
 }
 
-func (t *attemptContext) Value(key any) any {
-	t.mu.Lock()
-	both := t.both
-	t.mu.Unlock()
-	if both != nil {
-		return both.Value(key) // lets child contexts attach without a goroutine
+// Value implements context.Context. Package context uses it to find a parent that it can attach
+// a child to without a goroutine, so it must ask the joined context if there is one.
+func (c *attemptContext) Value(key any) any {
+	c.mu.Lock()
+	joined := c.joined
+	c.mu.Unlock()
+
+	if joined != nil {
+		return joined.Value(key)
 	}
-	return t.Context.Value(key)
+	return c.Context.Value(key)
 }
 
-func (t *attemptContext) release() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.released = true
-	if t.end != nil {
-		t.end()
+// release cancels the context when its attempt is over.
+func (c *attemptContext) release() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	c.released = true
+	if c.cancelJoined != nil {
+		c.cancelJoined()
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/network/rpc"
@@ -21,163 +22,245 @@ type takeCall struct {
 	count    int
 	origin   *clusterpb.Origin // may be nil
 	deadline time.Time
-	grants   []keybuf.Grant
-	inline   [1]keybuf.Grant // backs grants, which nearly always saves an allocation
-	err      error
-	claim    await.Claim
-	done     chan struct{}
+	claim    await.Claim // goes to the sender, or to the caller if it gives up first
+
+	// The answer is set before done is closed.
+	grants []keybuf.Grant
+	inline [1]keybuf.Grant // backs grants, which nearly always saves an allocation
+	err    error
+	done   chan struct{}
 }
 
-func (c *takeCall) size() (int, int) { return 1, c.count }
+// size returns what the call counts for in an RPC. The limit on bytes counts keys here.
+func (c *takeCall) size() (requests, keys int) { return 1, c.count }
 
-// TakeKeys requests keys together with other callers. If the answer is lost, so are the keys:
+// retry returns a new, unanswered call for the same request.
+func (c *takeCall) retry() *takeCall {
+	return &takeCall{
+		space:    c.space,
+		count:    c.count,
+		origin:   c.origin,
+		deadline: c.deadline,
+		done:     make(chan struct{}),
+	}
+}
+
+// TakeKeys requests keys in an RPC that it shares with other callers. If the leader must wait
+// for keys, it asks again in an RPC for this key space. If the answer is lost, so are the keys:
 // no other caller gets them.
 func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
-	ctx, answered := r.router.traceForward(ctx, r.id)
-	defer answered()
+	ctx, endSpan := r.router.traceForward(ctx, r.id)
+	defer endSpan()
 
-	c := &takeCall{
+	call := &takeCall{
 		space:    space,
 		count:    count,
 		origin:   r.router.origin(ctx),
 		deadline: await.Deadline(ctx),
 		done:     make(chan struct{}),
 	}
+	if err := r.takes.shared.Add(ctx, call); err != nil {
+		return nil, err
+	}
+	err := call.wait(ctx, &r.router.timer)
 
-	err := r.takes.Add(ctx, c)
-	for err == nil {
-		if err = c.wait(ctx, &r.router.timer); err == nil {
-			return c.grants, nil
+	for err == failure.ErrWouldWait {
+		call = call.retry()
+		if err := r.takes.bySpace.add(ctx, space, call); err != nil {
+			return nil, err
 		}
-		if err == failure.ErrWouldWait {
-			c = &takeCall{space: space, count: count, origin: c.origin, deadline: c.deadline, done: make(chan struct{})}
-			err = r.takes.bySpace.add(ctx, space, c)
-		}
+		err = call.wait(ctx, &r.router.timer)
 	}
 
-	if failure.MaybeDone(err) {
-		r.router.unanswered.Add(uint64(count))
+	if err != nil {
+		if failure.MaybeDone(err) {
+			r.router.unanswered.Add(uint64(count))
+		}
+		return nil, err
 	}
-	return nil, err
+	return call.grants, nil
 }
 
-// wait returns once the call is answered. When ctx ends first, the call leaves its queue. If it was
-// already sent, the leader may have issued the keys.
+// wait returns the error of the call's answer, or nil if the call has its keys. If ctx ends while
+// the call is still queued, it will never be sent. If it was already sent, the error is
+// rpc.ErrNoAnswer, because the leader may have issued the keys.
 func (c *takeCall) wait(ctx context.Context, timer *await.SharedTimer) error {
-	switch {
-	case timer.Await(ctx, c.done):
+	if timer.Await(ctx, c.done) {
 		return c.err
-	case c.claim.Take():
+	}
+
+	withdrawn := c.claim.Take()
+	if withdrawn {
 		return failure.ErrQueueTimeout
 	}
 	return rpc.ErrNoAnswer
 }
 
-// sendTakes answers the calls with one RPC, in which it merges requests for the same key space.
-// If the leader has too few keys for a merged request, it gives none. Then the requests are
-// retried separately.
-func (r *remoteLeader) sendTakes(calls []*takeCall, noWait bool) {
+// sendTakes sends the calls whose callers still wait in one RPC, and answers each of them. It
+// merges calls for the same key space into one take. If the leader has too few keys for a merged
+// take, it gives none. Then a second RPC asks for each of those calls separately.
+func (r *remoteLeader) sendTakes(calls []*takeCall, wait issuer.WaitMode) {
 	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
 		return
 	}
-	if again := r.takeBatch(calls, maxMergedKeys, noWait); len(again) > 0 {
-		r.takeBatch(again, 0, noWait)
+
+	unanswered := r.takeRPC(calls, maxMergedKeys, wait)
+	if len(unanswered) > 0 {
+		const neverMerge = 0
+		r.takeRPC(unanswered, neverMerge, wait)
 	}
 }
 
-// takeBatch answers the calls, and returns those that must be retried instead. It merges
-// consecutive calls into requests of at most maxMerged keys.
-func (r *remoteLeader) takeBatch(calls []*takeCall, maxMerged int, noWait bool) (again []*takeCall) {
-	request := &clusterpb.TakeRequest{AtOnce: noWait}
-	var groups [][]*takeCall // one for each of request.Takes
-	var until deadlines
-	for i, c := range calls {
-		until.add(c.deadline)
-		if c.origin != nil {
-			request.Origins = append(request.Origins, c.origin)
-		}
-		last := len(groups) - 1
-		if last >= 0 && c.space == request.Takes[last].Keyspace && int(request.Takes[last].Count)+c.count <= maxMerged {
-			request.Takes[last].Count += uint64(c.count)
-			groups[last] = groups[last][:len(groups[last])+1]
-		} else {
-			request.Takes = append(request.Takes, &clusterpb.TakeOne{Keyspace: c.space, Count: uint64(c.count)})
-			groups = append(groups, calls[i:i+1])
+// takeRPC makes one RPC for the calls, in which it merges consecutive calls into takes of at most
+// maxMerged keys. It answers all calls except those of refused merged takes, which it returns.
+func (r *remoteLeader) takeRPC(calls []*takeCall, maxMerged int, wait issuer.WaitMode) (unanswered []*takeCall) {
+	request := &clusterpb.TakeRequest{AtOnce: wait == issuer.NoWait}
+	deadlines := rpcDeadlines{wait: wait}
+	for _, call := range calls {
+		deadlines.add(call.deadline)
+		if call.origin != nil {
+			request.Origins = append(request.Origins, call.origin)
 		}
 	}
 
-	response := &clusterpb.TakeResponse{}
-	err := r.call(until.last, until.leaderDeadline(noWait), peers.MethodTake, request, response)
-	if err == nil && len(response.Answers) != len(groups) {
-		err = fmt.Errorf("%w: %d answers to %d requests", rpc.ErrNoAnswer, len(response.Answers), len(groups))
+	// groups[i] holds the calls that are merged into request.Takes[i].
+	var groups [][]*takeCall
+	for rest := calls; len(rest) > 0; {
+		take, merged := mergeLeading(rest, maxMerged)
+		request.Takes = append(request.Takes, take)
+		groups = append(groups, rest[:merged])
+		rest = rest[merged:]
+	}
+
+	answers, err := r.callTake(request, &deadlines)
+	if err != nil {
+		finishTakes(calls, err, &deadlines)
+		return nil
 	}
 
 	for i, group := range groups {
-		refused := err
-		if err == nil {
-			if a := response.Answers[i]; a.Later {
-				refused = failure.ErrWouldWait
-			} else if a.Error != 0 || len(a.Grants) == 0 {
-				if refused = failure.FromCode(uint16(a.Error), a.Detail); len(group) > 1 &&
-					!failure.Retryable(refused) &&
-					!errors.Is(refused, failure.ErrBusy) {
-					again = append(again, group...)
-					continue
-				}
-			} else {
-				refused = distribute(a, group)
-			}
-		}
-
-		for _, c := range group {
-			if c.err = refused; !noWait {
-				c.err = until.errorFor(refused, c.deadline)
-			}
-			close(c.done)
+		if !answerGroup(group, answers[i], &deadlines) {
+			unanswered = append(unanswered, group...)
 		}
 	}
-
-	return again
+	return unanswered
 }
 
-// distribute divides the keys of an answer among merged calls.
-func distribute(a *clusterpb.TakeAnswer, calls []*takeCall) error {
-	left := make([]keybuf.Grant, len(a.Grants))
-	var total, wanted uint64
-	for i, g := range a.Grants {
-		if g.Count == 0 || g.Count > MaxTakenKeys {
-			return fmt.Errorf("%w: a grant of %d keys", rpc.ErrNoAnswer, g.Count)
+// mergeLeading returns one take for the first call and for those that directly follow it in the
+// same key space, up to maxKeys keys in all. merged is the number of those calls, and at least 1.
+func mergeLeading(calls []*takeCall, maxKeys int) (take *clusterpb.TakeOne, merged int) {
+	space := calls[0].space
+	keys := calls[0].count
+	for merged = 1; merged < len(calls); merged++ {
+		next := calls[merged]
+		if next.space != space || keys+next.count > maxKeys {
+			break
 		}
-		left[i] = keybuf.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count}
+		keys += next.count
+	}
+	return &clusterpb.TakeOne{Keyspace: space, Count: uint64(keys)}, merged
+}
+
+// callTake sends the request to the leader, and returns one answer for each of its takes.
+func (r *remoteLeader) callTake(request *clusterpb.TakeRequest, deadlines *rpcDeadlines) ([]*clusterpb.TakeAnswer, error) {
+	response := &clusterpb.TakeResponse{}
+	err := r.call(deadlines.last, deadlines.forLeader(), peers.MethodTake, request, response)
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Answers) != len(request.Takes) {
+		return nil, fmt.Errorf("%w: %d answers to %d requests",
+			rpc.ErrNoAnswer, len(response.Answers), len(request.Takes))
+	}
+	return response.Answers, nil
+}
+
+// answerGroup passes the leader's answer to a take on to the calls that were merged into it. It
+// reports false, and answers none of them, if they might succeed separately.
+func answerGroup(group []*takeCall, answer *clusterpb.TakeAnswer, deadlines *rpcDeadlines) bool {
+	var err error
+	switch {
+	case answer.Later:
+		err = failure.ErrWouldWait
+
+	case answer.Error != 0 || len(answer.Grants) == 0:
+		err = failure.FromCode(uint16(answer.Error), answer.Detail)
+		isPermanent := !failure.Retryable(err) && !errors.Is(err, failure.ErrBusy)
+		if isPermanent && len(group) > 1 {
+			return false
+		}
+
+	default:
+		err = distribute(answer, group)
+	}
+
+	finishTakes(group, err, deadlines)
+	return true
+}
+
+// finishTakes wakes the callers. err is nil if the calls have their keys.
+func finishTakes(calls []*takeCall, err error, deadlines *rpcDeadlines) {
+	for _, call := range calls {
+		call.err = deadlines.errorFor(err, call.deadline)
+		close(call.done)
+	}
+}
+
+// distribute divides the keys of an answer among the calls that were merged into its take, in
+// their order. After an error, no call has a key.
+func distribute(answer *clusterpb.TakeAnswer, calls []*takeCall) error {
+	var wanted uint64
+	for _, call := range calls {
+		wanted += uint64(call.count)
+	}
+	grants, err := decodeGrants(answer, wanted)
+	if err != nil {
+		return err
+	}
+
+	for _, call := range calls {
+		call.grants = call.inline[:0]
+		for missing := uint64(call.count); missing > 0; {
+			// Split removes the keys that it returns from the grant.
+			grant := &grants[0]
+			count := min(missing, grant.Count)
+			call.grants = append(call.grants, grant.Split(count))
+			missing -= count
+
+			if grant.Count == 0 {
+				grants = grants[1:]
+			}
+		}
+	}
+	return nil
+}
+
+// decodeGrants returns the grants of an answer, each with its keys. It returns an error unless
+// the answer has exactly the wanted number of keys.
+func decodeGrants(answer *clusterpb.TakeAnswer, wanted uint64) ([]keybuf.Grant, error) {
+	grants := make([]keybuf.Grant, len(answer.Grants))
+	var total uint64
+	for i, g := range answer.Grants {
+		if g.Count == 0 || g.Count > MaxTakenKeys {
+			return nil, fmt.Errorf("%w: a grant of %d keys", rpc.ErrNoAnswer, g.Count)
+		}
+		grants[i] = keybuf.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count}
 		total += g.Count
 	}
 
-	for _, c := range calls {
-		wanted += uint64(c.count)
+	// All keys have the same length, and follow each other without separators.
+	keys := answer.Keys
+	keyLength := uint64(len(keys)) / max(total, 1)
+	if keyLength == 0 || uint64(len(keys)) != keyLength*total || total != wanted {
+		return nil, fmt.Errorf("%w: %d bytes of %d keys, %d were asked for",
+			rpc.ErrNoAnswer, len(keys), total, wanted)
 	}
 
-	length := uint64(len(a.Keys)) / max(total, 1)
-	if length == 0 || uint64(len(a.Keys)) != length*total || total != wanted {
-		return fmt.Errorf("%w: %d bytes of %d keys, %d were asked for", rpc.ErrNoAnswer, len(a.Keys), total, wanted)
+	for i := range grants {
+		size := grants[i].Count * keyLength
+		grants[i].Keys = keys[:size:size]
+		keys = keys[size:]
 	}
-
-	keys := a.Keys
-	for i, g := range left {
-		left[i].Keys, keys = keys[:g.Count*length:g.Count*length], keys[g.Count*length:]
-	}
-
-	for _, c := range calls {
-		c.grants = c.inline[:0]
-		for need := uint64(c.count); need > 0; {
-			g := &left[0]
-			n := min(need, g.Count)
-			c.grants = append(c.grants, g.Split(n))
-			if need -= n; g.Count == 0 {
-				left = left[1:]
-			}
-		}
-	}
-
-	return nil
+	return grants, nil
 }

@@ -13,32 +13,40 @@ import (
 // retryable is failure.Retryable, but also reports true for a request that was still queued
 // when the leader changed.
 func (r Ref) retryable(err error) bool {
-	return failure.Retryable(err) || errors.Is(err, failure.ErrBusy) && r.ctx.Err() != nil
+	if failure.Retryable(err) {
+		return true
+	}
+	return errors.Is(err, failure.ErrBusy) && r.ctx.Err() != nil
 }
 
 // Retry calls attempt for the current leader, and for the next one after an election, until the
-// result is final or ctx ends. So front ends hold requests while there is no leader. The
-// context of an attempt also ends when its leader does. If no attempt succeeds in time, the
-// error is ErrNoLeader, or fsm.ErrOutcomeUnknown if one may have succeeded.
-func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, to Ref) error) error {
-	unknown := false
+// result is final or ctx ends. So a node holds its clients' requests while there is no leader.
+// The context of an attempt also ends when the leader changes. If no attempt succeeds in time,
+// the error is ErrNoLeader, or fsm.ErrOutcomeUnknown if one may have succeeded.
+func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, leader Ref) error) error {
+	outcomeUnknown := false
 	for {
-		to := r.Current()
+		ref := r.Current()
 		err := failure.ErrNoLeader
-		if to.Leader != nil {
-			bound, release := to.Bind(ctx)
-			err = attempt(bound, to)
-			release()
-			if !to.retryable(err) {
+		if ref.Leader != nil {
+			attemptCtx, cancel := ref.Bind(ctx)
+			err = attempt(attemptCtx, ref)
+			cancel()
+
+			if !ref.retryable(err) {
 				return err
 			}
-			unknown = unknown || failure.MaybeDone(err)
+			outcomeUnknown = outcomeUnknown || failure.MaybeDone(err)
 		}
 
+		if ctx.Err() == nil && r.ctx.Err() == nil {
+			ref.AwaitChange(ctx)
+			continue
+		}
+
+		// The request has timed out, or the node is closing.
 		switch {
-		case ctx.Err() == nil && r.ctx.Err() == nil:
-			to.AwaitChange(ctx)
-		case unknown:
+		case outcomeUnknown:
 			return fsm.ErrOutcomeUnknown
 		case r.ctx.Err() != nil, errors.Is(err, failure.ErrStopped):
 			return failure.ErrStopped
@@ -51,42 +59,75 @@ func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, to
 // Forward sends the commands to the leader, and fills in their answers. It retries those
 // without a final answer. Their request ids make this harmless.
 func (r *Router) Forward(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
-	pending := make([]int, len(commands)) // indexes of the commands without a final answer
-	for i := range pending {
-		pending[i] = i
+	f := forwarding{
+		commands:  commands,
+		answers:   answers,
+		pending:   make([]int, len(commands)),
+		maybeDone: make([]bool, len(commands)),
+	}
+	for i := range f.pending {
+		f.pending[i] = i
 	}
 
-	unknown := make([]bool, len(commands)) // whether an attempt may have succeeded
-	err := r.Retry(ctx, func(ctx context.Context, to Ref) error {
-		attempted := make([]*pb.Command, len(pending))
-		for i, at := range pending {
-			attempted[i] = commands[at]
+	err := r.Retry(ctx, f.attempt)
+	f.failPending(err)
+}
+
+// forwarding is the state of one call of Forward across its attempts.
+type forwarding struct {
+	commands  []*pb.Command
+	answers   []propose.Answer // for each command, the latest answer
+	maybeDone []bool           // for each command, whether any attempt may have succeeded
+	pending   []int            // the indexes of the commands without a final answer
+}
+
+// attempt proposes the pending commands to the leader, and records their answers. If some must
+// be retried, they stay pending, and it returns the error of the last of them.
+func (f *forwarding) attempt(ctx context.Context, leader Ref) error {
+	var stillPending []int
+	var lastErr error
+	for i, answer := range leader.Propose(ctx, commandsAt(f.commands, f.pending)) {
+		index := f.pending[i]
+		f.answers[index] = answer
+		if failure.MaybeDone(answer.Err) {
+			f.maybeDone[index] = true
 		}
 
-		var again []int
-		var last error
-		for i, a := range to.Propose(ctx, attempted) {
-			at := pending[i]
-			unknown[at] = unknown[at] || failure.MaybeDone(a.Err)
-			if answers[at] = a; to.retryable(a.Err) {
-				again, last = append(again, at), a.Err
-			} else if a.Err != nil && unknown[at] { // this attempt failed, but an earlier one may have succeeded
-				answers[at].Err = failure.UnknownOutcome(commands[at])
-			}
-		}
-
-		pending = again
-		return last
-	})
-
-	for _, at := range pending {
 		switch {
-		case unknown[at]:
-			answers[at].Err = failure.UnknownOutcome(commands[at])
-		case err != nil && !errors.Is(err, fsm.ErrOutcomeUnknown): // an unknown outcome would be that of another command
-			answers[at].Err = err
-		default:
-			answers[at].Err = failure.ErrNoLeader
+		case leader.retryable(answer.Err):
+			stillPending = append(stillPending, index)
+			lastErr = answer.Err
+		case answer.Err != nil && f.maybeDone[index]:
+			// This attempt has failed for good, but an earlier one may have succeeded.
+			f.answers[index].Err = failure.UnknownOutcome(f.commands[index])
 		}
 	}
+
+	f.pending = stillPending
+	return lastErr
+}
+
+// failPending gives a final error to the commands that are still pending when Retry has given
+// up with err.
+func (f *forwarding) failPending(err error) {
+	for _, index := range f.pending {
+		switch {
+		case f.maybeDone[index]:
+			f.answers[index].Err = failure.UnknownOutcome(f.commands[index])
+		case err == nil, errors.Is(err, fsm.ErrOutcomeUnknown):
+			// An unknown outcome is that of another command. This one was never proposed.
+			f.answers[index].Err = failure.ErrNoLeader
+		default:
+			f.answers[index].Err = err
+		}
+	}
+}
+
+// commandsAt returns the commands with these indexes.
+func commandsAt(commands []*pb.Command, indexes []int) []*pb.Command {
+	selected := make([]*pb.Command, len(indexes))
+	for i, index := range indexes {
+		selected[i] = commands[index]
+	}
+	return selected
 }

@@ -2,11 +2,17 @@
 // about who leads, and the queues of requests to another node. It touches neither the log nor
 // the state machine.
 //
-// A Router gives callers the same interface for this node and for another one, and retries
-// through elections. It distinguishes requests that certainly failed from those that may have
-// succeeded. Requests to another node share RPCs, which the Server there answers. A request
-// that must wait for keys would delay all others in its RPC. So the leader refuses it, and the
-// router retries it in an RPC for its key space alone.
+// A [Router] gives callers the same interface for this node and for another one, and retries
+// through elections. An attempt is one try of a request at one leader. The router distinguishes
+// requests that certainly failed from those that may have succeeded.
+//
+// There are two main kinds of request: commands for the log, and takes. A take asks for keys
+// from the leader's buffer, and gets them as grants: runs of consecutive positions in a key
+// space, together with their keys. A call is one request while it is queued or in flight.
+//
+// Calls to another node share RPCs, which the [Server] there answers. A call that must wait for
+// keys would delay all others in its RPC. So in a shared RPC the leader refuses it with
+// failure.ErrWouldWait, and the router sends it again in an RPC for its key space alone.
 package forward
 
 import (
@@ -45,13 +51,14 @@ type Router struct {
 	cfg   Config
 	timer await.SharedTimer
 
-	ref       atomic.Pointer[Ref]
-	last      atomic.Pointer[Ref]
-	refreshed atomic.Int64 // when refresh was last called, in Unix nanoseconds
+	current     atomic.Pointer[Ref] // has no leader during an election
+	lastKnown   atomic.Pointer[Ref] // the newest reference that had a leader, or nil
+	refreshedAt atomic.Int64        // when refresh was last called, in Unix nanoseconds
 
 	remote *remoteLeader // the last other node that led; only refresh uses it
 
-	changes, unanswered atomic.Uint64
+	changes    atomic.Uint64 // see Changes
+	unanswered atomic.Uint64 // see Unanswered
 }
 
 // NewRouter returns the router of a node that closes with ctx. Run keeps it up to date.
@@ -65,10 +72,12 @@ func NewRouter(ctx context.Context, cfg Config) *Router {
 // leaders, but not new terms.
 const electionTick = 50 * time.Millisecond
 
-// Run follows raft's observations until ctx ends.
+// Run keeps the router up to date until ctx ends. It asks raft for the leader whenever raft
+// reports a change, and also at intervals.
 func (r *Router) Run(ctx context.Context) {
-	seen := make(chan raft.Observation, 16)
-	observer := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
+	leaderChanged := make(chan raft.Observation, 16)
+	const blocking = false // raft drops observations rather than wait for this goroutine
+	observer := raft.NewObserver(leaderChanged, blocking, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok
 	})
@@ -77,62 +86,75 @@ func (r *Router) Run(ctx context.Context) {
 
 	for {
 		r.refresh()
-		wait := r.cfg.Lease / 3 // only so that SinceRefresh reveals a paused process
+
+		// While there is a leader, the interval only lets SinceRefresh reveal a paused process.
+		interval := r.cfg.Lease / 3
 		if r.Current().ID == "" {
-			wait = min(wait, electionTick)
+			interval = min(interval, electionTick)
 		}
+
 		select {
-		case <-seen:
-		case <-time.After(wait):
+		case <-leaderChanged:
+		case <-time.After(interval):
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
+// refresh asks raft who leads, and replaces the current reference if it is out of date.
 func (r *Router) refresh() {
 	addr, id := r.cfg.Raft.LeaderWithID()
 	term := r.cfg.Raft.CurrentTerm()
-	r.refreshed.Store(time.Now().UnixNano())
-	if current := r.ref.Load(); current == nil ||
-		current.ID != string(id) ||
-		current.Addr != string(addr) ||
-		current.Term != term {
+	r.refreshedAt.Store(time.Now().UnixNano())
+
+	known := r.current.Load()
+	upToDate := known != nil && known.ID == string(id) && known.Addr == string(addr) && known.Term == term
+	if !upToDate {
 		r.set(string(id), string(addr), term)
 	}
 }
 
-// set replaces the reference. Attempts at the previous leader end, and are retried.
+// set replaces the current reference. id is "" if no leader is known. Attempts at the previous
+// leader are canceled, and then retried.
 func (r *Router) set(id, addr string, term uint64) {
 	ref := &Ref{ID: id, Addr: addr, Term: term, since: time.Now()}
 	if id != "" {
 		ref.Leader = r.leaderAt(id, addr)
 	}
 	ref.ctx, ref.cancel = context.WithCancel(r.ctx)
+
 	r.countChange(ref)
-	if previous := r.ref.Swap(ref); previous != nil {
+	previous := r.current.Swap(ref)
+	if previous != nil {
 		previous.cancel()
 	}
 }
 
+// countChange records the leader of ref as the last known one, and counts a change if that was
+// another node before.
 func (r *Router) countChange(ref *Ref) {
 	if ref.ID == "" {
 		return
 	}
-	if last := r.last.Swap(ref); last != nil && last.ID != ref.ID {
+
+	previous := r.lastKnown.Swap(ref)
+	if previous != nil && previous.ID != ref.ID {
 		r.changes.Add(1)
 	}
 }
 
 // Last returns the newest leader that this node has known, even if it knows none now.
-func (r *Router) Last() Ref { return *cmp.Or(r.last.Load(), r.ref.Load()) }
+func (r *Router) Last() Ref { return *cmp.Or(r.lastKnown.Load(), r.current.Load()) }
 
 // Current returns the leader as known now.
-func (r *Router) Current() Ref { return *r.ref.Load() }
+func (r *Router) Current() Ref { return *r.current.Load() }
 
 // SinceRefresh returns how long ago the router last asked raft for the leader. This is at most
 // a third of the lease, unless the process was paused.
-func (r *Router) SinceRefresh() time.Duration { return time.Since(time.Unix(0, r.refreshed.Load())) }
+func (r *Router) SinceRefresh() time.Duration {
+	return time.Since(time.Unix(0, r.refreshedAt.Load()))
+}
 
 // leaderAt returns the leader with this id and address. It is only called when the leader
 // changes, so requests need not ask whether this node leads.
@@ -140,11 +162,13 @@ func (r *Router) leaderAt(id, addr string) Leader {
 	if id == r.cfg.Node {
 		return r.cfg.Local
 	}
-	if last := r.remote; last != nil {
-		if last.id == id && last.addr == addr {
-			return last
+
+	if previous := r.remote; previous != nil {
+		if previous.id == id && previous.addr == addr {
+			return previous
 		}
-		time.AfterFunc(await.MaxRequestTime, last.stop) // until then, its queues refuse the requests that still reach them
+		// Requests may still reach the old queues. These refuse them until all have timed out.
+		time.AfterFunc(await.MaxRequestTime, previous.stop)
 	}
 	r.remote = newRemoteLeader(r, id, addr)
 	return r.remote

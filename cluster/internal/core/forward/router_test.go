@@ -203,7 +203,7 @@ func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 		withdrawnTake.claim.Take()
 		for _, l := range []Leader{former, current} {
 			to := l.(*remoteLeader)
-			for _, ended := range []bool{hasEnded(t, to.commands.Batcher, withdrawnCall), hasEnded(t, to.takes.Batcher, withdrawnTake)} {
+			for _, ended := range []bool{hasEnded(t, to.commands.shared, withdrawnCall), hasEnded(t, to.takes.shared, withdrawnTake)} {
 				if ended != (l == former) {
 					t.Errorf("a queue to %s has ended: %v", to.id, ended)
 				}

@@ -36,64 +36,75 @@ type Server struct {
 	Tracer    trace.Tracer // may be nil
 }
 
-// Propose answers the commands of one RPC.
-func (s *Server) Propose(ctx context.Context, from mux.Identity, r *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
-	ctx, answered := s.traceReceived(ctx, "propose", from, r.Origins)
-	defer answered()
+// Propose proposes the commands of one RPC, and returns an answer for each.
+func (s *Server) Propose(ctx context.Context, from mux.Identity, request *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
+	ctx, endSpans := s.traceReceived(ctx, "propose", from, request.Origins)
+	defer endSpans()
 
 	var answers []propose.Answer
-	if r.AtOnce {
-		answers = s.Leader.ProposeNoWait(ctx, r.Commands)
+	if request.AtOnce {
+		answers = s.Leader.ProposeNoWait(ctx, request.Commands)
 	} else {
-		answers = s.Leader.Propose(ctx, r.Commands)
+		answers = s.Leader.Propose(ctx, request.Commands)
 	}
 
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
-	applied := false
-	for i, a := range answers {
-		if a.Err == failure.ErrWouldWait {
-			response.Answers[i] = &clusterpb.ProposeAnswer{Later: true}
-		} else if a.Err != nil {
-			response.Answers[i] = &clusterpb.ProposeAnswer{Error: uint32(failure.Code(a.Err)), Detail: a.Err.Error()}
-		} else {
-			response.Answers[i], applied = &clusterpb.ProposeAnswer{Result: a.Result}, true
-		}
+	anyApplied := false
+	for i, answer := range answers {
+		response.Answers[i] = encodeProposeAnswer(answer)
+		anyApplied = anyApplied || answer.Err == nil
 	}
 
-	if applied { // the other node must apply them before it answers its clients
+	// The other node must apply the commands before it answers its clients, so it needs the new
+	// commit index right away.
+	if anyApplied {
 		s.Transport.SendCommit(raft.ServerID(from.NodeID))
 	}
 	return response, nil
 }
 
-// Take answers the requests for keys in one RPC. Requests that must wait for keys run
-// concurrently, so they do not block each other.
-func (s *Server) Take(ctx context.Context, from mux.Identity, r *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
-	ctx, answered := s.traceReceived(ctx, "take", from, r.Origins)
-	defer answered()
+// encodeProposeAnswer returns the answer to a command in the form that an RPC carries.
+func encodeProposeAnswer(answer propose.Answer) *clusterpb.ProposeAnswer {
+	if answer.Err == failure.ErrWouldWait {
+		return &clusterpb.ProposeAnswer{Later: true}
+	}
+	if answer.Err != nil {
+		return &clusterpb.ProposeAnswer{Error: uint32(failure.Code(answer.Err)), Detail: answer.Err.Error()}
+	}
+	return &clusterpb.ProposeAnswer{Result: answer.Result}
+}
 
-	if len(r.Takes) > MaxTakes {
-		return nil, fmt.Errorf("%w: %d requests at once", failure.ErrRefused, len(r.Takes))
+// Take answers the takes of one RPC. Those that the buffers cannot serve immediately run
+// concurrently, so they do not block each other.
+func (s *Server) Take(ctx context.Context, from mux.Identity, request *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
+	ctx, endSpans := s.traceReceived(ctx, "take", from, request.Origins)
+	defer endSpans()
+
+	if len(request.Takes) > MaxTakes {
+		return nil, fmt.Errorf("%w: %d requests at once", failure.ErrRefused, len(request.Takes))
 	}
 
-	response := &clusterpb.TakeResponse{Answers: make([]*clusterpb.TakeAnswer, len(r.Takes))}
-	var slow sync.WaitGroup
-	for i, take := range r.Takes {
+	response := &clusterpb.TakeResponse{Answers: make([]*clusterpb.TakeAnswer, len(request.Takes))}
+	var slowTakes sync.WaitGroup
+	for i, take := range request.Takes {
 		if take.Count < 1 || take.Count > MaxTakenKeys {
-			response.Answers[i] = takeAnswer(nil, fmt.Errorf("%w: %d keys at once", failure.ErrRefused, take.Count))
+			err := fmt.Errorf("%w: %d keys at once", failure.ErrRefused, take.Count)
+			response.Answers[i] = encodeTakeAnswer(nil, err)
 			continue
 		}
+
 		if grants, ok := s.Issuer.TakeBufferedForPeer(take.Keyspace, int(take.Count)); ok {
-			response.Answers[i] = takeAnswer(grants, nil)
+			response.Answers[i] = encodeTakeAnswer(grants, nil)
 			continue
 		}
-		slow.Go(func() {
-			grants, err := s.Issuer.TakeForPeer(ctx, take.Keyspace, int(take.Count), waitMode(r))
-			response.Answers[i] = takeAnswer(grants, err)
+
+		slowTakes.Go(func() {
+			grants, err := s.Issuer.TakeForPeer(ctx, take.Keyspace, int(take.Count), waitMode(request))
+			response.Answers[i] = encodeTakeAnswer(grants, err)
 		})
 	}
 
-	slow.Wait()
+	slowTakes.Wait()
 	return response, nil
 }
 
@@ -105,17 +116,24 @@ func waitMode(r *clusterpb.TakeRequest) issuer.WaitMode {
 	return issuer.MayWait
 }
 
-func takeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {
+// encodeTakeAnswer returns the outcome of a take in the form that an RPC carries.
+func encodeTakeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {
 	if err == failure.ErrWouldWait {
 		return &clusterpb.TakeAnswer{Later: true}
 	}
 	if err != nil {
 		return &clusterpb.TakeAnswer{Error: uint32(failure.Code(err)), Detail: err.Error()}
 	}
-	a := &clusterpb.TakeAnswer{}
+
+	answer := &clusterpb.TakeAnswer{}
 	for _, g := range grants {
-		a.Keys = append(a.Keys, g.Keys...)
-		a.Grants = append(a.Grants, &pb.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count})
+		answer.Keys = append(answer.Keys, g.Keys...)
+		answer.Grants = append(answer.Grants, &pb.Grant{
+			Space: g.Space,
+			Lease: g.Lease,
+			From:  g.From,
+			Count: g.Count,
+		})
 	}
-	return a
+	return answer
 }

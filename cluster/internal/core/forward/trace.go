@@ -29,75 +29,102 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 }
 
 const (
-	tracedBytes    = 16 + 8 + 1 // size of Origin.trace: trace id, span id and flags
-	maxOriginBytes = 128        // longer request ids are not logged
+	spanContextBytes  = 16 + 8 + 1 // size of Origin.Trace: trace id, span id and flags
+	maxRequestIDBytes = 128        // longer request ids are not logged
 )
 
-// origin returns what the leader needs to log and trace a request, or nil.
+// encodeSpanContext returns the value of Origin.Trace.
+func encodeSpanContext(span trace.SpanContext) []byte {
+	traceID := span.TraceID()
+	spanID := span.SpanID()
+
+	encoded := make([]byte, 0, spanContextBytes)
+	encoded = append(encoded, traceID[:]...)
+	encoded = append(encoded, spanID[:]...)
+	return append(encoded, byte(span.TraceFlags()))
+}
+
+// decodeSpanContext reverses encodeSpanContext. encoded must have spanContextBytes bytes.
+func decodeSpanContext(encoded []byte) trace.SpanContext {
+	return trace.NewSpanContext(trace.SpanContextConfig{
+		TraceID:    trace.TraceID(encoded[:16]),
+		SpanID:     trace.SpanID(encoded[16:24]),
+		TraceFlags: trace.TraceFlags(encoded[24]),
+		Remote:     true,
+	})
+}
+
+// origin returns what the leader needs to log and trace a request, or nil if the request has no
+// id.
 func (r *Router) origin(ctx context.Context) *clusterpb.Origin {
 	id, _ := ctx.Value(requestIDKey{}).(string)
 	if id == "" {
 		return nil
 	}
 
-	o := &clusterpb.Origin{Request: id}
+	origin := &clusterpb.Origin{Request: id}
 	if r.cfg.Tracer == nil {
-		return o
+		return origin
 	}
-	if s := trace.SpanContextFromContext(ctx); s.IsSampled() {
-		traceID, spanID := s.TraceID(), s.SpanID()
-		o.Trace = append(append(append(o.Trace, traceID[:]...), spanID[:]...), byte(s.TraceFlags()))
+	if span := trace.SpanContextFromContext(ctx); span.IsSampled() {
+		origin.Trace = encodeSpanContext(span)
 	}
-	return o
+	return origin
 }
 
 func noop() {}
 
-// traceForward begins the span of an attempt at a leader on another node.
+// traceForward begins the span of an attempt at a leader on another node, if the request is
+// traced. The returned function ends the span.
 func (r *Router) traceForward(ctx context.Context, leader string) (context.Context, func()) {
 	if r.cfg.Tracer == nil || !trace.SpanContextFromContext(ctx).IsSampled() {
 		return ctx, noop
 	}
-	ctx, span := r.cfg.Tracer.Start(ctx, "forward", trace.WithSpanKind(trace.SpanKindClient),
+
+	ctx, span := r.cfg.Tracer.Start(ctx, "forward",
+		trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attribute.String("kgs.leader", leader)))
 	return ctx, func() { span.End() }
 }
 
-// traceReceived logs the requests that another node forwards, and begins their spans.
-func (s *Server) traceReceived(ctx context.Context, name string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
+// traceReceived logs the requests that another node forwards in one RPC, and begins a span for
+// each that is traced. The returned function ends the spans.
+func (s *Server) traceReceived(ctx context.Context, rpcName string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
 	if len(origins) == 0 {
 		return ctx, noop
 	}
 
 	var spans []trace.Span
 	var parents []context.Context
-	for _, o := range origins {
-		if s.Log.IsDebug() && len(o.Request) <= maxOriginBytes {
-			s.Log.Debug("forwarded request", "request", o.Request, "from", from.NodeID, "rpc", name)
+	for _, origin := range origins {
+		if s.Log.IsDebug() && len(origin.Request) <= maxRequestIDBytes {
+			s.Log.Debug("forwarded request", "request", origin.Request, "from", from.NodeID, "rpc", rpcName)
 		}
-		if s.Tracer == nil || len(o.Trace) != tracedBytes {
-			continue
+		if s.Tracer != nil && len(origin.Trace) == spanContextBytes {
+			parent, span := s.startSpan(ctx, rpcName, from, origin)
+			spans = append(spans, span)
+			parents = append(parents, parent)
 		}
-
-		remote := trace.NewSpanContext(trace.SpanContextConfig{
-			TraceID:    trace.TraceID(o.Trace[:16]),
-			SpanID:     trace.SpanID(o.Trace[16:24]),
-			TraceFlags: trace.TraceFlags(o.Trace[24]),
-			Remote:     true,
-		})
-
-		parent, span := s.Tracer.Start(trace.ContextWithSpanContext(ctx, remote), name, trace.WithSpanKind(trace.SpanKindServer),
-			trace.WithAttributes(attribute.String("kgs.from", from.NodeID), attribute.String("kgs.request_id", o.Request)))
-		spans, parents = append(spans, span), append(parents, parent)
 	}
-
 	if len(spans) == 0 {
 		return ctx, noop
 	}
 
-	return propose.WithParents(ctx, parents), func() {
+	endSpans := func() {
 		for _, span := range spans {
 			span.End()
 		}
 	}
+	return propose.WithParents(ctx, parents), endSpans
+}
+
+// startSpan begins the leader's span of one forwarded request, below the span on the other node.
+func (s *Server) startSpan(ctx context.Context, rpcName string, from mux.Identity, origin *clusterpb.Origin) (context.Context, trace.Span) {
+	ctx = trace.ContextWithSpanContext(ctx, decodeSpanContext(origin.Trace))
+	return s.Tracer.Start(ctx, rpcName,
+		trace.WithSpanKind(trace.SpanKindServer),
+		trace.WithAttributes(
+			attribute.String("kgs.from", from.NodeID),
+			attribute.String("kgs.request_id", origin.Request),
+		))
 }

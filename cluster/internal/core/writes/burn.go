@@ -11,11 +11,18 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// burnsKeys reports whether cmd may burn keys that are in the leader's buffers.
+// burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is
+// to mark it as used, so that it is never issued. A restore does that, and so does a floor for a
+// key space that already exists.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
-	if !propose.HasFloor(cmd) || l.Machine.Version() < cmdset.RaisedFloors {
-		return propose.IsRestore(cmd)
+	if propose.IsRestore(cmd) {
+		return true
 	}
+	if !propose.HasFloor(cmd) || l.Machine.Version() < cmdset.RaisedFloors {
+		return false
+	}
+
+	// A key space that does not exist yet has no buffer.
 	if op := cmd.GetCreateKeyspace(); op != nil {
 		_, _, err := l.Machine.Space(op.GetKeyspace().GetName())
 		return err == nil
@@ -30,33 +37,45 @@ func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 // outcome of the proposal.
 func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Answer {
 	if !l.Leadership.Pause() {
-		return propose.Answer{Err: failure.ErrNotLeader} // a transfer is in progress, so another node may lead soon
+		// A transfer is in progress, so another node may lead soon.
+		return propose.Answer{Err: failure.ErrNotLeader}
 	}
-	if cmd.Token != "" && !l.Machine.HasToken(cmd.Token, l.Now().UnixMilli()) {
+	if l.hasInvalidToken(cmd) {
 		l.Leadership.Unpause()
 		return propose.Answer{Err: failure.ErrRevoked}
 	}
-
-	term, err := l.Leadership.Leading() // the pause ends with this term, or when the leader restarts its work
+	term, err := l.Leadership.Leading()
 	if err != nil {
 		l.Leadership.Unpause()
 		return propose.Answer{Err: err}
 	}
-	if err := l.Issuer.Release(ctx, term, false); err != nil {
-		l.Issuer.Resume(term)
-		return propose.Answer{Err: failure.ErrNotLeader} // not proposed yet
-	}
-	defer l.Leadership.Restart(term)
 
-	cmd = proto.CloneOf(cmd) // an earlier attempt may still be sending the original
+	if err := l.Issuer.Release(ctx, term, false); err != nil {
+		// The command has not been proposed, so the front end may retry it.
+		l.Issuer.Resume(term)
+		return propose.Answer{Err: failure.ErrNotLeader}
+	}
+
+	// The pause ends with this term, or when the leader restarts its work.
+	defer l.Leadership.Restart(term)
+	return l.submitInTerm(ctx, cmd, term)
+}
+
+// submitInTerm proposes the command of ProposePaused, once the buffers of the term are empty. The
+// state machine refuses a restore whose entry is of another term.
+func (l *Leader) submitInTerm(ctx context.Context, cmd *pb.Command, term uint64) propose.Answer {
+	// An earlier attempt may still be sending the original.
+	cmd = proto.CloneOf(cmd)
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {
-		op.Term, op.Grow = term, l.Machine.Version() >= cmdset.Growth
+		op.Term = term
+		op.Grow = l.Machine.Version() >= cmdset.Growth
 	}
 
-	a := l.Proposer.Submit(ctx, []*pb.Command{cmd}, proto.Size(cmd))[0]
-	if a.Err == nil && a.Result.Code == pb.Code_NOT_STOPPED {
-		return propose.Answer{Err: failure.ErrNotLeader} // another term has begun
+	answer := l.Proposer.Submit(ctx, []*pb.Command{cmd}, proto.Size(cmd))[0]
+	if answer.Err == nil && answer.Result.Code == pb.Code_NOT_STOPPED {
+		// Another term has begun.
+		return propose.Answer{Err: failure.ErrNotLeader}
 	}
-	return a
+	return answer
 }

@@ -9,30 +9,40 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// proposeExclusion proposes an ExcludeKeys once the buffer has none of its keys. Every later
-// lease follows it in the log, so none of the keys is handed out afterwards, whatever the
-// outcome of the proposal.
-func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) (a propose.Answer) {
+// proposeExclusion proposes an ExcludeKeys, which names keys that must never be issued, once the
+// buffer has none of them. Every later lease follows it in the log, so none of the keys is
+// handed out afterwards, whatever the outcome of the proposal.
+func (l *Leader) proposeExclusion(ctx context.Context, cmd *pb.Command) propose.Answer {
 	op := cmd.GetExcludeKeys()
-	err := l.Issuer.WithoutKeys(ctx, op.Keyspace, op.Keys, func(term uint64) {
-		inTerm := &pb.Command{ // a copy, because an earlier attempt may still be sending the original
-			Request:     cmd.Request,
-			Idempotency: cmd.Idempotency,
-			Token:       cmd.Token,
-			Op: &pb.Command_ExcludeKeys{ExcludeKeys: &pb.ExcludeKeys{
-				Keyspace: op.Keyspace,
-				Keys:     op.Keys,
-				Term:     term,
-			}},
-		}
-		a = l.submit(ctx, []*pb.Command{inTerm}, false, issuer.MayWait)[0]
-	})
 
-	switch {
-	case err != nil:
+	var answer propose.Answer
+	err := l.Issuer.WithoutKeys(ctx, op.Keyspace, op.Keys, func(term uint64) {
+		commands := []*pb.Command{exclusionInTerm(cmd, term)}
+		answer = l.submit(ctx, commands, keyUnlessURLExists, issuer.MayWait)[0]
+	})
+	if err != nil {
 		return propose.Answer{Err: err}
-	case a.Result.GetCode() == pb.Code_NOT_STOPPED: // another term has begun
+	}
+
+	if answer.Result.GetCode() == pb.Code_NOT_STOPPED {
+		// Another term has begun, whose buffer may hold the keys.
 		return propose.Answer{Err: failure.ErrNotLeader}
 	}
-	return a
+	return answer
+}
+
+// exclusionInTerm returns a copy of an ExcludeKeys that is valid only in this term. It must be a
+// copy, because an earlier attempt may still be sending the original.
+func exclusionInTerm(cmd *pb.Command, term uint64) *pb.Command {
+	op := cmd.GetExcludeKeys()
+	return &pb.Command{
+		Request:     cmd.Request,
+		Idempotency: cmd.Idempotency,
+		Token:       cmd.Token,
+		Op: &pb.Command_ExcludeKeys{ExcludeKeys: &pb.ExcludeKeys{
+			Keyspace: op.Keyspace,
+			Keys:     op.Keys,
+			Term:     term,
+		}},
+	}
 }

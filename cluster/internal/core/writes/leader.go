@@ -34,6 +34,8 @@ func (l *Leader) ProposeNoWait(ctx context.Context, commands []*pb.Command) []pr
 	return l.proposeAll(ctx, commands, issuer.NoWait)
 }
 
+// proposeAll implements Propose and ProposeNoWait. Commands that may invalidate buffered keys
+// always arrive alone, and take their own ways into the log.
 func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait issuer.WaitMode) []propose.Answer {
 	if _, err := l.Leadership.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)
@@ -41,6 +43,8 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 	if len(commands) == 1 && l.burnsKeys(commands[0]) {
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
+
+	// A paused leader accepts no commands. A pause that begins later waits for this call.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}
@@ -50,95 +54,18 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.proposeExclusion(ctx, commands[0])}
 	}
 
-	answers := l.submit(ctx, commands, false, wait)
-	for done := (retries{}); ; {
-		again, searching := l.selectRetries(ctx, commands, answers, &done, wait)
-		if len(again) == 0 {
-			return answers
-		}
-		retried := make([]*pb.Command, len(again))
-		for i, at := range again {
-			retried[i] = commands[at]
-		}
-		for i, a := range l.submit(ctx, retried, !searching, wait) {
-			answers[again[i]] = a
-		}
-	}
-}
-
-// submit proposes the commands with the keys that they need, and returns unused keys to the
-// buffers.
-func (l *Leader) submit(ctx context.Context, commands []*pb.Command, again bool, wait issuer.WaitMode) []propose.Answer {
-	p := l.prepare(ctx, commands, again, wait)
-	answers := p.answers(l.Proposer.Submit(ctx, p.accepted(), p.bytes))
-	p.putBack(answers)
+	answers := l.submit(ctx, commands, keyUnlessURLExists, wait)
+	l.retryTransient(ctx, commands, answers, wait)
 	return answers
 }
 
-// retries counts how often commands of a call were retried.
-type retries struct{ keys, searches int }
+// submit makes one attempt: it proposes the admissible commands with the keys that they need,
+// and returns unused keys to the buffers. It returns an answer for every command.
+func (l *Leader) submit(ctx context.Context, commands []*pb.Command, policy keyPolicy, wait issuer.WaitMode) []propose.Answer {
+	p := l.prepare(ctx, commands, policy, wait)
+	fromLog := l.Proposer.Submit(ctx, p.accepted(), p.bytes)
 
-const (
-	// maxKeyRetries limits how often a link gets another generated key because the previous one was
-	// bound in the meantime.
-	maxKeyRetries = 3
-	// maxSearches limits the retries of a command that searches the links: for a URL while URLs
-	// are being indexed, or for an alias while older ones are being claimed. Each retry
-	// continues the search, and delays the other requests in its RPC.
-	maxSearches = 10
-)
-
-// isSearching reports whether a command was refused because its search through the links is not
-// finished.
-func isSearching(r *pb.Result) bool {
-	return r.Code == pb.Code_URLS_NOT_INDEXED || r.Code == pb.Code_ALIASES_NOT_CLAIMED
-}
-
-// selectRetries returns the indexes of the commands to retry, and whether any of them continues
-// a search.
-func (l *Leader) selectRetries(ctx context.Context, commands []*pb.Command, answers []propose.Answer, done *retries, wait issuer.WaitMode) (again []int, searching bool) {
-	for i, a := range answers {
-		if a.Err != nil {
-			continue
-		}
-		if retry, err := l.shouldRetry(ctx, commands[i], a.Result, *done, wait); err != nil {
-			answers[i] = propose.Answer{Err: err}
-		} else if retry {
-			again = append(again, i)
-			searching = searching || isSearching(a.Result)
-		}
-	}
-
-	if searching {
-		done.searches++
-	} else {
-		done.keys++
-	}
-	return again, searching
-}
-
-// shouldRetry reports whether a command's refusal is transient. If a lease found too few keys, it
-// generates more.
-func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result, done retries, wait issuer.WaitMode) (bool, error) {
-	switch r.Code {
-	case pb.Code_GENERATED_KEY_BOUND:
-		return done.keys < maxKeyRetries, nil // it gets another key
-	case pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED:
-		return done.searches < maxSearches && ctx.Err() == nil, nil
-	case pb.Code_NOT_ENOUGH_UNUSED:
-		op := cmd.GetLease()
-		if take := cmd.GetTakeCodes(); take != nil {
-			op = &pb.Lease{Keyspace: take.Keyspace, Count: take.Count}
-		}
-		if op == nil {
-			return false, nil
-		}
-		if wait == issuer.NoWait {
-			return false, failure.ErrWouldWait
-		}
-		err := l.Issuer.Generate(ctx, issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: r.Count})
-		return err == nil, err
-	default:
-		return false, nil
-	}
+	answers := p.mergeAnswers(fromLog)
+	p.repayLoans(answers)
+	return answers
 }

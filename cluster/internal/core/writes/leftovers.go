@@ -15,31 +15,42 @@ const (
 	leftoversPerEntry = 4                // this many commands fit into one log entry
 )
 
-// ReleaseLeftovers writes the commands that return a deposed leader's keys, once a node other
-// than self leads. It returns the number of keys that were taken back.
+// ReleaseLeftovers returns the keys that were left in this node's buffers when it lost
+// leadership. It waits until a node other than self leads, and then writes the commands that
+// release them. It returns the number of keys that were taken back, even after an error.
 func (w *Writer) ReleaseLeftovers(ctx context.Context, self string, commands []*pb.Command) (count uint64, err error) {
-	ctx, stop := context.WithTimeout(ctx, leftoversTimeout)
-	defer stop()
-
-	for to := w.cfg.Router.Current(); to.ID == "" || to.ID == self; to = w.cfg.Router.Current() {
-		if ctx.Err() != nil {
-			return 0, failure.ErrNoLeader
-		}
-		to.AwaitChange(ctx)
+	ctx, cancel := context.WithTimeout(ctx, leftoversTimeout)
+	defer cancel()
+	if err := w.awaitOtherLeader(ctx, self); err != nil {
+		return 0, err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
-	defer cancel()
+	writeCtx, cancelWrite := context.WithTimeout(ctx, await.MaxRequestTime)
+	defer cancelWrite()
 
-	for some := range slices.Chunk(commands, leftoversPerEntry) {
-		for _, a := range w.Write(ctx, some) {
-			result, err := a.Get()
+	for chunk := range slices.Chunk(commands, leftoversPerEntry) {
+		for _, answer := range w.Write(writeCtx, chunk) {
+			result, err := answer.Get()
 			if err != nil {
 				return count, err
 			}
 			count += result.Count
 		}
 	}
-
 	return count, nil
+}
+
+// awaitOtherLeader waits until a node other than self leads. It returns failure.ErrNoLeader if
+// ctx ends first.
+func (w *Writer) awaitOtherLeader(ctx context.Context, self string) error {
+	for {
+		leader := w.cfg.Router.Current()
+		if leader.ID != "" && leader.ID != self {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return failure.ErrNoLeader
+		}
+		leader.AwaitChange(ctx)
+	}
 }

@@ -13,54 +13,78 @@ import (
 )
 
 // A leader refuses some commands without the log, for example because no key is left. But the
-// command may be a retry of one that the log has answered (P5). So the front end looks for a
-// stored answer before it passes such a refusal on. This needs no log entry, so it also works
-// while the leader accepts none.
+// command may be a retry of one that the log has answered, and a retry must get the same answer
+// (promise P5). So the front end recalls the answer: it looks for a stored one before it passes
+// such a refusal on. This needs no log entry, so it also works while the leader accepts none.
 
 // recallAnswers replaces refusals that did not come from the log with the stored answers, where
 // there are any.
 func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var refused []*pb.Command
-	var at []int
-	for i, a := range answers {
-		if mayBeAnswered(ctx, commands[i], a) {
-			refused, at = append(refused, commands[i]), append(at, i)
+	var indexes []int
+	for i, answer := range answers {
+		if mayBeAnswered(ctx, commands[i], answer) {
+			refused = append(refused, commands[i])
+			indexes = append(indexes, i)
 		}
 	}
-
 	if len(refused) == 0 {
 		return
 	}
 
-	var stored []*pb.Result
-	err := w.cfg.Reads.CatchUp(ctx)
-	if err == nil {
-		stored, err = w.cfg.Machine.Answered(refused, w.cfg.Now().UnixMilli())
+	stored, err := w.storedResults(ctx, refused)
+	if err != nil {
+		// A refusal may be wrong, so the client gets this error instead. An unknown outcome is
+		// still true, and stays.
+		for _, index := range indexes {
+			_, refusal := answers[index].Get()
+			if !failure.MaybeDone(refusal) {
+				answers[index] = propose.Answer{Err: err}
+			}
+		}
+		return
 	}
 
-	for j, i := range at {
-		switch _, refusal := answers[i].Get(); {
-		case err == nil && stored[j] != nil:
-			answers[i] = propose.Answer{Result: stored[j]}
-		case err != nil && !failure.MaybeDone(refusal): // the refusal may be wrong
-			answers[i] = propose.Answer{Err: err}
+	for i, index := range indexes {
+		if stored[i] != nil {
+			answers[index] = propose.Answer{Result: stored[i]}
 		}
 	}
 }
 
-// mayBeAnswered reports whether it is worth looking for a stored answer to cmd, whose latest
-// attempt ended with a.
-func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool {
-	switch {
-	case a.Err == nil:
-		return cmd.Idempotency != nil && a.Result.Index == 0 && a.Result.Code != pb.Code_OK
-	case errors.Is(a.Err, fsm.ErrOutcomeUnknown): // perhaps only the retry after an election was refused
-		return ctx.Err() == nil
-	case errors.Is(a.Err, failure.ErrRevoked): // the caller has no right to the answer
-		return false
+// storedResults catches up with the leader, and returns for each command the result that the
+// state machine has stored for it, or nil.
+func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*pb.Result, error) {
+	if err := w.cfg.Reads.CatchUp(ctx); err != nil {
+		return nil, err
 	}
-	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, failure.ErrBusy)
+	return w.cfg.Machine.Answered(commands, w.cfg.Now().UnixMilli())
 }
+
+// mayBeAnswered reports whether it is worth looking for a stored answer to cmd, given the answer
+// to its latest attempt.
+func mayBeAnswered(ctx context.Context, cmd *pb.Command, answer propose.Answer) bool {
+	switch {
+	case answer.Err == nil:
+		// A result without a log index was made up by the leader.
+		refusedByLeader := answer.Result.Index == 0 && answer.Result.Code != pb.Code_OK
+		return hasIdempotencyKey(cmd) && refusedByLeader
+
+	case errors.Is(answer.Err, fsm.ErrOutcomeUnknown):
+		// Perhaps the first attempt succeeded, and only the retry after an election was refused.
+		return ctx.Err() == nil
+
+	case errors.Is(answer.Err, failure.ErrRevoked):
+		// The caller has no right to the answer.
+		return false
+
+	default:
+		isPermanent := !failure.Retryable(answer.Err) && !errors.Is(answer.Err, failure.ErrBusy)
+		return hasIdempotencyKey(cmd) && isPermanent
+	}
+}
+
+func hasIdempotencyKey(cmd *pb.Command) bool { return cmd.Idempotency != nil }
 
 // recallTimeout limits how long a node with a completely full disk tries to catch up. If it
 // lacks entries, it cannot store them.
@@ -71,20 +95,25 @@ const recallTimeout = 200 * time.Millisecond
 // not to accept a token, which may have been revoked since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
-	if !slices.ContainsFunc(commands, func(cmd *pb.Command) bool { return cmd.Idempotency != nil }) {
+	if !slices.ContainsFunc(commands, hasIdempotencyKey) {
 		return answers
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, recallTimeout)
 	defer cancel()
 
-	current := w.cfg.Reads.CatchUp(ctx) == nil // the first attempt may have gone through another node
+	// The first attempt may have gone through another node, so this one may lack its answer.
+	caughtUp := w.cfg.Reads.CatchUp(ctx) == nil
 	now := w.cfg.Now().UnixMilli()
-	if id := Token(ctx); id != "" && !(current && w.cfg.Machine.HasToken(id, now)) {
+
+	token := Token(ctx)
+	authorized := token == "" || (caughtUp && w.cfg.Machine.HasToken(token, now))
+	if !authorized {
 		return answers
 	}
 
-	stored, _ := w.cfg.Machine.Answered(commands, now) // after an error, the refusal remains
+	// After an error nothing is found, and the refusal remains.
+	stored, _ := w.cfg.Machine.Answered(commands, now)
 	for i, result := range stored {
 		if result != nil {
 			answers[i] = propose.Answer{Result: result}

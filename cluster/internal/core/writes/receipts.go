@@ -12,27 +12,32 @@ import (
 // longReceipt is the size in bytes above which a receipt does not go into the log with a link.
 const longReceipt = 2 * fsm.ReceiptSize
 
-// invalidReceipt replaces a long receipt that does not prove the key. The log refuses it with
-// the same error, and remembers that for an idempotency key.
+// invalidReceipt replaces a long receipt that does not prove the key. The state machine refuses
+// it with the same error, and remembers that for an idempotency key.
 var invalidReceipt = []byte{0}
 
 // shortenReceipts replaces the long receipt of each new link with one that covers only its key.
-// It changes the commands, but copies their operations, which the caller may still use.
+// A receipt for many keys would otherwise go into the log once for each of their links. It
+// changes the commands, but copies their operations, which the caller may still use.
 func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) error {
-	proofs, current := proofs{machine: w.cfg.Machine}, false
+	proofs := proofCache{machine: w.cfg.Machine}
+	caughtUp := false
+
 	for _, cmd := range commands {
 		op := cmd.GetCreateLink()
 		if len(op.GetReceipt()) <= longReceipt {
 			continue
 		}
 
-		short := proofs.open(op).For(op.TakenKey)
-		if short == nil && !current { // this node may not know the key space or the secret yet
+		short := proofs.shortReceipt(op)
+		if short == nil && !caughtUp {
+			// The receipt may be valid, but this node may not know the key space or the secret yet.
 			if err := w.cfg.Reads.CatchUp(ctx); err != nil {
 				return err
 			}
-			proofs.opened, current = nil, true
-			short = proofs.open(op).For(op.TakenKey)
+			caughtUp = true
+			proofs.forget()
+			short = proofs.shortReceipt(op)
 		}
 
 		if short == nil {
@@ -40,35 +45,40 @@ func (w *Writer) shortenReceipts(ctx context.Context, commands []*pb.Command) er
 		}
 		cmd.Op = &pb.Command_CreateLink{CreateLink: withReceipt(op, short)}
 	}
-
 	return nil
 }
 
-// proofs opens each receipt of a batch once. Links that share a receipt share its memory, so
-// the address identifies it.
-type proofs struct {
+// proofCache verifies each receipt of a batch only once. A proof is a verified receipt.
+type proofCache struct {
 	machine *fsm.Machine
 	opened  map[proofKey]*fsm.Proof // nil for an invalid receipt
 }
 
+// proofKey identifies a receipt and the owner who presents it. Links that share a receipt share
+// its memory, so the address and the size stand for its bytes.
 type proofKey struct {
 	owner string
 	start *byte
 	size  int
 }
 
-func (p *proofs) open(op *pb.CreateLink) *fsm.Proof {
-	key := proofKey{op.Link.GetOwner(), &op.Receipt[0], len(op.Receipt)}
-	proof, ok := p.opened[key]
-	if !ok {
-		if p.opened == nil {
-			p.opened = map[proofKey]*fsm.Proof{}
+// shortReceipt returns a receipt for op's taken key alone, or nil if op's receipt does not prove
+// that the key was taken.
+func (c *proofCache) shortReceipt(op *pb.CreateLink) []byte {
+	key := proofKey{owner: op.Link.GetOwner(), start: &op.Receipt[0], size: len(op.Receipt)}
+	proof, cached := c.opened[key]
+	if !cached {
+		if c.opened == nil {
+			c.opened = map[proofKey]*fsm.Proof{}
 		}
-		proof = p.machine.OpenProof(key.owner, op.Receipt)
-		p.opened[key] = proof
+		proof = c.machine.OpenProof(key.owner, op.Receipt)
+		c.opened[key] = proof
 	}
-	return proof
+	return proof.For(op.TakenKey)
 }
+
+// forget empties the cache, so that each receipt is verified again.
+func (c *proofCache) forget() { c.opened = nil }
 
 // withReceipt returns a shallow copy of op with another receipt.
 func withReceipt(op *pb.CreateLink, receipt []byte) *pb.CreateLink {

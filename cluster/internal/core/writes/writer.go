@@ -2,13 +2,26 @@
 // the request ids of this process. It reads the state machine, and changes it only through the
 // log.
 //
-// The Writer runs on the node that the client has reached. It numbers the commands, so that a
-// retry has no second effect, and sends them to the leader (package forward). It answers only
-// after this node has applied them too, so a client that stays on one node sees its own writes.
+// The front end is the node that the client has reached, and the [Writer] runs there. It numbers
+// the commands, so that a retry has no second effect, and sends them to the leader (package
+// forward). It answers only after this node has applied them too, so a client that stays on one
+// node sees its own writes.
 //
-// The Leader checks the commands, adds a key to each new link (package issuer), and proposes
-// them (package propose). It puts unused keys back, and retries commands whose refusal is
-// transient.
+// The [Leader] checks the commands (admit.go), adds a key to each new link (linkkeys.go), and
+// proposes them (package propose). It puts unused keys back, and retries commands whose refusal
+// is transient (retry.go).
+//
+// A new link gets its key in one of three ways:
+//
+//   - The client chooses an alias.
+//   - The client names a taken key, which it got from an earlier request for keys. A receipt
+//     from that request can prove this.
+//   - The leader adds a generated key. It borrows the key from its buffer (package issuer), and
+//     repays the loan with the keys that no link has used.
+//
+// A command may carry the id of the client's access token, which the leader checks, and an
+// idempotency key. The state machine stores its answer under that key, and gives the same
+// answer to a client that retries.
 package writes
 
 import (
@@ -49,7 +62,9 @@ type Writer struct {
 }
 
 // NewWriter returns a writer with a new session of request ids.
-func NewWriter(cfg Config) *Writer { return &Writer{cfg: cfg, requests: propose.NewRequestIDs()} }
+func NewWriter(cfg Config) *Writer {
+	return &Writer{cfg: cfg, requests: propose.NewRequestIDs()}
+}
 
 type tokenKey struct{}
 
@@ -70,13 +85,16 @@ func Token(ctx context.Context) string {
 const maxCallCommands = 512
 
 // Write commits the commands through the leader, and returns an answer for each once this node
-// has applied them.
+// has applied them. It modifies the commands: each gets a request id, and the token of ctx.
 func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	if full, completelyFull := w.cfg.Disk.Fullness(); completelyFull { // this node could not apply them, see awaitApplied
-		return w.recallOrRefuse(ctx, commands, fmt.Errorf("%w on %s", failure.ErrDiskFull, full))
+	// With a completely full disk, this node could not apply the commands, and so could never
+	// acknowledge them.
+	fullness, completelyFull := w.cfg.Disk.Fullness()
+	if completelyFull {
+		return w.recallOrRefuse(ctx, commands, fmt.Errorf("%w on %s", failure.ErrDiskFull, fullness))
 	}
 	if err := w.checkSupported(ctx, commands); err != nil {
-		return w.writeSupported(ctx, commands, err)
+		return w.writeOnlySupported(ctx, commands, err)
 	}
 	if err := w.shortenReceipts(ctx, commands); err != nil {
 		return propose.FailAll(len(commands), err)
@@ -87,22 +105,29 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 			cmd.Token = id
 		}
 	}
-
 	w.requests.Assign(commands)
 	defer w.requests.Finish(commands)
 
-	answers := make([]propose.Answer, len(commands))
-	first := min(len(commands), maxCallCommands)
-	var others sync.WaitGroup
-	for from := first; from < len(commands); from += maxCallCommands {
-		to := min(from+maxCallCommands, len(commands))
-		others.Go(func() { w.cfg.Router.Forward(ctx, commands[from:to], answers[from:to]) })
-	}
-
-	w.cfg.Router.Forward(ctx, commands[:first], answers[:first])
-	others.Wait()
+	answers := w.forwardInParts(ctx, commands)
 	w.recallAnswers(ctx, commands, answers)
 	w.awaitApplied(ctx, commands, answers)
+	return answers
+}
+
+// forwardInParts sends the commands to the leader in concurrent parts of maxCallCommands, and
+// returns their answers. The first part, which is usually the only one, needs no goroutine.
+func (w *Writer) forwardInParts(ctx context.Context, commands []*pb.Command) []propose.Answer {
+	answers := make([]propose.Answer, len(commands))
+	firstEnd := min(len(commands), maxCallCommands)
+
+	var laterParts sync.WaitGroup
+	for from := firstEnd; from < len(commands); from += maxCallCommands {
+		to := min(from+maxCallCommands, len(commands))
+		laterParts.Go(func() { w.cfg.Router.Forward(ctx, commands[from:to], answers[from:to]) })
+	}
+
+	w.cfg.Router.Forward(ctx, commands[:firstEnd], answers[:firstEnd])
+	laterParts.Wait()
 	return answers
 }
 
@@ -115,76 +140,84 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 // It does not wait for this node to apply the command, so it also works while the node lags or
 // its disk is completely full.
 func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
-	commands, answers := []*pb.Command{cmd}, make([]propose.Answer, 1)
+	commands := []*pb.Command{cmd}
 	w.requests.Assign(commands)
 	defer w.requests.Finish(commands)
+
+	answers := make([]propose.Answer, 1)
 	w.cfg.Router.Forward(ctx, commands, answers)
 	_, err := answers[0].Get()
 	return err
 }
 
 // awaitApplied waits until this node has applied what it is about to acknowledge, so that a
-// client that stays on this node sees its own writes.
+// client that stays on this node sees its own writes. If ctx ends first, it replaces the answers
+// that this node has not applied with an unknown outcome.
 func (w *Writer) awaitApplied(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
-	var index uint64
-	for _, a := range answers {
-		if a.Err == nil {
-			index = max(index, a.Result.Index)
+	var lastIndex uint64
+	for _, answer := range answers {
+		if answer.Err == nil {
+			lastIndex = max(lastIndex, answer.Result.Index)
 		}
 	}
 
-	if w.cfg.Machine.WaitApplied(ctx, index) == nil {
+	err := w.cfg.Machine.WaitApplied(ctx, lastIndex)
+	if err == nil {
 		return
 	}
 
 	// The writes have succeeded, but the client would not see them here.
 	applied := w.cfg.Machine.Applied()
-	for i, a := range answers {
-		if a.Err == nil && a.Result.Index > applied {
+	for i, answer := range answers {
+		if answer.Err == nil && answer.Result.Index > applied {
 			answers[i] = propose.Answer{Err: failure.UnknownOutcome(commands[i])}
 		}
 	}
 }
 
-// checkSupported refuses commands that a member may not know yet. This node may lag, so it
-// catches up first.
+// checkSupported returns an error if a command needs a newer version than the cluster uses. This
+// node may have missed an upgrade, so it catches up before it refuses.
 func (w *Writer) checkSupported(ctx context.Context, commands []*pb.Command) error {
-	unknown := func() error {
-		for _, cmd := range commands {
-			if err := propose.CheckSupported(w.cfg.Machine, cmd); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if unknown() == nil {
+	if firstUnsupported(w.cfg.Machine, commands) == nil {
 		return nil
 	}
 	if err := w.cfg.Reads.CatchUp(ctx); err != nil {
 		return err
 	}
-
-	return unknown()
+	return firstUnsupported(w.cfg.Machine, commands)
 }
 
-// writeSupported writes the commands that all members support, and answers the others with err.
-// So a batch does not fail because of one link.
-func (w *Writer) writeSupported(ctx context.Context, commands []*pb.Command, err error) []propose.Answer {
-	answers := propose.FailAll(len(commands), err)
-	var known []*pb.Command
-	var at []int
-	for i, cmd := range commands {
-		if propose.CheckSupported(w.cfg.Machine, cmd) == nil {
-			known, at = append(known, cmd), append(at, i)
+// firstUnsupported returns the error for the first command that needs a newer version than the
+// machine's, or nil.
+func firstUnsupported(machine *fsm.Machine, commands []*pb.Command) error {
+	for _, cmd := range commands {
+		if err := propose.CheckSupported(machine, cmd); err != nil {
+			return err
 		}
 	}
+	return nil
+}
 
-	if len(known) == 0 || !errors.Is(err, failure.ErrUpgrade) {
+// writeOnlySupported handles a batch that checkSupported has refused. It writes the commands
+// that all members support, and answers the others with the refusal. So a batch does not fail
+// because of one link. If the check itself has failed, all commands get its error.
+func (w *Writer) writeOnlySupported(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
+	answers := propose.FailAll(len(commands), refusal)
+
+	var supported []*pb.Command
+	var indexes []int
+	for i, cmd := range commands {
+		if propose.CheckSupported(w.cfg.Machine, cmd) == nil {
+			supported = append(supported, cmd)
+			indexes = append(indexes, i)
+		}
+	}
+	if len(supported) == 0 || !errors.Is(refusal, failure.ErrUpgrade) {
 		return answers
 	}
 
-	for i, a := range w.Write(ctx, known) {
-		answers[at[i]] = a
+	for i, answer := range w.Write(ctx, supported) {
+		answers[indexes[i]] = answer
 	}
 	return answers
 }

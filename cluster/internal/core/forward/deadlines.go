@@ -1,0 +1,66 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+)
+
+// answerMargin is the most time that the leader reserves for its answer to travel. If the
+// answer "no keys" arrived after the caller's deadline, the outcome would be unknown.
+const answerMargin = 200 * time.Millisecond
+
+// rpcDeadlines reconciles the deadlines of the calls that share one RPC.
+type rpcDeadlines struct {
+	wait  issuer.WaitMode // whether the leader may wait for keys in this RPC
+	first time.Time       // the earliest deadline of a call
+	last  time.Time       // the latest one, until which this node waits for the answer
+}
+
+// add includes the deadline of one more call.
+func (d *rpcDeadlines) add(deadline time.Time) {
+	if d.first.IsZero() || deadline.Before(d.first) {
+		d.first = deadline
+	}
+	if deadline.After(d.last) {
+		d.last = deadline
+	}
+}
+
+// forLeader returns the deadline for the leader. In an RPC that waits for keys, it is early
+// enough for the answer to reach the caller with the first deadline.
+func (d *rpcDeadlines) forLeader() time.Time {
+	if d.wait == issuer.NoWait {
+		return d.last
+	}
+	margin := min(answerMargin, time.Until(d.first)/10)
+	return d.first.Add(-margin)
+}
+
+// errorFor returns the error for a caller with this deadline, given the leader's err, which may
+// be nil. The leader may have stopped waiting for keys because of another caller's earlier
+// deadline. Then the error is ErrWouldWait, so that the caller retries.
+func (d *rpcDeadlines) errorFor(err error, deadline time.Time) error {
+	if d.wait == issuer.NoWait || !errors.Is(err, failure.ErrBusy) {
+		return err
+	}
+
+	hasTimeLeft := deadline.Sub(d.first) > answerMargin
+	if hasTimeLeft {
+		return failure.ErrWouldWait
+	}
+	return err
+}
+
+// peerContext reports a deadline that may be earlier than the one at which it ends. The RPC
+// client sends the reported deadline to the peer, and itself waits until the context ends.
+type peerContext struct {
+	context.Context
+	deadline time.Time
+}
+
+// Deadline returns the deadline for the peer.
+func (c peerContext) Deadline() (time.Time, bool) { return c.deadline, true }

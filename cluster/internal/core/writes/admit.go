@@ -1,0 +1,48 @@
+package writes
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// maxCommandBytes limits one command. It is more than any request of a front end needs, and
+// less than the maximum size of a row in the store.
+const maxCommandBytes = 8 << 20
+
+// admit returns an error if the command must not go into the log. size is its encoded size.
+func (l *Leader) admit(cmd *pb.Command, size int) error {
+	// In the log, an unknown command would stop every node that does not know it.
+	if cmd.Op == nil {
+		return fmt.Errorf("%w: the leader %s does not know this command; it runs an older version",
+			failure.ErrRefused, l.Node)
+	}
+
+	// The front end has checked this too, but with a state that may be newer than the leader's.
+	if err := propose.CheckSupported(l.Machine, cmd); err != nil {
+		return err
+	}
+
+	// A token may always revoke itself, so that a retry of that request is not refused.
+	revokesItself := cmd.GetRevokeToken().GetId() == cmd.Token
+	if !revokesItself && l.hasInvalidToken(cmd) {
+		return failure.ErrRevoked
+	}
+
+	// A recovery is only for a cluster that is stopped.
+	if cmd.GetRecoverCluster() != nil {
+		return fmt.Errorf("%w: a recovery, while the cluster has a leader", failure.ErrRefused)
+	}
+
+	if size > maxCommandBytes {
+		return fmt.Errorf("%w: a command of %d bytes", failure.ErrRefused, size)
+	}
+	return nil
+}
+
+// hasInvalidToken reports whether the command names a token that was revoked or has expired.
+func (l *Leader) hasInvalidToken(cmd *pb.Command) bool {
+	return cmd.Token != "" && !l.Machine.HasToken(cmd.Token, l.Now().UnixMilli())
+}

@@ -1,0 +1,133 @@
+package writes
+
+import (
+	"context"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const (
+	// maxKeyRetries limits how often a link gets another generated key because the previous one was
+	// bound in the meantime.
+	maxKeyRetries = 3
+	// maxSearches limits the retries of a command that searches the links: for a URL while URLs
+	// are being indexed, or for an alias while older ones are being claimed. Each retry
+	// continues the search, and delays the other requests in its RPC.
+	maxSearches = 10
+)
+
+// retryCounts counts the retries of one call so far.
+type retryCounts struct {
+	searches int // retries in which a command continued a search
+	keys     int // all other retries, which were for lack of a usable key
+}
+
+// retryTransient proposes the commands with a transient refusal again, and replaces their
+// answers, until all answers are final.
+func (l *Leader) retryTransient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, wait issuer.WaitMode) {
+	var counts retryCounts
+	for {
+		indexes, searching := l.selectRetries(ctx, commands, answers, counts, wait)
+		if len(indexes) == 0 {
+			return
+		}
+
+		// While a search goes on, it may still find a link that makes a key unnecessary.
+		policy := keyAlways
+		if searching {
+			policy = keyUnlessURLExists
+			counts.searches++
+		} else {
+			counts.keys++
+		}
+
+		retried := make([]*pb.Command, len(indexes))
+		for i, index := range indexes {
+			retried[i] = commands[index]
+		}
+		for i, answer := range l.submit(ctx, retried, policy, wait) {
+			answers[indexes[i]] = answer
+		}
+	}
+}
+
+// selectRetries returns the indexes of the commands to retry, and whether any of them continues
+// a search. If the preparation of a retry fails, that error becomes the command's answer.
+func (l *Leader) selectRetries(
+	ctx context.Context,
+	commands []*pb.Command,
+	answers []propose.Answer,
+	counts retryCounts,
+	wait issuer.WaitMode,
+) (indexes []int, searching bool) {
+	for i, answer := range answers {
+		if answer.Err != nil {
+			continue
+		}
+
+		retry, err := l.prepareRetry(ctx, commands[i], answer.Result, counts, wait)
+		if err != nil {
+			answers[i] = propose.Answer{Err: err}
+			continue
+		}
+		if retry {
+			indexes = append(indexes, i)
+			searching = searching || isSearching(answer.Result)
+		}
+	}
+	return indexes, searching
+}
+
+// isSearching reports whether a command was refused because its search through the links is not
+// finished.
+func isSearching(result *pb.Result) bool {
+	return result.Code == pb.Code_URLS_NOT_INDEXED || result.Code == pb.Code_ALIASES_NOT_CLAIMED
+}
+
+// prepareRetry reports whether a command with this result should be proposed again. If the
+// command found too few unused keys, it first generates more.
+func (l *Leader) prepareRetry(
+	ctx context.Context,
+	cmd *pb.Command,
+	result *pb.Result,
+	counts retryCounts,
+	wait issuer.WaitMode,
+) (retry bool, err error) {
+	switch {
+	case result.Code == pb.Code_GENERATED_KEY_BOUND:
+		// The link gets another key.
+		return counts.keys < maxKeyRetries, nil
+
+	case isSearching(result):
+		return counts.searches < maxSearches && ctx.Err() == nil, nil
+
+	case result.Code == pb.Code_NOT_ENOUGH_UNUSED:
+		demand, ok := demandOf(cmd, result)
+		if !ok {
+			return false, nil
+		}
+		if wait == issuer.NoWait {
+			return false, failure.ErrWouldWait
+		}
+		err := l.Issuer.Generate(ctx, demand)
+		return err == nil, err
+
+	default:
+		return false, nil
+	}
+}
+
+// demandOf returns which keys a command needs that was refused with NOT_ENOUGH_UNUSED. ok is
+// false unless the command leases keys or takes codes.
+func demandOf(cmd *pb.Command, refusal *pb.Result) (demand issuer.Demand, ok bool) {
+	if op := cmd.GetLease(); op != nil {
+		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true
+	}
+	if op := cmd.GetTakeCodes(); op != nil {
+		return issuer.Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: refusal.Count}, true
+	}
+	return issuer.Demand{}, false
+}
