@@ -45,11 +45,11 @@ func next(t *testing.T, groups chan sentBatch, want ...string) func() {
 	select {
 	case g := <-groups:
 		if !slices.Equal(g.group, want) {
-			t.Fatalf("group %q, want %q", g.group, want)
+			t.Fatalf("got the batch %q, want %q", g.group, want)
 		}
 		return g.done
 	default:
-		t.Fatalf("no group, want %q", want)
+		t.Fatalf("got no batch, want %q", want)
 		return nil
 	}
 }
@@ -59,7 +59,7 @@ func none(t *testing.T, groups chan sentBatch) {
 	synctest.Wait()
 	select {
 	case g := <-groups:
-		t.Fatalf("group %q, want none", g.group)
+		t.Fatalf("got the batch %q, want none", g.group)
 	default:
 	}
 }
@@ -71,13 +71,13 @@ func TestBatcherSendsALoneItemAtOnceAndGroupsTheRest(t *testing.T) {
 		addAll(t, g, "a")
 		done := next(t, groups, "a")
 		addAll(t, g, "b", "c", "d")
-		none(t, groups) // a is under way
+		none(t, groups) // a is in flight
 		done()
 		done = next(t, groups, "b", "c", "d")
 		done()
 		none(t, groups)
 		if time.Since(start) != 0 {
-			t.Errorf("it waited %s for a timer", time.Since(start))
+			t.Errorf("the batcher waited %s for a timer, want no wait", time.Since(start))
 		}
 	})
 }
@@ -162,7 +162,7 @@ func TestBatcherRefusesWhenItsQueueIsFull(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if err := g.Add(ctx, "d"); !errors.Is(err, failure.ErrBusy) {
-			t.Errorf("a full queue: %v", err)
+			t.Errorf("with a full queue: Add = %v, want ErrBusy", err)
 		}
 		waiting := make(chan error, 1)
 		go func() { waiting <- g.Add(t.Context(), "e") }()
@@ -170,14 +170,14 @@ func TestBatcherRefusesWhenItsQueueIsFull(t *testing.T) {
 		done()
 		next(t, groups, "b", "c", "e")
 		if err := <-waiting; err != nil {
-			t.Errorf("there is room again: %v", err)
+			t.Errorf("with room again: Add = %v, want no error", err)
 		}
 		addAll(t, g, "f", "h")
 		go func() { waiting <- g.Add(t.Context(), "g") }()
 		synctest.Wait()
 		stop()
 		if err := <-waiting; !errors.Is(err, failure.ErrStopped) {
-			t.Errorf("at the end: %v", err)
+			t.Errorf("after the stop: Add = %v, want ErrStopped", err)
 		}
 	})
 }

@@ -28,9 +28,7 @@ func TestCloseEndsTheRequestsThatRaftNeverAnswers(t *testing.T) {
 		logs := raft.NewInmemStore()
 		addr, transport := raft.NewInmemTransport("")
 		r, err := raft.NewRaft(c, &raft.MockFSM{}, logs, failingVotes{logs}, raft.NewInmemSnapshotStore(), transport)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		defer r.Shutdown()
 		if err := r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: c.LocalID, Address: addr}}}).Error(); err != nil {
 			t.Fatal(err)
@@ -49,12 +47,10 @@ func TestCloseEndsTheRequestsThatRaftNeverAnswers(t *testing.T) {
 			go func() { answers <- request() }()
 		}
 		synctest.Wait()
-		if f.Close(time.Second) == nil {
-			t.Error("Close does not report the missing answers")
-		}
+		check.Error(t, f.Close(time.Second), "raft does not answer")
 		synctest.Wait()
 		if len(answers) < len(requests) {
-			t.Fatalf("%d of %d requests have ended", len(answers), len(requests))
+			t.Fatalf("%d of %d requests have returned, want all", len(answers), len(requests))
 		}
 		for range requests {
 			if err := <-answers; !errors.Is(err, raft.ErrRaftShutdown) {

@@ -31,7 +31,7 @@ func TestRoundsAReaderNeverJoinsARoundThatHasBegun(t *testing.T) {
 		reader := func() {
 			index, err := r.Do(t.Context(), ask)
 			if err != nil {
-				t.Error(err)
+				t.Errorf("Do = %v, want no error", err)
 			}
 			answers <- index
 		}
@@ -43,22 +43,22 @@ func TestRoundsAReaderNeverJoinsARoundThatHasBegun(t *testing.T) {
 		synctest.Wait()
 		release <- struct{}{}
 		if got := <-answers; got != 1 {
-			t.Fatalf("the first reader is told %d", got)
+			t.Fatalf("the first reader got the answer of round %d, want round 1", got)
 		}
 		synctest.Wait()
 		select {
 		case got := <-answers:
-			t.Fatalf("a later reader is told %d by the first round", got)
+			t.Fatalf("a later reader got %d from the first round, want it to wait for the second", got)
 		default:
 		}
 		release <- struct{}{}
 		for range 5 {
 			if got := <-answers; got != 2 {
-				t.Fatalf("told %d: five readers share the second round", got)
+				t.Fatalf("a later reader got the answer of round %d, want round 2", got)
 			}
 		}
 		if begun != 2 {
-			t.Fatalf("%d rounds for six readers", begun)
+			t.Fatalf("got %d rounds for six readers, want 2", begun)
 		}
 	})
 }
@@ -83,7 +83,7 @@ func TestRoundsAnswersAreNeverOlderThanTheQuestion(t *testing.T) {
 						return truth, nil
 					})
 					if err != nil || told < asked {
-						t.Errorf("asked at %d, told %d, %v", asked, told, err)
+						t.Errorf("asked at %d: Do = %d, %v; want an answer that is not older", asked, told, err)
 					}
 				})
 			}
@@ -104,11 +104,11 @@ func TestRoundsGiveUpAndFail(t *testing.T) {
 		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := r.Do(short, ask); !errors.Is(err, failure.ErrNoLeader) {
-			t.Errorf("the reader's time is over: %v", err)
+			t.Errorf("after the reader's deadline: Do = %v, want ErrNoLeader", err)
 		}
 		close(release)
 		if _, err := r.Do(t.Context(), ask); !errors.Is(err, failed) {
-			t.Errorf("the round failed: %v", err)
+			t.Errorf("after a failed round: Do = %v, want %v", err, failed)
 		}
 	})
 }

@@ -42,10 +42,10 @@ func TestAwait(t *testing.T) {
 				after(c.cancelled, cancel)
 				start := time.Now()
 				if got := s.Await(ctx, answered); got != c.want {
-					t.Errorf("answered: %v", got)
+					t.Errorf("Await = %t, want %t", got, c.want)
 				}
 				if waited := time.Since(start); waited > c.most {
-					t.Errorf("waited %v, more than %v", waited, c.most)
+					t.Errorf("waited %v, want at most %v", waited, c.most)
 				}
 			})
 		})

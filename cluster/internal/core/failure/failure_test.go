@@ -19,12 +19,12 @@ func TestErrorsCrossTheNetwork(t *testing.T) {
 		if !errors.As(err, &remote) ||
 			err.Error() != "on n1: "+sentinel.Error() ||
 			errors.Is(err, sentinel) != (remote.Code != 0) {
-			t.Errorf("%v became %#v", sentinel, err)
+			t.Errorf("%v became %#v, want a RemoteError with the same text, which wraps it if it has a code", sentinel, err)
 		}
 	}
 	for size := range 3 {
 		if Decode(make([]byte, size)) == nil {
-			t.Errorf("%d bytes are no error", size)
+			t.Errorf("Decode of %d bytes = nil, want an error", size)
 		}
 	}
 }
@@ -38,21 +38,23 @@ func TestErrorsKeepTheirIdentityOnTheWire(t *testing.T) {
 		there := fmt.Errorf("%w: with a detail", sentinel)
 		back := FromCode(Code(there), there.Error())
 		if !errors.Is(back, sentinel) || back.Error() != there.Error() {
-			t.Errorf("%v became %v", there, back)
+			t.Errorf("%q became %q, want the same text and sentinel", there, back)
 		}
 		if Retryable(back) != Retryable(sentinel) || MaybeDone(back) != MaybeDone(sentinel) {
-			t.Errorf("%v is treated otherwise after an RPC", sentinel)
+			t.Errorf("%v after an RPC: Retryable = %t, MaybeDone = %t; want %t, %t",
+				sentinel, Retryable(back), MaybeDone(back), Retryable(sentinel), MaybeDone(sentinel))
 		}
 	}
 	if back := FromCode(Code(errors.New("odd")), "odd"); back.Error() != "odd" || Retryable(back) {
-		t.Errorf("%v", back)
+		t.Errorf("an error without a code became %q (retryable: %t), want a permanent \"odd\"",
+			back, Retryable(back))
 	}
 	if err := FromCode(60_000, "of a newer version"); err == nil || Retryable(err) {
-		t.Errorf("%v", err)
+		t.Errorf("FromCode of an unknown code = %v, want a permanent error", err)
 	}
 	unknown := &UnknownOutcomeError{Request: "r"}
 	if back := FromCode(Code(unknown), unknown.Error()); !MaybeDone(back) {
-		t.Errorf("%v became %v", unknown, back)
+		t.Errorf("%q became %q, want an unknown outcome", unknown, back)
 	}
 }
 
@@ -68,7 +70,7 @@ func TestFromRaft(t *testing.T) {
 		{errors.New("a log write failed"), fsm.ErrOutcomeUnknown},
 	} {
 		if got := FromRaft(c.raft); !errors.Is(got, c.want) {
-			t.Errorf("%v: %v, want %v", c.raft, got, c.want)
+			t.Errorf("FromRaft(%v) = %v, want %v", c.raft, got, c.want)
 		}
 	}
 }

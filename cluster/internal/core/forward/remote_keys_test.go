@@ -87,7 +87,8 @@ func TestShareRefusesWhatDoesNotAddUp(t *testing.T) {
 		if err := distribute(a, calls); !errors.Is(err, rpc.ErrNoAnswer) ||
 			calls[0].grants != nil ||
 			calls[1].grants != nil {
-			t.Errorf("%s: %v, %v, %v", name, err, calls[0].grants, calls[1].grants)
+			t.Errorf("%s: distribute = %v, with the grants %v and %v; want ErrNoAnswer and none",
+				name, err, calls[0].grants, calls[1].grants)
 		}
 	}
 }

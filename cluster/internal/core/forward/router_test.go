@@ -66,7 +66,7 @@ func TestRetrySaysWhatIsKnown(t *testing.T) {
 					return err
 				})
 				if !errors.Is(err, c.want) || errors.Is(err, c.not) {
-					t.Errorf("%v after %d tries, want %v", err, tries, c.want)
+					t.Errorf("Retry = %v after %d attempts, want %v and not %v", err, tries, c.want, c.not)
 				}
 			})
 		})
@@ -97,7 +97,8 @@ func TestRetryGivesUpAnOldLeader(t *testing.T) {
 			return nil
 		})
 		if err != nil || fmt.Sprint(asked) != "[old new]" || time.Since(start) != 200*time.Millisecond {
-			t.Errorf("%v after %s, asked %v", err, time.Since(start), asked)
+			t.Errorf("Retry = %v after %s, asked %v; want no error after 200ms, asked [old new]",
+				err, time.Since(start), asked)
 		}
 	})
 }
@@ -115,9 +116,7 @@ func TestRetryRepeatsWhatAnElectionCutShort(t *testing.T) {
 			}
 			return nil
 		})
-		if err != nil {
-			t.Error(err)
-		}
+		check.NoError(t, err)
 	})
 }
 
@@ -140,7 +139,7 @@ func TestRetryEndsWithTheNode(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
 				if err := r.Retry(ctx, func(context.Context, Ref) error { return c.err }); !errors.Is(err, c.want) {
-					t.Errorf("%v, want %v", err, c.want)
+					t.Errorf("Retry = %v, want %v", err, c.want)
 				}
 			})
 		})
@@ -195,7 +194,7 @@ func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 		r, _ := retrying(t, nil)
 		former, current := r.leaderAt("n2", "n2:1"), r.leaderAt("n3", "n3:1")
 		if r.leaderAt("n3", "n3:1") != current {
-			t.Error("a re-elected leader got new queues")
+			t.Error("a re-elected leader got new queues, want it to keep them")
 		}
 		time.Sleep(2 * await.MaxRequestTime)
 		withdrawnCall, withdrawnTake := propose.NewCall(t.Context(), nil, 0), &takeCall{} // never sent
@@ -205,7 +204,7 @@ func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 			to := l.(*remoteLeader)
 			for _, ended := range []bool{hasEnded(t, to.commands.shared, withdrawnCall), hasEnded(t, to.takes.shared, withdrawnTake)} {
 				if ended != (l == former) {
-					t.Errorf("a queue to %s has ended: %v", to.id, ended)
+					t.Errorf("a queue to %s has stopped: %t, want %t", to.id, ended, l == former)
 				}
 			}
 		}
@@ -241,19 +240,20 @@ func TestTryContext(t *testing.T) {
 					try.Value(key{}) != "v" ||
 					!ok ||
 					time.Until(at) != time.Second {
-					t.Errorf("%s: %v, %v", name, try.Err(), at)
+					t.Errorf("%s: Err = %v, Value = %v, deadline in %v; want no error, v, 1s",
+						name, try.Err(), try.Value(key{}), time.Until(at))
 				}
 				c.end(request, end, release)
 				synctest.Wait()
 				if err := try.Err(); !errors.Is(err, c.want) {
-					t.Errorf("%s: %v, not %v", name, err, c.want)
+					t.Errorf("%s: Err = %v, want %v", name, err, c.want)
 				}
 				child, cancel := context.WithCancel(try)
 				defer cancel()
 				select {
 				case <-child.Done():
 				case <-time.After(time.Second):
-					t.Errorf("%s, waited on before: %v: the waiting caller does not hear of it", name, waitedOn)
+					t.Errorf("%s, waited on before: %v: a child context is still live, want it canceled", name, waitedOn)
 				}
 			})
 		}
@@ -277,6 +277,6 @@ func TestLeaderChanges(t *testing.T) {
 		w.countChange(&Ref{ID: id})
 	}
 	if got := w.Changes(); got != 2 {
-		t.Errorf("%d changes", got)
+		t.Errorf("Changes = %d, want 2", got)
 	}
 }

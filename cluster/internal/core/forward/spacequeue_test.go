@@ -44,10 +44,10 @@ func TestSpaceQueueGroupsByKeySpace(t *testing.T) {
 			select {
 			case got := <-groups:
 				if !slices.Equal(got, calls) {
-					t.Errorf("%q went, want %q", got, calls)
+					t.Errorf("sent %q, want %q", got, calls)
 				}
 			default:
-				t.Errorf("nothing went, want %q", calls)
+				t.Errorf("sent nothing, want %q", calls)
 			}
 		}
 		gone, leave := context.WithCancel(t.Context())
@@ -68,7 +68,8 @@ func TestSpaceQueueGroupsByKeySpace(t *testing.T) {
 		answer["b"] <- true
 		synctest.Wait()
 		if len(a.waiting) != 0 || a.count != 0 || len(groups) != 0 {
-			t.Errorf("all are answered, and there are %d of %v, %d groups", a.count, a.waiting, len(groups))
+			t.Errorf("after all answers: %d calls wait in %v, and %d more RPCs were sent; want none",
+				a.count, a.waiting, len(groups))
 		}
 	})
 }
@@ -84,10 +85,11 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 		}
 		synctest.Wait() // the queue's goroutine changes the count
 		if !errors.Is(err, failure.ErrBusy) || a.count > propose.MaxQueuedCalls {
-			t.Errorf("%d wait: %v", a.count, err)
+			t.Errorf("add = %v with %d waiting calls, want ErrBusy with at most %d",
+				err, a.count, propose.MaxQueuedCalls)
 		}
 		if err := a.add(t.Context(), "b", "b"); err != nil {
-			t.Error(err)
+			t.Errorf("add for another key space = %v, want no error", err)
 		}
 		synctest.Wait()
 		leave()
@@ -95,13 +97,13 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 		close(answer["b"])
 		synctest.Wait()
 		if a.count != 0 || len(groups) != 2 {
-			t.Errorf("%d wait, %d groups went", a.count, len(groups))
+			t.Errorf("%d calls wait, and %d RPCs were sent; want 0 and 2", a.count, len(groups))
 		}
 	})
 }
 
 func TestATakeOfCodesWaitsWithItsOwnKeySpace(t *testing.T) {
 	if got := (Config{}).spaceOf(&pb.Command{Op: &pb.Command_TakeCodes{TakeCodes: &pb.TakeCodes{Keyspace: "gifts"}}}); got != "gifts" {
-		t.Errorf("it waits with the key space %q", got)
+		t.Errorf("spaceOf = %q, want gifts", got)
 	}
 }

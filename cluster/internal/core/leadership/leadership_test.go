@@ -100,18 +100,20 @@ func TestTheStepsOfATerm(t *testing.T) {
 		s.want(t, begins)
 		serving, err := l.Await(t.Context())
 		if err != nil || serving.Err() != nil || !l.ServesIn(term) || !l.IsElected(term) {
-			t.Fatalf("it does not serve term %d: %v", term, err)
+			t.Fatalf("Await = %v, %v; ServesIn = %t, IsElected = %t; want a live context of term %d",
+				serving, err, l.ServesIn(term), l.IsElected(term), term)
 		}
 		r.Follow("n2")
 		l.AwaitEnd(term)
 		s.want(t, ends, "deposed")
 		if _, err := l.Leading(); !errors.Is(err, failure.ErrNotLeader) || serving.Err() == nil {
-			t.Errorf("as a follower: %v, %v", err, serving.Err())
+			t.Errorf("as a follower: Leading = %v, the term's context has %v; want ErrNotLeader, canceled", err, serving.Err())
 		}
 		next := r.AwaitElection()
 		s.want(t, "deposed ends", begins)
 		if !l.ServesIn(next) || l.ServesIn(term) || l.IsElected(term) {
-			t.Errorf("it takes term %d for term %d", next, term)
+			t.Errorf("ServesIn(%d) = %t, ServesIn(%d) = %t, IsElected(%d) = %t; want only the first",
+				next, l.ServesIn(next), term, l.ServesIn(term), term, l.IsElected(term))
 		}
 	})
 }
@@ -122,14 +124,15 @@ func TestARestartEndsThePauseOfItsTerm(t *testing.T) {
 		l, s := r.Leadership, &steps{lead: r.Leadership}
 		term := r.Lead(s.work())
 		if first, second := l.Pause(), l.Pause(); !first || second {
-			t.Errorf("two callers pause: %t, %t", first, second)
+			t.Errorf("two calls of Pause = %t, %t; want only the first to succeed", first, second)
 		}
 		l.Restart(term - 1)
 		s.want(t, begins)
 		l.Restart(term)
 		s.want(t, ends, begins)
 		if l.Paused() || !l.ServesIn(term) {
-			t.Errorf("paused: %t, serves: %t", l.Paused(), l.Serves())
+			t.Errorf("after the restart: Paused = %t, ServesIn = %t; want it to serve without a pause",
+				l.Paused(), l.ServesIn(term))
 		}
 	})
 }
@@ -156,7 +159,8 @@ func TestALeaderThatIsNotPreparedDoesNotServe(t *testing.T) {
 		var prepared atomic.Bool
 		r.Lead(leadership.Work{Prepare: func(context.Context, uint64) bool { return prepared.Swap(true) }})
 		if r.Leadership.Serves() || !prepared.Load() {
-			t.Errorf("serves: %t, asked: %t", r.Leadership.Serves(), prepared.Load())
+			t.Errorf("Serves = %t, Prepare was called: %t; want a call, and no serving",
+				r.Leadership.Serves(), prepared.Load())
 		}
 	})
 }
@@ -191,7 +195,7 @@ func TestLeadershipThatEndsWhileItBegins(t *testing.T) {
 			stop()
 			running.Wait()
 			if l.Serves() || s.open {
-				t.Fatalf("try %d: serves: %t, open: %t, after %v", i, l.Serves(), s.open, s.seen)
+				t.Fatalf("try %d: serves: %t, open: %t, after %v; want neither", i, l.Serves(), s.open, s.seen)
 			}
 		}
 	})
@@ -212,7 +216,7 @@ func TestALeaderThatResignsWhileItPreparesDoesNotServe(t *testing.T) {
 		l.Restart(r.Lead(w))
 		time.Sleep(time.Second)
 		if l.Serves() {
-			t.Error("it serves")
+			t.Error("the node serves after it has resigned, want it not to")
 		}
 	})
 }

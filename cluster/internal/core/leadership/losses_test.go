@@ -32,7 +32,7 @@ func TestEachLossHasItsOwnReason(t *testing.T) {
 		loss.before()
 		l.losses.record()
 		if !strings.Contains(logged.String(), "reason="+loss.want.label) {
-			t.Errorf("loss %d: %s, want %s", i, &logged, loss.want.label)
+			t.Errorf("loss %d: logged %q, want the reason %s", i, &logged, loss.want.label)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func TestARestoreGoesAlone(t *testing.T) {
 	restore := &pb.Command{Op: &pb.Command_RestoreBackup{RestoreBackup: &pb.RestoreBackup{}}}
 	count, _ := NewCall(t.Context(), []*pb.Command{restore}, 0).Size()
 	if count < MaxEntryCommands {
-		t.Errorf("it counts as %d commands", count)
+		t.Errorf("a restore counts as %d commands, want at least %d", count, MaxEntryCommands)
 	}
 }
 
@@ -44,7 +44,7 @@ func TestTheLeaderAwaitsAnEntryWhoseCallerIsGone(t *testing.T) {
 			}
 			end(c.cause)
 			if got := call.Wait(ctx, new(await.SharedTimer))[0].Err; got != c.want {
-				t.Errorf("%s: %v, want %v", name, got, c.want)
+				t.Errorf("%s: Wait = %v, want %v", name, got, c.want)
 			}
 		})
 	}

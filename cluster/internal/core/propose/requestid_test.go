@@ -71,7 +71,7 @@ func (l *appliedLog) executed() int {
 	return int(row.HighWaterMark)
 }
 
-// remembered are the answers that the machine keeps for repeats.
+// remembered are the answers that the machine keeps for retries.
 func (l *appliedLog) remembered() (n int) {
 	err := l.db.Scan(store.Requests, nil, nil, func(_, value []byte) bool {
 		row := &pb.Answers{}
@@ -87,15 +87,15 @@ func (l *appliedLog) remembered() (n int) {
 	return n
 }
 
-// However long some commands take, and in whatever order they end: one under way may
-// be repeated and is executed once, one that is finished never again, and the machine
+// However long some commands take, and in whatever order they end: one in flight may
+// be retried and is executed once, one that is finished never again, and the machine
 // forgets what is finished, up to a bound for each that takes long.
 func TestRequestIDsWithAMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const heldBack, most, mostOpen = 5, 4, 10
 		log, ids := newAppliedLog(t), NewRequestIDs()
 		ids.heldBack = heldBack
-		var open [][]*pb.Command // calls under way
+		var open [][]*pb.Command // calls in flight
 		var late []*pb.Command   // finished
 		executed := 0
 		assign := func(n int) []*pb.Command {
@@ -107,7 +107,7 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 			executed += n
 			for i, r := range log.apply(call...) {
 				if r.Code != pb.Code_OK {
-					t.Fatalf("%v: %v", call[i].Request, r)
+					t.Fatalf("request %v: got %v, want OK", call[i].Request, r)
 				}
 			}
 			return call
@@ -138,7 +138,7 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 				for _, call := range open {
 					for i, r := range log.apply(call...) {
 						if r.Code != pb.Code_OK {
-							t.Fatalf("repeat of %v: %v", call[i].Request, r)
+							t.Fatalf("retry of request %v: got %v, want OK", call[i].Request, r)
 						}
 					}
 				}
@@ -150,12 +150,13 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 			},
 			"": func(t *rapid.T) {
 				if got := log.executed(); got != executed {
-					t.Fatalf("%d executions of %d commands", got, executed)
+					t.Fatalf("got %d executions, want one for each of %d commands", got, executed)
 				}
-				// Each session: what it held back, and what was under way in it then.
+				// Each session: what it held back, and what was in flight in it then.
 				bound := (len(ids.old)+1)*(heldBack+mostOpen*most) + len(late)/heldBack
 				if got := log.remembered(); got > bound {
-					t.Fatalf("%d answers of %d commands are remembered, in %d old sessions", got, executed, len(ids.old))
+					t.Fatalf("%d answers of %d commands are remembered, in %d old sessions; want at most %d",
+						got, executed, len(ids.old), bound)
 				}
 			},
 		})
@@ -166,12 +167,13 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 			finish(assign(1))
 		}
 		if got := log.remembered(); got > 1+len(late)/heldBack { // the last command of each session
-			t.Fatalf("all is finished, and %d answers of %d commands are remembered", got, executed)
+			t.Fatalf("all is finished, and %d answers of %d commands are remembered; want at most %d",
+				got, executed, 1+len(late)/heldBack)
 		}
 	})
 }
 
-// One command is under way for long, and others follow in any number.
+// One command is in flight for long, and others follow in any number.
 func TestALongRequestHoldsBackFewAnswers(t *testing.T) {
 	ids := NewRequestIDs()
 	ids.Assign([]*pb.Command{{}})
@@ -187,12 +189,12 @@ func TestALongRequestHoldsBackFewAnswers(t *testing.T) {
 		ids.Finish(call)
 	}
 	if held > maxHeldBack+2*len(call) {
-		t.Errorf("%d answers are held back", held)
+		t.Errorf("%d answers are held back, want at most %d", held, maxHeldBack+2*len(call))
 	}
 }
 
 func TestRequestIDsOfTwoProcessesDiffer(t *testing.T) {
 	if a, b := NewRequestIDs(), NewRequestIDs(); a.newest.id == b.newest.id {
-		t.Errorf("both have session %x", a.newest.id)
+		t.Errorf("both have session %x, want different ones", a.newest.id)
 	}
 }

@@ -113,7 +113,8 @@ func TestTheReadIndexIsTheLastCommittedCommand(t *testing.T) {
 		if index, err := n.ReadIndex(t.Context()); err != nil ||
 			index != command.Index() ||
 			index <= n.log.Machine.Applied() {
-			t.Errorf("%d, %v; want %d", index, err, command.Index())
+			t.Errorf("ReadIndex = %d, %v; want %d, which is above the applied index %d",
+				index, err, command.Index(), n.log.Machine.Applied())
 		}
 	})
 }
@@ -122,7 +123,7 @@ func TestNoReadIndexWithoutAMajority(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		n.voter = "silent"
 		if index, err := n.ReadIndex(t.Context()); !errors.Is(err, failure.ErrNotLeader) {
-			t.Errorf("%d, %v", index, err)
+			t.Errorf("ReadIndex = %d, %v; want ErrNotLeader", index, err)
 		}
 	})
 }
@@ -141,11 +142,11 @@ func (l servesEarlier) Leading() (uint64, error) {
 func TestReadIndexIsOfTheTermThatTheNodeIsReadyFor(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		if index, err := n.ReadIndex(t.Context()); err != nil || index == 0 {
-			t.Fatalf("%d, %v", index, err)
+			t.Fatalf("ReadIndex = %d, %v; want an index above 0", index, err)
 		}
 		n.cfg.Leadership = servesEarlier{n.cfg.Leadership}
 		if index, err := n.ReadIndex(t.Context()); !errors.Is(err, failure.ErrNotLeader) {
-			t.Errorf("ready for an older term: %d, %v", index, err)
+			t.Errorf("serving in an older term: ReadIndex = %d, %v; want ErrNotLeader", index, err)
 		}
 	})
 }
@@ -153,15 +154,15 @@ func TestReadIndexIsOfTheTermThatTheNodeIsReadyFor(t *testing.T) {
 func TestCatchUpWaitsForTheReadIndex(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		if err := within(t, time.Second, n.CatchUp); !errors.Is(err, failure.ErrNoLeader) {
-			t.Errorf("without an answer: %v", err)
+			t.Errorf("without an answer: CatchUp = %v, want ErrNoLeader", err)
 		}
 		n.told.index.Store(n.log.Machine.Applied() + 1)
 		if err := within(t, time.Second, n.CatchUp); !errors.Is(err, failure.ErrBusy) {
-			t.Errorf("while the node lags: %v", err)
+			t.Errorf("while the node lags: CatchUp = %v, want ErrBusy", err)
 		}
 		time.AfterFunc(time.Second/2, n.applyNext)
 		if err := within(t, time.Second, n.CatchUp); err != nil {
-			t.Errorf("when the entry arrives: %v", err)
+			t.Errorf("when the entry arrives: CatchUp = %v, want no error", err)
 		}
 	})
 }
@@ -173,15 +174,16 @@ func TestProgressAfterAStart(t *testing.T) {
 			t.Helper()
 			time.Sleep(time.Second)
 			if p.CaughtUp() != caughtUp || p.EverCaughtUp() != ever {
-				t.Errorf("%s: caught up: %t, ever: %t", when, p.CaughtUp(), p.EverCaughtUp())
+				t.Errorf("%s: CaughtUp = %t, EverCaughtUp = %t; want %t, %t",
+					when, p.CaughtUp(), p.EverCaughtUp(), caughtUp, ever)
 			}
 		}
 		parttest.Go(t, func(ctx context.Context) { n.Run(ctx, func() {}) })
 		if err := within(t, startTimeout/2, p.AwaitStart); !errors.Is(err, failure.ErrNoLeader) {
-			t.Errorf("a local read at the start: %v", err)
+			t.Errorf("at the start: AwaitStart = %v, want ErrNoLeader", err)
 		}
 		if err := within(t, startTimeout, p.AwaitStart); err != nil {
-			t.Errorf("a local read later: %v", err)
+			t.Errorf("after startTimeout: AwaitStart = %v, want no error", err)
 		}
 		want("without a leader", false, false)
 		n.told.index.Store(1)
@@ -227,6 +229,6 @@ func TestTheAgeFollowsAppends(t *testing.T) {
 	}
 	f.advance(start)
 	if f.currentAt.Load() == 0 {
-		t.Error("the state has become older")
+		t.Error("advance to an earlier time made the state older, want it unchanged")
 	}
 }

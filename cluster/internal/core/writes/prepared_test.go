@@ -29,7 +29,7 @@ func TestAddingAKeyKeepsAllOtherFields(t *testing.T) {
 		commands := []*pb.Command{{Op: &pb.Command_CreateLink{CreateLink: op}}}
 		(&prepared{original: commands, commands: commands}).addKey(0, keyed)
 		if reflect.ValueOf(&keyed.create).Elem().FieldByIndex(field.Index).IsZero() {
-			t.Errorf("the copy lacks %s", field.Name)
+			t.Errorf("the copy lacks the field %s, want keyedLink.copyFrom to copy it", field.Name)
 		}
 	}
 }

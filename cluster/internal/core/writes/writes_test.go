@@ -91,7 +91,7 @@ func create(once string) *pb.Command {
 	return cmd
 }
 
-// answerNext answers the next new link with err, after applying it if that is a doubt. It returns the link's key.
+// answerNext answers the next new link with err, after applying it if err leaves the outcome unknown. It returns the link's key.
 func (n *node) answerNext(err error) (key *string) {
 	key = new(string)
 	n.log.Intercept(func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
@@ -124,7 +124,8 @@ func TestARetryHasNoSecondEffect(t *testing.T) {
 		first := n.answerNext(fsm.ErrOutcomeUnknown)
 		result, err := n.WriteOne(t.Context(), create(""))
 		if state, _ := n.log.Machine.State(); err != nil || result.Key != *first || state.Links != 2 {
-			t.Errorf("%v, %v; the first attempt had %s; %d links", result, err, *first, state.Links)
+			t.Errorf("WriteOne = %v, %v, with %d links in all; want 2 links, and the first attempt's key %s",
+				result, err, state.Links, *first)
 		}
 	})
 }
@@ -134,10 +135,10 @@ func TestAKeyGoesBackOnlyIfItIsCertainlyUnused(t *testing.T) {
 		for cause, want := range map[error]bool{failure.ErrBusy: true, fsm.ErrOutcomeUnknown: false} {
 			key := n.answerNext(cause)
 			if a := n.leader.Propose(t.Context(), []*pb.Command{create("")})[0]; !errors.Is(a.Err, cause) {
-				t.Fatalf("%+v, want %v", a, cause)
+				t.Fatalf("Propose = %+v, want %v", a, cause)
 			}
 			if held, _, _, err := n.leader.Issuer.Holds("", *key); err != nil || held != want {
-				t.Errorf("%v: the buffer holds the key: %t, %v", cause, held, err)
+				t.Errorf("after %q: Holds = %t, %v; want %t", cause, held, err, want)
 			}
 		}
 	})
@@ -151,23 +152,21 @@ func TestALateCopyOfARequestCostsNoKey(t *testing.T) {
 		buffer := n.leader.Issuer.Buffers()[fsm.DefaultKeyspace]
 		before := buffer.Stats().Total
 		if _, err := n.leader.Propose(t.Context(), []*pb.Command{newer, late})[1].Get(); !errors.Is(err, fsm.ErrOutcomeUnknown) {
-			t.Fatalf("the late copy: %v", err)
+			t.Fatalf("the late copy got %v, want ErrOutcomeUnknown", err)
 		}
 		if used := buffer.Stats().Total - before; used != 1 {
-			t.Errorf("one link took %d keys", used)
+			t.Errorf("one link took %d keys, want 1", used)
 		}
 	})
 	if keyUnused(propose.Answer{Result: &pb.Result{Code: pb.Code_OUTCOME_UNKNOWN}}, "key") {
-		t.Error("any unknown outcome returns the key")
+		t.Error("a key with an unknown outcome counts as unused, want that only for a late copy")
 	}
 }
 
 func TestTheLeaderRefusesSomeCommandsOfACall(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		first, err := n.WriteOne(t.Context(), create(""))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		perm, _, _ := n.log.Machine.Space("")
 		at, _ := perm.Position(first.Key)
 		guess, revoked := create(""), create("")
@@ -190,7 +189,7 @@ func TestAWriteThatThisNodeLacksHasAnUnknownOutcome(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if result, err := n.WriteOne(ctx, create("")); !errors.As(err, new(*failure.UnknownOutcomeError)) {
-			t.Errorf("%v, %v", result, err)
+			t.Errorf("WriteOne = %v, %v; want an UnknownOutcomeError", result, err)
 		}
 	})
 }
@@ -198,21 +197,19 @@ func TestAWriteThatThisNodeLacksHasAnUnknownOutcome(t *testing.T) {
 func TestARefusedRepeatGetsItsStoredAnswer(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		first, err := n.WriteOne(t.Context(), create("a"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		n.answerNext(failure.ErrClock)
 		if again, err := n.WriteOne(t.Context(), create("a")); err != nil || again.Key != first.Key {
-			t.Errorf("a repeat: %v, %v", again, err)
+			t.Errorf("a retry got %v, %v; want the key %s", again, err, first.Key)
 		}
 		n.answerNext(failure.ErrClock)
 		if _, err := n.WriteOne(t.Context(), create("b")); !errors.Is(err, failure.ErrClock) {
-			t.Errorf("a new request: %v", err)
+			t.Errorf("a new request got %v, want ErrClock", err)
 		}
 		n.answerNext(failure.ErrClock)
 		n.reads.Err = failure.ErrNoLeader
 		if _, err := n.WriteOne(t.Context(), create("a")); !errors.Is(err, failure.ErrNoLeader) {
-			t.Errorf("a repeat on a node that cannot catch up: %v", err)
+			t.Errorf("a retry on a node that cannot catch up got %v, want ErrNoLeader", err)
 		}
 	})
 }
@@ -222,9 +219,7 @@ func TestRepeatsOnACompletelyFullDisk(t *testing.T) {
 	withNode(t, func(t *testing.T, n *node) {
 		anybody, bearer := t.Context(), n.withToken(t.Context())
 		first, err := n.WriteOne(bearer, create("a"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		n.fillDisk()
 		for i, c := range []struct {
 			ctx           context.Context
@@ -240,7 +235,8 @@ func TestRepeatsOnACompletelyFullDisk(t *testing.T) {
 			n.reads.Err = c.catchUp
 			if again, err := n.WriteOne(c.ctx, create(c.once)); !errors.Is(err, c.want) ||
 				err == nil && again.Key != first.Key {
-				t.Errorf("case %d: %v, %v; want %v", i, again, err, c.want)
+				t.Errorf("case %d: WriteOne = %v, %v; want the error %v, or the key %s if that is nil",
+					i, again, err, c.want, first.Key)
 			}
 		}
 	})
@@ -254,10 +250,10 @@ func TestKeysAreBurnedOnlyWhileNoneIsBuffered(t *testing.T) {
 				return apply()
 			}
 			if used := n.log.Keyspace(fsm.DefaultKeyspace).Used; used != 1 {
-				t.Errorf("%d keys are used, and one was issued", used)
+				t.Errorf("%d keys are used, want only the one that was issued", used)
 			}
 			if a := n.leader.Propose(t.Context(), []*pb.Command{create("")})[0]; !errors.Is(a.Err, failure.ErrNotLeader) {
-				t.Errorf("a link meanwhile: %+v", a)
+				t.Errorf("a link during the pause got %+v, want ErrNotLeader", a)
 			}
 			return apply()
 		})
@@ -267,11 +263,9 @@ func TestKeysAreBurnedOnlyWhileNoneIsBuffered(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		result, err := n.WriteOne(ctx, create(""))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		if state, err := n.log.Machine.Key("", result.Key); err != nil || state.Position < floor {
-			t.Errorf("the next key: %+v, %v", state, err)
+			t.Errorf("the next key is %+v, %v; want a position of at least %d", state, err, floor)
 		}
 	})
 }
@@ -289,7 +283,7 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 		sealed, private := receipt.SealOwned("taker", nil, m.ReceiptSecret()), receipt.SealFor("taker", nil, m.ReceiptSecret())
 		n.log.Intercept(func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
 			if size := len(cmd.GetCreateLink().GetReceipt()); size > fsm.ReceiptSize {
-				t.Errorf("the log gets a receipt of %d bytes", size)
+				t.Errorf("the log gets a receipt of %d bytes, want at most %d", size, fsm.ReceiptSize)
 			}
 			return apply()
 		})
@@ -313,7 +307,8 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 			op.Receipt = c.receipt
 			op.Link.Owner = c.owner
 			if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, c.want) || len(op.Receipt) != len(c.receipt) {
-				t.Errorf("key %d for %q: %v, want %v; the caller's receipt has %d bytes", c.offset, c.owner, err, c.want, len(op.Receipt))
+				t.Errorf("key %d for %q: %v, want %v; the caller's receipt has %d bytes, want %d",
+					c.offset, c.owner, err, c.want, len(op.Receipt), len(c.receipt))
 			}
 		}
 		cmd := create("")
@@ -321,7 +316,7 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 		cmd.GetCreateLink().Receipt = sealed[1:]
 		n.reads.Err = failure.ErrNoLeader
 		if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, failure.ErrNoLeader) {
-			t.Errorf("a node that may lag refuses a receipt: %v", err)
+			t.Errorf("a bad receipt on a node that cannot catch up got %v, want ErrNoLeader", err)
 		}
 	})
 }
