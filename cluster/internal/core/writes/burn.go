@@ -12,8 +12,8 @@ import (
 )
 
 // burnsKeys reports whether cmd may burn keys that are in the leader's buffers. To burn a key is
-// to mark it as used, so that it is never issued. A restore does that, and so does a floor for a
-// key space that already exists.
+// to block it for good, because somebody may already have it. A restore does that, and so does a
+// floor for a key space that already exists.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
 	if propose.IsRestore(cmd) {
 		return true
