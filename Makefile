@@ -82,7 +82,7 @@ lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench t
 	else echo "test/bench is skipped: its modules are not downloaded"; fi
 
 lint-clients: SHOP := ../../docs/examples/shop/shop.py
-lint-clients: httpapi/typescript/node_modules ## tsc and oxlint, ruff and mypy on the clients, and oxlint on the web page; needs npm, ruff and mypy
+lint-clients: httpapi/typescript/node_modules ## tsc and oxlint, ruff and mypy on the clients, and oxlint on the web UI; needs npm, ruff and mypy
 	cd httpapi/typescript && npm run --silent lint
 	httpapi/typescript/node_modules/.bin/oxlint --deny-warnings --import-plugin -D correctness -D import/no-cycle -D import/named httpapi/internal/ui/static
 	cd httpapi/python && ruff check --no-cache . $(SHOP) && ruff format --no-cache --check . $(SHOP) && mypy --cache-dir /dev/null src $(SHOP)

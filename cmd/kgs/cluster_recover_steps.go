@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/terminal/display"
@@ -63,10 +62,10 @@ func (v survivorView) stepsForOthers(lost []string) (steps []string) {
 
 	const rejoin = "On %s, run 'kgs cluster rejoin --data-dir DIR', and start the node %s. That sets aside any newer changes."
 	if len(others) > 0 {
-		steps = append(steps, fmt.Sprintf(rejoin, strings.Join(others, " and "), "as before"))
+		steps = append(steps, fmt.Sprintf(rejoin, display.Enumerate(others), "as before"))
 	}
 	if len(earlier) > 0 {
-		steps = append(steps, fmt.Sprintf(rejoin, strings.Join(earlier, " and "), "with --join "+address))
+		steps = append(steps, fmt.Sprintf(rejoin, display.Enumerate(earlier), "with --join "+address))
 	}
 	if len(steps) == 0 {
 		return nil

@@ -1314,7 +1314,7 @@ paths:
       tags: [tokens]
       operationId: startSignIn
       summary: Start a sign-in
-      description: For the web page. The node remembers nothing, so any node can finish the sign-in.
+      description: For the web UI. The node remembers nothing, so any node can finish the sign-in.
       x-codes: [not_found, provider_failed, busy]
       responses:
         '200':
@@ -2092,7 +2092,7 @@ components:
         keys: {type: array, items: Key, minItems: 1, maxItems: 100000}
         receipt: {type: string, description: An opaque text that proves which keys were taken.}
         take: {type: string, description: 'The id of the batch of codes, in a redeemable key space.'}
-        expires_at: {$ref: '#/components/schemas/Time', description: 'When the codes expire. Absent if they never do, and until the cluster uses command set 13.'}
+        expires_at: {$ref: '#/components/schemas/Time', description: 'When the codes expire. Absent if they never do, and during an upgrade from a release that did not report it.'}
         warning: {type: string, description: 'Present if the key space has so many valid codes that they can be guessed.'}
     VerifyCode:
       type: object
@@ -2597,7 +2597,7 @@ components:
         tz: {type: string}
         bots: &visitBots {type: integer, description: 'The bots in the range. `visits` includes them unless `without_bots` is true.'}
         without_bots: {type: boolean}
-        approximate: &approximateVisits {type: integer, description: 'Visits from before command set 11 that may belong to another period or range, or may be bots despite `without_bots`.'}
+        approximate: &approximateVisits {type: integer, description: 'Visits that an earlier release has counted, and that may belong to another period or range, or may be bots despite `without_bots`.'}
         details: {$ref: '#/components/schemas/VisitDetails'}
     VisitDetails:
       type: object
@@ -2611,7 +2611,7 @@ components:
         referrers: {type: array, items: Name, description: 'Hosts, and `direct` for visits without a referrer.'}
         browsers: {type: array, items: Name}
         systems: {type: array, items: Name}
-        undescribed: {type: integer, description: 'Further visits on these days. They are from before command set 11, and include bots.'}
+        undescribed: {type: integer, description: 'Further visits on these days. An earlier release has counted them without details, and they include bots.'}
         inexact:
           type: array
           items: {type: string, enum: [referrer, browser, system]}
@@ -2939,7 +2939,7 @@ components:
         cluster_id: {type: string}
         leader: {type: string, description: 'The id of the leader, or `""` if there is none.'}
         term: {type: integer}
-        commands: {type: integer, description: The version of the log's command set. It increases when all nodes have been upgraded to a newer one.}
+        commands: {type: integer, description: The version of the commands in the cluster's log. It increases when all nodes have been upgraded to a newer one.}
         nodes: {type: array, items: Node}
         digest: {$ref: '#/components/schemas/Digest'}
         clock: {$ref: '#/components/schemas/Clock'}
@@ -2982,7 +2982,7 @@ components:
         applied_index: {type: integer}
         last_contact_ms: {type: integer}
         version: {type: string}
-        commands: {type: integer, description: The newest version of the log's command set that the node supports.}
+        commands: {type: integer, description: The newest version of the commands in the log that the node supports.}
         clock_ahead_ms: {type: integer, description: 'How far the node''s clock is ahead of `clock.nodes`. Negative if it is behind.'}
         other_side: {type: string, description: 'A running node from which a recovery has parted this one, as `ID at HOST:PORT`. One of the two sides must be stopped.'}
         slow_write_ms: {type: integer, description: How long the node's latest write to its log took. Only present while its disk is slow.}

@@ -53,7 +53,7 @@ func (c Config) Validate() error {
 		faults = append(faults, errors.New("client-id: want the id that the provider has given to kgs"))
 	}
 	if !isWeb(c.PageURL) || strings.ContainsAny(c.PageURL, "?#") || !strings.HasSuffix(c.PageURL, "/ui/") {
-		faults = append(faults, errors.New("page-url: want the address of the web page, such as https://s.example/ui/"))
+		faults = append(faults, errors.New("page-url: want the address of the web UI, such as https://s.example/ui/"))
 	}
 	if len(c.Roles) == 0 {
 		faults = append(faults, errors.New("roles: nobody could sign in; want rules such as group:staff=write"))

@@ -60,7 +60,8 @@ function tolerance(nodes, leader) {
   const healthy = voters.length - sick.length;
   const left = spare(nodes);
   const more = left === 1 ? "1 more node" : `${left} more nodes`;
-  const unhealthy = `${sick.join(" and ")} ${sick.length > 1 ? "are" : "is"} unhealthy`;
+  const names = sick.length > 1 ? `${sick.slice(0, -1).join(", ")} and ${sick.at(-1)}` : sick[0];
+  const unhealthy = `${names} ${sick.length > 1 ? "are" : "is"} unhealthy`;
   if (left < 0 && isLed(nodes, leader)) return `no node can be lost: ${healthy} of ${voters.length} voters are healthy (${unhealthy})`;
   if (left < 0) return `no majority: ${healthy} of ${voters.length} voters are healthy, writes wait (${unhealthy})`;
   if (left === 0 && sick.length > 0) return `${unhealthy}, so one more failure stops all writes`;
@@ -134,7 +135,7 @@ function newCard(n) {
     c.problem,
     h("dl", { className: "facts" },
       row("applied index", c.index), row("entries behind", c.lag), row(c.contactName, c.contact),
-      row("version", c.version), row("web page", h("dd", {}, c.http))),
+      row("version", c.version), row("web UI", h("dd", {}, c.http))),
     h("p", { "data-needs": "admin", hidden: !may("admin") }, c.lead));
   c.el.dataset.node = n.id;
   return c;

@@ -182,9 +182,9 @@ func majorityAnswers(nodes []client.Node) bool {
 func tolerance(nodes []client.Node, leader string) string {
 	well, sick, spare := splitVoters(nodes)
 	healthy, voters := len(well), len(well)+len(sick)
-	unhealthy := strings.Join(sick, " and ") + " is unhealthy"
+	unhealthy := display.Enumerate(sick) + " is unhealthy"
 	if len(sick) > 1 {
-		unhealthy = strings.Join(sick, " and ") + " are unhealthy"
+		unhealthy = display.Enumerate(sick) + " are unhealthy"
 	}
 
 	isLed := slices.ContainsFunc(nodes, func(n client.Node) bool { return n.ID == leader && hasAnswered(n) })
@@ -194,7 +194,7 @@ func tolerance(nodes []client.Node, leader string) string {
 	case spare < 0:
 		return fmt.Sprintf("no majority: %d of %d voters are healthy, writes wait (%s)", healthy, voters, unhealthy)
 	case spare == 0 && len(sick) > 0:
-		return fmt.Sprintf("%s cannot be lost: %s, so one more failure stops all writes", strings.Join(well, " and "), unhealthy)
+		return fmt.Sprintf("%s cannot be lost: %s, so one more failure stops all writes", display.Enumerate(well), unhealthy)
 	case voters == 1:
 		return "no node can be lost: there is only one voter; add nodes to have 3 or 5"
 	case spare == 0:

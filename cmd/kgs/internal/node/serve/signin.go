@@ -22,11 +22,11 @@ type signInFlags struct {
 }
 
 func (f *signInFlags) register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.Issuer, "oidc-issuer", "", "`URL` of the OpenID Connect provider through which people sign in to the web page; needs --auth on (default: they need tokens)")
+	flags.StringVar(&f.Issuer, "oidc-issuer", "", "`URL` of the OpenID Connect provider through which people sign in to the web UI; needs --auth on (default: they need tokens)")
 	flags.StringVar(&f.ClientID, "oidc-client-id", "", "client `ID` of kgs at the provider")
 	flags.StringVar(&f.secretFile, "oidc-client-secret-file", "", "`FILE` with the client secret (default: a public client)")
 	flags.StringSliceVar(&f.Roles, "oidc-roles", nil, "`RULE,...` for who gets in, such as group:ops=admin, domain:example.org=write or email:ann@example.org=editor@go.example.org")
-	flags.StringVar(&f.PageURL, "oidc-page-url", "", "`URL` of the web page, which is the redirect URI at the provider (default: /ui/ below --base-url)")
+	flags.StringVar(&f.PageURL, "oidc-page-url", "", "`URL` of the web UI, which is the redirect URI at the provider (default: /ui/ below --base-url)")
 	flags.StringVar(&f.GroupsClaim, "oidc-groups-claim", "groups", "`CLAIM` with a person's groups, or a path such as realm_access.roles")
 	flags.StringSliceVar(&f.Scopes, "oidc-scopes", nil, "`SCOPE,...` to request besides openid, email and profile; a minus sign removes one, as in -groups")
 	flags.VarPF((*emailTrust)(&f.SignIn), "oidc-trust-email", "", "`WHEN` to accept unverified e-mail addresses: true if they come without email_verified, "+

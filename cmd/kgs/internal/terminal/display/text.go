@@ -29,6 +29,15 @@ func Plural(n int, one string) string {
 	return fmt.Sprintf("%d %ss", n, one)
 }
 
+// Enumerate joins names for a sentence: "n1", "n1 and n2", or "n1, n2 and n3".
+func Enumerate(names []string) string {
+	if len(names) < 2 {
+		return strings.Join(names, "")
+	}
+	last := len(names) - 1
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
+
 // Printable replaces control characters, line breaks, and characters that change the direction
 // of the following text.
 func Printable(text string) string {
