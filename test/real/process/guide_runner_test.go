@@ -35,6 +35,7 @@ type guide struct {
 	replace []string // pairs of old and new text, for what a test cannot have, such as other machines
 	leaves  []string // what it may create in the clone outside bin, where it could be in the way of the next guide
 	prelude string   // shell commands that run first, such as stand-ins for programs
+	omit    []string // headings of sections that are left out, because this machine lacks their tools
 }
 
 var (
@@ -61,12 +62,8 @@ func (g guide) run(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	page, err := os.ReadFile("../../../" + g.page)
-	if err != nil {
-		t.Fatal(err)
-	}
 	free := ports.Free(t, 10)
-	text := usualPort.ReplaceAllStringFunc(strings.NewReplacer(g.replace...).Replace(string(page)), func(port string) string {
+	text := usualPort.ReplaceAllStringFunc(strings.NewReplacer(g.replace...).Replace(g.read(t)), func(port string) string {
 		return strconv.Itoa(free[5*(port[0]-'8')+port[3]-'0'])
 	})
 	dir := fakeClone(t, fmt.Sprintf(kgsWrapper, proc.Binary(t), free[0], free[5]))
@@ -111,6 +108,23 @@ func (g guide) run(t *testing.T) {
 		}
 	}
 	g.checkLeftovers(t, dir)
+}
+
+// read returns the page without the sections that are left out. A section ends at the next heading.
+func (g guide) read(t *testing.T) string {
+	page, err := os.ReadFile("../../../" + g.page)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, heading := range g.omit {
+		section := regexp.MustCompile(`(?ms)^##+ ` + regexp.QuoteMeta(heading) + `\n.*?^(##)`)
+		if !section.Match(page) {
+			t.Fatalf("%s has no section %q", g.page, heading)
+		}
+		page = section.ReplaceAll(page, []byte("$1"))
+	}
+	return string(page)
 }
 
 func (g guide) checkLeftovers(t *testing.T, clone string) {

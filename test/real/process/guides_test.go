@@ -67,14 +67,24 @@ func TestGuideCluster(t *testing.T) {
 	guide{page: "docs/guides/cluster.md", prelude: patientAdmin}.run(t)
 }
 
-// machines makes each machine a directory, and the internet a load balancer on loopback.
-const machines = `
+// remoteShell makes each machine a directory in the clone, whose name is that of the login, such as root@machine1.
+const remoteShell = `
+clone=$PWD
+ssh() (cd "$clone/$1" && shift && eval "$*")
+dpkg() { test -f "$2" && mkdir -p etc/kgs/tls; }
+
+# The paths are not quoted, because scp expands wildcards on the remote machine.
+scp() {
+	local IFS= paths=("${@/://}")
+	cp ${paths[@]/#root@/$clone/root@}
+}
+`
+
+// machines stands in for three public machines. The internet is a load balancer on loopback.
+const machines = remoteShell + `
 mkdir root@machine{1,2,3}
 echo '{trusted}' >trusted.pem
 
-ssh() (cd "$1" && shift && eval "$*")
-scp() { cp "${@/://}"; }
-dpkg() { test -f "$2" && mkdir -p etc/kgs/tls; }
 pick() { shift "${1#n}"; echo "$1"; } # the argument that belongs to node n1, n2 or n3
 
 systemctl() {
