@@ -9,12 +9,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/core/codes"
-	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 )
 
-// node is everything that the handlers ask of a *cluster.Node: Service, and the methods that
-// came after the first release. Adding those to Service would break its other implementations,
-// so adapt completes them instead.
+// node is what the handlers can rely on: Service, and methods of *cluster.Node that came after the
+// first release. Adding those to Service would break its other implementations, so adapt
+// completes them instead.
+//
+// This list is closed. A handler gets any further method with optional.Part, which needs no
+// fallback.
 type node interface {
 	Service
 	basics
@@ -23,8 +25,6 @@ type node interface {
 	replayMemory
 	stateReader
 	codeStore
-	takeUpdater
-	excluder
 	domainStore
 	linkLister
 	tagCounter
@@ -42,8 +42,7 @@ type node interface {
 
 var _ node = (*cluster.Node)(nil)
 
-// The parts of a node. Another Service may have any of them, but each only as a whole. A new
-// method gets a new part, and a fallback in legacyService.
+// The parts of a node. Another Service may have any of them, but each only as a whole.
 type (
 	basics interface {
 		FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error
@@ -52,43 +51,55 @@ type (
 		Readmit(ctx context.Context, id string) error
 		ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
 	}
+
 	tokenRule interface {
 		TokensRequired(ctx context.Context, change bool) (bool, error)
 	}
+
 	changeAuthenticator interface {
 		AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error)
 	}
+
 	replayMemory interface {
 		Remembers(idempotencyKey string) bool
 	}
+
 	stateReader interface {
 		Machine() *fsm.Machine
 	}
-	codeStore   interface{ codes.Store }
-	takeUpdater interface{ codes.TakeUpdater }
-	excluder    interface{ keys.Excluder }
+
+	codeStore interface {
+		codes.Store
+	}
+
 	domainStore interface {
 		DomainSet() *fsm.DomainSet
 		Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
 		PutDomain(ctx context.Context, put *pb.PutDomain, idem *cluster.Idempotency) (*pb.Domain, cluster.Outcome)
 		DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome
 	}
+
 	linkLister interface {
 		List(ctx context.Context, l cluster.Level, q fsm.ListQuery) (fsm.List, error)
 	}
+
 	tagCounter interface {
 		TagCounts(ctx context.Context, l cluster.Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error)
 	}
+
 	retainer interface {
 		Retention(ctx context.Context, l cluster.Level) (fsm.Retention, error)
 		SetRetention(ctx context.Context, op *pb.SetRetention, idem *cluster.Idempotency) cluster.Outcome
 	}
+
 	linkChanger interface {
 		ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome
 	}
+
 	unlocker interface {
 		VisitUnlocked(ctx context.Context, key, passwordHash string) cluster.Outcome
 	}
+
 	visitSums interface {
 		SumVisits(ctx context.Context, l cluster.Level, domain, tag string) (*pb.Visits, error)
 		TagTotals(ctx context.Context, l cluster.Level, domain string, tags []string) ([]fsm.TagTotal, error)
@@ -96,83 +107,35 @@ type (
 		DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome)
 		CountsHours() error
 	}
+
 	visitReporter interface {
 		ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error)
 		VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error)
 	}
+
 	visitRecorder interface {
 		RecordVisits(ctx context.Context, batch *pb.RecordVisits) error
 		KeepVisits(batches []*pb.RecordVisits) error
 	}
+
 	restoreJobs interface {
 		StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error)
 		Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error)
 		CancelRestore(ctx context.Context, id string) (found bool, err error)
 	}
+
 	webhookStore interface {
 		Webhooks(ctx context.Context, l cluster.Level) ([]*pb.Webhook, error)
 		PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *cluster.Idempotency) (*pb.Webhook, cluster.Outcome)
 		DeleteWebhook(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
 	}
+
 	webhookLeader interface {
 		AwaitLeading(ctx context.Context) (context.Context, error)
 		RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error
 	}
+
 	voterLister interface {
 		Voters() []string
 	}
 )
-
-// adapt returns s as a node. The parts that s lacks come from legacyService.
-func adapt(s Service) node {
-	if n, ok := s.(node); ok {
-		return n
-	}
-
-	old := legacyService{s}
-	return struct {
-		Service
-		basics
-		tokenRule
-		changeAuthenticator
-		replayMemory
-		stateReader
-		codeStore
-		takeUpdater
-		excluder
-		domainStore
-		linkLister
-		tagCounter
-		retainer
-		linkChanger
-		unlocker
-		visitSums
-		visitReporter
-		visitRecorder
-		restoreJobs
-		webhookStore
-		webhookLeader
-		voterLister
-	}{
-		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
-		part[stateReader](s, old), part[codeStore](s, old), part[takeUpdater](s, old), part[excluder](s, old),
-		part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old), part[retainer](s, old),
-		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitReporter](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
-		part[webhookStore](s, old), part[webhookLeader](s, old), part[voterLister](s, old),
-	}
-}
-
-// part returns s if it is a T, and otherwise the fallback.
-func part[T any](s Service, fallback T) T {
-	if own, ok := s.(T); ok {
-		return own
-	}
-	return fallback
-}
-
-// hasDomains reports whether s tells domains apart. Another Service would ignore the domain of
-// a link or a token.
-func hasDomains(s Service) bool {
-	_, ok := s.(domainStore)
-	return ok
-}

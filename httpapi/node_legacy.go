@@ -20,14 +20,19 @@ import (
 type legacyService struct{ Service }
 
 var (
-	errNoDomains   = fmt.Errorf("%w: this node has only the default domain", cluster.ErrUpgrade)
-	errNoIndexes   = fmt.Errorf("%w: this node has neither indexes for lists nor versions of links", cluster.ErrUpgrade)
-	errNoVisitSums = fmt.Errorf("%w: this node has only the visits of single links by day", cluster.ErrUpgrade)
-	errNoJournal   = fmt.Errorf("%w: this node has no journal of visits", cluster.ErrUpgrade)
-	errNoCodes     = fmt.Errorf("%w: this node has no redeemable key spaces", cluster.ErrUpgrade)
-	errNoWebhooks  = fmt.Errorf("%w: this node has no webhooks", cluster.ErrUpgrade)
+	errNoDomains   = needsUpgrade("this node has only the default domain")
+	errNoIndexes   = needsUpgrade("this node has neither indexes for lists nor versions of links")
+	errNoVisitSums = needsUpgrade("this node has only the visits of single links by day")
+	errNoJournal   = needsUpgrade("this node has no journal of visits")
+	errNoCodes     = needsUpgrade("this node has no redeemable key spaces")
+	errNoWebhooks  = needsUpgrade("this node has no webhooks")
 )
 
+func needsUpgrade(why string) error {
+	return fmt.Errorf("%w: %s", cluster.ErrUpgrade, why)
+}
+
+// FindLinks reads the links one by one. A key without a link is passed to found with a nil link.
 func (s legacyService) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
 	for i, key := range keys {
 		at, link, err := s.Link(ctx, cluster.Linearizable, key)
@@ -49,21 +54,27 @@ func (legacyService) Readmit(context.Context, string) error {
 	return problem.NotFound.Errorf("this node does not support readmission")
 }
 
+// ChangeKeyspace can only change whether a key space grows.
 func (s legacyService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error) {
-	if c.RequireReceipt != nil {
-		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node has no key spaces that require receipts")
+	if err := refuseNewerChanges(c); err != nil {
+		return cluster.CreatedKeyspace{}, err
 	}
-	if c.Restricted != nil {
-		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node cannot restrict key spaces")
-	}
-	if c.AcceptLostRedemptions {
-		return cluster.CreatedKeyspace{}, errNoCodes
-	}
-	if c.Floor != 0 {
-		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node cannot raise floors")
-	}
-
 	return s.UpdateKeyspace(ctx, c.Name, c.Grow, idem)
+}
+
+// refuseNewerChanges refuses the fields that Service.UpdateKeyspace does not have.
+func refuseNewerChanges(c cluster.KeyspaceChange) error {
+	switch {
+	case c.RequireReceipt != nil:
+		return problem.NotFound.Errorf("this node has no key spaces that require receipts")
+	case c.Restricted != nil:
+		return problem.NotFound.Errorf("this node cannot restrict key spaces")
+	case c.AcceptLostRedemptions:
+		return errNoCodes
+	case c.Floor != 0:
+		return problem.NotFound.Errorf("this node cannot raise floors")
+	}
+	return nil
 }
 
 func (legacyService) Codes(context.Context, cluster.Level, string) (fsm.CodeReader, error) {
@@ -82,14 +93,6 @@ func (legacyService) RevokeTake(context.Context, *pb.RevokeTake, *cluster.Idempo
 	return cluster.Outcome{Err: errNoCodes}
 }
 
-func (legacyService) UpdateTake(context.Context, *pb.UpdateTake, *cluster.Idempotency) (int64, cluster.Outcome) {
-	return 0, cluster.Outcome{Err: problem.UpgradePending.Errorf("this node cannot change the expiry of codes")}
-}
-
-func (legacyService) ExcludeKeys(context.Context, string, []string, *cluster.Idempotency) (*pb.Excluded, cluster.Outcome) {
-	return nil, cluster.Outcome{Err: fmt.Errorf("%w: this node cannot exclude keys", cluster.ErrUpgrade)}
-}
-
 func (s legacyService) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
 	return s.Authenticate(ctx, token)
 }
@@ -102,6 +105,7 @@ func (legacyService) Machine() *fsm.Machine { return nil }
 
 func (legacyService) DomainSet() *fsm.DomainSet { return nil }
 
+// Domains returns the default domain, which has all links.
 func (s legacyService) Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error) {
 	counts, err := s.Counts(ctx, l)
 	return []*pb.Domain{{Name: fsm.DefaultDomain, Links: counts.Links}}, err
@@ -115,20 +119,25 @@ func (legacyService) DeleteDomain(context.Context, string, *cluster.Idempotency)
 	return cluster.Outcome{Err: errNoDomains}
 }
 
+// List can only list links by key. It filters each page after reading it, so a page may be short.
 func (s legacyService) List(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
 	if q.Order != fsm.ByKey || q.WithTotal || q.WithVisits {
 		return fsm.List{}, errNoIndexes
 	}
 
+	// Service.Links filters by one tag and one text.
 	plain := fsm.LinkQuery{After: q.After, Limit: q.Limit}
 	if len(q.Tags) > 0 {
 		plain.Tag = q.Tags[0]
 	}
 	if len(q.Texts) > 0 {
-		plain.Text, q.Texts = q.Texts[0], q.Texts[1:]
+		plain.Text = q.Texts[0]
+		q.Texts = q.Texts[1:]
 	}
 
 	page, err := s.Links(ctx, level, plain)
+
+	// The other filters apply here, to a copy, because the page belongs to the Service.
 	links := slices.DeleteFunc(slices.Clone(page.Links), func(l fsm.KeyedLink) bool {
 		return !q.Matches(l.Key, l.Link)
 	})
@@ -144,9 +153,11 @@ func (legacyService) Retention(context.Context, cluster.Level) (fsm.Retention, e
 }
 
 func (legacyService) SetRetention(context.Context, *pb.SetRetention, *cluster.Idempotency) cluster.Outcome {
-	return cluster.Outcome{Err: problem.UpgradePending.Errorf("this node cannot keep expired links longer")}
+	err := problem.UpgradePending.Errorf("this node cannot keep expired links longer")
+	return cluster.Outcome{Err: err}
 }
 
+// ChangeLinks applies the changes one by one. It cannot delete a link on condition of its version.
 func (s legacyService) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
 	outcomes := make([]cluster.Outcome, len(changes))
 	for i, c := range changes {
@@ -163,7 +174,8 @@ func (s legacyService) ChangeLinks(ctx context.Context, changes []cluster.LinkCh
 }
 
 func (legacyService) VisitUnlocked(context.Context, string, string) cluster.Outcome {
-	return cluster.Outcome{Err: problem.UpgradePending.Errorf("this node cannot limit the visits of a link with a password")}
+	err := problem.UpgradePending.Errorf("this node cannot limit the visits of a link with a password")
+	return cluster.Outcome{Err: err}
 }
 
 func (legacyService) SumVisits(context.Context, cluster.Level, string, string) (*pb.Visits, error) {
@@ -184,17 +196,25 @@ func (legacyService) DeleteVisits(context.Context, *pb.DeleteVisits, *cluster.Id
 
 func (legacyService) CountsHours() error { return errNoVisitSums }
 
-func (s legacyService) ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (_ fsm.VisitReport, err error) {
-	var v *pb.Visits
-	switch sums := part[visitSums](s.Service, s); {
-	case q.Link != "":
-		_, v, err = s.Visits(ctx, l, q.Link)
-	case q.Unknown:
-		v, err = sums.UnknownVisits(ctx, l, q.Domain)
-	default:
-		v, err = sums.SumVisits(ctx, l, q.Domain, q.Tag)
+// ReportVisits computes the report from all visits that the query is about.
+func (s legacyService) ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error) {
+	visits, err := s.visitsFor(ctx, l, q)
+	return q.Of(visits), err
+}
+
+// visitsFor reads the visits of one link, of unknown keys, or of all links of a domain or tag.
+func (s legacyService) visitsFor(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (*pb.Visits, error) {
+	if q.Link != "" {
+		_, visits, err := s.Visits(ctx, l, q.Link)
+		return visits, err
 	}
-	return q.Of(v), err
+
+	// A Service without reports may still have sums.
+	sums := partOr[visitSums](s.Service, s)
+	if q.Unknown {
+		return sums.UnknownVisits(ctx, l, q.Domain)
+	}
+	return sums.SumVisits(ctx, l, q.Domain, q.Tag)
 }
 
 func (legacyService) VisitedLinks(context.Context, cluster.Level, fsm.VisitedQuery) (fsm.VisitedLinks, error) {

@@ -19,7 +19,8 @@ type tokenRules []tokenRule
 // TokensRequired fails closed: it returns false, nil only if every node does.
 func (nodes tokenRules) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	for _, n := range nodes {
-		if required, err := n.TokensRequired(ctx, change); required || err != nil {
+		required, err := n.TokensRequired(ctx, change)
+		if required || err != nil {
 			return required, err
 		}
 	}
@@ -28,36 +29,44 @@ func (nodes tokenRules) TokensRequired(ctx context.Context, change bool) (bool, 
 
 // tokenRulesIn returns s if it has TokensRequired, and otherwise the nodes that s wraps, at any
 // depth.
-func tokenRulesIn(s Service) (nodes tokenRules) {
-	seen := map[any]bool{} // pointers, which may form a cycle
-	var search func(v reflect.Value)
-	search = func(v reflect.Value) {
-		if v.Kind() == reflect.Interface {
-			v = v.Elem()
-		}
+func tokenRulesIn(s Service) tokenRules {
+	search := nodeSearch{seen: map[any]bool{}}
+	search.visit(reflect.ValueOf(s))
+	return search.found
+}
 
-		if v.Kind() == reflect.Pointer {
-			if v.IsNil() || seen[v.Interface()] {
-				return
-			}
-			seen[v.Interface()] = true
-		}
+// nodeSearch walks through the wrappers of a Service, depth first.
+type nodeSearch struct {
+	found tokenRules
 
-		if !v.IsValid() {
-			return
-		}
-		if n, ok := v.Interface().(tokenRule); ok {
-			nodes = append(nodes, n)
-			return
-		}
+	// seen holds the pointers that the search has followed, because they may form a cycle.
+	seen map[any]bool
+}
 
-		for _, field := range serviceFields(reflect.Indirect(v)) {
-			search(field)
-		}
+// visit adds v to the result if it is a node, and otherwise visits its fields.
+func (s *nodeSearch) visit(v reflect.Value) {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	if !v.IsValid() {
+		// The interface was nil.
+		return
 	}
 
-	search(reflect.ValueOf(s))
-	return nodes
+	if v.Kind() == reflect.Pointer {
+		if v.IsNil() || s.seen[v.Interface()] {
+			return
+		}
+		s.seen[v.Interface()] = true
+	}
+
+	if n, ok := v.Interface().(tokenRule); ok {
+		s.found = append(s.found, n)
+		return
+	}
+	for _, field := range serviceFields(reflect.Indirect(v)) {
+		s.visit(field)
+	}
 }
 
 // serviceFields returns the fields of a struct that can hold a node, exported or not. It reads
@@ -67,14 +76,11 @@ func serviceFields(v reflect.Value) (fields []reflect.Value) {
 		return nil
 	}
 
-	if !v.CanAddr() {
-		copied := reflect.New(v.Type()).Elem()
-		copied.Set(v)
-		v = copied
-	}
+	for _, field := range addressable(v).Fields() {
+		// Package reflect does not hand out an unexported field, but it does follow a new pointer
+		// to the field's address.
+		pointer := reflect.NewAt(field.Type(), field.Addr().UnsafePointer())
 
-	for _, field := range v.Fields() {
-		pointer := reflect.NewAt(field.Type(), field.Addr().UnsafePointer()) // unlike field, readable if unexported
 		if field.Kind() == reflect.Struct {
 			fields = append(fields, pointer)
 		} else if slices.ContainsFunc(serviceParts, field.Type().Implements) {
@@ -84,7 +90,23 @@ func serviceFields(v reflect.Value) (fields []reflect.Value) {
 	return fields
 }
 
+// addressable returns v if it has an address, and otherwise a copy that has one.
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanAddr() {
+		return v
+	}
+
+	copied := reflect.New(v.Type()).Elem()
+	copied.Set(v)
+	return copied
+}
+
+// serviceParts are the interfaces that Service consists of.
 var serviceParts = []reflect.Type{
-	reflect.TypeFor[KeyService](), reflect.TypeFor[LinkService](), reflect.TypeFor[ClusterService](),
-	reflect.TypeFor[TokenService](), reflect.TypeFor[SnapshotService](), reflect.TypeFor[HealthService](),
+	reflect.TypeFor[KeyService](),
+	reflect.TypeFor[LinkService](),
+	reflect.TypeFor[ClusterService](),
+	reflect.TypeFor[TokenService](),
+	reflect.TypeFor[SnapshotService](),
+	reflect.TypeFor[HealthService](),
 }

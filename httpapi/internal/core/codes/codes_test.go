@@ -75,7 +75,7 @@ func TestTypedCodesAreCleaned(t *testing.T) {
 	} {
 		about(api, "verify", typed, "").WantStatus(200)
 		if got := node.Asked()[0].(fakenode.Call).Args[1]; got != want {
-			t.Errorf("%q became %q", typed, got)
+			t.Errorf("%q reached the node as %q, want %q", typed, got, want)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strconv"
 
 	"github.com/labstack/echo/v4"
 
@@ -13,50 +12,46 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// TakeUpdater changes when the codes of a take expire.
-type TakeUpdater interface {
+// takeUpdater is the optional part of a node that changes when the codes of a take expire.
+type takeUpdater interface {
 	UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *cluster.Idempotency) (expiresAt int64, _ cluster.Outcome)
 }
 
+var _ takeUpdater = (*cluster.Node)(nil)
+
+// updatedTakeJSON is the response of UpdateTake.
 type updatedTakeJSON struct {
 	Take      uint64 `json:"take,string"`
 	Codes     int    `json:"codes"`
 	ExpiresAt string `json:"expires_at,omitempty"`
 }
 
-// UpdateTake is PATCH /v1/keyspaces/{name}/takes/{id}.
+// UpdateTake is PATCH /v1/keyspaces/{name}/takes/{id}. It gives all codes of a take a new expiry.
 func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
-	op := &pb.UpdateTake{Keyspace: request.PathParam(c, "name")}
-	body, err := decodeExpiry(c, op)
+	op, body, err := decodeTakeUpdate(c)
 	if err != nil {
 		return err
 	}
-	if err := keys.CheckSpaceName(op.Keyspace); err != nil {
-		return err
-	}
-	if op.Take, err = parseTake(request.PathParam(c, "id")); err != nil {
-		return err
-	}
+
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
 	}
 
-	expiresAt, outcome := h.node.UpdateTake(ctx, op, idem)
-	err = respond.MarkOutcome(c, outcome)
-	switch {
-	case errors.Is(err, fsm.ErrLinkTimes):
-		return problem.InvalidTimes.Errorf("that time has passed by the cluster's clock: give a later one, or revoke the batch")
-	case errors.Is(err, fsm.ErrCodeRevoked):
-		return problem.CodeRevoked.Errorf("the whole batch was revoked, and no expiry makes it valid again: issue new codes")
-	case err != nil:
+	node, err := optional.Part[takeUpdater](h.node, "change the expiry of codes")
+	if err != nil {
 		return err
+	}
+	expiresAt, outcome := node.UpdateTake(ctx, op, idem)
+	if err := respond.MarkOutcome(c, outcome); err != nil {
+		return explainRefusedExpiry(err)
 	}
 
 	return respond.JSON(c, http.StatusOK, updatedTakeJSON{
@@ -64,6 +59,37 @@ func (h *Handler) UpdateTake(ctx context.Context, c echo.Context) error {
 		Codes:     outcome.Count,
 		ExpiresAt: strictjson.OptionalTime(expiresAt),
 	})
+}
+
+// explainRefusedExpiry rewords the refusals whose usual texts are about a link or a single code.
+func explainRefusedExpiry(err error) error {
+	switch {
+	case errors.Is(err, fsm.ErrLinkTimes):
+		return problem.InvalidTimes.Errorf(
+			"that time has passed by the cluster's clock: give a later one, or revoke the batch")
+	case errors.Is(err, fsm.ErrCodeRevoked):
+		return problem.CodeRevoked.Errorf(
+			"the whole batch was revoked, and no expiry makes it valid again: issue new codes")
+	}
+	return err
+}
+
+// decodeTakeUpdate builds the command from the path and the body. It also returns the raw body.
+func decodeTakeUpdate(c echo.Context) (*pb.UpdateTake, []byte, error) {
+	op := &pb.UpdateTake{Keyspace: request.PathParam(c, "name")}
+	body, err := decodeExpiry(c, op)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	if err := keys.CheckSpaceName(op.Keyspace); err != nil {
+		return nil, nil, err
+	}
+	op.Take, err = parseTakeID(request.PathParam(c, "id"))
+	if err != nil {
+		return nil, nil, err
+	}
+	return op, body, nil
 }
 
 // decodeExpiry reads the new expiry into op, and returns the body.
@@ -75,7 +101,9 @@ func decodeExpiry(c echo.Context, op *pb.UpdateTake) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if (timeText == nil) == (ttlText == nil) {
+
+	hasExactlyOne := (timeText != nil) != (ttlText != nil)
+	if !hasExactlyOne {
 		return nil, problem.Invalidf(`want either expires_at or ttl; "expires_at":"" means never`)
 	}
 
@@ -91,13 +119,4 @@ func decodeExpiry(c echo.Context, op *pb.UpdateTake) ([]byte, error) {
 	op.ExpiresAt = strictjson.Value(expiresAt)
 	op.Ttl = ttl.Milliseconds()
 	return body, nil
-}
-
-// parseTake parses the id of a take.
-func parseTake(text string) (uint64, error) {
-	id, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		return 0, problem.TakeNotFound.Errorf("the id of a take is a number")
-	}
-	return id, nil
 }

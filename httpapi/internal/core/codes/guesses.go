@@ -2,11 +2,14 @@ package codes
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
@@ -15,13 +18,15 @@ import (
 const (
 	// guessBurst is how long a client takes to earn a full budget of guesses.
 	guessBurst = 10 * time.Second
+
 	// fullPrice is the highest price of a wrong guess under an adaptive limit. The price falls
 	// with the chance of a hit and is rounded down, so guesses are free below an exposure of
 	// 1/fullPrice.
 	fullPrice = 1000
 )
 
-// Guesses limits how often each client may try codes that were not issued.
+// Guesses limits how often each client may try codes that were not issued. Each client has a
+// budget that refills at a steady rate, and pays a price for each wrong guess.
 type Guesses struct {
 	budgets  *limits.Rate
 	adaptive bool
@@ -29,62 +34,111 @@ type Guesses struct {
 }
 
 // NewGuesses lets each client guess perSecond codes. An adaptive limit applies to each key
-// space separately, and rises as the share of valid codes falls.
+// space separately, and rises as the share of valid codes falls. limited counts the refused
+// requests.
 func NewGuesses(perSecond float64, adaptive bool, limited prometheus.Counter) *Guesses {
 	if adaptive {
 		perSecond *= fullPrice
 	}
-	return &Guesses{limits.NewRate(perSecond, guessBurst), adaptive, limited}
-}
 
-// budget returns the key of the budget that pays for a client's guesses in a key space.
-func (g *Guesses) budget(who limits.Client, space string) limits.Client {
-	if g.adaptive {
-		who.Scope = space
+	return &Guesses{
+		budgets:  limits.NewRate(perSecond, guessBurst),
+		adaptive: adaptive,
+		limited:  limited,
 	}
-	return who
 }
 
-// price returns what a wrong guess costs.
-func (h *Handler) price(space string) int {
+// budgetOf returns the key of the budget that pays for a client's guesses in a key space.
+func (g *Guesses) budgetOf(client limits.Client, space string) limits.Client {
+	if g.adaptive {
+		client.Scope = space
+	}
+	return client
+}
+
+// guessPrice returns what a wrong guess in a key space costs.
+func (h *Handler) guessPrice(space string) int {
 	if !h.guesses.adaptive {
 		return 1
 	}
-	return int(fullPrice * min(1, keys.Exposure(h.node.Machine(), space)))
+
+	exposure := keys.Exposure(h.node.Machine(), space)
+	return int(fullPrice * min(1, exposure))
 }
 
-// charge counts a wrong guess. Mistyped codes do not count, because anybody can recognize them
-// offline.
-func (h *Handler) charge(who limits.Client, space string) {
-	h.guesses.budgets.ChargeN(who, time.Now(), h.price(space))
+// chargeGuess takes the price of a wrong guess from a budget. Mistyped codes are not charged,
+// because anybody can recognize them offline.
+func (h *Handler) chargeGuess(budget limits.Client, space string) {
+	h.guesses.budgets.ChargeN(budget, time.Now(), h.guessPrice(space))
 }
 
-// admit refuses a client that has guessed too often. It refuses valid codes too, or the client
+// admitGuess refuses a client that has guessed too often. It refuses valid codes too, or the client
 // could keep guessing. Concurrent requests can overdraw the budget, and the client then waits
 // that much longer.
-func (h *Handler) admit(ctx context.Context, who limits.Client, r codeRequest) error {
-	ok, wait := h.guesses.budgets.Peek(who, time.Now())
-	if ok {
+func (h *Handler) admitGuess(ctx context.Context, budget limits.Client, r codeRequest) error {
+	hasBudget, wait := h.guesses.budgets.Peek(budget, time.Now())
+	if hasBudget {
 		return nil
 	}
-	if known, err := h.isKnownRedemption(ctx, r); known || err != nil {
+
+	// A client without budget can still retry and undo its redemptions.
+	known, err := h.isKnownRedemption(ctx, r)
+	if err != nil {
 		return err
 	}
+	if known {
+		return nil
+	}
+
 	h.guesses.limited.Inc()
-	perSecond := h.guesses.budgets.PerSecond() / float64(max(1, h.price(r.keyspace)))
-	p := problem.TooManyGuesses.Errorf("this client may try %.6g codes per second that were not issued", perSecond)
-	p.Wait = wait
-	return p
+	perSecond := h.guesses.budgets.PerSecond() / float64(max(1, h.guessPrice(r.keyspace)))
+	refusal := problem.TooManyGuesses.Errorf(
+		"this client may try %.6g codes per second that were not issued", perSecond)
+	refusal.Wait = wait
+	return refusal
 }
 
 // isKnownRedemption reports whether a request retries or undoes a redemption.
 func (h *Handler) isKnownRedemption(ctx context.Context, r codeRequest) (bool, error) {
-	m := h.node.Machine()
-	if m == nil || r.reference == "" {
+	machine := h.node.Machine()
+	if machine == nil || r.reference == "" {
 		return false, nil
 	}
-	if _, err := h.node.Codes(ctx, cluster.Linearizable, r.keyspace); err != nil { // catch up: the redemption may be very recent
+
+	// The redemption may be very recent.
+	if err := h.catchUp(ctx, r.keyspace); err != nil {
 		return false, err
 	}
-	return m.HasRedeemed(r.keyspace, *r.code, r.reference)
+	return machine.HasRedeemed(r.keyspace, *r.code, r.reference)
+}
+
+// catchUp waits until this node has applied all committed changes, as a linearizable read does.
+// It fails if the key space has no codes.
+func (h *Handler) catchUp(ctx context.Context, space string) error {
+	_, err := h.node.Codes(ctx, cluster.Linearizable, space)
+	return err
+}
+
+// wasWrongGuess reports whether a change that ended with err was about a code that was not issued.
+func (h *Handler) wasWrongGuess(ctx context.Context, r codeRequest, err error) bool {
+	if errors.Is(err, fsm.ErrCodeNotIssued) {
+		return true
+	}
+
+	// If unknown outcomes were free, a client could disconnect before each response, and find its
+	// hits in the list of redemptions.
+	return errors.Is(err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r)
+}
+
+// seemsNotIssued looks a code up in this node's local state, even if the client has disconnected.
+func (h *Handler) seemsNotIssued(ctx context.Context, r codeRequest) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+
+	reader, err := h.node.Codes(ctx, cluster.Local, r.keyspace)
+	if err != nil {
+		return false
+	}
+	state, _ := reader.Verify(*r.code)
+	return state.Refusal == pb.Code_CODE_NOT_ISSUED
 }

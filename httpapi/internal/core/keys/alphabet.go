@@ -11,7 +11,12 @@ import (
 )
 
 const (
-	literalPrefix = "chars:" // the characters after it are taken literally
+	// keyChars are all characters that a key can have.
+	keyChars = keyspace.Base62 + "_-"
+
+	// literalPrefix marks an alphabet whose characters are taken literally.
+	literalPrefix = "chars:"
+
 	// longestName is the length up to which a text may be a misspelled name, rather than a list
 	// of characters.
 	longestName = 15
@@ -24,57 +29,92 @@ const (
 // A key space is permanent, so an ambiguous text is refused. The state machine only sees the
 // result, so these rules can change without a new version of the command set.
 func parseAlphabet(text string) (string, error) {
+	if text == "" {
+		// Space.Validate reports the missing alphabet.
+		return "", nil
+	}
 	if chars, ok := strings.CutPrefix(text, literalPrefix); ok {
 		return chars, nil
 	}
-	if named, ok := keyspace.Alphabets[text]; ok || text == "" {
-		return named, nil
-	}
-
-	chars, fault := expandRanges(text)
-	switch {
-	case strings.Trim(text, keyChars) != "":
-		fault = "has characters other than A-Z a-z 0-9 _ -"
-	case looksLikeName(text):
-		fault = "is not a known name"
-	case fault == "":
+	if chars, ok := keyspace.Alphabets[text]; ok {
 		return chars, nil
 	}
 
-	advice := "want " + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") + ", or characters and ranges such as A-Z2-7"
-	if strings.Trim(text, keyChars) == "" && firstDuplicate(text) == 0 {
-		advice += fmt.Sprintf("; for exactly these %d characters, write %s%s", len(text), literalPrefix, text)
+	if !consistsOf(text, keyChars) {
+		return "", alphabetError(text, "has characters other than A-Z a-z 0-9 _ -")
 	}
-	return "", fmt.Errorf("alphabet %.80q %s: %s", text, fault, advice)
+	if looksLikeName(text) {
+		return "", alphabetError(text, "is not a known name")
+	}
+
+	chars, err := expandRanges(text)
+	if err != nil {
+		return "", err
+	}
+	if c := firstDuplicate(chars); c != 0 {
+		return "", alphabetError(text, fmt.Sprintf("repeats %q", c))
+	}
+	return chars, nil
 }
 
-const keyChars = keyspace.Base62 + "_-"
+// alphabetError says what is wrong with the text of an alphabet, and what to write instead.
+func alphabetError(text, fault string) error {
+	names := slices.Sorted(maps.Keys(keyspace.Alphabets))
+	advice := "want " + strings.Join(names, ", ") + ", or characters and ranges such as A-Z2-7"
 
-// expandRanges replaces ranges with their characters.
-func expandRanges(text string) (chars, fault string) {
-	var all []byte
-	for i := 0; i < len(text); i++ {
-		switch from := text[i]; {
-		case isInnerHyphen(text, i+1) && class(from) == class(text[i+2]) && from < text[i+2]:
-			for i += 2; from <= text[i]; from++ {
-				all = append(all, from)
+	validAsLiteral := consistsOf(text, keyChars) && firstDuplicate(text) == 0
+	if validAsLiteral {
+		advice += fmt.Sprintf("; for exactly these %d characters, write %s%s",
+			len(text), literalPrefix, text)
+	}
+
+	return fmt.Errorf("alphabet %.80q %s: %s", text, fault, advice)
+}
+
+// consistsOf reports whether every character of text is one of chars.
+func consistsOf(text, chars string) bool { return strings.Trim(text, chars) == "" }
+
+// expandRanges replaces ranges such as a-f with their characters. It refuses what looks like a
+// mistaken range, such as 9-0.
+func expandRanges(text string) (string, error) {
+	// A long text with one hyphen may be a shuffled alphabet, which can have its hyphen anywhere.
+	mayBeShuffled := len(text) > longestName && strings.Count(text, "-") <= 1
+
+	var chars []byte
+	for i := 0; i < len(text); {
+		switch {
+		case startsRange(text, i):
+			for c := text[i]; c <= text[i+2]; c++ {
+				chars = append(chars, c)
 			}
-		case isInnerHyphen(text, i) && (len(text) <= longestName || strings.Count(text, "-") > 1): // a shuffled alphabet may have its one hyphen anywhere
-			return "", "has " + text[i-1:i+2] + ", which is not a range"
+			i += len("a-z")
+		case isInnerHyphen(text, i) && !mayBeShuffled:
+			return "", alphabetError(text, "has "+text[i-1:i+2]+", which is not a range")
 		default:
-			all = append(all, from)
+			chars = append(chars, text[i])
+			i++
 		}
 	}
+	return string(chars), nil
+}
 
-	if c := firstDuplicate(string(all)); c != 0 {
-		return "", fmt.Sprintf("repeats %q", c)
+// startsRange reports whether an ascending range within one class of characters starts at text[i].
+func startsRange(text string, i int) bool {
+	if !isInnerHyphen(text, i+1) {
+		return false
 	}
-	return string(all), ""
+
+	first, last := text[i], text[i+2]
+	return classOf(first) == classOf(last) && first < last
 }
 
 // isInnerHyphen reports whether text[i] is a hyphen between letters or digits.
 func isInnerHyphen(text string, i int) bool {
-	return i > 0 && i+1 < len(text) && text[i] == '-' && class(text[i-1]) != other && class(text[i+1]) != other
+	hasNeighbors := i > 0 && i+1 < len(text)
+	if !hasNeighbors || text[i] != '-' {
+		return false
+	}
+	return classOf(text[i-1]) != other && classOf(text[i+1]) != other
 }
 
 // firstDuplicate returns the first character that occurs twice, or 0.
@@ -87,15 +127,17 @@ func firstDuplicate(chars string) byte {
 	return 0
 }
 
-// Classes of characters.
+// charClass tells digits and the letters of each case apart.
+type charClass int
+
 const (
-	other = iota
+	other charClass = iota
 	digit
 	upper
 	lower
 )
 
-func class(c byte) int {
+func classOf(c byte) charClass {
 	switch {
 	case '0' <= c && c <= '9':
 		return digit
@@ -107,9 +149,13 @@ func class(c byte) int {
 	return other
 }
 
-// orderedName matches names whose letters happen to be in order: a capitalized word, a size
-// such as 62 or b58, ranges without their hyphens, and a few words.
-var orderedName = regexp.MustCompile(`^([A-Z][a-z]{2,}\d*|[A-Za-z]?[1-9]\d|(?i:az|af|09)+|(?i:any|bin|bits?|int)\d*)$`)
+// orderedName matches names whose letters happen to be in order.
+var orderedName = regexp.MustCompile(`^(` + strings.Join([]string{
+	`[A-Z][a-z]{2,}\d*`,         // a capitalized word
+	`[A-Za-z]?[1-9]\d`,          // a size, such as 62 or b58
+	`(?i:az|af|09)+`,            // ranges without their hyphens
+	`(?i:any|bin|bits?|int)\d*`, // a few common words
+}, "|") + `)$`)
 
 // looksLikeName reports whether a text is more likely a word than a list of characters. People
 // list letters in alphabetical order, and the letters of a word are rarely in that order.
@@ -117,12 +163,19 @@ func looksLikeName(text string) bool {
 	if len(text) > longestName {
 		return false
 	}
-	var last [lower + 1]byte
+	return !lettersAreInOrder(text) || orderedName.MatchString(text)
+}
+
+// lettersAreInOrder reports whether the letters of each case are in alphabetical order.
+func lettersAreInOrder(text string) bool {
+	var previous [lower + 1]byte
 	for _, c := range []byte(text) {
-		if class(c) >= upper && c < last[class(c)] {
-			return true
+		class := classOf(c)
+		isLetter := class == upper || class == lower
+		if isLetter && c < previous[class] {
+			return false
 		}
-		last[class(c)] = c
+		previous[class] = c
 	}
-	return orderedName.MatchString(text)
+	return true
 }

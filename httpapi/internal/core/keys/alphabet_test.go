@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestAlphabet(t *testing.T) {
@@ -28,8 +29,10 @@ func TestAlphabet(t *testing.T) {
 			t.Errorf("%s: got %q, %v; want a refusal with the known names", text, got, err)
 		}
 	}
-	if _, err := parseAlphabet("numeric"); !strings.HasSuffix(err.Error(), "write chars:numeric") {
-		t.Errorf("no literal form in %q", err)
+
+	const advice = "write chars:numeric"
+	if _, err := parseAlphabet("numeric"); err == nil || !strings.HasSuffix(err.Error(), advice) {
+		t.Errorf("numeric: got %v, want an error that ends with %q", err, advice)
 	}
 }
 
@@ -40,7 +43,7 @@ func TestBlocklistSkipsWords(t *testing.T) {
 		t.Errorf("got %q, want %q", words, want)
 	}
 	if want := `the blocklist skips 4 words that no key can contain (such as "two words"); 1 word of fewer than 3 characters, which keys may contain ("ab")`; note != want {
-		t.Errorf("note: %s", note)
+		t.Errorf("got the note %q, want %q", note, want)
 	}
 }
 
@@ -50,13 +53,14 @@ func TestBlocklistShortensLongLists(t *testing.T) {
 	for i := range 600 {
 		list = append(list, fmt.Sprintf("w%04d", i), fmt.Sprintf("w%04ds", i), fmt.Sprintf("long%04d", i))
 	}
+
 	words, note := parseBlocklist(s, false, list)
-	if _, err := keyspace.CleanBlocklist(s, words); len(words) != 600 ||
-		err != nil ||
-		strings.Count(note, "600 words") != 2 {
-		t.Errorf("%d words, %v: %s", len(words), err, note)
-	}
-	if words, _ := parseBlocklist(s, true, list); len(words) != 1200 {
-		t.Errorf("a key space that grows keeps %d words, want the long ones too", len(words))
-	}
+	check.Equal(t, len(words), 600)
+	check.Contains(t, note, "600 words that other words", "600 words that keys can only")
+	_, err := keyspace.CleanBlocklist(s, words)
+	check.NoError(t, err)
+
+	// A key space that grows keeps the long words too.
+	words, _ = parseBlocklist(s, true, list)
+	check.Equal(t, len(words), 1200)
 }

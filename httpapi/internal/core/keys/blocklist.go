@@ -13,71 +13,92 @@ const shortestWord = 3
 
 // parseBlocklist prepares a list for keyspace.CleanBlocklist. It drops the words that the key
 // space cannot use, and describes them in note. Published lists need this: they contain
-// phrases, other scripts, and more words than a key space can store. s must be valid.
-func parseBlocklist(s keyspace.Space, grows bool, list []string) (words []string, note string) {
-	var short, impossible []string
-	longest := fullyGrown(s) // an admin can let it grow later
-	for _, word := range list {
-		switch word = strings.TrimSpace(word); {
-		case word == "":
-		case !canContain(longest, word):
+// phrases, other scripts, and more words than a key space can store. space must be valid.
+func parseBlocklist(space keyspace.Space, grows bool, list []string) (words []string, note string) {
+	// An admin can let any key space grow later, so words for longer keys are kept if they fit.
+	var skipped skippedWords
+	words, skipped.impossible, skipped.short = usableWords(fullyGrown(space), list)
+
+	// A list that is too long first loses the words that block no further key.
+	if len(words) > keyspace.MaxBlocklist {
+		all := words
+		words, skipped.covered = partition(all, func(word string) bool {
+			return !containsAnother(word, all)
+		})
+	}
+
+	// Then it loses those that do not matter at the present length.
+	if len(words) > keyspace.MaxBlocklist && !grows {
+		words, skipped.long = partition(words, func(word string) bool {
+			return canContain(space, word)
+		})
+	}
+
+	return words, skipped.note()
+}
+
+// usableWords returns the words of a list that can block keys: sorted, distinct and in lower
+// case. It also returns those that no key can contain, and those that are too short.
+func usableWords(space keyspace.Space, list []string) (usable, impossible, short []string) {
+	for _, line := range list {
+		word := strings.TrimSpace(line)
+		if word == "" {
+			continue
+		}
+
+		switch {
+		case !canContain(space, word):
 			impossible = append(impossible, word)
 		case len(word) < shortestWord:
 			short = append(short, word)
 		default:
-			words = append(words, strings.ToLower(word))
+			usable = append(usable, strings.ToLower(word))
 		}
 	}
 
-	slices.Sort(words)
-	words = slices.Compact(words)
-	var covered, long []string
-	if all := words; len(words) > keyspace.MaxBlocklist {
-		words, covered = partition(words, func(word string) bool { return !containsAnother(word, all) })
-	}
-	if len(words) > keyspace.MaxBlocklist && !grows {
-		words, long = partition(words, func(word string) bool { return canContain(s, word) })
-	}
-
-	notes := slices.Concat(
-		describeSkipped(impossible, "that no key can contain"),
-		describeSkipped(short, fmt.Sprintf("of fewer than %d characters, which keys may contain", shortestWord)),
-		describeSkipped(covered, "that other words of the list cover"),
-		describeSkipped(long, "that keys can only contain if the key space grows"))
-	if len(notes) > 0 {
-		note = "the blocklist skips " + strings.Join(notes, "; ")
-	}
-	return words, note
+	slices.Sort(usable)
+	return slices.Compact(usable), impossible, short
 }
 
-// fullyGrown returns s with the greatest length to which it can grow.
-func fullyGrown(s keyspace.Space) keyspace.Space {
-	for next := s; next.Validate() == nil; next.Length++ {
-		s = next
+// fullyGrown returns the key space with the greatest length to which it can grow.
+func fullyGrown(space keyspace.Space) keyspace.Space {
+	for {
+		longer := space
+		longer.Length++
+		if longer.Validate() != nil {
+			return space
+		}
+		space = longer
 	}
-	return s
 }
 
 // canContain reports whether some key contains the word, ignoring case.
-func canContain(s keyspace.Space, word string) bool {
-	if len(word) > s.KeyLength() || strings.Trim(word, keyChars) != "" {
+func canContain(space keyspace.Space, word string) bool {
+	if len(word) > space.KeyLength() || !consistsOf(word, keyChars) {
 		return false
 	}
-	word, prefix, alphabet := strings.ToLower(word), strings.ToLower(s.Prefix), strings.ToLower(s.Alphabet)
-	for at := 0; at <= len(prefix) && at+len(word) <= s.KeyLength(); at++ {
-		n := min(len(prefix)-at, len(word)) // characters of the word in the prefix
-		if word[:n] == prefix[at:at+n] && strings.Trim(word[n:], alphabet) == "" {
+
+	word = strings.ToLower(word)
+	prefix := strings.ToLower(space.Prefix)
+	alphabet := strings.ToLower(space.Alphabet)
+
+	// The word may start anywhere in the prefix, or right after it. What overlaps the prefix must
+	// equal it, and the alphabet must have the rest.
+	lastStart := min(len(prefix), space.KeyLength()-len(word))
+	for start := 0; start <= lastStart; start++ {
+		overlap := min(len(prefix)-start, len(word))
+		if word[:overlap] == prefix[start:start+overlap] && consistsOf(word[overlap:], alphabet) {
 			return true
 		}
 	}
 	return false
 }
 
-// containsAnother reports whether a part of the word is in the sorted list.
+// containsAnother reports whether a shorter part of the word is in the sorted list.
 func containsAnother(word string, sorted []string) bool {
-	for from := range len(word) {
-		for to := from + shortestWord; to <= len(word) && to-from < len(word); to++ {
-			if _, found := slices.BinarySearch(sorted, word[from:to]); found {
+	for length := shortestWord; length < len(word); length++ {
+		for start := 0; start+length <= len(word); start++ {
+			if _, found := slices.BinarySearch(sorted, word[start:start+length]); found {
 				return true
 			}
 		}
@@ -85,6 +106,7 @@ func containsAnother(word string, sorted []string) bool {
 	return false
 }
 
+// partition splits words into those that keep accepts and the others, each in their old order.
 func partition(words []string, keep func(string) bool) (kept, others []string) {
 	for _, word := range words {
 		if keep(word) {
@@ -94,6 +116,29 @@ func partition(words []string, keep func(string) bool) (kept, others []string) {
 		}
 	}
 	return kept, others
+}
+
+// skippedWords are the words that parseBlocklist has dropped, by reason.
+type skippedWords struct {
+	impossible []string
+	short      []string
+	covered    []string
+	long       []string
+}
+
+// note describes the skipped words for the admin. It returns "" if there are none.
+func (s skippedWords) note() string {
+	tooShort := fmt.Sprintf("of fewer than %d characters, which keys may contain", shortestWord)
+	parts := slices.Concat(
+		describeSkipped(s.impossible, "that no key can contain"),
+		describeSkipped(s.short, tooShort),
+		describeSkipped(s.covered, "that other words of the list cover"),
+		describeSkipped(s.long, "that keys can only contain if the key space grows"))
+
+	if len(parts) == 0 {
+		return ""
+	}
+	return "the blocklist skips " + strings.Join(parts, "; ")
 }
 
 // describeSkipped returns the part of the note about these words, or nil if there are none.

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
@@ -29,32 +30,49 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	parsed, note, err := h.resolveKeyspace(ctx, raw)
+	wanted, blocklistNote, err := h.resolveKeyspace(ctx, raw)
 	if err != nil {
 		return err
 	}
+
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
 	}
-	created, err := h.Node.CreateKeyspace(ctx, parsed, idem)
-	if err == nil && parsed.Restricted && !created.Stats.Restricted { // a custom httpapi.Service may ignore the field
-		err = problem.InvalidKeyspace.Errorf("this node cannot restrict key spaces, so %s is open to all tokens", parsed.Name)
-	}
-	if err == nil && parsed.Standalone && !created.Stats.Standalone {
-		err = problem.InvalidKeyspace.Errorf("this node has no standalone key spaces, so %s is an ordinary one", parsed.Name)
-	}
+
+	created, err := h.Node.CreateKeyspace(ctx, wanted, idem)
+	respond.MarkMutation(c.Response().Header(), created.Index, created.Replayed)
 	if err != nil {
-		return respondKeyspace(c, created, "", err)
+		return err
+	}
+	if err := checkCreated(wanted, created.Stats); err != nil {
+		return err
 	}
 
-	notes := h.growthNotes(ctx, created.Stats)
-	if note != "" {
-		notes = append([]string{note}, notes...)
+	var notes []string
+	if blocklistNote != "" {
+		notes = append(notes, blocklistNote)
 	}
-	return respondKeyspace(c, created, strings.Join(notes, "; "), nil)
+	notes = append(notes, h.growthNotes(ctx, created.Stats)...)
+	return respondKeyspace(c, created, strings.Join(notes, "; "))
 }
 
+// checkCreated reports a field of the request that the node has ignored, as a custom
+// httpapi.Service may do.
+func checkCreated(wanted cluster.KeyspaceRequest, created cluster.KeyspaceStats) error {
+	if wanted.Restricted && !created.Restricted {
+		return problem.InvalidKeyspace.Errorf(
+			"this node cannot restrict key spaces, so %s is open to all tokens", wanted.Name)
+	}
+	if wanted.Standalone && !created.Standalone {
+		return problem.InvalidKeyspace.Errorf(
+			"this node has no standalone key spaces, so %s is an ordinary one", wanted.Name)
+	}
+	return nil
+}
+
+// decodeKeyspace reads the request of CreateSpace, with the alphabet and the blocklist as the
+// client wrote them. It also returns the raw body.
 func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err error) {
 	body, err = request.Decode(c, strictjson.NullIsAbsent,
 		strictjson.String("name", &r.Name),
@@ -70,11 +88,15 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 		strictjson.Bool("restricted", &r.Restricted),
 		strictjson.Bool("standalone", &r.Standalone),
 		strictjson.Number("floor", &r.Floor))
-	if err == nil && len(r.Name) > fsm.MaxKeyspaceName {
-		err = problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
+	if err != nil {
+		return r, nil, err
 	}
 
-	return r, body, err
+	if len(r.Name) > fsm.MaxKeyspaceName {
+		return r, nil, problem.InvalidKeyspace.Errorf(
+			"name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
+	}
+	return r, body, nil
 }
 
 // resolveKeyspace parses the alphabet and the blocklist of a request. note describes the words
@@ -82,43 +104,71 @@ func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err
 //
 // Earlier releases took both literally, and setup scripts send the same request again after an
 // upgrade. So if the key space exists and matches the literal reading, that reading applies.
-func (h *Handler) resolveKeyspace(ctx context.Context, raw cluster.KeyspaceRequest) (parsed cluster.KeyspaceRequest, note string, err error) {
-	parsed, note, fault := interpret(raw)
-	if old, ok := interpretLiterally(raw); ok &&
-		(fault != nil || old.Space != parsed.Space || !slices.Equal(old.Blocklist, parsed.Blocklist)) {
-		existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, old.Name)
-		if err == nil && existing.Alphabet == old.Space.Alphabet && existing.Blocked == len(old.Blocklist) {
-			return old, "", nil
-		}
-		if err != nil && !errors.Is(err, fsm.ErrKeyspaceNotFound) {
+func (h *Handler) resolveKeyspace(
+	ctx context.Context, raw cluster.KeyspaceRequest,
+) (_ cluster.KeyspaceRequest, note string, _ error) {
+	parsed, note, parseErr := interpret(raw)
+	literal, literalErr := interpretLiterally(raw)
+
+	readingsAgree := parseErr == nil && haveSameKeys(parsed, literal)
+	if literalErr == nil && !readingsAgree {
+		exists, err := h.keyspaceExists(ctx, literal)
+		if err != nil {
 			return parsed, "", err
+		}
+		if exists {
+			return literal, "", nil
 		}
 	}
 
-	if fault != nil {
-		return parsed, "", problem.InvalidKeyspace.Errorf("%v", fault)
+	if parseErr != nil {
+		return parsed, "", problem.InvalidKeyspace.Errorf("%v", parseErr)
 	}
 	return parsed, note, nil
 }
 
+// haveSameKeys reports whether two requests agree on the form of the keys and on the blocklist.
+func haveSameKeys(a, b cluster.KeyspaceRequest) bool {
+	return a.Space == b.Space && slices.Equal(a.Blocklist, b.Blocklist)
+}
+
+// keyspaceExists reports whether a key space has the name, the alphabet and the number of blocked
+// words that r asks for.
+func (h *Handler) keyspaceExists(ctx context.Context, r cluster.KeyspaceRequest) (bool, error) {
+	existing, err := h.Node.Keyspace(ctx, cluster.Linearizable, r.Name)
+	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return existing.Alphabet == r.Space.Alphabet && existing.Blocked == len(r.Blocklist), nil
+}
+
+// interpret expands the alphabet of a request, and drops the unusable words of its blocklist.
+// note describes those words.
 func interpret(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, note string, err error) {
-	if r.Space.Alphabet, err = parseAlphabet(r.Space.Alphabet); err != nil {
+	r.Space.Alphabet, err = parseAlphabet(r.Space.Alphabet)
+	if err != nil {
 		return r, "", err
 	}
 	if err := r.Space.Validate(); err != nil {
 		return r, "", err
 	}
+
 	words, note := parseBlocklist(r.Space, strictjson.Value(r.Grow), r.Blocklist)
 	r.Blocklist, err = keyspace.CleanBlocklist(r.Space, words)
 	return r, note, err
 }
 
-// interpretLiterally reads a request as earlier releases did.
-func interpretLiterally(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, valid bool) {
+// interpretLiterally reads a request as earlier releases did: an alphabet is a name or its exact
+// characters, and every word of the blocklist must be valid.
+func interpretLiterally(r cluster.KeyspaceRequest) (_ cluster.KeyspaceRequest, err error) {
 	r.Space.Alphabet = cmp.Or(keyspace.Alphabets[r.Space.Alphabet], r.Space.Alphabet)
-	err := r.Space.Validate()
-	if err == nil {
-		r.Blocklist, err = keyspace.CleanBlocklist(r.Space, r.Blocklist)
+	if err := r.Space.Validate(); err != nil {
+		return r, err
 	}
-	return r, err == nil
+
+	r.Blocklist, err = keyspace.CleanBlocklist(r.Space, r.Blocklist)
+	return r, err
 }

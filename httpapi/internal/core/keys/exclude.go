@@ -13,51 +13,72 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/optional"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-const _ = uint(client.MaxExclude-fsm.MaxExclude) + uint(fsm.MaxExclude-client.MaxExclude) // only compiles if they are equal
+// This line only compiles if the two limits are equal.
+const _ = uint(client.MaxExclude-fsm.MaxExclude) + uint(fsm.MaxExclude-client.MaxExclude)
 
-// Excluder is the part of a node that excludes keys.
-type Excluder interface {
+// excluder is the optional part of a node that excludes keys.
+type excluder interface {
 	ExcludeKeys(ctx context.Context, space string, keys []string, idem *cluster.Idempotency) (*pb.Excluded, cluster.Outcome)
 }
 
-// Exclude is POST /v1/keys/exclude.
+var _ excluder = (*cluster.Node)(nil)
+
+// Exclude is POST /v1/keys/exclude. It makes sure that the key space never issues these keys,
+// for example because another system has.
 func (h *Handler) Exclude(ctx context.Context, c echo.Context) error {
-	var space string
-	var keys []string
-	body, err := request.Decode(c, strictjson.NullIsAbsent,
-		strictjson.String("keyspace", &space),
-		strictjson.Strings("keys", &keys).AtMost(fsm.MaxExclude))
+	r, err := decodeExclusion(c)
 	if err != nil {
 		return err
 	}
-	if len(keys) == 0 {
-		return problem.Invalidf("want 1 to %d keys", fsm.MaxExclude).About("keys")
-	}
-	if err := CheckSpaceName(space); err != nil {
-		return err
-	}
 
-	space, err = h.Access.Keyspace(ctx, c, space)
+	space, err := h.Access.Keyspace(ctx, c, r.keyspace)
 	if err != nil {
 		return err
 	}
 	space = cmp.Or(space, fsm.DefaultKeyspace)
-	idem, err := access.Idempotency(c, body)
+
+	idem, err := access.Idempotency(c, r.body)
 	if err != nil {
 		return err
 	}
 
-	report, outcome := h.Node.ExcludeKeys(ctx, space, withoutLongTexts(keys), idem)
+	node, err := optional.Part[excluder](h.Node, "exclude keys")
+	if err != nil {
+		return err
+	}
+	report, outcome := node.ExcludeKeys(ctx, space, withoutLongTexts(r.keys), idem)
 	if err := respond.MarkOutcome(c, outcome); err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, h.newExclusionJSON(space, keys, report))
+	return respond.JSON(c, http.StatusOK, h.newExclusionJSON(space, r.keys, report))
+}
+
+// exclusionRequest is the request of Exclude.
+type exclusionRequest struct {
+	body     []byte
+	keyspace string
+	keys     []string
+}
+
+func decodeExclusion(c echo.Context) (r exclusionRequest, err error) {
+	r.body, err = request.Decode(c, strictjson.NullIsAbsent,
+		strictjson.String("keyspace", &r.keyspace),
+		strictjson.Strings("keys", &r.keys).AtMost(fsm.MaxExclude))
+	if err != nil {
+		return r, err
+	}
+
+	if len(r.keys) == 0 {
+		return r, problem.Invalidf("want 1 to %d keys", fsm.MaxExclude).About("keys")
+	}
+	return r, CheckSpaceName(r.keyspace)
 }
 
 // withoutLongTexts returns a copy in which long texts are empty. They still count as invalid,
@@ -75,8 +96,10 @@ func withoutLongTexts(keys []string) []string {
 // maxShownKey is the number of bytes that a response shows of an invalid key.
 const maxShownKey = 80
 
+// newExclusionJSON converts the node's report, which refers to keys by their index in the request.
 func (h *Handler) newExclusionJSON(space string, keys []string, report *pb.Excluded) client.Exclusion {
-	describe := func(index uint32) client.InvalidKey {
+	keyAt := func(index uint32) string { return keys[index] }
+	invalidKeyAt := func(index uint32) client.InvalidKey {
 		text := keys[index]
 		return client.InvalidKey{
 			Index:  int(index),
@@ -90,7 +113,7 @@ func (h *Handler) newExclusionJSON(space string, keys []string, report *pb.Exclu
 		New:             int(report.Added),
 		Known:           int(report.Known),
 		Invalid:         int(report.Invalid),
-		InvalidExamples: respond.List(report.FirstInvalid, describe),
-		MaybeIssued:     respond.List(report.MaybeIssued, func(index uint32) string { return keys[index] }),
+		InvalidExamples: respond.List(report.FirstInvalid, invalidKeyAt),
+		MaybeIssued:     respond.List(report.MaybeIssued, keyAt),
 	}
 }

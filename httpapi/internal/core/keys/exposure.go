@@ -17,6 +17,7 @@ func Exposure(m *fsm.Machine, space string) float64 {
 	if m == nil {
 		return 1
 	}
+
 	share, err := m.ValidShare(space)
 	if err != nil {
 		return 1

@@ -114,7 +114,7 @@ func TestTermsOfCodes(t *testing.T) {
 	} {
 		take := cluster.TakeRequest{Count: 1}
 		if err := decodeTake([]byte(body), &take); err != nil || take.Terms != want {
-			t.Errorf("%s: %+v, %v", body, take.Terms, err)
+			t.Errorf("%s: got %+v, %v; want %+v", body, take.Terms, err, want)
 		}
 	}
 	api := serve(t, &fakenode.Node{})
@@ -138,7 +138,7 @@ func TestAppendEach(t *testing.T) {
 				keys.Bytes, want = append(keys.Bytes, key...), want+key+`","`
 			}
 			if got := appendEach([]byte("before"), keys, `","`); string(got) != want {
-				t.Errorf("got %s, want %s", got, want)
+				t.Errorf("%d keys of length %d: got %s, want %s", count, length, got, want)
 			}
 		}
 	}

@@ -12,39 +12,51 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// termFields are the fields of POST /v1/keys that only apply to redeemable key spaces.
+// termFields are the fields of POST /v1/keys that only apply to redeemable key spaces. A
+// pointer is nil if its field is absent.
 type termFields struct {
-	label          string
-	uses           *int64
-	expiresAt, ttl *string
+	label     string
+	uses      *int64
+	expiresAt *string
+	ttl       *string
 }
 
 // parse validates the terms. Only the state machine checks that the expiry is in the future, so
 // that a late retry still gets the original response.
-func (f termFields) parse() (t cluster.CodeTerms, err error) {
+func (f termFields) parse() (cluster.CodeTerms, error) {
+	var none cluster.CodeTerms
 	if f.uses != nil && (*f.uses < 1 || *f.uses > fsm.MaxUses) {
-		return t, problem.Invalidf("uses %d: want 1 to %d", *f.uses, fsm.MaxUses).About("uses")
+		return none, problem.Invalidf("uses %d: want 1 to %d", *f.uses, fsm.MaxUses).About("uses")
 	}
 	if f.expiresAt != nil && f.ttl != nil {
-		return t, problem.Invalidf("give either expires_at or ttl, not both")
+		return none, problem.Invalidf("give either expires_at or ttl, not both")
 	}
 
-	expires, err := strictjson.ParseTime("expires_at", f.expiresAt)
+	expiresAt, err := strictjson.ParseTime("expires_at", f.expiresAt)
 	if err != nil {
-		return t, err
+		return none, err
 	}
-	if t.TTL, err = strictjson.ParseTTL(f.ttl); err != nil {
-		return t, err
+	ttl, err := strictjson.ParseTTL(f.ttl)
+	if err != nil {
+		return none, err
+	}
+	if err := CheckText("label", f.label, fsm.MaxLabel); err != nil {
+		return none, err
 	}
 
-	t.Label, t.Uses, t.ExpiresAt = f.label, uint64(strictjson.Value(f.uses)), strictjson.Value(expires)
-	return t, CheckText("label", f.label, fsm.MaxLabel)
+	return cluster.CodeTerms{
+		Label:     f.label,
+		Uses:      uint64(strictjson.Value(f.uses)),
+		ExpiresAt: strictjson.Value(expiresAt),
+		TTL:       ttl,
+	}, nil
 }
 
 // CheckText refuses a free-text field, such as a label, that is too long or has control characters.
 func CheckText(field, text string, maxBytes int) error {
 	if len(text) > maxBytes || strings.ContainsFunc(text, unicode.IsControl) {
-		return problem.Invalidf("%s: want at most %d bytes and no control characters", field, maxBytes).About(field)
+		const format = "%s: want at most %d bytes and no control characters"
+		return problem.Invalidf(format, field, maxBytes).About(field)
 	}
 	return nil
 }

@@ -1,0 +1,110 @@
+package codes
+
+import (
+	"bytes"
+	"context"
+	"encoding/csv"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+	"github.com/kgs-cluster/kgs/internal/textfile"
+)
+
+// maxStall is how long a client may take to read one page of a CSV file.
+const maxStall = 30 * time.Second
+
+// wantsCSV validates the format that a query asks for, and reports whether it is CSV.
+func wantsCSV(c echo.Context) (bool, error) {
+	format := c.QueryParam("format")
+	if format == "" || format == "json" {
+		return false, nil
+	}
+
+	if format != "csv" {
+		return false, problem.Invalidf("format %.40q: want json or csv", format).About("format")
+	}
+	if c.QueryParam("limit") != "" {
+		return false, problem.Invalidf("limit: a CSV file has all redemptions").About("limit")
+	}
+	return true, nil
+}
+
+// sendCSV sends all redemptions, page by page. It may take longer than the request's deadline.
+func (h *Handler) sendCSV(c echo.Context, query fsm.CodeQuery) error {
+	space := request.PathParam(c, "name")
+	response := c.Response()
+	deadline := respond.DeadlineOf(c)
+	query.Limit = request.MaxPage
+
+	// Each page is collected in a buffer, where writes cannot fail.
+	var page bytes.Buffer
+	file := csv.NewWriter(&page)
+	_ = file.Write(csvHeader)
+
+	for {
+		redemptions, next, err := h.readRedemptions(c.Request().Context(), space, query)
+		if err != nil && response.Committed {
+			// Break the connection, because a partial file must not look complete.
+			panic(http.ErrAbortHandler)
+		}
+		if err != nil {
+			return err
+		}
+
+		for _, redemption := range redemptions {
+			_ = file.Write(csvRow(redemption))
+		}
+		file.Flush()
+
+		if !response.Committed {
+			respond.Attach(c, respond.TypeCSV, space+"-redemptions.csv")
+		}
+		deadline.Within(maxStall)
+		if _, err := response.Write(page.Bytes()); err != nil {
+			return err
+		}
+
+		if next == "" || c.Request().Method == http.MethodHead {
+			return nil
+		}
+		query.From = next
+		page.Reset()
+	}
+}
+
+// readRedemptions reads one page from this node's state. It opens a new reader each time, because
+// the key space may have grown since the last page.
+func (h *Handler) readRedemptions(
+	ctx context.Context, space string, query fsm.CodeQuery,
+) (page []fsm.Redemption, next string, err error) {
+	reader, err := h.node.Codes(ctx, cluster.Local, space)
+	if err != nil {
+		return nil, "", err
+	}
+	return reader.Redemptions(query)
+}
+
+var csvHeader = []string{"time", "code", "reference", "label", "take", "uses_left", "undone_at"}
+
+// csvRow returns the cells below csvHeader. Inert keeps a spreadsheet from running a text as a
+// formula.
+func csvRow(r fsm.Redemption) []string {
+	return []string{
+		strictjson.FormatTime(r.Time),
+		textfile.Inert(r.Code),
+		textfile.Inert(r.Reference),
+		textfile.Inert(r.Label),
+		strconv.FormatUint(r.Take, 10),
+		strconv.FormatUint(r.UsesLeft, 10),
+		strictjson.OptionalTime(r.UndoneAt),
+	}
+}

@@ -1,0 +1,99 @@
+package codes
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// maxTyped is the length in bytes at which a typed code is truncated. Every code fits, even
+// with a dash and invisible marks after each character.
+const maxTyped = 1024
+
+var (
+	errNoKeyspace = problem.Invalidf(
+		"keyspace: want the name of a redeemable key space").About("keyspace")
+	errNoCode = problem.Invalidf(
+		"code: want the code as it was typed").About("code")
+	errNoReference = problem.Invalidf(
+		"reference: want a name for the redemption, such as the id of an order").About("reference")
+)
+
+// codeRequest is a request about a code.
+type codeRequest struct {
+	body      []byte
+	keyspace  string
+	code      *string // nil if absent
+	reference string  // only set by decodeWithReference
+}
+
+// decode reads the key space, the code and any further fields from the body, and checks access
+// to the key space.
+func (h *Handler) decode(
+	ctx context.Context, c echo.Context, more ...strictjson.Field,
+) (r codeRequest, err error) {
+	fields := append(more,
+		strictjson.String("keyspace", &r.keyspace),
+		strictjson.String("code", &r.code))
+	r.body, err = request.Decode(c, strictjson.NullIsAbsent, fields...)
+	if err != nil {
+		return r, err
+	}
+
+	r.keyspace, err = h.access.Keyspace(ctx, c, r.keyspace)
+	if err != nil {
+		return r, err
+	}
+	if r.keyspace == "" {
+		return r, errNoKeyspace
+	}
+
+	if r.code != nil {
+		*r.code = cleanTyped(*r.code)
+	}
+	return r, keys.CheckSpaceName(r.keyspace)
+}
+
+// cleanTyped removes the spaces from a code, which has none although people type and paste them.
+// It truncates the rest to maxTyped bytes of valid UTF-8.
+func cleanTyped(typed string) string {
+	code := strings.Join(strings.Fields(typed), "")
+	code = code[:min(len(code), maxTyped)]
+	return strings.ToValidUTF8(code, "?")
+}
+
+// decodeWithReference reads a request that must have a code and a reference.
+func (h *Handler) decodeWithReference(ctx context.Context, c echo.Context) (codeRequest, error) {
+	var reference string
+	r, err := h.decode(ctx, c, strictjson.String("reference", &reference))
+	if err != nil {
+		return r, err
+	}
+
+	if r.code == nil {
+		return r, errNoCode
+	}
+	if reference == "" {
+		return r, errNoReference
+	}
+
+	r.reference = reference
+	return r, keys.CheckText("reference", reference, fsm.MaxReference)
+}
+
+// parseTakeID parses the id of a take.
+func parseTakeID(text string) (uint64, error) {
+	id, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, problem.TakeNotFound.Errorf("the id of a take is a number")
+	}
+	return id, nil
+}

@@ -1,0 +1,113 @@
+package codes
+
+import (
+	"cmp"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/core/keys"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// stateNames maps the refusal that redeeming a code would get to the state of the code.
+var stateNames = map[pb.Code]string{
+	pb.Code_OK:              client.StateValid,
+	pb.Code_CODE_MISTYPED:   client.StateMistyped,
+	pb.Code_CODE_NOT_ISSUED: client.StateNotIssued,
+	pb.Code_CODE_REDEEMED:   client.StateRedeemed,
+	pb.Code_CODE_EXPIRED:    client.StateExpired,
+	pb.Code_CODE_REVOKED:    client.StateRevoked,
+}
+
+// stateJSON is the response of Verify.
+type stateJSON struct {
+	Code            string    `json:"code"`
+	State           string    `json:"state"`
+	Take            uint64    `json:"take,string,omitempty"`
+	Label           string    `json:"label,omitempty"`
+	ExpiresAt       string    `json:"expires_at,omitempty"`
+	Uses            uint64    `json:"uses"`
+	UsesLeft        uint64    `json:"uses_left"`
+	Redemptions     []useJSON `json:"redemptions"`
+	RedemptionsLost bool      `json:"redemptions_lost,omitempty"`
+}
+
+// newStateJSON converts the state of a code. If the state does not have the code in its proper
+// spelling, the response repeats what was typed.
+func newStateJSON(state fsm.CodeState, typed string) stateJSON {
+	return stateJSON{
+		Code:            cmp.Or(state.Code, typed),
+		State:           stateNames[state.Refusal],
+		Take:            state.Take.GetId(),
+		Label:           state.Take.GetLabel(),
+		ExpiresAt:       strictjson.OptionalTime(state.Take.GetExpiresAt()),
+		Uses:            state.Take.GetUses(),
+		UsesLeft:        state.UsesLeft,
+		Redemptions:     respond.List(state.Redemptions, newUseJSON),
+		RedemptionsLost: state.Suspended,
+	}
+}
+
+// useJSON is a redemption in the state of its code.
+type useJSON struct {
+	Reference string `json:"reference"`
+	Time      string `json:"time"`
+}
+
+func newUseJSON(r fsm.Redemption) useJSON {
+	return useJSON{Reference: r.Reference, Time: strictjson.FormatTime(r.Time)}
+}
+
+// redemptionJSON is the response of Redeem, and an item in the list of redemptions.
+type redemptionJSON struct {
+	Code      string `json:"code"`
+	Reference string `json:"reference"`
+	Time      string `json:"time"`
+	Take      uint64 `json:"take,string"`
+	Label     string `json:"label,omitempty"`
+	UsesLeft  uint64 `json:"uses_left"`
+	UndoneAt  string `json:"undone_at,omitempty"`
+}
+
+func newRedemptionJSON(r fsm.Redemption) redemptionJSON {
+	return redemptionJSON{
+		Code:      r.Code,
+		Reference: r.Reference,
+		Time:      strictjson.FormatTime(r.Time),
+		Take:      r.Take,
+		Label:     r.Label,
+		UsesLeft:  r.UsesLeft,
+		UndoneAt:  strictjson.OptionalTime(r.UndoneAt),
+	}
+}
+
+// takeJSON is a take: the batch of codes that one request has issued.
+type takeJSON struct {
+	ID        uint64            `json:"id,string"`
+	Label     string            `json:"label,omitempty"`
+	Owner     string            `json:"owner,omitempty"`
+	Uses      uint64            `json:"uses"`
+	CreatedAt string            `json:"created_at"`
+	ExpiresAt string            `json:"expires_at,omitempty"`
+	RevokedAt string            `json:"revoked_at,omitempty"`
+	Codes     client.CodeCounts `json:"codes"`
+}
+
+func newTakeJSON(take *pb.Take) takeJSON {
+	return takeJSON{
+		ID:        take.Id,
+		Label:     take.Label,
+		Owner:     take.Owner,
+		Uses:      take.Uses,
+		CreatedAt: strictjson.FormatTime(take.CreatedAt),
+		ExpiresAt: strictjson.OptionalTime(take.ExpiresAt),
+		RevokedAt: strictjson.OptionalTime(take.RevokedAt),
+		Codes:     keys.CountsJSON(take.Counts),
+	}
+}
+
+func newLabelJSON(label fsm.CodeLabel) client.Label {
+	return client.Label{Label: label.Name, Codes: keys.CountsJSON(label.Counts)}
+}

@@ -1,0 +1,201 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// This file writes the response of Take. As JSON, everything is in the body. As text, the body
+// has one key per line, and the rest is in headers.
+
+const (
+	// maxReceipt is the maximum length of a receipt in a header. Clients refuse long headers:
+	// Node.js allows 16 KiB.
+	maxReceipt = 12_000
+
+	// maxTextKeys is the number of keys whose receipt fits into that header even if a tenth of
+	// the key space is blocked. Each blocked key splits a run, and a receipt lists all runs.
+	maxTextKeys = 10_000
+)
+
+// longReceiptWarning replaces a receipt that is too long for its header, as in a key space with
+// many excluded keys.
+const longReceiptWarning = "the receipt of these keys is too long for a header: " +
+	"to get one, take fewer keys or accept application/json"
+
+// prefersText reports whether Accept names text/plain before JSON. It only considers the order,
+// not quality values. All other requests get JSON.
+func prefersText(header http.Header) bool {
+	values := header["Accept"]
+	if len(values) == 0 {
+		return false
+	}
+
+	for accepted := range strings.SplitSeq(values[0], ",") {
+		mediaType, _, _ := strings.Cut(accepted, ";")
+		switch strings.ToLower(strings.TrimSpace(mediaType)) {
+		case "text/plain":
+			return true
+		case "application/json", "*/*":
+			return false
+		}
+	}
+	return false
+}
+
+// checkReceiptFitsHeader is for a request that wants more than maxTextKeys keys as text. It
+// refuses the request if the key space has blocked words, before any key is taken.
+func (h *Handler) checkReceiptFitsHeader(ctx context.Context, name string) error {
+	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
+	if err != nil {
+		return err
+	}
+
+	// Codes cannot be returned or linked, so they need no receipt.
+	needsReceipt := space.Codes == nil
+	if needsReceipt && space.Blocked > 0 {
+		return problem.NotAcceptable.Errorf(
+			"the key space has blocked words, so the receipt for more than %d keys is too long "+
+				"for a header: take fewer keys, or accept application/json", maxTextKeys)
+	}
+	return nil
+}
+
+// respondText sends one key per line. If guessable is true, it warns that these are codes which
+// can be guessed.
+func respondText(c echo.Context, taken cluster.Keys, guessable bool) error {
+	setTextHeaders(c.Response().Header(), taken, guessable)
+
+	buf := respond.GetBuffer()
+	defer respond.PutBuffer(buf)
+
+	buf.Grow(estimateSize(taken))
+	buf.Write(appendEach(buf.AvailableBuffer(), taken, "\n"))
+	return respond.Bytes(c, http.StatusCreated, respond.TypeText, buf.Bytes())
+}
+
+// setTextHeaders puts into headers what a JSON response has beside its keys.
+func setTextHeaders(header http.Header, taken cluster.Keys, guessable bool) {
+	if guessable {
+		header["X-Kgs-Warning"] = []string{guessableWarning}
+	}
+	if areCodes(taken) {
+		header["X-Kgs-Take"] = []string{strconv.FormatUint(taken.Take, 10)}
+	}
+	if taken.ExpiresAt != 0 {
+		header["X-Kgs-Expires-At"] = []string{strictjson.FormatTime(taken.ExpiresAt)}
+	}
+
+	// Codes need no receipt, so a missing one is not worth a warning.
+	receiptFits := base64.RawURLEncoding.EncodedLen(len(taken.Receipt)) <= maxReceipt
+	if receiptFits {
+		header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(taken.Receipt)}
+	} else if !areCodes(taken) {
+		header["X-Kgs-Warning"] = []string{longReceiptWarning}
+	}
+}
+
+// respondJSON sends the keys as a JSON object. guessable is as for respondText.
+func respondJSON(c echo.Context, taken cluster.Keys, guessable bool) error {
+	buf := respond.GetBuffer()
+	defer respond.PutBuffer(buf)
+
+	buf.Grow(estimateSize(taken))
+	buf.Write(appendKeysJSON(buf.AvailableBuffer(), taken, guessable))
+	return respond.Bytes(c, http.StatusCreated, respond.TypeJSON, buf.Bytes())
+}
+
+// estimateSize returns a buffer size that holds the usual response in either format.
+func estimateSize(taken cluster.Keys) int {
+	const fieldNames = 64
+
+	separators := len(`","`) * taken.Count()
+	encodedReceipt := 2 * len(taken.Receipt)
+	return len(taken.Bytes) + separators + encodedReceipt + len(taken.Keyspace) + fieldNames
+}
+
+// appendKeysJSON appends an object such as {"keyspace":"default","keys":["a","b"],"receipt":"AQ"}.
+// It avoids encoding/json because this is the most performance-critical response. Names of key
+// spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping.
+func appendKeysJSON(dst []byte, taken cluster.Keys, guessable bool) []byte {
+	dst = append(dst, `{"keyspace":"`...)
+	dst = append(dst, taken.Keyspace...)
+
+	// Each separator opens the next key, so the last one is cut back to its closing quote.
+	dst = append(dst, `","keys":["`...)
+	dst = appendEach(dst, taken, `","`)
+	dst = dst[:len(dst)-len(`,"`)]
+
+	// From here on, each value is a string that the next append closes.
+	dst = append(dst, `],"receipt":"`...)
+	dst = base64.RawURLEncoding.AppendEncode(dst, taken.Receipt)
+	if areCodes(taken) {
+		dst = append(dst, `","take":"`...)
+		dst = strconv.AppendUint(dst, taken.Take, 10)
+	}
+	if taken.ExpiresAt != 0 {
+		dst = append(dst, `","expires_at":"`...)
+		dst = append(dst, strictjson.FormatTime(taken.ExpiresAt)...)
+	}
+	if guessable {
+		dst = append(dst, `","warning":"`+guessableWarning...)
+	}
+
+	return append(dst, "\"}\n"...)
+}
+
+// appendEach appends each key, followed by a separator of up to four bytes.
+func appendEach(dst []byte, taken cluster.Keys, separator string) []byte {
+	rest := taken.Bytes
+	if taken.Length <= wordSize {
+		dst, rest = appendShortKeys(dst, taken, separator)
+	}
+
+	for len(rest) > 0 {
+		dst = append(dst, rest[:taken.Length]...)
+		dst = append(dst, separator...)
+		rest = rest[taken.Length:]
+	}
+	return dst
+}
+
+// wordSize is the number of bytes that appendShortKeys copies at once.
+const wordSize = 8
+
+// appendShortKeys is the fast path of appendEach, for keys that fit into a word. It stops when
+// less than a word of keys is left, and returns those as rest.
+//
+// Two copies of a fixed size are three times as fast as two appends. They may write past the end
+// of a key or a separator, but the next copy overwrites the excess.
+func appendShortKeys(dst []byte, taken cluster.Keys, separator string) (_, rest []byte) {
+	var padded [4]byte
+	copy(padded[:], separator)
+
+	length := taken.Length
+	step := length + len(separator)
+	dst = slices.Grow(dst, taken.Count()*step+wordSize)
+	room := dst[:cap(dst)]
+
+	end := len(dst)
+	rest = taken.Bytes
+	for len(rest) >= wordSize {
+		*(*[wordSize]byte)(room[end:]) = [wordSize]byte(rest)
+		*(*[4]byte)(room[end+length:]) = padded
+		rest = rest[length:]
+		end += step
+	}
+	return dst[:end], rest
+}

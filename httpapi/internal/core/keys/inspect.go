@@ -1,0 +1,94 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// Inspect is GET /v1/keys/{key}. It tells in which table a key is, and which lease moved it there.
+func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
+	key := request.PathParam(c, "key")
+	if !paths.IsKey(key) {
+		return problem.NotInKeyspace.Errorf("%.80q", key)
+	}
+
+	space, err := h.Access.Keyspace(ctx, c, c.QueryParam("keyspace"))
+	if err != nil {
+		return err
+	}
+
+	state, err := h.Node.Key(ctx, request.Level(c), space, key)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, newKeyJSON(state, space))
+}
+
+// keyJSON is the state of a key.
+type keyJSON struct {
+	Key      string     `json:"key"`
+	Keyspace string     `json:"keyspace"`
+	State    string     `json:"state"` // unused, used or ungenerated
+	Purpose  string     `json:"purpose,omitempty"`
+	Lease    *leaseJSON `json:"lease,omitempty"`
+	Link     bool       `json:"link"`
+	Excluded bool       `json:"excluded,omitempty"`
+}
+
+// newKeyJSON converts the state of a key. askedSpace is the key space of the request, which
+// applies if the state names none.
+func newKeyJSON(state fsm.KeyState, askedSpace string) keyJSON {
+	answer := keyJSON{
+		Key:      state.Key,
+		Keyspace: cmp.Or(state.Keyspace, askedSpace, fsm.DefaultKeyspace),
+		Link:     state.Link,
+		Excluded: state.Excluded,
+	}
+
+	switch {
+	case state.Row != nil:
+		answer.State = "used"
+		answer.Purpose = purposeName(state.Row)
+		answer.Lease = newLeaseJSON(state.Row)
+	case state.Unused:
+		answer.State = "unused"
+	default:
+		answer.State = "ungenerated"
+	}
+	return answer
+}
+
+// leaseJSON is the lease of a used key. The id is a string because it may exceed the integers
+// that JavaScript represents exactly.
+type leaseJSON struct {
+	ID    uint64 `json:"id,string"`
+	Node  string `json:"node"`
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+	Time  string `json:"time"`
+}
+
+func newLeaseJSON(row *pb.Used) *leaseJSON {
+	return &leaseJSON{
+		ID:    row.Lease,
+		Node:  row.Node,
+		Term:  row.Term,
+		Index: row.Index,
+		Time:  strictjson.FormatTime(row.Time),
+	}
+}
+
+// purposeName returns the API's word for why the keys of a row were used.
+func purposeName(row *pb.Used) string { return strings.ToLower(row.Purpose.String()) }

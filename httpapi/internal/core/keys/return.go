@@ -1,0 +1,145 @@
+package keys
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
+)
+
+// maxReturnBody fits maxTake keys of the maximum length, each from a different lease.
+const maxReturnBody = 16 << 20
+
+// Return is POST /v1/keys/return. It takes back keys that a client has not used. The receipt
+// that came with the keys proves that the client took them.
+func (h *Handler) Return(ctx context.Context, c echo.Context) error {
+	reader, err := request.BoundedBody(c, maxReturnBody)
+	if err != nil {
+		return err
+	}
+
+	// A large body occupies a slot for as long as it is in memory, so it must arrive quickly.
+	if mayBeLarge(c.Request()) {
+		release, err := h.Returns.Take(ctx, h.Access.Client(c))
+		if err != nil {
+			return err
+		}
+		defer release()
+		reader = request.PacedBody(c, reader)
+	}
+
+	body, err := request.ReadJSONFrom(c, reader)
+	if err != nil {
+		return err
+	}
+	return h.returnKeys(ctx, c, body)
+}
+
+// mayBeLarge reports whether a body has an unknown length, or exceeds the limit of other routes.
+func mayBeLarge(r *http.Request) bool {
+	return r.ContentLength < 0 || r.ContentLength > request.MaxBody
+}
+
+// returnKeys serves Return once the body has arrived.
+func (h *Handler) returnKeys(ctx context.Context, c echo.Context, body []byte) error {
+	receipt, keys, err := decodeReturn(body)
+	if err != nil {
+		return err
+	}
+
+	// The first key suffices, because a receipt covers one key space.
+	if err := h.checkKeyspaceOfToken(ctx, c, keys[0]); err != nil {
+		return err
+	}
+	owner := access.Bearer(c).Owner
+	space := h.Node.Machine().KeyspaceOfReceipt(owner, receipt)
+	if _, err := h.Access.Keyspace(ctx, c, space); err != nil {
+		return err
+	}
+
+	idem, err := access.Idempotency(c, body)
+	if err != nil {
+		return err
+	}
+
+	// A key space may accept other spellings of its keys, such as lower case.
+	for i, typed := range keys {
+		keys[i] = h.Node.Machine().RespellKey(space, typed)
+	}
+
+	outcome := h.Node.ReturnKeys(ctx, owner, receipt, keys, idem)
+	return respondReturned(c, outcome)
+}
+
+// decodeReturn returns the receipt and the keys in a body. There is at least one key.
+func decodeReturn(body []byte) (receipt []byte, keys []string, err error) {
+	var receiptText *string
+	err = strictjson.Decode(body, strictjson.NullIsAbsent,
+		strictjson.String("receipt", &receiptText),
+		strictjson.Strings("keys", &keys).AtMost(maxTake))
+	if err != nil {
+		return nil, nil, err
+	}
+	if receiptText == nil || len(keys) == 0 {
+		return nil, nil, problem.Invalidf("want a receipt and 1 to %d keys", maxTake)
+	}
+
+	// The node would refuse a long text too, but only after writing it to the log.
+	for _, key := range keys {
+		if len(key) > paths.MaxKey {
+			return nil, nil, problem.NotInKeyspace.Errorf("%.80q", key)
+		}
+	}
+
+	receipt, err = DecodeReceipt(*receiptText)
+	return receipt, keys, err
+}
+
+// DecodeReceipt returns the bytes of a receipt that a client has sent back.
+func DecodeReceipt(text string) ([]byte, error) {
+	receipt, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(text, "="))
+	if err != nil || len(receipt) == 0 {
+		return nil, problem.InvalidReceipt.Errorf("this service did not issue it")
+	}
+	return receipt, nil
+}
+
+// checkKeyspaceOfToken refuses to return a key if the token is limited to another key space, or
+// to a redeemable one.
+func (h *Handler) checkKeyspaceOfToken(ctx context.Context, c echo.Context, key string) error {
+	onlySpace := access.Bearer(c).Keyspace
+	if onlySpace == "" {
+		return nil
+	}
+
+	_, err := h.Node.Key(ctx, cluster.Linearizable, onlySpace, key)
+	if errors.Is(err, fsm.ErrRedeemable) {
+		return problem.NotReturnable.Errorf("%s is redeemable: revoke its codes instead", onlySpace)
+	}
+	return err
+}
+
+// respondReturned tells how many keys were taken back. A return can fail after some of its keys,
+// and then the problem has their number.
+func respondReturned(c echo.Context, outcome cluster.Outcome) error {
+	err := respond.MarkOutcome(c, outcome)
+	if err != nil && outcome.Count > 0 {
+		return request.Problem(c.Request(), err).WithReturned(outcome.Count)
+	}
+	if err != nil {
+		return err
+	}
+	return respond.Member(c, "returned", outcome.Count)
+}
