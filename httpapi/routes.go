@@ -32,16 +32,32 @@ const (
 	spanning   = access.Spanning
 )
 
+// The query parameters of the routes that have many.
 var (
-	listParams  = []string{"limit", "cursor", "order", "tag", "q", "search", "owner", "created_since", "created_before", "state", "include"}
-	rangeParams = []string{"interval", "since", "before", "last", "tz", "bots"}
-	visitParams = append([]string{"format", "table"}, rangeParams...)
+	listParams = []string{
+		"limit", "cursor", "order", "tag", "q", "search", "owner",
+		"created_since", "created_before", "state", "include",
+	}
+
+	rangeParams       = []string{"interval", "since", "before", "last", "tz", "bots"}
+	visitParams       = append([]string{"format", "table"}, rangeParams...)
+	allVisitParams    = append([]string{"tag"}, visitParams...)
+	topLinkParams     = append([]string{"tag", "limit"}, rangeParams...)
+	visitedLinkParams = append([]string{"tag", "limit", "cursor", "format"}, rangeParams...)
 )
 
-// route returns a line of the route table. pattern is a method and a path.
+// route returns a line of the route table. pattern is a method and a path, and params are the
+// query parameters that the route accepts.
 func route(pattern string, role pb.Role, reach access.Reach, handler router.Handler, params ...string) router.Route {
 	method, path, _ := strings.Cut(pattern, " ")
-	return router.Route{Method: method, Path: path, Role: role, Reach: reach, Handler: handler, Params: params}
+	return router.Route{
+		Method:  method,
+		Path:    path,
+		Role:    role,
+		Reach:   reach,
+		Handler: handler,
+		Params:  params,
+	}
 }
 
 // routes is the route table: who may call each route, in which domains, and with which parameters.
@@ -102,9 +118,9 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/imports/rows", write, neutral, s.imports.Rows),
 		route("POST /v1/imports/rejects", write, neutral, s.imports.Rejects),
 
-		route("GET /v1/visits", read, anyDomains, s.reports.AllVisits, append([]string{"tag"}, visitParams...)...),
-		route("GET /v1/visits/top", read, anyDomains, s.reports.TopLinks, append([]string{"tag", "limit"}, rangeParams...)...),
-		route("GET /v1/visits/links", read, anyDomains, s.reports.VisitedLinks, append([]string{"tag", "limit", "cursor", "format"}, rangeParams...)...),
+		route("GET /v1/visits", read, anyDomains, s.reports.AllVisits, allVisitParams...),
+		route("GET /v1/visits/top", read, anyDomains, s.reports.TopLinks, topLinkParams...),
+		route("GET /v1/visits/links", read, anyDomains, s.reports.VisitedLinks, visitedLinkParams...),
 		route("GET /v1/visits/unknown", read, anyDomains, s.reports.UnknownVisits, visitParams...),
 		route("DELETE /v1/visits/unknown", write, anyDomains, s.reports.DeleteUnknownVisits),
 		route("GET /v1/links/:key/visits", read, oneDomain, s.reports.LinkVisits, visitParams...),
@@ -133,7 +149,8 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/keyspaces/:name/takes", read, closed, s.codes.Takes, "limit", "cursor", "label"),
 		route("PATCH /v1/keyspaces/:name/takes/:id", admin, closed, s.codes.UpdateTake),
 		route("GET /v1/keyspaces/:name/labels", read, closed, s.codes.Labels, "limit", "cursor"),
-		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, s.codes.Redemptions, "limit", "cursor", "label", "format"), // it shows codes
+		// This list shows codes, so the role read is not enough.
+		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, s.codes.Redemptions, "limit", "cursor", "label", "format"),
 
 		route("GET /v1/cluster", read, neutral, s.members.Status),
 		route("GET /v1/cluster/watch", read, neutral, s.members.Watch),
@@ -172,7 +189,8 @@ func (s *Server) routes() []router.Route {
 		route("GET /livez", public, closed, health.Live),
 		route("GET /readyz", public, closed, s.health.Ready),
 		route("GET /readyz/redirects", public, closed, s.health.RedirectsReady),
-		route("GET /health", public, closed, s.health.RedirectsReady), // monitors try /health and /healthz
+		// Monitors try /health and /healthz.
+		route("GET /health", public, closed, s.health.RedirectsReady),
 		route("GET /healthz", public, closed, s.health.RedirectsReady),
 		route("GET /metrics", read, closed, s.metrics.Serve),
 
@@ -186,7 +204,8 @@ func (s *Server) routes() []router.Route {
 
 		// Visitors of links. All other first segments of a path must be known to paths.IsAPI.
 		route("GET /", public, closed, s.redirect.Root),
-		route("GET /:key", public, closed, s.redirect.Follow), // and /{key}+
+		// This route also serves the preview, /{key}+.
+		route("GET /:key", public, closed, s.redirect.Follow),
 		route("POST /:key", public, closed, s.redirect.Follow),
 		route("PUT /:key", public, closed, s.redirect.Follow),
 		route("PATCH /:key", public, closed, s.redirect.Follow),

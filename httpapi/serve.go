@@ -19,11 +19,16 @@ import (
 // node is bounded by the deadline of the request.
 const (
 	readHeaderTimeout = 10 * time.Second
-	readTimeout       = time.Minute                        // header and body: 16 MiB at 2.2 Mbit/s
-	writeTimeout      = request.MaxTimeout + 2*time.Minute // starts with the header
 	idleTimeout       = 2 * time.Minute
-	maxHeader         = 32 << 10 // bytes
+
+	// readTimeout covers the header and the body. It allows 16 MiB at 2.2 Mbit/s.
+	readTimeout = time.Minute
+
+	// writeTimeout starts when the header has been read.
+	writeTimeout = request.MaxTimeout + 2*time.Minute
 )
+
+const maxHeaderBytes = 32 << 10
 
 // If the server closes an idle connection while a request is on its way, the client cannot know
 // whether the request had an effect. So during shutdown, connections stay open for a while, and
@@ -33,11 +38,13 @@ var closeConnection = []string{"close"}
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// These headers are set before routing, because echo answers OPTIONS itself.
 	header := w.Header()
-	header["X-Kgs-Node"] = s.nodeID // here because echo answers OPTIONS itself
+	header["X-Kgs-Node"] = s.nodeID
 	if s.closing.Load() || conns.ShouldClose(r) {
 		header["Connection"] = closeConnection
 	}
+
 	s.router.ServeHTTP(w, r)
 }
 
@@ -60,18 +67,13 @@ type Port struct {
 
 // ServePorts is Serve for several ports, which shut down together. It ignores Config.TLS.
 func (s *Server) ServePorts(ctx context.Context, ports ...Port) error {
-	var tasks sync.WaitGroup
-	background, stop := context.WithCancel(context.WithoutCancel(ctx))
-	tasks.Go(func() { s.visits.Run(background) })
-	tasks.Go(func() { s.webhooks.Run(background) })
-	defer s.visits.Finish(ctx)
-	defer tasks.Wait()
-	defer stop()
+	stopBackground := s.startBackground(ctx)
+	defer stopBackground()
 
 	failed := make(chan error, len(ports))
 	var open []*openPort
 	for _, port := range ports {
-		open = append(open, s.start(port, failed))
+		open = append(open, s.servePort(port, failed))
 	}
 
 	select {
@@ -81,72 +83,112 @@ func (s *Server) ServePorts(ctx context.Context, ports ...Port) error {
 		}
 		return fmt.Errorf("httpapi: %w", err)
 	case <-ctx.Done():
+		s.shutDown(ctx, open)
+		return nil
 	}
+}
 
-	s.drain.Begin()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.DrainTimeout)
-	defer cancel()
+// startBackground starts to write visits and to send webhooks. That work outlasts ctx, because
+// requests are still served during a shutdown. stop ends it, and then writes the last visits.
+func (s *Server) startBackground(ctx context.Context) (stop func()) {
+	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
 
-	canServe := s.config.HandOver == nil || s.config.HandOver(ctx) == nil
-	s.closing.Store(true)
-	var closing sync.WaitGroup
-	for _, p := range open {
-		closing.Go(func() { s.shutDown(ctx, p, canServe) })
+	var tasks sync.WaitGroup
+	tasks.Go(func() { s.visits.Run(background) })
+	tasks.Go(func() { s.webhooks.Run(background) })
+
+	return func() {
+		cancel()
+		tasks.Wait()
+		s.visits.Finish(ctx)
 	}
-
-	closing.Wait()
-	return nil
 }
 
 // openPort is a port that is being served.
 type openPort struct {
-	listener, limited net.Listener
-	server            *http.Server
-	conns             conns.Tracker
-	accepting         sync.WaitGroup
+	listener  net.Listener // as the caller passed it
+	limited   net.Listener // the same, limited to Config.MaxConns connections
+	server    *http.Server
+	conns     conns.Tracker
+	accepting sync.WaitGroup
 }
 
-// start serves a port. When that ends, it sends the reason to ended.
-func (s *Server) start(port Port, ended chan<- error) *openPort {
-	p := &openPort{listener: port.Listener, limited: conns.Limit(port.Listener, s.config.MaxConns, s.metrics.Connections, s.config.Logger)}
+// servePort serves a port in the background. When that ends, it sends the reason to ended.
+func (s *Server) servePort(port Port, ended chan<- error) *openPort {
+	handler := port.Handler
+	if handler == nil {
+		handler = s
+	}
+
+	logger := s.config.Logger
+	p := &openPort{
+		listener: port.Listener,
+		limited:  conns.Limit(port.Listener, s.config.MaxConns, s.metrics.Connections, logger),
+	}
 	p.server = &http.Server{
-		Handler:           port.Handler,
+		Handler:           handler,
 		ReadHeaderTimeout: readHeaderTimeout,
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeader,
+		MaxHeaderBytes:    maxHeaderBytes,
 		TLSConfig:         port.TLS,
 		ConnState:         p.conns.Track,
 		ConnContext:       conns.WithConn,
-		ErrorLog:          s.config.Logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
-	}
-	if port.Handler == nil {
-		p.server.Handler = s
+		ErrorLog:          logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}
 
 	p.accepting.Go(func() { ended <- serveOn(p.server, p.limited) })
 	return p
 }
 
-func (s *Server) shutDown(ctx context.Context, p *openPort, canServe bool) {
-	if canServe {
-		conns.AwaitBacklog(ctx, p.listener, s.drain.Linger)
-	}
-	p.limited.Close()
-	p.accepting.Wait()
-	if canServe {
-		p.conns.Linger(ctx, s.drain.Linger)
-	}
-	if err := p.server.Shutdown(ctx); err != nil {
-		s.config.Logger.Warn("requests were cut off at shutdown", "error", err)
-		p.server.Close()
-	}
-}
-
+// serveOn serves connections until the listener is closed or fails.
 func serveOn(server *http.Server, listener net.Listener) error {
 	if server.TLSConfig != nil {
 		return server.ServeTLS(listener, "", "")
 	}
 	return server.Serve(listener)
+}
+
+// stopAccepting closes the listener, and waits until serveOn has returned.
+func (p *openPort) stopAccepting() {
+	p.limited.Close()
+	p.accepting.Wait()
+}
+
+// shutDown hands over the node's work, and then closes all ports at the same time. ctx is done
+// already, so Config.DrainTimeout limits the time instead.
+func (s *Server) shutDown(ctx context.Context, ports []*openPort) {
+	s.drain.Begin()
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.DrainTimeout)
+	defer cancel()
+
+	canServe := true
+	if s.config.HandOver != nil {
+		canServe = s.config.HandOver(ctx) == nil
+	}
+
+	s.closing.Store(true)
+	var closing sync.WaitGroup
+	for _, p := range ports {
+		closing.Go(func() { s.closePort(ctx, p, canServe) })
+	}
+	closing.Wait()
+}
+
+// closePort stops accepting connections, and waits for the running requests until ctx is done.
+// If the node can still serve, the clients that are connected already get time to leave.
+func (s *Server) closePort(ctx context.Context, p *openPort, canServe bool) {
+	if canServe {
+		conns.AwaitBacklog(ctx, p.listener, s.drain.Linger)
+		p.stopAccepting()
+		p.conns.Linger(ctx, s.drain.Linger)
+	} else {
+		p.stopAccepting()
+	}
+
+	if err := p.server.Shutdown(ctx); err != nil {
+		s.config.Logger.Warn("requests were cut off at shutdown", "error", err)
+		p.server.Close()
+	}
 }

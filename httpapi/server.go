@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"fmt"
 	"sync/atomic"
 
@@ -24,7 +23,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/health"
-	"github.com/kgs-cluster/kgs/httpapi/internal/web/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/metrics"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/stream"
@@ -32,9 +30,13 @@ import (
 
 // Server is the HTTP front end of one node. It is safe for concurrent use.
 type Server struct {
-	config  Config
-	nodeID  []string    // value of X-Kgs-Node
-	closing atomic.Bool // each response asks the client to close its connection
+	config Config
+
+	// nodeID is the value of the header X-Kgs-Node.
+	nodeID []string
+
+	// Once closing is set, each response asks the client to close its connection.
+	closing atomic.Bool
 
 	drain    *conns.Drain
 	capacity capacity
@@ -60,43 +62,6 @@ type Server struct {
 	openAPI  router.Handler
 }
 
-// How many expensive requests of each kind run at the same time; further ones wait.
-// Config.MaxBatches is another.
-const (
-	maxReturns      = 4 // returns of many keys, each up to 16 MiB
-	maxBulks        = 2 // steps of bulk actions
-	maxFiles        = 2 // files of imports, each up to 32 MiB
-	maxWalks        = 2 // Shlink's lists of many links, each up to 150 MB
-	maxSnapshots    = 4 // backups and restores
-	maxWebhookTests = 8 // test deliveries
-)
-
-// maxUnread limits the total size of batch responses that are still being sent. Below it, a
-// batch releases its slot before the client has read the response.
-const maxUnread = 128 << 20
-
-// capacity is what the expensive requests of a server compete for.
-type capacity struct {
-	batches, returns, bulks, files, walks, snapshots, webhookTests *limits.Slots
-
-	unread  *limits.Budget
-	hashing *limits.Hashing
-}
-
-func newCapacity(maxBatches int) capacity {
-	return capacity{
-		batches:      limits.NewSlots(maxBatches, "batches"),
-		returns:      limits.NewSlots(maxReturns, "returns of many keys"),
-		bulks:        limits.NewSlots(maxBulks, "bulk actions"),
-		files:        limits.NewSlots(maxFiles, "files to import"),
-		walks:        limits.NewSlots(maxWalks, "requests that read many links; try another node"),
-		snapshots:    limits.NewSlots(maxSnapshots, "backups or restores"),
-		webhookTests: limits.NewSlots(maxWebhookTests, "test deliveries"),
-		unread:       limits.NewBudget(maxUnread),
-		hashing:      limits.NewHashing(),
-	}
-}
-
 // New returns a Server. It has no Close; Serve ends with its context.
 func New(c Config) (*Server, error) {
 	if err := c.Validate(); err != nil {
@@ -117,90 +82,174 @@ func New(c Config) (*Server, error) {
 	return s, nil
 }
 
-// assemble builds the parts, each from the ones before it.
+// shared are the parts that many handlers need.
+type shared struct {
+	node    node
+	site    *site.Site
+	access  *access.Checker
+	streams *stream.Hub
+}
+
+// assemble builds the handlers and the router. Each step uses the results of those before it.
 func (s *Server) assemble(n node) error {
-	c, room := s.config, s.capacity
-	own, err := site.New(n, site.Config{
-		BaseURL:        c.BaseURL,
-		OwnHosts:       c.OwnHosts,
-		TrustedProxies: c.TrustedProxies,
-		Country:        c.Country,
-	})
-	if err != nil {
-		return err
-	}
-	if s.metrics, err = metrics.New(c.Registry, c.Version); err != nil {
-		return err
-	}
-	s.metrics.MaxConnections.Set(float64(c.MaxConns))
-	s.visits = visits.NewCounter(n, visits.Config{
-		Lost:      s.metrics.VisitsLost,
-		Held:      s.metrics.VisitsHeld,
-		Unwritten: s.metrics.VisitsUnwritten,
-		Logger:    c.Logger,
-	})
-	checker := access.New(n, own, s.metrics, access.Config{
-		Auth:       c.Auth,
-		RateLimit:  c.RateLimit,
-		HasDomains: hasDomains(c.Service),
-	})
-	streams := stream.NewHub(checker, s.metrics, s.drain)
-
-	s.health = &health.Handler{Node: n, Drain: s.drain}
-	s.keys = &keys.Handler{Node: n, Access: checker, Returns: room.returns}
-	s.codes = codes.New(n, checker, codes.NewGuesses(cmp.Or(c.GuessLimit, DefaultGuessLimit), c.GuessLimit == 0, s.metrics.LimitedCodes))
-	s.links = &links.Handler{
-		Node:    n,
-		Site:    own,
-		Access:  checker,
-		Stream:  streams,
-		Log:     c.Logger,
-		Batches: room.batches,
-		Unread:  room.unread,
-		Bulks:   room.bulks,
-		Hashing: room.hashing,
-	}
-	s.imports = &imports.Handler{Node: n, Site: own, Access: checker, Files: room.files, Creator: s.links.Creator}
-	s.redirect = redirect.New(n, redirect.Config{
-		Site:      own,
-		Access:    checker,
-		Health:    s.health,
-		Visits:    s.visits,
-		Hashing:   room.hashing,
-		Metrics:   s.metrics,
-		Drain:     s.drain,
-		MissLimit: c.MissLimit,
-	})
-	s.reports = &visitreports.Handler{Node: n, Site: own}
-	s.domains = &domains.Handler{Node: n, Site: own, Access: checker, Certificates: c.Certificates}
-	s.tokens = &tokens.Handler{Node: n, Access: checker}
-	s.signIn = signin.New(n, own, checker, c.SignIn, c.Logger, c.AuditLogger)
-	s.members = members.New(n, streams, c.Country != nil)
-	s.backup = &backup.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
-	s.shlink = shlink.New(n, own, checker, s.links, s.domains, s.health, s.drain, room.walks)
-	s.openAPI = openapi.NewHandler(s.routes, c.Version, own.Prefix())
-	s.webhooks, err = webhooks.New(n, own, checker, webhooks.Config{
-		Allow:     c.WebhookAllow,
-		Dial:      c.WebhookDial,
-		UserAgent: "kgs/" + c.Version,
-		Tests:     room.webhookTests,
-		Registry:  c.Registry,
-		Log:       c.Logger,
-	})
+	parts, err := s.buildShared(n)
 	if err != nil {
 		return err
 	}
 
+	s.buildKeyService(parts)
+	if err := s.buildShortener(parts); err != nil {
+		return err
+	}
+	s.buildAdmin(parts)
+
+	s.openAPI = openapi.NewHandler(s.routes, s.config.Version, parts.site.Prefix())
 	s.router = router.New(n, s.routes(), router.Config{
-		Site:        own,
-		Access:      checker,
+		Site:        parts.site,
+		Access:      parts.access,
 		Redirect:    s.redirect,
 		Metrics:     s.metrics,
 		Drain:       s.drain,
-		Tracer:      c.Tracer,
-		Log:         c.Logger,
-		AuditLog:    c.AuditLogger,
-		CORSOrigins: c.CORSOrigins,
+		Tracer:      s.config.Tracer,
+		Log:         s.config.Logger,
+		AuditLog:    s.config.AuditLogger,
+		CORSOrigins: s.config.CORSOrigins,
 	})
 	return nil
+}
+
+// buildShared returns the shared parts. It also sets the metrics and the health checks.
+func (s *Server) buildShared(n node) (shared, error) {
+	ownSite, err := site.New(n, site.Config{
+		BaseURL:        s.config.BaseURL,
+		OwnHosts:       s.config.OwnHosts,
+		TrustedProxies: s.config.TrustedProxies,
+		Country:        s.config.Country,
+	})
+	if err != nil {
+		return shared{}, err
+	}
+
+	s.metrics, err = metrics.New(s.config.Registry, s.config.Version)
+	if err != nil {
+		return shared{}, err
+	}
+	s.metrics.MaxConnections.Set(float64(s.config.MaxConns))
+	s.health = &health.Handler{Node: n, Drain: s.drain}
+
+	checker := access.New(n, ownSite, s.metrics, access.Config{
+		Auth:       s.config.Auth,
+		RateLimit:  s.config.RateLimit,
+		HasDomains: hasDomains(s.config.Service),
+	})
+	return shared{
+		node:    n,
+		site:    ownSite,
+		access:  checker,
+		streams: stream.NewHub(checker, s.metrics, s.drain),
+	}, nil
+}
+
+// buildKeyService sets the handlers of keys, key spaces and codes.
+func (s *Server) buildKeyService(parts shared) {
+	s.keys = &keys.Handler{
+		Node:    parts.node,
+		Access:  parts.access,
+		Returns: s.capacity.returns,
+	}
+
+	// Without a configured limit of guesses, the limit adapts to each key space.
+	perSecond := s.config.GuessLimit
+	adaptive := perSecond == 0
+	if adaptive {
+		perSecond = DefaultGuessLimit
+	}
+	guesses := codes.NewGuesses(perSecond, adaptive, s.metrics.LimitedCodes)
+	s.codes = codes.New(parts.node, parts.access, guesses)
+}
+
+// buildShortener sets the handlers of the link shortener.
+func (s *Server) buildShortener(parts shared) (err error) {
+	s.buildLinks(parts)
+	s.buildVisits(parts)
+
+	s.webhooks, err = webhooks.New(parts.node, parts.site, parts.access, webhooks.Config{
+		Allow:     s.config.WebhookAllow,
+		Dial:      s.config.WebhookDial,
+		UserAgent: "kgs/" + s.config.Version,
+		Tests:     s.capacity.webhookTests,
+		Registry:  s.config.Registry,
+		Log:       s.config.Logger,
+	})
+	return err
+}
+
+// buildLinks sets the handlers that manage links and their domains.
+func (s *Server) buildLinks(parts shared) {
+	s.links = &links.Handler{
+		Node:    parts.node,
+		Site:    parts.site,
+		Access:  parts.access,
+		Stream:  parts.streams,
+		Log:     s.config.Logger,
+		Batches: s.capacity.batches,
+		Unread:  s.capacity.unread,
+		Bulks:   s.capacity.bulks,
+		Hashing: s.capacity.hashing,
+	}
+	s.imports = &imports.Handler{
+		Node:    parts.node,
+		Site:    parts.site,
+		Access:  parts.access,
+		Files:   s.capacity.files,
+		Creator: s.links.Creator,
+	}
+	s.domains = &domains.Handler{
+		Node:         parts.node,
+		Site:         parts.site,
+		Access:       parts.access,
+		Certificates: s.config.Certificates,
+	}
+
+	// Shlink's API is a translation on top of the other handlers.
+	s.shlink = shlink.New(parts.node, parts.site, parts.access,
+		s.links, s.domains, s.health, s.drain, s.capacity.walks)
+}
+
+// buildVisits sets the parts that redirect visitors, count them and report the counts.
+func (s *Server) buildVisits(parts shared) {
+	s.visits = visits.NewCounter(parts.node, visits.Config{
+		Lost:      s.metrics.VisitsLost,
+		Held:      s.metrics.VisitsHeld,
+		Unwritten: s.metrics.VisitsUnwritten,
+		Logger:    s.config.Logger,
+	})
+	s.redirect = redirect.New(parts.node, redirect.Config{
+		Site:      parts.site,
+		Access:    parts.access,
+		Health:    s.health,
+		Visits:    s.visits,
+		Hashing:   s.capacity.hashing,
+		Metrics:   s.metrics,
+		Drain:     s.drain,
+		MissLimit: s.config.MissLimit,
+	})
+	s.reports = &visitreports.Handler{Node: parts.node, Site: parts.site}
+}
+
+// buildAdmin sets the handlers of tokens, sign-in, members and backups.
+func (s *Server) buildAdmin(parts shared) {
+	s.tokens = &tokens.Handler{Node: parts.node, Access: parts.access}
+	s.signIn = signin.New(parts.node, parts.site, parts.access,
+		s.config.SignIn, s.config.Logger, s.config.AuditLogger)
+
+	knowsCountries := s.config.Country != nil
+	s.members = members.New(parts.node, parts.streams, knowsCountries)
+
+	s.backup = &backup.Handler{
+		Node:      parts.node,
+		Access:    parts.access,
+		Snapshots: s.capacity.snapshots,
+		Log:       s.config.Logger,
+	}
 }

@@ -87,7 +87,9 @@ type SnapshotService interface {
 
 // HealthService answers from memory and never blocks.
 type HealthService interface {
+	// Ready returns the checks that /readyz shows.
 	Ready() []cluster.Check
+
 	// Age returns how old this node's answers may be, and whether it is the leader.
 	Age() (age time.Duration, leading bool)
 }

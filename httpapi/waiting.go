@@ -9,13 +9,14 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 )
 
-// Waiting returns a handler that responds in place of a node that cannot start yet, with the
-// reason.
+// Waiting returns a handler that responds in place of a node that cannot start yet. It reports
+// the node as live but not ready, and answers all other requests with the reason as a problem.
 func Waiting(why error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()
 		header["Cache-Control"] = respond.NoStore
 		respond.Harden(header)
+
 		switch r.URL.Path {
 		case "/livez":
 			fmt.Fprint(w, "ok")
@@ -23,8 +24,9 @@ func Waiting(why error) http.Handler {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprintf(w, "[-]start %v\nnot ready", why)
 		default:
-			header["Content-Type"], header["Retry-After"] = respond.TypeProblem, respond.RetryAfter
 			p := problem.From(why)
+			header["Content-Type"] = respond.TypeProblem
+			header["Retry-After"] = respond.RetryAfter
 			w.WriteHeader(p.Kind.Status)
 			strictjson.Encode(w, p.Body())
 		}
