@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/codes"
@@ -16,25 +15,6 @@ const (
 	MaxLabel     = codes.MaxLabel     // bytes
 	MaxReference = codes.MaxReference // bytes
 )
-
-// The refusals of commands for codes.
-var (
-	ErrNotRedeemable    = errors.New("the key space was not created as redeemable")
-	ErrRedeemable       = errors.New("the keys of a redeemable key space are codes, which get no links and are verified, not inspected")
-	ErrCodeMistyped     = errors.New("the code is mistyped")
-	ErrCodeNotIssued    = errors.New("the code was not issued")
-	ErrCodeRedeemed     = errors.New("the code has no use left")
-	ErrCodeExpired      = errors.New("the code has expired")
-	ErrCodeRevoked      = errors.New("the code was revoked")
-	ErrRedemptionUndone = errors.New("this reference was undone; redeem the code with another one")
-	ErrRedemptionsLost  = errors.New("a recovery or a restore may have lost redemptions; the key space redeems again once an admin sets accept_lost_redemptions")
-	ErrTakeNotFound     = errors.New("no such take")
-)
-
-// ErrRedemptionUnconfirmed refuses the retry of a redemption that a recovery has kept, but that
-// may never have been committed. The redemption keeps its use until it is undone.
-var ErrRedemptionUnconfirmed = errors.New("this reference redeemed the code before a recovery, and the lost nodes may have given that use to another one; " +
-	"undo it if you never saw it succeed, or retry once an admin has set accept_lost_redemptions")
 
 type (
 	// CodeState is the state of a Code: the Refusal that redeeming it would get, its Take, its

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"cmp"
-	"errors"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/admin/certificates"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
@@ -16,14 +15,6 @@ const (
 	MaxDomains = domains.Max
 	// MaxDomainName is the maximum length of a domain's name in bytes, as in the DNS.
 	MaxDomainName = schema.MaxDomainName
-)
-
-// The refusals that concern domains.
-var (
-	ErrDomainNotFound = errors.New("no such domain")
-	ErrDomainExists   = errors.New("the domain already exists")
-	ErrDomainInUse    = errors.New("the domain is in use")
-	ErrTooManyDomains = errors.New("too many domains")
 )
 
 // deleteDomain leaves the tombstones of the domain's links, so their aliases stay used if it is
@@ -80,9 +71,6 @@ func LinkName(id string) string { return schema.LinkName(id) }
 // IsDomainName reports whether a name has the stored form. Front ends convert other spellings,
 // because that depends on the Unicode version of the build.
 func IsDomainName(name string) bool { return schema.IsDomainName(name) }
-
-// ErrCertificatesLocked refuses a change of certificates whose sender does not hold their lock.
-var ErrCertificatesLocked = errors.New("another node has taken the lock of the certificates")
 
 // CertificateSet is an immutable copy of the certificates from an ACME CA, with their private keys.
 type CertificateSet = certificates.Set

@@ -11,48 +11,104 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The refusals: the command was committed but had no effect. Compare with errors.Is.
+// A refusal means that a command was committed but had no effect. Compare refusals with errors.Is.
+// These are the refusals that any command can get.
 var (
-	ErrKeyspaceNotFound    = errors.New("no such key space")
-	ErrKeyspaceExhausted   = errors.New("the key space has no keys left")
-	ErrNotEnoughUnused     = errors.New("fewer unused keys than requested")
-	ErrNotInKeyspace       = errors.New("not a key of this key space")
-	ErrAliasTaken          = errors.New("the alias is already in use")
-	ErrKeyNotTaken         = errors.New("the key was not taken, or was retired")
-	ErrKeyBound            = errors.New("the key is or was bound to a link")
-	ErrLinkNotFound        = errors.New("no such link")
-	ErrNotReturnable       = errors.New("a key cannot be returned")
-	ErrInvalidReceipt      = errors.New("invalid receipt")
-	ErrReceiptRequired     = errors.New("the key space requires the receipt that came with the key")
-	ErrIdempotencyMismatch = errors.New("the Idempotency-Key was used with a different request")
-	ErrTooManyRecords      = errors.New("too many idempotency keys are stored")
-	ErrNodeNotFound        = errors.New("no such node")
-	ErrNodeConflict        = errors.New("node identity conflict")
-	ErrNodeBarred          = errors.New("an admin removed the node, and must readmit it before it can join")
-	ErrInvalidCommand      = errors.New("malformed command")
-	ErrNotStaged           = restore.ErrNotStaged
-	ErrNotStopped          = errors.New("the leader has not stopped issuing keys")
-	ErrRestoreRefused      = errors.New("the backup cannot be restored here")
-	ErrTooManyTokens       = errors.New("too many tokens; revoke unused ones")
-	ErrTokenNotFound       = errors.New("no such token")
-	ErrKeyspaceExists      = errors.New("a different key space has this name")
-	ErrKeyspacesMeet       = errors.New("the key space overlaps with another one")
-	ErrInvalidKeyspace     = errors.New("invalid key space definition")
-	ErrTooManyKeyspaces    = errors.New("too many key spaces")
-	ErrStandalone          = errors.New("the keys of a standalone key space get no links")
-	ErrLastAdmin           = errors.New("the last admin token cannot be revoked; create another one first")
-	ErrLinkExpired         = errors.New("the link has expired")
-	ErrLinkNotYet          = errors.New("the link is not active yet")
-	ErrLinkPaused          = errors.New("the link is paused")
-	ErrLinksDue            = errors.New("expired links would be deleted with their statistics")
-	ErrLinkUsedUp          = errors.New("the link has reached its visit limit")
-	ErrNotOwner            = errors.New("the link belongs to another owner")
-	ErrTooManyLinks        = errors.New("the owner has reached the token's link limit")
-	ErrURLsNotIndexed      = errors.New("the index of all URLs is not complete yet: try again in a few seconds")
-	ErrAliasesNotClaimed   = errors.New("existing aliases are still being checked for a new key space: try again in a few seconds")
-	ErrLinkChanged         = errors.New("the link was changed in the meantime")
-	ErrLinkTimes           = errors.New("expires_at must be in the future and after not_before")
-	ErrClocksDiffer        = errors.New("the leader's clock differs from the caller's; correct the one that is wrong")
+	ErrInvalidCommand      = newRefusal(pb.Code_INVALID, "malformed command")
+	ErrIdempotencyMismatch = newRefusal(pb.Code_IDEMPOTENCY_MISMATCH, "the Idempotency-Key was used with a different request")
+	ErrTooManyRecords      = newRefusal(pb.Code_TOO_MANY_RECORDS, "too many idempotency keys are stored")
+)
+
+// The refusals that concern keys and key spaces.
+var (
+	ErrKeyspaceNotFound  = newRefusal(pb.Code_KEYSPACE_NOT_FOUND, "no such key space")
+	ErrKeyspaceExhausted = newRefusal(pb.Code_KEYSPACE_EXHAUSTED, "the key space has no keys left")
+	ErrNotEnoughUnused   = newRefusal(pb.Code_NOT_ENOUGH_UNUSED, "fewer unused keys than requested")
+	ErrNotInKeyspace     = newRefusal(pb.Code_NOT_IN_KEYSPACE, "not a key of this key space")
+	ErrKeyNotTaken       = newRefusal(pb.Code_KEY_NOT_TAKEN, "the key was not taken, or was retired")
+	ErrNotReturnable     = newRefusal(pb.Code_NOT_RETURNABLE, "a key cannot be returned")
+	ErrInvalidReceipt    = newRefusal(pb.Code_INVALID_RECEIPT, "invalid receipt")
+	ErrReceiptRequired   = newRefusal(pb.Code_RECEIPT_REQUIRED, "the key space requires the receipt that came with the key")
+	ErrKeyspaceExists    = newRefusal(pb.Code_KEYSPACE_EXISTS, "a different key space has this name")
+	ErrKeyspacesMeet     = newRefusal(pb.Code_KEYSPACES_MEET, "the key space overlaps with another one")
+	ErrInvalidKeyspace   = newRefusal(pb.Code_INVALID_KEYSPACE, "invalid key space definition")
+	ErrTooManyKeyspaces  = newRefusal(pb.Code_TOO_MANY_KEYSPACES, "too many key spaces")
+	ErrStandalone        = newRefusal(pb.Code_STANDALONE, "the keys of a standalone key space get no links")
+
+	ErrKeyBound = withCode(pb.Code_GENERATED_KEY_BOUND,
+		newRefusal(pb.Code_KEY_BOUND, "the key is or was bound to a link"))
+
+	ErrAliasesNotClaimed = newRefusal(pb.Code_ALIASES_NOT_CLAIMED,
+		"existing aliases are still being checked for a new key space: try again in a few seconds")
+)
+
+// The refusals that concern codes.
+var (
+	ErrNotRedeemable    = newRefusal(pb.Code_NOT_REDEEMABLE, "the key space was not created as redeemable")
+	ErrCodeMistyped     = newRefusal(pb.Code_CODE_MISTYPED, "the code is mistyped")
+	ErrCodeNotIssued    = newRefusal(pb.Code_CODE_NOT_ISSUED, "the code was not issued")
+	ErrCodeRedeemed     = newRefusal(pb.Code_CODE_REDEEMED, "the code has no use left")
+	ErrCodeExpired      = newRefusal(pb.Code_CODE_EXPIRED, "the code has expired")
+	ErrCodeRevoked      = newRefusal(pb.Code_CODE_REVOKED, "the code was revoked")
+	ErrRedemptionUndone = newRefusal(pb.Code_REDEMPTION_UNDONE, "this reference was undone; redeem the code with another one")
+	ErrTakeNotFound     = newRefusal(pb.Code_TAKE_NOT_FOUND, "no such take")
+
+	ErrRedeemable = newRefusal(pb.Code_REDEEMABLE,
+		"the keys of a redeemable key space are codes, "+
+			"which get no links and are verified, not inspected")
+
+	ErrRedemptionsLost = newRefusal(pb.Code_REDEMPTIONS_LOST,
+		"a recovery or a restore may have lost redemptions; "+
+			"the key space redeems again once an admin sets accept_lost_redemptions")
+
+	// ErrRedemptionUnconfirmed refuses the retry of a redemption that a recovery has kept, but that
+	// may never have been committed. The redemption keeps its use until it is undone.
+	ErrRedemptionUnconfirmed = newRefusal(pb.Code_REDEMPTION_UNCONFIRMED,
+		"this reference redeemed the code before a recovery, and the lost nodes may have given that use to another one; "+
+			"undo it if you never saw it succeed, or retry once an admin has set accept_lost_redemptions")
+)
+
+// The refusals that concern links.
+var (
+	ErrAliasTaken     = newRefusal(pb.Code_ALIAS_TAKEN, "the alias is already in use")
+	ErrLinkNotFound   = newRefusal(pb.Code_LINK_NOT_FOUND, "no such link")
+	ErrLinkExpired    = newRefusal(pb.Code_LINK_EXPIRED, "the link has expired")
+	ErrLinkNotYet     = newRefusal(pb.Code_LINK_NOT_YET, "the link is not active yet")
+	ErrLinkPaused     = newRefusal(pb.Code_LINK_PAUSED, "the link is paused")
+	ErrLinksDue       = newRefusal(pb.Code_LINKS_DUE, "expired links would be deleted with their statistics")
+	ErrLinkUsedUp     = newRefusal(pb.Code_LINK_USED_UP, "the link has reached its visit limit")
+	ErrLinkChanged    = newRefusal(pb.Code_LINK_CHANGED, "the link was changed in the meantime")
+	ErrLinkTimes      = newRefusal(pb.Code_LINK_TIMES, "expires_at must be in the future and after not_before")
+	ErrNotOwner       = newRefusal(pb.Code_NOT_OWNER, "the link belongs to another owner")
+	ErrTooManyLinks   = newRefusal(pb.Code_TOO_MANY_LINKS, "the owner has reached the token's link limit")
+	ErrURLsNotIndexed = newRefusal(pb.Code_URLS_NOT_INDEXED, "the index of all URLs is not complete yet: try again in a few seconds")
+)
+
+// The refusals that concern domains and webhooks.
+var (
+	ErrDomainNotFound  = newRefusal(pb.Code_DOMAIN_NOT_FOUND, "no such domain")
+	ErrDomainExists    = newRefusal(pb.Code_DOMAIN_EXISTS, "the domain already exists")
+	ErrDomainInUse     = newRefusal(pb.Code_DOMAIN_IN_USE, "the domain is in use")
+	ErrTooManyDomains  = newRefusal(pb.Code_TOO_MANY_DOMAINS, "too many domains")
+	ErrWebhookNotFound = newRefusal(pb.Code_WEBHOOK_NOT_FOUND, "no such webhook")
+	ErrTooManyWebhooks = newRefusal(pb.Code_TOO_MANY_WEBHOOKS, "too many webhooks")
+
+	// ErrCertificatesLocked refuses a change of certificates whose sender does not hold their lock.
+	ErrCertificatesLocked = newRefusal(pb.Code_CERTIFICATES_LOCKED, "another node has taken the lock of the certificates")
+)
+
+// The refusals that concern members, tokens and restores.
+var (
+	ErrNodeNotFound   = newRefusal(pb.Code_NODE_NOT_FOUND, "no such node")
+	ErrNodeConflict   = newRefusal(pb.Code_NODE_CONFLICT, "node identity conflict")
+	ErrNodeBarred     = newRefusal(pb.Code_NODE_BARRED, "an admin removed the node, and must readmit it before it can join")
+	ErrClocksDiffer   = newRefusal(pb.Code_CLOCKS_DIFFER, "the leader's clock differs from the caller's; correct the one that is wrong")
+	ErrTokenNotFound  = newRefusal(pb.Code_TOKEN_NOT_FOUND, "no such token")
+	ErrTooManyTokens  = newRefusal(pb.Code_TOO_MANY_TOKENS, "too many tokens; revoke unused ones")
+	ErrLastAdmin      = newRefusal(pb.Code_LAST_ADMIN, "the last admin token cannot be revoked; create another one first")
+	ErrNotStaged      = withCode(pb.Code_NOT_STAGED, restore.ErrNotStaged)
+	ErrNotStopped     = newRefusal(pb.Code_NOT_STOPPED, "the leader has not stopped issuing keys")
+	ErrRestoreRefused = newRefusal(pb.Code_RESTORE_REFUSED, "the backup cannot be restored here")
 )
 
 // ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted: its key never gets another
@@ -60,77 +116,26 @@ var (
 var ErrLinkDeleted = fmt.Errorf("%w: it was deleted", ErrLinkNotFound)
 
 // ErrOutcomeUnknown means that the command may or may not have been applied.
-var ErrOutcomeUnknown = errors.New("outcome unknown")
+var ErrOutcomeUnknown = newRefusal(pb.Code_OUTCOME_UNKNOWN, "outcome unknown")
 
 // ErrDiverged means that this replica's state differs from the leader's at the same index.
 var ErrDiverged = errors.New("this node's state differs from the leader's")
 
 // ErrUnknownCommand means that the log contains a command that this version cannot apply.
-var ErrUnknownCommand = errors.New("the log contains a command of a newer version: upgrade this node")
+var ErrUnknownCommand = newRefusal(pb.Code_UNKNOWN_COMMAND, "the log contains a command of a newer version: upgrade this node")
 
-var codeErrors = map[pb.Code]error{
-	pb.Code_UNKNOWN_COMMAND:      ErrUnknownCommand,
-	pb.Code_KEYSPACE_NOT_FOUND:   ErrKeyspaceNotFound,
-	pb.Code_KEYSPACE_EXHAUSTED:   ErrKeyspaceExhausted,
-	pb.Code_NOT_ENOUGH_UNUSED:    ErrNotEnoughUnused,
-	pb.Code_NOT_IN_KEYSPACE:      ErrNotInKeyspace,
-	pb.Code_ALIAS_TAKEN:          ErrAliasTaken,
-	pb.Code_KEY_NOT_TAKEN:        ErrKeyNotTaken,
-	pb.Code_KEY_BOUND:            ErrKeyBound,
-	pb.Code_LINK_NOT_FOUND:       ErrLinkNotFound,
-	pb.Code_NOT_RETURNABLE:       ErrNotReturnable,
-	pb.Code_INVALID_RECEIPT:      ErrInvalidReceipt,
-	pb.Code_IDEMPOTENCY_MISMATCH: ErrIdempotencyMismatch,
-	pb.Code_TOO_MANY_RECORDS:     ErrTooManyRecords,
-	pb.Code_NODE_NOT_FOUND:       ErrNodeNotFound,
-	pb.Code_NODE_CONFLICT:        ErrNodeConflict,
-	pb.Code_NODE_BARRED:          ErrNodeBarred,
-	pb.Code_RECEIPT_REQUIRED:     ErrReceiptRequired,
-	pb.Code_OUTCOME_UNKNOWN:      ErrOutcomeUnknown,
-	pb.Code_GENERATED_KEY_BOUND:  ErrKeyBound,
-	pb.Code_INVALID:              ErrInvalidCommand,
-	pb.Code_NOT_STAGED:           ErrNotStaged,
-	pb.Code_NOT_STOPPED:          ErrNotStopped,
-	pb.Code_RESTORE_REFUSED:      ErrRestoreRefused,
-	pb.Code_TOO_MANY_TOKENS:      ErrTooManyTokens,
-	pb.Code_TOKEN_NOT_FOUND:      ErrTokenNotFound,
-	pb.Code_DOMAIN_NOT_FOUND:     ErrDomainNotFound,
-	pb.Code_DOMAIN_EXISTS:        ErrDomainExists,
-	pb.Code_DOMAIN_IN_USE:        ErrDomainInUse,
-	pb.Code_TOO_MANY_DOMAINS:     ErrTooManyDomains,
-	pb.Code_CERTIFICATES_LOCKED:  ErrCertificatesLocked,
-	pb.Code_LAST_ADMIN:           ErrLastAdmin,
-	pb.Code_WEBHOOK_NOT_FOUND:    ErrWebhookNotFound,
-	pb.Code_TOO_MANY_WEBHOOKS:    ErrTooManyWebhooks,
-	pb.Code_KEYSPACE_EXISTS:      ErrKeyspaceExists,
-	pb.Code_KEYSPACES_MEET:       ErrKeyspacesMeet,
-	pb.Code_INVALID_KEYSPACE:     ErrInvalidKeyspace,
-	pb.Code_TOO_MANY_KEYSPACES:   ErrTooManyKeyspaces,
-	pb.Code_STANDALONE:           ErrStandalone,
-	pb.Code_LINK_EXPIRED:         ErrLinkExpired,
-	pb.Code_LINK_NOT_YET:         ErrLinkNotYet,
-	pb.Code_LINK_PAUSED:          ErrLinkPaused,
-	pb.Code_LINKS_DUE:            ErrLinksDue,
-	pb.Code_LINK_USED_UP:         ErrLinkUsedUp,
-	pb.Code_LINK_CHANGED:         ErrLinkChanged,
-	pb.Code_LINK_TIMES:           ErrLinkTimes,
-	pb.Code_NOT_OWNER:            ErrNotOwner,
-	pb.Code_TOO_MANY_LINKS:       ErrTooManyLinks,
-	pb.Code_URLS_NOT_INDEXED:     ErrURLsNotIndexed,
-	pb.Code_ALIASES_NOT_CLAIMED:  ErrAliasesNotClaimed,
-	pb.Code_NOT_REDEEMABLE:       ErrNotRedeemable,
-	pb.Code_REDEEMABLE:           ErrRedeemable,
-	pb.Code_CODE_MISTYPED:        ErrCodeMistyped,
-	pb.Code_CODE_NOT_ISSUED:      ErrCodeNotIssued,
-	pb.Code_CODE_REDEEMED:        ErrCodeRedeemed,
-	pb.Code_CODE_EXPIRED:         ErrCodeExpired,
-	pb.Code_CODE_REVOKED:         ErrCodeRevoked,
-	pb.Code_REDEMPTION_UNDONE:    ErrRedemptionUndone,
-	pb.Code_REDEMPTIONS_LOST:     ErrRedemptionsLost,
-	pb.Code_TAKE_NOT_FOUND:       ErrTakeNotFound,
-	pb.Code_CLOCKS_DIFFER:        ErrClocksDiffer,
+// codeErrors maps the code of a result to its error. The declarations above fill it.
+var codeErrors = map[pb.Code]error{}
 
-	pb.Code_REDEMPTION_UNCONFIRMED: ErrRedemptionUnconfirmed,
+// newRefusal declares the error of results with this code.
+func newRefusal(code pb.Code, text string) error {
+	return withCode(code, errors.New(text))
+}
+
+// withCode is newRefusal for an error that exists already.
+func withCode(code pb.Code, err error) error {
+	codeErrors[code] = err
+	return err
 }
 
 // IsLateCopy reports whether a command had no effect because its sender had already got an
@@ -151,11 +156,14 @@ func ResultError(r *pb.Result) error {
 	if r.Detail == "" {
 		return err
 	}
-	if r.Detail == receipts.ErrInvalid.Error() { // the stored text is replicated state, so it cannot change
+
+	// The stored text is replicated state and cannot change, so it is reworded here.
+	if r.Detail == receipts.ErrInvalid.Error() {
 		return fmt.Errorf("%w: it belongs to another owner or cluster, or is damaged", err)
 	}
 
-	return fmt.Errorf("%w: %s", err, LinkName(r.Detail)) // details may start with the ID of a link
+	// A detail may start with the ID of a link.
+	return fmt.Errorf("%w: %s", err, LinkName(r.Detail))
 }
 
 // ErrDamaged means that this replica's tables contradict each other.

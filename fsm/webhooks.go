@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"errors"
-
 	"github.com/kgs-cluster/kgs/fsm/internal/shortener/webhooks"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -19,12 +17,6 @@ const (
 	// them.
 	MaxWebhookBacklog = webhooks.MaxBacklog
 	MaxWebhookBytes   = webhooks.MaxBytes
-)
-
-// The refusals of commands for webhooks.
-var (
-	ErrWebhookNotFound = errors.New("no such webhook")
-	ErrTooManyWebhooks = errors.New("too many webhooks")
 )
 
 // Webhooks returns the webhooks in the order of their ids, and a channel that is closed when

@@ -151,7 +151,7 @@ func TestClientHasEveryCode(t *testing.T) {
 	}
 	for _, k := range problem.Kinds {
 		if !strings.EqualFold(constants[k.Code], "Code"+strings.ReplaceAll(k.Code, "_", "")) {
-			t.Errorf("client/error_codes.go needs a constant named after %q", k.Code)
+			t.Errorf("client/error_codes.go lacks a constant named after %q: run make reference", k.Code)
 		}
 		delete(constants, k.Code)
 	}

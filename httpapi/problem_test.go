@@ -22,7 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
-// nodeErrors contains every error value of the node by name, with the resulting problem.
+// nodeErrors contains error values of the node by name, with the resulting problem.
 var nodeErrors = []struct {
 	name   string
 	err    error
@@ -159,6 +159,9 @@ func exportedErrors(t *testing.T, pkg string) (names []string) {
 		case *ast.FuncDecl:
 			return false
 		case *ast.ValueSpec:
+			if declaresRefusal(n) {
+				return false
+			}
 			for _, name := range n.Names {
 				if strings.HasPrefix(name.Name, "Err") {
 					names = append(names, pkg+"."+name.Name)
@@ -172,6 +175,16 @@ func exportedErrors(t *testing.T, pkg string) (names []string) {
 		return true
 	})
 	return names
+}
+
+// declaresRefusal reports whether spec binds an error to the code of a result. Those need no entry,
+// because TestEveryRefusalHasAKind in package problem finds them by their codes.
+func declaresRefusal(spec *ast.ValueSpec) bool {
+	if len(spec.Values) != 1 {
+		return false
+	}
+	call, ok := spec.Values[0].(*ast.CallExpr)
+	return ok && fmt.Sprint(call.Fun) == "newRefusal"
 }
 
 func TestUnknownOutcomeNamesTheRequest(t *testing.T) {

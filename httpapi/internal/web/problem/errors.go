@@ -12,74 +12,31 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// errorTable maps errors of the node to problems. The first entry that matches by errors.Is
-// wins. Errors that are not in the table are bugs: they are logged and shown without their
-// text.
-var errorTable = []errorRow{
-	{fsm.ErrLinkNotFound, LinkNotFound},
-	{fsm.ErrLinkExpired, LinkExpired},
-	{fsm.ErrLinkUsedUp, LinkUsedUp},
-	{fsm.ErrLinkPaused, LinkPaused},
-	{fsm.ErrLinksDue, LinksDue},
-	{fsm.ErrLinkNotYet, LinkNotYet},
-	{fsm.ErrLinkTimes, InvalidTimes},
-	{fsm.ErrLinkChanged, LinkChanged},
-	{fsm.ErrIndexBuilding, IndexBuilding},
-	{fsm.ErrNotOwner, NotOwner},
-	{fsm.ErrTooManyLinks, TooManyLinks},
-	{fsm.ErrDomainNotFound, DomainNotFound},
-	{fsm.ErrDomainExists, DomainExists},
-	{fsm.ErrDomainInUse, DomainInUse},
-	{fsm.ErrTooManyDomains, TooManyDomains},
-	{fsm.ErrAliasTaken, AliasTaken},
-	{fsm.ErrKeyNotTaken, KeyNotTaken},
-	{fsm.ErrKeyBound, KeyBound},
-	{fsm.ErrNotInKeyspace, NotInKeyspace},
-	{fsm.ErrKeyspaceNotFound, KeyspaceNotFound},
-	{fsm.ErrKeyspaceExists, KeyspaceExists},
-	{fsm.ErrKeyspacesMeet, KeyspacesMeet},
-	{fsm.ErrInvalidKeyspace, InvalidKeyspace},
-	{fsm.ErrTooManyKeyspaces, TooManyKeyspaces},
-	{fsm.ErrKeyspaceExhausted, KeyspaceExhausted},
-	{fsm.ErrNotEnoughUnused, Busy}, // more keys are being generated
+// errorTable maps errors of the node to problems: first those that kinds.go declares with kindOf,
+// then otherErrors. The first row that matches by errors.Is wins. Errors that are not in the table
+// are bugs: they are logged and shown without their text.
+var errorTable []errorRow
+
+func init() { errorTable = append(errorTable, otherErrors...) }
+
+// otherErrors are the errors of the state machine that have no kind of their own, and the errors
+// of the other layers.
+var otherErrors = []errorRow{
+	// These end when background work has caught up.
+	{fsm.ErrNotEnoughUnused, Busy},
 	{fsm.ErrURLsNotIndexed, Busy},
 	{fsm.ErrAliasesNotClaimed, Busy},
-	{fsm.ErrNotReturnable, NotReturnable},
-	{fsm.ErrCodeMistyped, CodeMistyped},
-	{fsm.ErrCodeNotIssued, CodeNotIssued},
-	{fsm.ErrCodeExpired, CodeExpired},
-	{fsm.ErrCodeRevoked, CodeRevoked},
-	{fsm.ErrCodeRedeemed, CodeRedeemed},
-	{fsm.ErrRedemptionUndone, RedemptionUndone},
-	{fsm.ErrRedemptionsLost, RedemptionsLost},
+
 	{fsm.ErrRedemptionUnconfirmed, RedemptionsLost},
-	{fsm.ErrTakeNotFound, TakeNotFound},
-	{fsm.ErrNotRedeemable, NotRedeemable},
-	{fsm.ErrRedeemable, KeyspaceRedeemable},
-	{fsm.ErrStandalone, KeyspaceStandalone},
-	{fsm.ErrInvalidReceipt, InvalidReceipt},
-	{fsm.ErrReceiptRequired, ReceiptRequired},
-	{fsm.ErrIdempotencyMismatch, IdempotencyMismatch},
-	{fsm.ErrTooManyRecords, TooManyRecords},
-	{fsm.ErrBackup, InvalidBackup},
-	{fsm.ErrRestoreRefused, NotRestored},
 	{fsm.ErrNotStaged, NotRestored},
 	{fsm.ErrNotStopped, NoLeader},
-	{fsm.ErrTooManyTokens, TooManyTokens},
-	{fsm.ErrTokenNotFound, TokenNotFound},
-	{fsm.ErrLastAdmin, LastAdmin},
-	{fsm.ErrWebhookNotFound, WebhookNotFound},
-	{fsm.ErrTooManyWebhooks, TooManyWebhooks},
-	{fsm.ErrNodeNotFound, NodeNotFound},
-	{fsm.ErrNodeConflict, NodeConflict},
 	{fsm.ErrNodeBarred, NodeConflict},
 	{fsm.ErrClocksDiffer, Refused},
-	{fsm.ErrWatchGone, WatchGone},
-	{fsm.ErrOutcomeUnknown, OutcomeUnknown},
-	{fsm.ErrDiverged, Stopped}, // this node only: clients can use another one
+
+	// These stop only this node, so clients can use another one.
+	{fsm.ErrDiverged, Stopped},
 	{fsm.ErrDamaged, Stopped},
 	{fsm.ErrUnknownCommand, Stopped},
-	// fsm.ErrInvalidCommand is missing on purpose: a handler must never send an invalid command.
 
 	{cluster.ErrNoLeader, NoLeader},
 	{cluster.ErrNotLeader, NoLeader},
@@ -107,15 +64,15 @@ type errorRow struct {
 
 // detail returns the text of err without the part that the title already says.
 func (r errorRow) detail(err error) string {
-	text, said := err.Error(), r.err.Error()
-	if rest, ok := strings.CutPrefix(text, said+": "); ok &&
-		strings.Contains(strings.ToLower(r.kind.Title), strings.ToLower(said)) {
-		return rest
+	general := r.err.Error()
+	titleSaysIt := strings.Contains(strings.ToLower(r.kind.Title), strings.ToLower(general))
+	if !titleSaysIt {
+		return err.Error()
 	}
-	return text
+	return strings.TrimPrefix(err.Error(), general+": ")
 }
 
-// From returns the problem for err, of Internal if the error is unknown.
+// From returns the problem for err. Its kind is Internal if the error is unknown.
 func From(err error) *Error {
 	if p, ok := errors.AsType[*Error](err); ok {
 		return p

@@ -1,6 +1,11 @@
 package problem
 
-import "net/http"
+import (
+	"net/http"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm"
+)
 
 // Kind is a type of problem that clients can tell apart. Codes are part of the API and never
 // change their meaning.
@@ -9,29 +14,51 @@ type Kind struct {
 	Code, Title, URI string
 }
 
-// Kinds are all kinds in the order of their declaration.
+// Kinds are all kinds in the order of their declaration, which the OpenAPI document keeps.
 var Kinds []*Kind
 
+// newKind declares a kind that handlers report themselves, or that otherErrors refers to.
 func newKind(status int, code, title string) *Kind {
-	k := &Kind{status, code, title, "urn:kgs:problem:" + code}
+	k := &Kind{
+		Status: status,
+		Code:   code,
+		Title:  title,
+		URI:    "urn:kgs:problem:" + code,
+	}
 	Kinds = append(Kinds, k)
+	return k
+}
+
+// kindOf declares the kind that From finds for an error of the state machine. Its title is the
+// text of the error with a capital letter.
+func kindOf(err error, status int, code string) *Kind {
+	text := err.Error()
+	k := newKind(status, code, strings.ToUpper(text[:1])+text[1:])
+	errorTable = append(errorTable, errorRow{err, k})
+	return k
+}
+
+// titled replaces the title in a declaration, where the text of the error says more than a title
+// should.
+func (k *Kind) titled(title string) *Kind {
+	k.Title = title
 	return k
 }
 
 var (
 	InvalidRequest         = newKind(http.StatusBadRequest, "invalid_request", "Invalid request")
-	InvalidTimes           = newKind(http.StatusBadRequest, "invalid_times", "The link or code would never be active")
+	InvalidTimes           = kindOf(fsm.ErrLinkTimes, http.StatusBadRequest, "invalid_times").titled("The link or code would never be active")
 	InvalidURL             = newKind(http.StatusBadRequest, "invalid_url", "Invalid target URL")
 	InvalidAlias           = newKind(http.StatusBadRequest, "invalid_alias", "Invalid alias")
-	InvalidReceipt         = newKind(http.StatusBadRequest, "invalid_receipt", "Invalid receipt")
-	ReceiptRequired        = newKind(http.StatusForbidden, "receipt_required", "The key space requires the receipt that came with the key")
-	InvalidKeyspace        = newKind(http.StatusBadRequest, "invalid_keyspace", "Invalid key space definition")
-	InvalidBackup          = newKind(http.StatusBadRequest, "invalid_backup", "Not a sound backup")
+	InvalidReceipt         = kindOf(fsm.ErrInvalidReceipt, http.StatusBadRequest, "invalid_receipt")
+	ReceiptRequired        = kindOf(fsm.ErrReceiptRequired, http.StatusForbidden, "receipt_required")
+	InvalidKeyspace        = kindOf(fsm.ErrInvalidKeyspace, http.StatusBadRequest, "invalid_keyspace")
+	InvalidBackup          = kindOf(fsm.ErrBackup, http.StatusBadRequest, "invalid_backup")
 	IdempotencyUnsupported = newKind(http.StatusBadRequest, "idempotency_unsupported", "This route does not accept an Idempotency-Key")
 	InvalidIdempotencyKey  = newKind(http.StatusBadRequest, "invalid_idempotency_key", "Invalid Idempotency-Key")
 
 	Unauthorized    = newKind(http.StatusUnauthorized, "unauthorized", "A valid token is required")
-	NotOwner        = newKind(http.StatusForbidden, "not_owner", "The link belongs to another owner")
+	NotOwner        = kindOf(fsm.ErrNotOwner, http.StatusForbidden, "not_owner")
 	Forbidden       = newKind(http.StatusForbidden, "forbidden", "The token's role does not allow this request")
 	WrongDomain     = newKind(http.StatusForbidden, "wrong_domain", "The token is limited to one domain")
 	WrongKeyspace   = newKind(http.StatusForbidden, "wrong_keyspace", "The token is limited to one key space")
@@ -45,78 +72,78 @@ var (
 	ProviderFailed = newKind(http.StatusBadGateway, "provider_failed", "The identity provider does not work")
 
 	NotFound         = newKind(http.StatusNotFound, "not_found", "Not found")
-	LinkNotYet       = newKind(http.StatusNotFound, "link_not_yet", "The link is not active yet")
-	LinkPaused       = newKind(http.StatusNotFound, "link_paused", "The link is paused")
-	LinkNotFound     = newKind(http.StatusNotFound, "link_not_found", "No such link")
-	KeyspaceNotFound = newKind(http.StatusNotFound, "keyspace_not_found", "No such key space")
-	DomainNotFound   = newKind(http.StatusNotFound, "domain_not_found", "No such domain")
-	NotInKeyspace    = newKind(http.StatusNotFound, "not_in_keyspace", "Not a key of this key space")
-	TokenNotFound    = newKind(http.StatusNotFound, "token_not_found", "No such token")
-	WebhookNotFound  = newKind(http.StatusNotFound, "webhook_not_found", "No such webhook")
+	LinkNotYet       = kindOf(fsm.ErrLinkNotYet, http.StatusNotFound, "link_not_yet")
+	LinkPaused       = kindOf(fsm.ErrLinkPaused, http.StatusNotFound, "link_paused")
+	LinkNotFound     = kindOf(fsm.ErrLinkNotFound, http.StatusNotFound, "link_not_found")
+	KeyspaceNotFound = kindOf(fsm.ErrKeyspaceNotFound, http.StatusNotFound, "keyspace_not_found")
+	DomainNotFound   = kindOf(fsm.ErrDomainNotFound, http.StatusNotFound, "domain_not_found")
+	NotInKeyspace    = kindOf(fsm.ErrNotInKeyspace, http.StatusNotFound, "not_in_keyspace")
+	TokenNotFound    = kindOf(fsm.ErrTokenNotFound, http.StatusNotFound, "token_not_found")
+	WebhookNotFound  = kindOf(fsm.ErrWebhookNotFound, http.StatusNotFound, "webhook_not_found")
 	RestoreNotFound  = newKind(http.StatusNotFound, "restore_not_found", "No such restore")
-	NodeNotFound     = newKind(http.StatusNotFound, "node_not_found", "No such node")
+	NodeNotFound     = kindOf(fsm.ErrNodeNotFound, http.StatusNotFound, "node_not_found")
 	MethodNotAllowed = newKind(http.StatusMethodNotAllowed, "method_not_allowed", "Method not allowed")
 
 	NotAcceptable = newKind(http.StatusNotAcceptable, "not_acceptable", "No acceptable response format")
 
-	LinkExpired = newKind(http.StatusGone, "link_expired", "The link has expired")
-	LinkUsedUp  = newKind(http.StatusGone, "link_used_up", "The link has reached its visit limit")
-	WatchGone   = newKind(http.StatusGone, "watch_gone", "These changes are no longer available")
+	LinkExpired = kindOf(fsm.ErrLinkExpired, http.StatusGone, "link_expired")
+	LinkUsedUp  = kindOf(fsm.ErrLinkUsedUp, http.StatusGone, "link_used_up")
+	WatchGone   = kindOf(fsm.ErrWatchGone, http.StatusGone, "watch_gone").titled("These changes are no longer available")
 
-	AliasTaken       = newKind(http.StatusConflict, "alias_taken", "The alias is already in use")
-	LinksDue         = newKind(http.StatusConflict, "links_due", "Expired links would be deleted")
-	LinkChanged      = newKind(http.StatusConflict, "link_changed", "The link was changed in the meantime")
-	KeyNotTaken      = newKind(http.StatusConflict, "key_not_taken", "The key was not taken, or was retired")
-	KeyBound         = newKind(http.StatusConflict, "key_bound", "The key is or was bound to a link")
-	NotReturnable    = newKind(http.StatusConflict, "not_returnable", "A key cannot be returned")
+	AliasTaken       = kindOf(fsm.ErrAliasTaken, http.StatusConflict, "alias_taken")
+	LinksDue         = kindOf(fsm.ErrLinksDue, http.StatusConflict, "links_due").titled("Expired links would be deleted")
+	LinkChanged      = kindOf(fsm.ErrLinkChanged, http.StatusConflict, "link_changed")
+	KeyNotTaken      = kindOf(fsm.ErrKeyNotTaken, http.StatusConflict, "key_not_taken")
+	KeyBound         = kindOf(fsm.ErrKeyBound, http.StatusConflict, "key_bound")
+	NotReturnable    = kindOf(fsm.ErrNotReturnable, http.StatusConflict, "not_returnable")
 	Refused          = newKind(http.StatusConflict, "refused", "The cluster refused the change")
 	UpgradePending   = newKind(http.StatusConflict, "upgrade_pending", "All nodes must be upgraded first")
-	NotRestored      = newKind(http.StatusConflict, "not_restored", "The backup was not restored; nothing changed")
-	NodeConflict     = newKind(http.StatusConflict, "node_conflict", "Node identity conflict")
-	LastAdmin        = newKind(http.StatusConflict, "last_admin", "The last admin token cannot be revoked")
-	TooManyLinks     = newKind(http.StatusConflict, "too_many_links", "The owner has reached the token's link limit")
-	TooManyTokens    = newKind(http.StatusConflict, "too_many_tokens", "Too many tokens")
-	DomainExists     = newKind(http.StatusConflict, "domain_exists", "The domain already exists")
-	DomainInUse      = newKind(http.StatusConflict, "domain_in_use", "The domain is in use")
-	TooManyDomains   = newKind(http.StatusConflict, "too_many_domains", "Too many domains")
-	KeyspaceExists   = newKind(http.StatusConflict, "keyspace_exists", "A different key space has this name")
-	KeyspacesMeet    = newKind(http.StatusConflict, "keyspaces_meet", "The key space overlaps with another one")
-	TooManyKeyspaces = newKind(http.StatusConflict, "too_many_keyspaces", "Too many key spaces")
+	NotRestored      = kindOf(fsm.ErrRestoreRefused, http.StatusConflict, "not_restored").titled("The backup was not restored; nothing changed")
+	NodeConflict     = kindOf(fsm.ErrNodeConflict, http.StatusConflict, "node_conflict")
+	LastAdmin        = kindOf(fsm.ErrLastAdmin, http.StatusConflict, "last_admin").titled("The last admin token cannot be revoked")
+	TooManyLinks     = kindOf(fsm.ErrTooManyLinks, http.StatusConflict, "too_many_links")
+	TooManyTokens    = kindOf(fsm.ErrTooManyTokens, http.StatusConflict, "too_many_tokens").titled("Too many tokens")
+	DomainExists     = kindOf(fsm.ErrDomainExists, http.StatusConflict, "domain_exists")
+	DomainInUse      = kindOf(fsm.ErrDomainInUse, http.StatusConflict, "domain_in_use")
+	TooManyDomains   = kindOf(fsm.ErrTooManyDomains, http.StatusConflict, "too_many_domains")
+	KeyspaceExists   = kindOf(fsm.ErrKeyspaceExists, http.StatusConflict, "keyspace_exists")
+	KeyspacesMeet    = kindOf(fsm.ErrKeyspacesMeet, http.StatusConflict, "keyspaces_meet")
+	TooManyKeyspaces = kindOf(fsm.ErrTooManyKeyspaces, http.StatusConflict, "too_many_keyspaces")
 	WrongCluster     = newKind(http.StatusConflict, "wrong_cluster", "The node belongs to another cluster")
 
-	TooManyWebhooks = newKind(http.StatusConflict, "too_many_webhooks", "Too many webhooks")
+	TooManyWebhooks = kindOf(fsm.ErrTooManyWebhooks, http.StatusConflict, "too_many_webhooks")
 
-	CodeMistyped       = newKind(http.StatusBadRequest, "code_mistyped", "The code is mistyped")
-	CodeNotIssued      = newKind(http.StatusNotFound, "code_not_issued", "The code was not issued")
-	TakeNotFound       = newKind(http.StatusNotFound, "take_not_found", "No such take")
-	CodeExpired        = newKind(http.StatusGone, "code_expired", "The code has expired")
-	CodeRevoked        = newKind(http.StatusGone, "code_revoked", "The code was revoked")
-	CodeRedeemed       = newKind(http.StatusConflict, "code_redeemed", "The code has no use left")
-	RedemptionUndone   = newKind(http.StatusConflict, "redemption_undone", "This reference was undone")
-	RedemptionsLost    = newKind(http.StatusConflict, "redemptions_lost", "Redemptions may have been lost")
-	NotRedeemable      = newKind(http.StatusConflict, "not_redeemable", "The key space was not created as redeemable")
-	KeyspaceRedeemable = newKind(http.StatusConflict, "keyspace_redeemable", "The key space is redeemable")
-	KeyspaceStandalone = newKind(http.StatusConflict, "keyspace_standalone", "The key space is standalone")
+	CodeMistyped       = kindOf(fsm.ErrCodeMistyped, http.StatusBadRequest, "code_mistyped")
+	CodeNotIssued      = kindOf(fsm.ErrCodeNotIssued, http.StatusNotFound, "code_not_issued")
+	TakeNotFound       = kindOf(fsm.ErrTakeNotFound, http.StatusNotFound, "take_not_found")
+	CodeExpired        = kindOf(fsm.ErrCodeExpired, http.StatusGone, "code_expired")
+	CodeRevoked        = kindOf(fsm.ErrCodeRevoked, http.StatusGone, "code_revoked")
+	CodeRedeemed       = kindOf(fsm.ErrCodeRedeemed, http.StatusConflict, "code_redeemed")
+	RedemptionUndone   = kindOf(fsm.ErrRedemptionUndone, http.StatusConflict, "redemption_undone").titled("This reference was undone")
+	RedemptionsLost    = kindOf(fsm.ErrRedemptionsLost, http.StatusConflict, "redemptions_lost").titled("Redemptions may have been lost")
+	NotRedeemable      = kindOf(fsm.ErrNotRedeemable, http.StatusConflict, "not_redeemable")
+	KeyspaceRedeemable = kindOf(fsm.ErrRedeemable, http.StatusConflict, "keyspace_redeemable").titled("The key space is redeemable")
+	KeyspaceStandalone = kindOf(fsm.ErrStandalone, http.StatusConflict, "keyspace_standalone").titled("The key space is standalone")
 	TooManyGuesses     = newKind(http.StatusTooManyRequests, "too_many_guesses", "Too many codes that were not issued")
 
 	BodyTooSlow          = newKind(http.StatusRequestTimeout, "body_too_slow", "The request body arrived too slowly")
 	BodyTooLarge         = newKind(http.StatusRequestEntityTooLarge, "body_too_large", "The request body is too large")
 	UnsupportedMediaType = newKind(http.StatusUnsupportedMediaType, "unsupported_media_type", "Unsupported media type")
-	IdempotencyMismatch  = newKind(http.StatusUnprocessableEntity, "idempotency_mismatch", "The Idempotency-Key was used with a different request")
+	IdempotencyMismatch  = kindOf(fsm.ErrIdempotencyMismatch, http.StatusUnprocessableEntity, "idempotency_mismatch")
 	TooManyRequests      = newKind(http.StatusTooManyRequests, "too_many_requests", "Too many requests")
-	TooManyRecords       = newKind(http.StatusTooManyRequests, "too_many_records", "Too many idempotency keys are stored")
+	TooManyRecords       = kindOf(fsm.ErrTooManyRecords, http.StatusTooManyRequests, "too_many_records")
 
 	NotSupported = newKind(http.StatusNotImplemented, "not_supported", "Not supported by kgs")
 
 	Internal          = newKind(http.StatusInternalServerError, "internal", "Internal error")
 	NoLeader          = newKind(http.StatusServiceUnavailable, "no_leader", "The cluster has no leader")
 	Busy              = newKind(http.StatusServiceUnavailable, "busy", "Busy")
-	IndexBuilding     = newKind(http.StatusServiceUnavailable, "index_building", "The index for this list is being built")
+	IndexBuilding     = kindOf(fsm.ErrIndexBuilding, http.StatusServiceUnavailable, "index_building")
 	DiskFull          = newKind(http.StatusServiceUnavailable, "disk_full", "Too little disk space for writes; reads still work")
 	WrongClock        = newKind(http.StatusServiceUnavailable, "wrong_clock", "The leader's clock is wrong; reads still work")
 	Stopped           = newKind(http.StatusServiceUnavailable, "stopped", "This node is stopping or has stopped")
 	Canceled          = newKind(http.StatusGatewayTimeout, "canceled", "The request was canceled")
-	OutcomeUnknown    = newKind(http.StatusGatewayTimeout, "outcome_unknown", "The outcome of the request is unknown")
+	OutcomeUnknown    = kindOf(fsm.ErrOutcomeUnknown, http.StatusGatewayTimeout, "outcome_unknown").titled("The outcome of the request is unknown")
 	Timeout           = newKind(http.StatusGatewayTimeout, "timeout", "The request timed out")
-	KeyspaceExhausted = newKind(http.StatusInsufficientStorage, "keyspace_exhausted", "The key space has no keys left")
+	KeyspaceExhausted = kindOf(fsm.ErrKeyspaceExhausted, http.StatusInsufficientStorage, "keyspace_exhausted")
 )

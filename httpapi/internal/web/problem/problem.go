@@ -2,8 +2,7 @@
 //
 // A [Kind] has the status and the code that clients rely on. Handlers refuse a request with
 // [Kind.Errorf], and return the errors of the node as they are; [From] finds the kind of those
-// in one table. A new kind also needs a constant in package client, and a mention in
-// openapi.yaml.
+// in one table. docs/CONTRIBUTING.md has the steps for a new kind.
 package problem
 
 import (
