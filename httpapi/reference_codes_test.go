@@ -14,8 +14,7 @@ const clientCodesIntro = `package client
 // The values of [Error.Code], for [HasCode]. Their meanings never change, but newer nodes may
 // send further codes. The page /docs of a node explains them and lists the codes of each
 // request.
-const (
-`
+const (`
 
 // clientCodeGroups sorts the codes by what their status means for a client.
 var clientCodeGroups = []struct {

@@ -6,7 +6,6 @@ package client
 // send further codes. The page /docs of a node explains them and lists the codes of each
 // request.
 const (
-
 	// The request is invalid.
 	CodeInvalidRequest         = "invalid_request"
 	CodeInvalidTimes           = "invalid_times"
