@@ -235,7 +235,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	decoded := decodedMembers(t)
 	unnamed := maps.Clone(decoded)
 	for schema, functions := range map[string]string{
-		"TakeKeys": "keys.decodeTake", "ReturnKeys": "keys.Return", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.UpdateSpace",
+		"TakeKeys": "keys.decodeTake", "ReturnKeys": "keys.decodeReturn", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.decodeKeyspaceChange",
 		"NewLink": "linkjson.DecodeCreate linkjson.appendCommon", "LinkChanges": "linkjson.DecodeUpdate linkjson.appendCommon",
 		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.addHistory", "LineExtras": "links.readBatch", "ImportOptions": "imports.decodeOptions",
 		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",
@@ -245,7 +245,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"VerifyCode": "codes.decode", "UseCode": "codes.decode codes.decodeWithReference", "RevokeCodes": "codes.decode codes.Revoke",
 		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",
 		"TakeChanges": "codes.decodeExpiry",
-		"ExcludeKeys": "keys.Exclude",
+		"ExcludeKeys": "keys.decodeExclusion",
 		"NewSession":  "signin.decodeCode",
 		"NewDomain":   "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",
 		"NewShortUrl": "shlink.decodeNewShortURL shlink.editable", "ShortUrlChanges": "shlink.editable",
