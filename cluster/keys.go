@@ -42,7 +42,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	case r.Idempotency != nil && !r.Buffered:
 		grants, logged, err = n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.command())
 	default:
-		grants, err = n.keyRequests.Take(ctx, r.Keyspace, r.Count)
+		grants, err = n.keyRequests.TakeFromBuffer(ctx, r.Keyspace, r.Count)
 	}
 
 	if errors.Is(err, fsm.ErrNotEnoughUnused) {

@@ -15,11 +15,11 @@ import (
 // A request for more keys than the buffer may give gets a lease of its own. A proposed lease
 // cannot be withdrawn, so the leader waits for it even if the caller gives up, and then
 // releases the keys. It holds Buffer.Leasing throughout. So a term ends with at most one lease
-// in flight, and a transfer waits for it (P7).
+// in flight, and a transfer waits for it, so that it loses no keys.
 
 // takeDirect leases keys for one caller. The log counts them as buffered until the leader
 // reports that they were issued. So if the term ends first, they are counted as lost with it.
-func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
+func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, to recipient) ([]keybuf.Grant, error) {
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, failure.ErrBusy
 	}
@@ -30,96 +30,153 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 		return nil, failure.ErrNotLeader
 	}
 
-	c := &directCall{done: make(chan struct{})}
+	call := &directCall{
+		buffer: b,
+		space:  space,
+		term:   term,
+		count:  uint64(count),
+		to:     to,
+		done:   make(chan struct{}),
+	}
+
+	// The task keeps the trace of the request, but ends only when the node closes.
 	traced := context.WithoutCancel(ctx)
 	is.cfg.Spawn(func(running context.Context) {
 		defer b.Leasing.Unlock()
 
 		ctx, cancel := context.WithCancel(traced)
 		defer cancel()
-		defer context.AfterFunc(running, cancel)()
+		stopWatching := context.AfterFunc(running, cancel)
+		defer stopWatching()
 
-		lease, err := is.leaseDirect(ctx, b, term, space, uint64(count))
-		if c.claim.Take() {
-			if c.err = err; err == nil {
-				c.grants = lease.keys
-				b.RecordDirect(term, lease.count, lease.keys, l)
-				b.RecordLease(term, lease.index, 0, nil)
-				close(c.done)
-				return
-			}
-			close(c.done)
-		}
-
-		is.releaseUnissued(ctx, term, space, lease.grants)
+		is.serveDirect(ctx, call)
 	})
 
+	return call.wait(ctx)
+}
+
+// directCall is a caller that waits for a lease of its own.
+type directCall struct {
+	buffer *keybuf.Buffer
+	space  string
+	term   uint64
+	count  uint64
+	to     recipient
+
+	// claim is taken by whichever comes first: the answer, or the caller giving up.
+	claim await.Claim
+
+	// The answer is valid once done is closed.
+	grants []keybuf.Grant
+	err    error
+	done   chan struct{}
+}
+
+// wait returns the answer, or ErrBusy if ctx ends before there is one.
+func (c *directCall) wait(ctx context.Context) ([]keybuf.Grant, error) {
 	select {
 	case <-c.done:
 	case <-ctx.Done():
 		if c.claim.Take() {
 			return nil, failure.ErrBusy
 		}
+		// The answer has won the race, and is about to be delivered.
 		<-c.done
 	}
 	return c.grants, c.err
 }
 
-// directCall is a caller that waits for a lease of its own.
-type directCall struct {
-	claim  await.Claim // taken when the lease is answered, or when the caller gives up
-	grants []keybuf.Grant
-	err    error
-	done   chan struct{}
+// serveDirect leases the keys of a call and answers it. If the caller does not get the keys, it
+// releases them.
+func (is *Issuer) serveDirect(ctx context.Context, call *directCall) {
+	lease, err := is.leaseDirect(ctx, call)
+
+	callerWaits := call.claim.Take()
+	if callerWaits && err == nil {
+		call.to.recordDirect(call.buffer, lease.DirectLease)
+		call.buffer.RecordLease(call.term, lease.index, 0, nil)
+		call.grants = lease.Keys
+		close(call.done)
+		return
+	}
+
+	if callerWaits {
+		call.err = err
+		close(call.done)
+	}
+	is.releaseUnissued(ctx, call.term, call.space, lease.grants)
 }
 
-// directLease is what was leased for one caller.
+// directLease is what was leased for one caller, perhaps with several log entries.
 type directLease struct {
-	keys         []keybuf.Grant
-	grants       []*pb.Grant // all granted positions, including those that the encoder has left out
-	count, index uint64      // the number of those positions, and the log index of the last lease
+	keybuf.DirectLease
+	grants []*pb.Grant // all granted positions, including those that the encoder has left out
+	index  uint64      // the log index of the last entry
 }
 
-// leaseDirect leases until it has count keys that are not blocked. After an error, it returns
+// leaseDirect leases until it has enough keys that may be issued. After an error, it returns
 // what it has leased so far.
-func (is *Issuer) leaseDirect(ctx context.Context, b *keybuf.Buffer, term uint64, space string, count uint64) (lease directLease, _ error) {
-	for left := count; left > 0; left = count - keybuf.CountKeys(lease.keys) {
-		// From version 13 on, LastLength also makes the log refuse the lease if it cannot grant
-		// all keys.
-		lastLength := is.hasGrown(space) || is.cfg.Machine.Version() >= cmdset.Exclusions
-		result, err := is.leaseKeys(ctx, b, &pb.Lease{Keyspace: space, Count: left, LastLength: lastLength}, true)
-		if errors.Is(err, fsm.ErrOutcomeUnknown) || err == nil && result.Term != term {
-			return lease, failure.ErrNotLeader
-		}
-		if err != nil {
-			return lease, err
-		}
+func (is *Issuer) leaseDirect(ctx context.Context, call *directCall) (directLease, error) {
+	var lease directLease
+	lease.Term = call.term
 
-		lease.grants = append(lease.grants, result.Grants...)
-		lease.count = lease.count + result.Count
-		lease.index = result.Index
-		encoded, err := is.Encode(space, result.Grants)
+	for missing := call.count; missing > 0; missing = call.count - keybuf.CountKeys(lease.Keys) {
+		result, err := is.leaseDirectOnce(ctx, call, missing)
 		if err != nil {
 			return lease, err
 		}
-		lease.keys = keybuf.SameLength(lease.keys, encoded)
+		lease.grants = append(lease.grants, result.Grants...)
+		lease.Positions += result.Count
+		lease.index = result.Index
+
+		keys, err := is.Encode(call.space, result.Grants)
+		if err != nil {
+			return lease, err
+		}
+		lease.Keys = keybuf.SameLength(lease.Keys, keys)
 	}
 	return lease, nil
 }
 
+// leaseDirectOnce leases count positions for a call. It abandons a lease whose outcome is unknown,
+// or that was applied in another term.
+func (is *Issuer) leaseDirectOnce(ctx context.Context, call *directCall, count uint64) (*pb.Result, error) {
+	// From version 13 on, LastLength also makes the log refuse the lease if it cannot grant all
+	// keys.
+	lastLength := is.hasGrown(call.space) || is.cfg.Machine.Version() >= cmdset.Exclusions
+	op := &pb.Lease{Keyspace: call.space, Count: count, LastLength: lastLength}
+
+	result, err := is.leaseKeys(ctx, call.buffer, op, needAll)
+	switch {
+	case errors.Is(err, fsm.ErrOutcomeUnknown):
+		return nil, failure.ErrNotLeader
+	case err != nil:
+		return nil, err
+	case result.Term != call.term:
+		return nil, failure.ErrNotLeader
+	}
+	return result, nil
+}
+
 // releaseUnissued returns keys that nobody has received, unless the term ends first. Nobody can
-// have bound one of them, because the buffer has not recorded their lease. That is only true
-// while the caller holds Leasing.
+// have created a link under one of them, because the buffer has not recorded their lease. That is
+// only true while the caller holds Leasing.
 //
 // On a completely full disk it abandons the keys. The log may refuse them for hours, and
 // meanwhile a transfer would wait for the lock, and callers would time out instead of learning
 // that the disk is full.
 func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
-	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
-	for len(grants) > 0 && is.cfg.Leadership.IsElected(term) && ctx.Err() == nil {
-		if a := is.proposeInTerm(ctx, cmd); a.Err == nil || failure.MaybeDone(a.Err) {
+	if len(grants) == 0 {
+		return
+	}
+
+	cmd := releaseCommand(&pb.Release{Keyspace: space, Grants: grants})
+	for is.cfg.Leadership.IsElected(term) && ctx.Err() == nil {
+		answer := is.proposeInTerm(ctx, cmd)
+		if answer.Err == nil || failure.MaybeDone(answer.Err) {
 			return
 		}
+
 		if _, completelyFull := is.cfg.Disk.Fullness(); completelyFull {
 			is.cfg.Log.Warn("leased keys are lost", "keyspace", SpaceName(space), "reason", failure.ErrDiskFull)
 			return

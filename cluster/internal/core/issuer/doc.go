@@ -4,6 +4,22 @@
 // A log entry for each key would be slow. So the leader leases many keys with one entry, keeps
 // them in a buffer for each key space (package keybuf), and hands them out from memory.
 //
+// # Terms
+//
+// Package keybuf defines position, lease, release, grant, loan, refill and direct lease. Here, a
+// string named space is the name of a key space, and "" is the default one.
+//
+//   - To generate keys is to add positions to unused_keys, where leases find them.
+//   - A key space is exhausted if it has too few keys left and cannot grow to longer ones.
+//   - A peer is another node, which asks the leader for keys on behalf of its clients.
+//   - A borrower is a caller that may have keys on loan (Enter).
+//   - The leader is paused while it hands over leadership or restores a backup. It leases no keys
+//     and accepts no writes then.
+//   - A sealed lease promises the log that none of its keys is handed out before the leader has
+//     broken the seal with another entry. So the log can prove that a new cluster has never
+//     issued a key (seal.go).
+//   - A jump is the random number of positions that a new leader skips (jump.go).
+//
 // # Why no key is issued twice
 //
 //  1. The log marks a key as used before anyone receives it. A lease moves its keys to
@@ -32,7 +48,7 @@
 // its log, and would lease the same keys again. So each term skips a random number of keys,
 // which makes it improbable that the two histories overlap (DrawJump).
 //
-// # A term
+// # A raft term
 //
 // DrawJump and Open begin a term, and Close ends it. Before a planned end, the caller pauses
 // the leader and calls Release, so that no key is lost. If the node then still leads, Resume

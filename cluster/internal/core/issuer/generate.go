@@ -14,88 +14,123 @@ import (
 type Demand struct {
 	Keyspace string
 	Count    uint64
-	Unusable uint64 // free positions of the last length that the lease would pass over, as its refusal says
+	// Unusable is the number of unused positions of the newest length that the lease would pass
+	// over, as its refusal says.
+	Unusable uint64
 }
 
-// usable returns how many unused keys of the last length the lease can get.
-func (d Demand) usable(last *pb.Keyspace) uint64 { return last.Unused - min(last.Unused, d.Unusable) }
+// usable returns how many unused keys the lease can get, given the row of the newest length.
+func (d Demand) usable(newest *pb.Keyspace) uint64 {
+	return newest.Unused - min(newest.Unused, d.Unusable)
+}
 
 // Generate makes sure that a direct lease finds enough unused keys, unless other callers take
 // them first. At the end of the key space, that includes those in the buffer. If there are too
 // few and the key space cannot grow, the error is fsm.ErrKeyspaceExhausted.
-func (is *Issuer) Generate(ctx context.Context, d Demand) error {
-	_, err := is.generateFor(ctx, d, true)
-	if errors.Is(err, fsm.ErrOutcomeUnknown) { // the caller's lease had no effect
-		return noKeys(ctx)
+func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
+	_, err := is.generateFor(ctx, demand, needAll)
+	if errors.Is(err, fsm.ErrOutcomeUnknown) {
+		return noKeysError(ctx)
 	}
-	short, ok := errors.AsType[*shortage](err)
-	if !ok || is.cfg.Machine.IsRedeemable(d.Keyspace) {
+
+	// Only a shortage can be cured with the keys of the buffer, which a redeemable key space lacks.
+	short, isShort := errors.AsType[*shortage](err)
+	if !isShort || is.cfg.Machine.IsRedeemable(demand.Keyspace) {
 		return err
 	}
 
-	b, _, err := is.lockBuffer(ctx, SpaceName(d.Keyspace))
+	b, _, err := is.lockBuffer(ctx, SpaceName(demand.Keyspace))
 	if err != nil {
 		return err
 	}
 	defer b.Leasing.Unlock()
-	return is.useLastKeys(ctx, b, d, short)
+
+	return is.useLastKeys(ctx, b, demand, short)
 }
 
 // generateFor generates keys until the newest length meets the demand, and returns the number
-// of its usable keys. One Generate may create fewer keys than requested. When all keys are
-// generated, the key space grows: immediately if whole is set, otherwise after the last keys
-// were leased. This may take many log entries. A transfer of leadership waits for at most one
-// of them.
-func (is *Issuer) generateFor(ctx context.Context, d Demand, whole bool) (usable uint64, err error) {
+// of its usable keys. When all keys are generated, the key space grows: immediately for needAll,
+// and for acceptFewer after the last keys were leased.
+//
+// This may take many log entries, because each may generate fewer keys than requested. A transfer
+// of leadership waits for at most one of them.
+func (is *Issuer) generateFor(ctx context.Context, demand Demand, mode leaseMode) (usable uint64, err error) {
 	for !is.cfg.Leadership.Paused() {
-		perm, id, err := is.cfg.Machine.Space(d.Keyspace)
+		newest, allGenerated, err := is.generateOnce(ctx, demand)
 		if err != nil {
 			return 0, err
-		}
-		generateErr := is.generate(ctx, d.Keyspace, max(d.Count+d.Unusable, fsm.GenerateAhead(perm.Size())))
-		if generateErr != nil && !errors.Is(generateErr, fsm.ErrKeyspaceExhausted) {
-			return 0, generateErr
 		}
 
-		row, err := is.cfg.Machine.Keyspace(d.Keyspace)
-		if err != nil {
-			return 0, err
+		usable := demand.usable(newest)
+		if usable >= demand.Count {
+			return usable, nil
 		}
-		usable := d.usable(row)
-		exhausted := generateErr != nil && row.Id == id // otherwise another caller has added a length in the meantime
-		if usable >= d.Count || exhausted && usable > 0 && !whole {
+		if !allGenerated {
+			continue
+		}
+		if usable > 0 && mode == acceptFewer {
 			return usable, nil
 		}
 
-		if exhausted {
-			if err := is.grow(ctx, row); err != nil {
-				return 0, shortageOf(err, usable, d.Count)
-			}
-			d.Unusable = 0
+		if err := is.grow(ctx, newest); err != nil {
+			return 0, shortageOf(err, usable, demand.Count)
 		}
+
+		// The unusable positions belong to the previous length.
+		demand.Unusable = 0
 	}
 	return 0, failure.ErrNotLeader
 }
 
-func (is *Issuer) generate(ctx context.Context, space string, count uint64) error {
-	_, err := is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: space, Count: count}}})
-	return err
+// generateOnce proposes one command that generates keys. It returns the row of the newest length
+// afterwards, and whether that length has no more keys to generate.
+func (is *Issuer) generateOnce(ctx context.Context, demand Demand) (newest *pb.Keyspace, allGenerated bool, err error) {
+	perm, lengthID, err := is.cfg.Machine.Space(demand.Keyspace)
+	if err != nil {
+		return nil, false, err
+	}
+
+	op := &pb.Generate{
+		Keyspace: demand.Keyspace,
+		Count:    max(demand.Count+demand.Unusable, fsm.GenerateAhead(perm.Size())),
+	}
+	_, err = is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Generate{Generate: op}})
+	exhausted := errors.Is(err, fsm.ErrKeyspaceExhausted)
+	if err != nil && !exhausted {
+		return nil, false, err
+	}
+
+	newest, err = is.cfg.Machine.Keyspace(demand.Keyspace)
+	if err != nil {
+		return nil, false, err
+	}
+
+	// If the id has changed, another caller has added a length in the meantime.
+	return newest, exhausted && newest.Id == lengthID, nil
 }
 
 // GrowCommand returns the command that makes a key space continue with keys that are longer
 // than those of the row.
 func GrowCommand(row *pb.Keyspace) *pb.Command {
-	return &pb.Command{Op: &pb.Command_GrowKeyspace{GrowKeyspace: &pb.GrowKeyspace{Keyspace: row.Name, FromLength: row.Length}}}
+	op := &pb.GrowKeyspace{Keyspace: row.Name, FromLength: row.Length}
+	return &pb.Command{Op: &pb.Command_GrowKeyspace{GrowKeyspace: op}}
 }
 
+// grow adds a key length after that of the row, unless another caller has done so already.
 func (is *Issuer) grow(ctx context.Context, row *pb.Keyspace) error {
 	cmd := GrowCommand(row)
 	if err := propose.CheckSupported(is.cfg.Machine, cmd); err != nil {
 		return err
 	}
+
 	result, err := is.cfg.Proposer.SubmitOwn(ctx, cmd)
-	if err == nil && result.Count > 0 {
-		is.cfg.Log.Warn("all keys are generated: the key space goes on with longer ones", "keyspace", row.Name, "length", result.Keyspace.Length)
+	if err != nil {
+		return err
 	}
-	return err
+
+	if result.Count > 0 {
+		is.cfg.Log.Warn("all keys are generated: the key space goes on with longer ones",
+			"keyspace", row.Name, "length", result.Keyspace.Length)
+	}
+	return nil
 }

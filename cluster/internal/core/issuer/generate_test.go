@@ -1,12 +1,12 @@
 package issuer
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Two callers find a key space exhausted. The slower one must not try to add a length after the new one.
@@ -22,20 +22,16 @@ func TestTwoCallersGrowAKeySpaceOnce(t *testing.T) {
 			Grow:           new(true),
 			PermutationKey: make([]byte, keyspace.CipherKeySize),
 		}}}})
-		if err := n.Generate(t.Context(), Demand{Keyspace: space, Count: size}); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, n.Generate(t.Context(), Demand{Keyspace: space, Count: size}))
 		c.Intercept(func(_ *pb.Command, apply func() []propose.Answer) []propose.Answer {
 			c.Intercept(nil)
 			exhausted := apply()
 			c.Must(GrowCommand(c.Keyspace(space)))
 			return exhausted
 		})
-		if err := n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}))
 		if row := c.Keyspace(space); row.Length != 7 || row.Unused <= size {
-			t.Errorf("%d unused keys of length %d", row.Unused, row.Length)
+			t.Errorf("%d unused keys of length %d, want more than %d of length 7", row.Unused, row.Length, size)
 		}
 	})
 }
@@ -54,15 +50,13 @@ func TestATakenKeyGetsALinkAfterItsBufferWasReplaced(t *testing.T) {
 			PermutationKey: make([]byte, keyspace.CipherKeySize),
 		}}}})
 		grants, err := n.Take(t.Context(), space, 1)
-		if err := errors.Join(err, n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}), n.release()); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err, n.Generate(t.Context(), Demand{Keyspace: space, Count: size + 1}), n.release())
 		n.end()
 		n.lead(1)
 		key := split(grants)[0]
 		held, _, knownTo, err := n.Holds(space, key)
 		if held || err != nil {
-			t.Fatalf("held: %t, %v", held, err)
+			t.Fatalf("the taken key is held: %t, %v; want it handed out", held, err)
 		}
 		c.Must(&pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{
 			Keyspace:   space,

@@ -13,12 +13,15 @@ import (
 // one of the keys and is now empty.
 func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, propose func(term uint64)) error {
 	space = SpaceName(space)
-	if is.cfg.Machine.IsRedeemable(space) { // it has no buffer
+
+	// A redeemable key space has no buffer.
+	if is.cfg.Machine.IsRedeemable(space) {
 		term, err := is.cfg.Leadership.Leading()
-		if err == nil {
-			propose(term)
+		if err != nil {
+			return err
 		}
-		return err
+		propose(term)
+		return nil
 	}
 
 	b, term, err := is.lockBuffer(ctx, space)
@@ -32,13 +35,14 @@ func (is *Issuer) WithoutKeys(ctx context.Context, space string, keys []string, 
 			return err
 		}
 	}
+
 	propose(term)
 	return nil
 }
 
 // lockBuffer returns the open buffer of a key space with its Leasing lock held, and its term.
-func (is *Issuer) lockBuffer(ctx context.Context, space string) (_ *keybuf.Buffer, term uint64, _ error) {
-	b, err := is.bufferOf(space)
+func (is *Issuer) lockBuffer(ctx context.Context, space string) (b *keybuf.Buffer, term uint64, err error) {
+	b, err = is.bufferOf(space)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -46,7 +50,7 @@ func (is *Issuer) lockBuffer(ctx context.Context, space string) (_ *keybuf.Buffe
 		return nil, 0, failure.ErrBusy
 	}
 
-	// The leader may have begun again during the wait, with another buffer.
+	// The leader may have restarted its work during the wait, with another buffer.
 	term, err = is.cfg.Leadership.Leading()
 	if err != nil || is.cfg.Leadership.Paused() || is.buffersOf(term)[space] != b {
 		b.Leasing.Unlock()
@@ -58,11 +62,12 @@ func (is *Issuer) lockBuffer(ctx context.Context, space string) (_ *keybuf.Buffe
 // holdsAny reports whether the buffer may still hand out one of the keys.
 func (is *Issuer) holdsAny(b *keybuf.Buffer, space string, keys []string) bool {
 	for _, text := range keys {
-		_, length, pos, ok, _ := is.cfg.Machine.Locate(space, is.cfg.Machine.RespellKey(space, text))
+		key := is.cfg.Machine.RespellKey(space, text)
+		_, lengthID, pos, ok, _ := is.cfg.Machine.Locate(space, key)
 		if !ok {
 			continue
 		}
-		if held, _, _ := b.Holds(length, pos); held {
+		if held, _, _ := b.Holds(lengthID, pos); held {
 			return true
 		}
 	}
@@ -76,11 +81,14 @@ func (is *Issuer) giveBack(ctx context.Context, space string, b *keybuf.Buffer) 
 		return nil
 	}
 
-	release := &pb.Release{Keyspace: space, Grants: grants}
-	_, err := is.proposeInTerm(ctx, &pb.Command{Op: &pb.Command_Release{Release: release}}).Get()
-	b.EndSurrender(err != nil && !failure.MaybeDone(err))
-	if failure.MaybeDone(err) { // the caller's own command is not in the log
-		return noKeys(ctx)
+	cmd := releaseCommand(&pb.Release{Keyspace: space, Grants: grants})
+	_, err := is.proposeInTerm(ctx, cmd).Get()
+
+	// The buffer takes the keys back only if the release has certainly failed.
+	outcomeUnknown := failure.MaybeDone(err)
+	b.EndSurrender(err != nil && !outcomeUnknown)
+	if outcomeUnknown {
+		return noKeysError(ctx)
 	}
 	return err
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Config is what an Issuer needs of its node.
@@ -33,20 +32,21 @@ type Config struct {
 	Commands   uint32                           // the newest version of the command set that the node knows
 
 	// See cluster.Config for these settings.
-	BufferMin, BufferMax int
-	Reserved             []string
-	NoJumps              bool
-	Issued               func(space string, g *pb.Grant)
+	BufferMin int
+	BufferMax int
+	Reserved  []string
+	NoJumps   bool
+	Issued    func(space string, g *pb.Grant)
 }
 
 // Issuer issues keys while its node leads. It is safe for concurrent use.
 type Issuer struct {
 	cfg Config
 
-	jump      atomic.Uint64                  // see DrawJump
-	seal      atomic.Uint32                  // see breakSeal
-	borrowers atomic.Int64                   // see Enter
-	cached    atomic.Pointer[keybuf.Encoder] // see encoder
+	jump          atomic.Uint64                  // the random number that this term's leases carry; see DrawJump
+	seal          atomic.Uint32                  // sealBroken, sealIntact or sealBreaking
+	borrowers     atomic.Int64                   // the number of callers between Enter and Leave
+	cachedEncoder atomic.Pointer[keybuf.Encoder] // the encoder that was used last
 
 	mu      sync.Mutex
 	buffers map[string]*keybuf.Buffer // by key space; kept for later terms, but closed
@@ -57,39 +57,60 @@ type Issuer struct {
 type termBuffers struct {
 	ctx     context.Context // ends with the term
 	term    uint64
-	fillers *sync.WaitGroup
-	buffers map[string]*keybuf.Buffer
+	fillers *sync.WaitGroup           // counts those goroutines
+	buffers map[string]*keybuf.Buffer // by key space
 }
 
 // New returns an issuer that is closed.
-func New(cfg Config) *Issuer { return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}} }
+func New(cfg Config) *Issuer {
+	return &Issuer{cfg: cfg, buffers: map[string]*keybuf.Buffer{}}
+}
 
 // Open begins a term, after its barrier. It opens the buffer of the default key space. There
 // may be a thousand other key spaces, so their buffers open at their first request. The
 // goroutines that fill the buffers stop with ctx.
 func (is *Issuer) Open(ctx context.Context, term uint64, fillers *sync.WaitGroup) {
 	is.startSeal()
+
 	is.mu.Lock()
-	maps.DeleteFunc(is.buffers, func(space string, _ *keybuf.Buffer) bool { // a restore may have removed key spaces
+	is.dropUnknownBuffers()
+	is.open = &termBuffers{
+		ctx:     ctx,
+		term:    term,
+		fillers: fillers,
+		buffers: map[string]*keybuf.Buffer{},
+	}
+	is.mu.Unlock()
+
+	is.Prefill()
+}
+
+// dropUnknownBuffers forgets the buffers of key spaces that a restore has removed. The caller
+// holds the lock.
+func (is *Issuer) dropUnknownBuffers() {
+	maps.DeleteFunc(is.buffers, func(space string, _ *keybuf.Buffer) bool {
 		_, _, err := is.cfg.Machine.Space(space)
 		return err != nil
 	})
-	is.open = &termBuffers{ctx, term, fillers, map[string]*keybuf.Buffer{}}
-	is.mu.Unlock()
-	is.Prefill()
 }
 
 // Prefill opens the default buffer before anybody asks for a key, unless a new cluster cannot
 // seal leases yet. Call it again once the cluster has raised its version.
 func (is *Issuer) Prefill() {
-	if is.cfg.Stopping() { // the other nodes may be stopping too, and then nobody takes the keys back
+	// The other nodes may be stopping too, and then nobody would take the keys back.
+	if is.cfg.Stopping() {
 		return
 	}
+
 	is.mu.Lock()
 	defer is.mu.Unlock()
-	waits := is.isSealed("") && is.cfg.Machine.Version() < min(cmdset.SealedLeases, is.cfg.Commands)
-	if open := is.open; !waits && open != nil && open.buffers[fsm.DefaultKeyspace] == nil {
-		is.openBuffer(fsm.DefaultKeyspace) // if this fails, the first request tries again
+
+	if is.cannotSealYet() || is.open == nil {
+		return
+	}
+	if is.open.buffers[fsm.DefaultKeyspace] == nil {
+		// If this fails, the first request tries again.
+		is.openBuffer(fsm.DefaultKeyspace)
 	}
 }
 
@@ -98,6 +119,7 @@ func (is *Issuer) Prefill() {
 func (is *Issuer) Close() {
 	is.mu.Lock()
 	defer is.mu.Unlock()
+
 	for _, b := range is.buffers {
 		b.Close()
 	}
@@ -114,24 +136,49 @@ func (is *Issuer) Buffers() map[string]*keybuf.Buffer {
 // SpaceName returns the name of a key space that a command refers to: "" is the default one.
 func SpaceName(space string) string { return cmp.Or(space, fsm.DefaultKeyspace) }
 
-// openBuffer opens the buffer of a key space. The caller holds the lock.
+// bufferOf returns the leader's buffer of a key space, and opens it if necessary.
+func (is *Issuer) bufferOf(space string) (*keybuf.Buffer, error) {
+	if _, err := is.cfg.Leadership.Leading(); err != nil {
+		return nil, err
+	}
+	space = SpaceName(space)
+
+	is.mu.Lock()
+	defer is.mu.Unlock()
+
+	if is.open != nil {
+		if b := is.open.buffers[space]; b != nil {
+			return b, nil
+		}
+	}
+	return is.openBuffer(space)
+}
+
+// openBuffer opens the buffer of a key space, and starts the goroutine that fills it. The caller
+// holds the lock.
 func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	open := is.open
 	if open == nil || open.ctx.Err() != nil || is.cfg.Leadership.Paused() {
 		return nil, failure.ErrNotLeader
 	}
-	if is.cfg.Machine.IsRedeemable(space) { // the log would refuse its leases
+
+	// The log would refuse the leases of such a buffer.
+	if is.cfg.Machine.IsRedeemable(space) {
 		return nil, fmt.Errorf("%w: %q is redeemable, so it has no buffer", failure.ErrRefused, space)
 	}
 
-	keys, err := is.lastEncoder(space)
+	encoder, err := is.newestEncoder(space)
 	if err != nil {
 		return nil, err
 	}
 
+	// The buffer of an earlier term is reused, unless the key space has grown since, or a restore
+	// has replaced it.
 	b := is.buffers[space]
-	if b == nil || b.Encoder.Perm != keys.Perm { // the key space has grown, or a restore has replaced it
-		b = is.bufferFor(space, keys).Inherit(b)
+	if b == nil || b.Encoder.Perm != encoder.Perm {
+		old := b
+		b = is.newBuffer(space, encoder)
+		b.Inherit(old)
 		is.buffers[space] = b
 	}
 
@@ -139,31 +186,6 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	open.buffers[space] = b
 	open.fillers.Go(func() { is.fill(open.ctx, open.term, space, b) })
 	return b, nil
-}
-
-func (is *Issuer) bufferFor(space string, keys keybuf.Encoder) *keybuf.Buffer {
-	if space == fsm.DefaultKeyspace {
-		return keybuf.New(keys, 0, is.cfg.BufferMin, is.cfg.BufferMax)
-	}
-	share := max(is.cfg.BufferMax/is.cfg.Machine.CountKeyspaces(), spaceBufferMinShare)
-	return keybuf.New(keys, spaceBufferInitial, 0, min(share, spaceBufferMax, is.cfg.BufferMax))
-}
-
-// bufferOf returns the leader's buffer of a key space, and opens it if necessary. "" is the
-// default key space.
-func (is *Issuer) bufferOf(space string) (*keybuf.Buffer, error) {
-	if _, err := is.cfg.Leadership.Leading(); err != nil {
-		return nil, err
-	}
-	space = SpaceName(space)
-	is.mu.Lock()
-	defer is.mu.Unlock()
-	if is.open != nil {
-		if b := is.open.buffers[space]; b != nil {
-			return b, nil
-		}
-	}
-	return is.openBuffer(space)
 }
 
 // Buffer sizes of all key spaces but the default one. A buffer starts at spaceBufferInitial
@@ -175,12 +197,25 @@ const (
 	spaceBufferMinShare = 1000
 )
 
-// buffersOf returns the buffers of the term by key space, or nil if the term is over.
+// newBuffer returns a closed buffer of the size that the key space gets.
+func (is *Issuer) newBuffer(space string, encoder keybuf.Encoder) *keybuf.Buffer {
+	if space == fsm.DefaultKeyspace {
+		return keybuf.New(encoder, 0, is.cfg.BufferMin, is.cfg.BufferMax)
+	}
+
+	share := max(is.cfg.BufferMax/is.cfg.Machine.CountKeyspaces(), spaceBufferMinShare)
+	maxKeys := min(share, spaceBufferMax, is.cfg.BufferMax)
+	return keybuf.New(encoder, spaceBufferInitial, 0, maxKeys)
+}
+
+// buffersOf returns the buffers of the term by key space, or nil if the term is over. The map is
+// a copy, because callers wait for the log without holding the lock.
 func (is *Issuer) buffersOf(term uint64) map[string]*keybuf.Buffer {
 	is.mu.Lock()
 	defer is.mu.Unlock()
+
 	if is.open == nil || is.open.term != term {
 		return nil
 	}
-	return maps.Clone(is.open.buffers) // callers wait for the log without holding the lock
+	return maps.Clone(is.open.buffers)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Reason 1.
@@ -52,14 +53,14 @@ func TestABufferIsEmptyWhenATermBegins(t *testing.T) {
 		n.take(1)
 		n.end()
 		if left := n.stats().Available; left != 0 {
-			t.Errorf("%d keys are left after the term", left)
+			t.Errorf("%d keys are left after the term, want none", left)
 		}
 		n.wantNoKeys(1, failure.ErrNotLeader)
 		proceed := c.hold(isLease)
 		n.lead(2)
 		n.wantNoKeys(1, failure.ErrBusy)
 		if commands := n.Leftovers(); len(commands) > 0 {
-			t.Errorf("leftovers of an earlier term: %v", commands)
+			t.Errorf("leftovers of an earlier term: got %v, want none", commands)
 		}
 		proceed()
 		n.takeMany()
@@ -90,9 +91,7 @@ func TestKeysLeaveTheBufferBeforeTheyAreReleased(t *testing.T) {
 		synctest.Wait()
 		n.wantNoKeys(1, failure.ErrNotLeader)
 		proceed()
-		if err := <-released; err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, <-released)
 		n.end()
 		next := c.leader(2)
 		if row := c.row(); row.Used != 3+bufferKeys || row.Lost != 0 {
@@ -109,9 +108,7 @@ func TestLeftoversAreKeysThatNobodyHas(t *testing.T) {
 		n.take(3)
 		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
 		lent, err := n.Lend(t.Context(), loan, 2, MayWait)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		n.end()
 		loan.Repay(lent) // too late
 		for _, key := range split(lent) {
@@ -119,11 +116,11 @@ func TestLeftoversAreKeysThatNobodyHas(t *testing.T) {
 		}
 		commands := n.Leftovers()
 		if again := n.Leftovers(); len(commands) != 1 || len(again) != 0 {
-			t.Fatalf("leftovers: %v, and then %v", commands, again)
+			t.Fatalf("Leftovers = %v, and then %v; want one command, and then none", commands, again)
 		}
 		c.SetTerm(2)
 		if returned := c.Must(commands...).Count; returned != bufferKeys-5 {
-			t.Errorf("%d keys are returned", returned)
+			t.Errorf("%d keys are returned, want %d", returned, bufferKeys-5)
 		}
 		c.leader(2).takeMany()
 	})
@@ -135,19 +132,17 @@ func TestALentKeyIsHeldUntilItIsIssued(t *testing.T) {
 		n := c.leader(1)
 		loan := &keybuf.Loan{Keyspace: fsm.DefaultKeyspace}
 		lent, err := n.Lend(t.Context(), loan, 1, MayWait)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		key := split(lent)[0]
 		if other := n.take(1)[0]; other == key || !n.holds(key) {
-			t.Errorf("while %s is lent: %s is issued, held: %t", key, other, n.holds(key))
+			t.Errorf("while %s is lent: %s is issued, held: %t; want another key issued, and this one held", key, other, n.holds(key))
 		}
 		loan.Repay(lent)
 		if !n.holds(key) {
-			t.Error("it is not held after its return")
+			t.Errorf("%s is not held after its return, want it back in the buffer", key)
 		}
 		if next := n.take(1)[0]; next != key || n.holds(key) {
-			t.Errorf("after the return of %s: %s is issued, held: %t", key, next, n.holds(key))
+			t.Errorf("after the return of %s: %s is issued, held: %t; want it issued, and no longer held", key, next, n.holds(key))
 		}
 	})
 }
@@ -172,14 +167,12 @@ func TestKeysOfALeaseInDoubtAreLost(t *testing.T) {
 		c.Intercept(doubtOnce)
 		n.wantNoKeys(directKeys, failure.ErrNotLeader) // the caller may retry
 		lost = append(lost, n.keysOf(<-doubted)...)
-		if err := n.release(); err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, n.release())
 		n.end()
 		c.leader(2).takeMany()
 		for _, key := range lost {
 			if state, _ := c.Machine.Key("", key); c.issued[key] || state.Row == nil {
-				t.Errorf("%s: issued %t, %+v", key, c.issued[key], state)
+				t.Errorf("%s is issued: %t, with the state %+v; want it used, but never issued", key, c.issued[key], state)
 			}
 		}
 	})
@@ -198,10 +191,10 @@ func TestAFailedReleaseKeepsItsKeysOnlyIfThereIsNoDoubt(t *testing.T) {
 				return propose.FailAll(1, cause)
 			})
 			if err := n.release(); !errors.Is(err, cause) {
-				t.Errorf("%v, want %v", err, cause)
+				t.Errorf("Release = %v, want %v", err, cause)
 			}
 			if s := n.stats(); s.Available != kept {
-				t.Errorf("%v: %+v", cause, s)
+				t.Errorf("after %v: the buffer has %d keys, want %d", cause, s.Available, kept)
 			}
 			c.Intercept(nil)
 			n.Resume(1)
@@ -221,15 +214,13 @@ func TestNothingIsLeasedBetweenReleaseAndTheNextTerm(t *testing.T) {
 		go func() { released <- n.release() }()
 		time.Sleep(time.Second)
 		proceed()
-		if err := <-released; err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, <-released)
 		n.Resume(1) // late, from an earlier term
 		n.wantNoKeys(1, failure.ErrNotLeader)
 		n.wantNoKeys(directKeys, failure.ErrNotLeader)
 		time.Sleep(3 * time.Second)
 		if used, entered := c.row().Used, n.Enter(); used != 1+bufferKeys/2 || entered {
-			t.Errorf("in the pause: %d keys are used, a caller may enter: %t", used, entered)
+			t.Errorf("in the pause: %d keys are used, a caller may enter: %t; want %d, and nobody to enter", used, entered, 1+bufferKeys/2)
 		}
 		n.end()
 		n.lead(2)
@@ -244,14 +235,14 @@ func TestReleaseWaitsForLoans(t *testing.T) {
 		entered := n.Enter()
 		lent, err := n.Lend(t.Context(), loan, 2, MayWait)
 		if !entered || err != nil {
-			t.Fatal(entered, err)
+			t.Fatalf("Enter = %t, and Lend returns %v; want to enter and get keys", entered, err)
 		}
 		time.AfterFunc(borrowersTimeout/2, func() {
 			loan.Repay(lent)
 			n.Leave()
 		})
 		if err := n.release(); err != nil || c.row().Used != 0 {
-			t.Errorf("%d keys are still used: %v", c.row().Used, err)
+			t.Errorf("Release = %v, and %d keys are still used; want no error and no keys", err, c.row().Used)
 		}
 	})
 }
@@ -264,7 +255,7 @@ func TestTheLeaseOfACallerWhoGaveUpIsReleased(t *testing.T) {
 		before := c.Machine.Applied()
 		proceed()
 		if used := c.row().Used; used != bufferKeys || c.Machine.Applied() < before+2 {
-			t.Errorf("%d keys are used after %d entries", used, c.Machine.Applied()-before)
+			t.Errorf("%d keys are used after %d entries, want %d after a lease and a release", used, c.Machine.Applied()-before, bufferKeys)
 		}
 	})
 }
@@ -289,11 +280,11 @@ func TestTheSealIsBrokenBeforeTheFirstKey(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		n := c.leader(1)
 		if _, ok := n.TakeBuffered("", 1); ok || c.row().Seal != pb.Keyspace_SEALED {
-			t.Errorf("with a full buffer: %v, a key at once: %t", c.row().Seal, ok)
+			t.Errorf("with a full buffer: the seal is %v, a key at once: %t; want SEALED and no key", c.row().Seal, ok)
 		}
 		n.take(1)
 		if _, ok := n.TakeBuffered("", 1); !ok || fsm.MaySeal(c.row()) {
-			t.Errorf("after the first key: %v, a key at once: %t", c.row().Seal, ok)
+			t.Errorf("after the first key: the seal is %v, a key at once: %t; want a broken seal and a key", c.row().Seal, ok)
 		}
 	})
 }
@@ -313,7 +304,7 @@ func TestOnlyAPlannedSuccessorKeepsTheJump(t *testing.T) {
 		}{{3, true, true}, {3, false, false}, {4, true, false}} {
 			n.DrawJump(next.term, next.handedOver)
 			if n.Jump() == 0 || (n.Jump() == first) != next.same {
-				t.Errorf("%+v: %x after %x", next, n.Jump(), first)
+				t.Errorf("%+v: the jump is %x after %x; want one that is not 0, and the same: %t", next, n.Jump(), first, next.same)
 			}
 		}
 	})

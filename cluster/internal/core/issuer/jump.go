@@ -20,23 +20,38 @@ func (is *Issuer) DrawJump(term uint64, handedOver bool) {
 	is.jump.Store(is.nextJump(term, handedOver))
 }
 
+// nextJump returns the number that DrawJump sets. 0 means no jump.
 func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
-	if is.cfg.Machine.ClusterID() == "" || is.cfg.NoJumps {
+	isNewCluster := is.cfg.Machine.ClusterID() == ""
+	if isNewCluster || is.cfg.NoJumps {
 		return 0
 	}
-	if row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace); handedOver &&
-		err == nil &&
-		row.JumpTerm == term-1 &&
-		row.Jump != 0 {
-		return row.Jump
+
+	if handedOver {
+		if jump := is.jumpOfTerm(term - 1); jump != 0 {
+			return jump
+		}
 	}
+
 	var random [8]byte
 	rand.Read(random[:])
 	return max(binary.BigEndian.Uint64(random[:]), 1)
 }
 
+// jumpOfTerm returns the number that the leader of a term has used, or 0 if the default key space
+// does not show it.
+func (is *Issuer) jumpOfTerm(term uint64) uint64 {
+	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
+	if err != nil || row.JumpTerm != term {
+		return 0
+	}
+	return row.Jump
+}
+
 // Jumps reports whether leases jump.
-func (is *Issuer) Jumps() bool { return !is.cfg.NoJumps && is.cfg.Machine.Version() >= cmdset.Jumps }
+func (is *Issuer) Jumps() bool {
+	return !is.cfg.NoJumps && is.cfg.Machine.Version() >= cmdset.Jumps
+}
 
 // Jump returns the value for Lease.Jump; 0 if leases do not jump.
 func (is *Issuer) Jump() uint64 {

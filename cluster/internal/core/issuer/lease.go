@@ -20,52 +20,40 @@ const fillRetry = 50 * time.Millisecond
 
 // fill keeps the buffer filled while this node leads in term.
 func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) {
-	tick := time.NewTicker(time.Second) // updates the target
+	// Even an idle buffer is looked at once a second, so that its target follows the demand.
+	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 
-	logged := "" // last logged reason for missing keys
+	lastWarning := ""
 	for {
-		for more := true; more; {
-			var err error
-			if more, err = is.refill(ctx, term, space, b); err == nil {
-				if more {
-					logged = ""
-				}
-				continue
-			}
-
+		proposed, err := is.refill(ctx, term, space, b)
+		if err != nil {
 			if ctx.Err() != nil {
 				return
 			}
-
-			why := err.Error()
-			if errors.Is(err, fsm.ErrKeyspaceExhausted) {
-				why = fsm.ErrKeyspaceExhausted.Error() // without the requested count
-			} else if errors.Is(err, failure.ErrDiskFull) || errors.Is(err, failure.ErrClock) {
-				b.FailWaits(err)
-			}
-
-			if full, _ := is.cfg.Disk.Fullness(); full != "" || errors.Is(err, failure.ErrDiskFull) {
-				await.Sleep(ctx, disk.RetryInterval) // the disk guard has logged this
-			} else if !is.cfg.Leadership.Paused() && why != logged {
-				logged = why
-				is.cfg.Log.Warn("no keys leased", "keyspace", space, "reason", err)
-			}
-			await.Sleep(ctx, fillRetry)
+			lastWarning = is.backOff(ctx, space, b, err, lastWarning)
+			continue
 		}
+		if proposed {
+			lastWarning = ""
+			continue
+		}
+
 		select {
-		case <-b.Low:
+		case <-b.RefillDue:
 		case <-tick.C:
-			b.ReportSoon() // if a recovery splits the cluster, only the log shows that this part issues keys
+			// If a recovery splits the cluster, only the log shows that this part issues keys.
+			b.ReportSoon()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// refill leases keys if the buffer needs some. more tells the caller to call it again. It
-// abandons a lease whose outcome is unknown, or that was applied in another term.
-func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (more bool, err error) {
+// refill leases keys if the buffer needs some, and reports to the log how many were handed out.
+// proposed is false if there was nothing to do. refill abandons a lease whose outcome is unknown,
+// or that was applied in another term.
+func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (proposed bool, err error) {
 	// A transfer waits for a lease in progress, so that it can return its keys too.
 	if err := b.Leasing.Lock(ctx); err != nil {
 		return false, err
@@ -73,29 +61,19 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	defer b.Leasing.Unlock()
 
 	if is.cfg.Leadership.Paused() {
-		return true, failure.ErrNotLeader
+		return false, failure.ErrNotLeader
 	}
 
 	count, handedOut := b.NextRefill(time.Now())
 	var result *pb.Result
 	switch {
 	case count > 0:
-		supply := is.supply(space) // before the lease, so that a change during it is noticed
-		result, err = is.leaseKeys(ctx, b, &pb.Lease{
-			Keyspace:  space,
-			Count:     is.leasable(space, uint64(count)),
-			HandedOut: handedOut,
-			Sealed:    is.sealsLease(space),
-		}, false)
-		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
-			b.Exhaust(err, supply, time.Now())
-		}
+		result, err = is.leaseForBuffer(ctx, space, b, uint64(count), handedOut)
 	case handedOut > 0:
-		result, err = is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, HandedOut: handedOut}}})
+		result, err = is.reportHandedOut(ctx, space, handedOut)
 	default:
 		return false, nil
 	}
-
 	if err != nil {
 		if !errors.Is(err, fsm.ErrOutcomeUnknown) {
 			b.Unreport(handedOut)
@@ -109,22 +87,80 @@ func (is *Issuer) refill(ctx context.Context, term uint64, space string, b *keyb
 	if count == 0 {
 		return true, nil
 	}
+	return true, is.addLease(term, space, b, result)
+}
 
-	keys, err := is.grantEncoder(space, result.Grants)
+// leaseForBuffer leases up to count keys, and reports the keys that were handed out with the same
+// entry. If the key space is exhausted, it tells the buffer.
+func (is *Issuer) leaseForBuffer(ctx context.Context, space string, b *keybuf.Buffer, count, handedOut uint64) (*pb.Result, error) {
+	// Read the supply before the lease, so that a change during it is noticed.
+	supply := is.supply(space)
+
+	op := &pb.Lease{
+		Keyspace:  space,
+		Count:     is.leasable(space, count),
+		HandedOut: handedOut,
+		Sealed:    is.sealsLease(space),
+	}
+	result, err := is.leaseKeys(ctx, b, op, acceptFewer)
+	if errors.Is(err, fsm.ErrKeyspaceExhausted) {
+		b.Exhaust(err, supply, time.Now())
+	}
+	return result, err
+}
+
+// reportHandedOut tells the log how many keys were handed out, with a release that returns none.
+func (is *Issuer) reportHandedOut(ctx context.Context, space string, handedOut uint64) (*pb.Result, error) {
+	report := &pb.Release{Keyspace: space, HandedOut: handedOut}
+	return is.cfg.Proposer.SubmitOwn(ctx, releaseCommand(report))
+}
+
+// addLease puts the keys of an applied lease into the buffer.
+func (is *Issuer) addLease(term uint64, space string, b *keybuf.Buffer, lease *pb.Result) error {
+	encoder, err := is.grantEncoder(space, lease.Grants)
 	if err != nil {
-		return true, err
+		return err
 	}
 
-	incoming := make([]keyspace.Run, len(result.Grants))
-	for i, g := range result.Grants {
-		incoming[i] = keyspace.Run{From: g.From, To: g.From + g.Count}
+	runs := make([]keyspace.Run, len(lease.Grants))
+	for i, g := range lease.Grants {
+		runs[i] = keyspace.Run{From: g.From, To: g.From + g.Count}
 	}
 
-	b.RecordLease(term, result.Index, keys.Space, incoming)
-	if len(incoming) > 0 && !b.Add(term, keys, result.Grants[0].Lease, incoming...) {
-		return true, failure.ErrNotLeader
+	b.RecordLease(term, lease.Index, encoder.Space, runs)
+	if len(runs) == 0 {
+		return nil
 	}
-	return true, nil
+	if !b.Add(term, encoder, lease.Grants[0].Lease, runs...) {
+		return failure.ErrNotLeader
+	}
+	return nil
+}
+
+// backOff waits after a failed refill. It logs the reason unless that is lastWarning, and returns
+// the reason that was logged last.
+func (is *Issuer) backOff(ctx context.Context, space string, b *keybuf.Buffer, err error, lastWarning string) string {
+	reason := err.Error()
+	switch {
+	case errors.Is(err, fsm.ErrKeyspaceExhausted):
+		// Leave out the requested count, which changes from one attempt to the next.
+		reason = fsm.ErrKeyspaceExhausted.Error()
+	case errors.Is(err, failure.ErrDiskFull), errors.Is(err, failure.ErrClock):
+		b.FailWaits(err)
+	}
+
+	fullDisk, _ := is.cfg.Disk.Fullness()
+	switch {
+	case fullDisk != "" || errors.Is(err, failure.ErrDiskFull):
+		// The disk guard has logged this already.
+		await.Sleep(ctx, disk.RetryInterval)
+	case !is.cfg.Leadership.Paused() && reason != lastWarning:
+		lastWarning = reason
+		is.cfg.Log.Warn("no keys leased", "keyspace", space, "reason", err)
+	}
+
+	await.Sleep(ctx, fillRetry)
+	return lastWarning
 }
 
 // supply returns the state of the key space on this node.
@@ -134,18 +170,17 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 		return keybuf.Supply{}
 	}
 
-	last := rows[len(rows)-1]
-	s := keybuf.Supply{
+	newest := rows[len(rows)-1]
+	supply := keybuf.Supply{
 		Version: is.cfg.Machine.Version(),
-		Length:  last.Length,
-		Grow:    last.GetGrow(),
-		OwnGrow: last.Grow != nil,
+		Length:  newest.Length,
+		Grow:    newest.GetGrow(),
+		OwnGrow: newest.Grow != nil,
 	}
-
 	for _, row := range rows {
-		s.Unused += row.Unused
+		supply.Unused += row.Unused
 	}
-	return s
+	return supply
 }
 
 // leasable returns count, or fewer if an older length of the key space still has keys: these are
@@ -153,9 +188,12 @@ func (is *Issuer) supply(space string) keybuf.Supply {
 func (is *Issuer) leasable(space string, count uint64) uint64 {
 	rows, err := is.cfg.Machine.Lengths(space)
 	if err != nil {
-		return count // the lease will return the error
+		// The lease will return the error.
+		return count
 	}
-	for _, row := range rows[:len(rows)-1] {
+
+	older := rows[:len(rows)-1]
+	for _, row := range older {
 		if row.Unused > 0 {
 			return min(count, row.Unused)
 		}
@@ -163,11 +201,21 @@ func (is *Issuer) leasable(space string, count uint64) uint64 {
 	return count
 }
 
-// leaseKeys proposes a lease. If there are too few keys, it generates some and tries again. At
-// the end of the key space, a lease for the buffer gets the remaining keys. A lease for one
-// caller must be whole, because the caller could not use a part, and its keys would be lost.
+// leaseMode says what a lease does at the end of a key space, when fewer keys are left than it
+// asks for.
+type leaseMode int
+
+const (
+	// acceptFewer takes the remaining keys. It is for a refill.
+	acceptFewer leaseMode = iota
+	// needAll takes none of them. It is for a direct lease, whose caller could not use a part, so
+	// those keys would be lost.
+	needAll
+)
+
+// leaseKeys proposes a lease. If there are too few unused keys, it generates some and tries again.
 // The caller holds the Leasing lock of b.
-func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, whole bool) (*pb.Result, error) {
+func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease, mode leaseMode) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
 		op.Jump = is.Jump()
@@ -176,14 +224,19 @@ func (is *Issuer) leaseKeys(ctx context.Context, b *keybuf.Buffer, op *pb.Lease,
 			return result, err
 		}
 
-		d := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
-		usable, err := is.generateFor(ctx, d, whole)
-		if short, ok := errors.AsType[*shortage](err); ok && whole {
-			usable, err = op.Count, is.useLastKeys(ctx, b, d, short)
+		demand := Demand{Keyspace: op.Keyspace, Count: op.Count, Unusable: result.Count}
+		usable, err := is.generateFor(ctx, demand, mode)
+
+		// The keys that a direct lease lacks may be in the buffer.
+		short, isShort := errors.AsType[*shortage](err)
+		if isShort && mode == needAll {
+			usable = op.Count
+			err = is.useLastKeys(ctx, b, demand, short)
 		}
 		if err != nil {
 			return nil, err
 		}
+
 		op.Count = min(op.Count, usable)
 	}
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-const _ = uint(fsm.MaxLate - keybuf.ChunkKeys) // a chunk fits into one command
+// This does not compile unless a chunk fits into one command, which lateReleases relies on.
+const _ = uint(fsm.MaxLate - keybuf.ChunkKeys)
 
 // Leftovers returns the commands that release what the buffers held when they closed. A deposed
 // leader that is still running sends them to the new leader. A second call returns none.
@@ -20,21 +21,29 @@ func (is *Issuer) Leftovers() (commands []*pb.Command) {
 	defer is.mu.Unlock()
 
 	for space, b := range is.buffers {
-		left := b.Leftover()
-		if left == nil || len(left.Grants) == 0 {
-			continue
+		leftover := b.Leftover()
+		if leftover != nil && len(leftover.Grants) > 0 {
+			commands = append(commands, lateReleases(space, leftover)...)
 		}
-
-		op, room := &pb.Release{Keyspace: space, Term: left.Term, HandedOut: left.HandedOut}, uint64(fsm.MaxLate)
-		for _, g := range left.Grants {
-			if g.Count > room {
-				commands = append(commands, &pb.Command{Op: &pb.Command_Release{Release: op}})
-				op, room = &pb.Release{Keyspace: space, Term: left.Term}, fsm.MaxLate
-			}
-			op.Grants, room = append(op.Grants, g), room-g.Count
-		}
-		commands = append(commands, &pb.Command{Op: &pb.Command_Release{Release: op}})
 	}
-
 	return commands
+}
+
+// lateReleases splits the leftover of one buffer into releases of at most fsm.MaxLate keys. The
+// first one also reports the keys that were handed out.
+func lateReleases(space string, leftover *pb.Release) []*pb.Command {
+	var commands []*pb.Command
+	op := &pb.Release{Keyspace: space, Term: leftover.Term, HandedOut: leftover.HandedOut}
+	room := uint64(fsm.MaxLate)
+
+	for _, g := range leftover.Grants {
+		if g.Count > room {
+			commands = append(commands, releaseCommand(op))
+			op = &pb.Release{Keyspace: space, Term: leftover.Term}
+			room = fsm.MaxLate
+		}
+		op.Grants = append(op.Grants, g)
+		room -= g.Count
+	}
+	return append(commands, releaseCommand(op))
 }

@@ -17,18 +17,26 @@ const lostDelay = time.Second
 // state machine does so at a key space's first lease or release in a term, and an idle key
 // space has neither. CountLost returns when all are counted, or when ctx ends.
 func (is *Issuer) CountLost(ctx context.Context) {
-	for done := false; !done && ctx.Err() == nil; {
+	for {
 		await.Sleep(ctx, lostDelay)
-		if ctx.Err() == nil && is.Enter() {
-			done = is.proposeEmptyReleases(ctx)
-			is.Leave()
+		if ctx.Err() != nil {
+			return
+		}
+		if !is.Enter() {
+			continue
+		}
+
+		allCounted := is.proposeEmptyReleases(ctx)
+		is.Leave()
+		if allCounted {
+			return
 		}
 	}
 }
 
 // proposeEmptyReleases proposes an empty release for each key space with keys in a buffer of an
-// earlier term. It reports whether there was none.
-func (is *Issuer) proposeEmptyReleases(ctx context.Context) (none bool) {
+// earlier term. It reports whether there was no such key space.
+func (is *Issuer) proposeEmptyReleases(ctx context.Context) (allCounted bool) {
 	term, err := is.cfg.Leadership.Leading()
 	if err != nil {
 		return false
@@ -37,11 +45,11 @@ func (is *Issuer) proposeEmptyReleases(ctx context.Context) (none bool) {
 	rows, err := is.cfg.Machine.Keyspaces()
 	var commands []*pb.Command
 	for _, row := range rows {
-		if row.Buffered > 0 && row.BufferTerm != term && len(commands) < propose.MaxEntryCommands {
-			commands = append(commands, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: row.Name}}})
+		hasOldBuffer := row.Buffered > 0 && row.BufferTerm != term
+		if hasOldBuffer && len(commands) < propose.MaxEntryCommands {
+			commands = append(commands, releaseCommand(&pb.Release{Keyspace: row.Name}))
 		}
 	}
-
 	if len(commands) == 0 {
 		return err == nil
 	}
@@ -49,6 +57,7 @@ func (is *Issuer) proposeEmptyReleases(ctx context.Context) (none bool) {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 
-	is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands)) // the next attempt sees in the rows what has failed
+	// The answers do not matter: the next attempt sees in the rows what has failed.
+	is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands))
 	return false
 }

@@ -117,7 +117,7 @@ func (n *node) take(count int) []string {
 	n.c.t.Helper()
 	keys, err := n.try(count)
 	if err != nil || len(keys) != count {
-		n.c.t.Fatalf("%d of %d keys: %v", len(keys), count, err)
+		n.c.t.Fatalf("got %d keys, %v; want %d", len(keys), err, count)
 	}
 	return keys
 }
@@ -142,9 +142,7 @@ func (n *node) stats() keybuf.Stats { return n.Buffers()[fsm.DefaultKeyspace].St
 func (n *node) holds(key string) bool {
 	n.c.t.Helper()
 	held, _, _, err := n.Holds("", key)
-	if err != nil {
-		n.c.t.Fatal(err)
-	}
+	check.NoError(n.c.t, err)
 	return held
 }
 
@@ -158,7 +156,7 @@ func (n *node) keysOf(grants []*pb.Grant) []string {
 	n.c.t.Helper()
 	encoded, err := n.Encode("", grants)
 	if err != nil || len(encoded) == 0 {
-		n.c.t.Fatalf("no keys in %v: %v", grants, err)
+		n.c.t.Fatalf("Encode(%v) returns no keys and %v, want keys", grants, err)
 	}
 	return split(encoded)
 }

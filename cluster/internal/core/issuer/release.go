@@ -20,7 +20,8 @@ import (
 // during a pause. Otherwise the caller must call Leave when it has repaid its loans. Release
 // waits for that.
 func (is *Issuer) Enter() bool {
-	is.borrowers.Add(1) // count first: either Release waits for this caller, or the caller sees the pause
+	// Count first. Then either Release waits for this caller, or the caller sees the pause.
+	is.borrowers.Add(1)
 	if is.cfg.Leadership.Paused() {
 		is.Leave()
 		return false
@@ -40,8 +41,10 @@ func (is *Issuer) awaitBorrowers(ctx context.Context, term uint64) {
 	for _, b := range is.buffersOf(term) {
 		b.StopWaits()
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, borrowersTimeout)
 	defer cancel()
+
 	for is.borrowers.Load() > 0 && ctx.Err() == nil {
 		await.Sleep(ctx, time.Millisecond)
 	}
@@ -68,103 +71,148 @@ func (is *Issuer) Release(ctx context.Context, term uint64, stopping bool) error
 		return failure.ErrNotLeader
 	}
 
+	locked, failed := lockBuffers(ctx, buffers, stopping)
+	defer unlockBuffers(locked)
+	if failed != nil && !stopping {
+		return failed
+	}
+
+	releases := drainBuffers(locked)
+	for len(releases) > 0 {
+		count, bytes := fitIntoEntry(releases)
+		failed = errors.Join(failed, is.proposeReleases(ctx, releases[:count], bytes))
+		releases = releases[count:]
+	}
+	return failed
+}
+
+// lockBuffers takes the Leasing locks, and so waits for the leases in progress. It returns the
+// buffers that it has locked, even with an error. At a lease that takes too long it gives up,
+// unless the node is stopping: then it locks as many of the others as it can.
+func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, stopping bool) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout
 	if stopping {
 		timeout = stoppingTimeout
 	}
-
-	lockCtx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	var failed error
+	locked = make(map[string]*keybuf.Buffer, len(buffers))
 	for space, b := range buffers {
-		if b.Leasing.Lock(lockCtx) == nil {
-			defer b.Leasing.Unlock()
+		if b.Leasing.Lock(ctx) == nil {
+			locked[space] = b
 			continue
 		}
-		failed = stillLeasing(space)
+
+		err = stillLeasingError(space)
 		if !stopping {
-			return failed
+			break
 		}
-		delete(buffers, space)
 	}
+	return locked, err
+}
 
-	var releases []release
+func unlockBuffers(locked map[string]*keybuf.Buffer) {
+	for _, b := range locked {
+		b.Leasing.Unlock()
+	}
+}
+
+// bufferRelease is the command that returns the keys of a drained buffer.
+type bufferRelease struct {
+	buffer  *keybuf.Buffer
+	command *pb.Command
+}
+
+// drainBuffers empties the buffers, and returns a release for each that has keys to return or to
+// report.
+func drainBuffers(buffers map[string]*keybuf.Buffer) []bufferRelease {
+	var releases []bufferRelease
 	for space, b := range buffers {
-		left, handedOut := b.Drain()
-		if len(left) == 0 && handedOut == 0 {
+		grants, handedOut := b.Drain()
+		if len(grants) == 0 && handedOut == 0 {
 			continue
 		}
-		releases = append(releases, release{b, &pb.Command{Op: &pb.Command_Release{
-			Release: &pb.Release{Keyspace: space, Grants: left, HandedOut: handedOut}}}})
-	}
 
-	for len(releases) > 0 {
-		count, bytes := 0, 0
-		for count < min(len(releases), propose.MaxEntryCommands) && (count == 0 || bytes < propose.MaxEntryBytes) {
-			bytes += proto.Size(releases[count].command)
-			count++
+		cmd := releaseCommand(&pb.Release{Keyspace: space, Grants: grants, HandedOut: handedOut})
+		releases = append(releases, bufferRelease{buffer: b, command: cmd})
+	}
+	return releases
+}
+
+// fitIntoEntry returns how many of the first releases go into one log entry, and their size. That
+// is at least one.
+func fitIntoEntry(releases []bufferRelease) (count, bytes int) {
+	for _, release := range releases {
+		bytes += proto.Size(release.command)
+		count++
+		if count >= propose.MaxEntryCommands || bytes >= propose.MaxEntryBytes {
+			break
 		}
-		failed = errors.Join(failed, is.release(ctx, releases[:count], bytes))
-		releases = releases[count:]
+	}
+	return count, bytes
+}
+
+// proposeReleases proposes the releases in one log entry. A buffer whose release was certainly not
+// proposed gets its keys back.
+func (is *Issuer) proposeReleases(ctx context.Context, releases []bufferRelease, bytes int) error {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+
+	commands := make([]*pb.Command, len(releases))
+	for i, release := range releases {
+		commands[i] = release.command
 	}
 
+	var returned uint64
+	var failed error
+	for i, answer := range is.cfg.Proposer.Submit(ctx, commands, bytes) {
+		err := answer.Err
+		if err == nil {
+			returned += answer.Result.Count
+			err = fsm.ResultError(answer.Result)
+		}
+		if err == nil {
+			continue
+		}
+
+		notProposed := answer.Result == nil && !errors.Is(err, fsm.ErrOutcomeUnknown)
+		if notProposed {
+			releases[i].buffer.Undrain()
+		}
+
+		// All releases usually fail for the same reason, so one error is enough.
+		failed = err
+	}
+
+	is.cfg.Log.Info("buffered keys returned", "keyspaces", len(releases), "count", returned)
 	return failed
+}
+
+// releaseCommand wraps a release in a command.
+func releaseCommand(op *pb.Release) *pb.Command {
+	return &pb.Command{Op: &pb.Command_Release{Release: op}}
 }
 
 // Quiesce waits until no key is on its way into or out of a buffer, so that Leftovers will have
 // all that were not issued. The caller has paused the leader.
 func (is *Issuer) Quiesce(ctx context.Context, term uint64) error {
 	is.awaitBorrowers(ctx, term)
+
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
+
 	for space, b := range is.buffersOf(term) {
 		if b.Leasing.Lock(ctx) != nil {
-			return stillLeasing(space)
+			return stillLeasingError(space)
 		}
 		b.Leasing.Unlock()
 	}
 	return nil
 }
 
-func stillLeasing(space string) error {
+func stillLeasingError(space string) error {
 	return fmt.Errorf("%w: keys of key space %q are still being leased", failure.ErrBusy, space)
-}
-
-// release is what one buffer returns.
-type release struct {
-	buffer  *keybuf.Buffer
-	command *pb.Command
-}
-
-// release proposes the releases in one log entry.
-func (is *Issuer) release(ctx context.Context, releases []release, bytes int) error {
-	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
-	defer cancel()
-
-	commands := make([]*pb.Command, len(releases))
-	for i, r := range releases {
-		commands[i] = r.command
-	}
-
-	var returned uint64
-	var failed error
-	for i, a := range is.cfg.Proposer.Submit(ctx, commands, bytes) {
-		if a.Err == nil {
-			returned += a.Result.Count
-			a.Err = fsm.ResultError(a.Result)
-		}
-		if a.Err == nil {
-			continue
-		}
-		if a.Result == nil && !errors.Is(a.Err, fsm.ErrOutcomeUnknown) { // it was certainly not proposed
-			releases[i].buffer.Undrain()
-		}
-		failed = a.Err // usually the same error for all releases
-	}
-
-	is.cfg.Log.Info("buffered keys returned", "keyspaces", len(releases), "count", returned)
-	return failed
 }
 
 // Resume reopens the buffers after Release and ends the pause, if the node still leads in the
@@ -172,9 +220,12 @@ func (is *Issuer) release(ctx context.Context, releases []release, bytes int) er
 func (is *Issuer) Resume(term uint64) {
 	is.mu.Lock()
 	defer is.mu.Unlock()
-	if open := is.open; open == nil || open.term != term || !is.cfg.Leadership.IsElected(term) {
-		return // the term is ending; a new one begins by itself
+
+	// If the term is ending, a new one begins by itself.
+	if is.open == nil || is.open.term != term || !is.cfg.Leadership.IsElected(term) {
+		return
 	}
+
 	for _, b := range is.open.buffers {
 		b.Reopen(term, time.Now())
 	}

@@ -9,22 +9,25 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Only a cluster that has never issued a key can adopt another one's backup. After a crash,
-// nobody knows which keys of a buffer were issued. So the leaders of a new cluster fill the
-// default buffer with sealed leases, and break the seal in the log before they hand out the
-// first key.
+// A seal is the log's proof that a new cluster has never issued a key, although its leaders have
+// leased some. Only such a cluster can adopt another one's backup.
+//
+// After a crash, nobody knows which keys of a buffer were issued. So the leaders of a new cluster
+// mark the leases of the default buffer as sealed, and break the seal in the log before they hand
+// out the first key.
 
 // The states of Issuer.seal.
 const (
-	sealBroken uint32 = iota
-	sealIntact
-	sealBreaking // new leases are not sealed, but earlier ones may be
+	sealBroken   uint32 = iota // keys may be handed out
+	sealIntact                 // new leases are sealed
+	sealBreaking               // new leases are not sealed, but earlier ones may be
 )
 
 // startSeal sets the state for a new term.
 func (is *Issuer) startSeal() {
 	state := sealBroken
-	if row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace); err == nil && fsm.MaySeal(row) {
+	row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace)
+	if err == nil && fsm.MaySeal(row) {
 		state = sealIntact
 	}
 	is.seal.Store(state)
@@ -33,7 +36,16 @@ func (is *Issuer) startSeal() {
 // sealsLease returns the value for Lease.Sealed. It must read the version before the seal,
 // because breakSeal changes the seal before it reads the version.
 func (is *Issuer) sealsLease(space string) bool {
-	return is.cfg.Machine.Version() >= cmdset.SealedLeases && is.isSealed(space) && is.seal.Load() == sealIntact
+	return is.cfg.Machine.Version() >= cmdset.SealedLeases &&
+		is.isSealed(space) &&
+		is.seal.Load() == sealIntact
+}
+
+// cannotSealYet reports whether leases should be sealed, but the cluster has yet to reach a
+// version that allows it.
+func (is *Issuer) cannotSealYet() bool {
+	wanted := min(cmdset.SealedLeases, is.cfg.Commands)
+	return is.isSealed(fsm.DefaultKeyspace) && is.cfg.Machine.Version() < wanted
 }
 
 // isSealed reports whether breakSeal must be called before keys of the space are handed out.
@@ -45,15 +57,18 @@ func (is *Issuer) isSealed(space string) bool {
 // cluster, so even a request with NoWait waits for it.
 func (is *Issuer) breakSeal(ctx context.Context) error {
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
-	if is.cfg.Machine.Version() >= cmdset.SealedLeases { // otherwise no lease was sealed, and none will be
-		_, err := is.cfg.Proposer.SubmitOwn(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
+
+	// At an older version, no lease was sealed, and none will be.
+	if is.cfg.Machine.Version() >= cmdset.SealedLeases {
+		_, err := is.cfg.Proposer.SubmitOwn(ctx, releaseCommand(&pb.Release{Unseal: true}))
 		if errors.Is(err, fsm.ErrOutcomeUnknown) {
-			return noKeys(ctx)
+			return noKeysError(ctx)
 		}
 		if err != nil {
 			return err
 		}
 	}
+
 	is.seal.CompareAndSwap(sealBreaking, sealBroken)
 	return nil
 }

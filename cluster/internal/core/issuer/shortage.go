@@ -12,8 +12,9 @@ import (
 
 // shortage is the fsm.ErrKeyspaceExhausted of a key space that has too few keys and cannot grow.
 type shortage struct {
-	left, asked uint64
-	noGrowth    error // why a key space that is set to grow cannot; otherwise nil
+	left     uint64 // the keys that the key space still has
+	asked    uint64 // the keys that the caller wants
+	noGrowth error  // why a key space that is set to grow cannot; otherwise nil
 }
 
 func (s *shortage) Error() string {
@@ -29,37 +30,49 @@ func (s *shortage) Unwrap() error { return fsm.ErrKeyspaceExhausted }
 // shortageOf returns the error for an exhausted key space, given the error of its growth.
 func shortageOf(err error, left, asked uint64) error {
 	switch {
-	case errors.Is(err, fsm.ErrKeyspaceExhausted): // the key space is not set to grow
+	case errors.Is(err, fsm.ErrKeyspaceExhausted):
+		// The key space is not set to grow.
 		return &shortage{left: left, asked: asked}
-	case errors.Is(err, fsm.ErrKeyspacesMeet), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
+	case preventsGrowth(err):
 		return &shortage{left: left, asked: asked, noGrowth: err}
 	}
 	return err
 }
 
-// forCaller restates the shortage of a refill for a caller who has asked the buffer for count keys.
-func forCaller(err error, b *keybuf.Buffer, count int) error {
+// preventsGrowth reports whether err says why a key space cannot have longer keys.
+func preventsGrowth(err error) bool {
+	return errors.Is(err, fsm.ErrKeyspacesMeet) ||
+		errors.Is(err, fsm.ErrInvalidKeyspace) ||
+		errors.Is(err, failure.ErrUpgrade)
+}
+
+// restateShortage replaces the numbers in the shortage of a refill by those of a caller who has
+// asked the buffer for count keys. It returns other errors, and nil, as they are.
+func restateShortage(err error, b *keybuf.Buffer, count int) error {
 	short, ok := errors.AsType[*shortage](err)
 	if !ok {
 		return err
 	}
-	return &shortage{left: uint64(b.Stats().Available), asked: uint64(count), noGrowth: short.noGrowth}
+
+	left := uint64(b.Stats().Available)
+	return &shortage{left: left, asked: uint64(count), noGrowth: short.noGrowth}
 }
 
 // useLastKeys ends the shortage of a lease for one caller, if the buffer has the missing keys:
 // it gives them back to the log. Otherwise it returns the shortage, with the buffer counted in.
 // The caller holds Leasing.
-func (is *Issuer) useLastKeys(ctx context.Context, b *keybuf.Buffer, d Demand, short *shortage) error {
-	row, err := is.cfg.Machine.Keyspace(d.Keyspace) // another caller may have emptied the buffer since
+func (is *Issuer) useLastKeys(ctx context.Context, b *keybuf.Buffer, demand Demand, short *shortage) error {
+	// Count again, because another caller may have emptied the buffer since.
+	row, err := is.cfg.Machine.Keyspace(demand.Keyspace)
 	if err != nil {
 		return err
 	}
 
-	left := d.usable(row) + uint64(b.Stats().Available)
-	if left < d.Count {
-		return &shortage{left: left, asked: d.Count, noGrowth: short.noGrowth}
+	left := demand.usable(row) + uint64(b.Stats().Available)
+	if left < demand.Count {
+		return &shortage{left: left, asked: demand.Count, noGrowth: short.noGrowth}
 	}
 
-	b.Rest()
-	return is.giveBack(ctx, SpaceName(d.Keyspace), b)
+	b.SuspendRefills()
+	return is.giveBack(ctx, SpaceName(demand.Keyspace), b)
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // WaitMode says what a request does if the leader has too few keys ready.
@@ -24,51 +23,67 @@ const (
 
 // Take takes keys for a client of this node, and waits if the buffer has too few.
 func (is *Issuer) Take(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
-	return is.take(ctx, space, count, nil, MayWait)
+	return is.take(ctx, space, count, toClient(), MayWait)
 }
 
 // TakeForPeer takes keys that another node has asked for.
 func (is *Issuer) TakeForPeer(ctx context.Context, space string, count int, wait WaitMode) ([]keybuf.Grant, error) {
-	return is.take(ctx, space, count, keybuf.ToPeer, wait)
+	return is.take(ctx, space, count, toPeer(), wait)
 }
 
-// TakeBuffered is the fast path of Take. It never waits.
+// TakeBuffered is the fast path of Take. It never waits: it reports false unless this node leads
+// and its buffer has the keys.
 func (is *Issuer) TakeBuffered(space string, count int) (grants []keybuf.Grant, ok bool) {
-	return is.takeBuffered(space, count, nil)
+	return is.takeBuffered(space, count, toClient())
 }
 
-// TakeBufferedForPeer is the fast path of TakeForPeer. It never waits.
+// TakeBufferedForPeer is the same fast path for TakeForPeer.
 func (is *Issuer) TakeBufferedForPeer(space string, count int) (grants []keybuf.Grant, ok bool) {
-	return is.takeBuffered(space, count, keybuf.ToPeer)
+	return is.takeBuffered(space, count, toPeer())
 }
 
-// takeBuffered takes keys if this node leads and its buffer has them.
-func (is *Issuer) takeBuffered(space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, ok bool) {
-	b, err := is.bufferOf(space)
-	if err != nil || is.isSealed(space) {
-		return nil, false
-	}
-	grants, err = popNoWait(b, count, l)
-	is.reportIssued(space, grants, l)
-	return grants, err == nil
-}
-
-// popNoWait returns ErrWouldWait if the buffer has too few keys.
-func popNoWait(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
-	if count > b.MaxTake() { // needs a lease of its own; see takeDirect
-		return nil, failure.ErrWouldWait
-	}
-	grants, more, err := b.Pop(nil, count, l)
-	if more != nil {
-		return nil, failure.ErrWouldWait
+// Lend takes keys for new links. The caller must repay the loan if it is Active. If the key
+// space has fewer keys left, Lend returns those together with the error.
+func (is *Issuer) Lend(ctx context.Context, loan *keybuf.Loan, count int, wait WaitMode) ([]keybuf.Grant, error) {
+	grants, err := is.take(ctx, loan.Keyspace, count, toLoan(loan), wait)
+	if count > 1 && errors.Is(err, fsm.ErrKeyspaceExhausted) {
+		grants = is.lendLastKeys(ctx, loan, count, wait)
 	}
 	return grants, err
 }
 
-// take takes keys from the buffer, and waits if it has too few. l is nil to hand them to a
-// client of this node, keybuf.ToPeer to hand them to another node, or a loan if unused keys
-// will be put back.
-func (is *Issuer) take(ctx context.Context, space string, count int, l *keybuf.Loan, wait WaitMode) (grants []keybuf.Grant, err error) {
+// lendLastKeys lends the remaining keys of a key space that has fewer than count.
+func (is *Issuer) lendLastKeys(ctx context.Context, loan *keybuf.Loan, count int, wait WaitMode) []keybuf.Grant {
+	b, err := is.bufferOf(loan.Keyspace)
+	if err != nil {
+		return nil
+	}
+
+	// A request this large has bypassed the buffer, which may not have leased the last keys yet.
+	// A smaller request makes it do so.
+	if count > b.MaxTake() {
+		grants, err := is.take(ctx, loan.Keyspace, b.MaxTake(), toLoan(loan), wait)
+		if err == nil {
+			return grants
+		}
+	}
+	return b.LendRemaining(loan, count)
+}
+
+// takeBuffered takes keys if this node leads and its buffer has them.
+func (is *Issuer) takeBuffered(space string, count int, to recipient) (grants []keybuf.Grant, ok bool) {
+	b, err := is.bufferOf(space)
+	if err != nil || is.isSealed(space) {
+		return nil, false
+	}
+
+	grants, err = popNoWait(b, count, to)
+	is.reportIssued(space, grants, to)
+	return grants, err == nil
+}
+
+// take takes keys from the buffer, or with a direct lease if they are too many for the buffer.
+func (is *Issuer) take(ctx context.Context, space string, count int, to recipient, wait WaitMode) ([]keybuf.Grant, error) {
 	b, err := is.bufferOf(space)
 	if err != nil {
 		return nil, err
@@ -79,84 +94,83 @@ func (is *Issuer) take(ctx context.Context, space string, count int, l *keybuf.L
 			return nil, err
 		}
 	}
-
 	if b.Exhausted() {
 		b.RetryExhausted(is.supply(space), time.Now())
 	}
 
+	var grants []keybuf.Grant
 	switch {
 	case wait == NoWait:
-		grants, err = popNoWait(b, count, l)
-		err = forCaller(err, b, count)
+		grants, err = popNoWait(b, count, to)
+		err = restateShortage(err, b, count)
 	case count <= b.MaxTake():
-		grants, err = b.Take(ctx, nil, count, l)
-		err = forCaller(err, b, count)
+		grants, err = popOrWait(ctx, b, count, to)
+		err = restateShortage(err, b, count)
 	default:
-		grants, err = is.takeDirect(ctx, b, space, count, l)
+		grants, err = is.takeDirect(ctx, b, space, count, to)
 	}
 
-	is.reportIssued(space, grants, l)
+	is.reportIssued(space, grants, to)
 	return grants, err
+}
+
+// popNoWait takes keys from the buffer, or returns ErrWouldWait if it has too few.
+func popNoWait(b *keybuf.Buffer, count int, to recipient) ([]keybuf.Grant, error) {
+	// So many keys need a direct lease, which waits for the log.
+	if count > b.MaxTake() {
+		return nil, failure.ErrWouldWait
+	}
+
+	grants, retry, err := to.pop(b, count)
+	if retry != nil {
+		return nil, failure.ErrWouldWait
+	}
+	return grants, err
+}
+
+// popOrWait takes keys from the buffer, and waits for a refill if it has too few.
+func popOrWait(ctx context.Context, b *keybuf.Buffer, count int, to recipient) ([]keybuf.Grant, error) {
+	return keybuf.Await(ctx, func() ([]keybuf.Grant, <-chan struct{}, error) {
+		return to.pop(b, count)
+	})
 }
 
 // reportIssued calls Config.Issued, unless the keys are only lent.
-func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, l *keybuf.Loan) {
-	if is.cfg.Issued == nil || l != nil && l != keybuf.ToPeer {
+func (is *Issuer) reportIssued(space string, grants []keybuf.Grant, to recipient) {
+	if is.cfg.Issued == nil || to.kind == kindLoan {
 		return
 	}
 	for _, g := range grants {
-		is.cfg.Issued(SpaceName(space), &pb.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count})
+		is.cfg.Issued(SpaceName(space), g.Positions())
 	}
 }
 
-// Lend takes keys for new links. The caller must repay the loan if it is Active. If the key
-// space has fewer keys left, Lend returns those together with the error.
-func (is *Issuer) Lend(ctx context.Context, l *keybuf.Loan, count int, wait WaitMode) ([]keybuf.Grant, error) {
-	grants, err := is.take(ctx, l.Keyspace, count, l, wait)
-	if count > 1 && errors.Is(err, fsm.ErrKeyspaceExhausted) {
-		grants = is.takeLast(ctx, l.Keyspace, count, l, wait)
-	}
-	return grants, err
-}
-
-// takeLast takes the remaining keys, at most count, of a key space that has fewer.
-func (is *Issuer) takeLast(ctx context.Context, space string, count int, l *keybuf.Loan, wait WaitMode) []keybuf.Grant {
-	b, err := is.bufferOf(space)
-	if err != nil {
-		return nil
-	}
-	if most := b.MaxTake(); count > most { // Take did not ask the buffer, which may not have leased them yet
-		if grants, err := is.take(ctx, space, most, l, wait); err == nil {
-			return grants
-		}
-	}
-	return b.PopUpTo(count, l)
-}
-
-// Holds reports whether a key in used_keys was never issued, so that no caller may bind it: it
-// is held in this leader's buffer, or blocked. knownTo is the log index of the buffer's latest
-// lease.
+// Holds reports whether a key in used_keys was never issued, so that no link may be created under
+// it: it is held in this leader's buffer, or blocked. knownTo is the log index of the buffer's
+// latest lease. An unknown key space or an invalid key is no error here, because the state machine
+// will refuse it.
 func (is *Issuer) Holds(space, key string) (held, blocked bool, knownTo uint64, err error) {
 	b, err := is.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
-		return false, false, 0, nil // the state machine will refuse it
+		return false, false, 0, nil
 	}
 	if err != nil {
 		return false, false, 0, err
 	}
 
-	perm, length, pos, ok, err := is.cfg.Machine.Locate(space, key)
+	perm, lengthID, pos, ok, err := is.cfg.Machine.Locate(space, key)
 	if err != nil || !ok {
-		return false, false, 0, nil // the state machine will refuse it
+		return false, false, 0, nil
 	}
 
-	held, knownTo, err = b.Holds(length, pos)
-	return held, is.encoder(space, length, perm).Blocks(pos), knownTo, err
+	held, knownTo, err = b.Holds(lengthID, pos)
+	blocked = is.encoder(space, lengthID, perm).Blocks(pos)
+	return held, blocked, knownTo, err
 }
 
-// noKeys returns the error for a caller who got no keys because the outcome of a log entry is
-// unknown.
-func noKeys(ctx context.Context) error {
+// noKeysError returns the error for a caller who got no keys because the outcome of one of the
+// leader's own log entries is unknown. The caller's request had no effect, so it may retry.
+func noKeysError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return failure.ErrBusy
 	}

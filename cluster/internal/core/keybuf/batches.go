@@ -18,7 +18,7 @@ func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 
 	for len(runs) > 0 && runs[0].From < end {
 		run := runs[0]
-		if n := len(batch); n > 0 && !isCloseAfter(batch[n-1], run) {
+		if len(batch) > 0 && !isCloseAfter(batch[len(batch)-1], run) {
 			break
 		}
 
@@ -33,6 +33,7 @@ func cutBatch(runs []keyspace.Run, size uint64) (batch, rest []keyspace.Run) {
 	return batch, runs
 }
 
+// isCloseAfter reports whether run follows before, with a gap that is no longer than before.
 func isCloseAfter(before, run keyspace.Run) bool {
 	return before.To <= run.From && run.From-before.To <= before.Len()
 }
@@ -47,8 +48,9 @@ func (e Encoder) encodeBatch(lease uint64, batch []keyspace.Run) iter.Seq[Grant]
 		for _, run := range batch {
 			from := (run.From - span.From) * length
 			to := from + run.Len()*length
+			whole := e.grant(lease, run, keys[from:to:to])
 
-			for g := range e.allowed(Grant{e.Space, lease, run.From, run.Len(), keys[from:to:to]}) {
+			for g := range e.withoutBlocked(whole) {
 				if !yield(g) {
 					return
 				}

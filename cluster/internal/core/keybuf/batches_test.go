@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestABufferGetsTheKeysOfItsRunsOnly(t *testing.T) {
@@ -30,14 +31,13 @@ func TestABufferGetsTheKeysOfItsRunsOnly(t *testing.T) {
 		}
 	}
 	got, err := popped(b, len(want))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 
 	slices.Sort(got)
 	slices.Sort(want)
-	if !slices.Equal(got, want) {
-		t.Error("the buffer has other keys than those of the runs")
+	check.Equal(t, len(got), len(want))
+	for i := range want {
+		check.Equal(t, got[i], want[i])
 	}
 	if more, err := popped(b, 1); err == nil {
 		t.Errorf("got %v too, want no more keys", more)

@@ -1,5 +1,3 @@
-// Package keybuf holds the leader's keys that are ready to be issued. The leader leases positions
-// of a key space through the log, and a Buffer encodes them and hands out the keys.
 package keybuf
 
 import (
@@ -38,42 +36,57 @@ type Buffer struct {
 	Encoder Encoder
 	// Leasing is held from the proposal of a lease until its keys are in the buffer.
 	Leasing ctxlock.Mutex
-	// Low is signaled when a refill may be due. Issuer.fill receives from it.
-	Low chan struct{}
+	// RefillDue is signaled when a refill may be due. The issuer receives from it.
+	RefillDue chan struct{}
 
-	min, max int // bounds of target
-	initial  int // target of an empty buffer when the first keys are requested
+	minTarget     int
+	maxTarget     int
+	initialTarget int // the least target once a caller has lacked keys
 
-	mu            sync.Mutex
-	term          uint64 // 0 if closed
+	mu   sync.Mutex // guards all fields below
+	term uint64     // the raft term in which the buffer is open; 0 if it is closed
+
+	// The keys that callers can take.
+	chunks    chunks
+	available int // the number of keys in chunks
+
+	// The keys that are on their way into or out of the buffer.
 	known         knownLease
-	incoming      []keyspace.Run // positions of a lease that are about to be added
-	incomingSpace uint32         // their key length, as in pb.Grant.Space
-	chunks        chunks
-	outgoing      chunks // see Surrender
-	drained       drained
-	left          *pb.Release        // content at the end of the term; see Leftover
-	lent          map[*Loan]struct{} // loans that may return keys
-	onLoan        int                // number of keys in those loans; the log counts them as buffered
-	available     int
-	unmet         int           // largest request that failed for lack of keys since keys last arrived
-	handedOut     uint64        // keys issued since the last report to the log
-	inTerm        termCount     // keys issued in the latest term
-	unconfirmed   uint64        // how many of handedOut may not have reached a client
-	reportDue     bool          // see ReportSoon
-	more          chan struct{} // closed when keys arrive or the buffer closes
-	target        int           // number of keys to hold
-	rate          float64       // keys taken per second, smoothed
-	hot           hotPermutation
-	taken         uint64    // keys taken since rate was updated
-	burst         uint64    // keys taken while the demand has stayed at or above hotRate
-	measuredAt    time.Time // when rate was updated
-	leases        uint64    // leases added by this process
-	total         uint64    // keys handed out by this process
-	refillErr     error     // why refills fail; nil if they succeed or are not needed
-	exhausted     exhausted // set if they fail because the key space has no keys left
-	paused        bool      // a transfer or restore is in progress: nobody may wait for keys
-	resting       bool      // see Rest
+	incoming      []keyspace.Run     // positions of a lease that are about to be added
+	incomingSpace uint32             // their key length, as in Grant.Space
+	loans         map[*Loan]struct{} // loans that may return keys
+	onLoan        int                // the number of their keys, which the log counts as buffered
+	surrendered   chunks             // see Surrender
+	drained       drained            // see Drain
+	leftover      *pb.Release        // see Leftover
+
+	// The callers that wait for keys.
+	wakeup       chan struct{} // closed and replaced when they should look again
+	unmetRequest int           // the largest request that has lacked keys since keys last arrived
+	waitsStopped bool          // see StopWaits
+
+	// What keeps refills from happening.
+	refillErr        error     // why they fail; nil if they succeed or are not needed
+	exhausted        exhausted // set if they fail because the key space has no keys left
+	refillsSuspended bool      // see SuspendRefills
+
+	// The demand, and what follows from it.
+	target     int
+	rate       float64   // keys handed out per second, smoothed
+	measuredAt time.Time // when rate was updated
+	taken      uint64    // keys handed out since then
+	burst      uint64    // keys handed out while the demand has stayed at or above hotRate
+	hot        hotPermutation
+
+	// The next report to the log.
+	handedOut   uint64 // keys handed out since the last report
+	unconfirmed uint64 // how many of them may not have reached a client
+	reportDue   bool   // see ReportSoon
+
+	// Statistics.
+	inTerm termCount // keys handed out in the latest term
+	leases uint64    // leases added by this process
+	total  uint64    // keys handed out by this process
 }
 
 // termCount is a number of keys that belongs to a term.
@@ -81,35 +94,40 @@ type termCount struct{ term, keys uint64 }
 
 // New returns a closed buffer that holds between minKeys and maxKeys, depending on the demand.
 // The first request raises its target to initial, if that is more.
-func New(keys Encoder, initial, minKeys, maxKeys int) *Buffer {
-	maxKeys = int(min(uint64(maxKeys), keys.Perm.Size()/MaxShare)) // at least 10^4: a key space has 10^6 keys
+func New(encoder Encoder, initial, minKeys, maxKeys int) *Buffer {
+	// The share is at least 10,000 keys, because the smallest key space has a million.
+	share := encoder.Perm.Size() / MaxShare
+	maxKeys = int(min(uint64(maxKeys), share))
 	minKeys = min(minKeys, maxKeys)
+
 	return &Buffer{
-		Encoder: keys,
-		initial: min(initial, maxKeys),
-		min:     minKeys,
-		max:     maxKeys,
-		target:  minKeys,
-		more:    make(chan struct{}),
-		Low:     make(chan struct{}, 1),
-		Leasing: ctxlock.New(),
+		Encoder:       encoder,
+		Leasing:       ctxlock.New(),
+		RefillDue:     make(chan struct{}, 1),
+		minTarget:     minKeys,
+		maxTarget:     maxKeys,
+		initialTarget: min(initial, maxKeys),
+		target:        minKeys,
+		wakeup:        make(chan struct{}),
 	}
 }
 
 // Inherit copies the statistics and the newest lease of the buffer that this one replaces, if
 // there is one. The term may go on, and without that lease, Holds would not cover the keys that
 // clients have taken.
-func (b *Buffer) Inherit(old *Buffer) *Buffer {
-	if old != nil {
-		old.mu.Lock()
-		defer old.mu.Unlock()
-		b.known = old.known
-		b.leases = old.leases
-		b.total = old.total
-		b.rate = old.rate
-		b.inTerm = old.inTerm
+func (b *Buffer) Inherit(old *Buffer) {
+	if old == nil {
+		return
 	}
-	return b
+
+	old.mu.Lock()
+	defer old.mu.Unlock()
+
+	b.known = old.known
+	b.leases = old.leases
+	b.total = old.total
+	b.rate = old.rate
+	b.inTerm = old.inTerm
 }
 
 // Open starts a term, after a barrier in that term (rules 1 and 2).
@@ -119,10 +137,12 @@ func (b *Buffer) Open(term uint64, now time.Time) {
 	b.begin(term, now)
 }
 
+// begin opens the buffer, empty. The caller holds the lock.
 func (b *Buffer) begin(term uint64, now time.Time) {
 	b.reset()
-	b.left = nil
+	b.leftover = nil
 	b.term = term
+
 	b.measuredAt = now
 	b.taken = 0
 	b.handedOut = 0
@@ -137,10 +157,11 @@ func (b *Buffer) begin(term uint64, now time.Time) {
 func (b *Buffer) Reopen(term uint64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.term == 0 {
 		b.begin(term, now)
 	}
-	b.paused = false
+	b.waitsStopped = false
 	b.requestRefill()
 }
 
@@ -149,7 +170,7 @@ func (b *Buffer) Reopen(term uint64, now time.Time) {
 func (b *Buffer) StopWaits() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.paused = true
+	b.waitsStopped = true
 	b.wake()
 }
 
@@ -158,8 +179,10 @@ func (b *Buffer) StopWaits() {
 func (b *Buffer) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.term != 0 {
-		b.left = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: b.handedOut - min(b.unconfirmed, b.handedOut)}
+		confirmed := b.handedOut - min(b.unconfirmed, b.handedOut)
+		b.leftover = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: confirmed}
 	}
 	b.reset()
 }
@@ -169,9 +192,10 @@ func (b *Buffer) Close() {
 func (b *Buffer) Leftover() *pb.Release {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	left := b.left
-	b.left = nil
-	return left
+
+	leftover := b.leftover
+	b.leftover = nil
+	return leftover
 }
 
 // drained is what Drain removed and Undrain can restore.
@@ -185,8 +209,9 @@ type drained struct {
 func (b *Buffer) Drain() (left []*pb.Grant, handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	left = b.grants()
-	aside := drained{b.term, b.chunks}
+	aside := drained{term: b.term, chunks: b.chunks}
 	b.reset()
 	b.drained = aside
 	return left, b.handedOut
@@ -205,9 +230,7 @@ func (b *Buffer) Undrain() bool {
 	b.term = b.drained.term
 	b.chunks = b.drained.chunks
 	b.drained = drained{}
-	for _, c := range b.chunks {
-		b.available += int(c.Count)
-	}
+	b.available += int(CountKeys(b.chunks))
 
 	b.wake()
 	return true
@@ -215,46 +238,55 @@ func (b *Buffer) Undrain() bool {
 
 // The caller of the following methods holds the lock.
 
+// reset closes the buffer, forgets its keys, and wakes the callers that wait.
 func (b *Buffer) reset() {
-	for l := range b.lent {
-		b.countHandedOut(l.count)
+	// A closed buffer takes no keys back, so those on loan are gone for good.
+	for loan := range b.loans {
+		b.countHandedOut(loan.count)
 	}
+	b.loans = nil
+	b.onLoan = 0
 
-	b.lent, b.onLoan = nil, 0
 	b.term = 0
-	b.incoming = nil
 	b.chunks = nil
 	b.available = 0
-	b.unmet = 0
-	b.refillErr = nil
-	b.hot, b.burst = hotPermutation{}, 0
+	b.incoming = nil
+	b.surrendered = nil
 	b.drained = drained{}
-	b.exhausted = exhausted{}
-	b.paused = false
-	b.outgoing, b.resting = nil, false
+
+	b.clearRefillError()
+	b.refillsSuspended = false
+	b.hot = hotPermutation{}
+	b.burst = 0
+
+	b.unmetRequest = 0
+	b.waitsStopped = false
 	b.wake()
 }
 
 // wake wakes all callers that wait for keys.
 func (b *Buffer) wake() {
-	close(b.more)
-	b.more = make(chan struct{})
+	close(b.wakeup)
+	b.wakeup = make(chan struct{})
 }
 
 // grants returns the content of the buffer in the form that the log uses.
 func (b *Buffer) grants() (all []*pb.Grant) {
-	for _, c := range b.chunks {
-		all = append(all, &pb.Grant{Space: c.Space, Lease: c.Lease, From: c.From, Count: c.Count})
+	for _, chunk := range b.chunks {
+		all = append(all, chunk.Positions())
 	}
 	return all
 }
 
 // Stats describes a buffer.
 type Stats struct {
-	Available, Target int
-	Rate              float64 // keys taken per second
-	Leases, Total     uint64  // leases added and keys handed out since the process started
-	Term, HandedOut   uint64  // the latest term, and the keys handed out in it
+	Available int     // keys that callers can take
+	Target    int     // keys that the buffer tries to hold
+	Rate      float64 // keys handed out per second
+	Leases    uint64  // leases added since the process started
+	Total     uint64  // keys handed out since the process started
+	Term      uint64  // the latest term in which the buffer was open
+	HandedOut uint64  // keys handed out in that term
 }
 
 // Stats returns the current statistics.

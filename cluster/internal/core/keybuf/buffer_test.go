@@ -30,7 +30,7 @@ func run(from, to uint64) keyspace.Run { return keyspace.Run{From: from, To: to}
 
 // popped takes n keys without waiting, or returns an error.
 func popped(b *Buffer, n int) (keys []string, err error) {
-	grants, more, err := b.Pop(nil, n, nil)
+	grants, more, err := b.PopForClient(nil, n)
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +46,19 @@ func popped(b *Buffer, n int) (keys []string, err error) {
 	return keys, nil
 }
 
+// mustPop takes n keys that the buffer must have.
+func mustPop(t *testing.T, b *Buffer, n int) {
+	t.Helper()
+	if _, err := popped(b, n); err != nil {
+		t.Fatalf("taking %d keys: got %v, want the keys", n, err)
+	}
+}
+
+// awaited takes n keys, and waits for them until ctx ends.
+func awaited(ctx context.Context, b *Buffer, n int) ([]Grant, error) {
+	return Await(ctx, func() ([]Grant, <-chan struct{}, error) { return b.PopForClient(nil, n) })
+}
+
 func TestBufferRule1OnlyALeaseOfThisTermEnters(t *testing.T) {
 	b := testBuffer(10, 100)
 	if b.Add(1, b.Encoder, 1, run(0, 10)) {
@@ -58,17 +71,17 @@ func TestBufferRule1OnlyALeaseOfThisTermEnters(t *testing.T) {
 		}
 	}
 	if !b.Add(2, b.Encoder, 1, run(0, 10)) || b.Stats().Available != 10 {
-		t.Errorf("keys of its own term: %+v", b.Stats())
+		t.Errorf("after a lease of its own term: got %+v, want 10 available keys", b.Stats())
 	}
 }
 
 func TestBufferRule2NothingBeforeItOpens(t *testing.T) {
 	b := testBuffer(10, 100)
 	if keys, err := popped(b, 1); !errors.Is(err, ErrNotLeader) {
-		t.Errorf("%v, %v", keys, err)
+		t.Errorf("a closed buffer: got %v, %v; want ErrNotLeader", keys, err)
 	}
 	if count, _ := b.NextRefill(time.Now()); count != 0 {
-		t.Errorf("a closed buffer wants %d keys", count)
+		t.Errorf("a closed buffer asks for %d keys, want none", count)
 	}
 }
 
@@ -79,26 +92,22 @@ func TestBufferRule3ClosingEmptiesItForGood(t *testing.T) {
 	b.Close()
 	b.Open(2, time.Now())
 	if keys, err := popped(b, 1); err == nil {
-		t.Errorf("the next term begins with %v", keys)
+		t.Errorf("the next term begins with %v, want no keys", keys)
 	}
-	if s := b.Stats(); s.Available != 0 {
-		t.Errorf("%+v", s)
-	}
+	check.Equal(t, b.Stats().Available, 0)
 }
 
 func TestBufferRule4DrainingReturnsWhatIsLeft(t *testing.T) {
 	b := testBuffer(10, 100)
 	b.Open(1, time.Now())
 	b.Add(1, b.Encoder, 7, run(100, 110))
-	if _, err := popped(b, 4); err != nil {
-		t.Fatal(err)
-	}
+	mustPop(t, b, 4)
 	left, handedOut := b.Drain()
 	if len(left) != 1 || left[0].Lease != 7 || left[0].From != 104 || left[0].Count != 6 || handedOut != 4 {
-		t.Errorf("left %v, handed out %d", left, handedOut)
+		t.Errorf("Drain = %v, %d; want 6 keys of lease 7 from position 104, and 4 handed out", left, handedOut)
 	}
 	if keys, err := popped(b, 1); !errors.Is(err, ErrNotLeader) {
-		t.Errorf("after it: %v, %v", keys, err)
+		t.Errorf("a drained buffer: got %v, %v; want ErrNotLeader", keys, err)
 	}
 }
 
@@ -125,7 +134,7 @@ func TestBufferRule5AWaitEnds(t *testing.T) {
 				defer cancel()
 				result := make(chan error, 1)
 				go func() {
-					grants, err := b.Take(ctx, nil, 12, nil)
+					grants, err := awaited(ctx, b, 12)
 					if err != nil && len(grants) > 0 {
 						err = fmt.Errorf("keys with an error: %v, %w", grants, err)
 					}
@@ -133,9 +142,7 @@ func TestBufferRule5AWaitEnds(t *testing.T) {
 				}()
 				synctest.Wait()
 				c.end(b, cancel)
-				if err := <-result; !errors.Is(err, c.want) {
-					t.Errorf("%v, want %v", err, c.want)
-				}
+				check.ErrorIs(t, <-result, c.want)
 			})
 		})
 	}
@@ -147,16 +154,14 @@ func TestBufferHandsOutNoReservedWord(t *testing.T) {
 	b.Open(1, time.Now())
 	b.Add(1, b.Encoder, 1, run(0, 10))
 	keys, err := popped(b, 9)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	for _, key := range keys {
 		if key == blocked {
-			t.Errorf("%s was handed out", key)
+			t.Errorf("the reserved word %s was handed out", key)
 		}
 	}
 	if keys, err := popped(b, 1); err == nil {
-		t.Errorf("a tenth key of nine: %v", keys)
+		t.Errorf("got a tenth key %v, want only nine", keys)
 	}
 }
 
@@ -164,12 +169,10 @@ func TestBufferHoldsWhatItHasNotHandedOut(t *testing.T) {
 	b := testBuffer(10, 100)
 	b.Open(1, time.Now())
 	b.Add(1, b.Encoder, 1, run(10, 20))
-	if _, err := popped(b, 3); err != nil {
-		t.Fatal(err)
-	}
+	mustPop(t, b, 3)
 	for pos, want := range map[uint64]bool{9: false, 10: false, 12: false, 13: true, 19: true, 20: false} {
 		if held, _, err := b.Holds(0, pos); held != want || err != nil {
-			t.Errorf("position %d: %v", pos, held)
+			t.Errorf("position %d is held: %t, %v; want %t", pos, held, err, want)
 		}
 	}
 }
@@ -181,7 +184,7 @@ func TestBufferSaysUpToWhichLeaseItKnows(t *testing.T) {
 	expect := func(pos uint64, held bool, knownTo uint64) {
 		t.Helper()
 		if h, s, err := b.Holds(0, pos); h != held || s != knownTo || err != nil {
-			t.Errorf("position %d: %v, settled to %d, %v; want %v, %d", pos, h, s, err, held, knownTo)
+			t.Errorf("position %d is held: %t, known up to index %d, %v; want %t, %d", pos, h, s, err, held, knownTo)
 		}
 	}
 	b.Open(3, time.Now())
@@ -192,9 +195,7 @@ func TestBufferSaysUpToWhichLeaseItKnows(t *testing.T) {
 	expect(10, true, 7)
 	b.push(3, Grant{0, 1, 10, 5, make([]byte, 5*b.Encoder.Perm.Space().Length)})
 	expect(10, true, 7)
-	if _, err := popped(b, 5); err != nil {
-		t.Fatal(err)
-	}
+	mustPop(t, b, 5)
 	expect(10, false, 7) // given
 	expect(15, true, 7)
 	b.push(3, Grant{0, 1, 32, 8, make([]byte, 8*b.Encoder.Perm.Space().Length)}) // this skips the positions before it
@@ -204,7 +205,7 @@ func TestBufferSaysUpToWhichLeaseItKnows(t *testing.T) {
 
 	b.Close()
 	if _, _, err := b.Holds(0, 10); !errors.Is(err, ErrNotLeader) {
-		t.Error("closed:", err)
+		t.Errorf("Holds of a closed buffer: got %v, want ErrNotLeader", err)
 	}
 	b.Open(3, time.Now()) // a failed transfer: clients still have their keys
 	expect(10, false, 7)
@@ -226,9 +227,9 @@ func TestBufferConcurrentTakers(t *testing.T) {
 	for range takers {
 		all.Go(func() {
 			for range takes {
-				grants, err := b.Take(ctx, nil, each, nil)
+				grants, err := awaited(ctx, b, each)
 				if err != nil {
-					t.Error(err)
+					t.Errorf("taking %d keys: got %v, want the keys", each, err)
 					return
 				}
 				mu.Lock()
@@ -236,7 +237,7 @@ func TestBufferConcurrentTakers(t *testing.T) {
 					for i := range int(g.Count) {
 						key := string(g.Keys[i*6 : (i+1)*6])
 						if seen[key] {
-							t.Errorf("key %s twice", key)
+							t.Errorf("key %s was handed out twice", key)
 						}
 						seen[key] = true
 					}
@@ -255,7 +256,7 @@ func TestBufferConcurrentTakers(t *testing.T) {
 				at += uint64(n)
 			}
 			select {
-			case <-b.Low:
+			case <-b.RefillDue:
 			case <-taken:
 				filled <- at
 				return
@@ -271,7 +272,7 @@ func TestBufferConcurrentTakers(t *testing.T) {
 		left += g.Count
 	}
 	if len(seen) != takers*each*takes || uint64(len(seen))+left != added {
-		t.Errorf("%d keys taken, %d left of %d", len(seen), left, added)
+		t.Errorf("%d keys are taken and %d left, want %d taken and %d in all", len(seen), left, takers*each*takes, added)
 	}
 }
 
@@ -297,9 +298,9 @@ func TestBufferOfTwoLengths(t *testing.T) {
 	b.Add(1, longer, 4, run(20, 30))
 	took := func(n int, spaces ...uint32) {
 		t.Helper()
-		grants, more, err := b.Pop(nil, n, nil)
+		grants, more, err := b.PopForClient(nil, n)
 		if err != nil || more != nil || CountKeys(grants) != uint64(n) {
-			t.Fatalf("%d keys: %v, %v", n, grants, err)
+			t.Fatalf("got %v, %v; want %d keys at once", grants, err, n)
 		}
 		for i, g := range grants {
 			if len(spaces) != len(grants) ||
@@ -314,22 +315,22 @@ func TestBufferOfTwoLengths(t *testing.T) {
 	took(6, 0, 0)
 	for space, want := range map[uint32]bool{0: true, 9: false} {
 		if held, _, _ := b.Holds(space, 102); held != want {
-			t.Errorf("102 of %d is held: %v", space, held)
+			t.Errorf("position 102 of length %d is held: %t, want %t", space, held, want)
 		}
 	}
 	// Nine are left, eight of one length. A request for nine waits for a lease.
-	if _, more, err := b.Pop(nil, 9, nil); more == nil || err != nil {
-		t.Fatalf("nine of two lengths were taken, %v", err)
+	if _, more, err := b.PopForClient(nil, 9); more == nil || err != nil {
+		t.Fatalf("asked for nine keys of two lengths: got keys or the error %v, want a wait", err)
 	}
 	if count, _ := b.NextRefill(time.Now()); count < 9 {
-		t.Errorf("%d are to be fetched", count)
+		t.Errorf("the next refill has %d keys, want at least 9", count)
 	}
 	took(8, 9)
 	took(1, 0)
 	b.Add(1, longer, 5, run(40, 42))
 	left, _ := b.Drain()
 	if len(left) != 1 || left[0].Space != 9 || left[0].Count != 2 {
-		t.Errorf("%v is left", left)
+		t.Errorf("%v is left, want one grant with 2 of the longer keys", left)
 	}
 }
 
@@ -346,7 +347,7 @@ func TestSameLength(t *testing.T) {
 	}{{nil, nil, 0}, {nil, of(9, 1), 2}, {of(0, 1), of(0, 3, 5), 6}, {of(0, 1), nil, 2}, {of(0, 1, 3), of(9, 1), 2}} {
 		got := SameLength(c.before, c.more)
 		if CountKeys(got) != c.want || len(got) > 0 && len(c.more) > 0 && got[0].Space != c.more[0].Space {
-			t.Errorf("%v and %v: %v", c.before, c.more, got)
+			t.Errorf("SameLength(%v, %v) = %v, want %d keys of the newer length", c.before, c.more, got, c.want)
 		}
 	}
 }
@@ -366,8 +367,8 @@ func BenchmarkBufferPop(b *testing.B) {
 			left = lease
 			b.StartTimer()
 		}
-		if _, more, err := buffer.Pop(room[:0], 1, nil); err != nil || more != nil {
-			b.Fatal(err)
+		if _, more, err := buffer.PopForClient(room[:0], 1); err != nil || more != nil {
+			b.Fatalf("got a wait or the error %v, want a key at once", err)
 		}
 	}
 }
@@ -376,7 +377,7 @@ func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
 	b, now := testBuffer(10, 100), time.Now()
 	b.Open(1, now)
 	if b.fastest(bufferSpace()) != bufferSpace() {
-		t.Error("a quiet buffer has tables")
+		t.Error("a quiet buffer has precomputed tables, want none")
 	}
 	for i, taken := range []uint64{hotKeys - 1, 1, hotKeys - 1, hotKeys - 1} {
 		if b.fastest(bufferSpace()) != bufferSpace() {
@@ -390,10 +391,10 @@ func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
 		t.Error("a busy buffer does not keep its tables")
 	}
 	if keys, err := popped(b, 1); err != nil || keys[0] != string(bufferSpace().AppendKey(nil, 7)) {
-		t.Errorf("the key at position 7: %v, %v", keys, err)
+		t.Errorf("got %v, %v; want the key at position 7", keys, err)
 	}
 	b.NextRefill(now.Add(time.Minute))
 	if b.hot.fast != nil {
-		t.Error("the tables outlast the demand")
+		t.Error("the tables are kept after a minute without demand, want them dropped")
 	}
 }

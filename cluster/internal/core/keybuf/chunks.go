@@ -15,7 +15,11 @@ type chunks []Grant
 // indexFor returns the index at which a grant belongs.
 func (cs chunks) indexFor(g Grant) int {
 	at, _ := slices.BinarySearchFunc(cs, g, func(a, b Grant) int {
-		return cmp.Or(cmp.Compare(a.Space, b.Space), cmp.Compare(a.Lease, b.Lease), cmp.Compare(a.From, b.From))
+		return cmp.Or(
+			cmp.Compare(a.Space, b.Space),
+			cmp.Compare(a.Lease, b.Lease),
+			cmp.Compare(a.From, b.From),
+		)
 	})
 	return at
 }
@@ -23,10 +27,12 @@ func (cs chunks) indexFor(g Grant) int {
 // add adds a grant as a chunk of its own.
 func (cs *chunks) add(g Grant) { *cs = slices.Insert(*cs, cs.indexFor(g), g) }
 
-// holds reports whether a chunk has the position. It searches each lease separately.
+// holds reports whether a chunk has the position. Positions are only in order within a lease, so
+// it searches each lease separately.
 func (cs chunks) holds(space uint32, pos uint64) bool {
-	for rest := cs.ofLength(space); len(rest) > 0; {
-		lease := rest[:sort.Search(len(rest), func(i int) bool { return rest[i].Lease > rest[0].Lease })]
+	rest := cs.ofLength(space)
+	for len(rest) > 0 {
+		lease := rest.ofFirstLease()
 		at := sort.Search(len(lease), func(i int) bool { return lease[i].From+lease[i].Count > pos })
 		if at < len(lease) && lease[at].From <= pos {
 			return true
@@ -36,22 +42,33 @@ func (cs chunks) holds(space uint32, pos uint64) bool {
 	return false
 }
 
-// ofLength returns the chunks of one key length.
-func (cs chunks) ofLength(space uint32) chunks {
-	cs = cs[sort.Search(len(cs), func(i int) bool { return cs[i].Space >= space }):]
-	return cs[:sort.Search(len(cs), func(i int) bool { return cs[i].Space > space })]
+// ofFirstLease returns the chunks that have the lease of the first one. All of cs must have one
+// key length.
+func (cs chunks) ofFirstLease() chunks {
+	end := sort.Search(len(cs), func(i int) bool { return cs[i].Lease > cs[0].Lease })
+	return cs[:end]
 }
 
-// lengthWith returns the index of the first chunk of the shortest length that has n keys. All
-// keys of a request have the same length. If no length has that many, it returns -1 and the
-// most that one has.
-func (cs chunks) lengthWith(n int) (start, most int) {
+// ofLength returns the chunks of one key length.
+func (cs chunks) ofLength(space uint32) chunks {
+	start := sort.Search(len(cs), func(i int) bool { return cs[i].Space >= space })
+	end := sort.Search(len(cs), func(i int) bool { return cs[i].Space > space })
+	return cs[start:end]
+}
+
+// findLength looks for the shortest key length that has n keys, because all keys of a request
+// have the same length. It returns the index of that length's first chunk, and n. If no length
+// has that many keys, it returns -1 and the most that one has.
+func (cs chunks) findLength(n int) (start, most int) {
 	count := 0
 	for i := range cs {
 		if cs[i].Space != cs[start].Space {
-			start, count = i, 0
+			start = i
+			count = 0
 		}
-		if count += int(cs[i].Count); count >= n {
+
+		count += int(cs[i].Count)
+		if count >= n {
 			return start, n
 		}
 		most = max(most, count)
@@ -70,12 +87,19 @@ const (
 // length. It searches from start, and returns start if it finds none. Consecutive keys make a
 // short receipt, because it lists each run.
 func (cs chunks) findConsecutive(start, n int) int {
-	first, count := start, 0
-	for i := start; i < min(len(cs), start+searchChunks+searchPerKey*n) && cs[i].Space == cs[start].Space; i++ {
+	end := min(len(cs), start+searchChunks+searchPerKey*n)
+
+	// The chunks from first to i are consecutive, and have count keys.
+	first := start
+	count := 0
+	for i := start; i < end && cs[i].Space == cs[start].Space; i++ {
 		if i > start && !cs[i-1].precedes(&cs[i]) {
-			first, count = i, 0
+			first = i
+			count = 0
 		}
-		if count += int(cs[i].Count); count >= n {
+
+		count += int(cs[i].Count)
+		if count >= n {
 			return first
 		}
 	}
@@ -84,19 +108,24 @@ func (cs chunks) findConsecutive(start, n int) int {
 
 // cut moves n keys to dst, beginning with the chunk at start.
 func (cs *chunks) cut(dst []Grant, start, n int) []Grant {
-	all, end := *cs, start
+	all := *cs
+	emptied := 0
 	for n > 0 {
-		k := min(n, int(all[end].Count))
-		dst = append(dst, all[end].Split(uint64(k)))
-		if n -= k; all[end].Count == 0 {
-			end++
+		chunk := &all[start+emptied]
+		count := min(n, int(chunk.Count))
+		dst = append(dst, chunk.Split(uint64(count)))
+		n -= count
+		if chunk.Count == 0 {
+			emptied++
 		}
 	}
 
-	if empty := end - start; empty > 0 {
-		copy(all[empty:], all[:start]) // the caller has just searched these; far more chunks may follow
-		clear(all[:empty])
-		*cs = all[empty:]
+	// Close the gap by moving the chunks before it. The caller has just searched these, so they
+	// are few, while far more may follow.
+	if emptied > 0 {
+		copy(all[emptied:], all[:start])
+		clear(all[:emptied])
+		*cs = all[emptied:]
 	}
 	return dst
 }
@@ -113,21 +142,30 @@ const (
 // restore adds keys that were lent, and joins them to an adjacent chunk if it can. It reports
 // whether there was room.
 func (cs *chunks) restore(g Grant) bool {
-	all, at := *cs, cs.indexFor(g)
+	all := *cs
+	at := all.indexFor(g)
+
 	switch {
-	case at > 0 && all[at-1].precedes(&g) && all[at-1].Count+g.Count <= maxJoinedKeys:
-		c := &all[at-1]
-		c.Keys, c.Count = slices.Concat(c.Keys, g.Keys), c.Count+g.Count
-	case at < len(all) && g.precedes(&all[at]) && all[at].Count+g.Count <= maxJoinedKeys:
-		c := &all[at]
-		c.Keys = slices.Concat(g.Keys, c.Keys)
-		c.From = g.From
-		c.Count = c.Count + g.Count
+	case at > 0 && canJoin(&all[at-1], &g):
+		all[at-1] = join(all[at-1], g)
+	case at < len(all) && canJoin(&g, &all[at]):
+		all[at] = join(g, all[at])
 	case len(all) < maxRestoredChunks:
 		cs.add(g)
 	default:
 		return false
 	}
-
 	return true
+}
+
+// canJoin reports whether two grants are adjacent, and small enough to become one chunk.
+func canJoin(first, second *Grant) bool {
+	return first.precedes(second) && first.Count+second.Count <= maxJoinedKeys
+}
+
+// join returns one grant with a copy of the keys of two adjacent ones.
+func join(first, second Grant) Grant {
+	first.Count += second.Count
+	first.Keys = slices.Concat(first.Keys, second.Keys)
+	return first
 }

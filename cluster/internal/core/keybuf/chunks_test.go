@@ -36,7 +36,7 @@ func TestChunksHoldExactlyTheirKeys(t *testing.T) {
 			}
 		}
 		n := 1 + random.IntN(20)
-		start, _ := cs.lengthWith(n)
+		start, _ := cs.findLength(n)
 		if start < 0 {
 			break
 		}
@@ -54,7 +54,7 @@ func TestChunksHoldExactlyTheirKeys(t *testing.T) {
 		}
 	}
 	if len(held) >= 2*20 {
-		t.Errorf("%d keys are left", len(held))
+		t.Errorf("%d keys are left, want fewer than 20 of each length", len(held))
 	}
 }
 
@@ -62,11 +62,11 @@ func TestChunksHoldExactlyTheirKeys(t *testing.T) {
 func TestSearchForARowIsProportionalToTheRequest(t *testing.T) {
 	b := scattered(5000)
 	b.Add(1, b.Encoder, 9, run(20_000, 21_000))
-	if grants, _, _ := b.Pop(nil, 2, nil); len(grants) != 2 {
-		t.Errorf("2 keys: %v", grants)
+	if grants, _, _ := b.PopForClient(nil, 2); len(grants) != 2 {
+		t.Errorf("2 scattered keys: got %v, want 2 grants", grants)
 	}
-	if grants, _, _ := b.Pop(nil, 500, nil); len(grants) != 1 {
-		t.Errorf("500 keys have %d grants", len(grants))
+	if grants, _, _ := b.PopForClient(nil, 500); len(grants) != 1 {
+		t.Errorf("500 keys have %d grants, want 1", len(grants))
 	}
 }
 
@@ -84,7 +84,7 @@ func scattered(keys uint64) *Buffer {
 func BenchmarkScatteredKeys(bench *testing.B) {
 	for _, keys := range []uint64{5000, 50_000} {
 		b := scattered(keys)
-		b.Pop(nil, 100_000, nil)
+		b.PopForClient(nil, 100_000)
 		bench.Run(fmt.Sprint("NextRefill/", keys), func(bench *testing.B) {
 			for bench.Loop() {
 				b.NextRefill(time.Now())

@@ -1,18 +1,28 @@
 package keybuf
 
+import "github.com/kgs-cluster/kgs/fsm/pb"
+
 // Grant is a run of consecutive positions of one lease, with the encoded keys.
 type Grant struct {
-	Space              uint32 // identifies the key space and the length, as in pb.Grant
-	Lease, From, Count uint64
-	Keys               []byte // concatenated; all have the same length
+	Space uint32 // identifies the key length, as in pb.Grant; 0 is the first one
+	Lease uint64 // the number of the lease
+	From  uint64 // the first position
+	Count uint64 // the number of positions
+	Keys  []byte // the keys, one after the other; all have the same length
+}
+
+// Positions returns the grant in the form that the log uses, which has no keys.
+func (g *Grant) Positions() *pb.Grant {
+	return &pb.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count}
 }
 
 // Split removes the first n keys and returns them.
 func (g *Grant) Split(n uint64) Grant {
 	size := len(g.Keys) / int(g.Count) * int(n)
-	first := Grant{g.Space, g.Lease, g.From, n, g.Keys[:size:size]}
-	g.From = g.From + n
-	g.Count = g.Count - n
+	first := Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: n, Keys: g.Keys[:size:size]}
+
+	g.From += n
+	g.Count -= n
 	g.Keys = g.Keys[size:]
 	return first
 }

@@ -15,21 +15,31 @@ type knownLease struct{ term, index uint64 }
 func (b *Buffer) RecordLease(term, index uint64, space uint32, incoming []keyspace.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.term == term {
-		b.known, b.incoming, b.incomingSpace = knownLease{term, index}, incoming, space
-		b.leases++
+
+	if b.term != term {
+		return
 	}
+
+	b.known = knownLease{term: term, index: index}
+	b.incoming = incoming
+	b.incomingSpace = space
+	b.leases++
 }
 
-// trimIncoming removes a run that was added, and everything before it, from incoming.
+// trimIncoming removes a run that was added, and everything before it, from incoming. The caller
+// holds the lock.
 func (b *Buffer) trimIncoming(from, to uint64) {
 	for len(b.incoming) > 0 && !b.incoming[0].Contains(from) {
 		b.incoming = b.incoming[1:]
 	}
-	if len(b.incoming) > 0 {
-		if b.incoming[0].From = to; b.incoming[0].From >= b.incoming[0].To {
-			b.incoming = b.incoming[1:]
-		}
+	if len(b.incoming) == 0 {
+		return
+	}
+
+	first := &b.incoming[0]
+	first.From = to
+	if first.From >= first.To {
+		b.incoming = b.incoming[1:]
 	}
 }
 
@@ -47,11 +57,23 @@ func (b *Buffer) Holds(space uint32, pos uint64) (held bool, knownTo uint64, err
 		knownTo = b.known.index
 	}
 
-	held = b.chunks.holds(space, pos) || b.outgoing.holds(space, pos)
-	for _, run := range b.incoming {
-		held = held || b.incomingSpace == space && run.Contains(pos)
+	held = b.chunks.holds(space, pos) ||
+		b.surrendered.holds(space, pos) ||
+		b.isIncoming(space, pos) ||
+		b.isLent(space, pos)
+	return held, knownTo, nil
+}
+
+// isIncoming reports whether a position is leased, but not added yet. The caller holds the lock.
+func (b *Buffer) isIncoming(space uint32, pos uint64) bool {
+	if b.incomingSpace != space {
+		return false
 	}
 
-	held = held || b.isLent(space, pos)
-	return held, knownTo, nil
+	for _, run := range b.incoming {
+		if run.Contains(pos) {
+			return true
+		}
+	}
+	return false
 }

@@ -14,70 +14,79 @@ import "slices"
 
 // Loan is a set of keys that were taken for new links and may return to the buffer.
 type Loan struct {
-	Keyspace    string // name of the key space, never ""
-	Grants      []Grant
-	Unconfirmed int // number of links whose outcome is unknown; set it before Repay
-	buffer      *Buffer
-	count       int
-	final       bool // the buffer takes none of the keys back, see Surrender
+	Keyspace    string  // the name of the key space, never ""
+	Grants      []Grant // the keys, which the buffer fills in
+	Unconfirmed int     // the number of links whose outcome is unknown; set it before Repay
+
+	buffer *Buffer // the lender; nil until it has lent keys
+	count  int     // the number of keys in Grants
+	final  bool    // the buffer takes none of the keys back; see Surrender
 }
 
 // Active reports whether keys were taken for the loan.
 func (l *Loan) Active() bool { return l.buffer != nil }
 
-// Repay ends the loan and returns the keys in back to the buffer.
-func (l *Loan) Repay(back []Grant) { l.buffer.repay(l, back) }
-
-// ToPeer is passed instead of a loan for keys that another node requested. They do not come
-// back. If this leader is deposed, the answer may be lost, and the other node asks the next
-// leader.
-var ToPeer = &Loan{}
+// Repay ends the loan, and returns the unused keys to the buffer. The others count as handed out.
+func (l *Loan) Repay(unused []Grant) { l.buffer.repay(l, unused) }
 
 // lend records the grants as those of the loan. The caller holds the lock.
-func (b *Buffer) lend(l *Loan, grants []Grant) {
-	if b.lent == nil {
-		b.lent = map[*Loan]struct{}{}
+func (b *Buffer) lend(loan *Loan, grants []Grant) {
+	loan.buffer = b
+	loan.Grants = slices.Clone(grants)
+	loan.count = int(CountKeys(grants))
+
+	if b.loans == nil {
+		b.loans = map[*Loan]struct{}{}
 	}
-	l.buffer, l.Grants, l.count = b, slices.Clone(grants), int(CountKeys(grants))
-	b.lent[l] = struct{}{}
-	b.onLoan += l.count
+	b.loans[loan] = struct{}{}
+	b.onLoan += loan.count
 }
 
-func (b *Buffer) repay(l *Loan, back []Grant) {
+// repay implements Loan.Repay.
+func (b *Buffer) repay(loan *Loan, unused []Grant) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if _, ok := b.lent[l]; !ok {
+	// If the buffer was closed or drained in the meantime, it has written the loan off.
+	if _, ok := b.loans[loan]; !ok {
 		return
 	}
+	delete(b.loans, loan)
+	b.onLoan -= loan.count
 
-	delete(b.lent, l)
-	b.onLoan -= l.count
-	if b.unmet > 0 {
-		b.requestRefill() // the loan may have prevented a lease
-	}
-	if l.final {
-		back = nil
+	// The loan may have prevented a lease that a caller waits for.
+	if b.unmetRequest > 0 {
+		b.requestRefill()
 	}
 
-	left := 0
-	for _, g := range back {
+	restored := 0
+	if !loan.final {
+		restored = b.takeBack(unused)
+	}
+	b.countHandedOut(loan.count - restored)
+	b.unconfirmed += uint64(loan.Unconfirmed)
+}
+
+// takeBack makes lent keys available again, and returns for how many of them there was room. The
+// caller holds the lock.
+func (b *Buffer) takeBack(grants []Grant) (restored int) {
+	for _, g := range grants {
 		if b.chunks.restore(g) {
-			left += int(g.Count)
+			restored += int(g.Count)
 		}
 	}
 
-	b.countHandedOut(l.count - left)
-	b.unconfirmed += uint64(l.Unconfirmed)
-	if b.available += left; left > 0 {
+	if restored > 0 {
+		b.available += restored
 		b.wake()
 	}
+	return restored
 }
 
 // isLent reports whether a position belongs to a loan. The caller holds the lock.
 func (b *Buffer) isLent(space uint32, pos uint64) bool {
-	for l := range b.lent {
-		for _, g := range l.Grants {
+	for loan := range b.loans {
+		for _, g := range loan.Grants {
 			if g.Space == space && pos >= g.From && pos-g.From < g.Count {
 				return true
 			}

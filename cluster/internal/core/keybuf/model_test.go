@@ -32,7 +32,7 @@ func (m *ledger) forfeit() {
 // close also takes the leftover, which a deposed leader returns. Nobody has these keys.
 func (m *ledger) close(t *rapid.T) {
 	m.b.Close()
-	if left := m.b.left; left != nil {
+	if left := m.b.leftover; left != nil {
 		for _, g := range left.Grants {
 			m.leftover += g.Count
 			if m.entered[g.Lease] != left.Term {
@@ -46,7 +46,7 @@ func (m *ledger) close(t *rapid.T) {
 				m.given[key] = true
 			}
 		}
-		m.b.left = nil
+		m.b.leftover = nil
 	}
 	m.term, m.asideOf = 0, 0
 	m.forfeit()
@@ -54,7 +54,8 @@ func (m *ledger) close(t *rapid.T) {
 
 func (m *ledger) lend(t *rapid.T) {
 	l := &Loan{}
-	if grants := m.take(t, l); grants != nil {
+	pop := func(n int) ([]Grant, <-chan struct{}, error) { return m.b.PopForLoan(l, n) }
+	if grants := m.take(t, pop); grants != nil {
 		m.loans = append(m.loans, l)
 	}
 }
@@ -86,7 +87,7 @@ func (m *ledger) repay(t *rapid.T) {
 	held := func(want bool) {
 		for _, g := range back {
 			if held, _, err := m.b.Holds(0, g.From); held != want || err != nil {
-				t.Fatalf("position %d is held: %v, %v", g.From, held, err)
+				t.Fatalf("position %d is held: %t, %v; want %t", g.From, held, err, want)
 			}
 		}
 	}
@@ -136,8 +137,12 @@ func TestBufferAgainstAModel(t *testing.T) {
 					m.add(t, rapid.Uint64Range(1, terms).Draw(t, "term"))
 				}
 			},
-			"pop": func(t *rapid.T) { m.taken += CountKeys(m.take(t, nil)) },
-			"":    m.check,
+			"pop": func(t *rapid.T) {
+				pop := func(n int) ([]Grant, <-chan struct{}, error) { return m.b.PopForClient(nil, n) }
+				m.taken += CountKeys(m.take(t, pop))
+			},
+			"pop for a peer": func(t *rapid.T) { m.taken += CountKeys(m.take(t, m.b.PopForPeer)) },
+			"":               m.check,
 		})
 	})
 }
@@ -147,7 +152,7 @@ func (m *ledger) add(t *rapid.T, term uint64) {
 	m.lease++
 	m.entered[m.lease] = term
 	if ok := m.b.Add(term, m.b.Encoder, m.lease, run(m.next, m.next+count)); ok != (term == m.term) {
-		t.Fatalf("keys of term %d into a buffer of term %d: %v", term, m.term, ok)
+		t.Fatalf("keys of term %d into a buffer of term %d: Add = %t, want %t", term, m.term, ok, !ok)
 	}
 	m.next += count
 	if term == m.term {
@@ -166,41 +171,41 @@ func (m *ledger) drain() {
 
 func (m *ledger) undrain(t *rapid.T) {
 	if ok := m.b.Undrain(); ok != (m.asideOf != 0) {
-		t.Fatalf("drained in term %d, undone: %v", m.asideOf, ok)
+		t.Fatalf("drained in term %d: Undrain = %t, want %t", m.asideOf, ok, !ok)
 	} else if ok {
 		m.term, m.asideOf = m.asideOf, 0
 		m.drained -= m.aside
 	}
 }
 
-func (m *ledger) take(t *rapid.T, l *Loan) []Grant {
+func (m *ledger) take(t *rapid.T, pop func(n int) ([]Grant, <-chan struct{}, error)) []Grant {
 	n := rapid.IntRange(1, 40).Draw(t, "n")
-	grants, more, err := m.b.Pop(nil, n, l)
+	grants, more, err := pop(n)
 	if err != nil || more != nil {
 		if len(grants) > 0 {
-			t.Fatalf("%d grants with %v", len(grants), err)
+			t.Fatalf("got %d grants with a wait or the error %v, want none", len(grants), err)
 		}
 		return nil
 	}
 	got := 0
 	for _, g := range grants {
 		if m.entered[g.Lease] != m.term {
-			t.Fatalf("lease %d is of term %d, this is %d", g.Lease, m.entered[g.Lease], m.term)
+			t.Fatalf("lease %d is of term %d, want the current term %d", g.Lease, m.entered[g.Lease], m.term)
 		}
 		for i := range g.Count {
 			key := string(bufferSpace().AppendKey(nil, g.From+i))
 			if at := int(i) * 6; string(g.Keys[at:at+6]) != key {
-				t.Fatalf("position %d has key %s", g.From+i, g.Keys[at:at+6])
+				t.Fatalf("position %d has key %s, want %s", g.From+i, g.Keys[at:at+6], key)
 			}
 			if m.given[key] {
-				t.Fatalf("key %s twice", key)
+				t.Fatalf("key %s was handed out twice", key)
 			}
 			m.given[key] = true
 			got++
 		}
 	}
 	if got != n {
-		t.Fatalf("%d keys of %d", got, n)
+		t.Fatalf("got %d keys, want %d", got, n)
 	}
 	return grants
 }
@@ -212,6 +217,7 @@ func (m *ledger) check(t *rapid.T) {
 		lent += uint64(l.count)
 	}
 	if s.Total != m.taken || m.added != m.taken+lent+m.drained+m.leftover+uint64(s.Available) {
-		t.Fatalf("%d added; %d taken, %d drained, %d left over, %+v", m.added, m.taken, m.drained, m.leftover, s)
+		t.Fatalf("got %+v, want a Total of %d, and %d added keys less %d lent, %d drained, %d left over and that total available",
+			s, m.taken, m.added, lent, m.drained, m.leftover)
 	}
 }

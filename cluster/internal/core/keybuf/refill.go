@@ -10,6 +10,8 @@ import (
 const (
 	// targetSeconds is how many seconds a full buffer should last at the recent rate.
 	targetSeconds = 10
+	// measureSeconds is the least time over which the buffer measures the demand.
+	measureSeconds = 0.1
 	// ChunkKeys is how many keys are encoded before callers can take them.
 	ChunkKeys = 8192
 	// firstChunkKeys is the size of the first of several chunks. Callers wait for it after an
@@ -34,44 +36,82 @@ func (b *Buffer) NextRefill(now time.Time) (count int, handedOut uint64) {
 		return 0, 0
 	}
 
-	if elapsed := now.Sub(b.measuredAt).Seconds(); elapsed > 0.1 {
-		b.rate += (float64(b.taken)/elapsed - b.rate) * min(1, elapsed/targetSeconds*2)
-		b.target = min(max(int(b.rate*targetSeconds), b.target*3/4, b.min), b.max)
-		if b.burst += b.taken; float64(b.taken) < hotRate*elapsed {
-			b.burst = 0
-		}
-		b.taken, b.measuredAt = 0, now
-		if b.burst == 0 && b.rate < hotRate/10 {
-			b.hot = hotPermutation{}
-		}
+	b.measureDemand(now)
+	count, hasEnough := b.missingKeys()
+
+	// No lease follows that could clear the error. The next request starts one.
+	if count == 0 && !b.isExhausted() {
+		b.refillErr = nil
 	}
 
-	count = max(b.target-b.available-b.onLoan, 0)
-	enough := false
-	if !b.exhausted.at.IsZero() {
-		count, enough = 0, b.available > 0
-	} else if _, most := b.chunks.lengthWith(b.unmet); most < b.unmet { // even if the target has decreased in the meantime
-		missing := 2*b.unmet - most
-		if b.onLoan > 0 { // a crash must not lose more than max keys; the rest is leased after the loans have ended
-			missing = min(missing, b.max-b.available-b.onLoan)
-		}
-		count = max(count, missing)
-	} else if b.available > b.target/2 || b.resting {
-		count, enough = 0, true
-	}
-
-	if count == 0 && b.exhausted.at.IsZero() {
-		b.refillErr = nil // no lease follows that could clear it; the next request starts one
-	}
-
-	due := b.reportDue
+	mustReport := b.reportDue || b.handedOut > uint64(b.maxTarget)/2
 	b.reportDue = false
-	if enough && !due && b.handedOut <= uint64(b.max)/2 {
+	if hasEnough && !mustReport {
 		return 0, 0
 	}
 
-	handedOut, b.handedOut, b.unconfirmed = b.handedOut, 0, 0
+	handedOut = b.handedOut
+	b.handedOut = 0
+	b.unconfirmed = 0
 	return count, handedOut
+}
+
+// measureDemand updates the rate at which keys are handed out, and what depends on it. The caller
+// holds the lock.
+func (b *Buffer) measureDemand(now time.Time) {
+	elapsed := now.Sub(b.measuredAt).Seconds()
+	if elapsed <= measureSeconds {
+		return
+	}
+
+	// The rate is a moving average over about half of targetSeconds.
+	recentRate := float64(b.taken) / elapsed
+	weight := min(1, elapsed/targetSeconds*2)
+	b.rate += (recentRate - b.rate) * weight
+
+	// The target rises at once, but falls by at most a quarter each time.
+	wanted := max(int(b.rate*targetSeconds), b.target*3/4)
+	b.target = min(max(wanted, b.minTarget), b.maxTarget)
+
+	// The precomputed permutation is dropped once the demand is well below hotRate.
+	b.burst += b.taken
+	if float64(b.taken) < hotRate*elapsed {
+		b.burst = 0
+	}
+	if b.burst == 0 && b.rate < hotRate/10 {
+		b.hot = hotPermutation{}
+	}
+
+	b.taken = 0
+	b.measuredAt = now
+}
+
+// missingKeys returns how many keys to lease now, and whether the buffer has enough keys for the
+// time being. The count is also 0 if it has too few, but cannot lease more. The caller holds the
+// lock.
+func (b *Buffer) missingKeys() (count int, hasEnough bool) {
+	if b.isExhausted() {
+		return 0, b.available > 0
+	}
+
+	belowTarget := max(b.target-b.available-b.onLoan, 0)
+
+	// A caller that waits gets its keys even if the target has decreased in the meantime.
+	_, most := b.chunks.findLength(b.unmetRequest)
+	if most < b.unmetRequest {
+		missing := 2*b.unmetRequest - most
+		if b.onLoan > 0 {
+			// A crash must not lose more than maxTarget keys, so the rest is leased after the
+			// loans have ended.
+			missing = min(missing, b.maxTarget-b.available-b.onLoan)
+		}
+		return max(belowTarget, missing), false
+	}
+
+	if b.available > b.target/2 || b.refillsSuspended {
+		return 0, true
+	}
+	return belowTarget, false
 }
 
 // ReportSoon makes the next call of NextRefill return the keys that were handed out, however few.
@@ -86,73 +126,66 @@ func (b *Buffer) ReportSoon() {
 func (b *Buffer) Unreport(handedOut uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
+	// The buffer has forgotten how many of the keys were unconfirmed, so it assumes that all are.
 	b.handedOut += handedOut
-	b.unconfirmed += handedOut // an upper bound
+	b.unconfirmed += handedOut
 }
 
 // requestRefill signals that a refill may be due.
-func (b *Buffer) requestRefill() { pace.Wake(b.Low) }
+func (b *Buffer) requestRefill() { pace.Wake(b.RefillDue) }
 
 // Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
 // false if the term of the lease has ended: then the remaining keys are abandoned.
-func (b *Buffer) Add(term uint64, enc Encoder, lease uint64, runs ...keyspace.Run) bool {
-	step := uint64(ChunkKeys)
-	if fast := b.fastest(enc.Perm); fast != enc.Perm {
-		enc.Perm, step = fast, keyspace.PrecomputedBatch
+func (b *Buffer) Add(term uint64, encoder Encoder, lease uint64, runs ...keyspace.Run) bool {
+	batchSize := uint64(ChunkKeys)
+	fastest := b.fastest(encoder.Perm)
+	if fastest != encoder.Perm {
+		encoder.Perm = fastest
+		batchSize = keyspace.PrecomputedBatch
 	}
 
 	var rest []keyspace.Run
 	var total uint64
 	for _, run := range runs {
-		rest = append(rest, enc.unblocked(run)...)
+		rest = append(rest, encoder.withoutReserved(run)...)
 		total += run.Len()
 	}
 
-	size := step
+	// A large lease begins with a small batch, because callers may be waiting for its first keys.
+	nextSize := batchSize
 	if total > ChunkKeys {
-		size = firstChunkKeys
+		nextSize = firstChunkKeys
 	}
-	for ; len(rest) > 0; size = step {
-		var batch []keyspace.Run
-		batch, rest = cutBatch(rest, size)
 
-		for g := range enc.encodeBatch(lease, batch) {
-			for g.Count > 0 {
-				if !b.push(term, g.Split(min(ChunkKeys, g.Count))) {
-					return false
-				}
+	for len(rest) > 0 {
+		var batch []keyspace.Run
+		batch, rest = cutBatch(rest, nextSize)
+		nextSize = batchSize
+
+		for g := range encoder.encodeBatch(lease, batch) {
+			if !b.pushInChunks(term, g) {
+				return false
 			}
 		}
 	}
 	return true
 }
 
-// hotPermutation is a permutation with its precomputed copy.
-type hotPermutation struct{ plain, fast *keyspace.Permutation }
-
-// fastest returns perm, or its precomputed copy while keys are in high demand.
-func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
-	b.mu.Lock()
-	hot, burst, term := b.hot, b.burst, b.term
-	b.mu.Unlock()
-	if hot.plain == perm {
-		return hot.fast
+// pushInChunks adds a grant as chunks of at most ChunkKeys keys. It reports false if the term has
+// ended.
+func (b *Buffer) pushInChunks(term uint64, g Grant) bool {
+	for g.Count > 0 {
+		chunk := g.Split(min(ChunkKeys, g.Count))
+		if !b.push(term, chunk) {
+			return false
+		}
 	}
-	if burst < hotKeys || term == 0 {
-		return perm
-	}
-
-	fast := perm.Precomputed()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	if b.term == term {
-		b.hot = hotPermutation{perm, fast}
-	}
-	return fast
+	return true
 }
 
-func (b *Buffer) push(term uint64, g Grant) bool {
+// push adds one chunk and wakes the callers that wait. It reports false if the term has ended.
+func (b *Buffer) push(term uint64, chunk Grant) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
@@ -160,88 +193,42 @@ func (b *Buffer) push(term uint64, g Grant) bool {
 		return false
 	}
 
-	b.trimIncoming(g.From, g.From+g.Count)
-	b.chunks.add(g)
-	b.available += int(g.Count)
-	b.unmet = 0
-	b.refillErr = nil
-	b.exhausted = exhausted{} // callers that still lack keys set unmet again
+	b.trimIncoming(chunk.From, chunk.From+chunk.Count)
+	b.chunks.add(chunk)
+	b.available += int(chunk.Count)
+
+	// Callers that still lack keys will request them again.
+	b.unmetRequest = 0
+	b.clearRefillError()
 	b.wake()
 	return true
 }
 
-// RecordDirect records keys that were leased in the term and handed out without the buffer. With
-// a loan, the caller may return the keys of the grants.
-func (b *Buffer) RecordDirect(term, keys uint64, grants []Grant, l *Loan) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// hotPermutation is a permutation in high demand, with its precomputed copy.
+type hotPermutation struct{ plain, fast *keyspace.Permutation }
 
-	if b.term != term {
-		return
+// fastest returns perm, or its precomputed copy while keys are in high demand.
+func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
+	b.mu.Lock()
+	hot := b.hot
+	burst := b.burst
+	term := b.term
+	b.mu.Unlock()
+
+	if hot.plain == perm {
+		return hot.fast
+	}
+	if burst < hotKeys || term == 0 {
+		return perm
 	}
 
-	switch l {
-	case nil:
-	case ToPeer:
-		b.unconfirmed += keys
-	default:
-		b.lend(l, grants)
-		keys -= min(keys, uint64(l.count))
+	// Precomputing is slow, so it happens without the lock.
+	fast := perm.Precomputed()
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.term == term {
+		b.hot = hotPermutation{plain: perm, fast: fast}
 	}
-
-	b.handedOut += keys
-	b.inTerm.keys += keys
-	b.requestRefill()
-}
-
-// FailWaits makes callers fail with err instead of waiting for keys, until keys arrive.
-func (b *Buffer) FailWaits(err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.refillErr = err
-	b.wake()
-}
-
-// exhausted records when a lease found no keys, and the supply at that time.
-type exhausted struct {
-	at     time.Time
-	supply Supply
-}
-
-// Supply is the state of a key space that decides whether it can provide keys again.
-type Supply struct {
-	Version, Length uint32 // the version of the command set, and the newest key length
-	Unused          uint64
-	Grow, OwnGrow   bool // the setting to grow, and whether the key space has that setting at all
-}
-
-// ExhaustedRetry is the interval between leases from an exhausted key space whose supply has
-// not changed. They are needed because keys leave quarantine only when a lease looks for them.
-const ExhaustedRetry = 10 * time.Second
-
-// Exhaust is FailWaits for an exhausted key space. There are no more leases until RetryExhausted.
-func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.refillErr = err
-	b.unmet = 0
-	b.exhausted = exhausted{now, supply}
-	b.wake()
-}
-
-// Exhausted reports whether the last lease found the key space exhausted.
-func (b *Buffer) Exhausted() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return !b.exhausted.at.IsZero()
-}
-
-// RetryExhausted allows another lease if the exhausted key space may have keys again. Call it
-// before taking keys.
-func (b *Buffer) RetryExhausted(supply Supply, now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.exhausted.at.IsZero() && (b.exhausted.supply != supply || now.Sub(b.exhausted.at) >= ExhaustedRetry) {
-		b.refillErr, b.exhausted = nil, exhausted{}
-	}
+	return fast
 }

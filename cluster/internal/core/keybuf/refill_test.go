@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/storage/disk"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The target follows the recent demand, within its bounds.
@@ -44,13 +45,13 @@ func TestBufferTargetFollowsUse(t *testing.T) {
 		second(5000)
 	}
 	if b.target != 10_000 {
-		t.Errorf("at 5000 keys a second the target is %d, want the most", b.target)
+		t.Errorf("at 5000 keys a second the target is %d, want the maximum of 10000", b.target)
 	}
 	for range 120 {
 		second(0)
 	}
 	if b.target != 100 {
-		t.Errorf("idle the target is %d, want the least", b.target)
+		t.Errorf("idle the target is %d, want the minimum of 100", b.target)
 	}
 }
 
@@ -60,22 +61,18 @@ func TestBufferReportsEachKeyOnce(t *testing.T) {
 	b := testBuffer(10, 100)
 	b.Open(1, now)
 	b.Add(1, b.Encoder, 1, run(0, 10))
-	if _, err := popped(b, 8); err != nil {
-		t.Fatal(err)
-	}
+	mustPop(t, b, 8)
 	count, handedOut := b.NextRefill(now)
 	if count != 8 || handedOut != 8 {
-		t.Fatalf("wants %d, reports %d", count, handedOut)
+		t.Fatalf("NextRefill = %d, %d; want 8, 8", count, handedOut)
 	}
 	if _, again := b.NextRefill(now); again != 0 {
-		t.Errorf("reports %d again", again)
+		t.Errorf("the second refill reports %d keys again, want none", again)
 	}
 	b.Unreport(handedOut)
-	if _, err := popped(b, 1); err != nil {
-		t.Fatal(err)
-	}
+	mustPop(t, b, 1)
 	if _, handedOut := b.Drain(); handedOut != 9 {
-		t.Errorf("the release reports %d", handedOut)
+		t.Errorf("the release reports %d keys, want 9", handedOut)
 	}
 }
 
@@ -88,7 +85,7 @@ func TestBufferFetchesWhatSomebodyWaitsFor(t *testing.T) {
 			b.Add(1, b.Encoder, 1, run(0, 80))
 			for n, from := 90, uint64(80); n <= 500; n *= 2 {
 				if _, err := popped(b, n); err == nil {
-					t.Fatalf("%d keys are there", n)
+					t.Fatalf("got %d keys at once, want the buffer to lack them", n)
 				}
 				for range 50 { // looks, none of which brings keys
 					now = now.Add(time.Second)
@@ -96,12 +93,12 @@ func TestBufferFetchesWhatSomebodyWaitsFor(t *testing.T) {
 				}
 				count, _ := b.NextRefill(now)
 				if b.available+count < n {
-					t.Fatalf("%d keys are there, %d are wanted, %d more are to come", b.available, n, count)
+					t.Fatalf("%d keys are there and %d are to come, want at least %d in all", b.available, count, n)
 				}
 				b.Add(1, b.Encoder, 1, run(from, from+uint64(count)))
 				from += uint64(count)
 				if keys, err := popped(b, n); err != nil || len(keys) != n {
-					t.Fatalf("%d of %d keys, %v", len(keys), n, err)
+					t.Fatalf("got %d keys, %v; want %d", len(keys), err, n)
 				}
 			}
 		})
@@ -114,12 +111,10 @@ func TestBufferForgetsWhyNoKeysCame(t *testing.T) {
 	b, now := testBuffer(0, 1000), time.Now()
 	b.Open(1, now)
 	if _, err := popped(b, 1); err == nil {
-		t.Fatal("it has keys")
+		t.Fatal("got a key from a new buffer, want none")
 	}
 	b.Add(1, b.Encoder, 1, run(0, 2))
-	if _, err := popped(b, 2); err != nil {
-		t.Fatal(err)
-	}
+	mustPop(t, b, 2)
 	b.FailWaits(disk.ErrFull)
 	for tries := 0; ; tries++ {
 		now = now.Add(time.Second)
@@ -127,11 +122,11 @@ func TestBufferForgetsWhyNoKeysCame(t *testing.T) {
 			break
 		}
 		if _, err := popped(b, 1); tries < 3 && !errors.Is(err, disk.ErrFull) {
-			t.Fatal(err)
+			t.Fatalf("after %d failed leases: got %v, want disk.ErrFull", tries+1, err)
 		}
 	}
 	if _, err := popped(b, 1); errors.Is(err, disk.ErrFull) {
-		t.Error("nobody tries a lease, and it says", err)
+		t.Errorf("got %v although no lease is tried any more, want a wait", err)
 	}
 	if count, _ := b.NextRefill(now); count == 0 {
 		t.Error("somebody waits, and no lease is due")
@@ -150,7 +145,7 @@ func TestBufferCountsItsLoans(t *testing.T) {
 				return
 			}
 			if !b.Add(1, b.Encoder, 1, run(next, next+uint64(count))) {
-				t.Fatal("closed")
+				t.Fatal("Add has refused the keys, want an open buffer")
 			}
 			next += uint64(count)
 		}
@@ -159,25 +154,25 @@ func TestBufferCountsItsLoans(t *testing.T) {
 	var loans []*Loan
 	for range 50 {
 		l := &Loan{}
-		if _, more, err := b.Pop(nil, 400, l); err != nil {
-			t.Fatal(err)
-		} else if more == nil {
+		_, retry, err := b.PopForLoan(l, 400)
+		check.NoError(t, err)
+		if retry == nil {
 			loans = append(loans, l)
 		}
 		fill()
-		if b.available+b.onLoan > b.max {
-			t.Fatalf("%d keys are here and %d on loan, of %d", b.available, b.onLoan, b.max)
+		if b.available+b.onLoan > b.maxTarget {
+			t.Fatalf("%d keys are here and %d on loan, want at most %d in all", b.available, b.onLoan, b.maxTarget)
 		}
 	}
 	if len(loans) < 2 {
-		t.Fatalf("%d loans", len(loans))
+		t.Fatalf("got %d loans, want at least 2", len(loans))
 	}
 	for _, l := range loans {
 		b.repay(l, nil)
 	}
 	fill()
 	if b.onLoan != 0 || b.available < 400 {
-		t.Errorf("%d keys are here and %d on loan, after all loans have ended", b.available, b.onLoan)
+		t.Errorf("%d keys are here and %d on loan after all loans have ended, want at least 400 and 0", b.available, b.onLoan)
 	}
 }
 
@@ -194,18 +189,18 @@ func TestExhaustedBufferRetries(t *testing.T) {
 		return count > 0
 	}
 	if !tries(of, now) {
-		t.Fatal("it is not used up")
+		t.Fatal("a new buffer tries no lease, want one")
 	}
 	b.Exhaust(fsm.ErrKeyspaceExhausted, of, now)
 	if tries(of, now.Add(ExhaustedRetry-1)) {
-		t.Error("it looks again at once")
+		t.Error("an exhausted buffer tries a lease before ExhaustedRetry, want none")
 	}
 	if !tries(of, now.Add(ExhaustedRetry)) {
-		t.Error("it never looks again")
+		t.Error("an exhausted buffer tries no lease after ExhaustedRetry, want one")
 	}
 	b.Exhaust(fsm.ErrKeyspaceExhausted, of, now)
 	if !tries(Supply{Length: 6, Unused: 1}, now) {
-		t.Error("it does not look although there are keys")
+		t.Error("an exhausted buffer tries no lease after the supply has changed, want one")
 	}
 }
 
@@ -217,7 +212,7 @@ func TestALargeLeaseBeginsWithASmallChunk(t *testing.T) {
 		var got []uint64
 		for i, c := range b.chunks {
 			if got = append(got, c.Count); i > 0 && !b.chunks[i-1].precedes(&c) {
-				t.Errorf("chunk %d begins at %d", i, c.From)
+				t.Errorf("chunk %d begins at %d, want it to continue the previous one", i, c.From)
 			}
 		}
 		if !slices.Equal(got, want) {

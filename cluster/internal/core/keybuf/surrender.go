@@ -4,7 +4,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 
 // A buffer can give its keys back to the log while it stays open: before some of them are
 // excluded, or because a request that leases directly needs the last keys of the key space.
-// Callers of Take wait meanwhile. Unlike Drain, this needs no pause of the leader.
+// Callers that want keys wait meanwhile. Unlike Drain, this needs no pause of the leader.
 
 // Surrender takes all keys out of the buffer, and returns them for a release. Keys that are
 // lent will not come back. The caller holds Leasing until it has called EndSurrender.
@@ -12,15 +12,17 @@ func (b *Buffer) Surrender() []*pb.Grant {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	for l := range b.lent {
-		l.final = true
+	for loan := range b.loans {
+		loan.final = true
 	}
 
 	grants := b.grants()
-	b.outgoing = b.chunks
+	b.surrendered = b.chunks
 	b.chunks = nil
 	b.available = 0
-	b.refillErr, b.exhausted = nil, exhausted{} // the next lease will find these keys
+
+	// Even if the key space was exhausted, the next lease will find these keys.
+	b.clearRefillError()
 	return grants
 }
 
@@ -31,20 +33,22 @@ func (b *Buffer) EndSurrender(takeBack bool) {
 	defer b.mu.Unlock()
 
 	if takeBack {
-		for _, g := range b.outgoing { // empty if the term has ended
+		// If the term has ended in the meantime, reset has dropped the keys.
+		for _, g := range b.surrendered {
 			b.chunks.add(g)
 			b.available += int(g.Count)
 		}
 		b.wake()
 	}
-	b.outgoing = nil
+
+	b.surrendered = nil
 	b.requestRefill()
 }
 
-// Rest stops refills until a caller lacks keys. Otherwise the buffer would lease the
+// SuspendRefills stops refills until a caller lacks keys. Otherwise the buffer would lease the
 // surrendered keys again at once.
-func (b *Buffer) Rest() {
+func (b *Buffer) SuspendRefills() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.resting = true
+	b.refillsSuspended = true
 }

@@ -5,14 +5,13 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // filled returns an open buffer with the first 100 positions.
 func filled(t *testing.T) *Buffer {
 	perm, err := keyspace.NewPermutation(keyspace.Space{Alphabet: "0123456789", Length: 6}, make([]byte, 32))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	b := New(NewEncoder(0, perm, nil, nil), 0, 100, 100)
 	b.Open(1, time.Time{})
 	b.Add(1, b.Encoder, 1, keyspace.Run{To: 100})
@@ -26,8 +25,8 @@ func TestSurrenderedKeysAreHeldUntilTheirRelease(t *testing.T) {
 		if held, _, _ := b.Holds(0, 50); !held {
 			t.Error("a key that is on its way back to the log counts as handed out")
 		}
-		if grants, more, err := b.Pop(nil, 1, nil); more == nil {
-			t.Errorf("Pop = %v, %v, want it to wait", grants, err)
+		if grants, more, err := b.PopForClient(nil, 1); more == nil {
+			t.Errorf("PopForClient = %v, %v, want it to wait", grants, err)
 		}
 
 		b.EndSurrender(takeBack)
@@ -42,7 +41,7 @@ func TestSurrenderedKeysAreHeldUntilTheirRelease(t *testing.T) {
 func TestALoanDoesNotReturnAfterASurrender(t *testing.T) {
 	b := filled(t)
 	loan := &Loan{}
-	grants, _, _ := b.Pop(nil, 5, loan)
+	grants, _, _ := b.PopForLoan(loan, 5)
 	b.Surrender()
 	b.EndSurrender(false)
 
@@ -52,16 +51,16 @@ func TestALoanDoesNotReturnAfterASurrender(t *testing.T) {
 	}
 }
 
-func TestARestingBufferLeasesOnlyForACaller(t *testing.T) {
+func TestASuspendedBufferLeasesOnlyForACaller(t *testing.T) {
 	b := filled(t)
-	b.Rest()
+	b.SuspendRefills()
 	b.Surrender()
 	b.EndSurrender(false)
 	if count, _ := b.NextRefill(time.Time{}); count != 0 {
 		t.Errorf("it leases %d keys for nobody, want none", count)
 	}
 
-	b.Pop(nil, 1, nil)
+	b.PopForClient(nil, 1)
 	if count, _ := b.NextRefill(time.Time{}); count == 0 {
 		t.Error("it leases no keys for a caller that waits")
 	}

@@ -2,91 +2,144 @@ package keybuf
 
 import "context"
 
+// There is a Pop method for each kind of recipient. They all take n keys of one length, and never
+// wait. If the buffer has too few, they take none, and return a channel that is closed when it is
+// worth trying again. Await does the waiting.
+
 // MaxTake returns how many keys a caller may take from the buffer. Lease more than that directly.
-func (b *Buffer) MaxTake() int { return b.max / 2 }
+func (b *Buffer) MaxTake() int { return b.maxTarget / 2 }
 
-// Take appends n keys to dst, and waits for them until ctx ends (rule 5 of [Buffer]). l may be
-// nil. A [Loan] lets the caller put back the keys that it has not used.
-func (b *Buffer) Take(ctx context.Context, dst []Grant, n int, l *Loan) ([]Grant, error) {
-	for {
-		grants, more, err := b.Pop(dst, n, l)
-		if err != nil || more == nil {
-			return grants, err
-		}
-		select {
-		case <-more:
-		case <-ctx.Done():
-			return dst, ErrBusy
-		}
-	}
-}
-
-// Pop is Take without the wait. If the buffer does not have n keys, Pop takes none and returns a
-// channel that is closed when it is worth trying again.
-func (b *Buffer) Pop(dst []Grant, n int, l *Loan) (grants []Grant, more <-chan struct{}, err error) {
+// PopForClient hands out n keys to a client of this node, and appends them to dst.
+func (b *Buffer) PopForClient(dst []Grant, n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	if b.term == 0 {
-		return dst, nil, ErrNotLeader
+	start, ok := b.findKeys(n)
+	if !ok {
+		retry, err = b.requestKeys(n)
+		return dst, retry, err
 	}
-	if b.available-n < b.target/2 {
-		b.requestRefill()
-	}
-
-	start := -1
-	if b.available >= n {
-		start, _ = b.chunks.lengthWith(n)
-	}
-
-	if start < 0 {
-		if b.refillErr != nil {
-			return dst, nil, b.refillErr
-		}
-		if b.paused {
-			return dst, nil, ErrNotLeader
-		}
-		b.target = max(b.target, min(max(2*n, b.initial), b.max))
-		b.unmet, b.resting = max(b.unmet, n), false
-		return dst, b.more, nil
-	}
-
-	return b.cut(dst, start, n, l), nil, nil
+	return b.handOut(dst, start, n), nil, nil
 }
 
-// PopUpTo takes up to n keys of the same length.
-func (b *Buffer) PopUpTo(n int, l *Loan) []Grant {
+// PopForPeer hands out n keys to another node. They count as unconfirmed: if this leader is
+// deposed, its answer may be lost, and the other node asks the next leader.
+func (b *Buffer) PopForPeer(n int) (grants []Grant, retry <-chan struct{}, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
+	start, ok := b.findKeys(n)
+	if !ok {
+		retry, err = b.requestKeys(n)
+		return nil, retry, err
+	}
+
+	b.unconfirmed += uint64(n)
+	return b.handOut(nil, start, n), nil, nil
+}
+
+// PopForLoan lends n keys for new links. The caller must repay the loan if it gets them.
+func (b *Buffer) PopForLoan(loan *Loan, n int) (grants []Grant, retry <-chan struct{}, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	start, ok := b.findKeys(n)
+	if !ok {
+		retry, err = b.requestKeys(n)
+		return nil, retry, err
+	}
+
+	grants = b.cut(nil, start, n)
+	b.lend(loan, grants)
+	return grants, nil, nil
+}
+
+// LendRemaining lends the keys of the shortest length that the buffer has, but at most limit. It is
+// for the last keys of a key space, so it requests no refill.
+func (b *Buffer) LendRemaining(loan *Loan, limit int) []Grant {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
 	if b.available == 0 {
 		return nil
 	}
-	_, n = b.chunks.ofLength(b.chunks[0].Space).lengthWith(n)
-	return b.cut(nil, 0, n, l)
+
+	shortest := b.chunks.ofLength(b.chunks[0].Space)
+	_, n := shortest.findLength(limit)
+	grants := b.cut(nil, 0, n)
+	b.lend(loan, grants)
+	return grants
+}
+
+// Await calls pop, which wraps one of the Pop methods, until that returns keys or an error. If ctx
+// ends first, the error is ErrBusy (rule 5 of [Buffer]).
+func Await(ctx context.Context, pop func() ([]Grant, <-chan struct{}, error)) ([]Grant, error) {
+	for {
+		grants, retry, err := pop()
+		if err != nil || retry == nil {
+			return grants, err
+		}
+
+		select {
+		case <-retry:
+		case <-ctx.Done():
+			return nil, ErrBusy
+		}
+	}
 }
 
 // The caller of the following methods holds the lock.
 
-// cut takes n keys of one length. The chunks of that length begin at start, and must have
-// enough keys.
-func (b *Buffer) cut(dst []Grant, start, n int, l *Loan) []Grant {
-	issued := l == nil || l == ToPeer
-	if issued {
-		start = b.chunks.findConsecutive(start, n)
+// findKeys returns the index of the first chunk of a length that has n keys. It requests a refill
+// if the buffer would be less than half full without them.
+func (b *Buffer) findKeys(n int) (start int, ok bool) {
+	if b.term == 0 {
+		return 0, false
+	}
+	if b.available-n < b.target/2 {
+		b.requestRefill()
+	}
+	if b.available < n {
+		return 0, false
 	}
 
-	dst = b.chunks.cut(dst, start, n)
-	b.available -= n
-	if !issued {
-		b.lend(l, dst)
-		return dst
+	start, _ = b.chunks.findLength(n)
+	return start, start >= 0
+}
+
+// requestKeys makes the next refill large enough for a caller that lacks n keys, and returns the
+// channel on which that caller waits. It returns an error instead if no keys will come.
+func (b *Buffer) requestKeys(n int) (retry <-chan struct{}, err error) {
+	switch {
+	case b.term == 0:
+		return nil, ErrNotLeader
+	case b.refillErr != nil:
+		return nil, b.refillErr
+	case b.waitsStopped:
+		return nil, ErrNotLeader
 	}
 
+	wanted := min(max(2*n, b.initialTarget), b.maxTarget)
+	b.target = max(b.target, wanted)
+	b.unmetRequest = max(b.unmetRequest, n)
+	b.refillsSuspended = false
+	return b.wakeup, nil
+}
+
+// handOut moves n keys to dst for good. start is the result of findKeys. It prefers consecutive
+// keys, because they make a short receipt.
+func (b *Buffer) handOut(dst []Grant, start, n int) []Grant {
+	start = b.chunks.findConsecutive(start, n)
+	dst = b.cut(dst, start, n)
 	b.countHandedOut(n)
-	if l == ToPeer {
-		b.unconfirmed += uint64(n)
-	}
 	return dst
+}
+
+// cut moves n keys to dst, beginning with the chunk at start. That chunk and those after it must
+// have n keys of one length.
+func (b *Buffer) cut(dst []Grant, start, n int) []Grant {
+	b.available -= n
+	return b.chunks.cut(dst, start, n)
 }
 
 // countHandedOut counts keys that will not return to the buffer.

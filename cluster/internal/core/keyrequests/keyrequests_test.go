@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func newHandler(t *testing.T) (*Handler, *parttest.Log) {
@@ -32,13 +33,9 @@ func newHandler(t *testing.T) (*Handler, *parttest.Log) {
 func take(t *testing.T, h *Handler, count uint64, once string) *pb.ReturnKeys {
 	t.Helper()
 	grants, _, err := h.TakeOnce(t.Context(), "", count, "ann", &pb.IdempotencyKey{Key: once, Fingerprint: []byte("f")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	id, err := h.SpaceID(t.Context(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	op := &pb.ReturnKeys{As: "ann", Receipt: h.Receipt(id, grants, "ann")}
 	for _, g := range grants {
 		for key := range slices.Chunk(g.Keys, 6) {
@@ -52,7 +49,7 @@ func TestARepeatedTakeGetsTheSameKeys(t *testing.T) {
 	h, _ := newHandler(t)
 	first, again, other := take(t, h, 3, "a").Keys, take(t, h, 3, "a").Keys, take(t, h, 3, "b").Keys
 	if len(first) != 3 || !slices.Equal(first, again) || slices.Contains(first, other[0]) {
-		t.Errorf("%v, then %v, and %v for another request", first, again, other)
+		t.Errorf("%v, then %v, and %v for another request; want the same 3 keys twice, and then others", first, again, other)
 	}
 }
 
@@ -64,10 +61,10 @@ func TestOnlyTheOwnerReturnsKeys(t *testing.T) {
 		Receipt: op.Receipt,
 		Keys:    op.Keys,
 	}, nil); !errors.Is(r.Err, fsm.ErrInvalidReceipt) {
-		t.Errorf("another owner: %+v", r)
+		t.Errorf("another owner: got %+v, want ErrInvalidReceipt", r)
 	}
 	if r := h.Return(t.Context(), op, nil); r.Err != nil || r.Count != 3 {
-		t.Errorf("the owner: %+v", r)
+		t.Errorf("the owner: got %+v, want 3 returned keys", r)
 	}
 }
 
@@ -82,9 +79,9 @@ func TestAnInterruptedReturnSaysHowFarItGotAndCanBeRepeated(t *testing.T) {
 		return apply()
 	})
 	if r := h.Return(t.Context(), op, idem); !errors.Is(r.Err, fsm.ErrOutcomeUnknown) || r.Count != 2*fsm.MaxReturn {
-		t.Errorf("%d keys, %v", r.Count, r.Err)
+		t.Errorf("got %d keys, %v; want %d and an unknown outcome", r.Count, r.Err, 2*fsm.MaxReturn)
 	}
 	if r := h.Return(t.Context(), op, idem); r.Err != nil || r.Count != len(op.Keys) {
-		t.Errorf("the repeat: %d keys, %v", r.Count, r.Err)
+		t.Errorf("the retry: got %d keys, %v; want %d", r.Count, r.Err, len(op.Keys))
 	}
 }

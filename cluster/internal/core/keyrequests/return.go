@@ -24,22 +24,23 @@ type Returned struct {
 // Return takes back keys. It splits many keys into several log entries, so that others can
 // write in between.
 func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
-	keys := len(op.Keys)
-	whole := keys <= fsm.MaxReturn && len(op.Receipt) <= maxWholeReceipt
-	if whole || keys == 0 || h.Machine.Version() < cmdset.PartialReturns { // another node may not support parts
+	if !h.needsParts(op) {
 		return h.returnPart(ctx, op, idem)
 	}
+
 	if err := h.Reads.CatchUp(ctx); err != nil {
 		return Returned{Err: err}
 	}
-
 	parts, err := h.Machine.ReturnParts(op)
 	if err != nil {
 		return Returned{Err: err}
 	}
 
+	// The first answer may already cover all keys: if there is only one part, or if the answer is
+	// replayed from a version that did not split requests.
+	total := len(op.Keys)
 	first := h.returnPart(ctx, parts[0], idem)
-	if first.Err != nil || first.Count >= keys { // a replayed answer from a version that did not split requests
+	if first.Err != nil || first.Count >= total {
 		return first
 	}
 
@@ -48,39 +49,63 @@ func (h *Handler) Return(ctx context.Context, op *pb.ReturnKeys, idem *pb.Idempo
 	h.Spawn(func(context.Context) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), await.MaxRequestTime)
 		defer cancel()
-		done <- h.returnOthers(ctx, first, keys, parts, idem)
+		done <- h.returnOtherParts(ctx, first, total, parts, idem)
 	})
 
 	select {
 	case all := <-done:
 		return all
 	case <-ctx.Done():
-		return Returned{Count: first.Count, Err: fmt.Errorf("%w: %d keys are being returned", fsm.ErrOutcomeUnknown, keys)}
+		err := fmt.Errorf("%w: %d keys are being returned", fsm.ErrOutcomeUnknown, total)
+		return Returned{Count: first.Count, Err: err}
 	}
 }
 
-// returnOthers writes the parts after the first one, and adds their outcomes to all.
-func (h *Handler) returnOthers(ctx context.Context, all Returned, keys int, parts []*pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
-	leftOut := ""
-	for n := 1; n < len(parts); n++ {
-		r := h.returnPart(ctx, parts[n], partKey(idem, n))
-		if r.Err != nil {
-			return Returned{Count: all.Count, Err: fmt.Errorf("%w: at least %d of %d keys were returned: %v", fsm.ErrOutcomeUnknown, all.Count, keys, r.Err)}
-		}
-		leftOut = cmp.Or(leftOut, r.Last.Detail)
-		all = Returned{Count: all.Count + r.Count, Last: r.Last}
+// needsParts reports whether a return is too large for one command, and all nodes support parts.
+func (h *Handler) needsParts(op *pb.ReturnKeys) bool {
+	if len(op.Keys) == 0 {
+		return false
 	}
 
-	if all.Count < keys {
-		all.Err = fmt.Errorf("%w: %s; the other %d keys were returned", fsm.ErrNotReturnable, leftOut, all.Count)
+	tooLarge := len(op.Keys) > fsm.MaxReturn || len(op.Receipt) > maxWholeReceipt
+	return tooLarge && h.Machine.Version() >= cmdset.PartialReturns
+}
+
+// returnOtherParts writes the parts after the first one, and returns the outcome of all parts
+// together. total is the number of their keys.
+func (h *Handler) returnOtherParts(ctx context.Context, first Returned, total int, parts []*pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
+	all := first
+	whyLeftOut := ""
+	for i := 1; i < len(parts); i++ {
+		part := h.returnPart(ctx, parts[i], partKey(idem, i))
+		if part.Err != nil {
+			err := fmt.Errorf("%w: at least %d of %d keys were returned: %v",
+				fsm.ErrOutcomeUnknown, all.Count, total, part.Err)
+			return Returned{Count: all.Count, Err: err}
+		}
+
+		all.Count += part.Count
+		all.Last = part.Last
+		whyLeftOut = cmp.Or(whyLeftOut, part.Last.Detail)
+	}
+
+	if all.Count < total {
+		all.Err = fmt.Errorf("%w: %s; the other %d keys were returned",
+			fsm.ErrNotReturnable, whyLeftOut, all.Count)
 	}
 	return all
 }
 
+// returnPart returns keys with one command.
 func (h *Handler) returnPart(ctx context.Context, op *pb.ReturnKeys, idem *pb.IdempotencyKey) Returned {
-	a := h.Writes.Write(ctx, []*pb.Command{{Idempotency: idem, Op: &pb.Command_ReturnKeys{ReturnKeys: op}}})[0]
-	if a.Err != nil {
-		return Returned{Err: a.Err}
+	answer := h.write(ctx, &pb.Command{Idempotency: idem, Op: &pb.Command_ReturnKeys{ReturnKeys: op}})
+	if answer.Err != nil {
+		return Returned{Err: answer.Err}
 	}
-	return Returned{Err: fsm.ResultError(a.Result), Count: int(a.Result.Count), Last: a.Result}
+
+	return Returned{
+		Err:   fsm.ResultError(answer.Result),
+		Count: int(answer.Result.Count),
+		Last:  answer.Result,
+	}
 }

@@ -3,6 +3,18 @@
 // itself. They come from the leader's issuer, or from the log.
 //
 // Usage computes how much of a key space is used, and when it runs out.
+//
+// # Terms
+//
+// Package keybuf defines position, lease and grant.
+//
+//   - To take keys is to have them issued. The owner is the caller's name, from its token.
+//   - A receipt is the signed proof that an owner has taken certain positions. The owner needs it
+//     to return keys that it has not used.
+//   - An idempotency key is chosen by the client. The log stores the answer under it, so a retry
+//     gets the same answer and has no second effect.
+//   - Codes are the keys of a redeemable key space, such as vouchers. The log records each batch.
+//   - To exclude a key is to make sure that it is never issued from now on.
 package keyrequests
 
 import (
@@ -15,6 +27,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/writes"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -38,6 +51,7 @@ func (h *Handler) SpaceID(ctx context.Context, space string) (uint32, error) {
 	if err == nil {
 		return id, nil
 	}
+
 	if err := h.Reads.CatchUp(ctx); err != nil {
 		return 0, err
 	}
@@ -45,78 +59,112 @@ func (h *Handler) SpaceID(ctx context.Context, space string) (uint32, error) {
 	return id, err
 }
 
-// Take takes keys from the leader's buffer. If this node leads, they are nearly always there, and
-// nothing waits.
-func (h *Handler) Take(ctx context.Context, space string, count int) (grants []keybuf.Grant, err error) {
+// TakeFromBuffer takes keys from the leader's buffer. If this node leads, they are nearly always
+// there, and nothing waits. Otherwise it asks the leader, and the next one after an election.
+func (h *Handler) TakeFromBuffer(ctx context.Context, space string, count int) (grants []keybuf.Grant, err error) {
 	if grants, ok := h.Issuer.TakeBuffered(space, count); ok {
 		return grants, nil
 	}
-	err = h.Router.Retry(ctx, func(ctx context.Context, to forward.Ref) error {
-		grants, err = to.TakeKeys(ctx, space, count)
+
+	err = h.Router.Retry(ctx, func(ctx context.Context, leader forward.Ref) error {
+		grants, err = leader.TakeKeys(ctx, space, count)
 		return err
 	})
+
+	// Keys may have been lost on the way, but for the caller the outcome is known: it has none.
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
-		err = failure.ErrNoLeader // keys may have been lost on the way, but the caller has none
+		err = failure.ErrNoLeader
 	}
 	return grants, err
 }
 
 // TakeOnce takes keys with an idempotency key. It leases them directly from the log, which
-// records the positions, so that a retry gets the same keys. The result is that of the last
-// lease.
-func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) (grants []keybuf.Grant, r *pb.Result, err error) {
-	for n, left := 0, count; left > 0; n++ { // lease again if the lease has reached a limit, or had reserved words
-		lease := &pb.Lease{Keyspace: space, Count: left, Direct: true, Owner: owner}
-		var leased []keybuf.Grant
-		if leased, r, err = h.lease(ctx, space, &pb.Command{Idempotency: partKey(idem, n), Op: &pb.Command_Lease{Lease: lease}}); err != nil {
+// records the positions, so that a retry gets the same keys.
+//
+// One lease may bring too few keys, because it has reached a limit or contains reserved words.
+// Then TakeOnce leases again. The result is that of the last lease.
+func (h *Handler) TakeOnce(ctx context.Context, space string, count uint64, owner string, idem *pb.IdempotencyKey) ([]keybuf.Grant, *pb.Result, error) {
+	var grants []keybuf.Grant
+	var last *pb.Result
+
+	missing := count
+	for part := 0; missing > 0; part++ {
+		op := &pb.Lease{Keyspace: space, Count: missing, Direct: true, Owner: owner}
+		cmd := &pb.Command{Idempotency: partKey(idem, part), Op: &pb.Command_Lease{Lease: op}}
+		leased, result, err := h.lease(ctx, space, cmd)
+		if err != nil {
 			return nil, nil, err
 		}
+		last = result
+
 		// On a retry, a stored lease may have more keys than are missing, if the record of the
 		// previous one has expired.
-		grants = keybuf.First(keybuf.SameLength(grants, leased), count)
-		left = count - keybuf.CountKeys(grants)
+		grants = keybuf.SameLength(grants, leased)
+		grants = keybuf.First(grants, count)
+		missing = count - keybuf.CountKeys(grants)
 	}
-	return grants, r, nil
+	return grants, last, nil
 }
 
 // TakeCodes issues the codes of a redeemable key space through the log.
 func (h *Handler) TakeCodes(ctx context.Context, op *pb.TakeCodes, idem *pb.IdempotencyKey) ([]keybuf.Grant, *pb.Result, error) {
-	return h.lease(ctx, op.Keyspace, &pb.Command{Idempotency: idem, Op: &pb.Command_TakeCodes{TakeCodes: op}})
+	cmd := &pb.Command{Idempotency: idem, Op: &pb.Command_TakeCodes{TakeCodes: op}}
+	return h.lease(ctx, op.Keyspace, cmd)
 }
 
 // lease writes a command whose result grants positions, and returns their keys.
 func (h *Handler) lease(ctx context.Context, space string, cmd *pb.Command) ([]keybuf.Grant, *pb.Result, error) {
-	r, err := h.Writes.Write(ctx, []*pb.Command{cmd})[0].Get()
+	result, err := h.write(ctx, cmd).Get()
 	if err != nil {
 		return nil, nil, err
 	}
-	grants, err := h.Issuer.Encode(space, r.Grants)
-	return grants, r, err
+
+	grants, err := h.Issuer.Encode(space, result.Grants)
+	return grants, result, err
+}
+
+// write sends one command through the log, and returns its answer.
+func (h *Handler) write(ctx context.Context, cmd *pb.Command) propose.Answer {
+	return h.Writes.Write(ctx, []*pb.Command{cmd})[0]
 }
 
 // Receipt returns the signed proof that owner has taken the grants from the key space with this id.
-func (h *Handler) Receipt(space uint32, grants []keybuf.Grant, owner string) []byte {
-	receipt := fsm.Receipt{Space: cmp.Or(grants[0].Space, space), Grants: make([]fsm.Grant, 0, 1)}
+func (h *Handler) Receipt(spaceID uint32, grants []keybuf.Grant, owner string) []byte {
+	// Grants of the first key length have no id of their own. Most receipts list only one run.
+	receipt := fsm.Receipt{
+		Space:  cmp.Or(grants[0].Space, spaceID),
+		Grants: make([]fsm.Grant, 0, 1),
+	}
 	for _, g := range grants {
-		if last := len(receipt.Grants) - 1; last >= 0 && receipt.Grants[last].Lease == g.Lease &&
-			receipt.Grants[last].From+receipt.Grants[last].Count == g.From {
+		last := len(receipt.Grants) - 1
+		if last >= 0 && continues(receipt.Grants[last], g) {
 			receipt.Grants[last].Count += g.Count
-		} else {
-			receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From, Count: g.Count})
+			continue
 		}
+		receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From, Count: g.Count})
 	}
 
-	seal := receipt.SealOwned
+	// Until all nodes know the newer format, sign in the older one.
+	sign := receipt.SealOwned
 	if h.Machine.Version() < cmdset.OwnedReceipts {
-		seal = receipt.SealFor
+		sign = receipt.SealFor
 	}
-	return seal(owner, make([]byte, 0, fsm.ReceiptSize), h.Machine.ReceiptSecret())
+	return sign(owner, make([]byte, 0, fsm.ReceiptSize), h.Machine.ReceiptSecret())
 }
 
-// partKey returns the idempotency key of a request's nth command, counted from 0.
-func partKey(idem *pb.IdempotencyKey, n int) *pb.IdempotencyKey {
-	if idem == nil || n == 0 {
+// continues reports whether next follows a run of a receipt without a gap.
+func continues(run fsm.Grant, next keybuf.Grant) bool {
+	return run.Lease == next.Lease && run.From+run.Count == next.From
+}
+
+// partKey returns the idempotency key for one of the commands of a request that needs several.
+// They are counted from 0, and the first one has the key of the request.
+func partKey(idem *pb.IdempotencyKey, part int) *pb.IdempotencyKey {
+	if idem == nil || part == 0 {
 		return idem
 	}
-	return &pb.IdempotencyKey{Key: fmt.Sprintf("%s\x00%d", idem.Key, n), Fingerprint: idem.Fingerprint}
+	return &pb.IdempotencyKey{
+		Key:         fmt.Sprintf("%s\x00%d", idem.Key, part),
+		Fingerprint: idem.Fingerprint,
+	}
 }

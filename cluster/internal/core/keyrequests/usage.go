@@ -18,7 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// KeyspaceStats describes a key space and its usage. Counts are in keys.
+// KeyspaceStats describes a key space and its usage. Counts are in keys. Package cluster has an
+// alias for it, whose comment lists the fields too.
 type KeyspaceStats struct {
 	Name      string
 	Alphabet  string
@@ -68,70 +69,98 @@ type KeyspaceStats struct {
 
 // LengthStats is the usage of one key length of a key space.
 type LengthStats struct {
-	Length             int
-	Size, Unused, Used uint64
+	Length int
+	Size   uint64
+	Unused uint64
+	Used   uint64
 }
 
 // Usages returns the statistics of the key spaces with these rows, in the order of their first
-// rows.
+// rows. A key space has one row for each of its key lengths.
 func Usages(m *fsm.Machine, rows []*pb.Keyspace, buffers map[string]keybuf.Stats, now time.Time) []KeyspaceStats {
-	lengths := map[string][]*pb.Keyspace{}
+	byName := map[string][]*pb.Keyspace{}
 	for _, row := range rows {
-		lengths[row.Name] = append(lengths[row.Name], row)
+		byName[row.Name] = append(byName[row.Name], row)
 	}
-	stats := make([]KeyspaceStats, 0, len(lengths))
+
+	stats := make([]KeyspaceStats, 0, len(byName))
 	for _, row := range rows {
-		if all := lengths[row.Name]; all[0] == row {
-			stats = append(stats, Usage(m, all, buffers[row.Name], now))
+		lengths := byName[row.Name]
+		if row == lengths[0] {
+			stats = append(stats, Usage(m, lengths, buffers[row.Name], now))
 		}
 	}
 	return stats
 }
 
-// Usage returns the statistics of the key space with these lengths. b describes the leader's
-// buffer. Read it before the rows, which then have all leases that it knows.
-func Usage(m *fsm.Machine, lengths []*pb.Keyspace, b keybuf.Stats, now time.Time) KeyspaceStats {
-	row := lengths[len(lengths)-1]
+// Usage returns the statistics of a key space, given the rows of its lengths, shortest first.
+// buffer describes the leader's buffer. Read it before the rows, which then have all leases that
+// it knows.
+func Usage(m *fsm.Machine, lengths []*pb.Keyspace, buffer keybuf.Stats, now time.Time) KeyspaceStats {
+	newest := lengths[len(lengths)-1]
 	s := KeyspaceStats{
-		Name:            row.Name,
-		Alphabet:        row.Alphabet,
-		Length:          int(row.Length),
-		Prefix:          row.Prefix,
-		Check:           row.Check,
-		CaseInsensitive: row.CaseInsensitive,
-		Restricted:      row.Restricted,
-		RequireReceipt:  row.RequireReceipt,
-		Blocked:         len(row.Blocklist),
-		Buffered:        uint64(b.Available),
-		Standalone:      row.Standalone,
+		Name:            newest.Name,
+		Alphabet:        newest.Alphabet,
+		Length:          int(newest.Length),
+		Prefix:          newest.Prefix,
+		Check:           newest.Check,
+		CaseInsensitive: newest.CaseInsensitive,
+		Restricted:      newest.Restricted,
+		RequireReceipt:  newest.RequireReceipt,
+		Blocked:         len(newest.Blocklist),
+		Buffered:        uint64(buffer.Available),
+		Standalone:      newest.Standalone,
 	}
 
 	for _, row := range lengths {
-		length := LengthStats{Length: int(row.Length), Size: 1, Unused: row.Unused, Used: row.Used}
-		for range row.Length {
-			length.Size *= uint64(len(row.Alphabet))
-		}
-		s.Lengths = append(s.Lengths, length)
-		s.Size += length.Size
-		s.Unused += row.Unused
-		s.Used += row.Used
-		s.Regained += row.Regained
+		s.addLength(row)
 	}
-
 	s.Generated = s.Unused + s.Used
-	if codes, err := m.Codes(row.Name); err == nil {
-		s.Codes, _ = codes.Space() // an error of the store shows up elsewhere soon enough
-	}
 
-	if err := cmp.Or(m.Growth(row), propose.CheckSupported(m, issuer.GrowCommand(row))); err == nil {
-		s.Grows = true
-	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
-		s.GrowthBlocked = err.Error()
+	// Only a redeemable key space has codes. An error of the store shows up elsewhere soon enough.
+	if codes, err := m.Codes(newest.Name); err == nil {
+		s.Codes, _ = codes.Space()
 	}
+	s.Grows, s.GrowthBlocked = growth(m, newest)
 
 	lengths = withoutOldBuffer(lengths, m.AppliedTerm())
-	s.setCounts(fsm.CountKeys(lengths, unreported(lengths[0], b), now.UnixMilli()))
+	counts := fsm.CountKeys(lengths, unreported(lengths[0], buffer), now.UnixMilli())
+	s.setCounts(counts)
 	return s
+}
+
+// addLength adds the row of one key length to the statistics.
+func (s *KeyspaceStats) addLength(row *pb.Keyspace) {
+	size := uint64(1)
+	for range row.Length {
+		size *= uint64(len(row.Alphabet))
+	}
+
+	s.Lengths = append(s.Lengths, LengthStats{
+		Length: int(row.Length),
+		Size:   size,
+		Unused: row.Unused,
+		Used:   row.Used,
+	})
+	s.Size += size
+	s.Unused += row.Unused
+	s.Used += row.Used
+	s.Regained += row.Regained
+}
+
+// growth reports whether a key space will continue with longer keys after its newest length. If
+// it is set to do so but cannot, obstacle says why.
+func growth(m *fsm.Machine, newest *pb.Keyspace) (grows bool, obstacle string) {
+	err := cmp.Or(m.Growth(newest), propose.CheckSupported(m, issuer.GrowCommand(newest)))
+	switch {
+	case err == nil:
+		return true, ""
+	case errors.Is(err, fsm.ErrKeyspaceExhausted):
+		// The key space is not set to grow.
+		return false, ""
+	default:
+		return false, err.Error()
+	}
 }
 
 // withoutOldBuffer returns rows that count the buffer of an earlier term as lost. The log does
@@ -150,35 +179,45 @@ func withoutOldBuffer(lengths []*pb.Keyspace, term uint64) []*pb.Keyspace {
 
 // unreported returns how many keys the leader has handed out that a row still counts as
 // buffered. The leader reports them once a second.
-func unreported(first *pb.Keyspace, b keybuf.Stats) uint64 {
-	if b.Term != first.BufferTerm {
+func unreported(first *pb.Keyspace, buffer keybuf.Stats) uint64 {
+	if buffer.Term != first.BufferTerm {
 		return 0
 	}
 
-	sinceReport := b.HandedOut - min(b.HandedOut, first.Tally.GetHandedOut())
-	gone := first.Buffered - min(first.Buffered, uint64(b.Available)) // the tally lacks reports from before it began
+	// Both numbers are upper bounds. The first is too high if the row's tally began after some
+	// reports, the second while a lease is on its way into the buffer.
+	sinceReport := buffer.HandedOut - min(buffer.HandedOut, first.Tally.GetHandedOut())
+	gone := first.Buffered - min(first.Buffered, uint64(buffer.Available))
 	return min(sinceReport, gone)
 }
 
 // setCounts sets the counts that add up to the size, and the forecast.
-func (s *KeyspaceStats) setCounts(c fsm.KeyCounts) {
-	if s.Codes != nil { // every version has counted its codes, also those that a restore has brought back
-		issuedOrBurned := c.Issued + c.Burned
-		c.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)
-		c.Burned, c.Uncertain = issuedOrBurned-c.Issued, 0
+func (s *KeyspaceStats) setCounts(counts fsm.KeyCounts) {
+	// The number of issued codes is certain, because every version has counted them, also those
+	// that a restore has brought back.
+	if s.Codes != nil {
+		issuedOrBurned := counts.Issued + counts.Burned
+		counts.Issued = min(s.Codes.Counts.GetIssued(), issuedOrBurned)
+		counts.Burned = issuedOrBurned - counts.Issued
+		counts.Uncertain = 0
 	}
 
-	s.Issued, s.IssuedUncertain, s.Left = c.Issued, c.Uncertain, c.Left
-	s.Returned = c.Returned
-	s.Lost = c.Lost
-	s.Burned = c.Burned
-	s.Excluded = c.Excluded
-	s.BlockedKeys = c.Blocked
-	s.Aliases = c.Aliases
-	s.Rate, s.Exhausted = c.Rate, forecast(c.Left, c.Rate)
+	s.Issued = counts.Issued
+	s.IssuedUncertain = counts.Uncertain
+	s.Left = counts.Left
+	s.Returned = counts.Returned
+	s.Lost = counts.Lost
+	s.Burned = counts.Burned
+	s.Excluded = counts.Excluded
+	s.BlockedKeys = counts.Blocked
+	s.Aliases = counts.Aliases
+
+	s.Rate = counts.Rate
+	s.Exhausted = forecast(counts.Left, counts.Rate)
 }
 
-// forecast returns the value of KeyspaceStats.Exhausted.
+// forecast returns how long the keys that are left last at a rate per second. As in
+// KeyspaceStats.Exhausted, that is at least a nanosecond, and 0 stands for more than maxForecast.
 func forecast(left uint64, rate float64) time.Duration {
 	switch {
 	case left == 0:
@@ -186,7 +225,9 @@ func forecast(left uint64, rate float64) time.Duration {
 	case float64(left) >= rate*maxForecast.Seconds():
 		return 0
 	}
-	return max(time.Duration(float64(left)/rate*float64(time.Second)), time.Nanosecond)
+
+	seconds := float64(left) / rate
+	return max(time.Duration(seconds*float64(time.Second)), time.Nanosecond)
 }
 
 // maxForecast limits how far ahead KeyspaceStats.Exhausted looks.
@@ -198,10 +239,17 @@ func LeaderBuffers(ctx context.Context, leader forward.Ref, poller *peers.Poller
 	if leader.ID == "" {
 		return nil
 	}
-	m := poller.Ask(ctx, raft.Server{ID: raft.ServerID(leader.ID), Address: raft.ServerAddress(leader.Addr)})
+
+	server := raft.Server{ID: raft.ServerID(leader.ID), Address: raft.ServerAddress(leader.Addr)}
+	status := poller.Ask(ctx, server).Status
+
 	buffers := map[string]keybuf.Stats{}
-	for _, b := range m.Status.GetBuffers() {
-		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Term: b.Term, HandedOut: b.HandedOut}
+	for _, b := range status.GetBuffers() {
+		buffers[b.Keyspace] = keybuf.Stats{
+			Available: int(b.Buffered),
+			Term:      b.Term,
+			HandedOut: b.HandedOut,
+		}
 	}
 	return buffers
 }

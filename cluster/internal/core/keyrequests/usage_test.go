@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const digits = "0123456789"
@@ -21,12 +22,15 @@ func TestLengthsAddUp(t *testing.T) {
 	}
 	all := Usages(parttest.NewLog(t).Machine, rows, map[string]keybuf.Stats{"b": {Available: 20}}, time.Unix(28, 0))
 	if len(all) != 2 || all[0].Name != "b" || all[1].Name != "a" {
-		t.Fatalf("%+v", all)
+		t.Fatalf("got %+v, want the key spaces b and a", all)
 	}
 	b := all[0]
-	if b.Length != 3 || b.Size != 1100 || b.Used != 300 || b.Generated != 350 || b.Lost != 7 || b.Buffered != 20 {
-		t.Errorf("%+v", b)
-	}
+	check.Equal(t, b.Length, 3)
+	check.Equal(t, b.Size, 1100)
+	check.Equal(t, b.Used, 300)
+	check.Equal(t, b.Generated, 350)
+	check.Equal(t, b.Lost, 7)
+	check.Equal(t, b.Buffered, 20)
 	if b.Issued != 273 || b.Left != 820 {
 		t.Errorf("%d keys are issued and %d left, want 273 and 820", b.Issued, b.Left)
 	}
@@ -34,10 +38,10 @@ func TestLengthsAddUp(t *testing.T) {
 		t.Errorf("lengths %v, want %v", b.Lengths, want)
 	}
 	if b.Exhausted != 82*time.Second {
-		t.Errorf("820 keys last %s at 10 a second", b.Exhausted)
+		t.Errorf("820 keys last %s at 10 a second, want 82s", b.Exhausted)
 	}
 	if all[1].Exhausted != 0 {
-		t.Errorf("a forecast of 30,000 years is %s", all[1].Exhausted)
+		t.Errorf("a forecast of 30,000 years is %s, want 0", all[1].Exhausted)
 	}
 }
 

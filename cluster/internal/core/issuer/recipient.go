@@ -1,0 +1,48 @@
+package issuer
+
+import "github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
+
+// recipient is who gets the keys of a request. All recipients wait for keys in the same way, but
+// the buffer accounts for their keys differently.
+type recipient struct {
+	kind recipientKind
+	loan *keybuf.Loan // only for kindLoan
+}
+
+type recipientKind int
+
+const (
+	kindClient recipientKind = iota // a client of this node
+	kindPeer                        // another node
+	kindLoan                        // new links, which may leave keys unused
+)
+
+func toClient() recipient { return recipient{kind: kindClient} }
+
+func toPeer() recipient { return recipient{kind: kindPeer} }
+
+func toLoan(loan *keybuf.Loan) recipient { return recipient{kind: kindLoan, loan: loan} }
+
+// pop takes count keys from the buffer for the recipient, without waiting.
+func (r recipient) pop(b *keybuf.Buffer, count int) (grants []keybuf.Grant, retry <-chan struct{}, err error) {
+	switch r.kind {
+	case kindPeer:
+		return b.PopForPeer(count)
+	case kindLoan:
+		return b.PopForLoan(r.loan, count)
+	default:
+		return b.PopForClient(nil, count)
+	}
+}
+
+// recordDirect tells the buffer that the recipient gets the keys of a direct lease.
+func (r recipient) recordDirect(b *keybuf.Buffer, lease keybuf.DirectLease) {
+	switch r.kind {
+	case kindPeer:
+		b.RecordDirectForPeer(lease)
+	case kindLoan:
+		b.RecordDirectForLoan(r.loan, lease)
+	default:
+		b.RecordDirectForClient(lease)
+	}
+}

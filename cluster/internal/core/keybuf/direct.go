@@ -1,0 +1,53 @@
+package keybuf
+
+// The keys of a direct lease never enter the buffer. But the log counts them as buffered until the
+// leader reports them as handed out, so the buffer has to know of them. As with Pop, there is a
+// method for each kind of recipient. They do nothing if the term of the lease has ended.
+
+// DirectLease is what was leased for one caller, past the buffer.
+type DirectLease struct {
+	Term      uint64  // the term in which the log has granted it
+	Positions uint64  // the number of its positions, including those of keys that are never issued
+	Keys      []Grant // the keys that the caller gets
+}
+
+// RecordDirectForClient records a lease whose keys a client of this node gets.
+func (b *Buffer) RecordDirectForClient(lease DirectLease) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if b.term == lease.Term {
+		b.countDirect(lease, 0)
+	}
+}
+
+// RecordDirectForPeer records a lease whose keys another node gets. See PopForPeer.
+func (b *Buffer) RecordDirectForPeer(lease DirectLease) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if b.term == lease.Term {
+		b.unconfirmed += lease.Positions
+		b.countDirect(lease, 0)
+	}
+}
+
+// RecordDirectForLoan lends the keys of a lease. Those that the loan returns enter the buffer.
+func (b *Buffer) RecordDirectForLoan(loan *Loan, lease DirectLease) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if b.term == lease.Term {
+		b.lend(loan, lease.Keys)
+		b.countDirect(lease, uint64(loan.count))
+	}
+}
+
+// countDirect adds the positions of a lease to the next report, except for those that are only
+// lent. The caller holds the lock.
+func (b *Buffer) countDirect(lease DirectLease, lent uint64) {
+	handedOut := lease.Positions - min(lease.Positions, lent)
+	b.handedOut += handedOut
+	b.inTerm.keys += handedOut
+	b.requestRefill()
+}

@@ -1,0 +1,20 @@
+// Package keybuf holds the leader's keys that are ready to be issued. It does no I/O: package
+// issuer talks to the log, and tells a Buffer what has happened there.
+//
+// # Terms
+//
+//   - A position is the number of a key in its key space. An [Encoder] turns it into the key.
+//   - A lease is a set of positions that one log entry marks as used and gives to the leader. A
+//     release is the opposite: it gives back positions whose keys nobody has received.
+//   - A [Grant] is a run of consecutive positions of one lease. A chunk is a grant in a buffer.
+//   - A key space that grows has keys of several lengths, and each length has its own positions.
+//     A field or parameter named space identifies one of these lengths.
+//   - A key is handed out once it has left the buffer for good. The leader reports the number of
+//     these keys to the log from time to time, because a crash counts all others as lost.
+//   - A [Loan] is a set of keys for new links. Those that no link gets return to the buffer.
+//   - The target is the number of keys that a buffer tries to hold. It follows the demand.
+//   - A refill is a lease for the buffer. A direct lease bypasses the buffer, for a caller that
+//     wants more keys than [Buffer.MaxTake].
+//
+// Keys enter a buffer in refill.go, and callers get them in take.go.
+package keybuf

@@ -1,0 +1,72 @@
+package keybuf
+
+import "time"
+
+// FailWaits makes callers fail with err instead of waiting for keys, until keys arrive.
+func (b *Buffer) FailWaits(err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.refillErr = err
+	b.wake()
+}
+
+// exhausted records when a lease found no keys, and the supply at that time.
+type exhausted struct {
+	at     time.Time // zero if the key space is not exhausted
+	supply Supply
+}
+
+// Supply is the state of a key space that decides whether it can provide keys again.
+type Supply struct {
+	Version uint32 // the version of the command set
+	Length  uint32 // the newest key length
+	Unused  uint64 // the unused keys of all lengths
+	Grow    bool   // whether the key space is set to grow
+	OwnGrow bool   // whether the key space has that setting at all
+}
+
+// ExhaustedRetry is the interval between leases from an exhausted key space whose supply has
+// not changed. They are needed because keys leave quarantine only when a lease looks for them.
+const ExhaustedRetry = 10 * time.Second
+
+// Exhaust is FailWaits for an exhausted key space. There are no more leases until RetryExhausted.
+func (b *Buffer) Exhaust(err error, supply Supply, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	b.refillErr = err
+	b.unmetRequest = 0
+	b.exhausted = exhausted{at: now, supply: supply}
+	b.wake()
+}
+
+// Exhausted reports whether the last lease found the key space exhausted.
+func (b *Buffer) Exhausted() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.isExhausted()
+}
+
+// RetryExhausted allows another lease if the exhausted key space may have keys again. Call it
+// before taking keys.
+func (b *Buffer) RetryExhausted(supply Supply, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	if !b.isExhausted() {
+		return
+	}
+	if b.exhausted.supply != supply || now.Sub(b.exhausted.at) >= ExhaustedRetry {
+		b.clearRefillError()
+	}
+}
+
+// isExhausted is Exhausted for a caller that holds the lock.
+func (b *Buffer) isExhausted() bool { return !b.exhausted.at.IsZero() }
+
+// clearRefillError lets refills go on, and callers wait for them. The caller holds the lock.
+func (b *Buffer) clearRefillError() {
+	b.refillErr = nil
+	b.exhausted = exhausted{}
+}
