@@ -16,7 +16,7 @@ func (n *Node) Now() time.Time { return n.cfg.Now() }
 
 // ClockSet is the result of SetClock.
 type ClockSet struct {
-	Changed uint64 // rows
+	Changed uint64 // the number of rows that were corrected
 	Next    string // where the next call continues; "" when done
 	Index   uint64 // as in Outcome
 }
@@ -25,32 +25,45 @@ type ClockSet struct {
 // also corrects the timestamps written while the clock was ahead, as many as the deadline
 // allows. from is "" or the Next of the previous call. SetClock is safe to repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
-	set, began := ClockSet{Next: from}, time.Now()
-	enough := began.Add(time.Until(await.Deadline(ctx)) / 2)
+	// Each log entry corrects some rows. No further one begins after half of the time, so that
+	// the last one can finish.
+	began := time.Now()
+	stopAt := began.Add(time.Until(await.Deadline(ctx)) / 2)
+
+	set := ClockSet{Next: from}
 	for {
 		op := &pb.SetClock{Time: now.Add(time.Since(began)).UnixMilli(), From: set.Next}
-		r, err := n.writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_SetClock{SetClock: op}})
+		result, err := n.writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_SetClock{SetClock: op}})
 		if err != nil {
 			return set, err
 		}
-		set = ClockSet{set.Changed + r.Count, r.Next, r.Index}
-		if set.Next == "" || time.Now().After(enough) {
+
+		set.Changed += result.Count
+		set.Next = result.Next
+		set.Index = result.Index
+		if set.Next == "" || time.Now().After(stopAt) {
 			return set, nil
 		}
 	}
 }
 
+// watchClock compares this node's clock with those of the others until ctx ends.
 func (n *Node) watchClock(ctx context.Context) {
 	n.clock.Run(ctx, clocks.Cluster{
-		Peers:   n.peers,
-		Log:     n.log,
-		Machine: n.machine,
-		StepDown: func(ctx context.Context) (stuck bool) {
-			if !n.leadership.Serves() {
-				return false
-			}
-			err := n.transferToAny(ctx)
-			return errors.Is(err, ErrRefused) && err != transfer.ErrInProgress
-		},
+		Peers:    n.peers,
+		Log:      n.log,
+		Machine:  n.machine,
+		StepDown: n.stepDownForClock,
 	})
+}
+
+// stepDownForClock hands leadership over, because this node's clock is wrong. It reports whether
+// the node is stuck as the leader, because no other can take over.
+func (n *Node) stepDownForClock(ctx context.Context) (stuck bool) {
+	if !n.leadership.Serves() {
+		return false
+	}
+
+	err := n.transferToAny(ctx)
+	return errors.Is(err, ErrRefused) && err != transfer.ErrInProgress
 }

@@ -12,15 +12,15 @@ import (
 
 // CodeTerms are what the codes of one take have in common. Only redeemable key spaces accept terms.
 type CodeTerms struct {
-	Label     string
-	Uses      uint64        // of each code; 0: once
-	ExpiresAt int64         // in Unix milliseconds; 0: never
-	TTL       time.Duration // instead of ExpiresAt
+	Label     string        // a name for the codes, such as that of a campaign
+	Uses      uint64        // how often each code can be redeemed; 0 means once
+	ExpiresAt int64         // when they expire, in Unix milliseconds; 0 means never
+	TTL       time.Duration // how long they are valid, instead of ExpiresAt
 }
 
 // Codes returns the reader of a redeemable key space.
-func (n *Node) Codes(ctx context.Context, l Level, space string) (fsm.CodeReader, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Codes(ctx context.Context, level Level, space string) (fsm.CodeReader, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Codes(space)
@@ -38,36 +38,63 @@ func (n *Node) VerifyCode(ctx context.Context, space, code string) (fsm.CodeStat
 	}
 
 	state, err := codes.Verify(code)
-	if expires := state.Take.GetExpiresAt(); err != nil ||
-		state.Refusal != pb.Code_OK ||
-		expires == 0 ||
-		expires > n.cfg.Now().UnixMilli() {
+	if err != nil || !n.isOverdue(state) {
 		return state, err
 	}
 
-	noChange := &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: space}}}
-	if _, err = n.writes.WriteOne(ctx, noChange); errors.Is(err, fsm.ErrOutcomeUnknown) {
-		err = fmt.Errorf("%w: the cluster's clock could not be advanced", ErrNoLeader) // the caller has changed nothing
-	}
-	if err != nil {
+	if err := n.advanceClock(ctx, space); err != nil {
 		return fsm.CodeState{}, err
 	}
 	return codes.Verify(code)
+}
+
+// isOverdue reports whether a code is valid by the replicated clock, but has expired by this
+// node's.
+func (n *Node) isOverdue(state fsm.CodeState) bool {
+	expiresAt := state.Take.GetExpiresAt()
+	if state.Refusal != pb.Code_OK || expiresAt == 0 {
+		return false
+	}
+	return expiresAt <= n.cfg.Now().UnixMilli()
+}
+
+// advanceClock brings the replicated clock up to date, with an update of a key space that changes
+// nothing.
+func (n *Node) advanceClock(ctx context.Context, space string) error {
+	noChange := &pb.UpdateKeyspace{Keyspace: space}
+	cmd := &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: noChange}}
+	_, err := n.writes.WriteOne(ctx, cmd)
+
+	// The caller only reads, so it must not be told of an unknown outcome.
+	if errors.Is(err, fsm.ErrOutcomeUnknown) {
+		return fmt.Errorf("%w: the cluster's clock could not be advanced", ErrNoLeader)
+	}
+	return err
 }
 
 // ChangeCode redeems a code, undoes a redemption, or revokes the code. Only a refusal is stored
 // under the idempotency key, because the command may be repeated anyway. The code may be
 // spelled as somebody has typed it.
 func (n *Node) ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *Idempotency) (*pb.CodeChange, Outcome) {
-	if code, ok := n.machine.RespellCode(op.Keyspace, op.Code); !ok || code != op.Code {
-		if err := n.catchUp(ctx, Linearizable); err != nil { // the key space may be new, or have grown
+	// If the code is not spelled as this node expects, catch up before correcting it: the key space
+	// may be new, or have grown.
+	code, ok := n.machine.RespellCode(op.Keyspace, op.Code)
+	if !ok || code != op.Code {
+		if err := n.catchUp(ctx, Linearizable); err != nil {
 			return nil, Outcome{Err: err}
 		}
+
 		code, _ = n.machine.RespellCode(op.Keyspace, op.Code)
-		op = &pb.ChangeCode{Action: op.Action, Keyspace: op.Keyspace, Code: code, Reference: op.Reference}
+		op = &pb.ChangeCode{
+			Action:    op.Action,
+			Keyspace:  op.Keyspace,
+			Code:      code,
+			Reference: op.Reference,
+		}
 	}
-	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_ChangeCode{ChangeCode: op}}})[0]
-	return a.Result.GetCodeChange(), outcomeOf(a)
+
+	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_ChangeCode{ChangeCode: op}})
+	return answer.Result.GetCodeChange(), outcomeOf(answer)
 }
 
 // RevokeTake revokes all codes of a take. Outcome.Count is their number.
@@ -78,7 +105,6 @@ func (n *Node) RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *Idempote
 // UpdateTake changes when the codes of a take expire. It returns the new time in Unix
 // milliseconds, or 0 for never. Outcome.Count is the number of the codes.
 func (n *Node) UpdateTake(ctx context.Context, op *pb.UpdateTake, idem *Idempotency) (expiresAt int64, _ Outcome) {
-	cmd := &pb.Command{Idempotency: idem.command(), Op: &pb.Command_UpdateTake{UpdateTake: op}}
-	a := n.writes.Write(ctx, []*pb.Command{cmd})[0]
-	return a.Result.GetExpiresAt(), outcomeOf(a)
+	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_UpdateTake{UpdateTake: op}})
+	return answer.Result.GetExpiresAt(), outcomeOf(answer)
 }

@@ -23,18 +23,30 @@ import (
 
 // Config is what a node needs to know. Fields without "required" have a default.
 type Config struct {
-	NodeID  string // required: unique in the cluster; an empty directory can reuse it once the old member is replaced
-	DataDir string // required: not shared with another node
+	// NodeID is required, and unique in the cluster. A node with an empty directory can reuse an
+	// id once the old member is replaced.
+	NodeID string
+	// DataDir is required, and must not be shared with another node.
+	DataDir string
 
-	ClusterAddr      string // host:port to listen on for raft and internal RPC; default 127.0.0.1:9080
-	ClusterAdvertise string // host:port under which the others reach it; default ClusterAddr
-	HTTPAdvertise    string // URL of the HTTP front end, for clients and the status
+	// ClusterAddr is the host:port on which the node listens for raft and internal RPC; default
+	// 127.0.0.1:9080.
+	ClusterAddr string
+	// ClusterAdvertise is the host:port under which the others reach it; default ClusterAddr.
+	ClusterAdvertise string
+	// HTTPAdvertise is the URL of the HTTP front end, for clients and the status.
+	HTTPAdvertise string
 
-	// Exactly one of these two says how a node without state finds its cluster.
-	// Once there is state, they only help to find members that have moved.
-	InitialCluster map[string]string // node id -> host:port, the same on all initial nodes; if their cluster exists, the node joins it
-	Join           []string          // host:port of members of a running cluster
-	NonVoter       bool              // with Join: stay a read replica
+	// Exactly one of InitialCluster and Join says how a node without state finds its cluster. Once
+	// there is state, they only help to find members that have moved.
+
+	// InitialCluster maps the id of each initial node to its host:port, and is the same on all of
+	// them. If their cluster exists already, the node joins it.
+	InitialCluster map[string]string
+	// Join lists the host:port of members of a running cluster.
+	Join []string
+	// NonVoter makes a node that joins stay a read replica.
+	NonVoter bool
 
 	// Keyspace is the first key space of a new cluster; default base62, 6
 	// characters. It is ignored once the cluster is formed.
@@ -61,25 +73,35 @@ type Config struct {
 	// end's own routes.
 	Reserved []string
 
-	Heartbeat time.Duration // a follower that hears nothing for this long starts an election; default DefaultHeartbeat
-	Election  time.Duration // how long a candidate waits for votes at first; default DefaultHeartbeat, or the heartbeat if that is longer
+	// Heartbeat is how long a follower may hear nothing from the leader before it starts an
+	// election; default DefaultHeartbeat.
+	Heartbeat time.Duration
+	// Election is how long a candidate waits for votes at first; default DefaultHeartbeat, or
+	// Heartbeat if that is longer.
+	Election time.Duration
 
 	// RemoveDeadAfter is how long a member may be unreachable before the leader removes it,
 	// provided that three voters and a healthy majority remain. Use the same value on all
 	// nodes: at least a minute, or 0 for never.
 	RemoveDeadAfter time.Duration
 
-	SnapshotInterval  time.Duration // the node checks every one to two intervals whether a snapshot is due; default 10 s
-	SnapshotThreshold uint64        // number of new log entries that trigger a snapshot; the default depends on their size
-	TrailingLogs      uint64        // log entries retained after a snapshot, for followers that lag; default: likewise
+	// SnapshotInterval is how often the node checks whether a snapshot is due: every one to two
+	// intervals. The default is 10 s.
+	SnapshotInterval time.Duration
+	// SnapshotThreshold is the number of new log entries that trigger a snapshot. The default
+	// depends on their size.
+	SnapshotThreshold uint64
+	// TrailingLogs is the number of log entries that are retained after a snapshot, for followers
+	// that lag. The default depends on their size.
+	TrailingLogs uint64
 
-	Version  string                // shown in the status
-	Logger   hclog.Logger          // nil: the node logs nothing
-	Registry prometheus.Registerer // metrics go here; nil: nowhere
-	Network  Network               // default TCP
-	TLS      Credentials           // of the cluster port, for this node and all others; nil: no TLS
-	Disk     Disk                  // default the operating system's
-	Tracer   trace.Tracer          // of requests that the front end traces; nil: none
+	Version  string                // the version of the program, shown in the status
+	Logger   hclog.Logger          // gets the node's log; with nil, it logs nothing
+	Registry prometheus.Registerer // gets the metrics; with nil, there are none
+	Network  Network               // connects the nodes; default TCP
+	TLS      Credentials           // secures the cluster port; set it on all nodes or on none
+	Disk     Disk                  // stores the files; default the operating system's
+	Tracer   trace.Tracer          // continues the front end's traces; may be nil
 	Now      func() time.Time      // the time for log entries; default time.Now
 
 	// AuditLogger logs the changes of access that this node makes: nodes that join, admin
@@ -97,7 +119,7 @@ type Config struct {
 	Fatal func(error)
 
 	// Leave is called when this node is about to be removed from the cluster: the
-	// process should end its requests and call Left. nil: there are none.
+	// process should end its requests and call Left. It may be nil if there are none.
 	Leave func()
 
 	// Issued, if not nil, is called with the keys that this node as the leader hands out for
@@ -124,22 +146,28 @@ const DefaultHeartbeat = 900 * time.Millisecond
 func (c Config) withDefaults() Config {
 	c.ClusterAddr = cmp.Or(c.ClusterAddr, "127.0.0.1:9080")
 	c.ClusterAdvertise = cmp.Or(c.ClusterAdvertise, c.ClusterAddr)
+
 	c.Keyspace = cmp.Or(c.Keyspace, keyspace.Space{Alphabet: keyspace.Base62, Length: 6})
 	c.BufferMin = cmp.Or(c.BufferMin, 10_000)
 	c.BufferMax = cmp.Or(c.BufferMax, max(1_000_000, c.BufferMin))
-	c.Heartbeat = cmp.Or(c.Heartbeat, min(DefaultHeartbeat, cmp.Or(c.Election, DefaultHeartbeat)))
+
+	// If only one of the two timeouts is set, the other one keeps Heartbeat at or below Election.
+	election := cmp.Or(c.Election, DefaultHeartbeat)
+	c.Heartbeat = cmp.Or(c.Heartbeat, min(DefaultHeartbeat, election))
 	c.Election = cmp.Or(c.Election, max(DefaultHeartbeat, c.Heartbeat))
 	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 10*time.Second)
+
 	c.Version = cmp.Or(c.Version, "dev")
 	c.commands = cmp.Or(c.commands, fsm.Version)
 	c.Network = cmp.Or[Network](c.Network, TCP{})
 	c.Disk = cmp.Or[Disk](c.Disk, osDisk{})
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+
 	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger())
 	if c.AuditLogger == nil {
 		c.AuditLogger = c.Logger.Named("audit")
-	}
-	if c.Now == nil {
-		c.Now = time.Now
 	}
 	if c.Fatal == nil {
 		logger := c.Logger
@@ -152,74 +180,132 @@ func (c Config) withDefaults() Config {
 // Validate reports all faults at once, each with what to do.
 func (c Config) Validate() error {
 	c = c.withDefaults()
-	var faults []error
-	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
+
+	var faults faultList
+	c.checkIdentity(&faults)
+	c.checkAddresses(&faults)
+	c.checkHowToJoin(&faults)
+	c.checkKeys(&faults)
+	c.checkTimeouts(&faults)
+	return errors.Join(faults...)
+}
+
+// faultList collects the mistakes in a Config.
+type faultList []error
+
+func (l *faultList) addf(format string, args ...any) {
+	*l = append(*l, fmt.Errorf(format, args...))
+}
+
+// checkIdentity checks the two settings that have no default.
+func (c Config) checkIdentity(faults *faultList) {
 	if !ValidNodeID(c.NodeID) {
-		fault("node id %q: use 1 to 63 letters, digits, dots, dashes or underscores", c.NodeID)
+		faults.addf("node id %q: use 1 to 63 letters, digits, dots, dashes or underscores", c.NodeID)
 	}
 	if c.DataDir == "" {
-		fault("no data directory: name one that belongs to this node alone")
+		faults.addf("no data directory: name one that belongs to this node alone")
+	}
+}
+
+// checkAddresses checks the addresses of the cluster port.
+func (c Config) checkAddresses(faults *faultList) {
+	if err := peers.CheckAddr(c.ClusterAddr); err != nil {
+		faults.addf("cluster address %q: %v", c.ClusterAddr, err)
+	}
+	if err := peers.CheckAddr(c.ClusterAdvertise); err != nil {
+		faults.addf("advertised cluster address %q: %v", c.ClusterAdvertise, err)
 	}
 
-	for name, addr := range map[string]string{"cluster address": c.ClusterAddr, "advertised cluster address": c.ClusterAdvertise} {
-		if err := peers.CheckAddr(addr); err != nil {
-			fault("%s %q: %v", name, addr, err)
-		}
+	if isWildcard(c.ClusterAdvertise) {
+		faults.addf("advertised cluster address %q: the other nodes cannot dial it; "+
+			"advertise a name or address of this machine", c.ClusterAdvertise)
+	}
+}
+
+// isWildcard reports whether addr stands for all addresses of a machine, like :9080 or
+// 0.0.0.0:9080.
+func isWildcard(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return false
+	}
+	return host == "" || net.ParseIP(host).IsUnspecified()
+}
+
+// checkHowToJoin checks that the node has exactly one way to find its cluster.
+func (c Config) checkHowToJoin(faults *faultList) {
+	founds := len(c.InitialCluster) > 0
+	joins := len(c.Join) > 0
+
+	if founds && joins {
+		faults.addf("both an initial cluster and nodes to join: " +
+			"set the initial cluster to form a new cluster, or the nodes to join an existing one")
+	}
+	if !founds && !joins {
+		faults.addf("neither an initial cluster nor nodes to join: give one of them")
+	}
+	if founds {
+		c.checkInitialCluster(faults)
+	}
+}
+
+// checkInitialCluster checks that the initial cluster has this node, as a voter.
+func (c Config) checkInitialCluster(faults *faultList) {
+	addr, listed := c.InitialCluster[c.NodeID]
+	if !listed {
+		faults.addf("node id %q is not in the initial cluster (%s): correct one of them",
+			c.NodeID, c.initialCluster())
 	}
 
-	if host, _, err := net.SplitHostPort(c.ClusterAdvertise); err == nil {
-		if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-			fault("advertised cluster address %q: the other nodes cannot dial it; advertise a name or address of this machine", c.ClusterAdvertise)
-		}
+	// Once a node is a member, it may move to another address.
+	if listed && addr != c.ClusterAdvertise && !c.hasJoined() {
+		faults.addf("the initial cluster has %s at %s, but this node advertises %s: correct one of them",
+			c.NodeID, addr, c.ClusterAdvertise)
 	}
 
-	if len(c.InitialCluster) > 0 && len(c.Join) > 0 {
-		fault("both an initial cluster and nodes to join: set the initial cluster to form a new cluster, or the nodes to join an existing one")
+	if c.NonVoter {
+		faults.addf("a node of the initial cluster is a voter: join a running cluster to be a non-voter")
 	}
-	if len(c.InitialCluster) == 0 && len(c.Join) == 0 {
-		fault("neither an initial cluster nor nodes to join: give one of them")
-	}
+}
 
-	if len(c.InitialCluster) > 0 {
-		if addr, ok := c.InitialCluster[c.NodeID]; !ok {
-			fault("node id %q is not in the initial cluster (%s): correct one of them", c.NodeID, c.initialCluster())
-		} else if addr != c.ClusterAdvertise && !c.hasJoined() { // a member may have moved
-			fault("the initial cluster has %s at %s, but this node advertises %s: correct one of them", c.NodeID, addr, c.ClusterAdvertise)
-		}
-		if c.NonVoter {
-			fault("a node of the initial cluster is a voter: join a running cluster to be a non-voter")
-		}
-	}
-
+// checkKeys checks the first key space and the size of its buffer.
+func (c Config) checkKeys(faults *faultList) {
 	if err := c.Keyspace.Validate(); err != nil {
-		faults = append(faults, err)
+		*faults = append(*faults, err)
 	}
 	if c.BufferMin < 1 || c.BufferMax < c.BufferMin {
-		fault("buffer of %d to %d keys: the minimum must be at least 1 and must not exceed the maximum", c.BufferMin, c.BufferMax)
+		faults.addf("buffer of %d to %d keys: the minimum must be at least 1 and must not exceed the maximum",
+			c.BufferMin, c.BufferMax)
 	}
+}
 
-	for name, d := range map[string]time.Duration{"heartbeat": c.Heartbeat, "election": c.Election} {
-		if d < 20*time.Millisecond || d > time.Minute {
-			fault("%s %s: choose 20ms to 1m", name, d)
+// checkTimeouts checks raft's timeouts, and the one for dead members.
+func (c Config) checkTimeouts(faults *faultList) {
+	checkRange := func(name string, timeout time.Duration) {
+		if timeout < 20*time.Millisecond || timeout > time.Minute {
+			faults.addf("%s %s: choose 20ms to 1m", name, timeout)
 		}
 	}
-
+	checkRange("heartbeat", c.Heartbeat)
+	checkRange("election", c.Election)
 	if c.Election < c.Heartbeat {
-		fault("election %s is shorter than heartbeat %s", c.Election, c.Heartbeat)
+		faults.addf("election %s is shorter than heartbeat %s", c.Election, c.Heartbeat)
 	}
-	if c.RemoveDeadAfter < 0 || c.RemoveDeadAfter > 0 && c.RemoveDeadAfter < time.Minute {
-		fault("dead nodes removed after %s: choose 1m or more, so that a node has time to restart, or 0 for never", c.RemoveDeadAfter)
+
+	if c.RemoveDeadAfter != 0 && c.RemoveDeadAfter < time.Minute {
+		faults.addf("dead nodes removed after %s: choose 1m or more, "+
+			"so that a node has time to restart, or 0 for never", c.RemoveDeadAfter)
 	}
-	return errors.Join(faults...)
 }
 
 // hasJoined reports whether the data directory belongs to a cluster, or has replaced one that did.
 func (c Config) hasJoined() bool {
-	name, _ := identity.Read(c.Disk.Files(), c.DataDir) // Open reports an error
+	// If the file cannot be read, Open reports that.
+	name, _ := identity.Read(c.Disk.Files(), c.DataDir)
 	return name.Cluster != "" || name.Replaces != ""
 }
 
-// initialCluster is the list in a form that is the same on every node.
+// initialCluster returns InitialCluster as a text that is the same on every node.
 func (c Config) initialCluster() string {
 	var pairs []string
 	for id, addr := range c.InitialCluster {

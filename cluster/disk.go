@@ -17,7 +17,8 @@ type Disk interface {
 	OpenLog(dir string) (Log, error)
 }
 
-// Log is raft's log and its stable store.
+// Log is raft's log and its stable store: a raft.LogStore, a raft.StableStore and an io.Closer. A
+// write is on disk when it returns nil. After an error it may or may not be.
 type Log raftlog.Log
 
 // OpenLog opens or creates the write-ahead log in dir, for a Disk that has its own file system. The
@@ -46,7 +47,8 @@ func (c Config) dataDir() datadir.Config {
 		Fatal:          c.Fatal,
 	}
 
-	if _, ok := c.Disk.(osDisk); !ok {
+	// Without OpenLog, the data directory opens the log in the operating system's files itself.
+	if _, isDefault := c.Disk.(osDisk); !isDefault {
 		dir.OpenLog = func(path string) (raftlog.Log, error) { return c.Disk.OpenLog(path) }
 	}
 	return dir

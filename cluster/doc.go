@@ -1,17 +1,50 @@
-// Package cluster is one node of kgs. It connects the replicated state machine (package fsm),
-// its store and hashicorp/raft to the network, and serves the front end.
+// Package cluster runs one node of kgs inside your program. The nodes of a cluster replicate their
+// state with raft, and each of them issues unique keys and serves short links.
 //
-// A Node only assembles the parts and offers their API. Each part is a package that owns its
-// state, in one of these folders of internal. A folder imports only from itself and from those
-// below it.
+// # Embedding a node
 //
-//	admin    what operators use: tokens, restores, recovery and metrics
-//	control  keeps the cluster running: members, failover, health, clocks and background work
-//	core     the key service: issues keys, and carries writes and reads
-//	network  connections, RPCs and raft's transport
-//	storage  the data directory: the node's identity, raft's log and snapshots
+// Call [Open] in each process. Every node has its own NodeID, DataDir and ClusterAddr, and all
+// have the same InitialCluster:
 //
-// Read core first. The comment of its package issuer explains why no key is issued twice.
+//	node, err := cluster.Open(cluster.Config{
+//		NodeID:      "n1",
+//		DataDir:     "/var/lib/myapp/kgs",
+//		ClusterAddr: "10.0.0.1:9080",
+//		InitialCluster: map[string]string{
+//			"n1": "10.0.0.1:9080",
+//			"n2": "10.0.0.2:9080",
+//			"n3": "10.0.0.3:9080",
+//		},
+//		Logger: hclog.Default(),
+//		Fatal:  func(err error) { log.Fatal(err) },
+//	})
+//	if err != nil {
+//		return err
+//	}
+//	defer node.Close()
+//
+//	keys, err := node.TakeKeys(ctx, cluster.TakeRequest{Count: 1})
+//	if err != nil {
+//		return err
+//	}
+//	fmt.Printf("%s\n", keys.Bytes)
+//
+// Set Logger and Fatal. By default the node logs nothing, and your program is not told when the
+// node is removed or cannot go on.
+//
+// Open does not wait for the other nodes. A request waits until the cluster has a leader, so give
+// its context a deadline. Any node accepts any request. The example of this package runs three
+// nodes in one process, and package httpapi adds the HTTP API.
+//
+// # Terms
+//
+//   - A key space is a set of keys with one alphabet and format. "" names the default one.
+//   - To take keys is to have them issued. Their receipt lets the caller return unused ones.
+//   - Codes are the keys of a redeemable key space, such as vouchers.
+//   - A link is a short link: a key, and the URL to which it redirects.
+//   - A lease is a log entry that marks many keys as used and gives them to the leader. The leader
+//     keeps them in memory, in its buffer.
+//   - A front end is the code that calls a [Node], such as package httpapi.
 //
 // # A request for keys
 //
@@ -66,4 +99,19 @@
 //   - Writes that fail on a full disk anyway wait for space: the flushes of the state in store,
 //     raft's term and votes in raftlog. Only a failed sync, or a start on a full disk,
 //     ends with ErrDiskFull. Then the process should open the node again.
+//
+// # The internal packages
+//
+// A Node connects the replicated state machine (package fsm), its store and hashicorp/raft to the
+// network. It only assembles the parts and offers their API. Each part is a package that owns its
+// state, in one of these folders of internal. A folder imports only from itself and from those
+// below it.
+//
+//	admin    what operators use: tokens, restores, recovery and metrics
+//	control  keeps the cluster running: members, failover, health, clocks and background work
+//	core     the key service: issues keys, and carries writes and reads
+//	network  connections, RPCs and raft's transport
+//	storage  the data directory: the node's identity, raft's log and snapshots
+//
+// Read core first. The comment of its package issuer explains why no key is issued twice.
 package cluster

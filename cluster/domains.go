@@ -9,18 +9,19 @@ import (
 
 // PutDomain adds or changes a domain, and returns its row.
 func (n *Node) PutDomain(ctx context.Context, put *pb.PutDomain, idem *Idempotency) (*pb.Domain, Outcome) {
-	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutDomain{PutDomain: put}}})[0]
-	return a.Result.GetDomain(), outcomeOf(a)
+	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_PutDomain{PutDomain: put}})
+	return answer.Result.GetDomain(), outcomeOf(answer)
 }
 
 // DeleteDomain deletes a domain that has no links, tokens or webhooks.
 func (n *Node) DeleteDomain(ctx context.Context, name string, idem *Idempotency) Outcome {
-	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteDomain{DeleteDomain: &pb.DeleteDomain{Name: name}}})
+	op := &pb.DeleteDomain{Name: name}
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteDomain{DeleteDomain: op}})
 }
 
 // Domains returns the default domain and then the others by name.
-func (n *Node) Domains(ctx context.Context, l Level) ([]*pb.Domain, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Domains(ctx context.Context, level Level) ([]*pb.Domain, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Domains()
@@ -32,12 +33,13 @@ func (n *Node) DomainSet() *fsm.DomainSet { return n.machine.DomainSet() }
 // ChangeCertificates changes the certificates from an ACME CA, or their lock. If it succeeds,
 // this node has applied the change.
 func (n *Node) ChangeCertificates(ctx context.Context, op *pb.ChangeCertificates) error {
-	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_ChangeCertificates{ChangeCertificates: op}}).Err
+	cmd := &pb.Command{Op: &pb.Command_ChangeCertificates{ChangeCertificates: op}}
+	return n.mutate(ctx, nil, cmd).Err
 }
 
 // Certificates returns the certificates from an ACME CA, with their private keys. With an
 // error, it returns those that this node has.
-func (n *Node) Certificates(ctx context.Context, l Level) (*fsm.CertificateSet, error) {
-	err := n.catchUp(ctx, l)
+func (n *Node) Certificates(ctx context.Context, level Level) (*fsm.CertificateSet, error) {
+	err := n.catchUp(ctx, level)
 	return n.machine.Certificates(), err
 }

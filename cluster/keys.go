@@ -20,53 +20,73 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return Keys{}, err
 	}
-
-	id, err := n.keyRequests.SpaceID(ctx, r.Keyspace)
+	spaceID, err := n.keyRequests.SpaceID(ctx, r.Keyspace)
 	if err != nil {
 		return Keys{}, err
 	}
 
-	var grants []keybuf.Grant
-	var logged *pb.Result // nil for keys from the buffer
-	switch {
-	case r.Terms != CodeTerms{} || n.machine.IsRedeemable(r.Keyspace):
-		grants, logged, err = n.keyRequests.TakeCodes(ctx, &pb.TakeCodes{
-			Keyspace:  r.Keyspace,
-			Count:     uint64(r.Count),
-			Owner:     r.Owner,
-			Label:     r.Terms.Label,
-			Uses:      r.Terms.Uses,
-			ExpiresAt: r.Terms.ExpiresAt,
-			Ttl:       r.Terms.TTL.Milliseconds(),
-		}, r.Idempotency.command())
-	case r.Idempotency != nil && !r.Buffered:
-		grants, logged, err = n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.command())
-	default:
-		grants, err = n.keyRequests.TakeFromBuffer(ctx, r.Keyspace, r.Count)
-	}
-
+	grants, logged, err := n.takeGrants(ctx, &r)
 	if errors.Is(err, fsm.ErrNotEnoughUnused) {
-		err = fmt.Errorf("%w: %w", fsm.ErrKeyspaceExhausted, err)
+		return Keys{}, fmt.Errorf("%w: %w", fsm.ErrKeyspaceExhausted, err)
 	}
 	if err != nil {
 		return Keys{}, err
 	}
 
-	keys := Keys{
+	return Keys{
 		Keyspace:  cmp.Or(r.Keyspace, fsm.DefaultKeyspace),
 		Length:    len(grants[0].Keys) / int(grants[0].Count),
-		Bytes:     grants[0].Keys,
-		Receipt:   n.keyRequests.Receipt(id, grants, r.Owner),
+		Bytes:     joinKeys(grants),
+		Receipt:   n.keyRequests.Receipt(spaceID, grants, r.Owner),
 		Index:     logged.GetIndex(),
 		Replayed:  logged.GetReplayed(),
 		Take:      logged.GetTake(),
 		ExpiresAt: logged.GetExpiresAt(),
-	}
+	}, nil
+}
 
-	for _, g := range grants[1:] {
-		keys.Bytes = append(keys.Bytes, g.Keys...)
+// takeGrants chooses one of the three ways to take keys. logged is the result of the request's log
+// entry, or nil if it needed none.
+func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
+	switch {
+	case r.hasTerms() || n.machine.IsRedeemable(r.Keyspace):
+		// Codes go through the log, which records them with their terms.
+		return n.keyRequests.TakeCodes(ctx, r.takeCodesOp(), r.Idempotency.toProto())
+
+	case r.Idempotency != nil && !r.Buffered:
+		// A retry must get the same keys, so the log records which they are.
+		return n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.toProto())
+
+	default:
+		// All other keys come from the leader's buffer, which has leased them in advance.
+		grants, err = n.keyRequests.TakeFromBuffer(ctx, r.Keyspace, r.Count)
+		return grants, nil, err
 	}
-	return keys, nil
+}
+
+// hasTerms reports whether the request sets terms, which only codes can have.
+func (r *TakeRequest) hasTerms() bool { return r.Terms != CodeTerms{} }
+
+// takeCodesOp returns the request as an operation for the log.
+func (r *TakeRequest) takeCodesOp() *pb.TakeCodes {
+	return &pb.TakeCodes{
+		Keyspace:  r.Keyspace,
+		Count:     uint64(r.Count),
+		Owner:     r.Owner,
+		Label:     r.Terms.Label,
+		Uses:      r.Terms.Uses,
+		ExpiresAt: r.Terms.ExpiresAt,
+		Ttl:       r.Terms.TTL.Milliseconds(),
+	}
+}
+
+// joinKeys returns the keys of all grants in one slice. It copies nothing for a single grant.
+func joinKeys(grants []keybuf.Grant) []byte {
+	keys := grants[0].Keys
+	for _, g := range grants[1:] {
+		keys = append(keys, g.Keys...)
+	}
+	return keys
 }
 
 // ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves
@@ -77,43 +97,49 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 // is bound or returned by somebody else meanwhile, all others are returned, and the error
 // says so. Count is then set despite the error; if the outcome is unknown, it is a lower bound.
 func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *Idempotency) Outcome {
-	r := n.keyRequests.Return(ctx, &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}, idem.command())
-	o := Outcome{
-		Err:      r.Err,
-		Count:    r.Count,
-		Index:    r.Last.GetIndex(),
-		Replayed: r.Last.GetReplayed(),
-		Key:      r.Last.GetKey(),
+	op := &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}
+	returned := n.keyRequests.Return(ctx, op, idem.toProto())
+
+	// The hint is added here, because the state machine's texts are replicated and cannot change.
+	err := returned.Err
+	if as != "" && errors.Is(err, fsm.ErrInvalidReceipt) {
+		err = fmt.Errorf("%w, or the keys were taken by an owner other than %q", err, as)
 	}
-	if as != "" && errors.Is(o.Err, fsm.ErrInvalidReceipt) { // added here, because the state machine's texts are replicated
-		o.Err = fmt.Errorf("%w, or the keys were taken by an owner other than %q", o.Err, as)
+
+	return Outcome{
+		Err:      err,
+		Count:    returned.Count,
+		Index:    returned.Last.GetIndex(),
+		Replayed: returned.Last.GetReplayed(),
+		Key:      returned.Last.GetKey(),
 	}
-	return o
 }
 
 // ExcludeKeys makes sure that up to fsm.MaxExclude keys are never issued from now on, and
 // revokes those that are issued codes. Texts that are no keys of the key space do not fail the
 // call; the report counts them.
 func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, idem *Idempotency) (*pb.Excluded, Outcome) {
-	a := n.keyRequests.Exclude(ctx, space, keys, idem.command())
-	return a.Result.GetExcluded(), outcomeOf(a)
+	answer := n.keyRequests.Exclude(ctx, space, keys, idem.toProto())
+	return answer.Result.GetExcluded(), outcomeOf(answer)
 }
 
 // Key returns the state of a key.
-func (n *Node) Key(ctx context.Context, l Level, space, key string) (fsm.KeyState, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Key(ctx context.Context, level Level, space, key string) (fsm.KeyState, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return fsm.KeyState{}, err
 	}
-	if n.machine.IsRedeemable(space) { // the answer would tell a guesser whether a code is issued
+
+	// The answer would tell a guesser whether a code is issued.
+	if n.machine.IsRedeemable(space) {
 		return fsm.KeyState{}, fmt.Errorf("%w: %q", fsm.ErrRedeemable, space)
 	}
 	return n.machine.Key(space, key)
 }
 
-// KeyRows returns rows of used_keys or unused_keys, in order of key length, from the first one
-// that starts at or after from.
-func (n *Node) KeyRows(ctx context.Context, l Level, used bool, space string, from KeyPlace, limit int) ([]KeyRow, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+// KeyRows returns up to limit rows of used_keys, or of unused_keys if used is false. They are in
+// order of key length, and begin with the first row that starts at or after from.
+func (n *Node) KeyRows(ctx context.Context, level Level, used bool, space string, from KeyPlace, limit int) ([]KeyRow, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
 
@@ -128,23 +154,24 @@ func (n *Node) KeyRows(ctx context.Context, l Level, used bool, space string, fr
 	}
 
 	var all []KeyRow
-	for _, of := range lengths {
-		switch at := int(of.Length); {
-		case at < from.Length || len(all) == limit:
+	for _, lengthRow := range lengths {
+		length := int(lengthRow.Length)
+		if length < from.Length || len(all) == limit {
 			continue
-		case at > from.Length:
+		}
+
+		// The position only applies to the length at which the page begins.
+		if length > from.Length {
 			from.Position = 0
 		}
 
-		rows, err := n.machine.KeyRows(table, of.Id, from.Position, limit-len(all))
+		rows, err := n.machine.KeyRows(table, lengthRow.Id, from.Position, limit-len(all))
 		if err != nil {
 			return nil, err
 		}
-
 		for _, row := range rows {
-			all = append(all, KeyRow{int(of.Length), row})
+			all = append(all, KeyRow{Length: length, KeyRow: row})
 		}
 	}
-
 	return all, nil
 }

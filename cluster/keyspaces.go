@@ -16,22 +16,27 @@ import (
 func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idempotency) (CreatedKeyspace, error) {
 	secret := make([]byte, keyspace.CipherKeySize)
 	rand.Read(secret)
-	return n.changeKeyspace(ctx, &pb.Command{Idempotency: idem.command(), Op: &pb.Command_CreateKeyspace{
-		CreateKeyspace: &pb.CreateKeyspace{Floor: r.Floor, Keyspace: &pb.Keyspace{
-			Name:            r.Name,
-			Alphabet:        r.Space.Alphabet,
-			Length:          uint32(r.Space.Length),
-			Prefix:          r.Space.Prefix,
-			Check:           r.Space.Check,
-			CaseInsensitive: r.Space.CaseInsensitive,
-			Blocklist:       r.Blocklist,
-			Grow:            r.Grow,
-			PermutationKey:  secret,
-			RequireReceipt:  r.RequireReceipt,
-			Redeemable:      r.Redeemable,
-			Restricted:      r.Restricted,
-			Standalone:      r.Standalone,
-		}}}})
+
+	row := &pb.Keyspace{
+		Name:            r.Name,
+		Alphabet:        r.Space.Alphabet,
+		Length:          uint32(r.Space.Length),
+		Prefix:          r.Space.Prefix,
+		Check:           r.Space.Check,
+		CaseInsensitive: r.Space.CaseInsensitive,
+		Blocklist:       r.Blocklist,
+		Grow:            r.Grow,
+		PermutationKey:  secret,
+		RequireReceipt:  r.RequireReceipt,
+		Redeemable:      r.Redeemable,
+		Restricted:      r.Restricted,
+		Standalone:      r.Standalone,
+	}
+	op := &pb.CreateKeyspace{Keyspace: row, Floor: r.Floor}
+	return n.writeKeyspace(ctx, &pb.Command{
+		Idempotency: idem.toProto(),
+		Op:          &pb.Command_CreateKeyspace{CreateKeyspace: op},
+	})
 }
 
 // UpdateKeyspace changes whether a key space grows. "" is the default key space.
@@ -41,51 +46,60 @@ func (n *Node) UpdateKeyspace(ctx context.Context, name string, grow *bool, idem
 
 // ChangeKeyspace changes the settings of a key space that can change.
 func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idempotency) (CreatedKeyspace, error) {
-	return n.changeKeyspace(ctx, &pb.Command{Idempotency: idem.command(), Op: &pb.Command_UpdateKeyspace{
-		UpdateKeyspace: &pb.UpdateKeyspace{
-			Keyspace:              c.Name,
-			Grow:                  c.Grow,
-			RequireReceipt:        c.RequireReceipt,
-			Floor:                 c.Floor,
-			AcceptLostRedemptions: c.AcceptLostRedemptions,
-			Restricted:            c.Restricted,
-		}}})
+	op := &pb.UpdateKeyspace{
+		Keyspace:              c.Name,
+		Grow:                  c.Grow,
+		RequireReceipt:        c.RequireReceipt,
+		Floor:                 c.Floor,
+		AcceptLostRedemptions: c.AcceptLostRedemptions,
+		Restricted:            c.Restricted,
+	}
+	return n.writeKeyspace(ctx, &pb.Command{
+		Idempotency: idem.toProto(),
+		Op:          &pb.Command_UpdateKeyspace{UpdateKeyspace: op},
+	})
 }
 
-// changeKeyspace applies cmd and returns the key space. The statistics of its newest length are
-// from the command's result, those of older lengths from the current state.
-func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeyspace, error) {
-	r, err := n.writes.WriteOne(ctx, cmd)
+// writeKeyspace writes a command that creates or changes a key space, and returns the key space.
+// The statistics of its newest length are from the command's result, those of older lengths from
+// the current state.
+func (n *Node) writeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeyspace, error) {
+	result, err := n.writes.WriteOne(ctx, cmd)
 	if err != nil {
 		return CreatedKeyspace{}, err
 	}
+	newest := result.Keyspace
 
-	rows, err := n.machine.Lengths(r.Keyspace.Name)
-	if errors.Is(err, fsm.ErrKeyspaceNotFound) { // a restore has removed it since
+	// It is no error if a restore has removed the key space since.
+	rows, err := n.machine.Lengths(newest.Name)
+	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		err = nil
 	}
 
 	var lengths []*pb.Keyspace
 	for _, row := range rows {
-		if row.Length < r.Keyspace.Length {
+		if row.Length < newest.Length {
 			lengths = append(lengths, row)
 		}
 	}
+	lengths = append(lengths, newest)
 
 	return CreatedKeyspace{
-		Stats:    keyrequests.Usage(n.machine, append(lengths, r.Keyspace), keybuf.Stats{}, n.cfg.Now()),
-		New:      r.Count > 0,
-		Index:    r.Index,
-		Replayed: r.Replayed,
+		Stats:    keyrequests.Usage(n.machine, lengths, keybuf.Stats{}, n.cfg.Now()),
+		New:      result.Count > 0,
+		Index:    result.Index,
+		Replayed: result.Replayed,
 	}, err
 }
 
 // Keyspaces returns the statistics of all key spaces.
-func (n *Node) Keyspaces(ctx context.Context, l Level) ([]KeyspaceStats, error) {
+func (n *Node) Keyspaces(ctx context.Context, level Level) ([]KeyspaceStats, error) {
+	// Ask for the buffers first, so that the rows have every lease that the buffers know.
 	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
-	if err := n.catchUp(ctx, l); err != nil {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
+
 	rows, err := n.machine.Keyspaces()
 	if err != nil {
 		return nil, err
@@ -94,11 +108,13 @@ func (n *Node) Keyspaces(ctx context.Context, l Level) ([]KeyspaceStats, error) 
 }
 
 // Keyspace returns the statistics of a key space. "" is the default one.
-func (n *Node) Keyspace(ctx context.Context, l Level, name string) (KeyspaceStats, error) {
+func (n *Node) Keyspace(ctx context.Context, level Level, name string) (KeyspaceStats, error) {
+	// Ask for the buffers first, so that the rows have every lease that the buffers know.
 	buffers := keyrequests.LeaderBuffers(ctx, n.router.Current(), n.peers)
-	if err := n.catchUp(ctx, l); err != nil {
+	if err := n.catchUp(ctx, level); err != nil {
 		return KeyspaceStats{}, err
 	}
+
 	lengths, err := n.machine.Lengths(name)
 	if err != nil {
 		return KeyspaceStats{}, err

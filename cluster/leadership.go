@@ -12,43 +12,53 @@ import (
 
 // leaderWork returns what this node does as the leader.
 func (n *Node) leaderWork() leadership.Work {
-	w := leadership.Work{
-		Elected: n.upgrades.HeartbeatOlderNodes,
-		Prepare: n.prepareTerm,
-		Open:    n.issuer.Open,
-		Tasks: []func(context.Context){
-			func(ctx context.Context) {
-				n.upgrades.Run(ctx)
-				n.issuer.Prefill()
-			},
-			tokens.Rule{
-				Required: n.cfg.AdminToken != nil,
-				Machine:  n.machine,
-				Peers:    n.peers,
-				Proposer: n.proposer,
-				Log:      n.log,
-				Audit:    n.cfg.AuditLogger,
-			}.Run,
-			n.issuer.CountLost,
-			n.upkeep.ClaimAliases,
-			n.upkeep.BuildIndexes,
-			n.upkeep.SweepWebhooks,
-			n.upkeep.FoldVisits,
-			n.members.Promote,
-			n.members.RemoveStrays,
-		},
+	return leadership.Work{
+		Elected:  n.upgrades.HeartbeatOlderNodes,
+		Prepare:  n.prepareTerm,
+		Open:     n.issuer.Open,
+		Tasks:    n.leaderTasks(),
 		StepDown: n.reads.StepDown,
 		Close:    n.issuer.Close,
 		Deposed:  n.releaseLeftovers,
 	}
-	if n.cfg.RemoveDeadAfter > 0 {
-		w.Tasks = append(w.Tasks, func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) })
-	}
-
-	return w
 }
 
-// prepareTerm reports whether a leader that has passed its barrier can serve.
+// leaderTasks returns what runs in the background while this node leads.
+func (n *Node) leaderTasks() []func(context.Context) {
+	// The default buffer of a new cluster only opens once the version is high enough.
+	upgradeAndPrefill := func(ctx context.Context) {
+		n.upgrades.Run(ctx)
+		n.issuer.Prefill()
+	}
+	tokenRule := tokens.Rule{
+		Required: n.cfg.AdminToken != nil,
+		Machine:  n.machine,
+		Peers:    n.peers,
+		Proposer: n.proposer,
+		Log:      n.log,
+		Audit:    n.cfg.AuditLogger,
+	}
+
+	tasks := []func(context.Context){
+		upgradeAndPrefill,
+		tokenRule.Run,
+		n.issuer.CountLost,
+		n.upkeep.ClaimAliases,
+		n.upkeep.BuildIndexes,
+		n.upkeep.SweepWebhooks,
+		n.upkeep.FoldVisits,
+		n.members.Promote,
+		n.members.RemoveStrays,
+	}
+	if n.cfg.RemoveDeadAfter > 0 {
+		removeDead := func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) }
+		tasks = append(tasks, removeDead)
+	}
+	return tasks
+}
+
+// prepareTerm does what a new leader must do between its barrier and its first request. The first
+// leader also forms the cluster here. It reports whether the leader can serve.
 func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	if !n.lifecycle.MayLead(ctx) {
 		return false
@@ -56,7 +66,8 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 
 	n.clock.Verify(ctx, n.peers)
 	n.issuer.DrawJump(term, n.transport.HandedOver())
-	return membership.Founder{
+
+	founder := membership.Founder{
 		ID:         n.dir.ID,
 		Keyspace:   n.cfg.Keyspace,
 		Machine:    n.machine,
@@ -66,7 +77,8 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 		Leadership: n.leadership,
 		Transfers:  n.transfers,
 		Upgrader:   n.upgrades,
-	}.Form(ctx, term)
+	}
+	return founder.Form(ctx, term)
 }
 
 // AwaitLeading waits until this node leads and has applied all entries of earlier terms. It
@@ -76,7 +88,7 @@ func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) {
 }
 
 // releaseLeftovers returns the keys that a deposed leader has left in its buffers, through the
-// new leader. It tries once, in the background until stop.
+// new leader. It tries once, in the background, and calls done afterwards. stop gives up early.
 func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) {
 	commands := n.issuer.Leftovers()
 	if len(commands) == 0 {
@@ -88,6 +100,7 @@ func (n *Node) releaseLeftovers(ctx context.Context, done func()) (stop func()) 
 	n.spawn(func(context.Context) {
 		defer done()
 		defer stop()
+
 		count, err := n.writes.ReleaseLeftovers(ctx, n.cfg.NodeID, commands)
 		if err != nil {
 			n.log.Warn("buffered keys are lost", "returned", count, "reason", err)
@@ -111,10 +124,16 @@ func (n *Node) HandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 
-	if err := n.transfers.To(ctx, ""); err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
+	err = n.transferToAny(ctx)
+	if err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
 		n.log.Warn("stopping as the leader", "reason", err)
 	}
-	if n.leadership.HasResigned(term) { // it has yet to return its keys, through the new leader
+
+	// A leader that has resigned has yet to return its keys, through the new leader.
+	if n.leadership.HasResigned(term) {
 		n.leadership.AwaitRetired(ctx)
 	}
 }
+
+// transferToAny transfers this node's leadership to any voter that is up to date.
+func (n *Node) transferToAny(ctx context.Context) error { return n.transfers.To(ctx, "") }

@@ -18,16 +18,22 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// lifecycleNode is a node as package lifecycle sees it.
+// lifecycleNode is a node as package lifecycle sees it. That package decides when the node founds
+// a cluster, joins one or must stop, and these methods carry it out.
 type lifecycleNode struct{ n *Node }
 
-// newLifecycle returns the node's loop, which does nothing before Run.
+// newLifecycle returns the loop that makes these decisions, which does nothing before Run.
 func (n *Node) newLifecycle() *lifecycle.Loop {
+	// n.mux does not exist yet, so it is looked up at each call.
+	greet := func(target string) (identity.Meeting, error) {
+		return n.mux.Greet(target, n.mux.DialTimeout())
+	}
+
 	return lifecycle.NewLoop(lifecycle.Config{
 		File:        n.dir.ID,
 		Roster:      n.roster,
 		Node:        lifecycleNode{n},
-		Greet:       func(target string) (identity.Meeting, error) { return n.mux.Greet(target, n.mux.DialTimeout()) },
+		Greet:       greet,
 		Address:     n.cfg.ClusterAdvertise,
 		Initial:     n.cfg.InitialCluster,
 		InitialList: n.cfg.initialCluster(),
@@ -37,9 +43,10 @@ func (n *Node) newLifecycle() *lifecycle.Loop {
 	})
 }
 
+// Facts returns what the node knows about itself and its cluster at the moment.
 func (l lifecycleNode) Facts() lifecycle.Facts {
 	n := l.n
-	f := lifecycle.Facts{
+	facts := lifecycle.Facts{
 		Members:   map[string]string{},
 		Stored:    n.raft.LastIndex(),
 		HasLeader: n.router.Current().ID != "",
@@ -48,24 +55,29 @@ func (l lifecycleNode) Facts() lifecycle.Facts {
 		Leads:     n.leadership.Serves(),
 		Upgraded:  n.machine.Version() >= cmdset.IdentityCards,
 	}
+	facts.Committed = min(n.raft.CommitIndex(), facts.Stored)
 
-	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID
-	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
-		if f.Members[string(s.ID)] = string(s.Address); s.Suffrage == raft.Voter {
-			voters = append(voters, s.ID)
+	for _, server := range n.raft.GetConfiguration().Configuration().Servers {
+		facts.Members[string(server.ID)] = string(server.Address)
+		if server.Suffrage == raft.Voter {
+			voters = append(voters, server.ID)
 		}
 	}
-
-	f.Alone = len(voters) == 1 && string(voters[0]) == n.cfg.NodeID
-	return f
+	facts.Alone = len(voters) == 1 && string(voters[0]) == n.cfg.NodeID
+	return facts
 }
 
+// Status asks the node at target for its status.
 func (l lifecycleNode) Status(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
-	l.n.client.ResetBackoff(target) // a greeting has just succeeded
+	// A greeting has just succeeded, so earlier failures to connect no longer matter.
+	l.n.client.ResetBackoff(target)
 	return l.n.peers.StatusAt(ctx, target)
 }
 
+// Join asks the node at target to add this one to its cluster, and returns the id of that cluster.
+// If target is "", this node leads and asks itself. moves is set for a member that only has a new
+// address.
 func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (cluster string, err error) {
 	n := l.n
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
@@ -87,57 +99,80 @@ func (l lifecycleNode) Join(ctx context.Context, target string, moves bool) (clu
 	response := &clusterpb.JoinResponse{}
 	n.client.ResetBackoff(target)
 	err = peers.Call(ctx, n.client, target, peers.MethodJoin, request, response)
-	if errors.As(err, new(*RemoteError)) && (errors.Is(err, fsm.ErrNodeConflict) || errors.Is(err, ErrUpgrade)) {
+	if isUnwelcome(err) {
 		err = fmt.Errorf("%w: %w", lifecycle.ErrUnwelcome, err)
 	}
 	return response.ClusterId, err
 }
 
+// isUnwelcome reports whether the cluster has refused a join for a reason that a retry cannot cure.
+func isUnwelcome(err error) bool {
+	if _, isRemote := errors.AsType[*RemoteError](err); !isRemote {
+		return false
+	}
+	return errors.Is(err, fsm.ErrNodeConflict) || errors.Is(err, ErrUpgrade)
+}
+
+// Found starts a new raft cluster with the nodes of Config.InitialCluster.
 func (l lifecycleNode) Found() error {
 	n := l.n
-	var c raft.Configuration
+	var initial raft.Configuration
 	for id, addr := range n.cfg.InitialCluster {
-		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr)})
+		server := raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr)}
+		initial.Servers = append(initial.Servers, server)
 	}
 
-	if err := n.futures.AwaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) }); err != nil {
+	bootstrap := func() raft.Future { return n.raft.BootstrapCluster(initial) }
+	if err := n.futures.AwaitUntil(n.ctx, bootstrap); err != nil {
 		return err
 	}
-
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
-	if !n.health.AvoidsLeadership() { // it has waited for a heartbeat timeout already
+
+	// The node has waited for a heartbeat timeout already, so it need not wait for another.
+	if !n.health.AvoidsLeadership() {
 		n.transport.ElectNow(n.ctx, n.raft.CurrentTerm())
 	}
 	return nil
 }
 
-// End does not wait for the process to stop: the node must neither vote nor issue another key.
+// End takes the node out of service for good. It does not wait for the process to stop, because
+// the node must neither vote nor issue another key.
 func (l lifecycleNode) End(why error) {
 	n := l.n
 	if n.ctx.Err() != nil {
 		return
 	}
 
-	if verdict, ok := why.(*identity.Refusal); ok {
-		text := strings.ReplaceAll(verdict.Plain(), "--data-dir DIR", "--data-dir "+n.dir.Path()) // ready to be pasted
-		refused := &RefusedError{Addr: verdict.By, Reason: text, ByPeer: true, Err: verdict}
-		why = refused
-		if verdict.Reason == identity.Removed {
-			why = removedError{refusal: refused, mayHaveDied: n.cfg.RemoveDeadAfter > 0}
-		}
+	if refusal, ok := why.(*identity.Refusal); ok {
+		why = l.explainRefusal(refusal)
 	}
-
 	n.mux.DropRaft()
 	n.dir.Fail(why)
+
+	// A restart ends the leader's work, and lifecycle.MayLead now keeps it from beginning again.
 	if term, err := n.leadership.Leading(); err == nil {
-		n.leadership.Restart(term) // which lifecycle.MayLead now prevents
+		n.leadership.Restart(term)
 	}
+}
+
+// explainRefusal returns the error that the operator sees when another node has refused this one.
+func (l lifecycleNode) explainRefusal(refusal *identity.Refusal) error {
+	// With the real path, the command in the advice is ready to be pasted.
+	reason := strings.ReplaceAll(refusal.Plain(), "--data-dir DIR", "--data-dir "+l.n.dir.Path())
+	refused := &RefusedError{Addr: refusal.By, Reason: reason, ByPeer: true, Err: refusal}
+
+	if refusal.Reason == identity.Removed {
+		return removedError{refusal: refused, mayHaveDied: l.n.cfg.RemoveDeadAfter > 0}
+	}
+	return refused
 }
 
 // removedError is the refusal from which a node has learned of its removal.
 type removedError struct {
-	refusal     *RefusedError
-	mayHaveDied bool // the leader also removes dead nodes, and the refusal does not tell which it was
+	refusal *RefusedError
+	// mayHaveDied is set if the leader also removes dead nodes. The refusal does not tell which
+	// kind of removal it was.
+	mayHaveDied bool
 }
 
 func (e removedError) Error() string {
@@ -154,18 +189,23 @@ func (e removedError) Unwrap() error { return e.refusal }
 // handshake. Followers skip the check: their state may be old, and they change nothing without
 // the leader.
 func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
-	for m, answer := range handlers {
-		if m == peers.MethodStatus {
-			continue
-		}
-		handlers[m] = func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
-			if n.leadership.Serves() {
-				if err := n.roster.Recheck(from); err != nil { // ErrNotLeader makes the peer's clients try another node
-					return nil, fmt.Errorf("%w of this node: %v", ErrNotLeader, err)
-				}
-			}
-			return answer(ctx, from, payload)
+	for method, handler := range handlers {
+		if method != peers.MethodStatus {
+			handlers[method] = n.requireMember(handler)
 		}
 	}
 	return handlers
+}
+
+// requireMember wraps one handler for fromMembers.
+func (n *Node) requireMember(next rpc.Handler) rpc.Handler {
+	return func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
+		if n.leadership.Serves() {
+			if err := n.roster.Recheck(from); err != nil {
+				// ErrNotLeader makes the peer's clients try another node.
+				return nil, fmt.Errorf("%w of this node: %v", ErrNotLeader, err)
+			}
+		}
+		return next(ctx, from, payload)
+	}
 }

@@ -16,11 +16,11 @@ import (
 )
 
 // CreateLinks creates links, and returns an outcome for each, in the same order.
-func (n *Node) CreateLinks(ctx context.Context, rs []CreateRequest) []Outcome {
-	commands := make([]*pb.Command, len(rs))
-	for i, r := range rs {
+func (n *Node) CreateLinks(ctx context.Context, requests []CreateRequest) []Outcome {
+	commands := make([]*pb.Command, len(requests))
+	for i, r := range requests {
 		commands[i] = &pb.Command{
-			Idempotency: r.Idempotency.command(),
+			Idempotency: r.Idempotency.toProto(),
 			Op:          &pb.Command_CreateLink{CreateLink: r.Create},
 		}
 	}
@@ -28,24 +28,26 @@ func (n *Node) CreateLinks(ctx context.Context, rs []CreateRequest) []Outcome {
 }
 
 // UpdateLink changes those fields of a link that are set.
-func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *Idempotency) Outcome {
-	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: supportedUpdate(u, n.machine.Version())}})
+func (n *Node) UpdateLink(ctx context.Context, update *pb.UpdateLink, idem *Idempotency) Outcome {
+	op := supportedUpdate(update, n.machine.Version())
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: op}})
 }
 
 // supportedUpdate drops the author of a change while the cluster cannot record it, so that
 // edits work during an upgrade.
-func supportedUpdate(u *pb.UpdateLink, version uint32) *pb.UpdateLink {
-	if u.GetBy() != "" && u.Owner == nil && version < cmdset.Editors {
-		u = proto.CloneOf(u)
-		u.By = ""
+func supportedUpdate(update *pb.UpdateLink, version uint32) *pb.UpdateLink {
+	if update.GetBy() != "" && update.Owner == nil && version < cmdset.Editors {
+		update = proto.CloneOf(update)
+		update.By = ""
 	}
-	return u
+	return update
 }
 
 // DeleteLink deletes a link. Its key is never issued again. If as is not empty, the link must
 // belong to that owner, or to nobody.
 func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *Idempotency) Outcome {
-	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: key, As: as}}})
+	op := &pb.DeleteLink{Key: key, As: as}
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: op}})
 }
 
 // DeleteLinks is DeleteLink for several links at once. It returns an outcome for each, in the
@@ -72,31 +74,36 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 	}
 
 	commands := make([]*pb.Command, len(changes))
-	for i, c := range changes {
-		commands[i] = &pb.Command{Idempotency: c.Idempotency.command()}
-		if c.Update != nil {
-			commands[i].Op = &pb.Command_UpdateLink{UpdateLink: supportedUpdate(c.Update, n.machine.Version())}
-		} else if c.Delete != nil {
-			commands[i].Op = &pb.Command_DeleteLink{DeleteLink: c.Delete}
+	for i, change := range changes {
+		cmd := &pb.Command{Idempotency: change.Idempotency.toProto()}
+		switch {
+		case change.Update != nil:
+			op := supportedUpdate(change.Update, n.machine.Version())
+			cmd.Op = &pb.Command_UpdateLink{UpdateLink: op}
+		case change.Delete != nil:
+			cmd.Op = &pb.Command_DeleteLink{DeleteLink: change.Delete}
 		}
+		commands[i] = cmd
 	}
-
 	return n.mutateAll(ctx, commands)
 }
 
 // Link finds a link. at is its key, which in a case-insensitive key space may be written
 // differently from key. If a link does not exist at level Local, Link tries again at level
 // Linearizable, because it may have been created through another node, or by a restore.
-func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *pb.Link, err error) {
-	if l == Local {
+func (n *Node) Link(ctx context.Context, level Level, key string) (at string, link *pb.Link, err error) {
+	if level == Local {
 		if err := n.awaitLocal(ctx); err != nil {
 			return key, nil, err
 		}
+
 		at, link, err = n.machine.Find(key)
 		if !errors.Is(err, fsm.ErrLinkNotFound) {
 			return at, link, err
 		}
-		if n.health.Leaderless() { // a visitor should not wait in vain
+
+		// A visitor should not wait for a leader in vain.
+		if n.health.Leaderless() {
 			return key, nil, ErrNoLeader
 		}
 	}
@@ -109,13 +116,16 @@ func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *
 
 // FindLinks finds links like Link at level Linearizable, but asks the leader only once. It
 // calls found for each key in order, with nil if there is no such link, or no longer.
+// Without keys, it only waits until this node has caught up with the leader.
 func (n *Node) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
 	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
+
 	for i, key := range keys {
 		at, link, err := n.machine.Find(key)
-		if err != nil && !errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkExpired) {
+		isMissing := errors.Is(err, fsm.ErrLinkNotFound) || errors.Is(err, fsm.ErrLinkExpired)
+		if err != nil && !isMissing {
 			return err
 		}
 		found(i, at, link)
@@ -124,14 +134,15 @@ func (n *Node) FindLinks(ctx context.Context, keys []string, found func(i int, a
 }
 
 // Links returns a page of links.
-func (n *Node) Links(ctx context.Context, l Level, q fsm.LinkQuery) (LinkPage, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Links(ctx context.Context, level Level, q fsm.LinkQuery) (LinkPage, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return LinkPage{}, err
 	}
-	page := LinkPage{Index: n.machine.Applied()}
-	var err error
-	page.Links, page.Next, err = n.machine.Links(q)
-	return page, err
+
+	// Read the index first, so that the page is at least as new as it says.
+	index := n.machine.Applied()
+	links, next, err := n.machine.Links(q)
+	return LinkPage{Links: links, Next: next, Index: index}, err
 }
 
 // WatchLinks follows the changes of links as this node applies them, see fsm.Machine.Watch. If
@@ -142,24 +153,27 @@ func (n *Node) WatchLinks(ctx context.Context, after fsm.ChangeID) (*fsm.LinkWat
 		if err := n.reads.CatchUp(ctx); err != nil {
 			return nil, err
 		}
-		if last := n.machine.Applied(); after.Index > last {
-			return nil, fmt.Errorf("%w; %s is asked for, and the log has only come to %d", fsm.ErrWatchGone, after, last)
+
+		last := n.machine.Applied()
+		if after.Index > last {
+			return nil, fmt.Errorf("%w; %s is asked for, and the log has only come to %d",
+				fsm.ErrWatchGone, after, last)
 		}
 	}
 	return n.machine.Watch(after)
 }
 
 // Tags returns the tags of links in order, starting after the given one.
-func (n *Node) Tags(ctx context.Context, l Level, after string, limit int) ([]string, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Tags(ctx context.Context, level Level, after string, limit int) ([]string, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Tags(after, limit)
 }
 
 // Counts returns the number of links, and of visits to links that do not exist.
-func (n *Node) Counts(ctx context.Context, l Level) (Counts, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Counts(ctx context.Context, level Level) (Counts, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return Counts{}, err
 	}
 	state, err := n.machine.State()
@@ -173,49 +187,67 @@ const (
 
 // List returns a page of links. If it needs an index that the cluster lacks, it starts the
 // build. If that takes more than a second, the error is an *fsm.IndexError.
-func (n *Node) List(ctx context.Context, l Level, q fsm.ListQuery) (fsm.List, error) {
-	return readIndexed(ctx, n, l, func() (fsm.List, error) { return n.machine.List(q) })
+func (n *Node) List(ctx context.Context, level Level, q fsm.ListQuery) (fsm.List, error) {
+	return readIndexed(ctx, n, level, func() (fsm.List, error) {
+		return n.machine.List(q)
+	})
 }
 
 // TagCounts returns a page of tags, see fsm.Machine.TagCounts. It builds its index as List does.
-func (n *Node) TagCounts(ctx context.Context, l Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error) {
-	page, err = readIndexed(ctx, n, l, func() (page []fsm.NamedCount, err error) {
+func (n *Node) TagCounts(ctx context.Context, level Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error) {
+	page, err = readIndexed(ctx, n, level, func() (page []fsm.NamedCount, err error) {
 		page, next, err = n.machine.TagCounts(q)
 		return page, err
 	})
 	return page, next, err
 }
 
-// readIndexed repeats a read while its index is being built.
-func readIndexed[T any](ctx context.Context, n *Node, l Level, read func() (T, error)) (result T, err error) {
-	if err := n.catchUp(ctx, l); err != nil {
+// readIndexed calls read, which may need an index that the cluster builds on demand. If the index
+// is missing, it starts the build, and repeats the read for up to indexWait.
+func readIndexed[T any](ctx context.Context, n *Node, level Level, read func() (T, error)) (result T, err error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return result, err
 	}
 
-	if l == Local { // starting a build needs a leader, for which a local read must not wait long
+	// Starting a build needs a leader, for which a local read must not wait long.
+	if level == Local {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, indexWait)
 		defer cancel()
 	}
 
-	for end := time.Now().Add(indexWait); ; {
-		var missing *fsm.IndexError
-		if result, err = read(); !errors.As(err, &missing) || ctx.Err() != nil || time.Now().After(end) {
+	giveUpAt := time.Now().Add(indexWait)
+	for {
+		result, err = read()
+		missing, lacksIndex := errors.AsType[*fsm.IndexError](err)
+		if !lacksIndex || ctx.Err() != nil || time.Now().After(giveUpAt) {
 			return result, err
 		}
+
 		if missing.Started {
 			await.Sleep(ctx, indexPoll)
-		} else if _, err := n.writes.WriteOne(ctx, upkeep.IndexCommand(missing.Index)); errors.Is(err, fsm.ErrOutcomeUnknown) {
-			return result, missing // a read has no outcome
-		} else if err != nil {
+			continue
+		}
+		if err := n.startIndexBuild(ctx, missing); err != nil {
 			return result, err
 		}
 	}
 }
 
+// startIndexBuild has the cluster build the index that a read lacks.
+func (n *Node) startIndexBuild(ctx context.Context, missing *fsm.IndexError) error {
+	_, err := n.writes.WriteOne(ctx, upkeep.IndexCommand(missing.Index))
+
+	// The caller only reads, so it must not be told of an unknown outcome.
+	if errors.Is(err, fsm.ErrOutcomeUnknown) {
+		return missing
+	}
+	return err
+}
+
 // Retention returns how long the cluster keeps expired links.
-func (n *Node) Retention(ctx context.Context, l Level) (fsm.Retention, error) {
-	err := n.catchUp(ctx, l)
+func (n *Node) Retention(ctx context.Context, level Level) (fsm.Retention, error) {
+	err := n.catchUp(ctx, level)
 	return n.machine.Retention(), err
 }
 

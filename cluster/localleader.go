@@ -12,19 +12,21 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// localLeader is this node as the leader: for its own front end, and for those of other nodes.
-// If it does not lead, its methods return ErrNotLeader.
+// localLeader is the forward.Leader to which the router sends requests while this node itself
+// leads. If it does not lead, its methods return ErrNotLeader.
 type localLeader struct{ *Node }
 
-// TakeKeys waits for keys if the buffer has too few.
+// TakeKeys takes keys from the buffer, and waits if it has too few.
 func (l localLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
 	return l.issuer.Take(ctx, space, count)
 }
 
+// ReadIndex returns the log index that a node must have applied before a linearizable read.
 func (l localLeader) ReadIndex(ctx context.Context) (uint64, error) {
 	return l.reads.ReadIndex(ctx)
 }
 
+// Change adds or removes a member, or transfers leadership. The type of the request says which.
 func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response proto.Message) error {
 	switch r := request.(type) {
 	case *clusterpb.JoinRequest:
@@ -38,6 +40,7 @@ func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response
 	return ErrRefused
 }
 
+// Propose sends commands through the log, and returns their answers in the same order.
 func (l localLeader) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	return l.leaderWrites.Propose(ctx, commands)
 }

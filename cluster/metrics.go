@@ -15,8 +15,11 @@ func (n *Node) UnansweredKeys() uint64 { return n.router.Unanswered() }
 // BridgeRaftMetrics registers the measurements of hashicorp/raft and raft-boltdb. These
 // libraries report to a single receiver per process, the last one set. So call it before Open,
 // and only in a process that runs one node.
-func BridgeRaftMetrics(registry prometheus.Registerer) error { return raftmetrics.Register(registry) }
+func BridgeRaftMetrics(registry prometheus.Registerer) error {
+	return raftmetrics.Register(registry)
+}
 
+// metricSources returns the parts of the node from which its metrics are read.
 func (n *Node) metricSources() metrics.Sources {
 	return metrics.Sources{
 		Dir:        n.dir,

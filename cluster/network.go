@@ -19,21 +19,29 @@ type Network interface {
 type TCP struct{}
 
 // keepAlive detects a silent peer within 15 s + 3 * 5 s.
-var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
+var keepAlive = net.KeepAliveConfig{
+	Enable:   true,
+	Idle:     15 * time.Second,
+	Interval: 5 * time.Second,
+	Count:    3,
+}
 
 // Listen returns a TCP listener on addr (host:port).
 func (TCP) Listen(addr string) (net.Listener, error) {
-	lc := net.ListenConfig{KeepAliveConfig: keepAlive}
-	return lc.Listen(context.Background(), "tcp", addr)
+	config := net.ListenConfig{KeepAliveConfig: keepAlive}
+	return config.Listen(context.Background(), "tcp", addr)
 }
 
 // Dial connects to addr (host:port). It resolves the host name on each call.
 func (TCP) Dial(addr string, timeout time.Duration) (net.Conn, error) {
-	d := net.Dialer{Timeout: timeout, KeepAliveConfig: keepAlive}
-	return d.Dial("tcp", addr)
+	dialer := net.Dialer{Timeout: timeout, KeepAliveConfig: keepAlive}
+	return dialer.Dial("tcp", addr)
 }
 
-// Credentials are the certificate of a node with TLS and the roots that it trusts.
+// Credentials are the certificate of a node with TLS and the roots that it trusts. The interface
+// has one method, which is called concurrently, once for each connection:
+//
+//	Current() (own *tls.Certificate, roots *x509.CertPool)
 type Credentials mux.Credentials
 
 // Identity is the part of what a node sends about itself that all builds know.
@@ -46,5 +54,12 @@ type Identity struct {
 }
 
 // RefusedError means that one side refused the connection of the other. A retry only helps
-// after something has changed on one of them. Its fields are Addr, Reason, ByPeer and Err.
+// after something has changed on one of them. Its fields are:
+//
+//	Addr    string  the address of the other side
+//	Reason  string  why the connection was refused
+//	ByPeer  bool    the other side refused; otherwise this one did
+//	Unsure  bool    the other side has not caught up yet, and may accept later
+//	Alien   bool    the other side belongs to another cluster
+//	Err     error   this side's reason, or a verdict against it; otherwise nil
 type RefusedError = mux.RefusedError

@@ -21,6 +21,13 @@ import (
 // assemble creates the parts that need raft, each after those that it uses. None of them runs yet.
 // The order matters: a part that gets a field of n before it is set keeps the nil pointer.
 func (n *Node) assemble() {
+	n.assembleKeyService()
+	n.assembleControl()
+	n.assembleAdmin()
+}
+
+// assembleKeyService creates the parts that issue keys and carry writes.
+func (n *Node) assembleKeyService() {
 	n.disks = health.NewDisks(health.DisksConfig{
 		Self:     n.cfg.NodeID,
 		Disk:     n.dir.Disk,
@@ -74,7 +81,6 @@ func (n *Node) assemble() {
 		Spawn:   n.spawn,
 	}
 
-	n.keptVisits = upkeep.VisitFiles{FS: n.dir.Files(), Dir: n.dir.Path(), Disk: n.dir.Disk, Log: n.log}
 	n.leaderWrites = &writes.Leader{
 		Node:       n.cfg.NodeID,
 		Leadership: n.leadership,
@@ -83,7 +89,10 @@ func (n *Node) assemble() {
 		Machine:    n.machine,
 		Now:        n.cfg.Now,
 	}
+}
 
+// assembleControl creates the parts that keep the cluster running.
+func (n *Node) assembleControl() {
 	n.transfers = transfer.New(transfer.Config{
 		Node:       n.cfg.NodeID,
 		Leadership: n.leadership,
@@ -125,6 +134,13 @@ func (n *Node) assemble() {
 		Now:        n.cfg.Now,
 	}
 
+	n.keptVisits = upkeep.VisitFiles{
+		FS:   n.dir.Files(),
+		Dir:  n.dir.Path(),
+		Disk: n.dir.Disk,
+		Log:  n.log,
+	}
+
 	n.members = membership.New(n.ctx, membership.Config{
 		Self:       n.cfg.NodeID,
 		Address:    n.cfg.ClusterAdvertise,
@@ -143,7 +159,11 @@ func (n *Node) assemble() {
 		Lifecycle:  n.lifecycle,
 		Mux:        n.mux,
 	})
+}
 
+// assembleAdmin creates the parts behind tokens, changes of members, upgrades and restores, and
+// the one that reports a diverged state.
+func (n *Node) assembleAdmin() {
 	n.tokens = &tokens.Checker{
 		Setting:   n.cfg.AdminToken != nil,
 		IsNew:     n.lifecycle.Card().MemberAt == 0,
@@ -164,6 +184,7 @@ func (n *Node) assemble() {
 	}
 
 	n.departure = membership.NewDeparture(n.cfg.NodeID, n.router, n.cfg.Leave, n.log)
+
 	n.divergence = health.NewDivergence(health.DivergenceConfig{
 		Self:    raft.ServerID(n.cfg.NodeID),
 		Client:  n.client,
@@ -201,24 +222,42 @@ func (n *Node) assemble() {
 // startTasks starts what runs on every node until it closes. The leader's own tasks are in
 // leaderWork.
 func (n *Node) startTasks() {
+	// Unless the operator has set the size of the log, it follows the size of the entries.
 	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
 		n.spawn(func(ctx context.Context) { upkeep.TuneLog(ctx, n.raft, n.adaptor.Applied, n.log) })
 	}
 
+	// Follow the leader, and replace it when it fails.
 	n.spawn(n.router.Run)
 	n.spawn(n.failover.Run)
 	n.spawn(n.failover.TuneElections)
 	n.spawn(n.transfers.ResignWhenSick)
-	n.spawn(n.links.Run)
+
+	// Watch the network, the disks and the clock.
+	n.spawn(n.reachability.Run)
 	n.spawn(func(ctx context.Context) { n.health.Run(ctx, n.log) })
 	n.spawn(n.disks.Run)
 	n.spawn(n.watchClock)
 	n.spawn(n.delays.Run)
+
+	// Take part in the cluster.
 	n.spawn(func(ctx context.Context) { n.leadership.Run(ctx, n.leaderWork()) })
 	n.spawn(n.lifecycle.Run)
 	n.spawn(func(ctx context.Context) { n.reads.Run(ctx, n.lifecycle.Nudge) })
 	n.spawn(n.dir.NoteCommitted)
-	n.spawn(membership.Registrar{
+	n.spawn(n.registrar().Register)
+	n.spawn(n.adminTokens().Run)
+
+	// Record the visits that were saved at the last stop, and carry out restores.
+	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })
+	n.spawn(n.restores.Stage)
+	n.spawn(n.restores.Prepare)
+	n.spawn(n.restores.Lead)
+}
+
+// registrar returns the task that records this node and its addresses in the replicated state.
+func (n *Node) registrar() membership.Registrar {
+	return membership.Registrar{
 		ID:       n.dir.ID,
 		HTTP:     n.cfg.HTTPAdvertise,
 		Address:  n.cfg.ClusterAdvertise,
@@ -227,9 +266,12 @@ func (n *Node) startTasks() {
 		Reads:    n.reads,
 		Writes:   n.writes,
 		Fail:     n.dir.Fail,
-	}.Register)
+	}
+}
 
-	n.spawn(tokens.Admin{
+// adminTokens returns the task that creates admin tokens; see Config.AdminToken.
+func (n *Node) adminTokens() tokens.Admin {
+	return tokens.Admin{
 		Dir:        n.dir,
 		Log:        n.log,
 		Audit:      n.cfg.AuditLogger,
@@ -239,12 +281,5 @@ func (n *Node) startTasks() {
 		Leadership: n.leadership,
 		Proposer:   n.proposer,
 		Writes:     n.writes,
-	}.Run)
-
-	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })
-	n.spawn(n.restores.Stage)
-	n.spawn(n.restores.Prepare)
-	n.spawn(n.restores.Lead)
+	}
 }
-
-func (n *Node) transferToAny(ctx context.Context) error { return n.transfers.To(ctx, "") }

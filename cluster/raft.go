@@ -18,78 +18,131 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
+// startRaft brings the state up to date with the log, and starts raft. It also creates the parts
+// that raft's transport calls.
 func (n *Node) startRaft() error {
+	config := n.raftConfig()
+	n.leadership.Observe(config)
+	n.transport = raftnet.New(n.mux.RaftLayer(), config.Logger)
+
+	// A crash may have interrupted the installation of a snapshot.
+	if err := n.finishSnapshotRestore(); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	if err := n.dir.Replay(); err != nil {
+		// This stops the node like any other failure to apply an entry.
+		n.dir.Fail(err)
+	}
+	n.dir.Snapshots.Took = n.transport.SetSnapshot
+
+	timedFSM := n.raftFSM()
+	log, timedLog := n.raftLog()
+	lastIndex, err := n.dir.LastIndex()
+	if err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+
+	n.transport.Restrict(raftnet.Electorate{Self: config.LocalID, Supports: n.supportsCandidate})
+	log, started := n.transport.HideSoleVote(log, lastIndex)
+	stable := n.transport.Stable(n.dir.Stable)
+	transport := n.delays.Transport(n.transport)
+	n.raft, err = newRaft(config, timedFSM, log, stable, n.dir.Snapshots, transport)
+	if err != nil {
+		return fmt.Errorf("raft: %w", err)
+	}
+	started()
+
+	n.leadership.Attach(n.raft)
+	n.dir.Attach(n.raft, n.voteName())
+	n.assembleRouting(config.LeaderLeaseTimeout)
+	n.assembleHealth(timedFSM, timedLog)
+	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
+		AvoidsLeadership: n.health.AvoidsLeadership,
+		KnowsCommitted:   n.leadership.ServesIn,
+		Appended:         n.reads.ObserveAppend,
+		Follower:         n.lifecycle.Follower,
+	})
+	return nil
+}
+
+// raftConfig returns the settings of hashicorp/raft.
+func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(n.cfg.NodeID)
+	c.Logger = raftnet.NewLogger(n.ctx, n.log)
 	c.HeartbeatTimeout = n.cfg.Heartbeat
 	c.ElectionTimeout = n.cfg.Election
+	c.BatchApplyCh = true
+	c.ShutdownOnRemove = false
 
-	// The lease is the longest that raft allows, because this machine may just have stalled.
-	// Reads do not rely on it.
+	// Raft's leader lease is the longest that raft allows, because this machine may just have
+	// stalled. Reads do not rely on it.
 	c.LeaderLeaseTimeout = n.cfg.Heartbeat
 
 	// Followers learn the commit index with the next entries or after this.
 	c.CommitTimeout = 5 * time.Millisecond
+
 	c.SnapshotInterval = n.cfg.SnapshotInterval
 	c.SnapshotThreshold = cmp.Or(n.cfg.SnapshotThreshold, upkeep.InitialLogLimit)
 	c.TrailingLogs = cmp.Or(n.cfg.TrailingLogs, upkeep.InitialLogLimit)
-	c.BatchApplyCh = true
-	c.NoSnapshotRestoreOnStart = true // the store itself is the snapshot; see datadir.Dir.Open
-	c.ShutdownOnRemove = false
-	c.NoLegacyTelemetry = true // these metrics are duplicates
-	c.Logger = raftnet.NewLogger(n.ctx, n.log)
-	n.leadership.Observe(c)
-	n.transport = raftnet.New(n.mux.RaftLayer(), c.Logger)
-	restored := func() error {
-		if err := n.dir.Snapshots.DropRestored(); err != nil {
-			n.log.Warn("cannot remove the received snapshot", "reason", err)
-		}
-		return n.transport.TruncateAfterSnapshot(n.dir.Snapshots, n.dir.Logs)
-	}
 
-	if err := restored(); err != nil {
-		return fmt.Errorf("log: %w", err)
-	}
-	if err := n.dir.Replay(); err != nil {
-		n.dir.Fail(err) // like any other failure to apply an entry
-	}
+	// The store itself is the snapshot; see datadir.Dir.Open.
+	c.NoSnapshotRestoreOnStart = true
 
-	n.dir.Snapshots.Took = n.transport.SetSnapshot
+	// The legacy metrics are duplicates of others.
+	c.NoLegacyTelemetry = true
+	return c
+}
+
+// finishSnapshotRestore cleans up after a snapshot from the leader has replaced the state: it
+// removes the received file, and truncates the log.
+func (n *Node) finishSnapshotRestore() error {
+	if err := n.dir.Snapshots.DropRestored(); err != nil {
+		n.log.Warn("cannot remove the received snapshot", "reason", err)
+	}
+	return n.transport.TruncateAfterSnapshot(n.dir.Snapshots, n.dir.Logs)
+}
+
+// raftFSM returns the state machine as raft sees it. The outermost wrapper times the applies for
+// the health checks.
+func (n *Node) raftFSM() *health.TimedFSM {
 	n.adaptor = fsm.NewRaft(n.machine, n.dir.DB.Flush, n.dir.Fail)
-	machine := n.transport.FSM(raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: restored})
+	restoring := raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: n.finishSnapshotRestore}
+
+	machine := n.transport.FSM(restoring)
 	if n.cfg.wrapFSM != nil {
 		machine = n.cfg.wrapFSM(machine)
 	}
+	return &health.TimedFSM{BatchingFSM: machine}
+}
 
-	timed := &health.TimedFSM{BatchingFSM: machine}
-	writes := &health.TimedLog{LogStore: n.delays.Log(n.dir.Logs)}
-	log := n.transport.Log(writes, n.progress.FallBehind)
+// raftLog returns the log as raft sees it, and the wrapper in it that times the writes for the
+// health checks.
+func (n *Node) raftLog() (raft.LogStore, *health.TimedLog) {
+	timed := &health.TimedLog{LogStore: n.delays.Log(n.dir.Logs)}
+
+	log := n.transport.Log(timed, n.progress.FallBehind)
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
 	}
+	return log, timed
+}
 
-	last, err := n.dir.LastIndex()
-	if err != nil {
-		return fmt.Errorf("log: %w", err)
-	}
+// supportsCandidate reports whether this node may vote for a candidate whose log ends at
+// lastIndex.
+func (n *Node) supportsCandidate(lastIndex uint64) bool {
+	joins := len(n.cfg.Join) > 0
+	return n.roster.Supports(n.dir.ID, joins, lastIndex)
+}
 
-	n.transport.Restrict(raftnet.Electorate{Self: c.LocalID, Supports: func(last uint64) bool {
-		return n.roster.Supports(n.dir.ID, len(n.cfg.Join) > 0, last)
-	}})
-	log, started := n.transport.HideSoleVote(log, last)
-	n.raft, err = newRaft(c, timed, log, n.transport.Stable(n.dir.Stable), n.dir.Snapshots, n.delays.Transport(n.transport))
-	if err != nil {
-		return fmt.Errorf("raft: %w", err)
-	}
-
-	started()
-	n.leadership.Attach(n.raft)
-	n.dir.Attach(n.raft, n.voteName())
+// assembleRouting creates the parts that reach the leader and the other nodes, and the reader,
+// which depends on them.
+func (n *Node) assembleRouting(leaderLease time.Duration) {
 	n.client = peers.NewClient(n.mux, failure.Decode)
 	n.router = forward.NewRouter(n.ctx, forward.Config{
 		Node:          n.cfg.NodeID,
 		Raft:          n.raft,
-		Lease:         c.LeaderLeaseTimeout,
+		Lease:         leaderLease,
 		Local:         localLeader{n},
 		Client:        n.client,
 		Tracer:        n.cfg.Tracer,
@@ -102,7 +155,7 @@ func (n *Node) startRaft() error {
 		Client:       n.client,
 		Servers:      n.servers,
 		OwnStatus:    n.ownStatus,
-		Unreplicated: n.unreplicated,
+		Unreplicated: n.replicationProblem,
 	})
 
 	n.reads = reads.New(n.ctx, reads.Config{
@@ -119,9 +172,12 @@ func (n *Node) startRaft() error {
 		Router:     n.router,
 		Progress:   n.progress,
 	}, n.clock.StateAge(n.machine))
+}
 
-	n.links = &health.Links{
-		Self:      c.LocalID,
+// assembleHealth creates the parts that judge whether this node can serve.
+func (n *Node) assembleHealth(timedFSM *health.TimedFSM, timedLog *health.TimedLog) {
+	n.reachability = &health.Reachability{
+		Self:      raft.ServerID(n.cfg.NodeID),
 		Heartbeat: n.cfg.Heartbeat,
 		Peers:     n.peers,
 		Client:    n.client,
@@ -131,30 +187,22 @@ func (n *Node) startRaft() error {
 	}
 
 	n.health = &health.Monitor{
-		Node:      n.cfg.NodeID,
-		Heartbeat: n.cfg.Heartbeat,
-		Dir:       n.dir,
-		Disk:      n.dir.Disk,
-		Machine:   n.machine,
-		Clock:     n.clock,
-		Applies:   timed,
-		Reads:     n.reads,
-		Progress:  n.progress,
-		Lifecycle: n.lifecycle,
-		Stopping:  n.stopping.Load,
-		Writes:    writes,
-		Raft:      n.raft,
-		Links:     n.links,
-		Router:    n.router,
+		Node:         n.cfg.NodeID,
+		Heartbeat:    n.cfg.Heartbeat,
+		Dir:          n.dir,
+		Disk:         n.dir.Disk,
+		Machine:      n.machine,
+		Clock:        n.clock,
+		Applies:      timedFSM,
+		Reads:        n.reads,
+		Progress:     n.progress,
+		Lifecycle:    n.lifecycle,
+		Stopping:     n.stopping.Load,
+		Writes:       timedLog,
+		Raft:         n.raft,
+		Reachability: n.reachability,
+		Router:       n.router,
 	}
-
-	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
-		AvoidsLeadership: n.health.AvoidsLeadership,
-		KnowsCommitted:   n.leadership.ServesIn,
-		Appended:         n.reads.ObserveAppend,
-		Follower:         n.lifecycle.Follower,
-	})
-	return nil
 }
 
 // voteName returns what raft stores as a vote for this node.
@@ -164,13 +212,28 @@ func (n *Node) voteName() []byte {
 
 // newRaft calls raft.NewRaft, and turns its panic at an unreadable entry into an error. Raft
 // has started no goroutines at that point.
-func newRaft(c *raft.Config, machine raft.FSM, logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, transport raft.Transport) (r *raft.Raft, err error) {
+func newRaft(
+	config *raft.Config,
+	machine raft.FSM,
+	logs raft.LogStore,
+	stable raft.StableStore,
+	snapshots raft.SnapshotStore,
+	transport raft.Transport,
+) (r *raft.Raft, err error) {
 	defer func() {
-		if fault := recover(); fault != nil {
-			if err = fmt.Errorf("%v", fault); !strings.HasPrefix(err.Error(), "failed to save current term") { // a write, not damage
-				err = fmt.Errorf("%w: %w", ErrLogCorrupt, err)
-			}
+		if cause := recover(); cause != nil {
+			err = raftPanicError(cause)
 		}
 	}()
-	return raft.NewRaft(c, machine, logs, stable, snaps, transport)
+	return raft.NewRaft(config, machine, logs, stable, snapshots, transport)
+}
+
+// raftPanicError returns the error for a panic of raft.NewRaft. Unless a write has failed, the
+// panic means that the log is damaged.
+func raftPanicError(cause any) error {
+	err := fmt.Errorf("%v", cause)
+	if strings.HasPrefix(err.Error(), "failed to save current term") {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrLogCorrupt, err)
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // catchUp waits until this node's state is as fresh as the level requires.
-func (n *Node) catchUp(ctx context.Context, l Level) error {
-	if l == Local {
+func (n *Node) catchUp(ctx context.Context, level Level) error {
+	if level == Local {
 		return n.awaitLocal(ctx)
 	}
 	return n.reads.CatchUp(ctx)

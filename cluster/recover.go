@@ -30,11 +30,13 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 		Heartbeat: cfg.Heartbeat,
 		Now:       cfg.Now,
 	})
-	if err == nil {
-		cfg.InitialCluster, cfg.Join = nil, join
+	if err != nil {
+		return cfg, err
 	}
 
-	return cfg, err
+	cfg.InitialCluster = nil
+	cfg.Join = join
+	return cfg, nil
 }
 
 // RequestRejoin marks the data directory of a stopped node, and returns the node's id. It only
@@ -55,21 +57,48 @@ func RejoinRequested(cfg Config) bool {
 // Stopped is the data directory of a node that is not running. With it, one node can continue
 // alone after a majority of the nodes was lost for good, or after its own log was.
 //
-// Its method Survivor describes the directory. Recover makes the node the only member, repairs
-// the Damage, and burns the keys that lost entries may have issued; FloorCosts estimates how
-// many. After DeclareCopy, Recover also gives the cluster a new id; IsCopy tells whether that
-// is needed. Close unlocks the directory.
+// It has no exported fields. Its methods are:
+//
+//	Survivor() Survivor             describes the directory
+//	Recover(Floors) error           makes the node the only member, repairs the Damage, and
+//	                                burns the keys that lost entries may have issued
+//	FloorCosts(Floors) []FloorCost  estimates how many keys Recover burns
+//	DeclareCopy() string            makes Recover give the cluster a new id, and returns it
+//	IsCopy() bool                   tells whether DeclareCopy is needed
+//	Close() error                   unlocks the directory
 type Stopped = recovery.Stopped
 
-// Survivor describes such a directory. Among the survivors of a lost majority, the newest has
-// the highest LastTerm, and among these the highest LastIndex.
+// Survivor describes the data directory of a stopped node. Among the survivors of a lost majority,
+// the newest has the highest LastTerm, and among these the highest LastIndex. Its fields are:
+//
+//	Node         string            the node's id
+//	Cluster      string            the id of its cluster
+//	LastTerm     uint64            the term of its last log entry
+//	LastIndex    uint64            the index of that entry
+//	Members      []SurvivorMember  the members that it knows
+//	Damage       *Damage           nil if the directory is intact
+//	Redeemable   []string          the key spaces in which a recovery suspends redeeming
+//	HasWebhooks  bool              there are webhooks, which a recovery pauses
+//	Lost         []string          the nodes that a recovery has left behind, and that have
+//	                               not become members again
 type Survivor = recovery.Survivor
 
-// SurvivorMember is a member of the cluster according to the directory.
+// SurvivorMember is a member of the cluster according to the directory. Its fields are:
+//
+//	ID       string  the member's id
+//	Cluster  string  its cluster address, as host:port
+//	HTTP     string  the URL of its front end; "" if unknown
+//	Voter    bool    whether it votes
 type SurvivorMember = recovery.SurvivorMember
 
-// Damage describes what Stopped.Recover repairs in a data directory. If it is Lossy,
-// acknowledged writes may be lost.
+// Damage describes what Stopped.Recover repairs in a data directory. Its fields are:
+//
+//	Problem   string  what is damaged
+//	Lossy     bool    acknowledged writes may be lost, so Recover burns keys even on the
+//	                  only member
+//	Nameless  bool    the directory does not say whose it is; it is taken for that of the
+//	                  only member that it knows, but could belong to a removed node
+//	Aside     string  the folder with the replaced files, once Recover has replaced any
 type Damage = recovery.Damage
 
 // OpenStopped opens and locks the data directory in cfg. It only uses the fields DataDir, Disk,
@@ -77,5 +106,6 @@ type Damage = recovery.Damage
 // has interrupted. It refuses a directory that is in use.
 func OpenStopped(cfg Config) (*Stopped, error) {
 	cfg = cfg.withDefaults()
-	return recovery.Open(cfg.dataDir(), recovery.Settings{Now: cfg.Now, Jumps: !cfg.NoJumps, Network: cfg.Network})
+	settings := recovery.Settings{Now: cfg.Now, Jumps: !cfg.NoJumps, Network: cfg.Network}
+	return recovery.Open(cfg.dataDir(), settings)
 }

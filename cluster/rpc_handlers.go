@@ -17,42 +17,64 @@ import (
 func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 	forwarded := n.forwardServer()
 	return map[rpc.Method]rpc.Handler{
-		peers.MethodStatus: handle(func(_ context.Context, _ mux.Identity, _ *clusterpb.StatusRequest) (*clusterpb.StatusResponse, error) {
-			return n.ownStatus(), nil
-		}),
-		peers.MethodPropose: handle(forwarded.Propose),
-		peers.MethodTake:    handle(forwarded.Take),
-		peers.MethodReadIndex: handle(func(_ context.Context, from mux.Identity, _ *clusterpb.ReadIndexRequest) (*clusterpb.ReadIndexResponse, error) {
-			index, err := localLeader{n}.ReadIndex(n.ctx)
-			if err == nil {
-				n.transport.SendCommit(raft.ServerID(from.NodeID))
-			}
-			return &clusterpb.ReadIndexResponse{Index: index}, err
-		}),
-		peers.MethodJoin: handle(n.changes.Join),
-		peers.MethodRemove: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.RemoveRequest) (*clusterpb.RemoveResponse, error) {
-			return &clusterpb.RemoveResponse{}, n.members.Remove(ctx, r.Id, r.Force)
-		}),
-		peers.MethodTransfer: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
-			return &clusterpb.TransferResponse{}, n.transfers.To(ctx, r.To)
-		}),
-		peers.MethodLeave:    handle(n.departure.Drain),
-		peers.MethodGone:     handle(n.failover.Answer),
-		peers.MethodDiverged: handle(n.divergence.Receive),
+		peers.MethodStatus:    handle(n.answerStatus),
+		peers.MethodPropose:   handle(forwarded.Propose),
+		peers.MethodTake:      handle(forwarded.Take),
+		peers.MethodReadIndex: handle(n.answerReadIndex),
+		peers.MethodJoin:      handle(n.changes.Join),
+		peers.MethodRemove:    handle(n.answerRemove),
+		peers.MethodTransfer:  handle(n.answerTransfer),
+		peers.MethodLeave:     handle(n.departure.Drain),
+		peers.MethodGone:      handle(n.failover.Answer),
+		peers.MethodDiverged:  handle(n.divergence.Receive),
 	}
 }
 
-// handle returns a handler that decodes the request and encodes the response.
-func handle[Q any, QM interface {
-	*Q
+// answerStatus tells another node the status of this one.
+func (n *Node) answerStatus(context.Context, mux.Identity, *clusterpb.StatusRequest) (*clusterpb.StatusResponse, error) {
+	return n.ownStatus(), nil
+}
+
+// answerReadIndex tells another node which log index it must apply before a linearizable read.
+func (n *Node) answerReadIndex(_ context.Context, from mux.Identity, _ *clusterpb.ReadIndexRequest) (*clusterpb.ReadIndexResponse, error) {
+	index, err := n.reads.ReadIndex(n.ctx)
+	if err == nil {
+		// The other node can only apply that index once it knows that it is committed.
+		n.transport.SendCommit(raft.ServerID(from.NodeID))
+	}
+	return &clusterpb.ReadIndexResponse{Index: index}, err
+}
+
+// answerRemove removes a member for another node, which has forwarded the request to the leader.
+func (n *Node) answerRemove(ctx context.Context, _ mux.Identity, r *clusterpb.RemoveRequest) (*clusterpb.RemoveResponse, error) {
+	err := n.members.Remove(ctx, r.Id, r.Force)
+	return &clusterpb.RemoveResponse{}, err
+}
+
+// answerTransfer transfers leadership for another node, which has forwarded the request.
+func (n *Node) answerTransfer(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
+	err := n.transfers.To(ctx, r.To)
+	return &clusterpb.TransferResponse{}, err
+}
+
+// messagePointer is a pointer to the struct of a protobuf message. With it, handle can allocate a
+// request of the right type.
+type messagePointer[Message any] interface {
+	*Message
 	proto.Message
-}, A proto.Message](fn func(context.Context, mux.Identity, QM) (A, error)) rpc.Handler {
+}
+
+// handle returns a handler that decodes the request, calls answer, and encodes the response.
+func handle[Message any, Request messagePointer[Message], Response proto.Message](
+	answer func(context.Context, mux.Identity, Request) (Response, error),
+) rpc.Handler {
 	return func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
-		request := QM(new(Q))
+		request := Request(new(Message))
 		if err := proto.Unmarshal(payload, request); err != nil {
 			return nil, err
 		}
-		response, err := fn(ctx, from, request)
+
+		response, err := answer(ctx, from, request)
 		if err != nil {
 			return nil, err
 		}
@@ -60,6 +82,8 @@ func handle[Q any, QM interface {
 	}
 }
 
+// forwardServer returns the part that answers the writes and the requests for keys that other
+// nodes forward to the leader.
 func (n *Node) forwardServer() *forward.Server {
 	return &forward.Server{
 		Leader:    n.leaderWrites,

@@ -24,9 +24,9 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 		Term:      n.raft.CurrentTerm(),
 		Commands:  n.machine.Version(),
 	}
-
 	status.Applied, status.Chain = n.machine.Position()
 	status.Clock = n.clock.Times(n.machine)
+
 	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
 		return Status{}, err
@@ -39,46 +39,75 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 	return status, nil
 }
 
-func (n *Node) nodeStatus(m peers.Member, problem error, leader string) NodeStatus {
-	ns := NodeStatus{ID: string(m.ID), Role: RoleFollower, Cluster: string(m.Address), Healthy: true}
-	switch {
-	case m.Suffrage != raft.Voter:
-		ns.Role = RoleNonvoter
-	case ns.ID == leader:
-		ns.Role = RoleLeader
-	}
-
-	if row, err := n.machine.Node(ns.ID); err == nil && row != nil {
-		ns.HTTP = row.Http
+// nodeStatus describes a member, given its answer to a poll. problem is why it is not healthy, or
+// nil.
+func (n *Node) nodeStatus(member peers.Member, problem error, leader string) NodeStatus {
+	status := NodeStatus{
+		ID:      string(member.ID),
+		Role:    roleOf(member, leader),
+		Cluster: string(member.Address),
+		Healthy: problem == nil,
 	}
 	if problem != nil {
-		ns.Healthy, ns.Problem = false, problem.Error()
+		status.Problem = problem.Error()
 	}
-	if m.Err != nil {
-		return ns
-	}
-
-	ns.Applied, ns.Version, ns.Commands = m.Status.Applied, m.Status.Version, peers.Commands(m.Status)
-	ns.OtherSide = m.Status.OtherSide
-	if m.Status.SlowDisk {
-		ns.SlowWrite = m.WriteTime()
+	if row, err := n.machine.Node(status.ID); err == nil && row != nil {
+		status.HTTP = row.Http
 	}
 
-	ns.LastContact = time.Duration(m.Status.LastContactMs) * time.Millisecond
-	if m.Status.Clock != 0 { // older builds do not report it
-		halfway := m.Asked.Add(m.Answered.Sub(m.Asked) / 2)
-		ns.ClockAhead = time.UnixMilli(m.Status.Clock).Sub(n.cfg.Now().Add(-time.Since(halfway)))
+	// The rest is only known if the member has answered.
+	if member.Err != nil {
+		return status
 	}
-	return ns
+
+	status.Applied = member.Status.Applied
+	status.Version = member.Status.Version
+	status.Commands = peers.Commands(member.Status)
+	status.OtherSide = member.Status.OtherSide
+	status.LastContact = time.Duration(member.Status.LastContactMs) * time.Millisecond
+	status.ClockAhead = n.clockAhead(member)
+	if member.Status.SlowDisk {
+		status.SlowWrite = member.WriteTime()
+	}
+	return status
 }
 
-// unreplicated returns why raft cannot send entries to a member now, or nil.
-func (n *Node) unreplicated(id raft.ServerID) error {
+// roleOf returns the role of a member, given the id of the leader.
+func roleOf(member peers.Member, leader string) Role {
 	switch {
-	case n.raft.State() != raft.Leader: // what it knew as the leader is outdated
-	case n.transport.SendsSnapshot(id):
+	case member.Suffrage != raft.Voter:
+		return RoleNonvoter
+	case string(member.ID) == leader:
+		return RoleLeader
+	default:
+		return RoleFollower
+	}
+}
+
+// clockAhead returns how far the clock of a member that has answered is ahead of this node's time.
+func (n *Node) clockAhead(member peers.Member) time.Duration {
+	// Older builds do not report their clock.
+	if member.Status.Clock == 0 {
+		return 0
+	}
+
+	// Assume that the member has read its clock halfway through the call.
+	halfway := member.Asked.Add(member.Answered.Sub(member.Asked) / 2)
+	ownTime := n.cfg.Now().Add(-time.Since(halfway))
+	return time.UnixMilli(member.Status.Clock).Sub(ownTime)
+}
+
+// replicationProblem returns why raft cannot send entries to a member now, or nil.
+func (n *Node) replicationProblem(id raft.ServerID) error {
+	// What this node knew as the leader is outdated once it no longer leads.
+	if n.raft.State() != raft.Leader {
+		return nil
+	}
+
+	if n.transport.SendsSnapshot(id) {
 		return errors.New("it is being sent the whole state")
-	case n.transport.IsAway(id, n.raft.CurrentTerm()):
+	}
+	if n.transport.IsAway(id, n.raft.CurrentTerm()) {
 		return errors.New("its raft does not answer")
 	}
 	return nil
@@ -88,7 +117,8 @@ func (n *Node) unreplicated(id raft.ServerID) error {
 func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	self := n.dir.ID.Card()
 	_, leading := n.Age()
-	s := &clusterpb.StatusResponse{
+
+	status := &clusterpb.StatusResponse{
 		Node:           self.NodeID,
 		Disk:           self.DiskID,
 		ClusterId:      self.ClusterID,
@@ -110,32 +140,40 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		OtherSide:      n.lifecycle.OtherSide(),
 	}
 
-	n.health.Report(s)
+	n.health.Report(status)
 	if leading {
-		for space, b := range n.issuer.Buffers() {
-			stats := b.Stats()
-			s.Buffers = append(s.Buffers, &clusterpb.BufferStatus{
-				Keyspace:  space,
-				Buffered:  uint64(stats.Available),
-				Rate:      stats.Rate,
-				Term:      stats.Term,
-				HandedOut: stats.HandedOut,
-			})
-		}
+		status.Buffers = n.bufferStatuses()
 	}
-
-	return s
+	return status
 }
 
-// servers returns the members.
+// bufferStatuses describes the leader's key buffers.
+func (n *Node) bufferStatuses() []*clusterpb.BufferStatus {
+	var statuses []*clusterpb.BufferStatus
+	for space, buffer := range n.issuer.Buffers() {
+		stats := buffer.Stats()
+		statuses = append(statuses, &clusterpb.BufferStatus{
+			Keyspace:  space,
+			Buffered:  uint64(stats.Available),
+			Rate:      stats.Rate,
+			Term:      stats.Term,
+			HandedOut: stats.HandedOut,
+		})
+	}
+	return statuses
+}
+
+// servers returns the members in raft's latest configuration.
 func (n *Node) servers() ([]raft.Server, error) {
-	var f raft.ConfigurationFuture
+	var future raft.ConfigurationFuture
 	err := n.futures.Await(func() raft.Future {
-		f = n.raft.GetConfiguration()
-		return f
+		future = n.raft.GetConfiguration()
+		return future
 	})
 	if err != nil {
 		return nil, err
 	}
-	return slices.Clone(f.Configuration().Servers), nil // raft shares its own slice
+
+	// Raft shares its own slice, so the caller gets a copy.
+	return slices.Clone(future.Configuration().Servers), nil
 }

@@ -44,9 +44,10 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 		MaxLinks: r.MaxLinks,
 		Domain:   r.Domain,
 		Keyspace: r.Keyspace,
+		Person:   r.Person,
+		Checkout: r.Checkout,
 	}
 
-	op.Person, op.Checkout = r.Person, r.Checkout
 	created, err := n.writes.WriteOne(ctx, tokens.Create(text, op))
 	if err != nil {
 		return CreatedToken{}, err
@@ -57,12 +58,13 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 // RevokeToken makes a token invalid for good, unless it is the last valid one of
 // an admin.
 func (n *Node) RevokeToken(ctx context.Context, id string, idem *Idempotency) Outcome {
-	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: id}}})
+	op := &pb.RevokeToken{Id: id}
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: op}})
 }
 
 // Tokens returns all tokens, the oldest first.
-func (n *Node) Tokens(ctx context.Context, l Level) ([]fsm.IdentifiedToken, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Tokens(ctx context.Context, level Level) ([]fsm.IdentifiedToken, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Tokens(), nil

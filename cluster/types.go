@@ -15,11 +15,11 @@ import (
 type Level int
 
 const (
-	// Linearizable: the read sees everything that was acknowledged before it began.
+	// Linearizable makes a read see everything that was acknowledged before it began.
 	Linearizable Level = iota
-	// Local: this node's own state, perhaps behind by the replication lag.
-	// Whatever was acknowledged through this node is in it. A link that is not
-	// found locally is looked for once more at level Linearizable.
+	// Local reads this node's own state, which may be behind by the replication lag. Whatever was
+	// acknowledged through this node is in it. A link that is not found locally is looked for once
+	// more at level Linearizable.
 	Local
 )
 
@@ -35,9 +35,9 @@ type Outcome struct {
 	Err      error    // nil on success
 	Index    uint64   // log index; 0 when it did not go through the log
 	Replayed bool     // the answer of an earlier request with the same idempotency key
-	Key      string   // of the link
-	Link     *pb.Link // as it is after the mutation; nil after a delete
-	Count    int      // keys returned
+	Key      string   // the link's key
+	Link     *pb.Link // the link after the mutation; nil after a delete
+	Count    int      // how many keys or codes were affected
 	Found    bool     // the link was there already
 }
 
@@ -58,9 +58,9 @@ type Counts struct {
 type TakeRequest struct {
 	Keyspace    string
 	Count       int
-	Owner       string // the only owner that can return them; "": any caller with the receipt
-	Idempotency *Idempotency
-	Terms       CodeTerms
+	Owner       string       // the only owner that can return them; "": any caller with the receipt
+	Idempotency *Idempotency // if set, a retry gets the same keys
+	Terms       CodeTerms    // only for a redeemable key space
 	// Buffered limits Idempotency to codes. Ordinary keys then come from the leader's buffer,
 	// as without it.
 	Buffered bool
@@ -69,11 +69,11 @@ type TakeRequest struct {
 // Keys are keys handed out to one caller.
 type Keys struct {
 	Keyspace string
-	Length   int    // of one key
+	Length   int    // the length of one key, in bytes
 	Bytes    []byte // the keys, one after the other, Length bytes each
-	Receipt  []byte // sealed; see fsm.Receipt
+	Receipt  []byte // the signed proof of this take; see Node.ReturnKeys
 	Index    uint64 // as in Outcome
-	Replayed bool
+	Replayed bool   // as in Outcome
 	Take     uint64 // the id of the take, in a redeemable key space
 	// ExpiresAt is when the codes expire, in Unix milliseconds. It is 0 if they never do, and
 	// before command set 13.
@@ -127,14 +127,15 @@ type KeyspaceRequest struct {
 	Grow *bool
 	// Floor is the first position to issue. Set it to replace a lost key space with the same keys.
 	Floor uint64
-	// RequireReceipt: a key that was taken only gets a link with the receipt that came with it.
+	// RequireReceipt means that a taken key only gets a link with the receipt that came with it.
 	RequireReceipt bool
-	// Redeemable: the keys are codes, see Node.ChangeCode.
+	// Redeemable makes the keys codes; see Node.ChangeCode.
 	Redeemable bool
-	// Restricted: the HTTP API admits only admins, and tokens that are limited to the key space.
-	Restricted bool
-	// Standalone: the keys may have any form, get no links, and are unique only within the key
+	// Restricted makes the HTTP API admit only admins, and tokens that are limited to the key
 	// space.
+	Restricted bool
+	// Standalone means that the keys may have any form, get no links, and are unique only within
+	// the key space.
 	Standalone bool
 }
 
@@ -151,18 +152,57 @@ type KeyspaceChange struct {
 // CreatedKeyspace is the result of creating or changing a key space.
 type CreatedKeyspace struct {
 	Stats    KeyspaceStats
-	New      bool
+	New      bool   // the call has created it
 	Index    uint64 // as in Outcome
-	Replayed bool
+	Replayed bool   // as in Outcome
 }
 
-// KeyspaceStats describes a key space and its usage. Counts are in keys: Issued, Left,
-// Returned, Lost, Burned, Excluded, BlockedKeys and Aliases add up to Size, and Exhausted is
-// when Left reaches 0 at the Rate of the last week. Generated is Unused plus Used, the sizes of
-// the two key tables. Buffered keys are in both Left and Used.
+// KeyspaceStats describes a key space and its usage. These fields define the key space:
+//
+//	Name             string
+//	Alphabet         string
+//	Length           int            the length of new keys, without prefix and check character
+//	Prefix           string         the text with which each key begins
+//	Check            bool           each key ends with a check character
+//	Blocked          int            the number of blocked words
+//	CaseInsensitive  bool           keys may be written in either case
+//	Standalone       bool           as in KeyspaceRequest
+//	Restricted       bool           as in KeyspaceRequest
+//	RequireReceipt   bool           as in KeyspaceRequest
+//	Grows            bool           it continues with longer keys when it runs out
+//	GrowthBlocked    string         why it cannot grow although it is set to, or ""
+//	Lengths          []LengthStats  the usage of each key length, shortest first
+//	Codes            *pb.CodeSpace  nil unless the key space is redeemable
+//
+// These counts add up to Size (uint64), the number of all its keys:
+//
+//	Issued       uint64  received by callers and links, and not returned
+//	Left         uint64  can still be issued; an upper bound if there are blocked words
+//	Returned     uint64  returned, and still in quarantine
+//	Lost         uint64  lost with a leader's buffer; an upper bound
+//	Burned       uint64  given up by a restore, a recovery or a floor
+//	Excluded     uint64  excluded, and not issued, lost or burned
+//	BlockedKeys  uint64  passed over because they contain a blocked word
+//	Aliases      uint64  claimed by the aliases of links
+//
+// The other fields are:
+//
+//	Unused           uint64         the keys in the table unused_keys
+//	Used             uint64         the keys in the table used_keys
+//	Generated        uint64         Unused + Used
+//	Buffered         uint64         the keys in the leader's memory; part of Left and of Used
+//	Regained         uint64         keys no longer in Lost, because their leader returned them
+//	IssuedUncertain  uint64         the part of Issued from before the cluster began to count
+//	Rate             float64        keys that leave per second, averaged over up to a week
+//	Exhausted        time.Duration  the time until Left is 0 at that rate; 0 if over 100 years
 type KeyspaceStats = keyrequests.KeyspaceStats
 
-// LengthStats is the usage of one key length of a key space.
+// LengthStats is the usage of one key length of a key space. Its fields are:
+//
+//	Length  int     the length, without prefix and check character
+//	Size    uint64  the number of all keys of this length
+//	Unused  uint64  those in the table unused_keys
+//	Used    uint64  those in the table used_keys
 type LengthStats = keyrequests.LengthStats
 
 // KeyPlace is a place in the key tables of a key space.
@@ -177,9 +217,10 @@ type KeyRow struct {
 	fsm.KeyRow
 }
 
-// Role of a node in the cluster.
+// Role is the part that a node plays in the cluster.
 type Role string
 
+// The roles of a node.
 const (
 	RoleLeader   Role = "leader"
 	RoleFollower Role = "follower"
@@ -207,9 +248,14 @@ type NodeStatus struct {
 	SlowWrite time.Duration
 }
 
-// Clock compares the replicated time (Cluster), by which links and tokens expire, with the
-// nodes' time (Nodes). The replicated clock advances only with writes. The method Ahead returns
-// how far it is ahead, or 0 if that is at most a minute. SetClock corrects it.
+// Clock compares the replicated time, which advances only with writes, with the nodes' time. Its
+// fields are:
+//
+//	Cluster  time.Time  the replicated time, by which links and tokens expire
+//	Nodes    time.Time  the answering node's time, or the majority's if its clock is wrong
+//
+// The method Ahead returns how far Cluster is ahead of Nodes, or 0 if that is at most a minute.
+// [Node.SetClock] corrects it.
 type Clock = clocks.Times
 
 // Status is the cluster as the answering node sees it.
@@ -220,8 +266,8 @@ type Status struct {
 	Commands  uint32 // version of the command set in use: all members know it
 	Nodes     []NodeStatus
 	Clock     Clock
-	// The answering node's own state: the hash chain after the last entry that it
-	// applied. At one index all nodes have the same.
+	// Applied is the index of the last entry that the answering node has applied, and Chain is
+	// the hash of its state's history up to there. At one index, all nodes have the same Chain.
 	Applied, Chain uint64
 }
 
@@ -235,5 +281,13 @@ type JoinRequest struct {
 	NonVoter bool
 }
 
-// Check is one thing a node needs in order to serve. Unless it is OK, Detail says what is missing.
+// Check is one thing that a node needs in order to serve. Its fields are:
+//
+//	Name        string  what is checked, such as "leader" or "disk"
+//	OK          bool    whether the node has it
+//	Detail      string  what is missing, unless OK is set
+//	Remark      string  a warning that does not affect OK, or ""
+//	Starting    bool    not OK because the node has yet to catch up after its start
+//	Leaderless  bool    not OK for longer than an election takes, so waiting is no use
+//	Failed      bool    not OK until a restart: the node has called Config.Fatal
 type Check = health.Check

@@ -19,17 +19,20 @@ func (n *Node) VisitLink(ctx context.Context, key string) Outcome {
 // link in the outcome has another hash, the visit was not counted, and the visitor must not be
 // redirected.
 func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outcome {
-	if n.health.Leaderless() { // a visitor should not wait in vain
+	// A visitor should not wait for a leader in vain.
+	if n.health.Leaderless() {
 		return Outcome{Err: ErrNoLeader}
 	}
-	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: &pb.VisitLink{Key: key, PasswordHash: passwordHash}}})
+
+	op := &pb.VisitLink{Key: key, PasswordHash: passwordHash}
+	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: op}})
 }
 
 // AddVisits counts visits. If the outcome is unknown, they may have been counted or not. During
 // an upgrade it leaves out the details that older nodes do not know.
-func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
-	v = fsm.VisitsForVersion(v, n.machine.Version())
-	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: v}}).Err
+func (n *Node) AddVisits(ctx context.Context, visits *pb.AddVisits) error {
+	op := fsm.VisitsForVersion(visits, n.machine.Version())
+	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: op}}).Err
 }
 
 // RecordVisits counts a batch of visits. A batch may be repeated after any error, and counts
@@ -55,27 +58,31 @@ func (n *Node) KeepVisits(batches []*pb.RecordVisits) error {
 }
 
 // DeleteVisits deletes counted visits and returns their number.
-func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *Idempotency) (uint64, Outcome) {
-	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_DeleteVisits{DeleteVisits: d}}})[0]
-	result, _ := a.Get()
-	return result.GetCount(), outcomeOf(a)
+func (n *Node) DeleteVisits(ctx context.Context, op *pb.DeleteVisits, idem *Idempotency) (uint64, Outcome) {
+	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_DeleteVisits{DeleteVisits: op}})
+	result, _ := answer.Get()
+	return result.GetCount(), outcomeOf(answer)
 }
 
 // SumVisits returns the visits of many links, see fsm.Machine.SumVisits. It builds its index as
 // List does.
-func (n *Node) SumVisits(ctx context.Context, l Level, domain, tag string) (*pb.Visits, error) {
-	return readIndexed(ctx, n, l, func() (*pb.Visits, error) { return n.machine.SumVisits(domain, tag) })
+func (n *Node) SumVisits(ctx context.Context, level Level, domain, tag string) (*pb.Visits, error) {
+	return readIndexed(ctx, n, level, func() (*pb.Visits, error) {
+		return n.machine.SumVisits(domain, tag)
+	})
 }
 
 // TagTotals returns the numbers of links and visits of each tag. It builds its indexes as List
 // does.
-func (n *Node) TagTotals(ctx context.Context, l Level, domain string, tags []string) ([]fsm.TagTotal, error) {
-	return readIndexed(ctx, n, l, func() ([]fsm.TagTotal, error) { return n.machine.TagTotals(domain, tags) })
+func (n *Node) TagTotals(ctx context.Context, level Level, domain string, tags []string) ([]fsm.TagTotal, error) {
+	return readIndexed(ctx, n, level, func() ([]fsm.TagTotal, error) {
+		return n.machine.TagTotals(domain, tags)
+	})
 }
 
 // UnknownVisits returns the visits to keys without a link in a domain, or in all domains for "".
-func (n *Node) UnknownVisits(ctx context.Context, l Level, domain string) (*pb.Visits, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) UnknownVisits(ctx context.Context, level Level, domain string) (*pb.Visits, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
 	return n.machine.Misses(domain)
@@ -84,12 +91,15 @@ func (n *Node) UnknownVisits(ctx context.Context, l Level, domain string) (*pb.V
 // CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and
 // misses by time.
 func (n *Node) CountsHours() error {
-	return propose.CheckSupported(n.machine, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}}})
+	// Ask whether the cluster would accept a command that uses a field of that version.
+	probe := &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}
+	cmd := &pb.Command{Op: &pb.Command_AddVisits{AddVisits: probe}}
+	return propose.CheckSupported(n.machine, cmd)
 }
 
 // Visits returns the visits of a link, and its key, as Link does.
-func (n *Node) Visits(ctx context.Context, l Level, key string) (at string, v *pb.Visits, err error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Visits(ctx context.Context, level Level, key string) (at string, visits *pb.Visits, err error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return key, nil, err
 	}
 	return n.machine.Visits(key)
@@ -97,14 +107,17 @@ func (n *Node) Visits(ctx context.Context, l Level, key string) (at string, v *p
 
 // ReportVisits returns the visits in a range, see fsm.Machine.ReportVisits. It builds its index
 // as List does.
-func (n *Node) ReportVisits(ctx context.Context, l Level, q fsm.VisitQuery) (fsm.VisitReport, error) {
-	return readIndexed(ctx, n, l, func() (fsm.VisitReport, error) { return n.machine.ReportVisits(q) })
+func (n *Node) ReportVisits(ctx context.Context, level Level, q fsm.VisitQuery) (fsm.VisitReport, error) {
+	return readIndexed(ctx, n, level, func() (fsm.VisitReport, error) {
+		return n.machine.ReportVisits(q)
+	})
 }
 
 // VisitedLinks returns links with their visits in a range. It builds its indexes as List does.
 // The search for the top links stops in time to return those that it has found before the
 // deadline of ctx.
-func (n *Node) VisitedLinks(ctx context.Context, l Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error) {
+func (n *Node) VisitedLinks(ctx context.Context, level Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error) {
+	// The search gets nine tenths of the time.
 	search := ctx
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
@@ -114,5 +127,8 @@ func (n *Node) VisitedLinks(ctx context.Context, l Level, q fsm.VisitedQuery) (f
 	if q.Stop == nil {
 		q.Stop = search.Done()
 	}
-	return readIndexed(ctx, n, l, func() (fsm.VisitedLinks, error) { return n.machine.VisitedLinks(q) })
+
+	return readIndexed(ctx, n, level, func() (fsm.VisitedLinks, error) {
+		return n.machine.VisitedLinks(q)
+	})
 }

@@ -15,24 +15,29 @@ import (
 // PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op
 // has one.
 func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *Idempotency) (*pb.Webhook, Outcome) {
-	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutWebhook{PutWebhook: op}}})[0]
-	return a.Result.GetWebhook(), outcomeOf(a)
+	answer := n.write(ctx, idem, &pb.Command{Op: &pb.Command_PutWebhook{PutWebhook: op}})
+	return answer.Result.GetWebhook(), outcomeOf(answer)
 }
 
 // DeleteWebhook deletes a webhook and its queue.
 func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *Idempotency) Outcome {
-	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteWebhook{DeleteWebhook: &pb.DeleteWebhook{Id: id}}})
+	op := &pb.DeleteWebhook{Id: id}
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteWebhook{DeleteWebhook: op}})
 }
 
 // Webhooks returns all webhooks with their secrets, the oldest first. The caller must not
 // modify them.
-func (n *Node) Webhooks(ctx context.Context, l Level) ([]*pb.Webhook, error) {
-	if err := n.catchUp(ctx, l); err != nil {
+func (n *Node) Webhooks(ctx context.Context, level Level) ([]*pb.Webhook, error) {
+	if err := n.catchUp(ctx, level); err != nil {
 		return nil, err
 	}
+
+	// The slice belongs to the state machine, so work on a copy.
 	hooks, _ := n.machine.Webhooks()
 	hooks = slices.DeleteFunc(slices.Clone(hooks), (*pb.Webhook).GetDeleted)
-	slices.SortStableFunc(hooks, func(a, b *pb.Webhook) int { return cmp.Compare(a.CreatedAt, b.CreatedAt) })
+	slices.SortStableFunc(hooks, func(a, b *pb.Webhook) int {
+		return cmp.Compare(a.CreatedAt, b.CreatedAt)
+	})
 	return hooks, nil
 }
 

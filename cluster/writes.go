@@ -9,43 +9,50 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Front ends call the exported methods. While there is no leader, each waits until its context
-// ends.
-
-func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
-	cmd.Idempotency = idem.command()
-	return outcomeOf(n.writes.Write(ctx, []*pb.Command{cmd})[0])
+// write sends one command through the log, and returns its answer once this node has applied it.
+// While there is no leader, it waits until ctx ends. idem may be nil.
+func (n *Node) write(ctx context.Context, idem *Idempotency, cmd *pb.Command) propose.Answer {
+	cmd.Idempotency = idem.toProto()
+	return n.writes.Write(ctx, []*pb.Command{cmd})[0]
 }
 
+// mutate is write for a caller that needs only the outcome.
+func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
+	return outcomeOf(n.write(ctx, idem, cmd))
+}
+
+// mutateAll sends several commands through the log, and returns their outcomes in the same order.
 func (n *Node) mutateAll(ctx context.Context, commands []*pb.Command) []Outcome {
 	outcomes := make([]Outcome, len(commands))
-	for i, a := range n.writes.Write(ctx, commands) {
-		outcomes[i] = outcomeOf(a)
+	for i, answer := range n.writes.Write(ctx, commands) {
+		outcomes[i] = outcomeOf(answer)
 	}
 	return outcomes
 }
 
-func (i *Idempotency) command() *pb.IdempotencyKey {
+// toProto returns the idempotency key as a command carries it, or nil if i is nil.
+func (i *Idempotency) toProto() *pb.IdempotencyKey {
 	if i == nil {
 		return nil
 	}
 	return &pb.IdempotencyKey{Key: i.Key, Fingerprint: i.Fingerprint}
 }
 
-func outcomeOf(a propose.Answer) Outcome {
-	if a.Err != nil {
-		return Outcome{Err: a.Err}
+// outcomeOf returns the public form of an answer. A refusal by the state machine becomes its Err.
+func outcomeOf(answer propose.Answer) Outcome {
+	if answer.Err != nil {
+		return Outcome{Err: answer.Err}
 	}
 
-	r := a.Result
+	result := answer.Result
 	return Outcome{
-		Err:      fsm.ResultError(r),
-		Index:    r.Index,
-		Replayed: r.Replayed,
-		Key:      r.Key,
-		Link:     r.Link,
-		Count:    int(r.Count),
-		Found:    r.Found,
+		Err:      fsm.ResultError(result),
+		Index:    result.Index,
+		Replayed: result.Replayed,
+		Key:      result.Key,
+		Link:     result.Link,
+		Count:    int(result.Count),
+		Found:    result.Found,
 	}
 }
 
@@ -58,6 +65,8 @@ func WithRequestID(ctx context.Context, id string) context.Context {
 // end asks before it refuses a request because of something that may have changed since the
 // first attempt.
 func (n *Node) Remembers(key string) bool {
-	stored, err := n.machine.Answered([]*pb.Command{{Idempotency: &pb.IdempotencyKey{Key: key}}}, n.cfg.Now().UnixMilli())
-	return err == nil && stored[0] != nil // a mismatch, because the command has no fingerprint
+	// The probe has no fingerprint, so any stored answer shows up as a mismatch.
+	probe := &pb.Command{Idempotency: &pb.IdempotencyKey{Key: key}}
+	stored, err := n.machine.Answered([]*pb.Command{probe}, n.cfg.Now().UnixMilli())
+	return err == nil && stored[0] != nil
 }

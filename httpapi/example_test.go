@@ -9,12 +9,15 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 // This example runs a cluster of one node inside the program, and creates a link through its API.
+// The example of package cluster runs three nodes, and takes keys without HTTP.
 func Example_embeddedNode() {
 	dir, err := os.MkdirTemp("", "kgs")
 	if err != nil {
@@ -29,6 +32,8 @@ func Example_embeddedNode() {
 		ClusterAddr:    "127.0.0.1:0",
 		InitialCluster: map[string]string{"n1": "127.0.0.1:0"},
 		Reserved:       httpapi.Reserved,
+		Logger:         hclog.New(&hclog.LoggerOptions{Level: hclog.Error}),
+		Fatal:          func(err error) { log.Fatal(err) },
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -84,7 +84,7 @@ var fixes = []bug{
 	{
 		name:    "removed-node-served",
 		words:   "the leader goes on answering a node that was removed",
-		edits:   []edit{{"cluster/lifecycle.go", "			if n.leadership.Serves() {\n", "			if false {\n"}},
+		edits:   []edit{{"cluster/lifecycle.go", "		if n.leadership.Serves() {\n", "		if false {\n"}},
 		pkg:     "./cluster",
 		run:     "TestARemovedNodeIsNotServed",
 		profile: "writes",

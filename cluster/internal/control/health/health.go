@@ -64,7 +64,7 @@ type Raft interface {
 	AppliedIndex() uint64
 }
 
-// Network is what Links finds out.
+// Network is what Reachability finds out.
 type Network interface {
 	Broken() map[string]error
 	Uncallable() bool
@@ -87,16 +87,16 @@ type Monitor struct {
 	Node      string        // its id
 	Heartbeat time.Duration // raft's heartbeat timeout
 
-	Dir      Dir
-	Applies  interface{ Stall() error } // see TimedFSM
-	Writes   *TimedLog
-	Raft     Raft
-	Links    Network
-	Disk     *disk.Guard
-	Machine  *fsm.Machine
-	Clock    *clocks.Clock
-	Reads    Freshness
-	Progress Progress
+	Dir          Dir
+	Applies      interface{ Stall() error } // see TimedFSM
+	Writes       *TimedLog
+	Raft         Raft
+	Reachability Network
+	Disk         *disk.Guard
+	Machine      *fsm.Machine
+	Clock        *clocks.Clock
+	Reads        Freshness
+	Progress     Progress
 
 	Router    Router
 	Lifecycle Lifecycle
@@ -142,7 +142,7 @@ func (m *Monitor) Ready() []Check {
 // Leaderless reports whether a check says that it is no use waiting for a leader.
 func (m *Monitor) Leaderless() bool {
 	if leader := m.Router.Current().ID; leader != "" {
-		return m.Links.Broken()[leader] != nil
+		return m.Reachability.Broken()[leader] != nil
 	}
 	return m.Reads.Silence() >= patience(m.Heartbeat)
 }
@@ -170,7 +170,7 @@ func describeWrite(speed Speed) string {
 // SlowestWrite returns the latest write of the slowest disk that an election may have to wait for,
 // or 0 if no disk is slow.
 func (m *Monitor) SlowestWrite() time.Duration {
-	slowest := m.Links.SlowestWrite()
+	slowest := m.Reachability.SlowestWrite()
 	if own := m.Writes.Speed(); own.IsSlow() {
 		return max(slowest, own.Write)
 	}
@@ -187,7 +187,7 @@ func (m *Monitor) checkCommits() Check {
 }
 
 func (m *Monitor) checkContact(leader string) Check {
-	if err := m.Links.Broken()[leader]; err != nil {
+	if err := m.Reachability.Broken()[leader]; err != nil {
 		return Check{
 			Name:       "leader-contact",
 			Leaderless: true,
@@ -279,7 +279,7 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 		s.Fault = "it is being stopped"
 	}
 	s.DiskFull, _ = m.Disk.Fullness()
-	s.CannotCall = slices.Sorted(maps.Keys(m.Links.Broken()))
+	s.CannotCall = slices.Sorted(maps.Keys(m.Reachability.Broken()))
 
 	speed := m.Writes.Speed()
 	s.WriteMs = new(speed.Write.Milliseconds())

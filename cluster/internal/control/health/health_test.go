@@ -75,21 +75,21 @@ func TestVerdicts(t *testing.T) {
 					fillDisk()
 				}
 				m := Monitor{
-					Node:      "n1",
-					Heartbeat: time.Second,
-					Dir:       c.facts,
-					Applies:   facts{stall: c.applies},
-					Reads:     c.facts,
-					Progress:  c.facts,
-					Disk:      guard,
-					Machine:   parttest.NewLog(t).Machine,
-					Clock:     clocks.New("n1", time.Now),
-					Router:    c.facts,
-					Raft:      c.facts,
-					Links:     c.facts,
-					Writes:    &TimedLog{},
-					Lifecycle: c.facts,
-					Stopping:  func() bool { return c.stopping },
+					Node:         "n1",
+					Heartbeat:    time.Second,
+					Dir:          c.facts,
+					Applies:      facts{stall: c.applies},
+					Reads:        c.facts,
+					Progress:     c.facts,
+					Disk:         guard,
+					Machine:      parttest.NewLog(t).Machine,
+					Clock:        clocks.New("n1", time.Now),
+					Router:       c.facts,
+					Raft:         c.facts,
+					Reachability: c.facts,
+					Writes:       &TimedLog{},
+					Lifecycle:    c.facts,
+					Stopping:     func() bool { return c.stopping },
 				}
 				var missing []string
 				for _, check := range m.Ready() {

@@ -62,7 +62,7 @@ func (m *Monitor) CommitStall() time.Duration {
 // last one that redirects. A node that is only misconfigured must not pass, or a rolling update
 // would go on to the next one.
 func (m *Monitor) watchStart(log hclog.Logger) {
-	if !m.Links.LeftOut() {
+	if !m.Reachability.LeftOut() {
 		m.leftOut = 0
 	} else if m.leftOut++; m.leftOut > 3 { // not at once: when a majority returns, no other node may be ready yet
 		m.stranded.Store(false)

@@ -61,7 +61,7 @@ func (m *Mover) ResignWhenSick(ctx context.Context) {
 		case why != nil:
 			// Without a successor, or if this fails, the followers notice the silence.
 			_ = m.resign(ctx, term, why, m.longestLog(voters))
-		case m.cfg.Health.Links.Uncallable() && time.Now().After(nextTransfer):
+		case m.cfg.Health.Reachability.Uncallable() && time.Now().After(nextTransfer):
 			m.leaveUncallable(ctx, term)
 			nextTransfer = time.Now().Add(patience)
 		}

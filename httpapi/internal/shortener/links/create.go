@@ -34,7 +34,7 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 			outcomes[i].Err = explainKeyspace(m, requests[i].Create, o.Err)
 			continue
 		}
-		if m.Applied() < o.Index && h.catchUp(ctx) != nil {
+		if m.Applied() < o.Index && h.catchUpWithLeader(ctx) != nil {
 			break // the refusals are still right
 		}
 		outcomes[i].Err = explainAlias(m, fsm.LinkID(requests[i].Create.Domain, requests[i].Create.Alias), o.Err)
@@ -43,10 +43,14 @@ func (h *Handler) createLinks(ctx context.Context, requests []cluster.CreateRequ
 	return outcomes
 }
 
-func (h *Handler) catchUp(ctx context.Context) error {
+// catchUpWithLeader waits until this node has applied every write that was acknowledged so far.
+func (h *Handler) catchUpWithLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
-	return h.Node.FindLinks(ctx, nil, nil)
+
+	// Every search begins with that wait, and a search for no keys does nothing else.
+	var noKeys []string
+	return h.Node.FindLinks(ctx, noKeys, nil)
 }
 
 // explainAlias returns the refusal of an alias, with the reason if no link has it.

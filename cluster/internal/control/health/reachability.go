@@ -24,10 +24,10 @@ const (
 	brokenAfter = 3               // calls in a row without an answer; a pause of this process costs only one
 )
 
-// Links finds out which voters this node can call. Raft only shows that the leader can call the
-// others. But requests need the opposite direction, and the next election needs the links
+// Reachability finds out which voters this node can call. Raft only shows that the leader can call
+// the others. But requests need the opposite direction, and the next election needs the connections
 // between followers.
-type Links struct {
+type Reachability struct {
 	Self      raft.ServerID
 	Heartbeat time.Duration // raft's heartbeat timeout
 	Peers     *peers.Poller
@@ -36,12 +36,12 @@ type Links struct {
 	Transport *raftnet.Transport
 	Log       hclog.Logger
 
-	mu    sync.Mutex
-	links map[raft.ServerID]*link
+	mu     sync.Mutex
+	probes map[raft.ServerID]*probe
 }
 
-// link is the result of the last call to a voter.
-type link struct {
+// probe is the result of the last call to a voter.
+type probe struct {
 	peers.Member
 	missed  int       // calls in a row
 	since   time.Time // when the first of those began
@@ -51,39 +51,39 @@ type link struct {
 }
 
 // Run calls the voters until ctx ends.
-func (l *Links) Run(ctx context.Context) {
+func (r *Reachability) Run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 
 	for ctx.Err() == nil {
-		leader := l.Router.Current()
-		voters, _ := l.Peers.Servers(peers.IsVoter) // none if the node is stopping
-		votes := slices.ContainsFunc(voters, func(s raft.Server) bool { return s.ID == l.Self })
-		l.mu.Lock()
-		known := l.links
-		l.links = map[raft.ServerID]*link{}
+		leader := r.Router.Current()
+		voters, _ := r.Peers.Servers(peers.IsVoter) // none if the node is stopping
+		votes := slices.ContainsFunc(voters, func(s raft.Server) bool { return s.ID == r.Self })
+		r.mu.Lock()
+		known := r.probes
+		r.probes = map[raft.ServerID]*probe{}
 		for _, s := range voters {
 			needed := leader.ID == "" || leader.ID == string(s.ID)
-			if s.ID == l.Self || !votes && !needed {
+			if s.ID == r.Self || !votes && !needed {
 				continue
 			}
 
 			to := known[s.ID]
 			if to == nil || to.Server != s {
-				to = &link{Member: peers.Member{Server: s}}
+				to = &probe{Member: peers.Member{Server: s}}
 			}
 			if leader.ID == string(s.ID) && to.term != leader.Term { // it may have been down until just now
 				to.term, to.missed = leader.Term, 0
 			}
 
-			l.links[s.ID] = to
+			r.probes[s.ID] = to
 			if !to.calling && (needed || !follows(to.Member, leader) || time.Since(to.Asked) >= callRarely) {
 				to.calling = true
-				calls.Go(func() { l.call(ctx, s, to, leader) })
+				calls.Go(func() { r.call(ctx, s, to, leader) })
 			}
 		}
 
-		l.mu.Unlock()
+		r.mu.Unlock()
 		await.Sleep(leader.Context(), callOften)
 	}
 }
@@ -97,43 +97,43 @@ func follows(m peers.Member, leader forward.Ref) bool {
 		string(m.ID) != leader.ID
 }
 
-func (l *Links) call(ctx context.Context, s raft.Server, to *link, leader forward.Ref) {
-	m := l.Peers.Ask(ctx, s)
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (r *Reachability) call(ctx context.Context, s raft.Server, to *probe, leader forward.Ref) {
+	m := r.Peers.Ask(ctx, s)
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	to.Member, to.calling = m, false
 	if m.Err != nil {
 		if to.missed++; to.missed == 1 {
 			to.since = m.Asked
 		}
-		if !to.logged && ctx.Err() == nil && l.isBroken(to) {
+		if !to.logged && ctx.Err() == nil && r.isBroken(to) {
 			to.logged = true
-			l.Log.Warn("cannot call a voter; if it runs, check the network and the firewalls", "node", s.ID, "reason", m.Err)
+			r.Log.Warn("cannot call a voter; if it runs, check the network and the firewalls", "node", s.ID, "reason", m.Err)
 		}
 		return
 	}
 
 	if to.logged {
 		to.logged = false
-		l.Log.Info("a voter answers again", "node", s.ID)
+		r.Log.Info("a voter answers again", "node", s.ID)
 	}
 	to.missed = 0
-	l.Transport.RoundTrips.Observe(s.ID, m.Answered.Sub(m.Asked))
-	if follows(m, leader) && leader.ID != string(l.Self) {
-		l.Transport.Connect(s)
+	r.Transport.RoundTrips.Observe(s.ID, m.Answered.Sub(m.Asked))
+	if follows(m, leader) && leader.ID != string(r.Self) {
+		r.Transport.Connect(s)
 	}
 }
 
 // Broken returns why this node cannot call a voter, by id.
-func (l *Links) Broken() map[string]error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	broken, leader := map[string]error{}, l.Router.Current()
-	for id, to := range l.links {
+func (r *Reachability) Broken() map[string]error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	broken, leader := map[string]error{}, r.Router.Current()
+	for id, to := range r.probes {
 		if string(id) == leader.ID && to.term != leader.Term {
 			continue // it has just been elected, and Run is about to reset its count
 		}
-		if l.isBroken(to) {
+		if r.isBroken(to) {
 			broken[string(id)] = to.Err
 		}
 	}
@@ -141,36 +141,36 @@ func (l *Links) Broken() map[string]error {
 }
 
 // isBroken reports whether a voter has been silent for too long. The caller holds mu.
-func (l *Links) isBroken(to *link) bool {
-	limit := patience(l.Heartbeat)
+func (r *Reachability) isBroken(to *probe) bool {
+	limit := patience(r.Heartbeat)
 	if to.missed < brokenAfter || time.Since(to.since) < limit {
 		return false
 	}
-	// On a busy link, these calls time out behind others that succeed.
-	return !l.Client.HeardWithin(peers.Target(to.Server), limit)
+	// On a busy connection, these calls time out behind others that succeed.
+	return !r.Client.HeardWithin(peers.Target(to.Server), limit)
 }
 
 // Uncallable reports whether a majority of the voters says that it cannot call this one.
-func (l *Links) Uncallable() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (r *Reachability) Uncallable() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	count := 0
-	for _, to := range l.links {
-		if slices.Contains(to.Status.GetCannotCall(), string(l.Self)) {
+	for _, to := range r.probes {
+		if slices.Contains(to.Status.GetCannotCall(), string(r.Self)) {
 			count++
 		}
 	}
-	return count > (len(l.links)+1)/2
+	return count > (len(r.probes)+1)/2
 }
 
 // SlowestWrite returns the latest write of the slowest voter that the cluster counts on, or 0 if
 // none has a slow disk.
-func (l *Links) SlowestWrite() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+func (r *Reachability) SlowestWrite() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 
 	var slowest time.Duration
-	for _, to := range l.links {
+	for _, to := range r.probes {
 		if to.Status.GetSlowDisk() && to.WriteTime() <= tooSlow {
 			slowest = max(slowest, to.WriteTime())
 		}
@@ -180,10 +180,10 @@ func (l *Links) SlowestWrite() time.Duration {
 
 // LeftOut reports whether the cluster may be working without this node: a voter has a leader,
 // or refuses it.
-func (l *Links) LeftOut() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, to := range l.links {
+func (r *Reachability) LeftOut() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, to := range r.probes {
 		if to.Status.GetLeader() != "" || errors.As(to.Err, new(*mux.RefusedError)) || mux.IsTLSMismatch(to.Err) {
 			return true
 		}

@@ -1,0 +1,117 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/control/transfer"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// Open also calls Close after a failed start, so any part of the node may still be nil here.
+
+// closeTimeout bounds each step of Close.
+const closeTimeout = 5 * time.Second
+
+// Close hands leadership and its keys over if it can. Then it stops the node, in the reverse order
+// of the start: first what makes requests, then raft, then the connections, then the files.
+func (n *Node) Close() error {
+	var err error
+	n.closed.Do(func() {
+		n.stopping.Store(true)
+		n.giveUpLeadership()
+		if n.divergence != nil && errors.Is(n.dir.Fault(), fsm.ErrDiverged) {
+			n.divergence.Announce()
+		}
+
+		n.stop()
+		n.tasks.Wait()
+		err = n.closeParts()
+	})
+	return err
+}
+
+// giveUpLeadership returns the buffered keys and transfers leadership, if this node leads.
+func (n *Node) giveUpLeadership() {
+	if n.raft == nil {
+		return
+	}
+
+	n.transfers.AwaitLeaderStop()
+	if n.raft.State() != raft.Leader {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+
+	err := n.transfers.OnClose(ctx)
+	if err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
+		n.log.Warn("stopping as the leader", "reason", err)
+	}
+}
+
+// closeParts closes raft, the connections and the files, after the node's tasks have ended.
+func (n *Node) closeParts() error {
+	if n.unregisterMetrics != nil {
+		n.unregisterMetrics()
+	}
+	if n.client != nil {
+		n.client.Close()
+	}
+
+	if n.raft == nil {
+		if n.transport != nil {
+			n.transport.Close()
+		}
+		networkErr := n.closeNetwork()
+		return errors.Join(networkErr, n.dir.Close())
+	}
+
+	if err := n.futures.Close(closeTimeout); err != nil {
+		n.log.Warn("stopping", "reason", err)
+	}
+	shutdown := n.raft.Shutdown()
+	allowSleep := n.transport.StayAwake()
+	defer allowSleep()
+
+	// Raft only stops once its calls in flight have ended, and closing the network unblocks them.
+	networkErr := n.closeNetwork()
+	return errors.Join(networkErr, n.closeFilesAfter(shutdown))
+}
+
+// closeNetwork closes the cluster port and all its connections.
+func (n *Node) closeNetwork() error {
+	var err error
+	if n.mux != nil {
+		err = n.mux.Close()
+		n.lifecycle.Wait()
+	}
+	if n.server != nil {
+		n.server.Close()
+	}
+	return err
+}
+
+// closeFilesAfter closes the data directory once raft has shut down. Raft may write until then, so
+// after a timeout the files stay open, and are closed in the background.
+func (n *Node) closeFilesAfter(shutdown raft.Future) error {
+	closed := make(chan error, 1)
+	go func() {
+		err := shutdown.Error()
+		n.transport.Wait()
+		closed <- errors.Join(err, n.dir.Close())
+	}()
+
+	const timeout = 2 * closeTimeout
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(timeout):
+		return fmt.Errorf("raft and the files were not closed within %s", timeout)
+	}
+}
