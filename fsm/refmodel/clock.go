@@ -21,85 +21,116 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 	if op.Time < now-clockDoubt || op.Time > now+clockDoubt {
 		return code(pb.Code_CLOCKS_DIFFER)
 	}
+	again := max(op.From, "\x00")
 
-	r := &pb.Result{Next: max(op.From, "\x00")}
+	// Records that have expired must be gone before the clock goes back.
 	records := len(m.Records)
 	m.sweepRecords(m.sweepBy(), setClockWork/rewritten)
-	if r.Count = uint64(records - len(m.Records)); r.Count == setClockWork/rewritten {
-		return r
+	if swept := uint64(records - len(m.Records)); swept == setClockWork/rewritten {
+		return &pb.Result{Count: swept, Next: again}
 	}
 
 	m.State.Clock = now
 	m.State.DueBy = min(m.State.DueBy, now)
 	m.State.DueNext = min(m.State.DueNext, now)
-	r.Count = 0
-	left := setClockWork
-	may := func() bool {
-		if left <= 0 {
-			return false
-		}
-		left -= rewritten
-		r.Count++
-		return true
-	}
-
-	for _, id := range slices.Sorted(maps.Keys(m.Sessions)) {
-		row := m.Sessions[id].Row
-		if max(row.LastSeen, row.IdleSince) > m.minute() && may() {
-			row.LastSeen, row.IdleSince = min(row.LastSeen, m.minute()), min(row.IdleSince, m.minute())
-		}
-	}
-
-	for _, id := range slices.Sorted(maps.Keys(m.Tokens)) {
-		if t := m.Tokens[id]; t.CreatedAt > now && may() {
-			m.Tokens[id] = proto.CloneOf(t)
-			m.Tokens[id].CreatedAt = now
-			if t.ExpiresAt != 0 {
-				m.Tokens[id].ExpiresAt = now + t.ExpiresAt - t.CreatedAt
-			}
-		}
-	}
-
 	if m.Staged != nil {
 		m.Staged.Row.Time = min(m.Staged.Row.Time, now)
 	}
 
-	for i, e := range m.expiring {
-		if e.at > now+idempotencyKept && may() {
-			m.expiring[i].at, m.Records[e.key].Expires = now+idempotencyKept, now+idempotencyKept
-		}
+	work := &clockWork{left: setClockWork}
+	m.restampSessions(work)
+	m.restampTokens(work)
+	m.restampRecords(work)
+	m.restampQuarantine(work)
+	if work.left <= 0 {
+		return &pb.Result{Count: work.rows, Next: again}
 	}
 
+	next := m.restampLinks(work, op.From)
+	return &pb.Result{Count: work.rows, Next: next}
+}
+
+// clockWork limits what one SetClock does.
+type clockWork struct {
+	left int
+	rows uint64 // how many were rewritten
+}
+
+// spend pays for rewriting a row. It returns false if nothing is left.
+func (w *clockWork) spend() bool {
+	if w.left <= 0 {
+		return false
+	}
+	w.left -= rewritten
+	w.rows++
+	return true
+}
+
+func (m *Model) restampSessions(work *clockWork) {
+	now := m.minute()
+	for _, id := range slices.Sorted(maps.Keys(m.Sessions)) {
+		row := m.Sessions[id].Row
+		if max(row.LastSeen, row.IdleSince) > now && work.spend() {
+			row.LastSeen = min(row.LastSeen, now)
+			row.IdleSince = min(row.IdleSince, now)
+		}
+	}
+}
+
+func (m *Model) restampTokens(work *clockWork) {
+	for _, id := range slices.Sorted(maps.Keys(m.Tokens)) {
+		old := m.Tokens[id]
+		if old.CreatedAt > m.time && work.spend() {
+			t := proto.CloneOf(old)
+			t.CreatedAt = m.time
+			if old.ExpiresAt != 0 {
+				t.ExpiresAt = m.time + old.ExpiresAt - old.CreatedAt
+			}
+			m.Tokens[id] = t
+		}
+	}
+}
+
+func (m *Model) restampRecords(work *clockWork) {
+	latest := m.time + idempotencyKept
+	for i, e := range m.expiring {
+		if e.at > latest && work.spend() {
+			m.expiring[i].at = latest
+			m.Records[e.key].Expires = latest
+		}
+	}
 	slices.SortFunc(m.expiring, expiry.compare)
+}
+
+func (m *Model) restampQuarantine(work *clockWork) {
+	latest := m.time + quarantine
 	for _, s := range m.Spaces {
 		for i, run := range s.returned {
-			if run.until > now+quarantine && may() {
-				s.returned[i].until = now + quarantine
+			if run.until > latest && work.spend() {
+				s.returned[i].until = latest
 			}
 		}
 		slices.SortFunc(s.returned, returnedRun.compare)
 	}
+}
 
-	if left <= 0 {
-		return r
-	}
-
-	r.Next = ""
+// restampLinks returns the key at which the next command continues, or "" after the last link.
+func (m *Model) restampLinks(work *clockWork, from string) (next string) {
 	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
-		switch {
-		case key < op.From:
+		if key < from {
 			continue
-		case left <= 0:
-			r.Next = key
-			return r
 		}
-		if link := m.Links[key]; link.DeletedAt == 0 && max(link.CreatedAt, link.UpdatedAt) > now && may() {
-			m.Links[key] = stampedAt(link, now)
+		if work.left <= 0 {
+			return key
 		}
-		left--
-	}
 
-	return r
+		link := m.Links[key]
+		if link.DeletedAt == 0 && max(link.CreatedAt, link.UpdatedAt) > m.time && work.spend() {
+			m.Links[key] = stampedAt(link, m.time)
+		}
+		work.left--
+	}
+	return ""
 }
 
 // stampedAt returns a copy of the link without timestamps after now. It keeps the expiry,

@@ -191,11 +191,7 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 	if refused := m.refuseCodes(op.Keyspace); refused != nil {
 		return refused
 	}
-
-	named := op.Action == pb.ChangeCode_REDEEM || op.Action == pb.ChangeCode_UNDO
-	if !named && op.Action != pb.ChangeCode_REVOKE ||
-		named != (op.Reference != "") ||
-		len(op.Reference) > maxReference {
+	if !isValidChange(op) {
 		return code(pb.Code_INVALID)
 	}
 
@@ -203,57 +199,100 @@ func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
 	for _, s := range m.Lengths(op.Keyspace) {
 		key += s.meant(op.Code) // one length at most
 	}
-
 	if key == "" {
 		return code(pb.Code_CODE_MISTYPED)
 	}
 
-	c, now := m.codesOf(m.Space(op.Keyspace).Row.Name), max(m.time, 1)
+	c := m.codesOf(m.Space(op.Keyspace).Row.Name)
 	take := c.Takes[c.Issued[key]]
 	if take == nil {
 		return code(pb.Code_CODE_NOT_ISSUED)
 	}
 
-	change, r := &pb.CodeChange{Code: key, Take: take.Id, Label: take.Label}, c.Redemptions[key][op.Reference]
-	done := map[pb.ChangeCode_Action]bool{pb.ChangeCode_REDEEM: r != nil, pb.ChangeCode_UNDO: r.GetUndoneAt() != 0, pb.ChangeCode_REVOKE: c.Revoked[key]}
-	if m.since(13) {
-		done[pb.ChangeCode_REVOKE] = c.isRevoked(key)
-	}
-
-	switch why := c.Refusal(key, m.State.Clock); {
-	case op.Action == pb.ChangeCode_REVOKE:
-		if take.RevokedAt == 0 {
-			c.Revoked[key] = true
-		}
-	case op.Action == pb.ChangeCode_UNDO:
-		if r.GetUndoneAt() == 0 {
-			c.put(key, op.Reference, &pb.Redemption{
-				Time:     r.GetTime(),
-				UsesLeft: r.GetUsesLeft(),
-				Index:    r.GetIndex(),
-				UndoneAt: now,
-			})
-		}
-		change.Time, change.UsesLeft = r.GetTime(), c.usesLeft(key)
-	case r.GetUndoneAt() != 0:
-		return code(pb.Code_REDEMPTION_UNDONE)
-	case r.GetIndex() > c.unconfirmed.after && r.GetIndex() < c.unconfirmed.before:
-		return code(pb.Code_REDEMPTION_UNCONFIRMED)
-	case r != nil:
-		change.Time, change.UsesLeft = r.Time, r.UsesLeft
-	case why != pb.Code_OK:
-		return code(why)
-	case c.Suspended:
-		return code(pb.Code_REDEMPTIONS_LOST)
+	change := &pb.CodeChange{Code: key, Take: take.Id, Label: take.Label}
+	switch op.Action {
+	case pb.ChangeCode_REVOKE:
+		return m.revokeCode(c, change)
+	case pb.ChangeCode_UNDO:
+		return m.undoRedemption(c, change, op.Reference)
 	default:
-		change.Time, change.UsesLeft = now, c.usesLeft(key)-1
-		c.put(key, op.Reference, &pb.Redemption{Time: now, UsesLeft: change.UsesLeft})
-		if m.since(12) {
-			c.Redemptions[key][op.Reference].Index = m.index
-		}
+		return m.redeem(c, change, op.Reference)
+	}
+}
+
+// isValidChange reports whether the action is known, and has a reference if and only if it is
+// about a redemption.
+func isValidChange(op *pb.ChangeCode) bool {
+	switch op.Action {
+	case pb.ChangeCode_REDEEM, pb.ChangeCode_UNDO:
+		return op.Reference != "" && len(op.Reference) <= maxReference
+	case pb.ChangeCode_REVOKE:
+		return op.Reference == ""
+	}
+	return false
+}
+
+func (m *Model) revokeCode(c *Codes, change *pb.CodeChange) *pb.Result {
+	key := change.Code
+	wasRevoked := c.Revoked[key]
+	if m.since(13) {
+		wasRevoked = c.isRevoked(key)
 	}
 
-	return &pb.Result{CodeChange: change, Replayed: m.since(12) && done[op.Action]}
+	if c.Takes[c.Issued[key]].RevokedAt == 0 {
+		c.Revoked[key] = true
+	}
+	return &pb.Result{CodeChange: change, Replayed: m.since(12) && wasRevoked}
+}
+
+// undoRedemption also accepts an unknown reference, so that a late redemption with it is refused.
+func (m *Model) undoRedemption(c *Codes, change *pb.CodeChange, reference string) *pb.Result {
+	key := change.Code
+	old := c.Redemptions[key][reference]
+	wasUndone := old.GetUndoneAt() != 0
+	if !wasUndone {
+		c.put(key, reference, &pb.Redemption{
+			Time:     old.GetTime(),
+			UsesLeft: old.GetUsesLeft(),
+			Index:    old.GetIndex(),
+			UndoneAt: max(m.time, 1),
+		})
+	}
+
+	change.Time = old.GetTime()
+	change.UsesLeft = c.usesLeft(key)
+	return &pb.Result{CodeChange: change, Replayed: m.since(12) && wasUndone}
+}
+
+func (m *Model) redeem(c *Codes, change *pb.CodeChange, reference string) *pb.Result {
+	key := change.Code
+	old := c.Redemptions[key][reference]
+	switch {
+	case old.GetUndoneAt() != 0:
+		return code(pb.Code_REDEMPTION_UNDONE)
+	case old.GetIndex() > c.unconfirmed.after && old.GetIndex() < c.unconfirmed.before:
+		return code(pb.Code_REDEMPTION_UNCONFIRMED)
+	case old != nil:
+		change.Time = old.Time
+		change.UsesLeft = old.UsesLeft
+		return &pb.Result{CodeChange: change, Replayed: m.since(12)}
+	}
+
+	if why := c.Refusal(key, m.State.Clock); why != pb.Code_OK {
+		return code(why)
+	}
+	if c.Suspended {
+		return code(pb.Code_REDEMPTIONS_LOST)
+	}
+
+	change.Time = max(m.time, 1)
+	change.UsesLeft = c.usesLeft(key) - 1
+	r := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
+	if m.since(12) {
+		r.Index = m.index
+	}
+	c.put(key, reference, r)
+	return &pb.Result{CodeChange: change}
 }
 
 func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {

@@ -83,61 +83,98 @@ func (l *loader) codes() error {
 	return diffMaps("in the table codes,", stored, want)
 }
 
+// The first byte of a key in the table codes says what the row is about.
+const (
+	codeSpaceRow = iota
+	codeLabelRow
+	codeTakeRow
+	codeRunRow
+	codeUseRow
+	redemptionRow
+	redemptionListRow
+)
+
+// codeRow loads a row of a key space. The counts in it go to stored.
 func (l *loader) codeRow(name string, kind byte, key, value []byte, stored derived) error {
 	c := l.codesOf(name)
-	place := func(key []byte) (*Space, uint64) {
-		return l.spaceOf(uint64(binary.BigEndian.Uint32(key))), binary.BigEndian.Uint64(key[4:])
-	}
-	codeAt := func(key []byte) string {
-		s, pos := place(key)
-		return string(s.Perm.AppendKey(nil, pos))
-	}
-	space, label, take, run, use, r := &pb.CodeSpace{}, &pb.CodeCounts{}, &pb.Take{}, &pb.CodeRun{}, &pb.CodeUse{}, &pb.Redemption{}
-	if rows := []proto.Message{space, label, take, run, use, r}; int(kind) < len(rows) {
-		if err := proto.Unmarshal(value, rows[kind]); err != nil {
+	message := newCodeRow(kind)
+	if message != nil {
+		if err := proto.Unmarshal(value, message); err != nil {
 			return err
 		}
 	}
-
-	if (kind == 4 || kind == 5) && c.Issued[codeAt(key)] == 0 {
+	if (kind == codeUseRow || kind == redemptionRow) && c.Issued[l.codeAt(key)] == 0 {
 		return errors.New("its code is not issued")
 	}
 
-	switch kind {
-	case 0:
-		c.LastTake, c.Suspended = space.LastTake, space.RedemptionsLost
-		c.unconfirmed = between{space.UnconfirmedAfter, space.UnconfirmedBefore}
-		stored.addCounts(space.Counts, name)
-	case 1:
-		stored.addCounts(label, name, "label", string(key))
-	case 2:
-		stored.addCounts(take.Counts, name, "take", take.Id)
-		c.Takes[binary.BigEndian.Uint64(key)], take.Counts = take, nil
-	case 3:
-		s, from := place(key)
-		for _, code := range s.allowedKeys(from, run.To) {
-			if c.Issued[code] != 0 || c.Takes[run.Take] == nil {
-				return errors.New("a code without exactly one take")
-			}
-			c.Issued[code] = run.Take
+	switch row := message.(type) {
+	case *pb.CodeSpace:
+		c.LastTake = row.LastTake
+		c.Suspended = row.RedemptionsLost
+		c.unconfirmed = between{row.UnconfirmedAfter, row.UnconfirmedBefore}
+		stored.addCounts(row.Counts, name)
+	case *pb.CodeCounts:
+		stored.addCounts(row, name, "label", string(key))
+	case *pb.Take:
+		stored.addCounts(row.Counts, name, "take", row.Id)
+		row.Counts = nil
+		c.Takes[binary.BigEndian.Uint64(key)] = row
+	case *pb.CodeRun:
+		return l.codeRun(c, key, row)
+	case *pb.CodeUse:
+		stored.add(row.Redemptions, "uses of", l.codeAt(key))
+		if row.Revoked {
+			c.Revoked[l.codeAt(key)] = true
 		}
-		if s.Used(from) == nil || s.Used(run.To-1) == nil {
-			return errors.New("it is not in used_keys")
-		}
-	case 4:
-		stored.add(use.Redemptions, "uses of", codeAt(key))
-		if use.Revoked {
-			c.Revoked[codeAt(key)] = true
-		}
-	case 5:
-		c.put(codeAt(key), string(key[12:]), r)
-	case 6:
-		stored.add(1, "listed", binary.BigEndian.Uint64(key), codeAt(key[8:]), string(key[20:]), binary.BigEndian.Uint64(value), string(value[8:]))
+	case *pb.Redemption:
+		c.put(l.codeAt(key), string(key[12:]), row)
 	default:
-		return errors.New("unknown row")
+		if kind != redemptionListRow {
+			return errors.New("unknown row")
+		}
+		time, reference := binary.BigEndian.Uint64(key), string(key[20:])
+		take, label := binary.BigEndian.Uint64(value), string(value[8:])
+		stored.add(1, "listed", time, l.codeAt(key[8:]), reference, take, label)
+	}
+	return nil
+}
+
+// newCodeRow returns an empty message for a kind of row, or nil if its value is no message.
+func newCodeRow(kind byte) proto.Message {
+	return map[byte]proto.Message{
+		codeSpaceRow:  &pb.CodeSpace{},
+		codeLabelRow:  &pb.CodeCounts{},
+		codeTakeRow:   &pb.Take{},
+		codeRunRow:    &pb.CodeRun{},
+		codeUseRow:    &pb.CodeUse{},
+		redemptionRow: &pb.Redemption{},
+	}[kind]
+}
+
+// codeRun gives the codes of a run to their take.
+func (l *loader) codeRun(c *Codes, key []byte, run *pb.CodeRun) error {
+	s, from := l.placeOfCode(key)
+	for _, code := range s.allowedKeys(from, run.To) {
+		if c.Issued[code] != 0 || c.Takes[run.Take] == nil {
+			return errors.New("a code without exactly one take")
+		}
+		c.Issued[code] = run.Take
 	}
 
+	if s.Used(from) == nil || s.Used(run.To-1) == nil {
+		return errors.New("it is not in used_keys")
+	}
 	return nil
+}
+
+// placeOfCode decodes the length and the position at the start of a row's key.
+func (l *loader) placeOfCode(key []byte) (*Space, uint64) {
+	return l.spaceOf(uint64(binary.BigEndian.Uint32(key))), binary.BigEndian.Uint64(key[4:])
+}
+
+func (l *loader) codeAt(key []byte) string {
+	s, pos := l.placeOfCode(key)
+	return string(s.Perm.AppendKey(nil, pos))
 }
 
 func diffMaps[K, V comparable](what string, got, want map[K]V) error {

@@ -191,25 +191,14 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	if len(all) == 0 {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
+	for _, length := range all {
+		m.endQuarantine(length)
+	}
 
 	count := min(op.Count, maxMoved)
-	var s *Space
-	for i, length := range all {
-		m.endQuarantine(length)
-		may := i == len(all)-1 || !op.Direct && !op.LastLength
-		if s == nil && may && count <= length.Row.Unused {
-			s = length
-		}
-	}
-
-	if last := all[len(all)-1]; (op.Direct || op.LastLength) && m.sifts(last) {
-		if left := m.keysLeft(last, count); left < count {
-			return &pb.Result{Code: pb.Code_NOT_ENOUGH_UNUSED, Count: last.Perm.Size() - last.Row.Used - left}
-		}
-	}
-
-	if count == 0 || s == nil || s.Row.ClaimFrom != "" {
-		return code(pb.Code_NOT_ENOUGH_UNUSED)
+	s, refused := m.lengthToLease(all, count, op.Direct || op.LastLength)
+	if refused != nil {
+		return refused
 	}
 
 	m.sample(s)
@@ -218,34 +207,15 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	} else if s.Row.Seal == pb.Keyspace_NO_SEAL && s.Row.Used == 0 {
 		s.Row.Seal = pb.Keyspace_SEALED
 	}
-
 	s.jump(op.Jump, m.term, m.State.Version)
-	used := m.newRow(s, pb.Purpose_LEASE)
-	used.Lease, used.Direct = m.State.NextLease, op.Direct
-	if op.Direct {
-		used.Owner = op.Owner
-	}
 
-	m.State.NextLease++
-	r := &pb.Result{}
-	var granted []uint64
-	if m.sifts(s) {
-		granted = slices.Sorted(slices.Values(m.takeSifted(s, count)))
-	} else {
-		granted = s.take(count)
-	}
-
-	for _, pos := range granted {
-		if n := len(r.Grants); n > 0 && r.Grants[n-1].From+r.Grants[n-1].Count == pos {
-			r.Grants[n-1].Count++
-		} else {
-			g := &pb.Grant{Lease: used.Lease, From: pos, Count: 1}
-			if s != all[0] {
-				g.Space = s.Row.Id
-			}
-			r.Grants = append(r.Grants, g)
+	lease := m.newLease(s, op)
+	granted := m.takePositions(s, count)
+	r := &pb.Result{Grants: grantsOf(lease, granted), Count: uint64(len(granted))}
+	if s != all[0] {
+		for _, g := range r.Grants {
+			g.Space = s.Row.Id
 		}
-		r.Count++
 	}
 
 	all[0].handedOut(m.term, op.HandedOut)
@@ -253,6 +223,61 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 		all[0].Row.Buffered += r.Count
 	}
 	return r
+}
+
+// lengthToLease returns the shortest length that has count unused keys, or a refusal.
+func (m *Model) lengthToLease(all []*Space, count uint64, onlyLast bool) (*Space, *pb.Result) {
+	last := all[len(all)-1]
+	if onlyLast && m.sifts(last) {
+		if left := m.keysLeft(last, count); left < count {
+			return nil, &pb.Result{
+				Code:  pb.Code_NOT_ENOUGH_UNUSED,
+				Count: last.Perm.Size() - last.Row.Used - left,
+			}
+		}
+	}
+
+	if onlyLast {
+		all = []*Space{last}
+	}
+	at := slices.IndexFunc(all, func(s *Space) bool { return count <= s.Row.Unused })
+	if count == 0 || at < 0 || all[at].Row.ClaimFrom != "" {
+		return nil, code(pb.Code_NOT_ENOUGH_UNUSED)
+	}
+	return all[at], nil
+}
+
+// newLease adds the row of used_keys for a lease, and returns the number of the lease.
+func (m *Model) newLease(s *Space, op *pb.Lease) uint64 {
+	used := m.newRow(s, pb.Purpose_LEASE)
+	used.Lease = m.State.NextLease
+	used.Direct = op.Direct
+	if op.Direct {
+		used.Owner = op.Owner
+	}
+
+	m.State.NextLease++
+	return used.Lease
+}
+
+// takePositions assigns up to count unused positions to the latest row, and returns them.
+func (m *Model) takePositions(s *Space, count uint64) []uint64 {
+	if m.sifts(s) {
+		return slices.Sorted(slices.Values(m.takeSifted(s, count)))
+	}
+	return s.take(count)
+}
+
+// grantsOf returns a grant for each run of consecutive positions.
+func grantsOf(lease uint64, positions []uint64) (grants []*pb.Grant) {
+	for _, pos := range positions {
+		if n := len(grants); n > 0 && grants[n-1].From+grants[n-1].Count == pos {
+			grants[n-1].Count++
+		} else {
+			grants = append(grants, &pb.Grant{Lease: lease, From: pos, Count: 1})
+		}
+	}
+	return grants
 }
 
 // unseal records that keys may have been issued.
@@ -281,72 +306,108 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 	if len(all) == 0 {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
+	first := all[0]
 	if op.Unseal {
-		all[0].Row.Seal = pb.Keyspace_UNSEALED
+		first.Row.Seal = pb.Keyspace_UNSEALED
+	}
+	if op.Term != 0 && m.since(3) {
+		return m.releaseLate(first, op)
 	}
 
-	r, term, limit := &pb.Result{}, m.term, uint64(math.MaxUint64)
-	late := op.Term != 0 && m.since(3)
-	if late && op.Term >= m.term {
+	m.sample(first)
+	r := m.freeGrants(first, op.Grants, math.MaxUint64, func(s *Space, pos, lease uint64) bool {
+		return s.isBuffered(pos, lease, m.term)
+	})
+
+	first.handedOut(m.term, op.HandedOut)
+	first.Row.Buffered -= min(first.Row.Buffered, r.Count)
+	return r
+}
+
+// releaseLate regains keys from the buffer of an earlier term, which count as lost.
+func (m *Model) releaseLate(first *Space, op *pb.Release) *pb.Result {
+	if op.Term >= m.term {
 		return code(pb.Code_INVALID)
 	}
 
-	if late {
-		term, limit = op.Term, maxLate
-	} else {
-		m.sample(all[0])
-	}
+	r := m.freeGrants(first, op.Grants, maxLate, func(s *Space, pos, lease uint64) bool {
+		return s.isBuffered(pos, lease, op.Term) && m.mayRegain(s, pos)
+	})
+	first.handedOut(m.term, 0)
 
-	for _, g := range op.Grants {
-		s := all[0]
+	row := first.Row
+	lost := row.Lost - min(row.Lost, r.Count)
+	if r.Count > 0 {
+		lost -= min(lost, op.HandedOut)
+	}
+	row.Regained += row.Lost - lost
+	row.Lost = lost
+	return r
+}
+
+// isBuffered reports whether a lease has given the position to the buffer of a term.
+func (s *Space) isBuffered(pos, lease, term uint64) bool {
+	u := s.Used(pos)
+	return u != nil && u.Purpose == pb.Purpose_LEASE && u.Lease == lease && u.Term == term && !u.Direct
+}
+
+// mayRegain reports whether a leased key has had no link, and no recovery came after its lease.
+func (m *Model) mayRegain(s *Space, pos uint64) bool {
+	if !s.Row.Standalone && m.hadLink(string(s.Perm.AppendKey(nil, pos))) {
+		return false
+	}
+	return !slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool {
+		return r.Index >= s.Used(pos).Index
+	})
+}
+
+// mayFree reports whether a release may free a position that it names under a lease.
+type mayFree func(s *Space, pos, lease uint64) bool
+
+// freeGrants frees each grant as a whole or not at all, and looks at no more than limit positions.
+func (m *Model) freeGrants(first *Space, grants []*pb.Grant, limit uint64, may mayFree) *pb.Result {
+	r := &pb.Result{}
+	for _, g := range grants {
+		s := first
 		if g.Space != 0 {
-			if s = m.spaceOf(uint64(g.Space)); s == nil || s.Row.Name != all[0].Row.Name {
-				continue
-			}
+			s = m.spaceOf(uint64(g.Space))
+		}
+		if s == nil || s.Row.Name != first.Row.Name {
+			continue
 		}
 
 		to := g.From + g.Count
-		mine := to > g.From && to <= s.Perm.Size() && g.Count <= limit
-		if mine {
-			limit -= g.Count
+		if to <= g.From || to > s.Perm.Size() || g.Count > limit {
+			continue
 		}
+		limit -= g.Count
 
-		mine = mine && g.From >= s.Row.Floor
-		for pos := g.From; mine && pos < to; pos++ {
-			u := s.Used(pos)
-			mine = u != nil && u.Purpose == pb.Purpose_LEASE && u.Lease == g.Lease && u.Term == term && !u.Direct
-			if mine && late {
-				mine = (s.Row.Standalone || !m.hadLink(string(s.Perm.AppendKey(nil, pos)))) &&
-					!slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= u.Index })
-			}
-		}
-
-		if mine {
-			for pos := g.From; pos < to; pos++ {
-				s.put(pos, 0)
-			}
-			if m.since(8) && s.Row.Cursor <= g.From && g.From < s.Row.Reached {
-				s.Row.Reached = g.From
-			}
+		if m.freeGrant(s, g, may) {
 			r.Grants = append(r.Grants, g)
 			r.Count += g.Count
 		}
 	}
+	return r
+}
 
-	row := all[0].Row
-	if late {
-		all[0].handedOut(m.term, 0)
-		lost := row.Lost - min(row.Lost, r.Count)
-		if r.Count > 0 {
-			lost -= min(lost, op.HandedOut)
+// freeGrant reports whether it has made the positions of a grant unused.
+func (m *Model) freeGrant(s *Space, g *pb.Grant, may mayFree) bool {
+	if g.From < s.Row.Floor {
+		return false
+	}
+	for i := range g.Count {
+		if !may(s, g.From+i, g.Lease) {
+			return false
 		}
-		row.Lost, row.Regained = lost, row.Regained+row.Lost-lost
-		return r
 	}
 
-	all[0].handedOut(m.term, op.HandedOut)
-	row.Buffered -= min(row.Buffered, r.Count)
-	return r
+	for i := range g.Count {
+		s.put(g.From+i, 0)
+	}
+	if m.since(8) && s.Row.Cursor <= g.From && g.From < s.Row.Reached {
+		s.Row.Reached = g.From
+	}
+	return true
 }
 
 func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {

@@ -42,14 +42,53 @@ func (m *Model) spaceOf(id uint64) *Space {
 }
 
 func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
-	given := op.GetKeyspace()
 	if m.State.ClusterId == "" {
 		return code(pb.Code_INVALID)
 	}
+	row := m.newKeyspaceRow(op.GetKeyspace())
+	if row == nil {
+		return code(pb.Code_INVALID_KEYSPACE)
+	}
+	if all := m.Lengths(row.Name); len(all) > 0 {
+		return m.createAgain(all, row, op.Floor)
+	}
 
+	if len(m.Spaces) >= maxKeyspaces {
+		return code(pb.Code_TOO_MANY_KEYSPACES)
+	}
+	if slices.ContainsFunc(m.Spaces, func(s *Space) bool { return meet(s.Row, row) }) {
+		return code(pb.Code_KEYSPACES_MEET)
+	}
+
+	if m.since(3) && len(m.Spaces) > 0 {
+		row.PermutationKey = permutationKey(m.Spaces[0], row)
+	}
+	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
+	if err != nil {
+		return code(pb.Code_INVALID_KEYSPACE)
+	}
+
+	row.ClaimFrom = claimStart(row)
+	s := newSpace(row, perm)
+	if m.since(3) && !m.beginAbove(s, op.Floor) {
+		return code(pb.Code_INVALID_KEYSPACE)
+	}
+
+	m.Spaces = append(m.Spaces, s)
+	m.State.NextKeyspace++
+	if m.since(13) {
+		row.Tally = &pb.Tally{Since: m.State.Clock, Burned: row.Used}
+	}
+
+	m.claim(s)
+	return &pb.Result{Keyspace: m.told(row), Count: 1}
+}
+
+// newKeyspaceRow returns a row with the given settings, or nil if they are invalid.
+func (m *Model) newKeyspaceRow(given *pb.Keyspace) *pb.Keyspace {
 	name := given.GetName()
 	if name == "" || len(name) > maxName || strings.Trim(name, keyChars) != "" {
-		return code(pb.Code_INVALID_KEYSPACE)
+		return nil
 	}
 
 	row := &pb.Keyspace{
@@ -71,86 +110,69 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 
 	words, err := keyspace.CleanBlocklist(described(row), given.Blocklist)
 	if described(row).Validate() != nil || err != nil {
-		return code(pb.Code_INVALID_KEYSPACE)
+		return nil
 	}
-
 	row.Blocklist = words
-	if all := m.Lengths(name); len(all) > 0 {
-		old, last := all[0].Row, m.Space(name).Row
-		if described(old) != described(row) ||
-			!slices.Equal(old.Blocklist, words) ||
-			row.Grow != nil && row.GetGrow() != mayGrow(last) ||
-			row.RequireReceipt && !last.RequireReceipt ||
-			row.Restricted && !last.Restricted ||
-			row.Redeemable != old.Redeemable ||
-			row.Standalone != old.Standalone {
-			return code(pb.Code_KEYSPACE_EXISTS)
-		}
+	return row
+}
 
-		mark := last.HighWaterMark + last.NextBurned
-		for _, s := range all[:len(all)-1] {
-			mark += s.Perm.Size()
-		}
-
-		if m.since(7) && op.Floor > 0 {
-			if !m.raiseFloor(all, op.Floor, mayGrow(last)) {
-				return code(pb.Code_INVALID_KEYSPACE)
-			}
-		} else if op.Floor > mark {
-			return code(pb.Code_KEYSPACE_EXISTS)
-		}
-		return &pb.Result{Keyspace: m.told(last)}
+// createAgain accepts the creation of a key space that exists with the wanted settings. Since
+// version 7, it raises the floor.
+func (m *Model) createAgain(all []*Space, want *pb.Keyspace, floor uint64) *pb.Result {
+	last := all[len(all)-1].Row
+	if !hasSettings(all[0].Row, last, want) {
+		return code(pb.Code_KEYSPACE_EXISTS)
 	}
 
-	if len(m.Spaces) >= maxKeyspaces {
-		return code(pb.Code_TOO_MANY_KEYSPACES)
+	mark := last.HighWaterMark + last.NextBurned
+	for _, s := range all[:len(all)-1] {
+		mark += s.Perm.Size()
 	}
 
-	for _, s := range m.Spaces {
-		if meet(s.Row, row) {
-			return code(pb.Code_KEYSPACES_MEET)
-		}
-	}
-
-	if m.since(3) && len(m.Spaces) > 0 {
-		row.PermutationKey = permutationKey(m.Spaces[0], row)
-	}
-
-	perm, err := keyspace.NewPermutation(described(row), row.PermutationKey)
-	if err != nil ||
-		m.since(3) && op.Floor >= perm.Size() && (!mayGrow(row) || beyondAll(op.Floor, []*Space{newSpace(row, perm)}, m.Spaces)) {
-		return code(pb.Code_INVALID_KEYSPACE)
-	}
-
-	row.ClaimFrom = claimStart(row)
-	s := newSpace(row, perm)
-	if m.since(3) {
-		floor, lost := op.Floor, m.lost(described(row))
-		if lost >= perm.Size() {
+	if m.since(7) && floor > 0 {
+		if !m.raiseFloor(all, floor, mayGrow(last)) {
 			return code(pb.Code_INVALID_KEYSPACE)
 		}
+	} else if floor > mark {
+		return code(pb.Code_KEYSPACE_EXISTS)
+	}
+	return &pb.Result{Keyspace: m.told(last)}
+}
 
-		if floor > 0 && losses(m.State.Recoveries).Jumps {
-			floor = s.aboveJumps(floor)
-			if floor >= perm.Size() && (!mayGrow(row) || beyondAll(floor, []*Space{s}, m.Spaces)) {
-				return code(pb.Code_INVALID_KEYSPACE)
-			}
-		}
+// hasSettings reports whether a key space is as wanted. Its first length has the settings that
+// never change, and its last length the others.
+func hasSettings(first, last, want *pb.Keyspace) bool {
+	hasKeys := described(first) == described(want) && slices.Equal(first.Blocklist, want.Blocklist)
+	hasKind := first.Redeemable == want.Redeemable && first.Standalone == want.Standalone
+	hasGrowth := want.Grow == nil || want.GetGrow() == mayGrow(last)
+	isLaxer := want.RequireReceipt && !last.RequireReceipt || want.Restricted && !last.Restricted
+	return hasKeys && hasKind && hasGrowth && !isLaxer
+}
 
-		if m.since(7) {
-			row.Floor = min(floor, perm.Size())
-		}
-		m.begin(s, max(floor, lost))
+// beginAbove blocks the keys of a new key space that are below the floor, or that lost entries
+// may have issued. It returns false if that would leave none.
+func (m *Model) beginAbove(s *Space, floor uint64) bool {
+	size := s.Perm.Size()
+	leavesNone := func(floor uint64) bool {
+		return floor >= size && (!mayGrow(s.Row) || beyondAll(floor, []*Space{s}, m.Spaces))
 	}
 
-	m.Spaces = append(m.Spaces, s)
-	m.State.NextKeyspace++
-	if m.since(13) {
-		row.Tally = &pb.Tally{Since: m.State.Clock, Burned: row.Used}
+	lost := m.lost(described(s.Row))
+	if leavesNone(floor) || lost >= size {
+		return false
+	}
+	if floor > 0 && losses(m.State.Recoveries).Jumps {
+		floor = s.aboveJumps(floor)
+		if leavesNone(floor) {
+			return false
+		}
 	}
 
-	m.claim(s)
-	return &pb.Result{Keyspace: m.told(row), Count: 1}
+	if m.since(7) {
+		s.Row.Floor = min(floor, size)
+	}
+	m.begin(s, max(floor, lost))
+	return true
 }
 
 func mayGrow(row *pb.Keyspace) bool {
@@ -309,42 +331,66 @@ func (m *Model) claim(s *Space) {
 		return
 	}
 
-	var keys []string
-	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
-		domain, _ := splitID(key)
-		if key >= s.Row.ClaimFrom &&
-			(s.Row.Prefix == "" || s.Row.CaseInsensitive || strings.HasPrefix(key, s.Row.Prefix) || domain != "") {
-			keys = append(keys, key)
-		}
-	}
-
+	ids := m.linksToClaim(s.Row)
 	s.Row.ClaimFrom = ""
 	m.newRow(s, pb.Purpose_ALIAS)
+
 	var found, aliases, burned uint64
-	for i := range keys {
-		if i == claimStep || found == maxClaimed && m.State.Version >= 3 {
-			s.Row.ClaimFrom = keys[i]
+	for i, id := range ids {
+		if i == claimStep || found == maxClaimed && m.since(3) {
+			s.Row.ClaimFrom = id
 			break
 		}
 
-		_, key := splitID(keys[i])
-		if pos, ok := s.Perm.Position(key); ok {
-			if found++; m.Links[keys[i]].Alias {
-				if aliases++; pos < s.Row.HighWaterMark {
-					burned++
-				}
-			}
-			if excluded, _ := m.exclusion(s, pos); s.Used(pos) == nil && !excluded {
-				s.set(pos)
-				m.tallyOf(s).Aliases++
+		_, key := splitID(id)
+		pos, ok := s.Perm.Position(key)
+		if !ok {
+			continue
+		}
+
+		found++
+		if m.Links[id].Alias {
+			aliases++
+			if pos < s.Row.HighWaterMark {
+				burned++
 			}
 		}
+		m.claimPosition(s, pos)
 	}
 
-	if m.since(8) && s.Row.Jump == 0 && s.Row.HighWaterMark > 0 {
-		s.Row.FloorAliases = min(s.Row.FloorAliases+aliases, s.Row.Used)
-		for range burned {
-			m.burnOneMore(s)
+	m.coverAliases(s, aliases, burned)
+}
+
+// linksToClaim returns the ids of the links that a key space has yet to search, in order.
+func (m *Model) linksToClaim(row *pb.Keyspace) (ids []string) {
+	for _, id := range slices.Sorted(maps.Keys(m.Links)) {
+		domain, _ := splitID(id)
+		mayBeKey := row.CaseInsensitive || strings.HasPrefix(id, row.Prefix) || domain != ""
+		if id >= row.ClaimFrom && mayBeKey {
+			ids = append(ids, id)
 		}
+	}
+	return ids
+}
+
+// claimPosition assigns a position to the latest row, unless it is used or excluded.
+func (m *Model) claimPosition(s *Space, pos uint64) {
+	excluded, _ := m.exclusion(s, pos)
+	if s.Used(pos) == nil && !excluded {
+		s.set(pos)
+		m.tallyOf(s).Aliases++
+	}
+}
+
+// coverAliases makes up for the aliases that a key space with a floor has found. burned of them
+// were below its mark.
+func (m *Model) coverAliases(s *Space, aliases, burned uint64) {
+	if !m.since(8) || s.Row.Jump != 0 || s.Row.HighWaterMark == 0 {
+		return
+	}
+
+	s.Row.FloorAliases = min(s.Row.FloorAliases+aliases, s.Row.Used)
+	for range burned {
+		m.burnOneMore(s)
 	}
 }

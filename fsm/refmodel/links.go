@@ -18,14 +18,12 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	if !m.hasDomain(op.Domain) {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
-
-	link := madeFrom(op, m.State.Clock)
 	if op.History != nil && !m.since(10) {
 		return code(pb.Code_INVALID)
 	}
 
-	isKept := link.ExpiresAt > link.NotBefore && m.State.Clock-link.ExpiresAt < m.kept()
-	if m.neverRedirects(link) && (op.History.GetCreatedAt() == 0 || !isKept) {
+	link := madeFrom(op, m.State.Clock)
+	if m.neverRedirects(link) && !m.isKeptImport(op, link) {
 		return code(pb.Code_LINK_TIMES)
 	}
 
@@ -38,51 +36,20 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 		}
 	}
 
-	if owned := m.owned()[link.Owner]; op.MaxLinks != 0 && owned >= op.MaxLinks {
+	if op.MaxLinks != 0 && m.owned()[link.Owner] >= op.MaxLinks {
 		return code(pb.Code_TOO_MANY_LINKS)
 	}
-
-	var key string
-	var refusal pb.Code
-	switch {
-	case op.Alias != "":
-		key = m.folded(op.Alias)
-		refusal = m.checkAlias(op.Domain, op.Alias, key)
-	case m.isRedeemable(op.Keyspace):
-		refusal = pb.Code_REDEEMABLE
-	case m.Space(op.Keyspace) != nil && m.Space(op.Keyspace).Row.Standalone:
-		refusal = pb.Code_STANDALONE
-	case op.TakenKey != "":
-		key, refusal = m.folded(op.TakenKey), m.checkTaken(op)
-	case op.FindIfExists && op.Generated == nil:
-		refusal = pb.Code_GENERATED_KEY_BOUND
-	default:
-		key, refusal = op.Generated.GetKey(), m.checkGenerated(op.Keyspace, op.Generated)
-	}
-
+	key, refusal := m.keyOfNewLink(op)
 	if refusal != pb.Code_OK {
 		return code(refusal)
 	}
 
-	binds := op.Alias == ""
-	for _, s := range m.Spaces {
-		pos, ok := s.Perm.Position(key)
-		ok = ok && s.hasLinks()
-		if ok && op.Alias != "" && s.Used(pos) == nil && !m.isWithheld(s, pos) {
-			m.sample(s)
-			m.newRow(s, pb.Purpose_ALIAS)
-			s.set(pos)
-			m.tallyOf(s).Aliases++
-		}
-		binds = binds || ok && s.Row.CaseInsensitive
+	if op.Alias != "" {
+		m.useAlias(key)
 	}
-
 	id := linkID(op.Domain, key)
-	if id != key && binds {
-		m.Links[bound+key] = &pb.Link{DeletedAt: 1}
-		if m.State.Version >= 9 {
-			m.Links[bound+key].Title = op.Domain
-		}
+	if id != key && (op.Alias == "" || m.isCaseInsensitive(key)) {
+		m.bindKey(key, op.Domain)
 	}
 
 	m.Links[id] = link
@@ -91,6 +58,62 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 		m.Visits[id] = &pb.Visits{Visits: total}
 	}
 	return &pb.Result{Key: id, Link: link}
+}
+
+// isKeptImport reports whether a link is imported with its history, was valid for some time, and
+// has not expired so long ago that it would be deleted.
+func (m *Model) isKeptImport(op *pb.CreateLink, link *pb.Link) bool {
+	return op.History.GetCreatedAt() != 0 &&
+		link.ExpiresAt > link.NotBefore &&
+		m.State.Clock-link.ExpiresAt < m.kept()
+}
+
+// keyOfNewLink returns the alias, the taken key or the generated key of a command, and why the
+// link cannot have it.
+func (m *Model) keyOfNewLink(op *pb.CreateLink) (string, pb.Code) {
+	switch s := m.Space(op.Keyspace); {
+	case op.Alias != "":
+		key := m.folded(op.Alias)
+		return key, m.checkAlias(op.Domain, op.Alias, key)
+	case m.isRedeemable(op.Keyspace):
+		return "", pb.Code_REDEEMABLE
+	case s != nil && s.Row.Standalone:
+		return "", pb.Code_STANDALONE
+	case op.TakenKey != "":
+		return m.folded(op.TakenKey), m.checkTaken(op)
+	case op.FindIfExists && op.Generated == nil:
+		return "", pb.Code_GENERATED_KEY_BOUND
+	}
+	return op.Generated.GetKey(), m.checkGenerated(op.Keyspace, op.Generated)
+}
+
+// useAlias marks an alias as used if a key space could still issue it.
+func (m *Model) useAlias(key string) {
+	for _, s := range m.Spaces {
+		pos, ok := s.Perm.Position(key)
+		if ok && s.hasLinks() && s.Used(pos) == nil && !m.isWithheld(s, pos) {
+			m.sample(s)
+			m.newRow(s, pb.Purpose_ALIAS)
+			s.set(pos)
+			m.tallyOf(s).Aliases++
+		}
+	}
+}
+
+// isCaseInsensitive reports whether a key belongs to a key space for links that ignores case.
+func (m *Model) isCaseInsensitive(key string) bool {
+	return slices.ContainsFunc(m.Spaces, func(s *Space) bool {
+		_, ok := s.Perm.Position(key)
+		return ok && s.hasLinks() && s.Row.CaseInsensitive
+	})
+}
+
+// bindKey records that a key has a link on a domain other than the default one.
+func (m *Model) bindKey(key, domain string) {
+	m.Links[bound+key] = &pb.Link{DeletedAt: 1}
+	if m.since(9) {
+		m.Links[bound+key].Title = domain
+	}
 }
 
 // owned returns the number of links of each owner.
@@ -174,38 +197,38 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 	}
 
 	for _, key := range keys {
-		has := m.Links[key]
 		if _, own := splitID(key); m.since(6) && linkID(op.Domain, own) != key {
 			continue
 		}
 
-		does := has.DeletedAt == 0 &&
-			has.Url == want.Url &&
-			has.Owner == want.Owner &&
-			cmp.Or(has.Redirect, 302) == cmp.Or(want.Redirect, 302) &&
-			has.ExpiresAt == want.ExpiresAt &&
-			has.NotBefore == want.NotBefore &&
-			has.MaxVisits == want.MaxVisits &&
-			has.ForwardQuery == want.ForwardQuery
-
-		does = does &&
-			has.Paused == want.Paused &&
-			has.PasswordHash+want.PasswordHash == "" &&
-			proto.Equal(&pb.Link{Rules: has.Rules}, &pb.Link{Rules: want.Rules})
-		for _, tag := range want.Tags {
-			does = does && slices.Contains(has.Tags, tag)
-		}
-
-		for _, tag := range has.Tags {
-			does = does && (!noOthers || slices.Contains(want.Tags, tag))
-		}
-
-		if does && (has.MaxVisits == 0 || has.Visits < has.MaxVisits) {
+		has := m.Links[key]
+		isUsable := has.DeletedAt == 0 && (has.MaxVisits == 0 || has.Visits < has.MaxVisits)
+		tagsMatch := hasTags(has, want.Tags) && (!noOthers || hasTags(want, has.Tags))
+		if isUsable && tagsMatch && behavesLike(has, want) {
 			return key
 		}
 	}
-
 	return ""
+}
+
+func hasTags(link *pb.Link, tags []string) bool {
+	return !slices.ContainsFunc(tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })
+}
+
+// behavesLike reports whether two links have the same owner, and redirect in the same way
+// without a password.
+func behavesLike(a, b *pb.Link) bool {
+	sameTarget := a.Url == b.Url &&
+		cmp.Or(a.Redirect, 302) == cmp.Or(b.Redirect, 302) &&
+		a.ForwardQuery == b.ForwardQuery
+	sameLimits := a.ExpiresAt == b.ExpiresAt &&
+		a.NotBefore == b.NotBefore &&
+		a.MaxVisits == b.MaxVisits &&
+		a.Paused == b.Paused
+
+	return sameTarget && sameLimits && a.Owner == b.Owner &&
+		a.PasswordHash+b.PasswordHash == "" &&
+		proto.Equal(&pb.Link{Rules: a.Rules}, &pb.Link{Rules: b.Rules})
 }
 
 func (m *Model) visitLink(key, passwordHash string) *pb.Result {
@@ -352,44 +375,9 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 		return code(pb.Code_LINK_CHANGED)
 	}
 
-	link := proto.CloneOf(old)
-	if op.Url != nil {
-		link.Url = *op.Url
-	}
-	if op.Title != nil {
-		link.Title = *op.Title
-	}
-	if op.Redirect != nil {
-		link.Redirect = *op.Redirect
-	}
-	if op.SetTags {
-		link.Tags = op.Tags
-	}
-	if op.ExpiresAt != nil {
-		link.ExpiresAt = *op.ExpiresAt
-	}
-	if op.Ttl != nil {
-		link.ExpiresAt = m.State.Clock + *op.Ttl
-	}
-	if op.NotBefore != nil {
-		link.NotBefore = *op.NotBefore
-	}
-	if op.MaxVisits != nil {
-		link.MaxVisits = *op.MaxVisits
-	}
-	if op.SetRules {
-		link.Rules = op.Rules
-	}
-	if op.PasswordHash != nil {
-		link.PasswordHash = *op.PasswordHash
-	}
-	if op.Paused != nil {
-		link.Paused = *op.Paused
-	}
-	if op.ForwardQuery != nil {
-		link.ForwardQuery = *op.ForwardQuery
-	}
-	if (op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil) && m.neverRedirects(link) {
+	link := changedBy(op, old, m.State.Clock)
+	changesTimes := op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil
+	if changesTimes && m.neverRedirects(link) {
 		return code(pb.Code_LINK_TIMES)
 	}
 
@@ -401,6 +389,37 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 
 	m.Links[key] = link
 	return &pb.Result{Key: key, Link: link}
+}
+
+// changedBy returns a copy of a link with the fields that the command sets.
+func changedBy(op *pb.UpdateLink, old *pb.Link, now int64) *pb.Link {
+	link := proto.CloneOf(old)
+	setIfGiven(&link.Url, op.Url)
+	setIfGiven(&link.Title, op.Title)
+	setIfGiven(&link.Redirect, op.Redirect)
+	setIfGiven(&link.ExpiresAt, op.ExpiresAt)
+	setIfGiven(&link.NotBefore, op.NotBefore)
+	setIfGiven(&link.MaxVisits, op.MaxVisits)
+	setIfGiven(&link.PasswordHash, op.PasswordHash)
+	setIfGiven(&link.Paused, op.Paused)
+	setIfGiven(&link.ForwardQuery, op.ForwardQuery)
+
+	if op.Ttl != nil {
+		link.ExpiresAt = now + *op.Ttl
+	}
+	if op.SetTags {
+		link.Tags = op.Tags
+	}
+	if op.SetRules {
+		link.Rules = op.Rules
+	}
+	return link
+}
+
+func setIfGiven[T any](field, given *T) {
+	if given != nil {
+		*field = *given
+	}
 }
 
 func (m *Model) deleteLinkAs(op *pb.DeleteLink) *pb.Result {

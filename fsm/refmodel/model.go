@@ -116,94 +116,8 @@ func code(c pb.Code) *pb.Result { return &pb.Result{Code: c} }
 
 // execute applies a command that has not been applied before.
 func (m *Model) execute(c *pb.Command) *pb.Result {
-	var r *pb.Result
-	switch op := c.Op.(type) {
-	case *pb.Command_InitCluster:
-		r = m.initCluster(op.InitCluster)
-	case *pb.Command_PutNode:
-		r = m.putNode(op.PutNode.Node)
-	case *pb.Command_RemoveNode:
-		r = m.removeNode(op.RemoveNode)
-	case *pb.Command_ReadmitNode:
-		r = m.readmitNode(op.ReadmitNode.Id)
-	case *pb.Command_CreateToken:
-		r = m.createToken(op.CreateToken)
-	case *pb.Command_RevokeToken:
-		r = m.revokeToken(op.RevokeToken.Id)
-	case *pb.Command_ChangeCertificates:
-		r = m.changeCertificates(op.ChangeCertificates)
-	case *pb.Command_PutDomain:
-		r = m.putDomain(op.PutDomain)
-	case *pb.Command_DeleteDomain:
-		r = m.deleteDomain(op.DeleteDomain.Name)
-	case *pb.Command_PutWebhook:
-		r = m.putWebhook(op.PutWebhook)
-	case *pb.Command_RecordDelivery:
-		r = code(pb.Code_OK)
-	case *pb.Command_CreateKeyspace:
-		r = m.createKeyspace(op.CreateKeyspace)
-	case *pb.Command_GrowKeyspace:
-		r = m.growKeyspace(op.GrowKeyspace)
-	case *pb.Command_UpdateKeyspace:
-		r = m.updateKeyspace(op.UpdateKeyspace)
-	case *pb.Command_SetRetention:
-		r = m.setRetention(op.SetRetention)
-	case *pb.Command_SetClock:
-		r = m.setClock(op.SetClock)
-	case *pb.Command_RequireTokens:
-		m.State.TokensRequired = op.RequireTokens.Required
-		r = code(pb.Code_OK)
-	case *pb.Command_RecoverCluster:
-		r = m.recoverCluster(op.RecoverCluster)
-	case *pb.Command_RaiseVersion:
-		r = m.raiseVersion(op.RaiseVersion.Version)
-	case *pb.Command_BuildIndex:
-		r = m.buildIndex(op.BuildIndex)
-	case *pb.Command_Generate:
-		r = m.generate(op.Generate)
-	case *pb.Command_Lease:
-		if r = code(pb.Code_REDEEMABLE); !m.isRedeemable(op.Lease.Keyspace) {
-			r = m.lease(op.Lease)
-		}
-	case *pb.Command_ExcludeKeys:
-		r = m.excludeKeys(op.ExcludeKeys)
-	case *pb.Command_TakeCodes:
-		r = m.takeCodes(op.TakeCodes)
-	case *pb.Command_ChangeCode:
-		r = m.changeCode(op.ChangeCode)
-	case *pb.Command_RevokeTake:
-		r = m.revokeTake(op.RevokeTake)
-	case *pb.Command_UpdateTake:
-		r = m.updateTake(op.UpdateTake)
-	case *pb.Command_Release:
-		r = m.release(op.Release)
-	case *pb.Command_ReturnKeys:
-		r = m.returnKeys(op.ReturnKeys)
-	case *pb.Command_CreateLink:
-		r = m.createLink(op.CreateLink)
-	case *pb.Command_UpdateLink:
-		r = m.updateLink(op.UpdateLink)
-	case *pb.Command_VisitLink:
-		r = m.visitLink(op.VisitLink.Key, op.VisitLink.PasswordHash)
-	case *pb.Command_DeleteVisits:
-		r = m.deleteVisits(op.DeleteVisits)
-	case *pb.Command_RecordVisits:
-		r = m.recordVisits(op.RecordVisits)
-	case *pb.Command_FoldVisits:
-		r = m.foldVisits(op.FoldVisits)
-	case *pb.Command_AddVisits:
-		r = m.addCommandedVisits(op.AddVisits)
-	case *pb.Command_DeleteLink:
-		r = m.deleteLinkAs(op.DeleteLink)
-	case *pb.Command_BeginRestore:
-		r = m.beginRestore(op.BeginRestore, c.Idempotency)
-	case *pb.Command_AbortRestore:
-		r = m.abortRestore(op.AbortRestore)
-	case *pb.Command_StageBackup:
-		r = m.stageBackup(op.StageBackup)
-	case *pb.Command_RestoreBackup:
-		r = m.restoreBackup(op.RestoreBackup)
-	default:
+	r := m.dispatch(c)
+	if r == nil {
 		return nil
 	}
 
@@ -216,6 +130,100 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		m.State.ChangeIndex, m.State.ChangeTerm = m.index, m.term
 	}
 	return r
+}
+
+// dispatch returns nil for a command that the model does not know.
+func (m *Model) dispatch(c *pb.Command) *pb.Result {
+	switch op := c.Op.(type) {
+	case *pb.Command_InitCluster:
+		return m.initCluster(op.InitCluster)
+	case *pb.Command_PutNode:
+		return m.putNode(op.PutNode.Node)
+	case *pb.Command_RemoveNode:
+		return m.removeNode(op.RemoveNode)
+	case *pb.Command_ReadmitNode:
+		return m.readmitNode(op.ReadmitNode.Id)
+	case *pb.Command_CreateToken:
+		return m.createToken(op.CreateToken)
+	case *pb.Command_RevokeToken:
+		return m.revokeToken(op.RevokeToken.Id)
+	case *pb.Command_ChangeCertificates:
+		return m.changeCertificates(op.ChangeCertificates)
+	case *pb.Command_PutDomain:
+		return m.putDomain(op.PutDomain)
+	case *pb.Command_DeleteDomain:
+		return m.deleteDomain(op.DeleteDomain.Name)
+	case *pb.Command_PutWebhook:
+		return m.putWebhook(op.PutWebhook)
+	case *pb.Command_RecordDelivery:
+		return code(pb.Code_OK)
+	case *pb.Command_CreateKeyspace:
+		return m.createKeyspace(op.CreateKeyspace)
+	case *pb.Command_GrowKeyspace:
+		return m.growKeyspace(op.GrowKeyspace)
+	case *pb.Command_UpdateKeyspace:
+		return m.updateKeyspace(op.UpdateKeyspace)
+	case *pb.Command_SetRetention:
+		return m.setRetention(op.SetRetention)
+	case *pb.Command_SetClock:
+		return m.setClock(op.SetClock)
+	case *pb.Command_RequireTokens:
+		m.State.TokensRequired = op.RequireTokens.Required
+		return code(pb.Code_OK)
+	case *pb.Command_RecoverCluster:
+		return m.recoverCluster(op.RecoverCluster)
+	case *pb.Command_RaiseVersion:
+		return m.raiseVersion(op.RaiseVersion.Version)
+	case *pb.Command_BuildIndex:
+		return m.buildIndex(op.BuildIndex)
+	case *pb.Command_Generate:
+		return m.generate(op.Generate)
+	case *pb.Command_Lease:
+		if m.isRedeemable(op.Lease.Keyspace) {
+			return code(pb.Code_REDEEMABLE)
+		}
+		return m.lease(op.Lease)
+	case *pb.Command_ExcludeKeys:
+		return m.excludeKeys(op.ExcludeKeys)
+	case *pb.Command_TakeCodes:
+		return m.takeCodes(op.TakeCodes)
+	case *pb.Command_ChangeCode:
+		return m.changeCode(op.ChangeCode)
+	case *pb.Command_RevokeTake:
+		return m.revokeTake(op.RevokeTake)
+	case *pb.Command_UpdateTake:
+		return m.updateTake(op.UpdateTake)
+	case *pb.Command_Release:
+		return m.release(op.Release)
+	case *pb.Command_ReturnKeys:
+		return m.returnKeys(op.ReturnKeys)
+	case *pb.Command_CreateLink:
+		return m.createLink(op.CreateLink)
+	case *pb.Command_UpdateLink:
+		return m.updateLink(op.UpdateLink)
+	case *pb.Command_VisitLink:
+		return m.visitLink(op.VisitLink.Key, op.VisitLink.PasswordHash)
+	case *pb.Command_DeleteVisits:
+		return m.deleteVisits(op.DeleteVisits)
+	case *pb.Command_RecordVisits:
+		return m.recordVisits(op.RecordVisits)
+	case *pb.Command_FoldVisits:
+		return m.foldVisits(op.FoldVisits)
+	case *pb.Command_AddVisits:
+		return m.addCommandedVisits(op.AddVisits)
+	case *pb.Command_DeleteLink:
+		return m.deleteLinkAs(op.DeleteLink)
+	case *pb.Command_BeginRestore:
+		return m.beginRestore(op.BeginRestore, c.Idempotency)
+	case *pb.Command_AbortRestore:
+		return m.abortRestore(op.AbortRestore)
+	case *pb.Command_StageBackup:
+		return m.stageBackup(op.StageBackup)
+	case *pb.Command_RestoreBackup:
+		return m.restoreBackup(op.RestoreBackup)
+	default:
+		return nil
+	}
 }
 
 func isForClient(c *pb.Command) bool {

@@ -135,56 +135,93 @@ func (m *Model) tooMany() *pb.Result {
 	return &pb.Result{Code: pb.Code_TOO_MANY_RECORDS, Index: m.index, Term: m.term}
 }
 
+// idempotent executes a command, unless its idempotency key has a record.
 func (m *Model) idempotent(c *pb.Command) *pb.Result {
 	if c.Idempotency == nil {
 		return m.execute(c)
 	}
 
-	key, session, seq := c.Idempotency.Key, c.Request.GetSession(), c.Request.GetSeq()
-	if old := m.Records[key]; m.since(12) &&
-		c.GetChangeCode() != nil &&
-		(old == nil || old.Print != string(c.Idempotency.Fingerprint)) {
-		key += "\x02" + hex.EncodeToString(c.Idempotency.Fingerprint)
-	}
-
-	if old := m.Records[key]; old != nil &&
-		m.since(3) &&
-		(old.Expires <= max(m.now(), m.sweepBy()) || len(old.Result.Grants) > 0 && old.Result.Index <= m.State.ReissuedTo) {
-		delete(m.Records, key)
-		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool { return e.key == key })
-	}
-
+	key := m.recordKey(c)
+	m.dropStaleRecord(key)
 	if old := m.Records[key]; old != nil {
-		if old.Print != string(c.Idempotency.Fingerprint) {
-			return &pb.Result{Code: pb.Code_IDEMPOTENCY_MISMATCH, Index: m.index, Term: m.term}
-		}
-		r := proto.CloneOf(old.Result)
-		if createsLink(c, r) && c.GetCreateLink().Link != nil {
-			r = wholeAgain(c, r)
-		}
-		r.Replayed = c.Request == nil || old.Session != session || old.Seq != seq
-		return r
+		return m.replay(c, old)
 	}
-
 	if c.GetBeginRestore() != nil {
 		return m.execute(c)
 	}
 
 	full := m.full(c)
-	if full &&
-		(m.State.Version < 3 || c.GetDeleteLink() == nil && c.GetRevokeToken() == nil && c.GetChangeCode() == nil && c.GetRevokeTake() == nil) {
+	if full && !(m.since(3) && needsNoRecord(c)) {
 		return m.tooMany()
 	}
 
 	r := m.execute(c)
 	if r != nil && !again(r) && !full && r.CodeChange == nil {
-		kept := r
-		if createsLink(c, r) {
-			kept = timeOnly(r)
-		}
-		m.addRecord(key, &Record{string(c.Idempotency.Fingerprint), kept, session, seq, m.State.Clock + idempotencyKept})
+		m.addRecord(key, m.newRecord(c, r))
 	}
 	return r
+}
+
+// recordKey returns the key of a command's record. Since version 12, different changes of codes
+// can share an idempotency key.
+func (m *Model) recordKey(c *pb.Command) string {
+	key, fingerprint := c.Idempotency.Key, c.Idempotency.Fingerprint
+	old := m.Records[key]
+	isRecorded := old != nil && old.Print == string(fingerprint)
+	if m.since(12) && c.GetChangeCode() != nil && !isRecorded {
+		return key + "\x02" + hex.EncodeToString(fingerprint)
+	}
+	return key
+}
+
+// dropStaleRecord deletes a record that has expired, or whose keys may have been issued again.
+func (m *Model) dropStaleRecord(key string) {
+	old := m.Records[key]
+	if old == nil || !m.since(3) {
+		return
+	}
+
+	isExpired := old.Expires <= max(m.now(), m.sweepBy())
+	isReissued := len(old.Result.Grants) > 0 && old.Result.Index <= m.State.ReissuedTo
+	if isExpired || isReissued {
+		delete(m.Records, key)
+		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool { return e.key == key })
+	}
+}
+
+// replay answers a command from the record of its idempotency key.
+func (m *Model) replay(c *pb.Command, old *Record) *pb.Result {
+	if old.Print != string(c.Idempotency.Fingerprint) {
+		return &pb.Result{Code: pb.Code_IDEMPOTENCY_MISMATCH, Index: m.index, Term: m.term}
+	}
+
+	r := proto.CloneOf(old.Result)
+	if createsLink(c, r) && c.GetCreateLink().Link != nil {
+		r = wholeAgain(c, r)
+	}
+	r.Replayed = c.Request == nil || old.Session != c.Request.Session || old.Seq != c.Request.Seq
+	return r
+}
+
+// needsNoRecord reports whether a command is executed even if its result cannot be stored.
+func needsNoRecord(c *pb.Command) bool {
+	return c.GetDeleteLink() != nil ||
+		c.GetRevokeToken() != nil ||
+		c.GetChangeCode() != nil ||
+		c.GetRevokeTake() != nil
+}
+
+func (m *Model) newRecord(c *pb.Command, r *pb.Result) *Record {
+	if createsLink(c, r) {
+		r = timeOnly(r)
+	}
+	return &Record{
+		Print:   string(c.Idempotency.Fingerprint),
+		Result:  r,
+		Session: c.Request.GetSession(),
+		Seq:     c.Request.GetSeq(),
+		Expires: m.State.Clock + idempotencyKept,
+	}
 }
 
 // full reports whether there is no room for the result of a command.

@@ -21,38 +21,14 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if op.Keyspace != "" && m.Space(op.Keyspace) == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
 	}
-	if op.Keyspace != "" && op.Role != pb.Role_READ && op.Role != pb.Role_KEYS ||
-		op.Checkout && (op.Keyspace == "" || op.Role != pb.Role_KEYS) {
-		return code(pb.Code_INVALID)
-	}
-
-	if !tokenID.MatchString(op.Id) ||
-		len(op.Hash) != 32 ||
-		op.Role < pb.Role_READ ||
-		op.Role > m.lastRole() ||
-		len(op.Name) > maxTokenName ||
-		op.Ttl < 0 ||
-		op.Ttl > maxTokenTTL ||
-		m.Tokens[op.Id] != nil ||
-		op.Domain != "" && op.Role == pb.Role_ADMIN {
-		return code(pb.Code_INVALID)
-	}
-
-	if op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > maxTokenName) {
+	if !m.isValidToken(op) || !limitsFitRole(op) || m.Tokens[op.Id] != nil {
 		return code(pb.Code_INVALID)
 	}
 	if !m.hasDomain(op.Domain) {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
 
-	left := maps.Clone(m.Tokens)
-	maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return t.ExpiresAt != 0 && t.ExpiresAt <= m.sweepBy() })
-	if op.Person != "" {
-		endSessions(left, op.Name)
-	}
-	if countLike(left, op) >= maxTokens {
-		maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return !m.valid(t) })
-	}
+	left := m.tokensBeside(op)
 	if countLike(left, op) >= maxTokens {
 		return code(pb.Code_TOO_MANY_TOKENS)
 	}
@@ -66,18 +42,55 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 		Domain:    op.Domain,
 		Keyspace:  op.Keyspace,
 		Checkout:  op.Checkout,
+		Person:    op.Person,
 	}
-
-	t.Person = op.Person
 	if op.Ttl != 0 {
 		t.ExpiresAt = m.State.Clock + op.Ttl
 	}
-
 	left[op.Id] = t
 	m.Tokens = left
+
 	told := proto.CloneOf(t)
 	told.Hash = nil
 	return &pb.Result{Token: told}
+}
+
+// isValidToken reports whether the fields of a new token are within their bounds.
+func (m *Model) isValidToken(op *pb.CreateToken) bool {
+	if op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > maxTokenName) {
+		return false
+	}
+
+	hasSecret := tokenID.MatchString(op.Id) && len(op.Hash) == 32
+	hasRole := op.Role >= pb.Role_READ && op.Role <= m.lastRole()
+	ttlFits := op.Ttl >= 0 && op.Ttl <= maxTokenTTL
+	return hasSecret && hasRole && ttlFits && len(op.Name) <= maxTokenName
+}
+
+// limitsFitRole reports whether the role can be limited to the key space, checkout or domain.
+func limitsFitRole(op *pb.CreateToken) bool {
+	switch {
+	case op.Keyspace != "" && op.Role != pb.Role_READ && op.Role != pb.Role_KEYS:
+		return false
+	case op.Checkout && (op.Keyspace == "" || op.Role != pb.Role_KEYS):
+		return false
+	}
+	return op.Domain == "" || op.Role != pb.Role_ADMIN
+}
+
+// tokensBeside returns the tokens that remain if a new one is created.
+func (m *Model) tokensBeside(op *pb.CreateToken) map[string]*pb.Token {
+	left := maps.Clone(m.Tokens)
+	maps.DeleteFunc(left, func(_ string, t *pb.Token) bool {
+		return t.ExpiresAt != 0 && t.ExpiresAt <= m.sweepBy()
+	})
+	if op.Person != "" {
+		endSessions(left, op.Name)
+	}
+	if countLike(left, op) >= maxTokens {
+		maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return !m.valid(t) })
+	}
+	return left
 }
 
 func (m *Model) valid(t *pb.Token) bool {
