@@ -29,58 +29,105 @@ const maxWrappers = 3
 // findCodeMap returns the codeMap that a valid JSON object is or contains, or nil. The object
 // starts in line, and is within depth others.
 func (m *mapping) findCodeMap(text []byte, line, depth int) (*codeMap, error) {
-	own := &codeMap{members: membersOf(text, line)}
-	var names []string
-	onlyURLs := true
-	for _, member := range own.members {
-		names = append(names, member.name)
-		onlyURLs = onlyURLs && member.value[0] == '"' && hasTarget(member.value)
-	}
-	asRow, isRow := m.columnsOf(names, m.Format, false)
-
-	var inner []*codeMap
-	var innerNames []string
-	wrapsLink := false // as in {"data": {"url": ...}}
-	for i, member := range own.members {
+	s := m.newMapSearch(text, line, depth)
+	for i, member := range s.own.members {
+		// A page of results has URLs of its own, which lead to other pages.
 		if holdsList(member) || numberedLink.MatchString(member.name) {
-			return nil, nil // a page of results, whose own URLs lead to other pages
+			return nil, nil
 		}
 
 		if member.value[0] == '{' && depth < maxWrappers {
 			found, err := m.findCodeMap(member.value, member.line, depth+1)
-			if err != nil && !isRow {
+			if err != nil && !s.isRow {
 				return nil, err
 			}
 			if found != nil {
-				found.surroundings.add(surroundingsOfName(member.name))
-				inner, innerNames = append(inner, found), append(innerNames, member.name)
+				s.addInner(member.name, found)
 				continue
 			}
 		}
 
-		// The object of one link has further URLs too, under names that say what they are.
-		isProperty := asRow.fields[i] != "" || asRow.about[i].ignored ||
-			len(names) <= maxListed && asides.MatchString(wordsOf(member.name))
-		if (!isProperty || onlyURLs && !isRow) && hasTarget(member.value) {
-			own.links++
-			wrapsLink = wrapsLink || member.value[0] == '{' && isInside(member.name)
-		}
+		s.countLink(i, member)
 	}
 
-	isSingle := own.links == 1 && len(names) == 1 && depth == 0 && own.members[0].value[0] == '"'
-	switch {
-	case isRow && asRow.hasText(own.members):
-		if own.links > 2 && own.links*2 > len(names) { // one of the codes is "link" or "url"
+	return s.choose()
+}
+
+// mapSearch is what findCodeMap has learned about the members of one object.
+type mapSearch struct {
+	line, depth int
+
+	own      *codeMap // the object, read as a codeMap
+	names    []string
+	asRow    *columns // the object, read as one link
+	isRow    bool     // a member is named like the URL of a link
+	onlyURLs bool     // every value is a string with a URL
+
+	inner      []*codeMap // those that members are or contain
+	innerNames []string
+	wrapsLink  bool // as in {"data": {"url": ...}}
+}
+
+func (m *mapping) newMapSearch(text []byte, line, depth int) *mapSearch {
+	s := &mapSearch{
+		line:     line,
+		depth:    depth,
+		own:      &codeMap{members: membersOf(text, line)},
+		onlyURLs: true,
+	}
+	for _, member := range s.own.members {
+		s.names = append(s.names, member.name)
+		s.onlyURLs = s.onlyURLs && member.value[0] == '"' && hasTarget(member.value)
+	}
+
+	s.asRow, s.isRow = m.columnsOf(s.names, m.Format, false)
+	return s
+}
+
+func (s *mapSearch) addInner(name string, found *codeMap) {
+	found.surroundings.add(surroundingsOfName(name))
+	s.inner = append(s.inner, found)
+	s.innerNames = append(s.innerNames, name)
+}
+
+// countLink counts the member with index i if it looks like a short code with its link.
+func (s *mapSearch) countLink(i int, m member) {
+	// The object of one link has further URLs too, under names that say what they are.
+	isProperty := s.asRow.fields[i] != "" || s.asRow.about[i].ignored ||
+		len(s.names) <= maxListed && asides.MatchString(wordsOf(m.name))
+	mayBeCode := !isProperty || s.onlyURLs && !s.isRow
+	if !mayBeCode || !hasTarget(m.value) {
+		return
+	}
+
+	s.own.links++
+	s.wrapsLink = s.wrapsLink || m.value[0] == '{' && isInside(m.name)
+}
+
+// choose returns the object itself, the one codeMap within it, or nil.
+func (s *mapSearch) choose() (*codeMap, error) {
+	own, inner := s.own, s.inner
+	if s.isRow && s.asRow.hasText(own.members) {
+		// The object is one link, unless "link" or "url" is just one of many codes.
+		if own.links > 2 && own.links*2 > len(s.names) {
 			return own, nil
 		}
-	case len(inner) == 1 && inner[0].links > own.links && !wrapsLink:
-		others := slices.DeleteFunc(names, func(name string) bool { return name == innerNames[0] })
+		return nil, nil
+	}
+
+	if len(inner) == 1 && inner[0].links > own.links && !s.wrapsLink {
+		others := slices.DeleteFunc(s.names, func(name string) bool { return name == s.innerNames[0] })
 		inner[0].outside = append(inner[0].outside, others...)
 		return inner[0], nil
-	case len(inner) > 1 && len(inner) >= own.links:
+	}
+	if len(inner) > 1 && len(inner) >= own.links {
 		return nil, fmt.Errorf("line %d: the file has several objects of short codes and URLs (%s): "+
-			"join them, or save each in a file of its own", line, joinNames(innerNames))
-	case own.links > 2, own.links == 2 && !wrapsLink, isSingle:
+			"join them, or save each in a file of its own", s.line, joinNames(s.innerNames))
+	}
+
+	hasSeveral := own.links > 2 || own.links == 2 && !s.wrapsLink
+	isSingle := own.links == 1 && len(s.names) == 1 && s.depth == 0 && own.members[0].value[0] == '"'
+	if hasSeveral || isSingle {
 		return own, nil
 	}
 	return nil, nil

@@ -59,53 +59,102 @@ func (m *mapping) columnsOf(names []string, format string, flagAlias bool) (c *c
 
 // columnsIn is columnsOf for names that may start with a wrapper.
 func (m *mapping) columnsIn(wrapper string, names []string, format string, flagAlias bool) *columns {
-	c := &columns{names: names, fields: make([]string, len(names)), about: make([]column, len(names))}
-	has := map[string]int{} // the column of each name, plus 1
-	for i, name := range slices.Backward(names) {
-		name = strings.TrimPrefix(strings.TrimPrefix(strings.Trim(name, spaces), wrapper), metaPrefix)
-		has[name], has[normal(name)] = i+1, i+1
+	c := &columns{
+		names:     names,
+		fields:    make([]string, len(names)),
+		about:     make([]column, len(names)),
+		flagAlias: flagAlias,
 	}
+	index := indexNames(wrapper, names)
 
-	delete(has, "")
-	isExport := has["url"] > 0 &&
-		(flagAlias || has["key"] > 0 && (has["alias"] > 0 || has["has_password"] > 0 && has["password_hash"] > 0))
-	withoutKeys := has["url"] > 0 && has["alias"] > 0 && has["forward_query"] > 0
-	if c.product = productOf(has, format); format == "" && (isExport || withoutKeys) {
-		c.product = generic // although a column such as domain, note or clicks gives an export the signs of another product
+	// A column such as domain, note or clicks gives an export of kgs the signs of another product.
+	isExport := index.isExport(flagAlias)
+	c.product = productOf(index, format)
+	if format == "" && (isExport || index.isExportWithoutKeys()) {
+		c.product = generic
 	}
+	c.export = c.product == generic && isExport
 
+	// Beside a password, a secret key does not mean that the link is locked.
+	if index.has("password") {
+		delete(index, "secretkey")
+	}
 	c.choose(m)
-	c.export, c.flagAlias = c.product == generic && isExport, flagAlias
-	if has["password"] > 0 {
-		delete(has, "secretkey") // beside a password, a secret key does not mean that the link is locked
+	c.offerKnown(index)
+
+	c.ruleCode = index.has("code") &&
+		c.fields[index.column("code")] == fieldCode &&
+		slices.ContainsFunc(ruleNames, index.has)
+	c.exact = c.product == generic && c.has(fieldKey) && index.has("url")
+	c.markDerived(index)
+	c.correctBitlyLink()
+	return c
+}
+
+// nameIndex has the first column of each name, plus 1. It knows a name both as it is written and
+// in its normal form.
+type nameIndex map[string]int
+
+func indexNames(wrapper string, names []string) nameIndex {
+	index := nameIndex{}
+	for i, name := range slices.Backward(names) {
+		name = strings.TrimPrefix(strings.Trim(name, spaces), wrapper)
+		name = strings.TrimPrefix(name, metaPrefix)
+		index[name] = i + 1
+		index[normal(name)] = i + 1
 	}
-	if c.export { // in other files, the creator is the owner
-		c.offer(has[fieldCreator]-1, fieldCreator, true)
-		c.offer(has[fieldUpdater]-1, fieldUpdater, true)
+
+	delete(index, "")
+	return index
+}
+
+func (x nameIndex) has(name string) bool { return x[name] > 0 }
+
+// column returns the column with a name, or -1.
+func (x nameIndex) column(name string) int { return x[name] - 1 }
+
+// isExport reports whether the names are those of an export of kgs.
+func (x nameIndex) isExport(flagAlias bool) bool {
+	hasOwnNames := x.has("alias") || x.has("has_password") && x.has("password_hash")
+	return x.has("url") && (flagAlias || x.has("key") && hasOwnNames)
+}
+
+func (x nameIndex) isExportWithoutKeys() bool {
+	return x.has("url") && x.has("alias") && x.has("forward_query")
+}
+
+// offerKnown gives fields to the columns with known names. The product's own names come first.
+func (c *columns) offerKnown(index nameIndex) {
+	// In other files, the creator is the owner.
+	if c.export {
+		c.offer(index.column(fieldCreator), fieldCreator, true)
+		c.offer(index.column(fieldUpdater), fieldUpdater, true)
 	}
 
 	for name, field := range c.product.fields {
-		c.offer(has[name]-1, field, false)
+		c.offer(index.column(name), field, false)
 	}
-
 	for _, known := range knownNames {
-		c.offer(has[known.name]-1, known.field, known.added)
+		c.offer(index.column(known.name), known.field, known.added)
 	}
+}
 
-	c.ruleCode = has["code"] > 0 &&
-		c.fields[has["code"]-1] == fieldCode &&
-		slices.ContainsFunc(ruleNames, func(name string) bool { return has[name] > 0 })
-	c.exact = c.product == generic && c.has(fieldKey) && has["url"] > 0
+// markDerived marks the columns of an export that follow from the others.
+func (c *columns) markDerived(index nameIndex) {
 	for _, name := range derivedNames {
-		if at := has[name] - 1; at >= 0 && c.export {
-			c.about[at].derived = true
+		if c.export && index.has(name) {
+			c.about[index.column(name)].derived = true
 		}
 	}
+}
 
-	if at := c.column(fieldURL); at >= 0 && c.has(fieldCustom) && normal(names[at]) == "link" && !c.about[at].chosen {
-		c.fields[at] = fieldShort // an export of Bitly from which the destinations were removed
+// correctBitlyLink handles an export of Bitly from which the destinations were removed: its
+// column link has short URLs, not targets.
+func (c *columns) correctBitlyLink() {
+	at := c.column(fieldURL)
+	if at >= 0 && c.has(fieldCustom) && normal(c.names[at]) == "link" && !c.about[at].chosen {
+		c.fields[at] = fieldShort
 	}
-	return c
 }
 
 // choose applies Options.Map and Options.Ignore.
@@ -181,34 +230,47 @@ func (c *columns) cell(cells []string, field string) string {
 // tidy trims a cell. It also undoes Inert, or turns NULL into an empty cell, depending on who
 // wrote the file.
 func (c *columns) tidy(field, cell string) string {
-	switch {
-	case c.verbatim:
+	if c.verbatim {
 		return cell
-	case !c.exact:
+	}
+
+	if !c.exact {
 		cell = strings.Trim(cell, spaces)
-	case field != fieldTitle && field != fieldOwner:
+	} else if field != fieldTitle && field != fieldOwner {
 		cell = strings.Trim(cell, blanks)
 	}
 
+	// Databases write NULL for an empty cell. In other files, it can be meant as a text.
 	inert := !c.typed && c.product.inert
-	if (cell == "NULL" || cell == `\N`) && !(inert && (c.exact || field == fieldTitle || field == fieldTags)) { // written by a database
+	isNull := cell == "NULL" || cell == `\N`
+	nullIsText := inert && (c.exact || field == fieldTitle || field == fieldTags)
+
+	switch {
+	case isNull && !nullIsText:
 		return ""
+	case inert:
+		return c.fromInert(field, cell)
+	case c.rejected:
+		return textfile.FromInert(cell)
 	}
-	if inert && field == fieldURL {
+	return cell
+}
+
+// fromInert undoes what the writer of the file did to keep a spreadsheet from evaluating a cell.
+func (c *columns) fromInert(field, cell string) string {
+	if field == fieldURL {
 		return textfile.FromInertURL(cell)
 	}
 
-	if inert && (c.exact || c.product == generic && c.has(fieldShort)) { // an export of kgs, perhaps without its keys
+	// An export of kgs may have lost its keys.
+	isExport := c.exact || c.product == generic && c.has(fieldShort)
+	if isExport {
 		cell = textfile.FromInertSemicolons(cell)
 		if field == fieldKey {
 			return strings.TrimPrefix(cell, "'")
 		}
 	}
-
-	if inert || c.rejected {
-		return textfile.FromInert(cell)
-	}
-	return cell
+	return textfile.FromInert(cell)
 }
 
 // tags returns the tags in a cell. Each product has its own separators. For kgs it is the

@@ -235,12 +235,9 @@ func (d *draft) set(at int, field, cell string) (err error) {
 			link.MaxVisits, err = countOf(cell)
 		}
 	case fieldForward, fieldDrop:
-		set, invalid := flagOf(cell)
-		if link.ForwardQuery = set == (field == fieldForward); invalid != nil {
-			err = errFlag
-		}
+		err = d.setForward(field, cell)
 	case fieldDisabled:
-		link.Paused = link.Paused || !isUnset(cell) && (isFlag(cell) || !isLive(cell))
+		link.Paused = link.Paused || saysDisabled(cell)
 	case fieldEnabled:
 		err = d.setEnabled(at, cell)
 	case fieldLocked, fieldPassword, fieldHash:
@@ -254,6 +251,21 @@ func (d *draft) set(at int, field, cell string) (err error) {
 	}
 
 	return err
+}
+
+// setForward reads a column that says whether to forward the query, or whether to drop it.
+func (d *draft) setForward(field, cell string) error {
+	set, err := flagOf(cell)
+	d.link.ForwardQuery = set == (field == fieldForward)
+	if err != nil {
+		return errFlag
+	}
+	return nil
+}
+
+// saysDisabled reports whether a cell of a column such as disabled pauses its link.
+func saysDisabled(cell string) bool {
+	return !isUnset(cell) && (isFlag(cell) || !isLive(cell))
 }
 
 // tidyLink gives a link its default domain, and a title that the API accepts. It reports

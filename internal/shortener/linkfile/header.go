@@ -69,44 +69,77 @@ func (c *candidate) rank() rank {
 func (m *mapping) findHeader(p preview, try string) (header *candidate, above []*candidate) {
 	filled := filledColumns(p, try)
 
-	var seen []*candidate
-	var best rank    // of all rows so far
-	urls := 0        // rows with one
-	inTable := false // such a row has followed the header
-	for next := 0; next < len(p.lines) && len(seen) < titleLines && urls <= titleURLs; {
+	var s headerSearch
+	for next := 0; next < len(p.lines) && len(s.seen) < titleLines && s.urls <= titleURLs; {
 		c := m.candidateAt(p, next, try, filled)
 		next = c.last + 1
 		if c.layout == nil {
 			continue
 		}
-		c.belowBlank = len(seen) > 0 && p.at[c.first] > p.at[seen[len(seen)-1].last]+1
-
-		r := c.rank()
-		switch {
-		case c.hasURL && header != nil && header.isSure():
-			return header, above
-		case c.hasURL:
-			urls++
-			inTable = header != nil && header.width > 1
-			r = rank{covers: c.covers, width: c.width}
-			if c.width == 1 && startsURL.Match(c.headerRow) { // "Links" below it is a heading in a list
-				r.meaning = meansURL
-			}
-		case urls > 0 && !slices.ContainsFunc(p.lines[next:], hasURL):
-			return header, above
-		case inTable && !c.isNamed && (c.known < 2 || !c.has(fieldURL)): // its words may be values
-			r = rank{covers: c.covers}
+		if s.endsAt(c, p.lines[next:]) {
+			break
 		}
 
-		if r.exceeds(best) {
-			best = r
-			if !c.hasURL {
-				header, above, inTable = c, slices.Clip(seen), false
-			}
-		}
-		seen = append(seen, c)
+		c.belowBlank = len(s.seen) > 0 && p.at[c.first] > p.at[s.seen[len(s.seen)-1].last]+1
+		s.add(c)
 	}
-	return header, above
+	return s.header, s.above
+}
+
+// headerSearch is what findHeader has learned from the rows so far.
+type headerSearch struct {
+	seen    []*candidate
+	best    rank // the highest of all rows, including those with URLs
+	urls    int  // the number of rows with a URL
+	inTable bool // such a row has followed the header
+
+	header *candidate
+	above  []*candidate
+}
+
+// endsAt reports whether neither c nor the lines below it can have the header: the links of a
+// sure header have begun, or the last URL has passed.
+func (s *headerSearch) endsAt(c *candidate, below [][]byte) bool {
+	if c.hasURL {
+		return s.header != nil && s.header.isSure()
+	}
+	return s.urls > 0 && !slices.ContainsFunc(below, hasURL)
+}
+
+// add makes a row the header if it outranks all rows above it, and has no URL.
+func (s *headerSearch) add(c *candidate) {
+	if c.hasURL {
+		s.urls++
+		s.inTable = s.header != nil && s.header.width > 1
+	}
+
+	if r := s.rankOf(c); r.exceeds(s.best) {
+		s.best = r
+		if !c.hasURL {
+			s.header = c
+			s.above = slices.Clip(s.seen)
+			s.inTable = false
+		}
+	}
+	s.seen = append(s.seen, c)
+}
+
+// rankOf is like c.rank, but does not count words that may be values as names.
+func (s *headerSearch) rankOf(c *candidate) rank {
+	if c.hasURL {
+		r := rank{covers: c.covers, width: c.width}
+		// Below a bare URL, "Links" is a heading in a list.
+		if c.width == 1 && startsURL.Match(c.headerRow) {
+			r.meaning = meansURL
+		}
+		return r
+	}
+
+	looksLikeHeader := c.isNamed || c.known >= 2 && c.has(fieldURL)
+	if s.inTable && !looksLikeHeader {
+		return rank{covers: c.covers}
+	}
+	return c.rank()
 }
 
 // isSure reports whether the names alone show that a row is a header.
@@ -128,21 +161,27 @@ func (m *mapping) rivalOf(c *candidate, above []*candidate) *candidate {
 			continue
 		}
 
-		if isAsWide && !other.hasURL && anyHasURL(above[at:]) {
+		addsLinks := isAsWide && !other.hasURL && anyHasURL(above[at:])
+		if addsLinks || m.addsMeaning(other, c) {
 			return other
-		}
-
-		// A narrow row above a name for the URLs is a title, so only a lost restriction is a
-		// reason to ask.
-		isTitle := !isAsWide && c.has(fieldURL)
-		for i, means := range other.means {
-			isOpen := i >= len(c.means) || !c.means[i] || c.fields[i] == "" && other.fields[i] != ""
-			if means && isOpen && (!isTitle || m.riskOf(other.names[i]) != nil) {
-				return other
-			}
 		}
 	}
 	return nil
+}
+
+// addsMeaning reports whether other names a column that c leaves open.
+func (m *mapping) addsMeaning(other, c *candidate) bool {
+	// A narrow row above a name for the URLs is a title, so only a lost restriction is a reason
+	// to ask.
+	isTitle := other.covers < c.covers && c.has(fieldURL)
+
+	for i, means := range other.means {
+		isOpen := i >= len(c.means) || !c.means[i] || c.fields[i] == "" && other.fields[i] != ""
+		if means && isOpen && (!isTitle || m.riskOf(other.names[i]) != nil) {
+			return true
+		}
+	}
+	return false
 }
 
 func anyHasURL(rows []*candidate) bool {

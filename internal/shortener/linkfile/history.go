@@ -81,52 +81,80 @@ func pastTimeOf(cell string, now time.Time) (time.Time, error) {
 // setHistory gives the link its history. If that cannot be kept, a visit limit shrinks by its
 // used part, so that the import gives nobody further visits.
 func (d *draft) setHistory() error {
-	p, link := &d.past, &d.link
-	used := p.visits
-	if !d.c.export && !d.c.has(fieldVisits) { // only kgs tells the two apart
-		used = p.total
-	}
-
-	switch {
-	case link.MaxVisits <= 0:
-		used = 0
-	case p.badCount != nil:
-		return p.badCount
-	case d.c.product != generic && !d.c.has(fieldVisits) && !d.c.has(fieldTotal):
-		d.addNote("the visit limit starts again, because the file does not say how much of it is used")
+	used, err := d.usedVisits()
+	if err != nil {
+		return err
 	}
 
 	if !d.m.KeepHistory {
-		if p.matters {
+		if d.past.matters {
 			d.m.note(noteNoHistory)
 		}
 		return d.shrinkLimit(used)
 	}
 
-	link.History = client.LinkHistory{
+	d.link.History = d.history(used)
+	d.setAuthors()
+	return nil
+}
+
+// usedVisits returns how much of its visit limit the link has used.
+func (d *draft) usedVisits() (int, error) {
+	p, c := &d.past, d.c
+	if d.link.MaxVisits <= 0 {
+		return 0, nil
+	}
+	if p.badCount != nil {
+		return 0, p.badCount
+	}
+
+	if c.product != generic && !c.has(fieldVisits) && !c.has(fieldTotal) {
+		d.addNote("the visit limit starts again, because the file does not say how much of it is used")
+	}
+
+	// Only kgs tells the visits that count towards the limit from the total.
+	if !c.export && !c.has(fieldVisits) {
+		return p.total, nil
+	}
+	return p.visits, nil
+}
+
+// history returns the history of the link, without its authors.
+func (d *draft) history(used int) client.LinkHistory {
+	p, c := &d.past, d.c
+	history := client.LinkHistory{
 		CreatedAt:   p.created,
 		Visits:      used,
 		TotalVisits: p.total,
 		Generated:   d.codes.generated && d.codes.key != "",
 	}
-	if !d.c.has(fieldTotal) {
-		link.History.TotalVisits = p.visits
+	if !c.has(fieldTotal) {
+		history.TotalVisits = p.visits
 	}
-	if !d.c.export {
-		link.History.Visits = min(used, link.MaxVisits)
-	}
-	if !p.created.IsZero() && (p.updated.After(p.created) || d.c.export && p.updated.Equal(p.created)) {
-		link.History.UpdatedAt = p.updated
+	if !c.export {
+		history.Visits = min(used, d.link.MaxVisits)
 	}
 
-	// JSON omits an empty owner.
-	if p.owner != "" ||
-		d.c.export && !p.created.IsZero() && (d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)) {
-		link.History.Owner = new(p.owner)
+	wasUpdated := p.updated.After(p.created) || c.export && p.updated.Equal(p.created)
+	if !p.created.IsZero() && wasUpdated {
+		history.UpdatedAt = p.updated
 	}
+	if d.tellsOwner() {
+		history.Owner = new(p.owner)
+	}
+	return history
+}
 
-	d.setAuthors()
-	return nil
+// tellsOwner reports whether the row names an owner, or says that the link has none. Only an
+// export says that, and in JSON it does so by omitting the member.
+func (d *draft) tellsOwner() bool {
+	if d.past.owner != "" {
+		return true
+	}
+	if !d.c.export || d.past.created.IsZero() {
+		return false
+	}
+	return d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)
 }
 
 // setAuthors keeps who created and changed the link. It names the creator only if that is not

@@ -23,35 +23,65 @@ var (
 // there is one (Kutt's API).
 func (d *draft) setPassword(at int, field, cell string) error {
 	c, trimmed := d.c, strings.Trim(cell, spaces)
-	set, notFlag := flagOf(trimmed)
-	if c.verbatim && field == fieldPassword && cell != "true" && cell != "false" && cell != "0" {
-		notFlag = errFlag
+	set, saysWhether := c.passwordFlag(field, cell)
+	if field == fieldLocked || saysWhether {
+		d.locked = d.locked || set || field == fieldLocked && !isUnset(cell)
+		return nil
+	}
+	if field == fieldHash && isUnset(cell) {
+		return nil
 	}
 
+	if field == fieldPassword && d.deniesPassword() {
+		d.addNote(fmt.Sprintf("the column %q is ignored, because the row says that its link has no password",
+			clip(c.label(at))))
+		return nil
+	}
+
+	isPlaceholder := isBlank(trimmed) || strings.EqualFold(trimmed, "none")
+	if isPlaceholder && !c.verbatim && !c.about[at].chosen {
+		d.addNote(fmt.Sprintf("the link gets no password, because %q has only a placeholder; if that is the password, use %s",
+			clip(c.label(at)), mapFlag(c.label(at), fieldPassword)))
+		return nil
+	}
+
+	return d.setSecret(at, field, trimmed)
+}
+
+// passwordFlag reads a cell that only says whether there is a password. In a file with nothing
+// but members of kgs, a word such as yes is the password itself.
+func (c *columns) passwordFlag(field, cell string) (set, ok bool) {
+	set, err := flagOf(strings.Trim(cell, spaces))
+	if c.verbatim && field == fieldPassword && cell != "true" && cell != "false" && cell != "0" {
+		return set, false
+	}
+	return set, err == nil
+}
+
+// deniesPassword reports whether another column says that the link has no password. Exports of
+// kgs do not count, because people add passwords to them.
+func (d *draft) deniesPassword() bool {
+	c := d.c
+	mayBeExport := c.has(fieldHash) || c.verbatim
+	return c.has(fieldLocked) && !mayBeExport && isUnset(c.cell(d.cells, fieldLocked))
+}
+
+// setSecret gives the link the password or the hash that is in a cell.
+func (d *draft) setSecret(at int, field, trimmed string) error {
+	c := d.c
 	switch {
-	case field == fieldLocked || notFlag == nil:
-		d.locked = d.locked || set || field == fieldLocked && !isUnset(cell)
-	case field == fieldHash && isUnset(cell):
-	case field == fieldPassword &&
-		c.has(fieldLocked) &&
-		!c.has(fieldHash) &&
-		!c.verbatim &&
-		isUnset(c.cell(d.cells, fieldLocked)):
-		// Exports of kgs do not count, because people add passwords to them.
-		d.addNote(fmt.Sprintf("the column %q is ignored, because the row says that its link has no password", clip(c.label(at))))
-	case !c.verbatim && !c.about[at].chosen && (isBlank(trimmed) || strings.EqualFold(trimmed, "none")):
-		d.addNote(fmt.Sprintf("the link gets no password, because %q has only a placeholder; if that is the password, use %s", clip(c.label(at)), mapFlag(c.label(at), fieldPassword)))
 	case hashStart.MatchString(trimmed):
 		d.link.PasswordHash = trimmed
 	case field == fieldHash:
 		return errForeignHash
 	case !c.about[at].chosen && (cryptStart.MatchString(trimmed) || notPlain.MatchString(trimmed)):
-		return fmt.Errorf("it looks like a hash or a mask, which kgs cannot verify: replace it with the password; if it is that, say so with %s", mapFlag(c.label(at), fieldPassword))
+		return fmt.Errorf("it looks like a hash or a mask, which kgs cannot verify: replace it with the password; if it is that, say so with %s",
+			mapFlag(c.label(at), fieldPassword))
 	case c.typed:
 		d.link.Password = d.cells[at]
-	default: // tables are padded, and nobody sees a space at the end of a cell
+	default:
+		// Tables are padded, and nobody sees a space at the end of a cell.
 		d.link.Password = strings.Trim(d.cells[at], spaces)
 	}
-
 	return nil
 }

@@ -76,7 +76,7 @@ func (c *columns) isFlagAlias(word string) bool {
 
 // setCodes gives the link its alias and its domain, and finds the further short URLs of the row.
 func (d *draft) setCodes() error {
-	s, c := &d.codes, d.c
+	s := &d.codes
 	host, short := s.split(s.short)
 	code := strings.Trim(s.code, "/")
 	if code != "" {
@@ -84,42 +84,80 @@ func (d *draft) setCodes() error {
 	}
 
 	d.setDomain(host)
-	if d.link.Alias = cmp.Or(s.key, s.alias); c.exact && s.key != "" {
-		d.link.Alias = unmangled(s.key, short)
-	}
-	if s.key != "" && s.alias != "" && s.alias != s.key {
-		d.stop(c.column(fieldAlias), riskCode)
-	}
-	if d.link.Alias == rootCode && !c.export ||
-		d.m.KeepCodes && d.link.Alias == "" && s.isRoot(code, short, d.m.firstHost) {
+	d.setAlias(short)
+
+	// The key and the alias are always kept, other short codes only on request.
+	needsCode := d.m.KeepCodes && d.link.Alias == ""
+	if d.link.Alias == rootCode && !d.c.export || needsCode && s.isRoot(code, short, d.m.firstHost) {
 		return errRoot
 	}
 
-	if !d.m.KeepCodes {
-		old := cmp.Or(short, code, strings.Join(s.custom, ""))
-		d.m.lostCodes = d.m.lostCodes || d.link.Alias == "" && old != "" && !strings.Contains(old, " ") // an address may be a street
+	switch {
+	case !d.m.KeepCodes:
+		d.dropCode(cmp.Or(short, code, strings.Join(s.custom, "")))
 		return nil
-	}
-
-	if len(s.custom) > 0 {
+	case len(s.custom) > 0:
 		return d.setCustom(host, cmp.Or(code, short))
 	}
+	return d.keepCode(code, short)
+}
+
+// setAlias takes the alias from the column key or alias, and stops a row in which the two differ.
+// short is the code in the short URL of the row.
+func (d *draft) setAlias(short string) {
+	s, c := &d.codes, d.c
+	d.link.Alias = cmp.Or(s.key, s.alias)
+	if c.exact && s.key != "" {
+		d.link.Alias = unmangled(s.key, short)
+	}
+
+	if s.key != "" && s.alias != "" && s.alias != s.key {
+		d.stop(c.column(fieldAlias), riskCode)
+	}
+}
+
+// dropCode records that the link gets a new key, although it had a short code.
+func (d *draft) dropCode(old string) {
+	// A column called address may have a street instead.
+	isCode := old != "" && !strings.Contains(old, " ")
+	if isCode && d.link.Alias == "" {
+		d.m.lostCodes = true
+	}
+}
+
+// keepCode makes the short code of the row the alias, or else the code in its short URL.
+func (d *draft) keepCode(code, short string) error {
+	c := d.c
 	if d.link.Alias != "" && code != "" && code != d.link.Alias {
 		d.stop(c.column(fieldCode), riskCode)
 	}
 
-	switch d.link.Alias = cmp.Or(d.link.Alias, code, short); {
-	case d.link.Alias == "" && c.product != generic:
-		return errNoCode
-	case d.link.Alias == "" && d.m.sawCodes:
-		d.addNote("the link gets a new key, because the row has no short code")
-	case d.link.Alias == "":
-		d.m.note(noteNoCodes)
-		d.m.lostCodes = true
-	case short != "" && short != d.link.Alias && !strings.HasSuffix(short, "/"+d.link.Alias): // somebody has changed the code
-		d.addNote(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s", clip(c.label(c.column(fieldShort))), mapFlag(c.label(c.column(fieldShort)), fieldCustom)))
+	d.link.Alias = cmp.Or(d.link.Alias, code, short)
+	if d.link.Alias == "" {
+		return d.noteMissingCode()
 	}
 
+	wasChanged := short != "" && short != d.link.Alias && !strings.HasSuffix(short, "/"+d.link.Alias)
+	if wasChanged {
+		name := c.label(c.column(fieldShort))
+		d.addNote(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s",
+			clip(name), mapFlag(name, fieldCustom)))
+	}
+	return nil
+}
+
+// noteMissingCode handles a row without a short code to keep. In the file of a product, that is
+// an error.
+func (d *draft) noteMissingCode() error {
+	switch {
+	case d.c.product != generic:
+		return errNoCode
+	case d.m.sawCodes:
+		d.addNote("the link gets a new key, because the row has no short code")
+	default:
+		d.m.note(noteNoCodes)
+		d.m.lostCodes = true
+	}
 	return nil
 }
 

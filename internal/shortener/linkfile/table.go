@@ -161,51 +161,73 @@ func isRule(record []byte) bool {
 // cells returns the cells of a record, at most one for each column. Spreadsheets omit empty
 // cells at the end of a row, or write additional ones.
 func (t *tableRows) cells(record []byte) ([]string, error) {
-	if text := bytes.TrimRight(record, "\r\n"); !t.plain &&
-		bytes.IndexByte(text, '\r') >= 0 &&
-		bytes.IndexByte(text, '"') < 0 {
+	if !t.plain && hasStrayReturn(record) {
 		return nil, errLineBreak
 	}
 
 	reason := ""
 	if t.reasons {
 		end := fieldEnd(record, t.comma)
-		reason, record = string(record[:end]), record[end:]
+		reason = string(record[:end])
+		record = record[end:]
 	}
 
 	cells, err := t.split(record)
 	if err != nil {
 		return nil, err
 	}
-
-	isFilled := func(cell string) bool { return strings.Trim(cell, spaces) != "" }
 	if !slices.ContainsFunc(cells, isFilled) || isRule(record) {
 		return nil, errEmptyRow
 	}
 
-	if line := string(bytes.TrimRight(record, "\r\n")); len(t.fields) == 1 &&
-		len(cells) > 1 &&
-		cellsIn(line, t.comma) == 0 &&
-		line[0] != '"' {
-		return []string{line}, nil // a URL with commas
+	// In a table of one column, a URL may have commas without being quoted.
+	if len(t.fields) == 1 && len(cells) > 1 {
+		line := string(bytes.TrimRight(record, "\r\n"))
+		if cellsIn(line, t.comma) == 0 && line[0] != '"' {
+			return []string{line}, nil
+		}
 	}
 
-	if len(cells) == 1 && t.hasOtherComma(record) {
-		return nil, t.otherCommaError()
+	if err := t.checkWidth(record, cells, reason); err != nil {
+		return nil, err
 	}
-	if wide := len(t.fields); len(cells) > wide && slices.ContainsFunc(cells[wide:], isFilled) {
-		return nil, fmt.Errorf("%d cells, but the header has %d: a cell that contains %q needs quotes around it", len(cells), wide, t.comma)
-	}
-	if len(cells) < len(t.fields) &&
-		(!bytes.HasSuffix(record, []byte("\n")) || strings.Contains(reason, errCutOff.Error())) {
-		return nil, errCutOff
-	}
-
 	cells = cells[:min(len(cells), len(t.fields))]
-	if at := t.column(fieldURL); t.comma == ',' && at+1 < len(cells) && isCut(cells[at], cells[at+1]) {
+
+	at := t.column(fieldURL)
+	if t.comma == ',' && at+1 < len(cells) && isCut(cells[at], cells[at+1]) {
 		return nil, errCutURL
 	}
 	return cells, nil
+}
+
+// hasStrayReturn reports whether a record has a carriage return in its middle, and no quotes
+// that could enclose it.
+func hasStrayReturn(record []byte) bool {
+	text := bytes.TrimRight(record, "\r\n")
+	return bytes.IndexByte(text, '\r') >= 0 && bytes.IndexByte(text, '"') < 0
+}
+
+func isFilled(cell string) bool { return strings.Trim(cell, spaces) != "" }
+
+// checkWidth refuses a record whose cells do not fit the header. reason is why an earlier import
+// has rejected the record, or "".
+func (t *tableRows) checkWidth(record []byte, cells []string, reason string) error {
+	if len(cells) == 1 && t.hasOtherComma(record) {
+		return t.otherCommaError()
+	}
+
+	width := len(t.fields)
+	if len(cells) > width && slices.ContainsFunc(cells[width:], isFilled) {
+		return fmt.Errorf("%d cells, but the header has %d: a cell that contains %q needs quotes around it",
+			len(cells), width, t.comma)
+	}
+
+	// In a file of rejected rows, a row that was cut off has got an end.
+	lacksEnd := !bytes.HasSuffix(record, []byte("\n")) || strings.Contains(reason, errCutOff.Error())
+	if len(cells) < width && lacksEnd {
+		return errCutOff
+	}
+	return nil
 }
 
 // hasOtherComma reports whether a row has another separator than the header.

@@ -48,26 +48,53 @@ func (t *layout) checkURLs(rows [][]string) error {
 	hasRival, hasTargets := false, false
 	for _, cells := range rows {
 		target := t.cell(cells, fieldURL)
-		isHost := hostName.MatchString(target) && !digits.MatchString(letters(target)) // Long may be a longitude
-		hasTargets = hasTargets || hasURL([]byte(target)) || isHost
-
-		at, short := t.column(fieldShort), t.cell(cells, fieldShort)
-		if at >= 0 &&
-			isVague(t.label(at)) &&
-			!t.about[at].chosen &&
-			target != "" &&
-			(isSamePage(short, target) || strings.Contains(short, "=")) {
-			t.fields[at], t.used = "", slices.DeleteFunc(t.used, func(i int) bool { return i == at }) // no short URL after all
-		}
-		for i := 0; i < min(len(cells), len(t.names)) && !hasRival; i++ {
-			hasRival = t.isRival(i, strings.Trim(cells[i], spaces), target)
-		}
+		hasTargets = hasTargets || looksLikeTarget(target)
+		t.doubtShortURL(cells, target)
+		hasRival = hasRival || t.hasRival(cells, target)
 	}
-	if !hasRival || t.reasons || t.product != generic || t.exact || t.isSettled() { // Open has accepted the original of rejected rows
+
+	// Open has accepted the original of a file of rejected rows.
+	isCertain := t.reasons || t.product != generic || t.exact
+	if !hasRival || isCertain || t.isSettled() {
 		return nil
 	}
+	return rivalsError(t.label(t.column(fieldURL)), t.otherURLs(rows), hasTargets)
+}
 
-	name, others := t.label(t.column(fieldURL)), t.otherURLs(rows)
+// looksLikeTarget reports whether a cell has a URL or a host name. A number does not count,
+// because a column called Long may have a longitude.
+func looksLikeTarget(cell string) bool {
+	return hasURL([]byte(cell)) || hostName.MatchString(cell) && !digits.MatchString(letters(cell))
+}
+
+// doubtShortURL takes the field from a column of short URLs that has a vague name, if a row shows
+// that it has something else.
+func (c *columns) doubtShortURL(cells []string, target string) {
+	at := c.column(fieldShort)
+	if at < 0 || !isVague(c.label(at)) || c.about[at].chosen || target == "" {
+		return
+	}
+
+	short := c.cell(cells, fieldShort)
+	if isSamePage(short, target) || strings.Contains(short, "=") {
+		c.fields[at] = ""
+		c.used = slices.DeleteFunc(c.used, func(i int) bool { return i == at })
+	}
+}
+
+// hasRival reports whether any cell of a row could be meant instead of its target.
+func (c *columns) hasRival(cells []string, target string) bool {
+	for i := range min(len(cells), len(c.names)) {
+		if c.isRival(i, strings.Trim(cells[i], spaces), target) {
+			return true
+		}
+	}
+	return false
+}
+
+// rivalsError asks the user to choose between the column name and the others. hasTargets says
+// whether the first has any URLs.
+func rivalsError(name string, others []string, hasTargets bool) error {
 	if !hasTargets {
 		verb := "do"
 		if len(others) == 1 {

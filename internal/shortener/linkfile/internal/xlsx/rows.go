@@ -39,7 +39,7 @@ type Rows struct {
 	links, merged cover
 	hasMerged     bool
 	above         [maxColumns]mergedCell // the last one of each column
-	formulas      [maxColumns]hyperlink  // likewise
+	formulas      [maxColumns]hyperlink  // the last one of each column
 	buf           []byte
 }
 
@@ -120,45 +120,62 @@ func (r *Rows) readRow() error {
 }
 
 // readCell reads the element that has started.
-func (r *Rows) readCell(column int) (cell Cell, err error) {
+func (r *Rows) readCell(column int) (Cell, error) {
 	x := r.x
-	kind, style, stored, formula, isFormula := x.attr("t"), x.attr("s"), "", "", false
-	hasResult := false
+	kind, style := x.attr("t"), x.attr("s")
+
+	var stored, formula string
+	var hasResult, isFormula bool
 	for depth := x.depth; x.next() && x.depth >= depth; {
 		switch x.start {
 		case "v", "is":
-			r.buf = x.content(r.buf[:0])
-			stored, hasResult = string(r.buf), kind == "str" || len(r.buf) > 0
+			stored = r.readText()
+			hasResult = kind == "str" || stored != ""
 		case "f":
 			shared := x.attr("si")
-			r.buf = x.content(r.buf[:0])
-			formula, isFormula = string(r.buf), true
+			formula = r.readText()
+			isFormula = true
 			if err := r.noteFormula(column, formula, shared); err != nil {
-				return cell, err
+				return Cell{}, err
 			}
 		}
 	}
 
-	switch {
-	case isFormula && (!hasResult || stored == "0" && r.book.recalculate):
+	lacksResult := !hasResult || stored == "0" && r.book.recalculate
+	if isFormula && lacksResult {
 		return Cell{Text: "=" + formula, Uncomputed: true}, nil
+	}
+	return r.decodeCell(column, kind, style, stored)
+}
+
+// readText returns the content of the element that has started.
+func (r *Rows) readText() string {
+	r.buf = r.x.content(r.buf[:0])
+	return string(r.buf)
+}
+
+// decodeCell returns the cell for a stored value. kind and style are its attributes t and s.
+func (r *Rows) decodeCell(column int, kind, style, stored string) (Cell, error) {
+	switch {
 	case stored == "":
+		return Cell{}, nil
 	case kind == "s":
-		var ok bool
-		if cell.Text, ok = r.book.strings.get(stored); !ok {
-			err = damaged(fmt.Sprintf("it lacks the text of cell %s%d", ColumnName(column), r.row.Number))
+		text, ok := r.book.strings.get(stored)
+		if !ok {
+			name := ColumnName(column)
+			return Cell{Text: text}, damaged(fmt.Sprintf("it lacks the text of cell %s%d", name, r.row.Number))
 		}
+		return Cell{Text: text}, nil
 	case kind == "b" && stored == "0":
-		cell.Text = "FALSE"
+		return Cell{Text: "FALSE"}, nil
 	case kind == "b" && stored == "1":
-		cell.Text = "TRUE"
+		return Cell{Text: "TRUE"}, nil
 	case kind == "" || kind == "n":
-		cell = r.book.number(stored, style)
-	default: // a text, an error such as #N/A, or a date in ISO 8601
-		cell = Cell{Text: unescape(stored), Converted: kind == "d"}
+		return r.book.number(stored, style), nil
 	}
 
-	return cell, err
+	// The value is a text, an error such as #N/A, or a date in ISO 8601.
+	return Cell{Text: unescape(stored), Converted: kind == "d"}, nil
 }
 
 // maxFormula is the length of the longest formula in Excel, in bytes.
