@@ -142,8 +142,8 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}
 
-	counted := b.DryRun || !b.yes
-	if counted {
+	countsFirst := b.DryRun || !b.yes
+	if countsFirst {
 		found, err := b.send(ctx, s, true)
 		if err != nil {
 			return err
@@ -155,45 +155,62 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 		if b.DryRun || found.Count == 0 {
 			return b.print(s, found, full)
 		}
-
-		fmt.Fprint(s.Stderr, b.question+" [y/N] ")
-		if b.yes = cli.ReadYes(ctx, s.Cmd.InOrStdin()); !b.yes {
-			return cli.Local(errors.New("nothing was " + b.done))
-		}
-
-		if b.hasFilters { // the answer does not cover links that were created after the count
-			b.All, b.CreatedBefore = false, found.Newest.Add(time.Millisecond)
-			again, err := b.send(ctx, s, true) // an import can give new links earlier dates
-			if err != nil {
-				return err
-			}
-			if again.Count > found.Count {
-				return cli.Local(fmt.Errorf("nothing was %s: %s match now, perhaps because an import is running; run the command again",
-					b.done, display.Plural(again.Count, "link")))
-			}
+		if err := b.confirm(ctx, s, found); err != nil {
+			return err
 		}
 	}
 
 	result, err := b.send(ctx, s, false)
-	switch {
-	case err == nil && !result.Undercounted:
-		fmt.Fprintf(s.Stderr, "%s %s\n", b.done, bulkCounts(result))
-	case err != nil && result.NextCursor != b.Cursor:
-		fmt.Fprintf(s.Stderr, "%s at least %s; to continue, add --cursor %s\n", b.done, bulkCounts(result), result.NextCursor)
-		s.Printed = true
-	case result.Undercounted:
-		fmt.Fprintf(s.Stderr, "%s at least %s; the count lacks links whose answer was lost\n", b.done, bulkCounts(result))
-	}
-
+	b.printSummary(s, result, err)
 	if err != nil {
 		return err
 	}
 
 	full := b.printDetails(s, result)
-	if !counted && b.Keys == nil {
+	if !countsFirst && b.Keys == nil {
 		b.noteOtherDomains(ctx, s)
 	}
 	return b.print(s, result, full)
+}
+
+// confirm asks the user about the links that were found, and limits the command to those.
+func (b *bulkCommand) confirm(ctx context.Context, s *remote.Session, found client.BulkResult) error {
+	fmt.Fprint(s.Stderr, b.question+" [y/N] ")
+	b.yes = cli.ReadYes(ctx, s.Cmd.InOrStdin())
+	if !b.yes {
+		return cli.Local(errors.New("nothing was " + b.done))
+	}
+	if !b.hasFilters {
+		return nil
+	}
+
+	// The answer does not cover links that were created after the count.
+	b.All = false
+	b.CreatedBefore = found.Newest.Add(time.Millisecond)
+
+	// An import can give new links earlier dates, so count again.
+	again, err := b.send(ctx, s, true)
+	if err != nil {
+		return err
+	}
+	if again.Count > found.Count {
+		return cli.Local(fmt.Errorf("nothing was %s: %s match now, perhaps because an import is running; run the command again",
+			b.done, display.Plural(again.Count, "link")))
+	}
+	return nil
+}
+
+// printSummary says how many links were affected, and how to continue after an error.
+func (b *bulkCommand) printSummary(s *remote.Session, r client.BulkResult, err error) {
+	switch {
+	case err == nil && !r.Undercounted:
+		fmt.Fprintf(s.Stderr, "%s %s\n", b.done, bulkCounts(r))
+	case err != nil && r.NextCursor != b.Cursor:
+		fmt.Fprintf(s.Stderr, "%s at least %s; to continue, add --cursor %s\n", b.done, bulkCounts(r), r.NextCursor)
+		s.Printed = true
+	case r.Undercounted:
+		fmt.Fprintf(s.Stderr, "%s at least %s; the count lacks links whose answer was lost\n", b.done, bulkCounts(r))
+	}
 }
 
 // printDetails prints the details of a result, and returns its full form.

@@ -173,11 +173,11 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 
 	post.setBody(body.Bytes(), "application/x-ndjson")
 	var results batchResults
-	unclear := make([]bool, len(links)) // some response has left the outcome of the line open
+	outcomeUnknown := make([]bool, len(links)) // some response has left the outcome of the line open
 	post.accept = func(got *answer) error {
 		open := results.add(got, len(links))
 		for i, r := range results {
-			unclear[i] = unclear[i] || r.Err != nil && r.Err.unclear()
+			outcomeUnknown[i] = outcomeUnknown[i] || r.Err != nil && r.Err.outcomeUnknown()
 		}
 		return open
 	}
@@ -196,7 +196,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 
 	for i, r := range results {
 		// CreateLinks sends a line again if the node cannot share receipts.
-		if (unclear[i] || asked.lostAnswer()) && r.refusedOutsideLog() && !r.lacksReceiptLines() {
+		if (outcomeUnknown[i] || asked.lostAnswer()) && r.refusedOutsideLog() && !r.lacksReceiptLines() {
 			results[i].Err = unknownLine(i, r.Err)
 			if err == nil {
 				err = withKey(idempotencyKey, results[i].Err)
@@ -207,7 +207,7 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 	return results, err
 }
 
-// refusedOutsideLog reports whether the link has a lasting refusal that says nothing about
+// refusedOutsideLog reports whether the link has a permanent refusal that says nothing about
 // other attempts. A line has no log index, so only its code can show that the log has answered.
 func (r BatchResult) refusedOutsideLog() bool {
 	if r.Err == nil {
@@ -217,11 +217,11 @@ func (r BatchResult) refusedOutsideLog() bool {
 	case CodeAliasTaken, CodeKeyNotTaken, CodeKeyBound, CodeIdempotencyMismatch:
 		return false
 	}
-	return r.Err.lasting()
+	return r.Err.isPermanent()
 }
 
 // settled reports whether a retry would have the same result.
-func (r BatchResult) settled() bool { return r.Err == nil || r.Err.lasting() }
+func (r BatchResult) settled() bool { return r.Err == nil || r.Err.isPermanent() }
 
 // batchResults combines the responses to all attempts of a batch.
 type batchResults []BatchResult
@@ -236,7 +236,7 @@ func (all *batchResults) add(got *answer, want int) (open error) {
 	}
 
 	for i, before := range *all {
-		if now := results[i].Err; before.Err == nil || before.settled() && now != nil && !now.unclear() {
+		if now := results[i].Err; before.Err == nil || before.settled() && now != nil && !now.outcomeUnknown() {
 			results[i] = before
 		}
 	}
@@ -245,7 +245,7 @@ func (all *batchResults) add(got *answer, want int) (open error) {
 	for _, r := range results {
 		switch {
 		case r.settled():
-		case r.Err.unclear():
+		case r.Err.outcomeUnknown():
 			return r.Err
 		case open == nil:
 			open = r.Err
@@ -258,7 +258,7 @@ func (all *batchResults) add(got *answer, want int) (open error) {
 // markUnknown corrects the links that the last attempt did not create: an earlier one may have.
 func (all batchResults) markUnknown() {
 	for i, r := range all {
-		if !r.settled() && !r.Err.unclear() {
+		if !r.settled() && !r.Err.outcomeUnknown() {
 			all[i].Err = unknownLine(i, r.Err)
 		}
 	}

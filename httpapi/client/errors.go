@@ -66,22 +66,22 @@ func startsWith(detail, title string) bool {
 // Retryable reports whether nothing happened and the same request may succeed later or at
 // another node.
 func (e *Error) Retryable() bool {
-	return e.Status == http.StatusServiceUnavailable && e.Code != "" || e.limited()
+	return e.Status == http.StatusServiceUnavailable && e.Code != "" || e.isRateLimited()
 }
 
-// limited reports whether the client has sent too many requests to this node.
-func (e *Error) limited() bool {
+// isRateLimited reports whether the client has sent too many requests to this node.
+func (e *Error) isRateLimited() bool {
 	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords // too_many_records lasts for hours and applies to all nodes
 }
 
-// burdened reports whether the node is busy, so that new connections would make it worse.
-func (e *Error) burdened() bool {
-	return e.limited() || e.Code == CodeBusy || e.Code == CodeIndexBuilding
+// isOverloaded reports whether the node is busy, so that new connections would make it worse.
+func (e *Error) isOverloaded() bool {
+	return e.isRateLimited() || e.Code == CodeBusy || e.Code == CodeIndexBuilding
 }
 
-// unclear reports whether the response leaves open whether the request took effect; see the
+// outcomeUnknown reports whether the response leaves open whether the request took effect; see the
 // package comment.
-func (e *Error) unclear() bool {
+func (e *Error) outcomeUnknown() bool {
 	switch e.Status {
 	case http.StatusNotImplemented, http.StatusServiceUnavailable, http.StatusInsufficientStorage:
 		return e.Code == ""
@@ -93,19 +93,19 @@ func (e *Error) unclear() bool {
 // has no code.
 func (e *Error) fromNode() bool { return e.Code != "" || e.Node != "" }
 
-// lasting reports whether the same address would refuse the request again.
-func (e *Error) lasting() bool { return !e.Retryable() && !e.unclear() }
+// isPermanent reports whether the same address would refuse the request again.
+func (e *Error) isPermanent() bool { return !e.Retryable() && !e.outcomeUnknown() }
 
 // isFinal reports whether err is a refusal that every node would repeat.
 func isFinal(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && e.fromNode() && e.lasting()
+	return ok && e.fromNode() && e.isPermanent()
 }
 
 // Is makes an error match ErrOutcomeUnknown if it has CodeOutcomeUnknown, or if it is a line of
 // a batch that may have taken effect.
 func (e *Error) Is(target error) bool {
-	return target == ErrOutcomeUnknown && (e.Code == CodeOutcomeUnknown || e.Line > 0 && e.unclear())
+	return target == ErrOutcomeUnknown && (e.Code == CodeOutcomeUnknown || e.Line > 0 && e.outcomeUnknown())
 }
 
 // IdempotencyKey returns the idempotency key of the call that ended with ErrOutcomeUnknown, or
@@ -177,7 +177,7 @@ func (c *call) mayHaveHappened(err error) bool {
 		return false
 	}
 	if e, ok := errors.AsType[*Error](err); ok {
-		return e.unclear()
+		return e.outcomeUnknown()
 	}
 	return !errors.As(err, new(notSentError))
 }
@@ -203,11 +203,11 @@ func neverConnected(err error) bool {
 	return ok && (op.Op == "dial" || op.Op == "proxyconnect") || errors.As(err, new(*net.DNSError)) || leadsNowhere(err)
 }
 
-// refusedByProxy reports whether err is a lasting refusal, or a success, that does not come
+// refusedByProxy reports whether err is a permanent refusal, or a success, that does not come
 // from a node.
 func refusedByProxy(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && !e.fromNode() && e.lasting() ||
+	return ok && !e.fromNode() && e.isPermanent() ||
 		errors.Is(err, errProxyPage) ||
 		errors.Is(err, errForeign) ||
 		errors.Is(err, errNoBackup)

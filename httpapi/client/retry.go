@@ -214,39 +214,63 @@ func (c *Client) moveOn(at int) (next uint32, moved bool) {
 func (a *asking) recordFailure(t *try) error {
 	t.cancel(t.err)
 	t.err = t.node.withProxy(t.err)
-	if a.errs[t.at] == nil || a.ctx.Err() == nil { // a timeout says less than an earlier error
-		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.name, t.err)
-	}
+	refusal, _ := errors.AsType[*Error](t.err)
+	outcomeUnknown := t.mayHaveHappened(t.err)
+	a.remember(t, refusal, outcomeUnknown)
 
-	unclear := t.mayHaveHappened(t.err)
-	a.mayHave = a.mayHave || unclear
-	var refusal *Error
-	if errors.As(t.err, &refusal) && refusal.fromNode() {
-		a.client.failFast.Store(false)
+	if isFinal(t.err) {
+		othersMayHave := a.mayHave || len(a.open) > 0 && !a.call.reads()
+		return withKey(a.call.idempotencyKey, unknownIf(othersMayHave && !refusal.logged, t.err))
 	}
-
-	a.lost = a.lost || unclear && (refusal == nil || refusal.Line == 0)
-	switch {
-	case isFinal(t.err):
-		others := a.mayHave || len(a.open) > 0 && !a.call.reads()
-		return withKey(a.call.idempotencyKey, unknownIf(others && !refusal.logged, t.err))
-	case unclear && !a.call.repeatable():
+	if outcomeUnknown && !a.call.repeatable() {
 		a.leave(t, t.err)
 		return unknownIf(true, t.err)
-	case len(a.open) == 0 && (a.all(refusedByProxy) || a.client.failFast.Load() && a.all(leadsNowhere)):
-		return a.giveUp()
-	case len(a.open) == 0 && errors.Is(a.ctx.Err(), context.DeadlineExceeded):
-		a.leave(t, t.err)
-		return a.giveUp()
-	case len(a.open) == 0 &&
-		(a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.requestedWait() > timeLeft(a.ctx)):
-		return a.giveUp()
 	}
 
-	if refusal == nil || !refusal.burdened() {
+	// The call does not give up while another attempt can still succeed.
+	if len(a.open) == 0 {
+		switch {
+		case a.isHopeless():
+			return a.giveUp()
+		case errors.Is(a.ctx.Err(), context.DeadlineExceeded):
+			a.leave(t, t.err)
+			return a.giveUp()
+		case a.isExhausted():
+			return a.giveUp()
+		}
+	}
+
+	if refusal == nil || !refusal.isOverloaded() {
 		a.leave(t, t.err)
 	}
 	return nil
+}
+
+// remember keeps what a failed attempt says about its node, and about the outcome of the call.
+// refusal is nil if there was no response.
+func (a *asking) remember(t *try, refusal *Error, outcomeUnknown bool) {
+	// A timeout says less than an earlier error.
+	if a.errs[t.at] == nil || a.ctx.Err() == nil {
+		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.name, t.err)
+	}
+	if refusal != nil && refusal.fromNode() {
+		a.client.failFast.Store(false)
+	}
+
+	if outcomeUnknown {
+		a.mayHave = true
+		a.lost = a.lost || refusal == nil || refusal.Line == 0
+	}
+}
+
+// isHopeless reports whether no address leads to a node, so that another round would not help.
+func (a *asking) isHopeless() bool {
+	return a.all(refusedByProxy) || a.client.failFast.Load() && a.all(leadsNowhere)
+}
+
+// isExhausted reports whether the call has no time or no round left for another attempt.
+func (a *asking) isExhausted() bool {
+	return a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.requestedWait() > timeLeft(a.ctx)
 }
 
 // all reports whether the last error of every address is of this kind.
@@ -267,7 +291,7 @@ func (a *asking) requestedWait() time.Duration {
 	soonest := never
 	for _, err := range a.errs {
 		var refusal *Error
-		if !errors.As(err, &refusal) || !refusal.limited() {
+		if !errors.As(err, &refusal) || !refusal.isRateLimited() {
 			return 0
 		}
 		soonest = min(soonest, refusal.RetryAfter)

@@ -24,28 +24,79 @@ import (
 // lost no entry, it does nothing else, unless there is a floor. With a floor, the node wins
 // against every node that it leaves behind.
 func (s *Stopped) Recover(floors fsm.Floors) error {
-	d := s.dir
-	self := raft.Server{ID: raft.ServerID(s.node)}
-	lost := map[string]string{}
+	self, lost := s.splitMembers()
+	if err := s.checkRecovery(self, floors); err != nil {
+		return err
+	}
+	if err := s.prepareIdentity(); err != nil {
+		return err
+	}
+
+	if !s.burns(floors) {
+		if !s.damage.files {
+			return nil
+		}
+		return s.finishRepair()
+	}
+
+	entry, err := s.recoveryEntry(self, floors)
+	if err != nil {
+		return err
+	}
+	if err := s.appendRecovery(self, entry); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+
+	recovery := identity.Recovery{
+		From:    s.last,
+		Floor:   floors.String() != "",
+		Lost:    lost,
+		Cluster: s.copy,
+	}
+	if err := s.dir.ID.Recover(recovery); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
+
+	if s.damage != nil {
+		return s.finishRepair()
+	}
+	return s.readLog()
+}
+
+// splitMembers returns this node, and the addresses of the other members by id. self has no
+// address if it is not a member.
+func (s *Stopped) splitMembers() (self raft.Server, others map[string]string) {
+	self.ID = raft.ServerID(s.node)
+	others = map[string]string{}
 	for _, server := range s.members.Servers {
 		if server.ID == self.ID {
 			self.Address = server.Address
 		} else {
-			lost[string(server.ID)] = string(server.Address)
+			others[string(server.ID)] = string(server.Address)
 		}
 	}
+	return self, others
+}
 
-	switch {
-	case self.Address == "":
+// checkRecovery refuses a recovery that is impossible or needless.
+func (s *Stopped) checkRecovery(self raft.Server, floors fsm.Floors) error {
+	if self.Address == "" {
 		return fmt.Errorf("%w: %s is no member of the cluster any more", failure.ErrRefused, self.ID)
-	case s.damage == nil && !s.burns(floors):
-		return fmt.Errorf("%w: %s is the only member already; start it, or add --floor auto if its disk was rolled back", failure.ErrRefused, self.ID)
 	}
-
+	if s.damage == nil && !s.burns(floors) {
+		return fmt.Errorf("%w: %s is the only member already; start it, or add --floor auto if its disk was rolled back",
+			failure.ErrRefused, self.ID)
+	}
 	if err := floors.Fit(s.spaces); err != nil {
 		return fmt.Errorf("%w: %w", failure.ErrRefused, err)
 	}
+	return nil
+}
 
+// prepareIdentity restores a damaged name, withdraws a request to rejoin, and declares a clone to
+// be a copy.
+func (s *Stopped) prepareIdentity() error {
+	d := s.dir
 	if s.damage != nil && s.damage.name != nil {
 		if err := d.RestoreName(s.damage.name); err != nil {
 			return err
@@ -58,15 +109,19 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if s.copy == "" && isClone(d.ID) {
 		s.DeclareCopy()
 	}
+	return nil
+}
 
-	if !s.burns(floors) {
-		if !s.damage.files {
-			return nil
-		}
-		return s.finishRepair()
+// recoveryEntry returns the encoded entry with the command RecoverCluster. It replays the log
+// first, because the entry names the position and the version of the state.
+func (s *Stopped) recoveryEntry(self raft.Server, floors fsm.Floors) ([]byte, error) {
+	d := s.dir
+	row := &pb.Node{
+		Id:      s.node,
+		DiskId:  d.ID.Name().Disk,
+		Cluster: string(self.Address),
+		Http:    s.http[s.node],
 	}
-
-	row := &pb.Node{Id: s.node, DiskId: d.ID.Name().Disk, Cluster: string(self.Address), Http: s.http[s.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
 		Node:      row,
 		Grow:      true,
@@ -79,11 +134,11 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	}}}
 
 	if err := d.Replay(); err != nil {
-		return fmt.Errorf("log: %w", err)
+		return nil, fmt.Errorf("log: %w", err)
 	}
 
 	committed, chain := d.Machine.Position()
-	command, err := proto.Marshal(&pb.Entry{
+	return proto.Marshal(&pb.Entry{
 		CheckIndex: committed,
 		CheckChain: chain,
 		Version:    max(d.Machine.Version(), fsm.Needs(recovery)),
@@ -91,48 +146,38 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 		Node:       s.node,
 		Commands:   []*pb.Command{recovery},
 	})
-	if err != nil {
+}
+
+// appendRecovery begins a new term, and adds the configuration and the recovery's entry to the
+// log in one write.
+func (s *Stopped) appendRecovery(self raft.Server, entry []byte) error {
+	d, term := s.dir, s.term+termLeap
+	if err := d.Stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
 		return err
 	}
 
-	term := s.term + termLeap
+	// Raft allows no gap in the log.
 	var entries []*raft.Log
-	for index := s.logEnd + 1; index <= s.last.Index; index++ { // raft allows no gap
+	for index := s.logEnd + 1; index <= s.last.Index; index++ {
 		entries = append(entries, &raft.Log{Index: index, Term: term, Type: raft.LogNoop})
 	}
 
-	alone := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{self}})
-	if err := d.Stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
-		return fmt.Errorf("log: %w", err)
-	}
-
-	entries = append(entries, &raft.Log{Index: s.last.Index + 1, Term: term, Type: raft.LogConfiguration, Data: alone})
+	entries = append(entries, &raft.Log{
+		Index: s.last.Index + 1,
+		Term:  term,
+		Type:  raft.LogConfiguration,
+		Data:  raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{self}}),
+	})
 	for round := range uint64(d.ID.RecoveryRounds()) {
 		entries = append(entries, &raft.Log{
 			Index: s.last.Index + 2 + round,
 			Term:  term,
 			Type:  raft.LogCommand,
-			Data:  command,
+			Data:  entry,
 		})
 	}
 
-	if err := d.Logs.StoreLogs(entries); err != nil {
-		return fmt.Errorf("log: %w", err)
-	}
-
-	if err := d.ID.Recover(identity.Recovery{
-		From:    s.last,
-		Floor:   floors.String() != "",
-		Lost:    lost,
-		Cluster: s.copy,
-	}); err != nil {
-		return fmt.Errorf("data directory: %w", err)
-	}
-
-	if s.damage != nil {
-		return s.finishRepair()
-	}
-	return s.readLog()
+	return d.Logs.StoreLogs(entries)
 }
 
 // burns reports whether Recover does more than repair files.

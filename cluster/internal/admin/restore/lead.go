@@ -81,47 +81,72 @@ func newRestoreWatch(leader string, now time.Time) *restoreWatch {
 
 // prepared reports whether it is time to switch. It returns an error if that time will not come.
 func (w *restoreWatch) prepared(now time.Time, members []restoringMember) (bool, error) {
-	var voters, ready, failed int
-	var leader restoringMember
-	var problems []string
-	working := false
 	for _, m := range members {
-		if last, known := w.members[m.Node]; !m.away && (!known || m.Percent < 100 && m.steps != last.steps) {
-			w.members[m.Node], w.active = lastStep{m.steps, now}, now
+		w.noteProgress(now, m)
+	}
+	r := w.readiness(now, members)
+
+	majorityFailed := r.failed > 0 && r.voters-r.failed <= r.voters/2
+	if r.leader.Problem != "" || majorityFailed {
+		return false, errors.New(strings.Join(r.problems, "; "))
+	}
+
+	// A minority that is still working gets some more time.
+	if r.leader.Percent == 100 && r.ready > r.voters/2 {
+		if w.majority.IsZero() {
+			w.majority = now
 		}
+		return !r.working || now.Sub(w.majority) > restorePatience, nil
+	}
+
+	if now.Sub(w.active) > restorePatience {
+		return false, fmt.Errorf("%d of %d voters are ready, and no node has made progress for %s; see `kgs cluster status`",
+			r.ready, r.voters, restorePatience)
+	}
+	return false, nil
+}
+
+// noteProgress records the time if a member answers for the first time, or has taken a step.
+func (w *restoreWatch) noteProgress(now time.Time, m restoringMember) {
+	last, known := w.members[m.Node]
+	hasAdvanced := m.Percent < 100 && m.steps != last.steps
+	if !m.away && (!known || hasAdvanced) {
+		w.members[m.Node] = lastStep{m.steps, now}
+		w.active = now
+	}
+}
+
+// readiness sums up what the members say about a job.
+type readiness struct {
+	voters, ready, failed int // these count only voters
+	leader                restoringMember
+	problems              []string
+	working               bool // a member that is not ready has made progress lately
+}
+
+func (w *restoreWatch) readiness(now time.Time, members []restoringMember) (r readiness) {
+	for _, m := range members {
 		if m.Node == w.leader {
-			leader = m
+			r.leader = m
 		}
 
 		vote := 0
 		if m.voter {
 			vote = 1
 		}
+		r.voters += vote
 
-		switch voters += vote; {
+		switch {
 		case m.Percent == 100:
-			ready += vote
+			r.ready += vote
 		case m.Problem != "" && !m.away:
-			failed += vote
-			problems = append(problems, m.Node+": "+m.Problem)
+			r.failed += vote
+			r.problems = append(r.problems, m.Node+": "+m.Problem)
 		case now.Sub(w.members[m.Node].at) < restoreSilence:
-			working = true
+			r.working = true
 		}
 	}
-
-	switch {
-	case leader.Problem != "" || failed > 0 && voters-failed <= voters/2:
-		return false, errors.New(strings.Join(problems, "; "))
-	case leader.Percent == 100 && ready > voters/2:
-		if w.majority.IsZero() {
-			w.majority = now
-		}
-		return !working || now.Sub(w.majority) > restorePatience, nil
-	case now.Sub(w.active) > restorePatience:
-		return false, fmt.Errorf("%d of %d voters are ready, and no node has made progress for %s; see `kgs cluster status`", ready, voters, restorePatience)
-	}
-
-	return false, nil
+	return r
 }
 
 // Lead completes or aborts each job while this node leads, until ctx ends. It must not run as

@@ -221,42 +221,61 @@ const patience = 2 * time.Second
 // rejection returns an error once the peers have kept this node out for long enough. Unlike a
 // verdict, that may change: an admin can remove the old member, or correct the settings.
 func (l *Loop) rejection(f Facts) error {
+	why := l.keptOut(f)
+	switch {
+	case why == nil:
+		l.rejected = time.Time{}
+	case l.rejected.IsZero():
+		l.rejected = time.Now()
+	case time.Since(l.rejected) >= patience:
+		return why
+	}
+	return nil
+}
+
+// keptOut returns why the peers keep this node out at present, or nil if they do not.
+func (l *Loop) keptOut(f Facts) error {
 	var firm, alien error
 	allAlien := true
 	for _, c := range l.contacts {
 		if !c.counts {
 			continue
 		}
+		if c.accepted() && isInCluster(c.meeting.Peer) {
+			return nil
+		}
 
 		refusal := c.meeting.Theirs
-		allAlien = allAlien && refusal != nil && refusal.Reason == identity.OtherCluster
-		switch {
-		case c.accepted() && isInCluster(c.meeting.Peer):
-			l.rejected = time.Time{}
-			return nil
-		case refusal == nil:
-		case refusal.Reason == identity.OtherCluster:
+		if refusal != nil && refusal.Reason == identity.OtherCluster {
 			alien = c.err
-		case refusal.Reason == identity.Removed, // in an entry that is not known to be committed
-			refusal.Reason == identity.Occupied && (refusal.Sure || f.Stored == 0 && len(l.Join) == 0),
-			refusal.Reason == identity.Unjudged && refusal.Sure && f.Stored == 0:
+			continue
+		}
+
+		allAlien = false
+		if refusal != nil && l.isFirm(refusal, f) {
 			firm = c.err
 		}
 	}
 
-	if firm == nil && allAlien && !f.Alone { // a single one may just have the address of a lost member
-		firm = alien
+	// A single node of another cluster may just have the address of a lost member.
+	if firm == nil && allAlien && !f.Alone {
+		return alien
 	}
+	return firm
+}
 
-	switch {
-	case firm == nil:
-		l.rejected = time.Time{}
-	case l.rejected.IsZero():
-		l.rejected = time.Now()
-	case time.Since(l.rejected) >= patience:
-		return firm
+// isFirm reports whether the refusal of one peer is enough to keep this node out.
+func (l *Loop) isFirm(refusal *identity.Refusal, f Facts) bool {
+	switch refusal.Reason {
+	case identity.Removed:
+		// The removal is in an entry that is not known to be committed.
+		return true
+	case identity.Occupied:
+		return refusal.Sure || f.Stored == 0 && len(l.Join) == 0
+	case identity.Unjudged:
+		return refusal.Sure && f.Stored == 0
 	}
-	return nil
+	return false
 }
 
 // admit lets the node take part in raft once everybody who could object has been greeted. It

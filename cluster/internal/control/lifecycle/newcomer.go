@@ -33,35 +33,27 @@ func (l *Loop) askAsNew(ctx context.Context, id, addr string) answer {
 // stepNew forms the cluster, or finds that it exists. It returns an error if the settings rule
 // out both.
 func (l *Loop) stepNew() error {
-	var missing, mistake error
-	for _, id := range slices.Sorted(maps.Keys(l.Initial)) {
-		addr := l.Initial[id]
-		c := l.contacts[mux.At(id, addr)]
-		switch {
-		case id == l.id:
-		case c == nil || !c.answered():
-			missing = errNoAnswer
-		case c.meeting.Ours != nil && c.meeting.Ours.Reason == identity.WrongNode:
-			mistake = fmt.Errorf("%s is the address of node %q, but of %q in the initial cluster: correct one of them", addr, c.meeting.Peer.NodeID, id)
-		case c.err != nil || c.failed != nil:
-			missing = fmt.Errorf("%s at %s: %w", id, addr, errors.Join(c.err, c.failed))
-			l.noteOutside(c)
-		case c.status.Applied > 0 && c.status.ClusterId != "":
-			l.enter(Joining)
-			return l.File.Adopt(c.status.ClusterId)
-		case c.status.HasState || c.status.ClusterId != "" && c.status.ClusterId != l.File.Name().Cluster:
-			missing = fmt.Errorf("%s at %s belongs to cluster %s, which has no leader yet", id, addr, c.status.ClusterId)
-		case c.status.InitialCluster != l.InitialList:
-			mistake = fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list", id, c.status.InitialCluster, l.InitialList)
-		}
+	cluster, missing, mistake := l.surveyInitial()
+	if cluster != "" {
+		l.enter(Joining)
+		return l.File.Adopt(cluster)
 	}
 
-	switch founder := slices.Min(slices.Collect(maps.Keys(l.Initial))); {
-	case mistake != nil && founder == l.id:
+	founder := slices.Min(slices.Collect(maps.Keys(l.Initial)))
+	if mistake != nil && founder == l.id {
 		return mistake
-	case mistake != nil || missing != nil && l.Outside() != "": // an admin may still add this node
+	}
+
+	// An admin may still add this node.
+	if mistake != nil || missing != nil && l.Outside() != "" {
 		l.report(hclog.Warn, "waiting to be added to a cluster", errors.Join(mistake, missing))
-	case missing == errNoAnswer:
+		return nil
+	}
+	if missing == errNoAnswer {
+		return nil
+	}
+
+	switch {
 	case founder != l.id:
 		l.report(hclog.Info, "waiting for the first node to form the cluster", fmt.Errorf("that is %s", founder))
 	case missing != nil:
@@ -69,8 +61,39 @@ func (l *Loop) stepNew() error {
 	case !time.Now().Before(l.listens):
 		return l.formCluster()
 	}
-
 	return nil
+}
+
+// surveyInitial looks at the answers of the other initial nodes. It returns the id of the cluster
+// if that exists. Otherwise missing says which node is not ready to form it, and mistake what is
+// wrong with the settings.
+func (l *Loop) surveyInitial() (cluster string, missing, mistake error) {
+	for _, id := range slices.Sorted(maps.Keys(l.Initial)) {
+		if id == l.id {
+			continue
+		}
+
+		addr := l.Initial[id]
+		switch c := l.contacts[mux.At(id, addr)]; {
+		case c == nil || !c.answered():
+			missing = errNoAnswer
+		case c.meeting.Ours != nil && c.meeting.Ours.Reason == identity.WrongNode:
+			mistake = fmt.Errorf("%s is the address of node %q, but of %q in the initial cluster: correct one of them",
+				addr, c.meeting.Peer.NodeID, id)
+		case c.err != nil || c.failed != nil:
+			missing = fmt.Errorf("%s at %s: %w", id, addr, errors.Join(c.err, c.failed))
+			l.noteOutside(c)
+		case c.status.Applied > 0 && c.status.ClusterId != "":
+			return c.status.ClusterId, nil, nil
+		case c.status.HasState || c.status.ClusterId != "" && c.status.ClusterId != l.File.Name().Cluster:
+			missing = fmt.Errorf("%s at %s belongs to cluster %s, which has no leader yet",
+				id, addr, c.status.ClusterId)
+		case c.status.InitialCluster != l.InitialList:
+			mistake = fmt.Errorf("%s and this node have different initial clusters (%s and %s): start all initial nodes with the same list",
+				id, c.status.InitialCluster, l.InitialList)
+		}
+	}
+	return "", missing, mistake
 }
 
 var errNoAnswer = errors.New("no answer yet")

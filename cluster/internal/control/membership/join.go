@@ -21,7 +21,6 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if _, err := m.cfg.Leadership.Leading(); err != nil {
 		return err
 	}
-
 	if r.Listens {
 		if err := m.vacate(ctx, r); err != nil {
 			return err
@@ -32,17 +31,9 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if err != nil {
 		return err
 	}
-
-	moves := at != "" && at != r.Cluster && r.Replaces == ""
-	if r.Disk == "" || moves || r.Listens { // the request may be from an admin, but only the node itself knows its disk
-		if row, err := m.cfg.Machine.Node(r.Id); err == nil && at == r.Cluster { // a repeated join
-			r.Http = cmp.Or(r.Http, row.GetHttp())
-		}
-		if err := m.probeJoiner(ctx, r); err != nil {
-			return err
-		}
+	if err := m.completeRequest(ctx, r, at); err != nil {
+		return err
 	}
-
 	if err := m.checkVersion(r); err != nil {
 		return err
 	}
@@ -56,37 +47,61 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 		}
 	}
 
-	return m.changeAlone(ctx, func() (func(uint64) error, error) {
-		at, err := m.checkAddress(r)
-		if err != nil {
-			return nil, err
-		}
+	return m.changeAlone(ctx, func() (func(uint64) error, error) { return m.planJoin(r) })
+}
 
-		old, err := m.cfg.Machine.Node(r.Id)
-		if err != nil {
-			return nil, err
-		}
-		if old.GetBarred() && m.cfg.Machine.TokensRequired() {
-			return nil, identity.Bar(r.Id)
-		}
-		if r.NonVoter && m.isVoter(r.Id) {
-			return nil, fmt.Errorf("%w: %s is a voter; to make it a non-voter, remove it, then start it with an empty data directory and --non-voter", failure.ErrRefused, r.Id)
-		}
+// completeRequest asks the joiner itself if the request may be from an admin, because only the
+// node knows its disk. at is the address that the member has so far, or "".
+func (m *Manager) completeRequest(ctx context.Context, r *clusterpb.JoinRequest, at string) error {
+	moves := at != "" && at != r.Cluster && r.Replaces == ""
+	mayBeFromAdmin := r.Disk == "" || moves || r.Listens
+	if !mayBeFromAdmin {
+		return nil
+	}
 
-		row := &pb.Node{Id: r.Id, DiskId: r.Disk, Http: r.Http, Cluster: r.Cluster, NonVoter: r.NonVoter}
-		if at != "" { // keep what the admin did not specify
-			row.Http, row.NonVoter = cmp.Or(row.Http, old.GetHttp()), row.NonVoter || old.GetNonVoter()
-		}
+	// A repeated join keeps the HTTP address.
+	if row, err := m.cfg.Machine.Node(r.Id); err == nil && at == r.Cluster {
+		r.Http = cmp.Or(r.Http, row.GetHttp())
+	}
+	return m.probeJoiner(ctx, r)
+}
 
-		return func(term uint64) error {
-			if old.GetBarred() { // when tokens were still required
-				if _, err := m.cfg.Proposer.SubmitOwn(m.ctx, readmission(r.Id)); err != nil {
-					return err
-				}
+// planJoin checks a request while no other change is under way, and returns the change that
+// adds the node.
+func (m *Manager) planJoin(r *clusterpb.JoinRequest) (change func(term uint64) error, err error) {
+	at, err := m.checkAddress(r)
+	if err != nil {
+		return nil, err
+	}
+
+	old, err := m.cfg.Machine.Node(r.Id)
+	if err != nil {
+		return nil, err
+	}
+	if old.GetBarred() && m.cfg.Machine.TokensRequired() {
+		return nil, identity.Bar(r.Id)
+	}
+	if r.NonVoter && m.isVoter(r.Id) {
+		return nil, fmt.Errorf("%w: %s is a voter; to make it a non-voter, remove it, then start it with an empty data directory and --non-voter",
+			failure.ErrRefused, r.Id)
+	}
+
+	// A member keeps what the admin did not specify.
+	row := &pb.Node{Id: r.Id, DiskId: r.Disk, Http: r.Http, Cluster: r.Cluster, NonVoter: r.NonVoter}
+	if at != "" {
+		row.Http = cmp.Or(row.Http, old.GetHttp())
+		row.NonVoter = row.NonVoter || old.GetNonVoter()
+	}
+
+	return func(term uint64) error {
+		// The node may have been barred when tokens were still required.
+		if old.GetBarred() {
+			if _, err := m.cfg.Proposer.SubmitOwn(m.ctx, readmission(r.Id)); err != nil {
+				return err
 			}
-			return m.add(term, row, at == row.Cluster)
-		}, nil
-	})
+		}
+		return m.add(term, row, at == row.Cluster)
+	}, nil
 }
 
 // add records the node. Unless it already is a member at this address, it also adds it to raft.

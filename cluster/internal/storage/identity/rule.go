@@ -132,30 +132,57 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 // lifts a verdict. members has the addresses in the node's log, by id.
 func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	ours, theirs := cmp.Or(m.Ours, &Refusal{}), cmp.Or(m.Theirs, &Refusal{})
-	switch {
-	case ours.Reason == Twin && m.Found() && !m.Peer.Damaged && len(members) != 1:
+
+	// This node's own judgement can turn against it.
+	if ours.Reason == Twin && m.Found() && !m.Peer.Damaged && len(members) != 1 {
 		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
 			self.NodeID, m.Dialed)
-	case ours.Reason == LeftBehind && self.yieldsTo(m.Peer): // it may have written more during the handshake
+	}
+	// The cards are compared again, because this node may have written more during the handshake.
+	if ours.Reason == LeftBehind && self.yieldsTo(m.Peer) {
 		return yield(self, m.Peer)
-	case m.Peer.Damaged: // what it knows may be of a past that never was
-	case ours.Reason == Removed || ours.Reason == Barred || ours.Reason == OldCopy: // it has no say
-	case m.Dialed == "" && members[m.Peer.NodeID] != "" && members[m.Peer.NodeID] != m.Peer.Address:
-		// It may be a clone. If the member has moved, this node will find it and hear the same.
-	case theirs.Reason == Removed && theirs.Sure:
-		return theirs
-	case theirs.Reason == Occupied &&
-		m.Ours == nil &&
-		m.Dialed == "" &&
-		m.Peer.Process != 0 &&
-		len(members) == 1 &&
-		members[self.NodeID] != "" &&
-		self.MemberAt > 0:
-		// An only member that really knew more would know the caller, and refuse it as removed.
-		return Superseded(self.NodeID, self.ClusterID, true)
-	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date
-		return oldCopy(self.NodeID, theirs.Mark)
 	}
 
+	if !isWitness(members, m, ours.Reason) {
+		return nil
+	}
+
+	switch {
+	case theirs.Reason == Removed && theirs.Sure:
+		return theirs
+	case theirs.Reason == Occupied && isCalledWhileAlone(self, members, m):
+		// An only member that really knew more would know the caller, and refuse it as removed.
+		return Superseded(self.NodeID, self.ClusterID, true)
+	case theirs.Reason == OldCopy && self.lacks(theirs.Mark):
+		// The mark is checked again, because the card that the peer has judged may be out of date.
+		return oldCopy(self.NodeID, theirs.Mark)
+	}
 	return nil
+}
+
+// isWitness reports whether the peer's refusal can prove anything. ours is the reason for which
+// this node refuses the peer, if it does.
+func isWitness(members map[string]string, m Meeting, ours Reason) bool {
+	// What a damaged peer knows may be of a past that never was.
+	if m.Peer.Damaged {
+		return false
+	}
+	// A peer that is out of the cluster has no say.
+	if ours == Removed || ours == Barred || ours == OldCopy {
+		return false
+	}
+
+	// A caller from another address may be a clone. If the member has moved, this node will find
+	// it and hear the same.
+	listed := members[m.Peer.NodeID]
+	mayBeClone := m.Dialed == "" && listed != "" && listed != m.Peer.Address
+	return !mayBeClone
+}
+
+// isCalledWhileAlone reports whether this node is the only member in its log, and accepts a
+// caller that shows a whole card.
+func isCalledWhileAlone(self Card, members map[string]string, m Meeting) bool {
+	acceptsCaller := m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0
+	isOnlyMember := len(members) == 1 && members[self.NodeID] != "" && self.MemberAt > 0
+	return acceptsCaller && isOnlyMember
 }

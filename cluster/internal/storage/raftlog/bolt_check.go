@@ -157,64 +157,97 @@ func (t *boltTree) page(id uint64, low, high []byte, depth int) error {
 
 // elements checks the content of a page, which is all of data.
 func (t *boltTree) elements(data []byte, id uint64, low, high []byte, depth int) error {
-	le := binary.LittleEndian
-	if len(data) < boltPageHead {
-		return fmt.Errorf("%w: %d", errBadPage, id)
+	items, isBranch, err := readBoltPage(data, id, low, high)
+	if err != nil {
+		return err
 	}
 
-	flags, count := le.Uint16(data[8:]), int(le.Uint16(data[10:]))
-	if flags != boltBranchPage && flags != boltLeafPage || boltPageHead+count*boltElement > len(data) ||
-		flags == boltBranchPage && count == 0 {
-		return fmt.Errorf("%w: %d has flags %#x and %d elements", errBadPage, id, flags, count)
-	}
-
-	var keys, values [][]byte
-	for i := range count {
-		at := boltPageHead + i*boltElement
-		e := data[at:][:boltElement]
-		position, keySize, valueSize := le.Uint32(e), le.Uint32(e[4:]), uint32(0)
-		if flags == boltLeafPage {
-			position, keySize, valueSize = le.Uint32(e[4:]), le.Uint32(e[8:]), le.Uint32(e[12:])
-		}
-
-		from := uint64(at) + uint64(position)
-		if keySize == 0 || from+uint64(keySize)+uint64(valueSize) > uint64(len(data)) {
-			return fmt.Errorf("%w: %d, element %d has no key, or is out of bounds", errBadPage, id, i)
-		}
-
-		key := data[from:][:keySize]
-		if i == 0 && bytes.Compare(key, low) < 0 ||
-			i > 0 && bytes.Compare(key, keys[i-1]) <= 0 ||
-			high != nil && bytes.Compare(key, high) >= 0 {
-			return fmt.Errorf("%w: %d, element %d is out of order", errBadPage, id, i)
-		}
-		keys, values = append(keys, key), append(values, data[from+uint64(keySize):][:valueSize])
-	}
-
-	for i := range count {
-		e := data[boltPageHead+i*boltElement:][:boltElement]
-		var err error
+	for i, item := range items {
 		switch {
-		case flags == boltBranchPage:
+		case isBranch:
 			next := high
-			if i+1 < count {
-				next = keys[i+1]
+			if i+1 < len(items) {
+				next = items[i+1].key
 			}
-			err = t.page(le.Uint64(e[8:]), keys[i], next, depth+1)
-		case le.Uint32(e) == boltBucketLeaf && t.in == "":
-			err = t.bucket(string(keys[i]), values[i], id, depth)
-		case le.Uint32(e) != 0:
-			err = fmt.Errorf("%w: %d, element %d has flags %#x", errBadPage, id, i, le.Uint32(e))
+			err = t.page(item.child, item.key, next, depth+1)
+		case item.flags == boltBucketLeaf && t.in == "":
+			err = t.bucket(string(item.key), item.value, id, depth)
+		case item.flags != 0:
+			err = fmt.Errorf("%w: %d, element %d has flags %#x", errBadPage, id, i, item.flags)
 		default:
-			err = t.row(keys[i], values[i])
+			err = t.row(item.key, item.value)
 		}
 
 		if err != nil {
 			return err
 		}
 	}
-
 	return nil
+}
+
+// boltItem is a decoded element of a page.
+type boltItem struct {
+	key   []byte
+	child uint64 // only in a branch page
+	value []byte // only in a leaf page
+	flags uint32 // only in a leaf page
+}
+
+// readBoltPage decodes the elements of a page, and checks that their keys ascend from low to
+// below high.
+func readBoltPage(data []byte, id uint64, low, high []byte) (items []boltItem, isBranch bool, err error) {
+	if len(data) < boltPageHead {
+		return nil, false, fmt.Errorf("%w: %d", errBadPage, id)
+	}
+
+	flags := binary.LittleEndian.Uint16(data[8:])
+	count := int(binary.LittleEndian.Uint16(data[10:]))
+	isBranch = flags == boltBranchPage
+	isInTree := flags == boltLeafPage || isBranch && count > 0
+	if !isInTree || boltPageHead+count*boltElement > len(data) {
+		return nil, false, fmt.Errorf("%w: %d has flags %#x and %d elements", errBadPage, id, flags, count)
+	}
+
+	items = make([]boltItem, 0, count)
+	for i := range count {
+		item, ok := readBoltItem(data[boltPageHead+i*boltElement:], isBranch)
+		if !ok {
+			return nil, false, fmt.Errorf("%w: %d, element %d has no key, or is out of bounds", errBadPage, id, i)
+		}
+
+		isTooLow := i == 0 && bytes.Compare(item.key, low) < 0 ||
+			i > 0 && bytes.Compare(item.key, items[i-1].key) <= 0
+		isTooHigh := high != nil && bytes.Compare(item.key, high) >= 0
+		if isTooLow || isTooHigh {
+			return nil, false, fmt.Errorf("%w: %d, element %d is out of order", errBadPage, id, i)
+		}
+		items = append(items, item)
+	}
+	return items, isBranch, nil
+}
+
+// readBoltItem decodes the element at the start of rest, which ends with the page. ok is false
+// if the element has no key, or points beyond that end.
+func readBoltItem(rest []byte, isBranch bool) (item boltItem, ok bool) {
+	le := binary.LittleEndian
+	var position, keySize, valueSize uint64
+	if isBranch {
+		position = uint64(le.Uint32(rest))
+		keySize = uint64(le.Uint32(rest[4:]))
+		item.child = le.Uint64(rest[8:])
+	} else {
+		item.flags = le.Uint32(rest)
+		position = uint64(le.Uint32(rest[4:]))
+		keySize = uint64(le.Uint32(rest[8:]))
+		valueSize = uint64(le.Uint32(rest[12:]))
+	}
+
+	if keySize == 0 || position+keySize+valueSize > uint64(len(rest)) {
+		return boltItem{}, false
+	}
+	item.key = rest[position:][:keySize]
+	item.value = rest[position+keySize:][:valueSize]
+	return item, true
 }
 
 func (t *boltTree) bucket(name string, value []byte, id uint64, depth int) error {

@@ -66,11 +66,33 @@ func (t *Table) Load(db *store.DB) error {
 
 // Create adds a token. The client has generated its id and secret.
 func (t *Table) Create(op *pb.CreateToken) *pb.Result {
-	_, known := pb.Role_name[int32(op.Role)]
+	if refused := t.refuseInvalid(op); refused != nil {
+		return refused
+	}
+	if t.rows[op.Id] != nil {
+		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
+	}
+	if refused := t.needDomain(op.Domain); refused != nil {
+		return refused
+	}
+	if refused := t.makeRoom(op); refused != nil {
+		return refused
+	}
+
+	row := newRow(op, t.tx.State.Clock)
+	t.add(op.Id, row)
+
+	public := proto.CloneOf(row)
+	public.Hash = nil
+	return &pb.Result{Token: public}
+}
+
+// refuseInvalid refuses a token whose fields are out of bounds, or do not fit together.
+func (t *Table) refuseInvalid(op *pb.CreateToken) *pb.Result {
 	switch {
 	case !isID(op.Id) || len(op.Hash) != sha256.Size:
 		return refusal.New(pb.Code_INVALID, "a token needs an id and the hash of its secret")
-	case !known || op.Role == pb.Role_NO_ROLE || op.Role == pb.Role_EDITOR && !t.tx.Uses(cmdset.Editors):
+	case !t.isRole(op.Role):
 		return refusal.New(pb.Code_INVALID, "a token without a role")
 	case len(op.Name) > MaxName || op.Ttl < 0 || op.Ttl > MaxTTL.Milliseconds():
 		return refusal.New(pb.Code_INVALID, "a token's name has at most %d bytes, its time is 0 to %s", MaxName, MaxTTL)
@@ -82,41 +104,44 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 		return refusal.New(pb.Code_INVALID, "a token that is limited to a key space needs the role read or keys")
 	case op.Checkout && (op.Keyspace == "" || op.Role != pb.Role_KEYS):
 		return refusal.New(pb.Code_INVALID, "a token for a checkout needs a key space and the role keys")
-	case t.rows[op.Id] != nil:
-		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
 	}
+	return nil
+}
 
-	if refused := t.needDomain(op.Domain); refused != nil {
-		return refused
+// isRole reports whether a role exists in the command set that the cluster uses.
+func (t *Table) isRole(role pb.Role) bool {
+	if role == pb.Role_EDITOR {
+		return t.tx.Uses(cmdset.Editors)
 	}
-	if refused := t.makeRoom(op); refused != nil {
-		return refused
-	}
+	_, known := pb.Role_name[int32(role)]
+	return known && role != pb.Role_NO_ROLE
+}
 
+func newRow(op *pb.CreateToken, clock int64) *pb.Token {
 	row := &pb.Token{
 		Hash:      op.Hash,
 		Role:      op.Role,
 		Name:      op.Name,
-		CreatedAt: t.tx.State.Clock,
+		CreatedAt: clock,
 		MaxLinks:  op.MaxLinks,
 		Domain:    op.Domain,
 		Keyspace:  op.Keyspace,
 		Checkout:  op.Checkout,
-	}
-
-	if row.Person = op.Person; isSession(row) {
-		t.sessions++
+		Person:    op.Person,
 	}
 	if op.Ttl > 0 {
-		row.ExpiresAt = t.tx.State.Clock + op.Ttl
+		row.ExpiresAt = clock + op.Ttl
 	}
+	return row
+}
 
-	t.tx.Put(store.Tokens, []byte(op.Id), row)
-	t.rows[op.Id] = row
+func (t *Table) add(id string, row *pb.Token) {
+	if isSession(row) {
+		t.sessions++
+	}
+	t.tx.Put(store.Tokens, []byte(id), row)
+	t.rows[id] = row
 	t.tx.Unpublished = true
-	public := proto.CloneOf(row)
-	public.Hash = nil
-	return &pb.Result{Token: public}
 }
 
 // sweep deletes the tokens that had expired at a time. It does not search twice during an entry.

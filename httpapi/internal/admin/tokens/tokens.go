@@ -112,21 +112,17 @@ func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 	if err != nil {
 		return r, err
 	}
+	r.Domain = strictjson.Value(domain)
+	r.Keyspace = strictjson.Value(keyspace)
+
 	if r.Role, err = access.ParseRole(role); err != nil {
 		return r, err
 	}
-	if r.Domain = strictjson.Value(domain); domain != nil && r.Domain == "" {
-		return r, problem.Invalidf("domain: want a domain, or leave the field out for a token that can use all")
+	if err := checkDomain(domain, r.Role); err != nil {
+		return r, err
 	}
-	if domain != nil && r.Role == pb.Role_ADMIN {
-		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role editor")
-	}
-	if r.Keyspace = strictjson.Value(keyspace); keyspace != nil &&
-		(r.Keyspace == "" || len(r.Keyspace) > fsm.MaxKeyspaceName) {
-		return r, problem.Invalidf("keyspace: want a key space, or leave the field out for a token that can use all").About("keyspace")
-	}
-	if keyspace != nil && r.Role != pb.Role_READ && r.Role != pb.Role_KEYS {
-		return r, problem.Invalidf("a token that is limited to a key space cannot use links: use the role read or keys").About("role")
+	if err := checkKeyspace(keyspace, r.Role); err != nil {
+		return r, err
 	}
 	if r.Checkout && (keyspace == nil || r.Role != pb.Role_KEYS) {
 		return r, problem.Invalidf("a token for a checkout needs a key space and the role keys").About("checkout")
@@ -134,14 +130,50 @@ func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 	if err := access.CheckOwner("name", r.Name); err != nil {
 		return r, err
 	}
-	if ttl == "" {
-		return r, nil
+
+	r.TTL, err = parseTTL(ttl)
+	return r, err
+}
+
+// checkDomain checks the domain to which a token is limited, or nil for none.
+func checkDomain(domain *string, role pb.Role) error {
+	if domain == nil {
+		return nil
 	}
-	if r.TTL, err = timetext.ParseDuration(ttl); err != nil || r.TTL < minTokenTTL || r.TTL > fsm.MaxTokenTTL {
-		return r, problem.Invalidf("ttl %.40q: want %s to %s, such as 30d", ttl, minTokenTTL, fsm.MaxTokenTTL)
+	if *domain == "" {
+		return problem.Invalidf("domain: want a domain, or leave the field out for a token that can use all")
+	}
+	if role == pb.Role_ADMIN {
+		return problem.Invalidf("an admin token cannot be limited to a domain: use the role editor")
+	}
+	return nil
+}
+
+// checkKeyspace checks the key space to which a token is limited, or nil for none.
+func checkKeyspace(keyspace *string, role pb.Role) error {
+	if keyspace == nil {
+		return nil
+	}
+	if *keyspace == "" || len(*keyspace) > fsm.MaxKeyspaceName {
+		return problem.Invalidf("keyspace: want a key space, or leave the field out for a token that can use all").About("keyspace")
+	}
+	if role != pb.Role_READ && role != pb.Role_KEYS {
+		return problem.Invalidf("a token that is limited to a key space cannot use links: use the role read or keys").About("role")
+	}
+	return nil
+}
+
+// parseTTL returns 0 for "", which means that the token never expires.
+func parseTTL(text string) (time.Duration, error) {
+	if text == "" {
+		return 0, nil
 	}
 
-	return r, nil
+	ttl, err := timetext.ParseDuration(text)
+	if err != nil || ttl < minTokenTTL || ttl > fsm.MaxTokenTTL {
+		return 0, problem.Invalidf("ttl %.40q: want %s to %s, such as 30d", text, minTokenTTL, fsm.MaxTokenTTL)
+	}
+	return ttl, nil
 }
 
 // List is GET /v1/tokens.

@@ -28,20 +28,25 @@ var cachedHour = []string{"public, max-age=3600"}
 // state, on followers as well. Some links also redirect other methods.
 func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 	key, r := request.PathParam(c, "key"), c.Request()
-	if !paths.IsKey(key) {
-		bare := paths.BareKey(key)
-		named, ok := strings.CutSuffix(bare, "+")
-		switch {
-		case !paths.IsKey(named):
-			return problem.LinkNotFound.Errorf("%.80q", key)
-		case ok && request.IsMutation(r):
-			return errOnlyRead(c)
-		case ok:
-			return h.preview(ctx, c, named)
-		}
-		key = bare
+	if paths.IsKey(key) {
+		return h.followKey(ctx, c, r, key)
 	}
 
+	// The path may still contain a key. A plus after it asks for the preview.
+	bare, wantsPreview := strings.CutSuffix(paths.BareKey(key), "+")
+	switch {
+	case !paths.IsKey(bare):
+		return problem.LinkNotFound.Errorf("%.80q", key)
+	case !wantsPreview:
+		return h.followKey(ctx, c, r, bare)
+	case request.IsMutation(r):
+		return errOnlyRead(c)
+	}
+	return h.preview(ctx, c, bare)
+}
+
+// followKey looks up the link of a well-formed key, counts the visit, and redirects.
+func (h *Handler) followKey(ctx context.Context, c echo.Context, r *http.Request, key string) error {
 	if request.IsMutation(r) {
 		if err := h.checkMethod(ctx, c, key); err != nil {
 			return err
@@ -56,33 +61,41 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 		}
 		return err
 	}
-
 	if link.PasswordHash != "" {
 		return askPassword(r, key)
 	}
+
 	if isVisit {
 		h.Visits.Count(key, r.Header, h.Site.Country(r), h.node.Now())
-	}
-	if isVisit && link.MaxVisits != 0 && h.Visits.IsUninvited(r) {
-		return h.deferVisit(c, key, link)
-	}
-
-	status := linkjson.RedirectStatus(link)
-	header := c.Response().Header()
-	if isVisit || link.MaxVisits == 0 || h.Access.MayRead(ctx, c, key) {
-		target := h.destination(r, link)
-		header["Location"] = []string{weburl.Location(passQuery(r, link, target))}
-		if !isVisit && !weburl.IsURI(target) { // for client.Resolve
-			header["X-Kgs-Target"] = []string{url.PathEscape(target)}
+		if link.MaxVisits != 0 && h.Visits.IsUninvited(r) {
+			return h.deferVisit(c, key, link)
 		}
 	}
 
+	// HEAD uses up no visit, so it must not tell everybody the target of a link with a limit.
+	header := c.Response().Header()
+	if isVisit || link.MaxVisits == 0 || h.Access.MayRead(ctx, c, key) {
+		h.setLocation(header, r, link)
+	}
+
+	status := linkjson.RedirectStatus(link)
 	setCaching(header, link, status)
 	c.Response().WriteHeader(status)
 	if request.IsMutation(r) {
 		request.DiscardBody(c, h.Drain)
 	}
 	return nil
+}
+
+// setLocation names the target of a link for this request.
+func (h *Handler) setLocation(header http.Header, r *http.Request, link *pb.Link) {
+	target := h.destination(r, link)
+	header["Location"] = []string{weburl.Location(passQuery(r, link, target))}
+
+	// client.Resolve needs the target as it is stored.
+	if r.Method == http.MethodHead && !weburl.IsURI(target) {
+		header["X-Kgs-Target"] = []string{url.PathEscape(target)}
+	}
 }
 
 // deferVisit responds to a bot or a browser that requests a link with limited visits before a

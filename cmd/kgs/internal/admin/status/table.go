@@ -17,85 +17,131 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	nodes := byID(status.Nodes)
 	t.Line("cluster %s   leader %s   term %d", status.ClusterID, cmp.Or(status.Leader, "none"), status.Term)
 	t.Line("")
+
 	head := []string{"NODE", "ROLE", "HTTP", "[CLUSTER]", "HEALTHY", "APPLIED", "LAG", "LAST CONTACT"}
 	mixed := mixedVersions(nodes)
 	if mixed {
 		head = append(head, "VERSION")
 	}
-
 	t.Head(head...)
-	newest, newestKnown := newestApplied(status), uint32(0)
+
 	for _, n := range nodes {
-		newestKnown = max(newestKnown, n.Commands)
-	}
-
-	remarks := otherSides(nodes)
-	for _, n := range nodes {
-		healthy, applied, lag, contact := display.Cell{Text: "no", Style: display.Bad}, "", "", ""
-		if n.Healthy {
-			healthy = display.Cell{Text: "yes", Style: display.Good}
-		}
-
-		if hasAnswered(n) {
-			applied = fmt.Sprint(n.AppliedIndex)
-			if n.ID != status.Leader {
-				behind, heard := newest-min(newest, n.AppliedIndex), time.Duration(n.LastContactMS)*time.Millisecond
-				lag, contact = fmt.Sprint(behind), heard.String()+" ago"
-				if n.Healthy && behind > maxLag {
-					remarks = append(remarks, fmt.Sprintf("%s lags: %d log entries behind", n.ID, behind))
-				}
-				if n.Healthy && heard > maxSilence {
-					remarks = append(remarks, fmt.Sprintf("%s has not heard from a leader for %s", n.ID, heard.Round(time.Second)))
-				}
-			}
-		}
-
-		if n.Problem != "" {
-			remarks = append(remarks, fmt.Sprintf("%s: %s", n.ID, n.Problem))
-		}
-		if n.Healthy && n.SlowWriteMS > 0 {
-			took := time.Duration(n.SlowWriteMS) * time.Millisecond
-			remarks = append(remarks, fmt.Sprintf("%s has a slow disk: its latest write to the log took %s", n.ID, took))
-		}
-		if n.Healthy && n.Commands < newestKnown {
-			remarks = append(remarks, fmt.Sprintf("%s needs an upgrade: it supports command set %d, another node %d; the cluster uses %d", n.ID, n.Commands, newestKnown, status.Commands))
-		}
-		if ahead := time.Duration(n.ClockAheadMS) * time.Millisecond; n.Problem == "" && ahead.Abs() > maxClockOffset {
-			remarks = append(remarks, fmt.Sprintf("%s: its clock is %s; correct the one that is wrong", n.ID, aheadOf(ahead, "that of the answering node")))
-		}
-
-		role := display.Cell{Text: n.Role}
-		if n.ID == status.Leader {
-			role.Style = display.Bold
-		}
-
-		row := []any{n.ID, role, n.HTTP, n.Cluster, healthy, applied, lag, contact}
+		row := nodeRow(status, n)
 		if mixed {
 			row = append(row, n.Version)
 		}
 		t.Row(row...)
 	}
-
-	if ahead := status.Clock.Cluster.Sub(status.Clock.Nodes); ahead > maxClockOffset {
-		remarks = append(remarks, fmt.Sprintf("the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'", aheadOf(ahead, "the nodes'")))
-	}
-
 	t.Line("")
-	verdict := display.Cell{Text: tolerance(nodes, status.Leader), Style: display.Good}
-	switch _, _, spare := splitVoters(nodes); {
-	case spare < 0:
-		verdict.Style = display.Bad
-		if status.Leader == "" && !majorityAnswers(nodes) { // otherwise a majority runs, and the remarks say what it lacks
-			remarks = append(remarks, remote.AdviceNoMajority)
-		}
-	case spare == 0:
-		verdict.Style = display.Warning
-	}
 
-	t.Row(verdict)
-	for _, remark := range remarks {
+	t.Row(toleranceCell(nodes, status.Leader))
+	for _, remark := range clusterRemarks(status, nodes) {
 		t.Row(display.Cell{Text: remark, Style: display.Warning})
 	}
+}
+
+// nodeRow returns the cells of a node, without its version.
+func nodeRow(status client.ClusterStatus, n client.Node) []any {
+	role := display.Cell{Text: n.Role}
+	if n.ID == status.Leader {
+		role.Style = display.Bold
+	}
+
+	healthy := display.Cell{Text: "no", Style: display.Bad}
+	if n.Healthy {
+		healthy = display.Cell{Text: "yes", Style: display.Good}
+	}
+
+	var applied, lag, contact string
+	if hasAnswered(n) {
+		applied = fmt.Sprint(n.AppliedIndex)
+		if n.ID != status.Leader {
+			behind, silence := lagOf(status, n)
+			lag = fmt.Sprint(behind)
+			contact = silence.String() + " ago"
+		}
+	}
+
+	return []any{n.ID, role, n.HTTP, n.Cluster, healthy, applied, lag, contact}
+}
+
+// lagOf returns how many log entries a follower is behind, and how long ago it heard from a leader.
+func lagOf(status client.ClusterStatus, n client.Node) (behind uint64, silence time.Duration) {
+	newest := newestApplied(status)
+	return newest - min(newest, n.AppliedIndex), time.Duration(n.LastContactMS) * time.Millisecond
+}
+
+// toleranceCell says how many nodes can fail, in a style that shows how serious that is.
+func toleranceCell(nodes []client.Node, leader string) display.Cell {
+	cell := display.Cell{Text: tolerance(nodes, leader), Style: display.Good}
+	switch _, _, spare := splitVoters(nodes); {
+	case spare < 0:
+		cell.Style = display.Bad
+	case spare == 0:
+		cell.Style = display.Warning
+	}
+	return cell
+}
+
+// clusterRemarks returns everything that needs attention.
+func clusterRemarks(status client.ClusterStatus, nodes []client.Node) []string {
+	var newestCommands uint32
+	for _, n := range nodes {
+		newestCommands = max(newestCommands, n.Commands)
+	}
+
+	remarks := otherSides(nodes)
+	for _, n := range nodes {
+		remarks = append(remarks, nodeRemarks(status, n, newestCommands)...)
+	}
+
+	if ahead := status.Clock.Cluster.Sub(status.Clock.Nodes); ahead > maxClockOffset {
+		remarks = append(remarks, fmt.Sprintf(
+			"the cluster's clock, by which links expire, is %s; see 'kgs help cluster clock'",
+			aheadOf(ahead, "the nodes'")))
+	}
+
+	// If a majority runs, the other remarks say what it lacks.
+	_, _, spare := splitVoters(nodes)
+	if spare < 0 && status.Leader == "" && !majorityAnswers(nodes) {
+		remarks = append(remarks, remote.AdviceNoMajority)
+	}
+	return remarks
+}
+
+// nodeRemarks returns what needs attention on one node. newestCommands is the newest command set
+// that any node supports.
+func nodeRemarks(status client.ClusterStatus, n client.Node, newestCommands uint32) (remarks []string) {
+	add := func(format string, args ...any) { remarks = append(remarks, fmt.Sprintf(format, args...)) }
+
+	if n.Healthy && n.ID != status.Leader {
+		behind, silence := lagOf(status, n)
+		if behind > maxLag {
+			add("%s lags: %d log entries behind", n.ID, behind)
+		}
+		if silence > maxSilence {
+			add("%s has not heard from a leader for %s", n.ID, silence.Round(time.Second))
+		}
+	}
+
+	if n.Problem != "" {
+		add("%s: %s", n.ID, n.Problem)
+	}
+	if n.Healthy && n.SlowWriteMS > 0 {
+		took := time.Duration(n.SlowWriteMS) * time.Millisecond
+		add("%s has a slow disk: its latest write to the log took %s", n.ID, took)
+	}
+	if n.Healthy && n.Commands < newestCommands {
+		add("%s needs an upgrade: it supports command set %d, another node %d; the cluster uses %d",
+			n.ID, n.Commands, newestCommands, status.Commands)
+	}
+
+	ahead := time.Duration(n.ClockAheadMS) * time.Millisecond
+	if n.Problem == "" && ahead.Abs() > maxClockOffset {
+		add("%s: its clock is %s; correct the one that is wrong",
+			n.ID, aheadOf(ahead, "that of the answering node"))
+	}
+	return remarks
 }
 
 // otherSides returns a remark for each node of another side that the members have met.

@@ -210,49 +210,81 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 		}
 	}
 
-	unreachable := askCluster(ctx, s, &o)
 	input := &rereader{r: in, isFile: size >= 0}
-	first, err := look(ctx, s, input, o)
-	switch {
-	case err != nil:
-		showChoices(s, err)
-		return cli.Local(err)
-	case unreachable != nil && !o.dryRun:
-		return unreachable
-	case unreachable != nil:
-		fmt.Fprintln(s.Stderr, "no node answers, so this shows the import of an admin")
-	case o.Owner != "" && !o.KeepHistory:
-		return errors.New("--owner needs an editor or admin token, and nodes that are all upgraded")
+	first, err := settleOptions(ctx, s, input, &o)
+	if err != nil {
+		return err
 	}
 
-	if !o.dryRun {
-		if err := first.confirm(ctx, s, &o); err != nil {
-			return cli.Local(err)
-		}
-	}
-
-	in, err = input.all()
+	source, counted, err := openSource(input, o.Options)
 	if err != nil {
 		return cli.Local(err)
 	}
-	counted := &countingReader{r: in}
-	source, err := linkfile.Open(counted, o.Options)
-	if err != nil {
-		return cli.Local(err)
-	}
-
 	report := newReporter(s, size, o)
 	if o.rejects != "" {
 		if report.rejects, err = createRejects(o.rejects, source); err != nil {
 			return cli.Local(err)
 		}
 	}
+
 	if o.dryRun {
 		return errors.Join(dryRun(ctx, s, source, report), cli.Local(report.rejects.close()))
 	}
-	if notes := source.Notes(); !first.asks { // the question came with them
+
+	// If the user was asked, the question came with the notes.
+	notes := source.Notes()
+	if !first.asks {
 		printNotes(s, notes)
 	}
+
+	err = createLinks(ctx, s, source, counted, report, o)
+	return errors.Join(err, cli.Local(report.rejects.close()))
+}
+
+// settleOptions completes o from what the cluster supports, the start of the input and the
+// user's answers. It returns an error if the import must not begin.
+func settleOptions(ctx context.Context, s *remote.Session, input *rereader, o *options) (*firstLook, error) {
+	unreachable := askCluster(ctx, s, o)
+	first, err := look(ctx, s, input, *o)
+	if err != nil {
+		showChoices(s, err)
+		return nil, cli.Local(err)
+	}
+
+	switch {
+	case unreachable != nil && !o.dryRun:
+		return nil, unreachable
+	case unreachable != nil:
+		fmt.Fprintln(s.Stderr, "no node answers, so this shows the import of an admin")
+	case o.Owner != "" && !o.KeepHistory:
+		return nil, errors.New("--owner needs an editor or admin token, and nodes that are all upgraded")
+	}
+
+	if !o.dryRun {
+		if err := first.confirm(ctx, s, o); err != nil {
+			return nil, cli.Local(err)
+		}
+	}
+	return first, nil
+}
+
+// openSource reads the input again from its start, and counts the bytes.
+func openSource(input *rereader, o linkfile.Options) (*linkfile.File, *countingReader, error) {
+	in, err := input.all()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	counted := &countingReader{r: in}
+	source, err := linkfile.Open(counted, o)
+	return source, counted, err
+}
+
+// createLinks sends all rows to the cluster, and reports the results.
+func createLinks(
+	ctx context.Context, s *remote.Session,
+	source *linkfile.File, counted *countingReader, report *reporter, o options,
+) error {
 	im := &importer{
 		api:     s.Client,
 		timeout: o.timeout,
@@ -261,14 +293,19 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 		waiting: func(err error) { report.reportRetry(err, o.timeout) },
 	}
 	defer im.keys.Close()
+
 	run := im.start(ctx, source, counted.count.Load)
-	if err = report.reportAll(ctx, run); run.isRead() {
-		printNotes(s, source.Notes())
-		if source.DropsCodes() && (o.KeepCodes || !o.codesChosen) && report.imported > report.aliases {
-			fmt.Fprintln(s.Stderr, report.undoAdvice(o.salt))
-		}
+	err := report.reportAll(ctx, run)
+	if !run.isRead() {
+		return err
 	}
-	return errors.Join(err, cli.Local(report.rejects.close()))
+
+	printNotes(s, source.Notes())
+	mayWantCodes := o.KeepCodes || !o.codesChosen
+	if source.DropsCodes() && mayWantCodes && report.imported > report.aliases {
+		fmt.Fprintln(s.Stderr, report.undoAdvice(o.salt))
+	}
+	return err
 }
 
 func printNotes(s *remote.Session, notes []string) {
