@@ -161,7 +161,8 @@ func likeAddVisits(cmd *pb.Command) *pb.Command {
 	case *pb.Command_FoldVisits:
 		links = int(min(op.FoldVisits.GetLinks(), visittable.MaxFoldLinks))
 	case *pb.Command_RecordVisits:
-		if domains = elementsOf(op.RecordVisits.GetMissed()); op.RecordVisits.GetDirect() {
+		domains = elementsOf(op.RecordVisits.GetMissed())
+		if op.RecordVisits.GetDirect() {
 			links = elementsOf(op.RecordVisits.Links)
 		}
 	default:

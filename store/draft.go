@@ -64,7 +64,8 @@ func (d *Draft) Base() *Cursor { return &Cursor{from: d.base} }
 
 // Put writes a row. It returns a copy of the previous value, if there was one.
 func (d *Draft) Put(t Table, key, value []byte) (old []byte, had bool) {
-	if old, had = d.subtract(t, key); d.cursor.err == nil {
+	old, had = d.subtract(t, key)
+	if d.cursor.err == nil {
 		d.sum += d.hash(d.key, value)
 		d.afterWrite(asBatch(d.pending).Set(d.key, value, nil))
 	}
@@ -73,7 +74,8 @@ func (d *Draft) Put(t Table, key, value []byte) (old []byte, had bool) {
 
 // Delete removes a row. It returns a copy of its value, if it existed.
 func (d *Draft) Delete(t Table, key []byte) (old []byte, had bool) {
-	if old, had = d.subtract(t, key); had {
+	old, had = d.subtract(t, key)
+	if had {
 		d.afterWrite(asBatch(d.pending).Delete(d.key, nil))
 	}
 	return old, had
@@ -85,14 +87,16 @@ func (d *Draft) subtract(t Table, key []byte) (old []byte, had bool) {
 		d.cursor.err = fmt.Errorf("%w: no such table: %s", ErrMisuse, t)
 	}
 	d.key = rowKey(d.key[:0], t, key)
-	if old, had = d.Get(t, key); had {
+	old, had = d.Get(t, key)
+	if had {
 		d.sum -= d.hash(d.key, old)
 	}
 	return bytes.Clone(old), had
 }
 
 func (d *Draft) afterWrite(err error) {
-	if d.cursor.err = err; d.pending.Len() >= draftBatch {
+	d.cursor.err = err
+	if d.pending.Len() >= draftBatch {
 		d.commit()
 	}
 }
@@ -102,7 +106,8 @@ func (d *Draft) commit() {
 		return
 	}
 	d.unflushed += d.pending.Len()
-	if d.cursor.err = d.s.apply(d.pending); d.cursor.err == nil { // otherwise Pebble may still be reading it
+	d.cursor.err = d.s.apply(d.pending)
+	if d.cursor.err == nil { // otherwise Pebble may still be reading it
 		_ = d.pending.Close()
 		d.pending = asDB(d.s.pdb).NewIndexedBatch()
 		d.cursor.from = d.pending

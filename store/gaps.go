@@ -178,7 +178,9 @@ func (s *gapSet) replace(t Table, i, j int, with ...gap) {
 	if !s.owned[t] {
 		g = slices.Clone(g)
 	}
-	if g = slices.Replace(g, i, j, with...); len(g) > maxGaps {
+
+	g = slices.Replace(g, i, j, with...)
+	if len(g) > maxGaps {
 		slices.SortFunc(g, func(a, b gap) int { return cmp.Compare(b.dead, a.dead) })
 		g = g[:maxGaps/2]
 		slices.SortFunc(g, func(a, b gap) int { return bytes.Compare(a.from, b.from) })

@@ -55,7 +55,8 @@ func (s *sharedGaps) beforeCommit(b pebbleBatch) error {
 	}
 
 	for r, missed := range s.missed {
-		if s.missed[r] = append(missed, puts); len(missed) == maxMissed {
+		s.missed[r] = append(missed, puts)
+		if len(missed) == maxMissed {
 			delete(s.missed, r)
 		}
 	}

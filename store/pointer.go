@@ -50,7 +50,8 @@ func readPointer(fsys vfs.FS, dir string) (n uint64, ok bool, err error) {
 	}
 
 	name, complete := strings.CutSuffix(string(b), "\n")
-	if n, ok = parseStateName(name); !ok || !complete {
+	n, ok = parseStateName(name)
+	if !ok || !complete {
 		return 0, false, corrupt(path, fmt.Errorf("it contains %q, which is not the name of a state", b))
 	}
 	return n, true, nil

@@ -27,7 +27,9 @@ func (l *lookup) get(from pebbleReader, t Table, key []byte) (value []byte, ok b
 		}
 		l.it = it
 	}
-	if l.key = rowKey(l.key[:0], t, key); !l.it.SeekPrefixGE(l.key) {
+
+	l.key = rowKey(l.key[:0], t, key)
+	if !l.it.SeekPrefixGE(l.key) {
 		return nil, false, l.it.Error()
 	}
 	value, err = l.it.ValueAndErr()

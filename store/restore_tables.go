@@ -72,7 +72,9 @@ func (t *tableWriter) add(key, value []byte) error {
 	if err := t.w.Set(key, value); err != nil {
 		return err
 	}
-	if t.size += len(key) + len(value); t.size >= tableTarget {
+
+	t.size += len(key) + len(value)
+	if t.size >= tableTarget {
 		return t.finish()
 	}
 	return nil

@@ -79,7 +79,8 @@ func (s *StreamReader) next() (key, value []byte, err error) {
 	s.payload = rest
 	s.last = append(s.last[:0], key...)
 	s.total++
-	if s.left--; s.left == 0 && len(s.payload) != 0 {
+	s.left--
+	if s.left == 0 && len(s.payload) != 0 {
 		return nil, nil, fmt.Errorf("%w: %d bytes too many in the block before row %d", ErrStream, len(s.payload), s.total)
 	}
 	return key, value, nil

@@ -129,7 +129,8 @@ func (s *Source) parse(c *content) error {
 
 	c.pair = &pair
 	if s.files.CA == "" {
-		if c.expires = pair.Leaf.NotAfter; time.Now().After(c.expires) && (!s.spare || s.current.Load().pair != nil) {
+		c.expires = pair.Leaf.NotAfter
+		if time.Now().After(c.expires) && (!s.spare || s.current.Load().pair != nil) {
 			return fmt.Errorf("TLS certificate %s expired at %s: renew it", s.files.Cert, c.expires.Format(time.RFC3339))
 		}
 		return nil

@@ -259,7 +259,8 @@ func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Surviv
 func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Duration) {
 	var notReady, unresolved error
 	if m.HTTP != "" {
-		if notReady = remote.CheckReady(ctx, web, m.HTTP, within); notReady == nil {
+		notReady = remote.CheckReady(ctx, web, m.HTTP, within)
+		if notReady == nil {
 			m.ready, m.State = true, "ready"
 			return
 		}
@@ -284,7 +285,8 @@ func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Du
 		m.unnamed = isAbsent(err) || isUnresolved(err)
 		m.State = "cannot be asked: " + display.OneLine(cmp.Or(unresolved, err))
 	default:
-		if m.absent = true; m.State == "" {
+		m.absent = true
+		if m.State == "" {
 			m.State = "no answer: " + display.OneLine(err)
 		}
 	}

@@ -38,7 +38,9 @@ func inKeyspace(f *remote.Flags, cmd *cobra.Command, do codesAction) func(*cobra
 			if err != nil {
 				return err
 			}
-			if *keyspace = self.Keyspace; *keyspace == "" {
+
+			*keyspace = self.Keyspace
+			if *keyspace == "" {
 				return cli.Local(cli.UsageError(cmd, "set --keyspace"))
 			}
 		}

@@ -48,7 +48,8 @@ func (o omission) note(ctx context.Context, s *remote.Session) {
 			continue
 		}
 		n, err := o.count(ctx, s.InDomain(d.Name), d)
-		if total += n; err != nil {
+		total += n
+		if err != nil {
 			fmt.Fprintf(s.Stderr, "not included: the %ss in other domains, of which %d were counted so far; %s\n", o.unit, total, advice)
 			return
 		}

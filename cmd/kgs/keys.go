@@ -207,7 +207,9 @@ arguments, all of its keys are returned.`,
 			if err != nil {
 				return err
 			}
-			if receipt = taken.Receipt; len(keys) == 0 {
+
+			receipt = taken.Receipt
+			if len(keys) == 0 {
 				keys = taken.Keys
 			}
 		}

@@ -223,7 +223,8 @@ func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 		line = wordsComment.ReplaceAllString(line, "")
 		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t\r", r) }) {
 			word, _, _ = strings.Cut(word, "#")
-			if word = strings.Trim(strings.TrimSpace(word), `"'[] `); word != "" {
+			word = strings.Trim(strings.TrimSpace(word), `"'[] `)
+			if word != "" {
 				words = append(words, word)
 			}
 		}

@@ -51,7 +51,9 @@ Only links in the state active redirect. The others are scheduled, paused, expir
 		if err != nil {
 			return err
 		}
-		if err = printLinks(s, page, query.WithVisits); err == nil && s.Out.JSON && query.Cursor == "" {
+
+		err = printLinks(s, page, query.WithVisits)
+		if err == nil && s.Out.JSON && query.Cursor == "" {
 			listedElsewhere(query).note(ctx, s)
 		}
 		return err
@@ -102,7 +104,10 @@ func listedElsewhere(query client.LinkQuery) omission {
 			if page.Total != nil && page.TotalExact {
 				return *page.Total, err
 			}
-			if n, next.Cursor = n+len(page.Links), page.NextCursor; err != nil || next.Cursor == "" {
+
+			n += len(page.Links)
+			next.Cursor = page.NextCursor
+			if err != nil || next.Cursor == "" {
 				return n, err
 			}
 		}
@@ -138,7 +143,9 @@ func collectForOutput(ctx context.Context, s *remote.Session, query client.LinkQ
 	if !slices.ContainsFunc(noOrderCodes, func(code string) bool { return client.HasCode(err, code) }) {
 		return page, err
 	}
-	if page, err = collectPages(ctx, s, query); err == nil && query.Cursor == "" {
+
+	page, err = collectPages(ctx, s, query)
+	if err == nil && query.Cursor == "" {
 		fmt.Fprintln(s.Stderr, "ordered by key: the cluster cannot list the newest first yet; --order newest says why")
 	}
 

@@ -58,7 +58,9 @@ func readPasswordFile(cmd *cobra.Command, path string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("--password-file: %w", err)
 	}
-	if text = strings.TrimRight(text, "\n"); strings.Contains(text, "\n") {
+
+	text = strings.TrimRight(text, "\n")
+	if strings.Contains(text, "\n") {
 		return "", errors.New("--password-file: want one line of at most 128 characters")
 	}
 	if strings.ContainsRune(text, utf8.RuneError) { // the file ends within a character, or mixes encodings

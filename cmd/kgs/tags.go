@@ -50,7 +50,8 @@ func newTagsList(f *remote.Flags) *cobra.Command {
 func tagsElsewhere(query client.TagQuery) omission {
 	return omission{unit: "tag", count: func(ctx context.Context, c *client.Client, _ client.Domain) (n int, err error) {
 		for page, err := range c.TagPages(ctx, query) {
-			if n += len(page.Tags); err != nil {
+			n += len(page.Tags)
+			if err != nil {
 				return n, err
 			}
 		}

@@ -86,7 +86,8 @@ func (r *linkReport) print(s *remote.Session, pages visitedPages) error {
 		}
 
 		for _, l := range page.Links {
-			if approximate += l.Approximate; isTable {
+			approximate += l.Approximate
+			if isTable {
 				table.Row(path.Join(l.Domain, l.Key), l.Visits, l.AllTime, display.Free(l.URL), display.Free(l.Title))
 			}
 		}
@@ -97,7 +98,9 @@ func (r *linkReport) print(s *remote.Session, pages visitedPages) error {
 			err = cli.WriteJSON(s.Out.W, page)
 		}
 
-		if last, header = page, ""; err != nil {
+		last = page
+		header = ""
+		if err != nil {
 			return cli.Local(err)
 		}
 	}

@@ -72,7 +72,8 @@ func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q
 		}
 	}
 
-	if q.Last = v.last; zone != time.UTC {
+	q.Last = v.last
+	if zone != time.UTC {
 		q.Zone = zone.String()
 	}
 

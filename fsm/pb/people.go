@@ -26,7 +26,9 @@ func (x *Link) CreatedBy() string {
 // Attribute sets the owner and the creator of the link. It stores the creator only if the two
 // differ.
 func (x *Link) Attribute(owner, creator string) {
-	if x.Owner, x.Creator = owner, nil; creator != owner {
+	x.Owner = owner
+	x.Creator = nil
+	if creator != owner {
 		x.Creator = &creator
 	}
 }

@@ -27,7 +27,9 @@ func (s *Space) jump(random, term uint64, version uint32) {
 	if random == 0 {
 		return
 	}
-	if row.JumpTerm = term; random == row.Jump {
+
+	row.JumpTerm = term
+	if random == row.Jump {
 		return
 	}
 	if row.Jump == 0 {
@@ -80,7 +82,8 @@ func (s *Space) fewRuns(from, count uint64) bool {
 	runs := 0
 	for pos := from; count > 0 && pos < s.Row.HighWaterMark; pos++ {
 		if s.Unused(pos) {
-			if count--; pos == from || !s.Unused(pos-1) {
+			count--
+			if pos == from || !s.Unused(pos-1) {
 				runs++
 			}
 		}
@@ -144,7 +147,8 @@ func (s *Space) take(count uint64) (taken []uint64) {
 		if len(taken) > before {
 			end := taken[len(taken)-1] + 1
 			s.unskip(taken[before], end)
-			if row.LeasedTo = max(row.LeasedTo, end); row.Jump != 0 {
+			row.LeasedTo = max(row.LeasedTo, end)
+			if row.Jump != 0 {
 				row.Reached = max(row.Reached, end)
 			}
 		}
@@ -225,7 +229,8 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 
 	for _, s := range all {
 		below := min(floor, s.Perm.Size())
-		if floor -= below; below > s.Row.Floor {
+		floor -= below
+		if below > s.Row.Floor {
 			s.generateUpTo(below)
 			m.block(s, below)
 			s.Row.Floor, s.Row.LeasedTo = below, max(s.Row.LeasedTo, below)

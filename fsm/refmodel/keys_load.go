@@ -26,7 +26,8 @@ func (l *loader) spaces() error {
 // run returns the key space and the first position in the key of a row.
 func (l *loader) run(key []byte) (s *Space, from uint64, err error) {
 	id := binary.BigEndian.Uint32(key)
-	if s = l.spaceOf(uint64(id)); s == nil {
+	s = l.spaceOf(uint64(id))
+	if s == nil {
 		return nil, 0, fmt.Errorf("there is no key space %d", id)
 	}
 	return s, binary.BigEndian.Uint64(key[len(key)-8:]), nil

@@ -169,7 +169,8 @@ func (m *Model) urlsIndexed() bool {
 		left := slices.Sorted(maps.Keys(m.Links))
 		left = slices.DeleteFunc(left, func(key string) bool { return key < s.IndexUrlsFrom })
 		s.UrlsIndexed, s.IndexUrlsFrom = true, ""
-		if m.indexed = m.index; len(left) > indexStep {
+		m.indexed = m.index
+		if len(left) > indexStep {
 			s.IndexUrlsFrom = left[indexStep]
 		}
 		return s.IndexUrlsFrom == ""

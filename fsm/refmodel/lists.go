@@ -96,7 +96,8 @@ func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
 
 		switch {
 		case scope == 3:
-			if rows[string(row)+name]++; rows[string(row)+name] == 1 && index&revised != 0 {
+			rows[string(row)+name]++
+			if rows[string(row)+name] == 1 && index&revised != 0 {
 				rows[string(row)+"\xff"]++
 			}
 			continue

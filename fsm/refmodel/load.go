@@ -158,7 +158,8 @@ func (l *loader) sessions() error {
 			case a.Key != "":
 				s.Created[a.Seq] = result
 			default:
-				if result = (&pb.Result{}); proto.Unmarshal(a.Result, result) != nil {
+				result = &pb.Result{}
+				if proto.Unmarshal(a.Result, result) != nil {
 					return fmt.Errorf("answer %d is not a valid result", a.Seq)
 				}
 				s.Results[a.Seq] = withoutText(result)

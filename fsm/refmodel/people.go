@@ -51,7 +51,9 @@ func (m *Model) attribute(link *pb.Link, op *pb.UpdateLink) {
 	if link.Creator == nil {
 		link.Creator = new(link.Owner)
 	}
-	if link.Owner = *op.Owner; link.Owner == *link.Creator {
+
+	link.Owner = *op.Owner
+	if link.Owner == *link.Creator {
 		link.Creator = nil
 	}
 }

@@ -111,7 +111,9 @@ func (s *Space) mark(all []*Space, floor uint64, jumps bool) uint64 {
 	if floor > 0 {
 		floor += min(floorAliases(all), math.MaxUint64-floor)
 	}
-	if floor = s.floor(all, floor); jumps && floor > 0 {
+
+	floor = s.floor(all, floor)
+	if jumps && floor > 0 {
 		return s.aboveJumps(floor)
 	}
 	return floor

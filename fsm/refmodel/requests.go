@@ -100,7 +100,8 @@ func timeOnly(r *pb.Result) *pb.Result {
 // wholeAgain returns the result for a retry, including the link from the retried command.
 func wholeAgain(c *pb.Command, kept *pb.Result) *pb.Result {
 	r := proto.CloneOf(kept)
-	if r.Link = nil; c.GetCreateLink().GetLink() != nil {
+	r.Link = nil
+	if c.GetCreateLink().GetLink() != nil {
 		r.Link = madeFrom(c.GetCreateLink(), kept.Link.CreatedAt)
 	}
 	return r

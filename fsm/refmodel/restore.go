@@ -256,7 +256,8 @@ func (m *Model) pristine() bool {
 func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	row := proto.CloneOf(s.Row)
 	row.HighWaterMark, row.LeasedTo = mark, mark
-	if row.Lost += row.Buffered; s == theirs { // terms of another cluster have no meaning here
+	row.Lost += row.Buffered
+	if s == theirs { // terms of another cluster have no meaning here
 		row.BufferTerm = 0
 	}
 

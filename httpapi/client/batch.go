@@ -47,7 +47,8 @@ const (
 // its Key. Use n+1 only if link n was deleted too. A later run can then continue with
 // BatchResult.Replacements, and finds the newest link without trying the others.
 func ReplacementKey(key, deleted string, n int) string {
-	if key += "@" + deleted; n > 1 {
+	key += "@" + deleted
+	if n > 1 {
 		key += "@" + strconv.Itoa(n)
 	}
 	return key
@@ -125,8 +126,11 @@ func receiptLines(links []NewLink) map[int]int {
 			continue
 		}
 		if link.Receipt != last {
-			if last, line = link.Receipt, first[link.Receipt]; line == 0 {
-				line, first[last] = i+1, i+1
+			last = link.Receipt
+			line = first[last]
+			if line == 0 {
+				line = i + 1
+				first[last] = line
 			}
 		}
 		if line <= i && link.IdempotencyKey == "" {

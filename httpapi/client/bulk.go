@@ -98,7 +98,9 @@ func (c *Client) bulk(ctx context.Context, path string, b bulkBody) (BulkResult,
 		if b.Progress != nil {
 			b.Progress(total)
 		}
-		if b.Cursor = total.NextCursor; b.Cursor == "" {
+
+		b.Cursor = total.NextCursor
+		if b.Cursor == "" {
 			return total, nil
 		}
 	}

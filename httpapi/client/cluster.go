@@ -132,7 +132,8 @@ func (c *Client) SetClock(ctx context.Context) (changed uint64, err error) {
 		}
 
 		changed += step.Changed
-		if cursor = step.Next; cursor == "" {
+		cursor = step.Next
+		if cursor == "" {
 			return changed, nil
 		}
 	}

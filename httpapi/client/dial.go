@@ -71,7 +71,9 @@ func (d dialer) Connect(ctx context.Context, network, addr string) (net.Conn, er
 			if r.err == nil {
 				return r.conn, nil
 			}
-			if failed++; failed == len(hosts) {
+
+			failed++
+			if failed == len(hosts) {
 				return nil, r.err
 			}
 			next.Reset(0)

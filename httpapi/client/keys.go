@@ -131,7 +131,9 @@ func (c *Client) returnInParts(ctx context.Context, receipt string, keys []strin
 		if err != nil && returned > 0 {
 			err = fmt.Errorf("after the first %d keys: %w", returned, err)
 		}
-		if returned += n; err != nil {
+
+		returned += n
+		if err != nil {
 			return returned, withKey(idempotencyKey, err)
 		}
 		partKey = fmt.Sprintf("%x", sha256.Sum256([]byte(partKey))) // deterministic, so that a repeated call uses the same keys

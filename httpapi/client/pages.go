@@ -94,7 +94,8 @@ func (c *Client) linkPagesAhead(ctx context.Context, q LinkQuery, opts []Option)
 				got, err := c.get(ctx, "/v1/links", q.values(), opts, new(LinkPage))
 				decode := sync.OnceValues(func() (LinkPage, error) { return decodeLinkPage(got, err) })
 				go decode()
-				if queue <- decode; err != nil {
+				queue <- decode
+				if err != nil {
 					return
 				}
 				q.Cursor = nextCursor(got.body)

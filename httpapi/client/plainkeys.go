@@ -33,7 +33,8 @@ func decodePlainKeys(body []byte) (plainKeys, bool) {
 	keys := make([]string, count)
 	for i := range keys {
 		rest := list[i*step:]
-		if keys[i] = rest[:length]; i < count-1 && rest[length:length+3] != `","` || rest[length] != '"' {
+		keys[i] = rest[:length]
+		if i < count-1 && rest[length:length+3] != `","` || rest[length] != '"' {
 			return plainKeys{}, false
 		}
 	}

@@ -82,7 +82,8 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 			return "", "", p.failed
 		case len(p.left) > 0:
 			key := p.left[len(p.left)-1]
-			if p.left = p.left[:len(p.left)-1]; len(p.left) <= p.size/2 && p.next == nil {
+			p.left = p.left[:len(p.left)-1]
+			if len(p.left) <= p.size/2 && p.next == nil {
 				p.fetch()
 			}
 			return key, p.receipt, nil

@@ -121,7 +121,8 @@ func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64,
 }
 
 func decodeRestoreJob(got *answer) (job RestoreJob, err error) {
-	if err = got.decode(&job); job.Result != nil {
+	err = got.decode(&job)
+	if job.Result != nil {
 		job.Result.Meta = Meta{Node: got.meta().Node, Index: job.Result.Index}
 	}
 	return job, err

@@ -93,7 +93,8 @@ func (a *asking) whole() (*answer, error) {
 			key:     t.idempotencyKey,
 		}
 
-		if got.body, t.err = readBody(t.response); t.err == nil {
+		got.body, t.err = readBody(t.response)
+		if t.err == nil {
 			t.err = t.checkOrigin(got)
 		}
 		if t.err == nil && t.accept != nil {

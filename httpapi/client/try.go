@@ -88,7 +88,8 @@ func (t *try) send(silence time.Duration) {
 
 	response, err := t.http.Do(request)
 	if err != nil {
-		if t.err = t.why(err); !sent.Load() && (traced.Load() || neverConnected(err)) {
+		t.err = t.why(err)
+		if !sent.Load() && (traced.Load() || neverConnected(err)) {
 			t.err = notSentError{t.err}
 		}
 		return

@@ -228,7 +228,9 @@ func (w *watching) take(event Event, data string, nodes int) error {
 	if err != nil {
 		return fmt.Errorf("invalid event %s %q: %w", event.ID, event.Kind, err)
 	}
-	if w.failed = w.handle(event); w.failed != nil {
+
+	w.failed = w.handle(event)
+	if w.failed != nil {
 		return w.failed
 	}
 

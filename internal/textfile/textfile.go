@@ -40,7 +40,8 @@ func UTF8(r *bufio.Reader) io.Reader {
 func wideEncoding(start []byte) encoding.Encoding {
 	shape := bytes.Clone(start)
 	for i, b := range shape {
-		if shape[i] = 'x'; b == 0 {
+		shape[i] = 'x'
+		if b == 0 {
 			shape[i] = '0'
 		}
 	}
@@ -74,7 +75,8 @@ func Decode(data []byte) []byte {
 		// Concatenated files, such as a chain of certificates, have a mark at the start of each
 		// part.
 		line, ended := bytes.CutSuffix(bytes.TrimPrefix(line, []byte(mark)), []byte("\n"))
-		if decoded = append(decoded, bytes.TrimRight(line, "\r")...); ended {
+		decoded = append(decoded, bytes.TrimRight(line, "\r")...)
+		if ended {
 			decoded = append(decoded, '\n')
 		}
 	}
@@ -105,7 +107,8 @@ func KeyPair(certPath, keyPath string) (tls.Certificate, error) {
 func Check(text []byte) error {
 	number := 0
 	for line := range bytes.Lines(text) {
-		if number++; !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
+		number++
+		if !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 {
 			return fmt.Errorf("line %d is not UTF-8: save the file in this encoding", number)
 		}
 	}

@@ -46,7 +46,9 @@ func inHours(part string) string {
 	if err != nil {
 		return part
 	}
-	if n *= 24; part[len(part)-1] == 'w' {
+
+	n *= 24
+	if part[len(part)-1] == 'w' {
 		n *= 7
 	}
 	return strconv.FormatFloat(n, 'f', -1, 64) + "h"

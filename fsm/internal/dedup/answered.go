@@ -46,9 +46,8 @@ func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, er
 				return nil, err
 			}
 			record := &pb.IdempotencyRecord{}
-			if err = schema.ReadRow(rows, store.Idempotency, []byte(key.Key), record); err == nil &&
-				record.ExpiresAt != 0 &&
-				!isExpired(record, state, now) {
+			err = schema.ReadRow(rows, store.Idempotency, []byte(key.Key), record)
+			if err == nil && record.ExpiresAt != 0 && !isExpired(record, state, now) {
 				results[i], err = recordedAnswer(cmd, record)
 			}
 		} else if id := cmd.Request; id != nil {

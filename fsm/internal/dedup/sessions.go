@@ -180,7 +180,9 @@ func (f *Filter) writeRow(s *session, of *answersRow) {
 			continue // a later command of the entry has deleted the answer
 		}
 		a := &answers[len(row.Answers)]
-		if a.Seq, a.Key = seq, k.key; k.result != nil {
+		a.Seq = seq
+		a.Key = k.key
+		if k.result != nil {
 			var err error
 			if a.Result, err = schema.Marshal(k.result); err != nil { // cannot happen with a decoded command
 				f.tx.Fail(fmt.Errorf("table %s: %w", store.Requests, err))
@@ -247,7 +249,8 @@ func (f *Filter) forget(s *session, seq uint64) {
 		return
 	}
 	delete(s.answers, seq)
-	if k.row.left--; k.row.left == 0 && !k.row.fresh {
+	k.row.left--
+	if k.row.left == 0 && !k.row.fresh {
 		f.tx.Batch.Delete(store.Requests, k.row.key(s.id))
 	}
 }

@@ -207,7 +207,8 @@ func splitTags(cell, separators string) []string {
 	}
 	var tags []string
 	for tag := range strings.FieldsFuncSeq(cell, func(r rune) bool { return strings.ContainsRune(separators, r) }) {
-		if tag = strings.Trim(tag, spaces); tag != "" {
+		tag = strings.Trim(tag, spaces)
+		if tag != "" {
 			tags = append(tags, tag)
 		}
 	}

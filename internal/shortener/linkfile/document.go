@@ -301,7 +301,8 @@ func (d *document) enter(isObject bool, unread *Row) error {
 	l.surroundings.add(surroundingsOfName(top.member))
 	l.listed = isObject && !top.isObject && len(d.open) > 1
 	isPage := isObject && l.path == "" // the file may have several, also in a list
-	if l.paging = isPage || top.paging && !l.listed; isPage {
+	l.paging = isPage || top.paging && !l.listed
+	if isPage {
 		d.pages.begin()
 	}
 
@@ -351,8 +352,8 @@ func (l *level) outsideNames() []string {
 func (d *document) addOutside(names ...string) {
 	top := d.top()
 	for _, name := range names {
-		if name = cmp.Or(name, "values that are no objects"); len(top.outside) <= maxListed &&
-			!slices.Contains(top.outside, name) {
+		name = cmp.Or(name, "values that are no objects")
+		if len(top.outside) <= maxListed && !slices.Contains(top.outside, name) {
 			top.outside = append(top.outside, name)
 		}
 	}

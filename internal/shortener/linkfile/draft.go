@@ -77,7 +77,8 @@ func (d *draft) rest() (cells []string) {
 		}
 
 		space := " "
-		if cell = textfile.FromInert(strings.Trim(cell, spaces)); strings.IndexAny(cell, "[{") == 0 { // JSON may be indented
+		cell = textfile.FromInert(strings.Trim(cell, spaces))
+		if strings.IndexAny(cell, "[{") == 0 { // JSON may be indented
 			space = ""
 		}
 		if cell != "" {
@@ -273,7 +274,8 @@ func saysDisabled(cell string) bool {
 func (m *mapping) tidyLink(link *client.NewLink) (shortened bool) {
 	link.Domain = cmp.Or(link.Domain, m.Domain)
 	link.Title = strings.Map(spaceForControl, link.Title)
-	if shortened = utf8.RuneCountInString(link.Title) > maxTitle; shortened {
+	shortened = utf8.RuneCountInString(link.Title) > maxTitle
+	if shortened {
 		link.Title = string([]rune(link.Title)[:maxTitle-1]) + "…"
 	}
 	return shortened

@@ -53,8 +53,10 @@ func (p *past) set(d *draft, at int, field, cell string) {
 		p.updated, err = pastTimeOf(cell, d.m.Now)
 	default:
 		var n int
-		if n, err = countOf(cell); err != nil || n < 0 {
-			n, err = 0, errCount
+		n, err = countOf(cell)
+		if err != nil || n < 0 {
+			n = 0
+			err = errCount
 			p.badCount = fmt.Errorf("%s %q: %w", clip(d.c.label(at)), clip(cell), err)
 		}
 		if field == fieldVisits {

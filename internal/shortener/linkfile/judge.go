@@ -20,7 +20,9 @@ func (d *draft) judge() {
 		if d.c.fields[i] != "" && !slices.Contains(d.foreign, i) || d.c.about[i].ignored || d.c.about[i].derived {
 			continue
 		}
-		if cell = strings.Trim(cell, spaces); cell == "" {
+
+		cell = strings.Trim(cell, spaces)
+		if cell == "" {
 			continue
 		}
 
@@ -121,7 +123,8 @@ func (d *draft) passesStart(value string) (isPast bool) {
 	day, _, _ := strings.Cut(strings.NewReplacer("-", "/", ".", "/").Replace(value), " ")
 	for _, layout := range []string{"1/2/2006", "2/1/2006", "1/2/06", "2/1/06", "2/Jan/06", "2006/1/2", "20060102"} {
 		if at, err := time.Parse(layout, day); err == nil {
-			if isPast = at.AddDate(0, 0, 1).Before(d.m.Now); !isPast {
+			isPast = at.AddDate(0, 0, 1).Before(d.m.Now)
+			if !isPast {
 				return false
 			}
 		}

@@ -21,7 +21,8 @@ type preview struct {
 func newPreview(start []byte) (p preview) {
 	at := 0
 	for line := range bytes.Lines(start) {
-		if line = bytes.TrimRight(line, blanks); len(line) > 0 {
+		line = bytes.TrimRight(line, blanks)
+		if len(line) > 0 {
 			p.lines, p.at = append(p.lines, line), append(p.at, at)
 		}
 		at++

@@ -63,7 +63,8 @@ func (l *lineReader) nextRow() (Row, error) {
 func (l *lineReader) nextText() ([]byte, error) {
 	for {
 		text, err := l.nextLine()
-		if text = bytes.Trim(text, blanks); len(text) > 0 || err != nil {
+		text = bytes.Trim(text, blanks)
+		if len(text) > 0 || err != nil {
 			return text, err
 		}
 	}

@@ -125,14 +125,20 @@ func (f *File) Next() (row Row, err error) {
 	m := f.m
 	if len(m.more) > 0 {
 		row, m.more = m.more[0], m.more[1:]
-	} else if row, err = f.next(); err == io.EOF && f.rows == 0 {
+	} else {
+		row, err = f.next()
+	}
+
+	if err == io.EOF && f.rows == 0 {
 		return row, ErrNoLinks
-	} else if err == io.EOF {
+	}
+	if err == io.EOF {
 		return row, cmp.Or(m.checkNames(), err)
 	}
 
 	f.sheet.check(m, &row)
-	if f.rows++; err != nil || row.Fault != nil {
+	f.rows++
+	if err != nil || row.Fault != nil {
 		m.more = nil
 		return row, err
 	}

@@ -47,7 +47,9 @@ func (u urlList) next() (Row, error) {
 	if err != nil || row.Fault != nil {
 		return row, err
 	}
-	if row.Link.URL = string(row.Source); !u.exact {
+
+	row.Link.URL = string(row.Source)
+	if !u.exact {
 		row.Link.URL, row.Fault = pastedURL(row.Link.URL)
 	}
 	return row, nil

@@ -156,7 +156,8 @@ const (
 
 // bind adds columns to the report, with the notes that follow from their names.
 func (m *mapping) bind(c *columns) {
-	if m.last = c; c.bound {
+	m.last = c
+	if c.bound {
 		return
 	}
 

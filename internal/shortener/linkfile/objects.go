@@ -44,7 +44,8 @@ func (s *objects) read(text []byte) (object, error) {
 	var add func(prefix string, text []byte)
 	add = func(prefix string, text []byte) {
 		for name, value := range parts(text) {
-			switch name = prefix + name; {
+			name = prefix + name
+			switch {
 			case len(names) > maxMembers:
 				return
 			case name == reasonColumn && len(names) == 0: // where Reject puts it
@@ -66,7 +67,9 @@ func (s *objects) read(text []byte) (object, error) {
 	if flagAlias {
 		s.shape = append(s.shape, 0xfe)
 	}
-	if o.columns = s.shapes[string(s.shape)]; o.columns == nil {
+
+	o.columns = s.shapes[string(s.shape)]
+	if o.columns == nil {
 		o.columns = s.columnsOf(names, flagAlias)
 	}
 

@@ -38,7 +38,8 @@ func (p *pages) add(path, value string) {
 	case nextNames[name] && !isUnset(value):
 		p.next = path
 	case notFlag == nil && n == 0 && (moreNames[name] || completeNames[name]):
-		if p.complete = set == completeNames[name]; !p.complete {
+		p.complete = set == completeNames[name]
+		if !p.complete {
 			p.next = path
 		}
 	case totalNames[name]:

@@ -73,9 +73,13 @@ func (m *mapping) tallyOf(c *columns, column int) *tally {
 		t.secret = m.isSecret(name, field)
 		if field == "" {
 			t.Use = Ignored
-		} else if t.listed = true; !m.takes(c, field) {
-			t.Use = Ignored // another note says why
+		} else {
+			t.listed = true
+			if !m.takes(c, field) {
+				t.Use = Ignored // another note says why
+			}
 		}
+
 		if len(m.tallies) < maxTallies && len(name) <= maxPath {
 			m.tallies, m.byName[name+"="+field] = append(m.tallies, t), t
 		} else {

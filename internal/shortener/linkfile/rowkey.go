@@ -168,7 +168,8 @@ func (c *countFile) add(number uint64) (before int, err error) {
 		}
 
 		if count == 0 {
-			if c.used++; c.used > countSlots/16*15 {
+			c.used++
+			if c.used > countSlots/16*15 {
 				return 0, errors.New("the file has too many rows: split it")
 			}
 		}

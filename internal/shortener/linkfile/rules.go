@@ -40,7 +40,8 @@ func rulesOf(cell string) (rules []client.Rule, err error) {
 	var list []importedRule
 	decoder := json.NewDecoder(strings.NewReader(cell))
 	decoder.DisallowUnknownFields() // a rule without one of its conditions would apply too often
-	if err = decoder.Decode(&list); err == nil && decoder.More() {
+	err = decoder.Decode(&list)
+	if err == nil && decoder.More() {
 		err = errors.New("there is more text after it")
 	}
 	if err != nil {

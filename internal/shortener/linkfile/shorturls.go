@@ -177,7 +177,8 @@ func (d *draft) setDomain(host string) {
 		host = cmp.Or(custom, host)
 	}
 
-	if d.m.firstHost = cmp.Or(d.m.firstHost, host); !d.m.keepsDomains(c) {
+	d.m.firstHost = cmp.Or(d.m.firstHost, host)
+	if !d.m.keepsDomains(c) {
 		if host != "" && host != d.m.firstHost && !c.exact {
 			d.m.note(noteOneDomain)
 		}

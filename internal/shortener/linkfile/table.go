@@ -77,11 +77,13 @@ func (t *tableRows) nextRecord() (Row, error) {
 	if first.err == nil {
 		record, lines := t.whole()
 		cells, err := t.cells(record)
-		if row.Fault = err; lines == 0 {
+		row.Fault = err
+		if lines == 0 {
 			row.Fault = errOpenQuote
 		} else if err == nil || err == errEmptyRow || lines == 1 {
 			row.Source = t.withoutReason(record)
-			if t.ahead = t.ahead[lines:]; err == nil {
+			t.ahead = t.ahead[lines:]
+			if err == nil {
 				t.m.convert(t.columns, cells, &row)
 			}
 			return row, nil
@@ -341,7 +343,8 @@ func (t *tableRows) prefixed(cell string, rest []byte) []byte {
 // withoutReason returns a record without its line ending and without the reason for which it
 // was rejected.
 func (t *tableRows) withoutReason(record []byte) []byte {
-	if record = bytes.TrimRight(record, "\r\n"); !t.reasons {
+	record = bytes.TrimRight(record, "\r\n")
+	if !t.reasons {
 		return record
 	}
 	return record[fieldEnd(record, t.comma):]

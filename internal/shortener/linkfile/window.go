@@ -35,7 +35,8 @@ func (w *window) fill() bool {
 			w.text = slices.Grow(w.text, max(len(w.text), least))
 		}
 		var n int
-		if n, w.err = w.r.Read(w.text[len(w.text):min(cap(w.text), maxHeld)]); n > 0 {
+		n, w.err = w.r.Read(w.text[len(w.text):min(cap(w.text), maxHeld)])
+		if n > 0 {
 			w.text = w.text[:len(w.text)+n]
 			return true
 		}
@@ -73,7 +74,8 @@ func (w *window) nextObject() (text []byte, line, depth int) {
 	var n nesting
 	for end := from; end < len(w.text) || w.fill(); {
 		length, ended := n.scan(w.text[end:])
-		if end += length; ended {
+		end += length
+		if ended {
 			return w.text[from:end], line, n.deepest
 		}
 	}

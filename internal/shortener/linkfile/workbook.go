@@ -113,7 +113,8 @@ func scanSheet(sheet *xlsx.Sheet) (*sheetTable, error) {
 	t := &sheetTable{sheet: sheet}
 	err := sheet.Scan(func(row xlsx.Row) {
 		left := slices.IndexFunc(row.Cells, func(c xlsx.Cell) bool { return c.Text != "" })
-		if t.rows++; t.rows == 1 || left < t.left {
+		t.rows++
+		if t.rows == 1 || left < t.left {
 			t.left = left
 		}
 
@@ -185,7 +186,8 @@ func (t *sheetTable) text(urlColumn int) *sheetText {
 // positions returns where the rows of a table have their URL, and for each cell whether the
 // link is the same without it.
 func (t *tableRows) positions() (url int, harmless []bool) {
-	if url = t.column(fieldURL); t.reasons {
+	url = t.column(fieldURL)
+	if t.reasons {
 		url, harmless = url+1, []bool{true}
 	}
 	for i, field := range t.fields {

@@ -14,9 +14,9 @@ import (
 type sheetText struct {
 	rows        *xlsx.Rows
 	left, right int    // as in sheetTable
-	urlColumn   int    // from left on
-	harmless    []bool // likewise; none for a list of URLs
-	firstLine   int    // of the links
+	urlColumn   int    // counted from the column left
+	harmless    []bool // by column, counted in the same way; nil for a list of URLs
+	firstLine   int    // line of the first link
 
 	pending bytes.Buffer
 	line    int     // the last one that was written

@@ -55,7 +55,8 @@ func Equal(a, b []string) bool { return slices.Equal(a, b) || slices.Equal(clean
 
 func cleanAll(tags []string) (clean []string) {
 	for _, tag := range tags {
-		if tag = Clean(tag); !slices.Contains(clean, tag) {
+		tag = Clean(tag)
+		if !slices.Contains(clean, tag) {
 			clean = append(clean, tag)
 		}
 	}

@@ -104,7 +104,8 @@ func lowerASCII(text []byte) (ascii bool) {
 	}
 
 	for i, c := range text {
-		if seen |= uint64(c); 'A' <= c && c <= 'Z' {
+		seen |= uint64(c)
+		if 'A' <= c && c <= 'Z' {
 			text[i] = c + 'a' - 'A'
 		}
 	}
@@ -118,7 +119,8 @@ func (s *Search) unescape(lowest byte) {
 		to, rest = append(to, rest[:at+1]...), rest[at+1:]
 		var b [1]byte
 		if len(rest) >= 2 && isHex(rest[0]) && isHex(rest[1]) {
-			if _, _ = hex.Decode(b[:], rest[:2]); b[0] >= lowest { // the digits are valid
+			_, _ = hex.Decode(b[:], rest[:2]) // the digits are valid
+			if b[0] >= lowest {
 				to[len(to)-1], rest = b[0], rest[2:]
 			}
 		}

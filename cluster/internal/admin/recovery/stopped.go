@@ -36,7 +36,7 @@ type Stopped struct {
 	members  raft.Configuration
 	http     map[string]string // HTTP addresses by node
 	spaces   []*pb.Keyspace    // in the state, or created in later log entries
-	webhooks bool              // likewise, there is one
+	webhooks bool              // the state or a later log entry has a webhook
 	term     uint64            // the latest term in which the node has entries or has voted
 	last     raftlog.Position
 	logEnd   uint64 // last index of the snapshot and the log; the state may be ahead of it

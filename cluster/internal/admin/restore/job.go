@@ -150,7 +150,8 @@ func (r *Runner) awaitJob(ctx context.Context, id string) (fsm.RestoreJob, error
 		case <-time.After(stageTimeout):
 			contact, cancel := context.WithTimeout(ctx, restoreTimeout)
 			err := r.cfg.Reads.CatchUp(contact)
-			if cancel(); err == nil {
+			cancel()
+			if err == nil {
 				continue
 			}
 		case <-ctx.Done():

@@ -63,7 +63,8 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 		r.preparing.Store(&copied)
 	}
 	progress := func(percent int) error {
-		if p.steps++; p.percent < 100 || percent < 99 { // a ready node stays ready, unless it starts over
+		p.steps++
+		if p.percent < 100 || percent < 99 { // a ready node stays ready, unless it starts over
 			p.percent = percent
 		}
 		report()
@@ -76,7 +77,8 @@ func (r *Runner) prepare(ctx context.Context, id string) {
 	err := r.cfg.Dir.Disk.RoomFor(int64(job.Request.Size))
 	for round := 0; err == nil && ctx.Err() == nil; round++ {
 		var rows int
-		if rows, err = r.cfg.Machine.PrepareRestore(progress); err != nil || rows > readyRows && round < maxCatchUps {
+		rows, err = r.cfg.Machine.PrepareRestore(progress)
+		if err != nil || rows > readyRows && round < maxCatchUps {
 			continue
 		}
 		if p.percent < 100 {

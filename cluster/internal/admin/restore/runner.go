@@ -164,7 +164,8 @@ func (r *Runner) Start(ctx context.Context, backup io.Reader, request Request) (
 	case r.uploads <- u:
 		return started, nil
 	case <-r.ctx.Done():
-		if u.close(); u.repeated {
+		u.close()
+		if u.repeated {
 			return started, nil
 		}
 		return Started{}, failure.ErrStopped
@@ -184,7 +185,8 @@ func (r *Runner) Jobs(ctx context.Context) []Job {
 	rows, _ := r.cfg.Machine.RestoreJobs()
 	jobs := make([]Job, len(rows))
 	for i, row := range rows {
-		if jobs[i].RestoreJob = row; row.Preparing() && row.ID() == asked.ID() {
+		jobs[i].RestoreJob = row
+		if row.Preparing() && row.ID() == asked.ID() {
 			jobs[i].Nodes = nodes
 		}
 	}

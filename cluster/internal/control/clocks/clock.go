@@ -122,7 +122,9 @@ func (c *Clock) read() (now time.Time, wrong time.Duration, sure bool) {
 	if offset < v.low || offset > v.high {
 		wrong = offset - v.right
 	}
-	if sure = (offset - v.own).Abs() < minJump; !sure {
+
+	sure = (offset - v.own).Abs() < minJump
+	if !sure {
 		pace.Wake(c.jumped)
 	}
 	return now, wrong, sure

@@ -34,7 +34,9 @@ func (c *Clock) compare(ctx context.Context, poller *peers.Poller) {
 		if string(m.ID) == c.node {
 			continue
 		}
-		if others = append(others, m.ID); m.Err == nil {
+
+		others = append(others, m.ID)
+		if m.Err == nil {
 			c.hear(m.ID, m.Status.Clock, m.Asked, m.Answered)
 		}
 	}
@@ -59,7 +61,8 @@ func (c *Clock) Run(ctx context.Context, cluster Cluster) {
 	for {
 		c.compare(ctx, cluster.Peers)
 		if is := c.Wrong() != 0; is != wrong {
-			if wrong = is; wrong {
+			wrong = is
+			if wrong {
 				cluster.Log.Error("this node cannot lead", "reason", c.Fault())
 			} else {
 				cluster.Log.Info("this node's clock is right again")
@@ -67,7 +70,8 @@ func (c *Clock) Run(ctx context.Context, cluster Cluster) {
 		}
 
 		if remark := c.Remark(cluster.Machine); (remark != "") != ahead {
-			if ahead = !ahead; ahead {
+			ahead = !ahead
+			if ahead {
 				cluster.Log.Warn(remark)
 			}
 		}

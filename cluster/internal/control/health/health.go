@@ -275,7 +275,9 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	if err := m.Applies.Stall(); err != nil && s.Fault == "" {
 		s.Fault = err.Error()
 	}
-	if s.Stopping = m.Stopping(); s.Stopping && s.Fault == "" {
+
+	s.Stopping = m.Stopping()
+	if s.Stopping && s.Fault == "" {
 		s.Fault = "it is being stopped"
 	}
 	s.DiskFull, _ = m.Disk.Fullness()

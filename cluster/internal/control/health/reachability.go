@@ -103,7 +103,8 @@ func (r *Reachability) call(ctx context.Context, s raft.Server, to *probe, leade
 	defer r.mu.Unlock()
 	to.Member, to.calling = m, false
 	if m.Err != nil {
-		if to.missed++; to.missed == 1 {
+		to.missed++
+		if to.missed == 1 {
 			to.since = m.Asked
 		}
 		if !to.logged && ctx.Err() == nil && r.isBroken(to) {

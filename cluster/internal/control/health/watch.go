@@ -62,11 +62,17 @@ func (m *Monitor) CommitStall() time.Duration {
 // last one that redirects. A node that is only misconfigured must not pass, or a rolling update
 // would go on to the next one.
 func (m *Monitor) watchStart(log hclog.Logger) {
-	if !m.Reachability.LeftOut() {
+	if m.Reachability.LeftOut() {
+		m.leftOut++
+	} else {
 		m.leftOut = 0
-	} else if m.leftOut++; m.leftOut > 3 { // not at once: when a majority returns, no other node may be ready yet
+	}
+
+	// The node does not give up at once: when a majority returns, no other node may be ready yet.
+	if m.leftOut > 3 {
 		m.stranded.Store(false)
 	}
+
 	alone := m.leftOut == 0 &&
 		m.Router.Current().ID == "" &&
 		m.Reads.Silence() >= max(strandedAfter, patience(m.Heartbeat))

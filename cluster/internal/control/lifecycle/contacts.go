@@ -19,7 +19,7 @@ type contact struct {
 	busy      bool
 	began     time.Time // its latest greeting
 	committed uint64    // this node's commit index at that time
-	news      uint64    // likewise, the number of calls of greetNow
+	news      uint64    // the number of calls of greetNow at that time
 	answer
 }
 
@@ -78,7 +78,8 @@ func (l *Loop) probe(ctx context.Context, f Facts) {
 	wanted := map[string]bool{}
 	add := func(id, addr string, counts bool) *contact {
 		target := mux.At(id, addr)
-		if wanted[target] = true; l.contacts[target] == nil {
+		wanted[target] = true
+		if l.contacts[target] == nil {
 			l.contacts[target] = &contact{id: id, addr: addr, counts: counts}
 		}
 		return l.contacts[target]

@@ -48,7 +48,8 @@ func (l *Loop) askAsMember(f Facts) func(ctx context.Context, id, addr string) a
 		case id == l.id, id == "":
 			return a
 		default:
-			if a = l.search(ctx, a, id, addr); a.err != nil {
+			a = l.search(ctx, a, id, addr)
+			if a.err != nil {
 				return a
 			}
 		}

@@ -172,7 +172,8 @@ func (l *Loop) askToJoin(ctx context.Context, _, addr string) answer {
 	}
 
 	cluster, err := l.Node.Join(ctx, mux.At(a.meeting.Peer.NodeID, addr), false)
-	if a.failed = err; err == nil {
+	a.failed = err
+	if err == nil {
 		a.failed = l.File.Adopt(cluster)
 	}
 	if a.failed == nil {

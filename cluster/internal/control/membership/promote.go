@@ -47,7 +47,9 @@ func (m *Manager) Promote(ctx context.Context) {
 			if !ok || a.disk != row.DiskId {
 				a = applicant{disk: row.DiskId, from: m.cfg.Machine.Applied()}
 			}
-			if a.good++; m.checkFitToVote(m.cfg.Peers.Ask(ctx, s), a) != nil {
+
+			a.good++
+			if m.checkFitToVote(m.cfg.Peers.Ask(ctx, s), a) != nil {
 				a.good = 0
 			}
 

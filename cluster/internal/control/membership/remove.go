@@ -51,7 +51,9 @@ func (m *Manager) remove(ctx context.Context, r removal) error {
 		if member == nil && (row == nil || row.Removed) && !(r.admin && m.barsRemoved() && row != nil && !row.Barred) {
 			return nil, fmt.Errorf("%w: %s", failure.ErrUnknownNode, r.id)
 		}
-		if itself = r.id == m.cfg.Self; itself {
+
+		itself = r.id == m.cfg.Self
+		if itself {
 			return nil, nil
 		}
 

@@ -34,7 +34,9 @@ func (m *Manager) RemoveStrays(ctx context.Context) {
 			if !m.isStray(ctx, row) {
 				continue
 			}
-			if now[row.DiskId] = checks[row.DiskId] + 1; now[row.DiskId] < strayChecks {
+
+			now[row.DiskId] = checks[row.DiskId] + 1
+			if now[row.DiskId] < strayChecks {
 				continue
 			}
 			m.cfg.Log.Warn("removing a node whose removal or join was interrupted", "node", row.Id)

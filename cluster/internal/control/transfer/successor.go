@@ -125,7 +125,8 @@ func choose(found []candidate, why occasion) (raft.Server, error) {
 		}
 	}
 
-	if best = cmp.Or(best, sound, full); best == nil {
+	best = cmp.Or(best, sound, full)
+	if best == nil {
 		return raft.Server{}, fmt.Errorf("%w: no voter can take leadership over (%s)", failure.ErrRefused, strings.Join(reasons, "; "))
 	}
 	return best.Server, nil

@@ -93,7 +93,8 @@ func (t *Tasks) SweepWebhooks(ctx context.Context) {
 		soonest := fsm.MaxWebhookInterval
 		for _, h := range hooks {
 			op, wait := nextSweep(h, t.Now())
-			if soonest = min(soonest, wait); wait > 0 {
+			soonest = min(soonest, wait)
+			if wait > 0 {
 				continue
 			}
 			start := time.Now()

@@ -43,7 +43,8 @@ func helloOf(c Identity, wanted string) *pb.Hello {
 		h.Ancestors = append(h.Ancestors, encodeLineage(l))
 	}
 
-	if h.Lost = c.Lost; len(h.Lost) > 0 && proto.Size(h) > maxHandshakeSize-2*maxReason { // a refusal must still fit
+	h.Lost = c.Lost
+	if len(h.Lost) > 0 && proto.Size(h) > maxHandshakeSize-2*maxReason { // a refusal must still fit
 		h.Lost = nil
 	}
 	return h

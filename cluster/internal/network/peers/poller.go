@@ -58,7 +58,9 @@ func (p *Poller) Ask(ctx context.Context, s raft.Server) Member {
 		m.Status, m.Err = p.StatusAt(ctx, Target(s))
 		m.Err = explain(s, m.Err)
 	}
-	if m.Answered = time.Now(); m.Err == nil {
+
+	m.Answered = time.Now()
+	if m.Err == nil {
 		m.Unreplicated = p.cfg.Unreplicated(s.ID)
 	}
 	return m

@@ -61,7 +61,8 @@ func (t *Transport) extend(id raft.ServerID, args *raft.AppendEntriesRequest) {
 func firstPart(entries []*raft.Log) int {
 	bytes := 0
 	for i, e := range entries {
-		if bytes += sizeOf(e); bytes > partBytes && i > 0 {
+		bytes += sizeOf(e)
+		if bytes > partBytes && i > 0 {
 			return i
 		}
 	}
@@ -93,9 +94,8 @@ func inParts(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, 
 			return err
 		}
 
-		if sent += len(part.Entries); sent == len(args.Entries) ||
-			len(part.Entries) < offered ||
-			time.Since(start) > partsTime {
+		sent += len(part.Entries)
+		if sent == len(args.Entries) || len(part.Entries) < offered || time.Since(start) > partsTime {
 			break
 		}
 	}

@@ -220,12 +220,16 @@ func (ps *pipelines) answer(p *pipeline) {
 		p.work = pace.Work(p.work, time.Since(c.queued), ps.t.RoundTrips.To(p.id))
 	}
 
-	if p.refused = !c.response.Success || c.response.Term != p.term; p.refused {
+	p.refused = !c.response.Success || c.response.Term != p.term
+	if p.refused {
 		p.sent = raftlog.Position{}
 		p.acked = 0
 		p.told = 0
-	} else if p.acked = max(p.acked, c.last.Index); p.acked > p.sent.Index {
-		p.sent = c.last
+	} else {
+		p.acked = max(p.acked, c.last.Index)
+		if p.acked > p.sent.Index {
+			p.sent = c.last
+		}
 	}
 
 	if !p.refused && time.Since(c.queued) < partsTime {
@@ -248,7 +252,8 @@ func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
 // then syncs once instead of once for each call, and answers the calls from its log.
 func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
 	entries := ps.after(p.term, acked.Index, int(p.sent.Index-acked.Index))
-	if p.merged = p.sent.Index; len(entries) > 0 {
+	p.merged = p.sent.Index
+	if len(entries) > 0 {
 		request := &raft.AppendEntriesRequest{
 			RPCHeader:    p.header,
 			Term:         p.term,

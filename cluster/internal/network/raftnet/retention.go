@@ -71,7 +71,8 @@ func (s *retention) begin(to raft.ServerID, snapshot uint64, bytes int64) (end f
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		k.until = time.Now().Add(retainAfter)
-		if s.sends[to]--; s.sends[to] == 0 {
+		s.sends[to]--
+		if s.sends[to] == 0 {
 			delete(s.sends, to)
 		}
 	}

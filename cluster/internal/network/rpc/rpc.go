@@ -123,7 +123,9 @@ func readPayload(r io.Reader, n int) ([]byte, error) {
 		if _, err := io.ReadFull(r, payload[have:]); err != nil {
 			return nil, err
 		}
-		if have = len(payload); have == n {
+
+		have = len(payload)
+		if have == n {
 			return payload, nil
 		}
 		payload = slices.Grow(payload, min(have, n-have))[:min(2*have, n)]

@@ -186,7 +186,9 @@ func (d *Dir) Close() error {
 		if d.fault.Load() == nil {
 			err = d.DB.Flush() // a quick restart: nothing to replay
 		}
-		if err = errors.Join(err, d.DB.Close()); disk.IsFull(err) {
+
+		err = errors.Join(err, d.DB.Close())
+		if disk.IsFull(err) {
 			d.cfg.Log.Warn("the disk is full: the next start repeats what could not be flushed", "reason", err)
 			err = nil
 		}

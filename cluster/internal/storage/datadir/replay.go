@@ -49,7 +49,8 @@ func (d *Dir) Replay() error {
 		}
 
 		entries = append(entries, fsm.LogEntry{Index: index, Term: entry.Term, Data: entry.Data})
-		if size += len(entry.Data); len(entries) == replayEntries || size > replayBytes {
+		size += len(entry.Data)
+		if len(entries) == replayEntries || size > replayBytes {
 			if err := apply(); err != nil {
 				return err
 			}

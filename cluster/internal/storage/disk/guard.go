@@ -158,7 +158,8 @@ func (g *Guard) judge() {
 	}
 
 	old := g.level
-	if g.level = level; level == old {
+	g.level = level
+	if level == old {
 		return
 	}
 

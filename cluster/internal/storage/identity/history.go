@@ -73,7 +73,8 @@ func (f *File) Follow(leader Card) error {
 		h.Lineage = lineage
 		h.Ancestors = leader.Ancestors
 		h.Followed = true
-		if h.Lost = leader.Lost; len(h.Lost) > 0 {
+		h.Lost = leader.Lost
+		if len(h.Lost) > 0 {
 			h.LostAt = time.Now()
 		}
 		return h.adopt(leader.ClusterID)

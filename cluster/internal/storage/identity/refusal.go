@@ -22,7 +22,7 @@ const (
 	Namesake     Reason = "namesake"      // it has the judge's id and another disk
 	Twin         Reason = "twin"          // it has the judge's id and disk
 	OtherLineage Reason = "other-lineage" // a recovery has parted the two
-	LeftBehind   Reason = "left-behind"   // likewise, and it is the judge that must end
+	LeftBehind   Reason = "left-behind"   // a recovery has parted the two, and the judge must stop
 	Removed      Reason = "removed"       // its disk was a member, and never will be again
 	Barred       Reason = "barred"        // an admin must readmit its id
 	Occupied     Reason = "occupied"      // another disk is the member with its id

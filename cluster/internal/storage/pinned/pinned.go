@@ -50,7 +50,9 @@ func Open(path string) (*Dir, error) {
 	if d.info, err = file.Stat(); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	if d.abs, err = filepath.Abs(path); err != nil || !d.isAt(d.abs) {
+
+	d.abs, err = filepath.Abs(path)
+	if err != nil || !d.isAt(d.abs) {
 		d.abs = d.path
 	}
 	if handle := fmt.Sprintf("/proc/self/fd/%d", file.Fd()); d.isAt(handle + "/.") {

@@ -101,7 +101,8 @@ func (t *boltTree) readMeta() error {
 		}
 	}
 
-	if t.pageSize = uint64(size); t.pages > uint64(len(t.data))/t.pageSize {
+	t.pageSize = uint64(size)
+	if t.pages > uint64(len(t.data))/t.pageSize {
 		return fmt.Errorf("%w: the metadata is damaged, or the file is truncated after %d bytes", errBadPage, len(t.data))
 	}
 	return nil

@@ -25,7 +25,7 @@ var (
 
 const (
 	deleteChunk = 100      // entries that a compaction deletes from a bbolt file at once, so that appends do not wait long
-	walChunk    = 16       // likewise from a write-ahead log; with the largest entries, this removes about one file
+	walChunk    = 16       // entries that it deletes from a write-ahead log at once; about one file of the largest ones
 	maxUndo     = 64 << 20 // bytes of a truncated suffix that are retained until its replacement is stored
 	undoRetry   = 100 * time.Millisecond
 )
@@ -204,7 +204,9 @@ func (g *guardedLog) suffix(from, last uint64) (*logView, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if size += len(entry.Data) + len(entry.Extensions); size > maxUndo {
+
+		size += len(entry.Data) + len(entry.Extensions)
+		if size > maxUndo {
 			return &logView{from: from, lost: true}, nil
 		}
 		view.entries = append(view.entries, entry)

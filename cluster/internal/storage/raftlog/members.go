@@ -33,7 +33,8 @@ func (g *guardedLog) mustStore(first *raft.Log) bool {
 	last, err := g.inner.LastIndex()
 	for index := view.from; err == nil && index <= last; index++ {
 		var entry raft.Log
-		if err = g.read(index, &entry); err == nil && entry.Type == raft.LogConfiguration {
+		err = g.read(index, &entry)
+		if err == nil && entry.Type == raft.LogConfiguration {
 			return true
 		}
 	}

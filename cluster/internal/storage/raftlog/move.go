@@ -106,7 +106,8 @@ func CopyEntries(from, to raft.LogStore, first, last uint64, room func(bytes int
 		}
 
 		batch = append(batch, entry)
-		if size += len(entry.Data) + len(entry.Extensions); size < moveBytes && index < last {
+		size += len(entry.Data) + len(entry.Extensions)
+		if size < moveBytes && index < last {
 			continue
 		}
 

@@ -124,7 +124,8 @@ func (p *Plan) dropChecks() error {
 	for index := p.Base.Index + 1; index <= last && err == nil; index++ {
 		var e raft.Log
 		var commands pb.Entry
-		if err = p.Log.GetLog(index, &e); err != nil || e.Type != raft.LogCommand {
+		err = p.Log.GetLog(index, &e)
+		if err != nil || e.Type != raft.LogCommand {
 			continue
 		}
 		if err = proto.Unmarshal(e.Data, &commands); err != nil {

@@ -168,7 +168,8 @@ func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 			return fmt.Errorf("%w: batch %d cannot be read, but a later one can", ErrDamaged, l.next)
 		}
 		skip := at + len(id)
-		if at = bytes.Index(rest[skip:], id); at >= 0 {
+		at = bytes.Index(rest[skip:], id)
+		if at >= 0 {
 			at += skip
 		}
 	}

@@ -145,7 +145,8 @@ func (r *Remains) readDamaged(data []byte, atEnd bool) {
 // be lost.
 func (r *Remains) add(entry raft.Log) {
 	r.truncate(entry.Index)
-	if r.Last = entry.Index; r.keep(&entry) {
+	r.Last = entry.Index
+	if r.keep(&entry) {
 		entry.Data, entry.Extensions = bytes.Clone(entry.Data), bytes.Clone(entry.Extensions) // or they retain the segment
 		r.Entries = append(r.Entries, entry)
 	}

@@ -59,7 +59,8 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 	case store.Domains:
 		err = c.domains.row(key, value)
 	case store.Codes:
-		if err = codes.Check(key, value); c.header.Version < cmdset.RedeemableCodes {
+		err = codes.Check(key, value)
+		if c.header.Version < cmdset.RedeemableCodes {
 			err = fmt.Errorf("no table of version %d", c.header.Version)
 		}
 	case store.LinkExpiry:
@@ -69,7 +70,8 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 	case store.VisitArchive:
 		err = visittable.CheckArchive(key, value, c.header.Version)
 	case store.VisitJournal:
-		if err = c.journal.Row(key, value); c.header.Version < cmdset.VisitJournal {
+		err = c.journal.Row(key, value)
+		if c.header.Version < cmdset.VisitJournal {
 			err = fmt.Errorf("no table of version %d", c.header.Version)
 		}
 	default:
@@ -256,7 +258,9 @@ func (c *domainCheck) row(name, value []byte) error {
 	if err := proto.Unmarshal(value, row); err != nil {
 		return err
 	}
-	switch c.rows++; {
+
+	c.rows++
+	switch {
 	case row.Name != string(name) || !schema.IsValidDomain(row):
 		return errors.New("an invalid domain")
 	case row.Links != c.links[row.Name] || row.Name == schema.DefaultDomain && row.Links > 0:

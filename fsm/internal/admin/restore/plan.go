@@ -84,7 +84,8 @@ func appendKeyspace(rows *[]*pb.Keyspace, value []byte) error {
 
 // advance reads the next row of the backup.
 func (p *plan) advance() (err error) {
-	if p.row.table, p.row.key, p.row.value, err = p.backup.Next(); err == io.EOF {
+	p.row.table, p.row.key, p.row.value, err = p.backup.Next()
+	if err == io.EOF {
 		return nil
 	}
 	return err

@@ -118,7 +118,8 @@ func (p *preparation) catchUp(progress func(int) error) (int, error) {
 	old := p.view
 	defer old.Close()
 
-	if p.view = view; view.Applied() == old.Applied() {
+	p.view = view
+	if view.Applied() == old.Applied() {
 		return 0, nil
 	}
 
@@ -174,7 +175,8 @@ func (p *pacedRows) planFor(job Job, index uint64) (*plan, error) {
 
 // step counts a row and reports whether to go on.
 func (p *pacedRows) step() bool {
-	if p.steps++; p.steps%reportSteps == 0 {
+	p.steps++
+	if p.steps%reportSteps == 0 {
 		p.report()
 	}
 	return p.stopped == nil

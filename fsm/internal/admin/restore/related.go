@@ -30,7 +30,8 @@ func (p *plan) mergeRelated(backed []*pb.Keyspace) {
 	p.ahead, p.related = true, true
 	p.result.Adopted = header.ClusterId != p.now.state.ClusterId
 
-	if p.refused = p.now.refuseDiverged(backed); p.refused != nil {
+	p.refused = p.now.refuseDiverged(backed)
+	if p.refused != nil {
 		return
 	}
 	needed := withoutOwnFloors(p.floors, own, backed)

@@ -39,7 +39,8 @@ func (e *edit) findSpared() {
 		older := slices.ContainsFunc(e.spaces[i+1:], func(next *plannedSpace) bool {
 			return next.row.Name == s.row.Name
 		})
-		if s.spared = nil; s.spares && (!older || s.row.ClaimFrom == "") { // only the last length looks for aliases
+		s.spared = nil
+		if s.spares && (!older || s.row.ClaimFrom == "") { // only the last length looks for aliases
 			s.spared = e.sparedOf(s.row.Id, s.reached, room)
 			room -= len(s.spared)
 		}
@@ -102,7 +103,8 @@ func (e *edit) unblockSpared(store.Table) {
 		blocked := &pb.Used{} // the part of a row that follows the last run
 		for _, run := range s.spared {
 			if run.From >= blocked.To {
-				if key, blocked = e.rowAt(id, run.From); !e.ok() {
+				key, blocked = e.rowAt(id, run.From)
+				if !e.ok() {
 					break
 				}
 			}
@@ -114,7 +116,8 @@ func (e *edit) unblockSpared(store.Table) {
 				e.put(store.UsedKeys, key, before)
 			}
 
-			if key = schema.PositionKey(id, run.To); run.To < blocked.To {
+			key = schema.PositionKey(id, run.To)
+			if run.To < blocked.To {
 				e.put(store.UsedKeys, key, blocked)
 			}
 		}

@@ -39,7 +39,9 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 		if r.switching == nil {
 			r.switching = <-r.prepared
 		}
-		if s.preparation = r.switching; !s.usePreparation() {
+
+		s.preparation = r.switching
+		if !s.usePreparation() {
 			err = s.build()
 		}
 	}

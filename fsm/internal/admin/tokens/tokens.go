@@ -57,7 +57,8 @@ func (t *Table) StartEntry() { t.swept = 0 }
 func (t *Table) Load(db *store.DB) error {
 	t.rows, t.sessions = map[string]*pb.Token{}, 0
 	return schema.ScanRows(db, store.Tokens, func(id []byte, row *pb.Token) error {
-		if t.rows[string(id)] = row; isSession(row) {
+		t.rows[string(id)] = row
+		if isSession(row) {
 			t.sessions++
 		}
 		return nil

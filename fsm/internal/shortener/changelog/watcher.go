@@ -91,7 +91,8 @@ func (w *Watcher) take() (data []byte, more <-chan struct{}, err error) {
 
 	for ; w.chunk < c.first+uint64(len(c.chunks)); w.chunk, w.at = w.chunk+1, 0 {
 		next := c.chunks[w.chunk-c.first]
-		if data = next.data[w.at:]; len(data) > 0 && w.after.Compare(next.last) < 0 {
+		data = next.data[w.at:]
+		if len(data) > 0 && w.after.Compare(next.last) < 0 {
 			w.at = len(next.data)
 			return data, nil, nil
 		}

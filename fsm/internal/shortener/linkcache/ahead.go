@@ -55,7 +55,8 @@ func (c *Cache) ReadAhead(scan Scan) error {
 	a.from = nil // after the last link comes the first
 	read, added := 0, 0
 	err := scan(from, func(key, row []byte) bool {
-		if read++; read > stepRows || a.stopped.Load() || c.version.Load() != version {
+		read++
+		if read > stepRows || a.stopped.Load() || c.version.Load() != version {
 			a.from = bytes.Clone(key)
 			return false
 		}

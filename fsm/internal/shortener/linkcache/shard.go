@@ -47,7 +47,8 @@ func (e entry) key() []byte   { return e[entryHeader:e.keyEnd()] }
 func (e entry) row() []byte   { return e[e.keyEnd():e.size()] }
 
 func (e entry) setRead(read bool) {
-	if e[0] = 0; read {
+	e[0] = 0
+	if read {
 		e[0] = 1
 	}
 }

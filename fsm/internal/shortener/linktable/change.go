@@ -22,7 +22,9 @@ func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	}
 
 	old := link
-	if link = updated(old, op, t.tx.State.Clock); op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil {
+	link = updated(old, op, t.tx.State.Clock)
+	changesTimes := op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil
+	if changesTimes {
 		if refused := t.checkTimes(link); refused != nil {
 			return refused
 		}

@@ -96,7 +96,8 @@ func (t *Table) readVisited(adds []*pb.LinkVisits) []*visited {
 	links, distinct, byKey := make([]*visited, len(adds)), make([]*visited, 0, len(adds)), make(map[string]*visited, len(adds))
 	for i, add := range adds {
 		key := t.storedKey(add.Key)
-		if links[i] = byKey[key]; links[i] == nil {
+		links[i] = byKey[key]
+		if links[i] == nil {
 			links[i] = &visited{key: key}
 			byKey[key], distinct = links[i], append(distinct, links[i])
 		}

@@ -131,7 +131,8 @@ func (ix *Indexes) advance(indexes []startedIndex) {
 			l.visits = scanner.visits(l.key)
 		}
 		for _, x := range indexes {
-			if left -= ix.addRows(x.index, &l); x.index == visitSums {
+			left -= ix.addRows(x.index, &l)
+			if x.index == visitSums {
 				left -= ix.sums.MoveSums(l.key, nil, link)
 			}
 		}

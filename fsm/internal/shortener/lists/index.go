@@ -203,7 +203,9 @@ func (x index) appendRow(b []byte, l *listed, i int) []byte {
 	default:
 		name = linksByTags + string([]byte{byte(min(i, maxTags))})
 	}
-	if b = x.appendPrefix(b, schema.DomainOf(l.key), name); x.scope() == tagCounts {
+
+	b = x.appendPrefix(b, schema.DomainOf(l.key), name)
+	if x.scope() == tagCounts {
 		return b
 	}
 	return x.order().appendPosition(b, l.key, l.link, l.visits)

@@ -141,7 +141,8 @@ func (ix *Indexes) relistVisited(key string, link *pb.Link, from, to visittable.
 func (ix *Indexes) addRows(x index, l *listed) int {
 	rows := x.rows(l)
 	for i := range rows {
-		if ix.row = x.appendRow(ix.row[:0], l, i); x.scope() == tagCounts {
+		ix.row = x.appendRow(ix.row[:0], l, i)
+		if x.scope() == tagCounts {
 			ix.tagChanges[string(ix.row)]++
 		} else {
 			ix.tx.AddIndexRow(store.LinkLists, ix.row)

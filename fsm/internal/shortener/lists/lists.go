@@ -133,7 +133,8 @@ func (l *listing) search(s source, after string, most int, take func(key []byte,
 		link, deleted, err := l.match(key, row)
 		if link != nil && s.rest != nil {
 			var placed bool
-			if placed, err = l.isAt(position, key, link); !placed {
+			placed, err = l.isAt(position, key, link)
+			if !placed {
 				link = nil
 			}
 		}
@@ -143,7 +144,8 @@ func (l *listing) search(s source, after string, most int, take func(key []byte,
 			return false
 		}
 
-		if last = append(last[:0], position...); deleted {
+		last = append(last[:0], position...)
+		if deleted {
 			left--
 		} else {
 			left -= tombstonesPerLink

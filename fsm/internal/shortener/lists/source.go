@@ -133,7 +133,8 @@ func (l *listing) listedTags() (tags []string, err error) {
 // open returns a list. While that of a domain, or of an owner by key, is being built, a wider
 // one serves.
 func (l *listing) open(x index, name string) (s source, err error) {
-	if s = (source{index: x, name: name}); !x.exists() {
+	s = source{index: x, name: name}
+	if !x.exists() {
 		return s, nil
 	}
 
@@ -202,7 +203,8 @@ func (l *listing) eachMerged(s source, from string, visit candidate) error {
 		return failed == nil && more && relay(position, key, row)
 	})
 
-	if err = cmp.Or(err, failed); err != nil || !more {
+	err = cmp.Or(err, failed)
+	if err != nil || !more {
 		return err
 	}
 	return l.eachFrom(*s.rest, from, "", visit)

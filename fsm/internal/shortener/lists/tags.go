@@ -46,7 +46,10 @@ func TagCounts(db *store.DB, q TagQuery) (page []visittable.NamedCount, next str
 			next = last
 			return false
 		}
-		if left, last = left-1, string(key[tagAt:]); search.In(key[tagAt:]) {
+
+		left--
+		last = string(key[tagAt:])
+		if search.In(key[tagAt:]) {
 			count, _ := binary.Uvarint(value)
 			page = append(page, visittable.NamedCount{Name: last, Count: count})
 		}

@@ -159,7 +159,8 @@ func (r *ranking) offer(link VisitedLink) {
 	at, _ := slices.BinarySearchFunc(r.top, r.score(link.LinkCount)-1, func(l VisitedLink, less uint64) int {
 		return cmp.Compare(less, r.score(l.LinkCount))
 	})
-	if r.top = slices.Insert(r.top, at, link); len(r.top) >= r.Limit {
+	r.top = slices.Insert(r.top, at, link)
+	if len(r.top) >= r.Limit {
 		r.top = r.top[:r.Limit]
 		r.least = r.score(r.top[r.Limit-1].LinkCount) + 1
 	}

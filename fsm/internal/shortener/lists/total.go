@@ -23,7 +23,8 @@ func (l *listing) total(s source) (total uint64, exact bool, err error) {
 
 	if s.rest != nil { // has the same links, each once
 		scope := s.index.scope()
-		if s = *s.rest; s.index.scope() != scope {
+		s = *s.rest
+		if s.index.scope() != scope {
 			s = source{index: scope | newest, name: l.Owner}
 		}
 	}
@@ -72,7 +73,8 @@ func (l *listing) counter(s source) (count uint64, exact bool, err error) {
 // count returns how many of the first links of a source match, and whether it has seen all.
 func (l *listing) count(s source) (found, seen uint64, whole bool, err error) {
 	next, err := l.search(s, "", maxCounted, func(_ []byte, link *pb.Link) bool {
-		if seen++; link != nil {
+		seen++
+		if link != nil {
 			found++
 		}
 		return true

@@ -64,7 +64,8 @@ func ReadVisits(db *store.DB, q VisitsQuery) (VisitsPage, error) {
 	defer r.Close()
 
 	l := &listing{Query: Query{LinkFilter: LinkFilter{Domain: r.narrowDomain(q.Domain)}}, reader: r}
-	if l.texts = l.searches(); q.Tag != "" {
+	l.texts = l.searches()
+	if q.Tag != "" {
 		l.Tags = []string{q.Tag}
 	}
 

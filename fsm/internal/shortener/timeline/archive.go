@@ -94,7 +94,8 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 
 	from, recent := head.split()
 	late, change := change.cut(from)
-	if recent = limit(recent.Plus(change)); len(recent) > maxHead {
+	recent = limit(recent.Plus(change))
+	if len(recent) > maxHead {
 		keep := firstToKeep(recent, uint32(max(0, tx.Time)/(24*time.Hour).Milliseconds()))
 		if closed, open := recent.cut(keep); len(closed) > 0 {
 			late, recent = late.Plus(closed), open

@@ -110,7 +110,8 @@ func firstCell(cells []byte) (key []byte, count int64, rest []byte) {
 func (t Timeline) Days(yield func(uint32, Cells) bool) {
 	for len(t) > 0 {
 		day, cells, rest := t.first()
-		if t = rest; !yield(day, cells) {
+		t = rest
+		if !yield(day, cells) {
 			return
 		}
 	}
@@ -122,7 +123,8 @@ type Cells []byte
 func (c Cells) all(yield func(key []byte, count int64) bool) {
 	for len(c) > 0 {
 		key, count, rest := firstCell(c)
-		if c = rest; !yield(key, count) {
+		c = rest
+		if !yield(key, count) {
 			return
 		}
 	}

@@ -158,7 +158,8 @@ func (x *Index) renewRows(url string) (known, done bool) {
 	prefix, left := urlKey(url, ""), indexStep-x.renewed
 	var keys []string
 	x.tx.Batch.Scan(store.LinkURLs, prefix, after(prefix), func(row, _ []byte) bool {
-		if known = true; len(row) > urlHashSize && row[urlHashSize] >= fingerprintBit {
+		known = true
+		if len(row) > urlHashSize && row[urlHashSize] >= fingerprintBit {
 			return false
 		}
 		keys = append(keys, string(row[urlHashSize:]))

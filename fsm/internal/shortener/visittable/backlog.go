@@ -79,7 +79,8 @@ func (l *Ledger) addToBacklog(sum string, tallies []byte, days timeline.Timeline
 	l.tx.Fail(addEncoded(tally, tallies))
 	change := append(appendTally(make([]byte, 0, 128+len(days)), tally), days...)
 	size := uint64(changeOverhead + len(change))
-	if b.visits += tally.Visits; b.visits != 0 && size <= b.room {
+	b.visits += tally.Visits
+	if b.visits != 0 && size <= b.room {
 		l.tx.Batch.Put(store.VisitSums, changeKey(sum, b.next), change)
 		b.room, b.next = b.room-size, b.next+1
 		l.tx.Batch.Put(store.VisitSums, backlogKey(sum), b.encode())

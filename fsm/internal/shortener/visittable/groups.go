@@ -138,7 +138,8 @@ func splitOff(groups []*pb.VisitGroup, link string) (own, others []*pb.VisitGrou
 			}
 		}
 
-		if own = append(own, taken); len(left.Keys) > 0 {
+		own = append(own, taken)
+		if len(left.Keys) > 0 {
 			others = append(others, left)
 		}
 	}

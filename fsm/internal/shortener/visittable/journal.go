@@ -184,7 +184,8 @@ func (j *Journal) Take(links int) (visits []*pb.LinkVisits, restored bool) {
 	}
 
 	end := j.head.Next
-	if restored = j.head.First < j.head.Restored; restored {
+	restored = j.head.First < j.head.Restored
+	if restored {
 		end = j.head.Restored
 	}
 

@@ -67,7 +67,8 @@ func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before C
 		return value, before
 	}
 
-	if before = (Count{row.Visits, row.Bots}); l.tx.Uses(cmdset.FrequentNames) {
+	before = Count{row.Visits, row.Bots}
+	if l.tx.Uses(cmdset.FrequentNames) {
 		mergeVisits(row, add, addOlderNames)
 	} else {
 		mergeVisits(row, add, addFirstNames)

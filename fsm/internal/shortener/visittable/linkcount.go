@@ -119,7 +119,9 @@ func (c *LinkCounter) skim(value []byte) (s skimmed, err error) {
 			s.needsPast = uint32(first) > c.to.first && dated != s.total.Visits
 			return s, err
 		}
-		if dated += count; uint32(day) >= c.to.first && uint32(day) <= c.to.last {
+
+		dated += count
+		if uint32(day) >= c.to.first && uint32(day) <= c.to.last {
 			s.inRange += count
 		}
 		days, counts = days[n:], counts[m:]

@@ -58,7 +58,8 @@ func keepFrequent(counts map[string]uint64, room timeline.Room) {
 	room.Trim(kept)
 	for i, name := range names {
 		counts[""] += counts[name] - kept[i]
-		if counts[name] = kept[i]; kept[i] == 0 {
+		counts[name] = kept[i]
+		if kept[i] == 0 {
 			delete(counts, name)
 		}
 	}

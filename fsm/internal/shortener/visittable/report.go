@@ -102,11 +102,13 @@ func (r *reporter) count(t timeline.Timeline) {
 		var total uint64
 		cells.Quarters(func(quarter uint32, bot bool, count uint64) {
 			quarter += day * timeline.QuartersPerDay
-			if total += count; quarter/quartersPerHour >= r.firstHour {
+			total += count
+			if quarter/quartersPerHour >= r.firstHour {
 				r.hours[quarter/quartersPerHour] += count
 			}
 			if i, ok := r.period(int64(quarter) * quarterLength); ok {
-				if r.report.Periods[i].Visits += count; bot {
+				r.report.Periods[i].Visits += count
+				if bot {
 					r.report.Periods[i].Bots += count
 				}
 			}
@@ -169,7 +171,8 @@ func (r *reporter) place(start, end int64, count uint64) {
 
 	var shared int64
 	if i, ok := r.period((start + end) / 2); ok {
-		if shared = min(end, r.Edges[i+1]) - max(start, r.Edges[i]); 2*shared >= end-start {
+		shared = min(end, r.Edges[i+1]) - max(start, r.Edges[i])
+		if 2*shared >= end-start {
 			r.report.Periods[i].Visits += count
 		}
 	}

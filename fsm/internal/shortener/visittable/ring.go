@@ -75,7 +75,8 @@ func (l *Ledger) writeToRing(keys []string) {
 	for _, key := range keys {
 		change := l.zero()
 		l.tx.Fail(addEncoded(change, l.changes[key]))
-		if tally = appendTally(tally[:0], change); len(tally) > maxRingChange || len(row) > maxRingRow {
+		tally = appendTally(tally[:0], change)
+		if len(tally) > maxRingChange || len(row) > maxRingRow {
 			l.addToSum(key, tally, nil)
 			continue
 		}

@@ -90,7 +90,9 @@ func (h histogram) add(key uint32, count uint64) {
 	if !found {
 		*h.keys, *h.counts = slices.Insert(*h.keys, at, key), slices.Insert(*h.counts, at, 0)
 	}
-	if (*h.counts)[at] += count; (*h.counts)[at] == 0 {
+
+	(*h.counts)[at] += count
+	if (*h.counts)[at] == 0 {
 		*h.keys, *h.counts = slices.Delete(*h.keys, at, at+1), slices.Delete(*h.counts, at, at+1)
 	}
 }

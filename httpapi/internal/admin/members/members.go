@@ -159,7 +159,8 @@ func isNodeID(id string) bool {
 // but does not use it.
 func changedNode(c echo.Context) (id string, err error) {
 	_, err = request.IdempotencyKey(c.Request().Header)
-	if id = request.PathParam(c, "id"); err == nil && !isNodeID(id) {
+	id = request.PathParam(c, "id")
+	if err == nil && !isNodeID(id) {
 		err = problem.NodeNotFound.Errorf("%.80q", id)
 	}
 	return id, err

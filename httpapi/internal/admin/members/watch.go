@@ -104,7 +104,8 @@ func (w *watch) enter() *poller {
 // leave removes a stream. The last one stops the goroutine.
 func (w *watch) leave() {
 	w.mu.Lock()
-	if w.watchers--; w.watchers > 0 {
+	w.watchers--
+	if w.watchers > 0 {
 		w.mu.Unlock()
 		return
 	}

@@ -47,7 +47,9 @@ func (c Config) personOf(said claims) person {
 	if c.Issuer != google || said.text("hd") != "" {
 		_, p.domain, _ = strings.Cut(p.email, "@")
 	}
-	if p.owner = p.email; p.owner == "" || access.CheckOwner("email", p.owner) != nil {
+
+	p.owner = p.email
+	if p.owner == "" || access.CheckOwner("email", p.owner) != nil {
 		sum := sha256.Sum256([]byte(c.Issuer + "\x00" + said.text("sub")))
 		p.owner = "person-" + hex.EncodeToString(sum[:10])
 	}

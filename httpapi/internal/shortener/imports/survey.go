@@ -67,7 +67,10 @@ func (s *summary) read(ctx context.Context, u *upload) ([]linkfile.Column, error
 	var first error // the fault of the first row
 	size, after := 0, 0
 	err = eachRow(ctx, f, func(i int, row linkfile.Row) error {
-		if s.rows, size, after = i+1, size+len(row.Source), row.Line; i == 0 {
+		s.rows = i + 1
+		size += len(row.Source)
+		after = row.Line
+		if i == 0 {
 			first = row.Fault
 		}
 		switch {

@@ -32,7 +32,7 @@ type Link struct {
 	Forward    bool     `json:"forward_query,omitempty"`
 	Owner      string   `json:"owner,omitempty"`
 	Visits     *uint64  `json:"visits,omitempty"`      // only with max_visits
-	VisitsLeft *uint64  `json:"visits_left,omitempty"` // likewise
+	VisitsLeft *uint64  `json:"visits_left,omitempty"` // only with max_visits
 	Version    uint64   `json:"version,omitempty"`
 	CreatedBy  string   `json:"created_by,omitempty"`
 	UpdatedBy  string   `json:"updated_by,omitempty"`
@@ -67,7 +67,8 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 	j.CreatedBy, j.UpdatedBy = link.CreatedBy(), link.GetUpdatedBy()
 	j.Paused = link.GetPaused()
 	j.Rules, j.HasPassword = newRulesJSON(link.GetRules()), link.GetPasswordHash() != ""
-	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {
+	j.MaxVisits = link.GetMaxVisits()
+	if j.MaxVisits != 0 {
 		j.Visits, j.VisitsLeft = &link.Visits, new(VisitsLeft(link))
 	}
 

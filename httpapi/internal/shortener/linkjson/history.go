@@ -89,7 +89,8 @@ const wantCount = "a whole number from 0"
 // passes, so a replay gets the original response.
 func (by Creator) parsePast(name string, text *string, into *int64) error {
 	at, err := strictjson.ParseTime(name, text)
-	if *into = strictjson.Value(at); *into == 0 {
+	*into = strictjson.Value(at)
+	if *into == 0 {
 		return err
 	}
 	if now := by.Clock.Now(); *into > now.Add(clockSkew).UnixMilli() {

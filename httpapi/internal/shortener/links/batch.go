@@ -229,7 +229,8 @@ func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outco
 			outcome := outcomes[at]
 			before = existing[at]
 			at++
-			if fault = outcome.Err; fault == nil {
+			fault = outcome.Err
+			if fault == nil {
 				if err := h.appendCreated(buf, r, outcome, before.replayJSON); err != nil {
 					return err
 				}

@@ -42,7 +42,8 @@ func readLines(input io.Reader, visit func(line)) error {
 		if next.err == errBlankLine {
 			blanks++
 		} else {
-			if count += blanks + 1; count > maxLines {
+			count += blanks + 1
+			if count > maxLines {
 				return errManyLines
 			}
 			for ; blanks > 0; blanks-- {
@@ -59,14 +60,16 @@ func readLines(input io.Reader, visit func(line)) error {
 
 // readLine returns the next line. If it is too long even with a receipt, readLine skips it.
 func readLine(reader *bufio.Reader) (data []byte, long bool, err error) {
-	if data, err = reader.ReadSlice('\n'); err != bufio.ErrBufferFull {
+	data, err = reader.ReadSlice('\n')
+	if err != bufio.ErrBufferFull {
 		return data, false, err
 	}
 	data = bytes.Clone(data)
 	for err == bufio.ErrBufferFull {
 		var more []byte
 		more, err = reader.ReadSlice('\n')
-		if long = long || len(data)+len(more) > maxLine+maxReceipt; !long {
+		long = long || len(data)+len(more) > maxLine+maxReceipt
+		if !long {
 			data = append(data, more...)
 		}
 	}

@@ -41,7 +41,8 @@ type BulkResult struct {
 }
 
 func (j *BulkResult) fail(key string, why error) {
-	if j.Failed++; j.Failed == 1 {
+	j.Failed++
+	if j.Failed == 1 {
 		j.Failure = fmt.Sprintf("%s: %v", fsm.LinkName(key), why)
 	}
 }
@@ -80,7 +81,8 @@ func (h *Handler) bulkResult(ctx context.Context, c echo.Context, req bulkReques
 		return BulkResult{}, err
 	}
 	respond.MarkMutation(c.Response().Header(), step.index, false)
-	if step.Next = request.NewCursor(step.after); step.dryRun && step.Count > 0 {
+	step.Next = request.NewCursor(step.after)
+	if step.dryRun && step.Count > 0 {
 		step.Newest = strictjson.FormatTime(step.latest)
 	}
 	if step.cleaned && step.after != "" {
@@ -207,7 +209,8 @@ func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next str
 func (b *bulkStep) change(ctx context.Context, changes []cluster.LinkChange) (err error) {
 	for try := 1; len(changes) > 0; try++ {
 		again := b.filter
-		if again.Keys, err = b.propose(ctx, changes, try < bulkTries); err != nil || len(again.Keys) == 0 {
+		again.Keys, err = b.propose(ctx, changes, try < bulkTries)
+		if err != nil || len(again.Keys) == 0 {
 			return err
 		}
 		page, err := b.read(ctx, again, bulkPage)

@@ -89,7 +89,9 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 	if r.filter, err = h.linkFilter(f, c.Request()); err != nil {
 		return r, err
 	}
-	if r.filter.Unexpired = expired != nil && !*expired; strictjson.Value(expired) {
+
+	r.filter.Unexpired = expired != nil && !*expired
+	if strictjson.Value(expired) {
 		r.filter.State = fsm.Expired
 	}
 	if err := h.selectKeys(c, &r, keys); err != nil {

@@ -73,7 +73,9 @@ func readChange[T any](h *Handler, c echo.Context, decode func([]byte, *http.Req
 	if idem, err = access.Idempotency(c, body); err != nil {
 		return nil, nil, nil, err
 	}
-	if op, err = decode(body, c.Request()); err != nil && h.Access.IsRepeat(idem) {
+
+	op, err = decode(body, c.Request())
+	if err != nil && h.Access.IsRepeat(idem) {
 		op, err = decode(body, site.AsRepeat(c.Request()))
 	}
 	return op, body, idem, err

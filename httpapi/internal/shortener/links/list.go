@@ -49,7 +49,8 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	withPeople := strings.Contains(c.QueryParam("include"), "people")
 	withHashes := strings.Contains(c.QueryParam("include"), "password_hashes")
 	for i, l := range list.Links {
-		if page.Links[i] = h.asRead(r, l.Key, l.Link); q.WithVisits {
+		page.Links[i] = h.asRead(r, l.Key, l.Link)
+		if q.WithVisits {
 			page.Links[i].TotalVisits = &list.Visits[i]
 		}
 		if withPeople && i < len(list.Bots) {
@@ -71,7 +72,8 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 	query := r.URL.Query()
 	var known bool
-	if q.Order, known = listOrders[query.Get("order")]; !known && query.Has("order") {
+	q.Order, known = listOrders[query.Get("order")]
+	if !known && query.Has("order") {
 		return q, problem.Invalidf("order %.40q: want key, newest, updated, visits or people", query.Get("order"))
 	}
 	if q.Limit, err = request.PageLimit(query); err != nil {
@@ -139,7 +141,8 @@ func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.List
 		list.Next = more.Next
 	}
 
-	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {
+	list.Total = max(list.Total, uint64(len(list.Links)))
+	if isFirst && list.Next == "" {
 		list.Total, list.Exact = uint64(len(list.Links)), true
 	}
 	return list, err
@@ -179,7 +182,9 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 		readCreated("created_since", in.since, &f.CreatedSince), readCreated("created_before", in.before, &f.CreatedBefore)); err != nil {
 		return f, err
 	}
-	if f.State = linkStates[strictjson.Value(in.state)]; f.State == 0 && in.state != nil {
+
+	f.State = linkStates[strictjson.Value(in.state)]
+	if f.State == 0 && in.state != nil {
 		return f, problem.Invalidf("state %.40q: want active, scheduled, paused, expired or used_up", *in.state)
 	}
 	if in.text != nil {
@@ -213,7 +218,8 @@ func checkCondition(name string, text *string) error {
 
 func readCreated(name string, text *string, into *int64) error {
 	at, err := strictjson.ParseTime(name, text)
-	if *into = strictjson.Value(at); err != nil || text != nil && *text == "" {
+	*into = strictjson.Value(at)
+	if err != nil || text != nil && *text == "" {
 		return problem.Invalidf(`%s: want a time like "2027-01-31T12:00:00Z" or a date like "2027-01-31"`, name)
 	}
 	return nil

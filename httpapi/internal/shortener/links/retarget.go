@@ -86,7 +86,8 @@ func (t *retargeting) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, e
 		return nil, err
 	}
 
-	if example.Link = name; len(t.result.Examples) < maxExamples {
+	example.Link = name
+	if len(t.result.Examples) < maxExamples {
 		t.result.Examples = append(t.result.Examples, example)
 	}
 	return &cluster.LinkChange{Update: update}, nil

@@ -16,8 +16,9 @@ import (
 type Salt [16]byte
 
 const (
-	memory, passes = 19456, 2 // KiB
-	prefix         = "$argon2id$v=19$m=19456,t=2,p=1$"
+	memoryKiB = 19456
+	passes    = 2
+	prefix    = "$argon2id$v=19$m=19456,t=2,p=1$"
 
 	// Formats describes the hashes that IsHash accepts.
 	Formats = "a hash that kgs exported (" + prefix + "...), or a bcrypt hash with a cost of at most 12"
@@ -42,7 +43,7 @@ func Hash(password string, salt Salt) string {
 
 // derive normalizes the password, because keyboards differ in how they encode accents.
 func derive(password string, salt []byte) []byte {
-	return argon2.IDKey([]byte(norm.NFC.String(password)), salt, passes, memory, 1, 32)
+	return argon2.IDKey([]byte(norm.NFC.String(password)), salt, passes, memoryKiB, 1, 32)
 }
 
 // Matches reports whether hash is a hash of the password.

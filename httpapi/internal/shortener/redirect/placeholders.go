@@ -34,7 +34,9 @@ func fillIn(target, domain, path string) string {
 		if strings.Contains(target[start:end], "ORIGINAL_PATH") {
 			value = path
 		}
-		if room -= len(value); room < 0 {
+
+		room -= len(value)
+		if room < 0 {
 			return ""
 		}
 		if start > len(beforeQuery) && start < len(beforeFragment) {

@@ -64,9 +64,8 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 		return err
 	}
 
-	if key, _, err = h.lookUp(ctx, c, key, false); err != nil &&
-		!errors.Is(err, fsm.ErrLinkNotYet) &&
-		!errors.Is(err, fsm.ErrLinkPaused) {
+	key, _, err = h.lookUp(ctx, c, key, false)
+	if err != nil && !errors.Is(err, fsm.ErrLinkNotYet) && !errors.Is(err, fsm.ErrLinkPaused) {
 		return err
 	}
 
@@ -74,7 +73,8 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 	etag := respond.ETag(fmt.Appendf(nil, "%d %s %d %s", qrDrawings, contentType[0], size, short))
 	header := c.Response().Header()
 	header["X-Content-Type-Options"] = respond.NoSniff
-	if header["Cache-Control"] = privateHour; h.Site.FixesShortURLs() {
+	header["Cache-Control"] = privateHour
+	if h.Site.FixesShortURLs() {
 		header["Cache-Control"] = cachedHour
 	}
 	if respond.NotModified(c, etag) {
@@ -110,7 +110,8 @@ func qrQuery(query url.Values) (draw qrDraw, contentType []string, size int, err
 
 	size = defaultQR
 	if query.Has("size") {
-		if size, err = strconv.Atoi(query.Get("size")); err != nil || size < minQR || size > maxQR {
+		size, err = strconv.Atoi(query.Get("size"))
+		if err != nil || size < minQR || size > maxQR {
 			return nil, nil, 0, problem.Invalidf("size: want %d to %d pixels", minQR, maxQR)
 		}
 	}

@@ -160,7 +160,9 @@ func setCaching(header http.Header, link *pb.Link, status int) {
 		if vary := needs.Vary(); vary != "" {
 			header["Vary"] = []string{vary}
 		}
-		if control = privateHour; needs.Country || needs.Time { // Vary cannot name these
+
+		control = privateHour
+		if needs.Country || needs.Time { // Vary cannot name these
 			control = respond.NoStore
 		}
 	}

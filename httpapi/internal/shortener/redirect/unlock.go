@@ -213,7 +213,8 @@ func (h *Handler) verifyPassword(ctx context.Context, r *http.Request, hash, tex
 
 	err := h.Hashing.Run(ctx, client, func() {
 		// The guesses that were ahead in the queue may have spent the budget.
-		if refusal = h.limitGuesses(visitor, link); refusal == nil && !password.Matches(hash, text) {
+		refusal = h.limitGuesses(visitor, link)
+		if refusal == nil && !password.Matches(hash, text) {
 			h.guesses.ofAddress.Charge(visitor, time.Now())
 			h.guesses.ofLink.Charge(link, time.Now())
 			refusal = errWrongPassword

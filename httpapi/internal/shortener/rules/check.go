@@ -19,7 +19,9 @@ func Normalize(r *pb.Rule) (err error) {
 	if NeedsOf([]*pb.Rule{r}) == (Needs{}) {
 		return errors.New("want at least one condition: a device, language, country, query parameter or date")
 	}
-	if r.Device = strings.ToLower(r.Device); r.Device != "" && !slices.Contains(devices, r.Device) {
+
+	r.Device = strings.ToLower(r.Device)
+	if r.Device != "" && !slices.Contains(devices, r.Device) {
 		return fmt.Errorf("device %.40q: want one of %s", r.Device, strings.Join(devices, ", "))
 	}
 
@@ -50,7 +52,8 @@ func Normalize(r *pb.Rule) (err error) {
 
 func countryCode(text string) (string, error) {
 	region, err := language.ParseRegion(text)
-	if region = region.Canonicalize(); err != nil || len(text) != 2 || !region.IsCountry() { // UK becomes GB
+	region = region.Canonicalize() // UK becomes GB
+	if err != nil || len(text) != 2 || !region.IsCountry() {
 		return "", fmt.Errorf("country %.40q: want a two-letter code such as DE or US", text)
 	}
 	return region.String(), nil

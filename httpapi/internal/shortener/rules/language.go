@@ -150,7 +150,9 @@ func firstChoice(lines []string) preference {
 				_, number, _ := strings.Cut(parameter, "=")
 				weight, _ = strconv.ParseFloat(strings.TrimSpace(number), 64) // 0 if invalid
 			}
-			if tag = strings.TrimSpace(tag); weight > best && weight <= 1 && tag != "" && tag != "*" {
+
+			tag = strings.TrimSpace(tag)
+			if weight > best && weight <= 1 && tag != "" && tag != "*" {
 				choice, best = tag, weight
 			}
 			if best == 1 {

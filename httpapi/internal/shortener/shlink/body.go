@@ -47,7 +47,9 @@ func decodeBody(body []byte, r *http.Request, null strictjson.Nulls, fields ...s
 		if !ok {
 			continue
 		}
-		if raw = convert(f.Into, raw); string(raw) == "null" && !nullable[f.Name] {
+
+		raw = convert(f.Into, raw)
+		if string(raw) == "null" && !nullable[f.Name] {
 			continue
 		}
 		if err := f.Set(raw, null); err != nil {
@@ -205,7 +207,8 @@ func convertList(raw json.RawMessage) json.RawMessage {
 		var element json.RawMessage
 		_ = d.Decode(&element)
 		var text *string
-		if element = convert(&text, element); string(element) != `""` {
+		element = convert(&text, element)
+		if string(element) != `""` {
 			list = append(list, element)
 		}
 	}

@@ -47,7 +47,8 @@ func (h *Handler) Domains(ctx context.Context, c echo.Context) error {
 	}
 	data := make([]domainJSON, len(rows))
 	for i, row := range rows {
-		if data[i] = (domainJSON{row.Name, row.Name == fsm.DefaultDomain, newRedirectsJSON(row)}); data[i].IsDefault {
+		data[i] = domainJSON{row.Name, row.Name == fsm.DefaultDomain, newRedirectsJSON(row)}
+		if data[i].IsDefault {
 			data[i].Domain = h.site.DefaultAuthority(c.Request())
 		}
 	}

@@ -149,7 +149,8 @@ func (f *listFilter) readOrder(text string) error {
 }
 
 func readListFilter(query url.Values, now time.Time) (f listFilter, err error) {
-	if f.text = query.Get("searchTerm"); len(f.text) > request.MaxFilter {
+	f.text = query.Get("searchTerm")
+	if len(f.text) > request.MaxFilter {
 		return f, problem.Invalidf("searchTerm: at most %d bytes", request.MaxFilter).About("searchTerm")
 	}
 
@@ -158,7 +159,8 @@ func readListFilter(query url.Values, now time.Time) (f listFilter, err error) {
 		return f, err
 	}
 
-	if f.tags = spellingsOf(tags); all && len(tags) > 1 {
+	f.tags = spellingsOf(tags)
+	if all && len(tags) > 1 {
 		f.tags = spellingsOf(tags[:1])
 		wanted := newTagFilter(tags, true)
 		f.keep = append(f.keep, func(l *pb.Link) bool { return wanted.match(l) })

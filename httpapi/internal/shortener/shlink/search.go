@@ -211,7 +211,8 @@ func (s *search) streams(domains ...string) (streams []*stream) {
 func (s *search) readInOrder(list lister, domains []string) (found matches, err error) {
 	streams := s.streams(domains...)
 	for _, st := range streams {
-		if st.query.Limit = min(st.query.Limit, 1+countedAhead/len(streams)); !s.filters() {
+		st.query.Limit = min(st.query.Limit, 1+countedAhead/len(streams))
+		if !s.filters() {
 			st.query.Limit = min(st.query.Limit, s.wanted+1)
 		}
 	}
@@ -221,7 +222,9 @@ func (s *search) readInOrder(list lister, domains []string) (found matches, err 
 		if !s.has(from, l) {
 			return true
 		}
-		if found.total++; found.total <= s.wanted {
+
+		found.total++
+		if found.total <= s.wanted {
 			found.first = append(found.first, l)
 			return true
 		}
@@ -262,7 +265,8 @@ func (s *search) sortAll() (found matches, err error) {
 			l.visits, err = s.h.visitsHere(s.w.ctx, l.Key)
 		}
 		found.total++
-		if found.first = append(found.first, l); len(found.first) == 2*s.wanted+request.MaxPage {
+		found.first = append(found.first, l)
+		if len(found.first) == 2*s.wanted+request.MaxPage {
 			slices.SortFunc(found.first, s.compare)
 			found.first = slices.Delete(found.first, s.wanted, len(found.first))
 		}

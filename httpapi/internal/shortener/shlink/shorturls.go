@@ -116,7 +116,8 @@ func (h *Handler) decodeNewShortURL(by linkjson.Creator, body []byte, r *http.Re
 // absent.
 func (f *shortURLFields) chooseSlug() error {
 	slug, prefix := slugOf(strictjson.Value(f.Alias)), slugOf(strictjson.Value(f.prefix))
-	if f.Alias = nil; slug != "" {
+	f.Alias = nil
+	if slug != "" {
 		f.Alias = new(prefix + slug)
 	} else if prefix != "" {
 		return problem.Invalidf("pathPrefix: kgs generates short codes without a prefix; add a customSlug").About("pathPrefix")

@@ -125,7 +125,8 @@ func (w *walk) fill(s *stream, list lister) (err error) {
 		}
 
 		w.level, s.done = cluster.Local, s.query.After == ""
-		if w.left -= len(s.links); s.query.Text != "" && !s.done {
+		w.left -= len(s.links)
+		if s.query.Text != "" && !s.done {
 			w.searches--
 		} else if !s.done { // the service has passed deleted links instead
 			w.left -= s.query.Limit - len(s.links)
@@ -159,7 +160,8 @@ func (w *walk) merge(streams []*stream, list lister, order func(a, b countedLink
 
 	for len(ready) > 0 {
 		s := ready[len(ready)-1]
-		if ready = ready[:len(ready)-1]; !visit(s, s.links[0]) {
+		ready = ready[:len(ready)-1]
+		if !visit(s, s.links[0]) {
 			return nil
 		}
 		s.links = s.links[1:]

@@ -32,7 +32,9 @@ func (h *Handler) TopLinks(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if links.Top = true; !c.QueryParams().Has("limit") {
+
+	links.Top = true
+	if !c.QueryParams().Has("limit") {
 		links.Limit = usualTop
 	}
 	page, err := h.Node.VisitedLinks(ctx, request.Level(c), links)

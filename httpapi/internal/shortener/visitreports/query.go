@@ -77,7 +77,8 @@ func readVisitQuery(c echo.Context, now time.Time, bots string) (q visitQuery, e
 		}
 	}
 
-	if q.interval = daily; query.Get("interval") == hourly.name {
+	q.interval = daily
+	if query.Get("interval") == hourly.name {
 		q.interval = hourly
 	}
 

@@ -177,7 +177,8 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strict
 
 	if interval != nil {
 		ms, err := secondsBetween("visits_interval", *interval, fsm.MinWebhookInterval, fsm.MaxWebhookInterval)
-		if op.Interval = &ms; err != nil {
+		op.Interval = &ms
+		if err != nil {
 			return nil, nil, err
 		}
 	}

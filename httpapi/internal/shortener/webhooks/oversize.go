@@ -32,7 +32,9 @@ func (l *batchLimit) accept(events int) {
 	if events < l.most {
 		return
 	}
-	if l.accepted++; l.accepted == growAfter {
+
+	l.accepted++
+	if l.accepted == growAfter {
 		*l = batchLimit{most: min(2*l.most, fsm.MaxWebhookBatch)}
 	}
 }

@@ -118,7 +118,8 @@ func (a *Checker) AllowedDomain(c echo.Context, text string) (string, error) {
 
 // DomainOfNew returns the domain for a new link with this field domain; "" is the default domain.
 func (a *Checker) DomainOfNew(c echo.Context, text string) (name string, err error) {
-	if name = Domain(c); text != "" {
+	name = Domain(c)
+	if text != "" {
 		name, err = a.AllowedDomain(c, text)
 	}
 	if name == fsm.DefaultDomain {
@@ -140,7 +141,9 @@ func (a *Checker) LinkID(c echo.Context, name string) (id string, err error) {
 	if named {
 		domain, err = a.AllowedDomain(c, domain)
 	}
-	if id = fsm.LinkID(domain, key); err == nil && !fsm.InDomain(id, Domain(c)) {
+
+	id = fsm.LinkID(domain, key)
+	if err == nil && !fsm.InDomain(id, Domain(c)) {
 		err = problem.Invalidf("keys: no link can have the key %.80q in the domain %s; for several domains, set domain to %s", name, Domain(c), allDomains)
 	}
 

@@ -102,9 +102,8 @@ func (a *Checker) isRestricted(ctx context.Context, c echo.Context, name string)
 		return restricted, err
 	}
 
-	if _, err = a.node.Codes(ctx, level, name); err != nil &&
-		!errors.Is(err, fsm.ErrNotRedeemable) &&
-		!errors.Is(err, fsm.ErrKeyspaceNotFound) {
+	_, err = a.node.Codes(ctx, level, name)
+	if err != nil && !errors.Is(err, fsm.ErrNotRedeemable) && !errors.Is(err, fsm.ErrKeyspaceNotFound) {
 		return false, err
 	}
 

@@ -114,7 +114,8 @@ func (a *Checker) authorize(ctx context.Context, c echo.Context, least pb.Role) 
 
 // needsToken reports whether the request needs a token. It stores the result for Guarded.
 func (a *Checker) needsToken(ctx context.Context, c echo.Context) (needed bool, err error) {
-	if needed = a.auth; !needed {
+	needed = a.auth
+	if !needed {
 		needed, err = a.node.TokensRequired(ctx, request.IsMutation(c.Request()))
 	}
 	if needed {

@@ -32,7 +32,8 @@ func (c *lazyConn) Read(p []byte) (n int, err error) {
 	}
 	defer c.read.end()
 	for {
-		if n, err = c.Conn.Read(p); n > 0 || !c.read.early(err) {
+		n, err = c.Conn.Read(p)
+		if n > 0 || !c.read.early(err) {
 			return n, err
 		}
 	}
@@ -45,7 +46,8 @@ func (c *lazyConn) Write(p []byte) (written int, err error) {
 	defer c.write.end()
 	for {
 		n, err := c.Conn.Write(p[written:])
-		if written += n; !c.write.early(err) {
+		written += n
+		if !c.write.early(err) {
 			return written, err
 		}
 	}
@@ -76,7 +78,8 @@ const never = math.MaxInt64
 func (d *lazyDeadline) change(t time.Time) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.deadline = never; !t.IsZero() {
+	d.deadline = never
+	if !t.IsZero() {
 		d.deadline = t.Sub(d.epoch)
 	}
 	if d.timer <= d.deadline || d.deadline < 0 && d.running == 0 {
@@ -88,7 +91,8 @@ func (d *lazyDeadline) change(t time.Time) error {
 // move sets the timer to the deadline.
 func (d *lazyDeadline) move() error {
 	var t time.Time
-	if d.timer = d.deadline; d.timer != never {
+	d.timer = d.deadline
+	if d.timer != never {
 		t = d.epoch.Add(d.timer)
 	}
 	return d.set(t)
@@ -103,7 +107,9 @@ func (d *lazyDeadline) begin() bool {
 	if d.deadline < 0 {
 		return false
 	}
-	if d.running++; d.timer < 0 { // the call would fail at once and have to be repeated
+
+	d.running++
+	if d.timer < 0 { // the call would fail at once and have to be repeated
 		_ = d.move() // fails only if the connection is closed, and then so will the caller
 	}
 	return true

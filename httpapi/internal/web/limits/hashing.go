@@ -68,7 +68,8 @@ func (h *Hashing) leave(client Client) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.queued--
-	if h.of[client]--; h.of[client] == 0 {
+	h.of[client]--
+	if h.of[client] == 0 {
 		delete(h.of, client)
 	}
 }

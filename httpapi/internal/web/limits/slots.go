@@ -82,7 +82,8 @@ func (s *Slots) enter(client Client) *clientSlots {
 func (s *Slots) leave(client Client) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.of[client].requests--; s.of[client].requests == 0 {
+	s.of[client].requests--
+	if s.of[client].requests == 0 {
 		delete(s.of, client)
 	}
 }

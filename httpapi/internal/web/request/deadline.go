@@ -31,9 +31,8 @@ func Timeout(header http.Header) (time.Duration, error) {
 	timeout, err := timetext.ParseDuration(values[0])
 	if err != nil {
 		var seconds float64
-		if seconds, err = strconv.ParseFloat(values[0], 64); err == nil &&
-			seconds > 0 &&
-			seconds <= MaxTimeout.Seconds() {
+		seconds, err = strconv.ParseFloat(values[0], 64)
+		if err == nil && seconds > 0 && seconds <= MaxTimeout.Seconds() {
 			timeout = time.Duration(seconds * float64(time.Second))
 		}
 	}

@@ -59,7 +59,9 @@ func (s *Site) clientIn(lines []string, address netip.Addr) (_ netip.Addr, found
 			if !before.IsValid() {
 				return address, true
 			}
-			if address = before; !s.trusts(address) {
+
+			address = before
+			if !s.trusts(address) {
 				return address, true
 			}
 		}
@@ -132,7 +134,8 @@ func (s *Site) scheme(r *http.Request) string {
 	if len(s.trusted) == 0 || s.trusts(peerAddress(r)) {
 		if schemes := slices.Concat(r.Header["X-Forwarded-Proto"], forwarded(r.Header, "proto")); len(schemes) > 0 {
 			first, _, _ := strings.Cut(schemes[0], ",") // each proxy may append its own
-			switch first = strings.TrimSpace(first); {
+			first = strings.TrimSpace(first)
+			switch {
 			case strings.EqualFold(first, "https"):
 				return "https"
 			case strings.EqualFold(first, "http"):

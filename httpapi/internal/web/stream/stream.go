@@ -74,7 +74,8 @@ func (h *Hub) Enter(c echo.Context) (leave func(), err error) {
 func (h *Hub) count(client limits.Client, n int) {
 	h.open += n
 	h.metrics.Watchers.Set(float64(h.open))
-	if h.of[client] += n; h.of[client] == 0 {
+	h.of[client] += n
+	if h.of[client] == 0 {
 		delete(h.of, client)
 	}
 }

@@ -12,7 +12,8 @@ func Count(data []byte) (elements, all int) {
 		}
 
 		if c == ',' || first && c != ']' && c != '}' {
-			if all++; depth == 1 {
+			all++
+			if depth == 1 {
 				elements++
 			}
 		}

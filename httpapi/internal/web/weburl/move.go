@@ -43,7 +43,9 @@ func parsePrefix(raw string) (prefix, error) {
 	if origin.Host != "localhost" {
 		host = origin.Host
 	}
-	if port = strings.TrimLeft(port, ":0"); scheme == "http" && port == "80" || scheme == "https" && port == "443" {
+
+	port = strings.TrimLeft(port, ":0")
+	if scheme == "http" && port == "80" || scheme == "https" && port == "443" {
 		port = ""
 	}
 

@@ -215,7 +215,8 @@ func isPlainHost(host string) bool {
 }
 
 func canonicalAddr(addr netip.Addr) string {
-	if addr = addr.Unmap(); addr.IsLoopback() || addr.IsUnspecified() {
+	addr = addr.Unmap()
+	if addr.IsLoopback() || addr.IsUnspecified() {
 		return "localhost"
 	}
 	return addr.String()
@@ -260,7 +261,9 @@ func DomainName(text string) (string, error) {
 	if err == nil && len(name) <= utf8.UTFMax*fsm.MaxDomainName && !isPlainHost(name) {
 		name, err = toASCII(name)
 	}
-	if name = strings.TrimSuffix(name, "."); err != nil ||
+
+	name = strings.TrimSuffix(name, ".")
+	if err != nil ||
 		!fsm.IsDomainName(name) ||
 		endsInNumber(name) ||
 		name == "localhost" {

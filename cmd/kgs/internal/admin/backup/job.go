@@ -144,7 +144,9 @@ func (p *restoreProgress) show(job client.RestoreJob) {
 		p.bar.Clear()
 		p.bar = display.NewProgress(p.w, 100)
 	}
-	if p.last = job; !job.Ended() {
+
+	p.last = job
+	if !job.Ended() {
 		p.bar.Set(min(restorePercent(job), 99), job.State) // a full bar would disappear
 	}
 }

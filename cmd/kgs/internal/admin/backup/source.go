@@ -70,7 +70,9 @@ func (f *s3Flags) openSource(ctx context.Context, s *remote.Session, location st
 	if err != nil {
 		return nil, err
 	}
-	if from.file, _ = from.ReadCloser.(*os.File); from.file == nil {
+
+	from.file, _ = from.ReadCloser.(*os.File)
+	if from.file == nil {
 		pipe := from.ReadCloser
 		context.AfterFunc(ctx, func() { pipe.Close() }) // its writer may never end
 	}

@@ -49,7 +49,9 @@ func Open(location string, c Config) (*Dir, error) {
 	if s3utils.CheckValidBucketName(name) != nil || strings.Contains(name, ":") {
 		return nil, errors.New("invalid bucket name: want s3://BUCKET/PATH, without a host or keys")
 	}
-	if prefix = strings.Trim(prefix, "/"); prefix != "" {
+
+	prefix = strings.Trim(prefix, "/")
+	if prefix != "" {
 		prefix += "/"
 	}
 

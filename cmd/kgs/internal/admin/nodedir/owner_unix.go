@@ -24,8 +24,10 @@ var repairFiles = regexp.MustCompile(`^(repair\.(tmp|ready)|damaged-\d+)$`)
 // RestoreOwner gives the files that root has created in a data directory to the user who runs
 // the node. Otherwise the node could not open them after 'sudo kgs cluster recover'.
 func RestoreOwner(dataDir string) error {
-	_, noState := os.Lstat(filepath.Join(dataDir, "state", "CURRENT-STATE")) // the identity may be lost
-	if os.Geteuid() != 0 || !HasNode(dataDir) && noState != nil {
+	// The state shows that this is a data directory even if the node's identity is lost.
+	_, err := os.Lstat(filepath.Join(dataDir, "state", "CURRENT-STATE"))
+	hasState := err == nil
+	if os.Geteuid() != 0 || !HasNode(dataDir) && !hasState {
 		return nil
 	}
 

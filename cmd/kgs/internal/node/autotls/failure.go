@@ -107,7 +107,8 @@ func explain(err error) (cause, detail string) {
 
 	detail = "the CA says: " + shorten(detail)
 	_, validating := problem.Resource.(acme.Authorization)
-	if cause = causes[problem.Type]; cause == "" || cause == causeWrongAnswer && !validating {
+	cause = causes[problem.Type]
+	if cause == "" || cause == causeWrongAnswer && !validating {
 		cause = causeRefused
 	}
 	if validating && cause != causeCAA {

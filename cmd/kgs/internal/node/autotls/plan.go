@@ -31,7 +31,9 @@ func (m *Manager) view() view {
 			v.kept = append(v.kept, client.Host)
 			continue
 		}
-		if votes[client.Directory]++; votes[client.Directory] > votes[v.directory] {
+
+		votes[client.Directory]++
+		if votes[client.Directory] > votes[v.directory] {
 			v.directory = client.Directory
 		}
 		if !slices.Contains(v.hosts, client.Host) {

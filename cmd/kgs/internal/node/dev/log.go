@@ -38,7 +38,8 @@ func (l *logTail) follow(ended <-chan struct{}, emit func(line string)) {
 	for over := false; ; {
 		for {
 			more, err := reader.ReadSlice('\n')
-			if line = append(line, more[:min(len(more), logLastBytes)]...); err == bufio.ErrBufferFull {
+			line = append(line, more[:min(len(more), logLastBytes)]...)
+			if err == bufio.ErrBufferFull {
 				continue
 			}
 			if err != nil { // the end for now, perhaps in the middle of a line

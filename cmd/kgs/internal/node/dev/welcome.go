@@ -45,7 +45,8 @@ func (c config) welcome(ctx context.Context, s *supervisor) error {
 	// The user is about to kill the leader. The first node must survive that: it is the default
 	// address of all commands.
 	if len(members) >= failoverNodes {
-		if status, err = makeLeader(ctx, api, status, members[1]); ctx.Err() != nil {
+		status, err = makeLeader(ctx, api, status, members[1])
+		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
 			s.logf("could not make %s the leader: %v", members[1], err)
@@ -78,7 +79,9 @@ func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (a
 			}); err != nil {
 				return nil, "", status, err
 			}
-			if status, err = api.ClusterStatus(ctx); err == nil && status.Leader != "" {
+
+			status, err = api.ClusterStatus(ctx)
+			if err == nil && status.Leader != "" {
 				return api, token, status, nil
 			}
 			api.Close()

@@ -84,7 +84,9 @@ func (f *File) Reload(always bool) (loaded bool, err error) {
 	}
 
 	db, err := parse(data)
-	if f.tried, f.fault = info, nil; err != nil {
+	f.tried = info
+	f.fault = nil
+	if err != nil {
 		f.fault = fmt.Errorf("%s: %w; want an unpacked .mmdb file with countries, such as GeoLite2-Country.mmdb", f.path, err)
 		return false, f.fault
 	}
@@ -102,7 +104,8 @@ func parse(data []byte) (*database, error) {
 	db, some := &database{reader, map[uintptr]string{}}, ""
 	left := 16 * len(data) // a damaged tree that shares its nodes could have 2^128 networks
 	for network := range reader.Networks(maxminddb.IncludeNetworksWithoutData()) {
-		if left--; left < 0 || network.Err() != nil {
+		left--
+		if left < 0 || network.Err() != nil {
 			return nil, cmp.Or(network.Err(), errors.New("the search tree is damaged"))
 		}
 		if _, known := db.countries[network.Offset()]; known || !network.Found() {

@@ -36,7 +36,8 @@ func (f *limitFlags) applyTo(c *httpapi.Config) error {
 	c.RateLimit = f.rate
 	c.MissLimit = f.misses
 	c.MaxConns = f.connections
-	if c.GuessLimit = f.guesses; f.guesses != 0 && !(f.guesses >= httpapi.MinRate && f.guesses <= httpapi.MaxRate) {
+	c.GuessLimit = f.guesses
+	if f.guesses != 0 && !(f.guesses >= httpapi.MinRate && f.guesses <= httpapi.MaxRate) {
 		faults = append(faults, fmt.Errorf("--guess-limit %v: want %v to %d per second", f.guesses, httpapi.MinRate, httpapi.MaxRate))
 	}
 	if f.connections < 0 {

@@ -221,7 +221,8 @@ func (p *process) runNode(ctx context.Context, listener net.Listener) error {
 	p.manager.serving()
 	err = p.serveHTTP(node, listener)
 	if context.Cause(p.running) == errLeaving && err == nil {
-		if err = node.Left(ctx); err == nil && ctx.Err() == nil {
+		err = node.Left(ctx)
+		if err == nil && ctx.Err() == nil {
 			err = errNotRemoved
 		}
 	}

@@ -47,7 +47,8 @@ func (t *emailTrust) String() string {
 }
 
 func (t *emailTrust) Set(text string) (err error) {
-	if t.AlwaysTrustEmail = text == "always"; !t.AlwaysTrustEmail {
+	t.AlwaysTrustEmail = text == "always"
+	if !t.AlwaysTrustEmail {
 		t.TrustEmail, err = strconv.ParseBool(text)
 	}
 	return err

@@ -41,7 +41,8 @@ func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answer
 		im.checks <- struct{}{}
 		checks.Go(func() {
 			defer func() { <-im.checks }()
-			if results[i] = im.check(ctx, links[i], a, key); results[i].unknown && isRetryable(results[i].err) {
+			results[i] = im.check(ctx, links[i], a, key)
+			if results[i].unknown && isRetryable(results[i].err) {
 				giveUp(errors.Unwrap(results[i].err))
 			}
 		})

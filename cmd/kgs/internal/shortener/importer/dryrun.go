@@ -50,7 +50,8 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 		}
 
 		row.Fault = r.predictFault(row)
-		if err = errors.Join(err, context.Cause(ctx)); err == nil && row.Fault != nil {
+		err = errors.Join(err, context.Cause(ctx))
+		if err == nil && row.Fault != nil {
 			err = r.reportRefusal(row, row.Fault)
 		}
 		if err != nil {
@@ -80,7 +81,8 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 }
 
 func (p *preview) add(row linkfile.Row) {
-	if p.Links++; len(p.First) == previewRows {
+	p.Links++
+	if len(p.First) == previewRows {
 		return
 	}
 	for _, secret := range []*string{&row.Link.Password, &row.Link.PasswordHash} {

@@ -65,7 +65,8 @@ func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 		o.Now = status.Clock.Cluster
 	}
 
-	if o.KeepHistory = status.Commands >= cmdset.LinkHistories; o.KeepHistory {
+	o.KeepHistory = status.Commands >= cmdset.LinkHistories
+	if o.KeepHistory {
 		self, err := s.Self(ctx)
 		o.KeepHistory = self.Role == "admin" || self.Role == "editor" || err != nil && isRetryable(err)
 		o.KeepAuthors = o.KeepHistory && self.Role != "editor" && status.Commands >= cmdset.Editors

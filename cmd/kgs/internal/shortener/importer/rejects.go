@@ -38,7 +38,8 @@ func createRejects(path string, source *linkfile.File) (*rejects, error) {
 }
 
 func (r *rejects) add(row linkfile.Row, reason string) error {
-	if r.count++; r.count == 1 {
+	r.count++
+	if r.count == 1 {
 		if err := r.begin(); err != nil {
 			return err
 		}

@@ -149,7 +149,8 @@ func (r *reporter) reportBatch(b *batch) error {
 
 	r.last = b.rows[len(b.rows)-1].Line
 	if b.err != nil {
-		if r.failed += len(b.rows); !isRetryable(b.err) {
+		r.failed += len(b.rows)
+		if !isRetryable(b.err) {
 			r.advicePrefix = "once that is fixed, "
 		}
 		fmt.Fprintf(r.notes, "lines %d to %d failed: %s\n", b.rows[0].Line, r.last, display.OneLine(remote.Explain(b.err)))

@@ -116,7 +116,8 @@ func (im *importer) start(ctx context.Context, source *linkfile.File, position f
 			}
 
 			if err != nil {
-				if run.complete = true; err != io.EOF {
+				run.complete = true
+				if err != io.EOF {
 					run.readErr = err
 				}
 				return
@@ -177,7 +178,8 @@ func (im *importer) send(ctx context.Context, b *batch) {
 	}
 
 	var results []rowResult
-	if results, b.err = im.create(ctx, links); results == nil {
+	results, b.err = im.create(ctx, links)
+	if results == nil {
 		return
 	}
 

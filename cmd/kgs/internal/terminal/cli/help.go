@@ -45,7 +45,8 @@ func newHelp() *cobra.Command {
 func printUsage(cmd *cobra.Command, out display.Terminal) error {
 	w := cmd.OutOrStdout()
 	section := func(title, text string) {
-		if text = strings.Trim(text, "\n"); text != "" {
+		text = strings.Trim(text, "\n")
+		if text != "" {
 			fmt.Fprintf(w, "\n%s\n%s\n", out.Paint(display.Bold, title+":"), text)
 		}
 	}

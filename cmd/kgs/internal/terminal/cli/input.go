@@ -86,7 +86,8 @@ func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 // file.
 func ReadSecret(cmd *cobra.Command, path string) (string, error) {
 	text, err := ReadText(cmd, path, 64<<10)
-	if text = strings.TrimSpace(text); err == nil && text == "" {
+	text = strings.TrimSpace(text)
+	if err == nil && text == "" {
 		err = fmt.Errorf("%s is empty", path)
 	}
 	return text, err

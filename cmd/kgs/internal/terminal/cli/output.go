@@ -38,7 +38,8 @@ func (f *Format) Type() string   { return "FORMAT" }
 func (f *Format) String() string { return string(*f) }
 
 func (f *Format) Set(text string) error {
-	if *f = Format(text); *f != FormatTable && *f != FormatJSON {
+	*f = Format(text)
+	if *f != FormatTable && *f != FormatJSON {
 		return errors.New("want table or json")
 	}
 	return nil

@@ -54,7 +54,9 @@ func (t *Table) Row(cells ...any) {
 		if !ok {
 			c.Text = fmt.Sprint(value)
 		}
-		if c.Text = Printable(c.Text); c.Text == "" {
+
+		c.Text = Printable(c.Text)
+		if c.Text == "" {
 			c.Text = "-"
 		}
 		row = append(row, c)
@@ -196,7 +198,8 @@ func shorten(text string, width int) string {
 		var cluster string
 		var columns int
 		cluster, rest, columns, state = uniseg.FirstGraphemeClusterInString(rest, state)
-		if used += columns; used > width {
+		used += columns
+		if used > width {
 			break
 		}
 		kept += cluster

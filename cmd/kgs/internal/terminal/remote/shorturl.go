@@ -54,7 +54,8 @@ func (s linkSite) Parse(text string) (namedLink, error) {
 	}
 
 	key, below, _ := strings.Cut(strings.TrimPrefix(strings.TrimRightFunc(path, isAttached), "/"), "/")
-	if link.Key = key; key == "" || !slices.Contains([]string{"", "qr", "unlock"}, below) {
+	link.Key = key
+	if key == "" || !slices.Contains([]string{"", "qr", "unlock"}, below) {
 		return namedLink{}, fmt.Errorf("%s is not a short URL: want one key after the host", u.Host+u.Path)
 	}
 	return link, nil

@@ -94,7 +94,8 @@ func SpellAll(cmd *cobra.Command) {
 // empty ones.
 func SplitList(text string) (items []string) {
 	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '\n' || r == '\r' }) {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			items = append(items, item)
 		}
 	}
@@ -120,7 +121,8 @@ func readRoles(text string) (string, error) {
 	}
 	var rules []string
 	for line := range strings.Lines(nextRole.ReplaceAllString(text, "\n$1:")) {
-		if line = strings.Trim(line, ", \t\r\n"); groupRole.MatchString(line) {
+		line = strings.Trim(line, ", \t\r\n")
+		if groupRole.MatchString(line) {
 			rules = append(rules, `"`+strings.ReplaceAll(line, `"`, `""`)+`"`)
 		} else {
 			rules = append(rules, SplitList(line)...)
@@ -141,7 +143,8 @@ func readInt(text string) (string, error) {
 
 // readBool reads the booleans of YAML 1.1.
 func readBool(text string) (string, error) {
-	switch text = strings.ToLower(text); text {
+	text = strings.ToLower(text)
+	switch text {
 	case "yes", "on":
 		return "true", nil
 	case "no", "off":
@@ -187,7 +190,9 @@ func readPath(text string) (string, error) {
 		return text, nil
 	}
 
-	switch text = strings.TrimSpace(text); { // a YAML block ends with a line break
+	// A YAML block ends with a line break.
+	text = strings.TrimSpace(text)
+	switch {
 	case text == "~" || strings.HasPrefix(text, "~/"):
 		home, err := os.UserHomeDir()
 		if err != nil {

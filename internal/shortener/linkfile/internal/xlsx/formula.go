@@ -64,12 +64,15 @@ func parseHyperlink(formula string, row int) (terms []term) {
 		t := term{text: strings.ReplaceAll(match[1], `""`, `"`), column: -1}
 		if match[2] != "" {
 			at, ok := parsePlace(match[2])
-			if t.column = at.column; !ok || at.row != row {
+			t.column = at.column
+			if !ok || at.row != row {
 				return nil
 			}
 		}
 
-		if terms, rest = append(terms, t), rest[len(match[0]):]; match[3] != "&" {
+		terms = append(terms, t)
+		rest = rest[len(match[0]):]
+		if match[3] != "&" {
 			return terms
 		}
 	}

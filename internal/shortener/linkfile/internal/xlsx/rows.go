@@ -212,10 +212,13 @@ func (r *Rows) put(column int, cell Cell) error {
 // count limits the text that a sheet yields. Many cells can share a long one, so the size of
 // the file does not.
 func (r *Rows) count(text string) error {
-	if r.rowText += len(text); r.rowText > maxText {
+	r.rowText += len(text)
+	if r.rowText > maxText {
 		return errLongText
 	}
-	if r.text += len(text); r.text > maxUnpacked {
+
+	r.text += len(text)
+	if r.text > maxUnpacked {
 		return tooLarge("%d MiB of text in a sheet", maxUnpacked>>20)
 	}
 	return nil

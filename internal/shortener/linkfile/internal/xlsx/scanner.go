@@ -92,7 +92,8 @@ func (x *scanner) content(buf []byte) []byte {
 		case x.start == "rPh", x.end == "rPh":
 			phonetic = x.start != ""
 		case inText && !phonetic:
-			if buf = append(buf, x.text...); len(buf) > maxText {
+			buf = append(buf, x.text...)
+			if len(buf) > maxText {
 				x.err = errLongText
 			}
 		}
@@ -112,7 +113,8 @@ type partReader struct {
 
 func (r *partReader) Read(p []byte) (int, error) {
 	if r.stop != nil {
-		if r.stopped = r.stop(); r.stopped != nil {
+		r.stopped = r.stop()
+		if r.stopped != nil {
 			return 0, r.stopped
 		}
 	}
@@ -126,7 +128,8 @@ type tokenReader struct {
 }
 
 func (r *tokenReader) ReadByte() (byte, error) {
-	if r.read++; r.read > maxText {
+	r.read++
+	if r.read > maxText {
 		return 0, errLongText
 	}
 	return r.Reader.ReadByte()

@@ -54,7 +54,8 @@ func (s *Sheet) Scan(visit func(Row)) error {
 			return s.book.keep(entrySize)
 		}
 
-		if area.link = related.byID[x.attr("id")].target; !ok || area.link == "" { // it leads to another cell
+		area.link = related.byID[x.attr("id")].target
+		if !ok || area.link == "" { // it leads to another cell
 			return nil
 		}
 

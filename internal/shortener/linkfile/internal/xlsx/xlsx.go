@@ -122,7 +122,8 @@ func (w *Workbook) load(name string) error {
 		case "workbookView":
 			active, _ = strconv.Atoi(x.attr("activeTab"))
 		case "sheet":
-			if tabs++; tabs > maxSheets {
+			tabs++
+			if tabs > maxSheets {
 				return tooLarge("%d sheets", maxSheets)
 			}
 			to, known := related.byID[x.attr("id")]
@@ -161,7 +162,8 @@ func (w *Workbook) admit(name string) error {
 
 // keep counts bytes that stay in memory.
 func (w *Workbook) keep(bytes int) error {
-	if w.kept += bytes; w.kept > maxKept {
+	w.kept += bytes
+	if w.kept > maxKept {
 		return tooLarge("%d MiB of texts and hyperlinks", maxKept>>20)
 	}
 	return nil
@@ -222,7 +224,8 @@ func (r relations) part(kind string) (name string) {
 
 // partName returns the name of the part that another one refers to. Names ignore case.
 func partName(from, target string) string {
-	if target = strings.ReplaceAll(target, `\`, "/"); !path.IsAbs(target) {
+	target = strings.ReplaceAll(target, `\`, "/")
+	if !path.IsAbs(target) {
 		target = path.Join("/", path.Dir(from), target)
 	}
 	return strings.ToLower(target[1:])
