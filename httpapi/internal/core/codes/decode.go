@@ -62,7 +62,7 @@ func (h *Handler) decode(
 	return r, keys.CheckSpaceName(r.keyspace)
 }
 
-// cleanTyped removes the spaces from a code, which has none although people type and paste them.
+// cleanTyped removes white space, which people type and paste although no code contains any.
 // It truncates the rest to maxTyped bytes of valid UTF-8.
 func cleanTyped(typed string) string {
 	code := strings.Join(strings.Fields(typed), "")

@@ -113,7 +113,7 @@ func (h *Handler) isKnownRedemption(ctx context.Context, r codeRequest) (bool, e
 }
 
 // catchUp waits until this node has applied all committed changes, as a linearizable read does.
-// It fails if the key space has no codes.
+// It fails if the key space is not redeemable.
 func (h *Handler) catchUp(ctx context.Context, space string) error {
 	_, err := h.node.Codes(ctx, cluster.Linearizable, space)
 	return err

@@ -13,8 +13,11 @@ import (
 )
 
 // errorTable maps errors of the node to problems: first those that kinds.go declares with kindOf,
-// then otherErrors. The first row that matches by errors.Is wins. Errors that are not in the table
-// are bugs: they are logged and shown without their text.
+// then otherErrors. The first row that matches by errors.Is wins. That matters for a take from an
+// exhausted key space, whose error may also be fsm.ErrNotEnoughUnused.
+//
+// Errors that are not in the table are bugs: they are logged and shown without their text.
+// fsm.ErrInvalidCommand is one of them, because a handler must never send an invalid command.
 var errorTable []errorRow
 
 func init() { errorTable = append(errorTable, otherErrors...) }
