@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // team has a header with a token for each name.
@@ -27,9 +28,7 @@ func newTeam(n *listedNode) team {
 	} {
 		r.Name = name
 		made, err := n.CreateToken(n.t.Context(), r)
-		if err != nil {
-			n.t.Fatal(err)
-		}
+		check.NoError(n.t, err)
 		people[name] = "X-Api-Key: " + made.Text
 	}
 	n.s = serverWith(n.t, Config{Service: n.Node, BaseURL: base, Auth: true})
@@ -61,6 +60,7 @@ var changesOfOthers = map[string]struct{ query, body string }{
 
 // TestEveryRouteNeedsItsRole checks who reaches a route. This test checks whose links the route then changes.
 func TestWhoChangesTheLinksOfOthers(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		people, links := newTeam(n), 0
 		for _, r := range n.s.routes() {
@@ -87,9 +87,9 @@ func TestWhoChangesTheLinksOfOthers(t *testing.T) {
 				page := n.pageAs(people["reader"], "domain=go.example&include=visits&search=go.example/"+key)
 				changed := len(page.Links) == 0 || page.Links[0].Version > 0 || *page.Links[0].TotalVisits == 0
 				if changed != may {
-					t.Errorf("%s by %s: changed is %v", route, who, changed)
+					t.Errorf("%s by %s: changed is %v, want %v", route, who, changed, !changed)
 				} else if len(page.Links) > 0 && page.Links[0].Version > 0 && page.Links[0].UpdatedBy != who {
-					t.Errorf("%s by %s: updated by %q", route, who, page.Links[0].UpdatedBy)
+					t.Errorf("%s by %s: updated by %q, want the author of the change", route, who, page.Links[0].UpdatedBy)
 				}
 			}
 		}
@@ -113,6 +113,7 @@ func (n *listedNode) pageAs(token, query string) (page client.LinkPage) {
 }
 
 func TestOwnersChange(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		people := newTeam(n)
 		as := func(who, method, path, body string) exchange { return send(t, n.s, method, path, body, people[who]) }

@@ -8,15 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
-	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // rolesInOrder are the roles from the lowest to the highest.
@@ -168,226 +164,188 @@ var leastRoles = map[string]pb.Role{
 	"GET /ui/:file": pb.Role_NO_ROLE,
 }
 
-// guardedNode is a fake node that uses the tokens of a real state machine.
-type guardedNode struct {
-	fakenode.Node
-	machine *fsm.Machine
-	index   uint64
-}
-
-// machineNow is the time of the state machine and of all requests, in Unix milliseconds.
-const machineNow = 1_000_000
-
-func newGuardedNode(t testing.TB) *guardedNode {
-	t.Helper()
-	db, err := store.Open(store.Options{Dir: "data", FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: 256 << 10})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	machine, err := fsm.New(db)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &guardedNode{Node: *stockedNode(noFault), machine: machine}
-}
-
-func (n *guardedNode) Authenticate(_ context.Context, token string) (fsm.Bearer, error) {
-	bearer, _ := n.machine.Authenticate(token, machineNow)
-	return bearer, nil
-}
-
-func (n *guardedNode) apply(t testing.TB, at int64, c *pb.Command) {
-	t.Helper()
-	data, err := proto.Marshal(&pb.Entry{Version: fsm.Version, Time: at, Commands: []*pb.Command{c}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.index++
-	results, err := n.machine.Apply([]fsm.LogEntry{{Index: n.index, Term: 1, Data: data}})
-	if err != nil || results[0][0].Code != pb.Code_OK {
-		t.Fatal(results, err)
-	}
-}
-
-// addToken creates a token and returns its text and id.
-func (n *guardedNode) addToken(t testing.TB, role pb.Role, ttl int64) (text, id string) {
-	t.Helper()
-	text = fsm.NewToken()
-	id, hash, _ := fsm.ParseToken(text)
-	n.apply(t, 1, &pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{
-		Id:   id,
-		Hash: hash[:],
-		Role: role,
-		Ttl:  ttl,
-	}}})
-	return text, id
-}
-
-func guardedServer(t testing.TB, node Service) *Server {
-	t.Helper()
-	s, err := New(Config{Service: node, Auth: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
 // credential is a token, or no token, and the role that it grants.
 type credential struct {
 	name, token string
 	role        pb.Role
 }
 
-func (n *guardedNode) credentials(t *testing.T) []credential {
-	n.apply(t, 1, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}})
+func (n *testNode) credentials() []credential {
 	all := []credential{{"no token", "", 0}, {"no such form", "no-such-form", 0}, {"unknown", fsm.NewToken(), 0}}
 	for _, role := range rolesInOrder[1:] {
-		text, _ := n.addToken(t, role, 0)
-		all = append(all, credential{access.RoleName(role), text, role})
+		all = append(all, credential{access.RoleName(role), n.tokenFor(role), role})
 	}
-	expired, _ := n.addToken(t, pb.Role_ADMIN, machineNow-1)
-	revoked, id := n.addToken(t, pb.Role_ADMIN, 0)
-	n.apply(t, 1, &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: id}}})
-	other, _ := n.addToken(t, pb.Role_ADMIN, 0)
-	return append(all, credential{"expired", expired, 0}, credential{"revoked", revoked, 0}, credential{"wrong secret", other[:13] + expired[13:], 0})
+
+	expired, _ := n.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN, TTL: time.Second})
+	time.Sleep(time.Second)
+
+	revoked, id := n.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN})
+	check.NoError(n.t, n.RevokeToken(n.t.Context(), id, nil).Err)
+
+	wrongSecret := n.tokenFor(pb.Role_ADMIN)[:13] + expired[13:]
+	return append(all, credential{"expired", expired, 0}, credential{"revoked", revoked, 0}, credential{"wrong secret", wrongSecret, 0})
 }
 
 var pathParams = strings.NewReplacer(":key", "abcdef", ":name", "default", ":id", "n4", ":file", "app.js")
 
 func TestEveryRouteNeedsItsRole(t *testing.T) {
-	node := newGuardedNode(t)
-	node.Name = "n1"
-	s := guardedServer(t, node)
-	s.drain.Begin() // streams end at once
-	credentials := node.credentials(t)
-	routes := s.routes()
-	if len(rolesInOrder) != len(pb.Role_name) {
-		t.Errorf("%d roles, %d in the contract", len(pb.Role_name), len(rolesInOrder))
-	}
-	if len(routes) != len(leastRoles) {
-		t.Errorf("%d routes, %d in the contract", len(routes), len(leastRoles))
-	}
-	turn := 0
-	for _, r := range routes {
-		least, ok := leastRoles[r.Method+" "+r.Path]
-		if !ok {
-			t.Errorf("%s %s is not in the contract", r.Method, r.Path)
-			continue
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"abcdef": {Url: "https://a.example/"}})
+		s := guardedServer(t, node)
+		s.drain.Begin() // streams end at once
+		credentials := node.credentials()
+		routes := s.routes()
+		if len(rolesInOrder) != len(pb.Role_name) {
+			t.Errorf("got %d roles, want the %d of rolesInOrder", len(pb.Role_name), len(rolesInOrder))
 		}
-		methods, target := []string{r.Method}, pathParams.Replace(r.Path)
-		if r.Method == http.MethodGet {
-			methods = append(methods, http.MethodHead)
+		if len(routes) != len(leastRoles) {
+			t.Errorf("got %d routes, want the %d of leastRoles", len(routes), len(leastRoles))
 		}
-		if strings.HasPrefix(r.Path, "/:key/qr") {
-			target += "?size=64" // quick to draw
-		}
-		for _, method := range methods {
-			for _, b := range credentials {
-				// Under -short, the credentials take turns. The document takes long to build.
-				if turn++; testing.Short() && (turn%7 != 0 || r.Path == "/openapi.json") {
-					continue
-				}
-				t.Run(method+" "+r.Path+" "+b.name, func(t *testing.T) {
+		turn := 0
+		for _, r := range routes {
+			least, ok := leastRoles[r.Method+" "+r.Path]
+			if !ok {
+				t.Errorf("%s %s is not in the contract", r.Method, r.Path)
+				continue
+			}
+			methods, target := []string{r.Method}, pathParams.Replace(r.Path)
+			if r.Method == http.MethodGet {
+				methods = append(methods, http.MethodHead)
+			}
+			if strings.HasPrefix(r.Path, "/:key/qr") {
+				target += "?size=64" // quick to draw
+			}
+			for _, method := range methods {
+				for _, b := range credentials {
+					// Under -short, the credentials take turns. The document takes long to build.
+					if turn++; testing.Short() && (turn%7 != 0 || r.Path == "/openapi.json") {
+						continue
+					}
 					var headers []string
 					if b.token != "" {
 						headers = append(headers, "Authorization: Bearer "+b.token)
 					}
-					node.Asked()
+					node.asked()
 					e := send(t, s, method, target, "", headers...)
+					e.request = method + " " + r.Path + " as " + b.name
 					switch {
 					case slices.Index(rolesInOrder, b.role) >= slices.Index(rolesInOrder, least):
 						if e.Code == 401 || e.Code == 403 {
-							t.Errorf("refused: %s", e.Body)
+							t.Errorf("%s: got %s, want neither 401 nor 403", e.request, e.Body)
 						}
 						if !r.IsPublic() {
 							e.wantHeader("Cache-Control", "no-store")
 						}
 					case b.role == pb.Role_NO_ROLE:
 						e.wantProblem(401, "unauthorized").wantHeader("WWW-Authenticate", "Bearer")
-						wantUnasked(t, &node.Node)
+						wantUnasked(t, node)
 					default:
 						e.wantProblem(403, "forbidden", "role "+access.RoleName(least), "is "+access.RoleName(b.role)).wantHeader("WWW-Authenticate", "")
-						wantUnasked(t, &node.Node)
+						wantUnasked(t, node)
 					}
-					if b.token != "" && strings.Contains(e.Body.String(), b.token) {
-						t.Error("the answer shows the token")
+					if b.token != "" {
+						e.wantNoText(b.token)
 					}
-				})
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestWhereTheTokenIs(t *testing.T) {
-	node := &fakenode.Node{Name: "n1", Roles: map[string]pb.Role{"good": pb.Role_READ}}
-	s := guardedServer(t, node)
-	for headers, status := range map[string]int{
-		"Authorization: Bearer good":                    200,
-		"Authorization: bearer  good ":                  200,
-		"X-Api-Key: good":                               200,
-		"Authorization: Basic Zzpn\nX-Api-Key: good":    200,
-		"Authorization: Bearer good\nX-Api-Key: bad":    200,
-		"Authorization: Bearer bad\nX-Api-Key: good":    401,
-		"Authorization: good":                           401,
-		"Authorization: Bearer ":                        401,
-		"X-Api-Key: Bearer good":                        401,
-		"Cookie: token=good":                            401,
-		"Authorization: Basic good\nAuthorization: bad": 401,
-	} {
-		t.Run(headers, func(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		good := node.tokenFor(pb.Role_READ)
+		s := guardedServer(t, node)
+		for headers, status := range map[string]int{
+			"Authorization: Bearer good":                    200,
+			"Authorization: bearer  good ":                  200,
+			"X-Api-Key: good":                               200,
+			"Authorization: Basic Zzpn\nX-Api-Key: good":    200,
+			"Authorization: Bearer good\nX-Api-Key: bad":    200,
+			"Authorization: Bearer bad\nX-Api-Key: good":    401,
+			"Authorization: good":                           401,
+			"Authorization: Bearer ":                        401,
+			"X-Api-Key: Bearer good":                        401,
+			"Cookie: token=good":                            401,
+			"Authorization: Basic good\nAuthorization: bad": 401,
+		} {
+			headers = strings.ReplaceAll(headers, "good", good)
 			send(t, s, "GET", "/v1/cluster", "", strings.Split(headers, "\n")...).wantStatus(status)
-		})
-	}
+		}
+	})
+}
+
+// cutOffNode cannot check tokens.
+type cutOffNode struct{ *testNode }
+
+func (cutOffNode) Authenticate(context.Context, string) (fsm.Bearer, error) {
+	return fsm.Bearer{}, cluster.ErrNoLeader
+}
+
+func (n cutOffNode) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
+	return n.Authenticate(ctx, token)
 }
 
 // A node that cannot check a token says so and refuses the request.
 func TestANodeThatDoesNotKnowTheToken(t *testing.T) {
-	node := &fakenode.Node{Name: "n1", AuthErr: cluster.ErrNoLeader}
-	s := guardedServer(t, node)
-	send(t, s, "POST", "/v1/keys", "", "X-Api-Key: good").wantProblem(503, "no_leader")
-	send(t, s, "POST", "/v1/keys", "").wantProblem(401, "unauthorized")
-	wantUnasked(t, node)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := guardedServer(t, cutOffNode{node})
+		send(t, s, "POST", "/v1/keys", "", "X-Api-Key: good").wantProblem(503, "no_leader")
+		send(t, s, "POST", "/v1/keys", "").wantProblem(401, "unauthorized")
+		wantUnasked(t, node)
+	})
 }
 
 // Without authentication, no token is required and invalid tokens are ignored.
 func TestWithoutAuthentication(t *testing.T) {
-	s := newServer(t, &fakenode.Node{AuthErr: cluster.ErrNoLeader})
-	send(t, s, "POST", "/v1/keys", "").wantStatus(201)
-	send(t, s, "POST", "/v1/keys", "", "Authorization: Bearer bad").wantStatus(201)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, cutOffNode{newNode(t)})
+		send(t, s, "POST", "/v1/keys", "").wantStatus(201)
+		send(t, s, "POST", "/v1/keys", "", "Authorization: Bearer bad").wantStatus(201)
+	})
 }
 
 // Clients can ask for their own permissions.
 func TestOwnToken(t *testing.T) {
-	node := newGuardedNode(t)
-	node.Name = "n1"
-	text, id := node.addToken(t, pb.Role_WRITE, 0)
-	s := guardedServer(t, node)
-	send(t, s, "GET", "/v1/tokens/self", "", "X-Api-Key: "+text).wantStatus(200).wantHeader("Cache-Control", "no-store").
-		wantBody(`{"auth":true,"role":"write","owner":"` + id + `"}` + "\n")
-	send(t, newServer(t, &fakenode.Node{}), "GET", "/v1/tokens/self", "").wantStatus(200).wantBody(`{"auth":false,"role":"admin"}` + "\n")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		text, id := node.addToken(cluster.TokenRequest{Role: pb.Role_WRITE})
+		s := guardedServer(t, node)
+		send(t, s, "GET", "/v1/tokens/self", "", "X-Api-Key: "+text).wantStatus(200).wantHeader("Cache-Control", "no-store").
+			wantBody(`{"auth":true,"role":"write","owner":"` + id + `"}` + "\n")
+		send(t, newServer(t, node), "GET", "/v1/tokens/self", "").wantStatus(200).wantBody(`{"auth":false,"role":"admin"}` + "\n")
+	})
 }
 
 func TestTokenRoutes(t *testing.T) {
-	node := &fakenode.Node{Idempotent: true}
-	s := newServer(t, node)
-	send(t, s, "POST", "/v1/tokens", `{"role":"write","name":"ci","ttl":"1h"}`).wantStatus(201).
-		wantHeader("Cache-Control", "no-store").wantHeader("X-Kgs-Index", "17").
-		wantBody(`{"id":"Id345678","token":"kgs_Id345678_secret","role":"write","name":"ci",` +
-			`"created_at":"2026-03-04T05:06:07.089Z","expires_at":"2026-03-04T06:06:07.089Z"}` + "\n")
-	if got, want := node.Asked()[0].(fakenode.Call).Args[0], (cluster.TokenRequest{
-		Role: pb.Role_WRITE,
-		Name: "ci",
-		TTL:  time.Hour,
-	}); got != want {
-		t.Errorf("asked for %+v", got)
-	}
-	send(t, s, "POST", "/v1/tokens", `{"role":"admin"}`).wantStatus(201).
-		wantBody(`{"id":"Id345678","token":"kgs_Id345678_secret","role":"admin","created_at":"2026-03-04T05:06:07.089Z"}` + "\n")
-	send(t, s, "GET", "/v1/tokens", "").wantStatus(200).
-		wantBody(`{"tokens":[{"id":"Id345678","role":"keys","created_at":"2026-03-04T05:06:07.089Z"}]}` + "\n")
-	send(t, s, "DELETE", "/v1/tokens/Id345678", "", "Idempotency-Key: k").wantStatus(204).wantHeader("X-Kgs-Index", "18")
-	send(t, s, "DELETE", "/v1/tokens/Id345678", "", "Idempotency-Key: k").wantStatus(204).wantHeader("Idempotent-Replay", "true")
-	node.Err = fsm.ErrLastAdmin
-	send(t, s, "DELETE", "/v1/tokens/Id345678", "").wantProblem(409, "last_admin")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		const created = `"created_at":"` + startedAt + `"`
+		const writerFields = `"role":"write","name":"ci",` + created + `,"expires_at":"2000-01-01T01:00:02.000Z"}`
+		const adminFields = `"role":"admin",` + created + `}`
+		create := func(body, fields string) (id string) {
+			t.Helper()
+			e := send(t, s, "POST", "/v1/tokens", body).wantStatus(201).wantHeader("Cache-Control", "no-store").wantIndexOf(node)
+			id = e.member("id")
+			e.wantBody(`{"id":"` + id + `","token":"` + e.member("token") + `",` + fields + "\n").wantText(`"token":"kgs_` + id + "_")
+			return id
+		}
+
+		writer := create(`{"role":"write","name":"ci","ttl":"1h"}`, writerFields)
+		admin := create(`{"role":"admin"}`, adminFields)
+
+		send(t, s, "DELETE", "/v1/tokens/"+writer, "", "Idempotency-Key: k").wantStatus(204).wantIndexOf(node)
+		send(t, s, "DELETE", "/v1/tokens/"+writer, "", "Idempotency-Key: k").wantStatus(204).wantHeader("Idempotent-Replay", "true")
+		send(t, s, "GET", "/v1/tokens", "").wantStatus(200).wantBody(`{"tokens":[{"id":"` + admin + `",` + adminFields + "]}\n")
+		send(t, s, "DELETE", "/v1/tokens/"+admin, "").wantProblem(409, "last_admin")
+	})
 }

@@ -22,20 +22,24 @@ import (
 const snapshotPath = "/v1/cluster/snapshot"
 
 func TestSaveSnapshot(t *testing.T) {
-	node := &fakenode.Node{File: []byte("\x00backup\xff")}
-	s := newServer(t, node)
-	send(t, s, "GET", snapshotPath, "").wantStatus(200).wantBody("\x00backup\xff").
-		wantHeader("Content-Type", "application/octet-stream").wantHeader("Cache-Control", "no-store")
-	node.Asked()
-	send(t, s, "HEAD", snapshotPath, "").wantStatus(200).wantBody("").wantHeader("Content-Type", "application/octet-stream")
-	wantUnasked(t, node)
-	node.Err = cluster.ErrNoLeader
-	send(t, s, "GET", snapshotPath, "").wantProblem(503, "no_leader").wantHeader("Content-Disposition", "")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+
+		send(t, s, "GET", snapshotPath, "").wantStatus(200).wantBody(node.backup()).
+			wantHeader("Content-Type", "application/octet-stream").wantHeader("Cache-Control", "no-store")
+		node.asked()
+		send(t, s, "HEAD", snapshotPath, "").wantStatus(200).wantBody("").wantHeader("Content-Type", "application/octet-stream")
+		wantUnasked(t, node)
+		node.err = cluster.ErrNoLeader
+		send(t, s, "GET", snapshotPath, "").wantProblem(503, "no_leader").wantHeader("Content-Disposition", "")
+	})
 }
 
 func TestRestoreSnapshot(t *testing.T) {
 	node := &fakenode.Node{}
-	s := newServer(t, node)
+	s := newFakeServer(t, node)
 	send(t, s, "PUT", snapshotPath+"?floor=12345678901", "the backup", "Idempotency-Key: k").
 		wantStatus(200).wantHeader("X-Kgs-Index", "15").
 		wantBody(`{"index":15,"backup":{"cluster_id":"c-old","index":5,"term":2,"time":"2026-03-04T05:06:07.089Z"},` +
@@ -46,11 +50,11 @@ func TestRestoreSnapshot(t *testing.T) {
 	args := node.Asked()[0].(fakenode.Call).Args
 	if want := (cluster.RestoreRequest{Floors: cluster.Floors{Others: 12345678901}, IdempotencyKey: "k"}); args[0] != "the backup" ||
 		!reflect.DeepEqual(args[1], want) {
-		t.Errorf("the node was asked to restore %v", args)
+		t.Errorf("the node was asked to restore %v, want the backup and %+v", args, want)
 	}
 	send(t, s, "PUT", snapshotPath+"?floor=vouchers=9&floor=5&floor=a%3D7", "x").wantStatus(200)
 	if r := node.Asked()[0].(fakenode.Call).Args[1].(cluster.RestoreRequest); r.Floors.String() != "5 a=7 vouchers=9" {
-		t.Errorf("the node was asked to restore with the floors %v", &r.Floors)
+		t.Errorf("the node was asked to restore with the floors %v, want 5 a=7 vouchers=9", &r.Floors)
 	}
 	node.Err = fsm.ErrBackup
 	send(t, s, "PUT", snapshotPath, "x").wantProblem(400, "invalid_backup")
@@ -64,41 +68,45 @@ func TestRestoreSnapshot(t *testing.T) {
 
 // The deadline of a request applies neither to a restore nor to the rest of a backup after its first byte.
 func TestSnapshotDeadlines(t *testing.T) {
-	node := &fakenode.Node{File: []byte("x"), Hook: func(ctx context.Context, method string) {
-		if _, bounded := ctx.Deadline(); bounded != (method == "Backup") {
-			t.Errorf("%s has a deadline: %v", method, bounded)
-		}
-	}}
-	s := newServer(t, node)
-	send(t, s, "GET", snapshotPath, "").wantStatus(200)
-	send(t, s, "PUT", snapshotPath, "x").wantStatus(200)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := hookedNode(t, func(ctx context.Context, method string) {
+			if _, bounded := ctx.Deadline(); bounded != (method == "Backup") {
+				t.Errorf("%s has a deadline: %v, want one only for Backup", method, bounded)
+			}
+		})
+		s := newServer(t, node)
+		file := send(t, s, "GET", snapshotPath, "").wantStatus(200).Body.String()
+		send(t, s, "PUT", snapshotPath, file).wantStatus(200)
+	})
 }
 
 func TestSnapshotsTakeTurns(t *testing.T) {
-	waiting, release := make(chan struct{}), make(chan struct{})
-	node := &fakenode.Node{Hook: func(context.Context, string) {
-		waiting <- struct{}{}
-		<-release
-	}}
-	s := newServer(t, node)
-	done := make(chan int, maxSnapshots)
-	for client := range maxSnapshots {
-		go func() { done <- from(t, s, fmt.Sprint("192.0.2.", 2+client), "PUT", snapshotPath).Code }()
-		<-waiting
-	}
-	for _, method := range []string{"GET", "PUT"} {
-		send(t, s, method, snapshotPath, "x", "X-Kgs-Timeout: 20ms").wantProblem(503, "busy")
-	}
-	close(release)
-	for range maxSnapshots {
-		if code := <-done; code != 200 {
-			t.Errorf("status %d", code)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		waiting, release := make(chan struct{}), make(chan struct{})
+		node := hookedNode(t, func(context.Context, string) {
+			waiting <- struct{}{}
+			<-release
+		})
+		s := newServer(t, node)
+		done := make(chan int, maxSnapshots)
+		for client := range maxSnapshots {
+			go func() { done <- from(t, s, fmt.Sprint("192.0.2.", 2+client), "GET", snapshotPath).Code }()
+			<-waiting
 		}
-	}
+		for _, method := range []string{"GET", "PUT"} {
+			send(t, s, method, snapshotPath, "x", "X-Kgs-Timeout: 20ms").wantProblem(503, "busy")
+		}
+		close(release)
+		for range maxSnapshots {
+			check.Equal(t, <-done, 200)
+		}
+	})
 }
 
 // halfBackup fails after some bytes.
-type halfBackup struct{ *fakenode.Node }
+type halfBackup struct{ *testNode }
 
 func (halfBackup) Backup(_ context.Context, w io.Writer) error {
 	_, err := w.Write([]byte(strings.Repeat("x", 100_000)))
@@ -107,55 +115,53 @@ func (halfBackup) Backup(_ context.Context, w io.Writer) error {
 
 // A client can recognize an incomplete backup.
 func TestABrokenOffBackupIsSeen(t *testing.T) {
-	node := halfBackup{&fakenode.Node{Name: "n1"}}
-	s, err := New(Config{Service: node})
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Parallel()
+	node := halfBackup{newNodeInRealTime(t)}
+	s := serverWith(t, Config{Service: node})
 	listening := httptest.NewServer(s)
 	defer listening.Close()
 	response, err := http.Get(listening.URL + snapshotPath)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	defer response.Body.Close()
 	if n, err := io.Copy(io.Discard, response.Body); err == nil || n != 100_000 {
-		t.Errorf("%d bytes, %v", n, err)
+		t.Errorf("got %d bytes and the error %v, want 100000 bytes and an error", n, err)
 	}
 }
 
 // slowRestore takes longer than the server's timeout for a request.
-type slowRestore struct{ *fakenode.Node }
+type slowRestore struct{ *testNode }
 
-func (n slowRestore) RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error) {
-	result, err := n.Node.RestoreBackup(ctx, r, request)
+func (n slowRestore) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
+	started, err := n.Node.StartRestore(ctx, r, request)
 	select {
 	case <-ctx.Done():
-		return result, ctx.Err()
+		return started, ctx.Err()
 	case <-time.After(3 * snapshotStall):
-		return result, err
+		return started, err
 	}
+}
+
+// backup returns a backup of the node.
+func (n *testNode) backup() string {
+	n.t.Helper()
+
+	var file strings.Builder
+	check.NoError(n.t, n.Node.Backup(n.t.Context(), &file))
+	return file.String()
 }
 
 // The timeouts of a connection must not interrupt a request while the node is working on it.
 func TestALongRestoreIsNotCutOff(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s, err := New(Config{Service: slowRestore{&fakenode.Node{Name: "n1"}}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		node := newNode(t)
+		s := serverWith(t, Config{Service: slowRestore{node}})
 
-		request, err := http.NewRequest("PUT", "http://n1"+snapshotPath, strings.NewReader("x"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		request, err := http.NewRequest("PUT", "http://n1"+snapshotPath, strings.NewReader(node.backup()))
+		check.NoError(t, err)
 		response, err := serveHastily(t, s, snapshotStall, nil).RoundTrip(request)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		defer response.Body.Close()
-		if response.StatusCode != 200 {
-			t.Errorf("status %d", response.StatusCode)
-		}
+		check.Equal(t, response.StatusCode, 200)
 	})
 }

@@ -100,8 +100,8 @@ func BenchmarkHandler(b *testing.B) {
 func BenchmarkAuth(b *testing.B) {
 	for _, auth := range []bool{false, true} {
 		b.Run(map[bool]string{false: "off", true: "on"}[auth], func(b *testing.B) {
-			tokens := newGuardedNode(b)
-			text, _ := tokens.addToken(b, pb.Role_ADMIN, 0)
+			tokens := newNodeInRealTime(b)
+			text := tokens.tokenFor(pb.Role_ADMIN)
 			s, err := New(Config{Service: &guardedInstant{tokens: tokens}, Auth: auth})
 			if err != nil {
 				b.Fatal(err)
@@ -120,7 +120,7 @@ func BenchmarkAuth(b *testing.B) {
 
 type guardedInstant struct {
 	instant
-	tokens *guardedNode
+	tokens *testNode
 }
 
 func (g *guardedInstant) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Types with times or cursors are declared in the server and in package client. Both must have the same members, of the
@@ -115,9 +116,7 @@ func declaredType(t *testing.T, name string) ast.Expr {
 func sourceFiles(t *testing.T) []*ast.File {
 	t.Helper()
 	files, err := parsedSource()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	return files
 }
 
@@ -140,9 +139,7 @@ var parsedSource = sync.OnceValues(func() (files []*ast.File, err error) {
 
 func TestClientHasEveryCode(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "client/error_codes.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	constants := map[string]string{} // names by value
 	for node := range ast.Preorder(file) {
 		if c, ok := node.(*ast.ValueSpec); ok {

@@ -9,6 +9,7 @@ import (
 )
 
 func TestATakeReportsItsExpiry(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		const body = `{"keyspace":"gifts","ttl":"6m"}`
 		first := s.send("POST /v1/keys", body, s.admin, "Idempotency-Key: k").wantStatus(201)
@@ -27,6 +28,7 @@ func TestATakeReportsItsExpiry(t *testing.T) {
 }
 
 func TestAnAdminChangesTheExpiryOfATake(t *testing.T) {
+	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {
 		taken := s.take(`,"count":2,"ttl":"10s"`)
 		wantEverywhere := func(state string, expiresAt time.Time) {

@@ -16,6 +16,7 @@ import (
 const order = `,"reference":"order"`
 
 func TestRestrictedKeyspace(t *testing.T) {
+	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {
 		editor := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_EDITOR})
 		own := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_KEYS, Keyspace: "gifts"})
@@ -50,6 +51,7 @@ func TestRestrictedKeyspace(t *testing.T) {
 
 // Returned keys are issued again, so an outsider would know somebody's keys.
 func TestRestrictionStopsReturns(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		s.send("POST /v1/keyspaces", `{"name":"ids","alphabet":"digits","length":9}`).wantStatus(201)
 		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE, Name: "app"})
@@ -63,6 +65,7 @@ func TestRestrictionStopsReturns(t *testing.T) {
 }
 
 func TestRestrictionDuringASlowBatch(t *testing.T) {
+	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {
 		s.send("POST /v1/keyspaces", `{"name":"ids","alphabet":"digits","length":9}`).wantStatus(201)
 		writer := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE})
@@ -91,6 +94,7 @@ func TestRestrictionDuringASlowBatch(t *testing.T) {
 }
 
 func TestTokensOfACheckoutAndOfADomain(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		s.send("POST /v1/tokens", `{"role":"keys","checkout":true}`).wantProblem(400, "invalid_request")
 		till := "X-Api-Key: " + s.send("POST /v1/tokens", `{"role":"keys","keyspace":"gifts","checkout":true}`).member("token")
@@ -110,6 +114,7 @@ func TestTokensOfACheckoutAndOfADomain(t *testing.T) {
 }
 
 func TestGuessLimitFollowsTheShareOfValidCodes(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		s.send("POST /v1/keyspaces", `{"name":"pins","alphabet":"digits","length":7,"redeemable":true}`).wantStatus(201)
 		s.send("POST /v1/keys", `{"keyspace":"pins"}`).wantText(`"warning":"these codes can be guessed`)
@@ -141,6 +146,7 @@ func TestGuessLimitFollowsTheShareOfValidCodes(t *testing.T) {
 }
 
 func TestP5_RetriedChangesOfACodeAreReplays(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		code := s.take("").Keys[0]
 		for _, c := range [][2]string{{"redeem", order}, {"undo", order}, {"revoke", ""}} {

@@ -14,7 +14,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
@@ -30,7 +29,7 @@ type shop struct {
 func withShop(t *testing.T, nodes int, test func(t *testing.T, s *shop)) {
 	specificationFor(t)
 	check.Bubble(t, func(t *testing.T) {
-		s := &shop{Cluster: harness.Start(t, nodes, nil), t: t, servers: map[string]*Server{}}
+		s := &shop{Cluster: startCluster(t, nodes), t: t, servers: map[string]*Server{}}
 		s.WaitNewestCommands(t)
 		for _, id := range s.Up() {
 			s.servers[id] = serverWith(t, Config{Service: s.Node(id), Auth: true})
@@ -44,9 +43,7 @@ func withShop(t *testing.T, nodes int, test func(t *testing.T, s *shop)) {
 
 func (s *shop) token(r cluster.TokenRequest) string {
 	made, err := s.Node("n1").CreateToken(harness.Patient(s.t), r)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	check.NoError(s.t, err)
 	return made.Text
 }
 
@@ -97,13 +94,12 @@ func (s *shop) client(node string) *client.Client {
 		HTTPClient: &http.Client{Transport: s},
 		Timeout:    time.Minute,
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	check.NoError(s.t, err)
 	return c
 }
 
 func TestLifeOfACode(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		taken := s.take(`,"count":4,"label":"=spring","ttl":"10s"`)
 		code, revoked, expired := taken.Keys[0], taken.Keys[1], taken.Keys[2]
@@ -137,16 +133,23 @@ func TestLifeOfACode(t *testing.T) {
 }
 
 func TestDefaultGuessLimit(t *testing.T) {
-	check.Bubble(t, func(t *testing.T) {
-		s, body := newServer(t, &fakenode.Node{}), `{"keyspace":"gifts","code":"`+fakenode.NotIssued+`"}`
+	t.Parallel()
+	withShop(t, 1, func(t *testing.T, s *shop) {
+		// In a key space this dense, each guess has the full price.
+		s.send("POST /v1/keyspaces", `{"name":"dense","alphabet":"digits","length":6,"prefix":"D-","redeemable":true}`).wantStatus(201)
+		s.send("POST /v1/keys", `{"keyspace":"dense","count":1000}`).wantStatus(201)
+		perm, _, _ := s.Node("n1").Machine().Space("dense")
+		guess := `{"keyspace":"dense","code":"` + string(perm.AppendKey(nil, perm.Size()-1)) + `"}`
+
 		for range 10 * DefaultGuessLimit {
-			send(t, s, "POST", "/v1/codes/verify", body).wantStatus(200)
+			s.send("POST /v1/codes/verify", guess).wantStatus(200)
 		}
-		send(t, s, "POST", "/v1/codes/verify", body).wantProblem(429, "too_many_guesses").wantHeader("Retry-After", "1")
+		s.send("POST /v1/codes/verify", guess).wantProblem(429, "too_many_guesses").wantHeader("Retry-After", "1")
 	})
 }
 
 func TestTokenOfOneKeyspace(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		s.send("POST /v1/tokens", `{"role":"keys","keyspace":"nope"}`).wantProblem(404, "keyspace_not_found")
 		till := "X-Api-Key: " + s.send("POST /v1/tokens", `{"role":"keys","name":"till","keyspace":"gifts"}`).wantText(`"keyspace":"gifts"`).member("token")
@@ -155,7 +158,7 @@ func TestTokenOfOneKeyspace(t *testing.T) {
 		s.send("POST /v1/codes/revoke", `{"take":"`+taken.Take+`"}`, till).wantProblem(403, "forbidden")
 		s.send("POST /v1/keys", "", till, "Idempotency-Key: k").wantText(`"keyspace":"gifts"`)
 		if list := s.send("GET /v1/keyspaces", "", till).Body.String(); strings.Contains(list, "default") {
-			t.Error(list)
+			t.Errorf("got %s, want only the token's key space", list)
 		}
 
 		other := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_KEYS, Name: "till", Keyspace: "default"})
@@ -168,6 +171,7 @@ func TestTokenOfOneKeyspace(t *testing.T) {
 }
 
 func TestRightsOverLinksDoNotExtendToCodes(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		taken := s.take("")
 		revoke := `{"keyspace":"gifts","take":"` + taken.Take + `"}`
@@ -186,15 +190,14 @@ func TestRightsOverLinksDoNotExtendToCodes(t *testing.T) {
 }
 
 func TestClientsRedeemEachUseOnceWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	withShop(t, 3, func(t *testing.T, s *shop) {
 		leader, ctx := s.WaitLeader(), t.Context()
 		others := s.Followers(leader)
 		clients := []*client.Client{s.client(others[0]), s.client(others[1])}
 		c := clients[0]
 		taken, err := c.Take(ctx, "gifts", 20, client.WithTerms(client.CodeTerms{Label: "spring", Uses: 2}))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		var successes atomic.Int64
 		var workers sync.WaitGroup
 		halfway := make(chan struct{})
@@ -207,7 +210,7 @@ func TestClientsRedeemEachUseOnceWhileTheLeaderDies(t *testing.T) {
 					if _, err := clients[worker%2].Redeem(ctx, "gifts", code, fmt.Sprint(worker)); err == nil {
 						successes.Add(1)
 					} else if !client.HasCode(err, client.CodeCodeRedeemed) {
-						t.Error(err)
+						t.Errorf("got the error %v, want none or code_redeemed", err)
 					}
 				}
 			})
@@ -225,25 +228,25 @@ func TestClientsRedeemEachUseOnceWhileTheLeaderDies(t *testing.T) {
 			t.Fatalf("%d successes, %d listed, want 40: %v", successes.Load(), listed, err)
 		}
 		if undone, err := c.Undo(ctx, "gifts", last.Code, last.Reference); err != nil || !undone.Undone || undone.UsesLeft != 1 {
-			t.Errorf("%+v, %v", undone, err)
+			t.Errorf("Undo = %+v, %v, want it undone and one use left", undone, err)
 		}
 		if revoked, err := c.RevokeTake(ctx, "gifts", taken.Take); err != nil || revoked.Revoked != 20 {
-			t.Errorf("%+v, %v", revoked, err)
+			t.Errorf("RevokeTake = %+v, %v, want 20 revoked", revoked, err)
 		}
 		if state, err := clients[1].Verify(ctx, "gifts", last.Code); err != nil ||
 			state.State != client.StateRevoked ||
 			len(state.Redemptions) != 1 {
-			t.Errorf("%+v, %v", state, err)
+			t.Errorf("Verify = %+v, %v, want a revoked code with one redemption", state, err)
 		}
 		want := client.CodeCounts{Issued: 20, Redeemed: 19, Redemptions: 39, Revoked: 20}
 		for take, err := range c.Takes(ctx, "gifts", "") {
 			if listed++; err != nil || take.ID != taken.Take || take.Codes != want {
-				t.Errorf("%+v, %v", take, err)
+				t.Errorf("got the take %+v, %v, want %s with %+v", take, err, taken.Take, want)
 			}
 		}
 		for label, err := range c.Labels(ctx, "gifts") {
 			if listed++; err != nil || label != (client.Label{Label: "spring", Codes: want}) {
-				t.Errorf("%+v, %v", label, err)
+				t.Errorf("got the label %+v, %v, want spring with %+v", label, err, want)
 			}
 		}
 		if listed != 42 {
@@ -253,6 +256,7 @@ func TestClientsRedeemEachUseOnceWhileTheLeaderDies(t *testing.T) {
 }
 
 func TestRedemptionsAreEvents(t *testing.T) {
+	t.Parallel()
 	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
 		s := &shop{Cluster: c.Cluster, t: t, servers: map[string]*Server{"n1": c.s}, admin: "X-Api-Key: none"}
 		c.WaitNewestCommands(t)

@@ -13,9 +13,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"go.uber.org/goleak"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -28,9 +26,7 @@ type rawConn struct {
 func dial(t *testing.T, address string) rawConn {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(address, "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return rawConn{conn, bufio.NewReader(conn)}
 }
@@ -53,12 +49,10 @@ func (c rawConn) askForKey(t *testing.T) {
 func (c rawConn) awaitKey(t *testing.T) (last bool) {
 	t.Helper()
 	response, err := http.ReadResponse(c.read, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	defer response.Body.Close()
 	if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode != http.StatusCreated {
-		t.Fatalf("%s, %v", response.Status, err)
+		t.Fatalf("got %s and the error %v, want 201", response.Status, err)
 	}
 	return response.Close
 }
@@ -66,10 +60,10 @@ func (c rawConn) awaitKey(t *testing.T) (last bool) {
 // If a client's connection is idle during a shutdown, its next request is answered and told that it was the
 // last. New connections are accepted until leadership has been transferred.
 func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	check.Leaks(t)
 	handing, handed := make(chan struct{}), make(chan struct{})
-	s, err := New(Config{
-		Service:      &fakenode.Node{Name: "n1"},
+	s := serverWith(t, Config{
+		Service:      newNodeInRealTime(t),
 		DrainTimeout: time.Minute,
 		HandOver: func(context.Context) error {
 			close(handing)
@@ -77,9 +71,6 @@ func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 			return nil
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	s.drain.Linger = time.Minute
 	address, stop, refusing := serve(t, s)
 	idle := dial(t, address)
@@ -101,11 +92,9 @@ func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 		t.Error("the client was not told that this was the last answer")
 	}
 	if _, err := idle.read.ReadByte(); !errors.Is(err, io.EOF) {
-		t.Errorf("after the last answer: %v", err)
+		t.Errorf("after the last answer: got %v, want EOF", err)
 	}
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, <-stopped)
 }
 
 // slowListener accepts late, as on a busy machine.
@@ -118,15 +107,11 @@ func (l slowListener) Accept() (net.Conn, error) {
 
 // A client can connect and send its request before the server has accepted the connection.
 func TestServeAnswersTheKernelsBacklog(t *testing.T) {
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, DrainTimeout: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Parallel()
+	s := serverWith(t, Config{Service: newNodeInRealTime(t), DrainTimeout: time.Minute})
 	s.drain.Linger = time.Minute
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	clients := make([]rawConn, 5)
 	for i := range clients {
 		clients[i] = dial(t, listener.Addr().String())
@@ -140,44 +125,37 @@ func TestServeAnswersTheKernelsBacklog(t *testing.T) {
 		c.awaitKey(t)
 		c.Close()
 	}
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, <-stopped)
 }
 
 // A connection that waits for room below the limit is answered too.
 func TestServeAnswersAConnectionAboveTheLimit(t *testing.T) {
+	t.Parallel()
 	logged := make(chan string, 8)
-	s, err := New(Config{
-		Service:      &fakenode.Node{Name: "n1"},
+	s := serverWith(t, Config{
+		Service:      newNodeInRealTime(t),
 		MaxConns:     1,
 		DrainTimeout: time.Minute,
 		Logger:       hclog.New(&hclog.LoggerOptions{Output: lines(logged)}),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	s.drain.Linger = time.Minute
 	address, stop, _ := serve(t, s)
 	first, waiting := dial(t, address), dial(t, address)
 	waiting.askForKey(t)
-	if line := <-logged; !strings.Contains(line, "new clients must wait") {
-		t.Fatal(line)
-	}
+	check.Contains(t, <-logged, "new clients must wait")
 	stopped := make(chan error, 1)
 	go func() { stopped <- stop() }()
 	waiting.awaitKey(t)
 	first.Close()
 	waiting.Close()
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, <-stopped)
 }
 
 // An unused connection does not delay the shutdown.
 func TestServeClosesSilentConnections(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := newServer(t, &fakenode.Node{})
+		s := newServer(t, newNode(t))
 		dial, stop := serveUntilStopped(t, s)
 		unused, used := dial(), dial()
 		defer unused.Close()
@@ -187,16 +165,17 @@ func TestServeClosesSilentConnections(t *testing.T) {
 		began := time.Now()
 		stop()
 		if time.Since(began) > 2*s.drain.Linger {
-			t.Errorf("a connection without a request was waited for: %v", time.Since(began))
+			t.Errorf("the shutdown took %v, want at most %v", time.Since(began), 2*s.drain.Linger)
 		}
 	})
 }
 
 func TestServeAnswersAWriteThatOutlastsTheLinger(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node, entered := &fakenode.Node{}, make(chan struct{})
+		node, entered := newNode(t), make(chan struct{})
 		s := newServer(t, node)
-		node.Hook = func(_ context.Context, method string) {
+		node.hook = func(_ context.Context, method string) {
 			if method == "TakeKeys" {
 				close(entered)
 				time.Sleep(2 * s.drain.Linger)
@@ -217,18 +196,14 @@ func TestServeAnswersAWriteThatOutlastsTheLinger(t *testing.T) {
 
 // A node that has failed does not wait for idle connections.
 func TestServeOfAnUnfitNodeEndsAtOnce(t *testing.T) {
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, HandOver: func(context.Context) error {
+	t.Parallel()
+	s := serverWith(t, Config{Service: newNodeInRealTime(t), HandOver: func(context.Context) error {
 		return errors.New("unfit")
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	s.drain.Linger = time.Hour
 	s.config.DrainTimeout = time.Hour
 	address, stop, _ := serve(t, s)
 	idle := dial(t, address)
 	idle.take(t)
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, stop())
 }

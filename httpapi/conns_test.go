@@ -15,32 +15,27 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // A connection above the limit displaces the one that has been idle the longest. The log mentions it once.
 func TestServeBoundsConnections(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		logged := make(chan string, 8)
-		s, err := New(Config{
-			Service:  &fakenode.Node{Name: "n1"},
+		s := serverWith(t, Config{
+			Service:  newNode(t),
 			MaxConns: 2,
 			Logger:   hclog.New(&hclog.LoggerOptions{Output: lines(logged)}),
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		dial := serveInMemory(t, s)
 		ask := func(conn net.Conn) {
 			t.Helper()
 			io.WriteString(conn, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
 			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-			if err != nil || response.StatusCode != http.StatusOK {
-				t.Fatal(response, err)
-			}
+			check.NoError(t, err)
+			check.Equal(t, response.StatusCode, http.StatusOK)
 			time.Sleep(time.Millisecond) // the next connection is idle later
 		}
 		counted := func(n string) {
@@ -65,9 +60,7 @@ func TestServeBoundsConnections(t *testing.T) {
 			}
 			open = append(open[1:], another)
 		}
-		if line := <-logged; !strings.Contains(line, "new clients must wait: connections=2") {
-			t.Error(line)
-		}
+		check.Contains(t, <-logged, "new clients must wait: connections=2")
 		for _, conn := range open {
 			conn.Close()
 		}
@@ -87,20 +80,19 @@ func (l lines) Write(p []byte) (int, error) {
 
 // A batch whose body does not arrive releases its slot.
 func TestSlowBatchIsGivenUp(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := &fakenode.Node{}
+		node := newNode(t)
 		s := newServer(t, node)
 		dial := serveInMemory(t, s)
 		for range 2 * s.config.MaxBatches {
 			conn := dial()
 			io.WriteString(conn, "POST /v1/links/batch HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n{")
 			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 			if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusRequestTimeout ||
 				!strings.Contains(string(body), `"body_too_slow"`) {
-				t.Fatalf("%d %s", response.StatusCode, body)
+				t.Fatalf("got %d %s, want 408 body_too_slow", response.StatusCode, body)
 			}
 			conn.Close()
 		}
@@ -110,13 +102,16 @@ func TestSlowBatchIsGivenUp(t *testing.T) {
 
 // An announced Content-Length uses no memory before the body arrives.
 func TestBodyMemoryFollowsItsBytes(t *testing.T) {
-	body := &firstRead{Reader: strings.NewReader(`{"url":"https://go.dev/"}`)}
-	r := httptest.NewRequest("POST", "/v1/links", body)
-	r.ContentLength = request.MaxBody
-	sendRequest(t, newServer(t, &fakenode.Node{}), r).wantStatus(201)
-	if body.room > 2*(16<<10) {
-		t.Errorf("%d bytes were made ready", body.room)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		body := &firstRead{Reader: strings.NewReader(`{"url":"https://go.dev/"}`)}
+		r := httptest.NewRequest("POST", "/v1/links", body)
+		r.ContentLength = request.MaxBody
+		sendRequest(t, newServer(t, newNode(t)), r).wantStatus(201)
+		if body.room > 2*(16<<10) {
+			t.Errorf("%d bytes were made ready, want at most 32 KiB", body.room)
+		}
+	})
 }
 
 type firstRead struct {
@@ -132,36 +127,34 @@ func (r *firstRead) Read(p []byte) (int, error) {
 
 // Headers that protect browsers from responses not meant for them.
 func TestSecurityHeaders(t *testing.T) {
-	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"aB3xZ9": {Url: "https://go.dev/"}}})
-	for _, r := range []struct{ method, path string }{
-		{"POST", "/v1/keys"}, {"GET", "/v1/cluster"}, {"GET", "/v1/nothing"}, {"DELETE", "/v1/keys"}, {"OPTIONS", "/v1/keys"},
-		{"GET", "/metrics"}, {"GET", "/readyz"}, {"GET", "/no-such-link"}, {"GET", "/a/b"}, {"POST", "/a"}, {"GET", "/ui/"},
-	} {
-		got := send(t, s, r.method, r.path, "")
-		if h := got.Header(); h.Get("X-Content-Type-Options") != "nosniff" ||
-			h.Get("Referrer-Policy") != "no-referrer" {
-			t.Errorf("%s %s: %d %v", r.method, r.path, got.Code, h)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, nodeWith(t, linksByKey{"aB3xZ9": {Url: "https://go.dev/"}}))
+		for _, r := range []struct{ method, path string }{
+			{"POST", "/v1/keys"}, {"GET", "/v1/cluster"}, {"GET", "/v1/nothing"}, {"DELETE", "/v1/keys"}, {"OPTIONS", "/v1/keys"},
+			{"GET", "/metrics"}, {"GET", "/readyz"}, {"GET", "/no-such-link"}, {"GET", "/a/b"}, {"POST", "/a"}, {"GET", "/ui/"},
+		} {
+			got := send(t, s, r.method, r.path, "")
+			got.wantHeader("X-Content-Type-Options", "nosniff").wantHeader("Referrer-Policy", "no-referrer")
 		}
-	}
-	redirect := send(t, s, "GET", "/aB3xZ9", "").wantStatus(302)
-	if redirect.Header().Get("Referrer-Policy") != "" {
-		t.Error("a redirect hides from its target where it was")
-	}
+		redirect := send(t, s, "GET", "/aB3xZ9", "").wantStatus(302)
+		if redirect.Header().Get("Referrer-Policy") != "" {
+			t.Error("a redirect hides from its target where it was")
+		}
+	})
 }
 
 // Neither connections without a request nor such with half a header keep out others. If all connections are
 // busy, a new one gets the place of the first that has been answered.
 func TestNewClientsFindAConnection(t *testing.T) {
+	t.Parallel()
 	for name, sent := range map[string]string{
 		"unused": "", "half a header": "GET /livez HTTP/1.1\r\nHo", "busy": "GET /v1/keyspaces HTTP/1.1\r\nHost: x\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
-				node := &fakenode.Node{Name: "n1", Hook: func(context.Context, string) { time.Sleep(4 * time.Second) }}
-				s, err := New(Config{Service: node, MaxConns: 8})
-				if err != nil {
-					t.Fatal(err)
-				}
+				node := hookedNode(t, func(context.Context, string) { time.Sleep(4 * time.Second) })
+				s := serverWith(t, Config{Service: node, MaxConns: 8})
 				dial := serveInMemory(t, s)
 				for range 8 {
 					conn := dial()
@@ -175,11 +168,10 @@ func TestNewClientsFindAConnection(t *testing.T) {
 				began := time.Now()
 				io.WriteString(probe, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
 				response, err := http.ReadResponse(bufio.NewReader(probe), nil)
-				if err != nil || response.StatusCode != http.StatusOK {
-					t.Fatal(response, err)
-				}
+				check.NoError(t, err)
+				check.Equal(t, response.StatusCode, http.StatusOK)
 				if waited := time.Since(began); waited > 5*time.Second+50*time.Millisecond {
-					t.Errorf("it waited %v", waited)
+					t.Errorf("it waited %v, want at most about 5s", waited)
 				}
 			})
 		})
@@ -189,19 +181,15 @@ func TestNewClientsFindAConnection(t *testing.T) {
 // Once new clients displace others, a client that pauses between requests is asked to close its connection, so
 // that none of its requests is lost. Clients without pauses keep theirs.
 func TestPausingClientsLeaveCrowdedServers(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxConns: 2})
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := serverWith(t, Config{Service: newNode(t), MaxConns: 2})
 		dial := serveInMemory(t, s)
 		last := func(conn net.Conn) bool {
 			t.Helper()
 			io.WriteString(conn, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
 			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 			io.Copy(io.Discard, response.Body)
 			time.Sleep(time.Millisecond) // the next connection is idle later
 			return response.Close

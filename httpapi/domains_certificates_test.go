@@ -2,13 +2,12 @@ package httpapi
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // failingCertificates has a failed renewal for each domain but the default one.
@@ -35,13 +34,14 @@ func (c *failingCertificates) RetryCertificate(_ context.Context, name string) e
 }
 
 func TestRetryCertificate(t *testing.T) {
-	certificates := &failingCertificates{}
-	s := serverWith(t, Config{Service: fakenode.WithDomains{Node: &fakenode.Node{Name: "n1"}}, Certificates: certificates})
-	send(t, s, "POST", "/v1/domains/other.example/certificate/retry", "").wantProblem(404, "domain_not_found")
-	e := send(t, s, "POST", "/v1/domains/Go.Example.com/certificate/retry", "")
-	e.wantStatus(200)
-	if !strings.Contains(e.Body.String(), `"cause":"dns"`) ||
-		strings.Join(certificates.retried, ",") != "go.example.com" {
-		t.Errorf("retried %v: %s", certificates.retried, e.Body)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		certificates := &failingCertificates{}
+		s := serverWith(t, Config{Service: newNode(t), Certificates: certificates})
+		send(t, s, "POST", "/v1/domains", `{"name":"go.example.com"}`).wantStatus(201)
+		send(t, s, "POST", "/v1/domains/other.example/certificate/retry", "").wantProblem(404, "domain_not_found")
+		e := send(t, s, "POST", "/v1/domains/Go.Example.com/certificate/retry", "")
+		e.wantStatus(200).wantText(`"cause":"dns"`)
+		check.DeepEqual(t, certificates.retried, []string{"go.example.com"})
+	})
 }

@@ -28,6 +28,7 @@ func (n *listedNode) wantVisitsLeadTo(host string, wants map[string]string) {
 }
 
 func TestADomainTriesAliasesInLowerCase(t *testing.T) {
+	t.Parallel()
 	for domain, hosts := range map[string][2]string{"default": {"kgs.example", "go.example"}, "go.example": {"go.example", "kgs.example"}} {
 		withDomains(t, func(t *testing.T, n *listedNode) {
 			own, other := hosts[0], hosts[1]
@@ -80,6 +81,7 @@ func TestADomainTriesAliasesInLowerCase(t *testing.T) {
 }
 
 func TestADomainNamesTheKeySpaceOfItsLinks(t *testing.T) {
+	t.Parallel()
 	for domain, other := range map[string]string{"default": "go.example", "go.example": "default"} {
 		withDomains(t, func(t *testing.T, n *listedNode) {
 			const link = `{"url":"https://a.example/"}`
@@ -107,6 +109,7 @@ func TestADomainNamesTheKeySpaceOfItsLinks(t *testing.T) {
 }
 
 func TestTheKeySpaceOfADomainIsRefused(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.send("POST", "/v1/keyspaces", `{"name":"pins","alphabet":"digits","length":6,"standalone":true}`).wantStatus(201)
 		n.send("POST", "/v1/keyspaces", `{"name":"gifts","alphabet":"crockford32","length":12,"redeemable":true}`).wantStatus(201)
@@ -129,6 +132,7 @@ func (n *listedNode) useUp(space string) {
 }
 
 func TestTheKeySpaceOfADomainIsExhausted(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		const target, link = "/v1/links?domain=go.example", `{"url":"https://a.example/"}`
 		few := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "f-"}

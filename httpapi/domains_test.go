@@ -16,14 +16,13 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // withDomains has a link abc in the default domain and in go.example. All texts of the first contain "first".
 func withDomains(t *testing.T, test func(t *testing.T, n *listedNode)) {
 	specificationFor(t)
 	check.Bubble(t, func(t *testing.T) {
-		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t}
+		n := &listedNode{Node: startCluster(t, 1).Node("n1"), t: t}
 		n.s = serverWith(t, Config{Service: n.Node, BaseURL: base})
 		n.send("POST", "/v1/domains", `{"name":"Go.Example.:443"}`).wantStatus(201)
 		n.send("POST", "/v1/links", `{"alias":"abc","url":"https://first.example/","tags":["first"]}`).wantStatus(201)
@@ -57,6 +56,7 @@ func mentions(text string) (links string) {
 }
 
 func TestManageDomains(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.send("POST", "/v1/domains", `{"name":"go.example"}`).wantProblem(409, "domain_exists")
 		n.send("PATCH", "/v1/domains/b.example", `{"root_url":""}`).wantProblem(404, "domain_not_found")
@@ -80,6 +80,7 @@ func TestManageDomains(t *testing.T) {
 }
 
 func TestBatchIsReplayedAfterItsDomainIsDeleted(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		const target, line, keyed = "/v1/links/batch?domain=go.example", `{"url":"https://a.example/"}`, `{"url":"https://a.example/","idempotency_key":"own"}`
 		post := func(body string, headers ...string) exchange { return send(t, n.s, "POST", target, body, headers...) }
@@ -91,7 +92,7 @@ func TestBatchIsReplayedAfterItsDomainIsDeleted(t *testing.T) {
 		post("{}\n"+line, "Idempotency-Key: k").wantStatus(200).wantHeader("Idempotent-Replay", "true")
 		lines := strings.Split(post(keyed+"\n"+line).wantStatus(200).Body.String(), "\n")
 		if !strings.Contains(lines[0], `"replay":"deleted"`) || !strings.Contains(lines[1], "domain_not_found") {
-			t.Errorf("a repeated line and a new one: %q", lines)
+			t.Errorf("got %q, want a repeated line and a new one", lines)
 		}
 		post(line, "Idempotency-Key: other").wantProblem(404, "domain_not_found")
 		post(line).wantProblem(404, "domain_not_found")
@@ -100,6 +101,7 @@ func TestBatchIsReplayedAfterItsDomainIsDeleted(t *testing.T) {
 }
 
 func TestHostSelectsDomain(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/domains/go.example", `{"root_url":"https://root.example/","unknown_key_url":"https://key.example/","unknown_path_url":"https://path.example/"}`).wantStatus(200)
 		const resolving, proxied = "X-Kgs-Timeout: 5s", "X-Forwarded-Host: kgs.example, go.example"
@@ -110,7 +112,7 @@ func TestHostSelectsDomain(t *testing.T) {
 			{"go.example", "/nope", resolving}, {"go.example", "/abc", resolving, "first"},
 		} {
 			if got := n.visit("HEAD", c[0], c[1], c[2]).Header().Get("Location"); strings.TrimSuffix(strings.TrimPrefix(got, "https://"), ".example/") != c[3] {
-				t.Errorf("%q: %s", c, got)
+				t.Errorf("%q: got %s, want %s", c[:3], got, c[3])
 			}
 		}
 		code := func(host, query string) string {
@@ -123,7 +125,7 @@ func TestHostSelectsDomain(t *testing.T) {
 		n.reconfigure(trustProxies)
 		if got := n.visit("GET", "node1", "/abc", proxied).Header(); mentions(got.Get("Location")) != "second" ||
 			!strings.HasPrefix(got.Get("Cache-Control"), "private") {
-			t.Errorf("behind a proxy: %v", got)
+			t.Errorf("behind a proxy: got %v, want a private redirect to the second link", got)
 		}
 		n.send("PATCH", "/v1/links/abc", `{"redirect":301}`).wantStatus(200)
 		for host, want := range map[string]string{"node1": "private", "kgs.example:8080": "public"} {
@@ -151,15 +153,17 @@ func (n *laggingDomains) Link(ctx context.Context, l cluster.Level, key string) 
 }
 
 func TestNodeLearnsOfDomainDuringVisit(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.s = serverWith(t, Config{Service: &laggingDomains{Node: n.Node}})
 		if got := n.visit("GET", "go.example", "/abc").Header().Get("Location"); mentions(got) != "second" {
-			t.Errorf("redirected to %q", got)
+			t.Errorf("redirected to %q, want the second link", got)
 		}
 	})
 }
 
 func TestRequestsSeeOneDomainUnlessTheyAsk(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		want := map[string]string{
 			"/v1/links?domain=*&search=http://GO.example/abc": "second", "/v1/links?search=go.example/abc": "",
@@ -180,6 +184,7 @@ func TestRequestsSeeOneDomainUnlessTheyAsk(t *testing.T) {
 }
 
 func TestTokenStaysInItsDomain(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		var token client.Token
 		if err := json.Unmarshal(n.send("POST", "/v1/tokens", `{"role":"write","domain":"go.example"}`).Body.Bytes(), &token); err != nil {
@@ -196,13 +201,13 @@ func TestTokenStaysInItsDomain(t *testing.T) {
 				w := n.visit("GET", "kgs.example", strings.Replace(r.Path, ":key", "abc", 1)+query, auth)
 				if strings.Contains(mentions(w.Body.String()), "first") ||
 					w.Code == 200 && (r.Reach == access.Closed || r.Reach > access.Neutral && query == "?domain=default") {
-					t.Errorf("%s%s: %s", r.Path, query, w.Body)
+					t.Errorf("%s%s: got %d %s, want nothing of the default domain", r.Path, query, w.Code, w.Body)
 				}
 			}
 		}
 		for header, want := range map[string]string{"": "", "X-Kgs-Timeout: 5s": "second"} {
 			if got := n.visit("HEAD", "kgs.example", "/abc", auth, header).Header().Get("Location"); mentions(got) != want {
-				t.Errorf("HEAD with %q: %s", header, got)
+				t.Errorf("HEAD with %q: got the target %q, want %q", header, got, want)
 			}
 		}
 		for _, c := range [][4]string{
@@ -217,7 +222,7 @@ func TestTokenStaysInItsDomain(t *testing.T) {
 			{"DELETE", "/v1/links/abc", "", "link_not_found"},
 		} {
 			if got := send(t, n.s, c[0], c[1], c[2], auth).Body.String(); !strings.Contains(got, c[3]) {
-				t.Errorf("%q: %s", c, got)
+				t.Errorf("%q: got %s, want %s", c[:3], got, c[3])
 			}
 		}
 		if _, link, err := n.Link(t.Context(), cluster.Local, "abc"); err != nil || link.Version != 1 {
@@ -227,6 +232,7 @@ func TestTokenStaysInItsDomain(t *testing.T) {
 }
 
 func TestBatchCountsReplacements(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		post := func(key string) (line struct {
 			Key          string
@@ -251,6 +257,7 @@ func TestBatchCountsReplacements(t *testing.T) {
 
 // A limit counts only the visits that are made while the link has one.
 func TestVisitsLeft(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		for _, step := range []struct{ limit, want string }{
 			{"0", `"version":1`}, {"3", `"visits":0,"visits_left":3`}, {"0", `"version":3`}, {"9", `"visits":2,"visits_left":7`}, {"1", `"visits":4,"visits_left":0`},

@@ -26,7 +26,10 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/weburl"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
+
+// The fuzz tests use a fake node, because each input needs a fresh one, thousands of times a second.
 
 // quoted returns text as a JSON string.
 func quoted(text string) string {
@@ -56,18 +59,16 @@ func FuzzURL(f *testing.F) {
 	f.Add("http://node1.test/", "NODE1.test.:80")
 	f.Fuzz(func(t *testing.T, raw, host string) {
 		node := &fakenode.Node{}
-		s := newServer(t, node)
+		s := newFakeServer(t, node)
 		r := httptest.NewRequest("POST", "/v1/links", nil)
 		r.Host = host
 		own, err := site.New(adapt(node), site.Config{BaseURL: s.config.BaseURL, OwnHosts: s.config.OwnHosts})
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		err = own.CheckTarget(raw, r)
 		if err == nil {
 			checkAccepted(t, raw, host)
 		} else if problem.From(err).Kind != problem.InvalidURL {
-			t.Fatalf("refused as %v", err)
+			t.Fatalf("refused as %v, want invalid_url", err)
 		} else if plainURL.MatchString(raw) &&
 			len(raw) <= maxURL &&
 			!strings.Contains(raw, "xn--") &&
@@ -82,13 +83,13 @@ func FuzzURL(f *testing.F) {
 		e := sendRequest(t, s, r)
 		if err != nil {
 			e.wantProblem(400, "invalid_url")
-			wantUnasked(t, node)
+			wantFakeUnasked(t, node)
 			return
 		}
 		e.wantStatus(201)
 		var link linkjson.Link
 		if json.Unmarshal(e.Body.Bytes(), &link) != nil || link.URL != raw || node.Stored["abc"].Url != raw {
-			t.Fatalf("%q became %s", raw, e.Body)
+			t.Fatalf("%q became %s, want it unchanged", raw, e.Body)
 		}
 		checkLocation(t, raw, send(t, s, "GET", "/abc", "").wantStatus(302).Header().Get("Location"))
 	})
@@ -176,24 +177,24 @@ func FuzzAlias(f *testing.F) {
 	valid := regexp.MustCompile(`^[A-Za-z0-9_-]([A-Za-z0-9_.-]{0,62}[A-Za-z0-9_-])?$`)
 	f.Fuzz(func(t *testing.T, alias string) {
 		node := &fakenode.Node{}
-		s := newServer(t, node)
+		s := newFakeServer(t, node)
 		e := send(t, s, "POST", "/v1/links", `{"url":"https://a.example/","alias":`+quoted(alias)+`}`)
 		alias = strings.ToValidUTF8(alias, "\ufffd") // like json.Marshal
 		word := slices.Contains(ReservedAliases, strings.ToLower(alias))
 		if !valid.MatchString(alias) || word {
 			e.wantProblem(400, "invalid_alias")
-			wantUnasked(t, node)
+			wantFakeUnasked(t, node)
 			if !word && alias != "v1" && paths.BareKey(alias) != "" {
 				e = send(t, s, "GET", "/"+url.PathEscape(alias), "")
 				if e.Code != 404 {
-					t.Fatalf("GET /%q: %d", alias, e.Code)
+					t.Fatalf("GET /%q: got %d, want 404", alias, e.Code)
 				}
 			}
 			return
 		}
 		e.wantStatus(201).wantHeader("Location", base+"/"+alias)
 		if len(node.Stored) != 1 || node.Stored[alias] == nil {
-			t.Fatalf("stored %v", node.Stored)
+			t.Fatalf("stored %v, want only the new link", node.Stored)
 		}
 		send(t, s, "GET", "/"+alias, "").wantStatus(302)
 		send(t, s, "GET", "/v1/links/"+alias, "").wantStatus(200)
@@ -208,7 +209,7 @@ func FuzzIdempotencyKey(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, key string) {
 		node := &fakenode.Node{Idempotent: true}
-		s := newServer(t, node)
+		s := newFakeServer(t, node)
 		post := func(body string) exchange {
 			r := httptest.NewRequest("POST", "/v1/links", strings.NewReader(body))
 			r.Header["Idempotency-Key"] = []string{key}
@@ -218,13 +219,13 @@ func FuzzIdempotencyKey(f *testing.F) {
 		first := post(body)
 		if key == "" || len(key) > 128 || strings.ContainsFunc(key, func(r rune) bool { return r < ' ' || r > '~' }) {
 			first.wantProblem(400, "invalid_idempotency_key")
-			wantUnasked(t, node)
+			wantFakeUnasked(t, node)
 			return
 		}
 		post(body).wantStatus(201).wantBody(first.wantStatus(201).Body.String()).wantHeader("Idempotent-Replay", "true")
 		post(other).wantProblem(422, "idempotency_mismatch")
 		if len(node.Stored) != 1 {
-			t.Fatalf("stored %v", node.Stored)
+			t.Fatalf("stored %v, want only the new link", node.Stored)
 		}
 	})
 }
@@ -249,7 +250,7 @@ func FuzzQuery(f *testing.F) {
 			(level == "local" || level == "linearizable")
 		query := "?" + url.Values{"cursor": {cursor}, "limit": {limit}, "consistency": {level}}.Encode()
 		node := &fakenode.Node{}
-		s := newServer(t, node)
+		s := newFakeServer(t, node)
 		e := send(t, s, "GET", "/v1/links"+query, "")
 		if ok {
 			e.wantStatus(200)
@@ -272,7 +273,7 @@ func FuzzQuery(f *testing.F) {
 		} else {
 			e.wantProblem(400, "invalid_request")
 		}
-		wantUnasked(t, node)
+		wantFakeUnasked(t, node)
 		if given := request.NewCursor(cursor); given != nil && len(cursor) <= paths.MaxKey {
 			if back, err := request.DecodeCursor(*given); err != nil || back != cursor {
 				t.Fatalf("%q came back as %q, %v", cursor, back, err)
@@ -281,7 +282,7 @@ func FuzzQuery(f *testing.F) {
 		d, err := request.Timeout(http.Header{"X-Kgs-Timeout": {timeout}})
 		if err == nil && (d <= 0 || d > request.MaxTimeout) ||
 			err != nil && problem.From(err).Kind != problem.InvalidRequest {
-			t.Fatalf("timeout %q: %v, %v", timeout, d, err)
+			t.Fatalf("timeout %q: got %v, %v, want a duration within the limits or invalid_request", timeout, d, err)
 		}
 	})
 }
@@ -305,7 +306,7 @@ func FuzzReceipt(f *testing.F) {
 		list, _ := json.Marshal(keys)
 		node := &fakenode.Node{}
 		body := `{"receipt":` + quoted(sealed) + `,"keys":` + string(list) + `}`
-		e := send(t, newServer(t, node), "POST", "/v1/keys/return", body)
+		e := send(t, newFakeServer(t, node), "POST", "/v1/keys/return", body)
 		want, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(sealed, "="))
 		switch {
 		case len(body) > request.MaxBody:
@@ -318,9 +319,9 @@ func FuzzReceipt(f *testing.F) {
 			e.wantStatus(200).wantBody(`{"returned":` + strconv.Itoa(int(count)) + "}\n")
 			if args := node.Asked()[0].(fakenode.Call).Args; args[1] != string(want) ||
 				!reflect.DeepEqual(args[2], keys) {
-				t.Fatalf("asked for %q", args)
+				t.Fatalf("asked for %q, want the receipt %q and the keys %q", args, want, keys)
 			}
 		}
-		wantUnasked(t, node)
+		wantFakeUnasked(t, node)
 	})
 }

@@ -22,9 +22,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/respond"
 )
 
-// stockedNode returns data for every route. If the error table has an entry with index fault, it fails with
+// stockedFake returns data for every route. If the error table has an entry with index fault, it fails with
 // that error instead.
-func stockedNode(fault int) *fakenode.Node {
+func stockedFake(fault int) *fakenode.Node {
 	used := &pb.Used{Lease: 1 << 63, Node: "n2", Term: 3, Index: 4, Time: fakenode.Now.UnixMilli()}
 	node := &fakenode.Node{
 		Idempotent: true,
@@ -106,8 +106,8 @@ func FuzzRequest(f *testing.F) {
 		if err != nil {
 			return // answered by net/http itself
 		}
-		node := stockedNode(int(fault))
-		s := newServer(t, node)
+		node := stockedFake(int(fault))
+		s := newFakeServer(t, node)
 		endLongRequests(s, r.URL.Path)
 		e := sendRequest(t, s, r)
 		checkAnswer(t, r, e, node)
@@ -124,7 +124,7 @@ func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node)
 	refused := e.Code >= 400 && !readyz
 	switch contentType := e.Header().Get("Content-Type"); {
 	case !slices.Contains(statuses, e.Code):
-		t.Fatalf("status %d: %s", e.Code, e.Body)
+		t.Fatalf("got the status %d, want a documented one: %s", e.Code, e.Body)
 	case refused && contentType == respond.TypeHTML[0] && !paths.IsAPI(r.URL.Path) && request.PrefersPage(r.Header):
 	case refused:
 		var p problem.Body
@@ -145,7 +145,7 @@ func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node)
 		if target := e.Header().Get("Location"); !strings.HasPrefix(target, "https://example.org/") ||
 			e.Header().Get("Cache-Control") == "" ||
 			e.Body.Len() > 0 {
-			t.Fatalf("redirect to %q, %v", target, e.Header())
+			t.Fatalf("got a redirect to %q with %v, want one to example.org with Cache-Control and no body", target, e.Header())
 		}
 	case strings.HasPrefix(contentType, "text/plain"):
 	case contentType == "application/json", contentType == "application/x-ndjson":
@@ -154,11 +154,11 @@ func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node)
 			if err := d.Decode(&v); err == io.EOF {
 				break
 			} else if err != nil {
-				t.Fatalf("%v: %s", err, e.Body)
+				t.Fatalf("got %s, want JSON: %v", e.Body, err)
 			}
 		}
 	default:
-		t.Fatalf("status %d with Content-Type %q", e.Code, contentType)
+		t.Fatalf("got the status %d with Content-Type %q, want a documented type", e.Code, contentType)
 	}
 }
 
@@ -169,7 +169,7 @@ func FuzzBatch(f *testing.F) {
 	f.Add([]byte(`{"url":"https://b.example/","key":"abcdef"}` + "\n" + line + "\n\xff\n{\"url\":\"https://c.example/\u2028\"}"))
 	f.Add([]byte(""))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		s, single := newServer(t, &fakenode.Node{}), newServer(t, &fakenode.Node{})
+		s, single := newFakeServer(t, &fakenode.Node{}), newFakeServer(t, &fakenode.Node{})
 		e := send(t, s, "POST", "/v1/links/batch", string(body), ndjson)
 		lines := modelLines(string(body))
 		if len(lines) > maxLines {
@@ -179,12 +179,12 @@ func FuzzBatch(f *testing.F) {
 		e.wantStatus(200).wantHeader("Content-Type", "application/x-ndjson")
 		answers := strings.SplitAfter(e.Body.String(), "\n")
 		if len(answers) != len(lines)+1 || answers[len(lines)] != "" {
-			t.Fatalf("%d lines, answers: %q", len(lines), answers)
+			t.Fatalf("got the answers %q, want %d", answers, len(lines))
 		}
 		for i, text := range lines {
 			var got, want problem.Body
 			if err := json.Unmarshal([]byte(answers[i]), &got); err != nil {
-				t.Fatalf("%v: %q", err, answers[i])
+				t.Fatalf("got the line %q, want JSON: %v", answers[i], err)
 			}
 			switch text {
 			case "blank":

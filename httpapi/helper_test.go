@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -50,17 +51,12 @@ func orShort[T any](full, short T) T {
 	return full
 }
 
-func newServer(t testing.TB, node *fakenode.Node) *Server {
-	t.Helper()
-	node.Name = "n1"
-	return serverWith(t, Config{Service: node, BaseURL: base, OwnHosts: []string{"short.example", "10.0.0.1:8080"}})
-}
-
 // exchange is a request and its response. headers have the form "Name: value".
 type exchange struct {
 	*httptest.ResponseRecorder
-	t      testing.TB
-	shlink bool // in Shlink's API
+	t       testing.TB
+	request string // for failures
+	shlink  bool   // in Shlink's API
 }
 
 func send(t testing.TB, h http.Handler, method, target, body string, headers ...string) exchange {
@@ -68,6 +64,9 @@ func send(t testing.TB, h http.Handler, method, target, body string, headers ...
 	r := httptest.NewRequest(method, target, strings.NewReader(body))
 	r.Host = "node1.test:8080"
 	e := sendRequest(t, h, r, headers...)
+	if body != "" {
+		e.request += fmt.Sprintf(" with the body %.200s", body)
+	}
 	e.wantSpecified(r, body)
 	return e
 }
@@ -81,15 +80,19 @@ func sendRequest(t testing.TB, h http.Handler, r *http.Request, headers ...strin
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	if got := w.Header().Get("X-Kgs-Node"); got != "n1" {
-		t.Errorf("%s %s: X-Kgs-Node is %q", r.Method, r.URL, got)
+		t.Errorf("%s %s: X-Kgs-Node is %q, want n1", r.Method, r.URL, got)
 	}
-	return exchange{w, t, paths.IsShlink(r.URL.Path)}
+	request := fmt.Sprintf("%s %.200s", r.Method, r.URL)
+	if len(headers) > 0 {
+		request += fmt.Sprintf(" %.100q", headers)
+	}
+	return exchange{ResponseRecorder: w, t: t, request: request, shlink: paths.IsShlink(r.URL.Path)}
 }
 
 func (e exchange) wantStatus(status int) exchange {
 	e.t.Helper()
 	if e.Code != status {
-		e.t.Fatalf("status %d, want %d: %s", e.Code, status, e.Body)
+		e.t.Fatalf("%s: got the status %d, want %d: %s", e.request, e.Code, status, e.Body)
 	}
 	return e
 }
@@ -97,7 +100,7 @@ func (e exchange) wantStatus(status int) exchange {
 func (e exchange) wantHeader(name, value string) exchange {
 	e.t.Helper()
 	if got := e.Header().Get(name); got != value {
-		e.t.Errorf("%s: %q, want %q", name, got, value)
+		e.t.Errorf("%s: got %s: %q, want %q", e.request, name, got, value)
 	}
 	return e
 }
@@ -105,9 +108,61 @@ func (e exchange) wantHeader(name, value string) exchange {
 func (e exchange) wantBody(body string) exchange {
 	e.t.Helper()
 	if got := e.Body.String(); got != body {
-		e.t.Errorf("body\n%s want\n%s", got, body)
+		e.t.Errorf("%s: got the body\n%s\nwant\n%s", e.request, got, body)
 	}
 	return e
+}
+
+// wantText checks that the body contains each of the parts.
+func (e exchange) wantText(parts ...string) exchange {
+	e.t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(e.Body.String(), part) {
+			e.t.Errorf("%s: got %s, want it to contain %s", e.request, e.Body, part)
+		}
+	}
+	return e
+}
+
+// wantNoText checks that the body contains none of the parts.
+func (e exchange) wantNoText(parts ...string) exchange {
+	e.t.Helper()
+	for _, part := range parts {
+		if strings.Contains(e.Body.String(), part) {
+			e.t.Errorf("%s: got %s, want it without %s", e.request, e.Body, part)
+		}
+	}
+	return e
+}
+
+func (e exchange) wantSuccess() exchange {
+	e.t.Helper()
+	if e.Code/100 != 2 {
+		e.t.Fatalf("%s: got the status %d, want 2xx: %s", e.request, e.Code, e.Body)
+	}
+	return e
+}
+
+// wantIndexOf checks that the response names a new entry of the node's log. That need not be the
+// latest one, because the node also writes in the background.
+func (e exchange) wantIndexOf(n *testNode) exchange {
+	e.t.Helper()
+
+	header, last := e.Header().Get("X-Kgs-Index"), n.applied()
+	index, err := strconv.ParseUint(header, 10, 64)
+	if err != nil || index <= n.checkedIndex || index > last {
+		e.t.Errorf("%s: got X-Kgs-Index: %q, want %d to %d", e.request, header, n.checkedIndex+1, last)
+	}
+	n.checkedIndex = index
+	return e
+}
+
+// decode unmarshals the body into v.
+func (e exchange) decode(v any) {
+	e.t.Helper()
+	if err := json.Unmarshal(e.Body.Bytes(), v); err != nil {
+		e.t.Fatalf("%s: got %s, want JSON for a %T: %v", e.request, e.Body, v, err)
+	}
 }
 
 // wantProblem also checks the form of the response. Its text must contain details.
@@ -118,45 +173,37 @@ func (e exchange) wantProblem(status int, code string, details ...string) exchan
 	d := json.NewDecoder(strings.NewReader(e.Body.String()))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&p); err != nil {
-		e.t.Fatalf("not a problem: %v: %s", err, e.Body)
+		e.t.Fatalf("%s: got %s, want a problem: %v", e.request, e.Body, err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		e.t.Errorf("data after the problem: %s", e.Body)
+		e.t.Errorf("%s: got %s, want nothing after the problem", e.request, e.Body)
 	}
 	if p.Code != code ||
 		p.Status != status ||
 		p.Title == "" ||
 		p.Detail == "" ||
 		p.Type != "urn:kgs:problem:"+code && !(e.shlink && strings.HasPrefix(p.Type, shlinkErrors)) {
-		e.t.Errorf("problem %+v, want code %s", p, code)
+		e.t.Errorf("%s: got %+v, want a complete problem with the code %s", e.request, p, code)
 	}
 	for _, detail := range details {
 		if !strings.Contains(p.Detail, detail) {
-			e.t.Errorf("detail %q lacks %q", p.Detail, detail)
+			e.t.Errorf("%s: got the detail %q, want it to contain %q", e.request, p.Detail, detail)
 		}
 	}
 	if retry := e.Header().Get("Retry-After"); status == 503 && retry != "1" ||
 		(status == 503 || code == "too_many_requests" || code == "too_many_guesses") != (retry != "") {
-		e.t.Errorf("status %d with Retry-After %q", status, retry)
+		e.t.Errorf("%s: got Retry-After %q with the status %d, want 1 with 503, a wait with a rate limit, and otherwise none",
+			e.request, retry, status)
 	}
 	return e
 }
 
-// wantUnasked checks that the request was refused before it reached the node.
-func wantUnasked(t testing.TB, node *fakenode.Node) {
+// wantFakeUnasked is wantUnasked for a fake node.
+func wantFakeUnasked(t testing.TB, fake *fakenode.Node) {
 	t.Helper()
-	if asked := node.Asked(); len(asked) > 0 {
-		t.Errorf("the node was asked: %+v", asked)
+	if calls := fake.Asked(); len(calls) > 0 {
+		t.Errorf("the node got the calls %+v, want none", calls)
 	}
-}
-
-func serverWith(t testing.TB, c Config) *Server {
-	t.Helper()
-	s, err := New(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
 }
 
 // takeAll takes the free slots, each for another client, and returns their release functions.

@@ -10,10 +10,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 func TestExcludeKeys(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		issued, other := s.take("").Keys[0], s.notIssued()
 		typed := " " + strings.ToLower(issued) + " "
@@ -38,6 +40,7 @@ func TestExcludeKeys(t *testing.T) {
 }
 
 func TestTheClientExcludesInParts(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		keys := make([]string, client.MaxExclude+5)
 		for i := range keys {
@@ -46,9 +49,7 @@ func TestTheClientExcludesInParts(t *testing.T) {
 		keys[3], keys[client.MaxExclude+1] = "x", "y"
 
 		got, err := s.client("n1").Exclude(harness.Patient(t), "", keys)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		var invalid []int
 		for _, example := range got.InvalidExamples {
 			invalid = append(invalid, example.Index)
@@ -60,6 +61,7 @@ func TestTheClientExcludesInParts(t *testing.T) {
 }
 
 func TestStandaloneKeySpaces(t *testing.T) {
+	t.Parallel()
 	withShop(t, 1, func(t *testing.T, s *shop) {
 		create := func(name string, length int, more string) exchange {
 			return s.send("POST /v1/keyspaces", fmt.Sprintf(`{"name":%q,"alphabet":"crockford32","length":%d%s}`, name, length, more))

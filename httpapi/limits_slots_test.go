@@ -15,6 +15,7 @@ import (
 
 // A client whose requests of a kind take long gets half of the slots for them. So other clients still find one.
 func TestNoClientTakesAllSlots(t *testing.T) {
+	t.Parallel()
 	for name, row := range map[string]struct {
 		method, path, body string
 		slots              func(*Server) *limits.Slots
@@ -37,7 +38,7 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			check.Bubble(t, func(t *testing.T) {
 				release, busy := make(chan struct{}), sync.WaitGroup{}
-				library := newLibrary(request.MaxPage + 1)
+				library := newFakeLibrary(request.MaxPage + 1)
 				slow := func(context.Context, string) { <-release }
 				if library.Hook = slow; name == "lists" {
 					library.Hook = nil
@@ -66,12 +67,12 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 					t.Errorf("another client waits although %d of %d slots are free", total-taken, total)
 				}
 				if status := request("192.0.2.1", "1s", func() {}); status != 503 {
-					t.Errorf("status %d for the first client", status)
+					t.Errorf("the first client got the status %d, want success", status)
 				}
 				close(release)
 				busy.Wait()
 				if free := freeSlots(row.slots(s)); free != total {
-					t.Errorf("at the end, %d of %d slots are free", free, total)
+					t.Errorf("at the end, %d slots are free, want %d", free, total)
 				}
 			})
 		})

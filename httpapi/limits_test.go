@@ -17,7 +17,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
@@ -39,13 +38,14 @@ func wantLimited(t *testing.T, s *Server, limit string, want float64) {
 }
 
 func TestRequestsPerAddress(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
+		node := nodeWith(t, linksByKey{"abcdef": {Url: "https://a.example/"}})
 		s := serverWith(t, Config{Service: node, RateLimit: 2})
 		for range 4 { // the burst, for all routes together
 			from(t, s, "192.0.2.1", "GET", "/v1/cluster").wantStatus(200)
 		}
-		node.Asked()
+		node.asked()
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantProblem(429, "too_many_requests", "2 requests per second").wantHeader("Retry-After", "1")
 		wantUnasked(t, node)
 		wantLimited(t, s, "requests", 1)
@@ -60,7 +60,7 @@ func TestRequestsPerAddress(t *testing.T) {
 		time.Sleep(500 * time.Millisecond)
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantProblem(429, "too_many_requests")
-		time.Sleep(time.Hour) // the budget does not grow beyond the burst
+		time.Sleep(time.Minute) // the budget does not grow beyond the burst
 		for range 4 {
 			from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		}
@@ -69,8 +69,9 @@ func TestRequestsPerAddress(t *testing.T) {
 }
 
 func TestRetryAfterIsWhenOneIsThere(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.1})
+		s := serverWith(t, Config{Service: newNode(t), RateLimit: 0.1})
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		time.Sleep(2500 * time.Millisecond)
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantProblem(429, "too_many_requests").wantHeader("Retry-After", "8")
@@ -80,8 +81,9 @@ func TestRetryAfterIsWhenOneIsThere(t *testing.T) {
 }
 
 func TestAddressesOfOneClient(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5})
+		s := serverWith(t, Config{Service: newNode(t), RateLimit: 0.5})
 		from(t, s, "2001:db8::1", "POST", "/v1/keys").wantStatus(201)
 		from(t, s, "2001:db8::ffff:0:0:2", "POST", "/v1/keys").wantProblem(429, "too_many_requests")
 		from(t, s, "2001:db8:0:1::1", "POST", "/v1/keys").wantStatus(201)
@@ -93,11 +95,11 @@ func TestAddressesOfOneClient(t *testing.T) {
 
 // Each valid token has its own budget, which no one else can spend.
 func TestRequestsPerToken(t *testing.T) {
-	node := newGuardedNode(t)
-	node.Name = "n1"
-	one, _ := node.addToken(t, pb.Role_KEYS, 0)
-	two, _ := node.addToken(t, pb.Role_KEYS, 0)
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		one := node.tokenFor(pb.Role_KEYS)
+		two := node.tokenFor(pb.Role_KEYS)
 		s := serverWith(t, Config{Service: node, Auth: true, RateLimit: 1})
 		forged := "X-Api-Key: " + one[:13] + two[13:]
 		from(t, s, "192.0.2.1", "POST", "/v1/keys", forged).wantProblem(401, "unauthorized")
@@ -112,10 +114,10 @@ func TestRequestsPerToken(t *testing.T) {
 
 // Without authentication, tokens are ignored and have no budgets.
 func TestTokensDoNotCountWithoutAuthentication(t *testing.T) {
-	node := newGuardedNode(t)
-	node.Name = "n1"
-	one, _ := node.addToken(t, pb.Role_KEYS, 0)
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		one := node.tokenFor(pb.Role_KEYS)
 		s := serverWith(t, Config{Service: node, RateLimit: 0.5})
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		from(t, s, "192.0.2.1", "POST", "/v1/keys", "X-Api-Key: "+one).wantProblem(429, "too_many_requests")
@@ -123,8 +125,9 @@ func TestTokensDoNotCountWithoutAuthentication(t *testing.T) {
 }
 
 func TestMisses(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
+		node := nodeWith(t, linksByKey{"abcdef": {Url: "https://a.example/"}})
 		s := serverWith(t, Config{Service: node, MissLimit: 1})
 		hit := func() exchange { return from(t, s, "192.0.2.1", "GET", "/abcdef") }
 		miss := func() exchange { return from(t, s, "192.0.2.1", "HEAD", "/abcdeg") }
@@ -136,7 +139,7 @@ func TestMisses(t *testing.T) {
 		for range 10 {
 			miss().wantStatus(404)
 		}
-		node.Asked()
+		node.asked()
 		// Existing and missing links now get the same response.
 		refused := hit().wantProblem(429, "too_many_requests").wantHeader("Retry-After", "1").wantHeader("X-Kgs-Age", "")
 		if other := from(t, s, "192.0.2.1", "GET", "/abcdeg"); other.Body.String() != refused.Body.String() {
@@ -160,9 +163,11 @@ func TestMisses(t *testing.T) {
 
 // Previews and QR codes must not allow free guesses.
 func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
-	for _, suffix := range []string{"+", "/qr?size=64"} {
-		check.Bubble(t, func(t *testing.T) {
-			node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"abcdef": {Url: "https://a.example/"}})
+		for _, suffix := range []string{"+", "/qr?size=64"} {
+
 			s := serverWith(t, Config{Service: node, MissLimit: 1})
 			for range 50 {
 				from(t, s, "192.0.2.1", "GET", "/abcdef"+suffix).wantStatus(200)
@@ -170,19 +175,20 @@ func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
 			for range 10 {
 				from(t, s, "192.0.2.1", "GET", "/abcdeg"+suffix).wantStatus(404)
 			}
-			node.Asked()
+			node.asked()
 			for _, path := range []string{"/abcdef", "/abcdef+", "/abcdeg+", "/abcdef/qr", "/abcdeg/qr"} {
 				from(t, s, "192.0.2.1", "GET", path).wantProblem(429, "too_many_requests")
 			}
 			wantUnasked(t, node)
-		})
-	}
+		}
+	})
 }
 
 // Errors of the node do not count as misses.
 func TestFaultsAreNoMisses(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1", Err: cluster.ErrNoLeader}, MissLimit: 0.1})
+		s := serverWith(t, Config{Service: failingNode(t, cluster.ErrNoLeader), MissLimit: 0.1})
 		for range 5 {
 			from(t, s, "192.0.2.1", "GET", "/abcdef").wantProblem(503, "no_leader")
 		}
@@ -190,18 +196,22 @@ func TestFaultsAreNoMisses(t *testing.T) {
 }
 
 func TestWithoutLimits(t *testing.T) {
-	s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}})
-	for range 1000 {
-		from(t, s, "192.0.2.1", "GET", "/v1/cluster").wantStatus(200)
-		from(t, s, "192.0.2.1", "GET", "/abcdef").wantStatus(404)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := serverWith(t, Config{Service: newNode(t)})
+		for range 1000 {
+			from(t, s, "192.0.2.1", "GET", "/v1/tokens/self").wantStatus(200)
+			from(t, s, "192.0.2.1", "GET", "/abcdef").wantStatus(404)
+		}
+	})
 }
 
 func TestClientsBehindAProxy(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 		s := serverWith(t, Config{
-			Service:        &fakenode.Node{Name: "n1"},
+			Service:        newNode(t),
 			RateLimit:      0.5,
 			MissLimit:      0.1,
 			TrustedProxies: trusted,
@@ -225,15 +235,16 @@ func TestClientsBehindAProxy(t *testing.T) {
 // The audit log contains the address of the client and not of the proxy. Requests above the rate limit are
 // not logged.
 func TestAuditNamesTheClientBehindAProxy(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		var log bytes.Buffer
 		s := serverWith(t, Config{
-			Service:        &fakenode.Node{Name: "n1"},
+			Service:        newNode(t),
 			RateLimit:      0.5,
 			TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
 			Logger:         hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}),
 		})
-		from(t, s, "10.0.0.1", "DELETE", "/v1/cluster/nodes/n4", "X-Forwarded-For: 203.0.113.1, 192.0.2.1").wantStatus(204)
+		from(t, s, "10.0.0.1", "DELETE", "/v1/cluster/nodes/n4", "X-Forwarded-For: 203.0.113.1, 192.0.2.1").wantProblem(404, "node_not_found")
 		if got := strings.Count(log.String(), "from=192.0.2.1"); got != 2 || strings.Contains(log.String(), "10.0.0.1") {
 			t.Errorf("want the client in the audit line and in the debug line: %s", &log)
 		}
@@ -247,15 +258,11 @@ func TestAuditNamesTheClientBehindAProxy(t *testing.T) {
 
 func TestLimitsAreChecked(t *testing.T) {
 	for _, rate := range []float64{-1, 0.0001, 2e6, math.NaN(), math.Inf(1)} {
-		err := (Config{Service: &fakenode.Node{}, RateLimit: rate, MissLimit: rate}).Validate()
-		for _, fault := range []string{"rate limit", "miss limit"} {
-			if err == nil || !strings.Contains(err.Error(), fault) {
-				t.Errorf("%v: %q is not in: %v", rate, fault, err)
-			}
-		}
+		err := (Config{Service: new(cluster.Node), RateLimit: rate, MissLimit: rate}).Validate()
+		check.Error(t, err, "rate limit", "miss limit")
 	}
 	for _, proxies := range []netip.Prefix{{}, netip.MustParsePrefix("::ffff:10.0.0.0/104")} {
-		if (Config{Service: &fakenode.Node{}, TrustedProxies: []netip.Prefix{proxies}}).Validate() == nil {
+		if (Config{Service: new(cluster.Node), TrustedProxies: []netip.Prefix{proxies}}).Validate() == nil {
 			t.Errorf("trusted proxies %v are accepted", proxies)
 		}
 	}
@@ -263,14 +270,12 @@ func TestLimitsAreChecked(t *testing.T) {
 
 // The rate limit applies to all routes under /v1 and in Shlink's API, and to no others.
 func TestWhichRoutesAreLimited(t *testing.T) {
-	s := newServer(t, &fakenode.Node{})
+
 	var free []string
-	for _, r := range s.routes() {
+	for _, r := range allRoutes(t) {
 		if !r.IsLimited() {
 			free = append(free, r.Path)
 		}
 	}
-	if got := fmt.Sprint(slices.Compact(free)); got != "[/rest/v3/health /rest/health /livez /readyz /readyz/redirects /health /healthz /metrics /openapi.json /docs /robots.txt /favicon.ico /ui /ui/ /ui/:file / /:key /:key/unlock /:key/qr /:key/qr-code]" {
-		t.Errorf("not limited: %s", got)
-	}
+	check.Equal(t, fmt.Sprint(slices.Compact(free)), "[/rest/v3/health /rest/health /livez /readyz /readyz/redirects /health /healthz /metrics /openapi.json /docs /robots.txt /favicon.ico /ui /ui/ /ui/:file / /:key /:key/unlock /:key/qr /:key/qr-code]")
 }

@@ -36,13 +36,30 @@ func (n bulkNode) Links(_ context.Context, _ cluster.Level, q fsm.LinkQuery) (pa
 	return page, nil
 }
 
-func bulkServer(t *testing.T, links map[string]*pb.Link) (*Server, *fakenode.Node) {
+func fakeBulkServer(t *testing.T, links map[string]*pb.Link) (*Server, *fakenode.Node) {
 	node := &fakenode.Node{
 		Name:   "n1",
 		Stored: links,
 		Roles:  map[string]pb.Role{"root": pb.Role_ADMIN, "ann": pb.Role_WRITE},
 	}
 	return serverWith(t, Config{Service: bulkNode{node}, Auth: true}), node
+}
+
+// bulkServer returns a server whose node has links to any target, and a token of the admin root and
+// of the writer ann.
+func bulkServer(t *testing.T, links linksByKey) (s *Server, node *testNode, headers map[string]string) {
+	t.Helper()
+	for _, link := range links {
+		link.Url = "https://t.org/"
+	}
+	node = nodeWith(t, links)
+
+	headers = map[string]string{}
+	for name, role := range map[string]pb.Role{"root": pb.Role_ADMIN, "ann": pb.Role_WRITE} {
+		token, _ := node.addToken(cluster.TokenRequest{Role: role, Name: name})
+		headers[name] = "X-Api-Key: " + token
+	}
+	return guardedServer(t, node), node, headers
 }
 
 func (e exchange) bulkStep() (step client.BulkResult) {
@@ -54,6 +71,7 @@ func (e exchange) bulkStep() (step client.BulkResult) {
 }
 
 func TestBulkDeleteFilters(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		token, body, left string
 		count, skipped    int
@@ -67,49 +85,64 @@ func TestBulkDeleteFilters(t *testing.T) {
 		{"root", `{"q":"c"}`, "ab", 1, 0},
 		{"root", `{"expired":true}`, "bc", 1, 0},
 		{"root", `{"expired":false}`, "a", 2, 0},
-		{"root", `{"created_before":"1970-01-01T00:00:02Z"}`, "bc", 1, 0},
+		{"root", `{"created_before":"1999-01-02T00:00:00Z"}`, "bc", 1, 0},
 	} {
 		check.Bubble(t, func(t *testing.T) {
-			s, node := bulkServer(t, map[string]*pb.Link{
-				"a": {Owner: "ann", Tags: []string{"x"}, CreatedAt: 1000, ExpiresAt: 5000},
-				"b": {Owner: "bob", Tags: []string{"x"}, CreatedAt: 2000, ExpiresAt: strictjson.LastTime},
-				"c": {CreatedAt: 3000},
+			day := func(n int) int64 { return time.Date(1999, 1, n, 0, 0, 0, 0, time.UTC).UnixMilli() }
+			s, node, as := bulkServer(t, linksByKey{
+				"a": {Owner: "ann", Tags: []string{"x"}, CreatedAt: day(1), ExpiresAt: yesterday()},
+				"b": {Owner: "bob", Tags: []string{"x"}, CreatedAt: day(2), ExpiresAt: strictjson.LastTime},
+				"c": {CreatedAt: day(3)},
 			})
-			got := send(t, s, "POST", bulkPath, c.body, "X-Api-Key: "+c.token).bulkStep()
-			if strings.Contains(c.body, "dry_run") != (got.Newest.UnixMilli() == 3000) {
-				t.Errorf("%s: the newest link is from %v", c.body, got.Newest)
+			e := send(t, s, "POST", bulkPath, c.body, as[c.token])
+
+			want := client.BulkResult{Count: c.count, Skipped: c.skipped}
+			if strings.Contains(c.body, "dry_run") {
+				want.Newest = time.UnixMilli(day(3)).UTC()
 			}
-			got.Newest = time.Time{}
-			if left := strings.Join(slices.Sorted(maps.Keys(node.Stored)), ""); left != c.left ||
-				got != (client.BulkResult{Count: c.count, Skipped: c.skipped}) {
-				t.Errorf("%s %s: %+v, and %q are left", c.token, c.body, got, left)
+			if got := e.bulkStep(); got != want {
+				t.Errorf("%s: got %+v, want %+v", e.request, got, want)
+			}
+
+			page, err := node.Links(t.Context(), cluster.Linearizable, fsm.LinkQuery{Limit: 10})
+			check.NoError(t, err)
+			left := ""
+			for _, link := range page.Links {
+				left += link.Key
+			}
+			if left != c.left {
+				t.Errorf("%s: the links %q are left, want %q", e.request, left, c.left)
 			}
 		})
 	}
 }
 
 func TestBulkDeleteRefusesDoubtfulFilters(t *testing.T) {
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"bulk": {Url: "https://a.example/"}}}
-	s := newServer(t, node)
-	for _, body := range []string{``, `{}`, `{"all":false}`, `{"all":true,"tag":"x"}`, `{"tag":""}`, `{"tag":"x","q":""}`, `{"tag":"x","owner":null}`,
-		`{"tag":"x","created_before":""}`, `{"created_before":"yesterday"}`, `{"tag":"x","dryrun":true}`, `{"tag":"x","cursor":"?"}`} {
-		send(t, s, "POST", bulkPath, body).wantProblem(400, "invalid_request")
-	}
-	send(t, s, "POST", bulkPath+"?dry_run=true", `{"all":true}`).wantProblem(400, "invalid_request")
-	wantUnasked(t, node)
-	send(t, s, "GET", "/v1/links/bulk/stats", "").wantStatus(200) // the route hides no link
-	send(t, s, "DELETE", "/v1/links/bulk", "").wantStatus(204)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"bulk": {Url: "https://a.example/"}})
+		s := newServer(t, node)
+		for _, body := range []string{``, `{}`, `{"all":false}`, `{"all":true,"tag":"x"}`, `{"tag":""}`, `{"tag":"x","q":""}`, `{"tag":"x","owner":null}`,
+			`{"tag":"x","created_before":""}`, `{"created_before":"yesterday"}`, `{"tag":"x","dryrun":true}`, `{"tag":"x","cursor":"?"}`} {
+			send(t, s, "POST", bulkPath, body).wantProblem(400, "invalid_request")
+		}
+		send(t, s, "POST", bulkPath+"?dry_run=true", `{"all":true}`).wantProblem(400, "invalid_request")
+		wantUnasked(t, node)
+		send(t, s, "GET", "/v1/links/bulk/stats", "").wantStatus(200) // the route hides no link
+		send(t, s, "DELETE", "/v1/links/bulk", "").wantStatus(204)
+	})
 }
 
 // A step ends after its time or at an error, and its cursor skips no link. It never says that nothing happened
 // if something did.
 func TestBulkDeleteInSteps(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{}
 		for i := range 2500 {
 			links[fmt.Sprint(i)] = &pb.Link{}
 		}
-		s, node := bulkServer(t, links)
+		s, node := fakeBulkServer(t, links)
 		healthy := 0 // calls until the node fails
 		node.Hook = func(context.Context, string) {
 			time.Sleep(300 * time.Microsecond)
@@ -131,63 +164,66 @@ func TestBulkDeleteInSteps(t *testing.T) {
 			last.NextCursor != "" ||
 			3+failed.Count+long.Count+last.Count != 2500 ||
 			len(links) > 0 {
-			t.Errorf("%+v, %+v, %+v; %d links are left", failed, long, last, len(links))
+			t.Errorf("got the steps %+v, %+v and %+v, and %d links are left; want %d links in the first, 2497 in all, a cursor from the second, and none left",
+				failed, long, last, len(links), bulkEntry+3)
 		}
 	})
 }
 
 // Entries end in the middle of pages. Each link still counts once.
 func TestBulkDeleteCountsAcrossPages(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{}
 		for i := range 900 {
-			links[fmt.Sprint(i)] = []*pb.Link{{Owner: "ann", ExpiresAt: 1}, {Owner: "bob", ExpiresAt: 1}, {Owner: "ann"}}[i%3]
+			links[fmt.Sprint(i)] = []*pb.Link{{Owner: "ann", ExpiresAt: yesterday()}, {Owner: "bob", ExpiresAt: yesterday()}, {Owner: "ann"}}[i%3]
 		}
-		s, _ := bulkServer(t, links)
+		s, node, as := bulkServer(t, links)
 		for i, body := range []string{`{"expired":true,"dry_run":true}`, `{"expired":true}`} {
-			if got := send(t, s, "POST", bulkPath, body, "X-Api-Key: ann").bulkStep(); got.Count != 300 ||
-				got.Skipped != 300 ||
-				len(links) != 900-300*i {
-				t.Errorf("%s: %+v; %d links are left", body, got, len(links))
-			}
+			got := send(t, s, "POST", bulkPath, body, as["ann"]).bulkStep()
+			check.Equal(t, got.Count, 300)
+			check.Equal(t, got.Skipped, 300)
+			check.Equal(t, int(node.counts().Links), 900-300*i)
 		}
 	})
 }
 
 // A link that stops matching while an earlier entry is in flight is not deleted.
 func TestBulkDeleteReadsBeforeEachEntry(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		links := map[string]*pb.Link{"z": {ExpiresAt: 1}}
+		links := map[string]*pb.Link{"z": {ExpiresAt: yesterday()}}
 		for i := range bulkEntry {
-			links[fmt.Sprint(i)] = &pb.Link{ExpiresAt: 1}
+			links[fmt.Sprint(i)] = &pb.Link{ExpiresAt: yesterday()}
 		}
-		s, node := bulkServer(t, links)
-		node.Hook = func(_ context.Context, call string) {
-			if call == "DeleteLink" && len(links) == 2 {
-				links["z"] = &pb.Link{ExpiresAt: strictjson.LastTime}
+		s, node, as := bulkServer(t, links)
+		node.hook = func(ctx context.Context, method string) {
+			if method == "ChangeLinks" {
+				extend := &pb.UpdateLink{Key: "z", ExpiresAt: new(int64(strictjson.LastTime))}
+				check.NoError(t, node.Node.UpdateLink(ctx, extend, nil).Err)
 			}
 		}
-		if got := send(t, s, "POST", bulkPath, `{"expired":true}`, "X-Api-Key: root").bulkStep(); got.Count != bulkEntry || links["z"] == nil {
-			t.Errorf("the extended link was deleted: %+v", got)
-		}
+
+		got := send(t, s, "POST", bulkPath, `{"expired":true}`, as["root"]).bulkStep()
+		check.Equal(t, got.Count, bulkEntry)
+		check.Equal(t, node.stored("z").ExpiresAt, strictjson.LastTime)
 	})
 }
 
 // A step that reports progress instead of an unknown outcome says that its count may be too low.
 func TestBulkDeleteWithUnknownOutcome(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{}
 		for i := range bulkEntry + 1 {
 			links[fmt.Sprint(i)] = &pb.Link{}
 		}
-		s, node := bulkServer(t, links)
-		node.Hook = func(context.Context, string) {
-			if len(links) == 1 {
-				node.Err = fsm.ErrOutcomeUnknown
+		s, node, as := bulkServer(t, links)
+		node.hook = func(_ context.Context, method string) {
+			if method == "ChangeLinks" && node.counts().Links == 1 {
+				node.err = fsm.ErrOutcomeUnknown
 			}
 		}
-		if got := send(t, s, "POST", bulkPath, `{"all":true}`, "X-Api-Key: root").wantStatus(200).Body.String(); !strings.Contains(got, `"undercounted":true`) {
-			t.Error(got)
-		}
+		send(t, s, "POST", bulkPath, `{"all":true}`, as["root"]).wantStatus(200).wantText(`"undercounted":true`)
 	})
 }

@@ -10,9 +10,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestAPausedLinkNeverRedirects(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		for key, options := range map[string]string{
 			"permanent": `"redirect":308`, "once": `"max_visits":1`, "ruled": `"rules":[{"url":"https://secret.example/r","query":["r"]}]`,
@@ -42,6 +44,7 @@ func TestAPausedLinkNeverRedirects(t *testing.T) {
 }
 
 func TestWebhooksReportAPause(t *testing.T) {
+	t.Parallel()
 	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
 		c.link("one")
 		c.answer("/", 204)
@@ -52,6 +55,7 @@ func TestWebhooksReportAPause(t *testing.T) {
 }
 
 func TestTargetsForPausedAndExpiredLinks(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		for domain, host := range map[string]string{"default": "kgs.example", "go.example": "go.example"} {
 			path, in := "/v1/domains/"+domain, "?domain="+domain
@@ -76,6 +80,7 @@ func TestTargetsForPausedAndExpiredLinks(t *testing.T) {
 }
 
 func TestRetention(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const path = "/v1/cluster/retention"
 		wantKept := func(days int) {
@@ -104,6 +109,7 @@ func TestRetention(t *testing.T) {
 }
 
 func TestRetarget(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/links/b", `{"url":"https://target.example.org/a","rules":[{"url":"https://target.example/r","device":"ios"}]}`).wantStatus(200)
 		n.send("PATCH", "/v1/links/c", `{"url":"https://target.example/`+strings.Repeat("x", 2023)+`"}`).wantStatus(200)
@@ -120,7 +126,7 @@ func TestRetarget(t *testing.T) {
 			r.Failed != 1 ||
 			r.Failures[0].Link != "c" ||
 			r.Examples[1] != (client.RetargetExample{Link: "b", From: "https://target.example/r", To: "https://target.example/en/r"}) {
-			t.Errorf("dry run: %+v", r)
+			t.Errorf("dry run: got %+v, want c to fail and the rule of b as the second example", r)
 		}
 		n.beforeChange = func() {
 			n.beforeChange = func() {}
@@ -129,16 +135,14 @@ func TestRetarget(t *testing.T) {
 			}
 		}
 		if r := step(""); r.Count != 2 || r.Failed != 1 {
-			t.Errorf("first run: %+v", r)
+			t.Errorf("first run: got %+v, want 2 changed and 1 failed", r)
 		}
 		if r := step(""); r.Count != 0 || r.AlreadyMoved != 2 {
-			t.Errorf("repeat: %+v", r)
+			t.Errorf("second run: got %+v, want none changed and 2 already moved", r)
 		}
 		l := n.page("").Links
 		got := strings.Join([]string{l[0].URL, l[1].URL, l[1].Rules[0].URL, l[1].Rules[0].Device, l[3].URL}, " ")
-		if got != "https://target.example/en/a https://target.example.org/a https://target.example/en/r ios https://theirs.example/" {
-			t.Error(got)
-		}
+		check.Equal(t, got, "https://target.example/en/a https://target.example.org/a https://target.example/en/r ios https://theirs.example/")
 		n.send("POST", "/v1/links/bulk/retarget", `{"from":"https://target.example","to":"`+base+`"}`).wantProblem(400, "invalid_url", "itself")
 	})
 }

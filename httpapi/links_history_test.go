@@ -6,11 +6,12 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // The clock of the node starts in the year 2000.
 func TestCreateWithAHistory(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const history = `"history":{"created_at":"1998-01-02T03:04:05.678Z","updated_at":"1999-01-01","owner":"cy","visits":2,"total_visits":70,"generated":true}`
 		const want = `"created_at":"1998-01-02T03:04:05.678Z","redirect":302,"alias":false,"updated_at":"1999-01-01T00:00:00.000Z",` +
@@ -34,60 +35,61 @@ func TestCreateWithAHistory(t *testing.T) {
 
 		// A plain link in a batch has a faster encoder.
 		got := n.send("POST", "/v1/links/batch", `{"url":"https://a.example/","alias":"plain","history":{"generated":true}}`).Body.String()
-		if !strings.Contains(got, `"alias":false}`) {
-			t.Error(got)
-		}
+		check.Contains(t, got, `"alias":false}`)
 	})
 }
 
 func TestInvalidHistories(t *testing.T) {
-	s := guardedServer(t, &fakenode.Node{Name: "n1", Roles: map[string]pb.Role{"root": pb.Role_ADMIN}})
-	for fields, want := range map[string]string{
-		`"history":"old"`:                                                 "want a JSON object",
-		`"history":{"clicks":1}`:                                          `history: unknown field "clicks"`,
-		`"history":{"created_at":"yesterday"}`:                            "want a time",
-		`"history":{"created_at":"2999-01-01"}`:                           "created_at 2999-01-01T00:00:00.000Z is in the future",
-		`"history":{"created_at":"1999-01-01","updated_at":"2999-01-01"}`: "updated_at 2999-01-01T00:00:00.000Z is in the future",
-		`"history":{"created_at":"1999-01-01","updated_at":"1998-01-01"}`: "before created_at",
-		`"history":{"updated_at":"1999-01-01"}`:                           "needs created_at",
-		`"history":{"created_at":"1999-01-01"},"ttl":"1h"`:                "use expires_at",
-		`"history":{"owner":"ann "}`:                                      "ends with a space",
-		`"history":{"visits":1}`:                                          "use total_visits",
-		`"history":{"visits":1000000001},"max_visits":1`:                  "at most 1000000000",
-		`"history":{"total_visits":-1}`:                                   "a whole number from 0",
-		`"history":{"total_visits":1000000000001}`:                        "at most 1000000000000",
-		`"history":{"generated":true}`:                                    "needs the field alias",
-		`"history":{"total_visits":1},"find_if_exists":true`:              "only owner",
-	} {
-		send(t, s, "POST", "/v1/links", `{"url":"https://a.example/",`+fields+"}", "X-Api-Key: root").wantProblem(400, "invalid_request", want)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s, root := guardedServer(t, node), node.tokenFor(pb.Role_ADMIN)
+		for fields, want := range map[string]string{
+			`"history":"old"`:                                                 "want a JSON object",
+			`"history":{"clicks":1}`:                                          `history: unknown field "clicks"`,
+			`"history":{"created_at":"yesterday"}`:                            "want a time",
+			`"history":{"created_at":"2999-01-01"}`:                           "created_at 2999-01-01T00:00:00.000Z is in the future",
+			`"history":{"created_at":"1999-01-01","updated_at":"2999-01-01"}`: "updated_at 2999-01-01T00:00:00.000Z is in the future",
+			`"history":{"created_at":"1999-01-01","updated_at":"1998-01-01"}`: "before created_at",
+			`"history":{"updated_at":"1999-01-01"}`:                           "needs created_at",
+			`"history":{"created_at":"1999-01-01"},"ttl":"1h"`:                "use expires_at",
+			`"history":{"owner":"ann "}`:                                      "ends with a space",
+			`"history":{"visits":1}`:                                          "use total_visits",
+			`"history":{"visits":1000000001},"max_visits":1`:                  "at most 1000000000",
+			`"history":{"total_visits":-1}`:                                   "a whole number from 0",
+			`"history":{"total_visits":1000000000001}`:                        "at most 1000000000000",
+			`"history":{"generated":true}`:                                    "needs the field alias",
+			`"history":{"total_visits":1},"find_if_exists":true`:              "only owner",
+		} {
+			send(t, s, "POST", "/v1/links", `{"url":"https://a.example/",`+fields+"}", "X-Api-Key: "+root).wantProblem(400, "invalid_request", want)
+		}
+	})
 }
 
 func TestWritersSetNoHistory(t *testing.T) {
-	node := &fakenode.Node{
-		Name:     "n1",
-		MaxLinks: 7,
-		Roles:    map[string]pb.Role{"ann": pb.Role_WRITE, "root": pb.Role_ADMIN},
-	}
-	s := guardedServer(t, node)
-	link := func(history string) string { return `{"url":"https://a.example/","history":` + history + "}" }
-	for _, path := range []string{"/v1/links", "/v1/links/batch"} {
-		for _, history := range []string{`{"owner":"root"}`, `{"total_visits":1}`} {
-			node.Asked()
-			got := send(t, s, "POST", path, link(history), "X-Api-Key: ann").Body.String()
-			if asked := node.Asked(); !strings.Contains(got, `"code":"forbidden"`) || len(asked) > 0 {
-				t.Errorf("%s %s: %s, asked for %v", path, history, got, asked)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		ann, _ := node.addToken(cluster.TokenRequest{Role: pb.Role_WRITE, Name: "ann"})
+		root, _ := node.addToken(cluster.TokenRequest{Role: pb.Role_ADMIN, Name: "root", MaxLinks: 7})
+		s := guardedServer(t, node)
+		link := func(history string) string { return `{"url":"https://a.example/","history":` + history + "}" }
+		for _, path := range []string{"/v1/links", "/v1/links/batch"} {
+			for _, history := range []string{`{"owner":"root"}`, `{"total_visits":1}`} {
+				node.asked()
+				send(t, s, "POST", path, link(history), "X-Api-Key: "+ann).wantText(`"code":"forbidden"`)
+				wantUnasked(t, node)
+			}
+			for history, want := range map[string]struct {
+				owner    string
+				maxLinks uint64
+			}{`{}`: {"root", 7}, `{"owner":"root"}`: {"root", 7}, `{"owner":"bob"}`: {"bob", 0}, `{"owner":""}`: {"", 0}} {
+				send(t, s, "POST", path, link(history), "X-Api-Key: "+root)
+				create := node.lastCreate()
+				if create.Link.Owner != want.owner || create.MaxLinks != want.maxLinks || create.History != nil { // an owner needs no upgrade
+					t.Errorf("%s %s creates %v, want %+v and no history", path, history, create, want)
+				}
 			}
 		}
-		for history, want := range map[string]struct {
-			owner    string
-			maxLinks uint64
-		}{`{}`: {"root", 7}, `{"owner":"root"}`: {"root", 7}, `{"owner":"bob"}`: {"bob", 0}, `{"owner":""}`: {"", 0}} {
-			send(t, s, "POST", path, link(history), "X-Api-Key: root")
-			create := node.Asked()[0].(fakenode.Call).Args[0].([]cluster.CreateRequest)[0].Create
-			if create.Link.Owner != want.owner || create.MaxLinks != want.maxLinks || create.History != nil { // an owner needs no upgrade
-				t.Errorf("%s %s creates %v", path, history, create)
-			}
-		}
-	}
+	})
 }

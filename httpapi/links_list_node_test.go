@@ -13,11 +13,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/strictjson"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // listedNode is a real node with the links a to d, which were created two seconds apart. Link b has expired.
@@ -31,7 +29,7 @@ type listedNode struct {
 func withListedNode(t *testing.T, test func(t *testing.T, n *listedNode)) {
 	specificationFor(t)
 	check.Bubble(t, func(t *testing.T) {
-		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t, beforeChange: func() {}}
+		n := &listedNode{Node: startCluster(t, 1).Node("n1"), t: t, beforeChange: func() {}}
 		n.s = serverWith(t, Config{Service: n, BaseURL: base})
 		for i, link := range []*pb.Link{
 			{Title: "Spring sale", Tags: []string{"x", "y"}, Owner: "ann"},
@@ -84,6 +82,7 @@ func (n *listedNode) wantTags(want string) {
 }
 
 func TestListOrdersAndFilters(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/links/b", `{"redirect":301}`).wantStatus(200)
 		if err := n.AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{{Key: "c", Visits: &pb.Visits{Visits: 7}}}}); err != nil {
@@ -91,7 +90,7 @@ func TestListOrdersAndFilters(t *testing.T) {
 		}
 		all := n.page("include=visits").Links
 		if *all[0].TotalVisits != 0 || *all[2].TotalVisits != 7 {
-			t.Errorf("visits of %+v", all)
+			t.Errorf("got %+v, want 0 visits of a and 7 of c", all)
 		}
 		b, d := all[1].CreatedAt.Format(time.RFC3339Nano), all[3].CreatedAt.Format(time.RFC3339Nano)
 		for query, want := range map[string]string{
@@ -111,7 +110,7 @@ func TestListOrdersAndFilters(t *testing.T) {
 					got += l.Key
 				}
 				if cursor = page.NextCursor; *page.Total != len(want) || !page.TotalExact {
-					t.Errorf("%s: a total of %d", query, *page.Total)
+					t.Errorf("%s: got a total of %d, want exactly %d", query, *page.Total, len(want))
 				}
 			}
 			if got != want {
@@ -122,13 +121,12 @@ func TestListOrdersAndFilters(t *testing.T) {
 }
 
 func TestShlinkListsUseIndexes(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		c := n.page("").Links[2].CreatedAt.Format(time.RFC3339)
 		for query, want := range map[string]string{"page=2": "c", "tags[]=x": "b", "startDate=" + c + "&endDate=" + c: "c"} {
 			got := n.send("GET", "/rest/v3/short-urls?orderBy=dateCreated-DESC&itemsPerPage=1&"+query, "").Body.String()
-			if !strings.Contains(got, `"shortCode":"`+want+`"`) {
-				t.Errorf("%s: %s", query, got)
-			}
+			check.Contains(t, got, `"shortCode":"`+want+`"`)
 		}
 		for _, tags := range [][]string{nil, {"x"}} {
 			if _, err := n.Machine().List(fsm.ListQuery{Order: fsm.ByNewest, LinkFilter: fsm.LinkFilter{Tags: tags}}); err != nil {
@@ -152,22 +150,22 @@ func createMany(t *testing.T, n *cluster.Node, links int) {
 }
 
 func TestShlinkCountsNarrowListsOfLargeClusters(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		createMany(t, n.Node, 2100)
 		for _, query := range []string{"searchTerm=link", "searchTerm=link&tags[]=many"} {
 			got := n.send("GET", "/rest/v3/short-urls?orderBy=dateCreated-DESC&itemsPerPage=1&"+query, "").Body.String()
-			if !strings.Contains(got, `"totalItems":2100`) {
-				t.Errorf("%s: %s", query, got)
-			}
+			check.Contains(t, got, `"totalItems":2100`)
 		}
 	})
 }
 
 // Without a leader, nobody can build the index.
 func TestShlinkListsLocallyWithoutALeader(t *testing.T) {
+	t.Parallel()
 	specificationFor(t)
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := startCluster(t, 3)
 		createMany(t, c.Node("n1"), request.MaxPage+1)
 		s := serverWith(t, Config{Service: c.Node("n1"), BaseURL: base})
 		time.Sleep(3 * time.Second) // a node that has just started refuses all reads without a leader
@@ -179,6 +177,7 @@ func TestShlinkListsLocallyWithoutALeader(t *testing.T) {
 }
 
 func TestRenamingAndDeletingTags(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("GET", "/v1/tags?limit=1", "").wantBody(`{"tags":[{"tag":"x","links":2}],"next_cursor":"eA"}` + "\n")
 		for _, query := range []string{"cursor=eA", "q=Y"} {
@@ -197,6 +196,7 @@ func TestRenamingAndDeletingTags(t *testing.T) {
 }
 
 func TestConcurrentEditsAreKept(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/links/d", `{"title":"first","if_version":0}`).wantStatus(200)
 		n.send("PATCH", "/v1/links/d", `{"title":"second","if_version":0}`).wantProblem(409, "link_changed", "has version 1")
@@ -220,7 +220,7 @@ func TestConcurrentEditsAreKept(t *testing.T) {
 				}
 			}
 			if got := n.send("POST", "/v1/links/bulk/"+c.action, c.body).bulkStep(); got.Count != c.count || got.Failed != c.failed {
-				t.Errorf("%s: %+v", c.body, got)
+				t.Errorf("%s: got %+v, want %d changed and %d failed", c.body, got, c.count, c.failed)
 			}
 			n.wantTags(c.want)
 		}
@@ -228,31 +228,34 @@ func TestConcurrentEditsAreKept(t *testing.T) {
 }
 
 func TestListsAndTagsRefuseBadInput(t *testing.T) {
-	node := &fakenode.Node{}
-	s, newest := newServer(t, node), *request.NewCursor(string(byte(fsm.ByNewest)) + "12345678a")
-	for request, inputs := range map[string][]string{
-		"GET /v1/links?": {"order=", "order=old", "owner=", "state=gone", "include=all", "created_since=today", "created_before=", "tag=a&tag=",
-			"cursor=" + newest, "order=visits&cursor=" + newest, "order=newest&cursor=YWJj", "order=newest&cursor=AQ", "search=" + strings.Repeat("x", 257)},
-		"GET /v1/tags?":        {"limit=0", "cursor=!"},
-		"DELETE /v1/links/a?":  {"if_version=", "if_version=-1"},
-		"PATCH /v1/links/a":    {`{"if_version":1}`, `{"title":"","if_version":-1}`, `{"title":"","if_version":null}`},
-		"POST /v1/tags/rename": {`{"tag":"a"}`, `{"tag":"a","to":"a"}`, `{"tag":"a","to":"\n"}`},
-		"POST /v1/tags/delete": {`{}`, `{"tag":"a","owner":"ann"}`},
-		"PUT /rest/v3/tags":    {`{"oldName":"a"}`, `{"newName":"a"}`},
-		"POST " + bulkPath: {`{"tag":"a","keys":[]}`, `{"keys":[""]}`, `{"q":"a","tags":[]}`, `{"tag":"a","search":" "}`, `{"tag":"a","state":""}`,
-			`{"state":"active","expired":true}`, `{"keys":["a"],"search":"kgs.example/b"}`, `{"all":true,"cursor":"` + newest + `"}`},
-		"POST /v1/links/bulk/update": {`{"all":true}`, `{"ttl":"1h"}`, `{"all":true,"ttl":"soon"}`, `{"all":true,"add_tags":["a"],"remove_tags":["a"]}`},
-	} {
-		for _, body := range inputs {
-			method, target, _ := strings.Cut(request, " ")
-			if strings.HasSuffix(target, "?") {
-				target, body = target+body, ""
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s, newest := newServer(t, node), *request.NewCursor(string(byte(fsm.ByNewest)) + "12345678a")
+		for request, inputs := range map[string][]string{
+			"GET /v1/links?": {"order=", "order=old", "owner=", "state=gone", "include=all", "created_since=today", "created_before=", "tag=a&tag=",
+				"cursor=" + newest, "order=visits&cursor=" + newest, "order=newest&cursor=YWJj", "order=newest&cursor=AQ", "search=" + strings.Repeat("x", 257)},
+			"GET /v1/tags?":        {"limit=0", "cursor=!"},
+			"DELETE /v1/links/a?":  {"if_version=", "if_version=-1"},
+			"PATCH /v1/links/a":    {`{"if_version":1}`, `{"title":"","if_version":-1}`, `{"title":"","if_version":null}`},
+			"POST /v1/tags/rename": {`{"tag":"a"}`, `{"tag":"a","to":"a"}`, `{"tag":"a","to":"\n"}`},
+			"POST /v1/tags/delete": {`{}`, `{"tag":"a","owner":"ann"}`},
+			"PUT /rest/v3/tags":    {`{"oldName":"a"}`, `{"newName":"a"}`},
+			"POST " + bulkPath: {`{"tag":"a","keys":[]}`, `{"keys":[""]}`, `{"q":"a","tags":[]}`, `{"tag":"a","search":" "}`, `{"tag":"a","state":""}`,
+				`{"state":"active","expired":true}`, `{"keys":["a"],"search":"kgs.example/b"}`, `{"all":true,"cursor":"` + newest + `"}`},
+			"POST /v1/links/bulk/update": {`{"all":true}`, `{"ttl":"1h"}`, `{"all":true,"ttl":"soon"}`, `{"all":true,"add_tags":["a"],"remove_tags":["a"]}`},
+		} {
+			for _, body := range inputs {
+				method, target, _ := strings.Cut(request, " ")
+				if strings.HasSuffix(target, "?") {
+					target, body = target+body, ""
+				}
+				send(t, s, method, target, body).wantProblem(400, "invalid_request")
 			}
-			send(t, s, method, target, body).wantProblem(400, "invalid_request")
 		}
-	}
-	send(t, s, "POST", "/v1/links/bulk/update", `{"all":true,"expires_at":"1999-01-01T00:00:00Z"}`).wantProblem(400, "invalid_times")
-	wantUnasked(t, node)
+		send(t, s, "POST", "/v1/links/bulk/update", `{"all":true,"expires_at":"1999-01-01T00:00:00Z"}`).wantProblem(400, "invalid_times")
+		wantUnasked(t, node)
+	})
 }
 
 // reconfigure replaces the server by one with other settings.

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // sparseNode returns some empty pages before its link.
@@ -36,16 +37,14 @@ func TestListLinksReadsOn(t *testing.T) {
 	} {
 		node := &fakenode.Node{Name: "n1"}
 		s, err := New(Config{Service: sparseNode{node, empty}, BaseURL: base})
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		got := send(t, s, "GET", "/v1/links?q=rare", "").wantStatus(200).wantHeader("X-Kgs-Index", "14")
 		if !strings.HasSuffix(got.Body.String(), want+"\n") {
-			t.Errorf("after %d empty pages: %s", empty, got.Body)
+			t.Errorf("after %d empty pages: got %s, want the end %s", empty, got.Body, want)
 		}
 		for i, call := range node.Asked() {
 			if level := call.(fakenode.Call).Args[0]; (level == cluster.Linearizable) != (i == 0) {
-				t.Errorf("step %d is at level %v", i, level)
+				t.Errorf("step %d is at level %v, want only the first to be linearizable", i, level)
 			}
 		}
 	}

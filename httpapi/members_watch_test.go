@@ -21,14 +21,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
 )
 
 // changingNode is a node whose cluster changes while it is watched.
 type changingNode struct {
-	fakenode.Node
+	*testNode
 	mu     sync.Mutex
 	status cluster.Status
 	err    error
@@ -87,21 +86,17 @@ func openStreamOf(t *testing.T, client *http.Client, url, lastEventID string) *e
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // for the whole stream
 	t.Cleanup(cancel)
 	request, err := http.NewRequestWithContext(ctx, "GET", url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	request.Header.Set("X-Api-Key", "good")
 	if lastEventID != "" {
 		request.Header.Set("Last-Event-ID", lastEventID)
 	}
 	response, err := client.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	if response.StatusCode != 200 ||
 		response.Header.Get("Content-Type") != "text/event-stream" ||
 		response.Header.Get("Cache-Control") != "no-store" {
-		t.Fatalf("%s %v", response.Status, response.Header)
+		t.Fatalf("got %s with %v, want an event stream that is not stored", response.Status, response.Header)
 	}
 	return &eventReader{t, response.Body, bufio.NewScanner(response.Body)}
 }
@@ -127,13 +122,11 @@ func (s *eventReader) end() error {
 }
 
 func TestWatch(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := &changingNode{status: cluster.Status{ClusterID: "c", Leader: "n1", Term: 4}}
-		node.Name, node.Spaces = "n1", []cluster.KeyspaceStats{{Name: "default"}}
-		s, err := New(Config{Service: node})
-		if err != nil {
-			t.Fatal(err)
-		}
+		node := &changingNode{testNode: newNode(t), status: cluster.Status{ClusterID: "c", Leader: "n1", Term: 4}}
+
+		s := serverWith(t, Config{Service: node})
 		client, address := clientInMemory(t, s), "http://n1"
 
 		first := openStream(t, client, address)
@@ -186,17 +179,14 @@ func TestWatch(t *testing.T) {
 // A stream continues beyond the deadlines of a request, with both protocols. A shutdown ends it properly and
 // without waiting for the client.
 func TestWatchOutlivesRequests(t *testing.T) {
+	t.Parallel()
 	certified := httptest.NewTLSServer(nil) // provides a certificate
 	defer certified.Close()
 	trust := certified.Client().Transport.(*http.Transport).TLSClientConfig
 	for _, http2 := range []bool{false, true} {
 		check.Bubble(t, func(t *testing.T) {
-			node := &changingNode{status: cluster.Status{Term: 1}}
-			node.Name = "n1"
-			s, err := New(Config{Service: node})
-			if err != nil {
-				t.Fatal(err)
-			}
+			node := &changingNode{testNode: newNode(t), status: cluster.Status{Term: 1}}
+			s := serverWith(t, Config{Service: node})
 			transport := serveHastily(t, s, 4*time.Second, &tls.Config{Certificates: certified.TLS.Certificates})
 			transport.TLSClientConfig, transport.ForceAttemptHTTP2 = trust.Clone(), http2
 			watcher := openStream(t, &http.Client{Transport: transport}, "https://example.com")
@@ -219,9 +209,7 @@ func serveHastily(t *testing.T, s *Server, timeout time.Duration, protection *tl
 	t.Helper()
 	network := memnet.New()
 	listener, err := network.Node("n1").Listen("n1:80")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	server := &http.Server{Handler: s, ReadTimeout: timeout, WriteTimeout: timeout, TLSConfig: protection}
 	go serveOn(server, listener)
 	t.Cleanup(func() { server.Close() })
@@ -233,8 +221,9 @@ func serveHastily(t *testing.T, s *Server, timeout time.Duration, protection *tl
 }
 
 func TestServeEndsStreams(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		dial, stop := serveUntilStopped(t, newServer(t, &fakenode.Node{}))
+		dial, stop := serveUntilStopped(t, newServer(t, newNode(t)))
 		client := clientOf(t, dial)
 		watcher, links := openStream(t, client, "http://n1"), openStreamOf(t, client, "http://n1/v1/watch", "")
 		go stop()
@@ -248,9 +237,9 @@ func TestServeEndsStreams(t *testing.T) {
 
 // A revoked token ends the stream. If the node cannot check the token, the stream continues.
 func TestWatchEndsWithItsToken(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := &changingNode{role: pb.Role_READ}
-		node.Name = "n1"
+		node := &changingNode{testNode: newNode(t), role: pb.Role_READ}
 		client := clientInMemory(t, guardedServer(t, node))
 		watcher, links := openStream(t, client, "http://n1"), openStreamOf(t, client, "http://n1/v1/watch", "")
 		watcher.until("event: cluster", "")
@@ -293,44 +282,43 @@ func wantOpenStreams(t *testing.T, s *Server, want float64) {
 
 // A single client cannot occupy all streams of a node.
 func TestStreamsOfOneClient(t *testing.T) {
-	guarded := newGuardedNode(t)
-	guarded.Name = "n1"
-	one, _ := guarded.addToken(t, pb.Role_READ, 0)
-	two, _ := guarded.addToken(t, pb.Role_READ, 0)
-	for _, row := range []struct {
-		name, address, otherAddress string
-		client, other               []string // headers
-		node                        Service
-	}{
-		{"address", "192.0.2.1", "192.0.2.2", nil, nil, &fakenode.Node{Name: "n1"}},
-		{"token", "192.0.2.1", "192.0.2.1", []string{"X-Api-Key: " + one}, []string{"X-Api-Key: " + two}, guarded},
-	} {
-		t.Run(row.name, func(t *testing.T) {
-			check.Bubble(t, func(t *testing.T) {
-				s := serverWith(t, Config{Service: row.node, Auth: row.client != nil})
-				var leave []func()
-				for range maxClientStreams {
-					leave = append(leave, openOne(t, s, row.address, row.client...))
-				}
-				for _, path := range []string{"/v1/watch", "/v1/cluster/watch"} {
-					from(t, s, row.address, "HEAD", path, row.client...).wantProblem(429, "too_many_requests", "16 open streams").wantHeader("Retry-After", "10")
-					from(t, s, row.otherAddress, "HEAD", path, row.other...).wantStatus(200)
-				}
-				wantLimited(t, s, "streams", 2)
-				leave[0]()
-				from(t, s, row.address, "HEAD", "/v1/watch", row.client...).wantStatus(200)
-				for _, leave := range leave[1:] {
-					leave()
-				}
-				wantOpenStreams(t, s, 0)
-			})
-		})
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		one := node.tokenFor(pb.Role_READ)
+		two := node.tokenFor(pb.Role_READ)
+		for _, row := range []struct {
+			address, otherAddress string
+			client, other         []string // headers
+
+		}{
+			{"192.0.2.1", "192.0.2.2", nil, nil},
+			{"192.0.2.1", "192.0.2.1", []string{"X-Api-Key: " + one}, []string{"X-Api-Key: " + two}},
+		} {
+			s := serverWith(t, Config{Service: node, Auth: row.client != nil})
+			var leave []func()
+			for range maxClientStreams {
+				leave = append(leave, openOne(t, s, row.address, row.client...))
+			}
+			for _, path := range []string{"/v1/watch", "/v1/cluster/watch"} {
+				from(t, s, row.address, "HEAD", path, row.client...).wantProblem(429, "too_many_requests", "16 open streams").wantHeader("Retry-After", "10")
+				from(t, s, row.otherAddress, "HEAD", path, row.other...).wantStatus(200)
+			}
+			wantLimited(t, s, "streams", 2)
+			leave[0]()
+			from(t, s, row.address, "HEAD", "/v1/watch", row.client...).wantStatus(200)
+			for _, leave := range leave[1:] {
+				leave()
+			}
+			wantOpenStreams(t, s, 0)
+		}
+	})
 }
 
 func TestWatchersAreBounded(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := newServer(t, &fakenode.Node{})
+		s := newServer(t, newNode(t))
 		for i := range maxStreams {
 			defer openOne(t, s, fmt.Sprintf("198.51.100.%d", i))()
 		}

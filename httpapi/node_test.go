@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"errors"
-	"slices"
 	"testing"
 	"time"
 
@@ -23,23 +22,51 @@ func TestALegacyService(t *testing.T) {
 	err := s.FindLinks(t.Context(), []string{"mine", "none"}, func(_ int, _ string, link *pb.Link) {
 		found = append(found, link.GetUrl())
 	})
-	if err != nil || !slices.Equal(found, []string{"https://a.example/", ""}) {
-		t.Errorf("%q, %v", found, err)
-	}
+	check.NoError(t, err)
+	check.DeepEqual(t, found, []string{"https://a.example/", ""})
 	if since := time.Since(s.Now()); since < 0 || since > time.Hour {
-		t.Errorf("its clock is %s behind", since)
+		t.Errorf("its clock is %s behind, want the time of this process", since)
 	}
-	if _, err := s.SetClock(t.Context(), time.Now(), ""); err == nil {
-		t.Error("it has no clock to set")
-	}
+	_, err = s.SetClock(t.Context(), time.Now(), "")
+	check.Error(t, err, "no replicated clock")
 }
 
 func TestALegacyServiceHasVisitsByDay(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.s = serverWith(t, Config{Service: wrapper{n.Node}})
 		n.send("GET", "/v1/links/abc/visits", "").wantStatus(200)
 		n.send("GET", "/v1/links/abc/visits?interval=hour", "").wantProblem(409, "upgrade_pending")
 		n.send("POST", "/v1/links/batch?domain=go.example", `{"url":"https://a.example/"}`).wantProblem(404, "domain_not_found")
+	})
+}
+
+// A program that implements only Service gets the features of the first release.
+func TestALegacyServiceServesKeysLinksAndBackups(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/", Tags: []string{"x"}}})
+		s := serverWith(t, Config{Service: wrapper{node}, BaseURL: base})
+
+		taken := send(t, s, "POST", "/v1/keys", `{"count":2}`).wantKeys("default", 2)
+		send(t, s, "POST", "/v1/keys/return", returnOf(taken.Receipt, taken.Keys[0])).wantStatus(200)
+		send(t, s, "PATCH", "/v1/keyspaces/default", `{"grow":false}`).wantStatus(200)
+
+		send(t, s, "POST", "/v1/links", `{"url":"https://b.example/","alias":"once","max_visits":1}`).wantStatus(201)
+		send(t, s, "GET", "/once", "").wantStatus(302)
+		send(t, s, "GET", "/once", "").wantProblem(410, "link_used_up")
+		send(t, s, "GET", "/abc", "", firefox).wantHeader("Location", "https://a.example/")
+		node.countVisits(s)
+		send(t, s, "GET", "/v1/links/abc/stats", "").wantText(`"visits":1,"bots":0`)
+
+		send(t, s, "GET", "/v1/links?tag=x&q=a.example", "").wantText(`"key":"abc"`).wantNoText("once")
+		send(t, s, "GET", "/v1/links?order=newest", "").wantProblem(409, "upgrade_pending")
+
+		file := send(t, s, "GET", snapshotPath, "").wantStatus(200).Body.String()
+		send(t, s, "POST", bulkPath, `{"tag":"x"}`).wantText(`"count":1`)
+		send(t, s, "GET", "/abc", "").wantStatus(404)
+		send(t, s, "PUT", snapshotPath, file).wantStatus(200)
+		send(t, s, "GET", "/abc", "").wantStatus(302)
 	})
 }
 
@@ -76,6 +103,7 @@ func wrappersOf(node Service) map[string]Service {
 
 // The server is not set to require tokens, so only the node knows that it must.
 func TestAWrappedNodeRequiresTokens(t *testing.T) {
+	t.Parallel()
 	specificationFor(t)
 	for _, required := range []bool{true, false} {
 		check.Bubble(t, func(t *testing.T) {
@@ -94,10 +122,10 @@ func TestAWrappedNodeRequiresTokens(t *testing.T) {
 				for _, method := range []string{"GET", "POST"} {
 					body := map[string]string{"POST": `{"url":"https://a.example/"}`}[method]
 					if status := send(t, s, method, "/v1/links", body).Code; (status == 401) != required {
-						t.Errorf("%s, tokens required: %v: %s without a token: %d", name, required, method, status)
+						t.Errorf("%s, tokens required: %v: %s without a token: got %d, want 401 exactly if they are required", name, required, method, status)
 					}
 					if e := send(t, s, method, "/v1/links", body, header...); e.Code >= 300 {
-						t.Errorf("%s, tokens required: %v: %s: %s", name, required, method, e.Body)
+						t.Errorf("%s, tokens required: %v: %s: got %s, want success", name, required, method, e.Body)
 					}
 				}
 			}
@@ -117,7 +145,7 @@ func TestAWrappedNodeFailsClosed(t *testing.T) {
 	for _, service := range wrappersOf(node) {
 		send(t, serverWith(t, Config{Service: service}), "GET", "/v1/links", "").wantProblem(503, "no_leader")
 	}
-	wantUnasked(t, node.Node)
+	wantFakeUnasked(t, node.Node)
 }
 
 // A Service without a node inside needs no tokens, even if it leaves parts of itself nil.

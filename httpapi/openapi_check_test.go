@@ -20,8 +20,8 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 
-	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // specification is the document in the form against which exchanges are checked; see tighten.
@@ -97,9 +97,7 @@ func tighten(tree any) (err error) {
 func specificationFor(t testing.TB) *specification {
 	t.Helper()
 	s, err := theSpecification()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	return s
 }
 
@@ -280,28 +278,31 @@ func init() {
 
 // The other tests rely on these checks.
 func TestExchangesAreCheckedAgainstOpenAPI(t *testing.T) {
-	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}})
-	for _, row := range []struct{ target, right, wrong string }{
-		{"/v1/links/abc", `"key":"abc"`, `"key":"abc","unknown":1`},
-		{"/v1/links/abc", `"key":"abc",`, ``},
-		{"/v1/links/abc", `"key":"abc"`, `"key":null`},
-		{"/v1/links/abc", `"redirect":302`, `"redirect":303`},
-		{"/v1/links/abc", `"created_at":"`, `"created_at":"on `},
-		{"/v1/links/abc", `nosniff`, `sniff`},
-		{"/v1/links/none", `"status":404`, `"status":404,"unknown":1`},
-		{"/v1/links/none", `"status":404`, `"status":400`},
-		{"/v1/links/none", `"code":"link_not_found"`, `"code":"token_not_found"`},
-	} {
-		r := httptest.NewRequest("GET", row.target, nil)
-		w := sendRequest(t, s, r).ResponseRecorder
-		if err := specificationFor(t).faults(r, "", w, true); err != nil {
-			t.Fatal(err)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}}))
+		for _, row := range []struct{ target, right, wrong string }{
+			{"/v1/links/abc", `"key":"abc"`, `"key":"abc","unknown":1`},
+			{"/v1/links/abc", `"key":"abc",`, ``},
+			{"/v1/links/abc", `"key":"abc"`, `"key":null`},
+			{"/v1/links/abc", `"redirect":302`, `"redirect":303`},
+			{"/v1/links/abc", `"created_at":"`, `"created_at":"on `},
+			{"/v1/links/abc", `nosniff`, `sniff`},
+			{"/v1/links/none", `"status":404`, `"status":404,"unknown":1`},
+			{"/v1/links/none", `"status":404`, `"status":400`},
+			{"/v1/links/none", `"code":"link_not_found"`, `"code":"token_not_found"`},
+		} {
+			r := httptest.NewRequest("GET", row.target, nil)
+			w := sendRequest(t, s, r).ResponseRecorder
+			if err := specificationFor(t).faults(r, "", w, true); err != nil {
+				t.Fatal(err)
+			}
+			falsify := strings.NewReplacer(row.right, row.wrong).Replace
+			w.Body = bytes.NewBufferString(falsify(w.Body.String()))
+			w.Header().Set("X-Content-Type-Options", falsify(w.Header().Get("X-Content-Type-Options")))
+			if specificationFor(t).faults(r, "", w, true) == nil {
+				t.Errorf("%s passes with %s instead of %s", row.target, row.wrong, row.right)
+			}
 		}
-		falsify := strings.NewReplacer(row.right, row.wrong).Replace
-		w.Body = bytes.NewBufferString(falsify(w.Body.String()))
-		w.Header().Set("X-Content-Type-Options", falsify(w.Header().Get("X-Content-Type-Options")))
-		if specificationFor(t).faults(r, "", w, true) == nil {
-			t.Errorf("%s passes with %s instead of %s", row.target, row.wrong, row.right)
-		}
-	}
+	})
 }

@@ -251,43 +251,43 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		return o.OperationID == "startSignIn" || strings.HasPrefix(o.path, "/v1/sessions")
 	})
 	for _, o := range all {
-		e := x.send(o, stockedNode(noFault), "Accept: text/html,*/*")
+		e := x.send(o, stockedFake(noFault), "Accept: text/html,*/*")
 		if works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]; works == (e.Code >= 400) {
 			t.Errorf("%s: the example is answered %d: %s", o.OperationID, e.Code, e.Body)
 		}
 		x.send(o, func() *fakenode.Node {
-			n := stockedNode(noFault)
+			n := stockedFake(noFault)
 			n.Endless = true
 			return n
 		}())
 		if etag := e.Header().Get("ETag"); etag != "" {
-			x.send(o, stockedNode(noFault), "If-None-Match: "+etag).wantStatus(304)
+			x.send(o, stockedFake(noFault), "If-None-Match: "+etag).wantStatus(304)
 		}
-		x.send(o, stockedNode(noFault), "X-Kgs-Timeout: soon")
+		x.send(o, stockedFake(noFault), "X-Kgs-Timeout: soon")
 		if o.Operation.Parameters.GetByInAndName("header", "Idempotency-Key") != nil {
-			node := stockedNode(noFault)
+			node := stockedFake(noFault)
 			s := x.server(o, node, 0, MaxRate)
 			x.sendTo(s, o, "Idempotency-Key: k")
 			x.sendTo(s, o, "Idempotency-Key: k")
-			x.send(o, stockedNode(noFault), "Idempotency-Key: \x01")
+			x.send(o, stockedFake(noFault), "Idempotency-Key: \x01")
 		}
 		if o.codes()["body_too_slow"] {
 			slow := o
 			slow.body = slowBody
-			x.send(slow, stockedNode(noFault)).wantStatus(408)
+			x.send(slow, stockedFake(noFault)).wantStatus(408)
 		}
 		if o.codes()["unsupported_media_type"] {
-			x.send(o, stockedNode(noFault), "Content-Type: text/csv")
+			x.send(o, stockedFake(noFault), "Content-Type: text/csv")
 			large := o
 			large.body = tooLarge
-			x.send(large, stockedNode(noFault))
+			x.send(large, stockedFake(noFault))
 		}
 		if len(*o.Security) > 0 {
-			x.send(o, stockedNode(noFault), "X-Api-Key: nobody's").wantStatus(401)
-			x.send(o, stockedNode(noFault), "X-Api-Key: r")
+			x.send(o, stockedFake(noFault), "X-Api-Key: nobody's").wantStatus(401)
+			x.send(o, stockedFake(noFault), "X-Api-Key: r")
 		}
 		if o.codes()["wrong_domain"] {
-			other, node := o, stockedNode(noFault)
+			other, node := o, stockedFake(noFault)
 			if node.Domain = "own.example"; o.Parameters.GetByInAndName("query", "domain") != nil {
 				other.target += "?domain=default"
 			} else if o.path == "/v1/keys" {
@@ -296,7 +296,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 			x.send(other, node).wantStatus(403)
 		}
 		if o.codes()["wrong_keyspace"] {
-			other, node := o, stockedNode(noFault)
+			other, node := o, stockedFake(noFault)
 			if node.TokenSpace = "own"; o.path == "/v1/keys" {
 				other.body = `{"keyspace":"default"}`
 			} else if o.path == "/v1/keys/{key}" {
@@ -305,12 +305,12 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 			x.send(other, node).wantProblem(403, "wrong_keyspace")
 		}
 		if o.codes()["forbidden"] && strings.HasPrefix(o.path, "/v1/keys") {
-			node := stockedNode(noFault)
+			node := stockedFake(noFault)
 			node.Checkout = true
 			x.send(o, node).wantProblem(403, "forbidden")
 		}
 		if o.codes()["too_many_guesses"] {
-			guess, s := o, x.server(o, stockedNode(noFault), 0, MinRate)
+			guess, s := o, x.server(o, stockedFake(noFault), 0, MinRate)
 			guess.body = strings.Replace(o.body, "V-7QK2M9XD4TC", fakenode.NotIssued, 1)
 			x.sendTo(s, guess)
 			x.sendTo(s, o).wantProblem(429, "too_many_guesses")
@@ -322,7 +322,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		if strings.HasPrefix(o.path, "/{key}") {
 			limited.target = strings.Replace(o.target, "go-doc", "nope", 1)
 		}
-		s := x.server(o, stockedNode(noFault), MinRate, MinRate)
+		s := x.server(o, stockedFake(noFault), MinRate, MinRate)
 		for range 2 {
 			x.sendTo(s, limited)
 		}
@@ -338,7 +338,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 				code = "outcome_unknown" // for a change
 			}
 			if o.codes()[code] {
-				node, unknowing := stockedNode(noFault), stockedNode(noFault)
+				node, unknowing := stockedFake(noFault), stockedFake(noFault)
 				node.Err, unknowing.AuthErr = row.err, row.err
 				x.send(o, node)
 				x.send(o, unknowing)
@@ -358,7 +358,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		if row.body != "" {
 			o.body = row.body
 		}
-		if e := x.send(o, stockedNode(noFault), row.header); !strings.Contains(e.Body.String(), `"code":"`+row.code+`"`) {
+		if e := x.send(o, stockedFake(noFault), row.header); !strings.Contains(e.Body.String(), `"code":"`+row.code+`"`) {
 			t.Errorf("%s %s: want %s, got %s", o.method, o.target, row.code, e.Body)
 		}
 	}
@@ -378,12 +378,12 @@ func TestOpenAPIHasLinksThatExpiredLongAgo(t *testing.T) {
 	for _, o := range operations(t) {
 		if o.method == http.MethodGet && o.codes()["link_not_found"] {
 			looks++
-			node := stockedNode(noFault)
+			node := stockedFake(noFault)
 			node.Err = fsm.ErrLinkExpired
 			x.send(o, node)
 		}
 	}
 	if looks < 7 {
-		t.Errorf("only %d operations look at a link", looks)
+		t.Errorf("%d operations look at a link, want at least 7", looks)
 	}
 }

@@ -13,9 +13,9 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/problem"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestOpenAPIIsValid(t *testing.T) {
@@ -23,13 +23,9 @@ func TestOpenAPIIsValid(t *testing.T) {
 		t.Skip("long, and has nothing to race with")
 	}
 	data, err := servedDocument()
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	doc, err := openapi3.NewLoader().LoadFromData(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	if !strings.HasPrefix(doc.OpenAPI, "3.1.") {
 		t.Errorf("OpenAPI %s", doc.OpenAPI)
 	}
@@ -59,9 +55,7 @@ func TestOpenAPIIsValid(t *testing.T) {
 		}
 		doc.Components.Responses[name].Value.Content["application/problem+json"].Example = nil
 	}
-	if err := doc.Validate(t.Context(), openapi3.EnableExamplesValidation()); err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, doc.Validate(t.Context(), openapi3.EnableExamplesValidation()))
 }
 
 // Generators make a field with a default required, or send that value, and they allow no members in an object that
@@ -104,8 +98,8 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 	}
 	delete(missing, "HEAD /{key}") // served by GET /:key
 	delete(missing, "GET /{key}+")
-	s := newServer(t, &fakenode.Node{})
-	for _, r := range s.routes() {
+
+	for _, r := range allRoutes(t) {
 		name := r.Method + " " + openAPIPath(r.Path)
 		if !missing[name] {
 			t.Errorf("openapi.yaml lacks %s", name)
@@ -135,9 +129,7 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 
 func TestOpenAPIHasEveryCode(t *testing.T) {
 	source, err := parser.ParseFile(token.NewFileSet(), "internal/web/problem/kinds.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	declared := 0
 	ast.Inspect(source, func(n ast.Node) bool {
 		if spec, ok := n.(*ast.ValueSpec); ok && spec.Names[0].Name != "Kinds" {

@@ -15,11 +15,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
 	"github.com/kgs-cluster/kgs/test/support/check"
-	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
 // sesameHash is a hash of "sesame" that is quick to verify.
@@ -39,10 +37,11 @@ func postAs(t *testing.T, s *Server, visitor int, target, body string, headers .
 		r.Header.Set(name, value)
 	}
 	s.ServeHTTP(w, r)
-	return exchange{ResponseRecorder: w, t: t}
+	return exchange{ResponseRecorder: w, t: t, request: "POST " + target}
 }
 
 func TestPasswordHidesTheLink(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const link = `{"url":"https://private.example/","title":"private","redirect":308,"max_visits":2,"rules":[{"query":["a"],"url":"https://private.example/a"}],`
 		n.send("POST", "/v1/links", link+`"alias":"door","password_hash":"`+sesameHash()+`"}`).wantStatus(201)
@@ -52,15 +51,12 @@ func TestPasswordHidesTheLink(t *testing.T) {
 				e := send(t, n.s, method, path, "password=wrong", header, asForm).wantStatus(403).wantHeader("Cache-Control", "no-store")
 				if all := fmt.Sprint(e.Header(), e.Body); strings.Contains(all, "private") ||
 					strings.Contains(all, sesameHash()) {
-					t.Errorf("%s, %s: %s", request, header, all)
+					t.Errorf("%s, %s: got %s, want neither the link nor its hash", request, header, all)
 				}
 			}
 		}
 		n.send("POST", "/v1/links", link+`"find_if_exists":true}`).wantStatus(201)
-		if shown := n.send("GET", "/v1/links?q=door", "").Body.String(); strings.Contains(shown, "hash") ||
-			!strings.Contains(shown, `"visits":0`) {
-			t.Error(shown)
-		}
+		n.send("GET", "/v1/links?q=door", "").wantText(`"visits":0`).wantNoText("hash")
 		unlock := func() exchange { return postAs(t, n.s, 1, "/door/unlock?a", "password=sesame", asForm) }
 		unlock().wantStatus(303).wantHeader("Location", "https://private.example/a").wantHeader("Cache-Control", "no-store")
 
@@ -72,38 +68,43 @@ func TestPasswordHidesTheLink(t *testing.T) {
 }
 
 func TestPasswordFormFindsItsRoute(t *testing.T) {
-	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{
-		"go": {Url: "https://a.example/", PasswordHash: sesameHash()}, "unlock": {Url: "https://b.example/", Redirect: 307}}}
-	s := serverWith(t, Config{Service: node, BaseURL: base + "/go"})
-	for path, want := range map[string]string{"/go": "go/unlock", "/go/go+": "go/unlock", "/go/go/": "../go/unlock", "/go/go%3C/a%3E": "../go/unlock", `/go?a="`: "go/unlock?a=%22"} {
-		page := from(t, s, "192.0.2.1", "GET", path, "Accept: text/html", "Referer: https://news.example/today").Body.String()
-		if !strings.Contains(page, `action="`+want+`"`) || !strings.Contains(page, `value="https://news.example/"`) {
-			t.Errorf("%s: want the action %s:\n%s", path, want, page)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{
+			"go": {Url: "https://a.example/", PasswordHash: sesameHash()}, "unlock": {Url: "https://b.example/", Redirect: 307}})
+		s := serverWith(t, Config{Service: node, BaseURL: base + "/go"})
+		for path, want := range map[string]string{"/go": "go/unlock", "/go/go+": "go/unlock", "/go/go/": "../go/unlock", "/go/go%3C/a%3E": "../go/unlock", `/go?a="`: "go/unlock?a=%22"} {
+			page := from(t, s, "192.0.2.1", "GET", path, "Accept: text/html", "Referer: https://news.example/today").Body.String()
+			if !strings.Contains(page, `action="`+want+`"`) || !strings.Contains(page, `value="https://news.example/"`) {
+				t.Errorf("%s: want the action %s:\n%s", path, want, page)
+			}
 		}
-	}
-	for _, path := range []string{"/go/go/unlock", "/go/unlock"} { // a proxy may remove the prefix
-		postAs(t, s, 1, path, "password=sesame", asForm).wantStatus(303).wantHeader("Location", "https://a.example/")
-	}
+		for _, path := range []string{"/go/go/unlock", "/go/unlock"} { // a proxy may remove the prefix
+			postAs(t, s, 1, path, "password=sesame", asForm).wantStatus(303).wantHeader("Location", "https://a.example/")
+		}
+	})
 }
 
 func TestBadPasswords(t *testing.T) {
-	node := &fakenode.Node{}
-	s := newServer(t, node)
-	for _, members := range []string{`"password":1`, `"password":"sesame\n"`, `"password":"` + strings.Repeat("sesame", 22) + `"`,
-		`"password":"sesame","find_if_exists":true`, `"password":"sesame","password_hash":""`, `"password_hash":"sesame"`, `"password_hash":"?"`,
-		`"password_hash":"` + strings.Replace(sesameHash(), "$04$", "$13$", 1) + `"`} {
-		e := send(t, s, "POST", "/v1/links", `{"url":"https://a.example/",`+members+`}`).wantProblem(400, "invalid_request", "password")
-		if strings.Contains(e.Body.String(), "sesame") {
-			t.Errorf("the problem repeats the password: %s", e.Body)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for _, members := range []string{`"password":1`, `"password":"sesame\n"`, `"password":"` + strings.Repeat("sesame", 22) + `"`,
+			`"password":"sesame","find_if_exists":true`, `"password":"sesame","password_hash":""`, `"password_hash":"sesame"`, `"password_hash":"?"`,
+			`"password_hash":"` + strings.Replace(sesameHash(), "$04$", "$13$", 1) + `"`} {
+			e := send(t, s, "POST", "/v1/links", `{"url":"https://a.example/",`+members+`}`).wantProblem(400, "invalid_request", "password")
+			e.wantNoText("sesame")
 		}
-	}
-	wantUnasked(t, node)
+		wantUnasked(t, node)
+	})
 }
 
 func TestGuessesAreLimited(t *testing.T) {
+	t.Parallel()
 	const maxHashing = 4 // hashes at once
 	check.Bubble(t, func(t *testing.T) {
-		s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"door": {Url: "https://a.example/", PasswordHash: sesameHash()}}})
+		s := newServer(t, nodeWith(t, linksByKey{"door": {Url: "https://a.example/", PasswordHash: sesameHash()}}))
 		try := func(visitor int, text string) exchange {
 			return postAs(t, s, visitor, "/door/unlock", "password="+text, asForm)
 		}
@@ -118,7 +119,7 @@ func TestGuessesAreLimited(t *testing.T) {
 		}
 		all.Wait()
 		if checked.Load() < 10 || checked.Load() >= 10+maxHashing {
-			t.Errorf("%d concurrent guesses were checked", checked.Load())
+			t.Errorf("%d concurrent guesses were checked, want 10 to %d", checked.Load(), 10+maxHashing-1)
 		}
 		try(1, "sesame").wantProblem(429, "too_many_requests")
 		try(2, "sesame").wantStatus(303)
@@ -133,7 +134,7 @@ func TestGuessesAreLimited(t *testing.T) {
 
 // proposals records what a server asks the log to store.
 type proposals struct {
-	*fakenode.Node
+	*testNode
 	hash string
 	idem *cluster.Idempotency
 }
@@ -150,12 +151,13 @@ func (p *proposals) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *clus
 }
 
 func TestOnlyTheSlowHashIsProposed(t *testing.T) {
+	t.Parallel()
 	specificationFor(t)
 	check.Bubble(t, func(t *testing.T) {
-		node, seen := &proposals{Node: &fakenode.Node{Name: "n1"}}, map[string]bool{}
+		node, seen := &proposals{testNode: nodeWith(t, linksByKey{"abc": {Url: "https://b.example/"}})}, map[string]bool{}
 		s := serverWith(t, Config{Service: node})
 		const rest = `{"url":"https://a.example/"}`
-		for i, c := range [][3]string{{"POST", "/v1/links"}, {"POST", "/v1/links"}, {"PATCH", "/v1/links/g00000"}, {"POST", "/v1/links/batch", "x\n" + rest + "\n"}} {
+		for i, c := range [][3]string{{"POST", "/v1/links"}, {"POST", "/v1/links"}, {"PATCH", "/v1/links/abc"}, {"POST", "/v1/links/batch", "x\n" + rest + "\n"}} {
 			send(t, s, c[0], c[1], c[2]+`{"p\u0061ssword":"sesame",`+rest[1:], fmt.Sprint("Idempotency-Key: ", i))
 			want := access.Fingerprint(httptest.NewRequest(c[0], c[1], nil), []byte(rest+node.hash))
 			if !strings.HasPrefix(node.hash, "$argon2id$") ||
@@ -169,25 +171,25 @@ func TestOnlyTheSlowHashIsProposed(t *testing.T) {
 }
 
 func TestWhoGetsPasswordHashes(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/links/a", `{"password_hash":"`+sesameHash()+`"}`).wantStatus(200) // it belongs to ann
 		s := serverWith(t, Config{Service: n, Auth: true})
 		for who, want := range map[cluster.TokenRequest]bool{{Role: read, Name: "ann"}: false, {Role: write, Name: "bob"}: false, {Role: write, Name: "ann"}: true, {Role: admin}: true} {
 			token, err := n.CreateToken(t.Context(), who)
-			if err != nil {
-				t.Fatal(err)
-			}
+			check.NoError(t, err)
 			page := send(t, s, "GET", "/v1/links?include=password_hashes", "", "X-Api-Key: "+token.Text).wantStatus(200).Body.String()
 			if strings.Contains(page, sesameHash()) != want {
-				t.Errorf("%+v gets %s", who, page)
+				t.Errorf("%+v gets %s, want the hash in it: %t", who, page, want)
 			}
 		}
 	})
 }
 
 func TestRulesAndPasswordWhileTheLeaderDies(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := startCluster(t, 3)
 		time.Sleep(5 * time.Second) // until the cluster uses the newest commands
 		leader := c.WaitLeader()
 		var servers []*Server
@@ -223,6 +225,7 @@ func TestRulesAndPasswordWhileTheLeaderDies(t *testing.T) {
 }
 
 func TestPasswordInAnotherDomainIsAnotherRequest(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		send(t, n.s, "PATCH", "/v1/links/abc", `{"password":"sesame"}`, "Idempotency-Key: k").wantStatus(200)
 		send(t, n.s, "PATCH", "/v1/links/abc?domain=go.example", `{"password":"sesame"}`, "Idempotency-Key: k").wantProblem(422, "idempotency_mismatch")

@@ -19,7 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // nodeErrors contains error values of the node by name, with the resulting problem.
@@ -115,11 +115,12 @@ var nodeErrors = []struct {
 }
 
 func TestNodeErrorsAsProblems(t *testing.T) {
-	node := &fakenode.Node{}
-	s := newServer(t, node)
-	for _, row := range nodeErrors {
-		t.Run(row.name, func(t *testing.T) {
-			node.Err = fmt.Errorf("wrapped: %w", row.err)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for _, row := range nodeErrors {
+			node.err = fmt.Errorf("wrapped: %w", row.err)
 			send(t, s, "GET", "/v1/links/abcdef", "").wantProblem(row.status, row.code)
 			code := row.code
 			if code == "timeout" || code == "canceled" {
@@ -127,8 +128,8 @@ func TestNodeErrorsAsProblems(t *testing.T) {
 			}
 			send(t, s, "POST", "/v1/links", `{"url":"https://a.example/"}`).wantProblem(row.status, code)
 			send(t, s, "POST", "/v1/keys", "").wantProblem(row.status, code)
-		})
-	}
+		}
+	})
 }
 
 // Every new error of the node needs an entry in the table.
@@ -151,9 +152,7 @@ func TestEveryNodeErrorIsInTheTable(t *testing.T) {
 // exportedErrors finds the variables Err... and types ...Error in ../pkg/errors.go.
 func exportedErrors(t *testing.T, pkg string) (names []string) {
 	file, err := parser.ParseFile(token.NewFileSet(), "../"+pkg+"/errors.go", nil, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	ast.Inspect(file, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
@@ -188,31 +187,34 @@ func declaresRefusal(spec *ast.ValueSpec) bool {
 }
 
 func TestUnknownOutcomeNamesTheRequest(t *testing.T) {
-	node := &fakenode.Node{Err: &cluster.UnknownOutcomeError{Request: "r-1"}}
-	e := send(t, newServer(t, node), "POST", "/v1/links", `{"url":"https://a.example/"}`)
-	e.wantProblem(504, "outcome_unknown")
-	if !strings.Contains(e.Body.String(), `"request":"r-1"`) {
-		t.Errorf("no request id: %s", e.Body)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := failingNode(t, &cluster.UnknownOutcomeError{Request: "r-1"})
+		e := send(t, newServer(t, node), "POST", "/v1/links", `{"url":"https://a.example/"}`)
+		e.wantProblem(504, "outcome_unknown")
+		check.Contains(t, e.Body.String(), `"request":"r-1"`)
+	})
 }
 
 func TestInternalErrorsStayInside(t *testing.T) {
-	node := &fakenode.Node{Err: errors.New("secret path /var/lib")}
-	e := send(t, newServer(t, node), "POST", "/v1/keys", "").wantProblem(500, "internal")
-	if strings.Contains(e.Body.String(), "secret") {
-		t.Errorf("the text is shown: %s", e.Body)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := failingNode(t, errors.New("secret path /var/lib"))
+		e := send(t, newServer(t, node), "POST", "/v1/keys", "").wantProblem(500, "internal")
+		e.wantNoText("secret")
+	})
 }
 
 func TestPanicIsAnInternalError(t *testing.T) {
-	node := &fakenode.Node{Hook: func(context.Context, string) { panic("secret") }}
-	s := newServer(t, node)
-	e := send(t, s, "POST", "/v1/keys", "").wantProblem(500, "internal")
-	if strings.Contains(e.Body.String(), "secret") {
-		t.Errorf("the text is shown: %s", e.Body)
-	}
-	node.Hook = nil
-	send(t, s, "POST", "/v1/keys", "").wantStatus(201)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := hookedNode(t, func(context.Context, string) { panic("secret") })
+		s := newServer(t, node)
+		e := send(t, s, "POST", "/v1/keys", "").wantProblem(500, "internal")
+		e.wantNoText("secret")
+		node.hook = nil
+		send(t, s, "POST", "/v1/keys", "").wantStatus(201)
+	})
 }
 
 // hungUp is the response to a client that has disconnected.
@@ -222,26 +224,27 @@ func (hungUp) Write([]byte) (int, error) { return 0, syscall.EPIPE }
 
 // A client that disconnects is not an error of the node and must not be logged as one.
 func TestAnAnswerThatNobodyTakesIsNoError(t *testing.T) {
-	var log bytes.Buffer
-	node := &fakenode.Node{Name: "n1", Roles: map[string]pb.Role{"a": pb.Role_ADMIN}}
-	s, err := New(Config{
-		Service: node,
-		Auth:    true,
-		Logger:  hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}),
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range []*http.Request{
-		httptest.NewRequest("POST", "/v1/keys", nil), httptest.NewRequest("GET", "/v1/links", nil), httptest.NewRequest("GET", "/ui/", nil),
-		httptest.NewRequest("POST", "/v1/tokens", strings.NewReader(`{"role":"read"}`)),
-		httptest.NewRequest("POST", "/v1/links/batch", strings.NewReader(`{"url":"https://a.example/"}`)),
-	} {
-		r.Header.Set("X-Api-Key", "a")
-		log.Reset()
-		s.ServeHTTP(hungUp{httptest.NewRecorder()}, r)
-		if said := log.String(); strings.Contains(said, "[ERROR]") || !strings.Contains(said, syscall.EPIPE.Error()) {
-			t.Errorf("%s %s: the log says %s", r.Method, r.URL, said)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		var log bytes.Buffer
+		node := newNode(t)
+		admin := node.tokenFor(pb.Role_ADMIN)
+		s := serverWith(t, Config{
+			Service: node,
+			Auth:    true,
+			Logger:  hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}),
+		})
+		for _, r := range []*http.Request{
+			httptest.NewRequest("POST", "/v1/keys", nil), httptest.NewRequest("GET", "/v1/links", nil), httptest.NewRequest("GET", "/ui/", nil),
+			httptest.NewRequest("POST", "/v1/tokens", strings.NewReader(`{"role":"read"}`)),
+			httptest.NewRequest("POST", "/v1/links/batch", strings.NewReader(`{"url":"https://a.example/"}`)),
+		} {
+			r.Header.Set("X-Api-Key", admin)
+			log.Reset()
+			s.ServeHTTP(hungUp{httptest.NewRecorder()}, r)
+			if said := log.String(); strings.Contains(said, "[ERROR]") || !strings.Contains(said, syscall.EPIPE.Error()) {
+				t.Errorf("%s %s: the log says %s, want the broken pipe below the level ERROR", r.Method, r.URL, said)
+			}
 		}
-	}
+	})
 }

@@ -6,10 +6,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const browser = "Accept: text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
@@ -45,85 +46,90 @@ func (e exchange) wantPage(status int, texts ...string) exchange {
 }
 
 func TestPreview(t *testing.T) {
-	const created = 1_780_000_000_000 // 2026-05-28 20:26:40 UTC
-	for name, row := range map[string]struct {
-		link *pb.Link
-		want []string
-	}{
-		"plain": {&pb.Link{Url: "https://a.example/x?a=1&b=2"},
-			[]string{">a.example</h1>", ">https://a.example/x?a=1&amp;b=2</code>", `href="abc"`, base + "/abc", "28 May 2026, 20:26 UTC", `datetime="2026-05-28T20:26:40Z"`}},
-		"title and limits": {&pb.Link{Url: "http://a.example", Title: "Näme &c.", ExpiresAt: 1 << 45},
-			[]string{"Näme &amp;c.", "Expires</dt>", " 3084, "}},
-		"limited visits": {&pb.Link{
-			Url:       "http://a.example",
-			Title:     "T",
-			MaxVisits: 3,
-			Visits:    1,
-		}, []string{"Only a visit shows", "Visits left</dt><dd>2<"}},
-		"HTML in the URL and title": {&pb.Link{Url: `https://a.example/"><script>alert(1)</script>`, Title: `"><img src=x onerror=alert(1)>`},
-			[]string{"&lt;script&gt;", "&lt;img src=x"}},
-		"a host that looks like another": {&pb.Link{Url: "https://ExАmple.org/"}, []string{">xn--exmple-4nf.org</h1>"}},
-		"text that is turned around": {&pb.Link{Url: "https://a.example/\u202egpj.exe\u200d", Title: "\u202egpj.exe\u2069"},
-			[]string{"/%E2%80%AEgpj.exe%E2%80%8D<", `dir="auto">\u202egpj.exe\u2069<`}},
-	} {
-		t.Run(name, func(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		node.follows = true
+		s := newServer(t, node)
+		created := time.Date(1999, 5, 28, 20, 26, 40, 0, time.UTC).UnixMilli()
+
+		for name, row := range map[string]struct {
+			link *pb.Link
+			want []string
+		}{
+			"plain": {&pb.Link{Url: "https://a.example/x?a=1&b=2"},
+				[]string{">a.example</h1>", ">https://a.example/x?a=1&amp;b=2</code>", `href="plain"`, base + "/plain", "28 May 1999, 20:26 UTC", `datetime="1999-05-28T20:26:40Z"`}},
+			"title and limits": {&pb.Link{Url: "http://a.example", Title: "Näme &c.", ExpiresAt: 1 << 45},
+				[]string{"Näme &amp;c.", "Expires</dt>", " 3084, "}},
+			"limited visits": {&pb.Link{
+				Url:       "http://a.example",
+				Title:     "T",
+				MaxVisits: 3,
+				Visits:    1,
+			}, []string{"Only a visit shows", "Visits left</dt><dd>2<"}},
+			"HTML in the URL and title": {&pb.Link{Url: `https://a.example/"><script>alert(1)</script>`, Title: `"><img src=x onerror=alert(1)>`},
+				[]string{"&lt;script&gt;", "&lt;img src=x"}},
+			"a host that looks like another": {&pb.Link{Url: "https://ExАmple.org/"}, []string{">xn--exmple-4nf.org</h1>"}},
+			"text that is turned around": {&pb.Link{Url: "https://a.example/\u202egpj.exe\u200d", Title: "\u202egpj.exe\u2069"},
+				[]string{"/%E2%80%AEgpj.exe%E2%80%8D<", `dir="auto">\u202egpj.exe\u2069<`}},
+		} {
 			row.link.CreatedAt = created
-			node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": row.link}}
-			s := newServer(t, node)
+			key := strings.ReplaceAll(name, " ", "-")
+			node.add(linksByKey{key: row.link})
 			visits := row.link.Visits
-			for _, path := range []string{"/abc+", "/abc%2B"} {
+			for _, path := range []string{"/" + key + "+", "/" + key + "%2B"} {
 				for _, accept := range []string{browser, "Accept: */*", "Accept: text/*;q=0.5", "X-None: x"} {
 					send(t, s, "GET", path, "", accept).wantPage(200, row.want...).wantHeader("Location", "").wantHeader("X-Kgs-Age", "42")
 				}
 			}
-			send(t, s, "HEAD", "/abc+", "").wantStatus(200)
+			send(t, s, "HEAD", "/"+key+"+", "").wantStatus(200)
 			wantNoVisit(t, s, node)
-			if row.link.Visits != visits {
-				t.Error("a preview counts as a visit")
-			}
-			send(t, s, "GET", "/abc+", "", "Accept: application/json").wantProblem(406, "not_acceptable", "/v1/links/abc")
+			check.Equal(t, node.stored(key).Visits, visits)
+			send(t, s, "GET", "/"+key+"+", "", "Accept: application/json").wantProblem(406, "not_acceptable", "/v1/links/"+key)
 			wantUnasked(t, node)
-		})
-	}
+		}
+	})
 }
 
 // wantNoVisit checks that the node was only asked for links, and that no visit was counted.
-func wantNoVisit(t *testing.T, s *Server, node *fakenode.Node) {
+func wantNoVisit(t *testing.T, s *Server, node *testNode) {
 	t.Helper()
-	for _, asked := range node.Asked() {
-		if call, ok := asked.(fakenode.Call); !ok || call.Method != "Link" {
-			t.Errorf("the node was asked: %+v", asked)
-		}
-	}
-	s.visits.Finish(t.Context())
-	if len(node.Visited) > 0 {
-		t.Errorf("visits are counted: %v", node.Visited)
-	}
-	node.Asked() // forgets the proposal of misses
+	wantOnlyCalls(t, node, "Link")
+
+	node.countVisits(s)
+	visits, err := node.Node.SumVisits(t.Context(), cluster.Linearizable, "", "")
+	check.NoError(t, err)
+	check.Equal(t, visits.GetVisits(), 0)
 }
 
 // Links that do not redirect have no preview, and a QR code only if they are scheduled. Browsers get a page with the
 // reason and the same status.
 func TestLinksThatDoNotRedirect(t *testing.T) {
-	const past, future = 1_000, 1 << 45
-	for name, row := range map[string]struct {
-		link       *pb.Link
-		status     int
-		code, text string
-	}{
-		"unknown": {nil, 404, "link_not_found", "mistyped"},
-		"not yet": {&pb.Link{NotBefore: future}, 404, "link_not_yet", "Try again later"},
-		"expired": {&pb.Link{ExpiresAt: past}, 410, "link_expired", "for a new one"},
-		"used up": {&pb.Link{MaxVisits: 2, Visits: 2}, 410, "link_used_up", "limited number of times"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			node := &fakenode.Node{Stored: map[string]*pb.Link{}}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		past, future := yesterday(), int64(1<<45)
+
+		for name, row := range map[string]struct {
+			link       *pb.Link
+			status     int
+			code, text string
+		}{
+			"unknown": {nil, 404, "link_not_found", "mistyped"},
+			"not yet": {&pb.Link{NotBefore: future}, 404, "link_not_yet", "Try again later"},
+			"expired": {&pb.Link{ExpiresAt: past}, 410, "link_expired", "for a new one"},
+			"used up": {&pb.Link{MaxVisits: 2, Visits: 2}, 410, "link_used_up", "limited number of times"},
+		} {
+			key := strings.ReplaceAll(name, " ", "-")
 			if row.link != nil {
-				node.Stored["abc"] = row.link
+				row.link.Url = "https://a.example/"
+				node.add(linksByKey{key: row.link})
 			}
-			s := newServer(t, node)
-			for _, path := range []string{"/abc", "/abc+", "/abc/qr"} {
-				if name == "not yet" && path == "/abc/qr" {
+
+			for _, suffix := range []string{"", "+", "/qr"} {
+				path := "/" + key + suffix
+				if name == "not yet" && suffix == "/qr" {
 					send(t, s, "GET", path, "").wantStatus(200).wantHeader("Content-Type", "image/png")
 					continue
 				}
@@ -133,58 +139,63 @@ func TestLinksThatDoNotRedirect(t *testing.T) {
 				send(t, s, "GET", path, "", browser).wantPage(row.status, row.text)
 				send(t, s, "HEAD", path, "", browser).wantStatus(row.status)
 			}
-			wantNoVisit(t, s, node)
-		})
-	}
+		}
+		wantNoVisit(t, s, node)
+	})
 }
 
 func TestProblemsForBrowsers(t *testing.T) {
-	s := newServer(t, &fakenode.Node{})
-	for path, status := range map[string]int{
-		"/wp-login.php": 404, "/a/b": 404, "/ab": 404, "/%3Cscript%3Ealert(1)%3C%2Fscript%3E": 404, "/CALL-0800-1234-NOW!": 404, "/abc/qr?size=%3Cscript%3E": 400,
-	} {
-		e := send(t, s, "GET", path, "", browser).wantPage(status)
-		if strings.Contains(e.Body.String(), "alert(1)") || strings.Contains(e.Body.String(), "0800") {
-			t.Errorf("%s: the page repeats the address: %s", path, e.Body)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for path, status := range map[string]int{
+			"/wp-login.php": 404, "/a/b": 404, "/ab": 404, "/%3Cscript%3Ealert(1)%3C%2Fscript%3E": 404, "/CALL-0800-1234-NOW!": 404, "/abc/qr?size=%3Cscript%3E": 400,
+		} {
+			send(t, s, "GET", path, "", browser).wantPage(status).wantNoText("alert(1)", "0800")
 		}
-	}
-	send(t, s, "GET", "/abc/qr?size=1", "", browser).wantPage(400, "want 64 to 2048")
-	send(t, s, "POST", "/abc", "", browser).wantPage(404)
-	send(t, s, "POST", "/abc+", "", browser).wantPage(405)
-	for _, path := range []string{"/v1/links/abc", "/v1/nope", "/ui/nope"} { // always problems in JSON
-		send(t, s, "GET", path, "", browser).wantStatus(404).wantHeader("Content-Type", "application/problem+json")
-	}
-	s = newServer(t, &fakenode.Node{Err: cluster.ErrNoLeader})
-	send(t, s, "GET", "/abc", "", browser).wantPage(503, cluster.ErrNoLeader.Error()+"</p>").wantHeader("Retry-After", "1")
+		send(t, s, "GET", "/abc/qr?size=1", "", browser).wantPage(400, "want 64 to 2048")
+		send(t, s, "POST", "/abc", "", browser).wantPage(404)
+		send(t, s, "POST", "/abc+", "", browser).wantPage(405)
+		for _, path := range []string{"/v1/links/abc", "/v1/nope", "/ui/nope"} { // always problems in JSON
+			send(t, s, "GET", path, "", browser).wantStatus(404).wantHeader("Content-Type", "application/problem+json")
+		}
+		node.err = cluster.ErrNoLeader
+		send(t, s, "GET", "/abc", "", browser).wantPage(503, cluster.ErrNoLeader.Error()+"</p>").wantHeader("Retry-After", "1")
+	})
 }
 
 func TestRobots(t *testing.T) {
-	node := &fakenode.Node{}
-	send(t, newServer(t, node), "GET", "/robots.txt", "", browser).wantStatus(200).wantHeader("Content-Type", "text/plain; charset=utf-8").
-		wantBody("User-agent: *\nDisallow: /v1/\nDisallow: /rest/\nDisallow: /ui/\n")
-	wantUnasked(t, node)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		send(t, newServer(t, node), "GET", "/robots.txt", "", browser).wantStatus(200).wantHeader("Content-Type", "text/plain; charset=utf-8").
+			wantBody("User-agent: *\nDisallow: /v1/\nDisallow: /rest/\nDisallow: /ui/\n")
+		wantUnasked(t, node)
+	})
 }
 
 // What does not count as a visit tells strangers neither target nor title of a link with limited visits.
 func TestLimitedVisitsHideTheTarget(t *testing.T) {
-	node := newGuardedNode(t)
-	node.Name = "n1"
-	node.Stored = map[string]*pb.Link{"once": {
-		Url:       "https://secret.example/",
-		Title:     "Secret",
-		MaxVisits: 1,
-	}, "often": {Url: "https://a.example/"}}
-	s := guardedServer(t, node)
-	reader, _ := node.addToken(t, pb.Role_READ, 0)
-	for _, path := range []string{"/once+", "/once/qr?format=svg"} {
-		if e := send(t, s, "GET", path, "").wantStatus(200); strings.Contains(strings.ToLower(e.Body.String()), "secret") {
-			t.Errorf("%s tells: %s", path, e.Body)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"once": {
+			Url:       "https://secret.example/",
+			Title:     "Secret",
+			MaxVisits: 1,
+		}, "often": {Url: "https://a.example/"}})
+		s := guardedServer(t, node)
+		reader := node.tokenFor(pb.Role_READ)
+		for _, path := range []string{"/once+", "/once/qr?format=svg"} {
+			if e := send(t, s, "GET", path, "").wantStatus(200); strings.Contains(strings.ToLower(e.Body.String()), "secret") {
+				t.Errorf("%s: got %s, want neither target nor title", path, e.Body)
+			}
 		}
-	}
-	for _, header := range []string{"X-None: x", "X-Api-Key: guessed"} {
-		send(t, s, "HEAD", "/once", "", header).wantStatus(302).wantHeader("Location", "")
-	}
-	send(t, s, "HEAD", "/once", "", "X-Api-Key: "+reader).wantStatus(302).wantHeader("Location", "https://secret.example/")
-	send(t, s, "HEAD", "/often", "").wantStatus(302).wantHeader("Location", "https://a.example/")
-	send(t, s, "GET", "/once", "").wantStatus(302).wantHeader("Location", "https://secret.example/")
+		for _, header := range []string{"X-None: x", "X-Api-Key: guessed"} {
+			send(t, s, "HEAD", "/once", "", header).wantStatus(302).wantHeader("Location", "")
+		}
+		send(t, s, "HEAD", "/once", "", "X-Api-Key: "+reader).wantStatus(302).wantHeader("Location", "https://secret.example/")
+		send(t, s, "HEAD", "/often", "").wantStatus(302).wantHeader("Location", "https://a.example/")
+		send(t, s, "GET", "/once", "").wantStatus(302).wantHeader("Location", "https://secret.example/")
+	})
 }

@@ -2,27 +2,34 @@ package httpapi
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestTimeoutReachesTheNode(t *testing.T) {
-	for header, want := range map[string]time.Duration{
-		"": 5 * time.Second, "250ms": 250 * time.Millisecond, "2": 2 * time.Second, "1.5": 1500 * time.Millisecond,
-		"30s": 30 * time.Second, "30": 30 * time.Second, "0.5m": 30 * time.Second,
-	} {
-		check.Bubble(t, func(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for header, want := range map[string]time.Duration{
+			"": 5 * time.Second, "250ms": 250 * time.Millisecond, "2": 2 * time.Second, "1.5": 1500 * time.Millisecond,
+			"30s": 30 * time.Second, "30": 30 * time.Second, "0.5m": 30 * time.Second,
+		} {
 			start := time.Now()
-			node := &fakenode.Node{Hook: func(ctx context.Context, method string) {
+			node.hook = func(ctx context.Context, method string) {
+				if ctx.Err() != nil { // a further call of the same request
+					return
+				}
 				<-ctx.Done()
 				if waited := time.Since(start); waited != want {
-					t.Errorf("%s with %q waited %v", method, header, waited)
+					t.Errorf("%s with %q waited %v, want %v", method, header, waited, want)
 				}
-			}}
-			s := newServer(t, node)
+			}
+
+			var requests sync.WaitGroup
 			for _, route := range [][3]string{
 				{"POST", "/v1/keys", ""}, {"POST", "/v1/links", `{"url":"https://a.example/"}`},
 				{"POST", "/v1/links/batch", `{"url":"https://a.example/"}`}, {"GET", "/v1/links/abc", ""}, {"GET", "/v1/cluster", ""},
@@ -32,31 +39,35 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 				if header != "" {
 					headers = []string{"X-Kgs-Timeout: " + header}
 				}
-				start = time.Now()
-				send(t, s, route[0], route[1], route[2], headers...)
+				requests.Go(func() { send(t, s, route[0], route[1], route[2], headers...) })
 			}
-		})
-	}
+			requests.Wait()
+		}
+	})
 }
 
 // Time spent waiting before the body is read does not count as reading, so it is not refunded.
 func TestAWaitBeforeTheBodyCounts(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := newServer(t, &fakenode.Node{Hook: func(ctx context.Context, _ string) { <-ctx.Done() }})
+		s := newServer(t, hookedNode(t, func(ctx context.Context, _ string) { <-ctx.Done() }))
 		time.AfterFunc(defaultTimeout/2, takeAll(s.capacity.batches)[0])
 		start := time.Now()
 		send(t, s, "POST", "/v1/links/batch", `{"url":"https://a.example/"}`)
 		if waited := time.Since(start); waited != defaultTimeout {
-			t.Errorf("it waited %v", waited)
+			t.Errorf("it waited %v, want %v", waited, defaultTimeout)
 		}
 	})
 }
 
 func TestBadTimeouts(t *testing.T) {
-	node := &fakenode.Node{}
-	s := newServer(t, node)
-	for _, header := range []string{"", "x", "0", "0s", "-1s", "-1", "31s", "30.1", "1e9", "NaN", "Inf", "1d"} {
-		send(t, s, "POST", "/v1/keys", "", "X-Kgs-Timeout: "+header).wantProblem(400, "invalid_request", "X-Kgs-Timeout")
-	}
-	wantUnasked(t, node)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for _, header := range []string{"", "x", "0", "0s", "-1s", "-1", "31s", "30.1", "1e9", "NaN", "Inf", "1d"} {
+			send(t, s, "POST", "/v1/keys", "", "X-Kgs-Timeout: "+header).wantProblem(400, "invalid_request", "X-Kgs-Timeout")
+		}
+		wantUnasked(t, node)
+	})
 }

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestOnlyRoutesAndFilesAreReserved(t *testing.T) {
 	var served []string
-	for _, r := range newServer(t, &fakenode.Node{}).routes() {
+	for _, r := range allRoutes(t) {
 		if first, _, _ := strings.Cut(r.Path[1:], "/"); first != "" && first != ":key" {
 			served = append(served, first)
 		}
@@ -32,9 +32,7 @@ func TestOnlyRoutesAndFilesAreReserved(t *testing.T) {
 func TestReservedAliasesAreListed(t *testing.T) {
 	for _, path := range []string{"../docs/links.md", "internal/openapi/openapi.yaml"} {
 		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		for _, word := range ReservedAliases {
 			if !strings.Contains(string(text), "`"+word+"`") {
 				t.Errorf("%s does not list %s", path, word)
@@ -54,6 +52,7 @@ func TestKeySpacesSkipTheSameWordsInEveryRelease(t *testing.T) {
 }
 
 func TestEverydayWordsCanBeAliases(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		for _, word := range Reserved {
 			created := n.send("POST", "/v1/links", `{"url":"https://a.example/","alias":"`+word+`"}`)

@@ -203,8 +203,9 @@ func changes() map[string]change {
 // A change is made if its body arrives slowly, and is not made if its body is cut off. A client that gets a
 // response knows the outcome, and one that gets none can repeat the request.
 func TestTheAnswerIsWhatHappened(t *testing.T) {
+	t.Parallel()
 	table := changes()
-	for i, r := range newServer(t, &fakenode.Node{}).routes() {
+	for i, r := range allRoutes(t) {
 		if r.Method == http.MethodGet || r.IsPublic() || strings.HasPrefix(r.Path, "/v1/imports/") { // these only read their body
 			continue
 		}
@@ -214,7 +215,7 @@ func TestTheAnswerIsWhatHappened(t *testing.T) {
 		route := r.Method + " " + r.Path
 		change, ok := table[route]
 		if !ok {
-			send(t, newServer(t, &fakenode.Node{}), r.Method, r.Path, "").wantProblem(501, "not_supported")
+			send(t, newFakeServer(t, &fakenode.Node{}), r.Method, r.Path, "").wantProblem(501, "not_supported")
 			continue
 		}
 		if testing.Short() && len(change.body) > request.MaxBody { // slow to decode
@@ -257,7 +258,7 @@ func (c change) try(t *testing.T, method, header string) {
 		}
 		asked++
 		if deadline, bounded := ctx.Deadline(); bounded && time.Until(deadline) < defaultTimeout {
-			t.Errorf("%s has %s left", call, time.Until(deadline))
+			t.Errorf("%s has %s left, want %s", call, time.Until(deadline), defaultTimeout)
 		}
 	}
 	node.Name = "n1"
@@ -275,9 +276,7 @@ func (c change) try(t *testing.T, method, header string) {
 		sent.Go(func() { c.write(conn, method, header, len(c.body), pause) })
 		defer sent.Wait()
 		response, err := http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: method})
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		body, err := io.ReadAll(response.Body)
 		if err != nil || response.StatusCode != want || (response.Header.Get("Idempotent-Replay") != "") != replayed {
 			t.Fatalf("%v, %s, replayed %q, want %d, %t: %.300s", err, response.Status, response.Header.Get("Idempotent-Replay"), want, replayed, body)
@@ -338,14 +337,12 @@ func serveUntilStopped(t *testing.T, s *Server) (dial func() net.Conn, stop func
 	t.Helper()
 	network := memnet.New()
 	listener, err := network.Node("n1").Listen("n1:80")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
 	serving.Go(func() {
 		if err := s.Serve(ctx, listener); err != nil {
-			t.Error(err)
+			t.Errorf("Serve = %v, want nil", err)
 		}
 	})
 	stop = func() {
@@ -355,9 +352,7 @@ func serveUntilStopped(t *testing.T, s *Server) (dial func() net.Conn, stop func
 	t.Cleanup(stop)
 	return func() net.Conn {
 		conn, err := network.Node("client").Dial("n1:80", time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		return conn
 	}, stop
 }

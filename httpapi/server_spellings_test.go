@@ -16,16 +16,6 @@ import (
 	"github.com/kgs-cluster/kgs/test/support/harness"
 )
 
-func (e exchange) wantText(parts ...string) exchange {
-	e.t.Helper()
-	for _, part := range parts {
-		if !strings.Contains(e.Body.String(), part) {
-			e.t.Errorf("no %s in %s", part, e.Body)
-		}
-	}
-	return e
-}
-
 func (n *listedNode) wantKeys(query, want string) {
 	n.t.Helper()
 	got := ""
@@ -38,6 +28,7 @@ func (n *listedNode) wantKeys(query, want string) {
 }
 
 func TestTypedKeyspaces(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const word = `{"name":"old","alphabet":"numeric","length":9,"blocklist":["mice","zoo"]}`
 		n.send("POST", "/v1/keyspaces", word).wantProblem(400, "invalid_keyspace", "digits", "chars:numeric")
@@ -56,6 +47,7 @@ func TestTypedKeyspaces(t *testing.T) {
 }
 
 func TestTypedCrockfordKeys(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("POST", "/v1/keyspaces", `{"name":"v","alphabet":"crockford32","length":8,"prefix":"V-","check":true,"case_insensitive":true}`).wantStatus(201)
 		var taken client.Keys
@@ -85,6 +77,7 @@ func TestTypedCrockfordKeys(t *testing.T) {
 }
 
 func TestDeletedAliasSaysSo(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const line, said = `{"url":"https://a.example/","alias":"a"}`, "a was deleted, and stays reserved"
 		n.send("POST", "/v1/links", line).wantProblem(409, "alias_taken").wantText("already in use")
@@ -96,6 +89,7 @@ func TestDeletedAliasSaysSo(t *testing.T) {
 }
 
 func TestTypedTags(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		old := &pb.UpdateLink{Key: "d", SetTags: true, Tags: []string{"x ", "cre\u0300me", " "}} // as an earlier version stored them
 		if err := n.UpdateLink(t.Context(), old, nil).Err; err != nil {
@@ -123,6 +117,7 @@ func TestTypedTags(t *testing.T) {
 
 // The list of tags has a row for each stored spelling, and people delete or rename the row that they see.
 func TestRetaggingSparesLookalikes(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		store := func() { // as an earlier version did
 			if err := n.UpdateLink(t.Context(), &pb.UpdateLink{
@@ -157,6 +152,7 @@ func TestRetaggingSparesLookalikes(t *testing.T) {
 }
 
 func TestShlinkConvertsTags(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/rest/v3/short-urls/c", `{"tags":["Big Sale","big-sale"," <b>ÜBER</b>  all","a < b","<i>"]}`).
 			wantText(`"tags":["a-`, `-b","big-sale","über--all"]`)

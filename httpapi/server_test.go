@@ -10,31 +10,23 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 var _ Service = (*cluster.Node)(nil)
 
 func TestConfigReportsAllFaults(t *testing.T) {
 	_, err := New(Config{BaseURL: "ftp://x", OwnHosts: []string{"a:b"}, MaxConns: -1})
-	if err == nil {
-		t.Fatal("accepted")
-	}
-	for _, fault := range []string{"no service", "base URL", "own host", "negative"} {
-		if !strings.Contains(err.Error(), fault) {
-			t.Errorf("%q is not in: %v", fault, err)
-		}
-	}
+	check.Error(t, err, "no service", "base URL", "own host", "negative")
 	for _, base := range []string{"kgs.example", "https://", "https://u@kgs.example", "https://kgs.example?x", "https://kgs.example/#x", "https://kgs.example:x"} {
-		if (Config{Service: &fakenode.Node{}, BaseURL: base}).Validate() == nil {
+		if (Config{Service: new(cluster.Node), BaseURL: base}).Validate() == nil {
 			t.Errorf("base URL %q is accepted", base)
 		}
 	}
 	for _, base := range []string{"", "https://kgs.example", "http://127.0.0.1:8080/", "https://kgs.example/s"} {
-		if err := (Config{Service: &fakenode.Node{}, BaseURL: base}).Validate(); err != nil {
+		if err := (Config{Service: new(cluster.Node), BaseURL: base}).Validate(); err != nil {
 			t.Errorf("base URL %q: %v", base, err)
 		}
 	}
@@ -55,9 +47,7 @@ func (l closingListener) Close() error {
 func serve(t *testing.T, s *Server) (address string, stop func() error, refusing <-chan struct{}) {
 	t.Helper()
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	done, closed := make(chan error, 1), make(chan struct{})
 	go func() { done <- s.Serve(ctx, closingListener{listener, sync.OnceFunc(func() { close(closed) })}) }()
@@ -69,12 +59,13 @@ func serve(t *testing.T, s *Server) (address string, stop func() error, refusing
 
 // A running request completes, and new connections are refused.
 func TestServeDrains(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	check.Leaks(t)
 	entered, release := make(chan struct{}), make(chan struct{})
-	node := &fakenode.Node{Name: "n1", Hook: func(context.Context, string) {
+	node := newNodeInRealTime(t)
+	node.hook = func(context.Context, string) {
 		close(entered)
 		<-release
-	}}
+	}
 	s := serverWith(t, Config{Service: node, DrainTimeout: time.Hour})
 	address, stop, refusing := serve(t, s)
 	transport := &http.Transport{}
@@ -101,25 +92,19 @@ func TestServeDrains(t *testing.T) {
 	default:
 	}
 	close(release)
-	if body := <-answered; !strings.Contains(body, "k00000") {
-		t.Errorf("the running request got %q", body)
-	}
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
+	check.Contains(t, <-answered, `"keys":["`)
+	check.NoError(t, <-stopped)
 }
 
 func TestServeCutsOffAfterTheDrainTimeout(t *testing.T) {
-	defer goleak.VerifyNone(t)
+	check.Leaks(t)
 	entered := make(chan struct{})
-	node := &fakenode.Node{Name: "n1", Hook: func(ctx context.Context, _ string) {
+	node := newNodeInRealTime(t)
+	node.hook = func(ctx context.Context, _ string) {
 		close(entered)
 		<-ctx.Done()
-	}}
-	s, err := New(Config{Service: node, DrainTimeout: time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
 	}
+	s := serverWith(t, Config{Service: node, DrainTimeout: time.Millisecond})
 	address, stop, _ := serve(t, s)
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
@@ -134,48 +119,46 @@ func TestServeCutsOffAfterTheDrainTimeout(t *testing.T) {
 		failed <- err
 	}()
 	<-entered
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, stop())
 	if <-failed == nil {
 		t.Error("the cut off request got an answer")
 	}
 }
 
 func TestServeReportsAListenerThatFails(t *testing.T) {
+	t.Parallel()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	listener.Close()
-	if err := newServer(t, &fakenode.Node{}).Serve(t.Context(), listener); err == nil {
-		t.Error("no error")
-	}
+	check.Error(t, newServer(t, newNodeInRealTime(t)).Serve(t.Context(), listener))
 }
 
 func TestMetrics(t *testing.T) {
-	s := newServer(t, &fakenode.Node{})
-	send(t, s, "POST", "/v1/keys", "")
-	send(t, s, "POST", "/v1/keys", "x")
-	send(t, s, "GET", "/one-of-many-paths", "")
-	send(t, s, "GET", "/v1/nope/nope", "")
-	body := send(t, s, "GET", "/metrics", "").wantStatus(200).Body.String()
-	for _, line := range []string{
-		`kgs_http_requests_total{class="2xx",method="POST",route="/v1/keys"} 1`,
-		`kgs_http_requests_total{class="4xx",method="POST",route="/v1/keys"} 1`,
-		`kgs_http_requests_total{class="4xx",method="GET",route="/:key"} 1`,
-		`kgs_http_requests_total{class="4xx",method="",route="none"} 1`,
-		`kgs_http_request_duration_seconds_count{class="2xx",method="POST",route="/v1/keys"} 1`,
-		`kgs_http_requests_running 1`,
-		`kgs_build_info{version="dev"} 1`,
-	} {
-		if !strings.Contains(body, line+"\n") {
-			t.Errorf("no line %s", line)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, newNode(t))
+		send(t, s, "POST", "/v1/keys", "")
+		send(t, s, "POST", "/v1/keys", "x")
+		send(t, s, "GET", "/one-of-many-paths", "")
+		send(t, s, "GET", "/v1/nope/nope", "")
+		body := send(t, s, "GET", "/metrics", "").wantStatus(200).Body.String()
+		for _, line := range []string{
+			`kgs_http_requests_total{class="2xx",method="POST",route="/v1/keys"} 1`,
+			`kgs_http_requests_total{class="4xx",method="POST",route="/v1/keys"} 1`,
+			`kgs_http_requests_total{class="4xx",method="GET",route="/:key"} 1`,
+			`kgs_http_requests_total{class="4xx",method="",route="none"} 1`,
+			`kgs_http_request_duration_seconds_count{class="2xx",method="POST",route="/v1/keys"} 1`,
+			`kgs_http_requests_running 1`,
+			`kgs_build_info{version="dev"} 1`,
+		} {
+			if !strings.Contains(body, line+"\n") {
+				t.Errorf("got\n%s\nwant the line %s", body, line)
+			}
 		}
-	}
-	if strings.Contains(body, "one-of-many") {
-		t.Error("a path is a label")
-	}
+		if strings.Contains(body, "one-of-many") {
+			t.Error("a path is a label")
+		}
+	})
 }
 
 func TestCluster(t *testing.T) {
@@ -197,19 +180,19 @@ func TestCluster(t *testing.T) {
 			},
 		},
 	}}
-	s := newServer(t, node)
+	s := newFakeServer(t, node)
 	send(t, s, "GET", "/v1/cluster", "").wantStatus(200).wantBody(`{"cluster_id":"c","leader":"n2","term":4,"nodes":[{"id":"n1","role":"follower",` +
 		`"http":"http://h:1","cluster":"h:2","healthy":true,"applied_index":9,"last_contact_ms":1}],"digest":{"index":9,"chain":"00000000000000ab"},"no_geoip":true}` + "\n")
 	node.Asked()
 	send(t, s, "POST", "/v1/cluster/nodes", `{"id":"n4","disk_id":"d","http":"http://h:3","cluster":"h:4","non_voter":true}`).wantStatus(200)
 	want := cluster.JoinRequest{ID: "n4", DiskID: "d", HTTP: "http://h:3", Cluster: "h:4", NonVoter: true}
 	if got := node.Asked()[0].(fakenode.Call).Args[0]; got != want {
-		t.Errorf("asked for %+v", got)
+		t.Errorf("asked for %+v, want %+v", got, want)
 	}
 	for query, force := range map[string]bool{"": false, "?force=false": false, "?force=true": true} {
 		send(t, s, "DELETE", "/v1/cluster/nodes/n4"+query, "").wantStatus(204).wantBody("")
 		if got := node.Asked()[0].(fakenode.Call).Args[1]; got != force {
-			t.Errorf("%q asks with force %v", query, got)
+			t.Errorf("%q asks with force %v, want %v", query, got, force)
 		}
 	}
 	send(t, s, "POST", "/v1/cluster/transfer", "").wantStatus(200).wantBody(`{"leader":"n2"}` + "\n")
@@ -227,7 +210,7 @@ func TestClock(t *testing.T) {
 			ClockAhead: -time.Second,
 		}}},
 	}
-	s := newServer(t, node)
+	s := newFakeServer(t, node)
 	status := send(t, s, "GET", "/v1/cluster", "").wantStatus(200).Body.String()
 	for _, want := range []string{`"clock":{"cluster":"2026-11-24T22:14:17.000Z","nodes":"2026-11-24T21:14:17.000Z"}`, `"clock_ahead_ms":-1000`} {
 		if !strings.Contains(status, want) {
@@ -238,6 +221,6 @@ func TestClock(t *testing.T) {
 	send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z"}`).wantStatus(200).wantBody(`{"changed":5,"next_cursor":"Yg"}` + "\n")
 	send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z","cursor":"Yg"}`).wantStatus(200).wantBody(`{"changed":2,"next_cursor":null}` + "\n")
 	if got := node.Asked()[1].(fakenode.Call).Args; !got[0].(time.Time).Equal(now) || got[1] != "b" {
-		t.Errorf("asked for %v", got)
+		t.Errorf("asked for %v, want %v and b", got, now)
 	}
 }

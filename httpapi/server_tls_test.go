@@ -7,30 +7,26 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 func TestServeTLS(t *testing.T) {
+	t.Parallel()
 	certified := httptest.NewTLSServer(nil) // provides a certificate
 	defer certified.Close()
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, TLS: &tls.Config{
+	s := serverWith(t, Config{Service: newNodeInRealTime(t), TLS: &tls.Config{
 		MinVersion: tls.VersionTLS12,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return &certified.TLS.Certificates[0], nil
 		},
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	address, stop, _ := serve(t, s)
 	address = strings.Replace(address, "http://", "https://", 1)
 	trust := certified.Client().Transport.(*http.Transport).TLSClientConfig
 	for protocol, http2 := range map[string]bool{"HTTP/1.1": false, "HTTP/2.0": true} {
 		transport := &http.Transport{TLSClientConfig: trust.Clone(), ForceAttemptHTTP2: http2}
 		response, err := (&http.Client{Transport: transport}).Post(address+"/v1/links", "application/json", strings.NewReader(`{"url":"https://go.dev/"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		var body strings.Builder
 		if err := response.Write(&body); err != nil {
 			t.Fatal(err)
@@ -42,7 +38,5 @@ func TestServeTLS(t *testing.T) {
 			t.Errorf("want %s and an https link: %s", protocol, &body)
 		}
 	}
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
+	check.NoError(t, stop())
 }

@@ -5,17 +5,15 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/request"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // ask sends a request as a client of Shlink does. Unlike send, it does not expect the form that openapi.yaml
@@ -56,7 +54,7 @@ func (a *atom) UnmarshalJSON(data []byte) (err error) {
 func (e exchange) php() (u phpShortURL) {
 	e.t.Helper()
 	if err := json.Unmarshal(e.wantStatus(200).Body.Bytes(), &u); err != nil {
-		e.t.Fatalf("%v: %s", err, e.Body)
+		e.t.Fatalf("got %s, want a short URL: %v", e.Body, err)
 	}
 	if u.ShortCode == "" ||
 		u.DateCreated.IsZero() ||
@@ -67,67 +65,70 @@ func (e exchange) php() (u phpShortURL) {
 		u.VisitsSummary.Total == nil ||
 		u.VisitsSummary.NonBots == nil ||
 		u.VisitsSummary.Bots == nil {
-		e.t.Errorf("incomplete: %s", e.Body)
+		e.t.Errorf("got %s, want every member that the SDK requires", e.Body)
 	}
 	return u
 }
 
-func (e exchange) wantMembers(members ...string) {
-	e.t.Helper()
-	for _, member := range members {
-		if !strings.Contains(e.Body.String(), member) {
-			e.t.Errorf("%s lacks %s", e.Body, member)
-		}
-	}
+// wantLink compares the fields of a stored link that a client can set.
+func wantLink(t *testing.T, got, want *pb.Link) {
+	t.Helper()
+
+	got = proto.CloneOf(got)
+	got.CreatedAt = 0
+	got.UpdatedAt = 0
+	got.Version = 0
+	got.Alias = false
+	got.WasGenerated = false
+	check.DeepEqual(t, got, want)
+}
+
+// limitedLink has a value in each field that an edit in Shlink's API can clear.
+func limitedLink() *pb.Link {
+	return &pb.Link{Url: "https://a.example/", Title: "T", NotBefore: yesterday(), ExpiresAt: 1 << 45, MaxVisits: 3}
 }
 
 // The requests of Shlink's PHP SDK, byte for byte.
 func TestPHPSDK(t *testing.T) {
-	node := &fakenode.Node{}
-	s := newServer(t, node)
-	const json, root = "Content-Type: application/json", "/rest/v3/short-urls"
-	made := ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/?x","customSlug":"slug","tags":["a","b c"],"validSince":"2026-01-01T00:00:00+01:00",`+
-		`"validUntil":"2100-01-01T00:00:00+00:00","maxVisits":3,"title":"T","crawlable":true,"findIfExists":true,"forwardQuery":false}`, json).php()
-	if made.ShortCode != "slug" ||
-		made.LongURL != "https://a.example/?x" ||
-		made.DateCreated.Unix() != fakenode.Now.Unix() ||
-		!slices.Equal(made.Tags, []string{"a", "b-c"}) ||
-		!made.Meta.ValidSince.Equal(time.Date(2025, 12, 31, 23, 0, 0, 0, time.UTC)) ||
-		made.Meta.ValidUntil.Year() != 2100 ||
-		*made.Meta.MaxVisits != 3 {
-		t.Errorf("%+v", made)
-	}
-	ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/","shortCodeLength":8}`, json).php()
-	ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/","customSlug":"slug"}`, json).wantShlink(400, "non-unique-slug").
-		wantMembers(`"customSlug":"slug"`, `"detail":"The alias is already in use`)
-	ask(t, s, "GET", root+"/slug", "").php()
-	ask(t, s, "GET", root+"/nope", "").wantShlink(404, "short-url-not-found").wantMembers(`"shortCode":"nope"`, `"detail":"No such link`)
-	ask(t, s, "GET", root+"/.ab", "").wantShlink(404, "short-url-not-found").wantMembers(`"detail":"No such link: \".ab\""`)
-	ask(t, s, "PATCH", root+"/slug", `[]`, json).php() // ShortUrlEdition::create()
-	node.Asked()
-	edited := ask(t, s, "PATCH", root+"/slug", `{"longUrl":"https:\/\/b.example\/","validSince":null,"validUntil":null,"maxVisits":null,"title":null,"tags":[],"crawlable":false}`, json).php()
-	update := node.Asked()[0].(fakenode.Call).Args[0].(*pb.UpdateLink)
-	if edited.LongURL != "https://b.example/" ||
-		*update.NotBefore != 0 ||
-		*update.ExpiresAt != 0 ||
-		*update.MaxVisits != 0 ||
-		*update.Title != "" ||
-		!update.SetTags ||
-		len(update.Tags) > 0 {
-		t.Errorf("%+v, asked for %v", edited, update)
-	}
-	ask(t, s, "DELETE", root+"/slug", `[]`, json).wantStatus(204)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		const json, root = "Content-Type: application/json", "/rest/v3/short-urls"
+		made := ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/?x","customSlug":"slug","tags":["a","b c"],"validSince":"2026-01-01T00:00:00+01:00",`+
+			`"validUntil":"2100-01-01T00:00:00+00:00","maxVisits":3,"title":"T","crawlable":true,"findIfExists":true,"forwardQuery":false}`, json).php()
+		check.Equal(t, made.ShortCode, "slug")
+		check.Equal(t, made.LongURL, "https://a.example/?x")
+		check.Equal(t, made.DateCreated.Unix(), time.Now().Unix())
+		check.DeepEqual(t, made.Tags, []string{"a", "b-c"})
+		check.Equal(t, made.Meta.ValidSince.UTC(), time.Date(2025, 12, 31, 23, 0, 0, 0, time.UTC))
+		check.Equal(t, made.Meta.ValidUntil.Year(), 2100)
+		check.Equal(t, *made.Meta.MaxVisits, 3)
 
-	ask(t, s, "DELETE", "/rest/v3/tags?tags%5B0%5D=a&tags%5B1%5D=b", `[]`, json).wantStatus(204)
-	ask(t, s, "GET", root+"/slug/visits?startDate=2026-01-01T00%3A00%3A00%2B00%3A00&excludeBots=true&page=1&itemsPerPage=1000", "").wantShlink(501, "urn:kgs:problem:not_supported")
-	ask(t, s, "GET", root+"/slug/redirect-rules", "").wantShlink(404, "short-url-not-found")
+		ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/","shortCodeLength":8}`, json).php()
+		ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/","customSlug":"slug"}`, json).wantShlink(400, "non-unique-slug").
+			wantText(`"customSlug":"slug"`, `"detail":"The alias is already in use`)
+		ask(t, s, "GET", root+"/slug", "").php()
+		ask(t, s, "GET", root+"/nope", "").wantShlink(404, "short-url-not-found").wantText(`"shortCode":"nope"`, `"detail":"No such link`)
+		ask(t, s, "GET", root+"/.ab", "").wantShlink(404, "short-url-not-found").wantText(`"detail":"No such link: \".ab\""`)
+		ask(t, s, "PATCH", root+"/slug", `[]`, json).php() // ShortUrlEdition::create()
+		edited := ask(t, s, "PATCH", root+"/slug", `{"longUrl":"https:\/\/b.example\/","validSince":null,"validUntil":null,"maxVisits":null,"title":null,"tags":[],"crawlable":false}`, json).php()
+		check.Equal(t, edited.LongURL, "https://b.example/")
+		wantLink(t, node.stored("slug"), &pb.Link{Url: "https://b.example/"})
+
+		ask(t, s, "DELETE", root+"/slug", `[]`, json).wantStatus(204)
+
+		ask(t, s, "DELETE", "/rest/v3/tags?tags%5B0%5D=a&tags%5B1%5D=b", `[]`, json).wantStatus(204)
+		ask(t, s, "GET", root+"/slug/visits?startDate=2026-01-01T00%3A00%3A00%2B00%3A00&excludeBots=true&page=1&itemsPerPage=1000", "").wantShlink(501, "urn:kgs:problem:not_supported")
+		ask(t, s, "GET", root+"/slug/redirect-rules", "").wantShlink(404, "short-url-not-found")
+	})
 }
 
 // Shlink's PHP SDK reads pages until currentPage is pagesCount.
 func TestPHPSDKReadsLists(t *testing.T) {
 	read := func(target, list string) (items int) {
 		t.Helper()
-		s := serverOf(t, newLibrary(45))
+		s := serverOf(t, newFakeLibrary(45))
 		for page := 1; page < 10; page++ {
 			var answer map[string]shlinkPage[any]
 			e := ask(t, s, "GET", fmt.Sprintf("%s&page=%d", target, page), "").wantStatus(200)
@@ -139,7 +140,7 @@ func TestPHPSDKReadsLists(t *testing.T) {
 				return items
 			}
 			if page == 1 && strings.HasSuffix(target, "=shorter") { // the caller deletes what it reads
-				s = serverOf(t, newLibrary(15))
+				s = serverOf(t, newFakeLibrary(15))
 			}
 		}
 		t.Errorf("%s never ends", target)
@@ -166,7 +167,7 @@ func TestPHPSDKReadsLists(t *testing.T) {
 
 // Queries of earlier clients, and of people who write them by hand.
 func TestShlinkQueries(t *testing.T) {
-	s := serverOf(t, newLibrary(13))
+	s := serverOf(t, newFakeLibrary(13))
 	for query, want := range map[string]string{
 		"orderBy[dateCreated]=ASC&orderBy[longUrl]=DESC&orderBy[shortCode]=DESC&itemsPerPage=2": "12,11 1/7 13",
 		"orderBy[dateCreated]=ASC&itemsPerPage=2":                                               "12,11 1/7 13",
@@ -184,87 +185,84 @@ func TestShlinkQueries(t *testing.T) {
 
 // Bodies of other clients: mobile apps, earlier versions of the web client, forms and scripts.
 func TestShlinkBodies(t *testing.T) {
-	const target = `"longUrl":"https://a.example/"`
-	form := url.Values{
-		"longUrl":      {"https://a.example/"},
-		"tags[0]":      {"a"},
-		"tags[1]":      {""},
-		"tags[2]":      {"b"},
-		"maxVisits":    {"3"},
-		"findIfExists": {"1"},
-		"forwardQuery": {"0"},
-		"title":        {""},
-	}
-	for _, row := range []struct {
-		name, contentType, body string
-		want                    *pb.CreateLink
-	}{
-		{"Shlink Manager", "text/plain; charset=utf-8", `{` + target + `,"validSince":null,"validUntil":null,"maxVisits":null,"tags":[],"title":null,"crawlable":false,` +
-			`"forwardQuery":true,"customSlug":null,"findIfExists":true,"domain":null,"shortCodeLength":5}`, &pb.CreateLink{FindIfExists: true, Link: &pb.Link{ForwardQuery: true}}},
-		{"web client 3", "application/json", `{` + target + `,"validateUrl":false,"deviceLongUrls":{"android":null},"shortCodeLength":"8","maxVisits":"3","customSlug":""}`,
-			&pb.CreateLink{Link: &pb.Link{ForwardQuery: true, MaxVisits: 3}}},
-		{"PHP form", request.FormType, form.Encode(), &pb.CreateLink{FindIfExists: true, Link: &pb.Link{Tags: []string{"a", "b"}, MaxVisits: 3}}},
-		{"curl -d", request.FormType, `{` + target + `}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true}}},
-		{"PHP list with gaps", "", `{` + target + `,"tags":{"0":" a ","2":2026},"title":7}`, &pb.CreateLink{Link: &pb.Link{
-			ForwardQuery: true,
-			Tags:         []string{"a", "2026"},
-			Title:        "7",
-		}}},
-		{"a page's title", "", `{` + target + `,"title":" a\n` + strings.Repeat("ü", 600) + `"}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true, Title: "a " + strings.Repeat("ü", 510)}}},
-		{"slug", "", `{` + target + `,"customSlug":"my cool/slug","pathPrefix":"x-"}`, &pb.CreateLink{Alias: "x-my-cool-slug", Link: &pb.Link{ForwardQuery: true}}},
-	} {
-		t.Run(row.name, func(t *testing.T) {
-			node := &fakenode.Node{}
-			ask(t, newServer(t, node), "POST", "/rest/v3/short-urls", row.body, "Content-Type: "+row.contentType).php()
-			got, want := node.Asked()[0].(fakenode.Call).Args[0].([]cluster.CreateRequest)[0].Create, row.want
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		const target = `"longUrl":"https://a.example/"`
+		form := url.Values{
+			"longUrl":      {"https://a.example/"},
+			"tags[0]":      {"a"},
+			"tags[1]":      {""},
+			"tags[2]":      {"b"},
+			"maxVisits":    {"3"},
+			"findIfExists": {"1"},
+			"forwardQuery": {"0"},
+			"title":        {""},
+		}
+		for _, row := range []struct {
+			name, contentType, body string
+			want                    *pb.CreateLink
+		}{
+			{"Shlink Manager", "text/plain; charset=utf-8", `{` + target + `,"validSince":null,"validUntil":null,"maxVisits":null,"tags":[],"title":null,"crawlable":false,` +
+				`"forwardQuery":true,"customSlug":null,"findIfExists":true,"domain":null,"shortCodeLength":5}`, &pb.CreateLink{FindIfExists: true, Link: &pb.Link{ForwardQuery: true}}},
+			{"web client 3", "application/json", `{` + target + `,"validateUrl":false,"deviceLongUrls":{"android":null},"shortCodeLength":"8","maxVisits":"3","customSlug":""}`,
+				&pb.CreateLink{Link: &pb.Link{ForwardQuery: true, MaxVisits: 3}}},
+			{"PHP form", request.FormType, form.Encode(), &pb.CreateLink{FindIfExists: true, Link: &pb.Link{Tags: []string{"a", "b"}, MaxVisits: 3}}},
+			{"curl -d", request.FormType, `{` + target + `}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true}}},
+			{"PHP list with gaps", "", `{` + target + `,"tags":{"0":" a ","2":2026},"title":7}`, &pb.CreateLink{Link: &pb.Link{
+				ForwardQuery: true,
+				Tags:         []string{"a", "2026"},
+				Title:        "7",
+			}}},
+			{"a page's title", "", `{` + target + `,"title":" a\n` + strings.Repeat("ü", 600) + `"}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true, Title: "a " + strings.Repeat("ü", 510)}}},
+			{"slug", "", `{` + target + `,"customSlug":"my cool/slug","pathPrefix":"x-"}`, &pb.CreateLink{Alias: "x-my-cool-slug", Link: &pb.Link{ForwardQuery: true}}},
+		} {
+
+			made := ask(t, s, "POST", "/rest/v3/short-urls", row.body, "Content-Type: "+row.contentType).php()
+			got, want := node.lastCreate(), row.want
 			want.Link.Url = "https://a.example/"
-			want.Link.CreatedAt, want.Link.Alias = got.Link.CreatedAt, got.Link.Alias // set by the node
-			if got.Alias != want.Alias ||
-				got.FindIfExists != want.FindIfExists ||
-				got.Ttl != 0 ||
-				!proto.Equal(got.Link, want.Link) {
-				t.Errorf("asked for %v, want %v", got, want)
+			wantLink(t, node.stored(made.ShortCode), want.Link)
+			if got.Alias != want.Alias || got.FindIfExists != want.FindIfExists || got.Ttl != 0 {
+				t.Errorf("%s: the node got %v, want %v", row.name, got, want)
 			}
-		})
-	}
+		}
+	})
 }
 
 // Shlink Manager sends all fields of a new short URL with changes, too. Those that cannot be changed are ignored.
 func TestShlinkManagerEdits(t *testing.T) {
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
-	ask(t, newServer(t, node), "PATCH", "//rest/v3/short-urls/abc", `{"longUrl":"https://b.example/","validSince":null,"validUntil":null,"maxVisits":null,"tags":["a"],"title":null,`+
-		`"crawlable":false,"forwardQuery":true,"customSlug":"abc","findIfExists":true,"domain":null,"shortCodeLength":null}`, "Content-Type: text/plain; charset=utf-8").php()
-	u := node.Asked()[0].(fakenode.Call).Args[0].(*pb.UpdateLink)
-	if *u.Url != "https://b.example/" ||
-		*u.NotBefore != 0 ||
-		*u.ExpiresAt != 0 ||
-		*u.MaxVisits != 0 ||
-		*u.Title != "" ||
-		!slices.Equal(u.Tags, []string{"a"}) ||
-		!*u.ForwardQuery {
-		t.Errorf("asked for %v", u)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"abc": limitedLink()})
+		ask(t, newServer(t, node), "PATCH", "//rest/v3/short-urls/abc", `{"longUrl":"https://b.example/","validSince":null,"validUntil":null,"maxVisits":null,"tags":["a"],"title":null,`+
+			`"crawlable":false,"forwardQuery":true,"customSlug":"abc","findIfExists":true,"domain":null,"shortCodeLength":null}`, "Content-Type: text/plain; charset=utf-8").php()
+		wantLink(t, node.stored("abc"), &pb.Link{Url: "https://b.example/", Tags: []string{"a"}, ForwardQuery: true})
+	})
 }
 
 // Versions 1 and 2 of the API are version 3, and a server URL may end with a slash.
 func TestShlinkPaths(t *testing.T) {
-	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}, "shorten": {Url: "https://a.example/"}}})
-	for _, root := range []string{"/rest/v1", "/rest/v2", "//rest/v3", "//rest/v2", "///rest/v1"} {
-		for _, path := range []string{"/short-urls/abc", "/short-urls", "/tags", "/health"} {
-			ask(t, s, "GET", "http://kgs.example"+root+path, "").wantStatus(200)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}, "shorten": {Url: "https://a.example/"}}))
+		for _, root := range []string{"/rest/v1", "/rest/v2", "//rest/v3", "//rest/v2", "///rest/v1"} {
+			for _, path := range []string{"/short-urls/abc", "/short-urls", "/tags", "/health"} {
+				ask(t, s, "GET", "http://kgs.example"+root+path, "").wantStatus(200)
+			}
+			ask(t, s, "POST", "http://kgs.example"+root+"/short-urls", `{"longUrl":"https://a.example/"}`).php()
+			ask(t, s, "GET", "http://kgs.example"+root+"/short-urls/nope", "").wantShlink(404, "short-url-not-found")
+			ask(t, s, "GET", "http://kgs.example"+root+"/tags/a%2Fb/visits", "").wantShlink(501, "urn:kgs:problem:not_supported")
 		}
-		ask(t, s, "POST", "http://kgs.example"+root+"/short-urls", `{"longUrl":"https://a.example/"}`).php()
-		ask(t, s, "GET", "http://kgs.example"+root+"/short-urls/nope", "").wantShlink(404, "short-url-not-found")
-		ask(t, s, "GET", "http://kgs.example"+root+"/tags/a%2Fb/visits", "").wantShlink(501, "urn:kgs:problem:not_supported")
-	}
-	ask(t, s, "GET", "http://kgs.example//rest/health", "").wantStatus(200)
-	ask(t, s, "GET", "/rest/v4/tags", "").wantShlink(404, "not-found")
-	ask(t, s, "GET", "/rest/v3/short-urls/shorten", "").php() // a link with this name
+		ask(t, s, "GET", "http://kgs.example//rest/health", "").wantStatus(200)
+		ask(t, s, "GET", "/rest/v4/tags", "").wantShlink(404, "not-found")
+		ask(t, s, "GET", "/rest/v3/short-urls/shorten", "").php() // a link with this name
+	})
 }
 
 // Web clients before version 3.8 show visitsCount, which Shlink 4 no longer has.
 func TestShlinkVisitsCount(t *testing.T) {
-	s := serverOf(t, newLibrary(13))
+	s := serverOf(t, newFakeLibrary(13))
 	for path, want := range map[string]string{
 		"short-urls?page=1":   `"hasRedirectRules":false,"visitsCount":10}`,
 		"short-urls":          `"hasRedirectRules":false,"visitsCount":10}`,
@@ -275,100 +273,110 @@ func TestShlinkVisitsCount(t *testing.T) {
 		if e := ask(t, s, "GET", "/rest/v2/"+path, "").wantStatus(200); !strings.Contains(e.Body.String(), want) {
 			t.Errorf("%s lacks %s: %s", path, want, e.Body)
 		}
-		if e := ask(t, s, "GET", "//rest/v3/"+path, "").wantStatus(200); strings.Contains(e.Body.String(), "visitsCount") {
-			t.Errorf("%s: %s", path, e.Body)
-		}
+		ask(t, s, "GET", "//rest/v3/"+path, "").wantStatus(200).wantNoText("visitsCount")
 	}
 }
 
 func TestShlinkInOneStep(t *testing.T) {
-	node := &fakenode.Node{Name: "n1", Roles: map[string]pb.Role{"r": pb.Role_READ, "w": pb.Role_WRITE}}
-	s := guardedServer(t, node)
-	const path, target = "/rest/v3/short-urls/shorten?", "longUrl=https%3A%2F%2Fa.example%2F%3Fx%3D1%26y%3D2"
-	if u := ask(t, s, "GET", path+"apiKey=w&"+target, "").php(); u.LongURL != "https://a.example/?x=1&y=2" {
-		t.Errorf("%+v", u)
-	}
-	for _, accept := range []string{"Accept: text/plain", "Accept: application/json, text/plain, */*"} {
-		e := ask(t, s, "GET", path+"apiKey=w&"+target, "", accept).wantStatus(200)
-		if isText := e.Header().Get("Content-Type") != "application/json"; isText != (accept == "Accept: text/plain") {
-			t.Errorf("%s: %s", accept, e.Body)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		reader, writer := "apiKey="+node.tokenFor(pb.Role_READ), "apiKey="+node.tokenFor(pb.Role_WRITE)
+		s := guardedServer(t, node)
+		const path, target = "/rest/v3/short-urls/shorten?", "longUrl=https%3A%2F%2Fa.example%2F%3Fx%3D1%26y%3D2"
+		check.Equal(t, ask(t, s, "GET", path+writer+"&"+target, "").php().LongURL, "https://a.example/?x=1&y=2")
+		for _, accept := range []string{"Accept: text/plain", "Accept: application/json, text/plain, */*"} {
+			e := ask(t, s, "GET", path+writer+"&"+target, "", accept).wantStatus(200)
+			if isText := e.Header().Get("Content-Type") != "application/json"; isText != (accept == "Accept: text/plain") {
+				t.Errorf("%s: got %s, want text only if nothing else is accepted", accept, e.Body)
+			}
 		}
-	}
-	e := ask(t, s, "GET", "/rest/v1/short-urls/shorten?format=txt&apiKey=w&"+target, "").wantStatus(200).wantHeader("Content-Type", "text/plain; charset=utf-8")
-	if !strings.HasPrefix(e.Body.String(), "http") || strings.ContainsAny(e.Body.String(), "\n{") {
-		t.Error(e.Body)
-	}
-	ask(t, s, "GET", path+target, "").wantShlink(401, "missing-authentication")
-	ask(t, s, "GET", path+"apiKey=no&"+target, "").wantShlink(401, "invalid-api-key")
-	ask(t, s, "GET", path+"apiKey=r&"+target, "").wantShlink(403, "urn:kgs:problem:forbidden")
-	ask(t, s, "HEAD", path+"apiKey=w&"+target, "").wantStatus(401) // creates nothing
-	node.Asked()
-	ask(t, s, "GET", path+"apiKey=w", "").wantShlink(400, "invalid-data", "longUrl")
-	ask(t, s, "GET", path+"apiKey=w&longUrl=https://a.example/?x=1&y=2", "").wantShlink(400, "invalid-data", "longUrl")
-	ask(t, s, "GET", path+"longUrl=https://a.example/x&y&apiKey=w", "").wantShlink(400, "invalid-data", "longUrl")
-	if slices.ContainsFunc(node.Asked(), func(c any) bool { return c.(fakenode.Call).Method == "CreateLinks" }) {
-		t.Error("a link was created")
-	}
+		e := ask(t, s, "GET", "/rest/v1/short-urls/shorten?format=txt&"+writer+"&"+target, "").wantStatus(200).wantHeader("Content-Type", "text/plain; charset=utf-8")
+		if !strings.HasPrefix(e.Body.String(), "http") || strings.ContainsAny(e.Body.String(), "\n{") {
+			t.Errorf("got %q, want only a short URL", e.Body)
+		}
+		ask(t, s, "GET", path+target, "").wantShlink(401, "missing-authentication")
+		ask(t, s, "GET", path+"apiKey=no&"+target, "").wantShlink(401, "invalid-api-key")
+		ask(t, s, "GET", path+reader+"&"+target, "").wantShlink(403, "urn:kgs:problem:forbidden")
+		ask(t, s, "HEAD", path+writer+"&"+target, "").wantStatus(401) // creates nothing
+		node.asked()
+		ask(t, s, "GET", path+writer, "").wantShlink(400, "invalid-data", "longUrl")
+		ask(t, s, "GET", path+writer+"&longUrl=https://a.example/?x=1&y=2", "").wantShlink(400, "invalid-data", "longUrl")
+		ask(t, s, "GET", path+"longUrl=https://a.example/x&y&"+writer, "").wantShlink(400, "invalid-data", "longUrl")
+		wantNoCall(t, node, "CreateLinks")
+	})
 }
 
 // Without authentication, the page of another site cannot create links by showing an image.
 func TestShlinkInOneStepFromAnotherSite(t *testing.T) {
-	s := newServer(t, &fakenode.Node{})
-	const path, browser = "/rest/v3/short-urls/shorten?longUrl=https%3A%2F%2Fa.example%2F", "User-Agent: Mozilla/5.0"
-	ask(t, s, "GET", path, "").php()
-	ask(t, s, "GET", path, "", browser, "Sec-Fetch-Site: none").php()
-	ask(t, s, "GET", path, "", browser, "Sec-Fetch-Site: cross-site").wantProblem(403, "cross_origin")
-	ask(t, s, "GET", path, "", browser).wantProblem(403, "cross_origin")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, newNode(t))
+		const path, browser = "/rest/v3/short-urls/shorten?longUrl=https%3A%2F%2Fa.example%2F", "User-Agent: Mozilla/5.0"
+		ask(t, s, "GET", path, "").php()
+		ask(t, s, "GET", path, "", browser, "Sec-Fetch-Site: none").php()
+		ask(t, s, "GET", path, "", browser, "Sec-Fetch-Site: cross-site").wantProblem(403, "cross_origin")
+		ask(t, s, "GET", path, "", browser).wantProblem(403, "cross_origin")
+	})
 }
 
 // A long URL that a query or a form does not carry intact must not become a link to another page.
 func TestShlinkRefusesDamagedURLs(t *testing.T) {
-	for _, long := range []string{"https://a.example/?x=1&y=2", "https://a.example/?x=1&y=2;3", "https://a.example/?x=1&y=50%",
-		"https://a.example/?x=1&longUrl=2", "https%3A%2F%2Fa.example%2Fcaf%E9"} {
-		s := newServer(t, &fakenode.Node{})
-		t.Run("query "+long, func(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, newNode(t))
+		for _, long := range []string{"https://a.example/?x=1&y=2", "https://a.example/?x=1&y=2;3", "https://a.example/?x=1&y=50%",
+			"https://a.example/?x=1&longUrl=2", "https%3A%2F%2Fa.example%2Fcaf%E9"} {
+
 			ask(t, s, "GET", "/rest/v3/short-urls/shorten?longUrl="+long, "").wantStatus(400)
-		})
-		t.Run("form "+long, func(t *testing.T) {
 			ask(t, s, "POST", "/rest/v3/short-urls", "longUrl="+long, "Content-Type: "+request.FormType).wantStatus(400)
-		})
-	}
-	for _, form := range []string{"longUrl=https://a.example/?x=1&tags[]=a", "validateUrl=0&longUrl=https://a.example/?x=1", "longUrl=https://a.example/?x=1&validateUrl=0"} {
-		if u := ask(t, newServer(t, &fakenode.Node{}), "POST", "/rest/v3/short-urls", form, "Content-Type: "+request.FormType).php(); u.LongURL != "https://a.example/?x=1" {
-			t.Errorf("%s: %+v", form, u)
 		}
-	}
+		for _, form := range []string{"longUrl=https://a.example/?x=1&tags[]=a", "validateUrl=0&longUrl=https://a.example/?x=1", "longUrl=https://a.example/?x=1&validateUrl=0"} {
+			if u := ask(t, s, "POST", "/rest/v3/short-urls", form, "Content-Type: "+request.FormType).php(); u.LongURL != "https://a.example/?x=1" {
+				t.Errorf("%s: got the long URL %s, want https://a.example/?x=1", form, u.LongURL)
+			}
+		}
+	})
 }
 
 // Edit forms send all fields. The log refuses an expiry in the past, so an unchanged one must not reach it.
 func TestShlinkEditsAnExpiredLink(t *testing.T) {
-	expired := time.Date(2020, 1, 2, 3, 4, 5, 678e6, time.UTC).UnixMilli()
-	for until, changed := range map[string]bool{"2020-01-02T03:04:05+00:00": false, "2020-01-02T03:04:06+00:00": true} {
-		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/", ExpiresAt: expired}}}
-		ask(t, newServer(t, node), "PATCH", "/rest/v3/short-urls/abc", `{"title":"T","validSince":null,"validUntil":"`+until+`"}`).php()
-		asked := node.Asked()
-		at := slices.IndexFunc(asked, func(c any) bool { return c.(fakenode.Call).Method == "UpdateLink" })
-		if u := asked[at].(fakenode.Call).Args[0].(*pb.UpdateLink); u.GetTitle() != "T" ||
-			(u.ExpiresAt != nil || u.NotBefore != nil) != changed {
-			t.Errorf("%s: %v", until, u)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		expired := time.Date(1999, 12, 31, 3, 4, 5, 678e6, time.UTC).UnixMilli()
+		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/", ExpiresAt: expired}})
+		s := newServer(t, node)
+		edit := func(until string) exchange {
+			return ask(t, s, "PATCH", "/rest/v3/short-urls/abc", `{"title":"T","validSince":null,"validUntil":"`+until+`"}`)
 		}
-	}
+
+		edit("1999-12-31T03:04:05+00:00").php()
+		wantLink(t, node.stored("abc"), &pb.Link{Url: "https://a.example/", Title: "T", ExpiresAt: expired})
+		edit("1999-12-31T03:04:06+00:00").wantShlink(400, "invalid-data", "validSince", "validUntil")
+	})
 }
 
 // Scripts ask for a huge page to get all items.
 func TestShlinkHugePage(t *testing.T) {
-	for _, list := range []string{"short-urls", "tags", "tags/stats"} {
-		ask(t, newServer(t, &fakenode.Node{}), "GET", "/rest/v3/"+list+"?itemsPerPage=99999", "").wantStatus(200)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, newNode(t))
+		for _, list := range []string{"short-urls", "tags", "tags/stats"} {
+			ask(t, s, "GET", "/rest/v3/"+list+"?itemsPerPage=99999", "").wantStatus(200)
+		}
+	})
 }
 
 // Earlier clients let the server draw QR codes.
 func TestShlinkQRCode(t *testing.T) {
-	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}})
-	for theirs, ours := range map[string]string{
-		"": "size=300", "size=500&format=svg&margin=0&errorCorrection=L": "size=500&format=svg", "size=50&format=gif": "size=64",
-	} {
-		ask(t, s, "GET", "/abc/qr-code?"+theirs, "").wantStatus(200).wantBody(ask(t, s, "GET", "/abc/qr?"+ours, "").Body.String())
-	}
-	ask(t, s, "GET", "/nope/qr-code", "").wantStatus(404)
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := newServer(t, nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}}))
+		for theirs, ours := range map[string]string{
+			"": "size=300", "size=500&format=svg&margin=0&errorCorrection=L": "size=500&format=svg", "size=50&format=gif": "size=64",
+		} {
+			ask(t, s, "GET", "/abc/qr-code?"+theirs, "").wantStatus(200).wantBody(ask(t, s, "GET", "/abc/qr?"+ours, "").Body.String())
+		}
+		ask(t, s, "GET", "/nope/qr-code", "").wantStatus(404)
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 // A search finds all links of a domain whose name contains the text, and each link once.
 func TestShlinkSearchesDomains(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.createIn("", "go.ex", "x")
 		n.createIn("go.example", "b", "x")
@@ -48,6 +49,7 @@ func TestShlinkSearchesDomains(t *testing.T) {
 }
 
 func TestShlinkErrorsNameTheDomain(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		const root, taken = "/rest/v3/short-urls", `{"longUrl":"https://a.example/","customSlug":"abc"`
 		n.send("GET", root+"/nope?domain=GO.example", "").wantStatus(404).wantText(`"shortCode":"nope","domain":"go.example"}`)

@@ -67,17 +67,17 @@ func (l *library) Visits(_ context.Context, level cluster.Level, key string) (st
 	return key, &pb.Visits{Visits: uint64(key[5]-'0'+1) * 10, Bots: uint64('9' - key[5])}, nil
 }
 
-// newLargeLibrary returns a library with more than shlinkWalk links, which it shares with other tests.
-func newLargeLibrary() *library {
-	l := newLibrary(0)
+// newLargeFakeLibrary returns a library with more than shlinkWalk links, which it shares with other tests.
+func newLargeFakeLibrary() *library {
+	l := newFakeLibrary(0)
 	l.links = manyLinks()
 	return l
 }
 
-var manyLinks = sync.OnceValue(func() []fsm.KeyedLink { return newLibrary(102_000).links })
+var manyLinks = sync.OnceValue(func() []fsm.KeyedLink { return newFakeLibrary(102_000).links })
 
-// newLibrary returns a node with links l00000 and so on. Links with higher numbers are older.
-func newLibrary(n int) *library {
+// newFakeLibrary returns a node with links l00000 and so on. Links with higher numbers are older.
+func newFakeLibrary(n int) *library {
 	l := &library{Node: fakenode.Node{Name: "n1"}, tags: []string{"Even", "rare", "three"}}
 	for i := range n {
 		link := &pb.Link{Url: fmt.Sprintf("https://%d.example/", (i*7)%n), CreatedAt: fakenode.Now.UnixMilli() - int64(i)*1000}
@@ -101,9 +101,7 @@ func newLibrary(n int) *library {
 
 func serverOf(t *testing.T, service Service) *Server {
 	s, err := New(Config{Service: service})
-	if err != nil {
-		t.Fatal(err)
-	}
+	check.NoError(t, err)
 	return s
 }
 
@@ -129,7 +127,7 @@ func (e exchange) list() string {
 		codes = append(codes, strings.TrimLeft(u.ShortCode[1:5], "0")+u.ShortCode[5:])
 	}
 	if list.Pagination.ItemsInCurrentPage != len(codes) {
-		e.t.Errorf("%+v", list.Pagination)
+		e.t.Errorf("got %+v, want %d items in the page", list.Pagination, len(codes))
 	}
 	return fmt.Sprintf("%s %d/%d %d", strings.Join(codes, ","), list.Pagination.CurrentPage, list.Pagination.PagesCount, list.Pagination.TotalItems)
 }
@@ -142,7 +140,7 @@ func listShortURLs(t *testing.T, s *Server, query string) (e exchange) {
 }
 
 func TestListShortURLs(t *testing.T) {
-	few, many, most := serverOf(t, newLibrary(13)), serverOf(t, newLibrary(12_000)), serverOf(t, newLargeLibrary())
+	few, many, most := serverOf(t, newFakeLibrary(13)), serverOf(t, newFakeLibrary(12_000)), serverOf(t, newLargeFakeLibrary())
 	for i, row := range []struct {
 		server      *Server
 		query, want string
@@ -223,8 +221,9 @@ func TestListShortURLs(t *testing.T) {
 
 // A client that creates many tags does not take the list of tags from the others.
 func TestShlinkManyTags(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := newLibrary(13)
+		node := newFakeLibrary(13)
 		s := serverOf(t, node)
 		list := func(query string, parts ...string) {
 			t.Helper()
@@ -254,8 +253,9 @@ func TestShlinkManyTags(t *testing.T) {
 }
 
 func TestShlinkTagsAndVisits(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := serverOf(t, newLibrary(13))
+		s := serverOf(t, newFakeLibrary(13))
 		send(t, s, "GET", "/rest/v3/tags", "").wantStatus(200).
 			wantBody(`{"tags":{"data":["Even","rare","three"],"pagination":{"currentPage":1,"pagesCount":1,"itemsPerPage":10000,"itemsInCurrentPage":3,"totalItems":3}}}` + "\n")
 		send(t, s, "GET", "/rest/v3/tags?searchTerm=E&orderBy=tag-DESC&page=2&itemsPerPage=2", "").wantStatus(200).
@@ -288,7 +288,7 @@ func TestShlinkTagsAndVisits(t *testing.T) {
 			}
 		}
 		send(t, s, "GET", "/rest/v3/tags/stats?orderBy=visits-DESC&itemsPerPage=1&page=2", "").wantStatus(200).wantHeader("Content-Type", "application/json")
-		many := serverOf(t, newLargeLibrary())
+		many := serverOf(t, newLargeFakeLibrary())
 		send(t, many, "GET", "/rest/v3/visits", "").wantShlink(501, "urn:kgs:problem:not_supported")
 		send(t, many, "GET", "/rest/v3/tags/stats", "").wantStatus(200)
 	})

@@ -37,6 +37,7 @@ func (n *listedNode) createIn(domain, alias string, tags ...string) {
 
 // A sort and a merge of the lists of several domains or tags give the same order.
 func TestShlinkOrdersAcrossDomainsAndTags(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("POST", "/v1/domains", `{"name":"go.example"}`).wantStatus(201)
 		n.createIn("go.example", "aa", "y")
@@ -69,6 +70,7 @@ func TestShlinkOrdersAcrossDomainsAndTags(t *testing.T) {
 }
 
 func TestShlinkReadsTagsUpToThePage(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		for i := range 30 {
 			n.createIn("", fmt.Sprint("link-", i), fmt.Sprintf("t%02d", i))
@@ -79,7 +81,7 @@ func TestShlinkReadsTagsUpToThePage(t *testing.T) {
 			if !strings.Contains(got, `"t03"`) ||
 				!strings.Contains(got, `"itemsInCurrentPage":3,"totalItems":32`) ||
 				node.tagsRead != 6 {
-				t.Errorf("%s reads %d tags: %s", route, node.tagsRead, got)
+				t.Errorf("%s reads %d tags, want 6 for a page of 3 of 32 with t03: %s", route, node.tagsRead, got)
 			}
 		}
 	})

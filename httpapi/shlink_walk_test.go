@@ -15,8 +15,9 @@ import (
 // A page needs only as many steps as its position requires, and requests that would need too many are
 // refused.
 func TestListsWalkBoundedly(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := newLargeLibrary()
+		node := newLargeFakeLibrary()
 		s := serverOf(t, node)
 		for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
 			if testing.Short() && calls > 100 {
@@ -34,8 +35,9 @@ func TestListsWalkBoundedly(t *testing.T) {
 // At most maxWalks requests keep more than one page of links in memory until their response is written.
 // Further ones wait until their deadline. Short lists need no slot.
 func TestWalksAreBounded(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := serverOf(t, newLibrary(orShort(3_000, 2_100)))
+		s := serverOf(t, newFakeLibrary(orShort(3_000, 2_100)))
 		long := "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1"
 		release, slow := make(chan struct{}), sync.WaitGroup{}
 		for client := range maxWalks {
@@ -71,8 +73,9 @@ func (w writerFunc) Write(p []byte) (int, error) {
 
 // Slow clients keep a slot only for a limited time, and none for short responses.
 func TestSlowClientsKeepNoWalk(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		s := serverOf(t, newLibrary(3_000))
+		s := serverOf(t, newFakeLibrary(3_000))
 		for target, slots := range map[string]int{
 			"short-urls?orderBy=title": 0, "short-urls?searchTerm=https&orderBy=title&itemsPerPage=1000": 0, "tags/stats": 0, "visits": 0,
 			"short-urls?orderBy=title&itemsPerPage=1001": 1,
@@ -92,10 +95,10 @@ func TestSlowClientsKeepNoWalk(t *testing.T) {
 			}
 			<-done
 			if took := time.Since(began); slots > 0 && took > walkWriteTimeout {
-				t.Errorf("%s: %v", target, took)
+				t.Errorf("%s took %v, want at most %v", target, took, walkWriteTimeout)
 			}
 			if n := maxWalks - freeSlots(s.capacity.walks); n != 0 {
-				t.Errorf("%s: %d slots at the end", target, n)
+				t.Errorf("%s: %d slots are taken at the end, want 0", target, n)
 			}
 		}
 	})

@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"golang.org/x/oauth2"
 
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 const issuer, clientSecret = "https://id.example", "the-client-secret"
@@ -173,6 +173,7 @@ func annWith(more object) object {
 }
 
 func TestTheLifeOfASession(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, n *listedNode, s *signInNodes) {
 		people := newTeam(n)
 		self := func(token string) exchange { return send(t, s.first, "GET", "/v1/tokens/self", "", token) }
@@ -195,6 +196,7 @@ func TestTheLifeOfASession(t *testing.T) {
 }
 
 func TestASessionExpires(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, n *listedNode, s *signInNodes) {
 		c := s.second.config
 		c.Registry, c.SignIn.SessionTTL = nil, time.Minute
@@ -207,6 +209,7 @@ func TestASessionExpires(t *testing.T) {
 }
 
 func TestARuleNamesTheDefaultDomainByItsHost(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		c := s.second.config
 		c.Registry = nil
@@ -218,6 +221,7 @@ func TestARuleNamesTheDefaultDomainByItsHost(t *testing.T) {
 }
 
 func TestWhoIsNotSignedIn(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		s.try(annWith(object{"email": "ann@example.com"})).wantProblem(403, "sign_in_refused", "ann@example.com has no role")
 		s.try(annWith(object{"email_verified": false})).wantProblem(403, "sign_in_refused", "not verified")
@@ -237,6 +241,7 @@ func TestWhoIsNotSignedIn(t *testing.T) {
 }
 
 func TestUserInfoCompletesAnIDToken(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		s.provider.userInfo = annWith(object{"sub": "1", "groups": "ops"})
 		send(t, s.first, "GET", "/v1/tokens/self", "", s.session(nil)).wantBody(`{"auth":true,"person":"Ann","role":"admin","owner":"ann@example.org"}` + "\n")
@@ -255,6 +260,7 @@ func (s *signInNodes) restart(change func(*SignIn)) {
 }
 
 func TestScopesCanBeAddedAndRemoved(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		for setting, want := range map[string]string{"": "openid email profile groups", "-groups": "openid email profile", "roles -profile,email": "openid email groups roles"} {
 			s.restart(func(c *SignIn) { c.Scopes = strings.Split(setting, ",") })
@@ -267,6 +273,7 @@ func TestScopesCanBeAddedAndRemoved(t *testing.T) {
 }
 
 func TestUserInfoMayFailIfTheIDTokenSuffices(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		unsure := annWith(object{"email_verified": nil, "groups": "staff"})
 		s.provider.infoFails = true
@@ -282,6 +289,7 @@ func TestUserInfoMayFailIfTheIDTokenSuffices(t *testing.T) {
 }
 
 func TestWithheldGroupsAreReported(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		overage := annWith(object{"_claim_names": object{"groups": "src1"}, "_claim_sources": object{"src1": object{"endpoint": issuer + "/groups"}}})
 		s.try(object{"hasgroups": true}).wantProblem(403, "sign_in_refused", "too many")
@@ -297,6 +305,7 @@ func TestWithheldGroupsAreReported(t *testing.T) {
 }
 
 func TestTheProvidersReasonIsPassedOn(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		for _, s.provider.onlyInBody = range []bool{false, true} {
 			for kind, status := range map[string]int{"invalid_request": 502, "invalid_grant": 403} {
@@ -314,6 +323,7 @@ func TestTheProvidersReasonIsPassedOn(t *testing.T) {
 }
 
 func TestAnErrorInsteadOfACodeIsLogged(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		body := `{"error":"invalid_scope:\ngroups` + strings.Repeat("x", 1000) + `","verifier":"` + s.start() + `"}`
 		send(t, s.second, "POST", "/v1/sessions", body).wantProblem(403, "sign_in_refused", "invalid_scope")
@@ -326,6 +336,7 @@ func TestAnErrorInsteadOfACodeIsLogged(t *testing.T) {
 }
 
 func TestAProviderThatFails(t *testing.T) {
+	t.Parallel()
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		s.provider.hangs = true
 		send(t, s.first, "GET", "/v1/sign-in", "").wantBody(`{"enabled":true,"page_url":"` + base + `/ui/"}` + "\n")
@@ -346,7 +357,10 @@ func TestAProviderThatFails(t *testing.T) {
 }
 
 func TestSignInIsOffByDefault(t *testing.T) {
-	s := guardedServer(t, &fakenode.Node{Name: "n1"})
-	send(t, s, "GET", "/v1/sign-in", "").wantBody(`{"enabled":false}` + "\n")
-	send(t, s, "POST", "/v1/sign-in", "").wantProblem(404, "not_found", "--oidc-issuer")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		s := guardedServer(t, newNode(t))
+		send(t, s, "GET", "/v1/sign-in", "").wantBody(`{"enabled":false}` + "\n")
+		send(t, s, "POST", "/v1/sign-in", "").wantProblem(404, "not_found", "--oidc-issuer")
+	})
 }

@@ -11,18 +11,19 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/web/site"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // Without a base URL, a visitor's headers can change the short URL. Shared caches must not store such a QR code.
 func TestVisitorsHeadersStayWithThem(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		caching := func(headers ...string) string {
 			return n.visit("GET", "go.example", "/abc/qr?format=svg", headers...).Header().Get("Cache-Control")
 		}
 		if got := caching("X-Forwarded-Proto: http"); got != "public, max-age=3600" {
-			t.Errorf("with a base URL: %s", got)
+			t.Errorf("with a base URL: got %s, want public, max-age=3600", got)
 		}
 		c := Config{Service: n.Node}
 		trustProxies(&c)
@@ -41,6 +42,7 @@ func TestVisitorsHeadersStayWithThem(t *testing.T) {
 
 // A cache in front of the proxy would store the default domain's response under go.example.
 func TestAVisitorCannotHideTheForwardedHost(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		c := Config{Service: n.Node, BaseURL: base}
 		trustProxies(&c)
@@ -48,7 +50,7 @@ func TestAVisitorCannotHideTheForwardedHost(t *testing.T) {
 		for _, forged := range []string{"node1", "no host"} {
 			r := n.visit("GET", "node1", "/abc/qr?format=svg", "Forwarded: host=go.example", "X-Forwarded-Host: "+forged)
 			if got := r.Header().Get("Cache-Control"); got != "private, max-age=3600" {
-				t.Errorf("%s: %s", forged, got)
+				t.Errorf("%s: got %s, want private, max-age=3600", forged, got)
 			}
 		}
 	})
@@ -56,6 +58,7 @@ func TestAVisitorCannotHideTheForwardedHost(t *testing.T) {
 
 // Events have the port through which their webhook was created, not the one on which the node listens.
 func TestShortURLsInEvents(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		c := Config{Service: n.Node, OwnHosts: []string{"node1:8080"}}
 		trustProxies(&c)
@@ -70,12 +73,12 @@ func TestShortURLsInEvents(t *testing.T) {
 			hooks, _ := n.Machine().Webhooks()
 			hooks = slices.DeleteFunc(slices.Clone(hooks), (*pb.Webhook).GetDeleted) // their rows stay until they are swept
 			if len(hooks) != 1 {
-				t.Fatal(hooks)
+				t.Fatalf("got the webhooks %v, want one", hooks)
 			}
 			own, _ := site.New(n.Node, site.Config{OwnHosts: n.s.config.OwnHosts})
 			at := site.RequestAt(hooks[0].Origin)
 			if a, b := own.ShortURL(at, fsm.LinkID("go.example", "abc")), own.ShortURL(at, "abc"); a != c.inDomain || b != c.inDefault {
-				t.Errorf("%+v: %s and %s", c, a, b)
+				t.Errorf("%s: got %s and %s, want %s and %s", c.host, a, b, c.inDomain, c.inDefault)
 			}
 			n.send("DELETE", "/v1/webhooks/"+hooks[0].Id, "").wantStatus(204)
 		}
@@ -83,6 +86,7 @@ func TestShortURLsInEvents(t *testing.T) {
 }
 
 func TestLinkCannotPointToItsShortURL(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		create := func(target string, headers ...string) exchange {
 			return send(t, n.s, "POST", "/v1/links", `{"url":"`+target+`"}`, headers...)
@@ -104,6 +108,7 @@ func TestLinkCannotPointToItsShortURL(t *testing.T) {
 }
 
 func TestTargetsOfADomain(t *testing.T) {
+	t.Parallel()
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		set := func(members string) exchange {
 			return n.send("PATCH", "/rest/v3/domains/redirects", `{"domain":"go.example",`+members+`}`)
@@ -137,9 +142,12 @@ func TestTargetsOfADomain(t *testing.T) {
 
 // A client whose base URL ends with a slash sends two.
 func TestTwoSlashes(t *testing.T) {
-	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
-	s := serverWith(t, Config{Service: node, BaseURL: base + "/go"})
-	for path, status := range map[string]int{"//v1/links": 200, "/go//v1/links/abc": 200, "//abc": 302, "/%2Fv1/links": 404} {
-		sendRequest(t, s, httptest.NewRequest("GET", path, nil)).wantStatus(status)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}})
+		s := serverWith(t, Config{Service: node, BaseURL: base + "/go"})
+		for path, status := range map[string]int{"//v1/links": 200, "/go//v1/links/abc": 200, "//abc": 302, "/%2Fv1/links": 404} {
+			sendRequest(t, s, httptest.NewRequest("GET", path, nil)).wantStatus(status)
+		}
+	})
 }

@@ -22,6 +22,7 @@ func (n *listedNode) wantVisits(request, want string, headers ...string) {
 }
 
 func TestVisitsOverTime(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.reconfigure(func(c *Config) {
 			c.Country = func(a netip.Addr) string {
@@ -70,6 +71,7 @@ func TestVisitsOverTime(t *testing.T) {
 }
 
 func TestVisitsOfDomains(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		for _, name := range []string{"go.example", "go.example.org"} {
 			n.send("POST", "/v1/domains", `{"name":"`+name+`"}`).wantStatus(201)

@@ -21,6 +21,7 @@ func (n *listedNode) visitAt(clock, key, agent, referrer string, visits int) {
 }
 
 func TestReportsOfARange(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.visitAt("14:59", "a", firefox, "", 1) // the last minute of the year in Tokyo
 		n.visitAt("15:00", "a", firefox, "https://-1.example/", 2)
@@ -62,6 +63,7 @@ func TestReportsOfARange(t *testing.T) {
 }
 
 func TestAFileOfLinksHasAllPages(t *testing.T) {
+	t.Parallel()
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const links = 1001
 		var lines strings.Builder
@@ -70,7 +72,7 @@ func TestAFileOfLinksHasAllPages(t *testing.T) {
 		}
 		send(t, n.s, "POST", "/v1/links/batch", lines.String(), "Content-Type: application/x-ndjson").wantStatus(200)
 		if got := strings.Count(n.send("GET", "/v1/visits/links?tag=many&format=csv", "").wantStatus(200).Body.String(), "\n"); got != 1+links {
-			t.Errorf("%d lines", got)
+			t.Errorf("got %d lines, want %d", got, 1+links)
 		}
 	})
 }

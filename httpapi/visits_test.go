@@ -8,7 +8,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -23,8 +22,9 @@ const (
 )
 
 func TestVisitsAreCounted(t *testing.T) {
+	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}, "def": {Url: "https://b.example/"}}}
+		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}, "def": {Url: "https://b.example/"}})
 		s := newServer(t, node)
 		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).
 			wantBody(`{"key":"abc","visits":0,"bots":0,"days":[],"referrers":[],"browsers":[],"systems":[]}` + "\n")
@@ -35,11 +35,10 @@ func TestVisitsAreCounted(t *testing.T) {
 		send(t, s, "GET", "/abc", "").wantStatus(302)
 		send(t, s, "HEAD", "/abc", "", firefox).wantStatus(302) // not counted
 		send(t, s, "GET", "/nope", "").wantStatus(404)
-		s.visits.Finish(t.Context())
-		got := node.Visited["abc"]
-		if got.GetLast() != time.Now().UnixMilli() {
-			t.Fatal(got)
-		}
+		visited := time.Now().UnixMilli()
+		node.countVisits(s)
+		got := node.visitsOf("abc")
+		check.Equal(t, got.GetLast(), visited)
 		day := uint32(got.Last / (24 * 60 * 60 * 1000))
 		want := &pb.Visits{
 			Visits:     5,
@@ -53,13 +52,15 @@ func TestVisitsAreCounted(t *testing.T) {
 			Browsers:   map[string]uint64{"Firefox": 2},
 			Systems:    map[string]uint64{"Linux": 2},
 		}
-		if !proto.Equal(got, want) || node.Visited["def"] != nil || node.Misses != 1 {
-			t.Errorf("got %v, want %v; %d misses", got, want, node.Misses)
-		}
-		s.visits.Finish(t.Context())
-		if node.Visited["abc"].Visits != 5 || node.Misses != 1 {
-			t.Error("counted twice")
-		}
+		check.DeepEqual(t, got, want)
+		check.Equal(t, node.visitsOf("def").GetVisits(), 0)
+		check.Equal(t, node.counts().Misses, 1)
+
+		// Nothing is counted twice.
+		node.countVisits(s)
+		check.Equal(t, node.visitsOf("abc").Visits, 5)
+		check.Equal(t, node.counts().Misses, 1)
+
 		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).wantBody(fmt.Sprintf(
 			`{"key":"abc","visits":5,"bots":3,"last_visit":%q,"days":[{"date":%q,"visits":5}],"referrers":[{"name":"news.example","visits":1}],`+
 				`"browsers":[{"name":"Firefox","visits":2}],"systems":[{"name":"Linux","visits":2}]}`+"\n",
@@ -73,25 +74,26 @@ func TestVisitsAreCounted(t *testing.T) {
 // Headers can contain any bytes, but the log only accepts valid UTF-8. One invalid text would make the whole
 // entry fail, again and again.
 func TestVisitsAreText(t *testing.T) {
-	const maxAgent = 512 // where a User-Agent is truncated
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
-	s := newServer(t, node)
-	for _, agent := range []string{"Fo\xff/1.0 (Windows NT 10.0)", "\xff\xfe/1.0 (Windows NT 10.0)",
-		"Mozilla/5.0 (Linux; Android 10) \xffBrowser/1.0 Mobile", strings.Repeat("é", maxAgent) + "(Windows NT 10.0)",
-		strings.Repeat("x", maxAgent-18) + "é/(Windows NT 10.0)"} {
-		send(t, s, "GET", "/abc", "", "User-Agent: "+agent, "Referer: http://\xff.example/").wantStatus(302)
-		send(t, s, "GET", "/abc", "", "User-Agent: "+agent, "Referer: http://%ff.example/").wantStatus(302)
-	}
-	s.visits.Finish(t.Context())
-	if data, err := proto.Marshal(node.Visited["abc"]); err != nil || len(data) == 0 {
-		t.Error(err)
-	}
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		const maxAgent = 512 // where a User-Agent is truncated
+		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/"}})
+		s := newServer(t, node)
+		for _, agent := range []string{"Fo\xff/1.0 (Windows NT 10.0)", "\xff\xfe/1.0 (Windows NT 10.0)",
+			"Mozilla/5.0 (Linux; Android 10) \xffBrowser/1.0 Mobile", strings.Repeat("é", maxAgent) + "(Windows NT 10.0)",
+			strings.Repeat("x", maxAgent-18) + "é/(Windows NT 10.0)"} {
+			send(t, s, "GET", "/abc", "", "User-Agent: "+agent, "Referer: http://\xff.example/").wantStatus(302)
+			send(t, s, "GET", "/abc", "", "User-Agent: "+agent, "Referer: http://%ff.example/").wantStatus(302)
+		}
+		node.countVisits(s)
+		check.Equal(t, node.visitsOf("abc").GetVisits(), 10)
+	})
 }
 
 // Another implementation of Service has no place for visits that it does not accept at the end.
 func TestVisitsThatCannotBeKept(t *testing.T) {
 	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
-	s := newServer(t, node)
+	s := newFakeServer(t, node)
 	send(t, s, "GET", "/abc", "", firefox).wantStatus(302)
 	node.Err = cluster.ErrNoLeader
 	s.visits.Finish(t.Context())

@@ -25,7 +25,7 @@ func TestWaitingSaysWhy(t *testing.T) {
 		w := httptest.NewRecorder()
 		waiting.ServeHTTP(w, httptest.NewRequest(test.method, test.path, nil))
 		if w.Code != test.status || !strings.Contains(w.Body.String(), test.says) {
-			t.Errorf("%s %s: %d %s", test.method, test.path, w.Code, w.Body)
+			t.Errorf("%s %s: got %d %s, want %d with %q", test.method, test.path, w.Code, w.Body, test.status, test.says)
 		}
 	}
 }

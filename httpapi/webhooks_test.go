@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/support/check"
 	"github.com/kgs-cluster/kgs/test/support/harness"
 	"github.com/kgs-cluster/kgs/test/support/memnet"
@@ -40,16 +38,14 @@ func withHookedCluster(t *testing.T, nodes int, test func(t *testing.T, c *hooke
 	specificationFor(t)
 	check.Bubble(t, func(t *testing.T) {
 		c := &hookedCluster{
-			Cluster:  harness.Start(t, nodes, nil),
+			Cluster:  startCluster(t, nodes),
 			t:        t,
 			outside:  memnet.New(),
 			status:   map[string]int{},
 			received: map[string][]string{},
 		}
 		listener, err := c.outside.Node("receiver").Listen("receiver:80")
-		if err != nil {
-			t.Fatal(err)
-		}
+		check.NoError(t, err)
 		server := &http.Server{Handler: c}
 		go server.Serve(listener)
 		t.Cleanup(func() { server.Close() })
@@ -113,9 +109,7 @@ func (c *hookedCluster) wantRequests(path string, texts ...string) {
 func (c *hookedCluster) call(method, path, body string, headers ...string) (w client.Webhook) {
 	c.t.Helper()
 	e := send(c.t, c.s, method, "/v1/webhooks"+path, body, append(headers, "X-Kgs-Timeout: 30s")...)
-	if err := json.Unmarshal(e.Body.Bytes(), &w); err != nil || e.Code >= 300 {
-		c.t.Fatal(e.Code, e.Body)
-	}
+	e.wantSuccess().decode(&w)
 	return w
 }
 
@@ -139,6 +133,7 @@ func (c *hookedCluster) link(aliases ...string) {
 }
 
 func TestWebhooksSurviveLeadersAndRestarts(t *testing.T) {
+	t.Parallel()
 	withHookedCluster(t, 3, func(t *testing.T, c *hookedCluster) {
 		slow, fast := c.call("POST", "", `{"url":"http://receiver/slow"}`), c.call("POST", "", `{"url":"http://receiver/fast"}`)
 		c.call("POST", "", `{"url":"http://receiver/visits","events":["visits.counted"],"visits_interval":"10s"}`)
@@ -157,9 +152,7 @@ func TestWebhooksSurviveLeadersAndRestarts(t *testing.T) {
 		c.Restart(leader)
 		c.startSender(leader)
 		c.link("three")
-		if w := c.wantState(slow.ID, "failing", 3); w.LastError != "no answer within 15s" {
-			t.Errorf("%+v", w)
-		}
+		check.Equal(t, c.wantState(slow.ID, "failing", 3).LastError, "no answer within 15s")
 
 		all := c.Up()
 		for _, id := range all {
@@ -180,31 +173,28 @@ func TestWebhooksSurviveLeadersAndRestarts(t *testing.T) {
 }
 
 func TestLifeOfAWebhook(t *testing.T) {
+	t.Parallel()
 	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
 		const settings = `{"url":"http://receiver/","batch_size":3,"paused":true,"domain":"*"}`
 		made := c.call("POST", "", settings, "Idempotency-Key: k")
 		id, path := made.ID, "/"+made.ID
 		if again := c.call("POST", "", settings, "Idempotency-Key: k"); again.ID != id || again.Secret != made.Secret {
-			t.Errorf("%+v, then %+v", made, again)
+			t.Errorf("got %+v, then %+v, want the same id and secret", made, again)
 		}
 		if rotated := c.call("POST", path+"/rotate", ""); len(rotated.Secret) != 50 ||
 			rotated.Secret == made.Secret ||
 			rotated.OldSecretUntil.IsZero() {
-			t.Errorf("%+v", rotated)
+			t.Errorf("got %+v, want a new secret of 50 characters and an end of the old one", rotated)
 		}
 		c.link("one", "two")
 		c.answer("/", 500)
-		if got := send(t, c.s, "POST", "/v1/webhooks"+path+"/test", "").Body.String(); !strings.Contains(got, `"delivered":false,"status":500`) {
-			t.Error(got)
-		}
+		check.Contains(t, send(t, c.s, "POST", "/v1/webhooks"+path+"/test", "").Body.String(), `"delivered":false,"status":500`)
 		c.call("PATCH", path, `{"paused":false}`)
 		c.wantState(id, "failing", 2)
 		c.link("three") // does not join the batch that is being retried
 		c.answer("/", 410)
 		c.wantState(id, "paused", 3)
-		if got := send(t, c.s, "GET", "/metrics", "").Body.String(); !strings.Contains(got, `kgs_webhook_backlog_events{webhook="`+id+`"} 3`) {
-			t.Error(got)
-		}
+		check.Contains(t, send(t, c.s, "GET", "/metrics", "").Body.String(), `kgs_webhook_backlog_events{webhook="`+id+`"} 3`)
 		c.call("DELETE", path+"/backlog", "")
 		send(t, c.s, "DELETE", "/v1/links/one", "").wantStatus(204)
 		c.answer("/", 200)
@@ -222,6 +212,7 @@ func TestLifeOfAWebhook(t *testing.T) {
 }
 
 func TestWebhookWithASmallReceiver(t *testing.T) {
+	t.Parallel()
 	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
 		id := c.call("POST", "", `{"url":"http://receiver/","batch_size":100,"paused":true}`).ID
 		limit := func(bytes int) {
@@ -240,7 +231,7 @@ func TestWebhookWithASmallReceiver(t *testing.T) {
 		limit(1000)
 		if w := c.wantState(id, "active", 0); w.Dropped != 1 ||
 			!strings.Contains(w.LastError, "413 Request Entity Too Large to event 5 alone") {
-			t.Errorf("%+v", w)
+			t.Errorf("got %+v, want event 5 dropped after a 413", w)
 		}
 		c.wantRequests("/", "/one", "/two", "/three", "/four", `"dropped":1,"from"`, "/six")
 		c.wantRequests("/", "_1 ", "_2 ", "_3 ", "_4 ", `"link":{"key":"large"`, "_6 ")
@@ -251,13 +242,14 @@ func TestWebhookWithASmallReceiver(t *testing.T) {
 		c.call("PATCH", "/"+id, `{"paused":false}`)
 		c.wantRequests("/halves", "_1_2 ", "_3_4 ", "_5 ")
 		if w := c.wantState(id, "active", 0); w.Dropped != 0 || w.LastError != "" {
-			t.Errorf("%+v", w)
+			t.Errorf("got %+v, want nothing dropped and no error", w)
 		}
 	})
 }
 
 // With Retry-After, a 413 is temporary.
 func TestWebhookWithAReceiverThatIsSmallForAWhile(t *testing.T) {
+	t.Parallel()
 	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
 		c.most, c.wait = 1000, "10"
 		c.answer("/", 200)
@@ -277,6 +269,7 @@ func TestWebhookWithAReceiverThatIsSmallForAWhile(t *testing.T) {
 }
 
 func TestWebhookHeaders(t *testing.T) {
+	t.Parallel()
 	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
 		c.token = "Bearer hidden"
 		c.answer("/", 200)
@@ -292,35 +285,38 @@ func TestWebhookHeaders(t *testing.T) {
 			send(t, c.s, "GET", "/v1/webhooks", "").Body.String(),
 		} {
 			if !strings.Contains(e, `"header_names":["Authorization"]`) || strings.Contains(e, "hidden") {
-				t.Error(e)
+				t.Errorf("got %s, want the name of the header without its value", e)
 			}
 		}
 		c.wantRequests("/", "/one")
 		if w := c.call("PATCH", path, `{"url":"http://other/","headers":{}}`); w.HeaderNames != nil {
-			t.Errorf("%+v", w)
+			t.Errorf("got %+v, want no headers", w)
 		}
 	})
 }
 
 func TestInvalidWebhooks(t *testing.T) {
-	node := &fakenode.Node{}
-	s := newServer(t, node)
-	for url, detail := range map[string]string{
-		"ftp://a.example/": "want http", "https://u:p@a.example/": "user names", "https://a.example/%zz": "escape",
-		"http://10.0.0.1/": "--webhook-allow", "http://localhost/": "--webhook-allow", "http://[::ffff:10.0.0.1]/": "--webhook-allow",
-	} {
-		send(t, s, "POST", "/v1/webhooks", `{"url":"`+url+`"}`).wantProblem(400, "invalid_url", detail)
-	}
-	for member, detail := range map[string]string{
-		`"events":[]`: "at least one", `"events":["webhook.gap"]`: "link.created", `"batch_size":1001`: "1 to 1000", `"batch_size":-1`: "above 0",
-		`"visits_interval":"9s"`: "10s to 24h", `"secret":"whsec_AAAA"`: "24 to 64", `"secret":""`: "whsec_", `"name":"\n"`: "control",
-		`"headers":{"A: b":"c"}`: "without spaces", `"headers":{"A":"b\nC: d"}`: "one line", `"headers":{"A":""}`: "a value for A", `"headers":["A"]`: "names and values",
-		`"headers":{"webhook-id":"a"}`: "reserved", `"headers":{"a":"b","A":"c"}`: "twice", `"headers":{"A":"` + strings.Repeat("x", 4096) + `"}`: "4096 bytes",
-	} {
-		send(t, s, "POST", "/v1/webhooks", `{"url":"https://a.example/",`+member+`}`).wantProblem(400, "invalid_request", detail)
-	}
-	send(t, s, "PATCH", "/v1/webhooks/w", `{}`).wantProblem(400, "invalid_request", "nothing to change")
-	send(t, s, "POST", "/v1/webhooks/w/rotate", `{"overlap":"-1s"}`).wantProblem(400, "invalid_request", "0s to 720h")
-	wantUnasked(t, node)
-	send(t, s, "PATCH", "/v1/webhooks/w", `{"domain":"unknown.example"}`).wantProblem(404, "domain_not_found")
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		node := newNode(t)
+		s := newServer(t, node)
+		for url, detail := range map[string]string{
+			"ftp://a.example/": "want http", "https://u:p@a.example/": "user names", "https://a.example/%zz": "escape",
+			"http://10.0.0.1/": "--webhook-allow", "http://localhost/": "--webhook-allow", "http://[::ffff:10.0.0.1]/": "--webhook-allow",
+		} {
+			send(t, s, "POST", "/v1/webhooks", `{"url":"`+url+`"}`).wantProblem(400, "invalid_url", detail)
+		}
+		for member, detail := range map[string]string{
+			`"events":[]`: "at least one", `"events":["webhook.gap"]`: "link.created", `"batch_size":1001`: "1 to 1000", `"batch_size":-1`: "above 0",
+			`"visits_interval":"9s"`: "10s to 24h", `"secret":"whsec_AAAA"`: "24 to 64", `"secret":""`: "whsec_", `"name":"\n"`: "control",
+			`"headers":{"A: b":"c"}`: "without spaces", `"headers":{"A":"b\nC: d"}`: "one line", `"headers":{"A":""}`: "a value for A", `"headers":["A"]`: "names and values",
+			`"headers":{"webhook-id":"a"}`: "reserved", `"headers":{"a":"b","A":"c"}`: "twice", `"headers":{"A":"` + strings.Repeat("x", 4096) + `"}`: "4096 bytes",
+		} {
+			send(t, s, "POST", "/v1/webhooks", `{"url":"https://a.example/",`+member+`}`).wantProblem(400, "invalid_request", detail)
+		}
+		send(t, s, "PATCH", "/v1/webhooks/w", `{}`).wantProblem(400, "invalid_request", "nothing to change")
+		send(t, s, "POST", "/v1/webhooks/w/rotate", `{"overlap":"-1s"}`).wantProblem(400, "invalid_request", "0s to 720h")
+		wantUnasked(t, node)
+		send(t, s, "PATCH", "/v1/webhooks/w", `{"domain":"unknown.example"}`).wantProblem(404, "domain_not_found")
+	})
 }

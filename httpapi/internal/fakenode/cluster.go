@@ -40,4 +40,4 @@ func (n *Node) Voters() []string { return n.VoterIDs }
 
 func (n *Node) Now() time.Time { return time.Now() }
 
-func (n *Node) Age() (time.Duration, bool) { return 42 * time.Millisecond, n.Leading }
+func (n *Node) Age() (time.Duration, bool) { return 42 * time.Millisecond, false }

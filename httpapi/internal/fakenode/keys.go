@@ -1,7 +1,6 @@
 package fakenode
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 
@@ -10,7 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Receipt is the default receipt of taken keys.
+// Receipt is the receipt of taken keys.
 const Receipt = "\x01receipt\xff\xfe"
 
 func (n *Node) TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Keys, error) {
@@ -18,7 +17,7 @@ func (n *Node) TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Key
 		return cluster.Keys{}, err
 	}
 
-	keys := cluster.Keys{Keyspace: "default", Length: 6, Receipt: []byte(cmp.Or(n.Receipt, Receipt))}
+	keys := cluster.Keys{Keyspace: "default", Length: 6, Receipt: []byte(Receipt)}
 	if r.Keyspace != "" {
 		keys.Keyspace = r.Keyspace
 	}
@@ -61,7 +60,7 @@ func (n *Node) ExcludeKeys(ctx context.Context, space string, keys []string, ide
 
 func (n *Node) Key(ctx context.Context, l cluster.Level, space, key string) (fsm.KeyState, error) {
 	state := n.State
-	state.Key = n.keyOf(key)
+	state.Key = key
 	return state, n.enter(ctx, "Key", l, space, key)
 }
 

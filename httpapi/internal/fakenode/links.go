@@ -1,10 +1,8 @@
 package fakenode
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -49,7 +47,7 @@ func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.I
 		return cluster.Outcome{Err: err}
 	}
 	return n.once(idem, func() cluster.Outcome {
-		key := n.keyOf(u.Key)
+		key := u.Key
 		link, ok := n.Stored[key]
 		if !ok {
 			return cluster.Outcome{Err: fsm.ErrLinkNotFound}
@@ -71,7 +69,6 @@ func (n *Node) VisitLink(ctx context.Context, key string) cluster.Outcome {
 		return cluster.Outcome{Err: err}
 	}
 
-	key = n.keyOf(key)
 	link, ok := n.Stored[key]
 	if !ok {
 		return cluster.Outcome{Err: fsm.ErrLinkNotFound}
@@ -89,7 +86,6 @@ func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 		return err
 	}
 
-	n.Misses += v.Misses
 	for _, add := range v.Links {
 		if n.Visited == nil {
 			n.Visited = map[string]*pb.Visits{}
@@ -104,14 +100,13 @@ func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 }
 
 func (n *Node) Visits(ctx context.Context, l cluster.Level, key string) (string, *pb.Visits, error) {
-	at := n.keyOf(key)
 	if err := n.enter(ctx, "Visits", l, key); err != nil {
 		return key, nil, err
 	}
-	if n.Stored[at] == nil {
-		return at, nil, fsm.ErrLinkNotFound
+	if n.Stored[key] == nil {
+		return key, nil, fsm.ErrLinkNotFound
 	}
-	return at, n.Visited[at], nil
+	return key, n.Visited[key], nil
 }
 
 func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *cluster.Idempotency) cluster.Outcome {
@@ -119,7 +114,6 @@ func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *cluster.Ide
 		return cluster.Outcome{Err: err}
 	}
 	return n.once(idem, func() cluster.Outcome {
-		key := n.keyOf(key)
 		if _, ok := n.Stored[key]; !ok {
 			return cluster.Outcome{Err: fsm.ErrLinkNotFound}
 		}
@@ -128,31 +122,22 @@ func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *cluster.Ide
 	})
 }
 
-// keyOf returns the key of the link that key refers to.
-func (n *Node) keyOf(key string) string {
-	if _, ok := n.Stored[key]; !ok && n.AnyCase {
-		return strings.ToLower(key)
-	}
-	return key
-}
-
 func (n *Node) Link(ctx context.Context, l cluster.Level, key string) (string, *pb.Link, error) {
 	if err := n.enter(ctx, "Link", l, key); err != nil {
 		return key, nil, err
 	}
-	at := n.keyOf(key)
-	if link, ok := n.Stored[at]; ok {
-		return at, link, nil
+	if link, ok := n.Stored[key]; ok {
+		return key, link, nil
 	}
-	return at, nil, fmt.Errorf("%w: %s", fsm.ErrLinkNotFound, key)
+	return key, nil, fmt.Errorf("%w: %s", fsm.ErrLinkNotFound, key)
 }
 
 func (n *Node) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
-	if err := cmp.Or(n.FindErr, n.enter(ctx, "FindLinks", keys)); err != nil {
+	if err := n.enter(ctx, "FindLinks", keys); err != nil {
 		return err
 	}
 	for i, key := range keys {
-		found(i, n.keyOf(key), n.Stored[n.keyOf(key)])
+		found(i, key, n.Stored[key])
 	}
 	return nil
 }
@@ -167,7 +152,7 @@ func (n *Node) TagCounts(ctx context.Context, l cluster.Level, q fsm.TagQuery) (
 }
 
 func (n *Node) Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error) {
-	return cluster.Counts{Links: 77, Misses: n.Misses}, n.enter(ctx, "Counts", l)
+	return cluster.Counts{Links: 77}, n.enter(ctx, "Counts", l)
 }
 
 // Links returns one link with a cursor, then an empty last page. With Endless, there is no last

@@ -1,5 +1,6 @@
 // Package fakenode is a node for tests of the HTTP layers. It returns what the test puts into
-// its fields and records the calls.
+// its fields and records the calls. It has no state machine, so a server reaches it through the
+// adapter for other Services. The tests of package httpapi use a real node where they can.
 package fakenode
 
 import (
@@ -19,24 +20,18 @@ type Node struct {
 	Err        error // if set, returned by every method that can fail
 	Stored     map[string]*pb.Link
 	Visited    map[string]*pb.Visits
-	Misses     uint64
-	Receipt    string // receipt of taken keys; default: Receipt
-	AnyCase    bool   // keys are stored in lower case and match in any case
-	Endless    bool   // lists never end
+	Endless    bool // lists never end
 	State      fsm.KeyState
 	Rows       []cluster.KeyRow
 	Spaces     []cluster.KeyspaceStats
 	Stat       cluster.Status
 	Checks     []cluster.Check
 	VoterIDs   []string
-	Leading    bool
 	Roles      map[string]pb.Role // roles of the valid tokens by their text, which is also their owner
-	MaxLinks   uint64             // of all tokens
 	Domain     string             // of all tokens
 	TokenSpace string             // the key space of all tokens
 	Checkout   bool               // of all tokens
 	AuthErr    error              // returned by Authenticate
-	FindErr    error              // returned by FindLinks
 	File       []byte             // content of backups; Asked contains restored ones
 	// Idempotent makes the node remember results by idempotency key.
 	Idempotent bool

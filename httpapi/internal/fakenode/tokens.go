@@ -15,7 +15,6 @@ func (n *Node) Authenticate(_ context.Context, token string) (fsm.Bearer, error)
 	return fsm.Bearer{
 		Role:     n.Roles[token],
 		Owner:    token,
-		MaxLinks: n.MaxLinks,
 		Domain:   n.Domain,
 		Keyspace: n.TokenSpace,
 		Checkout: n.Checkout,

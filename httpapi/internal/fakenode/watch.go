@@ -3,8 +3,6 @@ package fakenode
 import (
 	"context"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
@@ -22,20 +20,6 @@ func (n *Node) changes() *fsm.ChangeLog {
 		n.log = fsm.NewChangeLog()
 	}
 	return n.log
-}
-
-// Change sends the changes of the log entry at index to WatchLinks.
-func (n *Node) Change(index uint64, changes ...fsm.Change) {
-	log := n.changes()
-	for _, c := range changes {
-		row, err := proto.Marshal(c.Link)
-		if err != nil {
-			panic(err)
-		}
-		log.Add(index, c.Kind, c.Key, row)
-	}
-	log.EndEntry(index)
-	log.Publish(index)
 }
 
 // Replace resets the history of WatchLinks, like a restore at index.
