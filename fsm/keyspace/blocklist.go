@@ -10,7 +10,8 @@ import (
 const (
 	// MaxBlocklist is the maximum number of words in a blocklist.
 	MaxBlocklist = 1000
-	minWord      = 3
+	// minWord is the minimum number of characters in a word.
+	minWord = 3
 	// A blocklist may block at most one key in maxBlockedOneIn. Blocked keys are leased but
 	// never issued, so they cost log entries, and they split a lease into many runs, which
 	// makes receipts long.
@@ -20,15 +21,17 @@ const (
 // ErrInvalidBlocklist is wrapped by every error of [CleanBlocklist].
 var ErrInvalidBlocklist = errors.New("invalid blocklist")
 
-// CleanBlocklist returns the words in lower case, sorted and without duplicates. The texts of
-// its errors are replicated; do not change them.
+// CleanBlocklist returns the words in lower case, sorted and without duplicates. It returns an
+// error if a word is malformed, or if the words would block too many keys of s. The texts of its
+// errors are replicated; do not change them.
 func CleanBlocklist(s Space, words []string) ([]string, error) {
 	clean := make([]string, len(words))
 	for i, word := range words {
-		clean[i] = strings.ToLower(word)
 		if len(word) < minWord || len(word) > maxLength || strings.Trim(word, urlSafe) != "" {
-			return nil, fmt.Errorf("%w: %.80q: a word has %d to %d characters of A-Z a-z 0-9 _ -", ErrInvalidBlocklist, word, minWord, maxLength)
+			return nil, fmt.Errorf("%w: %.80q: a word has %d to %d characters of A-Z a-z 0-9 _ -",
+				ErrInvalidBlocklist, word, minWord, maxLength)
 		}
+		clean[i] = strings.ToLower(word)
 	}
 
 	slices.Sort(clean)
@@ -37,37 +40,54 @@ func CleanBlocklist(s Space, words []string) ([]string, error) {
 		return nil, fmt.Errorf("%w: it has %d words: at most %d", ErrInvalidBlocklist, len(clean), MaxBlocklist)
 	}
 
+	if err := s.checkBlockedShare(clean); err != nil {
+		return nil, err
+	}
+	return clean, nil
+}
+
+// checkBlockedShare returns an error that names the word with which the blocklist comes to block
+// more than one key in maxBlockedOneIn, if there is such a word.
+func (s Space) checkBlockedShare(words []string) error {
 	var share float64
-	for _, word := range clean {
+	for _, word := range words {
 		// The conversion prevents a fused multiply-add, so that all machines compute the same
 		// result.
 		share += float64(s.shareWith(word))
 		if share > 1.0/maxBlockedOneIn {
-			return nil, fmt.Errorf("%w: with %q it blocks more than one key in %d: leave out short words, or lengthen the alphabet",
+			return fmt.Errorf("%w: with %q it blocks more than one key in %d: "+
+				"leave out short words, or lengthen the alphabet",
 				ErrInvalidBlocklist, word, maxBlockedOneIn)
 		}
 	}
-
-	return clean, nil
+	return nil
 }
 
-// shareWith returns an upper bound for the share of keys that contain the word.
+// shareWith returns an upper bound for the share of keys that contain the word: the sum of the
+// chances that it starts at each index.
 func (s Space) shareWith(word string) (share float64) {
-	for at := 0; at+len(word) <= s.KeyLength(); at++ {
-		here := 1.0
+	for start := 0; start+len(word) <= s.KeyLength(); start++ {
+		chance := 1.0
 		for i := range len(word) {
-			chars := s.charsAt(at + i)
-			match := 0
-			for k := range len(chars) {
-				if lower(chars[k]) == word[i] {
-					match++
-				}
-			}
-			here = float64(here * (float64(match) / float64(len(chars))))
+			// The conversion prevents a fused multiply-add, as in checkBlockedShare.
+			chance = float64(chance * s.chanceOf(word[i], start+i))
 		}
-		share += here
+		share += chance
 	}
 	return share
+}
+
+// chanceOf returns the share of keys that have the character c, in either case, at an index. c
+// must not be in upper case.
+func (s Space) chanceOf(c byte, index int) float64 {
+	chars := s.charsAt(index)
+	matches := 0
+	for i := range len(chars) {
+		if lower(chars[i]) == c {
+			matches++
+		}
+	}
+	return float64(matches) / float64(len(chars))
 }
 
 // Blocklist finds keys that contain one of its words, ignoring case. A nil Blocklist blocks
@@ -81,6 +101,7 @@ func NewBlocklist(words []string) *Blocklist {
 	if len(words) == 0 {
 		return nil
 	}
+
 	b := &Blocklist{words: map[[minWord]byte][]string{}}
 	for _, word := range words {
 		first := [minWord]byte([]byte(word))
@@ -96,14 +117,15 @@ func (b *Blocklist) Blocks(key []byte) bool {
 	}
 
 	var buf [maxLength]byte
-	low := buf[:0]
+	lowered := buf[:0]
 	for _, c := range key {
-		low = append(low, lower(c))
+		lowered = append(lowered, lower(c))
 	}
 
-	for at := 0; at+minWord <= len(low); at++ {
-		for _, word := range b.words[[minWord]byte(low[at:])] {
-			if rest := low[at:]; len(word) <= len(rest) && string(rest[:len(word)]) == word {
+	// At each index, only the words that start with the next characters can match.
+	for rest := lowered; len(rest) >= minWord; rest = rest[1:] {
+		for _, word := range b.words[[minWord]byte(rest)] {
+			if len(word) <= len(rest) && string(rest[:len(word)]) == word {
 				return true
 			}
 		}
@@ -111,6 +133,7 @@ func (b *Blocklist) Blocks(key []byte) bool {
 	return false
 }
 
+// lower converts an ASCII letter to lower case.
 func lower(c byte) byte {
 	if 'A' <= c && c <= 'Z' {
 		c += 'a' - 'A'

@@ -10,11 +10,12 @@ func (p *Permutation) checkDigit(body string) uint64 {
 	var sum uint64
 	double := true
 	for i := len(body) - 1; i >= 0; i-- {
-		digit := uint64(p.value[body[i]])
+		digit := uint64(p.numeral[body[i]])
 		if double {
 			digit *= 2
 			digit = digit/p.radix.n + digit%p.radix.n
 		}
+
 		sum += digit
 		double = !double
 	}

@@ -7,14 +7,21 @@ import (
 
 // divisor replaces division by a fixed number with a faster multiplication. Computing a key
 // needs ten divisions, plus one for each character.
-type divisor struct{ n, inverse uint64 }
+type divisor struct {
+	n       uint64
+	inverse uint64 // 1/n, in units of 2^-64
+}
 
-func newDivisor(n uint64) divisor { return divisor{n, math.MaxUint64 / n} }
+func newDivisor(n uint64) divisor { return divisor{n: n, inverse: math.MaxUint64 / n} }
 
 // divide returns x/d.n and x%d.n.
 func (d divisor) divide(x uint64) (quotient, remainder uint64) {
-	quotient, _ = bits.Mul64(x, d.inverse) // exact, or too low by one
+	// This quotient is exact, or too low by one.
+	quotient, _ = bits.Mul64(x, d.inverse)
 	remainder = x - quotient*d.n
+
+	// Assume that it is too low, and take that back without a branch if the subtraction borrows.
+	// Then -borrow has all bits set.
 	reduced, borrow := bits.Sub64(remainder, d.n, 0)
-	return quotient + 1 - borrow, reduced + d.n&-borrow
+	return quotient + 1 - borrow, reduced + (d.n & -borrow)
 }

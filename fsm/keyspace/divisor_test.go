@@ -16,7 +16,7 @@ func TestDivisorAgreesWithTheProcessor(t *testing.T) {
 		multiple := random.Uint64() >> random.IntN(64) / n * n
 		for _, x := range []uint64{0, n - 1, n, multiple - 1, multiple, random.Uint64(), math.MaxUint64 / n * n, math.MaxUint64} {
 			if q, r := newDivisor(n).divide(x); q != x/n || r != x%n {
-				t.Fatalf("%d / %d = %d, remainder %d", x, n, q, r)
+				t.Fatalf("%d / %d = %d, remainder %d; want %d, remainder %d", x, n, q, r, x/n, x%n)
 			}
 		}
 	}

@@ -72,6 +72,12 @@
 // takes no locks. A Set or Table is as safe for concurrent use as its Rows. A Permutation is
 // safe for concurrent use.
 //
+// # Terms from the standard
+//
+// The comments inside the package use the words of SP 800-38G. The radix is the number of
+// characters in the alphabet. A numeral is the index of a character in the alphabet. FF1 splits a
+// string of numerals into two halves, A and B, and mixes them in ten rounds.
+//
 // # Design decisions
 //
 // One implementation of FF1 serves every valid Space. A Space has fewer than 2^63 keys, so each

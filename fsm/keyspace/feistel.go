@@ -29,29 +29,32 @@ type feistel struct {
 	high uint64
 	low  [rounds]uint64
 
-	left, right uint64     // radix^u and radix^v
-	moduli      [2]divisor // the same, for even and odd rounds: radix^m (step 6v)
-	wide        bool       // y uses the first d = 12 bytes of the PRF block; otherwise d = 8
+	sizeA  uint64     // the number of values of the half A: radix^u
+	sizeB  uint64     // the number of values of the half B: radix^v
+	moduli [2]divisor // sizeA and sizeB, for even and odd rounds: radix^m (step 6v)
+	wide   bool       // y uses the first d = 12 bytes of the PRF block; otherwise d = 8
 }
 
+// newFeistel prepares FF1 for strings of length numerals, under the key of block.
 func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 	u := length / 2 // step 1
 	v := length - u
 	f := feistel{
 		aes:   block,
-		left:  power(radix, u),
-		right: power(radix, v),
+		sizeA: power(radix, u),
+		sizeB: power(radix, v),
 	}
-	f.moduli = [2]divisor{newDivisor(f.left), newDivisor(f.right)}
+	f.moduli = [2]divisor{newDivisor(f.sizeA), newDivisor(f.sizeB)}
+
 	// Step 3: b = ceil(ceil(v * log2(radix)) / 8). The inner ceil is the number of bits of the
 	// largest half, radix^v - 1.
-	b := (bits.Len64(f.right-1) + 7) / 8
-	f.wide = b > 4 // step 4: d = 4 * ceil(b/4) + 4
+	halfBytes := (bits.Len64(f.sizeB-1) + 7) / 8
+	f.wide = halfBytes > 4 // step 4: d = 4 * ceil(b/4) + 4
 
 	high, low := encryptedHeader(block, radix, u, length)
 	f.high = high
 	for i := range rounds {
-		f.low[i] = low ^ uint64(i)<<(8*b) // step 6i: Q = 0^(15-b) || i || NUM(B)^b
+		f.low[i] = low ^ uint64(i)<<(8*halfBytes) // step 6i: Q = 0^(15-b) || i || NUM(B)^b
 	}
 	return f
 }
@@ -86,38 +89,44 @@ var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 
 // encrypt replaces the first count pairs (A, B) in the lanes by their ciphertexts (algorithm 7,
 // step 6).
-func (f *feistel) encrypt(s *scratch, count int) {
-	a, b, block := s.a[:count], s.b[:count], s.block[:count]
-	for i := range rounds {
-		modulus := f.moduli[i%2]
+func (f *feistel) encrypt(work *scratch, count int) {
+	a, b, block := work.a[:count], work.b[:count], work.block[:count]
+	for round := range rounds {
+		modulus := f.moduli[round%2]
+
 		// There are three passes, so that the processor can overlap the AES blocks of all lanes.
-		for k := range block {
-			f.load(&block[k], f.low[i]^b[k])
+		for lane := range block {
+			f.load(&block[lane], f.low[round]^b[lane])
 		}
-		for k := range block {
-			f.aes.Encrypt(block[k][:], block[k][:]) // step 6ii
+		for lane := range block {
+			f.aes.Encrypt(block[lane][:], block[lane][:]) // step 6ii
 		}
-		for k := range block {
-			c := a[k] + f.output(&block[k], modulus) // step 6vi
-			a[k], b[k] = b[k], min(c, c-modulus.n)   // c mod radix^m; steps 6viii and 6ix
+		for lane := range block {
+			// Steps 6vi, 6viii and 6ix. If sum is below the modulus, the subtraction wraps
+			// around to a huge number, so min returns sum mod radix^m without a branch.
+			sum := a[lane] + f.output(&block[lane], modulus)
+			a[lane] = b[lane]
+			b[lane] = min(sum, sum-modulus.n)
 		}
 	}
 }
 
 // decrypt returns the plaintext of one pair (A, B) (algorithm 8, step 6): the same rounds in
 // reverse order, with subtraction.
-func (f *feistel) decrypt(s *scratch, a, b uint64) (uint64, uint64) {
-	block := &s.block[0]
-	for i := rounds - 1; i >= 0; i-- {
-		modulus := f.moduli[i%2]
-		f.load(block, f.low[i]^a)
+func (f *feistel) decrypt(work *scratch, a, b uint64) (uint64, uint64) {
+	block := &work.block[0]
+	for round := rounds - 1; round >= 0; round-- {
+		modulus := f.moduli[round%2]
+		f.load(block, f.low[round]^a)
 		f.aes.Encrypt(block[:], block[:])
 		y := f.output(block, modulus)
-		c := b - y // step 6vi
+
+		// Steps 6vi, 6viii and 6ix.
+		difference := b - y
 		if b < y {
-			c += modulus.n
+			difference += modulus.n
 		}
-		a, b = c, a // steps 6viii and 6ix
+		a, b = difference, a
 	}
 
 	return a, b
@@ -137,6 +146,8 @@ func (f *feistel) output(block *[aes.BlockSize]byte, modulus divisor) uint64 {
 		_, y = modulus.divide(y)
 		return y
 	}
+
+	// y has 96 bits, so it takes a division of two words.
 	tail := uint64(binary.BigEndian.Uint32(block[8:12]))
 	return bits.Rem64(y>>32, y<<32|tail, modulus.n)
 }

@@ -81,11 +81,11 @@ func TestReferenceInverts(t *testing.T) {
 		y := f.encrypt(tweak, x)
 		for _, digit := range y {
 			if int(digit) >= radix {
-				t.Fatalf("numeral %d in radix %d", digit, radix)
+				t.Fatalf("encrypt returned the numeral %d, want one below the radix %d", digit, radix)
 			}
 		}
 		if got := f.decrypt(tweak, y); !slices.Equal(got, x) {
-			t.Fatalf("decrypt(encrypt(%v)) = %v", x, got)
+			t.Fatalf("decrypt(encrypt(%v)) = %v, want the plaintext", x, got)
 		}
 	})
 }

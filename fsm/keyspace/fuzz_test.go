@@ -61,7 +61,7 @@ func FuzzPermutation(f *testing.F) {
 		count := min(p.Size()-pos, lanes+1)
 		run := p.AppendKeys(nil, pos, count)
 		if last := string(run[len(run)-n:]); string(run[:n]) != got || last != string(p.AppendKey(nil, pos+count-1)) {
-			t.Fatalf("the keys from %d are %q", pos, run)
+			t.Fatalf("AppendKeys from %d = %q, want the same first and last key as from AppendKey", pos, run)
 		}
 	})
 }
@@ -80,14 +80,14 @@ func FuzzSpace(f *testing.F) {
 		contains := s.Contains(key)
 		p, err := NewPermutation(s, testCipherKey())
 		if want := validSpace(s); (err == nil) != want || (s.Validate() == nil) != want {
-			t.Fatalf("%+v: %v", s, err)
+			t.Fatalf("%+v: NewPermutation fails with %v and Validate with %v, want valid: %t", s, err, s.Validate(), want)
 		}
 		if err != nil {
 			return
 		}
 		pos, ok := p.Position(key)
 		if ok != contains || ok && (pos >= p.Size() || string(p.AppendKey(nil, pos)) != key) {
-			t.Fatalf("%q: position %d, %v; Contains: %v", key, pos, ok, contains)
+			t.Fatalf("%q: Position = %d, %t and Contains = %t; want them to agree, and the key at that position", key, pos, ok, contains)
 		}
 	})
 }
@@ -186,12 +186,13 @@ func tableStep(t *testing.T, table Table[int], used model[int], op byte, r Run, 
 	default:
 		covered := used.count(r)
 		for _, gap := range table.Gaps(r) {
-			if covered += gap.Len(); used.count(gap) > 0 || gap.Len() == 0 {
-				t.Fatalf("Gaps(%v): %v is empty or overlaps a row", r, gap)
+			covered += gap.Len()
+			if used.count(gap) > 0 || gap.Len() == 0 {
+				t.Fatalf("Gaps(%v) has %v, want only gaps that are not empty and overlap no row", r, gap)
 			}
 		}
 		if covered != r.Len() {
-			t.Fatalf("Gaps(%v): %v do not cover all free positions", r, table.Gaps(r))
+			t.Fatalf("Gaps(%v) = %v, want all free positions", r, table.Gaps(r))
 		}
 	}
 }

@@ -99,13 +99,13 @@ func checkRows[V comparable](t interface{ Fatalf(string, ...any) }, got, want []
 	}
 	for i, row := range got {
 		if row.From >= row.To {
-			t.Fatalf("row %v is empty", row)
+			t.Fatalf("row %v is empty, want From < To", row)
 		}
 		if i == 0 {
 			continue
 		}
 		if before := got[i-1]; row.From < before.To || merged && row.From == before.To {
-			t.Fatalf("rows %v and %v overlap or are not merged", before, row)
+			t.Fatalf("rows %v and %v overlap or touch, want disjoint rows, merged in a set", before, row)
 		}
 	}
 }

@@ -21,17 +21,20 @@ var ErrCipherKey = errors.New("invalid cipher key")
 //
 // It is immutable and safe for concurrent use.
 type Permutation struct {
-	space   Space
-	size    uint64
-	feistel feistel
-	tables  *tables // nil unless precomputed
-	radix   divisor
-	length  int       // characters in a key, including prefix and check character
-	value   [256]byte // character as written -> numeral, or notInAlphabet
-	fold    [256]byte // character as written -> character of the key
+	space     Space
+	size      uint64
+	feistel   feistel
+	tables    *tables // nil unless precomputed
+	radix     divisor
+	keyLength int // the characters in a key, including prefix and check character
+
+	// Both are indexed by a character as somebody has written it.
+	numeral       [256]byte // its index in the alphabet, or notInAlphabet
+	canonicalCase [256]byte // the character in the case that keys use
 }
 
-// The radix is at most 64, so no numeral has this value.
+// notInAlphabet marks a character that has no numeral. The radix is at most 64, so no numeral
+// has this value.
 const notInAlphabet = 0xff
 
 // NewPermutation returns the permutation of s under a secret of [CipherKeySize] random bytes.
@@ -41,7 +44,8 @@ func NewPermutation(s Space, key []byte) (*Permutation, error) {
 		return nil, err
 	}
 	if len(key) != CipherKeySize {
-		return nil, fmt.Errorf("%w: it has %d bytes: give %d random bytes, for AES-256", ErrCipherKey, len(key), CipherKeySize)
+		return nil, fmt.Errorf("%w: it has %d bytes: give %d random bytes, for AES-256",
+			ErrCipherKey, len(key), CipherKeySize)
 	}
 
 	block, err := aes.NewCipher(key)
@@ -50,18 +54,18 @@ func NewPermutation(s Space, key []byte) (*Permutation, error) {
 	}
 
 	p := &Permutation{
-		space:   s,
-		size:    s.Size(),
-		feistel: newFeistel(block, uint64(len(s.Alphabet)), s.Length),
-		radix:   newDivisor(uint64(len(s.Alphabet))),
-		length:  s.KeyLength(),
+		space:     s,
+		size:      s.Size(),
+		feistel:   newFeistel(block, uint64(len(s.Alphabet)), s.Length),
+		radix:     newDivisor(uint64(len(s.Alphabet))),
+		keyLength: s.KeyLength(),
 	}
 
-	for c := range p.value {
-		p.value[c] = notInAlphabet
-		p.fold[c] = s.fold(byte(c))
-		if i := strings.IndexByte(s.Alphabet, p.fold[c]); i >= 0 {
-			p.value[c] = byte(i)
+	for c := range p.numeral {
+		p.numeral[c] = notInAlphabet
+		p.canonicalCase[c] = s.canonicalCase(byte(c))
+		if i := strings.IndexByte(s.Alphabet, p.canonicalCase[c]); i >= 0 {
+			p.numeral[c] = byte(i)
 		}
 	}
 	return p, nil
@@ -86,31 +90,41 @@ func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	if from > p.size || n > p.size-from {
 		panic(fmt.Sprintf("keyspace: %d positions from %d are out of range: the space has %d", n, from, p.size))
 	}
-	length := p.length
-	if n > uint64(math.MaxInt/length) {
+	if n > uint64(math.MaxInt/p.keyLength) {
 		panic(fmt.Sprintf("keyspace: %d keys do not fit into memory: ask for fewer at a time", n))
 	}
-	total := int(n) * length
+
+	total := int(n) * p.keyLength
 	dst = slices.Grow(dst, total)
 	out := dst[len(dst) : len(dst)+total]
-	if p.tables != nil {
-		p.lookUp(out, from)
-		return dst[:len(dst)+total]
-	}
 
-	s := scratchPool.Get().(*scratch)
+	if p.tables != nil {
+		p.lookUpKeys(out, from)
+	} else {
+		p.encryptKeys(out, from)
+	}
+	return dst[:len(dst)+total]
+}
+
+// encryptKeys fills out with the keys that start at position from. It encrypts as many at a time
+// as there are lanes.
+func (p *Permutation) encryptKeys(out []byte, from uint64) {
+	length := p.keyLength
+	work := scratchPool.Get().(*scratch)
+
 	for len(out) > 0 {
 		count := min(lanes, len(out)/length)
-		p.split(s, from, count)
-		p.feistel.encrypt(s, count)
-		for k := range count {
-			p.spell(out[k*length:(k+1)*length], s.a[k], s.b[k])
+		p.splitPositions(work, from, count)
+		p.feistel.encrypt(work, count)
+		for lane := range count {
+			p.spell(out[lane*length:(lane+1)*length], work.a[lane], work.b[lane])
 		}
+
 		from += uint64(count)
 		out = out[count*length:]
 	}
-	scratchPool.Put(s)
-	return dst[:len(dst)+total]
+
+	scratchPool.Put(work)
 }
 
 // Position returns the position of key; it is the inverse of AppendKey. In a case-insensitive
@@ -121,10 +135,11 @@ func (p *Permutation) Position(key string) (pos uint64, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	s := scratchPool.Get().(*scratch)
-	a, b = p.feistel.decrypt(s, a, b)
-	scratchPool.Put(s)
-	return a*p.feistel.right + b, true
+
+	work := scratchPool.Get().(*scratch)
+	a, b = p.feistel.decrypt(work, a, b)
+	scratchPool.Put(work)
+	return a*p.feistel.sizeB + b, true
 }
 
 // Canonical returns key as AppendKey spells it. The two differ only in a case-insensitive
@@ -133,57 +148,74 @@ func (p *Permutation) Canonical(key string) (canonical string, ok bool) {
 	if _, _, ok := p.halves(key); !ok {
 		return "", false
 	}
-
-	for i := range len(key) {
-		if p.fold[key[i]] != key[i] {
-			folded := []byte(key)
-			for i, c := range folded {
-				folded[i] = p.fold[c]
-			}
-			return string(folded), true
-		}
+	if p.hasCanonicalCase(key) {
+		return key, true
 	}
 
-	return key, true
+	converted := []byte(key)
+	for i, c := range converted {
+		converted[i] = p.canonicalCase[c]
+	}
+	return string(converted), true
 }
 
-// halves returns the two halves of the numeral string between prefix and check character.
+// hasCanonicalCase reports whether all letters of key have the case that keys use.
+func (p *Permutation) hasCanonicalCase(key string) bool {
+	for i := range len(key) {
+		if p.canonicalCase[key[i]] != key[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// halves returns the two halves of the numeral string between prefix and check character, as
+// numbers. ok is false if key is not in the space.
 func (p *Permutation) halves(key string) (a, b uint64, ok bool) {
 	body, ok := p.body(key)
 	if !ok {
 		return 0, 0, false
 	}
-	half := p.space.Length / 2
-	a, okA := p.number(body[:half])
-	b, okB := p.number(body[half:])
-	return a, b, okA && okB && (!p.space.Check || p.isCheckCharacter(body, key[p.length-1]))
+
+	middle := p.space.Length / 2
+	a, okA := p.number(body[:middle])
+	b, okB := p.number(body[middle:])
+	if !okA || !okB {
+		return 0, 0, false
+	}
+
+	if p.space.Check && !p.isCheckCharacter(body, key[p.keyLength-1]) {
+		return 0, 0, false
+	}
+	return a, b, true
 }
 
 // body returns key without its prefix and check character. ok is false if the length or the
 // prefix is wrong.
 func (p *Permutation) body(key string) (body string, ok bool) {
-	from := len(p.space.Prefix)
-	if len(key) != p.length {
+	if len(key) != p.keyLength {
 		return "", false
 	}
-	for i := range from {
-		if p.fold[key[i]] != p.space.Prefix[i] {
+
+	prefix := p.space.Prefix
+	for i := range len(prefix) {
+		if p.canonicalCase[key[i]] != prefix[i] {
 			return "", false
 		}
 	}
-	return key[from : from+p.space.Length], true
+	return key[len(prefix) : len(prefix)+p.space.Length], true
 }
 
 // isCheckCharacter reports whether c is the check character of the body.
 func (p *Permutation) isCheckCharacter(body string, c byte) bool {
-	return p.space.Alphabet[p.checkDigit(body)] == p.fold[c]
+	return p.space.Alphabet[p.checkDigit(body)] == p.canonicalCase[c]
 }
 
 // Fault returns a text that says why key is not in the space, or "" if it is. The texts are
 // replicated; do not change them.
 func (p *Permutation) Fault(key string) string {
-	if len(key) != p.length {
-		return fmt.Sprintf("it has %d characters, keys have %d", len(key), p.length)
+	if len(key) != p.keyLength {
+		return fmt.Sprintf("it has %d characters, keys have %d", len(key), p.keyLength)
 	}
 
 	body, ok := p.body(key)
@@ -192,60 +224,70 @@ func (p *Permutation) Fault(key string) string {
 	}
 
 	for _, c := range []byte(key[len(p.space.Prefix):]) {
-		if p.value[c] == notInAlphabet {
+		if p.numeral[c] == notInAlphabet {
 			return fmt.Sprintf("%q is not in the alphabet", c)
 		}
 	}
 
-	if p.space.Check && !p.isCheckCharacter(body, key[p.length-1]) {
+	if p.space.Check && !p.isCheckCharacter(body, key[p.keyLength-1]) {
 		return "the check character is wrong: something in it is mistyped"
 	}
 	return ""
 }
 
-// split writes the halves of count consecutive positions to the lanes (algorithm 7, step 2: A =
-// X[1..u], B = X[u+1..n]).
-func (p *Permutation) split(s *scratch, from uint64, count int) {
-	right := p.feistel.right
-	a, b := from/right, from%right
-	for k := range count {
-		s.a[k], s.b[k] = a, b
-		if b++; b == right {
-			a, b = a+1, 0
+// splitPositions writes the halves of count consecutive positions to the lanes of work
+// (algorithm 7, step 2: A = X[1..u], B = X[u+1..n]).
+func (p *Permutation) splitPositions(work *scratch, from uint64, count int) {
+	sizeB := p.feistel.sizeB
+	a, b := from/sizeB, from%sizeB
+	for lane := range count {
+		work.a[lane] = a
+		work.b[lane] = b
+
+		// Counting up with a carry saves a division for each position.
+		b++
+		if b == sizeB {
+			a++
+			b = 0
 		}
 	}
 }
 
-// spell writes the prefix, A || B (STR, algorithm 3) and the check character to key.
+// spell writes the key with the halves a and b to key: the prefix, A || B (STR, algorithm 3) and
+// the check character.
 func (p *Permutation) spell(key []byte, a, b uint64) {
-	dst := key
-	if p.length != p.space.Length {
-		dst = key[copy(key, p.space.Prefix):]
+	// Most spaces have neither prefix nor check character, and need no call of copy.
+	body := key
+	if p.keyLength != p.space.Length {
+		prefixLength := copy(key, p.space.Prefix)
+		body = key[prefixLength:]
 	}
 
-	half := p.space.Length / 2
-	for i := p.space.Length - 1; i >= half; i-- {
-		dst[i], b = p.lastCharacter(b)
+	middle := p.space.Length / 2
+	for i := p.space.Length - 1; i >= middle; i-- {
+		body[i], b = p.lastCharacter(b)
 	}
-
-	for i := half - 1; i >= 0; i-- {
-		dst[i], a = p.lastCharacter(a)
+	for i := middle - 1; i >= 0; i-- {
+		body[i], a = p.lastCharacter(a)
 	}
 
 	if p.space.Check {
-		dst[p.space.Length] = p.space.Alphabet[p.checkDigit(string(dst[:p.space.Length]))]
+		check := p.checkDigit(string(body[:p.space.Length]))
+		body[p.space.Length] = p.space.Alphabet[check]
 	}
 }
 
+// lastCharacter returns the character of a number's last numeral, and the number without it.
 func (p *Permutation) lastCharacter(number uint64) (c byte, rest uint64) {
 	rest, numeral := p.radix.divide(number)
 	return p.space.Alphabet[numeral], rest
 }
 
 // number returns the value of a numeral string (NUM_radix, algorithm 1).
+// ok is false if a character is not in the alphabet.
 func (p *Permutation) number(numerals string) (number uint64, ok bool) {
 	for i := range len(numerals) {
-		digit := p.value[numerals[i]]
+		digit := p.numeral[numerals[i]]
 		if digit == notInAlphabet {
 			return 0, false
 		}

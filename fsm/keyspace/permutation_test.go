@@ -106,7 +106,7 @@ func TestAppendKeysEqualsAppendKey(t *testing.T) {
 // The right half carries over into the left one in the middle of a batch.
 func TestAppendKeysAcrossHalves(t *testing.T) {
 	p := newTestPermutation(t, Space{Alphabet: digits, Length: 7})
-	from := p.feistel.right - 3
+	from := p.feistel.sizeB - 3
 	got := p.AppendKeys(nil, from, 6)
 	for i := range uint64(6) {
 		want := p.AppendKey(nil, from+i)
@@ -129,7 +129,7 @@ func TestBijectionOnWholeSpace(t *testing.T) {
 				key := string(keys[pos*uint64(s.Length) : (pos+1)*uint64(s.Length)])
 				number, ok := p.number(key)
 				if !ok || seen[number] {
-					t.Fatalf("position %d: key %q is outside the space or a duplicate", pos, key)
+					t.Fatalf("position %d: key %q is outside the space or a duplicate, want a new key", pos, key)
 				}
 				seen[number] = true
 				if back, ok := p.Position(key); back != pos || !ok {
@@ -168,7 +168,7 @@ func TestPositionRefusesStrangers(t *testing.T) {
 			t.Errorf("Position(%q) = %d, want none", key, pos)
 		}
 		if p.Space().Contains(key) {
-			t.Errorf("the space contains %q", key)
+			t.Errorf("Contains(%q) = true, want it to be outside the space", key)
 		}
 	}
 }
@@ -193,7 +193,7 @@ func TestNewPermutationKeepsNoReferenceToKey(t *testing.T) {
 	before := string(p.AppendKey(nil, 42))
 	clear(key)
 	if after := string(p.AppendKey(nil, 42)); after != before {
-		t.Errorf("key changed from %q to %q with the caller's slice", before, after)
+		t.Errorf("after the caller changed its secret, the key = %q, want still %q", after, before)
 	}
 }
 
@@ -211,10 +211,10 @@ func TestPositionsOutOfRangePanic(t *testing.T) {
 	}
 	huge := newTestPermutation(t, Space{Alphabet: urlSafe, Length: 10}) // 10 * 2^60 bytes overflow an int
 	if got := panicOf(func() { huge.AppendKeys(nil, 0, huge.Size()) }); !strings.Contains(got, "fit into memory") {
-		t.Errorf("AppendKeys of more bytes than an int counts: panic %q", got)
+		t.Errorf("AppendKeys of more bytes than an int counts: panic %q, want one about memory", got)
 	}
 	if got := p.AppendKeys(nil, p.Size(), 0); len(got) != 0 {
-		t.Errorf("no keys from the end: %q", got)
+		t.Errorf("AppendKeys of 0 keys at the end = %q, want nothing", got)
 	}
 }
 
@@ -265,7 +265,7 @@ func TestNoAllocations(t *testing.T) {
 			"Space.Contains": func() { s.Contains(key) },
 		} {
 			if n := testing.AllocsPerRun(1000, call); n != 0 {
-				t.Errorf("%s: %s allocates %v times", spaceName(s), name, n)
+				t.Errorf("%s: %s allocates %v times, want 0", spaceName(s), name, n)
 			}
 		}
 	}

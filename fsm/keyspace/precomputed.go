@@ -14,6 +14,7 @@ const maxTableRows = 1 << 18
 // memory only once.
 const PrecomputedBatch = 1 << 17
 
+// tableScratch holds the halves A and B of a batch of keys.
 type tableScratch [2][PrecomputedBatch]uint32
 
 var tableScratchPool = sync.Pool{New: func() any { return new(tableScratch) }}
@@ -30,45 +31,53 @@ type tables struct {
 // AppendKeys several times as fast. The tables need up to 11 MiB, and building them costs as
 // much as computing 250,000 keys. If the space is too large for tables, Precomputed returns p.
 func (p *Permutation) Precomputed() *Permutation {
-	f := &p.feistel
-	if p.tables != nil || f.right > maxTableRows {
+	if p.tables != nil || p.feistel.sizeB > maxTableRows {
 		return p
 	}
 
 	fast := *p
 	fast.tables = &tables{spelled: p.spellHalves()}
-	blocks := new([lanes][aes.BlockSize]byte)
-	for i := range rounds {
-		table := make([]uint32, f.moduli[1-i%2].n)
-		for from := 0; from < len(table); from += lanes { // in three passes, like feistel.encrypt
-			some := blocks[:min(lanes, len(table)-from)]
-			for k := range some {
-				f.load(&some[k], f.low[i]^uint64(from+k))
-			}
-			for k := range some {
-				f.aes.Encrypt(some[k][:], some[k][:])
-			}
-			for k := range some {
-				table[from+k] = uint32(f.output(&some[k], f.moduli[i%2]))
-			}
-		}
-
-		fast.tables.rounds[i] = table
+	for round := range rounds {
+		fast.tables.rounds[round] = p.feistel.roundTable(round)
 	}
-
 	return &fast
 }
 
-// spellHalves returns tables.spelled.
+// roundTable returns, for each value of the half B, the number that a round adds to the half A.
+func (f *feistel) roundTable(round int) []uint32 {
+	// The halves change places in each round, and so do their sizes.
+	modulus := f.moduli[round%2]
+	table := make([]uint32, f.moduli[1-round%2].n)
+
+	// As in encrypt, three passes let the processor overlap the AES blocks of all lanes.
+	buffer := new([lanes][aes.BlockSize]byte)
+	for from := 0; from < len(table); from += lanes {
+		blocks := buffer[:min(lanes, len(table)-from)]
+		for lane := range blocks {
+			f.load(&blocks[lane], f.low[round]^uint64(from+lane))
+		}
+		for lane := range blocks {
+			f.aes.Encrypt(blocks[lane][:], blocks[lane][:])
+		}
+		for lane := range blocks {
+			table[from+lane] = uint32(f.output(&blocks[lane], modulus))
+		}
+	}
+	return table
+}
+
+// spellHalves returns the characters of each value of the longer half, packed into a word with
+// the first one in the lowest byte. It returns nil unless a whole key is just two such halves,
+// and fits into eight bytes.
 func (p *Permutation) spellHalves() []uint32 {
-	if p.length != p.space.Length || p.length > 8 {
+	if p.keyLength != p.space.Length || p.keyLength > 8 {
 		return nil
 	}
 
-	spelled := make([]uint32, p.feistel.right)
+	spelled := make([]uint32, p.feistel.sizeB)
 	for half := range spelled {
 		rest := uint64(half)
-		for range p.length - p.length/2 {
+		for range p.keyLength - p.keyLength/2 {
 			var c byte
 			c, rest = p.lastCharacter(rest)
 			spelled[half] = spelled[half]<<8 | uint32(c)
@@ -78,29 +87,45 @@ func (p *Permutation) spellHalves() []uint32 {
 	return spelled
 }
 
-// lookUp fills out with the keys that start at position from. It is feistel.encrypt with tables.
-func (p *Permutation) lookUp(out []byte, from uint64) {
+// lookUpKeys fills out with the keys that start at position from. It is encryptKeys with tables
+// in place of AES.
+func (p *Permutation) lookUpKeys(out []byte, from uint64) {
 	halves := tableScratchPool.Get().(*tableScratch)
 	defer tableScratchPool.Put(halves)
 
-	left, right := uint32(p.feistel.left), uint32(p.feistel.right)
-	high, low := uint32(from/p.feistel.right), uint32(from%p.feistel.right)
 	for len(out) > 0 {
-		count := min(PrecomputedBatch, len(out)/p.length)
+		count := min(PrecomputedBatch, len(out)/p.keyLength)
 		a, b := halves[0][:count], halves[1][:count]
-		for k := range a {
-			a[k], b[k] = high, low
-			if low++; low == right {
-				high, low = high+1, 0
-			}
+		p.splitBatch(a, b, from)
+
+		// The halves change places after each round, and so do their sizes.
+		sizeA, sizeB := uint32(p.feistel.sizeA), uint32(p.feistel.sizeB)
+		for _, table := range &p.tables.rounds {
+			addRound(a, b, table, sizeA)
+			a, b = b, a
+			sizeA, sizeB = sizeB, sizeA
 		}
 
-		modulus, next := left, right
-		for _, table := range &p.tables.rounds {
-			addRound(a, b, table, modulus)
-			a, b, modulus, next = b, a, next, modulus
-		}
 		out = p.spellAll(out, a, b)
+		from += uint64(count)
+	}
+}
+
+// splitBatch fills a and b with the halves of the consecutive positions that start at from.
+func (p *Permutation) splitBatch(a, b []uint32, from uint64) {
+	sizeB := uint32(p.feistel.sizeB)
+	nextA, nextB := uint32(from/p.feistel.sizeB), uint32(from%p.feistel.sizeB)
+
+	b = b[:len(a)]
+	for i := range a {
+		a[i] = nextA
+		b[i] = nextB
+
+		nextB++
+		if nextB == sizeB {
+			nextA++
+			nextB = 0
+		}
 	}
 }
 
@@ -117,13 +142,19 @@ func addRound(a, b, table []uint32, modulus uint32) {
 
 // spellAll writes the keys with these halves to the start of out, and returns the rest of it.
 func (p *Permutation) spellAll(out []byte, a, b []uint32) []byte {
-	spelled, length := p.tables.spelled, p.length
-	extra, half := 8*uint(length%2), 8*uint(length/2) // in bits; A is shorter than B by extra
-	for k := range a {
-		if spelled != nil && len(out) >= 8 { // the next key overwrites the surplus
-			binary.LittleEndian.PutUint64(out, uint64(spelled[a[k]]>>extra)|uint64(spelled[b[k]])<<half)
+	spelled, length := p.tables.spelled, p.keyLength
+
+	// The table is for the longer half, B. If A is shorter, its entry has a character too many.
+	surplusBitsOfA := 8 * uint(length%2)
+	bitsOfA := 8 * uint(length/2)
+
+	for i := range a {
+		if spelled != nil && len(out) >= 8 {
+			// This writes eight bytes. The next key overwrites those that are too many.
+			key := uint64(spelled[a[i]]>>surplusBitsOfA) | uint64(spelled[b[i]])<<bitsOfA
+			binary.LittleEndian.PutUint64(out, key)
 		} else {
-			p.spell(out[:length], uint64(a[k]), uint64(b[k]))
+			p.spell(out[:length], uint64(a[i]), uint64(b[i]))
 		}
 		out = out[length:]
 	}

@@ -20,13 +20,13 @@ func TestPrecomputedKeysAreTheSame(t *testing.T) {
 			t.Fatalf("%s: want tables in the copy only", spaceName(s))
 		}
 		const count = PrecomputedBatch + 7
-		for _, from := range []uint64{p.feistel.right - 100, p.Size() - count} {
+		for _, from := range []uint64{p.feistel.sizeB - 100, p.Size() - count} {
 			if !bytes.Equal(fast.AppendKeys([]byte("x"), from, count), p.AppendKeys([]byte("x"), from, count)) {
-				t.Errorf("%s: the keys from position %d differ", spaceName(s), from)
+				t.Errorf("%s: the precomputed keys from position %d differ, want the same as without tables", spaceName(s), from)
 			}
 		}
 	}
 	if p := newTestPermutation(t, Space{Alphabet: Base62, Length: 7}); p.Precomputed() != p {
-		t.Error("a large space has tables")
+		t.Error("Precomputed of 7 characters returned a new permutation, want the same one without tables")
 	}
 }

@@ -28,13 +28,13 @@ func TestAffixes(t *testing.T) {
 		from := rapid.Uint64Range(0, p.Size()-count).Draw(t, "from")
 		keys := string(p.AppendKeys(nil, from, count))
 		if len(keys) != int(count)*s.KeyLength() {
-			t.Fatalf("%d keys of %d characters are %q", count, s.KeyLength(), keys)
+			t.Fatalf("AppendKeys = %q, want %d keys of %d characters", keys, count, s.KeyLength())
 		}
 		for i := range count {
 			key := keys[int(i)*s.KeyLength():][:s.KeyLength()]
 			body := string(bare.AppendKey(nil, from+i))
 			if !strings.HasPrefix(key, s.Prefix+body) || !s.Contains(key) || p.Fault(key) != "" {
-				t.Fatalf("%s: the key at %d is %q, its middle should be %q; fault %q", spaceName(s), from+i, key, body, p.Fault(key))
+				t.Fatalf("%s: the key at %d is %q, want the middle %q and no fault; the fault is %q", spaceName(s), from+i, key, body, p.Fault(key))
 			}
 			if pos, ok := p.Position(key); !ok || pos != from+i {
 				t.Fatalf("%q is at %d, %v, want %d", key, pos, ok, from+i)
@@ -57,10 +57,10 @@ func TestCheckCharacterFindsMistakes(t *testing.T) {
 		wrong := append([]byte(nil), key...)
 		wrong[at] = rapid.SampledFrom([]byte(s.Alphabet)).Draw(t, "character")
 		if _, ok := p.Position(string(wrong)); ok != (string(wrong) == string(key)) {
-			t.Fatalf("%s was taken for %s", wrong, key)
+			t.Fatalf("Position(%s) is ok: %t, want that only for %s", wrong, ok, key)
 		}
 		if fault := p.Fault(string(wrong)); (fault != "") != (string(wrong) != string(key)) {
-			t.Fatalf("%s, for %s: fault %q", wrong, key, fault)
+			t.Fatalf("Fault(%s) = %q, want a fault for all but %s", wrong, fault, key)
 		}
 		if at+1 == len(key) {
 			return
@@ -71,7 +71,7 @@ func TestCheckCharacterFindsMistakes(t *testing.T) {
 		known := key[at] == key[at+1] ||
 			strings.IndexByte(ends, key[at]) >= 0 && strings.IndexByte(ends, key[at+1]) >= 0
 		if _, ok := p.Position(string(swapped)); ok != known {
-			t.Fatalf("%s was taken for %s: %v", swapped, key, ok)
+			t.Fatalf("Position(%s), which is %s with a swap, is ok: %t, want %t", swapped, key, ok, known)
 		}
 	})
 }
@@ -106,7 +106,7 @@ func TestSpacesThatDoNotMeet(t *testing.T) {
 			b.CaseInsensitive = false
 		}
 		if a.Meets(b) != b.Meets(a) || !a.Meets(a) {
-			t.Fatalf("%+v and %+v disagree on whether they meet", a, b)
+			t.Fatalf("%+v and %+v disagree on whether they meet; want Meets to be symmetric and reflexive", a, b)
 		}
 		// Find a string of both spaces by brute force: at each index, a character that both accept.
 		var both []byte
@@ -120,7 +120,7 @@ func TestSpacesThatDoNotMeet(t *testing.T) {
 		}
 		could := a.KeyLength() == b.KeyLength() && len(both) == a.KeyLength()
 		if a.Meets(b) != could {
-			t.Fatalf("%+v and %+v meet: %v; %q is a string of both: %v", a, b, a.Meets(b), both, could)
+			t.Fatalf("%+v and %+v meet: %t, want %t, judging by %q", a, b, a.Meets(b), could, both)
 		}
 		if could {
 			return
@@ -132,7 +132,7 @@ func TestSpacesThatDoNotMeet(t *testing.T) {
 				key = inOtherCases(t, key)
 			}
 			if _, ok := q.Position(key); ok {
-				t.Fatalf("%s is a key of %+v and of %+v", key, a, b)
+				t.Fatalf("%s is a key of %+v and of %+v, want no common key in spaces that do not meet", key, a, b)
 			}
 		}
 	})
@@ -205,7 +205,7 @@ func TestKeysInEitherCase(t *testing.T) {
 			(!ok || at != pos || p.Fault(written) != "" || !s.Contains(written)) {
 			t.Fatalf("%+v: %s, for %s, is at %d, %v, want %d; fault %q", s, written, key, at, ok, pos, p.Fault(written))
 		} else if !s.CaseInsensitive && ok && at == pos && written != key {
-			t.Fatalf("%+v: %s and %s are both at %d", s, written, key, pos)
+			t.Fatalf("%+v: %s and %s are both at %d, want case to matter", s, written, key, pos)
 		}
 		for i, c := range []byte(key) { // one letter in the other case
 			other := key[:i] + string(c^0x20) + key[i+1:]
@@ -213,7 +213,7 @@ func TestKeysInEitherCase(t *testing.T) {
 				'a' <= c|0x20 &&
 				c|0x20 <= 'z' &&
 				(!ok || canonical != key) {
-				t.Fatalf("%+v: %s, for %s, is canonical %q, %v", s, other, key, canonical, ok)
+				t.Fatalf("%+v: Canonical(%s) = %q, %t; want %q", s, other, canonical, ok, key)
 			}
 		}
 		// Also test strings that differ from a key in one byte: the canonical form is the key at their
@@ -223,7 +223,7 @@ func TestKeysInEitherCase(t *testing.T) {
 		at, ok := p.Position(string(near))
 		canonical, same := p.Canonical(string(near))
 		if ok != same || (p.Fault(string(near)) == "") != ok || ok && canonical != string(p.AppendKey(nil, at)) {
-			t.Fatalf("%+v: %q is at %d, %v, and canonical %q, %v", s, near, at, ok, canonical, same)
+			t.Fatalf("%+v: %q is at %d, %v, and canonical %q, %v; want Position, Canonical and Fault to agree", s, near, at, ok, canonical, same)
 		}
 	})
 }
@@ -236,7 +236,7 @@ func TestSpellingsMeet(t *testing.T) {
 	} {
 		low.CaseInsensitive, loud.CaseInsensitive = c.low, c.loud
 		if low.Meets(loud) != c.meet || loud.Meets(low) != c.meet {
-			t.Errorf("%+v: they meet: %v, %v", c, low.Meets(loud), loud.Meets(low))
+			t.Errorf("%+v: Meets = %t, and in reverse %t; want %t", c, low.Meets(loud), loud.Meets(low), c.meet)
 		}
 	}
 }
@@ -245,7 +245,7 @@ func TestNamedAlphabets(t *testing.T) {
 	for name, alphabet := range Alphabets {
 		shortest, _ := lengthsFor(uint64(len(alphabet)))
 		if err := (Space{Alphabet: alphabet, Length: shortest, Check: true}).Validate(); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s with a check character: Validate = %v, want nil", name, err)
 		}
 	}
 }
@@ -254,7 +254,7 @@ func TestBlocklist(t *testing.T) {
 	s := Space{Alphabet: Base62, Length: 6}
 	words, err := CleanBlocklist(s, []string{"Foo", "foo", "barn"})
 	if err != nil || strings.Join(words, " ") != "barn foo" {
-		t.Fatalf("%v, %v", words, err)
+		t.Fatalf("CleanBlocklist = %q, %v; want barn and foo", words, err)
 	}
 	b := NewBlocklist(words)
 	for key, want := range map[string]bool{
@@ -265,7 +265,7 @@ func TestBlocklist(t *testing.T) {
 		}
 	}
 	if NewBlocklist(nil).Blocks([]byte("foo")) {
-		t.Error("an empty list blocks a key")
+		t.Error("an empty list blocks the key foo, want it to block nothing")
 	}
 	for text, words := range map[string][]string{
 		"3 to 64":  {"ab"},

@@ -26,21 +26,26 @@ type Rows[V any] interface {
 func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	left, _, _ = rows.Floor(r.To)
 	if left.From == r.To {
+		// That row is the right neighbour, so the left one comes before it.
 		right = left
 		left, _, _ = rows.Floor(r.To - 1)
 	}
+
+	// left is the last row that starts before r ends. If any row overlaps r, this one does.
 	return left, right, left.To <= r.From
 }
 
-// cutOut removes r from row, which contains it, and writes back what is left: nothing, one row
-// or two.
-func cutOut[V any](rows Rows[V], row, r Run, v V) {
-	if row.From < r.From {
-		rows.Put(Run{row.From, r.From}, v) // replaces row
+// cutOut removes part from row, which contains it, and writes back what is left: nothing, one
+// row or two. They keep the value.
+func cutOut[V any](rows Rows[V], row, part Run, value V) {
+	if row.From < part.From {
+		// This replaces row, because it starts at the same position.
+		rows.Put(Run{row.From, part.From}, value)
 	} else {
 		rows.Delete(row.From)
 	}
-	if r.To < row.To {
-		rows.Put(Run{r.To, row.To}, v)
+
+	if part.To < row.To {
+		rows.Put(Run{part.To, row.To}, value)
 	}
 }

@@ -19,3 +19,6 @@ func (r Run) Contains(pos uint64) bool { return r.From <= pos && pos < r.To }
 func (r Run) empty() bool { return r.From >= r.To }
 
 func (r Run) covers(other Run) bool { return r.From <= other.From && other.To <= r.To }
+
+// intersect returns the positions that are in both runs.
+func (r Run) intersect(other Run) Run { return Run{max(r.From, other.From), min(r.To, other.To)} }

@@ -46,47 +46,58 @@ func (s Set) Add(r Run) bool {
 // Take removes the lowest positions of the set: up to n positions in at most maxRuns runs. It
 // returns the runs in ascending order. They have fewer than n positions if the set or its first
 // maxRuns rows have fewer.
-func (s Set) Take(n uint64, maxRuns int) []Run { return s.TakeIn(Run{0, math.MaxUint64}, n, maxRuns) }
+func (s Set) Take(n uint64, maxRuns int) []Run {
+	return s.TakeIn(Run{0, math.MaxUint64}, n, maxRuns)
+}
 
 // TakeIn is Take for the positions of the set that are in r.
 func (s Set) TakeIn(r Run, n uint64, maxRuns int) []Run {
 	var taken []Run
 	for n > 0 && len(taken) < maxRuns && !r.empty() {
-		row, ok := s.next(r.From, len(taken) == 0)
+		// Only the first row can start before r.
+		var row Run
+		var ok bool
+		if len(taken) == 0 {
+			row, ok = s.firstEndingAfter(r.From)
+		} else {
+			row, _, ok = s.rows.Ceil(r.From)
+		}
 		if !ok || row.From >= r.To {
 			break
 		}
-		part := Run{max(row.From, r.From), min(row.To, r.To)}
-		if part.Len() > n {
-			part.To = part.From + n
-		}
+
+		part := row.intersect(r)
+		part.To = part.From + min(part.Len(), n)
 		cutOut(s.rows, row, part, struct{}{})
 		taken = append(taken, part)
 		n -= part.Len()
-		r.From = part.To // continue here, so that the store need not step over the deleted rows again
-	}
 
+		// Continue behind the part, so that the store need not step over the deleted rows again.
+		r.From = part.To
+	}
 	return taken
 }
 
 // From returns the positions of the set from pos on, in ascending order.
 func (s Set) From(pos uint64) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
-		row, ok := s.next(pos, true)
+		row, ok := s.firstEndingAfter(pos)
 		for ok && yield(Run{max(row.From, pos), row.To}) {
-			row, ok = s.next(row.To, false)
+			row, _, ok = s.rows.Ceil(row.To)
 		}
 	}
 }
 
-// next returns the first row that ends after pos. If inside is false, it only considers rows
-// that start at or after pos.
-func (s Set) next(pos uint64, inside bool) (Run, bool) {
-	if inside && pos > 0 {
-		if row, _, ok := s.rows.Floor(pos); ok && row.Contains(pos) {
+// firstEndingAfter returns the row that contains pos, or else the first row above it.
+func (s Set) firstEndingAfter(pos uint64) (Run, bool) {
+	// A row that contains position 0 starts there, so Ceil finds it.
+	if pos > 0 {
+		row, _, ok := s.rows.Floor(pos)
+		if ok && row.Contains(pos) {
 			return row, true
 		}
 	}
+
 	row, _, ok := s.rows.Ceil(pos)
 	return row, ok
 }
@@ -97,8 +108,10 @@ func (s Set) Remove(r Run) bool {
 	if r.empty() {
 		return false
 	}
+
+	// Rows are merged, so if the set has all of r, a single row has it.
 	row, _, ok := s.rows.Floor(r.From)
-	if !ok || !row.covers(r) { // rows are merged, so a covered r lies in a single row
+	if !ok || !row.covers(r) {
 		return false
 	}
 	cutOut(s.rows, row, r, struct{}{})

@@ -82,16 +82,17 @@ func TestSetTakesEverything(t *testing.T) {
 	set := NewSet(&treeRows[struct{}]{})
 	whole := Run{0, math.MaxUint64}
 	if !set.Add(whole) {
-		t.Fatal("the longest run was refused")
+		t.Fatalf("Add(%v) was refused, want the longest run to fit", whole)
 	}
 	if set.Contains(math.MaxUint64) || !set.Contains(math.MaxUint64-1) || !set.Contains(0) {
-		t.Error("wrong positions at the ends")
+		t.Errorf("the set has 0: %t, MaxUint64-1: %t, MaxUint64: %t; want only the first two",
+			set.Contains(0), set.Contains(math.MaxUint64-1), set.Contains(math.MaxUint64))
 	}
 	if got := set.Take(math.MaxUint64, math.MaxInt); !slices.Equal(got, []Run{whole}) {
 		t.Errorf("took %v, want %v", got, whole)
 	}
 	if got := set.Take(1, 1); got != nil {
-		t.Errorf("took %v from an empty set", got)
+		t.Errorf("Take from an empty set = %v, want nil", got)
 	}
 }
 
@@ -112,12 +113,12 @@ func TestRun(t *testing.T) {
 		}
 		for _, pos := range test.in {
 			if !test.run.Contains(pos) {
-				t.Errorf("%v does not contain %d", test.run, pos)
+				t.Errorf("%v does not contain %d, want it inside", test.run, pos)
 			}
 		}
 		for _, pos := range test.out {
 			if test.run.Contains(pos) {
-				t.Errorf("%v contains %d", test.run, pos)
+				t.Errorf("%v contains %d, want it outside", test.run, pos)
 			}
 		}
 	}

@@ -50,7 +50,7 @@ func (s Space) charsAt(i int) string {
 	return s.Alphabet
 }
 
-// acceptedAt returns the characters that are accepted at index i.
+// acceptedAt is charsAt with both cases of each letter, if the space is case-insensitive.
 func (s Space) acceptedAt(i int) string {
 	chars := s.charsAt(i)
 	if s.CaseInsensitive {
@@ -59,13 +59,16 @@ func (s Space) acceptedAt(i int) string {
 	return chars
 }
 
-// fold converts c to the case that keys use, if the space is case-insensitive.
-func (s Space) fold(c byte) byte {
-	switch {
-	case !s.CaseInsensitive:
-	case 'a' <= c && c <= 'z' && s.hasUpper():
+// canonicalCase converts c to the case that keys use, if the space is case-insensitive.
+func (s Space) canonicalCase(c byte) byte {
+	if !s.CaseInsensitive {
+		return c
+	}
+
+	if 'a' <= c && c <= 'z' && s.hasUpper() {
 		return c - 'a' + 'A'
-	case 'A' <= c && c <= 'Z' && !s.hasUpper():
+	}
+	if 'A' <= c && c <= 'Z' && !s.hasUpper() {
 		return c - 'A' + 'a'
 	}
 	return c
@@ -77,19 +80,20 @@ func (s Space) hasLower() bool { return strings.ContainsAny(s.Alphabet+s.Prefix,
 // Meets reports whether two spaces overlap: their keys are equally long, and at each index they
 // accept a common character. It ignores check characters, so it may report an overlap although
 // no string is valid in both.
-func (s Space) Meets(t Space) bool {
-	if s.KeyLength() != t.KeyLength() {
+func (s Space) Meets(other Space) bool {
+	if s.KeyLength() != other.KeyLength() {
 		return false
 	}
 
-	for i := range min(len(s.Prefix), len(t.Prefix)) { // most pairs differ here, and this allocates nothing
-		if lower(s.Prefix[i]) != lower(t.Prefix[i]) {
+	// Most pairs differ in their prefixes, and comparing those allocates nothing.
+	for i := range min(len(s.Prefix), len(other.Prefix)) {
+		if lower(s.Prefix[i]) != lower(other.Prefix[i]) {
 			return false
 		}
 	}
 
 	for i := range s.KeyLength() {
-		if !strings.ContainsAny(s.acceptedAt(i), t.acceptedAt(i)) {
+		if !strings.ContainsAny(s.acceptedAt(i), other.acceptedAt(i)) {
 			return false
 		}
 	}
@@ -101,6 +105,7 @@ func (s Space) Meets(t Space) bool {
 // replicated; do not change them.
 func (s Space) Validate() error {
 	radix, faults := s.alphabetFaults()
+
 	lengthOK := s.Length >= 1 && s.Length <= maxLength
 	if !lengthOK {
 		faults = append(faults, fmt.Sprintf("length is %d: choose 1 to %d", s.Length, maxLength))
@@ -108,22 +113,29 @@ func (s Space) Validate() error {
 	if radix >= minRadix && lengthOK {
 		faults = append(faults, sizeFaults(radix, s.Length)...)
 	}
+
 	if strings.Trim(s.Prefix, urlSafe) != "" {
 		faults = append(faults, fmt.Sprintf("prefix is %.80q: use only A-Z a-z 0-9 _ -", s.Prefix))
 	}
 	if lengthOK && s.KeyLength() > maxLength {
-		faults = append(faults, fmt.Sprintf("a key has %d characters in all: shorten the prefix or the length, %d is the most", s.KeyLength(), maxLength))
+		faults = append(faults, fmt.Sprintf(
+			"a key has %d characters in all: shorten the prefix or the length, %d is the most",
+			s.KeyLength(), maxLength))
 	}
+
 	if s.Check && radix%2 != 0 {
-		faults = append(faults, fmt.Sprintf("alphabet has %d characters: a check character finds mistakes only in an even number: add or remove one", radix))
+		faults = append(faults, fmt.Sprintf(
+			"alphabet has %d characters: a check character finds mistakes only in an even number: add or remove one",
+			radix))
 	}
 	if s.CaseInsensitive && s.hasUpper() && s.hasLower() {
-		faults = append(faults, "case-insensitive keys cannot have letters of both cases: choose an alphabet of one, as crockford32 or lowercase, and the prefix in the same")
+		faults = append(faults, "case-insensitive keys cannot have letters of both cases: "+
+			"choose an alphabet of one, as crockford32 or lowercase, and the prefix in the same")
 	}
+
 	if len(faults) == 0 {
 		return nil
 	}
-
 	return fmt.Errorf("%w: %s", ErrInvalidSpace, strings.Join(faults, "; "))
 }
 
@@ -135,7 +147,9 @@ func (s Space) alphabetFaults() (radix int, faults []string) {
 	for i := range len(s.Alphabet) {
 		c := s.Alphabet[i]
 		count[c]++
-		switch safe := strings.IndexByte(urlSafe, c) >= 0; {
+
+		safe := strings.IndexByte(urlSafe, c) >= 0
+		switch {
 		case safe && count[c] == 1:
 			radix++
 		case safe && count[c] == 2:
@@ -152,12 +166,14 @@ func (s Space) alphabetFaults() (radix int, faults []string) {
 		faults = append(faults, fmt.Sprintf("alphabet repeats %q: give each character once", repeated))
 	}
 	if radix < minRadix {
-		faults = append(faults, fmt.Sprintf("alphabet has %d usable characters: give at least %d", radix, minRadix))
+		faults = append(faults, fmt.Sprintf("alphabet has %d usable characters: give at least %d",
+			radix, minRadix))
 	}
 
 	return radix, faults
 }
 
+// sizeFaults returns a fault if radix^length is too few keys for FF1, or too many for a position.
 func sizeFaults(radix, length int) []string {
 	shortest, longest := lengthsFor(uint64(radix))
 	switch {
@@ -176,6 +192,7 @@ func lengthsFor(radix uint64) (shortest, longest int) {
 	for n := 1; ; n++ {
 		size := power(radix, n)
 		if size == 0 {
+			// There are too many keys of length n.
 			return shortest, n - 1
 		}
 		if size >= minSize && shortest == 0 {
@@ -209,12 +226,12 @@ func (s Space) Contains(key string) bool {
 
 // power returns radix^n, or 0 if that is 2^63 or more.
 func power(radix uint64, n int) uint64 {
-	p := uint64(1)
+	result := uint64(1)
 	for range n {
-		if p > (sizeLimit-1)/radix {
+		if result > (sizeLimit-1)/radix {
 			return 0
 		}
-		p *= radix
+		result *= radix
 	}
-	return p
+	return result
 }

@@ -74,7 +74,7 @@ func TestSize(t *testing.T) {
 		}
 	}
 	if got := (Space{Alphabet: "", Length: 6}).Size() + (Space{Alphabet: Base62, Length: 0}).Size() + (Space{Alphabet: Base62, Length: -6}).Size(); got != 0 {
-		t.Errorf("sizes of empty spaces add up to %d", got)
+		t.Errorf("sizes of empty spaces add up to %d, want 0", got)
 	}
 }
 

@@ -39,25 +39,27 @@ func (t Table[V]) Cut(r Run, ok func(V) bool) bool {
 	if !covered {
 		return false
 	}
+
 	for _, row := range rows {
-		part := Run{max(row.From, r.From), min(row.To, r.To)}
+		part := row.intersect(r)
 		cutOut(t.rows, row.Run, part, row.value)
 	}
 	return true
 }
 
+// tableRow is a row of a Table in memory.
 type tableRow[V any] struct {
 	Run
 	value V
 }
 
 // covering returns the rows that cover r. It returns false if they do not cover all of r, or if
-// ok rejects one of them.
-func (t Table[V]) covering(r Run, ok func(V) bool) ([]tableRow[V], bool) {
+// accept rejects one of them.
+func (t Table[V]) covering(r Run, accept func(V) bool) ([]tableRow[V], bool) {
 	var rows []tableRow[V]
 	for next := r.From; next < r.To; {
 		row, v, found := t.Find(next)
-		if !found || !ok(v) {
+		if !found || !accept(v) {
 			return nil, false
 		}
 		rows = append(rows, tableRow[V]{row, v})
@@ -70,7 +72,9 @@ func (t Table[V]) covering(r Run, ok func(V) bool) ([]tableRow[V], bool) {
 // positions adds only these, because keys claimed earlier are already in the table.
 func (t Table[V]) Gaps(r Run) []Run {
 	var gaps []Run
-	next := r.From // all positions of r below next are covered or in gaps
+
+	// All positions of r below next are covered or in gaps.
+	next := r.From
 	if row, _, ok := t.Find(next); ok {
 		next = row.To
 	}

@@ -74,7 +74,7 @@ func checkCut(t *rapid.T, table Table[int], rows *treeRows[int], m model[int]) {
 		t.Fatalf("Cut(%v) = %v, want %v", r, got, want)
 	}
 	if len(asked) > touched {
-		t.Fatalf("Cut(%v) asked about %v: more than the %d rows in it", r, asked, touched)
+		t.Fatalf("Cut(%v) asked about %v, want at most the %d rows in it", r, asked, touched)
 	}
 	if want {
 		m.remove(r)
@@ -114,13 +114,13 @@ func TestTableAtTheEnd(t *testing.T) {
 		t.Errorf("gaps of an empty table: %v, want %v", got, whole)
 	}
 	if !table.Insert(whole, "lease") {
-		t.Fatal("the longest run was refused")
+		t.Fatalf("Insert(%v) was refused, want the longest run to fit", whole)
 	}
 	if _, _, ok := table.Find(math.MaxUint64); ok {
-		t.Error("found the position that no run holds")
+		t.Error("Find(MaxUint64) found a row, want none, because no run holds that position")
 	}
 	if !table.Cut(Run{5, 6}, func(string) bool { return true }) {
-		t.Fatal("Cut was refused")
+		t.Fatal("Cut of position 5 was refused, want it to split the longest run")
 	}
 	if run, v, ok := table.Find(math.MaxUint64 - 1); run != (Run{6, math.MaxUint64}) || v != "lease" || !ok {
 		t.Errorf("found %v %q %v, want the right part with the same lease", run, v, ok)
@@ -141,7 +141,7 @@ func TestTableNeverMerges(t *testing.T) {
 		t.Fatalf("%d rows, want 3: %v", got, rows.all())
 	}
 	if !table.Cut(Run{5, 25}, func(string) bool { return true }) {
-		t.Fatal("Cut across three rows was refused")
+		t.Fatal("Cut across three rows was refused, want it to succeed")
 	}
 	want := []tableRow[string]{{Run{0, 5}, "a"}, {Run{25, 30}, "a"}}
 	if got := rows.all(); !slices.Equal(got, want) {
