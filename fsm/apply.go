@@ -222,7 +222,7 @@ func (m *Machine) execute(cmd *pb.Command) *pb.Result {
 	case *pb.Command_DeleteDomain:
 		return m.deleteDomain(op.DeleteDomain)
 	case *pb.Command_CreateToken:
-		if refused := m.keys.Need(op.CreateToken.Keyspace); refused != nil {
+		if refused := m.keys.RefuseUnknown(op.CreateToken.Keyspace); refused != nil {
 			return refused
 		}
 		return m.tokens.Create(op.CreateToken)

@@ -6,13 +6,13 @@ import "time"
 const (
 	dueAfter = time.Hour // txn
 
-	marginShare = 100 // burn
+	marginShare = 100 // burn.smallShare
 
-	claimStep         = 10_000 // keytable
-	maxClaimed        = 1000
+	claimStep         = 10_000 // keytable.maxLinksSearched
+	maxClaimed        = 1000   // keytable.maxAliasesClaimed
 	maxGenerateRuns   = 1024
 	maxQuarantineRows = 512
-	oldQuarantineRows = 64
+	oldQuarantineRows = 64 // keytable.quarantineRowsBeforeV3
 	maxWatchedRun     = 1 << 22
 
 	maxCreations = 10_000_000 // dedup

@@ -81,7 +81,7 @@ func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 	m := &Machine{db: db, changes: changes}
 	m.dedup = dedup.New(&m.tx)
 	m.keys = keytable.New(&m.tx)
-	m.domains = domains.New(&m.tx, m.keys.NeedForLinks)
+	m.domains = domains.New(&m.tx, m.keys.RefuseUnlessLinkable)
 	m.certificates = certificates.New(&m.tx)
 	m.tokens = tokens.New(&m.tx, m.domains.Need)
 	m.webhooks = webhooks.New(&m.tx, m.domains.Need)

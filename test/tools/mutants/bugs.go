@@ -149,7 +149,7 @@ var assorted = []bug{
 	{
 		name:    "return-of-any-lease",
 		words:   "a receipt returns keys that have been leased to others since",
-		edits:   []edit{{"fsm/internal/core/keytable/quarantine.go", "	if row == nil || row.Lease != lease || row.Purpose", "	_ = lease\n	if row == nil || row.Purpose"}},
+		edits:   []edit{{"fsm/internal/core/keytable/quarantine.go", "	if !isLeasedAs(row, lease) {\n", "	_ = lease\n	if row == nil || row.Purpose != pb.Purpose_LEASE {\n"}},
 		pkg:     "./fsm",
 		run:     "TestReturn|TestAgainstModel",
 		profile: "long lives",
@@ -211,7 +211,7 @@ var assorted = []bug{
 	{
 		name:  "taken-key-bound-twice",
 		words: "a second link overwrites the one under a taken key",
-		edits: []edit{{"fsm/internal/core/keytable/bind.go", "	if t.isBound(s, pos, key) {\n", "	if false {\n"}},
+		edits: []edit{{"fsm/internal/core/keytable/bind.go", "	if t.bound.isBound(length, pos, key) {\n", "	if false {\n"}},
 	},
 	{
 		name:    "stale-tail-kept",
@@ -237,12 +237,12 @@ var assorted = []bug{
 	{
 		name:  "lost-keys-not-counted",
 		words: "keys that died with a leader are not counted",
-		edits: []edit{{"fsm/internal/core/keytable/lease.go", "		s.row.Lost += s.row.Buffered\n", ""}},
+		edits: []edit{{"fsm/internal/core/keytable/counts.go", "	l.row.Lost += l.row.Buffered\n", ""}},
 	},
 	{
 		name:    "guessed-key-comes-back",
 		words:   "a deposed leader gives a key back that somebody has guessed and bound",
-		edits:   []edit{{"fsm/internal/core/keytable/deposed.go", "!t.anyBound(s, g) && ", ""}},
+		edits:   []edit{{"fsm/internal/core/keytable/release.go", "!t.bound.hasBoundKey(length, grant) && ", ""}},
 		pkg:     "./fsm",
 		run:     "TestADeposedLeaderGivesNothingElseBack|TestAgainstModel",
 		profile: "lulls",

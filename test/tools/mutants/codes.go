@@ -11,7 +11,7 @@ var redemptions = []bug{
 	{
 		name:    "reference-forgotten",
 		words:   "the repeat of a redemption counts as a new one",
-		edits:   []edit{{"fsm/internal/core/codes/table.go", "	} else if r != nil {\n		change.Time", "	} else if false {\n		change.Time"}},
+		edits:   []edit{{"fsm/internal/core/codes/table.go", "	if earlier != nil {\n		change.Time", "	if false {\n		change.Time"}},
 		profile: "kills",
 	},
 	{

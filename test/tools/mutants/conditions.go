@@ -41,13 +41,13 @@ var conditions = []bug{
 	{
 		name:    "receipt-not-required",
 		words:   "a key space that requires receipts does without",
-		edits:   []edit{{"fsm/internal/core/keytable/bind.go", "!lengths[len(lengths)-1].row.RequireReceipt {", "lengths != nil {"}},
+		edits:   []edit{{"fsm/internal/core/keytable/bind.go", "if settings.RequireReceipt {", "if settings == nil {"}},
 		profile: "kills",
 	},
 	{
 		name:  "restriction-refuses-returns",
 		words: "a restricted key space takes no keys back",
-		edits: []edit{{"fsm/internal/core/keytable/quarantine.go", "	if s.row.Redeemable {\n", "	if s.row.Redeemable || s.row.Restricted {\n"}},
+		edits: []edit{{"fsm/internal/core/keytable/quarantine.go", "	if length.row.Redeemable {\n", "	if length.row.Redeemable || length.row.Restricted {\n"}},
 		pkg:   "./fsm",
 		run:   "TestEveryFieldAgainstModel",
 	},

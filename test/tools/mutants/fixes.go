@@ -109,8 +109,8 @@ var fixes = []bug{
 		name:  "alias-in-two-cases",
 		words: "an alias that is older than a case-insensitive key space is given again in lower case",
 		edits: []edit{
-			{"fsm/internal/core/keytable/aliases.go", "		if !taken && s.row.ClaimFrom != ", "		if false && s.row.ClaimFrom != "},
-			{"fsm/internal/core/keytable/aliases.go", " ||\n		written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && ", " || false && written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && "}},
+			{"fsm/internal/core/keytable/aliases.go", "	if !isUsed && length.mayHaveUnclaimedSpellings()", "	if false && length.mayHaveUnclaimedSpellings()"},
+			{"fsm/internal/core/keytable/aliases.go", "	if written != alias && ", "	if false && written != alias && "}},
 		pkg:     "./fsm",
 		run:     "TestAliasesOfBeforeACaseInsensitiveKeyspace|TestOneLinkAWord",
 		profile: "partitions",

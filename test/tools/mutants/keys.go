@@ -5,7 +5,7 @@ var keys = []bug{
 	{
 		name:    "lease-ignores-exclusions",
 		words:   "a lease grants excluded keys",
-		edits:   []edit{{"fsm/internal/core/keytable/sift.go", "(s.blocklist != nil || s.exclusions() != nil)", "s.blocklist != nil"}},
+		edits:   []edit{{"fsm/internal/core/keytable/filter.go", "(l.blocklist != nil || l.exclusions() != nil)", "l.blocklist != nil"}},
 		profile: "graceful",
 	},
 	{
@@ -29,7 +29,7 @@ var keys = []bug{
 	{
 		name:    "burn-not-counted",
 		words:   "keys that a floor or a recovery burns count as issued",
-		edits:   []edit{{"fsm/internal/core/keytable/counts.go", "	s.tally().Burned += run.Len()\n", ""}},
+		edits:   []edit{{"fsm/internal/core/keytable/counts.go", "	l.tally().Burned += run.Len()\n", ""}},
 		profile: "recoveries",
 	},
 	{

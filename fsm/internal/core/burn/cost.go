@@ -10,61 +10,80 @@ import (
 
 // Cost is what a restore or a recovery costs a key space.
 type Cost struct {
-	Keyspace     string
-	Burned, Left uint64 // numbers of keys in what has been its last length
+	Keyspace string
+	Burned   uint64 // the number of keys that are burned in what has been its last length
+	Left     uint64 // the number of keys that remain in that length
 
 	Ends      bool   // it has keys now, but none afterwards, and cannot grow
 	GrowsTo   uint32 // the length with which it continues, if that is a new one
-	GrownLeft uint64 // number of keys that are left in that length
+	GrownLeft uint64 // the number of keys that are left in that length
 }
 
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these
 // floors. rows are the key spaces of the survivor or of the backup.
 func (f Floors) Costs(rows []*pb.Keyspace) []Cost {
-	burned := WithFloorAliases(rows...)
 	var lastID uint32
 	for _, row := range rows {
 		lastID = max(lastID, row.Id)
 	}
 
-	for i := 0; i < len(burned); i++ { // growth adds rows
-		row := burned[i]
-		if _, last := spacerow.Offset(row, burned); !last {
+	// Burn copies of the rows. Growth adds rows, which the loop must visit too.
+	after := WithFloorAliases(rows...)
+	for i := 0; i < len(after); i++ {
+		row := after[i]
+		if _, isLast := spacerow.Offset(row, after); !isLast {
 			continue
 		}
+
+		const leasesJump = true
+		margin := GrowingMargin().WithJumps(leasesJump)
+		mark, _ := f.Mark(row, after, margin, leasesJump, cmdset.Newest)
+
 		size := spacerow.Space(row).Size()
-		mark, _ := f.Mark(row, burned, AdoptedMargin(true).WithJumps(true), true, cmdset.Newest)
-		if next, refused := NextLength(row, burned); mark >= size && refused == nil {
+		next, refused := NextLength(row, after)
+		if mark >= size && refused == nil {
 			lastID++
 			next.Id = lastID
-			burned = append(burned, next)
+			after = append(after, next)
 		}
-		row.HighWaterMark, row.Unused = min(mark, size), 0
+
+		row.HighWaterMark = min(mark, size)
+		row.Unused = 0
 	}
-	return Compare(rows, burned)
+	return Compare(rows, after)
 }
 
 // Compare returns the cost for each key space of before. after has the same rows with their new
 // high-water marks and numbers of unused keys, and the lengths that are added.
 func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 	for _, row := range before {
-		if _, last := spacerow.Offset(row, before); !last {
-			continue
+		if _, isLast := spacerow.Offset(row, before); isLast {
+			costs = append(costs, costOf(row, after))
 		}
-		lengths := slices.DeleteFunc(slices.Clone(after), func(other *pb.Keyspace) bool {
-			return other.Name != row.Name || other.Length < row.Length
-		})
-
-		had, left := keysLeft(row, after), keysLeft(lengths[0], after)
-		cost := Cost{Keyspace: row.Name, Burned: had - left, Left: left}
-		longest := lengths[len(lengths)-1]
-		if len(lengths) > 1 {
-			cost.GrowsTo, cost.GrownLeft = longest.Length, keysLeft(longest, after)
-		}
-		cost.Ends = had+row.Buffered > 0 && left+cost.GrownLeft == 0
-		costs = append(costs, cost)
 	}
 	return costs
+}
+
+// costOf returns the cost for one key space. last is the row of its last length before the burn,
+// and after has the rows of all key spaces afterwards.
+func costOf(last *pb.Keyspace, after []*pb.Keyspace) Cost {
+	// These are the same length afterwards, and any that follow it.
+	lengths := slices.DeleteFunc(slices.Clone(after), func(other *pb.Keyspace) bool {
+		return other.Name != last.Name || other.Length < last.Length
+	})
+
+	had := keysLeft(last, after)
+	left := keysLeft(lengths[0], after)
+	cost := Cost{Keyspace: last.Name, Burned: had - left, Left: left}
+
+	if len(lengths) > 1 {
+		longest := lengths[len(lengths)-1]
+		cost.GrowsTo = longest.Length
+		cost.GrownLeft = keysLeft(longest, after)
+	}
+
+	cost.Ends = had+last.Buffered > 0 && left+cost.GrownLeft == 0
+	return cost
 }
 
 // keysLeft returns the number of keys of a length that are unused or not generated yet, without
@@ -72,5 +91,6 @@ func Compare(before, after []*pb.Keyspace) (costs []Cost) {
 func keysLeft(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
 	size := spacerow.Space(row).Size()
 	issuable := size - min(size, excludedIn(row, rows))
-	return mulDiv(size-row.HighWaterMark+row.Unused, issuable, size)
+	free := size - row.HighWaterMark + row.Unused
+	return mulDiv(free, issuable, size)
 }

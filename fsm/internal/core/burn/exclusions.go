@@ -19,16 +19,18 @@ func aboveExclusions(mark uint64, row *pb.Keyspace, rows []*pb.Keyspace) uint64 
 		return mark
 	}
 
-	keys := mark - row.HighWaterMark
-	left := mulDiv(size-row.HighWaterMark, issuable, size)
-	if keys >= left {
-		return size + (keys - left)
+	keysToBurn := mark - row.HighWaterMark
+	ungeneratedKeys := mulDiv(size-row.HighWaterMark, issuable, size)
+	if keysToBurn >= ungeneratedKeys {
+		// The rest lies in the next length.
+		return size + (keysToBurn - ungeneratedKeys)
 	}
-	return row.HighWaterMark + mulDiv(keys, size, issuable)
+	return row.HighWaterMark + mulDiv(keysToBurn, size, issuable)
 }
 
 // excludedIn returns the number of excluded keys of a length. rows are those of all key spaces.
 func excludedIn(row *pb.Keyspace, rows []*pb.Keyspace) uint64 {
+	// The first row with the name has the tally for all lengths.
 	for _, first := range rows {
 		if first.Name == row.Name {
 			return tally.Exclusions(first.Tally, int(row.Length-first.Length)).GetRows()

@@ -21,9 +21,9 @@ type Floors struct {
 
 // Of returns the floor of a key space, and whether it comes from Named.
 func (f Floors) Of(space string) (floor uint64, named bool) {
-	for _, n := range f.Named {
-		if n.Keyspace == space {
-			return n.Position, true
+	for _, own := range f.Named {
+		if own.Keyspace == space {
+			return own.Position, true
 		}
 	}
 	return f.Others, false
@@ -38,7 +38,8 @@ func (f Floors) IsAuto(space string) bool {
 // Missing returns a key space without a floor, or nil if each has one.
 func (f Floors) Missing(rows []*pb.Keyspace) *pb.Keyspace {
 	for _, row := range rows {
-		if floor, named := f.Of(row.Name); floor == 0 && !named && !f.Auto {
+		floor, named := f.Of(row.Name)
+		if floor == 0 && !named && !f.Auto {
 			return row
 		}
 	}
@@ -52,9 +53,9 @@ func (f Floors) Unknown(rows []*pb.Keyspace) string {
 	for _, row := range rows {
 		known[row.Name] = true
 	}
-	for _, n := range f.Named {
-		if !known[n.Keyspace] {
-			return n.Keyspace
+	for _, own := range f.Named {
+		if !known[own.Keyspace] {
+			return own.Keyspace
 		}
 	}
 	return ""
@@ -67,7 +68,8 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 	if floor < size || named && floor == size {
 		return nil
 	}
-	return refusal.New(pb.Code_RESTORE_REFUSED, "the floor %d leaves nothing of key space %q, which has %d positions", floor, space, size)
+	return refusal.New(pb.Code_RESTORE_REFUSED,
+		"the floor %d leaves nothing of key space %q, which has %d positions", floor, space, size)
 }
 
 // RefuseUnreachable refuses a floor that is higher than a named key space can reach at any
@@ -75,18 +77,25 @@ func (f Floors) RefuseExhausting(space string, size uint64) *pb.Result {
 // length.
 func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 	floor, _ := f.Of(last.Name)
-	before, _ := spacerow.Offset(last, all)
-	reach, longest, grow := before+spacerow.Space(last).Size(), last, true
-	for floor > reach {
+	inShorterLengths, _ := spacerow.Offset(last, all)
+
+	// Add lengths until their positions reach the floor.
+	positions := inShorterLengths + spacerow.Space(last).Size()
+	for longest := last; positions < floor; {
+		// Whatever the row says, a lost entry may have allowed growth.
 		growing := proto.CloneOf(longest)
-		growing.Grow = &grow // a lost entry may have allowed growth
+		growing.Grow = proto.Bool(true)
+
 		next, refused := NextLength(growing, all)
 		if refused != nil {
-			return refusal.New(pb.Code_RESTORE_REFUSED, "the floor %d is above all %d positions that key space %q can have, at any length", floor, reach, last.Name)
+			return refusal.New(pb.Code_RESTORE_REFUSED,
+				"the floor %d is above all %d positions that key space %q can have, at any length",
+				floor, positions, last.Name)
 		}
-		reach, longest = reach+spacerow.Space(next).Size(), next
-	}
 
+		positions += spacerow.Space(next).Size()
+		longest = next
+	}
 	return nil
 }
 
@@ -98,81 +107,106 @@ func (f Floors) RefuseTooHigh(rows []*pb.Keyspace, version uint32) *pb.Result {
 	}
 
 	for _, row := range rows {
-		before, last := spacerow.Offset(row, rows)
-		_, named := f.Of(row.Name)
-		if last && named && version >= cmdset.FloorsBeyondGrowth {
-			if refused := f.RefuseUnreachable(row, rows); refused != nil {
-				return refused
-			}
+		if _, isLast := spacerow.Offset(row, rows); !isLast {
 			continue
 		}
-
-		if !last || named && spacerow.RefuseGrowth(row, rows) == nil {
-			continue
-		}
-
-		size := before + spacerow.Space(row).Size()
-		if refused := f.RefuseExhausting(row.Name, size); refused != nil {
-			if version >= cmdset.FloorsBeyondGrowth { // the key space may have grown since the backup
-				floor, _ := f.Of(row.Name)
-				refused.Detail += fmt.Sprintf("; if it has come so far, at any length, say so: --floor %s=%d", row.Name, floor)
-			} else {
-				refused.Detail += fmt.Sprintf("; give it one of its own, --floor %s=POSITION, up to %d, which burns all of it", row.Name, size)
-			}
+		if refused := f.refuseTooHighFor(row, rows, version); refused != nil {
 			return refused
 		}
+	}
+	return nil
+}
 
-		floor, _ := f.Of(row.Name)
-		raised := AboveAliases(floor, row.Name, rows)
-		if version >= cmdset.Jumps &&
-			raised > before &&
-			before+AboveJumps(raised-before, row) >= size &&
-			spacerow.RefuseGrowth(row, rows) != nil {
-			return refusal.New(pb.Code_RESTORE_REFUSED,
-				"the floor %d, plus the positions that leaders may have skipped, leaves nothing of key space %q; if it has come so far, say so: --floor %s=%d",
-				floor, row.Name, row.Name, floor)
-		}
+// refuseTooHighFor is RefuseTooHigh for one key space. last is the row of its last length.
+func (f Floors) refuseTooHighFor(last *pb.Keyspace, rows []*pb.Keyspace, version uint32) *pb.Result {
+	floor, named := f.Of(last.Name)
+	canGrow := spacerow.RefuseGrowth(last, rows) == nil
+
+	// An admin who names the key space may mean a position in a length that does not exist yet.
+	if named && version >= cmdset.FloorsBeyondGrowth {
+		return f.RefuseUnreachable(last, rows)
+	}
+	if named && canGrow {
+		return nil
 	}
 
+	inShorterLengths, _ := spacerow.Offset(last, rows)
+	size := inShorterLengths + spacerow.Space(last).Size()
+	if refused := f.RefuseExhausting(last.Name, size); refused != nil {
+		refused.Detail += adviseOwnFloor(last.Name, floor, size, version)
+		return refused
+	}
+
+	// The floor itself leaves keys, but aliases and jumps raise it.
+	raised := AboveAliases(floor, last.Name, rows)
+	if canGrow || version < cmdset.Jumps || raised <= inShorterLengths {
+		return nil
+	}
+	if inShorterLengths+AboveJumps(raised-inShorterLengths, last) >= size {
+		return refusal.New(pb.Code_RESTORE_REFUSED,
+			"the floor %d, plus the positions that leaders may have skipped, leaves nothing of key space %q; "+
+				"if it has come so far, say so: --floor %s=%d",
+			floor, last.Name, last.Name, floor)
+	}
 	return nil
+}
+
+// adviseOwnFloor returns the end of the refusal of a floor that exhausts a key space of this size.
+func adviseOwnFloor(space string, floor, size uint64, version uint32) string {
+	if version >= cmdset.FloorsBeyondGrowth {
+		// The key space may have grown since the backup.
+		return fmt.Sprintf("; if it has come so far, at any length, say so: --floor %s=%d", space, floor)
+	}
+	return fmt.Sprintf("; give it one of its own, --floor %s=POSITION, up to %d, which burns all of it", space, size)
 }
 
 // RefuseIncomplete returns a refusal if a key space of a backup has no floor, or if a floor
 // names an unknown key space. A restore needs floors when this cluster cannot know which keys
-// were issued after the backup. ahead says that the backup comes from entries that this cluster
-// has lost.
-func (f Floors) RefuseIncomplete(h *pb.BackupHeader, state *pb.ClusterState, ahead bool) *pb.Result {
-	if name := f.Unknown(h.Keyspaces); name != "" && !ahead { // if ahead, the key space may have been created after the backup
-		return RefuseUnknown(name)
+// were issued after the backup. isAhead says that the backup comes from entries that this
+// cluster has lost.
+func (f Floors) RefuseIncomplete(backup *pb.BackupHeader, state *pb.ClusterState, isAhead bool) *pb.Result {
+	// If the backup is of this cluster, the key space may have been created after it.
+	unknown := f.Unknown(backup.Keyspaces)
+	if unknown != "" && !isAhead {
+		return RefuseUnknown(unknown)
 	}
 
-	missing := f.Missing(h.Keyspaces)
+	missing := f.Missing(backup.Keyspaces)
 	if missing == nil {
 		return nil
 	}
 
-	text := fmt.Sprintf("it is of cluster %s at log index %d, this is cluster %s, and how many keys that one issued afterwards is unknown here; ", h.ClusterId, h.Index, state.ClusterId)
-	if ahead {
-		text = fmt.Sprintf("it was made at log index %d of a part of the log that this cluster has lost, and how many keys were issued afterwards is unknown here; ", h.Index)
-	}
-
-	if cmdset.Of(state) >= cmdset.AutoFloors {
-		text += "use --floor auto, or name a floor, the number of positions then plus the keys issued since:"
+	var text string
+	if isAhead {
+		text = fmt.Sprintf("it was made at log index %d of a part of the log that this cluster has lost, "+
+			"and how many keys were issued afterwards is unknown here; ", backup.Index)
 	} else {
-		text += "name a floor, the position that no key it may have issued lies above:"
+		text = fmt.Sprintf("it is of cluster %s at log index %d, this is cluster %s, "+
+			"and how many keys that one issued afterwards is unknown here; ",
+			backup.ClusterId, backup.Index, state.ClusterId)
 	}
 
-	for _, s := range h.Keyspaces {
-		if before, last := spacerow.Offset(s, h.Keyspaces); last {
-			text += fmt.Sprintf(" %q had generated %d positions then,", s.Name, before+s.HighWaterMark)
-		}
-	}
-
-	text = fmt.Sprintf("%s and at least %d more are burned", text, AdoptedKeys)
+	text += adviseFloors(backup.Keyspaces, cmdset.Of(state))
 	if len(f.Named) > 0 {
 		text += fmt.Sprintf("; %q has none", missing.Name)
 	}
 	return refusal.New(pb.Code_RESTORE_REFUSED, "%s", text)
+}
+
+// adviseFloors tells an admin how to choose floors for a backup that has these key spaces.
+func adviseFloors(rows []*pb.Keyspace, version uint32) string {
+	text := "name a floor, the position that no key it may have issued lies above:"
+	if version >= cmdset.AutoFloors {
+		text = "use --floor auto, or name a floor, the number of positions then plus the keys issued since:"
+	}
+
+	for _, row := range rows {
+		if inShorterLengths, isLast := spacerow.Offset(row, rows); isLast {
+			generated := inShorterLengths + row.HighWaterMark
+			text += fmt.Sprintf(" %q had generated %d positions then,", row.Name, generated)
+		}
+	}
+	return fmt.Sprintf("%s and at least %d more are burned", text, AdoptedKeys)
 }
 
 // RefuseUnknown refuses a floor for a key space that does not exist.
@@ -181,27 +215,33 @@ func RefuseUnknown(name string) *pb.Result {
 }
 
 // Mark returns the position up to which row is burned, and the margin that it has used. row is
-// the last length of a key space, and the position may lie beyond its end. jumps says whether
-// leases jump.
+// the last length of a key space, and the position may lie beyond its end.
 //
 // rows are those of all key spaces. From version cmdset.CoveredAliases on, they must have their
 // [FloorAliases] set.
-func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, m Margin, jumps bool, version uint32) (uint64, Margin) {
-	if f.IsAuto(row.Name) {
-		m = m.Widened(true).WithJumps(jumps)
+func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, margin Margin, leasesJump bool, version uint32) (uint64, Margin) {
+	isAuto := f.IsAuto(row.Name)
+	if isAuto {
+		margin = margin.Widened(isAuto).WithJumps(leasesJump)
 	}
 
-	mark := row.HighWaterMark + m.Of(spacerow.Space(row).Size())
-	if version >= cmdset.CoveredAliases && m != OwnMargin() {
+	// The margin counts from the high-water mark. Lost leases have also stepped over aliases.
+	mark := row.HighWaterMark + margin.Of(spacerow.Space(row).Size())
+	if version >= cmdset.CoveredAliases && margin != OwnMargin() {
 		mark += spacerow.ClaimedAhead(row)
 	}
 
-	before, _ := spacerow.Offset(row, rows)
+	// The floor counts from the start of the shortest length.
 	floor, _ := f.Of(row.Name)
-	if floor = AboveAliases(floor, row.Name, rows); floor > before && jumps {
-		mark = max(mark, AboveJumps(floor-before, row))
-	} else if floor > before {
-		mark = max(mark, floor-before)
+	floor = AboveAliases(floor, row.Name, rows)
+	inShorterLengths, _ := spacerow.Offset(row, rows)
+	if floor > inShorterLengths {
+		floorInRow := floor - inShorterLengths
+		if leasesJump {
+			floorInRow = AboveJumps(floorInRow, row)
+		}
+		mark = max(mark, floorInRow)
 	}
-	return aboveExclusions(mark, row, rows), m
+
+	return aboveExclusions(mark, row, rows), margin
 }

@@ -34,8 +34,12 @@ const (
 	// autoKeys is the margin if the floor is automatic. It assumes that lost entries have
 	// leased no more keys than this.
 	autoKeys = 1_000_000_000
-	// marginShare limits the margin of a small key space to 1/marginShare of its positions.
-	marginShare = 100
+)
+
+// In a small key space, a margin is at most one position in so many.
+const (
+	smallShare = 100
+	largeShare = 10
 )
 
 // Margin is the number of positions burned above the high-water mark, but at most 1/share of a
@@ -56,18 +60,22 @@ func (m Margin) Of(size uint64) uint64 {
 
 // OwnMargin returns the margin for a cluster that restores its own backup and has lost no log
 // entries.
-func OwnMargin() Margin { return Margin{positions: ownKeys, share: marginShare} }
+func OwnMargin() Margin { return Margin{positions: ownKeys, share: smallShare} }
 
 // AdoptedMargin returns the margin for key spaces from which another cluster, or lost log
-// entries, may have issued more keys. If key spaces can grow, it is up to a tenth of a key
-// space. Leaders generate a hundredth at a time, so that covers several such steps and the
-// largest request.
-func AdoptedMargin(grow bool) Margin {
-	if grow {
-		return Margin{positions: AdoptedKeys, share: marginShare / 10}
+// entries, may have issued more keys. mayGrow is the field Grow of the restore or recovery.
+// Without it, the margin is at most a hundredth of a key space.
+func AdoptedMargin(mayGrow bool) Margin {
+	if mayGrow {
+		return GrowingMargin()
 	}
-	return Margin{positions: AdoptedKeys, share: marginShare}
+	return Margin{positions: AdoptedKeys, share: smallShare}
 }
+
+// GrowingMargin returns the [AdoptedMargin] for clusters whose key spaces can grow. It is up to
+// a tenth of a key space. Leaders generate a hundredth at a time, so that covers several such
+// steps and the largest request.
+func GrowingMargin() Margin { return Margin{positions: AdoptedKeys, share: largeShare} }
 
 // WithJumps returns m with or without the positions that jumps can skip.
 func (m Margin) WithJumps(jumps bool) Margin {
@@ -75,10 +83,12 @@ func (m Margin) WithJumps(jumps bool) Margin {
 	return m
 }
 
-// Widened returns the margin that replaces m if the floor is automatic.
+// Widened returns the much wider margin that replaces m if the floor is automatic, which means
+// that the admin has named none. If auto is false, it returns m.
 func (m Margin) Widened(auto bool) Margin {
 	if auto {
-		m.positions, m.share = autoKeys, marginShare/10
+		m.positions = autoKeys
+		m.share = largeShare
 	}
 	return m
 }
@@ -149,7 +159,7 @@ func NextLength(row *pb.Keyspace, all []*pb.Keyspace) (*pb.Keyspace, *pb.Result)
 // position, the rest counts in the next length.
 func BeginAt(row *pb.Keyspace, mark uint64) {
 	if mark > 0 {
-		SpillOver(row, mark, AdoptedMargin(true))
+		SpillOver(row, mark, GrowingMargin())
 		row.HighWaterMark = min(mark, spacerow.Space(row).Size())
 		row.LeasedTo = row.HighWaterMark
 	}
@@ -158,10 +168,13 @@ func BeginAt(row *pb.Keyspace, mark uint64) {
 // SpillOver carries a mark that reaches the end of a length over to the next one, which need
 // not exist yet. It sets row.NextBurned, where the next length will start. Each call adds at
 // least a margin, because each loss of entries may hide more issued keys.
-func SpillOver(row *pb.Keyspace, mark uint64, m Margin) {
-	next := spacerow.Space(row)
-	if size := next.Size(); mark >= size {
-		next.Length++
-		row.NextBurned = max(row.NextBurned+m.Of(next.Size()), mark-size)
+func SpillOver(row *pb.Keyspace, mark uint64, margin Margin) {
+	size := spacerow.Space(row).Size()
+	if mark < size {
+		return
 	}
+
+	next := spacerow.Space(row)
+	next.Length++
+	row.NextBurned = max(row.NextBurned+margin.Of(next.Size()), mark-size)
 }

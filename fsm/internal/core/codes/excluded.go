@@ -18,12 +18,12 @@ func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 	}
 
 	for _, i := range report.GetMaybeIssued() {
-		at, _, refused := locate(lengths, op.Keys[i])
+		id, _, refused := locate(lengths, op.Keys[i])
 		if refused != nil {
 			continue
 		}
-		if c := t.ledger.code(at); c != nil {
-			t.ledger.revoke(c)
+		if code := t.ledger.code(id); code != nil {
+			t.ledger.revoke(code)
 		}
 	}
 }
@@ -32,10 +32,14 @@ func (t *Table) RevokeExcluded(op *pb.ExcludeKeys, report *pb.Excluded) {
 // excluded. It follows Finish. rows are those of all key spaces.
 func (m *Merger) RevokeExcluded(rows []*pb.Keyspace) error {
 	for _, row := range rows {
-		if row.Redeemable {
-			first := slices.IndexFunc(rows, func(other *pb.Keyspace) bool { return other.Name == row.Name })
-			m.revokeExcludedOf(rows[first], row)
+		if !row.Redeemable {
+			continue
 		}
+
+		first := slices.IndexFunc(rows, func(other *pb.Keyspace) bool {
+			return other.Name == row.Name
+		})
+		m.revokeExcludedOf(rows[first], row)
 	}
 	m.ledger.flush()
 	return m.ledger.err
@@ -51,15 +55,15 @@ func (m *Merger) revokeExcludedOf(first, row *pb.Keyspace) {
 	}
 	blocklist := keyspace.NewBlocklist(row.Blocklist)
 
-	nth, generated := int(row.Length-first.Length), keyspace.Run{To: row.HighWaterMark}
+	nth := int(row.Length - first.Length)
+	generated := keyspace.Run{To: row.HighWaterMark}
 	schema.ScanExcluded(m.draft.Scan, first.Id, nth, generated, func(pos uint64) bool {
-		c := m.ledger.code(codeID{first.Id, row.Id, pos})
-		if c != nil && !blocklist.Blocks(perm.AppendKey(nil, pos)) {
-			m.ledger.revoke(c)
+		code := m.ledger.code(codeID{space: first.Id, length: row.Id, pos: pos})
+		if code != nil && !blocklist.Blocks(perm.AppendKey(nil, pos)) {
+			m.ledger.revoke(code)
 		}
-		if len(m.ledger.open) >= maxOpenRows {
-			m.ledger.flush()
-		}
+
+		m.flushIfFull()
 		return m.ledger.err == nil
 	})
 }

@@ -25,18 +25,30 @@ func (t *Table) UpdateTake(op *pb.UpdateTake) *pb.Result {
 		return &pb.Result{Code: pb.Code_CODE_REVOKED}
 	}
 
-	expiresAt := op.ExpiresAt
-	if op.Ttl != 0 {
-		expiresAt = t.now() + op.Ttl
-	}
-	expires := op.Ttl != 0 || op.ExpiresAt != 0
-	if expires && expiresAt <= t.tx.State.Clock {
-		return &pb.Result{Code: pb.Code_LINK_TIMES}
+	expiresAt, refused := t.expiry(op.ExpiresAt, op.Ttl)
+	if refused != nil {
+		return refused
 	}
 
 	// A restore keeps the later change, so the time must rise even if the leader's clock is behind.
 	t.ledger.setExpiry(space, take, expiresAt, max(t.now(), take.UpdatedAt+1))
 	return &pb.Result{Count: take.Counts.GetIssued(), ExpiresAt: expiresAt}
+}
+
+// expiry returns when codes expire: ttl milliseconds from now if that is not 0, and otherwise at
+// expiresAt, where 0 means never. It refuses a time that has passed.
+func (t *Table) expiry(expiresAt, ttl int64) (int64, *pb.Result) {
+	if expiresAt == 0 && ttl == 0 {
+		return 0, nil
+	}
+
+	if ttl != 0 {
+		expiresAt = t.now() + ttl
+	}
+	if expiresAt <= t.tx.State.Clock {
+		return 0, &pb.Result{Code: pb.Code_LINK_TIMES}
+	}
+	return expiresAt, nil
 }
 
 // setExpiry changes the expiry of a take. It returns false, and changes nothing, unless
@@ -46,7 +58,7 @@ func (l *ledger) setExpiry(space uint32, take *pb.Take, expiresAt, updatedAt int
 		return false
 	}
 
-	row := counted[pb.Take](l, takeID(space, take.Id), true)
+	row := l.takeToChange(space, take.Id)
 	row.ExpiresAt = expiresAt
 	row.UpdatedAt = updatedAt
 	return true

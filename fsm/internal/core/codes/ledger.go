@@ -27,8 +27,8 @@ type ledger struct {
 	put, add func(key, value []byte) // add requires that the row does not exist
 	err      error                   // the first error
 
-	open    map[countedID]*openRow
-	changed []*openRow // in the order of their first change, which is the same on all replicas
+	loaded  map[countedID]*countedRow
+	changed []*countedRow // in the order of their first change, which is the same on all replicas
 	runs    runCache
 	scratch []byte
 }
@@ -52,12 +52,14 @@ func (id countedID) key() []byte {
 	return append(rowPrefix(id.kind, id.space), id.label...)
 }
 
-type openRow struct {
+// countedRow is a row with counts that the ledger keeps in memory.
+type countedRow struct {
 	key     []byte
 	row     proto.Message
 	changed bool
 }
 
+// fail records an error, unless it is nil or there is an earlier one.
 func (l *ledger) fail(err error) {
 	if err != nil && l.err == nil {
 		l.err = fmt.Errorf("table %s: %w", store.Codes, err)
@@ -81,45 +83,70 @@ func (l *ledger) encode(row proto.Message) []byte {
 	return l.scratch
 }
 
-// counted returns a row that has counts, or an empty one if it does not exist. If change is
-// set, flush will write it.
-func counted[T any, M interface {
+// load returns a row that has counts, or an empty one if it does not exist. The row stays in
+// memory until flush.
+func load[T any, M rowOf[T]](l *ledger, id countedID) *countedRow {
+	if counted := l.loaded[id]; counted != nil {
+		return counted
+	}
+
+	counted := &countedRow{key: id.key(), row: M(new(T))}
+	l.read(counted.key, counted.row)
+
+	if l.loaded == nil {
+		l.loaded = map[countedID]*countedRow{}
+	}
+	l.loaded[id] = counted
+	return counted
+}
+
+// loadToChange is load for a caller that changes the row: flush will write it.
+func loadToChange[T any, M rowOf[T]](l *ledger, id countedID) M {
+	counted := load[T, M](l, id)
+	if !counted.changed {
+		counted.changed = true
+		l.changed = append(l.changed, counted)
+	}
+	return counted.row.(M)
+}
+
+// rowOf is the protobuf message *T.
+type rowOf[T any] interface {
 	*T
 	proto.Message
-}](l *ledger, id countedID, change bool) M {
-	o := l.open[id]
-	if o == nil {
-		o = &openRow{key: id.key(), row: M(new(T))}
-		l.read(o.key, o.row)
-		if l.open == nil {
-			l.open = map[countedID]*openRow{}
-		}
-		l.open[id] = o
-	}
-
-	if change && !o.changed {
-		o.changed, l.changed = true, append(l.changed, o)
-	}
-	return o.row.(M)
 }
 
+// flush writes the rows whose counts have changed, and forgets all loaded rows.
 func (l *ledger) flush() {
-	for _, o := range l.changed {
-		l.put(o.key, l.encode(o.row))
+	for _, counted := range l.changed {
+		l.put(counted.key, l.encode(counted.row))
 	}
-	l.open, l.changed = nil, nil
+	l.loaded = nil
+	l.changed = nil
 }
 
-func (l *ledger) space(id uint32, change bool) *pb.CodeSpace {
-	return counted[pb.CodeSpace](l, countedID{kind: spaceRows, space: id}, change)
+// space returns the row of a key space, which the caller must not change.
+func (l *ledger) space(id uint32) *pb.CodeSpace {
+	return load[pb.CodeSpace](l, countedID{kind: spaceRows, space: id}).row.(*pb.CodeSpace)
 }
 
-// take returns nil if there is no such take.
+// spaceToChange returns the row of a key space, and has flush write it.
+func (l *ledger) spaceToChange(id uint32) *pb.CodeSpace {
+	return loadToChange[pb.CodeSpace](l, countedID{kind: spaceRows, space: id})
+}
+
+// takeToChange returns the row of a take, and has flush write it.
+func (l *ledger) takeToChange(space uint32, id uint64) *pb.Take {
+	return loadToChange[pb.Take](l, takeID(space, id))
+}
+
+// take returns the row of a take, or nil if there is no such take.
 func (l *ledger) take(space uint32, id uint64) *pb.Take {
-	if take := counted[pb.Take](l, takeID(space, id), false); take.Id != 0 {
-		return take
+	take := load[pb.Take](l, takeID(space, id)).row.(*pb.Take)
+	if take.Id == 0 {
+		return nil
 	}
-	return nil
+	return take
 }
 
 // runBefore returns the last run that starts at or before a code, or an empty run.
@@ -128,50 +155,69 @@ func (l *ledger) runBefore(id codeID) run {
 	if !ok {
 		return run{}
 	}
+
 	row := &pb.CodeRun{}
 	l.fail(proto.Unmarshal(value, row))
 	start, _ := decodeID(key, prefixSize)
 	return run{length: id.length, Run: keyspace.Run{From: start.pos, To: row.To}, take: row.Take}
 }
 
-// count changes the counts of a take, of its label and of its key space.
-func (l *ledger) count(space uint32, take *pb.Take, change func(*pb.CodeCounts)) {
-	all := l.space(space, true)
-	counted[pb.Take](l, takeID(space, take.Id), true)
-	if all.Counts == nil {
-		all.Counts = &pb.CodeCounts{}
+// changeCounts applies change to the counts of a take, of its label and of its key space.
+func (l *ledger) changeCounts(space uint32, take *pb.Take, change func(*pb.CodeCounts)) {
+	spaceRow := l.spaceToChange(space)
+	if spaceRow.Counts == nil {
+		spaceRow.Counts = &pb.CodeCounts{}
 	}
+	change(spaceRow.Counts)
+
+	// take is the loaded row itself, so this only marks it for flush.
+	l.takeToChange(space, take.Id)
 	if take.Counts == nil {
 		take.Counts = &pb.CodeCounts{}
 	}
-	change(all.Counts)
 	change(take.Counts)
-	change(counted[pb.CodeCounts](l, countedID{kind: labelRows, space: space, label: take.Label}, true))
+
+	label := countedID{kind: labelRows, space: space, label: take.Label}
+	change(loadToChange[pb.CodeCounts](l, label))
 }
 
 // addTake adds a take with these terms. None of its codes is redeemed or revoked yet.
 func (l *ledger) addTake(space uint32, terms *pb.Take, issued uint64) *pb.Take {
-	take := counted[pb.Take](l, takeID(space, terms.Id), true)
+	take := l.takeToChange(space, terms.Id)
 	take.Id = terms.Id
 	take.Owner = terms.Owner
 	take.Label = terms.Label
 	take.Uses = terms.Uses
-	take.CreatedAt, take.ExpiresAt = terms.CreatedAt, terms.ExpiresAt
-	l.count(space, take, func(c *pb.CodeCounts) { c.Issued += issued })
-	all := l.space(space, true)
-	all.LastTake = max(all.LastTake, take.Id)
+	take.CreatedAt = terms.CreatedAt
+	take.ExpiresAt = terms.ExpiresAt
+
+	l.changeCounts(space, take, func(counts *pb.CodeCounts) { counts.Issued += issued })
+	spaceRow := l.spaceToChange(space)
+	spaceRow.LastTake = max(spaceRow.LastTake, take.Id)
 	return take
 }
 
+// addRun records that a take has issued the positions from first up to row.To.
 func (l *ledger) addRun(first codeID, row *pb.CodeRun) { l.put(first.key(runRows), l.encode(row)) }
+
+// issueRun adds a run of a new take. It also caches the run, with the knowledge that none of its
+// codes has a row yet.
+func (l *ledger) issueRun(space uint32, issued run) {
+	first := codeID{space: space, length: issued.length, pos: issued.From}
+	l.addRun(first, &pb.CodeRun{To: issued.To, Take: issued.take})
+
+	issued.hasRow = make([]uint64, (issued.Len()+63)/64)
+	l.runs.add(issued)
+}
 
 // revokeTake revokes a take. It returns false if the take was revoked already.
 func (l *ledger) revokeTake(space uint32, take *pb.Take, at int64) bool {
 	if take.RevokedAt != 0 {
 		return false
 	}
-	rest := take.Counts.GetIssued() - take.Counts.GetRevoked()
-	l.count(space, take, func(c *pb.CodeCounts) { c.Revoked += rest })
+
+	notYetRevoked := take.Counts.GetIssued() - take.Counts.GetRevoked()
+	l.changeCounts(space, take, func(counts *pb.CodeCounts) { counts.Revoked += notYetRevoked })
 	take.RevokedAt = at
 	return true
 }
@@ -187,84 +233,97 @@ type issuedCode struct {
 
 // code returns the code with this id, or nil if it was not issued.
 func (l *ledger) code(id codeID) *issuedCode {
-	in, ok := l.runs.find(id)
-	if !ok {
-		if in = l.runBefore(id); !in.has(id) {
+	run, isCached := l.runs.find(id)
+	if !isCached {
+		run = l.runBefore(id)
+		if !run.has(id) {
 			return nil
 		}
-		l.runs.add(in)
+		l.runs.add(run)
 	}
 
-	take := l.take(id.space, in.take)
+	take := l.take(id.space, run.take)
 	if take == nil {
 		return nil
 	}
 
-	c := &issuedCode{codeID: id, run: in, take: take, use: &pb.CodeUse{}}
-	c.hasRow = in.mayHaveRow(id.pos) && l.read(id.key(useRows), c.use)
-	return c
+	code := &issuedCode{codeID: id, run: run, take: take, use: &pb.CodeUse{}}
+	code.hasRow = run.mayHaveRow(id.pos) && l.read(id.key(useRows), code.use)
+	return code
 }
 
 // redemption returns the row of a reference, or nil if the reference has neither redeemed the
 // code nor been undone.
-func (l *ledger) redemption(c *issuedCode, reference string) *pb.Redemption {
-	if !c.hasRow {
+func (l *ledger) redemption(code *issuedCode, reference string) *pb.Redemption {
+	if !code.hasRow {
 		return nil
 	}
-	if r := (&pb.Redemption{}); l.read(c.redemptionKey(reference), r) {
-		return r
+
+	redemption := &pb.Redemption{}
+	if l.read(code.redemptionKey(reference), redemption) {
+		return redemption
 	}
 	return nil
 }
 
-func (l *ledger) putUse(c *issuedCode) {
-	if c.hasRow {
-		l.put(c.key(useRows), l.encode(c.use))
+// putUse writes the row of a code, which says how often it is redeemed and whether it is revoked.
+func (l *ledger) putUse(code *issuedCode) {
+	if code.hasRow {
+		l.put(code.key(useRows), l.encode(code.use))
 	} else {
-		l.add(c.key(useRows), l.encode(c.use))
+		l.add(code.key(useRows), l.encode(code.use))
 	}
-	c.hasRow = true
-	c.run.touch(c.pos)
+	code.hasRow = true
+	code.run.noteRow(code.pos)
 }
 
 // redeem adds the redemption of a new reference.
-func (l *ledger) redeem(c *issuedCode, reference string, r *pb.Redemption) {
-	c.use.Redemptions++
-	l.count(c.space, c.take, func(n *pb.CodeCounts) {
-		if n.Redemptions++; c.use.Redemptions == c.take.Uses {
-			n.Redeemed++
+func (l *ledger) redeem(code *issuedCode, reference string, redemption *pb.Redemption) {
+	code.use.Redemptions++
+	l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) {
+		counts.Redemptions++
+		if code.use.Redemptions == code.take.Uses {
+			counts.Redeemed++
 		}
 	})
-	l.putUse(c)
-	l.add(c.redemptionKey(reference), l.encode(r))
-	l.add(c.timeKey(r.Time, reference), append(binary.BigEndian.AppendUint64(l.scratch[:0], c.take.Id), c.take.Label...))
+
+	l.putUse(code)
+	l.add(code.redemptionKey(reference), l.encode(redemption))
+
+	// The index by time has the take and its label, so that a list can filter by the label.
+	takeAndLabel := binary.BigEndian.AppendUint64(l.scratch[:0], code.take.Id)
+	takeAndLabel = append(takeAndLabel, code.take.Label...)
+	l.add(code.timeKey(redemption.Time, reference), takeAndLabel)
 }
 
-// undo marks a reference as undone. r is its redemption, which must not be undone yet, or nil
-// if it has none.
-func (l *ledger) undo(c *issuedCode, reference string, r *pb.Redemption, at int64) {
-	if r != nil {
-		l.count(c.space, c.take, func(n *pb.CodeCounts) {
-			if n.Redemptions--; c.use.Redemptions == c.take.Uses {
-				n.Redeemed--
+// undo marks a reference as undone at a time. redemption is its row, which must not be undone
+// yet, or nil if it has none.
+func (l *ledger) undo(code *issuedCode, reference string, redemption *pb.Redemption, at int64) {
+	if redemption != nil {
+		l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) {
+			counts.Redemptions--
+			if code.use.Redemptions == code.take.Uses {
+				counts.Redeemed--
 			}
 		})
-		c.use.Redemptions--
+		code.use.Redemptions--
 	}
-	r = cmp.Or(r, &pb.Redemption{})
-	r.UndoneAt = at
-	l.putUse(c)
-	l.put(c.redemptionKey(reference), l.encode(r))
+
+	redemption = cmp.Or(redemption, &pb.Redemption{})
+	redemption.UndoneAt = at
+	l.putUse(code)
+	l.put(code.redemptionKey(reference), l.encode(redemption))
 }
 
 // revoke revokes a code. It returns false if the code or its take was revoked already.
-func (l *ledger) revoke(c *issuedCode) bool {
-	if c.use.Revoked || c.take.RevokedAt != 0 {
+func (l *ledger) revoke(code *issuedCode) bool {
+	if code.use.Revoked || code.take.RevokedAt != 0 {
 		return false
 	}
-	c.use.Revoked = true
-	l.count(c.space, c.take, func(n *pb.CodeCounts) { n.Revoked++ })
-	l.putUse(c)
+
+	code.use.Revoked = true
+	l.changeCounts(code.space, code.take, func(counts *pb.CodeCounts) { counts.Revoked++ })
+	l.putUse(code)
 	return true
 }
 
@@ -274,7 +333,7 @@ const skippedTakeIDs = 1_000_000
 
 // suspend makes a key space refuse new redemptions.
 func (l *ledger) suspend(space uint32) {
-	all := l.space(space, true)
-	all.RedemptionsLost = true
-	all.LastTake += skippedTakeIDs
+	spaceRow := l.spaceToChange(space)
+	spaceRow.RedemptionsLost = true
+	spaceRow.LastTake += skippedTakeIDs
 }

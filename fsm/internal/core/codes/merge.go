@@ -22,11 +22,12 @@ import (
 // PendingKey returns the key under which a draft keeps a row of the backup for Merger. It
 // returns nil if the row adds nothing to the current state. Pending rows sort after all others,
 // in the order of the backup.
-func PendingKey(now schema.Reader, key, value []byte) []byte {
-	if key[0] < takeRows || key[0] > redemptionRows { // counts and the index by time are derived from the other rows
+func PendingKey(current schema.Reader, key, value []byte) []byte {
+	// The counts and the index by time are derived from the other rows.
+	if key[0] < takeRows || key[0] > redemptionRows {
 		return nil
 	}
-	if own, ok := now.Get(store.Codes, key); ok && !isNewer(key, value, own) {
+	if own, ok := current.Get(store.Codes, key); ok && !isNewer(key, value, own) {
 		return nil
 	}
 	return append([]byte{pendingRows}, key...)
@@ -40,7 +41,7 @@ func isNewer(key, theirs, own []byte) bool {
 	if key[0] == takeRows && updatedAt(theirs) > updatedAt(own) {
 		return true
 	}
-	return isFinal(key, theirs) && !isFinal(key, own)
+	return isRevokedOrUndone(key, theirs) && !isRevokedOrUndone(key, own)
 }
 
 // updatedAt returns when the expiry in the row of a take was last changed, or 0.
@@ -52,16 +53,19 @@ func updatedAt(value []byte) int64 {
 	return take.UpdatedAt
 }
 
-// isFinal reports whether a row is revoked or undone.
-func isFinal(key, value []byte) bool {
-	take, use, r := &pb.Take{}, &pb.CodeUse{}, &pb.Redemption{}
+// isRevokedOrUndone reports whether the row of a take or code is revoked, or that of a
+// redemption undone. Nothing reverses either.
+func isRevokedOrUndone(key, value []byte) bool {
 	switch key[0] {
 	case takeRows:
+		take := &pb.Take{}
 		return proto.Unmarshal(value, take) == nil && take.RevokedAt != 0
 	case useRows:
+		use := &pb.CodeUse{}
 		return proto.Unmarshal(value, use) == nil && use.Revoked
 	case redemptionRows:
-		return proto.Unmarshal(value, r) == nil && r.UndoneAt != 0
+		redemption := &pb.Redemption{}
+		return proto.Unmarshal(value, redemption) == nil && redemption.UndoneAt != 0
 	}
 	return false
 }
@@ -75,24 +79,25 @@ type Merger struct {
 // NewMerger returns the Merger of a draft.
 func NewMerger(draft *store.Draft) *Merger {
 	put := func(key, value []byte) { draft.Put(store.Codes, key, value) }
-	return &Merger{draft, ledger{rows: draft, put: put, add: put}}
+	return &Merger{draft: draft, ledger: ledger{rows: draft, put: put, add: put}}
 }
 
-// maxOpenRows bounds the memory of a merge.
-const maxOpenRows = 10_000
+// maxLoadedRows bounds the memory of a merge.
+const maxLoadedRows = 10_000
 
 // Finish merges the pending rows. It then suspends the key spaces if logLost is set, or if a
 // row was new, which proves that entries were lost. spaces has the id of each key space's first
 // length.
 func (m *Merger) Finish(spaces []uint32, logLost bool) error {
-	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(key, value []byte) bool {
-		if slices.Contains(spaces, spaceOf(key[1:])) && m.merge(key[1:], value) {
-			logLost = true
+	m.draft.Scan(store.Codes, []byte{pendingRows}, nil, func(pendingKey, value []byte) bool {
+		key := pendingKey[1:]
+		if slices.Contains(spaces, spaceOf(key)) {
+			changed := m.merge(key, value)
+			logLost = logLost || changed
 		}
-		m.draft.Delete(store.Codes, key)
-		if len(m.ledger.open) >= maxOpenRows {
-			m.ledger.flush()
-		}
+
+		m.draft.Delete(store.Codes, pendingKey)
+		m.flushIfFull()
 		return m.ledger.err == nil
 	})
 
@@ -106,46 +111,68 @@ func (m *Merger) Finish(spaces []uint32, logLost bool) error {
 	return m.ledger.err
 }
 
+// flushIfFull writes the ledger's rows once it has too many in memory.
+func (m *Merger) flushIfFull() {
+	if len(m.ledger.loaded) >= maxLoadedRows {
+		m.ledger.flush()
+	}
+}
+
 // merge applies a row of the backup, and reports whether that changed anything.
-func (m *Merger) merge(key, value []byte) bool {
-	l := &m.ledger
-	if key[0] == takeRows {
+func (m *Merger) merge(key, value []byte) (changed bool) {
+	kind := key[0]
+	if kind == takeRows {
 		theirs := &pb.Take{}
-		l.fail(proto.Unmarshal(value, theirs))
+		m.ledger.fail(proto.Unmarshal(value, theirs))
 		theirs.Id = binary.BigEndian.Uint64(key[prefixSize:])
 		return m.mergeTake(spaceOf(key), theirs)
 	}
 
-	at, reference := decodeID(key, prefixSize)
-	if key[0] == runRows {
+	id, reference := decodeID(key, prefixSize)
+	if kind == runRows {
 		theirs := &pb.CodeRun{}
-		l.fail(proto.Unmarshal(value, theirs))
-		// If both sides have issued a position, the cluster's take wins, and the codes of the
-		// backup's run stay invalid.
-		free := theirs.To > at.pos && l.runBefore(codeID{at.space, at.length, theirs.To - 1}).To <= at.pos
-		if free {
-			l.addRun(at, theirs)
-		}
-		return free
+		m.ledger.fail(proto.Unmarshal(value, theirs))
+		return m.mergeRun(id, theirs)
 	}
 
-	c := l.code(at)
-	if c == nil {
+	// The other kinds are about a single code, and matter only if that is issued.
+	code := m.ledger.code(id)
+	if code == nil {
 		return false
 	}
-	if key[0] == useRows {
-		return isFinal(key, value) && l.revoke(c)
+	if kind == useRows {
+		return isRevokedOrUndone(key, value) && m.ledger.revoke(code)
 	}
 
 	theirs := &pb.Redemption{}
-	l.fail(proto.Unmarshal(value, theirs))
-	return m.mergeRedemption(c, reference, theirs)
+	m.ledger.fail(proto.Unmarshal(value, theirs))
+	return m.mergeRedemption(code, reference, theirs)
 }
 
+// mergeRun adds a run of the backup that starts at first. If both sides have issued one of its
+// positions, the cluster's take wins, and the codes of the backup's run stay invalid.
+func (m *Merger) mergeRun(first codeID, theirs *pb.CodeRun) (changed bool) {
+	if theirs.To <= first.pos {
+		return false
+	}
+
+	last := codeID{space: first.space, length: first.length, pos: theirs.To - 1}
+	overlaps := m.ledger.runBefore(last).To > first.pos
+	if overlaps {
+		return false
+	}
+
+	m.ledger.addRun(first, theirs)
+	return true
+}
+
+// mergeTake adds a take of the backup if the cluster lacks it, and adopts a later expiry and a
+// revocation. It reports whether any of that was new.
 func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
 	own := m.ledger.take(space, theirs.Id)
 	if own == nil {
-		own, isNew = m.ledger.addTake(space, theirs, theirs.Counts.GetIssued()), true
+		own = m.ledger.addTake(space, theirs, theirs.Counts.GetIssued())
+		isNew = true
 	}
 
 	updated := m.ledger.setExpiry(space, own, theirs.ExpiresAt, theirs.UpdatedAt)
@@ -153,14 +180,17 @@ func (m *Merger) mergeTake(space uint32, theirs *pb.Take) (isNew bool) {
 	return isNew || updated || revoked
 }
 
-func (m *Merger) mergeRedemption(c *issuedCode, reference string, theirs *pb.Redemption) (isNew bool) {
-	own := m.ledger.redemption(c, reference)
+// mergeRedemption adds a redemption of the backup if the cluster lacks it, and undoes it if the
+// backup has. It reports whether either was new. A row without a time was only ever undone.
+func (m *Merger) mergeRedemption(code *issuedCode, reference string, theirs *pb.Redemption) (isNew bool) {
+	own := m.ledger.redemption(code, reference)
 	if own == nil && theirs.Time != 0 {
-		own, isNew = &pb.Redemption{Time: theirs.Time, UsesLeft: theirs.UsesLeft}, true
-		m.ledger.redeem(c, reference, own)
+		own = &pb.Redemption{Time: theirs.Time, UsesLeft: theirs.UsesLeft}
+		isNew = true
+		m.ledger.redeem(code, reference, own)
 	}
 	if theirs.UndoneAt != 0 && own.GetUndoneAt() == 0 {
-		m.ledger.undo(c, reference, own, theirs.UndoneAt)
+		m.ledger.undo(code, reference, own, theirs.UndoneAt)
 		return true
 	}
 	return isNew

@@ -27,7 +27,9 @@ type Reader struct {
 }
 
 // NewReader returns the Reader of the key space with these lengths.
-func NewReader(db *store.DB, lengths []spacerow.Length) Reader { return Reader{db, lengths} }
+func NewReader(db *store.DB, lengths []spacerow.Length) Reader {
+	return Reader{db: db, lengths: lengths}
+}
 
 // viewRows adapts a store.View to source.
 type viewRows struct {
@@ -42,14 +44,18 @@ func (v *viewRows) Floor(t store.Table, prefix, key []byte) (k, value []byte, ok
 	return k, value, ok
 }
 
+// view calls read with one committed state, and a ledger on it. It returns the first error that
+// either has recorded.
 func (r Reader) view(read func(*viewRows, *ledger)) error {
 	view, err := r.db.View()
 	if err != nil {
 		return err
 	}
 	defer view.Close()
+
 	rows := &viewRows{Cursor: view.Cursor(), view: view}
 	defer rows.Close()
+
 	l := &ledger{rows: rows}
 	read(rows, l)
 	return cmp.Or(rows.Err(), rows.err, l.err)
@@ -75,61 +81,82 @@ type State struct {
 // Redemption is a redemption with its code and its take.
 type Redemption struct {
 	*pb.Redemption
-	Code, Reference string
-	Take            uint64
-	Label           string
+	Code      string
+	Reference string
+	Take      uint64
+	Label     string
 }
 
 // Verify returns the state of a code, given as a person typed it. Codes expire by the machine's
 // clock.
-func (r Reader) Verify(text string) (s State, err error) {
+func (r Reader) Verify(text string) (State, error) {
 	text, _ = Respell(r.lengths, text)
-	at, code, refused := locate(r.lengths, text)
+	id, spelling, refused := locate(r.lengths, text)
 	if refused != nil {
-		return State{Code: code, Refusal: refused.Code}, nil
+		return State{Code: spelling, Refusal: refused.Code}, nil
 	}
 
-	s = State{Code: code, Refusal: pb.Code_CODE_NOT_ISSUED}
-	err = r.view(func(rows *viewRows, l *ledger) {
-		c := l.code(at)
-		if c == nil {
+	state := State{Code: spelling, Refusal: pb.Code_CODE_NOT_ISSUED}
+	err := r.view(func(rows *viewRows, l *ledger) {
+		code := l.code(id)
+		if code == nil {
 			return
 		}
 
-		state := &pb.ClusterState{}
-		l.fail(schema.ReadRow(rows, store.Meta, schema.StateKey, state))
-		s.Take, s.UsesLeft, s.Refusal = c.take, usesLeft(c.take, c.use), validity(c.take, c.use, state.Clock)
-		s.Suspended = l.space(at.space, false).RedemptionsLost
-		want, scanned := min(c.use.Redemptions, maxShown), 0
-		if want == 0 {
-			return
+		cluster := &pb.ClusterState{}
+		l.fail(schema.ReadRow(rows, store.Meta, schema.StateKey, cluster))
+
+		state.Take = code.take
+		state.UsesLeft = usesLeft(code.take, code.use)
+		state.Refusal = validity(code.take, code.use, cluster.Clock)
+		state.Suspended = l.space(id.space).RedemptionsLost
+		state.Redemptions = redemptionsOf(rows, l, code, spelling)
+	})
+	return state, err
+}
+
+// redemptionsOf returns up to maxShown redemptions of a code that were not undone, the oldest
+// first.
+func redemptionsOf(rows *viewRows, l *ledger, code *issuedCode, spelling string) (list []Redemption) {
+	wanted := min(code.use.Redemptions, maxShown)
+	if wanted == 0 {
+		return nil
+	}
+
+	nextCode := codeID{space: code.space, length: code.length, pos: code.pos + 1}
+	from, to := code.key(redemptionRows), nextCode.key(redemptionRows)
+	scanned := 0
+	rows.Scan(store.Codes, from, to, func(key, value []byte) bool {
+		row := &pb.Redemption{}
+		l.fail(proto.Unmarshal(value, row))
+		if row.UndoneAt == 0 {
+			list = append(list, Redemption{
+				Redemption: row,
+				Code:       spelling,
+				Reference:  string(key[prefixSize+codeIDSize:]),
+				Take:       code.take.Id,
+				Label:      code.take.Label,
+			})
 		}
 
-		rows.Scan(store.Codes, at.key(redemptionRows), codeID{at.space, at.length, at.pos + 1}.key(redemptionRows), func(key, value []byte) bool {
-			row := &pb.Redemption{}
-			l.fail(proto.Unmarshal(value, row))
-			if row.UndoneAt == 0 {
-				s.Redemptions = append(s.Redemptions, Redemption{row, code, string(key[prefixSize+codeIDSize:]), c.take.Id, c.take.Label})
-			}
-			scanned++
-			return uint64(len(s.Redemptions)) < want && scanned < maxScanned
-		})
+		scanned++
+		return uint64(len(list)) < wanted && scanned < maxScanned
 	})
 
-	slices.SortStableFunc(s.Redemptions, func(a, b Redemption) int { return cmp.Compare(a.Time, b.Time) })
-	return s, err
+	slices.SortStableFunc(list, func(a, b Redemption) int { return cmp.Compare(a.Time, b.Time) })
+	return list
 }
 
 // HasRedeemed reports whether a reference has redeemed a typed code, even if the redemption was
 // undone.
 func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 	text, _ = Respell(r.lengths, text)
-	at, _, refused := locate(r.lengths, text)
+	id, _, refused := locate(r.lengths, text)
 	if refused != nil {
 		return false, nil
 	}
 	row := &pb.Redemption{}
-	err := schema.GetRow(r.db, store.Codes, at.redemptionKey(reference), row)
+	err := schema.GetRow(r.db, store.Codes, id.redemptionKey(reference), row)
 	return row.Time != 0, err
 }
 
@@ -137,8 +164,10 @@ func (r Reader) HasRedeemed(text, reference string) (bool, error) {
 // expired codes too, and assumes that all have the shortest length.
 func (r Reader) ValidShare() (float64, error) {
 	row, err := r.Space()
-	n := row.Counts
-	valid := n.GetIssued() - max(n.GetRedeemed(), n.GetRevoked()) // a code can be both
+	counts := row.Counts
+
+	// A code can be both redeemed and revoked, so only the larger count is surely invalid.
+	valid := counts.GetIssued() - max(counts.GetRedeemed(), counts.GetRevoked())
 	return min(1, float64(valid)/float64(r.lengths[0].Perm.Size())), err
 }
 
@@ -152,14 +181,20 @@ type Query struct {
 // page passes rows of one kind to add, which reports whether it has added the row. It returns
 // where the next page starts, or "". If few rows match, a page ends before it is full.
 func (r Reader) page(kind byte, q Query, add func(l *ledger, key, value []byte) bool) (next string, err error) {
-	space, added, scanned := r.lengths[0].ID, 0, 0
+	space := r.lengths[0].ID
+	from := append(rowPrefix(kind, space), q.From...)
+	to := rowPrefix(kind, space+1)
+
+	var added, scanned int
 	err = r.view(func(rows *viewRows, l *ledger) {
-		rows.Scan(store.Codes, append(rowPrefix(kind, space), q.From...), rowPrefix(kind, space+1), func(key, value []byte) bool {
+		rows.Scan(store.Codes, from, to, func(key, value []byte) bool {
 			if added == q.Limit || scanned == maxScanned {
 				next = string(key[prefixSize:])
 				return false
 			}
-			if scanned++; add(l, key, value) {
+
+			scanned++
+			if add(l, key, value) {
 				added++
 			}
 			return true
@@ -192,7 +227,7 @@ type Label struct {
 // Labels is like Takes for the labels, in the order of their bytes. It ignores q.Label.
 func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
 	next, err = r.page(labelRows, q, func(l *ledger, key, value []byte) bool {
-		label := Label{string(key[prefixSize:]), &pb.CodeCounts{}}
+		label := Label{Name: string(key[prefixSize:]), Counts: &pb.CodeCounts{}}
 		l.fail(proto.Unmarshal(value, label.Counts))
 		labels = append(labels, label)
 		return true
@@ -203,12 +238,21 @@ func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
 // Redemptions is like Takes for the redemptions, including those that were undone.
 func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error) {
 	next, err = r.page(timeRows, q, func(l *ledger, key, value []byte) bool {
-		if q.Label != "" && string(value[8:]) != q.Label {
+		// The value has the id of the take, and then its label.
+		label := string(value[8:])
+		if q.Label != "" && label != q.Label {
 			return false
 		}
-		at, reference := decodeID(key, prefixSize+8)
-		item := Redemption{&pb.Redemption{}, r.codeAt(at), reference, binary.BigEndian.Uint64(value), string(value[8:])}
-		l.read(at.redemptionKey(reference), item.Redemption)
+
+		id, reference := decodeID(key, prefixSize+8)
+		item := Redemption{
+			Redemption: &pb.Redemption{},
+			Code:       r.codeAt(id),
+			Reference:  reference,
+			Take:       binary.BigEndian.Uint64(value),
+			Label:      label,
+		}
+		l.read(id.redemptionKey(reference), item.Redemption)
 		list = append(list, item)
 		return true
 	})

@@ -38,12 +38,18 @@ type codeID struct {
 	pos           uint64
 }
 
+// rowPrefix returns the start of the keys of one kind of rows in a key space. It has room for
+// the rest of most keys.
 func rowPrefix(kind byte, space uint32) []byte {
-	return binary.BigEndian.AppendUint32(append(make([]byte, 0, 64), kind), space)
+	key := make([]byte, 0, 64)
+	key = append(key, kind)
+	return binary.BigEndian.AppendUint32(key, space)
 }
 
+// appendTo appends the code's length and position to the key of a row.
 func (id codeID) appendTo(key []byte) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(key, id.length), id.pos)
+	key = binary.BigEndian.AppendUint32(key, id.length)
+	return binary.BigEndian.AppendUint64(key, id.pos)
 }
 
 func (id codeID) key(kind byte) []byte { return id.appendTo(rowPrefix(kind, id.space)) }
@@ -55,15 +61,25 @@ func (id codeID) redemptionKey(reference string) []byte {
 	return append(id.key(redemptionRows), reference...)
 }
 
+// timeKey returns the key of a redemption in the index by time.
 func (id codeID) timeKey(time int64, reference string) []byte {
-	return append(id.appendTo(binary.BigEndian.AppendUint64(rowPrefix(timeRows, id.space), uint64(time))), reference...)
+	key := rowPrefix(timeRows, id.space)
+	key = binary.BigEndian.AppendUint64(key, uint64(time))
+	key = id.appendTo(key)
+	return append(key, reference...)
 }
 
+// spaceOf returns the id of the key space in the key of a row.
 func spaceOf(key []byte) uint32 { return binary.BigEndian.Uint32(key[1:]) }
 
 // decodeID decodes the codeID at an offset of a row's key, and the reference that follows it.
-func decodeID(key []byte, at int) (_ codeID, reference string) {
-	return codeID{spaceOf(key), binary.BigEndian.Uint32(key[at:]), binary.BigEndian.Uint64(key[at+4:])}, string(key[at+codeIDSize:])
+func decodeID(key []byte, offset int) (id codeID, reference string) {
+	id = codeID{
+		space:  spaceOf(key),
+		length: binary.BigEndian.Uint32(key[offset:]),
+		pos:    binary.BigEndian.Uint64(key[offset+4:]),
+	}
+	return id, string(key[offset+codeIDSize:])
 }
 
 // Check returns an error if a row of a backup is malformed.
@@ -73,27 +89,35 @@ func Check(key, value []byte) error {
 	}
 
 	var row proto.Message
-	var fits bool
-	switch rest := len(key) - prefixSize; key[0] {
+	var keyFits bool
+	afterPrefix := len(key) - prefixSize
+	switch key[0] {
 	case spaceRows:
-		row, fits = &pb.CodeSpace{}, rest == 0
+		row = &pb.CodeSpace{}
+		keyFits = afterPrefix == 0
 	case labelRows:
-		row, fits = &pb.CodeCounts{}, rest <= MaxLabel
+		row = &pb.CodeCounts{}
+		keyFits = afterPrefix <= MaxLabel
 	case takeRows:
-		row, fits = &pb.Take{}, rest == 8
+		row = &pb.Take{}
+		keyFits = afterPrefix == 8
 	case runRows:
-		row, fits = &pb.CodeRun{}, rest == codeIDSize
+		row = &pb.CodeRun{}
+		keyFits = afterPrefix == codeIDSize
 	case useRows:
-		row, fits = &pb.CodeUse{}, rest == codeIDSize
+		row = &pb.CodeUse{}
+		keyFits = afterPrefix == codeIDSize
 	case redemptionRows:
-		row, fits = &pb.Redemption{}, rest > codeIDSize && rest <= codeIDSize+MaxReference
+		row = &pb.Redemption{}
+		keyFits = afterPrefix > codeIDSize && afterPrefix <= codeIDSize+MaxReference
 	case timeRows:
-		if rest > 8+codeIDSize && len(value) >= 8 {
+		// The value of this row is no protobuf message.
+		if afterPrefix > 8+codeIDSize && len(value) >= 8 {
 			return nil
 		}
 	}
 
-	if !fits {
+	if !keyFits {
 		return errMalformed
 	}
 	return proto.Unmarshal(value, row)
@@ -104,16 +128,17 @@ var errMalformed = errors.New("a malformed row")
 // locate returns the id and the canonical spelling of a code. Its refusals do not quote the
 // text, because codes are secrets and errors end up in logs.
 func locate(lengths []spacerow.Length, text string) (_ codeID, code string, refused *pb.Result) {
-	in, meant := spacerow.Locate(lengths, text)
-	pos, ok := in.Perm.Position(meant)
+	length, meant := spacerow.Locate(lengths, text)
+	pos, ok := length.Perm.Position(meant)
 	if !ok {
-		return codeID{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: in.Perm.Fault(meant)}
+		return codeID{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: length.Perm.Fault(meant)}
 	}
-	code, _ = in.Perm.Canonical(meant)
-	if in.Blocklist.Blocks([]byte(code)) {
+
+	code, _ = length.Perm.Canonical(meant)
+	if length.Blocklist.Blocks([]byte(code)) {
 		return codeID{}, code, &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
-	return codeID{lengths[0].ID, in.ID, pos}, code, nil
+	return codeID{space: lengths[0].ID, length: length.ID, pos: pos}, code, nil
 }
 
 // validity returns Code_OK if a code can be redeemed at the given time, and otherwise the

@@ -9,30 +9,35 @@ import (
 
 // run is a range of positions that one take has issued. Its row never changes, so it can be cached.
 type run struct {
-	length uint32
+	length uint32 // the id of the length
 	keyspace.Run
 	take uint64
-	// touched has one bit per position, which is set if the code has a row. It is nil unless
+	// hasRow has one bit per position, which is set if the code has a row. It is nil unless
 	// this process has applied the take.
-	touched []uint64
+	hasRow []uint64
 }
 
 func (r run) has(id codeID) bool { return r.length == id.length && r.Contains(id.pos) }
 
+// mayHaveRow reports whether the code at a position of the run may have a row of its own. It
+// returns false only if the bitmap knows that it has none.
 func (r run) mayHaveRow(pos uint64) bool {
-	return r.touched == nil || r.touched[(pos-r.From)/64]&(1<<((pos-r.From)%64)) != 0
+	bit := pos - r.From
+	return r.hasRow == nil || r.hasRow[bit/64]&(1<<(bit%64)) != 0
 }
 
-func (r run) touch(pos uint64) {
-	if r.touched != nil {
-		r.touched[(pos-r.From)/64] |= 1 << ((pos - r.From) % 64)
+// noteRow records that the code at a position of the run has a row now.
+func (r run) noteRow(pos uint64) {
+	if r.hasRow != nil {
+		bit := pos - r.From
+		r.hasRow[bit/64] |= 1 << (bit % 64)
 	}
 }
 
 // Limits of runCache.
 const (
-	maxCachedRuns   = 4096
-	maxTouchedWords = 1 << 20 // 8 MiB, for 67 million codes
+	maxCachedRuns  = 4096
+	maxBitmapWords = 1 << 20 // 8 MiB, for 67 million codes
 )
 
 // runCache saves the two lookups that would dominate a redemption: of the code's run, and of
@@ -44,12 +49,14 @@ type runCache struct {
 
 // after returns the index of the first run that starts after a code.
 func (c *runCache) after(id codeID) int {
+	// A run that starts at the code compares as smaller, so that the search passes it.
 	at, _ := slices.BinarySearchFunc(c.runs, id, func(r run, id codeID) int {
 		return cmp.Or(cmp.Compare(r.length, id.length), cmp.Compare(r.From, id.pos), -1)
 	})
 	return at
 }
 
+// find returns the cached run that contains a code, if there is one.
 func (c *runCache) find(id codeID) (_ run, ok bool) {
 	if at := c.after(id); at > 0 && c.runs[at-1].has(id) {
 		return c.runs[at-1], true
@@ -59,9 +66,9 @@ func (c *runCache) find(id codeID) (_ run, ok bool) {
 
 // add adds a run that is not cached yet. If the cache is full, it is emptied first.
 func (c *runCache) add(r run) {
-	if len(c.runs) == maxCachedRuns || c.words+len(r.touched) > maxTouchedWords {
+	if len(c.runs) == maxCachedRuns || c.words+len(r.hasRow) > maxBitmapWords {
 		*c = runCache{}
 	}
 	c.runs = slices.Insert(c.runs, c.after(codeID{length: r.length, pos: r.From}), r)
-	c.words += len(r.touched)
+	c.words += len(r.hasRow)
 }

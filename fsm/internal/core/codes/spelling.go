@@ -27,6 +27,8 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 		return code, true
 	}
 
+	// Remove what keyboards and word processors add, and then read look-alike characters as
+	// those of the alphabet.
 	form := lengths[0].Perm.Space()
 	text = strings.Map(normalizeRune, norm.NFKC.String(text))
 	body, ok := cutPrefix(text, form.Prefix)
@@ -41,19 +43,21 @@ func Respell(lengths []spacerow.Length, text string) (_ string, ok bool) {
 
 	// The alphabet may contain separators. Dropping them is only safe if the rest is as long as
 	// the longest codes.
-	if code, ok := canonical(lengths[len(lengths)-1:], form.Prefix+dropSeparators.Replace(body)); ok {
+	longest := lengths[len(lengths)-1:]
+	if code, ok := canonical(longest, form.Prefix+dropSeparators.Replace(body)); ok {
 		return code, true
 	}
 	return form.Prefix + body, false
 }
 
+// canonical returns the spelling of a text as a code of the first length that has it.
 func canonical(lengths []spacerow.Length, text string) (code string, ok bool) {
 	for _, length := range lengths {
-		if code, ok = length.Perm.Canonical(text); ok {
-			break
+		if code, ok := length.Perm.Canonical(text); ok {
+			return code, true
 		}
 	}
-	return code, ok
+	return "", false
 }
 
 // normalizeRune maps dashes and digits to ASCII, and drops other punctuation and invisible
@@ -62,18 +66,36 @@ func normalizeRune(r rune) rune {
 	switch {
 	case r == '_':
 		return r
-	case unicode.Is(unicode.Dash, r), r == '\u30fc': // what the hyphen key types in Japanese
+	case unicode.Is(unicode.Dash, r), r == prolongedSoundMark:
 		return '-'
 	case unicode.IsDigit(r):
-		zero := r // each script has its ten digits in a row
-		for unicode.IsDigit(zero - 1) {
-			zero--
-		}
-		return '0' + (r-zero)%10
-	case unicode.In(r, unicode.Z, unicode.P, unicode.Cc, unicode.Cf, unicode.Variation_Selector, unicode.Other_Default_Ignorable_Code_Point):
+		return asciiDigit(r)
+	case unicode.In(r, ignored...):
 		return -1
 	}
 	return r
+}
+
+// prolongedSoundMark is what the hyphen key types in Japanese.
+const prolongedSoundMark = '\u30fc'
+
+// ignored holds the spaces, punctuation and invisible characters that a typed code may contain.
+var ignored = []*unicode.RangeTable{
+	unicode.Z,
+	unicode.P,
+	unicode.Cc,
+	unicode.Cf,
+	unicode.Variation_Selector,
+	unicode.Other_Default_Ignorable_Code_Point,
+}
+
+// asciiDigit converts a digit of any script to ASCII. Each script has its ten digits in a row.
+func asciiDigit(digit rune) rune {
+	zero := digit
+	for unicode.IsDigit(zero - 1) {
+		zero--
+	}
+	return '0' + (digit-zero)%10
 }
 
 // cutPrefix returns the text after a prefix. The text may omit the prefix's separators.
@@ -103,14 +125,20 @@ func toAlphabet(alphabet string, r rune) rune {
 		return -1
 	}
 
-	var cases string
+	// The other case of a letter counts only if the alphabet has letters of one case.
+	var bothCases string
 	if alphabet == strings.ToUpper(alphabet) || alphabet == strings.ToLower(alphabet) {
-		cases = string([]rune{r, unicode.ToUpper(r), unicode.ToLower(r)})
+		bothCases = string([]rune{r, unicode.ToUpper(r), unicode.ToLower(r)})
 	}
 
-	for _, alike := range []string{cases, "0Oo", "1IiLl"} {
-		at := strings.IndexAny(alphabet, alike)
-		if strings.ContainsRune(alike, r) && at >= 0 && at == strings.LastIndexAny(alphabet, alike) {
+	for _, lookAlikes := range []string{bothCases, "0Oo", "1IiLl"} {
+		if !strings.ContainsRune(lookAlikes, r) {
+			continue
+		}
+
+		at := strings.IndexAny(alphabet, lookAlikes)
+		isOnlyOne := at >= 0 && at == strings.LastIndexAny(alphabet, lookAlikes)
+		if isOnlyOne {
 			return rune(alphabet[at])
 		}
 	}

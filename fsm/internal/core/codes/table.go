@@ -2,6 +2,7 @@ package codes
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -80,64 +81,67 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	if op.Count == 0 || op.Count > MaxTake || op.Uses > MaxUses || len(op.Label) > MaxLabel {
 		return refusal.New(pb.Code_INVALID, "a take is beyond its limits")
 	}
-
-	space, last := lengths[0].ID, lengths[len(lengths)-1]
-	terms := &pb.Take{
-		Owner:     op.Owner,
-		Label:     op.Label,
-		Uses:      max(op.Uses, 1),
-		CreatedAt: t.now(),
-		ExpiresAt: op.ExpiresAt,
-	}
-	if op.Ttl != 0 {
-		terms.ExpiresAt = t.now() + op.Ttl
-	}
-	if (op.Ttl != 0 || op.ExpiresAt != 0) && terms.ExpiresAt <= t.tx.State.Clock {
-		return &pb.Result{Code: pb.Code_LINK_TIMES}
+	expiresAt, refused := t.expiry(op.ExpiresAt, op.Ttl)
+	if refused != nil {
+		return refused
 	}
 
+	last := lengths[len(lengths)-1]
 	result, spans := t.lease(op, last)
 	if result.Code != pb.Code_OK || t.tx.Err() != nil {
 		return result
 	}
 
-	// The id is based on the time in microseconds, so that it is not reused after a rollback of
-	// the log.
-	terms.Id = max(t.ledger.space(space, false).LastTake+1, uint64(t.now())*1000)
-	result.Take = t.ledger.addTake(space, terms, result.Count).Id
-	if t.tx.Uses(cmdset.TakeExpiry) {
-		result.ExpiresAt = terms.ExpiresAt
+	space := lengths[0].ID
+	terms := &pb.Take{
+		Id:        t.nextTakeID(space),
+		Owner:     op.Owner,
+		Label:     op.Label,
+		Uses:      max(op.Uses, 1),
+		CreatedAt: t.now(),
+		ExpiresAt: expiresAt,
+	}
+	t.ledger.addTake(space, terms, result.Count)
+	for _, span := range spans {
+		t.ledger.issueRun(space, run{length: last.ID, Run: span, take: terms.Id})
 	}
 
-	for _, span := range spans {
-		t.ledger.addRun(codeID{space, last.ID, span.From}, &pb.CodeRun{To: span.To, Take: result.Take})
-		t.ledger.runs.add(run{last.ID, span, result.Take, make([]uint64, (span.Len()+63)/64)})
+	result.Take = terms.Id
+	if t.tx.Uses(cmdset.TakeExpiry) {
+		result.ExpiresAt = expiresAt
 	}
 	return result
+}
+
+// nextTakeID returns the id of a new take. It is based on the time in microseconds, so that it is
+// not reused after a rollback of the log.
+func (t *Table) nextTakeID(space uint32) uint64 {
+	return max(t.ledger.space(space).LastTake+1, uint64(t.now())*1000)
 }
 
 // lease leases the positions for a take. One lease may get too few, because it reaches a limit.
 // Before version 13, it also grants keys with blocked words, which the next round replaces.
 func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result, spans []keyspace.Run) {
-	sifted := t.tx.Uses(cmdset.Exclusions)
+	leasesFilter := t.tx.Uses(cmdset.Exclusions)
 	result = &pb.Result{}
 	for result.Count < op.Count && t.tx.Err() == nil {
-		leased, more := t.keys.LeaseCodes(op, op.Count-result.Count)
+		leased, leasedSpans := t.keys.LeaseCodes(op, op.Count-result.Count)
 		if leased.Code != pb.Code_OK {
 			return leased, nil
 		}
-		if len(leased.Grants) == 0 && !sifted { // another round would get none either
+		if len(leased.Grants) == 0 && !leasesFilter {
+			// Another round would get none either.
 			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
 		}
 
 		result.Grants = append(result.Grants, leased.Grants...)
-		spans = append(spans, more...)
-		if sifted {
+		spans = append(spans, leasedSpans...)
+		if leasesFilter {
 			result.Count += leased.Count
 			continue
 		}
-		for _, g := range leased.Grants {
-			result.Count += countAllowed(last, g)
+		for _, grant := range leased.Grants {
+			result.Count += countAllowed(last, grant)
 		}
 	}
 
@@ -145,14 +149,16 @@ func (t *Table) lease(op *pb.TakeCodes, last spacerow.Length) (result *pb.Result
 }
 
 // countAllowed returns how many keys of a grant have no blocked word.
-func countAllowed(in spacerow.Length, g *pb.Grant) uint64 {
-	allowed := g.Count
-	if in.Blocklist != nil {
-		size := in.Perm.Space().KeyLength()
-		for keys := in.Perm.AppendKeys(nil, g.From, g.Count); len(keys) > 0; keys = keys[size:] {
-			if in.Blocklist.Blocks(keys[:size]) {
-				allowed--
-			}
+func countAllowed(length spacerow.Length, grant *pb.Grant) uint64 {
+	if length.Blocklist == nil {
+		return grant.Count
+	}
+
+	var allowed uint64
+	keys := length.Perm.AppendKeys(nil, grant.From, grant.Count)
+	for key := range slices.Chunk(keys, length.Perm.Space().KeyLength()) {
+		if !length.Blocklist.Blocks(key) {
+			allowed++
 		}
 	}
 	return allowed
@@ -164,89 +170,109 @@ func (t *Table) Change(op *pb.ChangeCode) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-
-	if op.Action < 0 ||
-		op.Action > pb.ChangeCode_REVOKE ||
-		(op.Reference == "") != (op.Action == pb.ChangeCode_REVOKE) ||
-		len(op.Reference) > MaxReference {
+	if !isWellFormed(op) {
 		return refusal.New(pb.Code_INVALID, "a change of a code with a wrong action or reference")
 	}
 
-	at, code, refused := locate(lengths, op.Code)
+	id, spelling, refused := locate(lengths, op.Code)
 	if refused != nil {
 		return refused
 	}
 
-	c := t.ledger.code(at)
-	if c == nil {
+	code := t.ledger.code(id)
+	if code == nil {
 		return &pb.Result{Code: pb.Code_CODE_NOT_ISSUED}
 	}
 
-	change := &pb.CodeChange{Code: code, Take: c.take.Id, Label: c.take.Label}
-	replayed := t.tx.Uses(cmdset.CodeReplays) && t.isDone(op, c)
+	change := &pb.CodeChange{Code: spelling, Take: code.take.Id, Label: code.take.Label}
+	replayed := t.tx.Uses(cmdset.CodeReplays) && t.isDone(op, code)
 	switch op.Action {
 	case pb.ChangeCode_REDEEM:
-		if why := t.redeem(op, c, change); why != pb.Code_OK {
+		if why := t.redeem(op, code, change); why != pb.Code_OK {
 			return &pb.Result{Code: why}
 		}
 	case pb.ChangeCode_UNDO:
-		t.undo(op, c, change)
+		t.undo(op, code, change)
 	case pb.ChangeCode_REVOKE:
-		t.ledger.revoke(c)
+		t.ledger.revoke(code)
 	}
 
 	return &pb.Result{CodeChange: change, Replayed: replayed}
 }
 
-// isDone reports whether an earlier command has made this change.
-func (t *Table) isDone(op *pb.ChangeCode, c *issuedCode) bool {
-	if op.Action == pb.ChangeCode_REVOKE {
-		return c.use.Revoked || c.take.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
+// isWellFormed reports whether a change has a known action, and a reference if it needs one.
+func isWellFormed(op *pb.ChangeCode) bool {
+	switch op.Action {
+	case pb.ChangeCode_REDEEM, pb.ChangeCode_UNDO:
+		return op.Reference != "" && len(op.Reference) <= MaxReference
+	case pb.ChangeCode_REVOKE:
+		return op.Reference == ""
 	}
-	r := t.ledger.redemption(c, op.Reference)
-	return r != nil && (op.Action == pb.ChangeCode_REDEEM || r.UndoneAt != 0)
+	return false
 }
 
-// redeem uses a code once. It looks up the reference first, so that a retry succeeds even if
-// the code has expired, been revoked or been used up since.
-func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) pb.Code {
-	if r := t.ledger.redemption(c, op.Reference); r.GetUndoneAt() != 0 {
+// isDone reports whether an earlier command has made this change, so that op is a retry.
+func (t *Table) isDone(op *pb.ChangeCode, code *issuedCode) bool {
+	if op.Action == pb.ChangeCode_REVOKE {
+		revokedWithTake := code.take.RevokedAt != 0 && t.tx.Uses(cmdset.RevokeReplays)
+		return code.use.Revoked || revokedWithTake
+	}
+
+	earlier := t.ledger.redemption(code, op.Reference)
+	if op.Action == pb.ChangeCode_UNDO {
+		return earlier.GetUndoneAt() != 0
+	}
+	return earlier != nil
+}
+
+// redeem uses a code once, and fills in change. It returns Code_OK, or why it refuses.
+func (t *Table) redeem(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) pb.Code {
+	// The reference comes first, so that a retry succeeds even if the code has expired, been
+	// revoked or been used up since.
+	earlier := t.ledger.redemption(code, op.Reference)
+	if earlier.GetUndoneAt() != 0 {
 		return pb.Code_REDEMPTION_UNDONE
-	} else if r != nil && isUnconfirmed(t.ledger.space(c.space, false), r) {
+	}
+	if earlier != nil && isUnconfirmed(t.ledger.space(code.space), earlier) {
 		return pb.Code_REDEMPTION_UNCONFIRMED
-	} else if r != nil {
-		change.Time, change.UsesLeft = r.Time, r.UsesLeft
+	}
+	if earlier != nil {
+		change.Time = earlier.Time
+		change.UsesLeft = earlier.UsesLeft
 		return pb.Code_OK
 	}
 
-	if why := validity(c.take, c.use, t.tx.State.Clock); why != pb.Code_OK {
+	if why := validity(code.take, code.use, t.tx.State.Clock); why != pb.Code_OK {
 		return why
 	}
-	if t.ledger.space(c.space, false).RedemptionsLost {
+	if t.ledger.space(code.space).RedemptionsLost {
 		return pb.Code_REDEMPTIONS_LOST
 	}
 
-	change.Time, change.UsesLeft = t.now(), usesLeft(c.take, c.use)-1
-	r := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
+	change.Time = t.now()
+	change.UsesLeft = usesLeft(code.take, code.use) - 1
+	redemption := &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft}
 	if t.tx.Uses(cmdset.UnconfirmedRedemptions) {
-		r.Index = t.tx.Index
+		redemption.Index = t.tx.Index
 	}
 
-	t.ledger.redeem(c, op.Reference, r)
+	t.ledger.redeem(code, op.Reference, redemption)
 	t.listener(pb.WebhookEvent_CODE_REDEEMED, op, change)
 	return pb.Code_OK
 }
 
 // undo cancels a redemption. It also records an unknown reference, because its redemption may
 // still be in flight.
-func (t *Table) undo(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) {
-	r := t.ledger.redemption(c, op.Reference)
-	first := r.GetUndoneAt() == 0
-	if first {
-		t.ledger.undo(c, op.Reference, r, t.now())
+func (t *Table) undo(op *pb.ChangeCode, code *issuedCode, change *pb.CodeChange) {
+	redemption := t.ledger.redemption(code, op.Reference)
+	isRetry := redemption.GetUndoneAt() != 0
+	if !isRetry {
+		t.ledger.undo(code, op.Reference, redemption, t.now())
 	}
-	change.Time, change.UsesLeft = r.GetTime(), usesLeft(c.take, c.use)
-	if first && r != nil {
+
+	change.Time = redemption.GetTime()
+	change.UsesLeft = usesLeft(code.take, code.use)
+	if !isRetry && redemption != nil {
 		t.listener(pb.WebhookEvent_CODE_UNDONE, op, change)
 	}
 }
@@ -267,7 +293,8 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 	}
 
 	isFirst := t.ledger.revokeTake(lengths[0].ID, take, t.now())
-	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: !isFirst && t.tx.Uses(cmdset.RevokeReplays)}
+	replayed := !isFirst && t.tx.Uses(cmdset.RevokeReplays)
+	return &pb.Result{Count: take.Counts.GetIssued(), Replayed: replayed}
 }
 
 // SuspendAll makes all redeemable key spaces refuse new redemptions, because the end of the log
@@ -276,9 +303,12 @@ func (t *Table) RevokeTake(op *pb.RevokeTake) *pb.Result {
 func (t *Table) SuspendAll() {
 	for _, space := range t.keys.Redeemable() {
 		t.ledger.suspend(space)
+
 		// An earlier mark stays, because nothing was redeemed since.
-		if row := t.ledger.space(space, true); row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
-			row.UnconfirmedAfter, row.UnconfirmedBefore = t.tx.Committed, t.tx.Index
+		row := t.ledger.spaceToChange(space)
+		if row.UnconfirmedBefore == 0 && t.tx.Uses(cmdset.UnconfirmedRedemptions) {
+			row.UnconfirmedAfter = t.tx.Committed
+			row.UnconfirmedBefore = t.tx.Index
 		}
 	}
 }
@@ -291,11 +321,17 @@ func isUnconfirmed(space *pb.CodeSpace, r *pb.Redemption) bool {
 
 // Resume lets a suspended key space accept redemptions again. It does nothing to other key spaces.
 func (t *Table) Resume(name string) {
-	if lengths, refused := t.keys.CodeLengths(name); refused == nil &&
-		t.ledger.space(lengths[0].ID, false).RedemptionsLost {
-		row := t.ledger.space(lengths[0].ID, true)
-		row.RedemptionsLost = false
-		row.UnconfirmedAfter = 0
-		row.UnconfirmedBefore = 0
+	lengths, refused := t.keys.CodeLengths(name)
+	if refused != nil {
+		return
 	}
+	space := lengths[0].ID
+	if !t.ledger.space(space).RedemptionsLost {
+		return
+	}
+
+	row := t.ledger.spaceToChange(space)
+	row.RedemptionsLost = false
+	row.UnconfirmedAfter = 0
+	row.UnconfirmedBefore = 0
 }

@@ -18,10 +18,10 @@ package jump
 import "math"
 
 const (
-	// A step is 1/share of the positions, and at most maxStep, so that recoveries cost a large key
-	// space next to nothing.
-	share   = 1000
-	maxStep = 1_000_000_000
+	// A step is 1/stepsPerSpace of the positions, and at most maxStep, so that recoveries cost
+	// a large key space next to nothing.
+	stepsPerSpace = 1000
+	maxStep       = 1_000_000_000
 	// stepsPerRing is the number of steps in a full ring.
 	stepsPerRing = 50
 	// maxAliases limits the expected number of aliases that one jump passes, because each costs
@@ -32,22 +32,23 @@ const (
 // Range returns the number of positions in a full ring of a key space of this size.
 func Range(size uint64) uint64 { return stepsPerRing * step(size) }
 
-func step(size uint64) uint64 { return min(size/share, maxStep) }
+// step returns the unit in which jumps and rings are measured, for a key space of this size.
+func step(size uint64) uint64 { return min(size/stepsPerSpace, maxStep) }
 
 // Distance turns a random number into the length of a jump. The jump can land anywhere in a
 // full ring, except within a hundredth of the ring from its start: a history without an
 // election issues its keys there. Jumps are shorter if the ungenerated positions contain many
 // aliases.
 func Distance(random, size, ungenerated, aliases uint64) uint64 {
-	most := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
-	least := min(step(size), most) / 2
-	return least + random%(most-least+1)
+	longest := limitByAliases(Range(size)-step(size)/2, ungenerated, aliases)
+	shortest := min(step(size), longest) / 2
+	return shortest + random%(longest-shortest+1)
 }
 
 // ShortDistance is Distance before version 12 of the command set: between half a step and a step.
 func ShortDistance(random, size, ungenerated, aliases uint64) uint64 {
-	most := limitByAliases(step(size), ungenerated, aliases)
-	return most/2 + random%(most-most/2+1)
+	longest := limitByAliases(step(size), ungenerated, aliases)
+	return longest/2 + random%(longest-longest/2+1)
 }
 
 // limitByAliases shortens a distance that would pass too many aliases.
@@ -55,14 +56,21 @@ func limitByAliases(distance, ungenerated, aliases uint64) uint64 {
 	if aliases <= maxAliases {
 		return distance
 	}
-	return min(distance, min(ungenerated/aliases, maxStep)*maxAliases)
+
+	positionsPerAlias := min(ungenerated/aliases, maxStep)
+	return min(distance, positionsPerAlias*maxAliases)
 }
 
 // Above adds to a floor the Range of the key length in which the floor lies. The floor counts
 // from the start of a length with size positions. Each further length has radix times as many.
 func Above(floor, size, radix uint64) uint64 {
-	for rest := floor; rest > size && step(size) < maxStep; size *= radix {
+	// Find the size of the floor's length. Once the step is at its maximum, all have one Range.
+	rest := floor
+	for rest > size && step(size) < maxStep {
 		rest -= size
+		size *= radix
 	}
+
+	// The sum must not overflow.
 	return floor + min(Range(size), math.MaxUint64-floor)
 }

@@ -119,15 +119,18 @@ func TestLandWithTooManyRuns(t *testing.T) {
 		var landings []uint64
 		for distance := uint64(500); distance <= 1000; distance++ {
 			read = 0
-			if landings = append(landings, c.ring.Land(100, distance)); read > 2*(c.ring.MaxRuns+1) {
-				t.Fatalf("%s: a jump of %d reads %d runs", name, distance, read)
+			landings = append(landings, c.ring.Land(100, distance))
+			if read > 2*(c.ring.MaxRuns+1) {
+				t.Fatalf("%s: a jump of %d reads %d runs, want at most %d", name, distance, read, 2*(c.ring.MaxRuns+1))
 			}
 		}
 		slices.Sort(landings)
-		if landings = slices.Compact(landings); len(landings) < 500 ||
+		landings = slices.Compact(landings)
+		if len(landings) < 500 ||
 			landings[0] != c.least ||
 			landings[len(landings)-1] != c.most {
-			t.Errorf("%s: %d landings from %d to %d", name, len(landings), landings[0], landings[len(landings)-1])
+			t.Errorf("%s: %d landings from %d to %d, want at least 500 from %d to %d",
+				name, len(landings), landings[0], landings[len(landings)-1], c.least, c.most)
 		}
 	}
 }

@@ -24,63 +24,84 @@ type Ring struct {
 // If the ring is empty, Land returns from. If it would have to read more than MaxRuns, it
 // derives another position of the ring from distance.
 func (r Ring) Land(from, distance uint64) uint64 {
-	free := r.Free + (r.Size - r.Frontier)
-	length := min(Range(r.Size), free)
-	if length == 0 {
+	allFree := r.Free + (r.Size - r.Frontier)
+	ringSize := min(Range(r.Size), allFree)
+	if ringSize == 0 {
 		return from
 	}
+	distance %= ringSize
 
-	distance %= length
-	beyond := free - length // free positions above the ring
-	counted, ok := r.count(from, distance+beyond+1)
+	// Count the positions between from and the end of the ring, as far as the jump needs them.
+	aboveRing := allFree - ringSize
+	freeAhead, ok := r.countFree(from, distance+aboveRing+1)
 	if !ok {
-		return r.fallback(distance, length)
+		return r.fallback(distance, ringSize)
+	}
+	toEnd := max(freeAhead, aboveRing) - aboveRing
+
+	// A jump that passes the end of the ring continues at its start.
+	toPass := distance
+	if distance >= toEnd {
+		from = 0
+		toPass -= toEnd
 	}
 
-	rest, read := distance, 0
-	if ahead := max(counted, beyond) - beyond; ahead <= distance {
-		from, rest = 0, distance-ahead
+	landing, ok := r.passFree(from, toPass)
+	if !ok {
+		return r.fallback(distance, ringSize)
 	}
-
-	for run := range r.Runs(from) {
-		if read++; r.exceeds(read) {
-			return r.fallback(distance, length)
-		}
-		if rest < run.Len() {
-			return run.From + rest
-		}
-		rest -= run.Len()
-	}
-
-	return r.Frontier + rest
+	return landing
 }
 
-// fallback returns a position within a ring of this length, and reads at most one run. It
-// prefers a position above Frontier, where all are free. Otherwise it picks one less than
-// length above the lowest free position. That one may be in use, but it cannot lie beyond the
-// ring.
-func (r Ring) fallback(distance, length uint64) uint64 {
-	if r.Free+distance >= length {
+// passFree returns the free position that follows the first n free ones at or above from. ok is
+// false if it would have to read more than MaxRuns.
+func (r Ring) passFree(from, n uint64) (pos uint64, ok bool) {
+	runsRead := 0
+	for run := range r.Runs(from) {
+		runsRead++
+		if r.isTooMany(runsRead) {
+			return 0, false
+		}
+
+		if n < run.Len() {
+			return run.From + n, true
+		}
+		n -= run.Len()
+	}
+	return r.Frontier + n, true
+}
+
+// fallback returns a position within a ring of this size, and reads at most one run. It prefers
+// a position above Frontier, where all are free. Otherwise it picks one less than ringSize above
+// the lowest free position. That one may be in use, but it cannot lie beyond the ring.
+func (r Ring) fallback(distance, ringSize uint64) uint64 {
+	if r.Free+distance >= ringSize {
+		// Short distances differ by only half a step, so this spreads them over the whole ring.
+		offset := 2 * stepsPerRing * distance % ringSize
 		for lowest := range r.Runs(0) {
-			return lowest.From + 2*stepsPerRing*distance%length // short distances differ by only half a step
+			return lowest.From + offset
 		}
 	}
 	return r.Frontier + distance
 }
 
-func (r Ring) exceeds(runs int) bool { return r.MaxRuns > 0 && runs > r.MaxRuns }
+func (r Ring) isTooMany(runs int) bool { return r.MaxRuns > 0 && runs > r.MaxRuns }
 
-// count returns the number of free positions at or above from. It stops once it has counted
+// countFree returns the number of free positions at or above from. It stops once it has counted
 // enough. ok is false if it would have to read more than MaxRuns.
-func (r Ring) count(from, enough uint64) (n uint64, ok bool) {
-	n, read := r.Size-r.Frontier, 0
+func (r Ring) countFree(from, enough uint64) (count uint64, ok bool) {
+	count = r.Size - r.Frontier
+	runsRead := 0
 	for run := range r.Runs(from) {
-		if read++; r.exceeds(read) {
+		runsRead++
+		if r.isTooMany(runsRead) {
 			return 0, false
 		}
-		if n += run.Len(); n >= enough {
+
+		count += run.Len()
+		if count >= enough {
 			break
 		}
 	}
-	return n, true
+	return count, true
 }

@@ -8,171 +8,235 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
 const (
-	// claimStep is the number of links that one command searches for aliases to claim.
-	claimStep = 10_000
-	// maxClaimed is the number of aliases that one command claims; claiming takes longer than
+	// maxLinksSearched is the number of links that one command searches for aliases to claim.
+	maxLinksSearched = 10_000
+	// maxAliasesClaimed is the number of aliases that one command claims; claiming takes longer than
 	// searching.
-	maxClaimed = 1000
+	maxAliasesClaimed = 1000
 )
 
 // claimAlias moves an alias to used_keys in every key space to which it belongs. written is the
 // caller's spelling, and alias its canonical form. A refusal changes nothing, but it may have
-// advanced the search of claimExisting.
+// advanced the search of claimExistingAliases.
 func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
-	id := schema.LinkID(domain, alias)
-	if t.tx.Batch.Has(store.Links, []byte(id)) ||
-		written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && t.tx.Batch.Has(store.Links, []byte(schema.LinkID(domain, written))) {
-		return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
+	if t.hasLinkRow(domain, alias) {
+		return refuseTakenAlias(domain, alias)
+	}
+	// A link that is older than a case-insensitive key space keeps its spelling.
+	if written != alias && t.tx.Uses(cmdset.OneAliasPerKey) && t.hasLinkRow(domain, written) {
+		return refuseTakenAlias(domain, alias)
 	}
 
+	// All key spaces are checked before any position moves.
 	type claim struct {
-		space *space
-		pos   uint64
+		length *lengthState
+		pos    uint64
 	}
 	var claims []claim
 	for _, i := range t.index.Candidates(alias) {
-		s := t.spaces[i]
-		if !spacerow.HasLinks(s.row) { // first, because many standalone key spaces can have the same form
+		length := t.all[i]
+
+		// The cheap check comes first: many standalone key spaces can have the same form.
+		if !spacerow.HasLinks(length.row) {
 			continue
 		}
-
-		pos, ok := s.perm.Position(alias)
+		pos, ok := length.perm.Position(alias)
 		if !ok {
 			continue
 		}
 
-		switch t.exclusionAt(s, pos) {
-		case schema.NeverIssued: // nobody has the key or will get it, even if a lease has passed over it
-			continue
-		case schema.MaybeIssued:
-			return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
+		mustClaim, refused := t.checkAliasPosition(length, pos, domain, alias)
+		if refused != nil {
+			return refused
 		}
-
-		_, used, taken := t.used(s).Find(pos)
-		if !taken && s.row.ClaimFrom != "" && s.row.CaseInsensitive && t.tx.Uses(cmdset.OneAliasPerKey) {
-			if !t.claimOncePerEntry(s) {
-				return &pb.Result{Code: pb.Code_ALIASES_NOT_CLAIMED}
-			}
-			_, used, taken = t.used(s).Find(pos)
+		if mustClaim {
+			claims = append(claims, claim{length, pos})
 		}
-
-		if taken && t.canShare(s, used, alias) {
-			continue
-		}
-		if taken {
-			return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
-		}
-		claims = append(claims, claim{s, pos})
 	}
 
 	for _, c := range claims {
-		t.sample(c.space)
-		t.claim(c.space, c.pos)
+		t.sampleTrend(c.length)
+		c.length.claim(c.pos)
 	}
 	return nil
 }
 
-// claim moves one position, which is unused or not yet generated, to used_keys.
-func (t *Tables) claim(s *space, pos uint64) {
-	run := keyspace.Run{From: pos, To: pos + 1}
-	if t.unused(s).Remove(run) {
-		s.row.Unused--
+// hasLinkRow reports whether a key has a link or a tombstone in a domain.
+func (t *Tables) hasLinkRow(domain, key string) bool {
+	return t.tx.Batch.Has(store.Links, []byte(schema.LinkID(domain, key)))
+}
+
+func refuseTakenAlias(domain, alias string) *pb.Result {
+	return refusal.New(pb.Code_ALIAS_TAKEN, "%s", schema.LinkID(domain, alias))
+}
+
+// checkAliasPosition decides about a new alias that is also the key at pos. It returns a refusal
+// if somebody may have that key. Otherwise it reports whether the position must be claimed to
+// keep leases from granting it.
+func (t *Tables) checkAliasPosition(length *lengthState, pos uint64, domain, alias string) (mustClaim bool, refused *pb.Result) {
+	switch length.exclusionAt(pos) {
+	case schema.NeverIssued:
+		// Nobody has the key or will get it, even if a lease has passed over it.
+		return false, nil
+	case schema.MaybeIssued:
+		return false, refuseTakenAlias(domain, alias)
 	}
-	t.expect(t.used(s).Insert(run, t.newUsed(pb.Purpose_ALIAS)), s, run, "free for an alias, and used too")
-	s.row.Used++
-	s.tally().Aliases++
-	s.dirty = true
-}
 
-// canShare reports whether a new alias may use a position that an alias in another domain has
-// claimed. In a case-insensitive key space, that alias must exist in its canonical form.
-// Otherwise it could be an older spelling in the same domain, which no lookup would find.
-func (t *Tables) canShare(s *space, used *pb.Used, alias string) bool {
-	return t.tx.Uses(cmdset.Domains) &&
-		used.Purpose == pb.Purpose_ALIAS &&
-		(!s.row.CaseInsensitive || t.hadLink([]byte(alias)))
-}
-
-// claimOncePerEntry calls claimExisting on behalf of a new alias, unless the entry has done so
-// already. It reports whether all links have been searched.
-func (t *Tables) claimOncePerEntry(s *space) (done bool) {
-	if !t.claimed {
-		t.claimExisting(s)
-		t.claimed = true
+	_, row, isUsed := length.used().Find(pos)
+	if !isUsed && length.mayHaveUnclaimedSpellings() {
+		t.searchAliasesOncePerEntry(length)
+		if length.isClaimingAliases() {
+			return false, &pb.Result{Code: pb.Code_ALIASES_NOT_CLAIMED}
+		}
+		_, row, isUsed = length.used().Find(pos)
 	}
-	return s.row.ClaimFrom == ""
+
+	if isUsed && !t.canShareAlias(length, row, alias) {
+		return false, refuseTakenAlias(domain, alias)
+	}
+	return !isUsed, nil
 }
 
-// claimExisting searches the links for keys that belong to a new key space, and claims them.
+// mayHaveUnclaimedSpellings reports whether a free position may belong to an older alias that
+// differs from its key only in case, and that the search has not reached yet.
+func (l *lengthState) mayHaveUnclaimedSpellings() bool {
+	return l.isClaimingAliases() && l.row.CaseInsensitive && l.tx.Uses(cmdset.OneAliasPerKey)
+}
+
+// claim moves the position of an alias, which is unused or not yet generated, to used_keys.
+func (l *lengthState) claim(pos uint64) {
+	run := runAt(pos)
+	if l.unused().Remove(run) {
+		l.row.Unused--
+	}
+
+	inserted := l.used().Insert(run, newUsed(l.tx, pb.Purpose_ALIAS))
+	l.expect(inserted, run, "free for an alias, and used too")
+
+	l.row.Used++
+	l.tally().Aliases++
+	l.dirty = true
+}
+
+// canShareAlias reports whether a new alias may use a position that is in used_keys already. It
+// may if an alias in another domain has claimed it.
+func (t *Tables) canShareAlias(length *lengthState, row *pb.Used, alias string) bool {
+	if !t.tx.Uses(cmdset.Domains) || row.Purpose != pb.Purpose_ALIAS {
+		return false
+	}
+
+	// In a case-insensitive key space, the other alias must exist in its canonical form.
+	// Otherwise it could be an older spelling in the same domain, which no lookup would find.
+	return !length.row.CaseInsensitive || t.bound.hadLink([]byte(alias))
+}
+
+// searchAliasesOncePerEntry continues the search for existing aliases on behalf of a new one,
+// unless the current entry has done so already.
+func (t *Tables) searchAliasesOncePerEntry(length *lengthState) {
+	if !t.searchedAliases {
+		length.claimExistingAliases()
+		t.searchedAliases = true
+	}
+}
+
+// claimExistingAliases searches some of the links for keys of a new length, and claims them.
 // Each call continues where the last one stopped. The keys are aliases, because key spaces do
 // not overlap. After a restore, the search also finds generated keys, but those are in
 // used_keys already.
-func (t *Tables) claimExisting(s *space) {
-	if !spacerow.HasLinks(s.row) {
-		s.row.ClaimFrom, s.dirty = "", true
+func (l *lengthState) claimExistingAliases() {
+	l.dirty = true
+	if !spacerow.HasLinks(l.row) {
+		l.row.ClaimFrom = ""
 		return
 	}
 
-	var end []byte
-	if prefix := []byte(s.row.Prefix); len(prefix) > 0 && !s.row.CaseInsensitive {
-		prefix[len(prefix)-1]++ // the next character
-		end = prefix
-	}
+	// A length that starts with burned positions must burn one more for each alias among them,
+	// but only in its first search. A length that has jumped has issued keys, so that is over.
+	burnsMore := l.row.HighWaterMark > 0 && l.row.Jump == 0 && l.tx.Uses(cmdset.CoveredAliases)
 
-	// Only the first search extends the burned range. A length that has jumped has issued keys,
-	// so that search is over.
-	covers := s.row.HighWaterMark > 0 && s.row.Jump == 0 && t.tx.Uses(cmdset.CoveredAliases)
-	var found, aliases []uint64
-	seen, next := 0, ""
-	visit := func(id, value []byte) bool {
-		if seen == claimStep || len(found) == maxClaimed && t.tx.Uses(cmdset.EntryBudgets) {
-			next = string(id)
-			return false
-		}
+	search := linkSearch{length: l, listAliases: burnsMore}
+	search.run()
 
-		seen++
-		_, key := schema.SplitID(string(id))
-		if pos, ok := s.perm.Position(key); ok {
-			found = append(found, pos)
-			if covers && t.isAlias(value) {
-				aliases = append(aliases, pos)
-			}
-		}
-		return true
-	}
-	if end == nil || s.row.ClaimFrom < string(end) {
-		t.tx.Batch.Scan(store.Links, []byte(s.row.ClaimFrom), end, visit)
-	}
-	if end != nil && next == "" && t.tx.Uses(cmdset.Domains) { // IDs in other domains do not start with the prefix
-		t.tx.Batch.Scan(store.Links, []byte(max(s.row.ClaimFrom, schema.DomainMark)), []byte(schema.BoundMark), visit)
-	}
-
-	for _, pos := range found {
-		if _, _, taken := t.used(s).Find(pos); !taken && t.exclusionAt(s, pos) == schema.NotExcluded {
-			t.claim(s, pos)
+	for _, pos := range search.found {
+		_, _, isUsed := l.used().Find(pos)
+		if !isUsed && l.exclusionAt(pos) == schema.NotExcluded {
+			l.claim(pos)
 		}
 	}
-
-	if covers {
-		t.coverAliases(s, aliases)
+	if burnsMore {
+		l.burnMoreForAliases(search.aliases)
 	}
 
-	s.row.ClaimFrom = next
-	s.dirty = true
+	l.row.ClaimFrom = search.resumeAt
 }
 
-// isAlias reports whether a row of the table links has an alias as its key.
-func (t *Tables) isAlias(value []byte) bool {
+// linkSearch is one command's share of the search for links whose keys belong to a length.
+type linkSearch struct {
+	length      *lengthState
+	listAliases bool // whether to fill aliases, for which it has to decode the links
+
+	visited  int
+	found    []uint64 // the positions of the keys
+	aliases  []uint64 // the part of found whose links say that they have an alias
+	resumeAt string   // the ID of the next link to visit; "" if the search is complete
+}
+
+// run visits the links from the length's ClaimFrom on, within the limits of one command.
+func (s *linkSearch) run() {
+	row, tx := s.length.row, s.length.tx
+
+	// If the keys have no fixed prefix, any link may have one.
+	if row.Prefix == "" || row.CaseInsensitive {
+		tx.Batch.Scan(store.Links, []byte(row.ClaimFrom), nil, s.visit)
+		return
+	}
+
+	afterPrefix := []byte(row.Prefix)
+	afterPrefix[len(afterPrefix)-1]++
+	if row.ClaimFrom < string(afterPrefix) {
+		tx.Batch.Scan(store.Links, []byte(row.ClaimFrom), afterPrefix, s.visit)
+	}
+
+	// The IDs of links in other domains do not start with the prefix.
+	if s.resumeAt == "" && tx.Uses(cmdset.Domains) {
+		from := max(row.ClaimFrom, schema.DomainMark)
+		tx.Batch.Scan(store.Links, []byte(from), []byte(schema.BoundMark), s.visit)
+	}
+}
+
+// visit notes the position of a link's key. It returns false if the search has reached a limit.
+func (s *linkSearch) visit(id, link []byte) bool {
+	foundEnough := len(s.found) == maxAliasesClaimed && s.length.tx.Uses(cmdset.EntryBudgets)
+	if foundEnough || s.visited == maxLinksSearched {
+		s.resumeAt = string(id)
+		return false
+	}
+	s.visited++
+
+	_, key := schema.SplitID(string(id))
+	pos, ok := s.length.perm.Position(key)
+	if !ok {
+		return true
+	}
+
+	s.found = append(s.found, pos)
+	if s.listAliases && s.hasAlias(link) {
+		s.aliases = append(s.aliases, pos)
+	}
+	return true
+}
+
+// hasAlias reports whether a row of the table links has an alias as its key.
+func (s *linkSearch) hasAlias(value []byte) bool {
 	link := &pb.Link{}
 	if err := proto.Unmarshal(value, link); err != nil {
-		t.tx.Fail(fmt.Errorf("%w: a link: %v", schema.ErrDamaged, err))
+		s.length.tx.Fail(fmt.Errorf("%w: a link: %v", schema.ErrDamaged, err))
 	}
 	return link.Alias
 }

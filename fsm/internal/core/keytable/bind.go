@@ -8,48 +8,60 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
 // Assign returns the key of a new link, or a refusal. It claims an alias. For any other key, it
 // checks that the key is leased and never had a link. The caller must then create the link.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
-	if op.Alias == "" {
-		if refused := cmp.Or(t.refuseRedeemable(op.Keyspace), t.refuseStandalone(op.Keyspace)); refused != nil {
+	isAlias := op.Alias != ""
+	if !isAlias {
+		if refused := t.refuseLinks(op.Keyspace); refused != nil {
 			return "", refused
 		}
 	}
 
 	switch {
-	case op.Alias != "":
+	case isAlias:
 		key = t.folding.Canonical(op.Alias)
 		refused = t.claimAlias(op.Domain, op.Alias, key)
 	case op.TakenKey != "":
 		key = t.folding.Canonical(op.TakenKey)
 		refused = t.bindTaken(op, key)
-	case op.FindIfExists && op.Generated == nil: // the leader expected to find a link, so it sent no key
+	case op.FindIfExists && op.Generated == nil:
+		// The leader expected to find a link, so it sent no key.
 		refused = refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
 	default:
 		key = op.Generated.GetKey()
 		refused = t.bindGenerated(op.Keyspace, op.Generated)
 	}
-
-	if refused == nil && schema.LinkID(op.Domain, key) != key && (op.Alias == "" || t.folding.Has(key)) {
-		t.markBound(op.Domain, key)
+	if refused != nil {
+		return key, refused
 	}
-	return key, refused
+
+	// An alias needs a mark only in a case-insensitive key space, where canShareAlias reads it.
+	inOtherDomain := schema.LinkID(op.Domain, key) != key
+	if inOtherDomain && (!isAlias || t.folding.Has(key)) {
+		t.bound.markBound(op.Domain, key)
+	}
+	return key, nil
 }
 
-// NeedForLinks returns a refusal unless name is "" or the name of a key space whose keys can
-// get links.
-func (t *Tables) NeedForLinks(name string) *pb.Result {
-	return cmp.Or(t.Need(name), t.refuseRedeemable(name), t.refuseStandalone(name))
+// RefuseUnlessLinkable returns a refusal unless name is "" or the name of a key space whose keys
+// can get links.
+func (t *Tables) RefuseUnlessLinkable(name string) *pb.Result {
+	return cmp.Or(t.RefuseUnknown(name), t.refuseLinks(name))
 }
 
-// refuseStandalone returns a refusal if the key space is standalone.
-func (t *Tables) refuseStandalone(name string) *pb.Result {
-	if lengths := t.lengths[cmp.Or(name, spacerow.Default)]; lengths != nil && lengths[0].row.Standalone {
+// refuseLinks returns a refusal if the key space is redeemable or standalone, because such keys
+// never get links. It returns nil for an unknown name.
+func (t *Tables) refuseLinks(name string) *pb.Result {
+	if refused := t.refuseRedeemable(name); refused != nil {
+		return refused
+	}
+
+	lengths := t.byName[cmp.Or(name, spacerow.Default)]
+	if lengths != nil && lengths[0].row.Standalone {
 		return refusal.New(pb.Code_STANDALONE, "%q", lengths[0].row.Name)
 	}
 	return nil
@@ -58,60 +70,80 @@ func (t *Tables) refuseStandalone(name string) *pb.Result {
 // bindTaken binds a key that the caller took before. It refuses one that cannot have been
 // issued to the caller.
 func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
-	s, refused := t.lengthFor(op.Keyspace, key)
+	length, refused := t.lengthFor(op.Keyspace, key)
 	if refused != nil {
 		return refused
 	}
-
-	pos, ok := s.perm.Position(key)
+	pos, ok := length.perm.Position(key)
 	if !ok {
-		return refusal.New(pb.Code_NOT_IN_KEYSPACE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
+		return length.refuseForeignKey(pb.Code_NOT_IN_KEYSPACE, key)
 	}
 
-	_, row, ok := t.used(s).Find(pos)
-	// The leader has checked that the key is not in its buffer. That check misses leases that
-	// reached the buffer later.
-	notIssued := ok && !row.Direct && row.Term == t.tx.Term && row.Index > op.BufferedTo
-	if ok && row.Purpose == pb.Purpose_BLOCKED {
-		row, ok = t.leaseBeforeRestore(s, pos)
-		notIssued = false // a restore empties all buffers
-	}
-	if !ok || row.Purpose != pb.Purpose_LEASE || notIssued || t.exclusionAt(s, pos) == schema.NeverIssued {
+	lease, ok := length.issuingLease(pos, op.BufferedTo)
+	if !ok || length.exclusionAt(pos) == schema.NeverIssued {
 		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
-	if refused := t.checkReceipt(op, s, pos, row.Lease); refused != nil {
+	if refused := t.checkReceipt(op, length, pos, lease); refused != nil {
 		return refused
 	}
-	if t.isBound(s, pos, key) {
+	if t.bound.isBound(length, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
 
-	t.bind(s, pos, key)
+	t.recordLink(length, pos, key)
 	return nil
+}
+
+// refuseForeignKey returns a refusal with this code that says why key is not one of the length.
+func (l *lengthState) refuseForeignKey(code pb.Code, key string) *pb.Result {
+	return refusal.New(code, "%s is not a key of %q: %s", key, l.row.Name, l.perm.Fault(key))
+}
+
+// issuingLease returns the id of the lease under which a caller may have received a position. ok
+// is false if nobody can have received it.
+//
+// The leader has checked that the key is not in its buffer, but that check covers only the
+// leases up to the log index bufferedTo.
+func (l *lengthState) issuingLease(pos, bufferedTo uint64) (lease uint64, ok bool) {
+	_, row, ok := l.used().Find(pos)
+	if !ok {
+		return 0, false
+	}
+
+	// A restore empties all buffers, so the key of an earlier lease cannot be in one.
+	if row.Purpose == pb.Purpose_BLOCKED {
+		row, ok = l.leaseBeforeRestore(pos)
+		return row.GetLease(), ok && row.Purpose == pb.Purpose_LEASE
+	}
+
+	bufferedAfterCheck := !row.Direct && row.Term == l.tx.Term && row.Index > bufferedTo
+	return row.Lease, row.Purpose == pb.Purpose_LEASE && !bufferedAfterCheck
 }
 
 // leaseBeforeRestore returns the lease that a blocked position had before a restore, if the
 // restore has recorded it.
-func (t *Tables) leaseBeforeRestore(s *space, pos uint64) (*pb.Used, bool) {
-	run, row, ok := schema.UsedRow(t.tx.Batch.Floor(store.HeldKeys, schema.SpaceKey(s.row.Id), schema.PositionKey(s.row.Id, pos)))
+func (l *lengthState) leaseBeforeRestore(pos uint64) (*pb.Used, bool) {
+	prefix := schema.SpaceKey(l.row.Id)
+	key := schema.PositionKey(l.row.Id, pos)
+	run, row, ok := schema.UsedRow(l.tx.Batch.Floor(store.HeldKeys, prefix, key))
 	return row, ok && run.Contains(pos)
 }
 
 // checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although
 // the key space requires it.
-func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *pb.Result {
+func (t *Tables) checkReceipt(op *pb.CreateLink, length *lengthState, pos, lease uint64) *pb.Result {
 	if len(op.Receipt) == 0 {
-		if lengths := t.lengths[s.row.Name]; !lengths[len(lengths)-1].row.RequireReceipt {
-			return nil
+		settings := lastOf(t.byName[length.row.Name]).row
+		if settings.RequireReceipt {
+			return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
 		}
-		return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
+		return nil
 	}
 
 	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
-	if granted, ok := receipts.LeaseOf(receipt, pos); err != nil ||
-		!ok ||
-		granted != lease ||
-		receipt.Space != s.row.Id {
+	leaseInReceipt, listed := receipts.LeaseOf(receipt, pos)
+	provesKey := err == nil && receipt.Space == length.row.Id && listed && leaseInReceipt == lease
+	if !provesKey {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
 	}
 	return nil
@@ -119,62 +151,46 @@ func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *p
 
 // bindGenerated binds a key from the leader's buffer. It refuses one that is not, or no longer,
 // part of the lease that the leader named, and one that was excluded since.
-func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
-	s, refused := t.lengthFor(space, key.GetKey())
+func (t *Tables) bindGenerated(space string, generated *pb.GeneratedKey) *pb.Result {
+	key, pos := generated.GetKey(), generated.GetPosition()
+	length, refused := t.lengthFor(space, key)
 	if refused != nil {
 		return refused
 	}
-	if !s.hasKeyAt(key.GetPosition(), key.GetKey()) || t.folding.Canonical(key.GetKey()) != key.GetKey() {
-		return refusal.New(pb.Code_INVALID, "%q is not the key at position %d of %q", key.GetKey(), key.GetPosition(), s.row.Name)
+	if !length.hasKeyAt(pos, key) || t.folding.Canonical(key) != key {
+		return refusal.New(pb.Code_INVALID,
+			"%q is not the key at position %d of %q", key, pos, length.row.Name)
 	}
 
-	row := t.usedAt(s, key.GetPosition())
-	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
-		t.isBound(s, key.GetPosition(), key.GetKey()) || t.exclusionAt(s, key.GetPosition()) != schema.NotExcluded {
-		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
+	available := isLeasedAs(length.usedAt(pos), generated.GetLease()) &&
+		!t.bound.isBound(length, pos, key) &&
+		length.exclusionAt(pos) == schema.NotExcluded
+	if !available {
+		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key)
 	}
 
-	t.bind(s, key.GetPosition(), key.GetKey())
+	t.recordLink(length, pos, key)
 	return nil
 }
 
 // hasKeyAt reports whether key is the key at a position, in exactly this spelling.
-func (s *space) hasKeyAt(pos uint64, key string) bool {
+func (l *lengthState) hasKeyAt(pos uint64, key string) bool {
 	var buf [64]byte
-	return pos < s.perm.Size() && string(s.perm.AppendKey(buf[:0], pos)) == key
+	return pos < l.perm.Size() && string(l.perm.AppendKey(buf[:0], pos)) == key
 }
 
-// All domains share the key tables. A leased key gets one link, in one domain. An alias takes
-// its position out of circulation for all of them, but other domains can still have the same
-// alias.
+// recordLink tells the watched runs that the key at a position has a link now. The key may
+// belong to other key spaces too, so it tells theirs as well.
+func (t *Tables) recordLink(length *lengthState, pos uint64, key string) {
+	t.bound.markPosition(length, pos)
 
-// markBound records that a key has a link outside the default domain. The title of the mark
-// names that domain.
-func (t *Tables) markBound(domain, key string) {
-	mark := &pb.Link{DeletedAt: 1}
-	if t.tx.Uses(cmdset.MarkedDomains) {
-		mark.Title = domain
-	}
-	t.tx.Put(store.Links, []byte(schema.BoundMark+key), mark)
-	t.hasBoundMarks = true
-}
-
-// hadLink reports whether a key has or had a link in the default domain, or was passed to
-// markBound.
-func (t *Tables) hadLink(key []byte) bool {
-	return t.tx.Batch.Has(store.Links, key) ||
-		t.hasBoundMarks && t.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
-}
-
-// usedAt returns the used_keys row of a position, or nil. It caches the last row, because
-// consecutive links usually get their keys from the same lease.
-func (t *Tables) usedAt(s *space, pos uint64) *pb.Used {
-	if t.lastLease.space != s || !t.lastLease.run.Contains(pos) {
-		run, row, ok := t.used(s).Find(pos)
-		if !ok {
-			return nil
+	for _, i := range t.index.Candidates(key) {
+		other := t.all[i]
+		if other == length || other.row.Standalone {
+			continue
 		}
-		t.lastLease = leaseRow{s, run, row}
+		if otherPos, ok := other.perm.Position(key); ok {
+			t.bound.markPosition(other, otherPos)
+		}
 	}
-	return t.lastLease.row
 }

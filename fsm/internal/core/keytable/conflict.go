@@ -13,12 +13,13 @@ import (
 
 // refuseDifferent refuses to create a key space again if the request differs from the one that
 // exists.
-func (t *Tables) refuseDifferent(lengths []*space, wanted *pb.Keyspace) *pb.Result {
-	found := differences(lengths[0].row, lengths[len(lengths)-1].row, wanted)
-	switch {
-	case len(found) == 0:
+func (t *Tables) refuseDifferent(lengths []*lengthState, wanted *pb.Keyspace) *pb.Result {
+	found := differences(lengths[0].row, lastOf(lengths).row, wanted)
+	if len(found) == 0 {
 		return nil
-	case !t.tx.Uses(cmdset.NamedFaults):
+	}
+
+	if !t.tx.Uses(cmdset.NamedFaults) {
 		return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it is another one", wanted.Name)
 	}
 	return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q has %s", wanted.Name, strings.Join(found, "; "))
@@ -60,8 +61,8 @@ func differences(first, last, wanted *pb.Keyspace) (found []string) {
 // refuseOverlap refuses a new key space that could share a key with another one: all links are
 // in one table, so the key could be issued to two callers.
 func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
-	for _, s := range t.spaces {
-		if !spacerow.Overlap(s.row, row) {
+	for _, length := range t.all {
+		if !spacerow.Overlap(length.row, row) {
 			continue
 		}
 
@@ -69,7 +70,8 @@ func (t *Tables) refuseOverlap(row *pb.Keyspace) *pb.Result {
 		if t.tx.Uses(cmdset.NamedFaults) {
 			advice += ", or make it standalone (--standalone) if its keys never become links"
 		}
-		return refusal.New(pb.Code_KEYSPACES_MEET, "a key of %q could be one of %q: %s", row.Name, s.row.Name, advice)
+		return refusal.New(pb.Code_KEYSPACES_MEET,
+			"a key of %q could be one of %q: %s", row.Name, length.row.Name, advice)
 	}
 	return nil
 }

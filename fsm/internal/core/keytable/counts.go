@@ -9,66 +9,110 @@ import (
 
 // BeginTallies gives a tally to each key space that has none. It runs at the upgrade to version 13.
 func (t *Tables) BeginTallies() {
-	for _, s := range t.spaces {
-		if s.first == s && s.row.Tally == nil {
-			s.row.Tally = tally.Begin(rowsOf(t.lengths[s.row.Name]), t.tx.State.Clock)
-			s.dirty = true
+	for _, length := range t.all {
+		if length.first == length && length.row.Tally == nil {
+			rows := rowsOf(t.byName[length.row.Name])
+			length.row.Tally = tally.Begin(rows, t.tx.State.Clock)
+			length.dirty = true
 		}
 	}
 }
 
-// beginNewTallies is BeginTallies for key spaces that were just created.
+// beginNewTallies gives a tally to the key spaces that were just created, if the cluster's
+// version has tallies.
 func (t *Tables) beginNewTallies() {
 	if t.tx.Uses(cmdset.Tallies) {
 		t.BeginTallies()
 	}
 }
 
-// tally returns the tally of the key space, for a change. Before version 13, the change is
-// discarded.
-func (s *space) tally() *pb.Tally {
-	if s.first.row.Tally == nil {
+// tally returns the counts of the whole key space (package tally), for the caller to change.
+// Before version 13 there are none, and the change is discarded.
+func (l *lengthState) tally() *pb.Tally {
+	if l.first.row.Tally == nil {
 		return &pb.Tally{}
 	}
-	s.first.dirty = true
-	return s.first.row.Tally
+	l.first.dirty = true
+	return l.first.row.Tally
 }
 
-// sample keeps the trend of a key space up to date. Call it before a command consumes positions.
-func (t *Tables) sample(s *space) {
-	if tally.IsSampleDue(s.first.row.Tally, t.tx.State.Clock) {
-		tally.Sample(s.tally(), rowsOf(t.lengths[s.row.Name]), t.tx.State.Clock)
+// sampleTrend records how many keys the key space has consumed, if a sample is due. The samples
+// give the rate of consumption. Call it before a command consumes positions.
+func (t *Tables) sampleTrend(length *lengthState) {
+	now := t.tx.State.Clock
+	if tally.IsSampleDue(length.first.row.Tally, now) {
+		tally.Sample(length.tally(), rowsOf(t.byName[length.row.Name]), now)
 	}
+}
+
+// countHandedOut subtracts the keys that the leader has handed out from the count of keys in its
+// buffer. l must be the first length, whose row has the counts for the whole key space.
+func (l *lengthState) countHandedOut(handedOut uint64) {
+	l.countEarlierBufferAsLost()
+	l.tally().HandedOut += handedOut
+	l.row.Buffered -= min(handedOut, l.row.Buffered)
+}
+
+// countEarlierBufferAsLost starts the count of a new leader's buffer, if the term has changed.
+// The keys that the previous leader had in its buffer count as lost. l must be the first length.
+func (l *lengthState) countEarlierBufferAsLost() {
+	l.dirty = true
+	if l.row.BufferTerm == l.tx.Term {
+		return
+	}
+
+	l.row.Lost += l.row.Buffered
+	l.row.Buffered = 0
+	l.row.BufferTerm = l.tx.Term
+	l.tally().HandedOut = 0
+}
+
+// countRegained corrects the count of lost keys after a deposed leader has accounted for its
+// buffer: it has freed some keys, and had handed out others. l must be the first length.
+func (l *lengthState) countRegained(freed, handedOut uint64) {
+	l.countEarlierBufferAsLost()
+
+	// A retry frees nothing, and its handedOut has been counted already.
+	if freed == 0 {
+		return
+	}
+
+	regained := min(freed+min(handedOut, l.row.Lost), l.row.Lost)
+	l.row.Lost -= regained
+	l.row.Regained += regained
 }
 
 // countBurned counts free positions that have been burned.
-func (t *Tables) countBurned(s *space, run keyspace.Run) {
-	s.row.Used += run.Len()
-	s.tally().Burned += run.Len()
-	s.leaveExclusions(t.countExcluded(s, run))
+func (l *lengthState) countBurned(run keyspace.Run) {
+	l.row.Used += run.Len()
+	l.tally().Burned += run.Len()
+	l.countExcludedAsUsed(l.countExcluded(run))
 }
 
 // countPassed counts the positions that a lease has passed over.
-func (s *space) countPassed(excluded, blocked uint64) {
-	s.tally().Excluded += excluded
-	s.tally().Blocked += blocked
-	s.leaveExclusions(excluded)
+func (l *lengthState) countPassed(excluded, blocked uint64) {
+	l.tally().Excluded += excluded
+	l.tally().Blocked += blocked
+	l.countExcludedAsUsed(excluded)
 }
 
-// leaveExclusions records that n excluded positions are no longer free.
-func (s *space) leaveExclusions(n uint64) {
+// countExcludedAsUsed records that n excluded positions have moved to used_keys, so that they no
+// longer lie ahead of the leases.
+func (l *lengthState) countExcludedAsUsed(n uint64) {
 	if n > 0 {
-		counts := s.tally().Exclusions[s.nth]
+		counts := l.tally().Exclusions[l.nth]
 		counts.Ahead -= min(n, counts.Ahead)
 	}
 }
 
 // countFreed counts used positions that have become unused. Some may have been excluded meanwhile.
-func (t *Tables) countFreed(s *space, run keyspace.Run) {
-	s.row.Used -= run.Len()
-	s.row.Unused += run.Len()
-	s.dirty = true
-	if n := t.countExcluded(s, run); n > 0 {
-		tally.AddExclusions(s.tally(), s.nth, 0, n)
+func (l *lengthState) countFreed(run keyspace.Run) {
+	l.row.Used -= run.Len()
+	l.row.Unused += run.Len()
+	l.dirty = true
+
+	excluded := l.countExcluded(run)
+	if excluded > 0 {
+		tally.AddExclusions(l.tally(), l.nth, 0, excluded)
 	}
 }

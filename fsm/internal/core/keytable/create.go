@@ -26,27 +26,16 @@ const (
 
 // Create adds a key space, or returns the existing one if it is the same.
 func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
-	row, refused := t.newKeyspace(op.GetKeyspace())
+	row, refused := t.newKeyspaceRow(op.GetKeyspace())
 	if refused != nil {
 		return refused
 	}
 
-	if lengths := t.lengths[row.Name]; lengths != nil {
-		if refused := t.refuseDifferent(lengths, row); refused != nil {
-			return refused
-		}
-		last := lengths[len(lengths)-1].row
-		if t.tx.Uses(cmdset.RaisedFloors) && op.Floor > 0 {
-			if refused := t.raiseFloor(lengths, op.Floor, spacerow.Grows(last)); refused != nil {
-				return refused
-			}
-		} else if before, _ := spacerow.Offset(last, rowsOf(t.spaces)); op.Floor > before+last.HighWaterMark+last.NextBurned {
-			return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it may issue keys below %d", row.Name, op.Floor)
-		}
-		return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
+	if lengths := t.byName[row.Name]; lengths != nil {
+		return t.createAgain(lengths, row, op.Floor)
 	}
 
-	if len(t.spaces) >= MaxSpaces {
+	if len(t.all) >= MaxSpaces {
 		return refusal.New(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxSpaces)
 	}
 	if refused := t.refuseOverlap(row); refused != nil {
@@ -54,67 +43,108 @@ func (t *Tables) Create(op *pb.CreateKeyspace) *pb.Result {
 	}
 
 	if t.tx.Uses(cmdset.Recoveries) {
-		if refused := t.continueLost(row, op.Floor); refused != nil {
+		if refused := t.guardAgainstLostTwin(row, op.Floor); refused != nil {
 			return refused
 		}
 	}
 
-	s, err := newSpace(row)
+	length, err := t.newLengthState(row)
 	if err != nil {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
 
-	t.addSpace(s)
+	t.addLength(length)
 	t.beginNewTallies()
-	t.blockBelow(s)
-	t.claimExisting(s)
+	length.burnStart()
+	length.claimExistingAliases()
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
 }
 
-// continueLost protects against an identical key space that was created in lost log entries. It
-// gives the new one the same permutation, and burns the positions that the lost one may have
-// issued.
-func (t *Tables) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
-	if len(t.spaces) > 0 {
-		row.PermutationKey = permutationKey(t.spaces[0].row.PermutationKey, row)
+// createAgain answers a request to create a key space that exists. It succeeds if the key space
+// is the wanted one and will issue no key below floor, and raises its floor if necessary.
+func (t *Tables) createAgain(lengths []*lengthState, wanted *pb.Keyspace, floor uint64) *pb.Result {
+	if refused := t.refuseDifferent(lengths, wanted); refused != nil {
+		return refused
+	}
+
+	last := lastOf(lengths).row
+	if floor > 0 && t.tx.Uses(cmdset.RaisedFloors) {
+		if refused := t.raiseFloor(lengths, floor, spacerow.Grows(last)); refused != nil {
+			return refused
+		}
+		return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
+	}
+
+	// Earlier versions cannot raise a floor, so the key space must be past it already.
+	inShorterLengths, _ := spacerow.Offset(last, rowsOf(t.all))
+	if floor > inShorterLengths+last.HighWaterMark+last.NextBurned {
+		return refusal.New(pb.Code_KEYSPACE_EXISTS,
+			"%q, and it may issue keys below %d", wanted.Name, floor)
+	}
+	return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
+}
+
+// guardAgainstLostTwin prepares the row of a new key space, in case an identical one was created
+// in lost log entries. It gives the new one the same permutation. It also makes it start above
+// the admin's floor, and above the positions that the lost one may have issued.
+func (t *Tables) guardAgainstLostTwin(row *pb.Keyspace, floor uint64) *pb.Result {
+	if len(t.all) > 0 {
+		row.PermutationKey = derivePermutationKey(t.all[0].row.PermutationKey, row)
 	}
 
 	floor, refused := t.effectiveFloor(row, row, floor, spacerow.Grows(row))
 	if refused != nil {
 		return refused
 	}
-
-	// A key space that was created after one recovery may have been lost in the next, so each
-	// adds a margin.
-	losses, size := lostlog.Losses(t.tx.State.Recoveries), spacerow.Space(row).Size()
-	recoveries := losses.Count
-	if !t.tx.Uses(cmdset.MarginPerRecovery) {
-		recoveries = min(recoveries, 1)
-	}
-
-	skipped := recoveries * burn.AdoptedMargin(true).WithJumps(losses.Jumps).Widened(losses.AutoFloor).Of(size)
-	switch {
-	case skipped >= size && t.tx.Uses(cmdset.Jumps):
-		return refusal.New(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space of %d keys would have none left: choose longer ones", recoveries, size)
-	case skipped >= size:
-		return refusal.New(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space needs more than %d keys: choose longer ones", recoveries, recoveries*burn.AdoptedKeys)
+	size := spacerow.Space(row).Size()
+	margin, refused := t.marginForLostTwin(size)
+	if refused != nil {
+		return refused
 	}
 
 	if t.tx.Uses(cmdset.RaisedFloors) {
 		row.Floor = min(floor, size)
 	}
-
-	burn.BeginAt(row, max(floor, skipped))
+	burn.BeginAt(row, max(floor, margin))
 	return nil
 }
 
-// permutationKey derives the permutation key of a key space from that of the cluster's first one,
-// which every backup contains and every recovery keeps. Growing a shorter key space to this length
-// gives the same permutation key.
-func permutationKey(secret []byte, row *pb.Keyspace) []byte {
+// marginForLostTwin returns how many positions lost log entries may have issued from a key space
+// of this size. It refuses if that is all of them.
+func (t *Tables) marginForLostTwin(size uint64) (uint64, *pb.Result) {
+	// A key space that was created after one recovery may have been lost in the next, so each
+	// adds a margin.
+	losses := lostlog.Losses(t.tx.State.Recoveries)
+	recoveries := losses.Count
+	if !t.tx.Uses(cmdset.MarginPerRecovery) {
+		recoveries = min(recoveries, 1)
+	}
+
+	perRecovery := burn.GrowingMargin().WithJumps(losses.Jumps).Widened(losses.AutoFloor)
+	margin := recoveries * perRecovery.Of(size)
+	if margin < size {
+		return margin, nil
+	}
+
+	if t.tx.Uses(cmdset.Jumps) {
+		return 0, refusal.New(pb.Code_INVALID_KEYSPACE,
+			"after %d recoveries, a new key space of %d keys would have none left: choose longer ones",
+			recoveries, size)
+	}
+	return 0, refusal.New(pb.Code_INVALID_KEYSPACE,
+		"after %d recoveries, a new key space needs more than %d keys: choose longer ones",
+		recoveries, recoveries*burn.AdoptedKeys)
+}
+
+// derivePermutationKey derives the permutation key of a key space from secret, which is that of
+// the cluster's first one. Every backup contains it, and every recovery keeps it. Growing a shorter
+// key space to this length gives the same permutation key.
+func derivePermutationKey(secret []byte, row *pb.Keyspace) []byte {
 	mac := hmac.New(sha256.New, secret)
 	fmt.Fprintf(mac, "%s %s %t %t", row.Alphabet, row.Prefix, row.Check, row.CaseInsensitive)
-	if row.Standalone { // another key space may have the same form, and must not issue the same sequence
+
+	// Another key space may have the same form, and must not issue the same sequence.
+	if row.Standalone {
 		fmt.Fprintf(mac, " %s", row.Name)
 	}
 
@@ -125,16 +155,17 @@ func permutationKey(secret []byte, row *pb.Keyspace) []byte {
 	return key
 }
 
-// newKeyspace validates a requested key space and returns its row. It does not compare it with
+// newKeyspaceRow validates a requested key space and returns its row. It does not compare it with
 // the existing ones.
-func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
+func (t *Tables) newKeyspaceRow(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 	if t.tx.State.ClusterId == "" {
 		return nil, refusal.New(pb.Code_INVALID, "a key space before there is a cluster")
 	}
 
 	name := given.GetName()
 	if name == "" || len(name) > MaxName || strings.Trim(name, keyspace.Base62+"_-") != "" {
-		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "name %.80q: want 1 to %d characters of A-Z a-z 0-9 _ -", name, MaxName)
+		return nil, refusal.New(pb.Code_INVALID_KEYSPACE,
+			"name %.80q: want 1 to %d characters of A-Z a-z 0-9 _ -", name, MaxName)
 	}
 
 	row := &pb.Keyspace{
@@ -163,13 +194,14 @@ func (t *Tables) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
 
-	row.Blocklist, row.ClaimFrom = words, spacerow.ClaimStart(row)
+	row.Blocklist = words
+	row.ClaimFrom = spacerow.ClaimStart(row)
 	return row, nil
 }
 
 // Init adds the key spaces of a new cluster, or refuses all of them.
 func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
-	spaces := make([]*space, len(rows))
+	all := make([]*lengthState, len(rows))
 	for i, given := range rows {
 		row := &pb.Keyspace{
 			Name:           given.Name,
@@ -182,20 +214,21 @@ func (t *Tables) Init(rows []*pb.Keyspace) *pb.Result {
 			CreatedAt:      t.tx.State.Clock,
 		}
 
-		s, err := newSpace(row)
+		length, err := t.newLengthState(row)
 		if err != nil {
 			return refusal.New(pb.Code_INVALID, "%v", err)
 		}
-		if slices.ContainsFunc(spaces[:i], func(other *space) bool { return other.row.Name == row.Name }) {
+		hasSameName := func(other *lengthState) bool { return other.row.Name == row.Name }
+		if slices.ContainsFunc(all[:i], hasSameName) {
 			return refusal.New(pb.Code_INVALID, "two key spaces are called %q", row.Name)
 		}
 
-		s.dirty = true
-		spaces[i] = s
+		length.dirty = true
+		all[i] = length
 	}
 
-	t.tx.State.NextKeyspace += uint32(len(spaces))
-	t.setSpaces(spaces)
+	t.tx.State.NextKeyspace += uint32(len(all))
+	t.setLengths(all)
 	t.beginNewTallies()
 	return nil
 }

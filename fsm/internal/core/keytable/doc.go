@@ -19,17 +19,35 @@
 //
 // # Terms
 //
+//   - A position is the number of a key. A run is a range of consecutive positions.
 //   - A length is the part of a key space whose keys have the same number of characters. Each
-//     has its own permutation.
-//   - The high-water mark of a length is its first position that has not been generated.
+//     has its own permutation, and its own positions from 0.
+//   - To generate a position is to put it into unused_keys for the first time. The high-water
+//     mark of a length is its first position that has not been generated.
 //   - A lease moves a batch of positions to used_keys, and never expires. It fills the leader's
 //     buffer. A direct lease serves a single request instead.
-//   - A grant is a run of a lease whose keys may be issued.
+//   - A grant is a run of a lease whose keys may be issued. A lease passes over the others: the
+//     keys that an admin has excluded, and those that contain a blocked word.
+//   - The cursor is the position from which leases search for unused keys. A jump moves it by a
+//     random distance (package jump). The positions that it leaves behind are skipped.
+//   - A sealed lease is one whose keys the leader promises not to hand out until it has broken
+//     the seal with a Release. So a length that has had only sealed leases has issued no key,
+//     although the buffer is full, and a restore may still replace its permutation.
+//   - A receipt is a signed list of the grants that a caller has received (package receipts).
+//   - The quarantine is the time for which a returned key waits until it is unused again.
 //   - To bind a key is to create its link.
-//   - An alias is a name that a user chose for a link. If it is also a key, claiming it marks
-//     its position as used.
-//   - To burn a position is to block it forever. A restore or recovery burns up to the
-//     high-water mark plus a margin, or up to the admin's floor. See package burn.
+//   - An alias is a name that a user chose for a link. If it is also a key, to claim it is to
+//     mark its position as used.
+//   - To burn a position is to block it forever, because its key may have been issued without
+//     this log knowing. A floor is a position below which an admin has all keys burned. A
+//     restore or recovery burns up to the floor, or up to the high-water mark plus a margin if
+//     that is higher (package burn).
+//
+// # Types
+//
+// [Tables] applies the commands, and knows all key spaces. A lengthState moves the positions of
+// one length between the tables. boundKeys knows which keys have had a link. [Spaces] is the
+// copy of the key spaces that other goroutines read.
 //
 // # Rules
 //

@@ -13,20 +13,20 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// An excluded key has a row in excluded_keys for ever, and leases pass over it (sift.go). Its
+// An excluded key has a row in excluded_keys for ever, and leases pass over it (filter.go). Its
 // position stays where it is in the other tables. Moving it to used_keys, like an alias, would
 // split unused_keys into millions of runs.
 
 const (
 	// MaxExclude is the maximum number of keys in one ExcludeKeys.
 	MaxExclude = 10_000
-	// maxInvalid limits the invalid keys that a result names.
-	maxInvalid = 10
+	// maxInvalidNamed limits the invalid keys that a result names.
+	maxInvalidNamed = 10
 )
 
-// place is where a key of an ExcludeKeys lies.
-type place struct {
-	index uint32 // in the command
+// keyPlace is where a key of an ExcludeKeys lies.
+type keyPlace struct {
+	index uint32 // the index of the key in the command
 	nth   int    // the length, from 0; the key space may not have reached it yet
 	pos   uint64
 }
@@ -35,24 +35,26 @@ type place struct {
 // buffer.
 func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
-	switch {
-	case refused != nil:
+	if refused != nil {
 		return refused
-	case len(op.Keys) > MaxExclude:
+	}
+	if len(op.Keys) > MaxExclude {
 		return refusal.New(pb.Code_INVALID, "%d keys to exclude at once", len(op.Keys))
-	case op.Term != t.tx.Term:
-		return refusal.New(pb.Code_NOT_STOPPED, "the buffer was checked in term %d, this is term %d", op.Term, t.tx.Term)
+	}
+	if op.Term != t.tx.Term {
+		return refusal.New(pb.Code_NOT_STOPPED,
+			"the buffer was checked in term %d, this is term %d", op.Term, t.tx.Term)
 	}
 
 	report := &pb.Excluded{}
 	places := locateAll(reachableLengths(lengths), op.Keys, report)
-	for _, p := range places {
-		mark, added := t.exclude(lengths, p)
+	for _, place := range places {
+		status, added := addExclusion(lengths, place)
 		if added {
 			report.Added++
 		}
-		if mark == schema.MaybeIssued {
-			report.MaybeIssued = append(report.MaybeIssued, p.index)
+		if status == schema.MaybeIssued {
+			report.MaybeIssued = append(report.MaybeIssued, place.index)
 		}
 	}
 
@@ -62,100 +64,124 @@ func (t *Tables) Exclude(op *pb.ExcludeKeys) *pb.Result {
 }
 
 // reachableLengths returns the lengths of a key space, and those to which it can still grow.
-func reachableLengths(lengths []*space) []spacerow.Length {
-	var all []spacerow.Length
-	for _, s := range lengths {
-		all = append(all, s.length())
-	}
-	for _, perm := range spacerow.FuturePermutations(lengths[len(lengths)-1].row) {
+func reachableLengths(lengths []*lengthState) []spacerow.Length {
+	all := describeAll(lengths)
+	for _, perm := range spacerow.FuturePermutations(lastOf(lengths).row) {
 		all = append(all, spacerow.Length{Perm: perm})
 	}
 	return all
 }
 
-// locateAll returns the places of the keys in ascending order, each once. It reports the texts
-// that have none.
-func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []place {
+// locateAll returns the places of the keys in ascending order, each once. It notes in report
+// the texts that are no keys of these lengths.
+func locateAll(lengths []spacerow.Length, keys []string, report *pb.Excluded) []keyPlace {
 	shortest := lengths[0].Perm.Space().Length
-	places := make([]place, 0, len(keys))
+	places := make([]keyPlace, 0, len(keys))
 	for i, text := range keys {
-		in, key := spacerow.Locate(lengths, text)
-		if pos, ok := in.Perm.Position(key); ok {
-			places = append(places, place{uint32(i), in.Perm.Space().Length - shortest, pos})
+		length, key := spacerow.Locate(lengths, text)
+		if pos, ok := length.Perm.Position(key); ok {
+			nth := length.Perm.Space().Length - shortest
+			places = append(places, keyPlace{index: uint32(i), nth: nth, pos: pos})
 			continue
 		}
 
 		report.Invalid++
-		if len(report.FirstInvalid) < maxInvalid {
+		if len(report.FirstInvalid) < maxInvalidNamed {
 			report.FirstInvalid = append(report.FirstInvalid, uint32(i))
 		}
 	}
 
-	slices.SortFunc(places, func(a, b place) int {
+	slices.SortFunc(places, func(a, b keyPlace) int {
 		return cmp.Or(cmp.Compare(a.nth, b.nth), cmp.Compare(a.pos, b.pos), cmp.Compare(a.index, b.index))
 	})
-	return slices.CompactFunc(places, func(a, b place) bool { return a.nth == b.nth && a.pos == b.pos })
+	return slices.CompactFunc(places, func(a, b keyPlace) bool {
+		return a.nth == b.nth && a.pos == b.pos
+	})
 }
 
-// exclude adds the row of a key, unless it has one or is an alias. An alias never becomes
-// unused, so it needs none.
-func (t *Tables) exclude(lengths []*space, p place) (mark schema.Exclusion, added bool) {
+// addExclusion adds a key to excluded_keys, unless it is there already or is an alias. It
+// returns the key's status, which says whether the key may have been issued before.
+func addExclusion(lengths []*lengthState, place keyPlace) (status schema.Exclusion, added bool) {
 	first := lengths[0]
-	key := schema.ExcludedKey(first.row.Id, p.nth, p.pos)
-	if mark := schema.ExcludedRow(t.tx.Batch.Get(store.ExcludedKeys, key)); mark != schema.NotExcluded {
-		return mark, false
+	batch := first.tx.Batch
+	key := schema.ExcludedKey(first.row.Id, place.nth, place.pos)
+	status = schema.ExcludedRow(batch.Get(store.ExcludedKeys, key))
+	if status != schema.NotExcluded {
+		return status, false
 	}
 
-	mark, ahead := schema.NeverIssued, uint64(1)
-	if p.nth < len(lengths) {
-		s := lengths[p.nth]
-		switch used := t.usedUnlessAhead(s, p.pos); {
-		case used == nil:
-		case used.Purpose == pb.Purpose_ALIAS || p.pos >= s.row.HighWaterMark: // a restore blocks lost aliases
-			return schema.NotExcluded, false
-		case s.blocklist.Blocks(s.perm.AppendKey(nil, p.pos)):
-			ahead = 0
-		default:
-			mark, ahead = schema.MaybeIssued, 0
-		}
+	// In a length that does not exist yet, all keys are free.
+	status = schema.NeverIssued
+	isFree := true
+	if place.nth < len(lengths) {
+		status, isFree = lengths[place.nth].exclusionFor(place.pos)
+	}
+	if status == schema.NotExcluded {
+		return status, false
 	}
 
-	t.tx.Batch.Add(store.ExcludedKeys, key, []byte{byte(mark)})
-	tally.AddExclusions(first.tally(), p.nth, 1, ahead)
-	t.closeFront() // it may have the position
-	return mark, true
+	batch.Add(store.ExcludedKeys, key, []byte{byte(status)})
+
+	var ahead uint64
+	if isFree {
+		ahead = 1
+	}
+	tally.AddExclusions(first.tally(), place.nth, 1, ahead)
+
+	// The front may contain the position.
+	first.front.close()
+	return status, true
 }
 
-// usedUnlessAhead is usedAt, but needs no lookup above the high-water mark if there are no aliases.
-func (t *Tables) usedUnlessAhead(s *space, pos uint64) *pb.Used {
-	if pos >= s.row.HighWaterMark && spacerow.ClaimedAhead(s.row) == 0 {
-		return nil
+// exclusionFor returns the status that a position would get in excluded_keys, and whether it is
+// unused or ungenerated. An alias never becomes unused, so it needs no row and gets NotExcluded.
+func (l *lengthState) exclusionFor(pos uint64) (status schema.Exclusion, isFree bool) {
+	// Only aliases are used above the high-water mark. If there are none, this saves a lookup.
+	aboveMark := pos >= l.row.HighWaterMark
+	if aboveMark && spacerow.ClaimedAhead(l.row) == 0 {
+		return schema.NeverIssued, true
 	}
-	return t.usedAt(s, pos)
+
+	row := l.usedAt(pos)
+	switch {
+	case row == nil:
+		return schema.NeverIssued, true
+	case row.Purpose == pb.Purpose_ALIAS || aboveMark:
+		// An alias that a restore has lost is blocked, so its purpose no longer tells.
+		return schema.NotExcluded, false
+	case l.blocklist.Blocks(l.perm.AppendKey(nil, pos)):
+		return schema.NeverIssued, false
+	default:
+		return schema.MaybeIssued, false
+	}
 }
 
 // exclusions returns the counts of a length's excluded keys, or nil if it has none.
-func (s *space) exclusions() *pb.Exclusions { return tally.Exclusions(s.first.row.Tally, s.nth) }
+func (l *lengthState) exclusions() *pb.Exclusions {
+	return tally.Exclusions(l.first.row.Tally, l.nth)
+}
 
-// exclusionAt returns whether a position is excluded.
-func (t *Tables) exclusionAt(s *space, pos uint64) schema.Exclusion {
-	if s.exclusions() == nil {
+// exclusionAt returns the status of a position in excluded_keys, or NotExcluded.
+func (l *lengthState) exclusionAt(pos uint64) schema.Exclusion {
+	if l.exclusions() == nil {
 		return schema.NotExcluded
 	}
-	return schema.ExcludedRow(t.tx.Batch.Get(store.ExcludedKeys, schema.ExcludedKey(s.first.row.Id, s.nth, pos)))
+
+	key := schema.ExcludedKey(l.first.row.Id, l.nth, pos)
+	return schema.ExcludedRow(l.tx.Batch.Get(store.ExcludedKeys, key))
 }
 
 // eachExcluded visits the excluded positions of a run in ascending order, until visit returns
 // false.
-func (t *Tables) eachExcluded(s *space, run keyspace.Run, visit func(pos uint64) bool) {
-	if s.exclusions() != nil {
-		schema.ScanExcluded(t.tx.Batch.Scan, s.first.row.Id, s.nth, run, visit)
+func (l *lengthState) eachExcluded(run keyspace.Run, visit func(pos uint64) bool) {
+	if l.exclusions() != nil {
+		schema.ScanExcluded(l.tx.Batch.Scan, l.first.row.Id, l.nth, run, visit)
 	}
 }
 
 // countExcluded returns the number of excluded positions in a run.
-func (t *Tables) countExcluded(s *space, run keyspace.Run) (n uint64) {
-	t.eachExcluded(s, run, func(uint64) bool {
+func (l *lengthState) countExcluded(run keyspace.Run) (n uint64) {
+	l.eachExcluded(run, func(uint64) bool {
 		n++
 		return true
 	})

@@ -6,7 +6,7 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// A lease sifts its positions if some must not be issued, because they are excluded or have a
+// A lease filters its positions if some must not be issued, because they are excluded or have a
 // blocked word. It moves whole runs to used_keys, but grants only the other positions. Buffers,
 // receipts, codes and replayed answers all come from the grants, so none of them has to know
 // about exclusions.
@@ -15,52 +15,66 @@ const (
 	// maxPassed limits the positions that one lease passes over, because it reads a row for
 	// each excluded one.
 	maxPassed = 100_000
-	// siftStep is the number of keys that a sieve encodes at a time.
-	siftStep = 4096
+	// filterStep is the number of keys that a keyFilter encodes at a time.
+	filterStep = 4096
 )
 
-// sifts reports whether the leases of a length must sift their positions.
-func (t *Tables) sifts(s *space) bool {
-	return t.tx.Uses(cmdset.Exclusions) && (s.blocklist != nil || s.exclusions() != nil)
+// mustFilter reports whether the length has keys that a lease must pass over.
+func (l *lengthState) mustFilter() bool {
+	return l.tx.Uses(cmdset.Exclusions) && (l.blocklist != nil || l.exclusions() != nil)
 }
 
-// moveSifted is moveToUsed for a length that sifts. It goes on until count positions are
-// granted, the length has none left, or it reaches a limit of one command.
-func (t *Tables) moveSifted(s *space, count uint64, row *pb.Used) (m moved) {
-	sieve := sieve{tables: t, space: s, missing: count, patience: maxPassed}
-	for !sieve.isDone() {
-		run, ok := t.nextUnused(s, sieve.missing)
-		if !ok || len(m.runs) == MaxLeaseRuns && m.runs[len(m.runs)-1].To != run.From {
+// moveFiltered is moveToUsed for a length with keys to pass over. It goes on until count
+// positions are granted, the length has none left, or it reaches a limit of one command.
+func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
+	filter := keyFilter{length: l, missing: count, maxPassed: maxPassed}
+	var taken, skipped []keyspace.Run
+	for !filter.isDone() {
+		run, ok := l.nextUnused(filter.missing)
+		if !ok {
+			break
+		}
+		if len(taken) == MaxLeaseRuns && taken[len(taken)-1].To != run.From {
+			// The run would need one row too many.
 			break
 		}
 
-		run.To = sieve.sift(run)
-		t.expect(t.unused(s).Remove(run), s, run, "leased, but were not unused")
-		m.skipped = append(m.skipped, t.advancePast(s, run)...)
-		m.runs = appendRun(m.runs, run)
+		// The lease takes only as much of the run as the filter has needed.
+		run.To = filter.scan(run)
+		removed := l.unused().Remove(run)
+		l.expect(removed, run, "leased, but were not unused")
+		skipped = append(skipped, l.recordTaken(run)...)
+		taken = appendRun(taken, run)
 	}
 
-	m.runs, m.granted, m.spans = joinRuns(m.runs), joinRuns(sieve.granted), joinRuns(sieve.spans)
-	for _, run := range m.runs {
-		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
+	leased := leasedRuns{
+		all:         joinRuns(taken),
+		notExcluded: joinRuns(filter.notExcluded),
+		granted:     joinRuns(filter.granted),
+		skipped:     skipped,
 	}
-	s.countPassed(sieve.excluded, sieve.blocked)
-	return m
+	for _, run := range leased.all {
+		l.insertUsed(run, row)
+	}
+
+	l.countPassed(filter.excluded, filter.blocked)
+	return leased
 }
 
-// nextUnused returns the unused run at which a lease continues. Like takeUnused, it generates
-// positions if there are none above the cursor, and wraps around at the end of the length.
-func (t *Tables) nextUnused(s *space, missing uint64) (_ keyspace.Run, ok bool) {
-	for t.tx.Err() == nil {
-		for run := range t.unused(s).From(s.row.Cursor) {
+// nextUnused returns the unused run at which a lease continues that still misses some keys. It
+// generates positions if there are none above the cursor, and wraps around at the end of the
+// length. ok is false if the length has no free position left.
+func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
+	for l.tx.Err() == nil {
+		if run, ok := l.firstUnusedAtCursor(); ok {
 			return run, true
 		}
 
 		switch {
-		case s.row.HighWaterMark < s.perm.Size():
-			t.generateSome(s, max(missing, GenerateAhead(s.perm.Size())))
-		case s.row.Cursor > 0:
-			s.row.Cursor, s.row.Reached = 0, 0
+		case l.row.HighWaterMark < l.perm.Size():
+			l.generateSome(max(missing, GenerateAhead(l.perm.Size())))
+		case l.row.Cursor > 0:
+			l.wrapCursor()
 		default:
 			return keyspace.Run{}, false
 		}
@@ -68,95 +82,99 @@ func (t *Tables) nextUnused(s *space, missing uint64) (_ keyspace.Run, ok bool) 
 	return keyspace.Run{}, false
 }
 
-// keysLeft returns how many free positions of a length a lease can grant. The number is exact
-// if it is below enough.
-func (t *Tables) keysLeft(s *space, enough uint64) uint64 {
-	size := s.perm.Size()
-	free := size - s.row.Used
-	left := free - min(free, s.exclusions().GetAhead())
-	if s.blocklist == nil || left >= enough+size/10 { // words block at most a tenth of the keys
-		return left
+// countGrantable returns how many unused or ungenerated positions a lease could grant. The number
+// is exact if it is below enough.
+func (l *lengthState) countGrantable(enough uint64) uint64 {
+	size := l.perm.Size()
+	free := size - l.row.Used
+	notExcluded := free - min(free, l.exclusions().GetAhead())
+
+	// Words block at most a tenth of the keys. With that many to spare, the counters suffice.
+	if l.blocklist == nil || notExcluded >= enough+size/10 {
+		return notExcluded
 	}
 
-	sieve := sieve{tables: t, space: s, missing: enough, patience: size}
-	for run := range t.unused(s).From(0) {
-		sieve.sift(run)
-		if sieve.isDone() {
+	// Otherwise look at the keys themselves: first the unused, then the ungenerated ones.
+	filter := keyFilter{length: l, missing: enough, maxPassed: size}
+	for run := range l.unused().From(0) {
+		filter.scan(run)
+		if filter.isDone() {
 			break
 		}
 	}
-	for from := s.row.HighWaterMark; from < size && !sieve.isDone(); from += siftStep {
-		for _, run := range t.used(s).Gaps(keyspace.Run{From: from, To: min(from+siftStep, size)}) {
-			sieve.sift(run)
+	for from := l.row.HighWaterMark; from < size && !filter.isDone(); from += filterStep {
+		ungenerated := keyspace.Run{From: from, To: min(from+filterStep, size)}
+		for _, unclaimed := range l.used().Gaps(ungenerated) {
+			filter.scan(unclaimed)
 		}
 	}
-	return enough - sieve.missing
+	return enough - filter.missing
 }
 
-// sieve collects the positions that may be issued. It only reads the tables.
-type sieve struct {
-	tables   *Tables
-	space    *space
-	missing  uint64 // positions that it has yet to grant
-	patience uint64 // positions that it may pass over in all
+// keyFilter collects the positions that may be issued. It only reads the tables.
+type keyFilter struct {
+	length    *lengthState
+	missing   uint64 // the number of positions that it has yet to grant
+	maxPassed uint64 // the number of positions that it may pass over in all
 
-	granted, spans    []keyspace.Run // as in moved
-	excluded, blocked uint64         // positions that it has passed over
-	keys              []byte         // scratch
+	granted     []keyspace.Run // the positions that may be issued
+	notExcluded []keyspace.Run // granted, and the positions with a blocked word
+	excluded    uint64         // the number of excluded positions that it has passed over
+	blocked     uint64         // the number of positions with a blocked word
+
+	keys []byte // a buffer for scanWords
 }
 
-func (v *sieve) isDone() bool { return v.missing == 0 || v.excluded+v.blocked >= v.patience }
+func (f *keyFilter) isDone() bool { return f.missing == 0 || f.excluded+f.blocked >= f.maxPassed }
 
-// sift looks at the positions of a run in ascending order until the sieve is done. It returns
-// the first position that it has not looked at.
-func (v *sieve) sift(run keyspace.Run) (end uint64) {
-	end = run.From
-	v.tables.eachExcluded(v.space, run, func(excluded uint64) bool {
-		end = v.siftWords(keyspace.Run{From: end, To: excluded})
-		if !v.isDone() {
-			v.excluded++
-			end++
+// scan grants or passes over the positions of a run in ascending order, until the filter is
+// done. It returns the first position that it has not looked at.
+func (f *keyFilter) scan(run keyspace.Run) (next uint64) {
+	next = run.From
+	f.length.eachExcluded(run, func(excludedPos uint64) bool {
+		next = f.scanWords(keyspace.Run{From: next, To: excludedPos})
+		if f.isDone() {
+			return false
 		}
-		return !v.isDone()
+
+		f.excluded++
+		next++
+		return !f.isDone()
 	})
-	return v.siftWords(keyspace.Run{From: end, To: run.To})
+	return f.scanWords(keyspace.Run{From: next, To: run.To})
 }
 
-// siftWords is sift for a run without excluded positions.
-func (v *sieve) siftWords(run keyspace.Run) (end uint64) {
-	for end = run.From; end < run.To && !v.isDone(); {
-		count := min(run.To-end, v.missing)
-		if v.space.blocklist == nil {
-			v.grant(end, count)
-			return end + count
+// scanWords is scan for a run without excluded positions: it only looks for blocked words.
+func (f *keyFilter) scanWords(run keyspace.Run) (next uint64) {
+	perm, blocklist := f.length.perm, f.length.blocklist
+
+	next = run.From
+	for next < run.To && !f.isDone() {
+		count := min(run.To-next, f.missing)
+		if blocklist == nil {
+			f.grant(next, count)
+			return next + count
 		}
 
-		size := v.space.perm.Space().KeyLength()
-		v.keys = v.space.perm.AppendKeys(v.keys[:0], end, min(count, siftStep))
-		for keys := v.keys; len(keys) > 0 && !v.isDone(); keys = keys[size:] {
-			if v.space.blocklist.Blocks(keys[:size]) {
-				v.blocked++
-				v.spans = appendRun(v.spans, keyspace.Run{From: end, To: end + 1})
+		keySize := perm.Space().KeyLength()
+		f.keys = perm.AppendKeys(f.keys[:0], next, min(count, filterStep))
+		for keys := f.keys; len(keys) > 0 && !f.isDone(); keys = keys[keySize:] {
+			if blocklist.Blocks(keys[:keySize]) {
+				f.blocked++
+				f.notExcluded = appendRun(f.notExcluded, runAt(next))
 			} else {
-				v.grant(end, 1)
+				f.grant(next, 1)
 			}
-			end++
+			next++
 		}
 	}
-	return end
+	return next
 }
 
-func (v *sieve) grant(from, count uint64) {
+// grant records that count positions may be issued, starting at from.
+func (f *keyFilter) grant(from, count uint64) {
 	run := keyspace.Run{From: from, To: from + count}
-	v.granted, v.spans = appendRun(v.granted, run), appendRun(v.spans, run)
-	v.missing -= count
-}
-
-// appendRun appends a run, or extends the last one if the two touch.
-func appendRun(runs []keyspace.Run, run keyspace.Run) []keyspace.Run {
-	if n := len(runs); n > 0 && runs[n-1].To == run.From {
-		runs[n-1].To = run.To
-		return runs
-	}
-	return append(runs, run)
+	f.granted = appendRun(f.granted, run)
+	f.notExcluded = appendRun(f.notExcluded, run)
+	f.missing -= count
 }

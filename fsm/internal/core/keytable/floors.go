@@ -15,35 +15,41 @@ import (
 
 // raiseFloor burns the keys below a floor in an existing key space. Keys that were issued can
 // still be bound to links, but never become unused again. The leader empties its buffers before
-// it proposes this. grow says whether the key space may grow after the command.
-func (t *Tables) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Result {
-	last := lengths[len(lengths)-1]
-	floor, refused := t.effectiveFloor(lengths[0].row, last.row, floor, grow)
+// it proposes this. mayGrow says whether the key space may grow after the command.
+func (t *Tables) raiseFloor(lengths []*lengthState, floor uint64, mayGrow bool) *pb.Result {
+	last := lastOf(lengths)
+	remaining, refused := t.effectiveFloor(lengths[0].row, last.row, floor, mayGrow)
 	if refused != nil {
 		return refused
 	}
 
-	t.recordAliases(last)
-	for _, s := range lengths {
-		below := min(floor, s.perm.Size())
-		t.burnBelow(s, below)
-		floor -= below
+	// A floor counts the positions of all lengths, the shortest first.
+	last.recordFloorAliases()
+	for _, length := range lengths {
+		inLength := min(remaining, length.perm.Size())
+		length.burnBelow(inLength)
+		remaining -= inLength
 	}
 
-	last.row.NextBurned = max(last.row.NextBurned, floor)
+	// The rest is burned when the key space grows.
+	last.row.NextBurned = max(last.row.NextBurned, remaining)
 	last.dirty = true
 	return nil
 }
 
 // refuseFloor refuses a floor that would leave a key space without keys. last is the row of its
 // last length.
-func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Result {
-	before, _ := spacerow.Offset(last, rowsOf(t.spaces))
-	if size := before + spacerow.Space(last).Size(); floor >= size && !grow {
-		return refusal.New(pb.Code_INVALID_KEYSPACE, "the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
+func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, mayGrow bool) *pb.Result {
+	rows := rowsOf(t.all)
+	inShorterLengths, _ := spacerow.Offset(last, rows)
+	size := inShorterLengths + spacerow.Space(last).Size()
+	if floor >= size && !mayGrow {
+		return refusal.New(pb.Code_INVALID_KEYSPACE,
+			"the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
 	}
-	named := burn.Floors{Named: []*pb.Floor{{Keyspace: last.Name, Position: floor}}}
-	refused := named.RefuseUnreachable(last, rowsOf(t.spaces))
+
+	floors := burn.Floors{Named: []*pb.Floor{{Keyspace: last.Name, Position: floor}}}
+	refused := floors.RefuseUnreachable(last, rows)
 	if refused != nil {
 		refused.Code = pb.Code_INVALID_KEYSPACE
 	}
@@ -54,79 +60,91 @@ func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Res
 // counts issued keys, so this adds the aliases, and the positions that jumps in lost log
 // entries may have skipped. first and last are the rows of the key space's first and last
 // length.
-func (t *Tables) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow bool) (uint64, *pb.Result) {
-	refused := t.refuseFloor(last, floor, grow)
+func (t *Tables) effectiveFloor(first, last *pb.Keyspace, floor uint64, mayGrow bool) (uint64, *pb.Result) {
+	refused := t.refuseFloor(last, floor, mayGrow)
 	if refused != nil || floor == 0 {
 		return floor, refused
 	}
 
 	raised := floor
 	if t.tx.Uses(cmdset.CoveredAliases) {
-		raised = burn.AboveAliases(floor, last.Name, burn.WithFloorAliases(rowsOf(t.lengths[last.Name])...))
+		rows := burn.WithFloorAliases(rowsOf(t.byName[last.Name])...)
+		raised = burn.AboveAliases(floor, last.Name, rows)
 	}
 	if lostlog.Losses(t.tx.State.Recoveries).Jumps {
 		raised = burn.AboveJumps(raised, first)
 	}
-	if refused = t.refuseFloor(last, raised, grow); refused != nil {
+
+	refused = t.refuseFloor(last, raised, mayGrow)
+	if refused != nil {
 		refused.Detail += fmt.Sprintf("; it includes %d positions that lost leaders may have skipped", raised-floor)
 	}
-
 	return raised, refused
 }
 
-// recordAliases saves the number of aliases above the high-water mark. Call it before a floor
+// recordFloorAliases saves the number of aliases above the high-water mark. Call it before a floor
 // or a margin raises the mark: afterwards, the counters no longer tell these aliases from other
 // used positions.
-func (t *Tables) recordAliases(s *space) {
-	if t.tx.Uses(cmdset.CoveredAliases) {
-		s.row.FloorAliases = burn.FloorAliases(s.row)
+func (l *lengthState) recordFloorAliases() {
+	if l.tx.Uses(cmdset.CoveredAliases) {
+		l.row.FloorAliases = burn.FloorAliases(l.row)
 	}
 }
 
-// coverAliases extends the burned range of a length whose aliases were unknown when it was
-// burned. It burns one more position for each alias found in that range. The length must have
-// no unused positions.
-func (t *Tables) coverAliases(s *space, found []uint64) {
-	row, size := s.row, s.perm.Size()
+// burnMoreForAliases extends the burned range of a length whose aliases were unknown when it was
+// burned. Lost leases stepped over each alias in that range, so it burns one more position for
+// each. aliases are their positions. The length must have no unused positions.
+func (l *lengthState) burnMoreForAliases(aliases []uint64) {
+	row := l.row
+
 	// A search finds an alias once in each domain, and a restore may repeat the search.
-	row.FloorAliases = min(row.FloorAliases+uint64(len(found)), row.Used)
-	var more uint64
-	for _, pos := range found {
+	row.FloorAliases = min(row.FloorAliases+uint64(len(aliases)), row.Used)
+
+	var toBurn uint64
+	for _, pos := range aliases {
 		if pos < row.HighWaterMark {
-			more++
+			toBurn++
 		}
 	}
 
-	for more > 0 && row.HighWaterMark < size {
-		run := keyspace.Run{From: row.HighWaterMark, To: min(row.HighWaterMark+more, size)}
-		for _, gap := range t.used(s).Gaps(run) {
-			t.used(s).Insert(gap, t.newUsed(pb.Purpose_BLOCKED))
-			t.countBurned(s, gap)
-			more -= gap.Len()
+	// Aliases above the mark do not count as burned, so this can take several rounds.
+	size := l.perm.Size()
+	for toBurn > 0 && row.HighWaterMark < size {
+		run := keyspace.Run{From: row.HighWaterMark, To: min(row.HighWaterMark+toBurn, size)}
+		for _, gap := range l.used().Gaps(run) {
+			l.burnRun(gap, newUsed(l.tx, pb.Purpose_BLOCKED))
+			toBurn -= gap.Len()
 		}
-		row.HighWaterMark, row.LeasedTo = run.To, run.To
-		burn.SpillOver(row, run.To, burn.AdoptedMargin(true).WithJumps(true))
+
+		row.HighWaterMark = run.To
+		row.LeasedTo = run.To
+		burn.SpillOver(row, run.To, burn.GrowingMargin().WithJumps(true))
 	}
 
-	row.NextBurned += more
+	// What does not fit into this length is burned in the next.
+	row.NextBurned += toBurn
 }
 
-// burnBelow blocks the positions below floor that are not used, and all that are in quarantine.
-func (t *Tables) burnBelow(s *space, floor uint64) {
-	if floor <= s.row.Floor {
+// burnBelow burns the positions below floor that are not used, and all that are in quarantine.
+func (l *lengthState) burnBelow(floor uint64) {
+	if floor <= l.row.Floor {
 		return
 	}
 
-	blocked, below := t.newUsed(pb.Purpose_BLOCKED), keyspace.Run{To: floor}
-	t.burnQuarantine(s, blocked)
-	t.generateUpTo(s, floor)
-	t.unskip(s, below)
-	for _, run := range t.unused(s).TakeIn(below, math.MaxUint64, math.MaxInt) {
-		t.expect(t.used(s).Insert(run, blocked), s, run, "unused, and used too")
-		s.row.Unused -= run.Len()
-		t.countBurned(s, run)
+	blocked := newUsed(l.tx, pb.Purpose_BLOCKED)
+	l.burnQuarantine(blocked)
+
+	// Once they are generated, all free positions below the floor are in unused_keys.
+	l.generateUpTo(floor)
+	below := keyspace.Run{To: floor}
+	l.removeSkipped(below)
+	for _, run := range l.unused().TakeIn(below, math.MaxUint64, math.MaxInt) {
+		l.insertUsed(run, blocked)
+		l.row.Unused -= run.Len()
+		l.countBurned(run)
 	}
 
-	s.row.Floor, s.row.LeasedTo = floor, max(s.row.LeasedTo, floor)
-	s.dirty = true
+	l.row.Floor = floor
+	l.row.LeasedTo = max(l.row.LeasedTo, floor)
+	l.dirty = true
 }

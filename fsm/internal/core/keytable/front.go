@@ -6,66 +6,91 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Each request with an idempotency key has its own lease, so one entry may have hundreds. They
-// take consecutive positions from one row of unused_keys. The entry therefore reads, checks and
-// writes that row only once, and keeps it in memory in between. Tables.unused and
+// Each request with an idempotency key has its own direct lease, so one entry may have hundreds.
+// They take consecutive positions from one row of unused_keys. The entry therefore reads, checks
+// and writes that row only once, and keeps it in memory in between. lengthState.unused and
 // Tables.EndEntry write it back first, so nobody sees a stale row.
 
 // front is the first unused run, from which the direct leases of the current entry take their
 // keys. Unlike a cache, it must be the same on all replicas, because it determines the order of
 // writes.
 type front struct {
-	space  *space // nil if there is no front
-	cursor uint64 // the cursor of space when the front was opened
-	from   uint64 // the positions from here to left.From are leased, but still in unused_keys
-	left   keyspace.Run
+	length *lengthState // nil if there is no front
+	cursor uint64       // the cursor of length when the front was opened
+
+	// The positions from leasedFrom up to remaining.From are leased, but still in unused_keys.
+	leasedFrom uint64
+	remaining  keyspace.Run
 }
 
 // maxFront limits the size of a front, and with it the range that openFront checks in used_keys.
 const maxFront = 4096
 
-// takeFront is the fast path of takeUnused for direct leases. ok is false unless the front has
-// count positions left. The run that it returns is known to be neither in used_keys nor
-// excluded.
-func (t *Tables) takeFront(s *space, op *pb.Lease, count uint64) (_ keyspace.Run, ok bool) {
-	if !op.Direct || count > maxFront || !t.tx.Uses(cmdset.SharedFront) {
-		return keyspace.Run{}, false
+// moveFromFront is the fast path of moveToUsed for direct leases. ok is false, and no key has
+// moved, unless the front can supply all count keys.
+func (l *lengthState) moveFromFront(count uint64, row *pb.Used) (_ leasedRuns, ok bool) {
+	if !row.Direct || count > maxFront || !l.tx.Uses(cmdset.SharedFront) {
+		return leasedRuns{}, false
 	}
-	if s.blocklist != nil && t.sifts(s) {
-		return keyspace.Run{}, false
-	}
-
-	f := &t.front
-	if f.space != s || f.cursor != s.row.Cursor {
-		t.openFront(s)
-	}
-	if f.left.Len() < count {
-		return keyspace.Run{}, false
+	// A front leaves out excluded keys, but does not look for blocked words.
+	if l.blocklist != nil && l.mustFilter() {
+		return leasedRuns{}, false
 	}
 
-	f.left.From += count
-	return keyspace.Run{From: f.left.From - count, To: f.left.From}, true
+	front := l.front
+	if front.length != l || front.cursor != l.row.Cursor {
+		l.openFront()
+	}
+	if front.remaining.Len() < count {
+		return leasedRuns{}, false
+	}
+
+	run := keyspace.Run{From: front.remaining.From, To: front.remaining.From + count}
+	front.remaining.From = run.To
+	skipped := l.recordTaken(run)
+
+	// openFront has checked that used_keys has none of these positions.
+	l.usedRows().Put(run, row)
+	return grantAll([]keyspace.Run{run}, skipped), true
 }
 
-func (t *Tables) openFront(s *space) {
-	for run := range t.unused(s).From(s.row.Cursor) {
-		run.To = run.From + min(run.Len(), maxFront)
-		last, _, _ := t.usedRows(s).Floor(run.To - 1)
-		t.expect(last.To <= run.From, s, run, "unused, and used too")
-		t.eachExcluded(s, run, func(pos uint64) bool {
-			run.To = pos
-			return false
-		})
-		t.front = front{s, s.row.Cursor, run.From, run}
+// openFront closes the current front, and makes a new one of the first unused run at the cursor.
+// The front ends before the first excluded position. If there is no such run, it stays empty.
+func (l *lengthState) openFront() {
+	run, ok := l.firstUnusedAtCursor()
+	if !ok {
 		return
 	}
+	run.To = run.From + min(run.Len(), maxFront)
+
+	nearestUsed, _, _ := l.usedRows().Floor(run.To - 1)
+	l.expect(nearestUsed.To <= run.From, run, "unused, and used too")
+
+	l.eachExcluded(run, func(pos uint64) bool {
+		run.To = pos
+		return false
+	})
+	*l.front = front{length: l, cursor: l.row.Cursor, leasedFrom: run.From, remaining: run}
 }
 
-// closeFront removes the front's leased positions from unused_keys.
-func (t *Tables) closeFront() {
-	f := t.front
-	t.front = front{}
-	if taken := (keyspace.Run{From: f.from, To: f.left.From}); taken.Len() > 0 {
-		t.expect(t.unused(f.space).Remove(taken), f.space, taken, "leased, but were not unused")
+// firstUnusedAtCursor returns the lowest unused run at or above the cursor, if there is one.
+func (l *lengthState) firstUnusedAtCursor() (_ keyspace.Run, ok bool) {
+	for run := range l.unused().From(l.row.Cursor) {
+		return run, true
+	}
+	return keyspace.Run{}, false
+}
+
+// close removes the positions that were leased from the front from unused_keys, and empties the
+// front.
+func (f *front) close() {
+	length := f.length
+	leased := keyspace.Run{From: f.leasedFrom, To: f.remaining.From}
+
+	// The front must be empty first, because length.unused closes it too.
+	*f = front{}
+	if leased.Len() > 0 {
+		removed := length.unused().Remove(leased)
+		length.expect(removed, leased, "leased, but were not unused")
 	}
 }

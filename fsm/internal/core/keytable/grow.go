@@ -20,75 +20,93 @@ import (
 // Grow adds the next length, but only once all keys of the last length have been generated: floors
 // and margins count positions through all lengths of a key space.
 func (t *Tables) Grow(op *pb.GrowKeyspace) *pb.Result {
-	s, refused := t.lastLength(op.Keyspace)
-	if refused != nil {
-		return refused
-	}
-	if s.row.Length != op.FromLength {
-		return &pb.Result{Keyspace: spacerow.WithoutSecret(s.row)}
-	}
-	if s.row.HighWaterMark < s.perm.Size() {
-		return refusal.New(pb.Code_INVALID, "of %q not all keys are generated", s.row.Name)
-	}
-
-	grown, refused := t.grow(s)
+	length, refused := t.lastLength(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
-	t.claimExisting(grown)
+	// If the key space has another length by now, an earlier command has made it grow.
+	if length.row.Length != op.FromLength {
+		return &pb.Result{Keyspace: spacerow.WithoutSecret(length.row)}
+	}
+	if length.row.HighWaterMark < length.perm.Size() {
+		return refusal.New(pb.Code_INVALID, "of %q not all keys are generated", length.row.Name)
+	}
+
+	grown, refused := t.addNextLength(length)
+	if refused != nil {
+		return refused
+	}
+
+	grown.claimExistingAliases()
 	return &pb.Result{Keyspace: spacerow.WithoutSecret(grown.row), Count: 1}
 }
 
-func (t *Tables) grow(s *space) (*space, *pb.Result) {
-	row, refused := burn.NextLength(s.row, rowsOf(t.spaces))
+// addNextLength adds the length that follows last, and returns it. It refuses if the key space
+// cannot grow.
+func (t *Tables) addNextLength(last *lengthState) (*lengthState, *pb.Result) {
+	row, refused := burn.NextLength(last.row, rowsOf(t.all))
 	if refused != nil {
 		return nil, refused
 	}
-	row.Id, row.CreatedAt = t.tx.State.NextKeyspace, t.tx.State.Clock
-	grown, err := newSpace(row)
+	row.Id = t.tx.State.NextKeyspace
+	row.CreatedAt = t.tx.State.Clock
+
+	grown, err := t.newLengthState(row)
 	if err != nil {
 		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
-	t.addSpace(grown)
-	t.blockBelow(grown)
+
+	t.addLength(grown)
+	grown.burnStart()
 	return grown, nil
 }
 
 // Update changes the settings of a key space, or raises its floor.
 func (t *Tables) Update(op *pb.UpdateKeyspace) *pb.Result {
-	s, refused := t.lastLength(op.Keyspace)
+	lengths, refused := t.lengthsOf(op.Keyspace)
 	if refused != nil {
 		return refused
 	}
 
+	// The row of the last length has the settings of the key space.
+	last := lastOf(lengths)
+
 	if op.Floor > 0 {
-		if refused := t.raiseFloor(t.lengths[s.row.Name], op.Floor, op.GetGrow() || op.Grow == nil && spacerow.Grows(s.row)); refused != nil {
+		mayGrow := spacerow.Grows(last.row)
+		if op.Grow != nil {
+			mayGrow = *op.Grow
+		}
+		if refused := t.raiseFloor(lengths, op.Floor, mayGrow); refused != nil {
 			return refused
 		}
 	}
 
 	if op.Grow != nil {
-		s.row.Grow = op.Grow
-		s.dirty = true
-	}
-	if op.Restricted != nil {
-		s.row.Restricted, s.dirty = *op.Restricted, true
-		t.readers, t.tx.Unpublished = nil, true
+		last.row.Grow = op.Grow
+		last.dirty = true
 	}
 	if op.RequireReceipt != nil {
-		s.row.RequireReceipt = *op.RequireReceipt
-		s.dirty = true
+		last.row.RequireReceipt = *op.RequireReceipt
+		last.dirty = true
+	}
+	if op.Restricted != nil {
+		last.row.Restricted = *op.Restricted
+		last.dirty = true
+
+		// The copy for readers has this setting too.
+		t.readers = nil
+		t.tx.Unpublished = true
 	}
 
-	return &pb.Result{Keyspace: spacerow.WithoutSecret(s.row)}
+	return &pb.Result{Keyspace: spacerow.WithoutSecret(last.row)}
 }
 
-// blockBelow marks the positions of a new key space below its high-water mark as used.
-func (t *Tables) blockBelow(s *space) {
-	if mark := s.row.HighWaterMark; mark > 0 {
-		run := keyspace.Run{To: mark}
-		t.used(s).Insert(run, t.newUsed(pb.Purpose_BLOCKED))
-		t.countBurned(s, run)
+// burnStart burns the positions of a new length that lie below its high-water mark. The mark is
+// above 0 if a floor or a recovery has reached into the length before it existed.
+func (l *lengthState) burnStart() {
+	start := keyspace.Run{To: l.row.HighWaterMark}
+	if start.Len() > 0 {
+		l.burnRun(start, newUsed(l.tx, pb.Purpose_BLOCKED))
 	}
 }

@@ -16,6 +16,10 @@ import (
 // number that the leader drew for its term. A new number moves the cursor by a distance that
 // package jump derives from it. Without jumps, the cursor stays at 0.
 //
+// Two more fields of the row matter here. Reached is where the next jump starts: the end of what
+// leases have taken since the last jump. LeasedTo is the first position that no lease or jump has
+// passed yet.
+//
 // The positions that a jump passes stay in unused_keys. The table skipped_keys lists those that
 // were never leased. They are the only unused positions that a restore does not burn.
 
@@ -23,110 +27,112 @@ import (
 // key can add a run.
 const maxJumpRuns = 4096
 
-// GenerateAhead returns how many positions to generate when a key space of this size runs low.
-// A small key space generates only a hundredth at a time, because a restore burns what was
-// generated.
-func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
-
-// jump moves the cursor, unless it has already been moved for this random number.
-func (t *Tables) jump(s *space, random uint64) {
-	row := s.row
+// jumpCursor moves the cursor by a distance that it derives from the leader's random number. It
+// does so only once for each number, and never for 0.
+func (l *lengthState) jumpCursor(random uint64) {
 	if random == 0 {
 		return
 	}
-	if row.JumpTerm = t.tx.Term; random == row.Jump {
+
+	row := l.row
+	row.JumpTerm = l.tx.Term
+	if random == row.Jump {
 		return
 	}
+
+	// The first jump starts where the leases have ended.
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
 
-	size, distance := s.perm.Size(), jump.Distance
-	if !t.tx.Uses(cmdset.WideJumps) {
-		distance = jump.ShortDistance
-	}
-
-	to := t.ring(s).Land(row.Reached, distance(random, size, size-row.HighWaterMark, spacerow.ClaimedAhead(row)))
-	if to > row.LeasedTo {
-		t.generateUpTo(s, to)
-		run := keyspace.Run{From: row.LeasedTo, To: to}
-		t.expect(t.skipped(s).Add(run), s, run, "skipped before")
-		row.Skipped += run.Len()
-		row.LeasedTo = to
+	landing := l.ring().Land(row.Reached, l.jumpDistance(random))
+	if landing > row.LeasedTo {
+		l.skipTo(landing)
 	}
 
 	row.Jump = random
-	row.Cursor = to
-	row.Reached = to
+	row.Cursor = landing
+	row.Reached = landing
+}
+
+// jumpDistance returns the number of free positions that the jump for a random number passes.
+func (l *lengthState) jumpDistance(random uint64) uint64 {
+	size := l.perm.Size()
+	ungenerated := size - l.row.HighWaterMark
+	aliases := spacerow.ClaimedAhead(l.row)
+
+	if !l.tx.Uses(cmdset.WideJumps) {
+		return jump.ShortDistance(random, size, ungenerated, aliases)
+	}
+	return jump.Distance(random, size, ungenerated, aliases)
+}
+
+// skipTo lists the positions from LeasedTo up to landing in skipped_keys, and generates them if
+// necessary.
+func (l *lengthState) skipTo(landing uint64) {
+	l.generateUpTo(landing)
+
+	run := keyspace.Run{From: l.row.LeasedTo, To: landing}
+	added := l.skipped().Add(run)
+	l.expect(added, run, "skipped before")
+
+	l.row.Skipped += run.Len()
+	l.row.LeasedTo = landing
 }
 
 // ring returns the positions at which a jump can land. Version 7 of the command set excludes
 // positions that were ever leased, so there each released buffer moves the ring up.
-func (t *Tables) ring(s *space) jump.Ring {
-	if !t.tx.Uses(cmdset.JumpsAmongUnused) {
-		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: t.skipped(s).From}
+func (l *lengthState) ring() jump.Ring {
+	if !l.tx.Uses(cmdset.JumpsAmongUnused) {
+		return jump.Ring{
+			Size:     l.perm.Size(),
+			Frontier: l.row.LeasedTo,
+			Free:     l.row.Skipped,
+			Runs:     l.skipped().From,
+		}
 	}
 	return jump.Ring{
-		Size:     s.perm.Size(),
-		Frontier: s.row.HighWaterMark,
-		Free:     s.row.Unused,
-		Runs:     t.unused(s).From,
+		Size:     l.perm.Size(),
+		Frontier: l.row.HighWaterMark,
+		Free:     l.row.Unused,
+		Runs:     l.unused().From,
 		MaxRuns:  maxJumpRuns,
 	}
 }
 
-// rewind makes the next jump count from the start of a released buffer, not from its end.
+// rewindJumpStart makes the next jump count from the start of a released buffer, not from its end.
 // Otherwise the jump could land in that buffer, whose keys may have been issued before a
 // rollback.
-func (t *Tables) rewind(s *space, returned keyspace.Run) {
-	if t.tx.Uses(cmdset.JumpsAmongUnused) && returned.From >= s.row.Cursor {
-		s.row.Reached = min(s.row.Reached, returned.From)
+func (l *lengthState) rewindJumpStart(released keyspace.Run) {
+	if l.tx.Uses(cmdset.JumpsAmongUnused) && released.From >= l.row.Cursor {
+		l.row.Reached = min(l.row.Reached, released.From)
 	}
 }
 
-// takeUnused removes up to count positions from unused_keys, which must have that many. It
-// returns them in ascending order, and separately those that a jump had skipped.
-//
-// If too few lie above the cursor, it generates more. The leader would not, because it counts
-// skipped positions as unused. At the end of the length, the cursor wraps around to 0.
-func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Run) {
-	row := s.row
-	take := func() (short bool) {
-		taken := t.unused(s).TakeIn(keyspace.Run{From: row.Cursor, To: math.MaxUint64}, count, MaxLeaseRuns-len(runs))
-		if len(taken) > 0 {
-			skipped = append(skipped, t.advancePast(s, keyspace.Run{From: taken[0].From, To: taken[len(taken)-1].To})...)
-		}
-		runs, count = append(runs, taken...), count-schema.CountPositions(taken)
-		return count > 0 && len(runs) < MaxLeaseRuns && row.Cursor > 0
-	}
-	if !take() {
-		return runs, skipped
-	}
-
-	t.generateSome(s, max(count, GenerateAhead(s.perm.Size())))
-	if take() && (row.HighWaterMark == s.perm.Size() || len(runs) == 0) {
-		row.Cursor, row.Reached = 0, 0
-		take()
-	}
-	return joinRuns(runs), skipped
+// wrapCursor moves the cursor back to 0, so that leases reach the positions that jumps skipped.
+func (l *lengthState) wrapCursor() {
+	l.row.Cursor = 0
+	l.row.Reached = 0
 }
 
-// advancePast records that a lease has taken all unused positions in a run. It returns those
-// that a jump had skipped.
-func (t *Tables) advancePast(s *space, run keyspace.Run) (skipped []keyspace.Run) {
-	if s.row.Jump != 0 {
-		s.row.Reached = max(s.row.Reached, run.To)
+// recordTaken records that a lease has taken all unused positions in a run: the next jump starts
+// behind them, and they no longer count as skipped. It returns those that did.
+func (l *lengthState) recordTaken(run keyspace.Run) (skipped []keyspace.Run) {
+	if l.row.Jump != 0 {
+		l.row.Reached = max(l.row.Reached, run.To)
 	}
-	return t.unskip(s, run)
+	return l.removeSkipped(run)
 }
 
-// unskip removes the positions of a run from skipped_keys, and returns those that were there.
-func (t *Tables) unskip(s *space, run keyspace.Run) []keyspace.Run {
-	if s.row.Skipped == 0 || run.From >= s.row.LeasedTo {
+// removeSkipped removes the positions of a run from skipped_keys, and returns those that were
+// there.
+func (l *lengthState) removeSkipped(run keyspace.Run) []keyspace.Run {
+	if l.row.Skipped == 0 || run.From >= l.row.LeasedTo {
 		return nil
 	}
-	removed := t.skipped(s).TakeIn(run, math.MaxUint64, math.MaxInt)
-	s.row.Skipped -= schema.CountPositions(removed)
+
+	removed := l.skipped().TakeIn(run, math.MaxUint64, math.MaxInt)
+	l.row.Skipped -= schema.CountPositions(removed)
 	return removed
 }
 
@@ -137,4 +143,13 @@ func joinRuns(runs []keyspace.Run) (joined []keyspace.Run) {
 		joined = appendRun(joined, run)
 	}
 	return joined
+}
+
+// appendRun appends a run, or extends the last one if the two touch.
+func appendRun(runs []keyspace.Run, run keyspace.Run) []keyspace.Run {
+	if n := len(runs); n > 0 && runs[n-1].To == run.From {
+		runs[n-1].To = run.To
+		return runs
+	}
+	return append(runs, run)
 }

@@ -1,11 +1,12 @@
 package keytable
 
 import (
-	"cmp"
+	"math"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -14,97 +15,139 @@ import (
 const (
 	// MaxLease is the maximum number of keys that one Lease or Generate moves.
 	MaxLease = 100_000_000
-	// maxGenerateRuns limits the rows that one Generate is expected to write. Each claimed
-	// alias among its positions splits a run of unused_keys.
-	maxGenerateRuns = 1024
 	// MaxLeaseRuns limits the rows that one Lease writes: claimed aliases fragment unused_keys.
 	MaxLeaseRuns = 1024
 )
-
-// Generate moves positions from above the high-water mark to unused_keys.
-func (t *Tables) Generate(op *pb.Generate) *pb.Result {
-	s, refused := t.lastLength(op.Keyspace)
-	if refused != nil {
-		return refused
-	}
-
-	more := t.endQuarantine(s)
-	if s.row.ClaimFrom != "" {
-		t.claimExisting(s)
-		if s.row.ClaimFrom != "" {
-			return &pb.Result{}
-		}
-	}
-
-	if s.row.HighWaterMark == s.perm.Size() {
-		if more && t.tx.Uses(cmdset.EntryBudgets) {
-			return &pb.Result{} // the next Generate continues with the quarantine
-		}
-		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "all %d keys of %q are generated", s.perm.Size(), s.row.Name)
-	}
-	return &pb.Result{Count: t.generateSome(s, op.Count)}
-}
-
-// generateSome generates up to count positions, within the limits of one command.
-func (t *Tables) generateSome(s *space, count uint64) (added uint64) {
-	ungenerated := s.perm.Size() - s.row.HighWaterMark
-	spacing := min(ungenerated/(spacerow.ClaimedAhead(s.row)+1)+1, MaxLease) // the permutation spreads aliases evenly
-	return t.generateUpTo(s, s.row.HighWaterMark+min(count, ungenerated, MaxLease, maxGenerateRuns*spacing))
-}
-
-// generateUpTo raises the high-water mark to at least mark, and returns the number of new
-// unused positions.
-func (t *Tables) generateUpTo(s *space, mark uint64) (added uint64) {
-	run := keyspace.Run{From: s.row.HighWaterMark, To: max(mark, s.row.HighWaterMark)}
-	for _, gap := range t.used(s).Gaps(run) { // skip aliases that were claimed before
-		t.expect(t.unused(s).Add(gap), s, gap, "generated before")
-		added += gap.Len()
-	}
-	s.row.HighWaterMark = run.To
-	s.row.Unused += added
-	s.dirty = true
-	return added
-}
 
 // Lease moves positions from unused_keys to used_keys, and returns them as grants. Only then
 // may a leader hand out their keys.
 func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
-	if refused = cmp.Or(refused, t.refuseRedeemable(op.Keyspace)); refused != nil {
+	if refused != nil {
 		return refused
 	}
+	if refused := t.refuseRedeemable(op.Keyspace); refused != nil {
+		return refused
+	}
+
 	result, _ := t.lease(lengths, op)
 	return result
 }
 
-func (t *Tables) lease(lengths []*space, op *pb.Lease) (*pb.Result, moved) {
-	for _, s := range lengths {
-		t.endQuarantine(s)
-	}
-
+// lease moves up to op.Count keys from unused_keys to used_keys, in one of the lengths of a key
+// space. It returns the grants or a refusal, and the runs that it has moved.
+func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leasedRuns) {
 	count := min(op.Count, MaxLease)
-	s := lengthToLease(lengths, op, count)
-	if refused := t.refuseLease(s, op, count); refused != nil {
-		return refused, moved{}
+	length, refused := t.prepareLease(lengths, op, count)
+	if refused != nil {
+		return refused, leasedRuns{}
 	}
 
-	t.sample(s)
-	updateSeal(s.row, op.Sealed)
-	t.jump(s, op.Jump)
+	// This move is why no key is issued twice: no later lease finds these positions unused.
+	row := newLeaseRow(t.tx, op)
+	leased := length.moveToUsed(count, row)
 
-	row := t.newLease(op)
-	m := t.moveToUsed(s, op, count, row)
-	if t.tx.Uses(cmdset.Exclusions) {
-		t.expect(len(m.runs) > 0, s, keyspace.Run{To: s.row.HighWaterMark}, "all used, but counted otherwise")
-	}
-	t.recordMove(s, op.Direct, m)
+	t.bound.watchLease(length, op, leased)
+	length.countLease(leased)
 
-	result := grantsOf(s, row.Lease, m.granted)
-	t.accountBuffer(s.first, op.HandedOut)
+	result := length.leaseResult(row.Lease, leased.granted)
+	length.first.countHandedOut(op.HandedOut)
 	if !op.Direct {
-		s.first.row.Buffered += result.Count
+		length.first.row.Buffered += result.Count
 	}
-	return result, m
+	return result, leased
+}
+
+// leasedRuns is what a lease has moved to used_keys. Each list is in ascending order.
+type leasedRuns struct {
+	all         []keyspace.Run
+	notExcluded []keyspace.Run // the parts of all that are not excluded
+	granted     []keyspace.Run // the parts of notExcluded without a blocked word
+	skipped     []keyspace.Run // the parts of all that a jump had skipped
+}
+
+// grantAll returns the leasedRuns of a lease that has passed over no key.
+func grantAll(runs, skipped []keyspace.Run) leasedRuns {
+	return leasedRuns{all: runs, notExcluded: runs, granted: runs, skipped: skipped}
+}
+
+// moveToUsed moves up to count keys from unused_keys to used_keys, where row describes their lease.
+func (l *lengthState) moveToUsed(count uint64, row *pb.Used) leasedRuns {
+	if leased, ok := l.moveFromFront(count, row); ok {
+		return leased
+	}
+	if l.mustFilter() {
+		return l.moveFiltered(count, row)
+	}
+
+	runs, skipped := l.takeUnused(count)
+	for _, run := range runs {
+		l.insertUsed(run, row)
+	}
+	return grantAll(runs, skipped)
+}
+
+// takeUnused removes up to count positions from unused_keys, which must have that many. It
+// returns them in ascending order, and separately those that a jump had skipped.
+func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
+	taken := takenRuns{missing: count}
+	l.takeFromCursor(&taken)
+	if taken.isDone() || l.row.Cursor == 0 {
+		return taken.runs, taken.skipped
+	}
+
+	// Too few positions lie above the cursor. The leader would not generate more, because it
+	// counts the skipped ones below the cursor as unused.
+	l.generateSome(max(taken.missing, GenerateAhead(l.perm.Size())))
+	l.takeFromCursor(&taken)
+
+	if !taken.isDone() && (l.isAllGenerated() || len(taken.runs) == 0) {
+		l.wrapCursor()
+		l.takeFromCursor(&taken)
+	}
+	return joinRuns(taken.runs), taken.skipped
+}
+
+// takenRuns is the progress of takeUnused.
+type takenRuns struct {
+	runs    []keyspace.Run
+	skipped []keyspace.Run // the parts of runs that a jump had skipped
+	missing uint64         // the number of positions that are still wanted
+}
+
+func (t *takenRuns) isDone() bool { return t.missing == 0 || len(t.runs) >= MaxLeaseRuns }
+
+// takeFromCursor removes the lowest positions at or above the cursor from unused_keys, and adds
+// them to taken, until that is done or there are no more.
+func (l *lengthState) takeFromCursor(taken *takenRuns) {
+	fromCursor := keyspace.Run{From: l.row.Cursor, To: math.MaxUint64}
+	runs := l.unused().TakeIn(fromCursor, taken.missing, MaxLeaseRuns-len(taken.runs))
+	if len(runs) == 0 {
+		return
+	}
+
+	extent := keyspace.Run{From: runs[0].From, To: runs[len(runs)-1].To}
+	taken.skipped = append(taken.skipped, l.recordTaken(extent)...)
+	taken.runs = append(taken.runs, runs...)
+	taken.missing -= schema.CountPositions(runs)
+}
+
+// prepareLease returns the length from which a lease takes count keys, with its cursor where
+// they begin. It refuses before any key is leased, so a refusal costs none.
+func (t *Tables) prepareLease(lengths []*lengthState, op *pb.Lease, count uint64) (*lengthState, *pb.Result) {
+	for _, length := range lengths {
+		t.freeQuarantined(length)
+	}
+
+	length := lengthToLease(lengths, op, count)
+	if refused := length.refuseLease(op, count); refused != nil {
+		return nil, refused
+	}
+
+	t.sampleTrend(length)
+	length.updateSeal(op)
+	length.jumpCursor(op.Jump)
+	return length, nil
 }
 
 // isForOneCaller reports whether the keys of a lease go to a single request, which has no use
@@ -112,156 +155,97 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) (*pb.Result, moved) {
 func isForOneCaller(op *pb.Lease) bool { return op.Direct || op.LastLength }
 
 // lengthToLease returns the length from which a lease takes its keys. A buffer uses up the
-// shorter lengths first.
-func lengthToLease(lengths []*space, op *pb.Lease, count uint64) *space {
-	if !isForOneCaller(op) {
-		for _, s := range lengths {
-			if count <= s.row.Unused {
-				return s
-			}
+// shorter lengths first. A single request gets the last one.
+func lengthToLease(lengths []*lengthState, op *pb.Lease, count uint64) *lengthState {
+	if isForOneCaller(op) {
+		return lastOf(lengths)
+	}
+
+	for _, length := range lengths {
+		if count <= length.row.Unused {
+			return length
 		}
 	}
-	return lengths[len(lengths)-1]
+	return lastOf(lengths)
 }
 
-// refuseLease refuses a lease that would get too few keys. It decides before anything moves, so
-// a refusal costs no key.
-func (t *Tables) refuseLease(s *space, op *pb.Lease, count uint64) *pb.Result {
-	if isForOneCaller(op) && t.sifts(s) {
-		if left := t.keysLeft(s, count); left < count {
-			refused := refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, left)
-			refused.Count = s.perm.Size() - s.row.Used - left
+// refuseLease returns a refusal unless the length can lease count keys now.
+func (l *lengthState) refuseLease(op *pb.Lease, count uint64) *pb.Result {
+	if isForOneCaller(op) && l.mustFilter() {
+		grantable := l.countGrantable(count)
+		if grantable < count {
+			refused := refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, grantable)
+			// The refusal counts the free positions that no lease can grant.
+			refused.Count = l.perm.Size() - l.row.Used - grantable
 			return refused
 		}
 	}
 
-	if count == 0 || count > s.row.Unused {
-		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
+	if count == 0 || count > l.row.Unused {
+		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, l.row.Unused)
 	}
-	if s.row.ClaimFrom != "" && t.tx.Uses(cmdset.Jumps) { // after a restore, Generate must first search the unused keys for aliases
+
+	// After a restore, Generate must first search the unused keys for aliases.
+	if l.isClaimingAliases() && l.tx.Uses(cmdset.Jumps) {
 		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
 	}
 	return nil
 }
 
-// updateSeal records whether a length may have issued keys after a lease.
-func updateSeal(row *pb.Keyspace, sealed bool) {
-	if sealed && spacerow.MaySeal(row) {
-		row.Seal = pb.Keyspace_SEALED
+// updateSeal records whether the length is still known to have issued no key. It is as long as
+// all its leases are sealed.
+func (l *lengthState) updateSeal(op *pb.Lease) {
+	if op.Sealed && spacerow.MaySeal(l.row) {
+		l.row.Seal = pb.Keyspace_SEALED
 	} else {
-		spacerow.EndSeal(row)
+		spacerow.EndSeal(l.row)
 	}
 }
 
-// newLease returns the row of used_keys for a lease, with a new id.
-func (t *Tables) newLease(op *pb.Lease) *pb.Used {
-	row := t.newUsed(pb.Purpose_LEASE)
-	row.Lease, row.Direct = t.tx.State.NextLease, op.Direct
+// newLeaseRow returns the row of used_keys for a lease, and gives it the next id.
+func newLeaseRow(tx *txn.Txn, op *pb.Lease) *pb.Used {
+	row := newUsed(tx, pb.Purpose_LEASE)
+	row.Direct = op.Direct
 	if op.Direct {
 		row.Owner = op.Owner
 	}
-	t.tx.State.NextLease++
+
+	row.Lease = tx.State.NextLease
+	tx.State.NextLease++
 	return row
 }
 
-// moved is what a lease has moved to used_keys. All runs are in ascending order.
-type moved struct {
-	runs    []keyspace.Run
-	spans   []keyspace.Run // the parts of runs that are not excluded
-	granted []keyspace.Run // the parts of spans without a blocked word
-	skipped []keyspace.Run // the parts of runs that a jump had skipped
+// countLease updates the counters of the length after a lease.
+func (l *lengthState) countLease(leased leasedRuns) {
+	// refuseLease has seen in the counters that there are unused keys.
+	if l.tx.Uses(cmdset.Exclusions) {
+		generated := keyspace.Run{To: l.row.HighWaterMark}
+		l.expect(len(leased.all) > 0, generated, "all used, but counted otherwise")
+	}
+
+	for _, run := range leased.all {
+		l.row.LeasedTo = max(l.row.LeasedTo, run.To)
+	}
+
+	positions := schema.CountPositions(leased.all)
+	l.row.Unused -= positions
+	l.row.Used += positions
+	l.dirty = true
 }
 
-// moveToUsed moves up to count keys from unused_keys to used_keys, where row describes their lease.
-func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) moved {
-	if run, ok := t.takeFront(s, op, count); ok {
-		runs, skipped := []keyspace.Run{run}, t.advancePast(s, run)
-		t.usedRows(s).Put(run, row)
-		return moved{runs: runs, spans: runs, granted: runs, skipped: skipped}
-	}
-	if t.sifts(s) {
-		return t.moveSifted(s, count, row)
-	}
-
-	runs, skipped := t.takeUnused(s, count)
-	for _, run := range runs {
-		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
-	}
-	return moved{runs: runs, spans: runs, granted: runs, skipped: skipped}
-}
-
-// recordMove updates the counters of a length after a lease, and watches the runs that were
-// never leased before.
-func (t *Tables) recordMove(s *space, direct bool, m moved) {
-	for _, run := range m.skipped {
-		t.watch(s, direct, run)
-	}
-	for _, run := range m.runs {
-		t.watch(s, direct, keyspace.Run{From: max(run.From, s.row.LeasedTo), To: run.To})
-		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
-	}
-
-	positions := schema.CountPositions(m.runs)
-	s.row.Unused -= positions
-	s.row.Used += positions
-	s.dirty = true
-}
-
-// grantsOf returns the result of a lease that grants these runs.
-func grantsOf(s *space, lease uint64, runs []keyspace.Run) *pb.Result {
-	var id uint32 // grants name the first length as 0
-	if s != s.first {
-		id = s.row.Id
+// leaseResult returns the result of a lease that grants these runs.
+func (l *lengthState) leaseResult(lease uint64, granted []keyspace.Run) *pb.Result {
+	// Grants name the first length as 0.
+	var lengthID uint32
+	if l != l.first {
+		lengthID = l.row.Id
 	}
 
 	result := &pb.Result{}
-	for _, run := range runs {
-		result.Grants = append(result.Grants, &pb.Grant{Lease: lease, From: run.From, Count: run.Len(), Space: id})
-		result.Count += run.Len()
+	for _, run := range granted {
+		grant := &pb.Grant{Lease: lease, From: run.From, Count: run.Len(), Space: lengthID}
+		result.Grants = append(result.Grants, grant)
+		result.Count += grant.Count
 	}
-	return result
-}
-
-// accountBuffer subtracts handedOut from the count of keys in the leader's buffer. In a new
-// term, it first counts what the previous leader left as lost. s is the first length, whose row
-// has the counts for the whole key space.
-func (t *Tables) accountBuffer(s *space, handedOut uint64) {
-	s.dirty = true
-	if s.row.BufferTerm != t.tx.Term {
-		s.row.Lost += s.row.Buffered
-		s.row.Buffered, s.row.BufferTerm = 0, t.tx.Term
-		s.tally().HandedOut = 0
-	}
-	s.tally().HandedOut += handedOut
-	s.row.Buffered -= min(handedOut, s.row.Buffered)
-}
-
-// Release moves positions that a leader has leased for its buffer, and not handed out, back to
-// unused_keys.
-func (t *Tables) Release(op *pb.Release) *pb.Result {
-	lengths, refused := t.lengthsOf(op.Keyspace)
-	if refused != nil {
-		return refused
-	}
-	if op.Unseal {
-		lengths[0].row.Seal, lengths[0].dirty = pb.Keyspace_UNSEALED, true
-	}
-	if op.Term != 0 && t.tx.Uses(cmdset.LateRelease) {
-		return t.releaseLate(lengths, op)
-	}
-
-	t.sample(lengths[0])
-	result := &pb.Result{}
-	for _, g := range op.Grants {
-		s := grantSpace(lengths, g)
-		if s != nil && t.free(s, g, func(u *pb.Used) bool { return u.Term == t.tx.Term }) {
-			result.Count += g.Count
-			result.Grants = append(result.Grants, g)
-		}
-	}
-
-	t.accountBuffer(lengths[0], op.HandedOut)
-	buffered := &lengths[0].row.Buffered
-	*buffered -= min(result.Count, *buffered)
 	return result
 }

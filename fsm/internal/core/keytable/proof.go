@@ -21,8 +21,8 @@ type Proof struct {
 
 // OpenProof verifies a receipt that owner presents to create links. It returns nil if the
 // receipt is invalid.
-func (s *Spaces) OpenProof(owner string, secret, sealed []byte) *Proof {
-	receipt, err := receipts.OpenAny(owner, secret, sealed)
+func (s *Spaces) OpenProof(owner string, secret, signed []byte) *Proof {
+	receipt, err := receipts.OpenAny(owner, secret, signed)
 	if err != nil {
 		return nil
 	}
@@ -35,8 +35,9 @@ func (s *Spaces) newProof(r receipts.Receipt, owner string, secret []byte) *Proo
 	if perm == nil {
 		return nil
 	}
+
 	slices.SortFunc(r.Grants, func(a, b receipts.Grant) int { return cmp.Compare(a.From, b.From) })
-	return &Proof{r, perm, owner, secret}
+	return &Proof{receipt: r, perm: perm, owner: owner, secret: secret}
 }
 
 // For returns a receipt for this key only. It returns nil if p is nil or does not cover the key.
@@ -44,11 +45,11 @@ func (p *Proof) For(key string) []byte {
 	if p == nil {
 		return nil
 	}
-	k, ok := p.find(key)
+	granted, ok := p.find(key)
 	if !ok {
 		return nil
 	}
-	return p.seal([]receipts.Grant{{Lease: k.grant.Lease, From: k.pos, Count: 1}})
+	return p.sign([]receipts.Grant{{Lease: granted.grant.Lease, From: granted.pos, Count: 1}})
 }
 
 // grantedKey is a key with its grant in a receipt.
@@ -58,17 +59,23 @@ type grantedKey struct {
 	grant receipts.Grant
 }
 
+// find returns a key with its position and its grant. ok is false if the receipt does not have it.
 func (p *Proof) find(key string) (_ grantedKey, ok bool) {
 	pos, ok := p.perm.Position(key)
-	grants := p.receipt.Grants
-	at := sort.Search(len(grants), func(i int) bool { return grants[i].From+grants[i].Count > pos })
-	if !ok || at == len(grants) || pos < grants[at].From {
+	if !ok {
 		return grantedKey{}, false
 	}
-	return grantedKey{key, pos, grants[at]}, true
+
+	// Only the first grant that ends after pos can contain it.
+	grants := p.receipt.Grants
+	at := sort.Search(len(grants), func(i int) bool { return grants[i].From+grants[i].Count > pos })
+	if at == len(grants) || pos < grants[at].From {
+		return grantedKey{}, false
+	}
+	return grantedKey{key: key, pos: pos, grant: grants[at]}, true
 }
 
-// seal returns a receipt with some of the grants, which only the owner can use.
-func (p *Proof) seal(grants []receipts.Grant) []byte {
+// sign returns a receipt with some of the grants, which only the owner can use.
+func (p *Proof) sign(grants []receipts.Grant) []byte {
 	return receipts.Receipt{Space: p.receipt.Space, Grants: grants}.SealFor(p.owner, nil, p.secret)
 }

@@ -24,31 +24,23 @@ const (
 	// maxQuarantineRows limits the runs that one entry moves out of quarantine. The limit rises
 	// by one for each run that the entry puts into quarantine, so that no backlog can build up.
 	maxQuarantineRows = 512
-	// oldQuarantineRows is the limit for one command before version 3.
-	oldQuarantineRows = 64
+	// quarantineRowsBeforeV3 is the limit for one command before version 3.
+	quarantineRowsBeforeV3 = 64
 )
 
 // Return moves keys into quarantine. By default it returns either all keys or none; with
 // op.Partly it skips those that cannot be returned, and the result's detail gives the reason
 // for the first one.
 func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
-	receipt, err := receipts.OpenOwn(op.As, t.tx.State.ReceiptSecret, op.Receipt)
-	if err != nil {
-		return refusal.New(pb.Code_INVALID_RECEIPT, "%v", err)
-	}
-
-	s := spaceByID(t.spaces, receipt.Space)
-	if s == nil {
-		return refusal.New(pb.Code_INVALID_RECEIPT, "its key space is gone")
-	}
-	if s.row.Redeemable {
-		return refusal.New(pb.Code_NOT_RETURNABLE, "%q is redeemable: revoke its codes instead", s.row.Name)
+	receipt, length, refused := t.openReturnReceipt(op)
+	if refused != nil {
+		return refused
 	}
 
 	positions := make([]uint64, 0, len(op.Keys))
 	var firstRefusal *pb.Result
 	for _, key := range op.Keys {
-		pos, refused := t.checkReturn(s, receipt, key)
+		pos, refused := t.positionToReturn(length, receipt, key)
 		switch {
 		case refused == nil:
 			positions = append(positions, pos)
@@ -59,30 +51,61 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 		}
 	}
 
-	slices.Sort(positions)
-	runs := make([]keyspace.Run, len(positions))
-	for i, pos := range positions {
-		if i > 0 && pos == positions[i-1] {
-			return refusal.New(pb.Code_NOT_RETURNABLE, "%s is named twice", s.perm.AppendKey(nil, pos))
-		}
-		runs[i] = keyspace.Run{From: pos, To: pos + 1}
+	runs, refused := length.runsToReturn(positions)
+	if refused != nil {
+		return refused
+	}
+	for _, run := range runs {
+		length.quarantine(run)
 	}
 
-	for _, run := range joinRuns(runs) {
-		t.quarantine(s, run)
-	}
-
+	// Each run that enters the quarantine lets this entry free one more.
+	t.quarantineWork -= len(runs)
 	if t.tx.Uses(cmdset.EntryBudgets) {
-		t.endQuarantine(s)
+		t.freeQuarantined(length)
 	}
 	return &pb.Result{Count: uint64(len(positions)), Detail: firstRefusal.GetDetail()}
 }
 
-// checkReturn checks a key against the receipt and against the key's current state.
-func (t *Tables) checkReturn(s *space, receipt receipts.Receipt, key string) (uint64, *pb.Result) {
-	pos, ok := s.perm.Position(key)
+// openReturnReceipt verifies the receipt of a return, and finds the length that its keys are of.
+func (t *Tables) openReturnReceipt(op *pb.ReturnKeys) (receipts.Receipt, *lengthState, *pb.Result) {
+	receipt, err := receipts.OpenOwn(op.As, t.tx.State.ReceiptSecret, op.Receipt)
+	if err != nil {
+		return receipt, nil, refusal.New(pb.Code_INVALID_RECEIPT, "%v", err)
+	}
+
+	length := lengthByID(t.all, receipt.Space)
+	if length == nil {
+		return receipt, nil, refusal.New(pb.Code_INVALID_RECEIPT, "its key space is gone")
+	}
+	if length.row.Redeemable {
+		return receipt, nil, refusal.New(pb.Code_NOT_RETURNABLE,
+			"%q is redeemable: revoke its codes instead", length.row.Name)
+	}
+	return receipt, length, nil
+}
+
+// runsToReturn sorts the positions and joins them into runs. It refuses a duplicate.
+func (l *lengthState) runsToReturn(positions []uint64) ([]keyspace.Run, *pb.Result) {
+	slices.Sort(positions)
+
+	var runs []keyspace.Run
+	for i, pos := range positions {
+		if i > 0 && pos == positions[i-1] {
+			return nil, refusal.New(pb.Code_NOT_RETURNABLE,
+				"%s is named twice", l.perm.AppendKey(nil, pos))
+		}
+		runs = appendRun(runs, runAt(pos))
+	}
+	return runs, nil
+}
+
+// positionToReturn returns the position of a key, or a refusal if the holder of the receipt
+// cannot return it. The key must still be in the receipt's lease, and must never have had a link.
+func (t *Tables) positionToReturn(length *lengthState, receipt receipts.Receipt, key string) (uint64, *pb.Result) {
+	pos, ok := length.perm.Position(key)
 	if !ok {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
+		return 0, length.refuseForeignKey(pb.Code_NOT_RETURNABLE, key)
 	}
 
 	lease, ok := receipts.LeaseOf(receipt, pos)
@@ -90,105 +113,147 @@ func (t *Tables) checkReturn(s *space, receipt receipts.Receipt, key string) (ui
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not of this receipt", key)
 	}
 
-	row := t.usedAt(s, pos)
+	row := length.usedAt(pos)
 	if row.GetPurpose() == pb.Purpose_BLOCKED {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was burned by a restore", key)
 	}
-	if row == nil || row.Lease != lease || row.Purpose != pb.Purpose_LEASE {
+	if !isLeasedAs(row, lease) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
 	}
 
 	// A retry gets a new receipt after a recovery, but a lost entry may have bound the key.
 	if t.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(t.tx.State) {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE,
+			"%s was taken before the cluster was recovered", key)
 	}
-	if pos < s.row.Floor {
+	if pos < length.row.Floor {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is below the floor of the key space", key)
 	}
-	if t.isBound(s, pos, t.folding.Canonical(key)) {
+	if t.bound.isBound(length, pos, t.folding.Canonical(key)) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)
 	}
 
 	return pos, nil
 }
 
-// quarantine marks leased positions, which may span several rows, as returned.
-func (t *Tables) quarantine(s *space, run keyspace.Run) {
-	t.used(s).Cut(run, func(*pb.Used) bool { return true })
-	t.usedRows(s).Put(run, t.newUsed(pb.Purpose_RETURNED)) // Cut has removed all rows of the run
-	t.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, t.tx.State.Clock+Quarantine.Milliseconds(), run.From),
-		binary.BigEndian.AppendUint64(nil, run.To))
-	t.moved--
-	s.row.Returned += run.Len()
-	s.dirty = true
+// quarantine marks a run of leased positions as returned, and schedules the end of its
+// quarantine. The run may span several rows of used_keys.
+func (l *lengthState) quarantine(run keyspace.Run) {
+	// Cut removes all rows of the run, so the new row needs no check for overlaps.
+	l.used().Cut(run, func(*pb.Used) bool { return true })
+	l.usedRows().Put(run, newUsed(l.tx, pb.Purpose_RETURNED))
+
+	until := l.tx.State.Clock + Quarantine.Milliseconds()
+	key := quarantineKey(l.row.Id, until, run.From)
+	l.tx.Batch.Put(store.Quarantine, key, binary.BigEndian.AppendUint64(nil, run.To))
+
+	l.row.Returned += run.Len()
+	l.dirty = true
 }
 
-// endQuarantine moves returned runs whose quarantine is over to unused_keys. It reports whether
-// there may be more of them.
-func (t *Tables) endQuarantine(s *space) (more bool) {
-	if s.row.Returned == 0 {
+// freeQuarantined moves returned runs whose quarantine is over to unused_keys, as far as the
+// budget of the entry allows. It reports whether there may be more of them.
+func (t *Tables) freeQuarantined(length *lengthState) (more bool) {
+	if length.row.Returned == 0 {
 		return false
 	}
 
-	limit := oldQuarantineRows
+	limit := quarantineRowsBeforeV3
 	if t.tx.Uses(cmdset.EntryBudgets) {
-		limit = maxQuarantineRows - t.moved
+		limit = maxQuarantineRows - t.quarantineWork
 	}
 
-	seen := 0
-	over := t.tx.Rows(store.Quarantine, schema.SpaceKey(s.row.Id), quarantineKey(s.row.Id, t.tx.State.Clock+1, 0), func() bool {
-		more = seen == limit
-		seen++
-		return !more
-	})
-
-	for _, row := range over {
-		t.tx.Batch.Delete(store.Quarantine, row.Key)
-		run := quarantinedRun(row)
-		returned := t.used(s).Cut(run, func(u *pb.Used) bool {
-			if t.tx.Uses(cmdset.ExpiryByEntryTime) {
-				t.tx.State.ReissuedTo = max(t.tx.State.ReissuedTo, u.Index)
-			}
-			return u.Purpose == pb.Purpose_RETURNED
-		})
-		t.expect(returned && t.unused(s).Add(run), s, run, "in quarantine, but not returned")
-		s.row.Returned -= run.Len()
-		t.countFreed(s, run)
+	rows, more := length.endedQuarantines(limit)
+	for _, row := range rows {
+		length.freeReturned(row)
 	}
 
-	t.moved += len(over)
+	t.quarantineWork += len(rows)
 	return more
 }
 
-// burnQuarantine blocks all positions that are in quarantine.
-func (t *Tables) burnQuarantine(s *space, blocked *pb.Used) {
-	for _, row := range t.tx.Rows(store.Quarantine, schema.SpaceKey(s.row.Id), schema.SpaceKey(s.row.Id+1), func() bool { return true }) {
-		t.tx.Batch.Delete(store.Quarantine, row.Key)
-		run := quarantinedRun(row)
-		returned := t.used(s).Cut(run, func(u *pb.Used) bool { return u.Purpose == pb.Purpose_RETURNED })
-		t.expect(returned && t.used(s).Insert(run, blocked), s, run, "in quarantine, but not returned")
+// endedQuarantines returns up to limit rows of the table quarantine whose time is over, the
+// oldest first. It reports whether there are more.
+func (l *lengthState) endedQuarantines(limit int) (rows []schema.Row, more bool) {
+	seen := 0
+	withinLimit := func() bool {
+		more = seen == limit
+		seen++
+		return !more
 	}
-	s.tally().Burned += s.row.Returned
-	s.row.Returned = 0
+
+	afterNow := quarantineKey(l.row.Id, l.tx.State.Clock+1, 0)
+	rows = l.tx.Rows(store.Quarantine, schema.SpaceKey(l.row.Id), afterNow, withinLimit)
+	return rows, more
+}
+
+// freeReturned deletes a row of the table quarantine, and moves its run to unused_keys.
+func (l *lengthState) freeReturned(row schema.Row) {
+	l.tx.Batch.Delete(store.Quarantine, row.Key)
+
+	run := quarantinedRun(row)
+	wasReturned := l.used().Cut(run, func(used *pb.Used) bool {
+		// The state remembers the latest return whose keys can be issued again.
+		if l.tx.Uses(cmdset.ExpiryByEntryTime) {
+			l.tx.State.ReissuedTo = max(l.tx.State.ReissuedTo, used.Index)
+		}
+		return isReturned(used)
+	})
+	freed := wasReturned && l.unused().Add(run)
+	l.expect(freed, run, "in quarantine, but not returned")
+
+	l.row.Returned -= run.Len()
+	l.countFreed(run)
+}
+
+func isReturned(row *pb.Used) bool { return row.Purpose == pb.Purpose_RETURNED }
+
+// burnQuarantine burns all positions that are in quarantine. blocked is their new row of
+// used_keys.
+func (l *lengthState) burnQuarantine(blocked *pb.Used) {
+	from, to := schema.SpaceKey(l.row.Id), schema.SpaceKey(l.row.Id+1)
+	noLimit := func() bool { return true }
+	for _, row := range l.tx.Rows(store.Quarantine, from, to, noLimit) {
+		l.tx.Batch.Delete(store.Quarantine, row.Key)
+
+		run := quarantinedRun(row)
+		burned := l.used().Cut(run, isReturned) && l.used().Insert(run, blocked)
+		l.expect(burned, run, "in quarantine, but not returned")
+	}
+
+	l.tally().Burned += l.row.Returned
+	l.row.Returned = 0
 }
 
 // Restamp shortens the quarantines that began while the clock was ahead, as if they had begun
 // now. It is a step of SetClock. It calls spend before each row, and leaves the row unchanged
 // if that returns false.
 func (t *Tables) Restamp(now int64, spend func() bool) {
-	latest := now + Quarantine.Milliseconds()
-	for _, s := range t.spaces {
-		for _, row := range t.tx.Rows(store.Quarantine, quarantineKey(s.row.Id, latest+1, 0), schema.SpaceKey(s.row.Id+1), spend) {
+	latestEnd := now + Quarantine.Milliseconds()
+	for _, length := range t.all {
+		id := length.row.Id
+		tooLate := quarantineKey(id, latestEnd+1, 0)
+
+		for _, row := range t.tx.Rows(store.Quarantine, tooLate, schema.SpaceKey(id+1), spend) {
+			newKey := quarantineKey(id, latestEnd, quarantinedRun(row).From)
 			t.tx.Batch.Delete(store.Quarantine, row.Key)
-			t.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, latest, binary.BigEndian.Uint64(row.Key[12:])), row.Value)
+			t.tx.Batch.Put(store.Quarantine, newKey, row.Value)
 		}
 	}
 }
 
+// quarantinedRun decodes a row of the table quarantine. The start of its run ends the key, and
+// the end of the run is the value.
 func quarantinedRun(row schema.Row) keyspace.Run {
-	return keyspace.Run{From: binary.BigEndian.Uint64(row.Key[12:]), To: binary.BigEndian.Uint64(row.Value)}
+	const idAndTimeSize = 4 + 8
+	return keyspace.Run{
+		From: binary.BigEndian.Uint64(row.Key[idAndTimeSize:]),
+		To:   binary.BigEndian.Uint64(row.Value),
+	}
 }
 
+// quarantineKey returns the key of a row of the table quarantine: the id of the length, the time
+// at which the quarantine ends, and the run's first position. So the rows sort by that time.
 func quarantineKey(id uint32, until int64, pos uint64) []byte {
 	return binary.BigEndian.AppendUint64(schema.PositionKey(id, uint64(until)), pos)
 }

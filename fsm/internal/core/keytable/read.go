@@ -26,43 +26,50 @@ type Spaces struct {
 	obstacles  sync.Map       // caches the results of Obstacles, by keyspace.Space
 }
 
-// Publish makes the current key spaces visible to readers.
+// Publish makes the current key spaces visible to readers, if they have changed.
 func (t *Tables) Publish() {
 	if t.readers != nil {
 		return
 	}
 
-	p := &Spaces{
-		Lengths:    make(map[string][]spacerow.Length, len(t.lengths)),
+	spaces := &Spaces{
+		Lengths:    make(map[string][]spacerow.Length, len(t.byName)),
 		Folding:    t.folding,
 		byID:       map[uint32]spacerow.Length{},
 		blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
 	}
 
-	var perms []*keyspace.Permutation
-	for _, s := range t.spaces {
-		if !s.row.Standalone { // its keys are only looked up by its name
-			perms = append(perms, s.perm)
+	var toRespell []*keyspace.Permutation
+	for _, length := range t.all {
+		row := length.row
+		spaces.Lengths[row.Name] = append(spaces.Lengths[row.Name], length.describe())
+		spaces.byID[row.Id] = length.describe()
+		spaces.blocklists[length.perm] = length.blocklist
+		spaces.formats = append(spaces.formats, formatOf(row))
+
+		// The keys of a standalone key space are only looked up under its name.
+		if !row.Standalone {
+			toRespell = append(toRespell, length.perm)
 		}
-
-		row, length := s.row, s.length()
-		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
-		p.byID[row.Id], p.blocklists[s.perm] = length, s.blocklist
-		p.formats = append(p.formats, &pb.Keyspace{
-			Id:              row.Id,
-			Name:            row.Name,
-			Alphabet:        row.Alphabet,
-			Length:          row.Length,
-			Prefix:          row.Prefix,
-			Check:           row.Check,
-			CaseInsensitive: row.CaseInsensitive,
-			Standalone:      row.Standalone,
-		})
 	}
+	spaces.Speller = spacerow.NewSpeller(toRespell, spacerow.NewIndex(toRespell))
 
-	p.Speller = spacerow.NewSpeller(perms, spacerow.NewIndex(perms))
-	t.readers = p
-	t.published.Store(p)
+	t.readers = spaces
+	t.published.Store(spaces)
+}
+
+// formatOf returns a copy of a row that has only its id, its name and the format of its keys.
+func formatOf(row *pb.Keyspace) *pb.Keyspace {
+	return &pb.Keyspace{
+		Id:              row.Id,
+		Name:            row.Name,
+		Alphabet:        row.Alphabet,
+		Length:          row.Length,
+		Prefix:          row.Prefix,
+		Check:           row.Check,
+		CaseInsensitive: row.CaseInsensitive,
+		Standalone:      row.Standalone,
+	}
 }
 
 // Published returns the key spaces for readers.
@@ -79,7 +86,9 @@ func (s *Spaces) Name(id uint32) string {
 }
 
 // Blocklist returns the blocklist of the key space that has this permutation.
-func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist { return s.blocklists[perm] }
+func (s *Spaces) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
+	return s.blocklists[perm]
+}
 
 // Obstacles returns the key spaces that keep another one from growing, because they overlap
 // with its next length. last is the row of its last length.
@@ -89,11 +98,13 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 	if known, ok := s.obstacles.Load(next); ok {
 		return known.([]*pb.Keyspace)
 	}
+
 	for _, row := range s.formats {
 		if spacerow.Space(row).Meets(next) {
 			rows = append(rows, row)
 		}
 	}
+
 	s.obstacles.Store(next, rows)
 	return rows
 }
@@ -101,11 +112,15 @@ func (s *Spaces) Obstacles(last *pb.Keyspace) (rows []*pb.Keyspace) {
 // HasLink reports whether a key has a link in any domain. used is the key's row of used_keys,
 // or nil. Usually the mark of markBound names the domain. HasLink only searches all domains if
 // the mark names none, or the key may be an alias.
-func HasLink(rows schema.Reader, id uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
-	read := func(t store.Table, key []byte, row proto.Message) {
-		err = cmp.Or(err, schema.ReadRow(rows, t, key, row))
-	}
-	in := func(domain string) bool {
+func HasLink(rows schema.Reader, lengthID uint32, key string, used *pb.Used, domains iter.Seq[string]) (has bool, err error) {
+	mark := &pb.Link{}
+	length := &pb.Keyspace{}
+	err = cmp.Or(
+		schema.ReadRow(rows, store.Links, []byte(schema.BoundMark+key), mark),
+		schema.ReadRow(rows, store.Keyspaces, schema.SpaceKey(lengthID), length),
+	)
+
+	hasLinkIn := func(domain string) bool {
 		value, ok := rows.Get(store.Links, []byte(schema.LinkID(domain, key)))
 		if !ok {
 			return false
@@ -115,36 +130,46 @@ func HasLink(rows schema.Reader, id uint32, key string, used *pb.Used, domains i
 		return link.DeletedAt == 0
 	}
 
-	mark, space := &pb.Link{}, &pb.Keyspace{}
-	read(store.Links, []byte(schema.BoundMark+key), mark)
-	read(store.Keyspaces, schema.SpaceKey(id), space)
-	has = in("") || mark.Title != "" && in(mark.Title)
-	alias := used.GetPurpose() == pb.Purpose_ALIAS || used.GetPurpose() == pb.Purpose_BLOCKED || space.ClaimFrom != ""
-	if !has && (alias || mark.DeletedAt != 0 && mark.Title == "") {
+	markedDomain := mark.Title
+	has = hasLinkIn("") || markedDomain != "" && hasLinkIn(markedDomain)
+
+	markNamesNoDomain := mark.DeletedAt != 0 && markedDomain == ""
+	if !has && (markNamesNoDomain || mayBeAlias(used, length)) {
 		for domain := range domains {
-			if has = in(domain); has {
+			if hasLinkIn(domain) {
+				has = true
 				break
 			}
 		}
 	}
-
 	return has, cmp.Or(err, rows.Err())
+}
+
+// mayBeAlias reports whether a key may be an alias, given its row of used_keys or nil. Besides
+// a claimed key, that is a burned one, and any key while the search for aliases is incomplete.
+func mayBeAlias(used *pb.Used, length *pb.Keyspace) bool {
+	purpose := used.GetPurpose()
+	return purpose == pb.Purpose_ALIAS || purpose == pb.Purpose_BLOCKED || length.ClaimFrom != ""
 }
 
 // Lookup returns the row of used_keys for a position of the length with this id. If there is
 // none, it reports whether the position is unused.
 func Lookup(view *store.View, id uint32, pos uint64) (used *pb.Used, unused bool, err error) {
-	if used, err = viewUsed(view, id, pos); used != nil || err != nil {
+	used, err = readUsedRow(view, id, pos)
+	if used != nil || err != nil {
 		return used, false, err
 	}
+
 	key, value, ok, err := view.Floor(store.UnusedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
 	run, _, ok := schema.UnusedRow(key, value, ok)
 	return nil, ok && run.Contains(pos), err
 }
 
-func viewUsed(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
+// readUsedRow returns the row of used_keys that contains a position of a length, or nil.
+func readUsedRow(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
 	key, value, ok, err := view.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
-	if run, row, ok := schema.UsedRow(key, value, ok); ok && run.Contains(pos) {
+	run, row, ok := schema.UsedRow(key, value, ok)
+	if ok && run.Contains(pos) {
 		return row, nil
 	}
 	return nil, err

@@ -13,13 +13,16 @@ import (
 // Recover burns all keys that are unused, or that the lost nodes may have generated. It returns
 // a report for each length.
 func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace) {
-	for i := 0; i < len(t.spaces); i++ { // recoveryMark may add lengths to t.spaces
-		s := t.spaces[i]
-		restored := t.burnUnused(s, t.recoveryMark(s, op))
+	// recoveryMark may add lengths, which this loop must visit too.
+	for i := 0; i < len(t.all); i++ {
+		length := t.all[i]
+		mark := t.recoveryMark(length, op)
+
+		report := length.burnForRecovery(mark)
 		if op.Grow {
-			restored.Length = s.row.Length
+			report.Length = length.row.Length
 		}
-		reports = append(reports, restored)
+		reports = append(reports, report)
 	}
 	return reports
 }
@@ -27,64 +30,79 @@ func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace)
 // recoveryMark returns the position below which keys may have been issued. If that covers the
 // whole length and op.Grow is set, it tries to add the next length. If none is added, the row
 // records where the next length must start.
-func (t *Tables) recoveryMark(s *space, op *pb.RecoverCluster) uint64 {
-	size, mark := s.perm.Size(), s.row.HighWaterMark
-	if _, last := spacerow.Offset(s.row, rowsOf(t.spaces)); !last {
-		return mark
+func (t *Tables) recoveryMark(length *lengthState, op *pb.RecoverCluster) uint64 {
+	rows := rowsOf(t.all)
+	if _, isLast := spacerow.Offset(length.row, rows); !isLast {
+		return length.row.HighWaterMark
 	}
 
-	t.recordAliases(s)
+	length.recordFloorAliases()
 	floors := burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}
-	mark, margin := floors.Mark(s.row, rowsOf(t.spaces), burn.AdoptedMargin(op.Grow).WithJumps(op.Jumps), op.Jumps, cmdset.Of(t.tx.State))
-	grown := false
+	margin := burn.AdoptedMargin(op.Grow).WithJumps(op.Jumps)
+	mark, margin := floors.Mark(length.row, rows, margin, op.Jumps, cmdset.Of(t.tx.State))
+
+	size := length.perm.Size()
 	if mark >= size && op.Grow {
-		_, refused := t.grow(s)
-		grown = refused == nil
-	}
-	if !grown && t.tx.Uses(cmdset.Recoveries) {
-		burn.SpillOver(s.row, mark, margin)
+		if _, refused := t.addNextLength(length); refused == nil {
+			return size
+		}
 	}
 
+	if t.tx.Uses(cmdset.Recoveries) {
+		burn.SpillOver(length.row, mark, margin)
+	}
 	return min(mark, size)
 }
 
-// burnUnused blocks every position below mark that is not used, and the returned ones
-// that are still in quarantine.
-func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
-	known, before := s.row.HighWaterMark, s.row.Used
-	blocked := t.newUsed(pb.Purpose_BLOCKED)
-	t.burnQuarantine(s, blocked)
-	t.unused(s).Take(s.row.Unused, math.MaxInt)
-	t.unskip(s, keyspace.Run{To: mark})
-	for _, gap := range t.used(s).Gaps(keyspace.Run{To: mark}) {
-		t.used(s).Insert(gap, blocked)
-		t.countBurned(s, gap)
+// burnForRecovery burns every position below mark that is not used, and the returned ones that
+// are still in quarantine. mark becomes the high-water mark. It returns what that has cost.
+func (l *lengthState) burnForRecovery(mark uint64) *pb.RestoredKeyspace {
+	markBefore := l.row.HighWaterMark
+	usedBefore := l.row.Used
+
+	blocked := newUsed(l.tx, pb.Purpose_BLOCKED)
+	belowMark := keyspace.Run{To: mark}
+	l.burnQuarantine(blocked)
+	l.unused().Take(l.row.Unused, math.MaxInt)
+	l.removeSkipped(belowMark)
+	for _, gap := range l.used().Gaps(belowMark) {
+		l.burnRun(gap, blocked)
 	}
 
-	s.row.HighWaterMark = mark
-	s.row.LeasedTo = mark
-	s.row.Unused = 0
-	spacerow.EndSeal(s.row)
-	s.row.Lost += s.row.Buffered
-	s.row.Buffered = 0
-	s.dirty = true
+	l.row.HighWaterMark = mark
+	l.row.LeasedTo = mark
+	l.row.Unused = 0
+	l.dirty = true
+
+	// The lost leader may have handed out the keys in its buffer.
+	spacerow.EndSeal(l.row)
+	l.row.Lost += l.row.Buffered
+	l.row.Buffered = 0
+
 	return &pb.RestoredKeyspace{
-		Name:          s.row.Name,
+		Name:          l.row.Name,
 		HighWaterMark: mark,
-		Burned:        s.row.Used - before,
-		Margin:        mark - known,
-		Left:          s.perm.Size() - mark,
+		Burned:        l.row.Used - usedBefore,
+		Margin:        mark - markBefore,
+		Left:          l.perm.Size() - mark,
 	}
+}
+
+// burnRun burns positions that are in neither unused_keys nor used_keys. blocked is their row.
+func (l *lengthState) burnRun(run keyspace.Run, blocked *pb.Used) {
+	l.used().Insert(run, blocked)
+	l.countBurned(run)
 }
 
 // BurnBeyondUsedUp runs at the upgrade to version 3. For each exhausted key space, it burns the
 // start of the next length. Lost entries may have issued keys there, and older recoveries did
 // not record that.
 func (t *Tables) BurnBeyondUsedUp() {
-	for _, lengths := range t.lengths {
-		if s := lengths[len(lengths)-1]; s.row.HighWaterMark == s.perm.Size() {
-			burn.SpillOver(s.row, s.row.HighWaterMark, burn.AdoptedMargin(true))
-			s.dirty = true
+	for _, lengths := range t.byName {
+		last := lastOf(lengths)
+		if last.isAllGenerated() {
+			burn.SpillOver(last.row, last.row.HighWaterMark, burn.GrowingMargin())
+			last.dirty = true
 		}
 	}
 }

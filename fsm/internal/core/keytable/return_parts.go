@@ -19,82 +19,98 @@ const MaxReturn = 1000
 // cannot be returned, the first command contains only that key, so that the state machine
 // refuses the whole request.
 func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
-	first := func(keys ...string) *pb.ReturnKeys {
+	withOnly := func(keys ...string) *pb.ReturnKeys {
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
 	}
+
 	receipt, err := receipts.OpenOwn(op.As, secret, op.Receipt)
 	proof := s.newProof(receipt, op.As, secret)
 	if err != nil || proof == nil {
-		return []*pb.ReturnKeys{first(op.Keys[0])}, nil
+		return []*pb.ReturnKeys{withOnly(op.Keys[0])}, nil
 	}
 
 	keys := make([]grantedKey, len(op.Keys))
 	for i, key := range op.Keys {
-		var ok bool
-		if keys[i], ok = proof.find(key); !ok {
-			return []*pb.ReturnKeys{first(key)}, nil
+		granted, ok := proof.find(key)
+		if !ok {
+			return []*pb.ReturnKeys{withOnly(key)}, nil
 		}
+		keys[i] = granted
 	}
 
-	slices.SortFunc(keys, func(a, b grantedKey) int { return cmp.Compare(a.pos, b.pos) }) // adjacent keys are returned together
-	var parts []*pb.ReturnKeys
-	for some := range slices.Chunk(keys, MaxReturn) {
-		part := &pb.ReturnKeys{As: op.As, Partly: len(parts) > 0}
-		var grants []receipts.Grant
-		for _, k := range some {
-			part.Keys, grants = append(part.Keys, k.key), append(grants, k.grant)
-		}
-		part.Receipt = proof.seal(slices.Compact(grants))
-		parts = append(parts, part)
-	}
+	// In this order, adjacent keys are returned together.
+	slices.SortFunc(keys, func(a, b grantedKey) int { return cmp.Compare(a.pos, b.pos) })
+	parts := proof.splitReturn(keys)
 
-	wrong, err := s.findUnreturnable(db, receipt.Space, keys)
-	if len(wrong) > 0 {
-		parts[0] = first(wrong...)
+	unreturnable, err := s.findUnreturnable(db, receipt.Space, keys)
+	if len(unreturnable) > 0 {
+		parts[0] = withOnly(unreturnable...)
 	}
 	return parts, err
 }
 
+// splitReturn returns one command for every MaxReturn keys, each with a receipt for its own
+// grants. Only the first command is all or nothing.
+func (p *Proof) splitReturn(keys []grantedKey) (parts []*pb.ReturnKeys) {
+	for chunk := range slices.Chunk(keys, MaxReturn) {
+		part := &pb.ReturnKeys{As: p.owner, Partly: len(parts) > 0}
+		var grants []receipts.Grant
+		for _, granted := range chunk {
+			part.Keys = append(part.Keys, granted.key)
+			grants = append(grants, granted.grant)
+		}
+
+		part.Receipt = p.sign(slices.Compact(grants))
+		parts = append(parts, part)
+	}
+	return parts
+}
+
 // findUnreturnable returns the first key that can never be returned, or nil. It returns a
-// duplicate key twice, so that the state machine refuses it as a duplicate.
-func (s *Spaces) findUnreturnable(db *store.DB, space uint32, keys []grantedKey) ([]string, error) {
+// duplicate key twice, so that the state machine refuses it as a duplicate. The keys must be
+// sorted by position.
+func (s *Spaces) findUnreturnable(db *store.DB, lengthID uint32, keys []grantedKey) ([]string, error) {
 	view, err := db.View()
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
 
-	var row *pb.Used // row of the previous key; it often covers the next one, too
-	for i, k := range keys {
-		if i > 0 && keys[i-1].pos == k.pos {
-			return []string{k.key, k.key}, nil
+	// The row of the previous key often covers the next one too.
+	var row *pb.Used
+	for i, granted := range keys {
+		if i > 0 && keys[i-1].pos == granted.pos {
+			return []string{granted.key, granted.key}, nil
 		}
 
-		if row == nil || row.To <= k.pos {
-			if row, err = viewUsed(view, space, k.pos); err != nil {
+		if row == nil || row.To <= granted.pos {
+			row, err = readUsedRow(view, lengthID, granted.pos)
+			if err != nil {
 				return nil, err
 			}
 		}
 
-		linked, err := viewHadLink(view, s.Folding.Canonical(k.key))
+		linked, err := readHadLink(view, s.Folding.Canonical(granted.key))
 		if err != nil {
 			return nil, err
 		}
 
-		if linked && !s.byID[space].Standalone ||
-			row == nil ||
-			row.Lease != k.grant.Lease ||
-			row.Purpose != pb.Purpose_LEASE {
-			return []string{k.key}, nil
+		isBound := linked && !s.byID[lengthID].Standalone
+		if isBound || !isLeasedAs(row, granted.grant.Lease) {
+			return []string{granted.key}, nil
 		}
 	}
 
 	return nil, nil
 }
 
-func viewHadLink(view *store.View, key string) (had bool, err error) {
-	if _, had, err = view.Get(store.Links, []byte(key)); !had && err == nil {
-		_, had, err = view.Get(store.Links, []byte(schema.BoundMark+key))
+// readHadLink is boundKeys.hadLink for a reader: it reports whether a key has or had a link.
+func readHadLink(view *store.View, key string) (had bool, err error) {
+	_, had, err = view.Get(store.Links, []byte(key))
+	if had || err != nil {
+		return had, err
 	}
+
+	_, had, err = view.Get(store.Links, []byte(schema.BoundMark+key))
 	return had, err
 }

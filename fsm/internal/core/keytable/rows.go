@@ -2,102 +2,144 @@ package keytable
 
 import (
 	"encoding/binary"
-	"fmt"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// unused returns the table unused_keys of one key space.
-func (t *Tables) unused(s *space) keyspace.Set {
-	t.closeFront()
-	return keyspace.NewSet(unusedRows{t.tx.Batch, store.UnusedKeys, s.row.Id})
+// unused returns the table unused_keys of the length.
+func (l *lengthState) unused() keyspace.Set {
+	l.front.close()
+	return keyspace.NewSet(setRows{l.tx.Batch, store.UnusedKeys, l.row.Id})
 }
 
-// skipped returns the table skipped_keys of one key space: the positions that jumps have passed
+// skipped returns the table skipped_keys of the length: the positions that jumps have passed
 // and that were never leased. Aliases may have been claimed among them.
-func (t *Tables) skipped(s *space) keyspace.Set {
-	return keyspace.NewSet(unusedRows{t.tx.Batch, store.SkippedKeys, s.row.Id})
+func (l *lengthState) skipped() keyspace.Set {
+	return keyspace.NewSet(setRows{l.tx.Batch, store.SkippedKeys, l.row.Id})
 }
 
-// used returns the table used_keys of one key space.
-func (t *Tables) used(s *space) keyspace.Table[*pb.Used] {
-	return keyspace.NewTable(t.usedRows(s))
+// used returns the table used_keys of the length.
+func (l *lengthState) used() keyspace.Table[*pb.Used] {
+	return keyspace.NewTable(l.usedRows())
 }
 
-func (t *Tables) usedRows(s *space) keyspace.Rows[*pb.Used] {
-	return usedRows{t, s.row.Id}
+// usedRows returns the rows behind used. Unlike used, they do not check that runs are disjoint.
+func (l *lengthState) usedRows() keyspace.Rows[*pb.Used] {
+	return usedRows{l}
+}
+
+// insertUsed adds a run to used_keys that the caller has just taken out of unused_keys.
+func (l *lengthState) insertUsed(run keyspace.Run, row *pb.Used) {
+	inserted := l.used().Insert(run, row)
+	l.expect(inserted, run, "unused, and used too")
+}
+
+// cachedRow is a row of used_keys in memory.
+type cachedRow struct {
+	length *lengthState // nil if no row is cached
+	run    keyspace.Run
+	row    *pb.Used
+}
+
+// usedAt returns the row of used_keys that contains a position, or nil. It caches the last row,
+// because consecutive links usually get their keys from the same lease.
+func (l *lengthState) usedAt(pos uint64) *pb.Used {
+	cached := l.lastUsed
+	if cached.length == l && cached.run.Contains(pos) {
+		return cached.row
+	}
+
+	run, row, ok := l.used().Find(pos)
+	if !ok {
+		return nil
+	}
+	*cached = cachedRow{length: l, run: run, row: row}
+	return row
 }
 
 // newUsed returns a row of used_keys that names the current entry.
-func (t *Tables) newUsed(purpose pb.Purpose) *pb.Used {
-	return &pb.Used{Purpose: purpose, Node: t.tx.Node, Term: t.tx.Term, Index: t.tx.Index, Time: t.tx.State.Clock}
-}
-
-// expect stops the machine if ok is false: the key tables contradict each other, and
-// continuing could issue a key twice.
-func (t *Tables) expect(ok bool, s *space, run keyspace.Run, found string) {
-	if !ok {
-		t.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s", schema.ErrDamaged, run.From, run.To-1, s.row.Name, found))
+func newUsed(tx *txn.Txn, purpose pb.Purpose) *pb.Used {
+	return &pb.Used{
+		Purpose: purpose,
+		Node:    tx.Node,
+		Term:    tx.Term,
+		Index:   tx.Index,
+		Time:    tx.State.Clock,
 	}
 }
 
-// unusedRows implements the rows of a keyspace.Set in the store.
-type unusedRows struct {
-	batch *store.Batch
-	table store.Table
-	space uint32
+// isLeasedAs reports whether a row of used_keys still belongs to the lease with this id. row may
+// be nil.
+func isLeasedAs(row *pb.Used, lease uint64) bool {
+	return row != nil && row.Purpose == pb.Purpose_LEASE && row.Lease == lease
 }
 
-func (r unusedRows) Floor(pos uint64) (keyspace.Run, struct{}, bool) {
-	return schema.UnusedRow(r.batch.Floor(r.table, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
+// runAt returns the run that consists of one position.
+func runAt(pos uint64) keyspace.Run { return keyspace.Run{From: pos, To: pos + 1} }
+
+// setRows stores a keyspace.Set: the part of unused_keys or skipped_keys that belongs to a length.
+type setRows struct {
+	batch    *store.Batch
+	table    store.Table
+	lengthID uint32
 }
 
-func (r unusedRows) Ceil(pos uint64) (keyspace.Run, struct{}, bool) {
-	return schema.UnusedRow(r.batch.Ceil(r.table, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
+func (r setRows) key(pos uint64) []byte { return schema.PositionKey(r.lengthID, pos) }
+
+func (r setRows) Floor(pos uint64) (keyspace.Run, struct{}, bool) {
+	return schema.UnusedRow(r.batch.Floor(r.table, schema.SpaceKey(r.lengthID), r.key(pos)))
 }
 
-func (r unusedRows) Put(run keyspace.Run, _ struct{}) {
-	r.batch.Put(r.table, schema.PositionKey(r.space, run.From), binary.BigEndian.AppendUint64(nil, run.To))
+func (r setRows) Ceil(pos uint64) (keyspace.Run, struct{}, bool) {
+	return schema.UnusedRow(r.batch.Ceil(r.table, schema.SpaceKey(r.lengthID), r.key(pos)))
 }
 
-func (r unusedRows) Delete(from uint64) {
-	r.batch.Delete(r.table, schema.PositionKey(r.space, from))
+func (r setRows) Put(run keyspace.Run, _ struct{}) {
+	r.batch.Put(r.table, r.key(run.From), binary.BigEndian.AppendUint64(nil, run.To))
 }
 
-// usedRows implements the rows of a keyspace.Table in the store.
-type usedRows struct {
-	t     *Tables
-	space uint32
-}
+func (r setRows) Delete(from uint64) { r.batch.Delete(r.table, r.key(from)) }
+
+// usedRows stores a keyspace.Table: the part of used_keys that belongs to a length.
+type usedRows struct{ length *lengthState }
+
+func (r usedRows) prefix() []byte { return schema.SpaceKey(r.length.row.Id) }
+
+func (r usedRows) key(pos uint64) []byte { return schema.PositionKey(r.length.row.Id, pos) }
 
 func (r usedRows) Floor(pos uint64) (keyspace.Run, *pb.Used, bool) {
-	return schema.UsedRow(r.t.tx.Batch.Floor(store.UsedKeys, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
+	return schema.UsedRow(r.length.tx.Batch.Floor(store.UsedKeys, r.prefix(), r.key(pos)))
 }
 
 func (r usedRows) Ceil(pos uint64) (keyspace.Run, *pb.Used, bool) {
-	return schema.UsedRow(r.t.tx.Batch.Ceil(store.UsedKeys, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
+	return schema.UsedRow(r.length.tx.Batch.Ceil(store.UsedKeys, r.prefix(), r.key(pos)))
 }
 
 func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
-	r.forgetLease(run.From)
-	to := used.To // both parts of a split row share their value
+	r.uncache(run.From)
+
+	// The stored value contains the end of the run. Both parts of a split row share used, so it
+	// has this end only while it is encoded.
+	originalTo := used.To
 	used.To = run.To
-	r.t.tx.Put(store.UsedKeys, schema.PositionKey(r.space, run.From), used)
-	used.To = to
+	r.length.tx.Put(store.UsedKeys, r.key(run.From), used)
+	used.To = originalTo
 }
 
 func (r usedRows) Delete(from uint64) {
-	r.forgetLease(from)
-	r.t.tx.Batch.Delete(store.UsedKeys, schema.PositionKey(r.space, from))
+	r.uncache(from)
+	r.length.tx.Batch.Delete(store.UsedKeys, r.key(from))
 }
 
-// forgetLease drops the cached lease row if it starts at from: every change of a row writes or
-// deletes it at its first position.
-func (r usedRows) forgetLease(from uint64) {
-	if last := &r.t.lastLease; last.space != nil && last.space.row.Id == r.space && last.run.From == from {
-		*last = leaseRow{}
+// uncache drops the row that usedAt has cached if it starts at from. That is enough, because
+// every change of a row writes or deletes it at its first position.
+func (r usedRows) uncache(from uint64) {
+	cached := r.length.lastUsed
+	if cached.length != nil && cached.length.row.Id == r.length.row.Id && cached.run.From == from {
+		*cached = cachedRow{}
 	}
 }

@@ -18,90 +18,60 @@ import (
 type Tables struct {
 	tx *txn.Txn
 
-	// setSpaces sets these together.
-	spaces  []*space            // ordered by id
-	lengths map[string][]*space // by name
-	index   spacerow.Index      // finds the elements of spaces that may have a key
+	// setLengths sets these together.
+	all     []*lengthState            // the lengths of all key spaces, ordered by id
+	byName  map[string][]*lengthState // the lengths of each key space, the shortest first
+	index   spacerow.Index            // finds the elements of all that may have a key
 	folding spacerow.Folding
 	readers *Spaces // the copy for readers; nil if Publish must make a new one
 
 	// The background work that the current entry has done.
-	moved   int  // runs moved out of quarantine, minus runs returned
-	claimed bool // whether claimOncePerEntry has searched for aliases
+	quarantineWork  int  // runs moved out of quarantine, minus runs moved into it
+	searchedAliases bool // whether searchAliasesOncePerEntry has searched
 
 	front front
 
 	// Caches, which may differ between replicas.
-	lastLease     leaseRow
-	watched       []watchedRun
-	hasBoundMarks bool // see markBound
+	lastUsed cachedRow
+	bound    boundKeys
 
 	published atomic.Pointer[Spaces]
 }
 
-// space is one length of a key space, with its permutation.
-type space struct {
-	row       *pb.Keyspace
-	perm      *keyspace.Permutation
-	blocklist *keyspace.Blocklist
-	dirty     bool // the current entry changed row
-
-	first *space // the first length of the key space, which has the counts for all of them
-	nth   int    // the number of shorter lengths
-}
-
-func (s *space) length() spacerow.Length {
-	return spacerow.Length{
-		ID:         s.row.Id,
-		Perm:       s.perm,
-		Blocklist:  s.blocklist,
-		Redeemable: s.row.Redeemable,
-		Standalone: s.row.Standalone,
-		Restricted: s.row.Restricted,
-	}
-}
-
-// leaseRow is a row of used_keys in memory.
-type leaseRow struct {
-	space *space
-	run   keyspace.Run
-	row   *pb.Used
-}
-
 // New returns Tables. Call Load before using them.
-func New(tx *txn.Txn) *Tables { return &Tables{tx: tx} }
+func New(tx *txn.Txn) *Tables { return &Tables{tx: tx, bound: boundKeys{tx: tx}} }
 
-// Load reads the key spaces.
+// Load reads the key spaces from db, and forgets all that it knew of the previous state.
 func (t *Tables) Load(db *store.DB) error {
-	var spaces []*space
+	var all []*lengthState
 	err := schema.ScanRows(db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
-		s, err := newSpace(row)
-		spaces = append(spaces, s)
+		length, err := t.newLengthState(row)
+		all = append(all, length)
 		return err
 	})
 	if err != nil {
 		return err
 	}
 
-	t.setSpaces(spaces)
-	t.front, t.lastLease = front{}, leaseRow{}
-	t.watched, t.hasBoundMarks = nil, false
-	return db.Scan(store.Links, []byte(schema.BoundMark), nil, func(_, _ []byte) bool {
-		t.hasBoundMarks = true
-		return false
-	})
+	t.setLengths(all)
+	t.front = front{}
+	t.lastUsed = cachedRow{}
+	return t.bound.load(db)
 }
 
-// StartEntry must be called before the commands of each entry.
-func (t *Tables) StartEntry() { t.moved, t.claimed = 0, false }
+// StartEntry renews the budgets for background work. Call it before the commands of each entry.
+func (t *Tables) StartEntry() {
+	t.quarantineWork = 0
+	t.searchedAliases = false
+}
 
 // EndEntry writes the rows of the key spaces that the current entry has changed.
 func (t *Tables) EndEntry() {
-	t.closeFront()
-	for _, s := range t.spaces {
-		if s.dirty {
-			t.tx.Put(store.Keyspaces, schema.SpaceKey(s.row.Id), s.row)
-			s.dirty = false
+	t.front.close()
+	for _, length := range t.all {
+		if length.dirty {
+			t.tx.Put(store.Keyspaces, schema.SpaceKey(length.row.Id), length.row)
+			length.dirty = false
 		}
 	}
 }
@@ -110,94 +80,109 @@ func (t *Tables) EndEntry() {
 // added.
 func (t *Tables) Folding() spacerow.Folding { return t.folding }
 
-func newSpace(row *pb.Keyspace) (*space, error) {
-	perm, err := spacerow.Permutation(row)
-	if err != nil {
-		return nil, err
-	}
-	return &space{row: row, perm: perm, blocklist: keyspace.NewBlocklist(row.Blocklist)}, nil
-}
-
-// lengthsOf returns the lengths of a key space; "" is the default one.
-func (t *Tables) lengthsOf(name string) ([]*space, *pb.Result) {
+// lengthsOf returns the lengths of a key space, the shortest first, or a refusal if there is no
+// such key space. The name "" means the default one.
+func (t *Tables) lengthsOf(name string) ([]*lengthState, *pb.Result) {
 	name = cmp.Or(name, spacerow.Default)
-	if lengths := t.lengths[name]; lengths != nil {
+	if lengths := t.byName[name]; lengths != nil {
 		return lengths, nil
 	}
 	return nil, refusal.New(pb.Code_KEYSPACE_NOT_FOUND, "%q", name)
 }
 
-// lastLength returns the last length of a key space.
-func (t *Tables) lastLength(name string) (*space, *pb.Result) {
+// lastLength returns the length of a key space that has the longest keys, or a refusal.
+func (t *Tables) lastLength(name string) (*lengthState, *pb.Result) {
 	lengths, refused := t.lengthsOf(name)
 	if refused != nil {
 		return nil, refused
 	}
-	return lengths[len(lengths)-1], nil
+	return lastOf(lengths), nil
 }
 
 // lengthFor returns the length of a key space whose keys are as long as key. If there is none,
 // it returns the last length.
-func (t *Tables) lengthFor(name, key string) (*space, *pb.Result) {
+func (t *Tables) lengthFor(name, key string) (*lengthState, *pb.Result) {
 	lengths, refused := t.lengthsOf(name)
 	if refused != nil {
 		return nil, refused
 	}
-	for _, s := range lengths {
-		if s.perm.Space().KeyLength() == len(key) {
-			return s, nil
+	for _, length := range lengths {
+		if length.perm.Space().KeyLength() == len(key) {
+			return length, nil
 		}
 	}
-	return lengths[len(lengths)-1], nil
+	return lastOf(lengths), nil
 }
 
-func spaceByID(spaces []*space, id uint32) *space {
-	for _, s := range spaces {
-		if s.row.Id == id {
-			return s
+// RefuseUnknown returns a refusal unless name is "" or the name of a key space.
+func (t *Tables) RefuseUnknown(name string) *pb.Result {
+	if name == "" {
+		return nil
+	}
+	_, refused := t.lengthsOf(name)
+	return refused
+}
+
+func lastOf(lengths []*lengthState) *lengthState { return lengths[len(lengths)-1] }
+
+// lengthByID returns the length with this id, or nil.
+func lengthByID(lengths []*lengthState, id uint32) *lengthState {
+	for _, length := range lengths {
+		if length.row.Id == id {
+			return length
 		}
 	}
 	return nil
 }
 
-func rowsOf(spaces []*space) []*pb.Keyspace {
-	rows := make([]*pb.Keyspace, len(spaces))
-	for i, s := range spaces {
-		rows[i] = s.row
+// rowsOf returns the rows that the lengths have in the table keyspaces.
+func rowsOf(lengths []*lengthState) []*pb.Keyspace {
+	rows := make([]*pb.Keyspace, len(lengths))
+	for i, length := range lengths {
+		rows[i] = length.row
 	}
 	return rows
 }
 
-// addSpace adds a new key space, or a new length of one.
-func (t *Tables) addSpace(s *space) {
+// addLength adds the first length of a new key space, or the next length of an existing one. Its
+// row must have the id NextKeyspace.
+func (t *Tables) addLength(length *lengthState) {
 	t.tx.State.NextKeyspace++
-	t.setSpaces(append(t.spaces, s))
+	t.setLengths(append(t.all, length))
 	t.tx.Unpublished = true
-	s.dirty = true
+	length.dirty = true
 }
 
-func (t *Tables) setSpaces(spaces []*space) {
-	t.spaces, t.lengths, t.readers = spaces, map[string][]*space{}, nil
-	perms := make([]*keyspace.Permutation, len(spaces))
-	var linkable []*keyspace.Permutation
-	for i, s := range spaces {
-		perms[i] = s.perm
-		if spacerow.HasLinks(s.row) {
-			linkable = append(linkable, s.perm)
-		}
+// setLengths replaces the lengths of all key spaces, and rebuilds what is derived from them.
+func (t *Tables) setLengths(all []*lengthState) {
+	t.all = all
+	t.readers = nil
 
-		lengths := append(t.lengths[s.row.Name], s)
-		t.lengths[s.row.Name] = lengths
-		s.first, s.nth = lengths[0], len(lengths)-1
+	t.byName = map[string][]*lengthState{}
+	for _, length := range all {
+		name := length.row.Name
+		length.nth = len(t.byName[name])
+		t.byName[name] = append(t.byName[name], length)
+		length.first = t.byName[name][0]
 	}
 
-	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(linkable)
+	perms := make([]*keyspace.Permutation, len(all))
+	var linkable []*keyspace.Permutation
+	for i, length := range all {
+		perms[i] = length.perm
+		if spacerow.HasLinks(length.row) {
+			linkable = append(linkable, length.perm)
+		}
+	}
+	t.index = spacerow.NewIndex(perms)
+	t.folding = spacerow.NewFolding(linkable)
 }
 
-// grantSpace returns the length to which a grant belongs, or nil.
-func grantSpace(lengths []*space, g *pb.Grant) *space {
-	if g.Space == 0 {
+// lengthOfGrant returns the length to which a grant belongs, or nil. Grants name the first length
+// as 0.
+func lengthOfGrant(lengths []*lengthState, grant *pb.Grant) *lengthState {
+	if grant.Space == 0 {
 		return lengths[0]
 	}
-	return spaceByID(lengths, g.Space)
+	return lengthByID(lengths, grant.Space)
 }

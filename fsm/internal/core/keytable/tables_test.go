@@ -2,7 +2,6 @@ package keytable
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -16,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 // driver applies commands to the key tables. They have two key spaces, and the default one has 10^6 keys.
@@ -43,14 +43,14 @@ func (d *driver) lease(op *pb.Lease) *pb.Grant {
 	var result *pb.Result
 	d.log.Apply(func() {
 		d.StartEntry()
-		if s := d.spaces[0]; s.row.Unused < op.Count {
+		if s := d.all[0]; s.row.Unused < op.Count {
 			d.Generate(&pb.Generate{Count: GenerateAhead(s.perm.Size())})
 		}
 		result = d.Lease(op)
 		d.EndEntry()
 	})
 	if result.Code != pb.Code_OK {
-		d.t.Fatal(result)
+		d.t.Fatalf("Lease(%v) = %v, want grants", op, result)
 	}
 	return result.Grants[0]
 }
@@ -62,8 +62,8 @@ func TestDirectLeasesDoNotDisplaceTheBuffer(t *testing.T) {
 	for range 2 * maxWatched {
 		d.lease(&pb.Lease{Count: 1, Direct: true})
 	}
-	if len(d.watched) != 1+maxWatched/2 || d.watched[0].run.From != buffered.From {
-		t.Errorf("the buffer is %v; watched: %v", buffered, d.watched)
+	if len(d.bound.watched) != 1+maxWatched/2 || d.bound.watched[0].run.From != buffered.From {
+		t.Errorf("watched runs = %v, want the buffer %v and %d direct leases", d.bound.watched, buffered, maxWatched/2)
 	}
 }
 
@@ -74,10 +74,10 @@ func TestSkippedKeysAreWatched(t *testing.T) {
 	for range 100 {
 		g = d.lease(&pb.Lease{Count: 1, Direct: true, Jump: random.Uint64()})
 	}
-	if g.From+1 >= d.spaces[0].row.LeasedTo {
-		t.Fatalf("%v was not skipped before", g)
+	if g.From+1 >= d.all[0].row.LeasedTo {
+		t.Fatalf("the last grant is %v, want one that a jump had skipped", g)
 	}
-	if d.watching(d.spaces[0], g.From) == nil {
+	if d.bound.watching(d.all[0], g.From) == nil {
 		t.Errorf("%v is not watched", g)
 	}
 }
@@ -89,7 +89,7 @@ func TestALeaseOfOldAndNewKeysIsWatched(t *testing.T) {
 	d.log.Apply(func() { d.Release(&pb.Release{Grants: []*pb.Grant{{Lease: g.Lease, From: 40, Count: 60}}}) })
 	g = d.lease(&pb.Lease{Count: 100})
 	for _, pos := range []uint64{40, 99, 100, 139} {
-		if g.From != 40 || d.watching(d.spaces[0], pos) == nil {
+		if g.From != 40 || d.bound.watching(d.all[0], pos) == nil {
 			t.Errorf("position %d of %v is not watched", pos, g)
 		}
 	}
@@ -100,7 +100,7 @@ func TestTheFrontLeasesTheSameKeys(t *testing.T) {
 	run := func(version uint32) (history []string, fronts int) {
 		d, random := newDriver(t), rand.New(rand.NewPCG(9, 0))
 		d.log.Tx.State.Version = version
-		s, jump, buffered := d.spaces[0], uint64(0), &pb.Grant{}
+		s, jump, buffered := d.all[0], uint64(0), &pb.Grant{}
 		command := func() *pb.Result {
 			switch random.IntN(40) {
 			case 0:
@@ -129,7 +129,8 @@ func TestTheFrontLeasesTheSameKeys(t *testing.T) {
 			d.log.Apply(func() {
 				d.StartEntry()
 				for range 1 + random.IntN(30) {
-					if history = append(history, command().String()); d.front.left.From > d.front.from {
+					history = append(history, command().String())
+					if d.front.remaining.From > d.front.leasedFrom {
 						fronts++
 					}
 				}
@@ -147,11 +148,11 @@ func TestTheFrontLeasesTheSameKeys(t *testing.T) {
 	want, before := run(cmdset.SharedFront - 1)
 	got, fronts := run(cmdset.SharedFront)
 	if before != 0 || fronts < 300 {
-		t.Errorf("the front was used by %d commands, and by %d of the older version", fronts, before)
+		t.Errorf("the front was used by %d commands, and by %d of the older version; want at least 300, and 0", fronts, before)
 	}
 	for i := range want {
 		if i == len(got) || got[i] != want[i] {
-			t.Fatalf("%q, want %q", got[i:min(i+1, len(got))], want[i])
+			t.Fatalf("step %d with the front = %q, want %q as without it", i, got[i:min(i+1, len(got))], want[i])
 		}
 	}
 }
@@ -163,11 +164,9 @@ func TestTheFrontNoticesUsedKeys(t *testing.T) {
 	tx := &d.log.Tx
 	tx.Batch = d.log.DB.NewBatch()
 	defer tx.Batch.Close()
-	d.usedRows(d.spaces[0]).Put(keyspace.Run{From: 1, To: 2}, d.newUsed(pb.Purpose_BLOCKED))
+	d.all[0].usedRows().Put(keyspace.Run{From: 1, To: 2}, newUsed(d.tx, pb.Purpose_BLOCKED))
 	d.Lease(&pb.Lease{Count: 1, Direct: true})
-	if !errors.Is(tx.Err(), schema.ErrDamaged) {
-		t.Errorf("damage: %v", tx.Err())
-	}
+	check.ErrorIs(t, tx.Err(), schema.ErrDamaged)
 }
 
 // countingReader counts lookups.
@@ -208,31 +207,34 @@ func TestOnlyAliasesAndOldMarksAreSoughtInAllDomains(t *testing.T) {
 				d.tx.Put(store.Links, []byte(schema.LinkID(c.domain, "123456")), link)
 			}
 			if c.domain != "" && c.purpose == pb.Purpose_LEASE {
-				d.markBound(c.domain, "123456")
+				d.bound.markBound(c.domain, "123456")
 			}
 			rows := &countingReader{Reader: d.tx.Batch}
 			has, err := HasLink(rows, 1, "123456", &pb.Used{Purpose: c.purpose}, slices.Values(domains))
-			if err != nil || has != (c.domain != "" && !c.deleted) || rows.gets > 4 != c.seeks {
-				t.Errorf("%s: %t, %v after %d lookups", name, has, err, rows.gets)
+			want := c.domain != "" && !c.deleted
+			sought := rows.gets > 4
+			if err != nil || has != want || sought != c.seeks {
+				t.Errorf("%s: HasLink = %t, %v after %d lookups; want %t, nil, and a search of all domains: %t",
+					name, has, err, rows.gets, want, c.seeks)
 			}
 		})
 	}
 }
 
 func TestGeneratedKeysAreThoseOfTheirPositions(t *testing.T) {
-	for _, s := range newDriver(t).spaces {
+	for _, s := range newDriver(t).all {
 		for _, positions := range [][]uint64{{0, 1, 2, 3, 1, 0}, {s.perm.Size() - 3, s.perm.Size() - 2, s.perm.Size() - 1, 0, 7}} {
 			for _, pos := range positions {
 				right := string(s.perm.AppendKey(nil, pos))
 				wrong := string(s.perm.AppendKey(nil, (pos+1)%s.perm.Size()))
 				if !s.hasKeyAt(pos, right) || s.hasKeyAt(pos, wrong) || s.hasKeyAt(pos, "") {
-					t.Errorf("position %d of %d: has %s: %t, has %s: %t", pos, s.perm.Size(), right, s.hasKeyAt(pos, right), wrong, s.hasKeyAt(pos, wrong))
+					t.Errorf("position %d of %d: has %s: %t, has %s: %t; want only the first, and not the empty key", pos, s.perm.Size(), right, s.hasKeyAt(pos, right), wrong, s.hasKeyAt(pos, wrong))
 				}
 			}
 		}
 		for _, beyond := range []uint64{s.perm.Size(), s.perm.Size() + 1, math.MaxUint64} {
 			if s.hasKeyAt(beyond, "123456") {
-				t.Errorf("position %d of %d has a key", beyond, s.perm.Size())
+				t.Errorf("position %d of %d has a key, want none beyond the end", beyond, s.perm.Size())
 			}
 		}
 	}
@@ -241,16 +243,16 @@ func TestGeneratedKeysAreThoseOfTheirPositions(t *testing.T) {
 // The keys that a leader returns need no lookup under the next one, and one with a link stays bound.
 func TestReturnedKeysStayWatched(t *testing.T) {
 	d := newDriver(t)
-	s, first := d.spaces[0], d.lease(&pb.Lease{Count: 100})
+	s, first := d.all[0], d.lease(&pb.Lease{Count: 100})
 	d.log.Apply(func() {
-		d.bind(s, first.From+1, "")
+		d.recordLink(s, first.From+1, "")
 		d.Release(&pb.Release{Grants: []*pb.Grant{first}})
 	})
 	again := d.lease(&pb.Lease{Count: 100})
-	if w := d.watching(s, again.From); again.From != first.From ||
+	if w := d.bound.watching(s, again.From); again.From != first.From ||
 		w == nil ||
 		w.has(again.From) ||
 		!w.has(again.From+1) {
-		t.Errorf("%v after %v: watched as %v", again, first, w)
+		t.Errorf("%v after %v: watched as %v; want the same keys, with only the second one bound", again, first, w)
 	}
 }

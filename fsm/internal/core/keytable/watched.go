@@ -3,121 +3,190 @@ package keytable
 import (
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 const (
-	maxWatched    = 32      // runs
-	maxWatchedRun = 1 << 22 // positions, one bit each: 512 KiB
+	// maxWatched limits the number of watched runs.
+	maxWatched = 32
+	// maxWatchedRun limits the positions of a watched run. With one bit each, they take 512 KiB.
+	maxWatchedRun = 1 << 22
 )
 
-// watchedRun is a bitmap of the keys in a leased run that have, or had, a link. It saves a
-// lookup in the store for each new link. The bitmap is complete: no key had a link when the run
-// was first leased, and bind records every link since. It stays valid if the keys are released
-// and leased again.
-type watchedRun struct {
-	space  *space
-	direct bool // whether the lease was direct
-	run    keyspace.Run
-	bound  []uint64 // one bit for each position; nil if none has a link
+// boundKeys knows which keys have, or had, a link. It answers from memory for the runs that it
+// watches, and otherwise from the table links.
+//
+// All domains share the key tables. A leased key gets one link, in one domain. An alias takes
+// its position out of circulation for all of them, but other domains can still have the same
+// alias.
+type boundKeys struct {
+	tx            *txn.Txn
+	watched       []watchedRun // the oldest first
+	hasBoundMarks bool         // whether the table links has a row from markBound
 }
 
-// watch starts recording the links of a run that has just been leased for the first time.
-// Replicas may watch different runs: this affects only their speed.
-func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
-	if run.From >= run.To || run.Len() > maxWatchedRun || s.row.Standalone {
-		return
-	}
-
-	// A stream of small leases, such as those for idempotent requests, must not displace the
-	// runs of the leader's buffer. So leases of one kind get at most half of the slots.
-	sameKind, oldest := 0, 0
-	for i, w := range slices.Backward(t.watched) {
-		if w.direct == direct && (w.direct || w.space == s) {
-			sameKind, oldest = sameKind+1, i
-		}
-	}
-
-	if sameKind == maxWatched/2 {
-		t.watched = slices.Delete(t.watched, oldest, oldest+1)
-	} else if len(t.watched) == maxWatched {
-		t.watched = slices.Delete(t.watched, 0, 1)
-	}
-	t.watched = append(t.watched, watchedRun{space: s, direct: direct, run: run})
-}
-
-// bind records that the key at position pos of a space has a link. The key may belong to other
-// spaces, too.
-func (t *Tables) bind(in *space, pos uint64, key string) {
-	t.bindPosition(in, pos)
-	for _, i := range t.index.Candidates(key) {
-		if s := t.spaces[i]; s != in && !s.row.Standalone {
-			if other, ok := s.perm.Position(key); ok {
-				t.bindPosition(s, other)
-			}
-		}
-	}
-}
-
-func (t *Tables) bindPosition(s *space, pos uint64) {
-	for i := range t.watched {
-		if w := &t.watched[i]; w.space == s && w.run.Contains(pos) {
-			if w.bound == nil {
-				w.bound = make([]uint64, (w.run.Len()+63)/64)
-			}
-			w.bound[(pos-w.run.From)/64] |= 1 << ((pos - w.run.From) % 64)
-		}
-	}
+// load forgets the watched runs, which describe the previous state.
+func (b *boundKeys) load(db *store.DB) error {
+	b.watched = nil
+	b.hasBoundMarks = false
+	return db.Scan(store.Links, []byte(schema.BoundMark), nil, func(_, _ []byte) bool {
+		b.hasBoundMarks = true
+		return false
+	})
 }
 
 // isBound reports whether the key at a leased position has, or had, a link.
-func (t *Tables) isBound(s *space, pos uint64, key string) bool {
-	if s.row.Standalone { // a link with the same key has nothing to do with it
+func (b *boundKeys) isBound(length *lengthState, pos uint64, key string) bool {
+	// A link with the same key has nothing to do with a standalone key space.
+	if length.row.Standalone {
 		return false
 	}
-	if w := t.watching(s, pos); w != nil {
-		return w.has(pos)
+
+	if watched := b.watching(length, pos); watched != nil {
+		return watched.has(pos)
 	}
-	return t.hadLink([]byte(key))
+	return b.hadLink([]byte(key))
 }
 
-// anyBound reports whether any key of a grant has, or had, a link.
-func (t *Tables) anyBound(s *space, g *pb.Grant) bool {
-	if s.row.Standalone {
+// hasBoundKey reports whether any key of a grant has, or had, a link.
+func (b *boundKeys) hasBoundKey(length *lengthState, grant *pb.Grant) bool {
+	if length.row.Standalone {
 		return false
 	}
 
 	var keys []byte
-	length := s.perm.Space().KeyLength()
-	for i := range g.Count {
-		if w := t.watching(s, g.From+i); w != nil {
-			if w.has(g.From + i) {
+	keySize := length.perm.Space().KeyLength()
+	for i := range grant.Count {
+		pos := grant.From + i
+		if watched := b.watching(length, pos); watched != nil {
+			if watched.has(pos) {
 				return true
 			}
 			continue
 		}
+
+		// The keys are computed all at once, and only if one must be looked up.
 		if keys == nil {
-			keys = s.perm.AppendKeys(nil, g.From, g.Count)
+			keys = length.perm.AppendKeys(nil, grant.From, grant.Count)
 		}
-		if t.hadLink(keys[int(i)*length:][:length]) {
+		if b.hadLink(keys[int(i)*keySize:][:keySize]) {
 			return true
 		}
 	}
-
 	return false
 }
 
-// watching returns the watched run that contains a position, or nil.
-func (t *Tables) watching(s *space, pos uint64) *watchedRun {
-	for i := len(t.watched) - 1; i >= 0; i-- {
-		if w := &t.watched[i]; w.space == s && w.run.Contains(pos) {
-			return w
+// hadLink looks up whether a key has or had a link in the default domain, or a mark that says
+// so for another domain.
+func (b *boundKeys) hadLink(key []byte) bool {
+	if b.tx.Batch.Has(store.Links, key) {
+		return true
+	}
+	return b.hasBoundMarks && b.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
+}
+
+// markBound records that a key has a link outside the default domain, so that hadLink need not
+// search all domains. The mark looks like a deleted link, and its title names the domain.
+func (b *boundKeys) markBound(domain, key string) {
+	mark := &pb.Link{DeletedAt: 1}
+	if b.tx.Uses(cmdset.MarkedDomains) {
+		mark.Title = domain
+	}
+
+	b.tx.Put(store.Links, []byte(schema.BoundMark+key), mark)
+	b.hasBoundMarks = true
+}
+
+// watchLease starts watching the positions of a lease that were never leased before: those that
+// a jump had skipped, and those from LeasedTo on. Call it before the lease raises LeasedTo.
+func (b *boundKeys) watchLease(length *lengthState, op *pb.Lease, leased leasedRuns) {
+	for _, run := range leased.skipped {
+		b.watch(watchedRun{length: length, direct: op.Direct, run: run})
+	}
+	for _, run := range leased.all {
+		run.From = max(run.From, length.row.LeasedTo)
+		b.watch(watchedRun{length: length, direct: op.Direct, run: run})
+	}
+}
+
+// watch starts recording the links of a run, and drops an older run if there is no room.
+// Replicas may watch different runs: this affects only their speed.
+func (b *boundKeys) watch(added watchedRun) {
+	size := added.run.Len()
+	if size == 0 || size > maxWatchedRun || added.length.row.Standalone {
+		return
+	}
+
+	// A stream of small leases, such as those for idempotent requests, must not displace the
+	// runs of the leader's buffer. So leases of one kind get at most half of the slots. All
+	// direct leases are one kind, and the others of each length are one.
+	var sameKind, oldestOfKind int
+	for i, other := range slices.Backward(b.watched) {
+		if other.direct == added.direct && (added.direct || other.length == added.length) {
+			sameKind++
+			oldestOfKind = i
+		}
+	}
+
+	if sameKind == maxWatched/2 {
+		b.watched = slices.Delete(b.watched, oldestOfKind, oldestOfKind+1)
+	} else if len(b.watched) == maxWatched {
+		b.watched = slices.Delete(b.watched, 0, 1)
+	}
+	b.watched = append(b.watched, added)
+}
+
+// watching returns the newest watched run that contains a position, or nil.
+func (b *boundKeys) watching(length *lengthState, pos uint64) *watchedRun {
+	for i := len(b.watched) - 1; i >= 0; i-- {
+		if b.watched[i].contains(length, pos) {
+			return &b.watched[i]
 		}
 	}
 	return nil
 }
 
+// markPosition records a new link in all watched runs that contain its position.
+func (b *boundKeys) markPosition(length *lengthState, pos uint64) {
+	for i := range b.watched {
+		if b.watched[i].contains(length, pos) {
+			b.watched[i].add(pos)
+		}
+	}
+}
+
+// watchedRun is a bitmap of the keys in a leased run that have, or had, a link. It saves a
+// lookup in the store for each new link. The bitmap is complete: no key had a link when the run
+// was first leased, and markPosition records every link since. It stays valid if the keys are
+// released and leased again.
+type watchedRun struct {
+	length *lengthState
+	direct bool // whether the lease was direct
+	run    keyspace.Run
+	bound  []uint64 // one bit for each position; nil if none has a link
+}
+
+func (w *watchedRun) contains(length *lengthState, pos uint64) bool {
+	return w.length == length && w.run.Contains(pos)
+}
+
+// add sets the bit of a position in the run.
+func (w *watchedRun) add(pos uint64) {
+	if w.bound == nil {
+		w.bound = make([]uint64, (w.run.Len()+63)/64)
+	}
+
+	bit := pos - w.run.From
+	w.bound[bit/64] |= 1 << (bit % 64)
+}
+
+// has reports whether the key at a position in the run has, or had, a link.
 func (w *watchedRun) has(pos uint64) bool {
-	return w.bound != nil && w.bound[(pos-w.run.From)/64]&(1<<((pos-w.run.From)%64)) != 0
+	bit := pos - w.run.From
+	return w.bound != nil && w.bound[bit/64]&(1<<(bit%64)) != 0
 }

@@ -16,20 +16,28 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// Record adds a break at the current entry to state. backup holds the breaks of a restored
-// backup, if any. The break gets the entry's time, because the machine's clock stands still
-// while it is ahead.
-func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
-	last := tx.Last
-	r := &pb.Recovery{Index: tx.Index, Time: tx.Time, LastIndex: last.Index, LastTerm: last.Term}
-	if own, theirs := Losses(state.Recoveries), Losses(backup); tx.Uses(cmdset.CountedLosses) {
-		r.Losses = &pb.Losses{
+// Record adds a break at the current entry to state. inBackup holds the breaks of a restored
+// backup, if any. jumps says whether the lost leaders may have jumped, and autoFloor whether the
+// admin has chosen the automatic floor. Both widen the margins of key spaces created later.
+func Record(tx *txn.Txn, state *pb.ClusterState, inBackup []*pb.Recovery, jumps, autoFloor bool) {
+	// The break gets the entry's time, because the machine's clock stands still while it is ahead.
+	recovery := &pb.Recovery{
+		Index:     tx.Index,
+		Time:      tx.Time,
+		LastIndex: tx.Last.Index,
+		LastTerm:  tx.Last.Term,
+	}
+
+	if tx.Uses(cmdset.CountedLosses) {
+		own, theirs := Losses(state.Recoveries), Losses(inBackup)
+		recovery.Losses = &pb.Losses{
 			Count:     max(own.Count, theirs.Count) + 1,
 			Jumps:     jumps || own.Jumps || theirs.Jumps,
 			AutoFloor: autoFloor || own.AutoFloor || theirs.AutoFloor,
 		}
 	}
-	state.Recoveries = append(state.Recoveries, r)
+
+	state.Recoveries = append(state.Recoveries, recovery)
 }
 
 // RecordOther is Record for a cluster that has lost nothing itself, but merges a backup of
@@ -41,7 +49,8 @@ func RecordOther(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jum
 	Losses(state.Recoveries).Count = count
 }
 
-// Losses sums up the breaks of a log.
+// Losses sums up the breaks of a log. The last break has the sum, unless it is from a version
+// that recorded none.
 func Losses(all []*pb.Recovery) *pb.Losses {
 	if n := len(all); n > 0 && all[n-1].Losses != nil {
 		return all[n-1].Losses
@@ -60,31 +69,37 @@ func LastRecovery(state *pb.ClusterState) uint64 {
 // SharedUntil returns the last index, at most the backup's, up to which this cluster and the
 // backup can have the same log. It also compares terms: the survivor of a recovery may have had
 // uncommitted entries that a later leader replaced.
-func SharedUntil(state *pb.ClusterState, h *pb.BackupHeader) uint64 {
-	if h.ClusterId != state.ClusterId {
+func SharedUntil(state *pb.ClusterState, backup *pb.BackupHeader) uint64 {
+	if backup.ClusterId != state.ClusterId {
 		return 0
 	}
 
-	until := h.Index
-	for i := range max(len(state.Recoveries), len(h.Recoveries)) {
-		own, theirs := recoveryAt(state.Recoveries, i), recoveryAt(h.Recoveries, i)
-		if own.GetIndex() == theirs.GetIndex() && own.GetTime() == theirs.GetTime() {
-			continue
-		}
+	// The two logs part where one has a break that the other lacks.
+	own, theirs := firstDifferentBreaks(state.Recoveries, backup.Recoveries)
 
-		for _, r := range []*pb.Recovery{own, theirs} {
-			if r != nil {
-				until = min(until, r.LastIndex)
-			}
-		}
-
-		if own != nil && h.Term > own.LastTerm {
-			until = min(until, h.Index-1)
-		}
-		break
+	until := backup.Index
+	if theirs != nil {
+		until = min(until, theirs.LastIndex)
 	}
-
+	if own != nil {
+		until = min(until, own.LastIndex)
+		if backup.Term > own.LastTerm {
+			until = min(until, backup.Index-1)
+		}
+	}
 	return until
+}
+
+// firstDifferentBreaks returns the first breaks in which two logs differ. One is nil if its log
+// has no further break, and both are if the logs have the same breaks.
+func firstDifferentBreaks(a, b []*pb.Recovery) (inA, inB *pb.Recovery) {
+	for i := range max(len(a), len(b)) {
+		inA, inB = recoveryAt(a, i), recoveryAt(b, i)
+		if inA.GetIndex() != inB.GetIndex() || inA.GetTime() != inB.GetTime() {
+			return inA, inB
+		}
+	}
+	return nil, nil
 }
 
 func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
@@ -96,8 +111,10 @@ func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
 
 // IsAhead reports whether a backup of this cluster contains entries that are missing from its
 // log up to index. If so, the entries written after the backup are lost too.
-func IsAhead(h *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
-	return h.Index > index || h.NextLease > state.NextLease || SharedUntil(state, h) < h.Index
+func IsAhead(backup *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
+	return backup.Index > index ||
+		backup.NextLease > state.NextLease ||
+		SharedUntil(state, backup) < backup.Index
 }
 
 // Mark returns a hash that identifies this log in the IDs of changes. It differs between
@@ -106,10 +123,14 @@ func Mark(state *pb.ClusterState) uint32 {
 	if cmdset.Of(state) < cmdset.Recoveries {
 		return 0
 	}
-	sum := sha256.New()
-	sum.Write([]byte(state.ClusterId))
-	for _, r := range state.Recoveries {
-		sum.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, r.Index), uint64(r.Time)))
+
+	identity := []byte(state.ClusterId)
+	for _, recovery := range state.Recoveries {
+		identity = binary.BigEndian.AppendUint64(identity, recovery.Index)
+		identity = binary.BigEndian.AppendUint64(identity, uint64(recovery.Time))
 	}
-	return max(binary.BigEndian.Uint32(sum.Sum(nil)), 1)
+
+	// 0 would mean that there is no mark.
+	sum := sha256.Sum256(identity)
+	return max(binary.BigEndian.Uint32(sum[:]), 1)
 }

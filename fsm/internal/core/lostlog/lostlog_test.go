@@ -61,7 +61,7 @@ func TestWhereTwoLogsPart(t *testing.T) {
 	} {
 		c.backup.ClusterId = "c"
 		if shared, ahead := SharedUntil(state, c.backup), IsAhead(c.backup, state, 100); shared != c.shared || ahead != c.ahead {
-			t.Errorf("%s: shared until %d, ahead: %v", name, shared, ahead)
+			t.Errorf("%s: SharedUntil = %d and IsAhead = %t, want %d and %t", name, shared, ahead, c.shared, c.ahead)
 		}
 	}
 	txntest.Equal(t, SharedUntil(state, &pb.BackupHeader{ClusterId: "other", Index: 50}), 0)
@@ -79,7 +79,7 @@ func TestEachLogHasItsMark(t *testing.T) {
 	} {
 		state.Version = cmdset.Newest
 		if seen[Mark(state)] {
-			t.Errorf("%v has the mark of another log", state)
+			t.Errorf("Mark(%v) = %d, want another mark than that of any earlier log", state, Mark(state))
 		}
 		seen[Mark(state)] = true
 	}

@@ -1,6 +1,9 @@
-// Package receipts seals and opens receipts, which prove which keys a caller was given. To seal
-// a receipt is to encode it and authenticate it with the cluster's secret. To open it is to
-// verify and decode it.
+// Package receipts signs and opens receipts, which prove which keys a caller was given. To sign
+// a receipt is to encode it and authenticate it with a MAC under the cluster's secret. To open it
+// is to verify and decode it.
+//
+// The methods that sign are called Seal, SealOwned and SealFor, because package fsm has published
+// these names. They have nothing to do with the seal of a lease (package keytable).
 package receipts
 
 import (
@@ -15,14 +18,14 @@ import (
 
 // Receipt proves which keys a caller was given, and under which leases.
 type Receipt struct {
-	Space  uint32
+	Space  uint32 // the id of the length in which the grants lie
 	Grants []Grant
 }
 
 // Grant is a run [From, From+Count) of positions of one lease.
 type Grant struct{ Lease, From, Count uint64 }
 
-// The sealed form of a receipt: a version byte; the first 16 bytes of an HMAC-SHA-256 of the
+// The signed form of a receipt: a version byte; the first 16 bytes of an HMAC-SHA-256 of the
 // rest, keyed with the cluster's secret; then varints: the space, followed by lease, from and
 // count of each grant. In version 2, the first 8 bytes of the SHA-256 of the owner's name come
 // before the varints.
@@ -37,22 +40,23 @@ const (
 // ErrInvalid means that a receipt cannot be opened. Its text is part of a stored refusal.
 var ErrInvalid = errors.New("it was not issued by this cluster, or is damaged")
 
-// MaxSize is the maximum size of the sealed form of a receipt with one grant, in bytes.
+// MaxSize is the maximum size of the signed form of a receipt with one grant, in bytes.
 const MaxSize = headerSize + binary.MaxVarintLen32 + 3*binary.MaxVarintLen64
 
-// Seal appends the receipt's sealed form to dst.
-func (r Receipt) Seal(dst, secret []byte) []byte { return r.seal(plainVersion, nil, dst, secret) }
+// Seal appends the receipt's signed form to dst.
+func (r Receipt) Seal(dst, secret []byte) []byte { return r.sign(plainVersion, nil, dst, secret) }
 
-func (r Receipt) seal(version byte, tag, dst, secret []byte) []byte {
+// sign appends the receipt's signed form to dst. tag identifies the owner, and is nil in version 1.
+func (r Receipt) sign(version byte, tag, dst, secret []byte) []byte {
 	start := len(dst)
 	dst = append(dst, version)
-	dst = append(dst, make([]byte, macSize)...)
+	dst = append(dst, make([]byte, macSize)...) // filled in below
 	dst = append(dst, tag...)
 	dst = binary.AppendUvarint(dst, uint64(r.Space))
-	for _, g := range r.Grants {
-		dst = binary.AppendUvarint(dst, g.Lease)
-		dst = binary.AppendUvarint(dst, g.From)
-		dst = binary.AppendUvarint(dst, g.Count)
+	for _, grant := range r.Grants {
+		dst = binary.AppendUvarint(dst, grant.Lease)
+		dst = binary.AppendUvarint(dst, grant.From)
+		dst = binary.AppendUvarint(dst, grant.Count)
 	}
 
 	mac := computeMAC(secret, version, dst[start+headerSize:])
@@ -60,82 +64,88 @@ func (r Receipt) seal(version byte, tag, dst, secret []byte) []byte {
 	return dst
 }
 
-// sealer is a reusable MAC. Setting its key takes longer than computing a sum.
-type sealer struct {
+// keyedMAC is a reusable MAC. Setting its key takes longer than computing a sum.
+type keyedMAC struct {
 	secret []byte
 	mac    hash.Hash
 	sum    [sha256.Size]byte
 }
 
-// sealers is a pool of MACs. Only tests and owners' receipts use more than one secret.
-var sealers = sync.Pool{New: func() any { return &sealer{} }}
+// macPool is a pool of MACs. Only tests and owners' receipts use more than one secret.
+var macPool = sync.Pool{New: func() any { return &keyedMAC{} }}
 
+// computeMAC returns the truncated HMAC of a receipt's version and body.
 func computeMAC(secret []byte, version byte, body []byte) (mac [macSize]byte) {
-	s := sealers.Get().(*sealer)
-	defer sealers.Put(s)
-	if s.mac == nil || !bytes.Equal(s.secret, secret) {
-		s.secret = bytes.Clone(secret)
-		s.mac = hmac.New(sha256.New, s.secret)
+	keyed := macPool.Get().(*keyedMAC)
+	defer macPool.Put(keyed)
+
+	if keyed.mac == nil || !bytes.Equal(keyed.secret, secret) {
+		keyed.secret = bytes.Clone(secret)
+		keyed.mac = hmac.New(sha256.New, keyed.secret)
 	}
-	s.mac.Reset()
-	s.sum[0] = version
-	s.mac.Write(s.sum[:1])
-	s.mac.Write(body)
-	copy(mac[:], s.mac.Sum(s.sum[:0]))
+
+	// The version is written from sum, because a new slice would be allocated.
+	keyed.sum[0] = version
+	keyed.mac.Reset()
+	keyed.mac.Write(keyed.sum[:1])
+	keyed.mac.Write(body)
+	copy(mac[:], keyed.mac.Sum(keyed.sum[:0]))
 	return mac
 }
 
-// Open verifies and decodes a receipt that Seal has sealed.
-func Open(secret, sealed []byte) (Receipt, error) {
-	body, ok := unseal(secret, plainVersion, sealed)
+// Open verifies and decodes a receipt that Seal has signed.
+func Open(secret, signed []byte) (Receipt, error) {
+	body, ok := verify(secret, plainVersion, signed)
 	if !ok {
 		return Receipt{}, ErrInvalid
 	}
 	return decode(body)
 }
 
-// unseal verifies the version and the MAC of a sealed receipt, and returns the rest.
-func unseal(secret []byte, version byte, sealed []byte) (body []byte, ok bool) {
-	if len(sealed) < headerSize || sealed[0] != version || len(secret) == 0 {
+// verify checks the version and the MAC of a signed receipt, and returns the rest.
+func verify(secret []byte, version byte, signed []byte) (body []byte, ok bool) {
+	if len(signed) < headerSize || signed[0] != version || len(secret) == 0 {
 		return nil, false
 	}
-	body = sealed[headerSize:]
+	body = signed[headerSize:]
 	mac := computeMAC(secret, version, body)
-	return body, hmac.Equal(sealed[1:headerSize], mac[:])
+	return body, hmac.Equal(signed[1:headerSize], mac[:])
 }
 
+// decode parses the varints of a receipt: its space, and three for each grant.
 func decode(body []byte) (Receipt, error) {
 	var numbers []uint64
 	for len(body) > 0 {
-		v, n := binary.Uvarint(body)
-		if n <= 0 {
+		number, size := binary.Uvarint(body)
+		if size <= 0 {
 			return Receipt{}, ErrInvalid
 		}
-		numbers, body = append(numbers, v), body[n:]
+		numbers = append(numbers, number)
+		body = body[size:]
 	}
-
 	if len(numbers)%3 != 1 {
 		return Receipt{}, ErrInvalid
 	}
 
-	r := Receipt{Space: uint32(numbers[0])}
+	receipt := Receipt{Space: uint32(numbers[0])}
 	for i := 1; i < len(numbers); i += 3 {
-		r.Grants = append(r.Grants, Grant{numbers[i], numbers[i+1], numbers[i+2]})
+		grant := Grant{Lease: numbers[i], From: numbers[i+1], Count: numbers[i+2]}
+		receipt.Grants = append(receipt.Grants, grant)
 	}
-	return r, nil
+	return receipt, nil
 }
 
 // LeaseOf returns the lease under which the caller was given pos.
 func LeaseOf(r Receipt, pos uint64) (uint64, bool) {
-	for _, g := range r.Grants {
-		if pos >= g.From && pos-g.From < g.Count {
-			return g.Lease, true
+	for _, grant := range r.Grants {
+		if pos >= grant.From && pos-grant.From < grant.Count {
+			return grant.Lease, true
 		}
 	}
 	return 0, false
 }
 
-// SealOwned seals the receipt of an owner; "" means no owner. Only the owner can return keys
+// SealOwned signs the receipt of an owner; "" means no owner. Only the owner can return keys
 // with it, but everybody who has it can create links under them. It needs version 4 of the
 // command set.
 func (r Receipt) SealOwned(owner string, dst, secret []byte) []byte {
@@ -143,9 +153,10 @@ func (r Receipt) SealOwned(owner string, dst, secret []byte) []byte {
 		return r.Seal(dst, secret)
 	}
 	tag := tagOf(owner)
-	return r.seal(ownedVersion, tag[:], dst, secret)
+	return r.sign(ownedVersion, tag[:], dst, secret)
 }
 
+// tagOf returns the short hash by which a receipt names its owner.
 func tagOf(owner string) [tagSize]byte {
 	sum := sha256.Sum256([]byte(owner))
 	return [tagSize]byte(sum[:])
@@ -153,16 +164,16 @@ func tagOf(owner string) [tagSize]byte {
 
 // OpenAny opens a receipt that owner presents to create a link. It accepts the receipts of
 // other owners too, except those from SealFor.
-func OpenAny(owner string, secret, sealed []byte) (Receipt, error) {
-	if r, _, err := openOwned(secret, sealed); err == nil {
+func OpenAny(owner string, secret, signed []byte) (Receipt, error) {
+	if r, _, err := openOwned(secret, signed); err == nil {
 		return r, nil
 	}
-	return OpenOwn(owner, secret, sealed)
+	return OpenOwn(owner, secret, signed)
 }
 
-// openOwned opens a receipt that SealOwned has sealed for an owner, and returns the owner's tag.
-func openOwned(secret, sealed []byte) (r Receipt, tag [tagSize]byte, err error) {
-	body, ok := unseal(secret, ownedVersion, sealed)
+// openOwned opens a receipt that SealOwned has signed for an owner, and returns the owner's tag.
+func openOwned(secret, signed []byte) (r Receipt, tag [tagSize]byte, err error) {
+	body, ok := verify(secret, ownedVersion, signed)
 	if !ok || len(body) < tagSize {
 		return r, tag, ErrInvalid
 	}
@@ -185,16 +196,19 @@ func (r Receipt) SealFor(owner string, dst, secret []byte) []byte {
 }
 
 // OpenOwn opens a receipt that belongs to owner or to nobody.
-func OpenOwn(owner string, secret, sealed []byte) (Receipt, error) {
-	if r, tag, err := openOwned(secret, sealed); err == nil {
+func OpenOwn(owner string, secret, signed []byte) (Receipt, error) {
+	if r, tag, err := openOwned(secret, signed); err == nil {
 		if owner == "" || tag != tagOf(owner) {
 			return Receipt{}, ErrInvalid
 		}
 		return r, nil
 	}
-	r, err := Open(ownedSecret(secret, owner), sealed)
+
+	// A receipt of version 1 is signed with the owner's secret, or with the cluster's if it
+	// belongs to nobody.
+	r, err := Open(ownedSecret(secret, owner), signed)
 	if err != nil && owner != "" {
-		r, err = Open(secret, sealed)
+		return Open(secret, signed)
 	}
 	return r, err
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/test/support/check"
 )
 
 var testSecret = bytes.Repeat([]byte{7}, 32)
@@ -25,12 +27,10 @@ func TestReceiptRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := drawReceipt(t)
 		prefix := []byte("kept")
-		sealed := want.Seal(prefix, testSecret)
-		if string(sealed[:4]) != "kept" {
-			t.Fatalf("the prefix became %q", sealed[:4])
-		}
-		got, err := Open(testSecret, sealed[4:])
-		check(t, err)
+		signed := want.Seal(prefix, testSecret)
+		check.Equal(t, string(signed[:4]), "kept")
+		got, err := Open(testSecret, signed[4:])
+		check.NoError(t, err)
 		if got.Space != want.Space || len(got.Grants) != len(want.Grants) ||
 			len(want.Grants) > 0 && !reflect.DeepEqual(got.Grants, want.Grants) {
 			t.Fatalf("got %v, want %v", got, want)
@@ -40,32 +40,30 @@ func TestReceiptRoundTrip(t *testing.T) {
 
 func TestReceiptRefusesEveryChange(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		sealed := drawReceipt(t).Seal(nil, testSecret)
+		signed := drawReceipt(t).Seal(nil, testSecret)
 		flip := rapid.ByteRange(1, 255).Draw(t, "flip")
 		refused := func(what string, at int, changed []byte) {
 			if r, err := Open(testSecret, changed); err == nil {
-				t.Fatalf("%s %d: opened as %v", what, at, r)
+				t.Fatalf("%s %d: Open = %v, want ErrInvalid", what, at, r)
 			}
 		}
-		for i := range sealed {
-			sealed[i] ^= flip
-			refused("flipped", i, sealed)
-			sealed[i] ^= flip
-			refused("cut to", i, sealed[:i])
+		for i := range signed {
+			signed[i] ^= flip
+			refused("flipped", i, signed)
+			signed[i] ^= flip
+			refused("cut to", i, signed[:i])
 		}
-		refused("longer", 1, append(sealed, rapid.Byte().Draw(t, "more")))
-		if _, err := Open([]byte("other"), sealed); err == nil {
-			t.Fatalf("opened with another secret")
-		}
+		refused("longer", 1, append(signed, rapid.Byte().Draw(t, "more")))
+		_, err := Open([]byte("other"), signed)
+		check.ErrorIs(t, err, ErrInvalid)
 	})
 }
 
 // Before the cluster is formed there is no secret. An empty secret must not open anything.
 func TestReceiptWithoutSecret(t *testing.T) {
-	sealed := Receipt{Space: 1, Grants: []Grant{{1, 0, 10}}}.Seal(nil, nil)
-	if _, err := Open(nil, sealed); err == nil {
-		t.Fatal("opened")
-	}
+	signed := Receipt{Space: 1, Grants: []Grant{{1, 0, 10}}}.Seal(nil, nil)
+	_, err := Open(nil, signed)
+	check.ErrorIs(t, err, ErrInvalid)
 }
 
 func TestReceiptFindsTheLease(t *testing.T) {
@@ -77,52 +75,46 @@ func TestReceiptFindsTheLease(t *testing.T) {
 	}
 }
 
-// A receipt is only accepted in its sealed form. The contents under a valid seal have the same meaning after
-// they are decoded and sealed again.
+// A receipt is only accepted in its signed form. The contents under a valid MAC have the same meaning after
+// they are decoded and signed again.
 func FuzzReceipt(f *testing.F) {
 	f.Add(Receipt{Space: 1, Grants: []Grant{{1, 2, 3}, {4, 1 << 60, 1 << 63}}}.Seal(nil, testSecret), 17)
 	f.Add(Receipt{Space: 2, Grants: []Grant{{9, 9, 9}}}.Seal(nil, testSecret), 8*macSize)
 	f.Add(Receipt{}.Seal(nil, testSecret), 0)
 	f.Add([]byte{1}, 1)
-	f.Fuzz(func(t *testing.T, sealed []byte, flip int) {
-		if _, err := Open(testSecret, sealed); err == nil && len(sealed) > 0 {
-			at := int(uint(flip) % uint(8*len(sealed)))
-			sealed[at/8] ^= 1 << (at % 8)
-			if _, err := Open(testSecret, sealed); err == nil {
-				t.Fatalf("accepted with bit %d flipped", at)
+	f.Fuzz(func(t *testing.T, signed []byte, flip int) {
+		if _, err := Open(testSecret, signed); err == nil && len(signed) > 0 {
+			at := int(uint(flip) % uint(8*len(signed)))
+			signed[at/8] ^= 1 << (at % 8)
+			if _, err := Open(testSecret, signed); err == nil {
+				t.Fatalf("Open succeeds with bit %d flipped, want ErrInvalid", at)
 			}
 		}
-		body := sealed[min(len(sealed), headerSize):]
+		body := signed[min(len(signed), headerSize):]
 		mac := computeMAC(testSecret, plainVersion, body)
 		r, err := Open(testSecret, append(append([]byte{plainVersion}, mac[:]...), body...))
 		if err != nil {
 			return
 		}
 		again, err := Open(testSecret, r.Seal(nil, testSecret))
-		check(t, err)
+		check.NoError(t, err)
 		if !bytes.Equal(again.Seal(nil, testSecret), r.Seal(nil, testSecret)) || len(again.Grants) != len(r.Grants) {
-			t.Fatalf("%v became %v", r, again)
+			t.Fatalf("signed and opened again = %v, want %v", again, r)
 		}
 		for _, g := range r.Grants {
 			if _, ok := LeaseOf(r, g.From); g.Count > 0 && !ok {
-				t.Fatalf("%v does not hold its first position", g)
+				t.Fatalf("LeaseOf(%v, %d) finds no lease, want that of %v", r, g.From, g)
 			}
 		}
 	})
 }
 
-// BenchmarkSeal measures the cost of the receipt for each issued key.
-func BenchmarkSeal(b *testing.B) {
+// BenchmarkSign measures the cost of the receipt for each issued key.
+func BenchmarkSign(b *testing.B) {
 	b.ReportAllocs()
 	receipt := Receipt{Space: 1, Grants: []Grant{{12345, 987654321, 1}}}
-	var sealed []byte
+	var signed []byte
 	for b.Loop() {
-		sealed = receipt.Seal(sealed[:0], testSecret)
-	}
-}
-
-func check(t interface{ Fatal(...any) }, err error) {
-	if err != nil {
-		t.Fatal(err)
+		signed = receipt.Seal(signed[:0], testSecret)
 	}
 }

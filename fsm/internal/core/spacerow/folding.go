@@ -12,8 +12,8 @@ import (
 // first. A lookup tries the spelling as given first, then the canonical form. This way it still
 // finds links that are older than the key space.
 
-// Folding holds the permutations of the case-insensitive key spaces. It is immutable. The zero
-// value has none.
+// Folding converts keys to their canonical case. It holds the permutations of the
+// case-insensitive key spaces, and is immutable. The zero value has none.
 type Folding struct {
 	perms []*keyspace.Permutation
 	index Index
@@ -24,7 +24,7 @@ func NewFolding(all []*keyspace.Permutation) Folding {
 	perms := slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool {
 		return !p.Space().CaseInsensitive
 	})
-	return Folding{perms, NewIndex(perms)}
+	return Folding{perms: perms, index: NewIndex(perms)}
 }
 
 // IsEmpty reports whether no key space is case-insensitive.

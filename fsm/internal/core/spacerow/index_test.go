@@ -38,11 +38,11 @@ func TestIndexFindsEveryKeySpaceOfAKeyAndFewOthers(t *testing.T) {
 		for _, key := range []string{made, strings.ToLower(made), made[1:], made + "0", "", strings.Repeat("a", 256+6)} {
 			found := index.Candidates(key)
 			if len(found) > 2 || !slices.IsSorted(found) {
-				t.Errorf("%q may belong to %v", key, found)
+				t.Errorf("Candidates(%q) = %v, want at most two, in ascending order", key, found)
 			}
 			for i, perm := range perms {
 				if _, has := perm.Position(key); has && !slices.Contains(found, i) {
-					t.Errorf("%q belongs to %v, which is not among %v", key, spaces[i], found)
+					t.Errorf("Candidates(%q) = %v, want also %d, which is %v", key, found, i, spaces[i])
 				}
 			}
 		}

@@ -1,7 +1,8 @@
 // Package spacerow interprets the rows of the table keyspaces.
 //
 // A key space has one row for each length of its keys. The rows share its name, and their ids
-// grow with the length.
+// grow with the length. The first row has the counts for the whole key space, and the last one
+// its settings. Package keytable defines the terms, such as high-water mark, claim and seal.
 package spacerow
 
 import (
@@ -48,7 +49,8 @@ func WithoutSecret(row *pb.Keyspace) *pb.Keyspace {
 
 // ClaimStart returns the link key at which the search for aliases to claim starts.
 func ClaimStart(row *pb.Keyspace) string {
-	if row.Prefix != "" && !row.CaseInsensitive { // otherwise, aliases may have the prefix in another case
+	// In a case-insensitive key space, aliases may have the prefix in another case.
+	if row.Prefix != "" && !row.CaseInsensitive {
 		return row.Prefix
 	}
 	return "-" // the lowest character that a key can have
@@ -57,20 +59,27 @@ func ClaimStart(row *pb.Keyspace) string {
 // ClaimedAhead returns the number of used positions above the high-water mark. They are
 // aliases, which a restore may have blocked.
 func ClaimedAhead(row *pb.Keyspace) uint64 {
-	return max(row.GetUnused()+row.GetUsed(), row.GetHighWaterMark()) - row.GetHighWaterMark()
+	// Each position below the mark is unused or used, so any more must lie above it.
+	inTables := row.GetUnused() + row.GetUsed()
+	return inTables - min(inTables, row.GetHighWaterMark())
 }
 
 // Offset returns the number of positions in the shorter lengths of the row's key space, and whether
 // the row is the last length.
-func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (before uint64, last bool) {
+func Offset(row *pb.Keyspace, rows []*pb.Keyspace) (inShorterLengths uint64, isLast bool) {
 	for _, other := range rows {
-		if other.Name == row.Name && other.Id < row.Id {
-			before += Space(other).Size()
-		} else if other.Name == row.Name && other.Id > row.Id {
-			return before, false
+		if other.Name != row.Name {
+			continue
+		}
+
+		if other.Id > row.Id {
+			return inShorterLengths, false
+		}
+		if other.Id < row.Id {
+			inShorterLengths += Space(other).Size()
 		}
 	}
-	return before, true
+	return inShorterLengths, true
 }
 
 // Grows reports whether a key space may grow, given the row of its last length.
@@ -96,7 +105,8 @@ func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
 
 	for _, other := range all {
 		if !last.Standalone && !other.Standalone && Space(other).Meets(next) {
-			return refusal.New(pb.Code_KEYSPACES_MEET, "%q cannot grow to length %d: a key of it could be one of %q", last.Name, next.Length, other.Name)
+			return refusal.New(pb.Code_KEYSPACES_MEET,
+				"%q cannot grow to length %d: a key of it could be one of %q", last.Name, next.Length, other.Name)
 		}
 	}
 	return nil
@@ -119,7 +129,8 @@ func FuturePermutations(last *pb.Keyspace) (perms []*keyspace.Permutation) {
 		form.Length++
 		secret = NextPermutationKey(secret)
 		perm, err := keyspace.NewPermutation(form, secret)
-		if err != nil { // there are no longer keys
+		if err != nil {
+			// Longer keys would not be a valid key space.
 			break
 		}
 		perms = append(perms, perm)
@@ -137,10 +148,11 @@ func NextPermutationKey(key []byte) []byte {
 // MaySeal reports whether a key space is known to have issued no key. A sealed lease keeps it
 // so, because the leader hands out none of its keys until it has unsealed the key space.
 func MaySeal(row *pb.Keyspace) bool {
-	return row.Seal == pb.Keyspace_SEALED || row.Seal == pb.Keyspace_NO_SEAL && row.Used == 0
+	isUntouched := row.Seal == pb.Keyspace_NO_SEAL && row.Used == 0
+	return isUntouched || row.Seal == pb.Keyspace_SEALED
 }
 
-// EndSeal records that keys may have been issued.
+// EndSeal breaks the seal of a length, if it has one: from now on, keys may have been issued.
 func EndSeal(row *pb.Keyspace) {
 	if row.Seal == pb.Keyspace_SEALED {
 		row.Seal = pb.Keyspace_UNSEALED
@@ -162,7 +174,8 @@ func Redeemable(rows []*pb.Keyspace) (ids []uint32) {
 	seen := map[string]bool{}
 	for _, row := range rows {
 		if row.Redeemable && !seen[row.Name] {
-			ids, seen[row.Name] = append(ids, row.Id), true
+			ids = append(ids, row.Id)
+			seen[row.Name] = true
 		}
 	}
 	return ids

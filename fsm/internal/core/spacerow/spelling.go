@@ -20,52 +20,61 @@ type Speller struct {
 
 // NewSpeller returns the Speller of all key spaces. index is their Index.
 func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
-	return Speller{all, index, slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool {
-		return !isCrockford(p.Space())
-	})}
+	crockford := slices.DeleteFunc(slices.Clone(all), func(perm *keyspace.Permutation) bool {
+		return !isCrockford(perm.Space())
+	})
+	return Speller{all: all, index: index, crockford: crockford}
 }
 
 // Respell returns the canonical spelling of a typed key. It returns the text unchanged if it is
 // a key already, matches no key, or is ambiguous.
 func (s Speller) Respell(text string) string {
-	if len(s.crockford) == 0 || slices.ContainsFunc(s.index.Candidates(text), func(i int) bool {
-		return s.all[i].Space().Contains(text)
-	}) {
+	if len(s.crockford) == 0 || s.isKey(text) {
 		return text
 	}
 
 	meant := text
-	for _, p := range s.crockford {
-		key, ok := p.Canonical(readCrockford(p.Space(), text))
-		if ok && meant != text {
+	for _, perm := range s.crockford {
+		key, ok := perm.Canonical(readCrockford(perm.Space(), text))
+		if !ok {
+			continue
+		}
+		if meant != text {
+			// The text fits two key spaces.
 			return text
 		}
-		if ok {
-			meant = key
+		meant = key
+	}
+	return meant
+}
+
+// isKey reports whether a text has the form of some key space's keys as it is.
+func (s Speller) isKey(text string) bool {
+	for _, i := range s.index.Candidates(text) {
+		if s.all[i].Space().Contains(text) {
+			return true
 		}
 	}
-
-	return meant
+	return false
 }
 
 // Locate returns the length of a key space that fits a typed text, and the text respelled for
 // that length. If none fits, it returns the last length. It does not check that the key is
 // valid.
-func Locate(lengths []Length, text string) (in Length, key string) {
-	in = lengths[len(lengths)-1]
+func Locate(lengths []Length, text string) (_ Length, key string) {
+	best := lengths[len(lengths)-1]
 	for _, length := range lengths {
-		s := length.Perm.Space()
-		if isCrockford(s) {
-			if key := readCrockford(s, text); key != "" {
+		space := length.Perm.Space()
+		if isCrockford(space) {
+			if key := readCrockford(space, text); key != "" {
 				return length, key
 			}
 		}
-		if s.KeyLength() == len(text) {
-			in = length
+		if space.KeyLength() == len(text) {
+			best = length
 		}
 	}
-
-	return in, text
+	return best, text
 }
 
 func isCrockford(s keyspace.Space) bool {
@@ -74,30 +83,46 @@ func isCrockford(s keyspace.Space) bool {
 
 // readCrockford applies Crockford's rules to a text, without changing the case of its letters.
 // It returns "" if the prefix or the length does not fit the key space.
-func readCrockford(s keyspace.Space, text string) string {
-	for _, want := range []byte(s.Prefix) {
-		if want == '-' {
-			continue
-		}
-		text = strings.TrimLeft(text, "-")
-		if text == "" ||
-			digitFor(text[0]) != digitFor(want) && !(s.CaseInsensitive && strings.EqualFold(text[:1], string(want))) {
-			return ""
-		}
-		text = text[1:]
+func readCrockford(space keyspace.Space, text string) string {
+	body, ok := cutTypedPrefix(space, text)
+	if !ok {
+		return ""
 	}
-
-	if len(s.Prefix)+len(text)-strings.Count(text, "-") != s.KeyLength() {
+	if len(space.Prefix)+len(body)-strings.Count(body, "-") != space.KeyLength() {
 		return ""
 	}
 
-	key := append(make([]byte, 0, s.KeyLength()), s.Prefix...)
-	for _, c := range []byte(text) {
+	key := make([]byte, 0, space.KeyLength())
+	key = append(key, space.Prefix...)
+	for _, c := range []byte(body) {
 		if c != '-' {
 			key = append(key, digitFor(c))
 		}
 	}
 	return string(key)
+}
+
+// cutTypedPrefix returns the text after the prefix of a key space. It ignores hyphens, and
+// accepts characters that look like those of the prefix.
+func cutTypedPrefix(space keyspace.Space, text string) (body string, ok bool) {
+	for _, want := range []byte(space.Prefix) {
+		if want == '-' {
+			continue
+		}
+
+		text = strings.TrimLeft(text, "-")
+		if text == "" {
+			return "", false
+		}
+
+		matches := digitFor(text[0]) == digitFor(want) ||
+			space.CaseInsensitive && strings.EqualFold(text[:1], string(want))
+		if !matches {
+			return "", false
+		}
+		text = text[1:]
+	}
+	return text, true
 }
 
 // digitFor returns the digit that a letter looks like, or else the character itself.

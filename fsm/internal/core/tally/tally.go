@@ -37,79 +37,85 @@ type Counts struct {
 // number of keys that the leader has handed out, but that the rows still count as buffered.
 func Count(lengths []*pb.Keyspace, unreported uint64, now int64) Counts {
 	first := lengths[0]
-	t := first.Tally
-	if t == nil {
-		t = Begin(lengths, now)
+	tally := first.Tally
+	if tally == nil {
+		tally = Begin(lengths, now)
 	}
 
-	c := divide(lengths, t, first.Buffered-min(first.Buffered, unreported))
-	c.Uncertain = min(t.Uncertain, c.Issued)
-	c.Rate = rate(t, c.consumed(), now)
-	return c
+	buffered := first.Buffered - min(first.Buffered, unreported)
+	counts := classify(lengths, tally, buffered)
+	counts.Uncertain = min(tally.Uncertain, counts.Issued)
+	counts.Rate = rate(tally, counts.consumed(), now)
+	return counts
 }
 
-// divide returns the counts that add up to the size.
-func divide(lengths []*pb.Keyspace, t *pb.Tally, buffered uint64) Counts {
-	var c Counts
+// classify assigns each position of a key space to one of the counts that add up to its size.
+// buffered is the number of keys that are still in the leader's buffer.
+func classify(lengths []*pb.Keyspace, tally *pb.Tally, buffered uint64) Counts {
+	var counts Counts
 	var used, returned uint64
 	for i, row := range lengths {
 		free := spacerow.Space(row).Size() - row.Used
-		excluded := min(Exclusions(t, i).GetAhead(), free)
-		c.Left += free - excluded
-		c.Excluded += excluded
+		excluded := min(Exclusions(tally, i).GetAhead(), free)
+		counts.Left += free - excluded
+		counts.Excluded += excluded
 		used += row.Used
 		returned += row.Returned
 	}
 
-	// Lost is an upper bound, so the parts could exceed the whole.
-	part := func(count uint64) uint64 {
+	// Lost is an upper bound, so the parts could exceed the whole. Each therefore gets at most
+	// the used positions that the parts before it have left, and the rest is issued.
+	takeFromUsed := func(count uint64) uint64 {
 		count = min(count, used)
 		used -= count
 		return count
 	}
-	c.Returned = part(returned)
-	c.Burned = part(t.Burned)
-	c.Aliases = part(t.Aliases)
-	c.Blocked = part(t.Blocked)
-	c.Excluded += part(t.Excluded)
-	c.Left += part(buffered)
-	c.Lost = part(lengths[0].Lost)
-	c.Issued = used
-	return c
+
+	counts.Returned = takeFromUsed(returned)
+	counts.Burned = takeFromUsed(tally.Burned)
+	counts.Aliases = takeFromUsed(tally.Aliases)
+	counts.Blocked = takeFromUsed(tally.Blocked)
+	counts.Excluded += takeFromUsed(tally.Excluded)
+	counts.Left += takeFromUsed(buffered)
+	counts.Lost = takeFromUsed(lengths[0].Lost)
+	counts.Issued = used
+	return counts
 }
 
 // Begin returns the first tally of a key space, which may have used positions already.
 func Begin(lengths []*pb.Keyspace, now int64) *pb.Tally {
-	t := &pb.Tally{Since: now}
-	t.Uncertain = divide(lengths, t, lengths[0].Buffered).Issued
-	return t
+	tally := &pb.Tally{Since: now}
+	tally.Uncertain = classify(lengths, tally, lengths[0].Buffered).Issued
+	return tally
 }
 
 // AfterRestore returns the tally of a key space whose lengths a restore has replaced. A restore
 // issues nothing, so the positions that it has added to used_keys are burned, and so are those
 // that were in quarantine. The caller must count the exclusions again.
 func AfterRestore(before, after []*pb.Keyspace, now int64) *pb.Tally {
-	t := proto.CloneOf(before[0].Tally)
-	if t == nil {
-		t = Begin(before, now)
+	tally := proto.CloneOf(before[0].Tally)
+	if tally == nil {
+		tally = Begin(before, now)
 	}
 
-	var kept, used uint64
+	var usedBefore, usedAfter uint64
 	for _, row := range before {
-		kept += row.Used - row.Returned
+		usedBefore += row.Used - row.Returned
 	}
 	for _, row := range after {
-		used += row.Used
+		usedAfter += row.Used
 	}
-	t.Burned += used - min(used, kept)
-	t.Exclusions = nil
-	return t
+
+	tally.Burned += usedAfter - min(usedAfter, usedBefore)
+	tally.Exclusions = nil
+	return tally
 }
 
 // Exclusions returns the counts of the nth length, from 0. It returns nil if that length has no
 // excluded keys.
-func Exclusions(t *pb.Tally, nth int) *pb.Exclusions {
-	if all := t.GetExclusions(); nth < len(all) && all[nth].Rows > 0 {
+func Exclusions(tally *pb.Tally, nth int) *pb.Exclusions {
+	all := tally.GetExclusions()
+	if nth < len(all) && all[nth].Rows > 0 {
 		return all[nth]
 	}
 	return nil
@@ -117,10 +123,10 @@ func Exclusions(t *pb.Tally, nth int) *pb.Exclusions {
 
 // AddExclusions counts new rows of excluded_keys for the nth length. ahead is how many of their
 // positions are not used.
-func AddExclusions(t *pb.Tally, nth int, rows, ahead uint64) {
-	for len(t.Exclusions) <= nth {
-		t.Exclusions = append(t.Exclusions, &pb.Exclusions{})
+func AddExclusions(tally *pb.Tally, nth int, rows, ahead uint64) {
+	for len(tally.Exclusions) <= nth {
+		tally.Exclusions = append(tally.Exclusions, &pb.Exclusions{})
 	}
-	t.Exclusions[nth].Rows += rows
-	t.Exclusions[nth].Ahead += ahead
+	tally.Exclusions[nth].Rows += rows
+	tally.Exclusions[nth].Ahead += ahead
 }

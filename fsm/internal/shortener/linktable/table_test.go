@@ -32,7 +32,7 @@ func newDriver(t *testing.T) driver {
 	keys := keytable.New(tx)
 	p := Parts{
 		Keys:    keys,
-		Domains: domains.New(tx, keys.NeedForLinks),
+		Domains: domains.New(tx, keys.RefuseUnlessLinkable),
 		Visits:  visittable.New(tx),
 		Journal: visittable.NewJournal(tx),
 		Changes: changelog.New(1<<10, 1),

@@ -1,0 +1,74 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// maxGenerateRuns limits the rows that one Generate is expected to write. Each claimed alias
+// among its positions splits a run of unused_keys.
+const maxGenerateRuns = 1024
+
+// GenerateAhead returns how many positions to generate when a key space of this size runs low.
+// A small key space generates only a hundredth at a time, because a restore burns what was
+// generated.
+func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
+
+// Generate moves positions from above the high-water mark to unused_keys. It first does the
+// background work of the key space, and may succeed with no positions if more of that remains.
+func (t *Tables) Generate(op *pb.Generate) *pb.Result {
+	length, refused := t.lastLength(op.Keyspace)
+	if refused != nil {
+		return refused
+	}
+
+	moreToFree := t.freeQuarantined(length)
+	if length.isClaimingAliases() {
+		length.claimExistingAliases()
+	}
+	if length.isClaimingAliases() {
+		// The next Generate continues the search.
+		return &pb.Result{}
+	}
+
+	if !length.isAllGenerated() {
+		return &pb.Result{Count: length.generateSome(op.Count)}
+	}
+	if moreToFree && t.tx.Uses(cmdset.EntryBudgets) {
+		// The next Generate continues with the quarantine.
+		return &pb.Result{}
+	}
+	return refusal.New(pb.Code_KEYSPACE_EXHAUSTED,
+		"all %d keys of %q are generated", length.perm.Size(), length.row.Name)
+}
+
+// generateSome generates up to count positions, within the limits of one command. It returns the
+// number of new unused positions.
+func (l *lengthState) generateSome(count uint64) (added uint64) {
+	ungenerated := l.perm.Size() - l.row.HighWaterMark
+
+	// The permutation spreads the aliases evenly, so they cut the positions into similar runs.
+	expectedRunLen := min(ungenerated/(spacerow.ClaimedAhead(l.row)+1)+1, MaxLease)
+
+	count = min(count, ungenerated, MaxLease, maxGenerateRuns*expectedRunLen)
+	return l.generateUpTo(l.row.HighWaterMark + count)
+}
+
+// generateUpTo raises the high-water mark to at least mark, and returns the number of new
+// unused positions. It leaves out those that aliases have claimed.
+func (l *lengthState) generateUpTo(mark uint64) (added uint64) {
+	run := keyspace.Run{From: l.row.HighWaterMark, To: max(mark, l.row.HighWaterMark)}
+	for _, unclaimed := range l.used().Gaps(run) {
+		isNew := l.unused().Add(unclaimed)
+		l.expect(isNew, unclaimed, "generated before")
+		added += unclaimed.Len()
+	}
+
+	l.row.HighWaterMark = run.To
+	l.row.Unused += added
+	l.dirty = true
+	return added
+}

@@ -1,0 +1,82 @@
+package keytable
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/core/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// lengthState is one length of a key space: its row with the counters, its permutation, and its
+// part of the key tables.
+type lengthState struct {
+	row       *pb.Keyspace
+	dirty     bool // whether the current entry has changed row
+	perm      *keyspace.Permutation
+	blocklist *keyspace.Blocklist
+
+	first *lengthState // the first length of the key space, which has the counts for all of them
+	nth   int          // the number of shorter lengths
+
+	// All lengths share these with Tables.
+	tx       *txn.Txn
+	front    *front
+	lastUsed *cachedRow
+}
+
+// newLengthState returns the length that a row describes. It does not add it to t.
+func (t *Tables) newLengthState(row *pb.Keyspace) (*lengthState, error) {
+	perm, err := spacerow.Permutation(row)
+	if err != nil {
+		return nil, err
+	}
+
+	return &lengthState{
+		row:       row,
+		perm:      perm,
+		blocklist: keyspace.NewBlocklist(row.Blocklist),
+		tx:        t.tx,
+		front:     &t.front,
+		lastUsed:  &t.lastUsed,
+	}, nil
+}
+
+// describe returns an immutable description of the length, without its counters.
+func (l *lengthState) describe() spacerow.Length {
+	return spacerow.Length{
+		ID:         l.row.Id,
+		Perm:       l.perm,
+		Blocklist:  l.blocklist,
+		Redeemable: l.row.Redeemable,
+		Standalone: l.row.Standalone,
+		Restricted: l.row.Restricted,
+	}
+}
+
+// describeAll returns the description of each length.
+func describeAll(lengths []*lengthState) []spacerow.Length {
+	described := make([]spacerow.Length, len(lengths))
+	for i, length := range lengths {
+		described[i] = length.describe()
+	}
+	return described
+}
+
+// isAllGenerated reports whether the high-water mark has reached the end of the length.
+func (l *lengthState) isAllGenerated() bool { return l.row.HighWaterMark == l.perm.Size() }
+
+// isClaimingAliases reports whether some links have yet to be searched for aliases that are keys
+// of this length. Until then, an unused key may have a link.
+func (l *lengthState) isClaimingAliases() bool { return l.row.ClaimFrom != "" }
+
+// expect stops the machine if ok is false: the key tables contradict each other about a run, and
+// continuing could issue a key twice. found says what the positions are instead.
+func (l *lengthState) expect(ok bool, run keyspace.Run, found string) {
+	if !ok {
+		l.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s",
+			schema.ErrDamaged, run.From, run.To-1, l.row.Name, found))
+	}
+}

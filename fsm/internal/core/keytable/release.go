@@ -1,0 +1,111 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/core/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// MaxLate is the maximum number of positions that one Release can free after the term of their
+// lease: each position may need a lookup of its link.
+const MaxLate = 8192
+
+// Release moves positions that a leader has leased for its buffer, and not handed out, back to
+// unused_keys. The result lists the grants that it has freed. With op.Unseal, it also breaks the
+// seal of the key space, so that the leader may hand out keys.
+func (t *Tables) Release(op *pb.Release) *pb.Result {
+	lengths, refused := t.lengthsOf(op.Keyspace)
+	if refused != nil {
+		return refused
+	}
+
+	first := lengths[0]
+	if op.Unseal {
+		first.row.Seal = pb.Keyspace_UNSEALED
+		first.dirty = true
+	}
+	if op.Term != 0 && t.tx.Uses(cmdset.LateRelease) {
+		return t.releaseLate(lengths, op)
+	}
+
+	t.sampleTrend(first)
+
+	isOfThisTerm := func(row *pb.Used) bool { return row.Term == t.tx.Term }
+	result := &pb.Result{}
+	for _, grant := range op.Grants {
+		length := lengthOfGrant(lengths, grant)
+		if length != nil && length.freeGrant(grant, isOfThisTerm) {
+			result.Count += grant.Count
+			result.Grants = append(result.Grants, grant)
+		}
+	}
+
+	first.countHandedOut(op.HandedOut)
+	first.row.Buffered -= min(result.Count, first.row.Buffered)
+	return result
+}
+
+// releaseLate is Release for a deposed leader, which is still running and gives its buffer back
+// through the new leader. It frees a key only if nobody else can have it:
+//
+//   - Its row still has the same lease and term. A position that was freed and leased again has
+//     a new lease.
+//   - It never had a link. Somebody may have guessed the key and bound it.
+//   - It was leased after the last recovery. An older lease may have been released, and the
+//     key issued again, in the part of the log that was lost.
+func (t *Tables) releaseLate(lengths []*lengthState, op *pb.Release) *pb.Result {
+	if op.Term >= t.tx.Term {
+		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, t.tx.Term)
+	}
+
+	lastRecovery := lostlog.LastRecovery(t.tx.State)
+	isOfSender := func(row *pb.Used) bool { return row.Term == op.Term && row.Index > lastRecovery }
+
+	result := &pb.Result{}
+	budget := uint64(MaxLate)
+	for _, grant := range op.Grants {
+		length := lengthOfGrant(lengths, grant)
+		if length == nil || grant.Count > budget || !length.containsGrant(grant) {
+			continue
+		}
+
+		budget -= grant.Count
+		if !t.bound.hasBoundKey(length, grant) && length.freeGrant(grant, isOfSender) {
+			result.Count += grant.Count
+			result.Grants = append(result.Grants, grant)
+		}
+	}
+
+	lengths[0].countRegained(result.Count, op.HandedOut)
+	return result
+}
+
+// containsGrant reports whether all positions of a grant exist in the length.
+func (l *lengthState) containsGrant(grant *pb.Grant) bool {
+	size := l.perm.Size()
+	return grant.From < size && grant.Count <= size-grant.From
+}
+
+// freeGrant moves a grant from a leader's buffer back to unused_keys, if mayFree accepts all its
+// rows of used_keys. It moves the whole grant or nothing, and reports whether it has moved it.
+func (l *lengthState) freeGrant(grant *pb.Grant, mayFree func(*pb.Used) bool) bool {
+	if grant.From < l.row.Floor {
+		return false
+	}
+
+	run := keyspace.Run{From: grant.From, To: grant.From + grant.Count}
+	removed := l.used().Cut(run, func(row *pb.Used) bool {
+		return isLeasedAs(row, grant.Lease) && !row.Direct && mayFree(row)
+	})
+	if !removed {
+		return false
+	}
+
+	added := l.unused().Add(run)
+	l.expect(added, run, "leased, and unused too")
+	l.rewindJumpStart(run)
+	l.countFreed(run)
+	return true
+}
