@@ -19,7 +19,10 @@ func (m *Machine) WriteBackup(w io.Writer, now int64) (*pb.BackupHeader, error) 
 	return backup.Write(m.db, w, now)
 }
 
-// Backup describes a verified backup file: its Header, and the SHA256 in its trailer.
+// Backup describes a verified backup file. Its fields are:
+//
+//	Header *pb.BackupHeader // the cluster, log index and key spaces of the backup
+//	SHA256 [32]byte         // the hash in the file's trailer
 type Backup = backup.Info
 
 // InspectBackup reads and checks only the header.
@@ -43,8 +46,16 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 	return refusalError(restore.RefuseEarly(h, burn.Floors(floors), state, spaces, m.Applied()))
 }
 
-// RestoreJob is a restore that is Running or has ended. A running job is Preparing once all its
-// Parts are Staged. Then Command returns the command that completes it.
+// RestoreJob is a restore that is running or has ended. Its fields and methods are:
+//
+//	*pb.RestoreJob // the stored row of the job
+//	Staged uint64  // the number of parts that are staged; 0 once the job has ended
+//
+//	ID() string           // the id of the job
+//	Running() bool        // whether the job exists and has not ended
+//	Parts() uint64        // the number of parts of the backup
+//	Preparing() bool      // whether the job is running and all its parts are staged
+//	Command() *pb.Command // the command that completes the job; the leader sets its term
 type RestoreJob = restore.Job
 
 // RestoreJobs returns the latest jobs, newest first, and a channel that is closed when they may

@@ -16,17 +16,37 @@ const (
 	MaxReference = codes.MaxReference // bytes
 )
 
-type (
-	// CodeState is the state of a Code: the Refusal that redeeming it would get, its Take, its
-	// UsesLeft and some of its Redemptions, and whether the key space is Suspended.
-	CodeState = codes.State
-	// CodeQuery selects up to Limit items with a Label, From the end of the previous page on.
-	CodeQuery = codes.Query
-	// Redemption is the row of a redemption with its Code, Reference, Take and Label.
-	Redemption = codes.Redemption
-	// CodeLabel is the Name of a label with the Counts of its codes.
-	CodeLabel = codes.Label
-)
+// CodeState is the state of a code. Its fields are:
+//
+//	Code        string       // the canonical spelling; "" if the code is mistyped
+//	Refusal     pb.Code      // why it cannot be redeemed, or Code_OK; this ignores Suspended
+//	Take        *pb.Take     // the batch that has issued it; nil unless it is issued
+//	UsesLeft    uint64       // how often it can still be redeemed
+//	Redemptions []Redemption // up to 100 that were not undone, the oldest first
+//	Suspended   bool         // whether the key space refuses new redemptions after a lost log
+type CodeState = codes.State
+
+// CodeQuery selects a page of one of the lists of a CodeReader. Its fields are:
+//
+//	Label string // only items with this label; "" selects all
+//	From  string // the end of the previous page; "" for the first one
+//	Limit int    // the most items on the page
+type CodeQuery = codes.Query
+
+// Redemption is one use of a code. Its fields are:
+//
+//	*pb.Redemption   // the stored row, with the times of the redemption and of its undoing
+//	Code      string // the canonical spelling of the code
+//	Reference string // the caller's name for the redemption, such as an order id
+//	Take      uint64 // the id of the batch that has issued the code
+//	Label     string // the label of that batch
+type Redemption = codes.Redemption
+
+// CodeLabel is a label with the counts of its codes. Its fields are:
+//
+//	Name   string         // the label
+//	Counts *pb.CodeCounts // the codes of all batches with this label
+type CodeLabel = codes.Label
 
 // CodeReader reads the codes of one redeemable key space. Each call sees one committed state.
 type CodeReader interface {

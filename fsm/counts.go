@@ -5,10 +5,20 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// KeyCounts divides the keys of a key space. Issued, Left, Returned, Lost, Burned, Excluded,
-// Blocked and Aliases add up to its size. Uncertain is the part of Issued that was used before
-// version 13 of the command set, and may include burned keys. Rate is the number of keys that
-// leave per second, averaged over up to a week.
+// KeyCounts says what has become of the keys of a key space. The fields up to Aliases add up to
+// its size:
+//
+//	Issued   uint64 // received by a caller or a link, and not returned
+//	Left     uint64 // still to be issued; includes buffered keys, and blocked ones not yet reached
+//	Returned uint64 // given back, and in quarantine
+//	Lost     uint64 // were in the buffer of a crashed leader; an upper bound
+//	Burned   uint64 // blocked by a restore, a recovery or a floor
+//	Excluded uint64 // excluded by an admin
+//	Blocked  uint64 // passed over because they contain a blocked word
+//	Aliases  uint64 // claimed by aliases
+//
+//	Uncertain uint64  // the part of Issued from before command set 13; may include burned keys
+//	Rate      float64 // the keys that leave per second, averaged over up to a week
 type KeyCounts = tally.Counts
 
 // CountKeys returns the counts of the key space with these lengths, at a time in Unix

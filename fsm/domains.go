@@ -29,8 +29,11 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 	return &pb.Result{Domain: row}
 }
 
-// DomainSet is an immutable copy of the domains, without their numbers of links. Get returns
-// the row of a name. A nil set is empty.
+// DomainSet is an immutable copy of the domains, without their numbers of links. A nil *DomainSet
+// is empty. It has no public fields, and these methods:
+//
+//	Get(name string) *pb.Domain // the row of a domain, which must not be modified, or nil
+//	Names() iter.Seq[string]    // the names of all domains, in any order
 type DomainSet = domains.Set
 
 // DomainSet returns the current domains without taking a lock, or nil if there are none.
@@ -72,7 +75,13 @@ func LinkName(id string) string { return schema.LinkName(id) }
 // because that depends on the Unicode version of the build.
 func IsDomainName(name string) bool { return schema.IsDomainName(name) }
 
-// CertificateSet is an immutable copy of the certificates from an ACME CA, with their private keys.
+// CertificateSet is an immutable copy of the certificates from an ACME CA, with their private
+// keys. Its fields are:
+//
+//	Lock         *pb.CertificateLock              // only its holder orders certificates
+//	Certificates map[string]*pb.Certificate       // by host name
+//	Files        map[string]*pb.CertificateFile   // by path
+//	Clients      map[string]*pb.CertificateClient // by node id
 type CertificateSet = certificates.Set
 
 // Certificates returns the current certificates without taking a lock.

@@ -80,9 +80,14 @@ func (f Floors) Fit(rows []*pb.Keyspace) error {
 	return refusalError(burn.Floors(f).RefuseTooHigh(rows, Version))
 }
 
-// FloorCost is what a restore or a recovery costs a key space: the keys of its last length that
-// are Burned and Left. If none are left, it either Ends, or GrowsTo a length that has GrownLeft
-// keys.
+// FloorCost is what a restore or a recovery costs a key space. Its fields are:
+//
+//	Keyspace  string // the name of the key space
+//	Burned    uint64 // the keys that are burned in what has been its last length
+//	Left      uint64 // the keys that remain in that length
+//	Ends      bool   // it has keys now, but none afterwards, and cannot grow
+//	GrowsTo   uint32 // the length with which it continues, if that is a new one; otherwise 0
+//	GrownLeft uint64 // the keys that are left in that new length
 type FloorCost = burn.Cost
 
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these

@@ -417,7 +417,7 @@ func idempotent(c *pb.Command, key string) *pb.Command {
 	return c
 }
 
-// receiptOf returns a sealed receipt for all keys of a Lease.
+// receiptOf returns a signed receipt for all keys of a Lease.
 func (d *driver) receiptOf(space string, r *pb.Result) []byte {
 	d.t.Helper()
 	_, id, err := d.m.GrantSpace(space, r.Grants[0].Space)

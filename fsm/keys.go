@@ -40,7 +40,8 @@ const (
 // few. For a small one it is a part of it, because a restore burns them.
 func GenerateAhead(size uint64) uint64 { return keytable.GenerateAhead(size) }
 
-// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
+// MaySeal reports whether a sealed lease would leave a key space known to have issued no key. A
+// lease is sealed if the leader hands out none of its keys until it has said so in the log.
 func MaySeal(row *pb.Keyspace) bool { return spacerow.MaySeal(row) }
 
 // Space returns the permutation and the id of the last length of a key space; "" is the default
@@ -316,39 +317,58 @@ func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	return m.keys.Published().ReturnParts(m.db, m.ReceiptSecret(), op)
 }
 
-// Proof is an opened receipt. Its method For returns a short receipt for one of the keys, or
-// nil for any other key.
+// Proof is a verified receipt, from which short receipts can be derived. It has no public fields,
+// and one method, which also accepts a nil *Proof:
+//
+//	For(key string) []byte // a signed receipt for this key only; nil if the proof lacks the key
 type Proof = keytable.Proof
 
 // OpenProof opens a receipt with which an owner creates links. It returns nil if the receipt is
 // invalid.
-func (m *Machine) OpenProof(owner string, sealed []byte) *Proof {
-	return m.keys.Published().OpenProof(owner, m.ReceiptSecret(), sealed)
+func (m *Machine) OpenProof(owner string, signed []byte) *Proof {
+	return m.keys.Published().OpenProof(owner, m.ReceiptSecret(), signed)
 }
 
 // KeyspaceOfReceipt returns the name of the key space of an owner's receipt, or "" if it cannot
 // tell. m may be nil.
-func (m *Machine) KeyspaceOfReceipt(owner string, sealed []byte) string {
+func (m *Machine) KeyspaceOfReceipt(owner string, signed []byte) string {
 	if m == nil {
 		return ""
 	}
-	receipt, err := receipts.OpenOwn(owner, m.ReceiptSecret(), sealed)
+	receipt, err := receipts.OpenOwn(owner, m.ReceiptSecret(), signed)
 	if err != nil {
 		return ""
 	}
 	return m.keys.Published().Name(receipt.Space)
 }
 
-// Receipt proves which keys a caller was given, and under which leases: the Grants in one
-// length of a key space, whose id is Space. Seal, SealOwned and SealFor append its sealed form
-// to a slice.
+// Receipt proves which keys a caller was given, and under which leases. Its fields are:
+//
+//	Space  uint32  // the id of the length of a key space in which the grants lie
+//	Grants []Grant // the positions of the keys
+//
+// Its methods sign it: they append it to dst, with a MAC under the cluster's secret. Despite their
+// names, they have nothing to do with sealed leases.
+//
+//	// Anybody can use this receipt.
+//	Seal(dst, secret []byte) []byte
+//
+//	// Only owner can return keys with it, but anybody can create links. It needs command set 4.
+//	SealOwned(owner string, dst, secret []byte) []byte
+//
+//	// Only owner can use it at all. This is for clusters before command set 4.
+//	SealFor(owner string, dst, secret []byte) []byte
 type Receipt = receipts.Receipt
 
-// Grant is a run [From, From+Count) of positions of one Lease.
+// Grant is a run of positions that a caller has received. Its fields are:
+//
+//	Lease uint64 // the id of the lease that has the positions
+//	From  uint64 // the first position
+//	Count uint64 // the number of positions
 type Grant = receipts.Grant
 
-// ReceiptSize is the maximum size of the sealed form of a receipt with one grant, in bytes.
+// ReceiptSize is the maximum size of the signed form of a receipt with one grant, in bytes.
 const ReceiptSize = receipts.MaxSize
 
-// OpenReceipt verifies and decodes a receipt that Seal has sealed.
-func OpenReceipt(secret, sealed []byte) (Receipt, error) { return receipts.Open(secret, sealed) }
+// OpenReceipt verifies and decodes a receipt that Seal has signed.
+func OpenReceipt(secret, signed []byte) (Receipt, error) { return receipts.Open(secret, signed) }

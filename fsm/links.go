@@ -34,8 +34,12 @@ func MeasureRules(rules []*pb.Rule) (values, bytes int) { return linktable.Measu
 func SameRules(a, b *pb.Link) bool { return schema.SameRules(a, b) }
 
 // Retention is how long a link is kept after it has expired, in milliseconds by the machine's
-// clock. Until then its expiry can still be extended. Afterwards a tombstone replaces it;
-// DeletesAt says when.
+// clock. Until then its expiry can still be extended. Afterwards a tombstone replaces it. It is an
+// int64 with these methods, whose times are in Unix milliseconds:
+//
+//	IsValid() bool                 // whether a cluster can use this period
+//	Cutoff(now int64) int64        // the latest expiry of the links that are no longer kept at now
+//	DeletesAt(link *pb.Link) int64 // when the link is no longer kept, or 0 if never
 type Retention = retention.Period
 
 // A Retention is KeptForever, or lies between DefaultRetention and LongestRetention.

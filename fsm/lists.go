@@ -5,7 +5,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// KeyedLink is a Link with its Key.
+// KeyedLink is a link with its key. Its fields are:
+//
+//	Key  string   // the key, with its domain unless that is the default one
+//	Link *pb.Link // the stored row
 type KeyedLink = lists.KeyedLink
 
 // LinkQuery selects a page of links, ordered by key.
@@ -56,24 +59,58 @@ const (
 	Paused    = lists.Paused
 )
 
-// LinkFilter selects the links that meet all its conditions: Keys, Tags, Texts, Owner,
-// CreatedSince, CreatedBefore, and State or Unexpired at the time Now. A zero field is no
-// condition. Domain limits where they apply. Matches tests one link.
+// LinkFilter selects the links that meet all its conditions. A zero field is no condition. Its
+// fields and methods are:
+//
+//	Keys          []string  // one of these keys
+//	Tags          []string  // all of these tags
+//	Texts         []string  // each in the key, URL, title or a tag, ignoring case and accents
+//	Owner         string    // this owner
+//	Domain        string    // limits where the conditions apply, and does not count as one
+//	CreatedSince  int64     // created at or after this time, in Unix milliseconds
+//	CreatedBefore int64     // created before this time
+//	State         LinkState // this state
+//	Unexpired     bool      // any state but expired
+//	Now           int64     // the time at which State and Unexpired are judged
+//
+//	Matches(id string, link *pb.Link) bool // whether the filter selects a link
+//	Conditions() int                       // the number of conditions
 type LinkFilter = lists.LinkFilter
 
-// ListQuery selects a page of links: up to Limit that match a LinkFilter, in an Order, After
-// the previous page.
+// ListQuery selects a page of links. Its fields are:
+//
+//	LinkFilter        // the conditions
+//	Order      Order  // the order of the links
+//	After      string // List.Next of the previous page, in the same order; "" for the first
+//	Limit      int    // the most links on the page
+//	MayScan    bool   // search all links if the index of each owner's keys is missing
+//	WithVisits bool   // fill in List.Visits and List.Bots
+//	WithTotal  bool   // fill in List.Total and List.Exact
 type ListQuery = lists.Query
 
-// List is a page of Links. Next is "" on the last page. If few candidates match, a page can be
-// short or empty although more follow.
+// List is a page of links. If few candidates match, a page can be short or empty although more
+// follow. Its fields are:
+//
+//	Links  []KeyedLink // the links of this page
+//	Next   string      // ListQuery.After for the next page; "" on the last one
+//	Index  uint64      // the page shows all changes up to this log index
+//	Visits []uint64    // the visits of each link; only with WithVisits
+//	Bots   []uint64    // the bots among those visits
+//	Total  uint64      // the links on all pages; only with WithTotal
+//	Exact  bool        // whether Total is exact, and not an estimate
 type List = lists.Page
 
 // ErrIndexBuilding means that a list needs an index that is not complete.
 var ErrIndexBuilding = lists.ErrBuilding
 
-// IndexError is an ErrIndexBuilding with details: the Index for BuildIndex, whether its build
-// has Started, and how many Percent are done.
+// IndexError is an ErrIndexBuilding with details. Its fields and methods are:
+//
+//	Index   uint32 // the missing index, for BuildIndex
+//	Started bool   // whether its build has begun
+//	Percent int    // how much of the build is done, from 0 to 99
+//
+//	Error() string
+//	Unwrap() error // returns ErrIndexBuilding
 type IndexError = lists.IndexError
 
 // List returns a page of links. Its work is bounded, however many links there are. It returns
@@ -100,8 +137,12 @@ func (m *Machine) Tags(after string, limit int) (tags []string, err error) {
 	return lists.Tags(m.db, after, limit)
 }
 
-// TagQuery selects a page of tags, in the order of their bytes: up to Limit that follow After
-// and contain Text. Domain limits the links that count.
+// TagQuery selects a page of tags, in the order of their bytes. Its fields are:
+//
+//	After  string // only tags after this one
+//	Limit  int    // the most tags on the page
+//	Text   string // only tags that contain this text, as in LinkFilter
+//	Domain string // count only the links of this domain, as in LinkFilter
 type TagQuery = lists.TagQuery
 
 // TagCounts returns tags with their numbers of links, and the tag after which the next page
@@ -116,7 +157,11 @@ func (m *Machine) CountTags(domain string) (count uint64, known bool, err error)
 	return lists.CountTags(m.db, domain)
 }
 
-// TagTotal is the number of Links with a tag, and of their Visits and Bots.
+// TagTotal holds the totals of a tag. Its fields are:
+//
+//	Links  uint64 // the links that have the tag
+//	Visits uint64 // the visits of these links
+//	Bots   uint64 // the bots among those visits
 type TagTotal = lists.TagTotal
 
 // TagTotals returns the totals of each tag in a domain, or an *IndexError like SumVisits.

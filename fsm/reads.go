@@ -21,7 +21,7 @@ func (m *Machine) ClusterID() string {
 	return m.published.Load().clusterID
 }
 
-// ReceiptSecret returns the secret that seals receipts.
+// ReceiptSecret returns the secret that signs receipts.
 func (m *Machine) ReceiptSecret() []byte {
 	return m.published.Load().secret
 }

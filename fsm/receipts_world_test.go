@@ -26,12 +26,12 @@ func (w *world) receipt(g worldGrant) []byte {
 		s = w.model.Spaces[0]
 	}
 	receipt := Receipt{Space: s.Row.Id, Grants: []Grant{{Lease: g.Lease, From: g.From, Count: g.Count}}}
-	sealed := receipt.SealOwned(w.owner(), nil, testSecret)
+	signed := receipt.SealOwned(w.owner(), nil, testSecret)
 	if w.chance(3, "an old receipt") {
-		sealed = receipt.SealFor(w.owner(), nil, testSecret)
+		signed = receipt.SealFor(w.owner(), nil, testSecret)
 	}
 	if w.chance(12, "a forged receipt") {
-		sealed[5] ^= 1
+		signed[5] ^= 1
 	}
-	return sealed
+	return signed
 }

@@ -295,8 +295,8 @@ func FuzzReceipt(f *testing.F) {
 	f.Add("AA", "", uint8(0))
 	f.Add("A", "é", uint8(200))
 	f.Add("A A\n", "\x00", uint8(2))
-	f.Fuzz(func(t *testing.T, sealed, key string, count uint8) {
-		if !utf8.ValidString(sealed) || !utf8.ValidString(key) {
+	f.Fuzz(func(t *testing.T, signed, key string, count uint8) {
+		if !utf8.ValidString(signed) || !utf8.ValidString(key) {
 			return
 		}
 		keys := make([]string, count)
@@ -305,9 +305,9 @@ func FuzzReceipt(f *testing.F) {
 		}
 		list, _ := json.Marshal(keys)
 		node := &fakenode.Node{}
-		body := `{"receipt":` + quoted(sealed) + `,"keys":` + string(list) + `}`
+		body := `{"receipt":` + quoted(signed) + `,"keys":` + string(list) + `}`
 		e := send(t, newFakeServer(t, node), "POST", "/v1/keys/return", body)
-		want, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(sealed, "="))
+		want, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(signed, "="))
 		switch {
 		case len(body) > request.MaxBody:
 			e.wantProblem(413, "body_too_large")

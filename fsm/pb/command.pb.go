@@ -1318,7 +1318,7 @@ func (x *IdempotencyKey) GetFingerprint() []byte {
 type InitCluster struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// Secret that seals receipts, 32 bytes.
+	// Secret that signs receipts, 32 bytes.
 	ReceiptSecret []byte `protobuf:"bytes,2,opt,name=receipt_secret,json=receiptSecret,proto3" json:"receipt_secret,omitempty"`
 	// The initial key spaces.
 	Keyspaces     []*Keyspace `protobuf:"bytes,3,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
@@ -1770,7 +1770,7 @@ func (x *Release) GetUnseal() bool {
 // ReturnKeys returns keys that were handed out. They can be issued again after their quarantine.
 type ReturnKeys struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Sealed receipt for the keys.
+	// Signed receipt for the keys.
 	Receipt []byte   `protobuf:"bytes,1,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	Keys    []string `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
 	// Owner who returns the keys. The receipt must belong to this owner or to nobody.
@@ -2004,7 +2004,7 @@ type CreateLink struct {
 	Ttl int64 `protobuf:"varint,8,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// The command is refused if link.owner already has this many links; 0 means no limit.
 	MaxLinks uint64 `protobuf:"varint,9,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
-	// Used with taken_key: the sealed receipt that came with the key. It is checked if it is set, or if the key
+	// Used with taken_key: the signed receipt that came with the key. It is checked if it is set, or if the key
 	// space requires it.
 	Receipt []byte `protobuf:"bytes,10,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// Domain of the link; "" is the default domain.

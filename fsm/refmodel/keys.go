@@ -468,15 +468,15 @@ func grantedTo(grants []*pb.Grant, pos uint64, u *pb.Used) bool {
 }
 
 // openReceiptOf decodes a receipt that belongs to owner or to nobody.
-func (m *Model) openReceiptOf(owner string, sealed []byte) (space uint64, grants []*pb.Grant, ok bool) {
-	space, grants, tag, ok := m.openReceipt(2, sealed, m.State.ReceiptSecret)
+func (m *Model) openReceiptOf(owner string, signed []byte) (space uint64, grants []*pb.Grant, ok bool) {
+	space, grants, tag, ok := m.openReceipt(2, signed, m.State.ReceiptSecret)
 	if ok {
 		sum := sha256.Sum256([]byte(owner))
 		return space, grants, owner != "" && tag == string(sum[:8])
 	}
-	space, grants, _, ok = m.openReceipt(1, sealed, append(append(slices.Clone(m.State.ReceiptSecret), 0), owner...))
+	space, grants, _, ok = m.openReceipt(1, signed, append(append(slices.Clone(m.State.ReceiptSecret), 0), owner...))
 	if !ok || owner == "" {
-		space, grants, _, ok = m.openReceipt(1, sealed, m.State.ReceiptSecret)
+		space, grants, _, ok = m.openReceipt(1, signed, m.State.ReceiptSecret)
 	}
 	return space, grants, ok
 }
@@ -484,19 +484,19 @@ func (m *Model) openReceiptOf(owner string, sealed []byte) (space uint64, grants
 // openReceipt decodes a receipt: the version, sixteen bytes of an HMAC-SHA-256 over the version
 // and the rest, in version 2 eight bytes of the SHA-256 of the owner, and the rest: the id of
 // the key space, then lease, from and count of each grant.
-func (m *Model) openReceipt(version byte, sealed, secret []byte) (space uint64, grants []*pb.Grant, tag string, ok bool) {
-	if len(sealed) < 18 || sealed[0] != version || m.State.ClusterId == "" {
+func (m *Model) openReceipt(version byte, signed, secret []byte) (space uint64, grants []*pb.Grant, tag string, ok bool) {
+	if len(signed) < 18 || signed[0] != version || m.State.ClusterId == "" {
 		return 0, nil, "", false
 	}
 
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte{version})
-	mac.Write(sealed[17:])
-	if !hmac.Equal(mac.Sum(nil)[:16], sealed[1:17]) {
+	mac.Write(signed[17:])
+	if !hmac.Equal(mac.Sum(nil)[:16], signed[1:17]) {
 		return 0, nil, "", false
 	}
 
-	rest := sealed[17:]
+	rest := signed[17:]
 	if version == 2 {
 		tag, rest = string(rest[:8]), rest[8:]
 	}

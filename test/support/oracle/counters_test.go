@@ -39,10 +39,10 @@ func TestSumOfCounters(t *testing.T) {
 // Of the 1,000 keys in the buffer, callers have received three and returned one, and a link has a fourth.
 func TestCheckCounters(t *testing.T) {
 	l := newUpgradedLog()
-	sealed, proof := receipt(0, 3)
+	signed, proof := receipt(0, 3)
 	ops := []Op{
 		take(0, 1, proof, l.key(0), l.key(1), l.key(2)),
-		index(l.add(returnOf(sealed, l.key(1))), giveBack(2, 3, proof, l.key(1))),
+		index(l.add(returnOf(signed, l.key(1))), giveBack(2, 3, proof, l.key(1))),
 		index(l.add(l.generatedOf(3, "u")), generated(4, 5, l.key(3), "u")),
 		index(l.add(l.excludeOf(l.key(5000))), exclude(6, 7, l.key(5000))),
 	}

@@ -13,7 +13,7 @@ import (
 // The log of these tests, from index 4 on; positions 0 to 999 are the leader's.
 func loggedRun() *raftLog {
 	l := newLog()
-	sealed, _ := receipt(0, 10)
+	signed, _ := receipt(0, 10)
 	first := createOf("x", "u")
 	first.Request = &pb.RequestID{Session: 1, Seq: 1}
 	retry := proto.CloneOf(first)
@@ -22,7 +22,7 @@ func loggedRun() *raftLog {
 	l.add(l.generatedOf(100, "g"))                                                            // 5
 	l.add(takenOf(l.key(0), "t"))                                                             // 6
 	l.add(updateOf("x", "v"))                                                                 // 7
-	l.add(returnOf(sealed, l.key(3), l.key(4)))                                               // 8
+	l.add(returnOf(signed, l.key(3), l.key(4)))                                               // 8
 	l.add(idempotentOf("k", createOf("y", "u")), idempotentOf("k", createOf("y", "u")))       // 9: with its replay
 	l.add(first, idempotentOf("k", createOf("y", "u")), createOf("x", "no"), deleteOf("nil")) // 10: retries and refusals
 	l.add(deleteOf("x"))                                                                      // 11

@@ -106,9 +106,9 @@ func releaseOf(from, count uint64) *pb.Command {
 }
 
 // receipt proves positions [from, from+count) of the leader's first lease.
-func receipt(from, count uint64) (sealed []byte, text string) {
-	sealed = fsm.Receipt{Space: 1, Grants: []fsm.Grant{{Lease: 1, From: from, Count: count}}}.Seal(nil, secret)
-	return sealed, base64.RawURLEncoding.EncodeToString(sealed)
+func receipt(from, count uint64) (signed []byte, text string) {
+	signed = fsm.Receipt{Space: 1, Grants: []fsm.Grant{{Lease: 1, From: from, Count: count}}}.Seal(nil, secret)
+	return signed, base64.RawURLEncoding.EncodeToString(signed)
 }
 
 func returnOf(receipt []byte, keys ...string) *pb.Command {
@@ -158,11 +158,11 @@ func newMachine(t *testing.T) (*store.DB, *fsm.Machine) {
 
 func TestReplay(t *testing.T) {
 	l := newLog()
-	sealed, _ := receipt(0, 10)
+	signed, _ := receipt(0, 10)
 	for i := range 300 {
 		l.add(createOf(fmt.Sprint("a", i), "https://a.example"), l.generatedOf(uint64(100+i), "https://b.example"), takenOf(l.key(uint64(500+i)), "https://c.example"))
 	}
-	l.add(returnOf(sealed, l.key(3)), deleteOf("a7"), updateOf("a8", "https://d.example"), leaseOf(5000), createOf("a7", "no"))
+	l.add(returnOf(signed, l.key(3)), deleteOf("a7"), updateOf("a8", "https://d.example"), leaseOf(5000), createOf("a7", "no"))
 	var middle bytes.Buffer
 	stateAt(t, l, 200, &middle)
 	digest := stateAt(t, l, 304, io.Discard)

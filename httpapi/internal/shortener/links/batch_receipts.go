@@ -18,7 +18,7 @@ const maxReceipt = 2 << 20
 type receiptLines map[int]lineReceipt
 
 type lineReceipt struct {
-	sealed []byte
+	signed []byte
 	err    error // why it cannot be decoded
 }
 
@@ -35,11 +35,11 @@ func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
 		case r.err != nil:
 			return r.err
 		}
-		create.Receipt = r.sealed
+		create.Receipt = r.signed
 	}
 
 	if create.Receipt != nil {
-		rs[line] = lineReceipt{sealed: create.Receipt}
+		rs[line] = lineReceipt{signed: create.Receipt}
 	}
 	return nil
 }
@@ -48,8 +48,8 @@ func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
 // fail too.
 func (rs receiptLines) salvage(line int, data []byte) {
 	if in := receiptIn(data); in.Text != "" {
-		sealed, err := keys.DecodeReceipt(in.Text)
-		rs[line] = lineReceipt{sealed, err}
+		signed, err := keys.DecodeReceipt(in.Text)
+		rs[line] = lineReceipt{signed, err}
 	} else if r, ok := rs[in.Line]; ok {
 		rs[line] = r
 	}
