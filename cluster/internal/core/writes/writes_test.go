@@ -280,7 +280,7 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 		for i := range uint64(200) { // every other key, from the last to the first
 			receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From + 398 - 2*i, Count: 1})
 		}
-		sealed, private := receipt.SealOwned("taker", nil, m.ReceiptSecret()), receipt.SealFor("taker", nil, m.ReceiptSecret())
+		signed, private := receipt.SealOwned("taker", nil, m.ReceiptSecret()), receipt.SealFor("taker", nil, m.ReceiptSecret())
 		n.log.Intercept(func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
 			if size := len(cmd.GetCreateLink().GetReceipt()); size > fsm.ReceiptSize {
 				t.Errorf("the log gets a receipt of %d bytes, want at most %d", size, fsm.ReceiptSize)
@@ -293,13 +293,13 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 			receipt []byte
 			want    error
 		}{
-			{0, "", sealed, nil},
-			{398, "other", sealed, nil},
+			{0, "", signed, nil},
+			{398, "other", signed, nil},
 			{2, "taker", private, nil},
 			{4, "other", private, fsm.ErrInvalidReceipt},
-			{5, "taker", sealed, fsm.ErrInvalidReceipt},
-			{6, "taker", sealed[:len(sealed)-3], fsm.ErrInvalidReceipt},
-			{0, "", sealed, fsm.ErrKeyBound},
+			{5, "taker", signed, fsm.ErrInvalidReceipt},
+			{6, "taker", signed[:len(signed)-3], fsm.ErrInvalidReceipt},
+			{0, "", signed, fsm.ErrKeyBound},
 		} {
 			cmd := create("")
 			op := cmd.GetCreateLink()
@@ -313,7 +313,7 @@ func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
 		}
 		cmd := create("")
 		cmd.GetCreateLink().TakenKey = "abcdef"
-		cmd.GetCreateLink().Receipt = sealed[1:]
+		cmd.GetCreateLink().Receipt = signed[1:]
 		n.reads.Err = failure.ErrNoLeader
 		if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, failure.ErrNoLeader) {
 			t.Errorf("a bad receipt on a node that cannot catch up got %v, want ErrNoLeader", err)

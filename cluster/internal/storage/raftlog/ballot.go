@@ -37,7 +37,7 @@ func (b *ballot) storeIn(db Log) error {
 	if err != nil {
 		return err
 	}
-	return db.Set(ballotKey, seal(data))
+	return db.Set(ballotKey, appendChecksum(data))
 }
 
 // readBallot returns the ballot in a file, or nil if the file is missing or empty. It changes
@@ -45,7 +45,7 @@ func (b *ballot) storeIn(db Log) error {
 func readBallot(path string) (b *ballot, err error) {
 	err = viewBolt(path, func(tx *bbolt.Tx) error {
 		if bucket := tx.Bucket(ballotBucket); bucket != nil {
-			if data, ok := unseal(bucket.Get(ballotKey)); ok && json.Unmarshal(data, &b) == nil {
+			if data, ok := cutChecksum(bucket.Get(ballotKey)); ok && json.Unmarshal(data, &b) == nil {
 				return nil
 			}
 		}

@@ -40,7 +40,7 @@ func readMark(files vfs.FS, path string) (seen progress, err error) {
 		return seen, nil
 	}
 	if size := binary.Size(seen) + crc32.Size; err == nil && len(data) >= size {
-		if content, ok := unseal(data[:size]); ok {
+		if content, ok := cutChecksum(data[:size]); ok {
 			_, err = binary.Decode(content, binary.LittleEndian, &seen)
 		}
 	}
@@ -67,7 +67,7 @@ func (m *mark) write(now func() progress) {
 	for _, number := range [...]uint64{p.Log, p.Batch, p.Ballot} {
 		data = binary.LittleEndian.AppendUint64(data, number)
 	}
-	m.file.WriteAt(seal(data), 0)
+	m.file.WriteAt(appendChecksum(data), 0)
 }
 
 func (m *mark) close() (err error) {
@@ -80,13 +80,13 @@ func (m *mark) close() (err error) {
 	return err
 }
 
-// seal appends a checksum.
-func seal(content []byte) []byte {
+// appendChecksum returns content followed by its checksum.
+func appendChecksum(content []byte) []byte {
 	return binary.LittleEndian.AppendUint32(content, crc32.ChecksumIEEE(content))
 }
 
-// unseal reverses seal, and reports whether the checksum is right.
-func unseal(data []byte) (content []byte, ok bool) {
+// cutChecksum reverses appendChecksum, and reports whether the checksum is right.
+func cutChecksum(data []byte) (content []byte, ok bool) {
 	end := len(data) - crc32.Size
 	if end <= 0 {
 		return nil, false
