@@ -144,6 +144,8 @@ func (r rollout) judge(answers []readiness) (ready []string, err error) {
 		return nil, noneReady(answers)
 	case len(voters)-len(down) > majority:
 		return ready, nil
+	case len(voters) == 1:
+		return nil, fmt.Errorf("no node can be lost, because %s is the only voter", voters[0])
 	case len(down) == 0:
 		return nil, fmt.Errorf("no node can be lost, because the only voters are %s", strings.Join(voters, " and "))
 	}

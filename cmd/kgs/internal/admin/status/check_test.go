@@ -60,6 +60,7 @@ func TestCheck(t *testing.T) {
 		{"one of five is stopped", "rrrrs", five, "", ""},
 		{"two of five are stopped", "rrr--", five, "", "not ready: n4, n5"},
 		{"a ready node does not vote", "srrr-", three, "", "not ready: n1"},
+		{"one voter", "r", "n1", "", "n1 is the only voter"},
 		{"two voters", "rr", "n1,n2", "", "only voters are n1 and n2"},
 		{"growing", "rrr--", three, "--keep " + five, ""},
 		{"shrinking", "rrrrs", five, "--keep " + three, "delete voters (n4, n5)"},
