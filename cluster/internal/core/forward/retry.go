@@ -115,7 +115,7 @@ func (f *forwarding) failPending(err error) {
 		case f.maybeDone[index]:
 			f.answers[index].Err = failure.UnknownOutcome(f.commands[index])
 		case err == nil, errors.Is(err, fsm.ErrOutcomeUnknown):
-			// An unknown outcome is that of another command. This one was never proposed.
+			// An unknown outcome is that of another command. This one has had no effect.
 			f.answers[index].Err = failure.ErrNoLeader
 		default:
 			f.answers[index].Err = err

@@ -167,7 +167,8 @@ func (r *Router) leaderAt(id, addr string) Leader {
 		if previous.id == id && previous.addr == addr {
 			return previous
 		}
-		// Requests may still reach the old queues. These refuse them until all have timed out.
+		// Requests that began before the change may still reach the old queues, which refuse
+		// them. So the queues run until all such requests have timed out.
 		time.AfterFunc(await.MaxRequestTime, previous.stop)
 	}
 	r.remote = newRemoteLeader(r, id, addr)

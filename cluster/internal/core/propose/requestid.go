@@ -76,7 +76,6 @@ func (r *RequestIDs) Assign(commands []*pb.Command) {
 func (s *idSession) isIdle() bool { return s.answered == s.next }
 
 // assign gives the commands the next numbers of the session.
-
 func (s *idSession) assign(commands []*pb.Command) {
 	for _, cmd := range commands {
 		cmd.Request = &pb.RequestID{Session: s.id, Seq: s.next, Answered: s.answered}

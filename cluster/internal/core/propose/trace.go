@@ -24,7 +24,6 @@ type spans struct {
 }
 
 // newSpans begins to trace a call that is queued now.
-
 func newSpans(ctx context.Context) spans {
 	parents, _ := ctx.Value(parentsKey{}).([]context.Context)
 	if parents == nil && trace.SpanContextFromContext(ctx).IsSampled() {

@@ -53,7 +53,6 @@ func (f *freshness) advance(at time.Time) {
 }
 
 // age returns the time since the state was last known to be current.
-
 func (f *freshness) age() time.Duration {
 	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }

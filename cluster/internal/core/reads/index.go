@@ -52,7 +52,7 @@ func (r *Reader) confirmedIndex() (uint64, error) {
 }
 
 // lastCommand returns the index that the state machine will have reached once it has applied
-// the log up to index. That is the newest entry with commands: the state machine never sees
+// the log up to index. That is the newest entry with commands: the state machine does not count
 // raft's own entries, such as barriers, so a reader would wait forever for one of those.
 func (r *Reader) lastCommand(index uint64) (uint64, error) {
 	// The search stops at a snapshot, because the log may lack the entries in it.

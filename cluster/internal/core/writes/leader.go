@@ -44,7 +44,8 @@ func (l *Leader) proposeAll(ctx context.Context, commands []*pb.Command, wait is
 		return []propose.Answer{l.ProposePaused(ctx, commands[0])}
 	}
 
-	// A paused leader accepts no commands. A pause that begins later waits for this call.
+	// A paused leader accepts no commands. A pause that begins later gives this call some time
+	// to put its unused keys back.
 	if !l.Issuer.Enter() {
 		return propose.FailAll(len(commands), failure.ErrNotLeader)
 	}

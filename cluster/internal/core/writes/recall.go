@@ -66,7 +66,7 @@ func (w *Writer) storedResults(ctx context.Context, commands []*pb.Command) ([]*
 func mayBeAnswered(ctx context.Context, cmd *pb.Command, answer propose.Answer) bool {
 	switch {
 	case answer.Err == nil:
-		// A result without a log index was made up by the leader.
+		// A result without a log index comes from the leader, not from the state machine.
 		refusedByLeader := answer.Result.Index == 0 && answer.Result.Code != pb.Code_OK
 		return hasIdempotencyKey(cmd) && refusedByLeader
 
