@@ -61,9 +61,9 @@ func (l *lengthState) moveFiltered(count uint64, row *pb.Used) leasedRuns {
 	return leased
 }
 
-// nextUnused returns the unused run at which a lease continues that still misses some keys. It
-// generates positions if there are none above the cursor, and wraps around at the end of the
-// length. ok is false if the length has no free position left.
+// nextUnused returns the unused run at which a lease continues. missing is the number of keys
+// that the lease still needs. nextUnused generates positions if there are none above the cursor,
+// and wraps around at the end of the length. ok is false if the length has no free position left.
 func (l *lengthState) nextUnused(missing uint64) (_ keyspace.Run, ok bool) {
 	for l.tx.Err() == nil {
 		if run, ok := l.firstUnusedAtCursor(); ok {

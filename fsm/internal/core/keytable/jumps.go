@@ -17,8 +17,8 @@ import (
 // package jump derives from it. Without jumps, the cursor stays at 0.
 //
 // Two more fields of the row matter here. Reached is where the next jump starts: the end of what
-// leases have taken since the last jump. LeasedTo is the first position that no lease or jump has
-// passed yet.
+// leases have taken since the last jump, or the start of a buffer that was released since.
+// LeasedTo is the first position that no lease or jump has passed yet.
 //
 // The positions that a jump passes stay in unused_keys. The table skipped_keys lists those that
 // were never leased. They are the only unused positions that a restore does not burn.

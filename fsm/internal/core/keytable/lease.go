@@ -58,7 +58,8 @@ func (t *Tables) lease(lengths []*lengthState, op *pb.Lease) (*pb.Result, leased
 	return result, leased
 }
 
-// leasedRuns is what a lease has moved to used_keys. Each list is in ascending order.
+// leasedRuns is what a lease has moved to used_keys. Each list is in ascending order, except
+// skipped if the cursor has wrapped around.
 type leasedRuns struct {
 	all         []keyspace.Run
 	notExcluded []keyspace.Run // the parts of all that are not excluded
@@ -101,6 +102,7 @@ func (l *lengthState) takeUnused(count uint64) (runs, skipped []keyspace.Run) {
 	l.generateSome(max(taken.missing, GenerateAhead(l.perm.Size())))
 	l.takeFromCursor(&taken)
 
+	// The cursor wraps around at the end of the length, or if the lease would get nothing.
 	if !taken.isDone() && (l.isAllGenerated() || len(taken.runs) == 0) {
 		l.wrapCursor()
 		l.takeFromCursor(&taken)
