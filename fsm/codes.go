@@ -28,7 +28,7 @@ type CodeState = codes.State
 
 // CodeQuery selects a page of one of the lists of a CodeReader. Its fields are:
 //
-//	Label string // only items with this label; "" selects all
+//	Label string // only items with this label; "" selects all; Labels ignores it
 //	From  string // the end of the previous page; "" for the first one
 //	Limit int    // the most items on the page
 type CodeQuery = codes.Query

@@ -12,7 +12,7 @@ import (
 //	Left     uint64 // still to be issued; includes buffered keys, and blocked ones not yet reached
 //	Returned uint64 // given back, and in quarantine
 //	Lost     uint64 // were in the buffer of a crashed leader; an upper bound
-//	Burned   uint64 // blocked by a restore, a recovery or a floor
+//	Burned   uint64 // marked as used by a restore, a recovery or a floor
 //	Excluded uint64 // excluded by an admin
 //	Blocked  uint64 // passed over because they contain a blocked word
 //	Aliases  uint64 // claimed by aliases

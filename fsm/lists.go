@@ -62,11 +62,11 @@ const (
 // LinkFilter selects the links that meet all its conditions. A zero field is no condition. Its
 // fields and methods are:
 //
-//	Keys          []string  // one of these keys
+//	Keys          []string  // one of these keys, each as LinkID returns it
 //	Tags          []string  // all of these tags
 //	Texts         []string  // each in the key, URL, title or a tag, ignoring case and accents
 //	Owner         string    // this owner
-//	Domain        string    // limits where the conditions apply, and does not count as one
+//	Domain        string    // this domain, a name or DefaultDomain; Conditions does not count it
 //	CreatedSince  int64     // created at or after this time, in Unix milliseconds
 //	CreatedBefore int64     // created before this time
 //	State         LinkState // this state

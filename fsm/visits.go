@@ -93,7 +93,7 @@ func (m *Machine) Misses(domain string) (*pb.Visits, error) { return visittable.
 //
 //	Of(v *pb.Visits) VisitReport // the report of visits that are only known by day and hour
 //
-// Edges are in Unix seconds, and are multiples of VisitQuarter.
+// Times are in Unix seconds. Edges are multiples of VisitQuarter.
 type VisitRange = visittable.Range
 
 // VisitCount is a number of visits. Its fields and its method are:

@@ -6,7 +6,7 @@ import "github.com/kgs-cluster/kgs/fsm/internal/shortener/changelog"
 // and methods are:
 //
 //	Index uint64 // the log index of the entry that made the change
-//	N     uint32 // the place of the change among those of that entry
+//	N     uint32 // its number in that entry, from 0; math.MaxUint32 for the entry's last change
 //	Log   uint32 // identifies the cluster's log; 0 if unspecified
 //
 //	Compare(other ChangeID) int // orders the IDs of one log

@@ -83,8 +83,8 @@ func (m Margin) WithJumps(jumps bool) Margin {
 	return m
 }
 
-// Widened returns the much wider margin that replaces m if the floor is automatic, which means
-// that the admin has named none. If auto is false, it returns m.
+// Widened returns the much wider margin that replaces m if the admin has chosen the automatic
+// floor. If auto is false, it returns m.
 func (m Margin) Widened(auto bool) Margin {
 	if auto {
 		m.positions = autoKeys

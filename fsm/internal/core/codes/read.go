@@ -238,9 +238,10 @@ func (r Reader) Labels(q Query) (labels []Label, next string, err error) {
 // Redemptions is like Takes for the redemptions, including those that were undone.
 func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error) {
 	next, err = r.page(timeRows, q, func(l *ledger, key, value []byte) bool {
-		// The value has the id of the take, and then its label.
-		label := string(value[8:])
-		if q.Label != "" && label != q.Label {
+		// The value has the id of the take, and then its label. Comparing the label allocates
+		// nothing, which matters if few rows match.
+		label := value[8:]
+		if q.Label != "" && string(label) != q.Label {
 			return false
 		}
 
@@ -250,7 +251,7 @@ func (r Reader) Redemptions(q Query) (list []Redemption, next string, err error)
 			Code:       r.codeAt(id),
 			Reference:  reference,
 			Take:       binary.BigEndian.Uint64(value),
-			Label:      label,
+			Label:      string(label),
 		}
 		l.read(id.redemptionKey(reference), item.Redemption)
 		list = append(list, item)
