@@ -30,7 +30,7 @@ type restorePlan struct {
 
 // restoredLength is one length of a key space on both sides of a restore.
 type restoredLength struct {
-	ours, theirs *Space // the same if only the backup has the length
+	ours, theirs *Space // the same if the length is taken from the backup
 	autoFloor    bool
 
 	known   uint64 // the higher mark of the two sides

@@ -248,7 +248,7 @@ func (a *asking) recordFailure(t *try) error {
 }
 
 // remember keeps what a failed attempt says about its node, and about the outcome of the call.
-// refusal is nil if there was no response.
+// refusal is nil if the attempt failed in another way than with an error response.
 func (a *asking) remember(t *try, refusal *Error, outcomeUnknown bool) {
 	// A timeout says less than an earlier error.
 	if a.errs[t.at] == nil || a.ctx.Err() == nil {

@@ -224,7 +224,7 @@ func (t *tableRows) checkWidth(record []byte, cells []string, reason string) err
 			len(cells), width, t.comma)
 	}
 
-	// In a file of rejected rows, a row that was cut off has got an end.
+	// A file of rejected rows ends every line, so there only the reason shows that a row was cut.
 	lacksEnd := !bytes.HasSuffix(record, []byte("\n")) || strings.Contains(reason, errCutOff.Error())
 	if len(cells) < width && lacksEnd {
 		return errCutOff

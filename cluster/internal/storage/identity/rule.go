@@ -180,7 +180,7 @@ func isWitness(members map[string]string, m Meeting, ours Reason) bool {
 }
 
 // isCalledWhileAlone reports whether this node is the only member in its log, and accepts a
-// caller that shows a whole card.
+// caller. A caller does not count if its build is so old that its card names no process.
 func isCalledWhileAlone(self Card, members map[string]string, m Meeting) bool {
 	acceptsCaller := m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0
 	isOnlyMember := len(members) == 1 && members[self.NodeID] != "" && self.MemberAt > 0
