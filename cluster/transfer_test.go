@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/leadership"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -84,7 +85,7 @@ func failTransfer(t *testing.T, n *Node, ctx context.Context) {
 	if err != nil || !n.leadership.Pause() {
 		t.Fatalf("got %v, want no error and a leader that can pause for a transfer", err)
 	}
-	if err := n.issuer.Release(ctx, term, false); err != nil {
+	if err := n.issuer.Release(ctx, term, issuer.MayResume); err != nil {
 		t.Fatal(err)
 	}
 	n.issuer.Resume(term)

@@ -161,7 +161,7 @@ func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error
 	}
 
 	if err == nil && waiting.Err() == nil {
-		err = m.cfg.Issuer.Release(waiting, term, false)
+		err = m.cfg.Issuer.Release(waiting, term, issuer.MayResume)
 	}
 	switch {
 	case context.Cause(waiting) == errTooSlow: // if the release is being written, the followers have it already
@@ -230,7 +230,7 @@ func (m *Mover) OnClose(ctx context.Context) error {
 	}
 
 	to, chosen := m.successor(ctx, "", leaving)
-	if err := m.cfg.Issuer.Release(ctx, term, true); err != nil {
+	if err := m.cfg.Issuer.Release(ctx, term, issuer.WillStop); err != nil {
 		m.cfg.Log.Warn("buffered keys are lost", "reason", err)
 	}
 	if chosen != nil {

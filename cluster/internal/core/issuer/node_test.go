@@ -148,7 +148,7 @@ func (n *node) holds(key string) bool {
 
 func (n *node) release() error {
 	n.Pause()
-	return n.Release(n.c.t.Context(), n.Term.Load(), false)
+	return n.Release(n.c.t.Context(), n.Term.Load(), MayResume)
 }
 
 // keysOf returns the keys at the positions of the grants.

@@ -57,23 +57,34 @@ const releaseTimeout = 5 * time.Second
 // time to close, and the release needs some of it.
 const stoppingTimeout = 2 * time.Second
 
+// ReleaseMode says what the leader does after Release. That decides what happens if a lease in
+// progress takes too long.
+type ReleaseMode int
+
+const (
+	// MayResume is for a leader that goes on serving if the release fails. Release then empties
+	// no buffer.
+	MayResume ReleaseMode = iota
+	// WillStop is for a node that is closing, and would lose the keys that it keeps. Release waits
+	// less long, and skips only the buffer of that lease.
+	WillStop
+)
+
 // Release empties the buffers of the term and returns their keys through the log. The caller
 // has paused the leader. From then on, the node issues no keys until Resume or a new term.
 //
 // Release uses as few entries as possible, because the leader serves no requests meanwhile. A
-// buffer gets its keys back only if its release was certainly not proposed. If a lease in
-// progress times out, Release empties no buffer; if the node is stopping, it skips only the
-// buffer of that lease.
-func (is *Issuer) Release(ctx context.Context, term uint64, stopping bool) error {
+// buffer gets its keys back only if its release was certainly not proposed.
+func (is *Issuer) Release(ctx context.Context, term uint64, mode ReleaseMode) error {
 	is.awaitBorrowers(ctx, term)
 	buffers := is.buffersOf(term)
 	if buffers == nil {
 		return failure.ErrNotLeader
 	}
 
-	locked, failed := lockBuffers(ctx, buffers, stopping)
+	locked, failed := lockBuffers(ctx, buffers, mode)
 	defer unlockBuffers(locked)
-	if failed != nil && !stopping {
+	if failed != nil && mode == MayResume {
 		return failed
 	}
 
@@ -88,10 +99,10 @@ func (is *Issuer) Release(ctx context.Context, term uint64, stopping bool) error
 
 // lockBuffers takes the Leasing locks, and so waits for the leases in progress. It returns the
 // buffers that it has locked, even with an error. At a lease that takes too long it gives up,
-// unless the node is stopping: then it locks as many of the others as it can.
-func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, stopping bool) (locked map[string]*keybuf.Buffer, err error) {
+// except with WillStop: then it locks as many of the others as it can.
+func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, mode ReleaseMode) (locked map[string]*keybuf.Buffer, err error) {
 	timeout := releaseTimeout
-	if stopping {
+	if mode == WillStop {
 		timeout = stoppingTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -105,7 +116,7 @@ func lockBuffers(ctx context.Context, buffers map[string]*keybuf.Buffer, stoppin
 		}
 
 		err = stillLeasingError(space)
-		if !stopping {
+		if mode == MayResume {
 			break
 		}
 	}

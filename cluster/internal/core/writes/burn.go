@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/core/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/core/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/core/propose"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -50,7 +51,7 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 		return propose.Answer{Err: err}
 	}
 
-	if err := l.Issuer.Release(ctx, term, false); err != nil {
+	if err := l.Issuer.Release(ctx, term, issuer.MayResume); err != nil {
 		// The command has not been proposed, so the front end may retry it.
 		l.Issuer.Resume(term)
 		return propose.Answer{Err: failure.ErrNotLeader}
