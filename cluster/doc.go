@@ -30,11 +30,15 @@
 //	fmt.Printf("%s\n", keys.Bytes)
 //
 // Set Logger and Fatal. By default the node logs nothing, and your program is not told when the
-// node is removed or cannot go on.
+// node is removed or cannot go on. Unless you also set TLS, whoever can reach ClusterAddr is
+// trusted as a node, so keep that port on a private network.
 //
 // Open does not wait for the other nodes. A request waits until the cluster has a leader, so give
-// its context a deadline. Any node accepts any request. The example of this package runs three
-// nodes in one process, and package httpapi adds the HTTP API.
+// its context a deadline. Any node accepts any request. Call [Node.Close] before the program exits,
+// so that a leader gives back the keys in its memory and hands over to another node.
+//
+// The example in example_test.go runs three nodes in one process. Package httpapi adds the HTTP
+// API.
 //
 // # Terms
 //

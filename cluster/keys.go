@@ -45,8 +45,8 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	}, nil
 }
 
-// takeGrants chooses one of the three ways to take keys. logged is the result of the request's log
-// entry, or nil if it needed none.
+// takeGrants chooses one of the three ways to take keys. logged is the result of the command that
+// has recorded the request, or nil if the log has no record of it.
 func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.Grant, logged *pb.Result, err error) {
 	switch {
 	case r.hasTerms() || n.machine.IsRedeemable(r.Keyspace):
@@ -58,7 +58,8 @@ func (n *Node) takeGrants(ctx context.Context, r *TakeRequest) (grants []keybuf.
 		return n.keyRequests.TakeOnce(ctx, r.Keyspace, uint64(r.Count), r.Owner, r.Idempotency.toProto())
 
 	default:
-		// All other keys come from the leader's buffer, which has leased them in advance.
+		// All other keys come from the leader's buffer, which has leased them in advance. Only
+		// a very large request makes the leader lease keys for it alone.
 		grants, err = n.keyRequests.TakeFromBuffer(ctx, r.Keyspace, r.Count)
 		return grants, nil, err
 	}

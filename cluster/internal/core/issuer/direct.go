@@ -39,7 +39,7 @@ func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string
 		done:   make(chan struct{}),
 	}
 
-	// The task keeps the trace of the request, but ends only when the node closes.
+	// The task keeps the trace of the request, but is only canceled when the node closes.
 	traced := context.WithoutCancel(ctx)
 	is.cfg.Spawn(func(running context.Context) {
 		defer b.Leasing.Unlock()

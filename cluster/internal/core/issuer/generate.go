@@ -33,7 +33,7 @@ func (is *Issuer) Generate(ctx context.Context, demand Demand) error {
 		return noKeysError(ctx)
 	}
 
-	// Only a shortage can be cured with the keys of the buffer, which a redeemable key space lacks.
+	// The keys in the buffer may end a shortage. A redeemable key space has no buffer.
 	short, isShort := errors.AsType[*shortage](err)
 	if !isShort || is.cfg.Machine.IsRedeemable(demand.Keyspace) {
 		return err
