@@ -22,7 +22,12 @@ func TestRequestsAreTheirBearers(t *testing.T) {
 			token, _ := node.addToken(cluster.TokenRequest{Role: role, Name: name, MaxLinks: 7})
 			change := func(method, path, body string) exchange {
 				t.Helper()
-				return send(t, s, method, path, body, "X-Api-Key: "+token).wantSuccess()
+				node.asked()
+				e := send(t, s, method, path, body, "X-Api-Key: "+token).wantSuccess()
+				if len(node.calls) != 1 {
+					t.Errorf("%s: the node got the calls %v, want one", e.request, node.calls)
+				}
+				return e
 			}
 			as := name
 			if role == pb.Role_ADMIN {

@@ -78,31 +78,39 @@ func TestSnapshotDeadlines(t *testing.T) {
 		s := newServer(t, node)
 		file := send(t, s, "GET", snapshotPath, "").wantStatus(200).Body.String()
 		send(t, s, "PUT", snapshotPath, file).wantStatus(200)
+		check.Equal(t, len(node.asked()), 2)
 	})
 }
 
+// Backups and restores share their slots.
 func TestSnapshotsTakeTurns(t *testing.T) {
 	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		waiting, release := make(chan struct{}), make(chan struct{})
-		node := hookedNode(t, func(context.Context, string) {
-			waiting <- struct{}{}
-			<-release
+
+	// The restores have no file, so the node refuses them in the end.
+	for running, status := range map[string]int{"GET": 200, "PUT": 400} {
+		check.Bubble(t, func(t *testing.T) {
+			waiting, release := make(chan struct{}), make(chan struct{})
+			node := hookedNode(t, func(context.Context, string) {
+				waiting <- struct{}{}
+				<-release
+			})
+			s := newServer(t, node)
+
+			done := make(chan exchange, maxSnapshots)
+			for client := range maxSnapshots {
+				go func() { done <- from(t, s, fmt.Sprint("192.0.2.", 2+client), running, snapshotPath) }()
+				<-waiting
+			}
+			for _, method := range []string{"GET", "PUT"} {
+				send(t, s, method, snapshotPath, "x", "X-Kgs-Timeout: 20ms").wantProblem(503, "busy")
+			}
+
+			close(release)
+			for range maxSnapshots {
+				(<-done).wantStatus(status)
+			}
 		})
-		s := newServer(t, node)
-		done := make(chan int, maxSnapshots)
-		for client := range maxSnapshots {
-			go func() { done <- from(t, s, fmt.Sprint("192.0.2.", 2+client), "GET", snapshotPath).Code }()
-			<-waiting
-		}
-		for _, method := range []string{"GET", "PUT"} {
-			send(t, s, method, snapshotPath, "x", "X-Kgs-Timeout: 20ms").wantProblem(503, "busy")
-		}
-		close(release)
-		for range maxSnapshots {
-			check.Equal(t, <-done, 200)
-		}
-	})
+	}
 }
 
 // halfBackup fails after some bytes.
@@ -131,13 +139,13 @@ func TestABrokenOffBackupIsSeen(t *testing.T) {
 // slowRestore takes longer than the server's timeout for a request.
 type slowRestore struct{ *testNode }
 
-func (n slowRestore) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
-	started, err := n.Node.StartRestore(ctx, r, request)
+func (n slowRestore) RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error) {
+	result, err := n.Node.RestoreBackup(ctx, r, request)
 	select {
 	case <-ctx.Done():
-		return started, ctx.Err()
+		return result, ctx.Err()
 	case <-time.After(3 * snapshotStall):
-		return started, err
+		return result, err
 	}
 }
 
@@ -159,9 +167,14 @@ func TestALongRestoreIsNotCutOff(t *testing.T) {
 
 		request, err := http.NewRequest("PUT", "http://n1"+snapshotPath, strings.NewReader(node.backup()))
 		check.NoError(t, err)
+		began := time.Now()
 		response, err := serveHastily(t, s, snapshotStall, nil).RoundTrip(request)
 		check.NoError(t, err)
 		defer response.Body.Close()
+
 		check.Equal(t, response.StatusCode, 200)
+		if took := time.Since(began); took < 3*snapshotStall {
+			t.Errorf("the restore took %v, want it delayed by %v", took, 3*snapshotStall)
+		}
 	})
 }

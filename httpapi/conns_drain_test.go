@@ -41,7 +41,7 @@ func (c rawConn) take(t *testing.T) (last bool) {
 
 func (c rawConn) askForKey(t *testing.T) {
 	t.Helper()
-	if _, err := io.WriteString(c, "POST /v1/keys HTTP/1.1\r\nHost: kgs\r\nContent-Length: 0\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(c, "POST /v1/keys HTTP/1.1\r\nHost: kgs\r\n"+patiently+"\r\nContent-Length: 0\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
 }

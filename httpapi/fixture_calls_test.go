@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"slices"
 	"testing"
@@ -17,6 +18,10 @@ type call struct {
 	method string
 	args   []any
 }
+
+// String shows the contents of the arguments. Without it, fmt would print only the addresses of
+// commands, because it calls no methods of unexported fields.
+func (c call) String() string { return fmt.Sprint(c.method, c.args) }
 
 // enter records a call, and returns the error with which it must fail.
 func (n *testNode) enter(ctx context.Context, method string, args ...any) error {
@@ -89,20 +94,27 @@ func wantOnlyCalls(t testing.TB, n *testNode, method string) {
 	}
 }
 
-// The remaining methods pass a call on to the node, unless enter makes it fail.
+// The remaining methods pass a call on to the node, unless enter makes it fail. Those that store
+// lastIndex can be checked with wantIndexOf.
 
 func (n *testNode) TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Keys, error) {
 	if err := n.enter(ctx, "TakeKeys", r); err != nil {
 		return cluster.Keys{}, err
 	}
-	return n.Node.TakeKeys(ctx, r)
+
+	keys, err := n.Node.TakeKeys(ctx, r)
+	n.lastIndex.Store(keys.Index)
+	return keys, err
 }
 
 func (n *testNode) ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *cluster.Idempotency) cluster.Outcome {
 	if err := n.enter(ctx, "ReturnKeys", as, receipt, keys, idem); err != nil {
 		return cluster.Outcome{Err: err}
 	}
-	return n.Node.ReturnKeys(ctx, as, receipt, keys, idem)
+
+	outcome := n.Node.ReturnKeys(ctx, as, receipt, keys, idem)
+	n.lastIndex.Store(outcome.Index)
+	return outcome
 }
 
 func (n *testNode) ExcludeKeys(ctx context.Context, space string, keys []string, idem *cluster.Idempotency) (*pb.Excluded, cluster.Outcome) {
@@ -144,14 +156,20 @@ func (n *testNode) CreateKeyspace(ctx context.Context, r cluster.KeyspaceRequest
 	if err := n.enter(ctx, "CreateKeyspace", r, idem); err != nil {
 		return cluster.CreatedKeyspace{}, err
 	}
-	return n.Node.CreateKeyspace(ctx, r, idem)
+
+	created, err := n.Node.CreateKeyspace(ctx, r, idem)
+	n.lastIndex.Store(created.Index)
+	return created, err
 }
 
 func (n *testNode) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error) {
 	if err := n.enter(ctx, "ChangeKeyspace", c, idem); err != nil {
 		return cluster.CreatedKeyspace{}, err
 	}
-	return n.Node.ChangeKeyspace(ctx, c, idem)
+
+	changed, err := n.Node.ChangeKeyspace(ctx, c, idem)
+	n.lastIndex.Store(changed.Index)
+	return changed, err
 }
 
 func (n *testNode) VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error) {
@@ -193,21 +211,34 @@ func (n *testNode) CreateLinks(ctx context.Context, rs []cluster.CreateRequest) 
 	if err := n.enter(ctx, "CreateLinks", rs); err != nil {
 		return slices.Repeat([]cluster.Outcome{{Err: err}}, len(rs))
 	}
-	return n.Node.CreateLinks(ctx, rs)
+
+	outcomes := n.Node.CreateLinks(ctx, rs)
+	var highest uint64
+	for _, outcome := range outcomes {
+		highest = max(highest, outcome.Index)
+	}
+	n.lastIndex.Store(highest)
+	return outcomes
 }
 
 func (n *testNode) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.Idempotency) cluster.Outcome {
 	if err := n.enter(ctx, "UpdateLink", u, idem); err != nil {
 		return cluster.Outcome{Err: err}
 	}
-	return n.Node.UpdateLink(ctx, u, idem)
+
+	outcome := n.Node.UpdateLink(ctx, u, idem)
+	n.lastIndex.Store(outcome.Index)
+	return outcome
 }
 
 func (n *testNode) DeleteLink(ctx context.Context, as, key string, idem *cluster.Idempotency) cluster.Outcome {
 	if err := n.enter(ctx, "DeleteLink", as, key, idem); err != nil {
 		return cluster.Outcome{Err: err}
 	}
-	return n.Node.DeleteLink(ctx, as, key, idem)
+
+	outcome := n.Node.DeleteLink(ctx, as, key, idem)
+	n.lastIndex.Store(outcome.Index)
+	return outcome
 }
 
 func (n *testNode) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
@@ -396,14 +427,20 @@ func (n *testNode) CreateToken(ctx context.Context, r cluster.TokenRequest) (clu
 	if err := n.enter(ctx, "CreateToken", r); err != nil {
 		return cluster.CreatedToken{}, err
 	}
-	return n.Node.CreateToken(ctx, r)
+
+	token, err := n.Node.CreateToken(ctx, r)
+	n.lastIndex.Store(token.Index)
+	return token, err
 }
 
 func (n *testNode) RevokeToken(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome {
 	if err := n.enter(ctx, "RevokeToken", id, idem); err != nil {
 		return cluster.Outcome{Err: err}
 	}
-	return n.Node.RevokeToken(ctx, id, idem)
+
+	outcome := n.Node.RevokeToken(ctx, id, idem)
+	n.lastIndex.Store(outcome.Index)
+	return outcome
 }
 
 func (n *testNode) Tokens(ctx context.Context, l cluster.Level) ([]fsm.IdentifiedToken, error) {
@@ -460,6 +497,13 @@ func (n *testNode) Backup(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	return n.Node.Backup(ctx, w)
+}
+
+func (n *testNode) RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error) {
+	if err := n.enter(ctx, "RestoreBackup", request); err != nil {
+		return cluster.RestoreResult{}, err
+	}
+	return n.Node.RestoreBackup(ctx, r, request)
 }
 
 func (n *testNode) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {

@@ -4,8 +4,11 @@ import (
 	"context"
 	"encoding/base64"
 	"maps"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,8 +61,8 @@ type testNode struct {
 	// follows makes the node claim that it is a follower, 42 ms behind its leader.
 	follows bool
 
-	// checkedIndex is the log index at the start, and then the latest one that wantIndexOf has seen.
-	checkedIndex uint64
+	// lastIndex is the log index that the node has reported for the latest change by a handler.
+	lastIndex atomic.Uint64
 
 	t     testing.TB
 	mu    sync.Mutex
@@ -79,11 +82,30 @@ func newNode(t testing.TB) *testNode {
 
 	ready := time.Now().Add(2 * time.Second)
 	n := startNode(t, 400*time.Millisecond)
+	if late := time.Since(ready); late > 0 {
+		t.Fatalf("the node was ready %v after %s, want it before", late, startedAt)
+	}
+
 	time.Sleep(time.Until(ready))
 	synctest.Wait()
-
-	n.checkedIndex = n.applied()
 	return n
+}
+
+// patiently is a header for requests to a node in real time. On a busy machine, the default timeout
+// can be too short.
+const patiently = "X-Kgs-Timeout: 30s"
+
+// postPatiently is http.Client.Post for a node in real time.
+func postPatiently(transport http.RoundTripper, url, body string) (*http.Response, error) {
+	r, err := http.NewRequest("POST", url, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+
+	name, value, _ := strings.Cut(patiently, ": ")
+	r.Header.Set(name, value)
+	r.Header.Set("Content-Type", "application/json")
+	return transport.RoundTrip(r)
 }
 
 // newNodeInRealTime is for tests that use sockets, which do not work in a bubble.

@@ -143,18 +143,16 @@ func (e exchange) wantSuccess() exchange {
 	return e
 }
 
-// wantIndexOf checks that the response names a new entry of the node's log. That need not be the
-// latest one, because the node also writes in the background.
+// wantIndexOf checks that the response names the log entry of the node's latest change. Its number
+// varies, because the node also writes in the background.
 func (e exchange) wantIndexOf(n *testNode) exchange {
 	e.t.Helper()
 
-	header, last := e.Header().Get("X-Kgs-Index"), n.applied()
-	index, err := strconv.ParseUint(header, 10, 64)
-	if err != nil || index <= n.checkedIndex || index > last {
-		e.t.Errorf("%s: got X-Kgs-Index: %q, want %d to %d", e.request, header, n.checkedIndex+1, last)
+	index := n.lastIndex.Swap(0)
+	if index == 0 {
+		e.t.Errorf("%s: the node has reported no log index, want a new entry", e.request)
 	}
-	n.checkedIndex = index
-	return e
+	return e.wantHeader("X-Kgs-Index", strconv.FormatUint(index, 10))
 }
 
 // decode unmarshals the body into v.

@@ -67,7 +67,7 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 					t.Errorf("another client waits although %d of %d slots are free", total-taken, total)
 				}
 				if status := request("192.0.2.1", "1s", func() {}); status != 503 {
-					t.Errorf("the first client got the status %d, want success", status)
+					t.Errorf("the first client got the status %d, want 503", status)
 				}
 				close(release)
 				busy.Wait()

@@ -167,7 +167,6 @@ func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		node := nodeWith(t, linksByKey{"abcdef": {Url: "https://a.example/"}})
 		for _, suffix := range []string{"+", "/qr?size=64"} {
-
 			s := serverWith(t, Config{Service: node, MissLimit: 1})
 			for range 50 {
 				from(t, s, "192.0.2.1", "GET", "/abcdef"+suffix).wantStatus(200)
@@ -270,7 +269,6 @@ func TestLimitsAreChecked(t *testing.T) {
 
 // The rate limit applies to all routes under /v1 and in Shlink's API, and to no others.
 func TestWhichRoutesAreLimited(t *testing.T) {
-
 	var free []string
 	for _, r := range allRoutes(t) {
 		if !r.IsLimited() {

@@ -54,7 +54,6 @@ func TestURLBytesAreKept(t *testing.T) {
 			"https://a.example?x=<script>&y='\"`{}|^\\",
 			"https://a.example/\U0001F600\uFFFD",
 		} {
-
 			quoted, err := json.Marshal(target)
 			check.NoError(t, err)
 			var link linkjson.Link
@@ -178,7 +177,6 @@ func TestCreateLinkLimits(t *testing.T) {
 			{`"x"`, "invalid_request", "object"},
 			{`{x}`, "invalid_request", "invalid JSON"},
 		} {
-
 			node.asked()
 			e := send(t, s, "POST", "/v1/links", row.body)
 			if row.code == "" {
@@ -233,7 +231,6 @@ func TestReplayHasTheSameBytes(t *testing.T) {
 			{"PATCH", "/v1/links/abc", `{"url":"https://b.example/"}`, `{"url":"https://c.example/"}`, 200},
 			{"DELETE", "/v1/links/abc", ``, "", 204},
 		} {
-
 			key := fmt.Sprint("Idempotency-Key: ", i)
 			first := send(t, s, row.method, row.path, row.body, key).wantStatus(row.status).wantHeader("Idempotent-Replay", "")
 			again := send(t, s, row.method, row.path, row.body, key).wantStatus(row.status).wantHeader("Idempotent-Replay", "true")
@@ -255,7 +252,6 @@ func TestIdempotencyKeyLimits(t *testing.T) {
 			"x": true, strings.Repeat("k", 128): true, "with space~!": true,
 			"": false, strings.Repeat("k", 129): false, "a\tb": false, "ü": false, "a\x7f": false,
 		} {
-
 			for _, request := range [][3]string{
 				{"POST", "/v1/keys", ""},
 				{"POST", "/v1/links", `{"url":"https://a.example/"}`},
@@ -280,11 +276,7 @@ func TestIdempotencyKeyLimits(t *testing.T) {
 func TestGetUpdateDeleteLink(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
-		node := nodeWith(t, linksByKey{"abc": {
-			Url: "https://a.example/",
-
-			Tags: []string{"x"},
-		}})
+		node := nodeWith(t, linksByKey{"abc": {Url: "https://a.example/", Tags: []string{"x"}}})
 		s := newServer(t, node)
 		send(t, s, "GET", "/v1/links/abc", "").wantStatus(200)
 		send(t, s, "GET", "/v1/links/abd", "").wantProblem(404, "link_not_found")

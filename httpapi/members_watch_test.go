@@ -290,7 +290,6 @@ func TestStreamsOfOneClient(t *testing.T) {
 		for _, row := range []struct {
 			address, otherAddress string
 			client, other         []string // headers
-
 		}{
 			{"192.0.2.1", "192.0.2.2", nil, nil},
 			{"192.0.2.1", "192.0.2.1", []string{"X-Api-Key: " + one}, []string{"X-Api-Key: " + two}},

@@ -57,7 +57,6 @@ func TestRedirectOfOtherMethods(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
 		for _, auth := range []bool{false, true} {
-
 			node := nodeWith(t, linksByKey{
 				"hook": {Url: "https://a.example/hook", Redirect: 307}, "moved": {Url: "https://b.example/", Redirect: 308},
 				"four":  {Url: "https://c.example/", Redirect: 307, MaxVisits: 4},

@@ -38,7 +38,6 @@ func TestARefusedBodyIsReadToItsEnd(t *testing.T) {
 				continue
 			}
 			for _, chunked := range []bool{false, true} {
-
 				conn := dial()
 				length, body := fmt.Sprintf("Content-Length: %d", row.bytes), strings.Repeat(" ", row.bytes)
 				if chunked {

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,10 +20,13 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 			"30s": 30 * time.Second, "30": 30 * time.Second, "0.5m": 30 * time.Second,
 		} {
 			start := time.Now()
+			var waits atomic.Int64
 			node.hook = func(ctx context.Context, method string) {
 				if ctx.Err() != nil { // a further call of the same request
 					return
 				}
+
+				waits.Add(1)
 				<-ctx.Done()
 				if waited := time.Since(start); waited != want {
 					t.Errorf("%s with %q waited %v, want %v", method, header, waited, want)
@@ -30,11 +34,12 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 			}
 
 			var requests sync.WaitGroup
-			for _, route := range [][3]string{
+			routes := [][3]string{
 				{"POST", "/v1/keys", ""}, {"POST", "/v1/links", `{"url":"https://a.example/"}`},
 				{"POST", "/v1/links/batch", `{"url":"https://a.example/"}`}, {"GET", "/v1/links/abc", ""}, {"GET", "/v1/cluster", ""},
 				{"GET", "/v1/keyspaces", ""}, {"GET", "/aB3xZ9", ""}, {"DELETE", "/v1/cluster/nodes/n2", ""},
-			} {
+			}
+			for _, route := range routes {
 				var headers []string
 				if header != "" {
 					headers = []string{"X-Kgs-Timeout: " + header}
@@ -42,6 +47,10 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 				requests.Go(func() { send(t, s, route[0], route[1], route[2], headers...) })
 			}
 			requests.Wait()
+
+			if got := int(waits.Load()); got != len(routes) {
+				t.Errorf("with %q, %d requests reached the node in time, want %d", header, got, len(routes))
+			}
 		}
 	})
 }

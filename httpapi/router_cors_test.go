@@ -89,6 +89,13 @@ func TestPagesOfOtherSites(t *testing.T) {
 					e.wantSuccess()
 				}
 			}
+
+			// A single node has no successor, so only the refusal can be compared.
+			transfer := send(t, servers[false], "POST", "/v1/cluster/transfer", "", row.headers...)
+			if refused := transfer.Code == 403; refused != row.refused {
+				t.Errorf("%s: got %d %s, want it refused: %t", transfer.request, transfer.Code, transfer.Body, row.refused)
+			}
+
 			send(t, servers[false], "GET", "/v1/cluster", "", row.headers...).wantStatus(200)
 			send(t, servers[true], "POST", "/v1/keys", "", append(row.headers, "X-Api-Key: "+token)...).wantStatus(201)
 		}

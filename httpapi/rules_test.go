@@ -41,7 +41,6 @@ func TestRuleConditions(t *testing.T) {
 			{`"countries":["XK"]`, "", "no-store", nil, []string{""}},
 			{`"before":"1999-01-01T00:00:00Z"`, "", "no-store", nil, []string{""}},
 		} {
-
 			key := send(t, s, "POST", "/v1/links", `{"url":"https://a.example/","redirect":301,"rules":[{"url":"https://b.example/",`+c.conditions+`}]}`).
 				wantStatus(201).member("key")
 			for want, requests := range map[string][]string{"https://b.example/": c.meet, "https://a.example/": c.miss} {

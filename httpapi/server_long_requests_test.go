@@ -64,20 +64,20 @@ func (b *pausingBody) Read(p []byte) (int, error) {
 // slowNode continues to work after the end of the backup.
 type slowNode struct{ *testNode }
 
-func (n slowNode) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
+func (n slowNode) RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error) {
 	file, err := io.ReadAll(r)
 	if err != nil {
-		return cluster.StartedRestore{}, err
+		return cluster.RestoreResult{}, err
 	}
 	if n, err := r.Read(make([]byte, 1)); n != 0 || err != io.EOF {
-		return cluster.StartedRestore{}, fmt.Errorf("after the end: %d bytes, %w", n, err)
+		return cluster.RestoreResult{}, fmt.Errorf("after the end: %d bytes, %w", n, err)
 	}
 	select {
 	case <-ctx.Done():
-		return cluster.StartedRestore{}, errors.New("the client has gone")
+		return cluster.RestoreResult{}, errors.New("the client has gone")
 	case <-time.After(10 * snapshotStall):
 	}
-	return n.Node.StartRestore(ctx, strings.NewReader(string(file)), request)
+	return n.Node.RestoreBackup(ctx, strings.NewReader(string(file)), request)
 }
 
 func TestARestoreTakesAsLongAsItNeeds(t *testing.T) {
@@ -92,11 +92,18 @@ func TestARestoreTakesAsLongAsItNeeds(t *testing.T) {
 	overBoth(t, start, func(t *testing.T, client *http.Client) {
 		request, err := http.NewRequest("PUT", "https://example.com"+snapshotPath, &pausingBody{rest: file, piece: len(file)/20 + 1})
 		check.NoError(t, err)
+		began := time.Now()
 		response, err := client.Do(request)
 		check.NoError(t, err)
 		defer response.Body.Close()
+
 		if body, err := io.ReadAll(response.Body); err != nil || response.StatusCode != 200 {
 			t.Errorf("got %s and the error %v, want 200: %s", response.Status, err, body)
+		}
+
+		// The upload takes about 10 minutes, and so does the node's work after it.
+		if took := time.Since(began); took < 15*snapshotStall {
+			t.Errorf("the restore took %v, want at least %v", took, 15*snapshotStall)
 		}
 	})
 }

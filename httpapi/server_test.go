@@ -72,7 +72,7 @@ func TestServeDrains(t *testing.T) {
 	defer transport.CloseIdleConnections()
 	answered := make(chan string, 1)
 	go func() {
-		response, err := (&http.Client{Transport: transport}).Post(address+"/v1/keys", "application/json", nil)
+		response, err := postPatiently(transport, address+"/v1/keys", "")
 		if err != nil {
 			answered <- err.Error()
 			return
@@ -110,9 +110,7 @@ func TestServeCutsOffAfterTheDrainTimeout(t *testing.T) {
 	defer transport.CloseIdleConnections()
 	failed := make(chan error, 1)
 	go func() {
-		request, _ := http.NewRequest("POST", address+"/v1/keys", nil)
-		request.Header.Set("X-Kgs-Timeout", "30s")
-		response, err := transport.RoundTrip(request)
+		response, err := postPatiently(transport, address+"/v1/keys", "")
 		if err == nil {
 			response.Body.Close()
 		}

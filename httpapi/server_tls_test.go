@@ -25,7 +25,7 @@ func TestServeTLS(t *testing.T) {
 	trust := certified.Client().Transport.(*http.Transport).TLSClientConfig
 	for protocol, http2 := range map[string]bool{"HTTP/1.1": false, "HTTP/2.0": true} {
 		transport := &http.Transport{TLSClientConfig: trust.Clone(), ForceAttemptHTTP2: http2}
-		response, err := (&http.Client{Transport: transport}).Post(address+"/v1/links", "application/json", strings.NewReader(`{"url":"https://go.dev/"}`))
+		response, err := postPatiently(transport, address+"/v1/links", `{"url":"https://go.dev/"}`)
 		check.NoError(t, err)
 		var body strings.Builder
 		if err := response.Write(&body); err != nil {

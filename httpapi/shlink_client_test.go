@@ -218,7 +218,6 @@ func TestShlinkBodies(t *testing.T) {
 			{"a page's title", "", `{` + target + `,"title":" a\n` + strings.Repeat("ü", 600) + `"}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true, Title: "a " + strings.Repeat("ü", 510)}}},
 			{"slug", "", `{` + target + `,"customSlug":"my cool/slug","pathPrefix":"x-"}`, &pb.CreateLink{Alias: "x-my-cool-slug", Link: &pb.Link{ForwardQuery: true}}},
 		} {
-
 			made := ask(t, s, "POST", "/rest/v3/short-urls", row.body, "Content-Type: "+row.contentType).php()
 			got, want := node.lastCreate(), row.want
 			want.Link.Url = "https://a.example/"

@@ -81,7 +81,7 @@ func TestCreateShortURL(t *testing.T) {
 	})
 }
 
-// Errors name the field as the client knows it, and the node is not called.
+// Errors name the field as the client knows it, and the node is not called, except about a domain.
 func TestBadShortURLs(t *testing.T) {
 	t.Parallel()
 	check.Bubble(t, func(t *testing.T) {
@@ -117,14 +117,19 @@ func TestBadShortURLs(t *testing.T) {
 				if method == "PATCH" && row.patch != "" {
 					element = row.patch
 				}
+
+				links := node.counts().Links
 				node.asked()
-				if e := ask(t, s, method, path, row.body); element == "ok" {
+				e := ask(t, s, method, path, row.body)
+				if element == "ok" {
 					e.wantStatus(200)
-				} else {
-					e.wantShlink(400, "invalid-data", element)
-					if element != "domain" { // only the log knows whether a domain exists
-						wantUnasked(t, node)
-					}
+					continue
+				}
+
+				e.wantShlink(400, "invalid-data", element)
+				check.Equal(t, node.counts().Links, links)
+				if element != "domain" { // only the log knows whether a domain exists
+					wantUnasked(t, node)
 				}
 			}
 		}
@@ -158,9 +163,10 @@ func TestUpdateAndDeleteShortURL(t *testing.T) {
 		node.asked()
 		for _, method := range []string{"GET", "PATCH", "DELETE"} {
 			send(t, s, method, "/rest/v3/short-urls/abc?domain=other.example", `{}`).wantShlink(400, "invalid-data", "domain")
+			wantOnlyCalls(t, node, "Domains")
 			send(t, s, method, "/rest/v3/short-urls/.ab", `{"title":"x"}`).wantShlink(404, "short-url-not-found")
+			wantUnasked(t, node)
 		}
-		wantOnlyCalls(t, node, "Domains")
 		send(t, s, "DELETE", "/rest/v3/short-urls/abc?domain=kgs.example", "").wantStatus(204).wantBody("")
 		for _, method := range []string{"GET", "PATCH", "DELETE"} {
 			send(t, s, method, "/rest/v3/short-urls/abc", `{"title":"x"}`).wantShlink(404, "short-url-not-found")
@@ -192,7 +198,6 @@ func TestShlinkHealthAndDomains(t *testing.T) {
 		node := newNode(t)
 		s := newServer(t, node)
 		for _, path := range []string{"/rest/health", "/rest/v3/health"} {
-
 			send(t, s, "GET", path, "").wantStatus(200).wantHeader("Content-Type", "application/health+json").wantBody(`{"status":"pass","version":"4.6.0"}` + "\n")
 			send(t, newServer(t, unreadyNode{node, cluster.Check{Name: "disk"}}), "GET", path, "").wantStatus(503).wantBody(`{"status":"fail","version":"4.6.0"}` + "\n")
 		}

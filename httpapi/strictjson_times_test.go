@@ -72,7 +72,6 @@ func TestDaysAndDates(t *testing.T) {
 			{"POST", "/v1/webhooks", `{"url":"https://a.example/","visits_interval":"1d"}`, ""},
 			{"POST", "/v1/webhooks/" + webhook + "/rotate", `{"overlap":"7d"}`, ""},
 		} {
-
 			send(t, s, tt.method, tt.path, tt.body).wantSuccess().wantText(tt.want)
 		}
 	})
